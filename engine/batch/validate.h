@@ -99,6 +99,7 @@ struct validator {
     bool eof; /* nothing comes after the bytes at hand */
     bool compressed;
     bool bad_timestamp;
+    bool by_states; /* no record takes the short way; tests set it after validator_begin to compare the two */
 };
 
 SL_EXTERN_C_BEGIN

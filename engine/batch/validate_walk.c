@@ -308,6 +308,70 @@ static int finish(struct validator *v)
     return 0;
 }
 
+/* Bytes up to the key in a plain record: four numbers of two bytes, and the attributes. */
+#define PLAIN_HEAD_MAX 9
+
+/* A number of one or two bytes, still zigzagged, from where two can be read. False: it is longer. */
+static inline bool short_number(const uint8_t **p, uint32_t *out)
+{
+    uint32_t x = *(*p)++;
+    if (x & 0x80) {
+        uint32_t high = *(*p)++;
+        if (high & 0x80)
+            return false;
+        x = (x & 0x7f) | high << 7;
+    }
+    *out = x;
+    return true;
+}
+
+/* Passes over a key or a value that leaves at least `rest` bytes before `end`. Null is 1 when zigzagged. */
+static inline bool pass_short(const uint8_t **p, const uint8_t *end, uint32_t rest, uint32_t *len)
+{
+    if (!short_number(p, len) || ((*len & 1) && *len != 1) || end - *p < (ptrdiff_t)(*len >> 1) + rest)
+        return false;
+    *p += *len >> 1;
+    return true;
+}
+
+/* The short way, for plain records as long as they come: whole at hand, numbers of two bytes at most, no headers, nothing to
+ * complain about. Any other, good or bad, is left to the states from its first byte, so that they alone give verdicts. */
+static void pass_plain_records(struct validator *v, uint64_t stop)
+{
+    const struct batch_info *b = &v->out->info;
+    const uint8_t *p = v->p;
+    int32_t i = v->index;
+    uint64_t work = v->work;
+    for (; i < b->record_count && v->end - p >= PLAIN_HEAD_MAX && work < stop; i++, work += RECORD_WORK) {
+        const uint8_t *q = p;
+        uint32_t len, time_delta, offset_delta, key, value;
+        if (!short_number(&q, &len) || (len & 1) || (ptrdiff_t)(len >> 1) > v->end - q)
+            break;
+        const uint8_t *end = q + (len >> 1);
+        __builtin_prefetch(q + (size_t)(len >> 1) * PREFETCH_RECORDS);
+        q++; /* attributes */
+        if (!short_number(&q, &time_delta) || !short_number(&q, &offset_delta) ||
+            offset_delta != (uint32_t)i << 1)
+            break;
+        if (!pass_short(&q, end, 2, &key) || !pass_short(&q, end, 1, &value) || end - q != 1 || *q != 0)
+            break;
+        int64_t timestamp =
+            (int64_t)((uint64_t)b->base_timestamp + (uint64_t)(int64_t)sl_unzigzag32(time_delta));
+        if (timestamp < 0 || timestamp_out_of_range(v->rules, timestamp) || (key == 1 && v->rules->compacted))
+            break;
+        if (timestamp > v->max_timestamp) {
+            v->max_timestamp = timestamp;
+            v->max_timestamp_delta = i;
+        }
+        p = end;
+    }
+    /* A batch's records are mostly alike: where the first has headers, trying each of them would only cost. */
+    v->by_states = i == 0 && work < stop && v->end - p >= PLAIN_HEAD_MAX;
+    v->p = p;
+    v->index = i;
+    v->work = work;
+}
+
 static int step_once(struct validator *v)
 {
     if (v->skip)
@@ -335,6 +399,8 @@ int validator_step(struct validator *v, uint64_t budget)
 {
     uint64_t stop = v->work > UINT64_MAX - budget ? UINT64_MAX : v->work + budget;
     while (v->state != WALK_DONE) {
+        if (v->state == WALK_START && !v->by_states)
+            pass_plain_records(v, stop);
         if (v->work >= stop)
             return -EAGAIN;
         /* A failed step has set the error and ended the walk. */
@@ -368,6 +434,7 @@ int16_t validator_begin(struct validator *v, const struct validate_rules *r, str
         return out->error;
     }
     v->state = WALK_START;
+    v->by_states = (out->info.attributes & BATCH_ATTR_LOG_APPEND_TIME) != 0;
     if (codec == BATCH_CODEC_NONE) {
         v->p = records;
         v->end = records + n;
