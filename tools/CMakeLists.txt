@@ -21,13 +21,17 @@ sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker)
 sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_client sluice_log)
 # Grows with its subcommands; what it links, the lint part of tools/test waits for.
 sluice_program(sluice  ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_cli)
-# The simulator builds the broker's rooms a second time, with the canaries in them: nowhere else can a rule be broken.
-sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_client PkgConfig::ZSTD PkgConfig::LZ4 ZLIB::ZLIB
-               ${SNAPPY_LIB} PkgConfig::RE2 PkgConfig::XXHASH PkgConfig::SSL)
+# The simulator compiles the files that have canaries a second time, with them: nowhere else can a rule be broken. Its own objects
+# take the place of those in the rooms' archives.
+sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_client)
 if(TARGET sluice-sim)
-  foreach(dir engine/batch engine/log engine/shard engine/meta engine/coord net tools/broker)
-    file(GLOB_RECURSE srcs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${dir}/*.c ${CMAKE_SOURCE_DIR}/${dir}/*.cc)
-    target_sources(sluice-sim PRIVATE ${srcs})
-  endforeach()
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/engine/base/canary.h)
+  # log_hit_holds has its canary in a header.
+  execute_process(COMMAND grep -rlE --include=*.c "SL_CANARY|log_hit_holds" engine net client tools/broker
+                  WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE srcs OUTPUT_STRIP_TRAILING_WHITESPACE)
+  string(REPLACE "\n" ";" srcs "${srcs}")
+  list(SORT srcs)
+  list(TRANSFORM srcs PREPEND ${CMAKE_SOURCE_DIR}/)
+  target_sources(sluice-sim PRIVATE ${srcs})
   target_compile_definitions(sluice-sim PRIVATE SLUICE_CANARIES=1)
 endif()
