@@ -76,12 +76,6 @@ static bool is_set(const struct config *c, enum cfg_key key)
 static int finish_identity(struct config *c, char *err, size_t err_len)
 {
     const struct cfg_value *id = &c->values[CFG_BROKER_ID], *node = &c->values[CFG_NODE_ID];
-    const struct cfg_list *roles = &c->values[CFG_PROCESS_ROLES].list;
-    if (roles->count != 2)
-        return config_fail(
-            err, err_len,
-            "process.roles=%s: only a broker with its embedded controller is served: broker,controller",
-            c->values[CFG_PROCESS_ROLES].text);
     if (is_set(c, CFG_BROKER_ID) && id->number >= 0 && !is_set(c, CFG_NODE_ID))
         copy_value(c, CFG_NODE_ID, CFG_BROKER_ID);
     else if (is_set(c, CFG_NODE_ID) && !is_set(c, CFG_BROKER_ID))
@@ -135,7 +129,8 @@ int config_finish(struct config *c, char *err, size_t err_len)
         if (is_set(c, i) && cfg_rows[i].spec.meaning == CFG_ACCEPTED)
             config_note(c, false, "%s has no effect here: %s", cfg_rows[i].spec.name, cfg_rows[i].spec.doc);
     }
-    note_replicas(c);
+    if (!c->clustered)
+        note_replicas(c);
     c->finished = true;
     return 0;
 }
@@ -220,4 +215,33 @@ const struct cfg_listener *cfg_advertised(const struct config *c, size_t *count)
     SL_ASSERT(c->finished);
     *count = c->advertised_count;
     return c->advertised;
+}
+
+static bool has_role(const struct config *c, const char *role)
+{
+    const struct cfg_list *roles = &c->values[CFG_PROCESS_ROLES].list;
+    for (size_t i = 0; i < roles->count; i++)
+        if (strcmp(roles->items[i], role) == 0)
+            return true;
+    return false;
+}
+
+bool cfg_is_broker(const struct config *c)
+{
+    return has_role(c, "broker");
+}
+
+bool cfg_is_controller(const struct config *c)
+{
+    return has_role(c, "controller");
+}
+
+bool cfg_clustered(const struct config *c)
+{
+    return (c->below ? c->below : c)->clustered;
+}
+
+const struct cfg_listener *cfg_controller(const struct config *c)
+{
+    return &(c->below ? c->below : c)->controller;
 }

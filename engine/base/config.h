@@ -197,6 +197,16 @@ enum cfg_from cfg_value_from(const struct config *c, enum cfg_key key);
 const struct cfg_listener *cfg_listeners(const struct config *c, size_t *count);
 const struct cfg_listener *cfg_advertised(const struct config *c, size_t *count);
 
+/* process.roles. */
+bool cfg_is_broker(const struct config *c);
+bool cfg_is_controller(const struct config *c);
+/* False for a lone broker: it has both roles, and its quorum names nobody else. */
+bool cfg_clustered(const struct config *c);
+/* In a cluster: the advertised listener by whose name and protocol brokers reach each other; NULL without that role. */
+const struct cfg_listener *cfg_inter_broker(const struct config *c);
+/* In a cluster: name and protocol by which controllers are reached; of a controller also its advertised host and port. */
+const struct cfg_listener *cfg_controller(const struct config *c);
+
 /* ---- Topics -------------------------------------------------------------------------------------------- */
 
 enum cfg_compression {

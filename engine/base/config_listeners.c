@@ -195,7 +195,16 @@ static int read_listeners(struct config *c, const struct protocol_map *m, char *
         c->listener_count = i + 1;
         brokers += !x.controller;
     }
-    if (brokers == 0)
+    if (brokers > 0 && !cfg_is_broker(c))
+        return config_fail(
+            err, err_len,
+            "listeners=%s: with process.roles=controller all must be in controller.listener.names",
+            c->values[CFG_LISTENERS].text);
+    if (brokers < l->count && !cfg_is_controller(c))
+        return config_fail(err, err_len,
+                           "listeners=%s: with process.roles=broker none may be in controller.listener.names",
+                           c->values[CFG_LISTENERS].text);
+    if (brokers == 0 && cfg_is_broker(c))
         return config_fail(err, err_len,
                            "listeners=%s: must have one that is not in controller.listener.names",
                            c->values[CFG_LISTENERS].text);
@@ -267,8 +276,10 @@ static int read_advertised(struct config *c, const struct protocol_map *m, char 
                                c->values[CFG_ADVERTISED_LISTENERS].text, x.name);
         if (!x.controller)
             c->advertised[c->advertised_count++] = x;
+        else if (strcmp(x.name, c->controller.name) == 0)
+            c->controller = x;
     }
-    if (c->advertised_count == 0)
+    if (c->advertised_count == 0 && cfg_is_broker(c))
         return config_fail(err, err_len, "advertised.listeners=%s: must have one that is not for controllers",
                            c->values[CFG_ADVERTISED_LISTENERS].text);
     return 0;
@@ -282,7 +293,7 @@ static int check_inter_broker(const struct config *c, char *err, size_t err_len)
         return config_fail(err, err_len,
                            "inter.broker.listener.name=%s: only one of it and security.inter.broker.protocol",
                            name->text);
-    if (name->text && !find_listener(c->advertised, c->advertised_count, name->text))
+    if (name->text && cfg_is_broker(c) && !find_listener(c->advertised, c->advertised_count, name->text))
         return config_fail(err, err_len,
                            "inter.broker.listener.name=%s: must be one of the advertised listeners",
                            name->text);
@@ -321,10 +332,25 @@ static void note_idle_keys(struct config *c, const struct protocol_map *m)
     }
 }
 
+/* The first of controller.listener.names is the one by which nodes reach controllers. */
+static void name_controller(struct config *c, const struct protocol_map *m)
+{
+    const struct cfg_list *names = &c->values[CFG_CONTROLLER_LISTENER_NAMES].list;
+    struct cfg_listener x = {.controller = true};
+    if (names->count == 0)
+        return;
+    copy_upper(x.name, names->items[0], SL_MIN(strlen(names->items[0]), sizeof(x.name) - 1));
+    int protocol = map_find(m, x.name);
+    x.protocol = (enum cfg_protocol)SL_MAX(protocol, 0);
+    if (protocol >= 0)
+        c->controller = x;
+}
+
 int config_finish_listeners(struct config *c, char *err, size_t err_len)
 {
     struct protocol_map m = {0};
     int rc = read_map(c, &m, err, err_len);
+    name_controller(c, &m);
     if (rc == 0)
         rc = check_listener_keys(c, &m, err, err_len);
     if (rc == 0)
@@ -358,16 +384,6 @@ static bool is_own_host(const struct config *c, const char *host)
     return false;
 }
 
-/* Whether id@host:port is this node. The host is whatever others call it by: only the id tells. */
-static bool is_own_voter(const struct config *c, const char *voter)
-{
-    char *end, host[256];
-    uint16_t port;
-    long long id = strtoll(voter, &end, 10);
-    return end != voter && *end == '@' && id == c->values[CFG_NODE_ID].number &&
-           parse_host_port(end + 1, host, sizeof(host), &port);
-}
-
 /* Whether host:port is where this node's controller would be: its controller listener, when it has one. */
 static bool is_own_controller(const struct config *c, const char *address)
 {
@@ -383,25 +399,92 @@ static bool is_own_controller(const struct config *c, const char *address)
     return !any || same;
 }
 
-int config_finish_quorum(struct config *c, char *err, size_t err_len)
+const struct cfg_listener *cfg_inter_broker(const struct config *c)
 {
-    const struct cfg_list *voters = &c->values[CFG_CONTROLLER_QUORUM_VOTERS].list;
-    const struct cfg_list *servers = &c->values[CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].list;
-    for (size_t i = 0; i < voters->count; i++) {
-        if (voters->count > 1 || !is_own_voter(c, voters->items[i]))
-            return config_fail(
-                err, err_len,
-                "controller.quorum.voters=%s: must name this node alone, as %s@host:port; quorums of "
-                "several controllers are not served",
-                c->values[CFG_CONTROLLER_QUORUM_VOTERS].text, c->values[CFG_NODE_ID].text);
+    const char *name = c->values[CFG_INTER_BROKER_LISTENER_NAME].text;
+    return find_listener(c->advertised, c->advertised_count,
+                         name ? name : c->values[CFG_SECURITY_INTER_BROKER_PROTOCOL].text);
+}
+
+/* A voter's host is whatever others call it by: only the id tells whether it is this node. */
+static int read_voters(struct config *c, char *err, size_t err_len)
+{
+    const struct cfg_value *v = &c->values[CFG_CONTROLLER_QUORUM_VOTERS];
+    bool named = false;
+    for (size_t i = 0; i < v->list.count; i++) {
+        struct cfg_listener x = c->controller;
+        char *end;
+        long long id = strtoll(v->list.items[i], &end, 10);
+        if (end == v->list.items[i] || *end != '@' || id < 0 || id > INT32_MAX ||
+            !parse_host_port(end + 1, x.host, sizeof(x.host), &x.port))
+            return config_fail(err, err_len, "controller.quorum.voters=%s: must be id@host:port,...",
+                               v->text);
+        for (size_t k = 0; k < i; k++)
+            if (strtoll(v->list.items[k], NULL, 10) == id)
+                return config_fail(err, err_len, "controller.quorum.voters=%s: names %lld twice", v->text,
+                                   id);
+        bool own = id == c->values[CFG_NODE_ID].number;
+        named |= own;
+        c->clustered |= !own;
+        if (own && !c->controller.port)
+            c->controller = x;
     }
-    for (size_t i = 0; voters->count == 0 && i < servers->count; i++) { /* else they are not asked */
-        if (!is_own_controller(c, servers->items[i]))
-            return config_fail(
-                err, err_len,
-                "controller.quorum.bootstrap.servers=%s: must name this node alone; controllers "
-                "elsewhere are not served",
-                c->values[CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].text);
+    if (named != cfg_is_controller(c))
+        return config_fail(
+            err, err_len, "controller.quorum.voters=%s: must %sname node.id=%s, since process.roles=%s",
+            v->text, named ? "not " : "", c->values[CFG_NODE_ID].text, c->values[CFG_PROCESS_ROLES].text);
+    return 0;
+}
+
+static int read_servers(struct config *c, char *err, size_t err_len)
+{
+    const struct cfg_value *v = &c->values[CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS];
+    if (c->clustered && v->list.count == 0)
+        return config_fail(err, err_len,
+                           "process.roles=%s: controller.quorum.voters or "
+                           "controller.quorum.bootstrap.servers must say where the controllers are",
+                           c->values[CFG_PROCESS_ROLES].text);
+    for (size_t i = 0; i < v->list.count; i++) {
+        struct cfg_listener x;
+        if (!parse_host_port(v->list.items[i], x.host, sizeof(x.host), &x.port))
+            return config_fail(err, err_len, "controller.quorum.bootstrap.servers=%s: must be host:port,...",
+                               v->text);
+        c->clustered |= !is_own_controller(c, v->list.items[i]);
     }
     return 0;
+}
+
+/* The listeners by which the nodes of a cluster reach each other. */
+static int check_reachable(struct config *c, char *err, size_t err_len)
+{
+    const struct cfg_listener *own = find_listener(c->listeners, c->listener_count, c->controller.name);
+    const char *names = c->values[CFG_CONTROLLER_LISTENER_NAMES].text;
+    if (!c->controller.name[0])
+        return config_fail(err, err_len,
+                           "controller.listener.names=%s: in a cluster it must begin with the name of the "
+                           "controllers' listener, which listener.security.protocol.map has too",
+                           names);
+    if (cfg_is_broker(c) && !cfg_inter_broker(c))
+        return config_fail(
+            err, err_len,
+            "inter.broker.listener.name: must name one of the advertised listeners, since none is called %s",
+            c->values[CFG_SECURITY_INTER_BROKER_PROTOCOL].text);
+    if (cfg_is_controller(c) && !own)
+        return config_fail(err, err_len,
+                           "listeners=%s: a controller must have %s, the first of controller.listener.names",
+                           c->values[CFG_LISTENERS].text, c->controller.name);
+    if (!own || c->controller.port)
+        return 0;
+    c->controller = *own;
+    if (is_any_address(own->host))
+        c->controller.host[0] = '\0';
+    return name_host(&c->controller, err, err_len);
+}
+
+int config_finish_quorum(struct config *c, char *err, size_t err_len)
+{
+    c->clustered = !cfg_is_broker(c) || !cfg_is_controller(c) || c->values[CFG_SLUICE_CLUSTER_ENABLE].number;
+    int rc = c->values[CFG_CONTROLLER_QUORUM_VOTERS].list.count ? read_voters(c, err, err_len)
+                                                                : read_servers(c, err, err_len);
+    return rc || !c->clustered ? rc : check_reachable(c, err, err_len);
 }

@@ -8,7 +8,7 @@
     X(OFFSETS_TOPIC_NUM_PARTITIONS, "offsets.topic.num.partitions", INT, "50", AT_LEAST(1), HIGH, \
       READ_ONLY, USED, 0, "Partitions of __consumer_offsets; fixed when it is created.") \
     X(OFFSETS_TOPIC_REPLICATION_FACTOR, "offsets.topic.replication.factor", SHORT, "1", AT_LEAST(1), \
-      HIGH, READ_ONLY, USED, 0, "Replicas of __consumer_offsets. One node holds one.") \
+      HIGH, READ_ONLY, USED, 0, "Replicas of __consumer_offsets; in a cluster the default is 3.") \
     X(OFFSETS_TOPIC_SEGMENT_BYTES, "offsets.topic.segment.bytes", INT, "104857600", AT_LEAST(1), \
       HIGH, READ_ONLY, USED, 0, "Segment size of __consumer_offsets.") \
     X(OFFSETS_TOPIC_COMPRESSION_CODEC, "offsets.topic.compression.codec", INT, "0", ANY, HIGH, \
@@ -183,7 +183,7 @@
       0, "Codec of __share_group_state, by number.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR, "share.coordinator.state.topic.min.isr", SHORT, "1", \
       AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, \
-      "Replicas that must hold share state. One node holds one.") \
+      "Replicas that must hold share state; in a cluster the default is 2.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS, "share.coordinator.state.topic.num.partitions", \
       INT, "50", AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "Partitions of __share_group_state.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_PRUNE_INTERVAL_MS, \
@@ -191,7 +191,7 @@
       ACCEPTED, INTERNAL, "Interval at which old share state is removed.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR, \
       "share.coordinator.state.topic.replication.factor", SHORT, "1", AT_LEAST(1), HIGH, READ_ONLY, \
-      ACCEPTED, 0, "Replicas of __share_group_state. One node holds one.") \
+      ACCEPTED, 0, "Replicas of __share_group_state; in a cluster the default is 3.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES, "share.coordinator.state.topic.segment.bytes", \
       INT, "104857600", AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "Segment size of __share_group_state.") \
     X(SHARE_COORDINATOR_THREADS, "share.coordinator.threads", INT, "1", AT_LEAST(1), MEDIUM, \
@@ -207,9 +207,9 @@
       AT_LEAST(1), HIGH, READ_ONLY, USED, 0, \
       "Partitions of __transaction_state; fixed when it is created.") \
     X(TRANSACTION_STATE_LOG_REPLICATION_FACTOR, "transaction.state.log.replication.factor", SHORT, \
-      "1", AT_LEAST(1), HIGH, READ_ONLY, USED, 0, "Replicas of __transaction_state. One node holds one.") \
+      "1", AT_LEAST(1), HIGH, READ_ONLY, USED, 0, "Replicas of __transaction_state; in a cluster the default is 3.") \
     X(TRANSACTION_STATE_LOG_MIN_ISR, "transaction.state.log.min.isr", INT, "1", AT_LEAST(1), HIGH, \
-      READ_ONLY, USED, 0, "Replicas that must hold transaction state. One node holds one.") \
+      READ_ONLY, USED, 0, "Replicas that must hold transaction state; in a cluster the default is 2.") \
     X(TRANSACTION_STATE_LOG_SEGMENT_BYTES, "transaction.state.log.segment.bytes", INT, "104857600", \
       AT_LEAST(1), HIGH, READ_ONLY, USED, 0, "Segment size of __transaction_state.") \
     X(TRANSACTION_STATE_LOG_LOAD_BUFFER_SIZE, "transaction.state.log.load.buffer.size", INT, \

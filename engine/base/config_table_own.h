@@ -60,6 +60,9 @@
     X(SLUICE_UNREADABLE_IS_TORN, "sluice.unreadable.is.torn", BOOLEAN, "false", ANY, LOW, READ_ONLY, USED, 0, \
       "For one start after damage: what the disk cannot read counts as a write that was torn and never " \
       "acknowledged, and logs end there. Otherwise such a start is refused.") \
+    X(SLUICE_CLUSTER_ENABLE, "sluice.cluster.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
+      "Lets other nodes join a node that has both roles and is the only voter. Any other quorum is a cluster " \
+      "without this key.") \
     X(SLUICE_CLUSTER_ID, "sluice.cluster.id", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "cluster.id of an empty directory that a start formats; empty: a random one. A directory that has one keeps it.") \
     X(SLUICE_ZERO_COPY_MIN_BYTES, "sluice.zero.copy.min.bytes", INT, "32768", RANGE(0, INT32_MAX), \

@@ -7,8 +7,7 @@
 #define CFG_TABLE_SERVER(X) \
     X(PROCESS_ROLES, "process.roles", LIST, "broker,controller", SOME_ITEMS("broker|controller"), \
       HIGH, READ_ONLY, USED, 0, \
-      "Roles of this process. Only a broker with its own embedded controller is served: " \
-      "broker,controller.") \
+      "Roles of this process. With both, and no other node in its quorum, it is a lone broker.") \
     X(NODE_ID, "node.id", INT, "1", AT_LEAST(0), HIGH, READ_ONLY, USED, 0, \
       "Id of this node in the cluster. Taken from broker.id when only that is set.") \
     X(BROKER_ID, "broker.id", INT, "-1", ANY, HIGH, READ_ONLY, USED, 0, \
@@ -101,7 +100,7 @@
       ACCEPTED, 0, "Upstream's clean-up interval of waiting share fetches.") \
     X(CONTROLLED_SHUTDOWN_ENABLE, "controlled.shutdown.enable", BOOLEAN, "true", ANY, MEDIUM, \
       READ_ONLY, ACCEPTED, 0, \
-      "Whether leaders move away before a stop; one node has nowhere to move them.") \
+      "Whether leaders move away before a stop.") \
     X(SERVER_MAX_STARTUP_TIME_MS, "server.max.startup.time.ms", LONG, "9223372036854775807", \
       AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, INTERNAL, \
       "Upstream's limit on how long a start may take.") \
@@ -133,10 +132,10 @@
 /* Controller and metadata log. */
 #define CFG_TABLE_KRAFT(X) \
     X(CONTROLLER_QUORUM_VOTERS, "controller.quorum.voters", LIST, "", ANY, HIGH, READ_ONLY, USED, 0, \
-      "Voters of the controller quorum, as id@host:port. May name only this node.") \
+      "Voters of the controller quorum, as id@host:port.") \
     X(CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, "controller.quorum.bootstrap.servers", LIST, "", ANY, \
       HIGH, READ_ONLY, USED, 0, \
-      "Where to find the controller quorum, as host:port. May name only this node.") \
+      "Where to find the controller quorum, as host:port.") \
     X(CONTROLLER_QUORUM_APPEND_LINGER_MS, "controller.quorum.append.linger.ms", INT, "25", \
       AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
       "How long a controller collects writes; the journal groups them here.") \
@@ -172,7 +171,7 @@
       "60000", AT_LEAST(100), MEDIUM, READ_ONLY, ACCEPTED, INTERNAL, \
       "Interval of upstream's controller performance lines.") \
     X(BROKER_HEARTBEAT_INTERVAL_MS, "broker.heartbeat.interval.ms", INT, "2000", ANY, MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Interval of heartbeats to the controller; the embedded one needs none.") \
+      READ_ONLY, ACCEPTED, 0, "Interval of heartbeats to the controller.") \
     X(BROKER_SESSION_TIMEOUT_MS, "broker.session.timeout.ms", INT, "9000", ANY, MEDIUM, READ_ONLY, \
       ACCEPTED, 0, "Silence after which the controller fences a broker; the embedded one needs none.") \
     X(INITIAL_BROKER_REGISTRATION_TIMEOUT_MS, "initial.broker.registration.timeout.ms", INT, \

@@ -25,7 +25,17 @@ struct reactor_group; // all reactors of a process (or of a simulated broker), a
 enum { REACTOR_MAX = 64 };
 
 // Service kinds: the high byte of a message's op.
-enum service_kind { SVC_SYS = 0, SVC_NET = 1, SVC_SHARD = 2, SVC_META = 3, SVC_COORD = 4, SVC_COUNT = 8 };
+enum service_kind {
+    SVC_SYS = 0,
+    SVC_NET = 1,
+    SVC_SHARD = 2,
+    SVC_META = 3,
+    SVC_COORD = 4,
+    SVC_REPL = 5,
+    SVC_RAFT = 6,
+    SVC_NODE = 7,
+    SVC_COUNT = 8
+};
 #define MSG_OP(kind, n) ((uint16_t)(((kind) << 8) | (n)))
 #define MSG_KIND(op)    ((enum service_kind)((op) >> 8))
 // Flags of a message: the low byte is the asking service's kind; MSG_REPLY sends it to that kind instead of the op's.
@@ -81,8 +91,8 @@ bool reactor_turn(struct reactor *r, uint64_t wait_ns);
 int reactor_group_run(struct reactor_group *g, bool pin);
 // Runs turns of reactor `r` alone on the caller's thread until *flag is true (boot, before the other threads run).
 void reactor_run_until(struct reactor *r, const bool *flag);
-// Any thread or a signal handler: ask every service to stop, in the order NET, COORD, META, SHARD (kinds without a name
-// last), each kind on all reactors before the next; then the loops end. A service without on_stop is stopped at once.
+// Any thread or a signal handler: ask every service to stop, in the order NODE, NET, COORD and REPL, META, SHARD and RAFT,
+// SYS, each kind on all reactors before the next; then the loops end. A service without on_stop is stopped at once.
 void reactor_group_stop(struct reactor_group *g);
 void reactor_service_stopped(struct reactor *r, struct service *s);
 bool reactor_group_stopping(const struct reactor_group *g); // was asked to stop; any thread

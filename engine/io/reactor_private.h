@@ -26,7 +26,7 @@ enum reactor_phase {
 };
 
 // The order of stopping: 0 while running, then one step for each group of kinds, then the end.
-enum { STOP_RUNNING = 0, STOP_NET, STOP_COORD, STOP_META, STOP_SHARD, STOP_OTHERS, STOP_DONE };
+enum { STOP_RUNNING = 0, STOP_NODE, STOP_NET, STOP_COORD, STOP_META, STOP_SHARD, STOP_OTHERS, STOP_DONE };
 
 // One other reactor (or this one) as this reactor sees it.
 struct peer {

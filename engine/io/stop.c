@@ -4,8 +4,8 @@
 #include "engine/io/reactor_private.h"
 
 static const uint8_t kind_step[SVC_COUNT] = {
-    [SVC_NET] = STOP_NET,    [SVC_COORD] = STOP_COORD, [SVC_META] = STOP_META, [SVC_SHARD] = STOP_SHARD,
-    [SVC_SYS] = STOP_OTHERS, [5] = STOP_OTHERS,        [6] = STOP_OTHERS,      [7] = STOP_OTHERS,
+    [SVC_NET] = STOP_NET,    [SVC_COORD] = STOP_COORD, [SVC_META] = STOP_META,  [SVC_SHARD] = STOP_SHARD,
+    [SVC_SYS] = STOP_OTHERS, [SVC_REPL] = STOP_COORD,  [SVC_RAFT] = STOP_SHARD, [SVC_NODE] = STOP_NODE,
 };
 
 // Signal-safe: one write(2) for each reactor.
@@ -84,9 +84,9 @@ bool stop_turn(struct reactor *r)
             return false;
         uint32_t running = STOP_RUNNING;
         // The bells of reactor_group_stop have brought all the others here too.
-        if (__atomic_compare_exchange_n(&g->stop_step, &running, STOP_NET, false, __ATOMIC_ACQ_REL,
+        if (__atomic_compare_exchange_n(&g->stop_step, &running, STOP_NODE, false, __ATOMIC_ACQ_REL,
                                         __ATOMIC_ACQUIRE))
-            g->stop_at[STOP_NET] = io_now_ns(r->io);
+            g->stop_at[STOP_NODE] = io_now_ns(r->io);
         step = __atomic_load_n(&g->stop_step, __ATOMIC_ACQUIRE);
     }
     if (step == r->stop_seen || step == STOP_DONE)

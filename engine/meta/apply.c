@@ -12,6 +12,7 @@
 #include "proto/gen/partition_record.h"
 #include "proto/gen/producer_ids_record.h"
 #include "proto/gen/register_broker_record.h"
+#include "proto/gen/register_controller_record.h"
 #include "proto/gen/remove_topic_record.h"
 #include "proto/gen/topic_record.h"
 #include "proto/gen/unfence_broker_record.h"
@@ -55,32 +56,46 @@ static int on_remove_topic(struct apply *x, const void *msg)
     return 0;
 }
 
-static int copy_ids(struct meta *m, const int32_t *ids, int32_t n, const int32_t **out, uint32_t *out_n)
+// A null list leaves what is there. False: no memory.
+static bool copy_ids(struct meta *m, const int32_t *ids, int32_t n, const int32_t **out, uint32_t *out_n)
 {
-    int32_t *p = arena_array(&m->drafts, (size_t)SL_MAX(n, 1), sizeof(*p));
-    if (!p)
-        return -ENOMEM;
-    if (n > 0)
-        memcpy(p, ids, (size_t)n * sizeof(*p));
-    *out = p;
-    *out_n = (uint32_t)SL_MAX(n, 0);
-    return 0;
+    if (n < 0)
+        return true;
+    int32_t *p = n ? arena_array(&m->drafts, (size_t)n, sizeof(*p)) : NULL;
+    *out = p ? memcpy(p, ids, (size_t)n * sizeof(*p)) : NULL;
+    *out_n = p ? (uint32_t)n : 0;
+    return p || !n;
 }
 
-// The directory of our own replica.
-static void set_directory(const struct meta *m, struct meta_partition *p, const struct sl_uuid *dirs,
-                          int32_t n)
+// A replica whose directory the record does not name keeps the one that it had in `was`. False: no memory.
+static bool set_directories(struct meta *m, struct meta_partition *p, const struct meta_partition *was,
+                            const struct sl_uuid *named, int32_t n)
 {
-    for (uint32_t i = 0; i < p->replicas_n && (int32_t)i < n; i++)
+    struct sl_uuid *dirs = arena_zalloc(&m->drafts, p->replicas_n * sizeof(*dirs));
+    p->directories = dirs;
+    p->directory = (struct sl_uuid){0};
+    for (uint32_t i = 0; dirs && i < p->replicas_n; i++) {
+        if ((int32_t)i < n)
+            dirs[i] = named[i];
+        for (uint32_t k = 0; (int32_t)i >= n && k < was->replicas_n; k++)
+            if (was->replicas[k] == p->replicas[i])
+                dirs[i] = was->directories[k];
         if (p->replicas[i] == m->id.node_id)
             p->directory = dirs[i];
+    }
+    return dirs != NULL;
 }
 
-// Replicas elsewhere or under way are more than a snapshot could give back.
-static void note_strange(struct meta *m, const int32_t *replicas, int32_t n, bool moving)
-{
-    m->beyond_snapshots |= moving || n > 1 || (n == 1 && replicas[0] != m->id.node_id);
-}
+// The lists that PartitionRecord and PartitionChangeRecord both have, under the same names.
+#define COPY_LISTS(m, r, p, was)                                                                             \
+    (copy_ids(m, (r)->replicas, (r)->replicas_n, &(p)->replicas, &(p)->replicas_n) &&                        \
+     copy_ids(m, (r)->isr, (r)->isr_n, &(p)->isr, &(p)->isr_n) &&                                            \
+     copy_ids(m, (r)->adding_replicas, (r)->adding_replicas_n, &(p)->adding, &(p)->adding_n) &&              \
+     copy_ids(m, (r)->removing_replicas, (r)->removing_replicas_n, &(p)->removing, &(p)->removing_n) &&      \
+     copy_ids(m, (r)->eligible_leader_replicas, (r)->eligible_leader_replicas_n, &(p)->elr, &(p)->elr_n) &&  \
+     copy_ids(m, (r)->last_known_elr, (r)->last_known_elr_n, &(p)->last_known_elr,                           \
+              &(p)->last_known_elr_n) &&                                                                     \
+     set_directories(m, p, was, (r)->directories, (r)->directories_n))
 
 static int on_partition(struct apply *x, const void *msg)
 {
@@ -94,16 +109,11 @@ static int on_partition(struct apply *x, const void *msg)
         return d && r->partition_id < 0 ? broken(x, "a negative partition number") : -ENOMEM;
     struct meta_partition *p = &dp->p;
     dp->exists = true;
-    note_strange(x->m, r->replicas, r->replicas_n,
-                 r->removing_replicas_n > 0 || r->adding_replicas_n > 0 || r->leader_recovery_state != 0);
-    *p = (struct meta_partition){
-        .leader = r->leader, .leader_epoch = r->leader_epoch, .partition_epoch = r->partition_epoch};
-    p->elr = r->eligible_leader_replicas_n > 0 || r->last_known_elr_n > 0;
-    int rc = copy_ids(x->m, r->replicas, r->replicas_n, &p->replicas, &p->replicas_n);
-    if (!rc)
-        rc = copy_ids(x->m, r->isr, r->isr_n, &p->isr, &p->isr_n);
-    set_directory(x->m, p, r->directories, r->directories_n);
-    return rc;
+    *p = (struct meta_partition){.leader = r->leader,
+                                 .leader_epoch = r->leader_epoch,
+                                 .partition_epoch = r->partition_epoch,
+                                 .recovering = r->leader_recovery_state > 0};
+    return COPY_LISTS(x->m, r, p, &(struct meta_partition){0}) ? 0 : -ENOMEM;
 }
 
 // PartitionRegistration.merge: a leader that is named raises the leader epoch, even when it is the same one.
@@ -118,30 +128,22 @@ static int on_partition_change(struct apply *x, const void *msg)
     if (!dp)
         return broken(x, "a change of an unknown partition");
     struct meta_partition *p = &dp->p;
-    int rc = 0;
-    note_strange(x->m, r->replicas, r->replicas_n,
-                 r->removing_replicas_n > 0 || r->adding_replicas_n > 0 || r->leader_recovery_state > 0);
+    const struct meta_partition was = *p;
     if (r->leader != NO_LEADER_CHANGE) {
         p->leader = r->leader;
         p->leader_epoch++;
     }
     p->partition_epoch++;
-    if (r->replicas_n >= 0)
-        rc = copy_ids(x->m, r->replicas, r->replicas_n, &p->replicas, &p->replicas_n);
-    if (!rc && r->isr_n >= 0)
-        rc = copy_ids(x->m, r->isr, r->isr_n, &p->isr, &p->isr_n);
-    if (r->eligible_leader_replicas_n >= 0 || r->last_known_elr_n >= 0)
-        p->elr = r->eligible_leader_replicas_n > 0 || r->last_known_elr_n > 0;
-    if (r->directories_n >= 0)
-        set_directory(x->m, p, r->directories, r->directories_n);
-    return rc;
+    if (r->leader_recovery_state >= 0)
+        p->recovering = r->leader_recovery_state > 0;
+    return COPY_LISTS(x->m, r, p, &was) ? 0 : -ENOMEM;
 }
 
 static int clear_elr(struct meta *m, struct topic_state *t)
 {
     struct draft *d = state_draft(m, t);
     for (uint32_t i = 0; d && i < d->parts_n; i++)
-        d->parts[i].p.elr = false;
+        d->parts[i].p.elr_n = d->parts[i].p.last_known_elr_n = 0;
     return d ? 0 : -ENOMEM;
 }
 
@@ -178,30 +180,89 @@ static const char *dup_str(struct arena *a, struct kp_str s)
     return arena_strndup(a, s.n > 0 ? s.p : "", (size_t)SL_MAX(s.n, 0));
 }
 
+// A registration while it is read from its record; its memory is that of the decoded record.
+struct registration {
+    struct meta_broker b;
+    struct arena *arena;
+    struct meta_endpoint *endpoints;
+    struct meta_range *features;
+    bool whole; // there was memory for all
+};
+
+static struct registration registration_begin(struct arena *a, int32_t endpoints, int32_t features)
+{
+    struct registration g = {.arena = a};
+    g.b.endpoints = g.endpoints = arena_array(a, (size_t)SL_MAX(endpoints, 1), sizeof(*g.endpoints));
+    g.b.features = g.features = arena_array(a, (size_t)SL_MAX(features, 1), sizeof(*g.features));
+    g.whole = g.endpoints && g.features;
+    return g;
+}
+
+static void add_endpoint(struct registration *g, struct kp_str name, struct kp_str host, uint16_t port,
+                         int16_t protocol)
+{
+    struct meta_endpoint e = {dup_str(g->arena, name), dup_str(g->arena, host), port, protocol};
+    g->whole &= e.listener && e.host;
+    if (g->whole)
+        g->endpoints[g->b.endpoints_n++] = e;
+}
+
+static void add_range(struct registration *g, struct kp_str name, int16_t min, int16_t max)
+{
+    struct meta_range f = {dup_str(g->arena, name), min, max};
+    g->whole &= f.name != NULL;
+    if (g->whole)
+        g->features[g->b.features_n++] = f;
+}
+
+// What RegisterBrokerRecord and RegisterControllerRecord both have, under the same names.
+#define READ_REGISTRATION(g, r)                                                                              \
+    do {                                                                                                     \
+        (g)->b.incarnation = (r)->incarnation_id;                                                            \
+        for (int32_t i = 0; i < (r)->end_points_n; i++)                                                      \
+            add_endpoint(g, (r)->end_points[i].name, (r)->end_points[i].host, (r)->end_points[i].port,       \
+                         (r)->end_points[i].security_protocol);                                              \
+        for (int32_t i = 0; i < (r)->features_n; i++)                                                        \
+            add_range(g, (r)->features[i].name, (r)->features[i].min_supported_version,                      \
+                      (r)->features[i].max_supported_version);                                               \
+    } while (0)
+
+static void set_dirs(struct meta_broker *b, const struct sl_uuid *online, int32_t online_n,
+                     const struct sl_uuid *cordoned, int32_t cordoned_n)
+{
+    if (online_n > 0) {
+        b->dirs = online;
+        b->dirs_n = (uint32_t)online_n;
+    }
+    if (cordoned_n >= 0) {
+        b->cordoned = cordoned;
+        b->cordoned_n = (uint32_t)cordoned_n;
+        b->cordoned_known = true;
+    }
+}
+
 static int on_register_broker(struct apply *x, const void *msg)
 {
     const struct kp_register_broker_record *r = msg;
-    struct arena *a = &x->m->decode;
-    struct meta_endpoint *ep = arena_array(a, (size_t)SL_MAX(r->end_points_n, 1), sizeof(*ep));
-    struct meta_broker b = {.id = r->broker_id,
-                            .epoch = r->broker_epoch,
-                            .rack = r->rack.n < 0 ? NULL : dup_str(a, r->rack),
-                            .endpoints = ep,
-                            .endpoints_n = (uint32_t)SL_MAX(r->end_points_n, 0),
-                            .dirs = r->log_dirs,
-                            .dirs_n = (uint32_t)SL_MAX(r->log_dirs_n, 0),
-                            .fenced = r->fenced};
-    if (!ep || (r->rack.n >= 0 && !b.rack))
-        return -ENOMEM;
-    for (uint32_t i = 0; i < b.endpoints_n; i++) {
-        ep[i] = (struct meta_endpoint){.listener = dup_str(a, r->end_points[i].name),
-                                       .host = dup_str(a, r->end_points[i].host),
-                                       .port = r->end_points[i].port,
-                                       .security_protocol = r->end_points[i].security_protocol};
-        if (!ep[i].listener || !ep[i].host)
-            return -ENOMEM;
-    }
-    return state_set_broker(x->m, &b, &r->incarnation_id);
+    struct registration g = registration_begin(&x->m->decode, r->end_points_n, r->features_n);
+    READ_REGISTRATION(&g, r);
+    g.b.id = r->broker_id;
+    g.b.registered_at = x->offset;
+    g.b.epoch = r->broker_epoch;
+    g.b.rack = r->rack.n < 0 ? NULL : dup_str(g.arena, r->rack);
+    g.b.fenced = r->fenced;
+    g.b.shutting_down = r->in_controlled_shutdown;
+    set_dirs(&g.b, r->log_dirs, r->log_dirs_n, r->cordoned_log_dirs, r->cordoned_log_dirs_n);
+    return g.whole && (r->rack.n < 0 || g.b.rack) ? state_set_broker(x->m, &g.b) : -ENOMEM;
+}
+
+static int on_register_controller(struct apply *x, const void *msg)
+{
+    const struct kp_register_controller_record *r = msg;
+    struct registration g = registration_begin(&x->m->decode, r->end_points_n, r->features_n);
+    READ_REGISTRATION(&g, r);
+    g.b.id = r->controller_id;
+    return g.whole ? state_set_controller(x->m, &g.b) : -ENOMEM;
 }
 
 static int on_unregister_broker(struct apply *x, const void *msg)
@@ -235,9 +296,12 @@ static int on_registration_change(struct apply *x, const void *msg)
     struct broker_state *b = state_broker(x->m, r->broker_id);
     if (!b)
         return broken(x, "a change of an unregistered broker");
-    if (r->log_dirs_n > 0 && state_set_dirs(b, r->log_dirs, r->log_dirs_n))
-        return -ENOMEM;
-    return r->fenced == 0 ? 0 : set_fenced(x, r->broker_id, r->fenced > 0);
+    struct meta_broker changed = b->b;
+    set_dirs(&changed, r->log_dirs, r->log_dirs_n, r->cordoned_log_dirs, r->cordoned_log_dirs_n);
+    changed.shutting_down |= r->in_controlled_shutdown > 0;
+    if (r->fenced)
+        changed.fenced = r->fenced > 0;
+    return state_set_broker(x->m, &changed);
 }
 
 // ---- the rest ---------------------------------------------------------------------------------------------
@@ -303,6 +367,7 @@ typedef int (*apply_fn)(struct apply *x, const void *msg);
 static apply_fn handler(uint32_t type)
 {
     static const apply_fn table[] = {[REC_REGISTER_BROKER] = on_register_broker,
+                                     [REC_REGISTER_CONTROLLER] = on_register_controller,
                                      [REC_UNREGISTER_BROKER] = on_unregister_broker,
                                      [REC_TOPIC] = on_topic,
                                      [REC_PARTITION] = on_partition,
@@ -341,10 +406,11 @@ static int apply_one(struct apply *x, uint32_t type, uint32_t version, const uin
                          (long long)x->offset);
     apply_fn fn = handler(type);
     if (!fn) { // ACLs, credentials, tokens: kept in the log, without effect here
-        x->m->beyond_snapshots |= type != REC_NO_OP && type != REC_REGISTER_CONTROLLER;
-        return type == REC_REGISTER_CONTROLLER ? keep(x, type, version, p, n) : 0;
+        x->m->beyond_snapshots |= type != REC_NO_OP && type != REC_ZK_MIGRATION_STATE;
+        return 0;
     }
-    int rc = type == REC_REGISTER_BROKER ? keep(x, type, version, p, n) : 0;
+    int rc =
+        type == REC_REGISTER_BROKER || type == REC_REGISTER_CONTROLLER ? keep(x, type, version, p, n) : 0;
     if (rc)
         return rc;
     arena_reset(&x->m->decode);

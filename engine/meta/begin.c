@@ -244,14 +244,6 @@ int meta_append_fence(struct meta *m)
 }
 
 // ---- leading ----------------------------------------------------------------------------------------------
-static bool has(const int32_t *ids, uint32_t n, int32_t id)
-{
-    for (uint32_t i = 0; i < n; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
-
 // Ours to lead: led already, or without a leader while nobody else can have more. (A clean stop of upstream's leaves
 // the only replica of a partition as an eligible leader outside the ISR.)
 static bool may_lead(const struct meta *m, const struct meta_partition *p)
@@ -260,7 +252,7 @@ static bool may_lead(const struct meta *m, const struct meta_partition *p)
     enum meta_role role = meta_role_of(p, self);
     if (role != META_FOLLOWER)
         return role == META_LEADER;
-    return p->leader == NO_LEADER && (has(p->isr, p->isr_n, self) || p->replicas_n == 1);
+    return p->leader == NO_LEADER && (meta_ids_have(p->isr, p->isr_n, self) || p->replicas_n == 1);
 }
 
 static void add_lead(struct meta *m, struct recs *rs, const struct meta_topic *t, uint32_t i)
@@ -276,7 +268,7 @@ static void add_lead(struct meta *m, struct recs *rs, const struct meta_topic *t
         r.isr = &m->id.node_id;
         r.isr_n = 1;
     }
-    if (p->elr) {
+    if (p->elr_n || p->last_known_elr_n) {
         r.eligible_leader_replicas = r.last_known_elr = &none;
         r.eligible_leader_replicas_n = r.last_known_elr_n = 0;
     }

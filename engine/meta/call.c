@@ -57,6 +57,8 @@ void call_wait(struct meta_wait *w, uint32_t most)
 
 int16_t meta_error_of(int rc)
 {
+    if (rc == -ENOLINK)
+        return KERR_NOT_CONTROLLER;
     return rc == 0 ? KERR_NONE : rc == -ENOMEM ? KERR_UNKNOWN_SERVER_ERROR : KERR_KAFKA_STORAGE_ERROR;
 }
 

@@ -31,6 +31,13 @@ static size_t padded(size_t n)
     return SL_ALIGN_UP(n, (size_t)8);
 }
 
+static size_t partition_size(const struct meta_partition *p)
+{
+    return padded(p->replicas_n * 4u) + padded(p->isr_n * 4u) + padded(p->adding_n * 4u) +
+           padded(p->removing_n * 4u) + padded(p->elr_n * 4u) + padded(p->last_known_elr_n * 4u) +
+           p->replicas_n * sizeof(*p->directories);
+}
+
 static size_t frozen_size(const struct topic_state *t)
 {
     const struct draft *d = t->draft;
@@ -38,7 +45,7 @@ static size_t frozen_size(const struct topic_state *t)
                padded(t->name_len + 1u) + padded(d->parts_n * sizeof(struct meta_partition)) +
                padded(d->configs_n * sizeof(struct meta_config_entry));
     for (uint32_t i = 0; i < d->parts_n; i++)
-        n += padded(d->parts[i].p.replicas_n * 4u) + padded(d->parts[i].p.isr_n * 4u);
+        n += partition_size(&d->parts[i].p);
     for (uint32_t i = 0; i < d->configs_n; i++)
         n += padded(strlen(d->configs[i].key) + 1) + padded(strlen(d->configs[i].value) + 1);
     return n;
@@ -49,6 +56,19 @@ static const int32_t *take_ids(struct cursor *c, const int32_t *ids, uint32_t n)
     int32_t *p = take(c, n * 4u);
     if (n)
         memcpy(p, ids, n * 4u);
+    return p;
+}
+
+static struct meta_partition take_partition(struct cursor *c, struct meta_partition p)
+{
+    size_t dirs = p.replicas_n * sizeof(*p.directories);
+    p.replicas = take_ids(c, p.replicas, p.replicas_n);
+    p.isr = take_ids(c, p.isr, p.isr_n);
+    p.adding = take_ids(c, p.adding, p.adding_n);
+    p.removing = take_ids(c, p.removing, p.removing_n);
+    p.elr = take_ids(c, p.elr, p.elr_n);
+    p.last_known_elr = take_ids(c, p.last_known_elr, p.last_known_elr_n);
+    p.directories = dirs ? memcpy(take(c, dirs), p.directories, dirs) : NULL;
     return p;
 }
 
@@ -68,11 +88,8 @@ static struct meta_topic *freeze_topic(const struct meta *m, const struct topic_
     struct topic_config *tc = take(&c, sizeof(*tc));
     struct meta_partition *parts = take(&c, d->parts_n * sizeof(*parts));
     struct meta_config_entry *configs = take(&c, d->configs_n * sizeof(*configs));
-    for (uint32_t i = 0; i < d->parts_n; i++) {
-        parts[i] = d->parts[i].p;
-        parts[i].replicas = take_ids(&c, parts[i].replicas, parts[i].replicas_n);
-        parts[i].isr = take_ids(&c, parts[i].isr, parts[i].isr_n);
-    }
+    for (uint32_t i = 0; i < d->parts_n; i++)
+        parts[i] = take_partition(&c, d->parts[i].p);
     for (uint32_t i = 0; i < d->configs_n; i++)
         configs[i] = (struct meta_config_entry){.key = take_text(&c, d->configs[i].key),
                                                 .value = take_text(&c, d->configs[i].value)};
@@ -251,37 +268,11 @@ static const char *text(struct arena *a, const char *s)
 
 static int copy_brokers(const struct meta *m, struct image *img)
 {
-    struct arena *a = &img->arena;
-    struct meta_broker *b = arena_array(a, m->brokers_n + 1, sizeof(*b));
-    if (!b)
-        return -ENOMEM;
-    for (uint32_t i = 0; i < m->brokers_n; i++) {
-        b[i] = m->brokers[i].b;
-        struct meta_endpoint *ep = arena_array(a, b[i].endpoints_n + 1, sizeof(*ep));
-        if (!ep)
-            return -ENOMEM;
-        for (uint32_t k = 0; k < b[i].endpoints_n; k++) {
-            ep[k] = b[i].endpoints[k];
-            ep[k].listener = text(a, ep[k].listener);
-            ep[k].host = text(a, ep[k].host);
-            if (!ep[k].listener || !ep[k].host)
-                return -ENOMEM;
-        }
-        b[i].endpoints = ep;
-        struct sl_uuid *dirs = arena_array(a, b[i].dirs_n + 1, sizeof(*dirs));
-        if (!dirs)
-            return -ENOMEM;
-        if (b[i].dirs_n)
-            memcpy(dirs, b[i].dirs, b[i].dirs_n * sizeof(*dirs));
-        b[i].dirs = dirs;
-        const char *rack = text(a, b[i].rack);
-        if (b[i].rack && !rack)
-            return -ENOMEM;
-        b[i].rack = rack;
-    }
-    img->pub.brokers = b;
+    img->pub.brokers = registrations_freeze(m->brokers, m->brokers_n, &img->arena);
     img->pub.brokers_n = m->brokers_n;
-    return 0;
+    img->pub.controllers = registrations_freeze(m->controllers, m->controllers_n, &img->arena);
+    img->pub.controllers_n = m->controllers_n;
+    return img->pub.brokers && img->pub.controllers ? 0 : -ENOMEM;
 }
 
 // Finalized features, kraft.version among them as upstream shows it, sorted by name.
@@ -324,6 +315,7 @@ static int fill(struct meta *m, struct image *img)
     img->pub.cluster_id = m->id.cluster_id;
     img->pub.node_id = m->id.node_id;
     img->pub.controller_id = m->id.node_id;
+    img->pub.broker_epoch = m->broker_epoch;
     img->pub.controller_epoch = m->epoch;
     img->pub.kraft_version = m->kraft_version;
     img->pub.directory_id = m->id.directory_id;

@@ -94,6 +94,22 @@ void meta_controller_endpoint(const struct config *cfg, struct meta_endpoint *ou
     out->security_protocol = (int16_t)l[i].protocol;
 }
 
+const struct meta_endpoint *meta_find_endpoint(const struct meta_broker *b, const char *listener)
+{
+    for (uint32_t i = 0; b && i < b->endpoints_n; i++)
+        if (!strcmp(b->endpoints[i].listener, listener))
+            return &b->endpoints[i];
+    return NULL;
+}
+
+int16_t meta_feature_level(const struct meta_image *img, const char *name)
+{
+    for (uint32_t i = 0; i < img->features_n; i++)
+        if (!strcmp(img->features[i].name, name))
+            return img->features[i].level;
+    return 0;
+}
+
 // ---- directories --------------------------------------------------------------------------------------------
 bool dir_is(const struct sl_uuid *id, enum dir_reserved which)
 {

@@ -22,11 +22,22 @@ extern const struct sl_uuid meta_topic_uuid; // AAAAAAAAAAAAAAAAAAAAAQ
 
 struct meta_partition {
     int32_t leader, leader_epoch, partition_epoch;
+    bool recovering; // LeaderRecoveryState: elected uncleanly, and the leader has not reported yet
     const int32_t *replicas, *isr;
     uint32_t replicas_n, isr_n;
-    struct sl_uuid directory; // of our own replica; zero: unassigned
-    bool elr;                 // eligible leader replicas are recorded (KIP-966): taking the lead clears them
+    struct sl_uuid directory;            // of our own replica; zero: unassigned
+    const struct sl_uuid *directories;   // of each replica; zeros where no record has named them
+    const int32_t *adding, *removing;    // of a reassignment under way
+    const int32_t *elr, *last_known_elr; // eligible leader replicas (KIP-966)
+    uint32_t adding_n, removing_n, elr_n, last_known_elr_n;
 };
+static inline bool meta_ids_have(const int32_t *ids, uint32_t n, int32_t id)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (ids[i] == id)
+            return true;
+    return false;
+}
 struct meta_config_entry {
     const char *key, *value;
 };
@@ -53,15 +64,27 @@ struct meta_dir {
     bool data;         // in log.dirs: partitions are placed there; else it holds the metadata log alone
     bool online;
 };
+struct meta_range { // the levels of a feature that a node supports
+    const char *name;
+    int16_t min, max;
+};
+// A broker's registration. That of a controller has id, incarnation, endpoints and features alone.
 struct meta_broker {
     int32_t id;
-    int64_t epoch;    // offset of its RegisterBrokerRecord
+    int64_t epoch;         // offset of its RegisterBrokerRecord
+    int64_t registered_at; // and of the last one, which may have amended it
+    struct sl_uuid incarnation;
     const char *rack; // NULL: none
     const struct meta_endpoint *endpoints;
     uint32_t endpoints_n;
-    bool fenced;
+    bool fenced, shutting_down;
     const struct sl_uuid *dirs; // its directories that are online; none: it never said
     uint32_t dirs_n;
+    const struct sl_uuid *cordoned; // those that take no new partitions
+    uint32_t cordoned_n;
+    bool cordoned_known; // it has said which
+    const struct meta_range *features;
+    uint32_t features_n;
 };
 struct meta_feature {
     const char *name;
@@ -103,7 +126,12 @@ struct meta_image {
     uint64_t version; // +1 per publication
     int64_t offset;   // last metadata offset in it
     const char *cluster_id;
-    int32_t node_id, controller_id;
+    bool clustered;                 // not a lone broker: cfg_clustered
+    int32_t node_id, controller_id; // controller_id: the active one; -1: none is known
+    const char *controller_host;    // in a cluster: where that one listens
+    uint16_t controller_port;       // 0: not known
+    // Of this life's registration, once the image has it and no leadership of an earlier life. Until then -1.
+    int64_t broker_epoch;
     int32_t controller_epoch; // of the metadata log
     int16_t kraft_version;
     struct sl_uuid directory_id; // of the metadata log's directory
@@ -111,8 +139,8 @@ struct meta_image {
     uint32_t dirs_n;
     const struct meta_topic *const *topics; // sorted by name
     uint32_t topics_n;
-    const struct meta_broker *brokers;
-    uint32_t brokers_n;
+    const struct meta_broker *brokers, *controllers; // sorted by id
+    uint32_t brokers_n, controllers_n;
     const struct meta_feature *features; // finalized
     uint32_t features_n;
     int64_t features_epoch;
@@ -129,6 +157,9 @@ const struct meta_image *meta_image_get(struct reactor *r);
 const struct meta_topic *meta_find_topic(const struct meta_image *img, const char *name, size_t len);
 const struct meta_topic *meta_find_topic_id(const struct meta_image *img, const struct sl_uuid *id);
 const struct meta_broker *meta_find_broker(const struct meta_image *img, int32_t id);
+// A node's endpoint by the name of its listener; NULL: it has none, or `b` is NULL.
+const struct meta_endpoint *meta_find_endpoint(const struct meta_broker *b, const char *listener);
+int16_t meta_feature_level(const struct meta_image *img, const char *name); // 0: not finalized
 
 // What a broker is to a partition. Whoever opens, recovers or serves one asks here whether it is his.
 enum meta_role {
@@ -140,10 +171,7 @@ static inline enum meta_role meta_role_of(const struct meta_partition *p, int32_
 {
     if (p->leader == broker)
         return META_LEADER;
-    for (uint32_t i = 0; i < p->replicas_n; i++)
-        if (p->replicas[i] == broker)
-            return META_FOLLOWER;
-    return META_ABSENT;
+    return meta_ids_have(p->replicas, p->replicas_n, broker) ? META_FOLLOWER : META_ABSENT;
 }
 
 // Upstream's hasOnlineDir: what a broker's registration says of the directory of one of its replicas.
@@ -178,6 +206,22 @@ enum meta_op {
     META_UNREGISTER = MSG_OP(SVC_META, 10),       // struct meta_unregister *
     META_DIR_OFFLINE = MSG_OP(SVC_META, 11), // agent -> controller: u[0] number of the directory; answered
 };
+// In a cluster: a request to the active controller, wherever that is. It is sent again while connections break or the
+// answer says NOT_CONTROLLER at its top level, so it may be carried out twice.
+enum { META_ASK = MSG_OP(SVC_META, 100) }; // struct meta_ask *
+struct arena;
+struct meta_ask {
+    int16_t api;         // asked in the highest version that both sides know
+    const void *request; // the structs of its messages
+    void *response;
+    struct arena *arena; // where the answer lives; lent, like the rest
+    uint32_t timeout_ms; // of all tries
+    int rc;              // out: 0; -ETIMEDOUT; -ECANCELED: the node stops; -EPROTONOSUPPORT; -EINVAL
+    void *owner;
+};
+// Fiber, on any reactor. Sends META_ASK and waits; returns a->rc.
+int meta_ask_wait(struct reactor *r, struct meta_ask *a);
+
 enum meta_alter_op { META_SET, META_DELETE, META_APPEND, META_SUBTRACT }; // AlterConfigOp.OpType
 struct meta_alter_entry {
     const char *key, *value; // value NULL: null

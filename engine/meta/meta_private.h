@@ -29,6 +29,7 @@ enum meta_record {
     REC_FEATURE_LEVEL = 12,
     REC_PRODUCER_IDS = 15,
     REC_BROKER_REGISTRATION_CHANGE = 17,
+    REC_ZK_MIGRATION_STATE = 21,
     REC_BEGIN_TRANSACTION = 23,
     REC_END_TRANSACTION = 24,
     REC_ABORT_TRANSACTION = 25,
@@ -89,8 +90,8 @@ struct image {
 };
 
 struct broker_state {
-    struct meta_broker b; // strings malloc'd
-    struct sl_uuid incarnation;
+    struct meta_broker b;
+    void *memory; // all that it points to
 };
 struct named_level {
     char name[64];
@@ -188,8 +189,8 @@ struct meta {
     struct topic_table names, ids;
     const struct meta_topic **retired; // since the last image
     uint32_t retired_n, retired_cap;
-    struct broker_state *brokers;
-    uint32_t brokers_n;
+    struct broker_state *brokers, *controllers; // sorted by id
+    uint32_t brokers_n, controllers_n;
     struct named_level *features;
     uint32_t features_n;
     struct resource_state *resources;
@@ -244,7 +245,18 @@ struct meta {
     bool dirs_waiting; // it could not be appended: tried again with the reopen timer
     struct sl_uuid incarnation;
     int64_t broker_epoch;
+    // in a cluster
+    struct node *node;       // NULL: a lone broker
+    bool active;             // this node leads the quorum, and has applied the whole log
+    struct control *control; // the active controller's duties
+    bool control_due;        // the worker is to run them
 };
+
+// Whether this node may decide, and append what it decided.
+static inline bool meta_active(const struct meta *m)
+{
+    return !m->stopping && (!m->node || m->active);
+}
 
 int meta_fail(char *err, size_t cap, int rc, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 
@@ -269,14 +281,20 @@ void state_remove_topic(struct meta *m, struct topic_state *t);
 struct draft *state_draft(struct meta *m, struct topic_state *t); // NULL: no memory
 int state_set_config(struct meta *m, struct topic_state *t, struct kp_str key, struct kp_str value);
 struct draft_part *state_part(struct draft *d, int32_t partition, bool create);
-struct broker_state *state_broker(struct meta *m, int32_t id);
-int state_set_dirs(struct broker_state *b, const struct sl_uuid *dirs, int32_t n);
-int state_set_broker(struct meta *m, const struct meta_broker *b, const struct sl_uuid *incarnation);
-void state_drop_broker(struct meta *m, int32_t id);
 int state_set_feature(struct meta *m, struct kp_str name, int16_t level);
 int16_t state_feature(const struct meta *m, const char *name); // 0: not finalized
 void state_destroy(struct meta *m);
 void draft_free(struct draft *d);
+
+// ---- registrations.c --------------------------------------------------------------------------------------
+struct broker_state *state_broker(struct meta *m, int32_t id);
+// These keep a copy of `b` with all that it points to, which may be the registration that it replaces. 0 or -ENOMEM.
+int state_set_broker(struct meta *m, const struct meta_broker *b);
+int state_set_controller(struct meta *m, const struct meta_broker *b);
+void state_drop_broker(struct meta *m, int32_t id);
+void registrations_clear(struct meta *m);
+// Copies for an image; NULL: no memory.
+struct meta_broker *registrations_freeze(const struct broker_state *v, uint32_t n, struct arena *a);
 
 // ---- settings.c --------------------------------------------------------------------------------------------
 struct resource_state *settings_find(struct meta *m, int8_t type, const char *name, size_t len);
@@ -403,6 +421,8 @@ void dirs_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg
 int meta_append_fence(struct meta *m);
 
 // ---- snapshot.c: the controller's fiber, between operations ------------------------------------------------
+// The records that make the state, which the present image shows whole.
+void snapshot_records(struct meta *m, struct recs *rs);
 int snapshot_write(struct meta *m);  // 0 or -errno, logged
 void snapshot_maybe(struct meta *m); // writes one when it is due
 

@@ -7,7 +7,7 @@
 //                   RegisterBroker, Topic and Partition, Config, ClientQuota, ProducerIds
 //   control batch   SnapshotFooter
 // The file appears whole, by a rename, when it is synced. Older ones, and the log before the oldest, go as trim.c says. What the
-// state cannot give back exactly (other brokers' replicas, access control lists, credentials: a directory that
+// state cannot give back exactly (access control lists, credentials: a directory that
 // a larger cluster left) makes no snapshot: the log keeps it.
 #include "engine/meta/meta_private.h"
 
@@ -59,9 +59,13 @@ static void add_registration(struct meta *m, struct recs *rs, const struct kept_
     if (!b)
         return;
     r.fenced = b->b.fenced;
+    int16_t version = SL_MAX((int16_t)k->rec[2], version_register_broker(m));
+    r.in_controlled_shutdown = b->b.shutting_down;
     r.log_dirs = (struct sl_uuid *)b->b.dirs;
     r.log_dirs_n = (int32_t)b->b.dirs_n;
-    recs_add(rs, REC_REGISTER_BROKER, k->rec[2], &r);
+    r.cordoned_log_dirs = (struct sl_uuid *)b->b.cordoned;
+    r.cordoned_log_dirs_n = b->b.cordoned_known ? (int32_t)b->b.cordoned_n : -1;
+    recs_add(rs, REC_REGISTER_BROKER, version, &r);
 }
 
 static void add_registrations(struct meta *m, struct recs *rs)
@@ -79,9 +83,7 @@ static void add_partition(struct meta *m, struct recs *rs, const struct meta_top
 {
     const struct meta_partition *p = &t->partitions[i];
     struct kp_partition_record r;
-    struct sl_uuid dir = p->directory;
     kp_partition_record_init(&r);
-    SL_ASSERT(p->replicas_n == 1);
     r.partition_id = (int32_t)i;
     r.topic_id = t->id;
     r.replicas = (int32_t *)p->replicas;
@@ -91,9 +93,20 @@ static void add_partition(struct meta *m, struct recs *rs, const struct meta_top
     r.leader = p->leader;
     r.leader_epoch = p->leader_epoch;
     r.partition_epoch = p->partition_epoch;
+    r.leader_recovery_state = p->recovering;
+    r.adding_replicas = (int32_t *)p->adding;
+    r.adding_replicas_n = (int32_t)p->adding_n;
+    r.removing_replicas = (int32_t *)p->removing;
+    r.removing_replicas_n = (int32_t)p->removing_n;
     if (version_partition(m) >= 1) {
-        r.directories = &dir;
-        r.directories_n = 1;
+        r.directories = (struct sl_uuid *)p->directories;
+        r.directories_n = (int32_t)p->replicas_n;
+    }
+    if (version_partition(m) >= 2) {
+        r.eligible_leader_replicas = (int32_t *)p->elr;
+        r.eligible_leader_replicas_n = p->elr_n ? (int32_t)p->elr_n : -1;
+        r.last_known_elr = (int32_t *)p->last_known_elr;
+        r.last_known_elr_n = p->last_known_elr_n ? (int32_t)p->last_known_elr_n : -1;
     }
     recs_add(rs, REC_PARTITION, version_partition(m), &r);
 }
@@ -141,7 +154,7 @@ static void add_quota(struct recs *rs, const struct meta_quota *q)
     }
 }
 
-static void add_all(struct meta *m, struct recs *rs)
+void snapshot_records(struct meta *m, struct recs *rs)
 {
     add_features(m, rs);
     add_registrations(m, rs);
@@ -229,18 +242,6 @@ static int put_footer(struct file *f, int64_t now)
 }
 
 // ---- when -----------------------------------------------------------------------------------------------------------------
-static bool representable(const struct meta *m)
-{
-    const struct meta_image *img = &m->image->pub;
-    if (m->beyond_snapshots || m->in_txn || img->brokers_n != 1)
-        return false;
-    for (uint32_t i = 0; i < img->topics_n; i++)
-        for (uint32_t p = 0; p < img->topics[i]->partitions_n; p++)
-            if (img->topics[i]->partitions[p].elr || img->topics[i]->partitions[p].replicas_n != 1)
-                return false;
-    return true;
-}
-
 int snapshot_write(struct meta *m)
 {
     struct recs rs;
@@ -251,12 +252,12 @@ int snapshot_write(struct meta *m)
     SL_ASSERT(list_empty(&m->changed) && id.offset > 0);
     m->snapshot_bytes = 0;
     m->snapshot_ms = now;
-    if (!representable(m))
+    if (m->beyond_snapshots || m->in_txn)
         return 0;
     recs_init(&rs);
     sbuf_init(&f.bytes);
     snapshot_path(m, &id, path, sizeof(path));
-    add_all(m, &rs);
+    snapshot_records(m, &rs);
     int rc = put_header(&f, now);
     rc = rc ? rc : put_records(&f, &rs, now);
     rc = rc ? rc : put_footer(&f, now);

@@ -147,90 +147,6 @@ int state_set_config(struct meta *m, struct topic_state *t, struct kp_str key, s
     return 0;
 }
 
-// ---- brokers ----------------------------------------------------------------------------------------------
-static void broker_clear(struct broker_state *s)
-{
-    for (uint32_t i = 0; i < s->b.endpoints_n; i++) {
-        free((char *)s->b.endpoints[i].listener);
-        free((char *)s->b.endpoints[i].host);
-    }
-    free((void *)s->b.endpoints);
-    free((void *)s->b.dirs);
-    free((char *)s->b.rack);
-}
-
-// Takes over a copy of the directories that are online now.
-int state_set_dirs(struct broker_state *b, const struct sl_uuid *dirs, int32_t n)
-{
-    size_t count = (size_t)SL_MAX(n, 0);
-    struct sl_uuid *copy = calloc(count + 1, sizeof(*copy));
-    if (!copy)
-        return -ENOMEM;
-    if (count)
-        memcpy(copy, dirs, count * sizeof(*copy));
-    free((void *)b->b.dirs);
-    b->b.dirs = copy;
-    b->b.dirs_n = (uint32_t)count;
-    return 0;
-}
-
-struct broker_state *state_broker(struct meta *m, int32_t id)
-{
-    for (uint32_t i = 0; i < m->brokers_n; i++)
-        if (m->brokers[i].b.id == id)
-            return &m->brokers[i];
-    return NULL;
-}
-
-// Takes over a copy of b with all it points to; brokers stay sorted by id.
-int state_set_broker(struct meta *m, const struct meta_broker *b, const struct sl_uuid *incarnation)
-{
-    struct broker_state s = {.b = *b, .incarnation = *incarnation};
-    struct meta_endpoint *ep = calloc(b->endpoints_n + 1, sizeof(*ep));
-    if (!ep)
-        return -ENOMEM;
-    bool ok = true;
-    for (uint32_t i = 0; i < b->endpoints_n; i++) {
-        ep[i] = b->endpoints[i];
-        ep[i].listener = strdup(b->endpoints[i].listener);
-        ep[i].host = strdup(b->endpoints[i].host);
-        ok = ok && ep[i].listener && ep[i].host;
-    }
-    s.b.endpoints = ep;
-    s.b.dirs = NULL;
-    ok = state_set_dirs(&s, b->dirs, (int32_t)b->dirs_n) == 0 && ok;
-    s.b.rack = b->rack ? strdup(b->rack) : NULL;
-    struct broker_state *old = state_broker(m, b->id), *v = m->brokers;
-    if (!old)
-        v = realloc(m->brokers, (m->brokers_n + 1) * sizeof(*v));
-    if (!ok || (b->rack && !s.b.rack) || !v) {
-        broker_clear(&s);
-        return -ENOMEM;
-    }
-    if (old) {
-        broker_clear(old);
-        *old = s;
-        return 0;
-    }
-    m->brokers = v;
-    uint32_t i = m->brokers_n++;
-    for (; i > 0 && v[i - 1].b.id > b->id; i--)
-        v[i] = v[i - 1];
-    v[i] = s;
-    return 0;
-}
-
-void state_drop_broker(struct meta *m, int32_t id)
-{
-    struct broker_state *s = state_broker(m, id);
-    if (!s)
-        return;
-    broker_clear(s);
-    uint32_t i = (uint32_t)(s - m->brokers);
-    memmove(s, s + 1, (m->brokers_n - i - 1) * sizeof(*s));
-    m->brokers_n--;
-}
-
 // ---- features -----------------------------------------------------------------------------------------------
 int state_set_feature(struct meta *m, struct kp_str name, int16_t level)
 {
@@ -280,9 +196,7 @@ void state_destroy(struct meta *m)
         free(t->name);
         free(t);
     }
-    for (uint32_t i = 0; i < m->brokers_n; i++)
-        broker_clear(&m->brokers[i]);
-    free(m->brokers);
+    registrations_clear(m);
     free(m->features);
     free(m->reconfigured);
     settings_destroy(m);

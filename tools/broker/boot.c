@@ -243,7 +243,8 @@ static int boot(struct broker *b)
 {
     struct meta_identity id = {0};
     char err[900];
-    int rc = check_sizes(b);
+    int rc = cfg_clustered(b->cfg) ? boot_fail(b, -EINVAL, "quorums of several controllers are not served")
+                                   : check_sizes(b);
     if (!rc && !(b->limits = net_limits_create(b->cfg, err, sizeof(err))))
         return boot_fail(b, -EINVAL, "%s", err);
     if (!rc && tls_listeners_load(b->cfg, &b->tls, err, sizeof(err)))

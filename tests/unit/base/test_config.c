@@ -283,9 +283,6 @@ static void test_identity(void **state)
     assert_int_equal(BUILD(c, "node.id=8", "broker.id=9"), -EINVAL);
     assert_string_equal(err, "broker.id=9: must equal node.id=8 when both are set");
     config_free(c);
-    expect_error("process.roles=controller",
-                 "process.roles=controller: only a broker with its embedded controller "
-                 "is served: broker,controller");
 }
 
 static void test_keys_together(void **state)

@@ -154,21 +154,54 @@ static void test_quorum(void **state)
                          "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
                          "controller.listener.names=CONTROLLER",
                          "controller.quorum.bootstrap.servers=127.0.0.1:9093")));
-    REFUSED("must name this node alone, as 3@host:port", "node.id=3",
-            "controller.quorum.voters=1@localhost:9093");
-    REFUSED("must name this node alone", "controller.quorum.voters=1@localhost:9093,2@localhost:9094");
+    REFUSED("must name node.id=3", "node.id=3", "controller.quorum.voters=1@localhost:9093");
+    REFUSED("controller.listener.names=: in a cluster",
+            "controller.quorum.voters=1@localhost:9093,2@localhost:9094");
     /* One voter with our id is us, whatever others call our host. */
     config_free(ok(BUILD("controller.quorum.voters=1@kafka:9094")));
     config_free(ok(BUILD("controller.quorum.voters=1@kafka:9094", "controller.listener.names=CONTROLLER",
                          "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9094",
                          "controller.quorum.bootstrap.servers=kafka:9094")));
-    REFUSED("must name this node alone", "controller.quorum.voters=1@kafka");
-    REFUSED("must name this node alone", "controller.quorum.voters=localhost:9093");
-    REFUSED("controller.quorum.bootstrap.servers=elsewhere.example:9093",
-            "controller.quorum.bootstrap.servers=elsewhere.example:9093");
-    REFUSED("controller.quorum.bootstrap.servers=localhost:1",
-            "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
-            "controller.listener.names=CONTROLLER", "controller.quorum.bootstrap.servers=localhost:1");
+    REFUSED("must be id@host:port", "controller.quorum.voters=1@kafka");
+    REFUSED("must be id@host:port", "controller.quorum.voters=localhost:9093");
+    REFUSED("names 2 twice", "controller.quorum.voters=1@a:1,2@b:1,2@c:1");
+    REFUSED("must be host:port", "controller.quorum.bootstrap.servers=elsewhere.example");
+}
+
+#define NAMES "controller.listener.names=controller"
+#define BOTH  "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"
+
+static void expect_node(struct config *c, bool clustered, const char *host, uint16_t port)
+{
+    assert_int_equal(cfg_clustered(ok(c)), clustered);
+    assert_string_equal(cfg_controller(c)->name, "CONTROLLER");
+    assert_string_equal(cfg_controller(c)->host, host);
+    assert_int_equal(cfg_controller(c)->port, port);
+    assert_int_equal(cfg_inter_broker(c) != NULL, cfg_is_broker(c));
+    config_free(c);
+}
+
+static void test_roles(void **state)
+{
+    expect_node(BUILD(NAMES, BOTH, "controller.quorum.voters=1@a:1"), false, "a", 1);
+    expect_node(BUILD(NAMES, BOTH, "controller.quorum.voters=1@a:1", "sluice.cluster.enable=true"), true, "a",
+                1);
+    expect_node(BUILD(NAMES, BOTH, "controller.quorum.voters=2@b:2,1@a:1"), true, "a", 1);
+    expect_node(BUILD(NAMES, BOTH, "controller.quorum.bootstrap.servers=b:2"), true, "127.0.0.1", 9093);
+    expect_node(BUILD(NAMES, BOTH, "controller.quorum.bootstrap.servers=b:2",
+                      "advertised.listeners=PLAINTEXT://a:1,CONTROLLER://a:7"),
+                true, "a", 7);
+    expect_node(BUILD(NAMES, "process.roles=broker", "controller.quorum.voters=2@b:2"), true, "", 0);
+    expect_node(BUILD(NAMES, "process.roles=controller", "listeners=CONTROLLER://:9093",
+                      "inter.broker.listener.name=INSIDE", "controller.quorum.voters=1@a:1"),
+                true, "a", 1);
+    REFUSED("must say where the controllers are", NAMES, "process.roles=broker");
+    REFUSED("must not name node.id=1", NAMES, "process.roles=broker", "controller.quorum.voters=1@a:1");
+    REFUSED("none may be in controller.listener.names", NAMES, BOTH, "process.roles=broker");
+    REFUSED("all must be in controller.listener.names", NAMES, BOTH, "process.roles=controller");
+    REFUSED("a controller must have CONTROLLER", NAMES, "controller.quorum.voters=1@a:1,2@b:2");
+    REFUSED("none is called PLAINTEXT", NAMES, "process.roles=broker", "controller.quorum.voters=2@b:2",
+            "listeners=A://a:1", "listener.security.protocol.map=A:PLAINTEXT,CONTROLLER:PLAINTEXT");
 }
 
 int main(void)
@@ -181,6 +214,7 @@ int main(void)
         cmocka_unit_test(test_every_address_is_advertised_by_name),
         cmocka_unit_test(test_refused_advertised),
         cmocka_unit_test(test_quorum),
+        cmocka_unit_test(test_roles),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

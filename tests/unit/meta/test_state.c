@@ -78,7 +78,7 @@ static int add_part(uint64_t id, int32_t p, int32_t leader)
     struct meta_endpoint none = {0};
     b.endpoints = &none;
     if (!state_broker(m, leader))
-        state_set_broker(m, &b, &t);
+        state_set_broker(m, &b);
     self = leader;
     recs_init(&rs);
     recs_add_partition(m, &rs, &t, p, &self, 1);

@@ -1,0 +1,132 @@
+// Registrations of brokers and controllers, in the state and in images. Each lies in one piece of memory with all that
+// it points to, and a change replaces it whole.
+#include "engine/meta/meta_private.h"
+
+#include <stdlib.h>
+
+// Without memory it only counts.
+struct packing {
+    char *memory;
+    size_t used;
+};
+
+static void *put(struct packing *k, const void *p, size_t n)
+{
+    char *at = k->memory ? k->memory + k->used : NULL;
+    k->used += SL_ALIGN_UP(n, (size_t)8);
+    return at && n ? memcpy(at, p, n) : at;
+}
+
+static const char *put_text(struct packing *k, const char *s)
+{
+    return s ? put(k, s, strlen(s) + 1) : NULL;
+}
+
+static struct meta_broker pack(struct packing *k, const struct meta_broker *from)
+{
+    struct meta_broker b = *from;
+    struct meta_endpoint *endpoints = put(k, b.endpoints, b.endpoints_n * sizeof(*endpoints));
+    struct meta_range *features = put(k, b.features, b.features_n * sizeof(*features));
+    for (uint32_t i = 0; i < b.endpoints_n; i++) {
+        struct meta_endpoint e = b.endpoints[i];
+        e.listener = put_text(k, e.listener);
+        e.host = put_text(k, e.host);
+        if (endpoints)
+            endpoints[i] = e;
+    }
+    for (uint32_t i = 0; i < b.features_n; i++) {
+        const char *name = put_text(k, b.features[i].name);
+        if (features)
+            features[i].name = name;
+    }
+    b.endpoints = endpoints;
+    b.features = features;
+    b.dirs = put(k, b.dirs, b.dirs_n * sizeof(*b.dirs));
+    b.cordoned = put(k, b.cordoned, b.cordoned_n * sizeof(*b.cordoned));
+    b.rack = put_text(k, b.rack);
+    return b;
+}
+
+static size_t packed_size(const struct meta_broker *b)
+{
+    struct packing k = {0};
+    pack(&k, b);
+    return k.used + 1;
+}
+
+static int set(struct broker_state **all, uint32_t *n, const struct meta_broker *b)
+{
+    struct packing k = {.memory = malloc(packed_size(b))};
+    if (!k.memory)
+        return -ENOMEM;
+    struct broker_state s = {.b = pack(&k, b), .memory = k.memory}, *v = *all;
+    uint32_t i = 0;
+    while (i < *n && v[i].b.id < s.b.id)
+        i++;
+    if (i < *n && v[i].b.id == s.b.id) {
+        free(v[i].memory);
+        v[i] = s;
+        return 0;
+    }
+    v = realloc(v, (*n + 1) * sizeof(*v));
+    if (!v) {
+        free(s.memory);
+        return -ENOMEM;
+    }
+    memmove(&v[i + 1], &v[i], (*n - i) * sizeof(*v));
+    v[i] = s;
+    *all = v;
+    ++*n;
+    return 0;
+}
+
+int state_set_broker(struct meta *m, const struct meta_broker *b)
+{
+    return set(&m->brokers, &m->brokers_n, b);
+}
+
+int state_set_controller(struct meta *m, const struct meta_broker *b)
+{
+    return set(&m->controllers, &m->controllers_n, b);
+}
+
+struct broker_state *state_broker(struct meta *m, int32_t id)
+{
+    for (uint32_t i = 0; i < m->brokers_n; i++)
+        if (m->brokers[i].b.id == id)
+            return &m->brokers[i];
+    return NULL;
+}
+
+void state_drop_broker(struct meta *m, int32_t id)
+{
+    struct broker_state *s = state_broker(m, id);
+    if (!s)
+        return;
+    free(s->memory);
+    m->brokers_n--;
+    memmove(s, s + 1, (size_t)(m->brokers + m->brokers_n - s) * sizeof(*s));
+}
+
+void registrations_clear(struct meta *m)
+{
+    while (m->brokers_n)
+        free(m->brokers[--m->brokers_n].memory);
+    while (m->controllers_n)
+        free(m->controllers[--m->controllers_n].memory);
+    free(m->brokers);
+    free(m->controllers);
+    m->brokers = m->controllers = NULL;
+}
+
+struct meta_broker *registrations_freeze(const struct broker_state *v, uint32_t n, struct arena *a)
+{
+    struct meta_broker *out = arena_array(a, n + 1, sizeof(*out));
+    for (uint32_t i = 0; out && i < n; i++) {
+        struct packing k = {.memory = arena_alloc(a, packed_size(&v[i].b))};
+        if (!k.memory)
+            return NULL;
+        out[i] = pack(&k, &v[i].b);
+    }
+    return out;
+}
