@@ -1,11 +1,14 @@
 // See group.h: the table of groups, and requests to the kinds.
 #include "engine/coord/groups/group.h"
+#include "engine/coord/modern/hash.h"
 #include "engine/coord/modern/modern.h"
 
 #include "engine/base/log.h"
 #include "proto/gen/join_group_request.h"
 #include "proto/gen/keys.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -158,6 +161,61 @@ struct kp_str req_str(struct coord_req *q, struct kp_str s)
     return (struct kp_str){(const char *)b.p, s.n};
 }
 
+void req_fail(struct groups *gs, struct coord_req *q, int16_t error, const char *format, ...)
+{
+    enum { TEXT_MAX = 512 };
+    char *text = req_zalloc(q, TEXT_MAX);
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(text, TEXT_MAX, format, ap);
+    va_end(ap);
+    q->message = text;
+    q->out = NULL;
+    coord_answer_error(gs->x, q, error);
+}
+
+bool group_text_blank(struct kp_str s)
+{
+    for (int32_t i = 0; i < s.n; i++)
+        if ((unsigned char)s.p[i] > ' ')
+            return false;
+    return s.n >= 0;
+}
+
+const struct config *groups_config(const struct groups_env *env)
+{
+    const struct config *now = env->topics->config ? env->topics->config(env->r) : NULL;
+    return now ? now : env->set.cfg;
+}
+
+// What can be set was checked when it was (config_resource_check).
+int32_t group_setting(const struct groups_env *env, const char *group, const char *key, enum cfg_key fallback)
+{
+    const char *text = env->topics->group_config ? env->topics->group_config(env->r, group, key) : NULL;
+    char *rest = NULL;
+    long long v = text ? strtoll(text, &rest, 10) : 0;
+    bool good = text && rest != text && !*rest && v >= 0 && v <= INT32_MAX;
+    return (int32_t)(good ? v : cfg_int(groups_config(env), fallback));
+}
+
+uint64_t groups_hash_topics(const struct groups_env *env, const struct kp_str *sorted, uint32_t n)
+{
+    struct arena a;
+    uint32_t found = 0;
+    arena_init(&a, 0);
+    uint64_t *hashes = arena_array(&a, (size_t)n + 1, sizeof(*hashes));
+    for (uint32_t i = 0; i < n; i++) {
+        struct coord_topic t;
+        if (!env->topics->by_name(env->r, sorted[i].p, (size_t)sorted[i].n, &t))
+            continue;
+        if (!hashes || cg_topic_hash(&t.id, sorted[i], t.partitions, NULL, &a, &hashes[found++]))
+            sl_panic("coordinator: out of memory for the hash of topic %s", t.name);
+    }
+    uint64_t hash = cg_group_hash(hashes, found);
+    arena_free(&a);
+    return hash;
+}
+
 // ---- the classic protocol, to whatever kind the group is -------------------------------------------------------------------
 static bool join_texts_ok(const struct kp_join_group_request *m)
 {
@@ -174,6 +232,8 @@ void groups_join(struct groups *gs, struct coord_req *q)
     struct group *g = groups_find(gs, q->group);
     if (!join_texts_ok(q->in))
         coord_answer_error(gs->x, q, KERR_INVALID_REQUEST);
+    else if (g && !group_rules(g)->join)
+        coord_answer_error(gs->x, q, KERR_INCONSISTENT_GROUP_PROTOCOL);
     else if (g)
         group_rules(g)->join(gs, g, q);
     else
@@ -183,7 +243,7 @@ void groups_join(struct groups *gs, struct coord_req *q)
 void groups_sync(struct groups *gs, struct coord_req *q)
 {
     struct group *g = groups_find(gs, q->group);
-    if (!g || group_rules(g)->is_empty(g))
+    if (!g || !group_rules(g)->sync || group_rules(g)->is_empty(g))
         coord_answer_error(gs->x, q, KERR_UNKNOWN_MEMBER_ID);
     else
         group_rules(g)->sync(gs, g, q);
@@ -192,7 +252,7 @@ void groups_sync(struct groups *gs, struct coord_req *q)
 void groups_heartbeat(struct groups *gs, struct coord_req *q)
 {
     struct group *g = groups_find(gs, q->group);
-    if (!g)
+    if (!g || !group_rules(g)->heartbeat)
         coord_answer_error(gs->x, q, KERR_UNKNOWN_MEMBER_ID);
     else
         group_rules(g)->heartbeat(gs, g, q);
@@ -201,7 +261,7 @@ void groups_heartbeat(struct groups *gs, struct coord_req *q)
 void groups_leave(struct groups *gs, struct coord_req *q)
 {
     struct group *g = groups_find(gs, q->group);
-    if (!g)
+    if (!g || !group_rules(g)->leave)
         coord_answer_error(gs->x, q, KERR_UNKNOWN_MEMBER_ID);
     else
         group_rules(g)->leave(gs, g, q);

@@ -63,7 +63,7 @@ enum group_expiry {
     GROUP_EXPIRY_STATE,  // by `since`, or by the time of their commit when since < 0
 };
 
-// Functions get the group; its state is g->state. None may be NULL.
+// Functions get the group; its state is g->state. Only those may be NULL that say so.
 struct group_type {
     enum group_kind kind;
     const char *name;                                      // as ListGroups has it: "Classic", "Consumer"
@@ -86,7 +86,11 @@ struct group_type {
     void (*loaded)(struct groups *gs, struct group *g);     // after a load: arms timers; may emit
     void (*let_go)(struct groups *gs, struct group *g, int16_t error); // answers what is parked
     void (*destroy)(struct groups *gs, struct group *g);               // cancels timers, frees the state
-    // The classic protocol, sent to a group of this kind (a consumer group may have classic members).
+    // The metadata changed; may emit (the operation is split), and does not remove the group. May be NULL.
+    void (*image)(struct groups *gs, struct group *g);
+    bool stays; // an empty group without offsets does not expire
+    // The classic protocol, sent to a group of this kind (a consumer group may have classic members). NULL: a join is answered
+    // INCONSISTENT_GROUP_PROTOCOL, the others UNKNOWN_MEMBER_ID.
     void (*join)(struct groups *gs, struct group *g, struct coord_req *q);
     void (*sync)(struct groups *gs, struct group *g, struct coord_req *q);
     void (*heartbeat)(struct groups *gs, struct group *g, struct coord_req *q);
@@ -170,6 +174,18 @@ bool groups_full(const struct groups *gs, bool known);
 struct kp_str req_str(struct coord_req *q, struct kp_str s);
 struct kp_bytes req_bytes(struct coord_req *q, struct kp_bytes b);
 void *req_zalloc(struct coord_req *q, size_t n);
+// Answers with an error and a text for it, cut at 511 bytes.
+void req_fail(struct groups *gs, struct coord_req *q, int16_t error, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+// The configuration in force, for this turn.
+const struct config *groups_config(const struct groups_env *env);
+// The number that a group has set under `key` ("share.session.timeout.ms"), else the broker's under `fallback`.
+int32_t group_setting(const struct groups_env *env, const char *group, const char *key,
+                      enum cfg_key fallback);
+// Upstream's hash (modern/hash.h) over those of the topics that exist; their names are sorted.
+uint64_t groups_hash_topics(const struct groups_env *env, const struct kp_str *sorted, uint32_t n);
+// Whether a text is empty or all white space; null is not.
+bool group_text_blank(struct kp_str s);
 // A malloc'd copy, terminated; NULL for null. Panics.
 char *group_strdup(struct kp_str s);
 // Whether a text has no zero byte: ids are kept terminated. One that has is refused in a request, and passed over in a log.

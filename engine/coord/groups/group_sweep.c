@@ -85,7 +85,7 @@ static void expire_group(struct groups *gs, struct group *g)
     }
     if (g->offsets.topics)
         return;
-    if (rules->is_empty(g))
+    if (rules->is_empty(g) && !rules->stays)
         groups_drop(gs, g);
 }
 
@@ -164,4 +164,7 @@ void groups_image(void *co)
         topic_deleted(gs, kp_str_of(name), &was);
         free(name);
     }
+    for (struct group *g = gs->table; g; g = g->hh.next)
+        if (g->type && g->type->image)
+            g->type->image(gs, g);
 }

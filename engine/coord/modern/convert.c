@@ -110,7 +110,7 @@ static void emit_upgraded(struct cg_op *op, const struct classic *c, const struc
             names[names_n++] = v[i].meta.topics[k];
     for (uint32_t i = 0; i < n; i++)
         cg_emit_member(op, &v[i]);
-    cg_emit_epoch(op, c->generation, cg_hash_names(op, names, cg_str_sort(names, names_n)));
+    cg_emit_epoch(op, c->generation, groups_hash_topics(op->gs->env, names, cg_str_sort(names, names_n)));
     for (uint32_t i = 0; i < n; i++)
         cg_emit_target(op, v[i].id, &v[i].at.assigned);
     cg_emit_target_epoch(op, c->generation, 0);

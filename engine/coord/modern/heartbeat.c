@@ -13,14 +13,6 @@ typedef struct kp_consumer_group_heartbeat_request request;
 typedef struct kp_consumer_group_heartbeat_response response;
 
 // ---- checks that need no group ---------------------------------------------------------------------------------------
-static bool blank(struct kp_str s)
-{
-    for (int32_t i = 0; i < s.n; i++)
-        if ((unsigned char)s.p[i] > ' ')
-            return false;
-    return s.n >= 0;
-}
-
 static bool texts_ok(const request *m)
 {
     return group_text_ok(m->member_id) && group_text_ok(m->instance_id) && group_text_ok(m->rack_id) &&
@@ -64,13 +56,13 @@ static void check_request(struct cg_op *op, const request *m, int16_t version)
     bool needs_id = version >= MEMBER_ID_SINCE || m->member_epoch > 0 || m->member_epoch == CG_LEAVE_EPOCH;
     if (!texts_ok(m))
         cg_op_fail(op, KERR_INVALID_REQUEST, "A text of the request has a zero byte.");
-    else if (needs_id && blank(m->member_id))
+    else if (needs_id && group_text_blank(m->member_id))
         cg_op_fail(op, KERR_INVALID_REQUEST, "MemberId can't be empty.");
-    else if (blank(m->group_id))
+    else if (group_text_blank(m->group_id))
         cg_op_fail(op, KERR_INVALID_REQUEST, "GroupId can't be empty.");
-    else if (blank(m->instance_id))
+    else if (group_text_blank(m->instance_id))
         cg_op_fail(op, KERR_INVALID_REQUEST, "InstanceId can't be empty.");
-    else if (blank(m->rack_id))
+    else if (group_text_blank(m->rack_id))
         cg_op_fail(op, KERR_INVALID_REQUEST, "RackId can't be empty.");
     else if (m->member_epoch == 0)
         check_join(op, m);
@@ -91,13 +83,13 @@ static void no_group(struct cg_op *op, bool of_other_kind)
         cg_op_fail(op, KERR_GROUP_ID_NOT_FOUND, "Consumer group %.*s not found.", op->group.n, op->group.p);
 }
 
-// A group of another kind becomes a consumer group if it is empty, or by an upgrade.
+// A classic group becomes a consumer group if it is empty, or by an upgrade.
 static void check_group(struct cg_op *op, bool join)
 {
     struct group *g = groups_find(op->gs, op->group);
     if (g && cg_of(g))
         return;
-    if (!join) {
+    if (!join || (g && group_kind(g) > GROUP_CONSUMER)) {
         no_group(op, g != NULL && g->type != NULL);
         return;
     }

@@ -93,8 +93,6 @@ struct cg_after {
     bool homogeneous;
 };
 void cg_subscriptions_after(struct cg_op *op, const struct cg_change *change, struct cg_after *out);
-// The hash over these names, which are sorted.
-uint64_t cg_hash_names(struct cg_op *op, const struct kp_str *sorted, uint32_t n);
 // Topics of a member that exist: their ids, ascending.
 bool cg_member_subscribes(const struct cg *c, const struct cg_meta *m, struct kp_str topic);
 

@@ -160,7 +160,7 @@ static uint64_t hash_after(struct cg_op *op, const struct cg_search *s)
             names[n++] = topics[i];
     }
     SL_ASSERT(n <= room);
-    return cg_hash_names(op, names, cg_str_sort(names, n));
+    return groups_hash_topics(op->gs->env, names, cg_str_sort(names, n));
 }
 
 static void record_found(struct cg_op *op, const struct cg_search *s)

@@ -24,22 +24,6 @@ static void *scratch(struct cg_op *op, size_t n)
 }
 
 // ---- hashes ----------------------------------------------------------------------------------------------------------
-uint64_t cg_hash_names(struct cg_op *op, const struct kp_str *sorted, uint32_t n)
-{
-    const struct groups_env *env = op->gs->env;
-    uint64_t *hashes = scratch(op, n * sizeof(*hashes));
-    uint32_t found = 0;
-    for (uint32_t i = 0; i < n; i++) {
-        struct coord_topic t;
-        if (!env->topics->by_name(env->r, sorted[i].p, (size_t)sorted[i].n, &t))
-            continue;
-        if (cg_topic_hash(&t.id, sorted[i], t.partitions, NULL, &op->a, &hashes[found]))
-            sl_panic("coordinator: out of memory for the hash of topic %s", t.name);
-        found++;
-    }
-    return cg_group_hash(hashes, found);
-}
-
 // ---- the change ------------------------------------------------------------------------------------------------------
 static const struct cg_meta *meta_or_none(const struct cg_meta *m)
 {
@@ -126,7 +110,7 @@ void cg_subscriptions_after(struct cg_op *op, const struct cg_change *change, st
     scan_use(&s, u);
     scan_new_names(&s);
     s.names_n = cg_str_sort(s.names, s.names_n);
-    out->hash = cg_hash_names(op, s.names, s.names_n);
+    out->hash = groups_hash_topics(op->gs->env, s.names, s.names_n);
     out->homogeneous = s.homogeneous;
 }
 
