@@ -8,12 +8,13 @@ order, and the group's offsets say the same. Nothing is left undecided.
 import threading
 import time
 
-from lib import drivers, wire
+from lib import batch, drivers, wire
 from lib.results import check, same
 from lib.wait import wait_until
 
 PARTS = 3
-CLIENTS = {"confluent": "transactions", "kafka-python": "kafka-python", "kafkajs": "kafkajs", "java": "java"}
+CLIENTS = {"confluent": "transactions", "kafka-python": "kafka-python", "kafkajs": "kafkajs", "java": "java", "franz-go": "franz-go"}
+SOURCE = "numbers"  # franz-go copies them from this topic
 
 
 def topic_of(kind):
@@ -34,6 +35,7 @@ def counted(ctx, broker, kind, upto, found):
             upto=upto,
             seconds=120 if ctx.upstream else 60,
             timeout=160 if ctx.upstream else 90,
+            **({"source": SOURCE} if kind == "franz-go" else {}),
         )["restarts"]
     except Exception as e:  # pylint: disable=broad-except
         found[kind] = e
@@ -50,7 +52,8 @@ def verify(ctx, broker, kind, upto, restarts):
         for p in range(PARTS):
             seen = reader.call("numbers", bootstrap=broker.bootstrap, topic=topic, partition=p)["numbers"]
             same(list(range(upto)), seen, f"committed records of {topic}-{p}")
-        offsets = reader.call("offsets", bootstrap=broker.bootstrap, topic=topic, group=f"group-{kind}", partitions=PARTS)
+        counted_in = SOURCE if kind == "franz-go" else topic
+        offsets = reader.call("offsets", bootstrap=broker.bootstrap, topic=counted_in, group=f"group-{kind}", partitions=PARTS)
         same([upto] * PARTS, offsets["offsets"], "committed offsets")
     finally:
         reader.close()
@@ -68,18 +71,23 @@ def decided(c, kind):
 def run(ctx):
     upto = 2000 if ctx.long else 300
     broker = ctx.broker({"group.initial.rebalance.delay.ms": 0})
+    kinds = [k for k in CLIENTS if k != "franz-go" or drivers.have_franz(ctx)]
     with wire.Connection(broker.host, broker.port) as c:
-        for kind in CLIENTS:
+        same(0, c.create_topic(SOURCE, PARTS), "error of CreateTopics")
+        c.wait_for_leaders(SOURCE, PARTS)
+        for p in range(PARTS):
+            same(0, c.produce(SOURCE, p, batch.encode([b"%d" % n for n in range(upto)])).error, "error of Produce")
+        for kind in kinds:
             same(0, c.create_topic(topic_of(kind), PARTS), "error of CreateTopics")
             c.wait_for_leaders(topic_of(kind), PARTS)
     found = {}
-    threads = [threading.Thread(target=counted, args=(ctx, broker, kind, upto, found)) for kind in CLIENTS]
+    threads = [threading.Thread(target=counted, args=(ctx, broker, kind, upto, found)) for kind in kinds]
     for t in threads:
         t.start()
 
     def begun():
         with wire.Connection(broker.host, broker.port) as c:
-            return sum(c.list_offset(f"counts-{k}", 0, wire.LATEST)[2] > upto // 8 for k in CLIENTS) >= 3
+            return sum(c.list_offset(f"counts-{k}", 0, wire.LATEST)[2] > upto // 8 for k in kinds) >= len(kinds) - 1
 
     wait_until(begun, 40, "clients to count", step=0.05)
     broker.kill()
@@ -89,14 +97,14 @@ def run(ctx):
     broker.start()
     for t in threads:
         t.join()
-    for kind in CLIENTS:
+    for kind in kinds:
         ctx.results.run(
             f"exactly-once/{kind}", lambda kind=kind: verify(ctx, broker, kind, upto, found[kind]), ctx.logs
         )
     with wire.Connection(broker.host, broker.port) as c:
         ctx.results.run(
             "exactly-once/all-decided",
-            lambda: check(all(decided(c, k) for k in CLIENTS), "an open transaction is left"),
+            lambda: check(all(decided(c, k) for k in kinds), "an open transaction is left"),
             ctx.logs,
         )
     ctx.results.run("exactly-once/clean-stop", broker.stop, ctx.logs)

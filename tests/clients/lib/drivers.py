@@ -103,10 +103,26 @@ def native(deps, log_path):
     return Driver("kafka-javascript", ["node", str(HERE / "node" / "native.js"), str(deps / "native")], log_path)
 
 
+def install(deps, part):
+    """A part of the installation that only some cases need."""
+    subprocess.run([str(HERE / "setup"), str(deps), part], check=True)
+
+
+def have_franz(ctx):
+    """Builds franz-go's driver if need be; says why where it cannot."""
+    install(ctx.deps, "franz")
+    note = ctx.deps / "franz" / "missing"
+    if note.exists():
+        ctx.results.say(f"      franz-go is skipped: {note.read_text().strip()}")
+    return not note.exists()
+
+
 def of_kind(kind, deps, log_path, heap="192m"):
     """The driver of a client by the name that the tests give it."""
     if kind == "java":
         return java(deps, log_path, heap=heap)
+    if kind == "franz-go":
+        return Driver(kind, [str(deps / "franz" / "driver")], log_path)
     if kind == "kafkajs":
         return node(deps, log_path)
     if kind == "kafka-javascript":
