@@ -16,15 +16,15 @@
     X(MIN_INSYNC_REPLICAS, "min.insync.replicas", INT, "1", AT_LEAST(1), HIGH, CLUSTER_WIDE, USED, \
       0, "Replicas that must hold a record before acks=all is answered; topics override it.") \
     X(UNCLEAN_LEADER_ELECTION_ENABLE, "unclean.leader.election.enable", BOOLEAN, "false", ANY, HIGH, \
-      CLUSTER_WIDE, ACCEPTED, 0, \
-      "Whether a replica that is behind may lead; with one replica there is no choice.") \
+      CLUSTER_WIDE, USED, 0, \
+      "Whether a replica that may lack records leads when no other can.") \
     X(UNCLEAN_LEADER_ELECTION_INTERVAL_MS, "unclean.leader.election.interval.ms", LONG, "300000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, INTERNAL, "Interval of the unclean election check.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, INTERNAL, "Interval of the unclean election check.") \
     X(AUTO_LEADER_REBALANCE_ENABLE, "auto.leader.rebalance.enable", BOOLEAN, "true", ANY, HIGH, \
-      READ_ONLY, ACCEPTED, 0, \
-      "Whether leadership returns to preferred replicas; with one node it never left.") \
+      READ_ONLY, USED, 0, \
+      "Whether leadership returns to preferred replicas.") \
     X(LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS, "leader.imbalance.check.interval.seconds", LONG, \
-      "300", AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "Interval of the leader balance check.") \
+      "300", AT_LEAST(1), HIGH, READ_ONLY, USED, 0, "Interval of the leader balance check.") \
     X(CREATE_TOPIC_POLICY_CLASS_NAME, "create.topic.policy.class.name", CLASS, NULL, ANY, LOW, \
       READ_ONLY, ACCEPTED, 0, "Java class that judges topic creations; there is no JVM here.") \
     X(ALTER_CONFIG_POLICY_CLASS_NAME, "alter.config.policy.class.name", CLASS, NULL, ANY, LOW, \

@@ -173,7 +173,7 @@
     X(BROKER_HEARTBEAT_INTERVAL_MS, "broker.heartbeat.interval.ms", INT, "2000", ANY, MEDIUM, \
       READ_ONLY, ACCEPTED, 0, "Interval of heartbeats to the controller.") \
     X(BROKER_SESSION_TIMEOUT_MS, "broker.session.timeout.ms", INT, "9000", ANY, MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Silence after which the controller fences a broker; the embedded one needs none.") \
+      USED, 0, "Silence after which the controller fences a broker.") \
     X(INITIAL_BROKER_REGISTRATION_TIMEOUT_MS, "initial.broker.registration.timeout.ms", INT, \
       "60000", ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, "How long registration with the controller may take.") \
     X(METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS, \

@@ -112,8 +112,8 @@
       SYNONYMS({CFG_LOG_ROLL_MS, 1}, {CFG_LOG_ROLL_HOURS, 3600000}), \
       "Age at which the active segment is closed.") \
     X(UNCLEAN_LEADER_ELECTION_ENABLE, "unclean.leader.election.enable", BOOLEAN, "false", ANY, \
-      ACCEPTED, 0, FLAG(unclean_leader_election_enable), SYNONYM(UNCLEAN_LEADER_ELECTION_ENABLE), \
-      "Whether a replica that is behind may lead; with one replica there is no choice.") \
+      USED, 0, FLAG(unclean_leader_election_enable), SYNONYM(UNCLEAN_LEADER_ELECTION_ENABLE), \
+      "Whether a replica that may lack records leads when no other can.") \
     X(WRITE_CACHING, "write.caching", BOOLEAN, "false", ANY, USED, 0, FLAG(write_caching), \
       SYNONYM(WRITE_CACHING_DEFAULT), \
       "Whether records are acknowledged before they are on disk; a crash may then lose them. Without effect on " \

@@ -7,6 +7,9 @@
 // acknowledgement.
 #include "engine/meta/meta_private.h"
 
+#include "engine/meta/control/control.h"
+#include "proto/gen/keys.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -114,6 +117,15 @@ static void run_job(struct meta *m, struct meta_job *j)
     case META_UNREGISTER:
         op_unregister_broker(m, j->req);
         break;
+    case META_CONTROL:
+        op_control(m, j->req);
+        break;
+    case META_APPLIED:
+        *(int64_t *)j->req = m->next_offset;
+        break;
+    case META_BROKER_LEFT:
+        control_broker_left(m, *(int32_t *)j->req);
+        break;
     default:
         SL_ASSERT(!"an operation of the controller");
     }
@@ -128,6 +140,8 @@ static void worker(void *arg)
     for (;;) {
         if (m->dirs_due && !m->dirs_waiting)
             dirs_offline(m);
+        else if (m->control_due)
+            control_work(m);
         else if ((n = list_pop_front(&m->jobs)))
             run_job(m, list_entry(n, struct meta_job, node));
         else if (m->reopen_due)
@@ -143,12 +157,26 @@ static void worker(void *arg)
 
 void meta_work(struct meta *m)
 {
-    bool due = m->reopen_due || m->trim_due || (m->dirs_due && !m->dirs_waiting);
+    bool due = m->control_due || m->reopen_due || m->trim_due || (m->dirs_due && !m->dirs_waiting);
     if (m->working || !m->begun || (list_empty(&m->jobs) && !due))
         return;
     m->working = true;
     if (!fiber_spawn(m->r, worker, m, 0))
         sl_panic("meta: out of memory for a fiber");
+}
+
+static bool is_heartbeat(const struct meta_job *j)
+{
+    return j->op == META_CONTROL && ((const struct meta_control *)j->req)->api == KEY_BROKER_HEARTBEAT;
+}
+
+// Heartbeats pass all but each other: a long queue must not end sessions.
+static struct list_node *place_in_queue(struct meta *m, const struct meta_job *j)
+{
+    struct list_node *at = is_heartbeat(j) ? m->jobs.next : &m->jobs;
+    while (at != &m->jobs && is_heartbeat(list_entry(at, struct meta_job, node)))
+        at = at->next;
+    return at;
 }
 
 static void enqueue(struct meta *m, uint32_t from, const struct spsc_msg *msg)
@@ -161,7 +189,7 @@ static void enqueue(struct meta *m, uint32_t from, const struct spsc_msg *msg)
                            .from = from,
                            .req = (void *)(uintptr_t)msg->u[0]};
     list_init(&j->node);
-    list_push_back(&m->jobs, &j->node);
+    list_insert_before(place_in_queue(m, j), &j->node);
     meta_work(m);
 }
 

@@ -63,7 +63,16 @@ static int16_t check_length(struct meta_alter_resource *r)
     return KERR_NONE;
 }
 
-static int16_t check_broker_name(const struct meta *m, struct meta_alter_resource *r)
+static bool is_node(const struct meta *m, int32_t id)
+{
+    for (uint32_t i = 0; i < m->controllers_n; i++)
+        if (m->controllers[i].b.id == id)
+            return true;
+    return meta_find_broker(&m->image->pub, id) != NULL;
+}
+
+// `own`: the name must be this node's.
+static int16_t check_broker_name(const struct meta *m, struct meta_alter_resource *r, bool own)
 {
     char *end;
     if (!r->name[0])
@@ -72,17 +81,19 @@ static int16_t check_broker_name(const struct meta *m, struct meta_alter_resourc
     long id = strtol(r->name, &end, 10);
     if (end == r->name || *end || errno || id < INT32_MIN || id > INT32_MAX)
         return refuse(r, KERR_INVALID_REQUEST, "Node id must be an integer, but it is: %s", r->name);
-    if (id != m->id.node_id)
+    if (!own && !is_node(m, (int32_t)id))
+        return refuse(r, KERR_BROKER_ID_NOT_REGISTERED, "No node with id %ld found.", id);
+    if (own && id != m->id.node_id)
         return refuse(r, KERR_INVALID_REQUEST, "Unexpected broker id, expected %d, but received %s",
                       m->id.node_id, r->name);
     return check_length(r);
 }
 
-static int16_t check_kind(const struct meta *m, struct meta_alter_resource *r)
+static int16_t check_kind(const struct meta *m, struct meta_alter_resource *r, bool own)
 {
     switch (r->type) {
     case META_RES_BROKER:
-        return check_broker_name(m, r);
+        return check_broker_name(m, r, own);
     case META_RES_TOPIC:
     case META_RES_GROUP:
     case META_RES_METRICS:
@@ -312,6 +323,12 @@ static void add_record(struct change *c, struct recs *rs, const char *key, const
     recs_add(rs, REC_CONFIG, 0, &r);
     if (strcmp(key, MIN_ISR) != 0 || state_feature(c->m, "eligible.leader.replicas.version") <= 0)
         return;
+    if (c->m->node) {
+        for (uint32_t i = 0; i < c->m->sorted_n; i++)
+            if (!c->topic || c->m->sorted[i] == c->topic->frozen)
+                control_clear_elr(c->m->sorted[i], rs);
+        return;
+    }
     struct kp_clear_elr_record e = {.topic_name =
                                         c->r->type == META_RES_TOPIC ? r.resource_name : KP_STR_LIT("")};
     recs_add(rs, REC_CLEAR_ELR, 0, &e);
@@ -337,7 +354,7 @@ static void alter_one(struct meta *m, const struct meta_alter *a, struct meta_al
                       struct recs *rs)
 {
     struct change c = {.m = m, .r = r, .arena = &rs->arena};
-    if (check_entries(r) || check_kind(m, r))
+    if (check_entries(r) || check_kind(m, r, !m->node || a->as_broker))
         return;
     load_current(&c);
     if (work_out(&c, a->incremental) || check_change(&c) || a->validate_only)
@@ -363,8 +380,8 @@ void op_alter_configs(struct meta *m, struct meta_alter *a)
     for (uint32_t i = 0; i < a->n; i++) {
         a->resources[i].error = KERR_NONE;
         a->resources[i].message[0] = 0;
-        if (m->stopping)
-            refuse(&a->resources[i], KERR_NOT_CONTROLLER, "The broker is stopping.");
+        if (!meta_active(m) && !a->as_broker)
+            refuse(&a->resources[i], KERR_NOT_CONTROLLER, "%s", meta_inactive_why(m));
     }
     mark_repeated(a);
     for (uint32_t i = 0; i < a->n; i++)
@@ -377,6 +394,7 @@ void op_alter_configs(struct meta *m, struct meta_alter *a)
                 refuse(&a->resources[i], meta_error_of(rc), "The metadata log could not be written.");
         if (!rc)
             meta_publish(m);
+        control_reconfigured(m);
     }
     recs_free(&rs);
 }

@@ -1,7 +1,8 @@
 // Feature levels and broker registrations, as clients change them: upstream's FeatureControlManager and
-// ClusterControlManager as far as one node goes.
+// ClusterControlManager.
 #include "engine/meta/meta_private.h"
 
+#include "proto/gen/config_record.h"
 #include "proto/gen/feature_level_record.h"
 #include "proto/gen/unregister_broker_record.h"
 
@@ -34,11 +35,71 @@ static const struct meta_supported *find_feature(const char *name)
     return NULL;
 }
 
+// The first of these nodes that cannot work at that level; NULL: all can.
+static const struct meta_broker *first_unable(const struct broker_state *v, uint32_t n,
+                                              const struct meta_feature_update *f)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        struct meta_range has = {0};
+        for (uint32_t k = 0; k < v[i].b.features_n; k++)
+            if (!strcmp(v[i].b.features[k].name, f->name))
+                has = v[i].b.features[k];
+        if (f->level < has.min || f->level > has.max)
+            return &v[i].b;
+    }
+    return NULL;
+}
+
+static bool turns_elr_on(const struct meta *m, const struct meta_feature_update *f)
+{
+    return !strcmp(f->name, "eligible.leader.replicas.version") && f->level > state_feature(m, f->name);
+}
+
+static int16_t check_cluster(struct meta *m, struct meta_update_features *u,
+                             const struct meta_feature_update *f)
+{
+    const struct meta_broker *broker = first_unable(m->brokers, m->brokers_n, f);
+    const struct meta_broker *controller = first_unable(m->controllers, m->controllers_n, f);
+    int16_t level = state_feature(m, "metadata.version");
+    if (broker || controller)
+        return refuse(u, f, "%s %d does not support this level.", broker ? "Broker" : "Controller",
+                      broker ? broker->id : controller->id);
+    for (uint32_t i = 0; i < u->n; i++)
+        if (!strcmp(u->updates[i].name, "metadata.version"))
+            level = u->updates[i].level;
+    if (turns_elr_on(m, f) && level < MV_ELR)
+        return refuse(u, f, "It depends on metadata.version level %d.", MV_ELR);
+    return KERR_NONE;
+}
+
+// Eligible leader replicas are sound only if leaders and controller count with the same min.insync.replicas: the cluster's.
+static void pin_min_isr(struct meta *m, struct recs *rs)
+{
+    static const char key[] = "min.insync.replicas";
+    const struct meta_image *img = &m->image->pub;
+    char value[24];
+    snprintf(value, sizeof(value), "%lld", (long long)m->base.min_insync_replicas);
+    struct kp_config_record r = {.resource_type = META_RES_BROKER,
+                                 .resource_name = KP_STR_LIT(""),
+                                 .name = KP_STR_LIT(key),
+                                 .value = kp_str_of(value)};
+    if (!meta_resource_config(meta_find_resource(img, META_RES_BROKER, ""), key))
+        recs_add(rs, REC_CONFIG, 0, &r);
+    r.value = KP_STR_NULL;
+    for (uint32_t i = 0; i < img->resources_n; i++) {
+        const struct meta_resource *of = &img->resources[i];
+        r.resource_name = kp_str_of(of->name);
+        if (of->type == META_RES_BROKER && of->name[0] && meta_resource_config(of, key))
+            recs_add(rs, REC_CONFIG, 0, &r);
+    }
+}
+
 static int16_t check_one(struct meta *m, struct meta_update_features *u, const struct meta_feature_update *f)
 {
     const struct meta_supported *s = find_feature(f->name);
     int16_t now = s && !strcmp(f->name, "kraft.version") ? m->kraft_version : state_feature(m, f->name);
-    int16_t max = s ? SL_MAX(s->max, now) : 0; // a level that the directory came with stays
+    int16_t max =
+        s ? SL_MAX(m->node ? s->known : s->max, now) : 0; // a level that the directory came with stays
     if (f->type < UPGRADE || f->type > UNSAFE_DOWNGRADE)
         return refuse(u, f, "The controller does not support the given upgrade type.");
     if (f->level < 0)
@@ -59,18 +120,20 @@ static int16_t check_one(struct meta *m, struct meta_update_features *u, const s
         return refuse(u, f, "Can't downgrade to a newer version.");
     if (f->level > now && !strcmp(f->name, "kraft.version"))
         return refuse(u, f, "This controller cannot raise the version of the quorum's protocol.");
-    return KERR_NONE;
+    return m->node ? check_cluster(m, u, f) : KERR_NONE;
 }
 
 void op_update_features(struct meta *m, struct meta_update_features *u)
 {
     struct recs rs;
     recs_init(&rs);
-    u->error = m->stopping ? KERR_NOT_CONTROLLER : KERR_NONE;
+    u->error = !meta_active(m) ? KERR_NOT_CONTROLLER : KERR_NONE;
     u->message[0] = 0;
     for (uint32_t i = 0; i < u->n && !u->error; i++) {
         const struct meta_feature_update *f = &u->updates[i];
         struct kp_feature_level_record r = {.name = kp_str_of(f->name), .feature_level = f->level};
+        if (turns_elr_on(m, f))
+            pin_min_isr(m, &rs);
         if (!check_one(m, u, f) && strcmp(f->name, "kraft.version") != 0 &&
             state_feature(m, f->name) != f->level)
             recs_add(&rs, REC_FEATURE_LEVEL, 0, &r);
@@ -88,8 +151,13 @@ void op_unregister_broker(struct meta *m, struct meta_unregister *u)
     struct broker_state *b = state_broker(m, u->id);
     struct kp_unregister_broker_record r = {.broker_id = u->id, .broker_epoch = b ? b->b.epoch : 0};
     struct recs rs;
-    u->error = m->stopping ? KERR_NOT_CONTROLLER : !b ? KERR_BROKER_ID_NOT_REGISTERED : KERR_NONE;
+    u->error = !meta_active(m) ? KERR_NOT_CONTROLLER : !b ? KERR_BROKER_ID_NOT_REGISTERED : KERR_NONE;
     snprintf(u->message, sizeof(u->message), "Broker ID %d is not currently registered", u->id);
+    if (!u->error && m->node) {
+        u->error = control_unregister(m, u->id);
+        snprintf(u->message, sizeof(u->message), "The metadata log could not be written.");
+        return;
+    }
     if (!u->error && u->id == m->id.node_id) {
         snprintf(u->message, sizeof(u->message), "Broker ID %d is the controller itself, and serves.", u->id);
         u->error = KERR_INVALID_REQUEST;

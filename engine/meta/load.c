@@ -296,6 +296,7 @@ void meta_destroy(struct meta *m)
         log_destroy(m->log);
     image_free(m->image);
     image_free(m->next_image);
+    control_destroy(m);
     state_destroy(m);
     mutations_free(m);
     image_free_topics(m);

@@ -1,6 +1,8 @@
 // Looking things up in an image that do not belong to a topic, and what of the controller a configuration says.
 #include "engine/meta/meta_private.h"
 
+#include "client/peers.h"
+
 #include <stdlib.h>
 
 const char *const meta_quota_keys[META_QUOTA_KEYS] = {"producer_byte_rate", "consumer_byte_rate",
@@ -77,6 +79,17 @@ const struct meta_quota *meta_find_ip_quota(const struct meta_image *img, const 
                             all = {.has = {[META_QUOTA_IP] = true}};
     const struct meta_quota *q = find_quota(img, &own, META_QUOTA_CONNECTIONS);
     return q ? q : find_quota(img, &all, META_QUOTA_CONNECTIONS);
+}
+
+bool meta_locate(struct reactor *r, int32_t broker, struct peer_address *out)
+{
+    const struct meta_image *img = meta_image_get(r);
+    const struct meta_broker *b = img && img->clustered ? meta_find_broker(img, broker) : NULL;
+    const struct cfg_listener *among = b && !b->fenced ? cfg_inter_broker(img->config) : NULL;
+    const struct meta_endpoint *ep = among ? meta_find_endpoint(b, among->name) : NULL;
+    if (ep)
+        *out = (struct peer_address){ep->host, ep->port};
+    return ep != NULL;
 }
 
 void meta_controller_endpoint(const struct config *cfg, struct meta_endpoint *out)

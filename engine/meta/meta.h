@@ -159,6 +159,9 @@ const struct meta_topic *meta_find_topic_id(const struct meta_image *img, const 
 const struct meta_broker *meta_find_broker(const struct meta_image *img, int32_t id);
 // A node's endpoint by the name of its listener; NULL: it has none, or `b` is NULL.
 const struct meta_endpoint *meta_find_endpoint(const struct meta_broker *b, const char *listener);
+// Where brokers reach a broker, by this reactor's image: a peers_locate_fn (client/peers.h).
+struct peer_address;
+bool meta_locate(struct reactor *r, int32_t broker, struct peer_address *out);
 int16_t meta_feature_level(const struct meta_image *img, const char *name); // 0: not finalized
 
 // What a broker is to a partition. Whoever opens, recovers or serves one asks here whether it is his.
@@ -239,6 +242,7 @@ struct meta_alter {
     struct meta_alter_resource *resources;
     uint32_t n;
     bool incremental; // else entries replace all that is set
+    bool as_broker;   // with validate_only: any node checks, as the broker that the settings are for
     bool validate_only;
     void *owner;
     uint32_t from;
@@ -271,6 +275,12 @@ struct meta_create_topic {
     int32_t out_partitions;
     int16_t out_replication;
 };
+// Fills in what a coordinators' topic is created with, if `t` is one and leaves that open. Its settings then lie in `d`.
+struct meta_internal {
+    struct meta_config_entry configs[6];
+    char segment[24], min_isr[24];
+};
+void meta_fill_internal(const struct config *cfg, struct meta_create_topic *t, struct meta_internal *d);
 struct meta_create {
     struct meta_create_topic *topics;
     uint32_t n;

@@ -258,6 +258,11 @@ static inline bool meta_active(const struct meta *m)
     return !m->stopping && (!m->node || m->active);
 }
 
+static inline const char *meta_inactive_why(const struct meta *m)
+{
+    return m->stopping ? "The broker is stopping." : "This node is not the active controller.";
+}
+
 int meta_fail(char *err, size_t cap, int rc, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 
 // ---- table.c ----------------------------------------------------------------------------------------------
@@ -447,15 +452,45 @@ void op_alter_quotas(struct meta *m, struct meta_alter_quotas *a);       // quot
 void op_update_features(struct meta *m, struct meta_update_features *u); // cluster.c
 void op_unregister_broker(struct meta *m, struct meta_unregister *u);
 
+// ---- control/: the duties of a cluster's controller ---------------------------------------------------------
+struct meta_control;
+void op_control(struct meta *m, struct meta_control *c);
+void control_start(struct meta *m);    // on a node with that role, once it has an image
+void control_activate(struct meta *m); // it may decide from now on, and the image is current
+void control_work(struct meta *m);     // the worker's, when control_due
+void control_stop(struct meta *m);     // fiber
+void control_destroy(struct meta *m);
+void control_broker_left(struct meta *m, int32_t broker);
+void control_reconfigured(struct meta *m);                  // unclean elections may be allowed now
+int16_t control_unregister(struct meta *m, int32_t broker); // a registered one; a Kafka error
+// Under another min.insync.replicas the high watermark may move without the eligible leader replicas: adds the records that
+// forget them. Not where the ISR is empty: nothing moves there, and nobody else could be elected.
+void control_clear_elr(const struct meta_topic *t, struct recs *rs);
+// control/place.c
+struct placer;
+bool place_takes(const struct meta_broker *b);               // new partitions, unasked
+struct sl_uuid place_directory(const struct meta_broker *b); // of a new replica; b may be NULL
+struct placer *placer_make(const struct meta_image *img, struct arena *a, uint64_t seed);
+const int32_t *placer_place(struct placer *pl, struct arena *a, const struct meta_topic *t, uint32_t n,
+                            uint32_t factor);
+
 // names.c: upstream's rules. 0 or a Kafka error with text.
 int16_t topic_name_form(const char *name, int32_t len, char *msg, size_t cap); // the name by itself
 int16_t topic_name_check(const struct meta *m, const char *name, int32_t len, char *msg, size_t cap);
 int16_t assignment_check(struct meta *m, const int32_t *ids, int32_t n, int32_t expected, int32_t partition,
                          char *msg, size_t cap);
+// A list of replicas by itself: registered brokers, each once.
+int16_t assignment_form(const struct meta_image *img, const int32_t *ids, int32_t n, char *msg, size_t cap);
 int16_t replication_check(struct meta *m, int16_t factor, char *msg, size_t cap);
 // The versions of records that the finalized metadata.version allows.
 int16_t version_partition(const struct meta *m);
 int16_t version_register_broker(const struct meta *m);
+int16_t version_partition_at(int16_t level);
+int16_t version_register_broker_at(int16_t level);
+// The replicas of n new partitions of topic `t` (NULL: a new one), `factor` each, which replication_check has passed. *pl: NULL
+// for the first topic of these records.
+const int32_t *replicas_choose(struct meta *m, struct recs *rs, struct placer **pl,
+                               const struct meta_topic *t, uint32_t n, uint32_t factor);
 void recs_add_partition(struct meta *m, struct recs *rs, const struct sl_uuid *topic, int32_t partition,
                         const int32_t *replicas, int32_t n);
 // A topic's configuration: broker defaults, the cluster's dynamic ones, its own. Unknown or bad values are

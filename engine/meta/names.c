@@ -68,24 +68,28 @@ int16_t topic_name_check(const struct meta *m, const char *name, int32_t len, ch
     return KERR_INVALID_TOPIC_EXCEPTION;
 }
 
-static uint32_t usable_brokers(const struct meta *m)
+static bool serves(const struct broker_state *b)
 {
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < m->brokers_n; i++)
-        n += !m->brokers[i].b.fenced;
-    return n;
+    return b && !b->b.fenced && !b->b.shutting_down;
 }
 
+// Fenced brokers of a cluster count: a topic can be made while one of its brokers restarts.
 int16_t replication_check(struct meta *m, int16_t factor, char *msg, size_t cap)
 {
-    uint32_t n = usable_brokers(m);
-    if (n == 0)
+    uint32_t n = 0, leaders = 0;
+    for (uint32_t i = 0; i < m->brokers_n; i++) {
+        const struct meta_broker *b = &m->brokers[i].b;
+        bool takes = m->node ? place_takes(b) : b->id == m->id.node_id;
+        n += takes;
+        leaders += takes && !b->fenced;
+    }
+    if (leaders == 0)
         snprintf(msg, cap,
                  "Unable to replicate the partition %d time(s): All brokers are currently fenced, or have "
                  "all their log "
                  "directories cordoned.",
                  factor);
-    else if (factor > 1) // replicas elsewhere are not served yet
+    else if ((uint32_t)factor > n)
         snprintf(msg, cap,
                  "Unable to replicate the partition %d time(s): The target replication factor of %d cannot "
                  "be reached "
@@ -103,11 +107,27 @@ static int id_cmp(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-// ReplicationControlManager.validateManualPartitionAssignment, then the check that a replica is usable.
-int16_t assignment_check(struct meta *m, const int32_t *ids, int32_t n, int32_t expected, int32_t partition,
-                         char *msg, size_t cap)
+const int32_t *replicas_choose(struct meta *m, struct recs *rs, struct placer **pl,
+                               const struct meta_topic *t, uint32_t n, uint32_t factor)
 {
-    bool usable = false;
+    uint64_t seed;
+    if (!m->node) {
+        int32_t *all = arena_array(&rs->arena, n, sizeof(*all));
+        if (!all)
+            sl_panic("meta: out of memory for new partitions");
+        for (uint32_t i = 0; i < n; i++)
+            all[i] = m->id.node_id;
+        return all;
+    }
+    if (!*pl) {
+        io_random(reactor_io(m->r), &seed, sizeof(seed));
+        *pl = placer_make(&m->image->pub, &rs->arena, seed);
+    }
+    return placer_place(*pl, &rs->arena, t, n, factor);
+}
+
+int16_t assignment_form(const struct meta_image *img, const int32_t *ids, int32_t n, char *msg, size_t cap)
+{
     if (n <= 0) {
         snprintf(msg, cap, "The manual partition assignment includes an empty replica list.");
         return KERR_INVALID_REPLICA_ASSIGNMENT;
@@ -119,18 +139,28 @@ int16_t assignment_check(struct meta *m, const int32_t *ids, int32_t n, int32_t 
     qsort(sorted, (size_t)n, sizeof(*sorted), id_cmp);
     msg[0] = 0;
     for (int32_t i = 0; i < n && !msg[0]; i++) {
-        struct broker_state *b = state_broker(m, sorted[i]);
-        if (!b)
+        if (!meta_find_broker(img, sorted[i]))
             snprintf(msg, cap,
                      "The manual partition assignment includes broker %d, but no such broker is registered.",
                      sorted[i]);
         else if (i && sorted[i] == sorted[i - 1])
             snprintf(msg, cap, "The manual partition assignment includes the broker %d more than once.",
                      sorted[i]);
-        usable |= b && !b->b.fenced;
     }
     free(sorted);
-    if (!msg[0] && expected >= 0 && n != expected)
+    return msg[0] ? KERR_INVALID_REPLICA_ASSIGNMENT : KERR_NONE;
+}
+
+int16_t assignment_check(struct meta *m, const int32_t *ids, int32_t n, int32_t expected, int32_t partition,
+                         char *msg, size_t cap)
+{
+    bool usable = false;
+    int16_t error = assignment_form(&m->image->pub, ids, n, msg, cap);
+    if (error)
+        return error;
+    for (int32_t i = 0; i < n; i++)
+        usable |= serves(state_broker(m, ids[i]));
+    if (expected >= 0 && n != expected)
         snprintf(msg, cap,
                  "The manual partition assignment includes a partition with %d replica(s), but this is not "
                  "consistent with "
@@ -148,13 +178,21 @@ int16_t assignment_check(struct meta *m, const int32_t *ids, int32_t n, int32_t 
 // ---- records ----------------------------------------------------------------------------------------------
 int16_t version_partition(const struct meta *m)
 {
-    int16_t level = state_feature(m, "metadata.version");
+    return version_partition_at(state_feature(m, "metadata.version"));
+}
+
+int16_t version_partition_at(int16_t level)
+{
     return level >= MV_ELR ? 2 : level >= MV_DIRECTORIES ? 1 : 0;
 }
 
 int16_t version_register_broker(const struct meta *m)
 {
-    int16_t level = state_feature(m, "metadata.version");
+    return version_register_broker_at(state_feature(m, "metadata.version"));
+}
+
+int16_t version_register_broker_at(int16_t level)
+{
     return level >= MV_LATEST ? 4 : level >= MV_DIRECTORIES ? 3 : level >= MV_MIGRATION ? 2 : 1;
 }
 
@@ -176,8 +214,11 @@ void recs_add_partition(struct meta *m, struct recs *rs, const struct sl_uuid *t
     r.isr = isr;
     for (int32_t i = 0; i < n; i++) {
         struct broker_state *b = state_broker(m, replicas[i]);
-        dirs[i] = replicas[i] == m->id.node_id ? dirs_default(m) : (struct sl_uuid){0};
-        if (b && !b->b.fenced)
+        if (m->node)
+            dirs[i] = place_directory(b ? &b->b : NULL);
+        else
+            dirs[i] = replicas[i] == m->id.node_id ? dirs_default(m) : (struct sl_uuid){0};
+        if (serves(b))
             isr[r.isr_n++] = replicas[i];
     }
     SL_ASSERT(r.isr_n > 0);

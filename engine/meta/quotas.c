@@ -133,8 +133,8 @@ void op_alter_quotas(struct meta *m, struct meta_alter_quotas *a)
         struct meta_quota_entry *e = &a->entries[i];
         e->error = KERR_NONE;
         e->message[0] = 0;
-        if (m->stopping) {
-            refuse(e, "The broker is stopping.");
+        if (!meta_active(m)) {
+            refuse(e, meta_inactive_why(m));
             e->error = KERR_NOT_CONTROLLER;
         } else {
             alter_one(m, a, e, &rs);

@@ -51,8 +51,8 @@ static void check(struct meta *m, struct meta_delete *d)
         t->error = KERR_NONE;
         t->message[0] = t->out_name[0] = 0;
         memset(&t->out_id, 0, sizeof(t->out_id));
-        if (m->stopping)
-            refuse(t, KERR_NOT_CONTROLLER, "The broker is stopping.");
+        if (!meta_active(m))
+            refuse(t, KERR_NOT_CONTROLLER, meta_inactive_why(m));
         else if (!cfg_bool(m->cfg, CFG_DELETE_TOPIC_ENABLE))
             refuse(t, KERR_TOPIC_DELETION_DISABLED, "Topic deletion is disabled.");
         else
@@ -155,7 +155,8 @@ static void add_directories(struct meta *m, const struct meta_grow *g, const uin
     }
 }
 
-static void grow_one(struct meta *m, struct meta_grow *g, struct meta_grow_topic *t, struct recs *rs)
+static void grow_one(struct meta *m, struct meta_grow *g, struct meta_grow_topic *t, struct recs *rs,
+                     struct placer **pl)
 {
     struct topic_state *s = state_find_name(m, t->name, (size_t)SL_MAX(t->name_len, 0));
     if (!s) {
@@ -165,7 +166,7 @@ static void grow_one(struct meta *m, struct meta_grow *g, struct meta_grow_topic
     int32_t have = (int32_t)s->frozen->partitions_n;
     if (check_count(t, have))
         return;
-    int32_t factor = (int32_t)s->frozen->partitions[0].replicas_n;
+    int32_t factor = (int32_t)(s->frozen->partitions[0].replicas_n - s->frozen->partitions[0].removing_n);
     for (uint32_t i = 0; t->has_assignments && i < t->assignments_n && !t->error; i++)
         t->error = assignment_check(m, t->assignments[i], t->assignment_n[i], factor, have + (int32_t)i,
                                     t->message, sizeof(t->message));
@@ -173,11 +174,15 @@ static void grow_one(struct meta *m, struct meta_grow *g, struct meta_grow_topic
         t->error = replication_check(m, (int16_t)factor, t->message, sizeof(t->message));
     if (!t->error && mutations_count(m, &g->quota, (uint32_t)(t->count - have)))
         refuse_grow(t, KERR_THROTTLING_QUOTA_EXCEEDED, "");
-    for (int32_t p = have; p < t->count && !t->error && !g->validate_only; p++) {
-        bool given = t->has_assignments;
-        recs_add_partition(m, rs, &s->id, p, given ? t->assignments[p - have] : &m->id.node_id,
-                           given ? t->assignment_n[p - have] : 1);
-    }
+    if (t->error || g->validate_only)
+        return;
+    const int32_t *placed =
+        t->has_assignments
+            ? NULL
+            : replicas_choose(m, rs, pl, s->frozen, (uint32_t)(t->count - have), (uint32_t)factor);
+    for (int32_t i = 0; i < t->count - have; i++)
+        recs_add_partition(m, rs, &s->id, have + i,
+                           placed ? placed + (ptrdiff_t)i * factor : t->assignments[i], factor);
 }
 
 static void note_unopened(struct meta *m, struct meta_grow_topic *t)
@@ -208,6 +213,7 @@ static void open_grown(struct meta *m, struct meta_grow *g, const uint32_t *had)
 void op_create_partitions(struct meta *m, struct meta_grow *g)
 {
     struct recs rs;
+    struct placer *pl = NULL;
     uint32_t *had = calloc(g->n + 1, sizeof(*had));
     if (!had)
         sl_panic("meta: out of memory for new partitions");
@@ -223,12 +229,12 @@ void op_create_partitions(struct meta *m, struct meta_grow *g)
                 refuse_grow(t, KERR_INVALID_REQUEST, "Duplicate topic name.");
                 refuse_grow(&g->topics[k], KERR_INVALID_REQUEST, "Duplicate topic name.");
             }
-        if (m->stopping)
-            refuse_grow(t, KERR_NOT_CONTROLLER, "The broker is stopping.");
+        if (!meta_active(m))
+            refuse_grow(t, KERR_NOT_CONTROLLER, meta_inactive_why(m));
         struct topic_state *s = state_find_name(m, t->name, (size_t)SL_MAX(t->name_len, 0));
         had[i] = s ? s->frozen->partitions_n : 0;
         if (!t->error)
-            grow_one(m, g, t, &rs);
+            grow_one(m, g, t, &rs, &pl);
     }
     if (rs.n || rs.rc) {
         add_directories(m, g, had, &rs);

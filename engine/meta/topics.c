@@ -131,7 +131,7 @@ static int16_t check_assignments(struct meta *m, struct meta_create_topic *t)
     return t->error;
 }
 
-// `own`: the factor is from this broker's settings. These are often those of a cluster; one node has one replica of each
+// `own`: the factor is from this broker's settings. These are often those of a cluster; a lone broker has one replica of each
 // partition, which is what min.insync.replicas counts, too. What a client asks for is made as asked, or refused.
 static int16_t check_numbers(struct meta *m, struct meta_create_topic *t, bool own)
 {
@@ -145,12 +145,12 @@ static int16_t check_numbers(struct meta *m, struct meta_create_topic *t, bool o
     t->out_replication = t->replication_factor == -1
                              ? (int16_t)cfg_int(m->cfg, CFG_DEFAULT_REPLICATION_FACTOR)
                              : t->replication_factor;
-    if (own || t->replication_factor == -1)
+    if (!m->node && (own || t->replication_factor == -1))
         t->out_replication = SL_MIN(t->out_replication, (int16_t)1);
     return t->error = replication_check(m, t->out_replication, t->message, sizeof(t->message));
 }
 
-static void add_records(struct meta *m, struct meta_create_topic *t, struct recs *rs)
+static void add_records(struct meta *m, struct meta_create_topic *t, struct recs *rs, struct placer **pl)
 {
     struct kp_topic_record r = {.name = {t->name, t->name_len}, .topic_id = t->id};
     recs_add(rs, REC_TOPIC, 0, &r);
@@ -166,22 +166,20 @@ static void add_records(struct meta *m, struct meta_create_topic *t, struct recs
         at[t->assignment_ids ? t->assignment_ids[i] : (int32_t)i] = i;
     if (!at)
         rs->rc = -ENOMEM;
+    const int32_t *placed = t->assignments ? NULL
+                                           : replicas_choose(m, rs, pl, NULL, (uint32_t)t->out_partitions,
+                                                             (uint32_t)t->out_replication);
     for (int32_t p = 0; p < t->out_partitions && !rs->rc; p++) {
         if (t->assignments)
             recs_add_partition(m, rs, &t->id, p, t->assignments[at[p]], t->assignment_n[at[p]]);
         else
-            recs_add_partition(m, rs, &t->id, p, &m->id.node_id, 1);
+            recs_add_partition(m, rs, &t->id, p, placed + (ptrdiff_t)p * t->out_replication,
+                               t->out_replication);
     }
 }
 
 // ---- internal topics --------------------------------------------------------------------------------------
-struct internal_defaults {
-    struct meta_config_entry configs[6];
-    char segment[24], min_isr[24];
-};
-
-// What the coordinators' topics are created with, when their creator leaves it open.
-static void fill_internal(const struct meta *m, struct meta_create_topic *t, struct internal_defaults *d)
+void meta_fill_internal(const struct config *cfg, struct meta_create_topic *t, struct meta_internal *d)
 {
     static const char offsets[] = "__consumer_offsets", txns[] = "__transaction_state";
     size_t n = (size_t)SL_MAX(t->name_len, 0);
@@ -191,29 +189,30 @@ static void fill_internal(const struct meta *m, struct meta_create_topic *t, str
         return;
     uint32_t k = 0;
     snprintf(d->segment, sizeof(d->segment), "%lld",
-             (long long)cfg_int(m->cfg, off ? CFG_OFFSETS_TOPIC_SEGMENT_BYTES
-                                            : CFG_TRANSACTION_STATE_LOG_SEGMENT_BYTES));
+             (long long)cfg_int(cfg, off ? CFG_OFFSETS_TOPIC_SEGMENT_BYTES
+                                         : CFG_TRANSACTION_STATE_LOG_SEGMENT_BYTES));
     d->configs[k++] = (struct meta_config_entry){"cleanup.policy", "compact"};
     d->configs[k++] = (struct meta_config_entry){"compression.type", off ? "producer" : "uncompressed"};
     d->configs[k++] = (struct meta_config_entry){"segment.bytes", d->segment};
     if (txn) {
         snprintf(d->min_isr, sizeof(d->min_isr), "%lld",
-                 (long long)cfg_int(m->cfg, CFG_TRANSACTION_STATE_LOG_MIN_ISR));
+                 (long long)cfg_int(cfg, CFG_TRANSACTION_STATE_LOG_MIN_ISR));
         d->configs[k++] = (struct meta_config_entry){"min.insync.replicas", d->min_isr};
         d->configs[k++] = (struct meta_config_entry){"unclean.leader.election.enable", "false"};
     }
     t->configs = d->configs;
     t->configs_n = k;
-    t->partitions = (int32_t)cfg_int(m->cfg, off ? CFG_OFFSETS_TOPIC_NUM_PARTITIONS
-                                                 : CFG_TRANSACTION_STATE_LOG_NUM_PARTITIONS);
-    t->replication_factor = (int16_t)cfg_int(m->cfg, off ? CFG_OFFSETS_TOPIC_REPLICATION_FACTOR
-                                                         : CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR);
+    t->partitions = (int32_t)cfg_int(cfg, off ? CFG_OFFSETS_TOPIC_NUM_PARTITIONS
+                                              : CFG_TRANSACTION_STATE_LOG_NUM_PARTITIONS);
+    t->replication_factor = (int16_t)cfg_int(cfg, off ? CFG_OFFSETS_TOPIC_REPLICATION_FACTOR
+                                                      : CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR);
 }
 
 // ---- the request ------------------------------------------------------------------------------------------
-static void create_one(struct meta *m, struct meta_create *c, struct meta_create_topic *t, struct recs *rs)
+static void create_one(struct meta *m, struct meta_create *c, struct meta_create_topic *t, struct recs *rs,
+                       struct placer **pl)
 {
-    struct internal_defaults d;
+    struct meta_internal d;
     if (t->name && t->name_len == sizeof(META_TOPIC_NAME) - 1 &&
         !memcmp(t->name, META_TOPIC_NAME, (size_t)t->name_len)) {
         refuse(t, KERR_INVALID_REQUEST, "Creation of internal topic __cluster_metadata is prohibited.");
@@ -222,7 +221,7 @@ static void create_one(struct meta *m, struct meta_create *c, struct meta_create
     if (check_name(m, t))
         return;
     if (c->auto_create)
-        fill_internal(m, t, &d);
+        meta_fill_internal(m->cfg, t, &d);
     if (check_configs(m, t) ||
         (t->assignments ? check_assignments(m, t) : check_numbers(m, t, c->auto_create)))
         return;
@@ -233,7 +232,7 @@ static void create_one(struct meta *m, struct meta_create *c, struct meta_create
     }
     meta_random_id(m, &t->id);
     if (!c->validate_only)
-        add_records(m, t, rs);
+        add_records(m, t, rs, pl);
 }
 
 // The topics are in the log: opens their partitions. The frozen topics exist only once the image does.
@@ -282,6 +281,7 @@ static void fail_rest(struct meta_create *c, int16_t error, const char *text)
 void op_create_topics(struct meta *m, struct meta_create *c)
 {
     struct recs rs;
+    struct placer *pl = NULL;
     recs_init(&rs);
     for (uint32_t i = 0; i < c->n; i++) {
         c->topics[i].error = KERR_NONE;
@@ -289,13 +289,13 @@ void op_create_topics(struct meta *m, struct meta_create *c)
         memset(&c->topics[i].id, 0, sizeof(c->topics[i].id));
     }
     mark_duplicates(c);
-    if (m->stopping)
-        fail_rest(c, KERR_NOT_CONTROLLER, "The broker is stopping.");
+    if (!meta_active(m))
+        fail_rest(c, KERR_NOT_CONTROLLER, meta_inactive_why(m));
     else if (too_many(m, c))
         fail_rest(c, KERR_POLICY_VIOLATION, "Excessively large number of partitions per request.");
     for (uint32_t i = 0; i < c->n; i++)
         if (!c->topics[i].error)
-            create_one(m, c, &c->topics[i], &rs);
+            create_one(m, c, &c->topics[i], &rs, &pl);
     if (rs.n || rs.rc) {
         add_directories(m, c, &rs);
         int rc = meta_append(m, &rs, true);
@@ -315,8 +315,8 @@ void op_alloc_pids(struct meta *m, struct meta_pids *p)
     int64_t first = m->next_pid;
     p->first = -1;
     p->count = 0;
-    if (m->stopping || first > INT64_MAX - PID_BLOCK) {
-        p->error = m->stopping ? KERR_NOT_CONTROLLER : KERR_UNKNOWN_SERVER_ERROR;
+    if (!meta_active(m) || first > INT64_MAX - PID_BLOCK) {
+        p->error = !meta_active(m) ? KERR_NOT_CONTROLLER : KERR_UNKNOWN_SERVER_ERROR;
         return;
     }
     r.next_producer_id = first + PID_BLOCK;

@@ -1,0 +1,208 @@
+// The life of a registered broker (KIP-631):
+//
+//   fenced ──caught up──► serving ──WantShutDown──► shutting down ──the others know its successors──► fenced
+//      ▲─────────────────────┘ WantFence, or silence
+#include "engine/meta/control/control_private.h"
+
+#include "proto/gen/allocate_producer_ids_request.h"
+#include "proto/gen/allocate_producer_ids_response.h"
+#include "proto/gen/broker_heartbeat_request.h"
+#include "proto/gen/broker_heartbeat_response.h"
+#include "proto/gen/broker_registration_change_record.h"
+#include "proto/gen/producer_ids_record.h"
+#include "proto/gen/unregister_broker_record.h"
+
+typedef struct kp_broker_heartbeat_request heartbeat;
+typedef struct kp_broker_registration_change_record registration_change;
+
+// Versions of BrokerRegistrationChangeRecord, by the field that each brought.
+enum { WITH_FENCED, WITH_SHUTDOWN, WITH_DIRS, WITH_CORDONS };
+
+bool dirs_have(const struct sl_uuid *dirs, int64_t n, const struct sl_uuid *dir)
+{
+    for (int64_t i = 0; i < n; i++)
+        if (sl_uuid_eq(&dirs[i], dir))
+            return true;
+    return false;
+}
+
+struct meta_broker *broker_edit(struct decision *d, int32_t id)
+{
+    if (!d->broker) {
+        const struct meta_broker *was = meta_find_broker(d->img, id);
+        d->broker = control_array(&d->rs.arena, 1, sizeof(*d->broker));
+        *d->broker = was ? *was : (struct meta_broker){.id = id, .fenced = true};
+    }
+    SL_ASSERT(d->broker->id == id);
+    return d->broker;
+}
+
+void broker_review(struct decision *d, bool lost)
+{
+    for (uint32_t i = 0; i < d->img->topics_n; i++) {
+        const struct meta_topic *t = d->img->topics[i];
+        for (uint32_t k = 0; k < t->partitions_n; k++) {
+            struct change c;
+            if (meta_role_of(&t->partitions[k], d->broker->id) == META_ABSENT)
+                continue;
+            change_begin(&c, d, t, (int32_t)k);
+            c.lost = lost ? d->broker->id : -1;
+            change_settle(&c);
+            change_record(&c);
+        }
+    }
+}
+
+static registration_change change_of(const struct meta_broker *b)
+{
+    registration_change r;
+    kp_broker_registration_change_record_init(&r);
+    r.broker_id = b->id;
+    r.broker_epoch = b->epoch;
+    return r;
+}
+
+// Where a decision takes several batches, nobody is to see a fenced broker lead: its partitions go first.
+void rule_fence(struct decision *d, int32_t id)
+{
+    struct meta_broker *b = broker_edit(d, id);
+    registration_change r = change_of(b);
+    if (b->fenced)
+        return;
+    b->fenced = true;
+    r.fenced = 1;
+    broker_review(d, false);
+    recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_FENCED, &r);
+}
+
+static void unfence(struct decision *d, struct meta_broker *b)
+{
+    registration_change r = change_of(b);
+    b->fenced = false;
+    r.fenced = -1;
+    recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_FENCED, &r);
+    broker_review(d, false);
+}
+
+void rule_unregister(struct decision *d, int32_t id)
+{
+    struct meta_broker *b = broker_edit(d, id);
+    struct kp_unregister_broker_record r = {.broker_id = id, .broker_epoch = b->epoch};
+    b->fenced = true;
+    broker_review(d, true);
+    recs_add(&d->rs, REC_UNREGISTER_BROKER, 0, &r);
+}
+
+// ---- heartbeats ---------------------------------------------------------------------------------------------------------
+static bool leads_any(const struct meta_image *img, int32_t id)
+{
+    for (uint32_t i = 0; i < img->topics_n; i++)
+        for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++)
+            if (img->topics[i]->partitions[k].leader == id)
+                return true;
+    return false;
+}
+
+static bool others_applied(struct decision *d, int64_t offset)
+{
+    for (uint32_t i = 0; i < d->img->brokers_n; i++)
+        if (broker_serves(&d->img->brokers[i]) &&
+            session_of(d->sessions, d->img->brokers[i].id)->applied < offset)
+            return false;
+    return true;
+}
+
+// True when it may go: no broker sends clients to it any more.
+static bool shut_down(struct decision *d, struct meta_broker *b)
+{
+    struct session *s = session_of(d->sessions, b->id);
+    registration_change r = change_of(b);
+    if (leads_any(d->img, b->id)) {
+        b->shutting_down = true;
+        r.in_controlled_shutdown = 1;
+        recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_SHUTDOWN, &r);
+        broker_review(d, false);
+        s->moved_at = d->offset + d->rs.n - 1;
+        return false;
+    }
+    if (b->shutting_down && !s->moved_at) // it began under another controller
+        s->moved_at = d->img->offset;
+    return !b->shutting_down || others_applied(d, s->moved_at);
+}
+
+// False: none is left, which no record can say.
+static bool take_offline_dirs(struct decision *d, struct meta_broker *b, const heartbeat *in)
+{
+    registration_change r = change_of(b);
+    r.log_dirs = control_array(&d->rs.arena, b->dirs_n, sizeof(*r.log_dirs));
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        if (!dirs_have(in->offline_log_dirs, in->offline_log_dirs_n, &b->dirs[i]))
+            r.log_dirs[r.log_dirs_n++] = b->dirs[i];
+    if ((uint32_t)r.log_dirs_n == b->dirs_n)
+        return true;
+    if (!r.log_dirs_n)
+        return false;
+    b->dirs = r.log_dirs;
+    b->dirs_n = (uint32_t)r.log_dirs_n;
+    broker_review(d, false);
+    recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_DIRS, &r);
+    return true;
+}
+
+static void take_cordons(struct decision *d, const struct meta_broker *b, const heartbeat *in)
+{
+    registration_change r = change_of(b);
+    bool same = b->cordoned_known;
+    if (d->level < MV_LATEST || in->cordoned_log_dirs_n < 0)
+        return;
+    r.cordoned_log_dirs = control_array(&d->rs.arena, b->dirs_n, sizeof(*r.cordoned_log_dirs));
+    r.cordoned_log_dirs_n = 0;
+    for (uint32_t i = 0; i < b->dirs_n; i++) {
+        bool cordoned = dirs_have(in->cordoned_log_dirs, in->cordoned_log_dirs_n, &b->dirs[i]);
+        same &= cordoned == dirs_have(b->cordoned, b->cordoned_n, &b->dirs[i]);
+        if (cordoned)
+            r.cordoned_log_dirs[r.cordoned_log_dirs_n++] = b->dirs[i];
+    }
+    if (!same)
+        recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_CORDONS, &r);
+}
+
+int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
+{
+    const heartbeat *in = c->request;
+    struct kp_broker_heartbeat_response *out = c->response;
+    if (!decision_knows(d, in->broker_id, in->broker_epoch))
+        return KERR_STALE_BROKER_EPOCH;
+    struct meta_broker *b = broker_edit(d, in->broker_id);
+    bool fence = !take_offline_dirs(d, b, in) || in->want_fence;
+    take_cordons(d, b, in);
+    out->is_caught_up = in->current_metadata_offset >= b->registered_at;
+    out->should_shut_down = in->want_shut_down && (b->fenced || fence || shut_down(d, b));
+    if (fence || out->should_shut_down)
+        rule_fence(d, b->id);
+    else if (b->fenced && out->is_caught_up)
+        unfence(d, b);
+    out->is_fenced = b->fenced;
+    struct session *s = session_of(d->sessions, b->id);
+    s->applied = in->current_metadata_offset;
+    s->deadline = out->should_shut_down ? 0 : d->now + d->sessions->term; // its successor need not wait
+    return KERR_NONE;
+}
+
+// ---- producer ids -------------------------------------------------------------------------------------------------------
+int16_t rule_producer_ids(struct decision *d, struct meta_control *c)
+{
+    const struct kp_allocate_producer_ids_request *in = c->request;
+    struct kp_allocate_producer_ids_response *out = c->response;
+    if (!decision_knows(d, in->broker_id, in->broker_epoch))
+        return KERR_STALE_BROKER_EPOCH;
+    if (d->next_pid > INT64_MAX - PID_BLOCK)
+        return KERR_UNKNOWN_SERVER_ERROR;
+    struct kp_producer_ids_record r = {.broker_id = in->broker_id,
+                                       .broker_epoch = in->broker_epoch,
+                                       .next_producer_id = d->next_pid + PID_BLOCK};
+    recs_add(&d->rs, REC_PRODUCER_IDS, 0, &r);
+    out->producer_id_start = d->next_pid;
+    out->producer_id_len = PID_BLOCK;
+    return KERR_NONE;
+}

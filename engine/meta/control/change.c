@@ -1,0 +1,256 @@
+// How a partition changes: the one place that elects leaders and writes PartitionChangeRecords for a cluster.
+//
+// Invariant, without unclean elections: every member of ISR and ELR has every record below the high watermark, and nobody
+// else leads. The ELR (KIP-966) holds who left the ISR while it was too small for the high watermark to move.
+#include "engine/meta/control/control_private.h"
+
+#include "proto/gen/partition_change_record.h"
+
+enum { MV_QUIET_SHRINK = 12 }; // 3.6-IV0: a smaller ISR no longer raises the leader epoch
+static const struct ids NOBODY = {NULL, 0};
+
+// ---- lists of brokers ---------------------------------------------------------------------------------------------------
+bool ids_equal(struct ids a, struct ids b)
+{
+    return a.n == b.n && (!a.n || !memcmp(a.v, b.v, a.n * sizeof(*a.v)));
+}
+
+bool ids_within(struct ids a, struct ids b)
+{
+    for (uint32_t i = 0; i < a.n; i++)
+        if (!ids_have(b, a.v[i]))
+            return false;
+    return true;
+}
+
+struct ids ids_without(struct decision *d, struct ids a, struct ids b)
+{
+    int32_t *v = control_array(&d->rs.arena, a.n, sizeof(*v));
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < a.n; i++)
+        if (!ids_have(b, a.v[i]))
+            v[n++] = a.v[i];
+    return (struct ids){v, n};
+}
+
+struct ids ids_join(struct decision *d, struct ids a, struct ids b)
+{
+    int32_t *v = control_array(&d->rs.arena, a.n + b.n, sizeof(*v));
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < a.n; i++)
+        v[n++] = a.v[i];
+    for (uint32_t i = 0; i < b.n; i++)
+        if (!ids_have(a, b.v[i]))
+            v[n++] = b.v[i];
+    return (struct ids){v, n};
+}
+
+static struct ids only(struct decision *d, int32_t id)
+{
+    return ids_join(d, (struct ids){&id, 1}, NOBODY);
+}
+
+// ---- deciding -----------------------------------------------------------------------------------------------------------
+void change_begin(struct change *c, struct decision *d, const struct meta_topic *t, int32_t index)
+{
+    const struct meta_partition *p = decision_partition(d, t, index);
+    *c = (struct change){.d = d,
+                         .topic = t,
+                         .index = index,
+                         .was = p,
+                         .replicas = IDS(p, replicas),
+                         .isr = IDS(p, isr),
+                         .adding = IDS(p, adding),
+                         .removing = IDS(p, removing),
+                         .recovering = p->recovering,
+                         .unclean = t->config->unclean_leader_election_enable,
+                         .lost = -1,
+                         .moved = -1};
+}
+
+static struct sl_uuid directory_of(const struct change *c, int32_t broker)
+{
+    if (broker == c->moved)
+        return c->dir;
+    for (uint32_t i = 0; i < c->was->replicas_n; i++)
+        if (c->was->replicas[i] == broker)
+            return c->was->directories[i];
+    return place_directory(decision_broker(c->d, broker));
+}
+
+bool change_usable(const struct change *c, int32_t broker)
+{
+    const struct meta_broker *b = decision_broker(c->d, broker);
+    struct sl_uuid dir = directory_of(c, broker);
+    return broker_serves(b) && meta_dir_online(b, &dir);
+}
+
+static void drop_unusable(struct change *c)
+{
+    struct ids all = c->isr;
+    for (uint32_t i = 0; i < all.n; i++)
+        if (!change_usable(c, all.v[i]))
+            c->isr = ids_without(c->d, c->isr, (struct ids){&all.v[i], 1});
+}
+
+// Done when the new replicas are in sync; when the partition gets fewer, all that stay have to be.
+static void complete_reassignment(struct change *c)
+{
+    if (!c->adding.n && !c->removing.n)
+        return;
+    struct ids isr = ids_without(c->d, c->isr, c->removing);
+    struct ids target = ids_without(c->d, c->replicas, c->removing);
+    if (!isr.n || !ids_within(c->adding.n < c->removing.n ? target : c->adding, isr))
+        return;
+    c->isr = isr;
+    c->replicas = target;
+    c->adding = c->removing = NOBODY;
+}
+
+static struct ids eligible(const struct change *c)
+{
+    if (!c->d->elr || c->went_unclean || c->isr.n >= c->replicas.n ||
+        c->isr.n >= c->topic->config->min_insync_replicas)
+        return NOBODY;
+    struct ids whole = ids_join(c->d, IDS(c->was, elr), IDS(c->was, isr));
+    struct ids out = ids_join(c->d, ids_without(c->d, whole, c->replicas), (struct ids){&c->lost, 1});
+    return ids_without(c->d, whole, ids_join(c->d, out, c->isr));
+}
+
+static int32_t first_usable(const struct change *c, struct ids among)
+{
+    for (uint32_t i = 0; i < c->replicas.n; i++)
+        if (ids_have(among, c->replicas.v[i]) && change_usable(c, c->replicas.v[i]))
+            return c->replicas.v[i];
+    return NO_LEADER;
+}
+
+static int32_t elect_clean(const struct change *c)
+{
+    if (c->preferred && ids_have(c->isr, c->replicas.v[0]))
+        return c->replicas.v[0];
+    if (ids_have(c->isr, c->was->leader))
+        return c->was->leader;
+    return first_usable(c, c->isr.n ? c->isr : eligible(c));
+}
+
+// The last leader is likely to have the most.
+static int32_t elect_unclean(const struct change *c)
+{
+    int32_t last = first_usable(c, IDS(c->was, last_known_elr));
+    return last != NO_LEADER ? last : first_usable(c, c->replicas);
+}
+
+void change_settle(struct change *c)
+{
+    struct ids asked = c->isr;
+    drop_unusable(c);
+    complete_reassignment(c);
+    c->leader = elect_clean(c);
+    // A sole replica has all that is left of its partition, whatever it has lost.
+    if (c->leader == NO_LEADER && (c->unclean || c->was->replicas_n == 1)) {
+        bool sole = !c->unclean;
+        c->leader = sole ? first_usable(c, IDS(c->was, replicas)) : elect_unclean(c);
+        c->went_unclean = c->leader != NO_LEADER;
+        c->recovering |= c->went_unclean;
+    }
+    if (!c->isr.n && c->leader != NO_LEADER)
+        c->isr = only(c->d, c->leader);
+    else if (!c->isr.n && !c->d->elr) // nothing else would tell who may lead again
+        c->isr = asked;
+    c->elr = eligible(c);
+}
+
+// ---- the record ---------------------------------------------------------------------------------------------------------
+static struct ids last_leader(const struct change *c)
+{
+    if (!c->d->elr || c->leader != NO_LEADER)
+        return NOBODY;
+    return c->was->leader != NO_LEADER ? only(c->d, c->was->leader) : IDS(c->was, last_known_elr);
+}
+
+// Puts a list that differs into the partition and into the record.
+static bool set_list(struct ids to, const int32_t **have, uint32_t *have_n, int32_t **field, int32_t *field_n)
+{
+    if (ids_equal(to, (struct ids){*have, *have_n}))
+        return false;
+    *have = *field = (int32_t *)to.v;
+    *have_n = to.n;
+    *field_n = (int32_t)to.n;
+    return true;
+}
+#define SET_LIST(to, list, field) set_list(to, &p.list, &p.list##_n, &r.field, &r.field##_n)
+
+static bool set_directories(const struct change *c, struct meta_partition *p,
+                            struct kp_partition_change_record *r)
+{
+    struct sl_uuid *dirs = control_array(&c->d->rs.arena, c->replicas.n, sizeof(*dirs));
+    bool differs = r->replicas_n >= 0;
+    p->directories = dirs;
+    if (c->d->level < MV_DIRECTORIES)
+        return false;
+    for (uint32_t i = 0; i < c->replicas.n; i++) {
+        dirs[i] = directory_of(c, c->replicas.v[i]);
+        differs = differs || !sl_uuid_eq(&dirs[i], &c->was->directories[i]);
+    }
+    r->directories = dirs;
+    r->directories_n = differs ? (int32_t)c->replicas.n : -1;
+    return differs;
+}
+
+// A replica that leaves is fenced off by a new epoch.
+static bool needs_epoch(const struct change *c)
+{
+    return c->leader != c->was->leader || !ids_within(IDS(c->was, replicas), c->replicas) ||
+           (c->d->level < MV_QUIET_SHRINK && !ids_within(IDS(c->was, isr), c->isr));
+}
+
+bool change_record(struct change *c)
+{
+    struct decision *d = c->d;
+    struct meta_partition p = *c->was;
+    struct kp_partition_change_record r;
+    kp_partition_change_record_init(&r);
+    r.topic_id = c->topic->id;
+    r.partition_id = c->index;
+    bool any = needs_epoch(c);
+    if (any) {
+        r.leader = p.leader = c->leader;
+        p.leader_epoch++;
+    }
+    if (c->recovering != p.recovering) {
+        p.recovering = c->recovering;
+        r.leader_recovery_state = (int8_t)c->recovering;
+        any = true;
+    }
+    any |= SET_LIST(c->replicas, replicas, replicas);
+    any |= SET_LIST(c->isr, isr, isr);
+    any |= SET_LIST(c->adding, adding, adding_replicas);
+    any |= SET_LIST(c->removing, removing, removing_replicas);
+    any |= SET_LIST(c->elr, elr, eligible_leader_replicas);
+    any |= SET_LIST(last_leader(c), last_known_elr, last_known_elr);
+    any |= set_directories(c, &p, &r);
+    if (!any)
+        return false;
+    p.partition_epoch++;
+    d->elections += c->leader != c->was->leader && c->leader != NO_LEADER;
+    d->unclean_elections += c->went_unclean && c->replicas.n > 1;
+    recs_add(&d->rs, REC_PARTITION_CHANGE, version_partition_at(d->level), &r);
+    decision_note(d, c->topic, c->index, &p);
+    return true;
+}
+
+// ---- another min.insync.replicas ------------------------------------------------------------------------------------------
+void control_clear_elr(const struct meta_topic *t, struct recs *rs)
+{
+    for (uint32_t i = 0; i < t->partitions_n; i++) {
+        struct kp_partition_change_record r;
+        if (!t->partitions[i].elr_n || !t->partitions[i].isr_n)
+            continue;
+        kp_partition_change_record_init(&r);
+        r.topic_id = t->id;
+        r.partition_id = (int32_t)i;
+        r.eligible_leader_replicas_n = 0;
+        recs_add(rs, REC_PARTITION_CHANGE, version_partition_at(MV_ELR), &r);
+    }
+}

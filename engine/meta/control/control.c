@@ -1,0 +1,214 @@
+// Runs the controller's rules in the metadata's worker: for requests, and for what time brings.
+#include "engine/meta/control/control_private.h"
+
+#include "engine/meta/control/probe.h"
+#include "proto/gen/broker_heartbeat_request.h"
+#include "proto/gen/keys.h"
+
+#include <stdlib.h>
+
+#define MS 1000000ull
+enum { TICK_MS = 125 };
+
+struct control {
+    struct meta *m;
+    struct timer tick;
+    struct probes *probes;
+    // while active
+    struct sessions sessions;
+    uint64_t balance_at, leaderless_at; // the next periodic elections
+    uint64_t hasty_at;                  // from when on a broker may be fenced before its session ends
+};
+
+// ---- decisions ----------------------------------------------------------------------------------------------------------
+static void begin(struct meta *m, struct decision *d)
+{
+    decision_begin(d, m, m->control ? &m->control->sessions : NULL, reactor_now(m->r));
+}
+
+// What a decision does to a broker, for the log; NULL: nothing.
+static const char *broker_news(const struct decision *d)
+{
+    const struct meta_broker *b = d->broker, *was = b ? meta_find_broker(d->img, b->id) : NULL;
+    if (!b)
+        return NULL;
+    if (!was || was->epoch != b->epoch)
+        return "has registered";
+    if (was->fenced != b->fenced)
+        return b->fenced ? "is fenced" : "serves";
+    return was->shutting_down != b->shutting_down ? "shuts down" : NULL;
+}
+
+// Appends the records, publishes the image and ends the decision. A Kafka error.
+static int16_t commit(struct meta *m, struct decision *d)
+{
+    const char *news = broker_news(d);
+    bool any = d->rs.n || d->rs.rc;
+    int rc = any ? meta_append(m, &d->rs, true) : 0;
+    if (!rc && news)
+        sl_log(SL_INFO, "controller", "broker %d %s: epoch=%lld new_leaders=%u", d->broker->id, news,
+               (long long)d->broker->epoch, d->elections);
+    if (!rc && d->unclean_elections)
+        sl_log(SL_WARN, "controller",
+               "%u partition(s) got a leader that was not in sync: records may be lost",
+               d->unclean_elections);
+    decision_end(d);
+    if (any && !rc)
+        meta_publish(m);
+    return meta_error_of(rc);
+}
+
+void op_control(struct meta *m, struct meta_control *c)
+{
+    struct decision d;
+    if (!meta_active(m)) {
+        decision_refuse(c, KERR_NOT_CONTROLLER);
+        return;
+    }
+    begin(m, &d);
+    int16_t error = decision_make(&d, c);
+    if (!error && c->api == KEY_BROKER_HEARTBEAT)
+        probes_heard(m->control->probes, ((const struct kp_broker_heartbeat_request *)c->request)->broker_id);
+    if (error)
+        decision_end(&d);
+    else
+        error = commit(m, &d);
+    if (error)
+        decision_refuse(c, error);
+}
+
+int16_t control_unregister(struct meta *m, int32_t broker)
+{
+    struct decision d;
+    begin(m, &d);
+    rule_unregister(&d, broker);
+    return commit(m, &d);
+}
+
+// ---- time ---------------------------------------------------------------------------------------------------------------
+static void fence(struct meta *m, int32_t broker, const char *why)
+{
+    struct decision d;
+    const struct meta_broker *b = meta_find_broker(&m->image->pub, broker);
+    if (!b || b->fenced)
+        return;
+    sl_log(SL_WARN, "controller", "broker %d %s", broker, why);
+    session_of(&m->control->sessions, broker)->deadline = 0;
+    begin(m, &d);
+    rule_fence(&d, broker);
+    commit(m, &d); // if it fails the session is over still, and the next tick tries again
+}
+
+static uint64_t balance_interval(const struct meta *m)
+{
+    return (uint64_t)SL_MIN(cfg_int(m->cfg, CFG_LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS),
+                            (int64_t)INT32_MAX) *
+           1000 * MS;
+}
+
+static uint64_t leaderless_interval(const struct meta *m)
+{
+    return (uint64_t)SL_MIN(cfg_int(m->cfg, CFG_UNCLEAN_LEADER_ELECTION_INTERVAL_MS), (int64_t)INT32_MAX) *
+           MS;
+}
+
+static void elect(struct meta *m, bool (*rule)(struct decision *d), uint64_t *at, uint64_t interval)
+{
+    struct decision d;
+    begin(m, &d);
+    if (!rule(&d))
+        *at = d.now + interval;
+    commit(m, &d);
+}
+
+// One decision a tick: heartbeats are heard in between.
+void control_work(struct meta *m)
+{
+    struct control *c = m->control;
+    m->control_due = false;
+    if (!c || !meta_active(m))
+        return;
+    uint64_t now = reactor_now(m->r);
+    int32_t silent = sessions_expired(&c->sessions, &m->image->pub, now);
+    int32_t gone = probes_take_gone(c->probes);
+    if (gone >= 0 && now >= c->hasty_at) {
+        c->hasty_at = now + c->sessions.term; // a fault on this side must not take all brokers out
+        fence(m, gone, "refuses connections");
+    } else if (silent >= 0) {
+        fence(m, silent, "sent no heartbeat within broker.session.timeout.ms");
+    } else if (now >= c->leaderless_at) {
+        elect(m, rule_leaderless, &c->leaderless_at, leaderless_interval(m));
+    } else if (now >= c->balance_at && cfg_bool(m->cfg, CFG_AUTO_LEADER_REBALANCE_ENABLE)) {
+        elect(m, rule_balance, &c->balance_at, balance_interval(m));
+    }
+}
+
+static void on_tick(struct timer *t)
+{
+    struct control *c = SL_CONTAINER_OF(t, struct control, tick);
+    struct meta *m = c->m;
+    timer_set(m->r, t, reactor_now(m->r) + TICK_MS * MS);
+    probes_step(c->probes, &m->image->pub);
+    if (!meta_active(m))
+        return;
+    m->control_due = true;
+    meta_work(m);
+}
+
+void control_broker_left(struct meta *m, int32_t broker)
+{
+    if (m->control && meta_active(m))
+        probes_suspect(m->control->probes, broker);
+}
+
+void control_reconfigured(struct meta *m)
+{
+    if (m->control)
+        m->control->leaderless_at = 0;
+}
+
+// ---- life ---------------------------------------------------------------------------------------------------------------
+void control_start(struct meta *m)
+{
+    if (m->control)
+        return;
+    struct control *c = m->control = calloc(1, sizeof(*c));
+    if (!c)
+        sl_panic("controller: out of memory");
+    c->m = m;
+    c->probes = probes_create(m->r);
+    timer_init(&c->tick, on_tick);
+    timer_set(m->r, &c->tick, reactor_now(m->r) + TICK_MS * MS);
+}
+
+void control_activate(struct meta *m)
+{
+    control_start(m);
+    struct control *c = m->control;
+    const struct meta_image *img = &m->image->pub;
+    uint64_t now = reactor_now(m->r);
+    int64_t term = SL_MAX(cfg_int(m->cfg, CFG_BROKER_SESSION_TIMEOUT_MS), (int64_t)TICK_MS);
+    sessions_begin(&c->sessions, img, (uint64_t)term * MS, now);
+    c->leaderless_at = now;
+    c->balance_at = now + balance_interval(m);
+    for (uint32_t i = 0; i < img->brokers_n; i++) // the last controller may have been a broker, too
+        probes_suspect(c->probes, img->brokers[i].id);
+}
+
+void control_stop(struct meta *m)
+{
+    if (!m->control)
+        return;
+    timer_cancel(m->r, &m->control->tick);
+    probes_end(m->control->probes);
+}
+
+void control_destroy(struct meta *m)
+{
+    if (!m->control)
+        return;
+    probes_destroy(m->control->probes);
+    free(m->control->sessions.v);
+    free(m->control);
+    m->control = NULL;
+}

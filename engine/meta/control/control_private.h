@@ -1,0 +1,129 @@
+// The controller's rules. Each is a function from the committed image and a request to records and an answer: no I/O, no
+// clock but the decision's. control.c runs them in the metadata's worker, one decision per commit.
+#ifndef SLUICE_ENGINE_META_CONTROL_CONTROL_PRIVATE_H
+#define SLUICE_ENGINE_META_CONTROL_CONTROL_PRIVATE_H
+
+#include "engine/meta/control/control.h"
+#include "engine/meta/meta_private.h"
+
+// ---- sessions.c: what the active controller knows of brokers beyond the log ---------------------------------------------
+struct session {
+    int32_t id;
+    uint64_t deadline; // ns; 0: it has no session
+    int64_t applied;   // the metadata offset of its last heartbeat
+    int64_t moved_at;  // in a controlled shutdown: an offset by which it led nothing; 0: not yet
+};
+struct sessions {
+    struct session *v;
+    uint32_t n;
+    uint64_t term;   // broker.session.timeout.ms, in ns
+    uint64_t looked; // when sessions_expired last ran
+};
+// Forgets all, and gives each unfenced broker a whole term.
+void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t term, uint64_t now);
+struct session *session_of(struct sessions *s, int32_t id); // made if need be; valid until another is
+// The unfenced broker whose session ran out first; -1: none. To be called several times a second.
+int32_t sessions_expired(struct sessions *s, const struct meta_image *img, uint64_t now);
+
+// ---- decision.c -------------------------------------------------------------------------------------------------------
+// A decision sees the image, and on top of it what it has changed itself.
+struct decision {
+    const struct meta_image *img;
+    struct sessions *sessions; // NULL on a lone broker
+    uint64_t now;
+    int64_t offset;   // of its first record
+    int64_t next_pid; // the first producer id that nobody has
+    int16_t level;    // metadata.version
+    bool elr;
+    struct recs rs;
+    struct meta_broker *broker; // the one registration that it changes, or NULL
+    struct changed *changed;    // partitions
+    uint32_t elections, unclean_elections;
+};
+void decision_begin(struct decision *d, const struct meta *m, struct sessions *s, uint64_t now);
+void decision_end(struct decision *d);
+// Runs the rule of a request. Returns the error of the whole, which decision_refuse makes the answer.
+int16_t decision_make(struct decision *d, struct meta_control *c);
+void decision_refuse(struct meta_control *c, int16_t error);
+const struct meta_broker *decision_broker(const struct decision *d, int32_t id);
+bool decision_knows(const struct decision *d, int32_t broker, int64_t epoch);
+// NULL: there is none; `t` may be NULL.
+const struct meta_partition *decision_partition(const struct decision *d, const struct meta_topic *t,
+                                                int32_t index);
+void decision_note(struct decision *d, const struct meta_topic *t, int32_t index,
+                   const struct meta_partition *p);
+// Zeroed; n may be negative, as of a null array. Panics on lack of memory.
+void *control_array(struct arena *a, int64_t n, size_t size);
+__attribute__((format(printf, 2, 3))) struct kp_str control_text(struct arena *a, const char *fmt, ...);
+
+static inline bool broker_serves(const struct meta_broker *b)
+{
+    return b && !b->fenced && !b->shutting_down;
+}
+
+// ---- change.c: one partition --------------------------------------------------------------------------------------------
+struct ids {
+    const int32_t *v;
+    uint32_t n;
+};
+#define IDS(p, list) ((struct ids){(p)->list, (uint32_t)(p)->list##_n})
+static inline bool ids_have(struct ids a, int32_t id)
+{
+    return meta_ids_have(a.v, a.n, id);
+}
+bool ids_equal(struct ids a, struct ids b); // in order
+bool ids_within(struct ids a, struct ids b);
+// In the order of `a`, and in the decision's memory.
+struct ids ids_without(struct decision *d, struct ids a, struct ids b);
+struct ids ids_join(struct decision *d, struct ids a, struct ids b);
+
+// What is wanted of a partition: change_begin fills in what is, and the caller edits that.
+struct change {
+    struct decision *d;
+    const struct meta_topic *topic;
+    int32_t index;
+    const struct meta_partition *was;
+    struct ids replicas, isr, adding, removing;
+    bool recovering;
+    bool preferred; // the first replica takes over from a sound leader
+    bool unclean;   // a replica that may lack records may lead; from the topic's configuration
+    int32_t lost;   // a broker that may have lost records; -1: none
+    int32_t moved;  // a broker whose replica is in `dir` now; -1: none
+    struct sl_uuid dir;
+    // change_settle's
+    int32_t leader;
+    struct ids elr;
+    bool went_unclean;
+};
+void change_begin(struct change *c, struct decision *d, const struct meta_topic *t, int32_t index);
+// Whether a replica may lead or be in sync: its broker serves, and its directory is online.
+bool change_usable(const struct change *c, int32_t broker);
+// Takes unusable replicas out of the ISR, completes a reassignment, elects.
+void change_settle(struct change *c);
+// Adds the record of a settled change. False: nothing changes.
+bool change_record(struct change *c);
+
+// ---- the rules ----------------------------------------------------------------------------------------------------------
+// brokers.c
+int16_t rule_heartbeat(struct decision *d, struct meta_control *c);
+int16_t rule_producer_ids(struct decision *d, struct meta_control *c);
+void rule_fence(struct decision *d, int32_t id);
+void rule_unregister(struct decision *d, int32_t id);
+// A registration, to be edited; broker_review then draws the consequences for its partitions.
+struct meta_broker *broker_edit(struct decision *d, int32_t id);
+void broker_review(struct decision *d, bool lost);
+bool dirs_have(const struct sl_uuid *dirs, int64_t n, const struct sl_uuid *dir);
+// register.c
+int16_t rule_register_broker(struct decision *d, struct meta_control *c);
+int16_t rule_register_controller(struct decision *d, struct meta_control *c);
+// replicas.c
+int16_t rule_alter_partition(struct decision *d, struct meta_control *c);
+int16_t rule_assign_dirs(struct decision *d, struct meta_control *c);
+// elections.c. The periodic ones return true when more is to be done.
+int16_t rule_elect_leaders(struct decision *d, struct meta_control *c);
+bool rule_balance(struct decision *d);
+bool rule_leaderless(struct decision *d);
+// reassign.c
+int16_t rule_reassign(struct decision *d, struct meta_control *c);
+
+#endif

@@ -1,0 +1,114 @@
+// Elections that no broker's coming or going causes: those that an operator asks for, and the periodic ones.
+#include "engine/meta/control/control_private.h"
+
+#include "proto/gen/elect_leaders_request.h"
+#include "proto/gen/elect_leaders_response.h"
+
+typedef struct kp_elect_leaders_response_replica_election_result out_topic;
+typedef struct kp_elect_leaders_response_partition_result out_part;
+
+enum election { PREFERRED = 0, UNCLEAN = 1, AS_CONFIGURED };
+enum { ELECTIONS_AT_ONCE = 1000 };
+
+static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t index, enum election type)
+{
+    struct change c;
+    change_begin(&c, d, t, index);
+    c.preferred = type == PREFERRED && d->img->clustered && c.replicas.n;
+    if (c.preferred ? c.was->leader == c.replicas.v[0] : c.was->leader != NO_LEADER)
+        return KERR_ELECTION_NOT_NEEDED;
+    if (type != AS_CONFIGURED)
+        c.unclean = type == UNCLEAN;
+    change_settle(&c);
+    if (d->img->clustered && c.leader != c.was->leader && change_record(&c))
+        return KERR_NONE;
+    return type == PREFERRED ? KERR_PREFERRED_LEADER_NOT_AVAILABLE : KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
+}
+
+static bool elect_some(struct decision *d, enum election type)
+{
+    for (uint32_t i = 0; i < d->img->topics_n; i++)
+        for (uint32_t k = 0; k < d->img->topics[i]->partitions_n; k++) {
+            if (d->rs.n >= ELECTIONS_AT_ONCE)
+                return true;
+            elect(d, d->img->topics[i], (int32_t)k, type);
+        }
+    return false;
+}
+
+bool rule_balance(struct decision *d)
+{
+    return elect_some(d, PREFERRED);
+}
+
+bool rule_leaderless(struct decision *d)
+{
+    return elect_some(d, AS_CONFIGURED);
+}
+
+// ---- ElectLeaders -------------------------------------------------------------------------------------------------------
+static out_part answer_one(struct decision *d, struct meta_control *c, struct kp_str name, int32_t index)
+{
+    int8_t type = ((const struct kp_elect_leaders_request *)c->request)->election_type;
+    const struct meta_topic *t = meta_find_topic(d->img, name.p, (size_t)name.n);
+    out_part o = {.partition_id = index, .error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION};
+    if (type != PREFERRED && type != UNCLEAN) {
+        o.error_code = KERR_INVALID_REQUEST;
+        o.error_message = control_text(c->arena, "Unknown election type %d", type);
+    } else if (!t) {
+        o.error_message = control_text(c->arena, "No such topic as %.*s", name.n, name.p);
+    } else if (!decision_partition(d, t, index)) {
+        o.error_message = control_text(c->arena, "No such partition as %s-%d", t->name, index);
+    } else {
+        o.error_code = elect(d, t, index, (enum election)type);
+        o.error_message = kp_str_of(!o.error_code ? NULL
+                                    : o.error_code == KERR_ELECTION_NOT_NEEDED
+                                        ? "Leader election not needed for topic partition."
+                                    : type == PREFERRED ? "The preferred replica is not alive and in sync."
+                                                        : "The partition has no replica that can lead.");
+    }
+    return o;
+}
+
+// Partitions that need no election are left out.
+static void whole_topic(struct decision *d, struct meta_control *c, const struct meta_topic *t, out_topic *o)
+{
+    o->topic = control_text(c->arena, "%s", t->name);
+    o->partition_result = control_array(c->arena, t->partitions_n, sizeof(out_part));
+    for (uint32_t k = 0; k < t->partitions_n; k++) {
+        out_part p = answer_one(d, c, o->topic, (int32_t)k);
+        if (p.error_code != KERR_ELECTION_NOT_NEEDED)
+            o->partition_result[o->partition_result_n++] = p;
+    }
+}
+
+static void named(struct decision *d, struct meta_control *c,
+                  const struct kp_elect_leaders_request_topic_partitions *in, out_topic *o)
+{
+    o->topic = in->topic;
+    o->partition_result_n = in->partitions_n;
+    o->partition_result = control_array(c->arena, in->partitions_n, sizeof(out_part));
+    for (int32_t k = 0; k < in->partitions_n; k++)
+        o->partition_result[k] = answer_one(d, c, in->topic, in->partitions[k]);
+}
+
+int16_t rule_elect_leaders(struct decision *d, struct meta_control *c)
+{
+    const struct kp_elect_leaders_request *in = c->request;
+    struct kp_elect_leaders_response *out = c->response;
+    bool all = in->topic_partitions_n < 0;
+    if (in->election_type != PREFERRED && in->election_type != UNCLEAN)
+        out->error_code = KERR_INVALID_REQUEST;
+    if (all && out->error_code)
+        return out->error_code;
+    out->replica_election_results_n = all ? (int32_t)d->img->topics_n : in->topic_partitions_n;
+    out->replica_election_results =
+        control_array(c->arena, out->replica_election_results_n, sizeof(out_topic));
+    for (int32_t i = 0; i < out->replica_election_results_n; i++) {
+        if (all)
+            whole_topic(d, c, d->img->topics[i], &out->replica_election_results[i]);
+        else
+            named(d, c, &in->topic_partitions[i], &out->replica_election_results[i]);
+    }
+    return KERR_NONE;
+}

@@ -1,0 +1,122 @@
+// Where the replicas of new partitions go. Each goes to the best broker that has none of its partition yet, judged by, in
+// this order: how many of them its rack has; whether it is fenced; how many of this topic it has; how many in all. Leaders
+// are unfenced, and counted apart. So a topic is spread evenly, and a new broker gets what is left over until it has caught up.
+#include "engine/meta/control/control_private.h"
+
+#include "engine/base/rand.h"
+
+struct candidate {
+    const struct meta_broker *b;
+    uint32_t rack;         // the number of the first candidate in it
+    uint32_t in_rack;      // of that one: the replicas of this partition in its rack
+    uint32_t leads, holds; // of this topic
+    uint32_t all_leads, all_holds;
+};
+struct placer {
+    struct candidate *v;
+    uint32_t n;
+    struct sl_rand rand;
+};
+
+struct sl_uuid place_directory(const struct meta_broker *b)
+{
+    struct sl_uuid id = {0};
+    if (b && b->dirs_n == 1)
+        return b->dirs[0];
+    be64_store(id.b + 8, b && !b->dirs_n ? DIR_MIGRATING : DIR_UNASSIGNED);
+    return id;
+}
+
+bool place_takes(const struct meta_broker *b)
+{
+    bool open = !b->dirs_n;
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        open |= !dirs_have(b->cordoned, b->cordoned_n, &b->dirs[i]);
+    return open && (b->fenced || !b->shutting_down);
+}
+
+static bool same_rack(const struct meta_broker *a, const struct meta_broker *b)
+{
+    return kp_str_eq(kp_str_of(a->rack), kp_str_of(b->rack));
+}
+
+static void count_topic(struct placer *pl, const struct meta_topic *t)
+{
+    for (struct candidate *c = pl->v; c < pl->v + pl->n; c++) {
+        c->leads = c->holds = 0;
+        for (uint32_t k = 0; t && k < t->partitions_n; k++) {
+            const struct meta_partition *p = &t->partitions[k];
+            c->leads += p->replicas_n && p->replicas[0] == c->b->id;
+            c->holds += ids_have(IDS(p, replicas), c->b->id);
+        }
+    }
+}
+
+struct placer *placer_make(const struct meta_image *img, struct arena *a, uint64_t seed)
+{
+    struct placer *pl = control_array(a, 1, sizeof(*pl));
+    pl->v = control_array(a, img->brokers_n, sizeof(*pl->v));
+    sl_rand_seed(&pl->rand, seed);
+    for (uint32_t i = 0; i < img->brokers_n; i++) {
+        if (!place_takes(&img->brokers[i]))
+            continue;
+        struct candidate *c = &pl->v[pl->n++];
+        c->b = &img->brokers[i];
+        while (!same_rack(pl->v[c->rack].b, c->b))
+            c->rack++;
+    }
+    for (uint32_t i = 0; i < img->topics_n; i++) {
+        count_topic(pl, img->topics[i]);
+        for (struct candidate *c = pl->v; c < pl->v + pl->n; c++) {
+            c->all_leads += c->leads;
+            c->all_holds += c->holds;
+        }
+    }
+    return pl;
+}
+
+static bool better(const struct placer *pl, const struct candidate *a, const struct candidate *b, bool leader)
+{
+    const uint32_t keys[][2] = {{pl->v[a->rack].in_rack, pl->v[b->rack].in_rack},
+                                {a->b->fenced, b->b->fenced},
+                                {leader ? a->leads : a->holds, leader ? b->leads : b->holds},
+                                {leader ? a->all_leads : a->all_holds, leader ? b->all_leads : b->all_holds}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++)
+        if (keys[i][0] != keys[i][1])
+            return keys[i][0] < keys[i][1];
+    return false;
+}
+
+// The i-th replica of a partition. The search begins anywhere, so that the same brokers do not always meet.
+static void place_one(struct placer *pl, int32_t *replicas, uint32_t i)
+{
+    struct candidate *best = NULL;
+    uint32_t from = (uint32_t)sl_rand_below(&pl->rand, pl->n);
+    for (uint32_t k = 0; k < pl->n; k++)
+        pl->v[k].in_rack = 0;
+    for (uint32_t k = 0; k < pl->n; k++)
+        pl->v[pl->v[k].rack].in_rack += meta_ids_have(replicas, i, pl->v[k].b->id);
+    for (uint32_t k = 0; k < pl->n; k++) {
+        struct candidate *c = &pl->v[(from + k) % pl->n];
+        if (!meta_ids_have(replicas, i, c->b->id) && (!best || better(pl, c, best, i == 0)))
+            best = c;
+    }
+    SL_ASSERT(best);
+    replicas[i] = best->b->id;
+    best->leads += i == 0;
+    best->all_leads += i == 0;
+    best->holds++;
+    best->all_holds++;
+}
+
+// All leaders first, then all their first successors, and so on: each rank is spread by itself.
+const int32_t *placer_place(struct placer *pl, struct arena *a, const struct meta_topic *t, uint32_t n,
+                            uint32_t factor)
+{
+    int32_t *all = control_array(a, (int64_t)n * factor, sizeof(*all));
+    count_topic(pl, t);
+    for (uint32_t i = 0; i < factor; i++)
+        for (size_t p = 0; p < n; p++)
+            place_one(pl, all + p * factor, i);
+    return all;
+}

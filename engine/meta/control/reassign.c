@@ -1,0 +1,97 @@
+// Beginning and cancelling reassignments (KIP-455). While one runs, the replicas are the target followed by those that will
+// go; change.c completes it.
+#include "engine/meta/control/control_private.h"
+
+#include "proto/gen/alter_partition_reassignments_request.h"
+#include "proto/gen/alter_partition_reassignments_response.h"
+
+#include <stdio.h>
+
+typedef struct kp_alter_partition_reassignments_request request;
+typedef struct kp_alter_partition_reassignments_request_reassignable_partition in_part;
+typedef struct kp_alter_partition_reassignments_response_reassignable_partition_response out_part;
+
+static int16_t cancel(struct change *c, char *why, size_t cap)
+{
+    if (!c->adding.n && !c->removing.n)
+        return KERR_NO_REASSIGNMENT_IN_PROGRESS;
+    c->replicas = ids_without(c->d, c->replicas, c->adding);
+    c->isr = ids_without(c->d, c->isr, c->adding);
+    c->adding.n = c->removing.n = 0;
+    change_settle(c);
+    if (!c->isr.n && (!c->elr.n || c->was->leader != NO_LEADER)) {
+        snprintf(why, cap,
+                 "Unable to revert partition assignment for %s:%d because it would require an unclean leader "
+                 "election.",
+                 c->topic->name, c->index);
+        return KERR_INVALID_REPLICA_ASSIGNMENT;
+    }
+    change_record(c);
+    return KERR_NONE;
+}
+
+static int16_t begin(struct change *c, struct ids target, bool any_factor, char *why, size_t cap)
+{
+    uint32_t factor = c->replicas.n - c->removing.n;
+    int16_t error = assignment_form(c->d->img, target.v, (int32_t)target.n, why, cap);
+    if (error || (!c->d->img->clustered && ids_equal(target, c->replicas)))
+        return error;
+    if (!c->d->img->clustered) { // on a directory that a larger cluster left
+        snprintf(why, cap, "Replicas on other brokers are not moved.");
+        return KERR_INVALID_REPLICA_ASSIGNMENT;
+    }
+    if (!any_factor && target.n != factor) {
+        snprintf(why, cap, "The replication factor is changed from %u to %u", factor, target.n);
+        return KERR_INVALID_REPLICATION_FACTOR;
+    }
+    // Who was being added and still is wanted has yet to catch up.
+    c->adding = ids_without(c->d, target, ids_without(c->d, c->replicas, c->adding));
+    c->removing = ids_without(c->d, c->replicas, target);
+    c->replicas = ids_join(c->d, target, c->removing);
+    c->unclean = false; // a new replica is empty
+    change_settle(c);
+    change_record(c);
+    return KERR_NONE;
+}
+
+static out_part answer_one(struct decision *d, struct meta_control *ask, struct kp_str name,
+                           const in_part *in)
+{
+    const struct meta_topic *t = meta_find_topic(d->img, name.p, (size_t)name.n);
+    bool any_factor = ((const request *)ask->request)->allow_replication_factor_change;
+    out_part o = {.partition_index = in->partition_index, .error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION};
+    char why[META_MESSAGE_MAX] = "";
+    struct change c;
+    if (!t) {
+        snprintf(why, sizeof(why), "Unable to find a topic named %.*s.", name.n, name.p);
+    } else if (!decision_partition(d, t, in->partition_index)) {
+        snprintf(why, sizeof(why), "Unable to find partition %s:%d.", t->name, in->partition_index);
+    } else {
+        change_begin(&c, d, t, in->partition_index);
+        if (in->replicas_n < 0)
+            o.error_code = cancel(&c, why, sizeof(why));
+        else
+            o.error_code = begin(&c, IDS(in, replicas), any_factor, why, sizeof(why));
+    }
+    o.error_message = why[0] ? control_text(ask->arena, "%s", why) : KP_STR_NULL;
+    return o;
+}
+
+int16_t rule_reassign(struct decision *d, struct meta_control *c)
+{
+    const request *in = c->request;
+    struct kp_alter_partition_reassignments_response *out = c->response;
+    out->allow_replication_factor_change = in->allow_replication_factor_change;
+    out->error_message = in->topics_n > 0 ? KP_STR_NULL : KP_STR_LIT("");
+    out->responses_n = in->topics_n;
+    out->responses = control_array(c->arena, in->topics_n, sizeof(*out->responses));
+    for (int32_t i = 0; i < in->topics_n; i++) {
+        out_part *parts = control_array(c->arena, in->topics[i].partitions_n, sizeof(*parts));
+        out->responses[i].name = in->topics[i].name;
+        out->responses[i].partitions = parts;
+        out->responses[i].partitions_n = in->topics[i].partitions_n;
+        for (int32_t k = 0; k < in->topics[i].partitions_n; k++)
+            parts[k] = answer_one(d, c, in->topics[i].name, &in->topics[i].partitions[k]);
+    }
+    return KERR_NONE;
+}

@@ -1,0 +1,156 @@
+// What brokers report of their replicas: who is in sync (AlterPartition), and where they lie (AssignReplicasToDirs).
+#include "engine/meta/control/control_private.h"
+
+#include "proto/gen/alter_partition_request.h"
+#include "proto/gen/alter_partition_response.h"
+#include "proto/gen/assign_replicas_to_dirs_request.h"
+#include "proto/gen/assign_replicas_to_dirs_response.h"
+
+typedef struct kp_alter_partition_request_partition_data proposal;
+typedef struct kp_alter_partition_response_partition_data verdict;
+
+// ---- the ISR ------------------------------------------------------------------------------------------------------------
+static int16_t check_epochs(const struct meta_partition *p, int32_t sender, const proposal *in)
+{
+    if (!p)
+        return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (in->leader_epoch > p->leader_epoch || in->partition_epoch > p->partition_epoch)
+        return KERR_NOT_CONTROLLER; // the sender has them from a newer one
+    if (in->leader_epoch < p->leader_epoch)
+        return KERR_FENCED_LEADER_EPOCH;
+    if (sender != p->leader)
+        return KERR_INVALID_REQUEST;
+    return in->partition_epoch < p->partition_epoch ? KERR_INVALID_UPDATE_VERSION : KERR_NONE;
+}
+
+static struct ids proposed(struct decision *d, const proposal *in)
+{
+    int32_t *v = control_array(&d->rs.arena, in->new_isr_with_epochs_n, sizeof(*v));
+    for (int32_t i = 0; i < in->new_isr_with_epochs_n; i++)
+        v[i] = in->new_isr_with_epochs[i].broker_id;
+    return in->new_isr_n > 0 ? IDS(in, new_isr) : (struct ids){v, (uint32_t)in->new_isr_with_epochs_n};
+}
+
+static int16_t check_members(const struct change *c, const proposal *in)
+{
+    if (!ids_within(c->isr, c->replicas) || !ids_have(c->isr, c->was->leader))
+        return KERR_INVALID_REQUEST;
+    for (uint32_t i = 0; i < c->isr.n; i++)
+        if (meta_ids_have(c->isr.v, i, c->isr.v[i]))
+            return KERR_INVALID_REQUEST;
+    if (c->recovering && (in->leader_recovery_state != 1 || c->isr.n > 1 || !c->was->recovering))
+        return KERR_INVALID_REQUEST;
+    for (uint32_t i = 0; i < c->isr.n; i++) {
+        // KIP-903: what an earlier life of a broker has fetched says nothing of this one.
+        int64_t epoch = in->new_isr_n > 0 ? -1 : in->new_isr_with_epochs[i].broker_epoch;
+        if (!change_usable(c, c->isr.v[i]) || (epoch != -1 && !decision_knows(c->d, c->isr.v[i], epoch)))
+            return KERR_INELIGIBLE_REPLICA;
+    }
+    return KERR_NONE;
+}
+
+static int16_t alter_one(struct decision *d, const struct meta_topic *t, int32_t sender, const proposal *in)
+{
+    struct change c;
+    if (!t)
+        return KERR_UNKNOWN_TOPIC_ID;
+    int16_t error = check_epochs(decision_partition(d, t, in->partition_index), sender, in);
+    if (error)
+        return error;
+    change_begin(&c, d, t, in->partition_index);
+    c.isr = proposed(d, in);
+    c.recovering = in->leader_recovery_state != 0;
+    error = check_members(&c, in);
+    if (error)
+        return error;
+    change_settle(&c);
+    change_record(&c);
+    return c.leader == sender ? KERR_NONE : KERR_NEW_LEADER_ELECTED;
+}
+
+static void tell_state(struct arena *a, const struct meta_partition *p, verdict *out)
+{
+    out->leader_id = p->leader;
+    out->leader_epoch = p->leader_epoch;
+    out->partition_epoch = p->partition_epoch;
+    out->leader_recovery_state = (int8_t)p->recovering;
+    out->isr_n = (int32_t)p->isr_n;
+    out->isr = memcpy(control_array(a, p->isr_n, sizeof(*p->isr)), p->isr, p->isr_n * sizeof(*p->isr));
+}
+
+int16_t rule_alter_partition(struct decision *d, struct meta_control *c)
+{
+    const struct kp_alter_partition_request *in = c->request;
+    struct kp_alter_partition_response *out = c->response;
+    if (!decision_knows(d, in->broker_id, in->broker_epoch))
+        return KERR_STALE_BROKER_EPOCH;
+    out->topics_n = in->topics_n;
+    out->topics = control_array(c->arena, in->topics_n, sizeof(*out->topics));
+    for (int32_t i = 0; i < in->topics_n; i++) {
+        const struct meta_topic *t = meta_find_topic_id(d->img, &in->topics[i].topic_id);
+        verdict *v = control_array(c->arena, in->topics[i].partitions_n, sizeof(*v));
+        out->topics[i].topic_id = in->topics[i].topic_id;
+        out->topics[i].partitions = v;
+        out->topics[i].partitions_n = in->topics[i].partitions_n;
+        for (int32_t k = 0; k < in->topics[i].partitions_n; k++) {
+            v[k].partition_index = in->topics[i].partitions[k].partition_index;
+            v[k].error_code = alter_one(d, t, in->broker_id, &in->topics[i].partitions[k]);
+            if (!v[k].error_code)
+                tell_state(c->arena, decision_partition(d, t, v[k].partition_index), &v[k]);
+        }
+    }
+    return KERR_NONE;
+}
+
+// ---- directories --------------------------------------------------------------------------------------------------------
+static int16_t assign_one(struct decision *d, const struct meta_topic *t, int32_t index, int32_t broker,
+                          const struct sl_uuid *dir)
+{
+    const struct meta_partition *p = decision_partition(d, t, index);
+    struct change c;
+    if (!p)
+        return t ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_UNKNOWN_TOPIC_ID;
+    if (meta_role_of(p, broker) == META_ABSENT)
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+    change_begin(&c, d, t, index);
+    c.moved = broker;
+    c.dir = *dir;
+    change_settle(&c);
+    change_record(&c);
+    return KERR_NONE;
+}
+
+static void assign_dir(struct decision *d, struct arena *a, int32_t broker,
+                       const struct kp_assign_replicas_to_dirs_request_directory_data *in,
+                       struct kp_assign_replicas_to_dirs_response_directory_data *out)
+{
+    out->id = in->id;
+    out->topics_n = in->topics_n;
+    out->topics = control_array(a, in->topics_n, sizeof(*out->topics));
+    for (int32_t i = 0; i < in->topics_n; i++) {
+        struct kp_assign_replicas_to_dirs_response_topic_data *o = &out->topics[i];
+        const struct meta_topic *t = meta_find_topic_id(d->img, &in->topics[i].topic_id);
+        o->topic_id = in->topics[i].topic_id;
+        o->partitions_n = in->topics[i].partitions_n;
+        o->partitions = control_array(a, o->partitions_n, sizeof(*o->partitions));
+        for (int32_t k = 0; k < o->partitions_n; k++) {
+            o->partitions[k].partition_index = in->topics[i].partitions[k].partition_index;
+            o->partitions[k].error_code = assign_one(d, t, o->partitions[k].partition_index, broker, &in->id);
+        }
+    }
+}
+
+int16_t rule_assign_dirs(struct decision *d, struct meta_control *c)
+{
+    const struct kp_assign_replicas_to_dirs_request *in = c->request;
+    struct kp_assign_replicas_to_dirs_response *out = c->response;
+    if (d->level < MV_DIRECTORIES)
+        return KERR_UNSUPPORTED_VERSION;
+    if (!decision_knows(d, in->broker_id, in->broker_epoch))
+        return KERR_STALE_BROKER_EPOCH;
+    out->directories_n = in->directories_n;
+    out->directories = control_array(c->arena, in->directories_n, sizeof(*out->directories));
+    for (int32_t i = 0; i < in->directories_n; i++)
+        assign_dir(d, c->arena, in->broker_id, &in->directories[i], &out->directories[i]);
+    return KERR_NONE;
+}

@@ -1,0 +1,55 @@
+// Brokers' sessions, which live in the active controller's memory only.
+#include "engine/meta/control/control_private.h"
+
+#include <stdlib.h>
+
+#define STOOD_STILL_NS 1000000000ull
+
+struct session *session_of(struct sessions *s, int32_t id)
+{
+    for (uint32_t i = 0; i < s->n; i++)
+        if (s->v[i].id == id)
+            return &s->v[i];
+    struct session *v = realloc(s->v, (s->n + 1) * sizeof(*v));
+    if (!v)
+        sl_panic("controller: out of memory for a broker's session");
+    s->v = v;
+    v[s->n] = (struct session){.id = id, .applied = -1};
+    return &v[s->n++];
+}
+
+void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t term, uint64_t now)
+{
+    s->n = 0;
+    s->term = term;
+    s->looked = now;
+    for (uint32_t i = 0; i < img->brokers_n; i++)
+        if (!img->brokers[i].fenced)
+            session_of(s, img->brokers[i].id)->deadline = now + term;
+}
+
+// Time in which the controller stood still counts against nobody: it heard no heartbeat because it did not listen. A whole
+// new term would let a controller that stalls every few seconds keep a dead broker for ever.
+static void excuse_pause(struct sessions *s, uint64_t now)
+{
+    uint64_t gap = now - s->looked;
+    s->looked = now;
+    for (uint32_t i = 0; i < s->n && gap >= STOOD_STILL_NS; i++)
+        if (s->v[i].deadline)
+            s->v[i].deadline = SL_MIN(s->v[i].deadline + gap, now + s->term);
+}
+
+int32_t sessions_expired(struct sessions *s, const struct meta_image *img, uint64_t now)
+{
+    uint64_t first = now;
+    int32_t id = -1;
+    excuse_pause(s, now);
+    for (uint32_t i = 0; i < img->brokers_n; i++) {
+        const struct session *x = session_of(s, img->brokers[i].id);
+        if (!img->brokers[i].fenced && x->deadline < first) {
+            first = x->deadline;
+            id = x->id;
+        }
+    }
+    return id;
+}

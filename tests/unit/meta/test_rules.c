@@ -1,0 +1,246 @@
+// The controller's rules, case by case: four brokers, and a partition on 1, 2, 3 with min.insync.replicas=2.
+#include "tests/unit/meta/rules_rig.h"
+
+static int make(void **state)
+{
+    cluster_begin(MV_LATEST, true);
+    for (int32_t id = 1; id <= 4; id++)
+        join(id, NULL);
+    add_partition(LIST(1, 2, 3));
+    set_min_isr("2");
+    return 0;
+}
+
+static int end(void **state)
+{
+    cluster_end();
+    return 0;
+}
+
+#define REFUSED(error, edit)                                                                                 \
+    do {                                                                                                     \
+        struct kp_broker_registration_request q = registration(5, -1);                                       \
+        edit;                                                                                                \
+        assert_int_equal(enrol(q), error);                                                                   \
+        assert_null(broker(5));                                                                              \
+    } while (0)
+
+static void test_registrations_that_are_refused(void **state)
+{
+    REFUSED(KERR_INCONSISTENT_CLUSTER_ID, q.cluster_id = KP_STR_LIT("theirs"));
+    REFUSED(KERR_UNSUPPORTED_VERSION, q.features_n = 1);
+    REFUSED(KERR_UNSUPPORTED_VERSION, q.features[0].max_supported_version = MV_LATEST - 1);
+    REFUSED(KERR_INVALID_REGISTRATION, q.features_n = 0);
+    REFUSED(KERR_INVALID_REGISTRATION, q.log_dirs_n = 0);
+    REFUSED(KERR_INVALID_REGISTRATION, q.log_dirs[1] = q.log_dirs[0]);
+    REFUSED(KERR_INVALID_REGISTRATION, q.log_dirs[1] = dir_of(2, 0));
+    REFUSED(KERR_INVALID_REGISTRATION, q.log_dirs[1] = sl_uuid_make(0, DIR_LOST));
+    REFUSED(KERR_INVALID_REGISTRATION, q.broker_id = -1);
+    REFUSED(KERR_BROKER_ID_NOT_REGISTERED, q.is_migrating_zk_broker = true);
+}
+
+static void test_incarnations(void **state)
+{
+    struct kp_broker_heartbeat_request old = heartbeat(1);
+    struct kp_broker_heartbeat_response out;
+    struct kp_broker_registration_request same = registration(1, -1);
+    same.incarnation_id = broker(1)->incarnation;
+    assert_int_equal(enrol(same), 0);
+    assert_true(broker(1)->epoch == old.broker_epoch && !broker(1)->fenced);
+    assert_int_equal(enrol(registration(1, old.broker_epoch)), KERR_DUPLICATE_BROKER_REGISTRATION); // a clone
+    beat(1, FENCE);
+    assert_int_equal(enrol(registration(1, -1)), KERR_DUPLICATE_BROKER_REGISTRATION);
+    assert_int_equal(enrol(registration(1, old.broker_epoch)), 0);
+    assert_int_equal(broker(1)->epoch, m->next_offset - 1);
+    assert_int_equal(ask(KEY_BROKER_HEARTBEAT, &old, &out), KERR_STALE_BROKER_EPOCH);
+    old.broker_epoch = broker(1)->epoch;
+    assert_true(send_beat(old).is_fenced); // it has not read its own registration
+    assert_false(send_beat(heartbeat(1)).is_fenced);
+}
+
+static void test_sessions(void **state)
+{
+    for (int i = 0; i < 17; i++) {
+        now += i == 8 ? 60 * SECOND : SECOND / 2; // the controller stands still once
+        assert_int_equal(sessions_expired(&sessions, image(), now), -1);
+    }
+    beat(1, SERVE);
+    beat(2, SERVE);
+    beat(4, SERVE);
+    assert_int_equal(sessions_expired(&sessions, image(), now + SECOND * 3 / 4), -1);
+    assert_int_equal(sessions_expired(&sessions, image(), now + SECOND * 3 / 2), 3);
+}
+
+static void test_controlled_shutdown_waits_for_the_others(void **state)
+{
+    assert_true(beat(4, SHUT_DOWN)); // it leads nothing
+    assert_false(beat(1, SHUT_DOWN));
+    assert_int_equal(part(0)->leader, 2);
+    assert_int_equal(propose(0, LIST(2, 3, 1)), KERR_INELIGIBLE_REPLICA);
+    beat(2, SERVE);
+    assert_false(beat(1, SHUT_DOWN));
+    beat(3, SERVE);
+    assert_true(beat(1, SHUT_DOWN));
+    assert_int_equal(enrol(registration(1, -1)), 0);
+    assert_false(broker(1)->shutting_down);
+}
+
+#define PROPOSED(error, sender, edit)                                                                        \
+    do {                                                                                                     \
+        struct kp_alter_partition_request_partition_data p = proposal(0, LIST(1, 2));                        \
+        edit;                                                                                                \
+        assert_int_equal(propose_as(sender, &p, 1), error);                                                  \
+        assert_ids(part(0), isr, 1, 2, 3);                                                                   \
+    } while (0)
+
+static void test_proposals(void **state)
+{
+    PROPOSED(KERR_UNKNOWN_TOPIC_OR_PARTITION, 1, p.partition_index = 1);
+    PROPOSED(KERR_NOT_CONTROLLER, 1, p.leader_epoch++);
+    PROPOSED(KERR_NOT_CONTROLLER, 1, p.partition_epoch++);
+    PROPOSED(KERR_FENCED_LEADER_EPOCH, 1, p.leader_epoch--);
+    PROPOSED(KERR_INVALID_UPDATE_VERSION, 1, p.partition_epoch--);
+    PROPOSED(KERR_INVALID_REQUEST, 2, (void)0);
+    PROPOSED(KERR_INVALID_REQUEST, 1, p.leader_recovery_state = 1);
+    PROPOSED(KERR_INVALID_REQUEST, 1, p = proposal(0, LIST(2, 3)));
+    PROPOSED(KERR_INVALID_REQUEST, 1, p = proposal(0, LIST(1, 4)));
+    PROPOSED(KERR_INVALID_REQUEST, 1, p = proposal(0, LIST(1, 1)));
+    PROPOSED(KERR_INELIGIBLE_REPLICA, 1, p.new_isr_with_epochs[1].broker_epoch--);
+    struct kp_alter_partition_request_partition_data twice[] = {proposal(0, LIST(1, 2)),
+                                                                proposal(0, LIST(1, 3))};
+    assert_int_equal(propose_as(1, twice, 2), KERR_INVALID_UPDATE_VERSION);
+    assert_ids(part(0), isr, 1, 2);
+    assert_int_equal(part(0)->leader_epoch, 0);
+}
+
+static void fence_all(void)
+{
+    for (int32_t id = 1; id <= 3; id++)
+        beat(id, FENCE);
+    assert_int_equal(part(0)->leader, -1);
+    assert_ids(part(0), elr, 2, 3);
+}
+
+static void test_a_lower_min_isr_keeps_who_could_lead(void **state)
+{
+    fence_all();
+    set_min_isr("1");
+    beat(1, SERVE);
+    assert_int_equal(part(0)->leader, -1);
+    beat(2, SERVE);
+    assert_true(part(0)->leader == 2 && !part(0)->recovering && !part(0)->elr_n);
+}
+
+static void test_the_last_leader_needs_an_unclean_election(void **state)
+{
+    fence_all();
+    assert_int_equal(elect(0, true), KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
+    for (int32_t id = 1; id <= 3; id++) {
+        restart(id, false);
+        beat(id, SERVE);
+    }
+    DECIDE(rule_leaderless(&d));
+    assert_int_equal(elect(0, false), KERR_PREFERRED_LEADER_NOT_AVAILABLE);
+    configure("unclean.leader.election.enable", "true");
+    DECIDE(rule_leaderless(&d));
+    assert_true(part(0)->leader == 3 && part(0)->recovering);
+    assert_int_equal(propose(0, LIST(3)), 0);
+    assert_false(part(0)->recovering);
+}
+
+static void test_a_sole_replica_leads_again(void **state)
+{
+    add_partition(LIST(4));
+    restart(4, false);
+    beat(4, SERVE);
+    assert_int_equal(part(1)->leader, 4);
+}
+
+static void test_preferred_leaders(void **state)
+{
+    assert_int_equal(elect(0, false), KERR_ELECTION_NOT_NEEDED);
+    beat(1, FENCE);
+    beat(1, SERVE);
+    assert_int_equal(elect(0, false), KERR_PREFERRED_LEADER_NOT_AVAILABLE);
+    assert_int_equal(propose(0, LIST(2, 3, 1)), 0);
+    DECIDE(rule_balance(&d));
+    assert_true(part(0)->leader == 1 && part(0)->leader_epoch == 2);
+}
+
+static void test_reassignment(void **state)
+{
+    assert_int_equal(reassign(0, CANCEL), KERR_NO_REASSIGNMENT_IN_PROGRESS);
+    assert_int_equal(reassign(0, LIST(1, 9)), KERR_INVALID_REPLICA_ASSIGNMENT);
+    assert_int_equal(reassign(0, LIST(4, 2, 3)), 0);
+    assert_int_equal(reassign(0, CANCEL), 0);
+    assert_ids(part(0), replicas, 2, 3, 1);
+    assert_int_equal(reassign(0, LIST(4, 2, 3)), 0);
+    assert_int_equal(reassign(0, LIST(4, 3, 2)), 0);
+    assert_ids(part(0), replicas, 4, 3, 2, 1);
+    assert_ids(part(0), adding, 4);
+    assert_int_equal(propose(0, LIST(1, 2, 3, 4)), KERR_NEW_LEADER_ELECTED);
+    assert_ids(part(0), replicas, 4, 3, 2);
+    assert_true(part(0)->leader == 4 && !part(0)->adding_n && !part(0)->removing_n);
+}
+
+static void test_directories_and_unregistering(void **state)
+{
+    assert_int_equal(assign(0, 4, dir_of(4, 0)), KERR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(assign(0, 1, dir_of(1, 1)), 0);
+    assert_int_equal(assign(0, 2, dir_of(2, 0)), 0);
+    fail_dir(2, dir_of(2, 1));
+    fail_dir(1, dir_of(1, 1));
+    assert_ids(part(0), isr, 2, 3);
+    assert_true(broker(1)->dirs_n == 1 && !broker(1)->fenced);
+    fail_dir(1, dir_of(1, 0));
+    assert_true(broker(1)->fenced);
+    DECIDE(rule_unregister(&d, 2));
+    assert_true(!broker(2) && part(0)->leader == 3 && !part(0)->elr_n);
+}
+
+static void test_cordoned_and_fenced_brokers_come_last(void **state)
+{
+    struct kp_broker_heartbeat_request q = heartbeat(4);
+    q.cordoned_log_dirs = (struct sl_uuid[]){dir_of(4, 0), dir_of(4, 1)};
+    q.cordoned_log_dirs_n = 2;
+    send_beat(q);
+    int64_t end = m->next_offset;
+    send_beat(q);
+    assert_int_equal(m->next_offset, end);
+    beat(2, FENCE);
+    const int32_t *all = placer_place(placer_make(image(), &answers, 1), &answers, NULL, 10, 3);
+    for (size_t i = 0; i < 30; i += 3)
+        assert_true(all[i] + all[i + 1] == 1 + 3 && all[i + 2] == 2);
+}
+
+static void test_producer_ids(void **state)
+{
+    struct kp_allocate_producer_ids_request q = {.broker_id = 1, .broker_epoch = broker(1)->epoch};
+    struct kp_allocate_producer_ids_response out;
+    for (int64_t first = 0; first <= 2000; first += 1000) {
+        assert_int_equal(ask(KEY_ALLOCATE_PRODUCER_IDS, &q, &out), 0);
+        assert_true(out.producer_id_start == first && out.producer_id_len == 1000);
+    }
+    q.broker_id = 2;
+    assert_int_equal(ask(KEY_ALLOCATE_PRODUCER_IDS, &q, &out), KERR_STALE_BROKER_EPOCH);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_registrations_that_are_refused, make, end),
+        cmocka_unit_test_setup_teardown(test_incarnations, make, end),
+        cmocka_unit_test_setup_teardown(test_sessions, make, end),
+        cmocka_unit_test_setup_teardown(test_controlled_shutdown_waits_for_the_others, make, end),
+        cmocka_unit_test_setup_teardown(test_proposals, make, end),
+        cmocka_unit_test_setup_teardown(test_a_lower_min_isr_keeps_who_could_lead, make, end),
+        cmocka_unit_test_setup_teardown(test_the_last_leader_needs_an_unclean_election, make, end),
+        cmocka_unit_test_setup_teardown(test_a_sole_replica_leads_again, make, end),
+        cmocka_unit_test_setup_teardown(test_preferred_leaders, make, end),
+        cmocka_unit_test_setup_teardown(test_reassignment, make, end),
+        cmocka_unit_test_setup_teardown(test_directories_and_unregistering, make, end),
+        cmocka_unit_test_setup_teardown(test_cordoned_and_fenced_brokers_come_last, make, end),
+        cmocka_unit_test_setup_teardown(test_producer_ids, make, end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
