@@ -134,6 +134,21 @@ void sim_process_free(struct sim_process *p);
 // Power cut: all processes of the host die, nothing lands late, the disk keeps what it keeps.
 void sim_power_cut(struct sim_host *h);
 
+// ---- several machines --------------------------------------------------------------------------------------------------
+// A host at place n (1 to SIM_PLACES - 1) has the address 10.0.0.n and ports of its own; every other address is the caller's own
+// place. Clients, and hosts that were given none, are at place 0. A new host at an old place is that machine with a new disk.
+enum { SIM_PLACES = 16 };
+void sim_host_place(struct sim_host *h, uint32_t place);
+// Its wall clock is ahead by wall_ms, and both of its clocks run fast by rate_ppm. The rate may change only while no process lives.
+void sim_host_clock(struct sim_host *h, int64_t wall_ms, int32_t rate_ppm);
+// One direction between two places. While it is cut, bytes, closes and connects wait, as with TCP; they arrive when it heals.
+void sim_link_cut(struct sim_world *w, uint32_t from, uint32_t to, bool cut);
+void sim_link_delay(struct sim_world *w, uint32_t from, uint32_t to, uint64_t ns); // on top of sim_config.net
+// Breaks the connections that there are between two places.
+void sim_link_reset(struct sim_world *w, uint32_t a, uint32_t b);
+// Its reactors are not run for that long, as under SIGSTOP.
+void sim_process_pause(struct sim_process *p, uint64_t ns);
+
 // ---- looking at a disk from outside (tests, oracles) -------------------------------------------------------------------
 void sim_disk_set_capacity(struct sim_host *h, uint64_t bytes); // 0: no limit
 // As file systems that copy on write: a block that was written needs a free one to be written again.

@@ -15,6 +15,19 @@ struct sim_host *sim_host_create(struct sim_world *w)
     return h;
 }
 
+void sim_host_place(struct sim_host *h, uint32_t place)
+{
+    SL_ASSERT(place < SIM_PLACES);
+    h->place = place;
+}
+
+void sim_host_clock(struct sim_host *h, int64_t wall_ms, int32_t rate_ppm)
+{
+    SL_ASSERT(abs(rate_ppm) <= 500000);
+    h->wall_ms = wall_ms;
+    h->rate_ppm = rate_ppm;
+}
+
 // Ends what is in flight without effect.
 static void drop_ops(struct sim_disk *d)
 {

@@ -100,6 +100,13 @@ static int reap(struct sim_io *io)
     return n;
 }
 
+// By how much the host's clocks have gained after `ns` of the world's time.
+static int64_t drift(const struct sim_io *io, uint64_t ns)
+{
+    int64_t rate = io->p->host ? io->p->host->rate_ppm : 0;
+    return rate ? (int64_t)(ns / 1000000) * rate + (int64_t)(ns % 1000000) * rate / 1000000 : 0;
+}
+
 static int sim_poll(struct io *base, uint64_t wait_ns)
 {
     struct sim_io *io = sim_io_of(base);
@@ -110,6 +117,8 @@ static int sim_poll(struct io *base, uint64_t wait_ns)
     io->bell = false;
     if (!list_empty(&io->cqes) || rung || wait_ns == 0)
         return reap(io);
+    if (wait_ns < UINT64_MAX / 2)
+        wait_ns -= (uint64_t)drift(io, wait_ns);
     uint64_t until = wait_ns > UINT64_MAX - w->now ? UINT64_MAX : w->now + wait_ns;
     if (w->scheduled) {
         io->idle = true;
@@ -149,13 +158,15 @@ static int sim_register_slab(struct io *base, void *mem, size_t len, uint32_t sl
 
 static uint64_t sim_now(struct io *base)
 {
-    return sim_io_of(base)->w->now;
+    const struct sim_io *io = sim_io_of(base);
+    return io->w->now + (uint64_t)drift(io, io->w->now);
 }
 
 static int64_t sim_wall(struct io *base)
 {
     struct sim_world *w = sim_io_of(base)->w;
-    return w->cfg.wall_ms + (int64_t)(w->now / 1000000) + w->wall_offset;
+    const struct sim_host *h = sim_io_of(base)->p->host;
+    return w->cfg.wall_ms + (int64_t)(sim_now(base) / 1000000) + w->wall_offset + (h ? h->wall_ms : 0);
 }
 
 static void sim_random(struct io *base, void *buf, size_t len)

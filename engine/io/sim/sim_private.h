@@ -96,6 +96,9 @@ struct sim_host {
     struct list_node node;
     struct sim_world *w;
     struct sim_disk disk;
+    uint32_t place;
+    int32_t rate_ppm;
+    int64_t wall_ms;
 };
 
 // ---- processes -----------------------------------------------------------------------------------------------------
@@ -232,6 +235,7 @@ struct sim_op {
     // sockets
     struct sim_sock *sock;
     uint16_t port;
+    uint32_t place;
 };
 
 // ---- world -------------------------------------------------------------------------------------------------------------
@@ -239,6 +243,11 @@ struct sim_record {
     uint64_t t;
     const char *what;
     uint64_t a, b, c;
+};
+
+struct sim_link {
+    bool cut;
+    uint64_t delay_ns;
 };
 
 struct sim_world {
@@ -249,6 +258,7 @@ struct sim_world {
     struct heap events;
     struct list_node hosts, procs, listeners;
     struct list_node all_socks; // also those that are closed and still have bytes under way
+    struct sim_link links[SIM_PLACES][SIM_PLACES]; // from, to
     struct sim_stats stats;
     uint64_t hash;
     struct sim_record *trace;

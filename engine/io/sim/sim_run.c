@@ -30,6 +30,12 @@ void sim_detach(struct sim_process *p)
     p->group = NULL;
 }
 
+void sim_process_pause(struct sim_process *p, uint64_t ns)
+{
+    sim_trace(p->w, "pause", p->id, ns, 0);
+    list_foreach(n, &p->ios) list_entry(n, struct sim_io, node)->stalled_until = p->w->now + ns;
+}
+
 static uint32_t collect(struct sim_world *w, struct runner *out)
 {
     uint32_t n = 0;

@@ -1,4 +1,4 @@
-// Loopback sockets of the simulated world.
+// Sockets of the simulated world.
 //
 // A connection is two ends. What one sends goes into the other's queue at once but becomes visible only when its
 // arrival event fires; arrivals keep their order. An end that is closed, or whose process died, lives on until nothing
@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { SYN_AGAIN_NS = 500000000 };
+
 struct sim_sock {
     struct list_node node;      // the process's
     struct list_node all_node;  // the world's
@@ -20,6 +22,7 @@ struct sim_sock {
     io_sock fd;
     uint64_t id;
     uint16_t port, peer_port;
+    uint32_t place, peer_place;
     bool listener, bound;
     uint32_t backlog;
     struct list_node waiting; // connections not accepted yet, by their accept_node
@@ -31,16 +34,19 @@ struct sim_sock {
     uint32_t head, len; // visible bytes
     uint32_t coming;    // sent, not yet visible
     uint64_t last_arrival;
-    bool fin, reset;   // visible after the bytes
-    uint32_t arrivals; // events under way to this end
+    bool fin, reset;       // visible after the bytes
+    uint32_t arrivals;     // events under way to this end
+    struct list_node held; // of them, those that wait at a link that is cut
     // this end
     bool shut, fin_sent, closing, closed;
+    bool broken;                                  // a reset is under way: nothing may follow it
     struct list_node readers, senders, acceptors; // waiting sim_ops (disk_node)
     uint32_t ops;                                 // operations in flight on it
 };
 
 struct arrival {
     struct sim_event ev;
+    struct list_node node;
     struct sim_sock *to;
     uint32_t bytes;
     bool fin, reset;
@@ -61,6 +67,7 @@ static struct sim_sock *sock_new(struct sim_world *w)
     list_init(&s->port_node);
     list_init(&s->accept_node);
     list_init(&s->waiting);
+    list_init(&s->held);
     list_init(&s->readers);
     list_init(&s->senders);
     list_init(&s->acceptors);
@@ -87,6 +94,7 @@ static void sock_free(struct sim_sock *s)
     list_remove(&s->all_node);
     list_remove(&s->port_node);
     list_remove(&s->accept_node);
+    list_foreach_safe(n, &s->held) free(list_entry(n, struct arrival, node));
     free(s->buf);
     free(s);
 }
@@ -121,9 +129,8 @@ static struct sim_sock *sock_get(struct sim_process *p, io_sock f)
 }
 
 // ---- arrivals --------------------------------------------------------------------------------------------------------
-static void arrive(struct sim_event *e)
+static void deliver(struct arrival *a)
 {
-    struct arrival *a = SL_CONTAINER_OF(e, struct arrival, ev);
     struct sim_sock *s = a->to;
     s->arrivals--;
     s->coming -= a->bytes;
@@ -146,6 +153,17 @@ static void arrive(struct sim_event *e)
     sock_release(s);
 }
 
+static void arrive(struct sim_event *e)
+{
+    struct arrival *a = SL_CONTAINER_OF(e, struct arrival, ev);
+    struct sim_sock *s = a->to;
+    list_init(&a->node);
+    if (s->w->links[s->peer_place][s->place].cut)
+        list_push_back(&s->held, &a->node);
+    else
+        deliver(a);
+}
+
 static void send_arrival(struct sim_sock *to, uint32_t bytes, bool fin, bool reset)
 {
     struct sim_world *w = to->w;
@@ -156,7 +174,8 @@ static void send_arrival(struct sim_sock *to, uint32_t bytes, bool fin, bool res
     a->reset = reset;
     to->arrivals++;
     to->coming += bytes;
-    to->last_arrival = SL_MAX(to->last_arrival + 1, w->now + sim_latency(w, &w->cfg.net));
+    uint64_t way = sim_latency(w, &w->cfg.net) + w->links[to->peer_place][to->place].delay_ns;
+    to->last_arrival = SL_MAX(to->last_arrival + 1, w->now + way);
     sim_event_at(w, &a->ev, to->last_arrival, arrive);
 }
 
@@ -179,6 +198,51 @@ static void take_bytes(struct sim_sock *s, uint8_t *b, uint32_t n)
     memcpy(b + first, s->buf, n - first);
     s->head = (s->head + n) % cap;
     s->len -= n;
+}
+
+// ---- links between places ----------------------------------------------------------------------------------------------
+static uint32_t place_of(const struct sim_process *p)
+{
+    return p->host ? p->host->place : 0;
+}
+
+void sim_link_cut(struct sim_world *w, uint32_t from, uint32_t to, bool cut)
+{
+    SL_ASSERT(from < SIM_PLACES && to < SIM_PLACES);
+    if (w->links[from][to].cut == cut)
+        return;
+    sim_trace(w, "link-cut", from, to, cut);
+    w->links[from][to].cut = cut;
+    struct list_node due, *next;
+    list_init(&due);
+    list_foreach(n, &w->all_socks)
+    {
+        struct sim_sock *s = list_entry(n, struct sim_sock, all_node);
+        if (s->peer_place == from && s->place == to)
+            list_splice_back(&due, &s->held);
+    }
+    while ((next = list_pop_front(&due)))
+        deliver(list_entry(next, struct arrival, node));
+}
+
+void sim_link_delay(struct sim_world *w, uint32_t from, uint32_t to, uint64_t ns)
+{
+    SL_ASSERT(from < SIM_PLACES && to < SIM_PLACES);
+    w->links[from][to].delay_ns = ns;
+}
+
+void sim_link_reset(struct sim_world *w, uint32_t a, uint32_t b)
+{
+    list_foreach(n, &w->all_socks)
+    {
+        struct sim_sock *s = list_entry(n, struct sim_sock, all_node);
+        if (!s->peer || s->place != a || s->peer_place != b)
+            continue;
+        send_arrival(s, 0, false, true);
+        send_arrival(s->peer, 0, false, true);
+        s->broken = s->peer->broken = true;
+        w->stats.resets++;
+    }
 }
 
 // ---- operations on a socket ------------------------------------------------------------------------------------------------
@@ -219,11 +283,12 @@ io_sock sim_sock_listen(struct io *io, const char *host, uint16_t port, uint32_t
     list_foreach(n, &s->w->listeners)
     {
         struct sim_sock *l = list_entry(n, struct sim_sock, port_node);
-        if (port && l->port == port && l->p != s->p)
+        if (port && l->port == port && l->p != s->p && l->place == place_of(s->p))
             return -EADDRINUSE;
     }
     struct sim_sock *k = sock_new(s->w);
     k->listener = true;
+    k->place = place_of(s->p);
     k->port = port ? port : s->w->next_port++;
     k->backlog = SL_MAX(backlog, 1u);
     list_push_back(&s->w->listeners, &k->port_node);
@@ -265,14 +330,14 @@ void sim_sock_accept(struct io *io, struct io_op *op, io_sock f)
     serve_acceptors(o->sock);
 }
 
-static struct sim_sock *pick_listener(struct sim_world *w, uint16_t port)
+static struct sim_sock *pick_listener(struct sim_world *w, uint32_t place, uint16_t port)
 {
     uint32_t count = 0;
     struct sim_sock *pick = NULL;
     list_foreach(n, &w->listeners)
     {
         struct sim_sock *l = list_entry(n, struct sim_sock, port_node);
-        if (l->port == port && !l->closing && sl_rand_below(&w->rng, ++count) == 0)
+        if (l->port == port && l->place == place && !l->closing && sl_rand_below(&w->rng, ++count) == 0)
             pick = l;
     }
     return pick;
@@ -282,7 +347,12 @@ static void land_connect(struct sim_event *e)
 {
     struct sim_op *o = SL_CONTAINER_OF(e, struct sim_op, ev);
     struct sim_world *w = o->w;
-    struct sim_sock *l = pick_listener(w, o->port);
+    uint32_t from = place_of(o->io->p);
+    if (w->links[from][o->place].cut || w->links[o->place][from].cut) {
+        sim_event_at(w, e, w->now + SYN_AGAIN_NS, land_connect);
+        return;
+    }
+    struct sim_sock *l = pick_listener(w, o->place, o->port);
     if (!l || l->waiting_n >= l->backlog) {
         finish(o, -ECONNREFUSED, 0);
         return;
@@ -290,6 +360,9 @@ static void land_connect(struct sim_event *e)
     struct sim_sock *a = sock_new(w), *b = sock_new(w);
     a->peer = b;
     b->peer = a;
+    a->place = b->peer_place = from;
+    b->place = a->peer_place = o->place;
+    w->next_port += !w->next_port;
     a->peer_port = b->port = l->port;
     a->port = b->peer_port = w->next_port++;
     sock_adopt(o->io->p, a);
@@ -303,13 +376,14 @@ static void land_connect(struct sim_event *e)
 void sim_sock_connect(struct io *io, struct io_op *op, const char *host, uint16_t port)
 {
     struct sim_io *s = sim_io_of(io);
-    (void)host;
     if (s->dead) {
         sim_complete_now(s, op, -ECANCELED);
         return;
     }
     struct sim_op *o = sim_op_new(s, op, SIM_CONNECT);
     o->port = port;
+    o->place = host && !strncmp(host, "10.0.0.", 7) ? (uint32_t)strtoul(host + 7, NULL, 10) % SIM_PLACES
+                                                    : place_of(s->p);
     sim_event_at(s->w, &o->ev, s->w->now + sim_latency(s->w, &s->w->cfg.net), land_connect);
 }
 
@@ -485,7 +559,7 @@ static void serve_senders(struct sim_sock *s)
         struct sim_op *o = list_entry(list_first(&s->senders), struct sim_op, disk_node);
         struct sim_world *w = s->w;
         struct sim_sock *to = s->peer;
-        if (s->reset || s->shut || !to || to->closed) {
+        if (s->reset || s->broken || s->shut || !to || to->closed) {
             list_remove(&o->disk_node);
             sent(o, s->reset ? -ECONNRESET : -EPIPE);
             continue;
@@ -666,7 +740,8 @@ int sim_sock_name(struct io *io, io_sock f, bool peer, char *host, size_t cap, u
         return -EBADF;
     if (peer && !s->peer_port)
         return -ENOTCONN;
-    snprintf(host, cap, "127.0.0.1");
+    uint32_t place = peer ? s->peer_place : s->place;
+    snprintf(host, cap, "%s.0.0.%u", place ? "10" : "127", SL_MAX(place, 1u));
     *port = peer ? s->peer_port : s->port;
     return 0;
 }
