@@ -42,6 +42,16 @@
     X(COMPACT_SWAP_UNSYNCED, "compaction: old files go before the new one is durable")                       \
     X(CONVERT_IGNORED, "compression.type: batches are stored as they were sent")                             \
     X(ABORTED_NOT_TOLD, "readers of committed records are not told of aborted transactions")                 \
+    X(VOTE_NOT_SYNCED, "quorum: a vote is given without being stored")                                       \
+    X(COMMIT_OLD_EPOCH, "quorum: a leader commits earlier epochs' records by counting copies")               \
+    X(APPLY_UNCOMMITTED, "quorum: records are read before they are committed")                               \
+    X(FORM_BY_MAJORITY, "quorum: a majority of empty voters forms a cluster")                                \
+    X(WIPED_VOTES, "quorum: a node with a new disk counts as the voter that it was")                         \
+    X(QUORUM_COUNTS_DIVERGING, "quorum: a fetch that is told to cut counts for the commit")                  \
+    X(QUORUM_NO_PREFIX, "quorum: a start does not restore the log's last block")                             \
+    X(ZK_EPOCH_RESTARTS, "quorum: the epoch in ZooKeeper does not go on from the log's")                     \
+    X(ZK_LOSS_DECIDES, "quorum: a write to ZooKeeper whose answer was lost counts as done")                  \
+    X(ZK_EMPTY_WINS, "quorum: any voter may take the lead in an empty ZooKeeper")                            \
     X(META_CUT_EARLY, "the metadata log is cut before the snapshot that takes its place is durable")         \
     X(COORD_ANSWERS_EARLY, "coordinators answer before their records are durable")                           \
     X(COORD_NO_FENCE, "commits are taken from members that were thrown out")                                 \

@@ -140,24 +140,24 @@
       AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
       "How long a controller collects writes; the journal groups them here.") \
     X(CONTROLLER_QUORUM_AUTO_JOIN_ENABLE, "controller.quorum.auto.join.enable", BOOLEAN, "false", \
-      ANY, LOW, READ_ONLY, ACCEPTED, 0, "Whether a new controller joins the quorum by itself.") \
+      ANY, LOW, READ_ONLY, USED, 0, "Whether a new controller joins the quorum by itself.") \
     X(CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS, "controller.quorum.election.backoff.max.ms", INT, \
-      "1000", AT_LEAST(0), HIGH, READ_ONLY, ACCEPTED, 0, \
-      "Longest pause between two elections; the embedded controller is alone.") \
+      "1000", AT_LEAST(0), HIGH, READ_ONLY, USED, 0, \
+      "Longest pause between two elections.") \
     X(CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS, "controller.quorum.election.timeout.ms", INT, "1000", \
-      AT_LEAST(0), HIGH, READ_ONLY, ACCEPTED, 0, \
-      "How long a candidate waits for votes; the embedded controller is alone.") \
+      AT_LEAST(0), HIGH, READ_ONLY, USED, 0, \
+      "How long a candidate waits for votes.") \
     X(CONTROLLER_QUORUM_FETCH_MAX_BYTES, "controller.quorum.fetch.max.bytes", INT, "1048576", \
-      AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, 0, "Bytes of one fetch between controllers.") \
+      AT_LEAST(1), LOW, READ_ONLY, USED, 0, "Bytes of one fetch between controllers.") \
     X(CONTROLLER_QUORUM_FETCH_SNAPSHOT_MAX_BYTES, "controller.quorum.fetch.snapshot.max.bytes", INT, \
-      "1048576", AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, 0, \
+      "1048576", AT_LEAST(1), LOW, READ_ONLY, USED, 0, \
       "Bytes of one snapshot fetch between controllers.") \
     X(CONTROLLER_QUORUM_FETCH_TIMEOUT_MS, "controller.quorum.fetch.timeout.ms", INT, "2000", \
-      AT_LEAST(0), HIGH, READ_ONLY, ACCEPTED, 0, "Silence after which a controller calls an election.") \
+      AT_LEAST(0), HIGH, READ_ONLY, USED, 0, "Silence after which a controller calls an election.") \
     X(CONTROLLER_QUORUM_REQUEST_TIMEOUT_MS, "controller.quorum.request.timeout.ms", INT, "2000", \
-      AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, "Timeout of requests between controllers.") \
+      AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, "Timeout of requests between controllers.") \
     X(CONTROLLER_QUORUM_RETRY_BACKOFF_MS, "controller.quorum.retry.backoff.ms", INT, "20", \
-      AT_LEAST(0), LOW, READ_ONLY, ACCEPTED, 0, "Pause before such a request is sent again.") \
+      AT_LEAST(0), LOW, READ_ONLY, USED, 0, "Pause before such a request is sent again.") \
     X(CONTROLLER_SOCKET_TIMEOUT_MS, "controller.socket.timeout.ms", INT, "30000", ANY, MEDIUM, \
       READ_ONLY, ACCEPTED, 0, "Timeout of requests to the controller.") \
     X(CONTROLLER_QUOTA_WINDOW_NUM, "controller.quota.window.num", INT, "11", AT_LEAST(1), LOW, \

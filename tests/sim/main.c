@@ -6,6 +6,7 @@
 //   sluice-sim --groups ...                       the whole broker, with members of groups
 //   sluice-sim --txns ...                         the whole broker, with producers of transactions
 //   sluice-sim --dirs ...                         the whole broker, with two or three log directories, drives of which break
+//   sluice-sim --quorum ...                       the metadata quorum alone, on several machines
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
 //   sluice-sim --canary NAME ...                  with one rule broken: exit 0 if a seed notices, 1 if none does
 //   sluice-sim --canaries [--seeds A..B]          every canary in turn, each with those seeds at most, or with as many as it
@@ -26,6 +27,7 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
+#include "tests/sim/quorum.h"
 #include "tests/sim/run.h"
 
 enum { MAX_JOBS = 64, SEED_SECONDS = 120 };
@@ -35,6 +37,7 @@ struct options {
     uint32_t jobs;
     bool broker, groups, txns, several, verbose, trace, replay_check, canaries, keep_going;
     bool ranged; // seeds were given
+    bool quorum;
     enum sl_canary canary;
     uint32_t without, with;
 };
@@ -72,7 +75,10 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .without = o->without,
                     .with = o->with,
                     .sum = sum};
-    scenario_run(&r);
+    if (o->quorum)
+        story_quorum(&r);
+    else
+        scenario_run(&r);
     _exit(0);
 }
 
@@ -184,6 +190,9 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
            s->garbage_sectors, s->unstable_writes, s->events);
     if (s->meta_trims)
         printf("metadata logs cut behind a snapshot at the end %" PRIu64 "\n", s->meta_trims);
+    if (s->quorum_leaders)
+        printf("quorum: leaders %" PRIu64 ", snapshots read %" PRIu64 ", disks lost %" PRIu64 "\n",
+               s->quorum_leaders, s->quorum_snapshots, s->quorum_wipes);
     if (s->drives_broken)
         printf("drives that broke under a broker with others %" PRIu64 "\n", s->drives_broken);
     if (s->joins)
@@ -287,6 +296,7 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     struct totals sum = {0};
     uint64_t ran;
     with.canary = sl_canary_active = c;
+    with.quorum = !strncmp(sl_canary_text(c), "quorum:", 7);
     with.broker |= story.broker;
     with.groups |= story.groups;
     with.txns |= story.txns;
@@ -338,11 +348,12 @@ static int run_canaries(const struct options *o)
 
 static int usage(void)
 {
-    fprintf(stderr,
-            "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
-            "                  [--broker] [--groups] [--txns] [--dirs] [--without LIST] [--with LIST] "
-            "[--keep-going]"
-            "                  [--canary NAME | --canaries]\ncanaries:\n");
+    fprintf(
+        stderr,
+        "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
+        "                  [--quorum] [--broker] [--groups] [--txns] [--dirs] [--without LIST] [--with LIST] "
+        "[--keep-going]"
+        "                  [--canary NAME | --canaries]\ncanaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
         fprintf(stderr, "  %-24s %s\n", sl_canary_name((enum sl_canary)c), sl_canary_text((enum sl_canary)c));
     return 2;
@@ -396,6 +407,8 @@ static bool parse(struct options *o, int argc, char **argv)
             o->broker = o->several = true;
         else if (strcmp(a, "--keep-going") == 0)
             o->keep_going = true;
+        else if (strcmp(a, "--quorum") == 0)
+            o->quorum = true;
         else if (strcmp(a, "--canaries") == 0)
             o->canaries = true;
         else if (!v)

@@ -4,6 +4,7 @@
 #include "engine/base/log.h"
 #include "engine/base/machine.h"
 #include "engine/io/make.h"
+#include "engine/io/sys/names.h"
 #include "tools/broker/broker.h"
 
 #include <argp.h>
@@ -272,6 +273,7 @@ int main(int argc, char **argv)
         config_free(a.cfg);
         return 0;
     }
+    sys_names_in_background();
     say_limits(&machine);
     raise_limits();
     struct io *ios[REACTOR_MAX] = {0};

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "engine/base/err.h"
+#include "engine/io/sys/names.h"
 
 // ---- addresses ---------------------------------------------------------------------------------------------------
 
@@ -155,12 +156,15 @@ io_sock sys_listen(struct io *io, const char *host, uint16_t port, uint32_t back
     return rc;
 }
 
-// Names are resolved at once: connections out are few and configured. A literal address does not block.
+// A name is resolved at once, which blocks, unless the program has asked for names.h.
 int sys_connect_socket(const char *host, uint16_t port, int type, struct sockaddr_storage *to,
                        uint32_t *to_len)
 {
     struct addrinfo *list;
-    int rc = addr_resolve(host, port, 0, &list);
+    char address[SYS_ADDRESS_MAX];
+    int rc = sys_name_cached(host, address);
+    if (rc >= 0)
+        rc = addr_resolve(rc ? address : host, port, 0, &list);
     if (rc < 0)
         return rc;
     int fd = socket(list->ai_family, SOCK_STREAM | SOCK_CLOEXEC | type, IPPROTO_TCP);

@@ -1,0 +1,178 @@
+// BeginQuorumEpoch and EndQuorumEpoch: a leader tells the voters that it leads, and that it does no more.
+#include "engine/raft/raft_private.h"
+
+#include "proto/gen/begin_quorum_epoch_request.h"
+#include "proto/gen/begin_quorum_epoch_response.h"
+#include "proto/gen/end_quorum_epoch_request.h"
+#include "proto/gen/end_quorum_epoch_response.h"
+
+#define OWN_ENDPOINT(q)                                                                                      \
+    kp_str_of((q)->self.listener), kp_str_of((q)->self.address.host), (q)->self.address.port
+
+// ---- hearing --------------------------------------------------------------------------------------------------------------
+static int16_t begin(struct raft *q, const struct kp_begin_quorum_epoch_request *m)
+{
+    const struct kp_begin_quorum_epoch_request_partition_data *p = m->topics->partitions;
+    struct raft_address hint = {.port = 0};
+    for (int32_t i = 0; i < m->leader_endpoints_n; i++)
+        if (!i || kp_str_eq(m->leader_endpoints[i].name, kp_str_of(q->self.listener)))
+            hint = raft_address_of(m->leader_endpoints[i].host, m->leader_endpoints[i].port);
+    if (p->leader_id >= 0)
+        (void)raft_observe(q, p->leader_epoch, p->leader_id, &hint);
+    return raft_voter_refusal(q, p->leader_id, p->leader_epoch,
+                              (struct raft_key){m->voter_id, p->voter_directory_id});
+}
+
+void raft_on_begin_epoch(struct raft *q, struct raft_inbound *in)
+{
+    const struct kp_begin_quorum_epoch_request *m = in->request;
+    int16_t refusal = raft_refusal(q, m->cluster_id, RAFT_OURS(m)),
+            error = (int16_t)(refusal ? 0 : begin(q, m));
+    struct kp_begin_quorum_epoch_response_partition_data part = {
+        .error_code = error, .leader_id = raft_leader(q), .leader_epoch = q->epoch};
+    struct kp_begin_quorum_epoch_response_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
+    struct kp_begin_quorum_epoch_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q)};
+    struct kp_begin_quorum_epoch_response out = {.error_code = refusal,
+                                                 .topics = &topic,
+                                                 .topics_n = !refusal,
+                                                 .node_endpoints = &leader,
+                                                 .node_endpoints_n = !refusal && in->call->version >= 1 &&
+                                                                     part.leader_id >= 0};
+    raft_reply(q, in, &out);
+}
+
+static int16_t end(struct raft *q, const struct kp_end_quorum_epoch_request_partition_data *p)
+{
+    int16_t error = raft_voter_refusal(q, p->leader_id, p->leader_epoch, (struct raft_key){.id = -1});
+    if (error)
+        return error;
+    (void)raft_observe(q, p->leader_epoch, p->leader_id, NULL);
+    int32_t rank = 0;
+    while (rank < p->preferred_successors_n && p->preferred_successors[rank] != q->self.key.id)
+        rank++;
+    while (rank < p->preferred_candidates_n && p->preferred_candidates[rank].candidate_id != q->self.key.id)
+        rank++;
+    if (q->role == ROLE_FOLLOWER && q->leader_id == p->leader_id) {
+        raft_leader_gone(q, 0);
+        q->deadline = raft_now(q) + (uint64_t)SL_MIN(rank, 10) * q->election_ns / 10;
+    }
+    return 0;
+}
+
+void raft_on_end_epoch(struct raft *q, struct raft_inbound *in)
+{
+    const struct kp_end_quorum_epoch_request *m = in->request;
+    int16_t refusal = raft_refusal(q, m->cluster_id, RAFT_OURS(m)),
+            error = (int16_t)(refusal ? 0 : end(q, m->topics->partitions));
+    struct kp_end_quorum_epoch_response_partition_data part = {
+        .error_code = error, .leader_id = raft_leader(q), .leader_epoch = q->epoch};
+    struct kp_end_quorum_epoch_response_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
+    struct kp_end_quorum_epoch_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q)};
+    struct kp_end_quorum_epoch_response out = {.error_code = refusal,
+                                               .topics = &topic,
+                                               .topics_n = !refusal,
+                                               .node_endpoints = &leader,
+                                               .node_endpoints_n =
+                                                   !refusal && in->call->version >= 1 && part.leader_id >= 0};
+    raft_reply(q, in, &out);
+}
+
+// ---- telling --------------------------------------------------------------------------------------------------------------
+static void on_begun(struct raft *q, struct raft_peer *p, const void *response)
+{
+    const struct kp_begin_quorum_epoch_response *m = response;
+    q->announce_at[p - q->peers] = raft_now(q) + q->fetch_ns / 4;
+    if (!m || m->error_code || !RAFT_OURS(m))
+        return;
+    const struct kp_begin_quorum_epoch_response_partition_data *part = m->topics->partitions;
+    struct raft_address hint = RAFT_HINT(m, part->leader_id);
+    (void)raft_observe(q, part->leader_epoch, part->leader_id, &hint);
+}
+
+static void send_begin(struct raft *q, struct raft_peer *p, const struct raft_key *voter)
+{
+    struct kp_begin_quorum_epoch_request_partition_data part = {
+        .voter_directory_id = voter->dir, .leader_id = q->leader_id, .leader_epoch = q->epoch};
+    struct kp_begin_quorum_epoch_request_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
+    struct kp_begin_quorum_epoch_request_leader_endpoint own = {OWN_ENDPOINT(q)};
+    struct kp_begin_quorum_epoch_request m = {.cluster_id = kp_str_of(q->cluster_id),
+                                              .voter_id = voter->id,
+                                              .topics = &topic,
+                                              .topics_n = 1,
+                                              .leader_endpoints = &own,
+                                              .leader_endpoints_n = 1};
+    raft_peer_send(p, RAFT_BEGIN_EPOCH, &m, on_begun);
+}
+
+static void on_ended(struct raft *q, struct raft_peer *p, const void *response)
+{
+    q->ballots[p - q->peers] = response ? BALLOT_YES : BALLOT_SILENT;
+}
+
+static int64_t end_of(const struct raft *q, int32_t id, struct sl_uuid dir)
+{
+    const struct raft_replica *r = raft_replica_find(q, &(struct raft_key){id, dir});
+    return r ? r->end : -1;
+}
+
+// The voters with the longest logs are named first.
+static void send_end(struct raft *q, struct raft_peer *p)
+{
+    const struct voter_set *s = voters_now(q);
+    struct kp_end_quorum_epoch_request_replica_info best[RAFT_VOTERS_MAX];
+    int32_t ids[RAFT_VOTERS_MAX], n = 0;
+    for (const struct voter *v = s->v; v < s->v + s->n; v++) {
+        if (v->key.id == q->self.key.id)
+            continue;
+        int32_t at = n++;
+        for (; at && end_of(q, best[at - 1].candidate_id, best[at - 1].candidate_directory_id) <
+                         end_of(q, v->key.id, v->key.dir);
+             at--)
+            best[at] = best[at - 1];
+        best[at] = (struct kp_end_quorum_epoch_request_replica_info){v->key.id, v->key.dir};
+    }
+    for (int32_t i = 0; i < n; i++)
+        ids[i] = best[i].candidate_id;
+    struct kp_end_quorum_epoch_request_partition_data part = {.leader_id = q->leader_id,
+                                                              .leader_epoch = q->epoch,
+                                                              .preferred_successors = ids,
+                                                              .preferred_successors_n = n,
+                                                              .preferred_candidates = best,
+                                                              .preferred_candidates_n = n};
+    struct kp_end_quorum_epoch_request_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
+    struct kp_end_quorum_epoch_request_leader_endpoint own = {OWN_ENDPOINT(q)};
+    struct kp_end_quorum_epoch_request m = {.cluster_id = kp_str_of(q->cluster_id),
+                                            .topics = &topic,
+                                            .topics_n = 1,
+                                            .leader_endpoints = &own,
+                                            .leader_endpoints_n = 1};
+    raft_peer_send(p, RAFT_END_EPOCH, &m, on_ended);
+}
+
+bool raft_announced(const struct raft *q)
+{
+    const struct voter_set *s = voters_now(q);
+    for (uint32_t i = 0; i < s->n; i++)
+        if (s->v[i].key.id != q->self.key.id && q->ballots[i] == BALLOT_OPEN)
+            return false;
+    return true;
+}
+
+void raft_announce_step(struct raft *q)
+{
+    const struct voter_set *s = voters_now(q);
+    for (uint32_t i = 0; i < s->n && (q->role == ROLE_LEADER || q->role == ROLE_RESIGNED); i++) {
+        const struct raft_key *voter = &s->v[i].key;
+        if (voter->id == q->self.key.id)
+            continue;
+        const struct raft_replica *r = raft_replica_find(q, voter);
+        struct raft_address to = voters_address(q, voter->id, NULL);
+        if (q->role == ROLE_RESIGNED) {
+            if (q->ballots[i] == BALLOT_OPEN && raft_peer_ready(q, &q->peers[i], &to, on_ended))
+                send_end(q, &q->peers[i]);
+        } else if (raft_due(q, SL_MAX(q->announce_at[i], r ? r->fetched_at + q->fetch_ns / 2 : 0)) &&
+                   raft_peer_ready(q, &q->peers[i], &to, on_begun)) {
+            send_begin(q, &q->peers[i], voter);
+        }
+    }
+}

@@ -1,0 +1,128 @@
+// The quorum with an arbiter (arbiter.h). There are no majorities: a commit and an election need every voter, and the arbiter
+// decides who may go on without some of them.
+//
+// The ruling's members are always among the voters, so each has all that is committed, and no leader commits without it:
+//   - a node enters the voter set first, and the ruling when that is committed;
+//   - it leaves the ruling first, and the voter set only when that write was acknowledged. A lost answer decides nothing.
+// A member takes the lead by writing a higher epoch. From then on it fetches no more from the old leader, which can neither commit
+// with it nor write it out of the ruling.
+//
+// A register that was wiped may have held a newer ruling. So only a leader fills it, and only after every voter has acknowledged a
+// record that was appended when it was seen empty.
+#include "engine/raft/raft_private.h"
+
+static bool is_member(const struct raft_ruling *r, const struct raft_key *node)
+{
+    for (uint32_t i = 0; i < r->members_n; i++)
+        if (raft_key_fits(&r->members[i], node))
+            return true;
+    return false;
+}
+
+static void write_ruling(struct raft *q, struct raft_ruling *r, int64_t version)
+{
+    if (SL_CANARY(ZK_EPOCH_RESTARTS))
+        r->epoch = 0;
+    q->ruling.writing = true;
+    q->ruling.term = q->term;
+    q->o.arbiter->result = -EINPROGRESS;
+    q->o.arbiter->write(q->o.arbiter, r, version);
+}
+
+bool raft_arbiter_take_over(struct raft *q)
+{
+    if (!q->o.arbiter || q->ruling.writing)
+        return false;
+    const struct voter_set *s = voters_now(q);
+    struct raft_view view = q->o.arbiter->view;
+    if (SL_CANARY(ZK_EMPTY_WINS) && !view.exists)
+        view = (struct raft_view){
+            view.known, true, view.version, {.members = {q->self.key}, .members_n = 1}, -1};
+    if (!view.known || !view.exists || !is_member(&view.ruling, &q->self.key) ||
+        view.ruling.epoch == INT32_MAX)
+        return false;
+    struct raft_ruling r = {.epoch = SL_MAX(q->epoch, view.ruling.epoch) + 1, .leader = q->self.key.id};
+    uint32_t agreed = 0;
+    for (uint32_t i = 0; i < s->n; i++) {
+        agreed += q->ballots[i] == BALLOT_YES;
+        if (q->ballots[i] >= BALLOT_NO && is_member(&view.ruling, &s->v[i].key)) {
+            q->ruling.next.v[r.members_n] = s->v[i];
+            r.members[r.members_n++] = s->v[i].key;
+        }
+    }
+    q->ruling.next.n = r.members_n;
+    // It would be safe in any case; but a node that is merely cut off must not unseat a leader that serves the others.
+    bool vacant =
+        view.seated < 0 || view.seated == q->self.key.id || (q->leader_gone && view.ruling.epoch <= q->epoch);
+    if (!vacant && agreed <= s->n / 2)
+        return false;
+    raft_become(q, ROLE_CANDIDATE, r.epoch, -1);
+    q->ruling.taking = true;
+    if (!q->status.failed)
+        write_ruling(q, &r, view.version);
+    return true;
+}
+
+static void on_written(struct raft *q, bool done)
+{
+    q->ruling.writing = false;
+    q->ruling.retry_at = raft_now(q) + q->backoff_ns * (done ? 1 : 5);
+    if (q->ruling.term != q->term)
+        return;
+    if (q->ruling.taking && done)
+        raft_lead(q, &q->ruling.next);
+    else if (q->ruling.taking)
+        raft_become(q, ROLE_UNATTACHED, q->epoch, -1);
+    else if (done && q->ruling.next.n < voters_now(q)->n)
+        raft_append_voters(q, &q->ruling.next);
+}
+
+static bool absence_proven(struct raft *q, int64_t version)
+{
+    if (q->ruling.proof_term != q->term || q->ruling.absence != version) {
+        q->ruling.proof_term = q->term;
+        q->ruling.absence = version;
+        raft_append_voters(q, voters_now(q));
+        q->ruling.proof_end = q->log.end;
+    }
+    return raft_established(q) && q->log.committed >= q->ruling.proof_end;
+}
+
+static void keep_ruling(struct raft *q, const struct raft_view *view)
+{
+    const struct voter_set *s = voters_now(q);
+    struct voter_set *next = &q->ruling.next;
+    struct raft_ruling r = {.epoch = q->epoch, .leader = q->self.key.id};
+    bool all_whole = raft_established(q) && voters_committed(q);
+    bool same = view->exists && view->ruling.epoch == r.epoch && view->seated == r.leader;
+    next->n = 0;
+    for (const struct voter *v = s->v; v < s->v + s->n; v++) {
+        bool member = view->exists && is_member(&view->ruling, &v->key);
+        if (raft_due(q, raft_heard_at(q, &v->key) + q->fetch_ns))
+            continue;
+        next->v[next->n++] = *v;
+        if (member || all_whole || v->key.id == r.leader) {
+            r.members[r.members_n++] = v->key;
+            same &= member;
+        }
+    }
+    if (!same || r.members_n != view->ruling.members_n || next->n < s->n)
+        write_ruling(q, &r, view->version);
+}
+
+void raft_arbiter_step(struct raft *q)
+{
+    const struct raft_arbiter *a = q->o.arbiter;
+    if (!a)
+        return;
+    if (q->ruling.writing && a->result != -EINPROGRESS)
+        on_written(q, !a->result || (SL_CANARY(ZK_LOSS_DECIDES) && a->result == -ECONNRESET));
+    struct raft_view view = a->view; // it changes while the disk is waited for
+    if (q->ruling.writing || !view.known)
+        return;
+    if (view.exists && view.ruling.epoch > q->epoch)
+        (void)raft_observe(q, view.ruling.epoch, view.ruling.leader, NULL);
+    if (q->role == ROLE_LEADER && !q->leaving && raft_due(q, q->ruling.retry_at) &&
+        (view.exists || absence_proven(q, view.version)))
+        keep_ruling(q, &view);
+}

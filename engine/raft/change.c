@@ -1,0 +1,165 @@
+// AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter at the leader (KIP-853). One voter changes at a time, and only when the
+// change before and a record of this epoch are committed: then every old majority shares a voter with every new one.
+#include "engine/raft/raft_private.h"
+
+#include "proto/gen/add_raft_voter_request.h"
+#include "proto/gen/add_raft_voter_response.h"
+#include "proto/gen/remove_raft_voter_request.h"
+#include "proto/gen/remove_raft_voter_response.h"
+#include "proto/gen/update_raft_voter_request.h"
+#include "proto/gen/update_raft_voter_response.h"
+
+enum { WAIT_MAX_MS = 60000 };
+
+struct outcome {
+    int16_t error; // REQUEST_TIMED_OUT: not yet, and that is the answer when the request's time is over
+    const char *text;
+};
+
+static struct outcome may_change(const struct raft *q, struct kp_str cluster_id, const struct raft_key *key)
+{
+    if (raft_refusal(q, cluster_id, true))
+        return (struct outcome){KERR_INCONSISTENT_CLUSTER_ID, "The request names another cluster."};
+    if (q->role != ROLE_LEADER || q->leaving)
+        return (struct outcome){KERR_NOT_LEADER_OR_FOLLOWER, "This node does not lead the quorum."};
+    if (key->id < 0 || sl_uuid_is_zero(&key->dir))
+        return (struct outcome){KERR_INVALID_REQUEST, "A voter needs a node id and a directory id."};
+    if (!q->sets_n)
+        return (struct outcome){KERR_UNSUPPORTED_VERSION,
+                                "The voters of this quorum are fixed: its kraft.version is 0."};
+    if (!raft_established(q) || !voters_committed(q) || q->ruling.writing)
+        return (struct outcome){KERR_REQUEST_TIMED_OUT,
+                                "The last change of the quorum is not committed yet."};
+    return (struct outcome){0};
+}
+
+static struct outcome await_commit(const struct raft *q, const struct raft_inbound *in)
+{
+    if (q->epoch == in->commit_epoch && q->log.committed >= in->commit_end)
+        return (struct outcome){0};
+    if (q->epoch != in->commit_epoch || q->role != ROLE_LEADER)
+        return (struct outcome){KERR_NOT_LEADER_OR_FOLLOWER,
+                                "The leader changed before the change was committed."};
+    return (struct outcome){KERR_REQUEST_TIMED_OUT, "The change is not committed yet."};
+}
+
+static struct outcome propose(struct raft *q, struct raft_inbound *in, const struct voter_set *s)
+{
+    raft_append_voters(q, s);
+    in->commit_epoch = q->epoch;
+    in->commit_end = q->log.end;
+    return await_commit(q, in);
+}
+
+static bool waits(struct raft *q, const struct raft_inbound *in, struct outcome o, uint64_t ns)
+{
+    return o.error == KERR_REQUEST_TIMED_OUT && !raft_due(q, in->since + ns);
+}
+
+static struct outcome add(struct raft *q, struct raft_inbound *in, const struct kp_add_raft_voter_request *m)
+{
+    struct voter_set s = *voters_now(q);
+    struct voter v = {.key = {m->voter_id, m->voter_directory_id}};
+    struct outcome o = may_change(q, m->cluster_id, &v.key);
+    if (o.error)
+        return o;
+    memcpy(v.listener, q->self.listener, sizeof(v.listener));
+    for (int32_t i = 0; i < m->listeners_n; i++)
+        if (kp_str_eq(m->listeners[i].name, kp_str_of(v.listener)))
+            v.address = raft_address_of(m->listeners[i].host, m->listeners[i].port);
+    if (!v.address.port)
+        return (struct outcome){
+            KERR_INVALID_REQUEST,
+            "The voter has no address under the name of the leader's controller listener."};
+    if (voters_by_id(&s, v.key.id))
+        return (struct outcome){KERR_DUPLICATE_VOTER, "A voter has this node id already."};
+    if (s.n == RAFT_VOTERS_MAX)
+        return (struct outcome){KERR_INVALID_REQUEST, "A quorum has at most 16 voters."};
+    const struct raft_replica *r = raft_replica_find(q, &v.key);
+    if (!r || !r->caught_up_at || raft_now(q) > r->caught_up_at + q->fetch_ns / 2)
+        return (struct outcome){KERR_REQUEST_TIMED_OUT,
+                                "No node with this id and directory id has caught up with the leader."};
+    s.v[s.n++] = v;
+    o = propose(q, in, &s);
+    return m->ack_when_committed ? o : (struct outcome){0};
+}
+
+void raft_on_add_voter(struct raft *q, struct raft_inbound *in)
+{
+    const struct kp_add_raft_voter_request *m = in->request;
+    struct outcome o = in->commit_end ? await_commit(q, in) : add(q, in, m);
+    if (!waits(q, in, o, (uint64_t)SL_MIN(SL_MAX(m->timeout_ms, 0), WAIT_MAX_MS) * RAFT_MS))
+        raft_reply(
+            q, in,
+            &(struct kp_add_raft_voter_response){.error_code = o.error, .error_message = kp_str_of(o.text)});
+}
+
+static struct outcome take_out(struct raft *q, struct raft_inbound *in,
+                               const struct kp_remove_raft_voter_request *m)
+{
+    struct voter_set s = *voters_now(q);
+    struct raft_key key = {m->voter_id, m->voter_directory_id};
+    struct outcome o = may_change(q, m->cluster_id, &key);
+    uint32_t fetching = 0;
+    if (o.error)
+        return o;
+    if (q->o.arbiter)
+        return (struct outcome){KERR_INVALID_REQUEST,
+                                "With ZooKeeper a broker leaves the quorum by stopping."};
+    if (!voters_have(&s, &key) || s.n == 1)
+        return (struct outcome){KERR_VOTER_NOT_FOUND,
+                                "No voter has this id and directory id, or it is the last one."};
+    voters_remove(&s, key.id);
+    for (uint32_t i = 0; i < s.n; i++)
+        fetching += raft_now(q) < raft_heard_at(q, &s.v[i].key) + q->fetch_ns;
+    if (fetching <= s.n / 2)
+        return (struct outcome){KERR_REQUEST_TIMED_OUT,
+                                "Without this voter, those that are up would be no majority."};
+    return propose(q, in, &s);
+}
+
+void raft_on_remove_voter(struct raft *q, struct raft_inbound *in)
+{
+    struct outcome o = in->commit_end ? await_commit(q, in) : take_out(q, in, in->request);
+    if (!waits(q, in, o, q->request_ns))
+        raft_reply(q, in,
+                   &(struct kp_remove_raft_voter_response){.error_code = o.error,
+                                                           .error_message = kp_str_of(o.text)});
+}
+
+static int16_t update(struct raft *q, const struct kp_update_raft_voter_request *m)
+{
+    struct voter_set s = *voters_now(q);
+    struct raft_key key = {m->voter_id, m->voter_directory_id};
+    struct raft_address address = {.port = 0};
+    int16_t error = may_change(q, m->cluster_id, &key).error;
+    if (error != KERR_INCONSISTENT_CLUSTER_ID && m->current_leader_epoch != q->epoch)
+        return m->current_leader_epoch < q->epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
+    if (error) // fixed voters of Kafka's report their addresses too
+        return (int16_t)(error == KERR_UNSUPPORTED_VERSION ? 0 : error);
+    for (int32_t i = 0; i < m->listeners_n; i++)
+        if (kp_str_eq(m->listeners[i].name, kp_str_of(q->self.listener)))
+            address = raft_address_of(m->listeners[i].host, m->listeners[i].port);
+    if (!address.port || !voters_have(&s, &key))
+        return address.port ? KERR_VOTER_NOT_FOUND : KERR_INVALID_REQUEST;
+    struct voter *v = &s.v[voters_by_id(&s, key.id) - s.v];
+    if (!raft_address_eq(&v->address, &address)) {
+        v->address = address;
+        raft_append_voters(q, &s);
+    }
+    return 0;
+}
+
+void raft_on_update_voter(struct raft *q, struct raft_inbound *in)
+{
+    struct kp_update_raft_voter_response out;
+    kp_update_raft_voter_response_init(&out);
+    out.error_code = update(q, in->request);
+    out.current_leader.leader_id = raft_leader(q);
+    out.current_leader.leader_epoch = q->epoch;
+    if (raft_leader(q) >= 0) {
+        out.current_leader.host = kp_str_of(q->leader_address.host);
+        out.current_leader.port = q->leader_address.port;
+    }
+    raft_reply(q, in, &out);
+}

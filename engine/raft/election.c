@@ -1,0 +1,156 @@
+// Elections: a pre-vote that changes nothing (KIP-996), then votes in the next epoch.
+#include "engine/raft/raft_private.h"
+
+#include "proto/gen/vote_request.h"
+#include "proto/gen/vote_response.h"
+
+// ---- voting ---------------------------------------------------------------------------------------------------------------
+int16_t raft_voter_refusal(const struct raft *q, int32_t sender, int32_t epoch, struct raft_key voter)
+{
+    if (epoch < q->epoch)
+        return KERR_FENCED_LEADER_EPOCH;
+    if (sender < 0)
+        return KERR_INVALID_REQUEST;
+    return voter.id < 0 || raft_key_fits(&voter, &q->self.key) ? 0 : KERR_INVALID_VOTER_KEY;
+}
+
+static bool grant(struct raft *q, const struct kp_vote_request_partition_data *p)
+{
+    struct raft_key candidate = {p->replica_id, p->replica_directory_id};
+    struct rlog_point ours = rlog_end(&q->log);
+    (void)raft_observe(q, p->replica_epoch, -1, NULL);
+    // A request that names no directory may be meant for the disk that this node had before.
+    if (!q->controller || (sl_uuid_is_zero(&p->voter_directory_id) && !q->is_static))
+        return false;
+    if (p->last_offset_epoch != ours.epoch ? p->last_offset_epoch < ours.epoch : p->last_offset < ours.end)
+        return false;
+    if (p->pre_vote)
+        return q->role != ROLE_LEADER && !q->heard;
+    if (q->voted.id >= 0 || q->leader_id >= 0)
+        return raft_key_fits(&q->voted, &candidate);
+    q->voted = candidate;
+    raft_become(q, ROLE_UNATTACHED, q->epoch, -1);
+    return true;
+}
+
+void raft_on_vote(struct raft *q, struct raft_inbound *in)
+{
+    const struct kp_vote_request *m = in->request;
+    struct kp_vote_response_partition_data part = {0};
+    struct kp_vote_response_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
+    struct kp_vote_response out = {.error_code = raft_refusal(q, m->cluster_id, RAFT_OURS(m)),
+                                   .topics = &topic};
+    if (out.error_code) {
+        raft_reply(q, in, &out);
+        return;
+    }
+    const struct kp_vote_request_partition_data *p = m->topics->partitions;
+    if (p->last_offset < 0 || p->last_offset_epoch < 0 ||
+        p->last_offset_epoch > (int64_t)p->replica_epoch - !p->pre_vote)
+        part.error_code = KERR_INVALID_REQUEST;
+    else
+        part.error_code = raft_voter_refusal(q, p->replica_id, p->replica_epoch,
+                                             (struct raft_key){m->voter_id, p->voter_directory_id});
+    part.vote_granted = !part.error_code && grant(q, p);
+    part.leader_id = raft_leader(q);
+    part.leader_epoch = q->epoch;
+    struct kp_vote_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q)};
+    out.topics_n = 1;
+    out.node_endpoints = &leader;
+    out.node_endpoints_n = in->call->version >= 1 && part.leader_id >= 0;
+    raft_reply(q, in, &out);
+}
+
+// ---- standing -------------------------------------------------------------------------------------------------------------
+static void on_ballot(struct raft *q, struct raft_peer *p, const void *response)
+{
+    const struct kp_vote_response *m = response;
+    enum ballot *ballot = &q->ballots[p - q->peers];
+    if (!m) { // one that knows no pre-vote is asked for its vote
+        *ballot = p->rc == -EPROTONOSUPPORT && q->role == ROLE_PROSPECTIVE && p->versions[RAFT_VOTE] >= 0
+                      ? BALLOT_YES
+                      : BALLOT_SILENT;
+        return;
+    }
+    *ballot = BALLOT_NO;
+    p->failures = 0;
+    if (m->error_code || !RAFT_OURS(m)) {
+        SL_LOG_EVERY(10000, SL_WARN, "quorum", "%s:%u refuses to vote: %s", p->address.host, p->address.port,
+                     kerr_name(m->error_code));
+        return;
+    }
+    const struct kp_vote_response_partition_data *part = m->topics->partitions;
+    struct raft_address hint = RAFT_HINT(m, part->leader_id);
+    if (!raft_observe(q, part->leader_epoch, part->leader_id, &hint) && !part->error_code &&
+        part->vote_granted)
+        *ballot = BALLOT_YES;
+}
+
+static void ask(struct raft *q, struct raft_peer *p, const struct raft_key *voter)
+{
+    struct raft_address to = voters_address(q, voter->id, NULL);
+    if (!raft_peer_ready(q, p, &to, on_ballot))
+        return;
+    struct kp_vote_request_partition_data part = {.replica_epoch = q->epoch,
+                                                  .replica_id = q->self.key.id,
+                                                  .replica_directory_id = q->self.key.dir,
+                                                  .voter_directory_id = voter->dir,
+                                                  .last_offset_epoch = rlog_end(&q->log).epoch,
+                                                  .last_offset = q->log.end,
+                                                  .pre_vote = q->role == ROLE_PROSPECTIVE};
+    struct kp_vote_request_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
+    struct kp_vote_request m = {
+        .cluster_id = kp_str_of(q->cluster_id), .voter_id = voter->id, .topics = &topic, .topics_n = 1};
+    raft_peer_send(p, RAFT_VOTE, &m, on_ballot);
+}
+
+static void give_up(struct raft *q)
+{
+    if (q->role == ROLE_PROSPECTIVE && raft_arbiter_take_over(q))
+        return;
+    bool follow = q->leader_id >= 0 && q->leader_id != q->self.key.id && q->leader_address.port;
+    uint64_t most = (uint64_t)cfg_int(q->o.cfg, CFG_CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS) * RAFT_MS;
+    raft_become(q, follow ? ROLE_FOLLOWER : ROLE_UNATTACHED, q->epoch, q->leader_id);
+    q->deadline = raft_now(q) + q->election_ns / 10 + raft_random(q, SL_MIN(most, q->election_ns / 2));
+}
+
+static void canvass(struct raft *q)
+{
+    const struct voter_set *s = voters_now(q);
+    uint32_t count[BALLOT_YES + 1] = {0};
+    for (uint32_t i = 0; i < s->n; i++) {
+        if (s->v[i].key.id == q->self.key.id)
+            q->ballots[i] = raft_key_fits(&s->v[i].key, &q->self.key) ? BALLOT_YES : BALLOT_NO;
+        count[q->ballots[i]]++;
+    }
+    bool won = count[BALLOT_YES] >= voters_needed(q);
+    if (won && q->role == ROLE_PROSPECTIVE) {
+        raft_become(q, ROLE_CANDIDATE, q->epoch + 1, -1);
+    } else if (won) {
+        raft_lead(q, NULL);
+    } else if (!count[BALLOT_OPEN] || raft_due(q, q->deadline)) {
+        give_up(q);
+    } else {
+        for (uint32_t i = 0; i < s->n; i++)
+            if (q->ballots[i] <= BALLOT_SILENT)
+                ask(q, &q->peers[i], &s->v[i].key);
+    }
+}
+
+void raft_election_step(struct raft *q)
+{
+    if (q->role == ROLE_LEADER || q->ruling.taking)
+        return;
+    if (q->role == ROLE_PROSPECTIVE || q->role == ROLE_CANDIDATE) {
+        if (q->leaving)
+            raft_become(q, ROLE_UNATTACHED, q->epoch, q->leader_id);
+        else
+            canvass(q);
+        return;
+    }
+    bool stands = raft_may_stand(q);
+    if (!(stands && voters_only_self(q) && q->role != ROLE_FOLLOWER) && !raft_due(q, q->deadline))
+        return;
+    if (stands || q->role != ROLE_UNATTACHED)
+        raft_become(q, stands ? ROLE_PROSPECTIVE : ROLE_UNATTACHED, q->epoch, q->leader_id);
+}

@@ -1,0 +1,24 @@
+// What formatting a directory needs of the quorum. No files; any thread.
+#ifndef SLUICE_ENGINE_RAFT_FORMAT_H
+#define SLUICE_ENGINE_RAFT_FORMAT_H
+
+#include "engine/raft/raft.h"
+
+// Below a log directory: the snapshot that names a quorum's first voters.
+#define RAFT_FIRST_SNAPSHOT "__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
+
+// Reads id@host:port, or host:port, whose id is -1.
+bool raft_parse_node(const char *text, struct raft_node *out);
+
+struct raft_format {
+    const char *listener;
+    struct raft_node voters[RAFT_VOTERS_MAX];
+    struct sl_uuid directories[RAFT_VOTERS_MAX];
+    uint32_t voters_n; // may be 0
+    const struct raft_record *records;
+    uint32_t records_n;
+};
+// Appends the bytes of RAFT_FIRST_SNAPSHOT, or without voters those of bootstrap.checkpoint. 0 or -ENOMEM.
+int raft_format_snapshot(const struct raft_format *f, struct sbuf *out);
+
+#endif

@@ -1,0 +1,159 @@
+// How a controller becomes a voter.
+//
+// Forming. An empty directory may be new, or may replace one that has voted and acknowledged. So it only asks the named voters for
+// the log, and each of those fetches shows its directory id and that it is empty. When the voter with the lowest id is empty and has
+// seen that of all the others, nothing can be lost: it stands, with their directories as the voter set.
+//
+// Joining. Whoever finds a leader follows it. When it has caught up, it has the leader remove the voter that had its id on another
+// disk, and add itself.
+#include "engine/raft/raft_private.h"
+
+#include "proto/gen/add_raft_voter_request.h"
+#include "proto/gen/describe_quorum_request.h"
+#include "proto/gen/describe_quorum_response.h"
+#include "proto/gen/add_raft_voter_response.h"
+#include "proto/gen/remove_raft_voter_request.h"
+#include "proto/gen/update_raft_voter_request.h"
+
+// With an arbiter every voter takes part in every commit; further brokers observe.
+enum { ARBITER_VOTERS = 5 };
+
+bool raft_unformed(const struct raft *q)
+{
+    return q->controller && !q->log.end && !q->sets_n && !q->is_static &&
+           voters_by_id(&q->named, q->self.key.id);
+}
+
+void raft_form_step(struct raft *q)
+{
+    if (q->is_static || q->role == ROLE_PROSPECTIVE || q->role == ROLE_CANDIDATE)
+        return;
+    q->unlogged.n = 0;
+    if (!raft_unformed(q) || q->role != ROLE_UNATTACHED || q->leaving || q->epoch == INT32_MAX ||
+        !raft_due(q, q->join_at))
+        return;
+    struct voter_set s = q->named;
+    uint32_t empty = 0;
+    for (uint32_t i = 0; i < s.n; i++) {
+        struct raft_key *key = &s.v[i].key;
+        const struct raft_replica *r = raft_replica_find(q, key);
+        if (key->id < q->self.key.id)
+            return;
+        empty += key->id == q->self.key.id ||
+                 (r && !r->end && !sl_uuid_is_zero(&r->key.dir) && raft_now(q) < r->fetched_at + q->fetch_ns);
+        key->dir = r ? r->key.dir : q->self.key.dir;
+    }
+    if (empty < (SL_CANARY(FORM_BY_MAJORITY) ? s.n / 2 + 1 : s.n))
+        return;
+    voters_log("forming a new cluster", &s);
+    q->unlogged = s;
+    q->join_at = raft_now(q) + q->election_ns / 4;
+    raft_become(q, ROLE_PROSPECTIVE, q->epoch, q->leader_id);
+}
+
+// The log shows what came of a request.
+static void on_asked(struct raft *q, struct raft_peer *p, const void *response)
+{
+    const struct kp_add_raft_voter_response *m = p->call.api == RAFT_ADD_VOTER ? response : NULL;
+    q->join_at = raft_now(q) + q->election_ns / 4;
+    if (m && m->error_code && m->error_code != KERR_REQUEST_TIMED_OUT &&
+        m->error_code != KERR_NOT_LEADER_OR_FOLLOWER)
+        SL_LOG_EVERY(10000, SL_WARN, "quorum", "node %d does not make this node a voter: %s", q->leader_id,
+                     kerr_name(m->error_code));
+}
+
+// A second process that was given a voter's id by mistake must not throw it out.
+static void on_described(struct raft *q, struct raft_peer *p, const void *response)
+{
+    const struct kp_describe_quorum_response *m = response;
+    int64_t now = 0, fetched = 0;
+    on_asked(q, p, NULL);
+    if (!m || m->error_code || !RAFT_OURS(m) || m->topics->partitions->error_code)
+        return;
+    for (int32_t i = 0; i < m->topics->partitions->current_voters_n; i++) {
+        const struct kp_describe_quorum_response_replica_state *v = &m->topics->partitions->current_voters[i];
+        now = SL_MAX(now, v->last_fetch_timestamp);
+        if (v->replica_id == q->self.key.id)
+            fetched = SL_MAX(v->last_fetch_timestamp, 0);
+    }
+    q->predecessor_silent = now - fetched > (int64_t)(q->fetch_ns / RAFT_MS);
+    if (!q->predecessor_silent && raft_now(q) > q->role_since + 2 * q->fetch_ns)
+        SL_LOG_EVERY(10000, SL_WARN, "quorum", "another running controller has node.id=%d", q->self.key.id);
+}
+
+static void replace(struct raft *q, const struct raft_key *old)
+{
+    struct kp_describe_quorum_request_partition_data part = {0};
+    struct kp_describe_quorum_request_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
+    struct kp_remove_raft_voter_request m = {
+        .cluster_id = kp_str_of(q->cluster_id), .voter_id = old->id, .voter_directory_id = old->dir};
+    if (q->predecessor_silent)
+        raft_peer_send(&q->joiner, RAFT_REMOVE_VOTER, &m, on_asked);
+    else if (raft_due(q, q->role_since + q->fetch_ns / 2)) // a new leader has heard nobody yet
+        raft_peer_send(&q->joiner, RAFT_DESCRIBE, &(struct kp_describe_quorum_request){&topic, 1},
+                       on_described);
+    q->predecessor_silent = false;
+}
+
+static void ask_to_add(struct raft *q)
+{
+    struct kp_add_raft_voter_request_listener own = {kp_str_of(q->self.listener),
+                                                     kp_str_of(q->self.address.host), q->self.address.port};
+    struct kp_add_raft_voter_request m = {.cluster_id = kp_str_of(q->cluster_id),
+                                          .timeout_ms = (int32_t)(q->request_ns / 2 / RAFT_MS),
+                                          .voter_id = q->self.key.id,
+                                          .voter_directory_id = q->self.key.dir,
+                                          .listeners = &own,
+                                          .listeners_n = 1,
+                                          .ack_when_committed = true};
+    raft_peer_send(&q->joiner, RAFT_ADD_VOTER, &m, on_asked);
+}
+
+static void ask_to_update(struct raft *q)
+{
+    struct kp_update_raft_voter_request_listener own = {
+        kp_str_of(q->self.listener), kp_str_of(q->self.address.host), q->self.address.port};
+    struct kp_update_raft_voter_request m = {.cluster_id = kp_str_of(q->cluster_id),
+                                             .current_leader_epoch = q->epoch,
+                                             .voter_id = q->self.key.id,
+                                             .voter_directory_id = q->self.key.dir,
+                                             .listeners = &own,
+                                             .listeners_n = 1,
+                                             .kraft_version_feature.max_supported_version = 1};
+    raft_peer_send(&q->joiner, RAFT_UPDATE_VOTER, &m, on_asked);
+}
+
+// Once in a life: a voter that an operator removes stays out until it starts again.
+static bool wants_to_join(const struct raft *q)
+{
+    if (q->o.arbiter)
+        return voters_now(q)->n < ARBITER_VOTERS && !voters_by_id(voters_now(q), q->self.key.id);
+    return !q->joined && (voters_by_id(&q->named, q->self.key.id) ||
+                          cfg_bool(q->o.cfg, CFG_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE));
+}
+
+void raft_join_step(struct raft *q)
+{
+    if (!q->heard || q->leaving || q->leader_committed <= 0 || q->log.end < q->leader_committed)
+        return;
+    if (!q->sets_n && !q->is_static && q->named.n && q->named.v[0].key.id >= 0) {
+        q->is_static = true;
+        q->unlogged = q->named;
+        raft_state_store(q);
+    }
+    if (!q->sets_n || !q->controller || !voters_committed(q))
+        return;
+    const struct voter *v = voters_by_id(voters_now(q), q->self.key.id);
+    bool is_voter = v && raft_key_fits(&v->key, &q->self.key);
+    q->joined |= is_voter;
+    if (is_voter ? raft_address_eq(&v->address, &q->self.address) : !wants_to_join(q))
+        return;
+    if (!raft_due(q, q->join_at) || !raft_peer_ready(q, &q->joiner, &q->leader_address, on_asked))
+        return;
+    if (is_voter)
+        ask_to_update(q);
+    else if (v)
+        replace(q, &v->key);
+    else
+        ask_to_add(q);
+}

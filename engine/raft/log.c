@@ -1,0 +1,318 @@
+// Appending to the metadata log, reading it, and cutting it at either end. Files go one by one, each durably, so that no crash
+// leaves a gap. Indexes and epochs are kept in memory only: Kafka makes its files for them anew when it opens the directory.
+#include "engine/raft/log_private.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+void *raft_grow(void *v, uint32_t n, size_t size)
+{
+    if (n & (n - 1)) // it doubles at each power of two
+        return v;
+    void *more = realloc(v, (n ? (size_t)n * 2 : 1) * size);
+    if (!more)
+        sl_panic("out of memory for the metadata log");
+    return more;
+}
+
+void rlog_path(const struct rlog *l, const char *name, char out[RLOG_PATH_MAX])
+{
+    snprintf(out, RLOG_PATH_MAX, "%s/%s", l->dir, name);
+}
+
+void rlog_segment_path(const struct rlog *l, int64_t base, char out[RLOG_PATH_MAX])
+{
+    snprintf(out, RLOG_PATH_MAX, "%s/%020lld.log", l->dir, (long long)base);
+}
+
+void rlog_snapshot_path(const struct rlog *l, struct rlog_point id, char out[RLOG_PATH_MAX])
+{
+    snprintf(out, RLOG_PATH_MAX, "%s/%020lld-%010d.checkpoint", l->dir, (long long)id.end, id.epoch);
+}
+
+static struct rlog_segment *last(struct rlog *l)
+{
+    return &l->segments[l->segments_n - 1];
+}
+
+struct rlog_point rlog_end(const struct rlog *l)
+{
+    return (struct rlog_point){l->end, SL_MAX(epoch_cache_latest(&l->epochs), 0)};
+}
+
+struct rlog_point rlog_newest_snapshot(const struct rlog *l)
+{
+    return l->snapshots_n ? l->snapshots[l->snapshots_n - 1] : (struct rlog_point){0};
+}
+
+struct rlog_point rlog_epoch_end(const struct rlog *l, int32_t epoch)
+{
+    int64_t end = l->end;
+    for (uint32_t i = l->epochs.count; i--; end = l->epochs.e[i].start_offset)
+        if (l->epochs.e[i].epoch <= epoch)
+            return (struct rlog_point){end, l->epochs.e[i].epoch};
+    return (struct rlog_point){0};
+}
+
+// ---- appending ------------------------------------------------------------------------------------------------------------
+size_t rlog_sound(const uint8_t *p, size_t n, struct rlog_point after, int32_t epoch)
+{
+    struct batch_info b;
+    size_t at = 0;
+    while (at < n && !batch_parse(p + at, n - at, &b) && b.size <= RLOG_BATCH_MAX &&
+           b.base_offset == after.end && b.base_offset < INT64_MAX / 2 && b.last_offset_delta >= 0 &&
+           b.leader_epoch >= after.epoch && b.leader_epoch <= epoch && batch_crc_ok(p + at)) {
+        after = (struct rlog_point){batch_info_last_offset(&b) + 1, b.leader_epoch};
+        at += b.size;
+    }
+    return at;
+}
+
+int rlog_note(struct rlog *l, struct rlog_segment *s, const uint8_t *p, size_t n)
+{
+    int rc = 0;
+    for (const uint8_t *stop = p + n; p < stop && rc >= 0; p += batch_size(p)) {
+        if (!s->size)
+            s->first_ms = batch_max_timestamp(p);
+        if (!s->marks_n || s->size - s->marks[s->marks_n - 1].pos >= IO_BLOCK) {
+            s->marks = raft_grow(s->marks, s->marks_n, sizeof(*s->marks));
+            s->marks[s->marks_n++] = (struct rlog_mark){l->end, s->size};
+        }
+        rc = epoch_cache_assign(&l->epochs, batch_leader_epoch(p), l->end);
+        if (rc >= 0 && (batch_attributes(p) & BATCH_ATTR_CONTROL) && l->end >= rlog_newest_snapshot(l).end)
+            rc = l->on_control(l, p);
+        s->size += batch_size(p);
+        l->end += (int64_t)batch_last_offset_delta(p) + 1;
+    }
+    return SL_MIN(rc, 0);
+}
+
+static int open_last(struct rlog *l, uint32_t flags)
+{
+    char path[RLOG_PATH_MAX];
+    if (l->file >= 0)
+        (void)fio_close(l->file);
+    rlog_segment_path(l, last(l)->base, path);
+    l->file = fio_open(path, IO_RDWR | flags, 0600);
+    return SL_MIN(l->file, 0);
+}
+
+static int roll(struct rlog *l)
+{
+    l->segments = raft_grow(l->segments, l->segments_n, sizeof(*l->segments));
+    l->segments[l->segments_n++] = (struct rlog_segment){.base = l->end};
+    l->tail.base = l->end;
+    l->tail.size = 0;
+    int rc = open_last(l, IO_CREATE | IO_EXCL);
+    return rc ? rc : fio_sync_dir(l->dir);
+}
+
+static bool roll_due(struct rlog *l, const uint8_t *p, size_t n)
+{
+    const struct rlog_segment *s = last(l);
+    int64_t age = SL_MAX(batch_max_timestamp(p), 0) - SL_MAX(s->first_ms, 0);
+    return s->size && (s->size + n > l->segment_bytes || age > l->segment_ms);
+}
+
+int rlog_append(struct rlog *l, const uint8_t *p, size_t n)
+{
+    int rc = roll_due(l, p, n) ? roll(l) : 0;
+    rc = rc ? rc : fio_write(l->file, p, n, last(l)->size, 0);
+    rc = rc ? rc : fio_fsync(l->file, true);
+    if (rc)
+        return rc;
+    l->tail.size += n;
+    size_t filled = l->tail.size % IO_BLOCK, fresh = SL_MIN(filled, n);
+    memcpy(l->tail.block + filled - fresh, p + n - fresh, fresh);
+    rc = rlog_tail_write(l);
+    return rc ? rc : rlog_note(l, last(l), p, n);
+}
+
+// ---- reading --------------------------------------------------------------------------------------------------------------
+static int read_into(io_file f, uint64_t pos, size_t n, struct sbuf *out)
+{
+    sbuf_reset(out);
+    int rc = sbuf_reserve(out, n);
+    rc = rc ? rc : fio_read(f, out->data, n, pos);
+    out->len = (size_t)SL_MAX(rc, 0);
+    return SL_MIN(rc, 0);
+}
+
+int rlog_read_file(const char *path, uint64_t pos, size_t n, struct sbuf *out)
+{
+    io_file f = fio_open(path, IO_RDONLY, 0);
+    if (f < 0)
+        return f;
+    int rc = read_into(f, pos, n, out);
+    (void)fio_close(f);
+    return rc;
+}
+
+static int read_segment(struct rlog *l, const struct rlog_segment *s, uint64_t pos, size_t n,
+                        struct sbuf *out)
+{
+    char path[RLOG_PATH_MAX];
+    n = SL_MIN(n, s->size - pos);
+    if (s == last(l) && pos >= SL_ALIGN_DOWN(s->size, IO_BLOCK)) { // what those ask for who keep up
+        sbuf_reset(out);
+        return sbuf_append(out, l->tail.block + pos % IO_BLOCK, n);
+    }
+    if (s == last(l))
+        return read_into(l->file, pos, n, out);
+    rlog_segment_path(l, s->base, path);
+    return rlog_read_file(path, pos, n, out);
+}
+
+struct place {
+    struct rlog_segment *segment;
+    uint64_t pos;
+    int64_t base; // of the batch
+    uint32_t size;
+};
+
+static int locate(struct rlog *l, int64_t offset, struct place *out)
+{
+    SL_ASSERT(offset >= l->segments[0].base && offset < l->end);
+    struct rlog_segment *s = last(l);
+    while (s->base > offset)
+        s--;
+    uint32_t low = 0, high = s->marks_n;
+    while (high - low > 1) {
+        uint32_t mid = low + (high - low) / 2;
+        *(s->marks[mid].offset <= offset ? &low : &high) = mid;
+    }
+    int rc = read_segment(l, s, s->marks[low].pos, IO_BLOCK + BATCH_HEADER_SIZE, &l->scratch);
+    struct batch_info b;
+    for (size_t at = 0; !rc && at + BATCH_HEADER_SIZE <= l->scratch.len; at += b.size) {
+        if (batch_parse((const uint8_t *)l->scratch.data + at, l->scratch.len - at, &b) == -EBADMSG)
+            break;
+        if (batch_info_holds(&b, offset)) {
+            *out = (struct place){s, s->marks[low].pos + at, b.base_offset, b.size};
+            return 0;
+        }
+    }
+    return rc ? rc : -EUCLEAN;
+}
+
+int rlog_read(struct rlog *l, int64_t offset, size_t most, struct sbuf *out)
+{
+    struct place at = {0};
+    int rc = locate(l, offset, &at);
+    rc = rc ? rc : read_segment(l, at.segment, at.pos, SL_MAX(most, (size_t)at.size), out);
+    if (rc)
+        return rc;
+    out->len = rlog_sound((const uint8_t *)out->data, out->len, (struct rlog_point){at.base, 0}, INT32_MAX);
+    return out->len ? 0 : -EUCLEAN;
+}
+
+// ---- cutting --------------------------------------------------------------------------------------------------------------
+static int remove_file(struct rlog *l, const char *path)
+{
+    int rc = fio_unlink(path, false);
+    return rc && rc != -ENOENT ? rc : fio_sync_dir(l->dir);
+}
+
+static int drop_segment(struct rlog *l, uint32_t i)
+{
+    char path[RLOG_PATH_MAX];
+    rlog_segment_path(l, l->segments[i].base, path);
+    free(l->segments[i].marks);
+    memmove(l->segments + i, l->segments + i + 1, (--l->segments_n - i) * sizeof(*l->segments));
+    return remove_file(l, path);
+}
+
+int rlog_drop_last(struct rlog *l)
+{
+    return drop_segment(l, l->segments_n - 1);
+}
+
+int rlog_truncate(struct rlog *l, int64_t offset)
+{
+    struct place at = {0};
+    int rc = locate(l, offset, &at);
+    if (rc || at.base < l->committed)
+        return rc ? rc : -EUCLEAN;
+    struct rlog_segment *s = at.segment;
+    rc = rlog_tail_move(l, s->base, at.pos);
+    rc = rc ? rc : rlog_tail_write(l);
+    while (!rc && last(l) != s)
+        rc = rlog_drop_last(l);
+    s->size = at.pos;
+    while (s->marks_n && s->marks[s->marks_n - 1].pos >= at.pos)
+        s->marks_n--;
+    l->end = at.base;
+    epoch_cache_truncate_end(&l->epochs, l->end);
+    rc = rc ? rc : open_last(l, 0);
+    rc = rc ? rc : fio_ftruncate(l->file, at.pos);
+    return rc ? rc : fio_fsync(l->file, false);
+}
+
+int rlog_drop_snapshot(struct rlog *l)
+{
+    char path[RLOG_PATH_MAX];
+    rlog_snapshot_path(l, l->snapshots[0], path);
+    memmove(l->snapshots, l->snapshots + 1, --l->snapshots_n * sizeof(*l->snapshots));
+    return remove_file(l, path);
+}
+
+int rlog_reset(struct rlog *l)
+{
+    struct rlog_point id = rlog_newest_snapshot(l);
+    int rc = rlog_tail_remove(l);
+    while (!rc && l->segments_n)
+        rc = rlog_drop_last(l);
+    while (!rc && l->snapshots_n > 1)
+        rc = rlog_drop_snapshot(l);
+    epoch_cache_truncate_end(&l->epochs, 0);
+    if (!rc && id.end)
+        rc = SL_MIN(epoch_cache_assign(&l->epochs, id.epoch, id.end - 1), 0);
+    l->end = l->committed = id.end;
+    rc = rc ? rc : roll(l);
+    return rc ? rc : rlog_tail_create(l);
+}
+
+int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n)
+{
+    char path[RLOG_PATH_MAX];
+    SL_ASSERT(id.end > rlog_newest_snapshot(l).end);
+    rlog_snapshot_path(l, id, path);
+    int rc = fio_write_file(path, p, n);
+    if (rc)
+        return rc;
+    l->snapshots = raft_grow(l->snapshots, l->snapshots_n, sizeof(*l->snapshots));
+    l->snapshots[l->snapshots_n++] = id;
+    return 0;
+}
+
+// One that cannot be looked at counts as empty and old.
+static struct io_stat stat_snapshot(const struct rlog *l, uint32_t i)
+{
+    char path[RLOG_PATH_MAX];
+    struct io_stat st = {0};
+    rlog_snapshot_path(l, l->snapshots[i], path);
+    (void)fio_stat(path, &st);
+    return st;
+}
+
+int rlog_trim(struct rlog *l, int64_t bytes, int64_t before_ms)
+{
+    uint64_t total = 0;
+    int rc = 0;
+    for (uint32_t i = 0; i < l->segments_n; i++)
+        total += l->segments[i].size;
+    for (uint32_t i = 0; i < l->snapshots_n; i++)
+        total += stat_snapshot(l, i).size;
+    while (!rc && l->snapshots_n > 1) {
+        struct io_stat st = stat_snapshot(l, 0);
+        if ((bytes < 0 || total <= (uint64_t)bytes) && st.modified_ms >= before_ms)
+            break;
+        total -= st.size;
+        rc = rlog_drop_snapshot(l);
+        while (!rc && l->segments_n > 1 && l->segments[1].base <= l->snapshots[0].end) {
+            total -= l->segments[0].size;
+            rc = drop_segment(l, 0);
+        }
+    }
+    return rc;
+}

@@ -1,0 +1,113 @@
+// The files of the metadata log: segments and snapshots as Kafka has them, and sluice.tail (tail.c). What a call has changed is
+// durable when it returns. All functions that touch files run in a fiber, one at a time, and return 0 or -errno; after a failed
+// change the log may only be closed.
+#ifndef SLUICE_ENGINE_RAFT_LOG_PRIVATE_H
+#define SLUICE_ENGINE_RAFT_LOG_PRIVATE_H
+
+#include "engine/base/sbuf.h"
+#include "engine/batch/record.h"
+#include "engine/io/fiber.h"
+#include "engine/log/format/epoch.h"
+
+#define RAFT_TOPIC "__cluster_metadata"
+#define RLOG_TAIL  "sluice.tail"
+
+enum { RLOG_DIR_MAX = 1100, RLOG_PATH_MAX = 1400, RLOG_BATCH_MAX = 64 << 20, RLOG_SNAPSHOT_MAX = 1 << 30 };
+
+// A place in the log, and the name of a snapshot: the offset behind a record, and that record's epoch.
+struct rlog_point {
+    int64_t end;
+    int32_t epoch;
+};
+
+struct rlog_mark {
+    int64_t offset;
+    uint64_t pos;
+};
+
+struct rlog_segment {
+    int64_t base;
+    uint64_t size;
+    int64_t first_ms;        // timestamp of its first batch
+    struct rlog_mark *marks; // every batch begins less than a block behind one
+    uint32_t marks_n;
+};
+
+// What a slot of sluice.tail says.
+struct rlog_tail {
+    uint64_t sequence;
+    int64_t base;  // of the last segment
+    uint64_t size; // of it
+    int64_t committed;
+    uint8_t block[IO_BLOCK]; // its last size % IO_BLOCK bytes
+};
+
+struct rlog {
+    char dir[RLOG_DIR_MAX];
+    uint64_t segment_bytes;
+    int64_t segment_ms;
+    // Called for each control batch that is found behind the newest snapshot, or appended. 0 or -errno.
+    int (*on_control)(struct rlog *l, const uint8_t *batch);
+
+    struct rlog_segment *segments; // at least one
+    uint32_t segments_n;
+    struct rlog_point *snapshots; // oldest first; without the one that formatting leaves at offset 0
+    uint32_t snapshots_n;
+    struct epoch_cache epochs;
+    int64_t end;
+    int64_t committed; // the owner raises it; it is stored with the next change
+    io_file file, tail_file;
+    struct rlog_tail tail;
+    struct sbuf scratch;
+};
+
+// Room for one more behind the n elements of `v`.
+void *raft_grow(void *v, uint32_t n, size_t size);
+
+// ---- log_open.c
+// The first four fields are set, the others zero. err names the file.
+int rlog_open(struct rlog *l, char *err, size_t cap);
+int rlog_close(struct rlog *l);
+void rlog_destroy(struct rlog *l);
+
+// ---- log.c
+void rlog_path(const struct rlog *l, const char *name, char out[RLOG_PATH_MAX]);
+void rlog_segment_path(const struct rlog *l, int64_t base, char out[RLOG_PATH_MAX]);
+void rlog_snapshot_path(const struct rlog *l, struct rlog_point id, char out[RLOG_PATH_MAX]);
+struct rlog_point rlog_end(const struct rlog *l);
+struct rlog_point rlog_newest_snapshot(const struct rlog *l); // zeros: none
+// The greatest epoch that is not above `epoch`, and where it ends. Zeros: none.
+struct rlog_point rlog_epoch_end(const struct rlog *l, int32_t epoch);
+// Bytes of the whole, sound batches at `p` that go on from `after` without a gap, in epochs up to `epoch`.
+size_t rlog_sound(const uint8_t *p, size_t n, struct rlog_point after, int32_t epoch);
+// Takes note of sound batches that lie at the end of the segment's file.
+int rlog_note(struct rlog *l, struct rlog_segment *s, const uint8_t *p, size_t n);
+int rlog_append(struct rlog *l, const uint8_t *p, size_t n);
+// Replaces `out` by whole batches from the one that holds `offset` on: one, and more up to `most` bytes.
+int rlog_read(struct rlog *l, int64_t offset, size_t most, struct sbuf *out);
+// Replaces `out` by up to n bytes of a file.
+int rlog_read_file(const char *path, uint64_t pos, size_t n, struct sbuf *out);
+// Removes the batch that holds `offset`, and all behind it.
+int rlog_truncate(struct rlog *l, int64_t offset);
+// Removes the last segment.
+int rlog_drop_last(struct rlog *l);
+// Removes all but the newest snapshot; the log begins anew behind it.
+int rlog_reset(struct rlog *l);
+int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n);
+int rlog_drop_snapshot(struct rlog *l); // the oldest
+// Removes old snapshots, never the newest, while all files have more than `bytes` (-1: no limit) or they were written before
+// `before_ms`; and the segments that lie before the oldest that stays.
+int rlog_trim(struct rlog *l, int64_t bytes, int64_t before_ms);
+
+// ---- tail.c
+enum { RLOG_SLOT = 2 * IO_BLOCK };
+// 0, -EBADMSG, or -EPROTONOSUPPORT for a later version.
+int rlog_tail_parse(const uint8_t slot[RLOG_SLOT], struct rlog_tail *out);
+int rlog_tail_load(struct rlog *l); // -ENOENT: there is none
+int rlog_tail_create(struct rlog *l);
+int rlog_tail_write(struct rlog *l);
+int rlog_tail_remove(struct rlog *l);
+// Makes l->tail say that the log ends at byte `size` of that segment.
+int rlog_tail_move(struct rlog *l, int64_t base, uint64_t size);
+
+#endif

@@ -1,0 +1,287 @@
+// The quorum's life: opening, the fiber that takes its steps, its status, stopping.
+#include "engine/raft/raft_private.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+uint64_t raft_now(const struct raft *q)
+{
+    return reactor_now(q->r);
+}
+
+uint64_t raft_random(struct raft *q, uint64_t below)
+{
+    uint64_t x;
+    io_random(reactor_io(q->r), &x, sizeof(x));
+    return below ? x % below : 0;
+}
+
+void raft_wake(struct raft *q)
+{
+    q->woken = true;
+    if (q->fiber)
+        fiber_wake(q->fiber);
+}
+
+bool raft_due(struct raft *q, uint64_t at)
+{
+    if (at <= raft_now(q))
+        return true;
+    q->wake_at = SL_MIN(q->wake_at, at);
+    return false;
+}
+
+static void tell(struct raft *q)
+{
+    if (q->fiber && !q->stopping && q->o.changed)
+        q->o.changed(q->o.arg);
+}
+
+void raft_publish(struct raft *q)
+{
+    struct raft_status *s = &q->status, was = *s;
+    s->epoch = q->epoch;
+    s->leader_id = raft_leader(q);
+    s->leader = s->leader_id < 0 ? (struct raft_address){.port = 0} : q->leader_address;
+    s->leading = raft_established(q) && s->read_end > q->epoch_start;
+    s->caught_up |= s->leading || (q->catch_up_to >= 0 && s->read_end >= q->catch_up_to);
+    s->high_watermark = SL_CANARY(APPLY_UNCOMMITTED) ? q->log.end : q->log.committed;
+    const struct voter_set *agreed = voters_before(q, q->log.committed);
+    s->voter = q->controller && voters_have(voters_now(q), &q->self.key) &&
+               (agreed ? voters_have(agreed, &q->self.key) : q->is_static);
+    s->end = q->log.end;
+    s->kraft_version = (int16_t)(q->sets_n > 0);
+    raft_release_waiters(q);
+    if (s->epoch != was.epoch || s->leader_id != was.leader_id || s->leading != was.leading ||
+        s->caught_up != was.caught_up || s->high_watermark != was.high_watermark ||
+        !raft_address_eq(&s->leader, &was.leader))
+        tell(q);
+}
+
+const struct raft_status *raft_status(const struct raft *q)
+{
+    return &q->status;
+}
+
+void raft_fail(struct raft *q, int rc, const char *fmt, ...)
+{
+    if (q->status.failed)
+        return;
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(q->why, sizeof(q->why), fmt, ap);
+    va_end(ap);
+    q->status.failed = rc;
+    q->role = ROLE_UNATTACHED;
+    q->term++;
+    sl_log(SL_ERROR, "quorum", "%s", q->why);
+    raft_publish(q);
+    tell(q);
+    raft_wake(q);
+}
+
+int raft_check_disk(struct raft *q, int rc)
+{
+    if (rc)
+        raft_fail(q, rc, "%s: %s", q->log.dir,
+                  rc == -EUCLEAN ? "the metadata log is damaged" : strerror(-rc));
+    return rc;
+}
+
+// ---- steps ----------------------------------------------------------------------------------------------------------------
+static void step(struct raft *q)
+{
+    static void (*const parts[])(struct raft *) = {raft_form_step,     raft_arbiter_step,  raft_lead_step,
+                                                   raft_election_step, raft_announce_step, raft_follow_step,
+                                                   raft_join_step};
+    q->wake_at = raft_now(q) + q->fetch_ns / 4;
+    raft_peers_step(q);
+    raft_serve(q);
+    for (size_t i = 0; i < SL_ARRAY_LEN(parts) && !q->status.failed; i++)
+        parts[i](q);
+    raft_publish(q);
+}
+
+static bool may_end(struct raft *q)
+{
+    return q->role != ROLE_RESIGNED || raft_announced(q) || raft_due(q, q->role_since + q->election_ns / 4);
+}
+
+static void end(struct raft *q)
+{
+    timer_cancel(q->r, &q->timer);
+    q->closed = true;
+    q->role = ROLE_UNATTACHED;
+    raft_serve(q);
+    raft_publish(q);
+    raft_peers_end(q);
+    if (!q->status.failed)
+        (void)raft_check_disk(q, rlog_tail_write(&q->log));
+    (void)rlog_close(&q->log);
+    q->fiber = NULL;
+}
+
+static void run(void *arg)
+{
+    struct raft *q = arg;
+    fiber_lock(&q->lock);
+    q->led_at = q->snapshot_at = raft_now(q);
+    // Whoever led in the last life never leads in that epoch again.
+    q->leader_address = voters_address(q, q->leader_id, NULL);
+    bool follow = q->leader_id != q->self.key.id && q->leader_address.port;
+    raft_become(q, follow ? ROLE_FOLLOWER : ROLE_UNATTACHED, q->epoch, q->leader_id);
+    if (!follow) // a pre-vote disturbs nobody
+        q->deadline = raft_now(q) + raft_random(q, q->election_ns / 4);
+    for (;;) {
+        bool last = q->stopping;
+        q->woken = false;
+        step(q);
+        if (last && may_end(q))
+            break;
+        timer_set(q->r, &q->timer, q->wake_at);
+        fiber_unlock(&q->lock);
+        while (!q->woken)
+            fiber_park();
+        fiber_lock(&q->lock);
+    }
+    end(q);
+    fiber_unlock(&q->lock);
+    reactor_service_stopped(q->r, &q->svc);
+}
+
+void raft_resign(struct raft *q, bool for_good)
+{
+    q->leaving |= for_good;
+    q->resign_asked |= !for_good && q->role == ROLE_LEADER;
+    raft_wake(q);
+}
+
+// The listeners close first, and other services may wait for a commit that cannot come without them.
+static bool on_flush(struct service *s)
+{
+    struct raft *q = SL_CONTAINER_OF(s, struct raft, svc);
+    if (q->leaving || !reactor_group_stopping(reactor_get_group(q->r)))
+        return false;
+    raft_resign(q, true);
+    return true;
+}
+
+static void on_stop(struct service *s)
+{
+    struct raft *q = SL_CONTAINER_OF(s, struct raft, svc);
+    q->stopping = true;
+    raft_resign(q, true);
+}
+
+static void on_timer(struct timer *t)
+{
+    raft_wake(SL_CONTAINER_OF(t, struct raft, timer));
+}
+
+void raft_start(struct raft *q, struct reactor *r)
+{
+    q->r = r;
+    q->svc = (struct service){
+        .kind = SVC_RAFT, .name = "quorum", .on_msg = raft_on_call, .on_flush = on_flush, .on_stop = on_stop};
+    reactor_add_service(r, &q->svc);
+    timer_init(&q->timer, on_timer);
+    if (q->o.arbiter) {
+        q->o.arbiter->wake = raft_wake;
+        q->o.arbiter->q = q;
+    }
+    q->fiber = fiber_spawn(r, run, q, 256 << 10);
+    if (!q->fiber)
+        sl_panic("out of memory for the quorum's fiber");
+}
+
+// ---- opening --------------------------------------------------------------------------------------------------------------
+static uint64_t duration(const struct config *c, enum cfg_key key)
+{
+    return (uint64_t)SL_MAX(cfg_int(c, key), 1) * RAFT_MS;
+}
+
+static void configure(struct raft *q, const struct raft_options *o)
+{
+    const struct config *c = o->cfg;
+    bool small = !cfg_is_null(c, CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES);
+    q->o = *o;
+    snprintf(q->cluster_id, sizeof(q->cluster_id), "%s", o->cluster_id);
+    q->election_ns = duration(c, CFG_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS);
+    q->fetch_ns = duration(c, CFG_CONTROLLER_QUORUM_FETCH_TIMEOUT_MS);
+    q->request_ns = duration(c, CFG_CONTROLLER_QUORUM_REQUEST_TIMEOUT_MS);
+    q->backoff_ns = duration(c, CFG_CONTROLLER_QUORUM_RETRY_BACKOFF_MS);
+    snprintf(q->log.dir, sizeof(q->log.dir), "%s/" RAFT_TOPIC "-0", o->dir);
+    q->log.segment_bytes = (uint64_t)cfg_int(c, small ? CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES
+                                                      : CFG_METADATA_LOG_SEGMENT_BYTES);
+    q->log.segment_ms = cfg_int(c, CFG_METADATA_LOG_SEGMENT_MS);
+    q->log.on_control = voters_on_control;
+    q->log.file = q->log.tail_file = -1;
+}
+
+// The voters at the newest snapshot; without one, those that formatting has named.
+static int load_first_voters(struct raft *q, char *err, size_t cap)
+{
+    char path[RLOG_PATH_MAX];
+    struct voter_set set;
+    struct rlog_point id = rlog_newest_snapshot(&q->log);
+    int rc = raft_snapshot_load(q, id, &q->bytes, &set);
+    sbuf_free(&q->bytes);
+    if (rc < 0 && (id.end || rc != -ENOENT)) {
+        rlog_snapshot_path(&q->log, id, path);
+        snprintf(err, cap, "%s: %s", path, rc == -EUCLEAN ? "it is damaged" : strerror(-rc));
+        return rc;
+    }
+    voters_truncate(q, q->log.end);
+    voters_rebase(q, id.end, rc > 0 ? &set : NULL);
+    return 0;
+}
+
+int raft_open(const struct raft_options *o, struct raft **out, char *err, size_t cap)
+{
+    struct raft *q = calloc(1, sizeof(*q));
+    if (!q) {
+        snprintf(err, cap, "out of memory for the metadata log");
+        return -ENOMEM;
+    }
+    q->r = fiber_reactor(fiber_current());
+    q->status.why = q->why;
+    q->catch_up_to = -1;
+    fiber_mutex_init(&q->lock);
+    list_init(&q->inbound);
+    list_init(&q->waiters);
+    arena_init(&q->arena, 1 << 20);
+    configure(q, o);
+    int rc = voters_configure(q, err, cap);
+    rc = rc ? rc : rlog_open(&q->log, err, cap);
+    rc = rc ? rc : load_first_voters(q, err, cap);
+    rc = rc ? rc : raft_state_load(q, err, cap);
+    if (rc) {
+        (void)rlog_close(&q->log);
+        raft_destroy(q);
+        return rc;
+    }
+    if (voters_only_self(q) && q->leader_id == q->self.key.id) // it led, and was the majority
+        q->log.committed = q->log.end;
+    raft_publish(q);
+    *out = q;
+    return 0;
+}
+
+void raft_destroy(struct raft *q)
+{
+    if (!q)
+        return;
+    list_foreach_safe(n, &q->inbound) raft_inbound_free(list_entry(n, struct raft_inbound, node));
+    raft_peers_destroy(q);
+    rlog_destroy(&q->log);
+    arena_free(&q->arena);
+    batch_builder_destroy(&q->builder);
+    sbuf_free(&q->bytes);
+    sbuf_free(&q->stored);
+    sbuf_free(&q->download);
+    sbuf_free(&q->reading);
+    free(q->sets);
+    free(q->replicas);
+    free(q);
+}

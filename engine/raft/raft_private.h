@@ -1,0 +1,301 @@
+// The insides of the quorum. One fiber (raft.c) takes requests, answers and deadlines in turn, and waits for the disk in the middle
+// of them: so nothing leaves this node before what it rests on is durable. It holds `lock` meanwhile, as do the fibers that read
+// and append. Callbacks only note what happened and wake it.
+#ifndef SLUICE_ENGINE_RAFT_RAFT_PRIVATE_H
+#define SLUICE_ENGINE_RAFT_RAFT_PRIVATE_H
+
+#include "client/link.h"
+#include "engine/base/canary.h"
+#include "engine/base/kerr.h"
+#include "engine/base/log.h"
+#include "engine/raft/arbiter.h"
+#include "engine/raft/log_private.h"
+
+#define RAFT_MS ((uint64_t)1000000)
+
+enum raft_api {
+    RAFT_FETCH = 1,
+    RAFT_API_VERSIONS = 18,
+    RAFT_VOTE = 52,
+    RAFT_BEGIN_EPOCH = 53,
+    RAFT_END_EPOCH = 54,
+    RAFT_DESCRIBE = 55,
+    RAFT_FETCH_SNAPSHOT = 59,
+    RAFT_ADD_VOTER = 80,
+    RAFT_REMOVE_VOTER = 81,
+    RAFT_UPDATE_VOTER = 82,
+    RAFT_APIS
+};
+
+// Whether a message has one topic with one partition, as all of the quorum's have.
+#define RAFT_SINGLE(m) ((m)->topics_n == 1 && (m)->topics->partitions_n == 1)
+#define RAFT_OURS(m)                                                                                         \
+    (RAFT_SINGLE(m) && kp_str_eq((m)->topics->topic_name, KP_STR_LIT(RAFT_TOPIC)) &&                         \
+     !(m)->topics->partitions->partition_index)
+
+struct voter {
+    struct raft_key key;
+    char listener[64];
+    struct raft_address address;
+};
+
+struct voter_set {
+    int64_t offset; // of its record; -1: it is not in the log
+    uint32_t n;
+    struct voter v[RAFT_VOTERS_MAX];
+};
+
+enum raft_role {
+    ROLE_UNATTACHED, // looks for a leader
+    ROLE_FOLLOWER,
+    ROLE_PROSPECTIVE, // asks whether it would get votes, without raising the epoch
+    ROLE_CANDIDATE,
+    ROLE_LEADER,
+    ROLE_RESIGNED, // tells the voters so
+};
+
+// A connection to another node, for one request at a time.
+struct raft_peer;
+typedef void raft_answer_fn(struct raft *q, struct raft_peer *p, const void *response);
+struct raft_peer {
+    struct raft *q;
+    struct link link;
+    struct link_call call;
+    struct link_request request;
+    struct raft_address address;
+    bool open, greeted, busy, answered;
+    int rc; // of the last request
+    struct sbuf answer;
+    raft_answer_fn *on_answer;
+    uint64_t term; // in which the request left
+    uint64_t deadline, rest_until;
+    uint32_t failures; // in a row
+    int16_t versions[RAFT_APIS];
+};
+
+// A request of another node.
+struct raft_inbound {
+    struct list_node node;
+    struct raft_call *call;
+    uint32_t from;
+    enum service_kind asker;
+    struct arena arena;
+    void *request;
+    uint64_t since;
+    bool seen; // its handler has run before
+    // A change of the voters that waits for its commit.
+    int64_t commit_end;
+    int32_t commit_epoch;
+};
+// Answers with raft_reply, or returns without: then it runs again in each step.
+typedef void raft_handler(struct raft *q, struct raft_inbound *in);
+
+// What a leader knows of a node that fetches.
+struct raft_replica {
+    struct raft_key key;
+    int64_t end;                       // -1: not known
+    int64_t leader_end;                // at its last fetch
+    int64_t told;                      // the high watermark
+    uint64_t fetched_at, caught_up_at; // 0: never
+};
+
+enum ballot { BALLOT_OPEN, BALLOT_SILENT, BALLOT_NO, BALLOT_YES };
+
+struct raft {
+    struct service svc;
+    struct reactor *r;
+    struct raft_options o;
+    struct raft_status status;
+    char cluster_id[64], why[RLOG_PATH_MAX + 200];
+    struct voter self;
+    bool controller; // may be a voter
+    uint64_t election_ns, fetch_ns, request_ns, backoff_ns;
+    struct rlog log;
+
+    // raft.c
+    struct fiber *fiber;
+    struct fiber_mutex lock;
+    struct timer timer;
+    uint64_t wake_at;
+    bool woken, resign_asked, leaving, stopping, closed;
+    struct list_node inbound, waiters;
+    struct arena arena; // of the answer in hand
+    struct sbuf bytes;
+    struct batch_builder builder;
+
+    // voters.c
+    struct voter_set named; // by the configuration; bootstrap servers have the id -1
+    struct voter_set
+        unlogged;           // in force while the log has no set: the named, those who form a cluster, or none
+    bool is_static;         // kraft.version 0
+    struct voter_set *sets; // of the newest snapshot and the log behind it
+    uint32_t sets_n;
+
+    // state.c
+    enum raft_role role;
+    uint64_t term; // counts changes of role or epoch
+    uint64_t role_since, deadline;
+    int32_t epoch, leader_id;
+    struct raft_key voted;
+    struct raft_address leader_address;
+    struct sbuf stored; // quorum-state
+
+    // election.c; by the index in the voter set
+    struct raft_peer peers[RAFT_VOTERS_MAX];
+    enum ballot ballots[RAFT_VOTERS_MAX];
+    uint64_t announce_at[RAFT_VOTERS_MAX];
+
+    // follow.c
+    struct raft_peer fetcher;
+    uint32_t next_seed;
+    bool heard;                            // the leader answers
+    bool leader_gone;                      // it has said that it leads no more, or its port is closed
+    int64_t leader_committed, catch_up_to; // -1: not known
+    uint64_t led_at;                       // when there last was a leader, or a warning that there is none
+    struct rlog_point wanted;              // the snapshot that is being fetched; end 0: none
+    struct sbuf download;
+
+    // lead.c
+    int64_t epoch_start;
+    struct raft_replica *replicas;
+    uint32_t replicas_n;
+
+    // join.c
+    struct raft_peer joiner;
+    bool joined, predecessor_silent;
+    uint64_t join_at;
+
+    // arbiter.c
+    struct {
+        bool writing, taking;
+        uint64_t term, retry_at;
+        struct voter_set next; // the voters once the write has succeeded
+        int64_t absence, proof_end;
+        uint64_t proof_term;
+    } ruling;
+
+    // read.c
+    struct sbuf reading;
+    int32_t read_epoch;
+    int64_t read_ms;
+    uint64_t snapshot_bytes, snapshot_at; // read since the last snapshot; its time
+};
+
+// ---- raft.c
+uint64_t raft_now(const struct raft *q);
+uint64_t raft_random(struct raft *q, uint64_t below);
+void raft_wake(struct raft *q);
+// Whether the time has come. If not, there will be a step when it has.
+bool raft_due(struct raft *q, uint64_t at);
+void raft_publish(struct raft *q); // brings the status up to date
+void raft_fail(struct raft *q, int rc, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+int raft_check_disk(struct raft *q, int rc); // returns rc, and fails if it is an error
+
+// ---- inbound.c
+void raft_on_call(struct service *s, uint32_t from, const struct spsc_msg *m);
+void raft_serve(struct raft *q);
+// Frees `in`. NULL: without an answer.
+void raft_reply(struct raft *q, struct raft_inbound *in, const void *response);
+void raft_inbound_free(struct raft_inbound *in);
+// The error of a request for `cluster_id`, which may be null. `sound`: it names the metadata partition alone.
+int16_t raft_refusal(const struct raft *q, struct kp_str cluster_id, bool sound);
+
+// ---- peer.c
+// Whether a request can be sent now; else it sees to the connection. `failed` is called without a response if that fails.
+bool raft_peer_ready(struct raft *q, struct raft_peer *p, const struct raft_address *to,
+                     raft_answer_fn *failed);
+// The response is NULL if there is none: p->rc says why. Nothing is called when the term has changed meanwhile.
+void raft_peer_send(struct raft_peer *p, enum raft_api api, const void *request, raft_answer_fn *fn);
+void raft_peer_rest(struct raft_peer *p); // before the next request; longer each time
+void raft_peers_step(struct raft *q);
+void raft_peers_end(struct raft *q);
+void raft_peers_destroy(struct raft *q);
+
+// ---- voters.c
+struct raft_address raft_address_of(struct kp_str host, int32_t port); // port 0 if it is none
+bool raft_address_eq(const struct raft_address *a, const struct raft_address *b);
+bool raft_key_fits(const struct raft_key *voter, const struct raft_key *node);
+int voters_configure(struct raft *q, char *err, size_t cap);
+const struct voter_set *voters_now(const struct raft *q);
+const struct voter_set *voters_before(const struct raft *q, int64_t end); // NULL: the log has none there
+bool voters_committed(const struct raft *q);
+const struct voter *voters_by_id(const struct voter_set *s, int32_t id);
+bool voters_have(const struct voter_set *s, const struct raft_key *node);
+void voters_remove(struct voter_set *s, int32_t id);
+uint32_t voters_needed(const struct raft *q); // for an election and for a commit
+bool voters_only_self(const struct raft *q);
+// Where node `id` is: by the configuration or the arbiter, else by `hint` (may be NULL), else by the voter set.
+struct raft_address voters_address(const struct raft *q, int32_t id, const struct raft_address *hint);
+// The set in a control batch: 1, 0 if it has none, or -errno. Of a voter's endpoints it keeps that of `listener`, else the first.
+int voters_parse(const uint8_t *batch, const char *listener, struct voter_set *out);
+int voters_on_control(struct rlog *l, const uint8_t *batch);
+void voters_truncate(struct raft *q, int64_t end);
+// Forgets the sets before `end`; `s` (NULL: none) is the one in force there.
+void voters_rebase(struct raft *q, int64_t end, const struct voter_set *s);
+// Adds KRaftVoters to a batch, behind KRaftVersion if `first`.
+int voters_put(struct batch_builder *b, int64_t now, const struct voter_set *s, bool first);
+void voters_log(const char *what, const struct voter_set *s);
+
+// ---- state.c
+int raft_state_load(struct raft *q, char *err, size_t cap);
+void raft_state_store(struct raft *q);
+// Durably. A higher epoch forgets the vote; a candidate votes for itself.
+void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id);
+// Another node says who leads (-1: nobody) in an epoch, and where (may be NULL). True: role or epoch have changed.
+bool raft_observe(struct raft *q, int32_t epoch, int32_t leader_id, const struct raft_address *hint);
+bool raft_may_stand(const struct raft *q);
+int32_t raft_leader(const struct raft *q); // the one to tell others of, or -1
+
+// The leader's address in a response's NodeEndpoints.
+#define RAFT_HINT(m, id)                                                                                     \
+    ((m)->node_endpoints_n > 0 && (m)->node_endpoints->node_id == (id)                                       \
+         ? raft_address_of((m)->node_endpoints->host, (m)->node_endpoints->port)                             \
+         : (struct raft_address){.port = 0})
+#define RAFT_LEADER_ENDPOINT(q)                                                                              \
+    .node_id = (q)->leader_id, .host = kp_str_of((q)->leader_address.host), .port = (q)->leader_address.port
+
+// ---- election.c, announce.c
+void raft_election_step(struct raft *q);
+void raft_announce_step(struct raft *q);
+bool raft_announced(const struct raft *q); // a resignation has been tried on every voter
+// The error of a request from `sender` in `epoch` that is meant for `voter`.
+int16_t raft_voter_refusal(const struct raft *q, int32_t sender, int32_t epoch, struct raft_key voter);
+raft_handler raft_on_vote, raft_on_begin_epoch, raft_on_end_epoch;
+
+// ---- follow.c
+void raft_follow_step(struct raft *q);
+// The leader is known to be gone: look for the next after `delay`, not after the fetch timeout.
+void raft_leader_gone(struct raft *q, uint64_t delay);
+
+// ---- lead.c
+void raft_lead(struct raft *q, const struct voter_set *with); // NULL: the voters stay
+void raft_lead_step(struct raft *q);
+bool raft_established(const struct raft *q); // it leads, and a record of its epoch is committed
+struct raft_replica *raft_replica_find(const struct raft *q, const struct raft_key *voter);
+struct raft_replica *raft_replica_heard(struct raft *q,
+                                        const struct raft_key *node); // NULL: it is not kept track of
+void raft_replica_reached(struct raft *q, struct raft_replica *r, int64_t end);
+uint64_t raft_heard_at(const struct raft *q, const struct raft_key *voter);
+void raft_append_voters(struct raft *q, const struct voter_set *s);
+void raft_release_waiters(struct raft *q);
+
+// ---- serve.c, describe.c, change.c, join.c
+raft_handler raft_on_fetch, raft_on_fetch_snapshot, raft_on_describe, raft_on_add_voter, raft_on_remove_voter,
+    raft_on_update_voter;
+void raft_form_step(struct raft *q);
+void raft_join_step(struct raft *q);
+bool raft_unformed(const struct raft *q); // a named voter with an empty log
+
+// ---- arbiter.c
+void raft_arbiter_step(struct raft *q);
+bool raft_arbiter_take_over(struct raft *q); // after a pre-vote that was not unanimous; true: it tries
+
+// ---- snapshot.c
+// Whether the bytes are a whole snapshot: as voters_parse of it.
+int raft_snapshot_check(const uint8_t *p, size_t n, const char *listener, struct voter_set *voters);
+int raft_snapshot_load(struct raft *q, struct rlog_point id, struct sbuf *out, struct voter_set *voters);
+// A snapshot's bytes. `voters` may be NULL; `last_ms`: the time of the last record that it stands for.
+int raft_snapshot_encode(struct sbuf *out, int32_t epoch, int64_t last_ms, const struct voter_set *voters,
+                         const struct raft_record *v, uint32_t n);
+
+#endif

@@ -1,0 +1,89 @@
+// Giving the reader what is committed. Bytes are read under the lock and handed out without it, so that a slow reader holds up
+// neither fetches nor votes.
+#include "engine/raft/raft_private.h"
+
+enum { READ_BYTES = 256 << 10 };
+
+// `offset`: of every record; -1: each has its own.
+static int give_batch(struct raft *q, const struct raft_reader *to, const uint8_t *p, int64_t offset)
+{
+    struct record_iter it;
+    struct record r;
+    int rc;
+    if (batch_attributes(p) & BATCH_ATTR_CONTROL)
+        return 0;
+    if (batch_attr_codec(batch_attributes(p)) != BATCH_CODEC_NONE) {
+        raft_fail(q, -EPROTONOSUPPORT, "%s holds a compressed batch, which no version of Kafka writes there",
+                  q->log.dir);
+        return -EPROTONOSUPPORT;
+    }
+    record_iter_init(&it, p + BATCH_RECORDS, batch_size(p) - BATCH_RECORDS, batch_record_count(p));
+    while ((rc = record_iter_next(&it, &r)) > 0) {
+        int64_t own = offset < 0 ? batch_base_offset(p) + r.offset_delta : offset;
+        rc = own < q->status.read_end ? 0
+                                      : to->record(to->arg, own, r.value.p, (size_t)SL_MAX(r.value.len, 0));
+        if (rc)
+            return rc;
+    }
+    return raft_check_disk(q, rc ? -EUCLEAN : 0);
+}
+
+static int give_snapshot(struct raft *q, const struct raft_reader *to, struct rlog_point id)
+{
+    const uint8_t *p = (const uint8_t *)q->reading.data, *stop = p + q->reading.len;
+    int rc = to->reset(to->arg, id.end);
+    for (; !rc && p < stop; p += batch_size(p))
+        rc = give_batch(q, to, p, id.end - 1);
+    if (rc)
+        return rc;
+    q->status.read_end = id.end;
+    q->read_epoch = id.epoch;
+    q->snapshot_bytes = 0;
+    return 0;
+}
+
+static int give_log(struct raft *q, const struct raft_reader *to, int64_t committed)
+{
+    const uint8_t *p = (const uint8_t *)q->reading.data, *stop = p + q->reading.len;
+    for (; p < stop && batch_base_offset(p) + batch_last_offset_delta(p) < committed; p += batch_size(p)) {
+        int rc = give_batch(q, to, p, -1);
+        if (rc)
+            return rc;
+        q->status.read_end = batch_base_offset(p) + batch_last_offset_delta(p) + 1;
+        q->read_epoch = batch_leader_epoch(p);
+        q->read_ms = batch_max_timestamp(p);
+        q->snapshot_bytes += batch_size(p);
+    }
+    return 0;
+}
+
+static int read_some(struct raft *q, const struct raft_reader *to)
+{
+    struct voter_set voters;
+    fiber_lock(&q->lock);
+    struct rlog_point id = rlog_newest_snapshot(&q->log);
+    int64_t from = q->status.read_end, committed = q->status.high_watermark;
+    int rc = q->closed ? -ESHUTDOWN : q->status.failed;
+    if (!rc && from < id.end)
+        rc = raft_check_disk(q, SL_MIN(raft_snapshot_load(q, id, &q->reading, &voters), 0));
+    else if (!rc && from < committed)
+        rc = raft_check_disk(q, rlog_read(&q->log, from, READ_BYTES, &q->reading));
+    fiber_unlock(&q->lock);
+    if (!rc && from < committed)
+        rc = from < id.end ? give_snapshot(q, to, id) : give_log(q, to, committed);
+    sbuf_free(&q->reading);
+    return rc;
+}
+
+int raft_read(struct raft *q, const struct raft_reader *reader)
+{
+    const struct raft_status *s = &q->status;
+    int64_t began = s->read_end, before = -1, goal = s->high_watermark;
+    int rc = s->failed;
+    while (!rc && s->read_end < goal && s->read_end > before) {
+        before = s->read_end;
+        rc = read_some(q, reader);
+    }
+    raft_publish(q);
+    return rc ? rc : s->read_end > began;
+}

@@ -1,0 +1,192 @@
+// Answering Fetch and FetchSnapshot. A fetch at the end of the log waits for records or for a new high watermark.
+#include "engine/raft/raft_private.h"
+
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
+#include "proto/gen/fetch_snapshot_request.h"
+#include "proto/gen/fetch_snapshot_response.h"
+
+enum { WAIT_MAX_MS = 1000, KEEP_BYTES = 64 << 10 };
+
+typedef struct kp_fetch_request_fetch_partition fetch_in;
+typedef struct kp_fetch_response_partition_data fetch_out;
+
+static int16_t leader_refusal(const struct raft *q, int32_t epoch)
+{
+    if (epoch != q->epoch)
+        return epoch < q->epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
+    return q->role == ROLE_LEADER ? 0 : KERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+static size_t bounded(int32_t max_bytes)
+{
+    return (size_t)SL_MIN(SL_MAX(max_bytes, 1), RAFT_BATCH_MAX);
+}
+
+// What was read into q->bytes, or the error of an answer. A leader that cannot read its log makes way for another.
+static int16_t give_bytes(struct raft *q, int rc, struct kp_records *out)
+{
+    if (!rc)
+        *out = (struct kp_records){.p = (const uint8_t *)q->bytes.data, .n = (int32_t)q->bytes.len};
+    else if (rc == -EIO || rc == -EUCLEAN)
+        (void)raft_check_disk(q, rc);
+    return rc ? KERR_UNKNOWN_SERVER_ERROR : 0;
+}
+
+static void reply(struct raft *q, struct raft_inbound *in, const void *response)
+{
+    raft_reply(q, in, response);
+    if (q->bytes.cap > KEEP_BYTES)
+        sbuf_free(&q->bytes);
+}
+
+// ---- Fetch ----------------------------------------------------------------------------------------------------------------
+// Whether the fetcher's log is a part of ours. If not, `out` tells it to cut, or to take a snapshot.
+static bool continues(const struct rlog *l, const fetch_in *p, fetch_out *out)
+{
+    struct rlog_point newest = rlog_newest_snapshot(l),
+                      floor = l->segments[0].base ? l->snapshots[0] : (struct rlog_point){0};
+    int64_t offset = p->fetch_offset;
+    int32_t epoch = p->last_fetched_epoch;
+    out->log_start_offset = floor.end;
+    if (newest.end && (!offset || offset < floor.end || epoch < floor.epoch ||
+                       (offset == floor.end && epoch != floor.epoch))) {
+        out->snapshot_id.end_offset = newest.end;
+        out->snapshot_id.epoch = newest.epoch;
+        return false;
+    }
+    struct rlog_point ours = rlog_epoch_end(l, epoch);
+    if (!offset || (ours.epoch == epoch && ours.end >= offset))
+        return true;
+    out->diverging_epoch.epoch = ours.epoch;
+    out->diverging_epoch.end_offset = ours.end;
+    return false;
+}
+
+// False: it waits.
+static bool fetch_from_leader(struct raft *q, struct raft_inbound *in, const struct raft_key *who,
+                              fetch_out *out)
+{
+    const struct kp_fetch_request *m = in->request;
+    const fetch_in *p = m->topics->partitions;
+    struct raft_replica *r = in->seen ? raft_replica_find(q, who) : raft_replica_heard(q, who);
+    bool valid = continues(&q->log, p, out);
+    if (r && !in->seen && (valid || SL_CANARY(QUORUM_COUNTS_DIVERGING)))
+        raft_replica_reached(q, r, SL_MIN(p->fetch_offset, q->log.end));
+    in->seen = true;
+    out->high_watermark = raft_established(q) ? q->log.committed : -1;
+    bool news = !valid || p->high_watermark < out->high_watermark || (r && r->told != out->high_watermark);
+    if (valid && p->fetch_offset < q->log.end)
+        out->error_code = give_bytes(q, rlog_read(&q->log, p->fetch_offset, bounded(m->max_bytes), &q->bytes),
+                                     &out->records);
+    else if (!news && !reactor_group_stopping(reactor_get_group(q->r)) &&
+             !raft_due(q, in->since + (uint64_t)SL_MIN(m->max_wait_ms, WAIT_MAX_MS) * RAFT_MS))
+        return false;
+    if (r)
+        r->told = out->high_watermark;
+    return true;
+}
+
+static bool fetch_partition(struct raft *q, struct raft_inbound *in, fetch_out *out)
+{
+    const struct kp_fetch_request *m = in->request;
+    const fetch_in *p = m->topics->partitions;
+    struct raft_key who = {in->call->version >= 15 ? m->replica_state.replica_id : m->replica_id,
+                           p->replica_directory_id};
+    if (m->max_wait_ms < 0 || p->fetch_offset < 0 || p->last_fetched_epoch < 0 ||
+        p->last_fetched_epoch > p->current_leader_epoch) {
+        out->error_code = KERR_INVALID_REQUEST;
+        return true;
+    }
+    // An observer may have learnt its epoch from a candidate that is gone, and could never follow this leader.
+    if (q->role == ROLE_LEADER && who.id >= 0 && m->cluster_id.n > 0 && p->current_leader_epoch > q->epoch &&
+        p->last_fetched_epoch <= q->epoch)
+        raft_resign(q, false);
+    struct raft_replica *r = raft_unformed(q) ? raft_replica_heard(q, &who) : NULL;
+    if (r)
+        r->end = p->fetch_offset;
+    out->error_code = leader_refusal(q, p->current_leader_epoch);
+    return out->error_code || fetch_from_leader(q, in, &who, out);
+}
+
+static bool names_log(const struct kp_fetch_request *m, int16_t version)
+{
+    struct sl_uuid id = sl_uuid_make(0, 1);
+    if (version < 12 || !RAFT_SINGLE(m) || m->topics->partitions->partition)
+        return false;
+    return version == 12 ? kp_str_eq(m->topics->topic, KP_STR_LIT(RAFT_TOPIC))
+                         : sl_uuid_eq(&m->topics->topic_id, &id);
+}
+
+void raft_on_fetch(struct raft *q, struct raft_inbound *in)
+{
+    const struct kp_fetch_request *m = in->request;
+    fetch_out part;
+    kp_fetch_response_partition_data_init(&part);
+    part.high_watermark = -1;
+    part.records = (struct kp_records){.p = (const uint8_t *)""};
+    int16_t refusal = raft_refusal(q, m->cluster_id, names_log(m, in->call->version));
+    if (!refusal && !fetch_partition(q, in, &part))
+        return;
+    part.current_leader.leader_id = raft_leader(q);
+    part.current_leader.leader_epoch = q->epoch;
+    struct kp_fetch_response_fetchable_topic_response topic = {.topic = KP_STR_LIT(RAFT_TOPIC),
+                                                               .topic_id = sl_uuid_make(0, 1),
+                                                               .partitions = &part,
+                                                               .partitions_n = 1};
+    struct kp_fetch_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q), .rack = KP_STR_NULL};
+    struct kp_fetch_response out = {.error_code = refusal,
+                                    .responses = &topic,
+                                    .responses_n = !refusal,
+                                    .node_endpoints = &leader,
+                                    .node_endpoints_n =
+                                        !refusal && in->call->version >= 17 && raft_leader(q) >= 0};
+    reply(q, in, &out);
+}
+
+// ---- FetchSnapshot --------------------------------------------------------------------------------------------------------
+static int16_t read_piece(struct raft *q, const struct kp_fetch_snapshot_request *m,
+                          struct kp_fetch_snapshot_response_partition_snapshot *out)
+{
+    const struct kp_fetch_snapshot_request_partition_snapshot *p = m->topics->partitions;
+    char path[RLOG_PATH_MAX];
+    struct io_stat st;
+    out->index = p->partition;
+    if (p->partition || !kp_str_eq(m->topics->name, KP_STR_LIT(RAFT_TOPIC)))
+        return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    int16_t error = leader_refusal(q, p->current_leader_epoch);
+    if (error)
+        return error;
+    (void)raft_replica_heard(q, &(struct raft_key){m->replica_id, p->replica_directory_id});
+    rlog_snapshot_path(&q->log, (struct rlog_point){p->snapshot_id.end_offset, p->snapshot_id.epoch}, path);
+    if (p->snapshot_id.end_offset <= 0 || fio_stat(path, &st))
+        return KERR_SNAPSHOT_NOT_FOUND;
+    if (p->position < 0 || (uint64_t)p->position >= st.size)
+        return KERR_POSITION_OUT_OF_RANGE;
+    out->snapshot_id.end_offset = p->snapshot_id.end_offset;
+    out->snapshot_id.epoch = p->snapshot_id.epoch;
+    out->size = (int64_t)st.size;
+    out->position = p->position;
+    size_t n = SL_MIN(bounded(m->max_bytes), st.size - (uint64_t)p->position);
+    return give_bytes(q, rlog_read_file(path, (uint64_t)p->position, n, &q->bytes), &out->unaligned_records);
+}
+
+void raft_on_fetch_snapshot(struct raft *q, struct raft_inbound *in)
+{
+    const struct kp_fetch_snapshot_request *m = in->request;
+    struct kp_fetch_snapshot_response_partition_snapshot part = {
+        .current_leader = {.leader_id = raft_leader(q), .leader_epoch = q->epoch},
+        .unaligned_records.p = (const uint8_t *)""};
+    struct kp_fetch_snapshot_response_topic_snapshot topic = {.partitions = &part, .partitions_n = 1};
+    struct kp_fetch_snapshot_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q)};
+    struct kp_fetch_snapshot_response out = {.error_code = raft_refusal(q, m->cluster_id, RAFT_SINGLE(m)),
+                                             .topics = &topic,
+                                             .node_endpoints = &leader};
+    if (!out.error_code) {
+        topic.name = m->topics->name;
+        part.error_code = read_piece(q, m, &part);
+        out.topics_n = 1;
+        out.node_endpoints_n = in->call->version >= 1 && raft_leader(q) >= 0;
+    }
+    reply(q, in, &out);
+}

@@ -1,0 +1,139 @@
+// Role, epoch, leader and vote, and the file quorum-state that keeps the last three (engine/log/format/textfiles.h).
+//
+// The file's version also says whether this directory may vote by the configuration alone. Version 0: it may; Kafka's tool has
+// formatted it, or it has caught up with a quorum of kraft.version 0. Version 1: only a voter set in the log makes it a voter.
+#include "engine/raft/raft_private.h"
+
+#include "engine/log/format/textfiles.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static int read_state(struct raft *q, const char *path, struct quorum_state *s)
+{
+    char formatted[RLOG_PATH_MAX];
+    struct io_stat st;
+    uint8_t *text = NULL;
+    size_t n = 0;
+    int rc = fio_read_file(path, 64 << 10, &text, &n);
+    rc = rc ? rc : quorum_state_parse((const char *)text, n, s);
+    free(text);
+    if (rc != -ENOENT)
+        return rc;
+    snprintf(formatted, sizeof(formatted), "%s/bootstrap.checkpoint", q->o.dir);
+    rc = q->log.end ? 0 : fio_stat(formatted, &st);
+    *s = (struct quorum_state){.version = (int16_t)(rc != 0), .leader_id = -1, .voted_id = -1};
+    return rc == -ENOENT ? 0 : rc;
+}
+
+int raft_state_load(struct raft *q, char *err, size_t cap)
+{
+    char path[RLOG_PATH_MAX];
+    struct quorum_state s = {0};
+    rlog_path(&q->log, "quorum-state", path);
+    int rc = read_state(q, path, &s);
+    if (rc) {
+        snprintf(err, cap, "%s: %s", path, rc == -EBADMSG ? "it is damaged" : strerror(-rc));
+        return rc;
+    }
+    q->epoch = SL_MAX(s.leader_epoch, rlog_end(&q->log).epoch);
+    q->leader_id = s.leader_epoch == q->epoch ? s.leader_id : -1;
+    // A vote that is not known any more must not be given again.
+    q->voted = s.leader_epoch == q->epoch ? (struct raft_key){s.voted_id, s.voted_directory_id} : q->self.key;
+    if (s.version != 0 || q->sets_n)
+        return 0;
+    bool by_id = q->named.n && q->named.v[0].key.id >= 0,
+         was_alone = s.voter_count == 1 && s.voters[0] == q->self.key.id;
+    q->is_static = by_id || was_alone;
+    if (was_alone &&
+        !(by_id && q->named.n == 1)) // it grows: the others join one by one, and cannot outvote it
+        q->unlogged.v[q->unlogged.n++] = q->self;
+    else if (by_id)
+        q->unlogged = q->named;
+    return 0;
+}
+
+void raft_state_store(struct raft *q)
+{
+    char path[RLOG_PATH_MAX];
+    struct quorum_state s = {.version = (int16_t)(!q->is_static || q->sets_n),
+                             .leader_id = q->leader_id,
+                             .leader_epoch = q->epoch,
+                             .voted_id = SL_CANARY(VOTE_NOT_SYNCED) ? -1 : q->voted.id,
+                             .voted_directory_id = q->voted.dir};
+    for (; s.voter_count < q->unlogged.n; s.voter_count++)
+        s.voters[s.voter_count] = q->unlogged.v[s.voter_count].key.id;
+    sbuf_reset(&q->bytes);
+    int rc = quorum_state_print(&q->bytes, &s);
+    if (!rc && !strcmp(sbuf_cstr(&q->bytes), sbuf_cstr(&q->stored)))
+        return;
+    sbuf_reset(&q->stored);
+    rlog_path(&q->log, "quorum-state", path);
+    rc = rc ? rc : sbuf_puts(&q->stored, q->bytes.data);
+    (void)raft_check_disk(q, rc ? rc : fio_write_file(path, q->stored.data, q->stored.len));
+}
+
+void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)
+{
+    if (q->status.failed)
+        return;
+    SL_ASSERT(epoch >= q->epoch);
+    if (leader_id >= 0 && (epoch != q->epoch || leader_id != q->leader_id))
+        sl_log(SL_INFO, "quorum", "node %d leads the metadata log epoch=%d", leader_id, epoch);
+    if (epoch > q->epoch) {
+        q->voted = role == ROLE_CANDIDATE ? q->self.key : (struct raft_key){.id = -1};
+        q->leader_gone = false;
+        q->fetcher.rest_until = 0;
+    }
+    q->role = role;
+    q->epoch = epoch;
+    q->leader_id = leader_id;
+    q->term++;
+    q->heard = q->resign_asked = q->predecessor_silent = q->ruling.taking = false;
+    q->leader_committed = -1;
+    q->wanted.end = 0;
+    sbuf_free(&q->download);
+    memset(q->ballots, 0, sizeof(q->ballots));
+    memset(q->announce_at, 0, sizeof(q->announce_at));
+    raft_state_store(q);
+    q->role_since = raft_now(q);
+    q->deadline = q->role_since +
+                  (role == ROLE_FOLLOWER ? q->fetch_ns : q->election_ns + raft_random(q, q->election_ns));
+    raft_publish(q);
+    raft_wake(q);
+}
+
+bool raft_observe(struct raft *q, int32_t epoch, int32_t leader_id, const struct raft_address *hint)
+{
+    struct raft_address at = voters_address(q, leader_id, hint);
+    bool other = leader_id >= 0 && leader_id != q->self.key.id && at.port;
+    // A voter that has given its leader up goes back only when its pre-vote has failed.
+    bool news = q->leader_id < 0 || (q->leader_id == leader_id && q->role == ROLE_UNATTACHED);
+    if (other && (epoch > q->epoch || (epoch == q->epoch && news))) {
+        q->leader_address = at;
+        raft_become(q, ROLE_FOLLOWER, epoch, leader_id);
+        return true;
+    }
+    if (epoch <= q->epoch)
+        return false;
+    // A candidate that cannot win must not keep those waiting who can.
+    uint64_t deadline = q->role == ROLE_LEADER ? UINT64_MAX : q->deadline;
+    raft_become(q, ROLE_UNATTACHED, epoch, -1);
+    q->deadline = SL_MIN(q->deadline, deadline);
+    return true;
+}
+
+bool raft_may_stand(const struct raft *q)
+{
+    if (!q->controller || q->leaving || q->epoch == INT32_MAX)
+        return false;
+    // Until its removal is committed it may be the only one with that record, and nobody else could win.
+    const struct voter_set *now = voters_now(q), *before = voters_before(q, now->offset);
+    return voters_have(now, &q->self.key) ||
+           (!q->o.arbiter && !voters_committed(q) && before && voters_have(before, &q->self.key));
+}
+
+int32_t raft_leader(const struct raft *q)
+{
+    return q->role == ROLE_LEADER || (q->role == ROLE_FOLLOWER && !q->leader_gone) ? q->leader_id : -1;
+}

@@ -1,0 +1,271 @@
+// Who votes. The last KRaftVoters record in the log is in force, committed or not (KIP-853). A log without one has the voters of
+// the configuration (kraft.version 0), or none yet.
+#include "engine/raft/raft_private.h"
+
+#include "engine/raft/format.h"
+#include "proto/gen/kraft_version_record.h"
+#include "proto/gen/voters_record.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+// ---- addresses and keys ---------------------------------------------------------------------------------------------------
+struct raft_address raft_address_of(struct kp_str host, int32_t port)
+{
+    struct raft_address a = {.port = 0};
+    if (host.n <= 0 || (size_t)host.n >= sizeof(a.host) || port <= 0 || port > UINT16_MAX)
+        return a;
+    for (int32_t i = 0; i < host.n; i++)
+        if (host.p[i] <= ' ' || host.p[i] > '~')
+            return a;
+    memcpy(a.host, host.p, (size_t)host.n);
+    a.port = (uint16_t)port;
+    return a;
+}
+
+bool raft_address_eq(const struct raft_address *a, const struct raft_address *b)
+{
+    return a->port == b->port && !strcmp(a->host, b->host);
+}
+
+bool raft_key_fits(const struct raft_key *voter, const struct raft_key *node)
+{
+    return voter->id == node->id &&
+           (sl_uuid_is_zero(&voter->dir) || sl_uuid_eq(&voter->dir, &node->dir) || SL_CANARY(WIPED_VOTES));
+}
+
+// Decimal digits from `p` up to `end`, or -1.
+static int32_t number(const char *p, const char *end)
+{
+    char *stop;
+    long long v = strtoll(p, &stop, 10);
+    return *p >= '0' && *p <= '9' && stop == end && v <= INT32_MAX ? (int32_t)v : -1;
+}
+
+bool raft_parse_node(const char *text, struct raft_node *out)
+{
+    const char *at = strchr(text, '@'), *host = at ? at + 1 : text, *colon = strrchr(host, ':');
+    out->id = at ? number(text, at) : -1;
+    if (!colon || (at && out->id < 0))
+        return false;
+    struct kp_str name = {host, (int32_t)(colon - host)};
+    if (name.n > 2 && *host == '[' && colon[-1] == ']')
+        name = (struct kp_str){host + 1, name.n - 2};
+    out->address = raft_address_of(name, number(colon + 1, colon + strlen(colon)));
+    return out->address.port != 0;
+}
+
+// ---- the configuration ----------------------------------------------------------------------------------------------------
+int voters_configure(struct raft *q, char *err, size_t cap)
+{
+    const struct config *c = q->o.cfg;
+    enum cfg_key key = cfg_list(c, CFG_CONTROLLER_QUORUM_VOTERS)->count
+                           ? CFG_CONTROLLER_QUORUM_VOTERS
+                           : CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS;
+    const struct cfg_list *list = cfg_list(c, key);
+    const struct cfg_listener *own = cfg_controller(c);
+    q->named.offset = q->unlogged.offset = -1;
+    q->self.key = (struct raft_key){q->o.node_id, q->o.directory_id};
+    q->controller = cfg_is_controller(c);
+    q->self.address = raft_address_of(kp_str_of(own->host), own->port);
+    memcpy(q->self.listener, own->name, sizeof(q->self.listener));
+    for (size_t i = 0; i < list->count && !q->o.arbiter; i++) {
+        struct raft_node node;
+        if (i == RAFT_VOTERS_MAX || !raft_parse_node(list->items[i], &node) ||
+            voters_by_id(&q->named, node.id)) {
+            snprintf(err, cap, "%s=%s: must be at most %d different controllers, each as %shost:port",
+                     cfg_key_name(key), list->items[i], RAFT_VOTERS_MAX,
+                     key == CFG_CONTROLLER_QUORUM_VOTERS ? "id@" : "");
+            return -EINVAL;
+        }
+        struct voter *v = &q->named.v[q->named.n++];
+        *v = (struct voter){.key.id = node.id, .address = node.address};
+        memcpy(v->listener, q->self.listener, sizeof(v->listener));
+        if (node.id == q->self.key.id)
+            q->self.address = node.address;
+    }
+    return 0;
+}
+
+// ---- sets -----------------------------------------------------------------------------------------------------------------
+const struct voter_set *voters_now(const struct raft *q)
+{
+    return q->sets_n ? &q->sets[q->sets_n - 1] : &q->unlogged;
+}
+
+const struct voter_set *voters_before(const struct raft *q, int64_t end)
+{
+    for (uint32_t i = q->sets_n; i--;)
+        if (q->sets[i].offset < end)
+            return &q->sets[i];
+    return NULL;
+}
+
+bool voters_committed(const struct raft *q)
+{
+    return voters_now(q)->offset < q->log.committed;
+}
+
+const struct voter *voters_by_id(const struct voter_set *s, int32_t id)
+{
+    for (uint32_t i = 0; i < s->n && id >= 0; i++)
+        if (s->v[i].key.id == id)
+            return &s->v[i];
+    return NULL;
+}
+
+bool voters_have(const struct voter_set *s, const struct raft_key *node)
+{
+    const struct voter *v = voters_by_id(s, node->id);
+    return v && raft_key_fits(&v->key, node);
+}
+
+void voters_remove(struct voter_set *s, int32_t id)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < s->n; i++)
+        if (s->v[i].key.id != id)
+            memmove(&s->v[kept++], &s->v[i], sizeof(s->v[i]));
+    s->n = kept;
+}
+
+uint32_t voters_needed(const struct raft *q)
+{
+    return q->o.arbiter ? voters_now(q)->n : voters_now(q)->n / 2 + 1;
+}
+
+bool voters_only_self(const struct raft *q)
+{
+    return q->controller && voters_now(q)->n == 1 && voters_have(voters_now(q), &q->self.key);
+}
+
+struct raft_address voters_address(const struct raft *q, int32_t id, const struct raft_address *hint)
+{
+    const struct raft_arbiter *a = q->o.arbiter;
+    for (uint32_t i = 0; a && i < a->nodes_n; i++)
+        if (a->nodes[i].id == id)
+            return a->nodes[i].address;
+    const struct voter *v = voters_by_id(&q->named, id);
+    if (!v && hint && hint->port)
+        return *hint;
+    v = v ? v : voters_by_id(voters_now(q), id);
+    return v ? v->address : (struct raft_address){.port = 0};
+}
+
+uint32_t raft_voters(const struct raft *q, struct raft_node out[RAFT_VOTERS_MAX])
+{
+    const struct voter_set *s = voters_now(q);
+    for (uint32_t i = 0; i < s->n; i++)
+        out[i] = (struct raft_node){s->v[i].key.id, voters_address(q, s->v[i].key.id, NULL)};
+    return s->n;
+}
+
+void voters_truncate(struct raft *q, int64_t end)
+{
+    while (q->sets_n && q->sets[q->sets_n - 1].offset >= end)
+        q->sets_n--;
+}
+
+void voters_rebase(struct raft *q, int64_t end, const struct voter_set *s)
+{
+    while (q->sets_n && q->sets[0].offset < end)
+        memmove(q->sets, q->sets + 1, --q->sets_n * sizeof(*q->sets));
+    if (!s)
+        return;
+    q->sets = raft_grow(q->sets, q->sets_n, sizeof(*q->sets));
+    memmove(q->sets + 1, q->sets, q->sets_n++ * sizeof(*q->sets));
+    q->sets[0] = *s;
+    q->sets[0].offset = end - 1;
+}
+
+void voters_log(const char *what, const struct voter_set *s)
+{
+    char ids[RAFT_VOTERS_MAX * 12 + 1] = "";
+    for (uint32_t i = 0; i < s->n; i++)
+        snprintf(ids + strlen(ids), sizeof(ids) - strlen(ids), "%s%d", i ? "," : "", s->v[i].key.id);
+    sl_log(SL_INFO, "quorum", "%s voters=%s", what, ids);
+}
+
+// ---- records --------------------------------------------------------------------------------------------------------------
+static int parse_set(struct record_bytes value, const char *listener, struct arena *a, struct voter_set *out)
+{
+    struct kp_voters_record m;
+    if (value.len <= 0 || kp_voters_record_decode(&m, value.p, (size_t)value.len, 0, a) < 0 ||
+        m.voters_n <= 0)
+        return -EUCLEAN;
+    if (m.voters_n > RAFT_VOTERS_MAX)
+        return -EPROTONOSUPPORT;
+    for (out->n = 0; out->n < (uint32_t)m.voters_n; out->n++) {
+        const struct kp_voters_record_voter *from = &m.voters[out->n];
+        struct voter *v = &out->v[out->n];
+        if (from->voter_id < 0 || voters_by_id(out, from->voter_id))
+            return -EUCLEAN;
+        *v = (struct voter){.key = {from->voter_id, from->voter_directory_id}};
+        for (int32_t i = 0; i < from->endpoints_n; i++) {
+            const struct kp_voters_record_endpoint *e = &from->endpoints[i];
+            if (i && !kp_str_eq(e->name, kp_str_of(listener)))
+                continue;
+            memset(v->listener, 0, sizeof(v->listener));
+            memcpy(v->listener, e->name.p, SL_MIN((size_t)e->name.n, sizeof(v->listener) - 1));
+            v->address = raft_address_of(e->host, e->port);
+        }
+    }
+    return 1;
+}
+
+static bool version_known(struct record_bytes value, struct arena *a)
+{
+    struct kp_kraft_version_record m;
+    return value.len > 0 && kp_kraft_version_record_decode(&m, value.p, (size_t)value.len, 0, a) >= 0 &&
+           m.kraft_version <= 1;
+}
+
+int voters_parse(const uint8_t *batch, const char *listener, struct voter_set *out)
+{
+    struct record_iter it;
+    struct record r;
+    struct arena a;
+    int rc = 0, more = 0;
+    arena_init(&a, 1 << 20);
+    record_iter_init(&it, batch + BATCH_RECORDS, batch_size(batch) - BATCH_RECORDS,
+                     batch_record_count(batch));
+    while (rc >= 0 && (more = record_iter_next(&it, &r)) > 0) {
+        int type = record_control_type(r.key);
+        if (type == RECORD_CONTROL_KRAFT_VERSION && !version_known(r.value, &a))
+            rc = -EPROTONOSUPPORT;
+        else if (type == RECORD_CONTROL_KRAFT_VOTERS)
+            rc = parse_set(r.value, listener, &a, out);
+    }
+    arena_free(&a);
+    out->offset = batch_base_offset(batch); // batches are committed and cut whole
+    return more < 0 ? -EUCLEAN : rc;
+}
+
+int voters_on_control(struct rlog *l, const uint8_t *batch)
+{
+    struct raft *q = SL_CONTAINER_OF(l, struct raft, log);
+    struct voter_set set;
+    int rc = voters_parse(batch, q->self.listener, &set);
+    if (rc <= 0)
+        return rc;
+    q->sets = raft_grow(q->sets, q->sets_n, sizeof(*q->sets));
+    q->sets[q->sets_n++] = set;
+    return 0;
+}
+
+int voters_put(struct batch_builder *b, int64_t now, const struct voter_set *s, bool first)
+{
+    struct record_endpoint endpoints[RAFT_VOTERS_MAX];
+    struct record_voter voters[RAFT_VOTERS_MAX] = {0};
+    for (uint32_t i = 0; i < s->n; i++) {
+        const struct voter *v = &s->v[i];
+        endpoints[i] = (struct record_endpoint){v->listener, v->address.host, v->address.port};
+        voters[i] = (struct record_voter){.id = v->key.id,
+                                          .directory_id = v->key.dir,
+                                          .endpoints = &endpoints[i],
+                                          .endpoint_count = 1,
+                                          .kraft_version_max = 1};
+    }
+    int rc = first ? batch_builder_kraft_version(b, now, 1) : 0;
+    return rc ? rc : batch_builder_kraft_voters(b, now, voters, s->n);
+}

@@ -1,0 +1,84 @@
+// The story of the metadata quorum alone (--quorum): engine/raft on several machines, without the rest of a broker.
+#ifndef SLUICE_TESTS_SIM_QUORUM_H
+#define SLUICE_TESTS_SIM_QUORUM_H
+
+#include "engine/raft/arbiter.h"
+#include "tests/sim/story.h"
+
+enum { QUORUM_NODES = 6, QUORUM_PORT = 9093, QUORUM_OFFSETS = 1 << 16, QUORUM_EPOCHS = 1 << 12 };
+
+enum quorum_kind {
+    QUORUM_FORMED,  // by empty voters
+    QUORUM_STATIC,  // kraft.version 0
+    QUORUM_GROWN,   // from one voter
+    QUORUM_ARBITER, // with ZooKeeper's model
+    QUORUM_KINDS
+};
+
+struct qnode;
+
+// One run of a node's process.
+struct qlife {
+    struct qnode *node;
+    struct sim_process *process;
+    struct reactor_group *group;
+    struct reactor *r;
+    struct service net;
+    struct io_op accept;
+    io_sock listener;
+    struct raft *raft; // NULL while it starts
+    struct fiber *worker;
+    struct raft_arbiter arbiter;
+    bool dead, stopping, restoring;
+    int64_t read_end;
+    uint64_t digest; // of everything before read_end
+    int32_t led_epoch;
+    int64_t led_from, led_committed; // end and high watermark when it was elected
+};
+
+struct qnode {
+    struct quorum *all;
+    struct raft_key key; // the id is its place
+    struct sim_host *host;
+    struct config *cfg;
+    struct qlife *life; // NULL: down
+    bool was_voter;     // with this disk
+    int32_t voted_epoch, voted_for;
+    uint64_t no_arbiter_until;
+    uint32_t writes; // to the arbiter, under way
+};
+
+struct quorum {
+    struct run *run;
+    enum quorum_kind kind;
+    struct qnode nodes[QUORUM_NODES]; // the controllers, then one broker
+    uint32_t n, controllers;
+    bool loses_disks;         // else voters are removed, or the arbiter is wiped
+    bool quiet;               // nobody appends
+    struct qnode *just_acted; // has voted or was elected: a good moment for a fault
+    // The truth.
+    uint64_t digests[QUORUM_OFFSETS]; // of the log up to each offset; 0: nobody has read it
+    uint64_t acked[QUORUM_OFFSETS];   // the record there
+    int64_t read_end, acked_end;
+    const struct qlife *leaders[QUORUM_EPOCHS];
+    // The arbiter.
+    struct raft_view ruling;
+};
+
+// quorum.c
+void story_quorum(struct run *r);
+// quorum_node.c
+void qnode_start(struct qnode *n);
+void qnode_remove_voter(struct qlife *leader);
+// quorum_check.c: each fails the run if what it is told cannot be true.
+void quorum_check_status(struct qlife *l);
+void quorum_check_read(struct qlife *l, int64_t end,
+                       uint64_t last); // `last`: the record before `end`, 0 if it has no data
+void quorum_check_snapshot(struct qlife *l, uint64_t digest);
+void quorum_check_acked(struct qlife *l, int64_t offset, uint64_t value);
+void quorum_check_vote(struct qnode *n, int32_t epoch, int32_t candidate);
+// quorum_arbiter.c
+void quorum_arbiter_attach(struct qlife *l);
+void quorum_arbiter_wipe(struct quorum *all);
+
+#endif
