@@ -24,6 +24,7 @@ struct client *client_create(struct reactor *r, const struct client_config *cfg,
     c->timeout_ms = cfg->timeout_ms ? cfg->timeout_ms : TIMEOUT_MS;
     c->resolve = cfg->resolve;
     c->controller = -1;
+    c->home = cfg->home;
     if (!client_nodes_parse(c, cfg->brokers))
         return c;
     snprintf(err, err_cap, "%s", c->error);
@@ -39,6 +40,14 @@ void client_destroy(struct client *c)
     free(c->coordinator.key);
     free(c->nodes);
     free(c);
+}
+
+void client_give_up(struct client *c)
+{
+    c->given_up = true;
+    for (uint32_t i = 0; i < c->nodes_n; i++)
+        if (c->nodes[i]->link.r && !c->nodes[i]->link.broken)
+            link_close(&c->nodes[i]->link);
 }
 
 const char *client_error(const struct client *c)
@@ -64,7 +73,7 @@ uint64_t client_deadline(const struct client *c)
 bool client_pause(struct client *c, uint32_t tries, uint64_t deadline)
 {
     uint64_t pause = SL_MIN((uint64_t)PAUSE_MS << SL_MIN(tries, 10u), (uint64_t)PAUSE_MAX_MS) * 1000000;
-    if (io_now_ns(reactor_io(c->r)) + pause >= deadline)
+    if (c->given_up || io_now_ns(reactor_io(c->r)) + pause >= deadline)
         return false;
     fiber_sleep(pause);
     return true;

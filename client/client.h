@@ -10,6 +10,7 @@
 #include "client/ask.h"
 
 struct client;
+struct kp_metadata_response;
 
 // The numeric addresses of a name, in the order in which to try them. Their number; 0 or less: there are none.
 enum { CLIENT_ADDRESSES = 8, CLIENT_HOST_MAX = 256 };
@@ -17,6 +18,8 @@ typedef int (*client_resolve_fn)(const char *host, char out[CLIENT_ADDRESSES][CL
 int client_resolve(const char *host, char out[CLIENT_ADDRESSES][CLIENT_HOST_MAX]); // the system's. Blocks
 
 struct client_config {
+    // A broker that is reached here whatever it advertises; lives as long as the client. NULL: none.
+    const struct client_address *home;
     const char
         *brokers;   // host:port,host:port; [::1]:9092; without a port 9092. Needed during client_create only
     const char *id; // of each request; at most LINK_ID_MAX bytes that live as long as the client
@@ -28,6 +31,8 @@ struct client_config {
 struct client *client_create(struct reactor *r, const struct client_config *cfg, char *err, size_t err_cap);
 // Fiber. Closes all connections; no request may be under way.
 void client_destroy(struct client *c);
+// Requests that are under way fail now, and later ones at once.
+void client_give_up(struct client *c);
 
 // Whom a request is for.
 enum client_route {
@@ -72,6 +77,8 @@ struct client_address {
 };
 // Fiber. Asks for the brokers, unless they are known. 0 or -errno.
 int client_learn_nodes(struct client *c);
+// The cluster's brokers, as an answer of Metadata names them.
+void client_nodes_take(struct client *c, const struct kp_metadata_response *m);
 uint32_t client_nodes_n(const struct client *c);
 const struct client_address *client_node(const struct client *c, uint32_t i); // i < client_nodes_n
 int32_t client_controller(const struct client *c);                            // below 0: unknown
@@ -89,5 +96,6 @@ struct client_topic {
 int client_learn_topics(struct client *c, const char *const *names, uint32_t n);
 // What was learnt, or NULL. Valid until the topic is asked for again.
 const struct client_topic *client_topic(const struct client *c, const char *name);
+void client_forget_topic(struct client *c, const char *name);
 
 #endif

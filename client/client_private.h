@@ -18,7 +18,6 @@ struct client_node {
     int16_t min[CLIENT_KEYS], max[CLIENT_KEYS];
 };
 
-struct kp_metadata_response;
 struct client_known; // a topic, in topics.c
 
 struct client {
@@ -30,6 +29,8 @@ struct client {
     uint32_t nodes_n, last;     // last: the one that served CLIENT_ANY
     bool worked;                // some broker answered: from now on failures pass
     bool learnt;                // the nodes are the cluster's
+    bool given_up;
+    const struct client_address *home;
     int32_t controller;
     struct { // the coordinator that was asked for last
         enum client_route route;
@@ -45,8 +46,6 @@ struct client {
 int client_nodes_parse(struct client *c, const char *brokers);
 struct client_node *client_node_add(struct client *c, int32_t id, const char *host, size_t host_n,
                                     uint16_t port);
-// The cluster's brokers, as an answer of Metadata names them.
-void client_nodes_take(struct client *c, const struct kp_metadata_response *m);
 struct client_node *client_node_find(struct client *c, int32_t id);
 // Fiber. A connection that was greeted. 0 or -errno with the error set.
 int client_node_open(struct client_node *n, uint64_t deadline);

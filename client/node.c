@@ -97,7 +97,11 @@ static struct client_node *find_nameless(struct client *c, struct kp_str host, i
 void client_nodes_take(struct client *c, const struct kp_metadata_response *m)
 {
     for (int32_t i = 0; i < m->brokers_n; i++) {
-        const struct kp_metadata_response_metadata_response_broker *b = &m->brokers[i];
+        struct kp_metadata_response_metadata_response_broker told = m->brokers[i], *b = &told;
+        if (c->home && c->home->id == b->node_id) {
+            b->host = kp_str_of(c->home->host);
+            b->port = c->home->port;
+        }
         struct client_node *n = client_node_find(c, b->node_id);
         if (b->host.n <= 0 || b->host.n > 255 || b->port < 1 || b->port > 65535 || b->node_id < 0)
             continue;
@@ -199,7 +203,7 @@ int client_node_open(struct client_node *n, uint64_t deadline)
     fiber_lock(&n->lock);
     if (!n->link.r || n->link.broken || !n->greeted) {
         n->greeted = false;
-        rc = dial(n, deadline);
+        rc = n->c->given_up ? why(n, -ECANCELED) : dial(n, deadline);
         n->greeted = !rc;
         n->c->worked |= !rc;
     }

@@ -36,6 +36,13 @@ static struct client_known *find(const struct client *c, const char *name, size_
     return k;
 }
 
+void client_forget_topic(struct client *c, const char *name)
+{
+    struct client_known *k = find(c, name, strlen(name));
+    if (k)
+        drop(c, k);
+}
+
 static void take(struct client *c, const struct kp_metadata_response_metadata_response_topic *t)
 {
     if (t->name.n <= 0)

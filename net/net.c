@@ -91,6 +91,8 @@ static void net_tick(struct timer *t)
     uint64_t now = reactor_now(n->r), pressed = pressed_since(n);
     listeners_tick(n);
     http_tick(n);
+    if (n->cfg.census)
+        census_tick(n);
     list_foreach_safe(node, &n->conns)
     {
         struct conn *c = list_entry(node, struct conn, node);

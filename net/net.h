@@ -6,6 +6,7 @@
 #include "engine/base/config.h"
 #include "engine/meta/meta.h"
 #include "engine/shard/placement.h"
+#include "net/census.h"
 #include "net/limits.h"
 #include "net/tls/tls.h"
 
@@ -20,6 +21,7 @@ struct net_config {
     const struct tls_listeners *tls; // of listeners that speak SSL; outlives the service; NULL: none does
     struct metrics *metrics;         // of all reactors, for the metrics endpoint; NULL: there is none
     uint32_t metrics_n;
+    struct census *census; // where connections are listed; outlives the service; NULL: nowhere
 };
 // Makes the service of reactor `r`. It opens no port before net_listen. NULL on lack of memory.
 struct net *net_create(struct reactor *r, const struct net_config *cfg);

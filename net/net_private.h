@@ -300,6 +300,7 @@ struct conn {
     struct list_node flush_node; // on net->flush
     uint8_t zc_copied;           // notifications in a row that said "copied"
     bool zc_off;
+    struct census_seen seen;
 };
 
 struct listener {
@@ -356,6 +357,8 @@ struct net {
     struct timer admit; // the next look at connections that wait to be let in, at admit_at if it is set
     uint64_t admit_at;
     bool admit_set;
+    struct census_row closed[CENSUS_CLOSED]; // a ring of the last ones
+    uint64_t closed_n;
     bool stopping, stopped;
     struct call let_go[REACTOR_MAX]; // of a stop: to coordinators
     struct pid_block pids;

@@ -16,9 +16,13 @@ function(sluice_program name dir)
   endif()
 endfunction()
 sluice_room(broker ${CMAKE_CURRENT_SOURCE_DIR}/broker sluice_net)
-sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker)
+sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_cli)
 # The commands over a cluster.
-sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_client sluice_log)
+sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_client sluice_log PkgConfig::SSL)
+file(GLOB web CONFIGURE_DEPENDS cli/console/web/*.html cli/console/web/*.css cli/console/web/*.js cli/console/web/*.svg)
+add_custom_command(OUTPUT web_files.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/codegen/embed.py web_files.c ${web}
+                   DEPENDS codegen/embed.py ${web} VERBATIM)
+target_sources(sluice_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
 # Grows with its subcommands; what it links, the lint part of tools/test waits for.
 sluice_program(sluice  ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_cli)
 # The simulator compiles the files that have canaries a second time, with them: nowhere else can a rule be broken. Its own objects

@@ -67,6 +67,14 @@
       "cluster.id of an empty directory that a start formats; empty: a random one. A directory that has one keeps it.") \
     X(SLUICE_ZERO_COPY_MIN_BYTES, "sluice.zero.copy.min.bytes", INT, "32768", RANGE(0, INT32_MAX), \
       LOW, READ_ONLY, USED, 0, "Smallest send that is done without a copy; 0 always copies.") \
+    X(SLUICE_CONSOLE_LISTENER, "sluice.console.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
+      "host:port of the web console, :port for every address; empty: none.") \
+    X(SLUICE_CONSOLE_ANONYMOUS, "sluice.console.anonymous", STRING, "auto", ONE_OF("auto|none|read|write"), MEDIUM, \
+      READ_ONLY, USED, 0, \
+      "What a visitor of the console may do without signing in. auto: read, if the console listens on loopback and there " \
+      "are neither an authorizer nor credentials of its own; else none.") \
+    X(SLUICE_CONSOLE_HOSTS, "sluice.console.hosts", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
+      "Names that browsers may call the console by, with commas. localhost and addresses always do.") \
     X(SLUICE_METRICS_LISTENER, "sluice.metrics.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "host:port of an HTTP endpoint with metrics for Prometheus (/metrics; /metrics/kafka by Kafka's names), the slowest " \
       "requests (/slow) and health (/healthz, /readyz); empty: none.") \

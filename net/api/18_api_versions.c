@@ -87,6 +87,10 @@ static void start(struct req *r)
         if (r->version >= 3)
             features(r, &out);
     }
+    if (r->version >= 3 && !out.error_code)
+        snprintf(r->conn->seen.software, sizeof(r->conn->seen.software), "%.*s %.*s",
+                 m.client_software_name.n, m.client_software_name.p, m.client_software_version.n,
+                 m.client_software_version.p);
     REQ_RESPOND(r, &out, api_versions_response);
 }
 

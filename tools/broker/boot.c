@@ -224,6 +224,7 @@ static int place_services(struct broker *b)
                                 .limits = b->limits,
                                 .frame_pool_bytes = frames,
                                 .prefault = b->prefault,
+                                .census = b->census,
                                 .tls = b->tls,
                                 .metrics = b->metrics,
                                 .metrics_n = b->metrics ? b->placement.reactors : 0};

@@ -17,6 +17,8 @@ struct broker *broker_create(const struct config *cfg, uint32_t n, struct io *co
 // Before broker_boot: the thread that gets memory of the broker's pools ready, which outlives the broker. Without one each
 // reactor does so itself, as in the simulator.
 void broker_set_prefault(struct broker *b, struct prefault *f);
+// Before broker_boot: where it lists its connections (net/census.h), which outlives the broker; NULL: nowhere.
+void broker_set_census(struct broker *b, struct census *c);
 struct reactor_group *broker_group(struct broker *b);
 
 // Starts the boot fiber on reactor 0. *broker_booted becomes true when it ended; broker_error then tells how (0 or

@@ -29,6 +29,7 @@ struct broker {
     struct reactor_group *group;
     struct metrics *metrics;
     struct prefault *prefault;
+    struct census *census;
     struct placement placement;
     struct bdir *dirs; // those of log.dirs first
     uint32_t dirs_n, meta_dir;

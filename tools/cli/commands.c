@@ -82,6 +82,15 @@ static const struct cli_option READY[] = {
 static const struct cli_option TOP[] = {{"interval", 'i', "TIME", "Between two looks (2s)", CLI_WORD},
                                         {"rounds", 'n', "N", "End after N looks", CLI_WORD},
                                         END};
+static const struct cli_option SERVE[] = {
+    {"listen", 'l', "HOST:PORT", "Where to listen; :PORT is every address (127.0.0.1:8080)", CLI_WORD},
+    {"anonymous", 0, "RIGHT",
+     "What a visitor may do: none, read, write (read on loopback without credentials, else none)", CLI_WORD},
+    {"hosts", 0, "NAME,...", "Names that browsers may call it by, beside localhost and addresses", CLI_WORD},
+    {"token-file", 0, "FILE", "The token that signs in; a missing file is made", CLI_FILE},
+    END};
+static const struct cli_option LINK[] = {
+    {"url", 0, "URL", "Where the browser finds the console (http://localhost:8080)", CLI_WORD}, END};
 static const struct cli_option API[] = {
     {"node", 'n', "ID", "Ask this broker", CLI_WORD},
     {"controller", 0, NULL, "Ask the controller", CLI_WORD},
@@ -168,6 +177,12 @@ const struct cli_command cli_commands[] = {
      "says which one does not "
      "lead back to this cluster.",
      NULL, doctor, 0, 0, CLI_WORD},
+    {"console serve", "", "the web console, for any cluster", "On a terminal it prints a link that signs in.",
+     SERVE, console_serve_command, 0, 0, CLI_WORD},
+    {"console link", "[FILE]", "a link that signs in to the console, once",
+     "It works for ten minutes. FILE has the token; without it sluice.token is looked for where brokers have "
+     "their data.",
+     LINK, console_link_command, 0, 1, CLI_FILE},
     {"api", "[NAME [JSON|-]]", "any request of Kafka's protocol, in JSON",
      "Prints the answer. Fields are named as Kafka names them, bytes are in base64. Without NAME it lists "
      "what the broker serves.\n\n"

@@ -12,6 +12,8 @@ int cluster_status(struct cli *c);
 int cluster_ready(struct cli *c);
 int cluster_top(struct cli *c);
 int doctor(struct cli *c);
+int console_serve_command(struct cli *c);
+int console_link_command(struct cli *c);
 int api_call(struct cli *c);
 int produce(struct cli *c);
 int consume(struct cli *c);

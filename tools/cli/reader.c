@@ -41,7 +41,7 @@ static int unpack(struct lane *l, const uint8_t *batch, const struct batch_info 
     *n = b->size - BATCH_HEADER_SIZE;
     if (codec == BATCH_CODEC_NONE)
         return 0;
-    int rc = decompressor_init(&d, &l->unpack, codec, *p, *n, PLAIN_MAX);
+    int rc = decompressor_init(&d, &l->unpack, codec, *p, *n, l->r->plain_max ? l->r->plain_max : PLAIN_MAX);
     if (rc)
         return rc;
     *n = 0;
@@ -115,6 +115,10 @@ static int take_batches(struct lane *l, struct reader_part *p, answer *a)
         bool hidden = r->committed && batch_info_is_transactional(&b) && is_aborted(a, &b);
         if (!hidden && !batch_info_is_control(&b))
             rc = take_records(l, p, batch, &b);
+        if (rc == -EFBIG)
+            return client_fail(r->client, rc, "%s-%d: the batch at offset %lld unpacks to more than %u MiB",
+                               p->topic, p->partition, (long long)b.base_offset,
+                               (r->plain_max ? r->plain_max : PLAIN_MAX) >> 20);
         if (rc)
             return client_fail(r->client, rc, "%s-%d: the batch at offset %lld cannot be read", p->topic,
                                p->partition, (long long)b.base_offset);
@@ -192,7 +196,7 @@ static int32_t ask_for(struct lane *l, struct kp_fetch_request *q, struct arena 
     kp_fetch_request_init(q);
     q->max_wait_ms = WAIT_MS;
     q->min_bytes = 1;
-    q->max_bytes = FETCH_BYTES;
+    q->max_bytes = r->fetch_bytes ? r->fetch_bytes : FETCH_BYTES;
     q->isolation_level = r->committed;
     q->topics = arena_zalloc(a, (r->parts_n + 1) * sizeof(*q->topics));
     struct kp_fetch_request_fetch_partition *parts = arena_array(a, r->parts_n + 1, sizeof(*parts));

@@ -25,7 +25,9 @@ struct reader {
     struct client *client;
     struct reader_part *parts;
     uint32_t parts_n;
-    bool committed; // leaves out what belongs to open and aborted transactions
+    bool committed;      // leaves out what belongs to open and aborted transactions
+    int32_t fetch_bytes; // of an answer; 0: 16 MiB
+    uint32_t plain_max;  // bytes of a batch once unpacked; 0: 1 GiB
     // Each record, in order within its partition. May wait; then another leader's may come meanwhile. False: enough.
     bool (*take)(void *arg, const struct reader_record *r);
     void (*pause)(void *arg); // after each answer's records, may wait; NULL: none

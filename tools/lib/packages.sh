@@ -42,6 +42,8 @@ python3-venv venv
 clang-format-14 have clang-format-14
 clang-tidy-14 have clang-tidy-14
 mypy have mypy
+nodejs have node
+node-typescript have tsc
 shellcheck have shellcheck
 END
     test) echo "libcmocka-dev module cmocka" ;;
@@ -70,6 +72,7 @@ iptables have iptables
 podman-compose have podman-compose
 END
     packages) printf '%s\n' 'debootstrap have debootstrap' 'dpkg-dev have dpkg-shlibdeps' 'iproute2 have ip' ;;
+    browser) printf '%s\n' 'chromium have chromium' 'fonts-liberation test -d /usr/share/fonts/truetype/liberation' ;;
     faults) echo "libfuse3-dev module fuse3" ;;
     micro) echo "libbenchmark-dev test -f /usr/include/benchmark/benchmark.h" ;;
     *) die "no package group $1" ;;

@@ -101,7 +101,7 @@ part_machine() {
 part_clients() {
     local args=()
     long && args+=(--long)
-    need build clients
+    need build clients browser
     build asan sluiced sluice
     counted tests/clients/run "$BUILD/asan" --deps "$BUILD" "${args[@]}"
 }
@@ -137,7 +137,7 @@ part_kill9() {
 part_noring() {
     local rounds=3 cases=(--only raw --only logtools --only bench) without=("$BUILD/asan/bin/nouring" EPERM) tests
     long && rounds=30 cases=()
-    need build test clients
+    need build test clients browser
     build asan sluiced sluice nouring unit-io unit_log_test_journal_uring unit_shard_test_trash
     for tests in 'unit_io_*' unit_log_test_journal_uring unit_shard_test_trash; do
         counted "${without[@]}" tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" "$tests"

@@ -1,4 +1,4 @@
-"""Checks of files that are newer than the list beside this module (old-files): clang-tidy, ruff, mypy.
+"""Checks of files that are newer than the list beside this module (old-files): clang-tidy, ruff, mypy, tsc.
 
 Old files are left as they are, and so is one that was moved and kept its name. Results are kept below build/lint by the
 content of everything that they depend on, so that only what changed is checked again.
@@ -152,4 +152,19 @@ def mypy(tree, selection):
                           lambda: findings(tree, command, r"^(.+?):(\d+): error: (.*)$", env=env))
 
     found.extend(tuple(f) for f in in_parallel(run, paths))
+    return found
+
+
+# ---- JavaScript ----
+
+def tsc(tree, selection):
+    """JavaScript outside tests passes tsc --checkJs --strict, by the types in its comments."""
+    paths = [path for path in tree.select(".js", ".d.ts") if not path.startswith("tests/")]
+    found = selection(paths)
+    program = find_tool("tsc") if paths else None
+    if program:
+        command = [program, "--allowJs", "--checkJs", "--strict", "--noEmit", "--noUnusedLocals", "--skipDefaultLibCheck",
+                   "--target", "es2021", "--module", "es2020", "--typeRoots", "none", *paths]
+        key = [*command, *(tree.text(path) for path in paths)]
+        found.extend(tuple(f) for f in remembered(tree, key, lambda: findings(tree, command, r"^(.+?)\((\d+),\d+\): error (.*)$")))
     return found

@@ -6,6 +6,7 @@
 #include "engine/io/make.h"
 #include "engine/io/sys/names.h"
 #include "tools/broker/broker.h"
+#include "tools/sluiced/console.h"
 
 #include <argp.h>
 #include <errno.h>
@@ -200,8 +201,10 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
 {
     const char *text = "";
     struct broker *b = broker_create(cfg, n, ios, metrics);
-    if (b)
+    if (b) {
         broker_set_prefault(b, prefault);
+        broker_set_census(b, daemon_console_census());
+    }
     if (!b || broker_boot(b)) {
         sl_log_plain("sluiced: out of memory");
         return 1;
@@ -221,6 +224,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
         _exit(1);
     }
     catch_signals(broker_group(b));
+    daemon_console_start();
     int rc = reactor_group_run(broker_group(b), pin);
     if (rc)
         sl_log_plain("sluiced: the %u reactors cannot run: %s%s", n, strerror(-rc), thread_hint(rc));
@@ -280,11 +284,12 @@ int main(int argc, char **argv)
     uint32_t n = reactor_count_wanted(a.cfg, &machine);
     struct metrics *metrics = metrics_create(n);
     rc = 1;
-    if (!make_ios(a.cfg, ios, n, metrics)) {
+    if (!make_ios(a.cfg, ios, n, metrics) && daemon_console_open(a.cfg, metrics, n)) {
         struct prefault *prefault = start_prefault();
         rc = run(a.cfg, n, pin_wanted(a.cfg, &machine, n), ios, metrics, prefault);
         prefault_destroy(prefault);
     }
+    daemon_console_close();
     if (a.metrics)
         print_metrics(metrics, n);
     for (uint32_t i = 0; i < n; i++)

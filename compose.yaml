@@ -1,0 +1,18 @@
+# A broker with its console, for a laptop: `docker compose up`, then localhost:9092 for clients of this machine, kafka:29092 for other
+# containers, and http://localhost:8080 for a browser.
+services:
+    kafka:
+        build: .
+        image: sluice
+        ports:
+            - "127.0.0.1:9092:9092"
+            - "127.0.0.1:8080:8080"
+        environment:
+            KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT
+            KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kafka:29092,PLAINTEXT_HOST://localhost:9092
+            KAFKA_SLUICE_CONSOLE_LISTENER: ":8080"
+            KAFKA_SLUICE_CONSOLE_ANONYMOUS: write # everybody who reaches the port; without it people sign in
+        volumes:
+            - data:/var/lib/kafka/data
+volumes:
+    data:

@@ -1,0 +1,213 @@
+"""Every page of the console in Chromium, used as a person does, over names and values that try to be markup. Screenshots stay in
+BUILD/screenshots."""
+
+import json
+import subprocess
+import time
+import urllib.parse
+
+from cases.cli import Cli
+from lib import batch, wire
+from lib.browser import Browser
+from lib.console import Console
+from lib.results import check, same
+
+MARKUP = "\"'><img src=x onerror=window.owned=1></script><b id=owned>"
+GROUPS = [MARKUP, "javascript:window.owned=1", "../?name=a&code=b#c%", "__proto__", "gro\u202epu\x1b[2J", "long" * 200]
+ORDERS = 300
+
+
+def fill(cli, broker):
+    """Order n is one second younger than order n - 1, and lies in partition n mod 3."""
+    cli.run("topic", "create", "orders", "-p", "3")
+    cli.run("topic", "create", "odd", "constructor")
+    first = int(time.time() - 3600) * 1000
+    lines = [json.dumps({"partition": n % 3, "timestamp": first + 1000 * n, "key": f"order-{n}",
+                         "value": json.dumps({"id": n, "item": "needle" if n % 100 == 7 else "hay"})}) for n in range(ORDERS)]  # fmt: skip
+    cli.run("produce", "orders", "--jsonl", "-z", "lz4", data="\n".join(lines).encode())
+    value = json.dumps({MARKUP: [MARKUP, {"large": 2**63 + 1}]}).encode()
+    with wire.Connection(broker.host, broker.port, 60, MARKUP) as c:
+        records = [(b"\xff\x00", bytes(range(256))), (None, None), (b"long", "€".encode() * 5000),
+                   (MARKUP.encode(), value, [(MARKUP, MARKUP.encode())])]  # fmt: skip
+        same(0, c.produce("odd", 0, batch.encode(records)).error, "error of Produce")
+        for group in ("billing", *GROUPS):
+            c.wait_for_coordinator(group)
+            same([0] * 3, c.commit(group, "orders", 40, 3), "errors of a commit")
+    with wire.Connection(broker.host, broker.port, 60, "lost-client") as c:
+        for _ in range(3):
+            c.metadata(["orders"])
+
+
+class Tour:
+    def __init__(self, ctx, browser, console, broker):
+        self.ctx, self.b, self.console, self.broker = ctx, browser, console, broker
+        self.cli = Cli(ctx, broker.bootstrap)
+        self.visits = 0
+
+    def open(self, page, **query):
+        self.visits += 1
+        self.b.run("document.querySelector('main')?.removeAttribute('aria-busy')")
+        self.b.goto(f"{self.console.url}#/{page}?{urllib.parse.urlencode({**query, 'visit': self.visits})}")
+        self.b.wait(lambda: self.b.run("document.querySelector('main')?.ariaBusy === 'false'"), f"the page {page}")
+
+    def look(self, name, *texts):
+        self.b.sees(*texts)
+        self.b.screenshot(self.ctx.build / "screenshots" / f"{name}.png")
+        check(not self.b.run("Boolean(window.owned || document.querySelector('main img, dialog img'))"), f"{name}: text became markup")
+        check(self.b.run("document.documentElement.scrollWidth <= innerWidth"), f"{name} is wider than the window")
+        same([], self.b.complaints, f"complaints of the browser at {name}")
+
+    def keys(self, numbers):
+        wanted = [f"order-{n}" for n in numbers]
+        self.b.wait(lambda: self.b.column(3) == wanted, f"the keys {wanted}")
+
+    def submit(self, verb):
+        self.b.click(verb)
+        self.b.wait(lambda: self.b.run("!document.querySelector('dialog')"), f"the end of the dialog after {verb}")
+
+    def empty(self):
+        self.open("overview")
+        self.look("empty", "Healthy.", "Start here", "Read only")
+        fill(self.cli, self.broker)
+
+    def pages(self):
+        for page, *texts in (
+            ("overview", "Healthy.", "orders", MARKUP),
+            ("topics", "orders\t3\t1\t300", "constructor"),
+            ("groups", MARKUP, "gro\\u202epu\\u001b[2J", "180", " min"),
+            ("brokers", self.broker.bootstrap, "active controller"),
+            ("latency", "durable", "Produce\t"),
+            ("storage", str(self.broker.data), "Checkpoints"),
+            ("clients", MARKUP, "lost-clientmetadata only"),
+            ("access", "Quotas"),
+            ("enter", "sluice console link"),
+        ):
+            self.open(page)
+            self.look(page, *texts)
+        for tab, text in (("Partitions", "\t0\t100\t"), ("Groups", "billing"), ("Settings", "604800000 · 7 days")):
+            self.open("topic", name="orders", tab=tab)
+            self.look(f"topic-{tab.lower()}", text)
+        self.open("broker", name="1")
+        self.look("broker", "sluice.console.listener")
+        self.b.screen(420, 900, "dark")
+        self.open("overview")
+        self.look("overview-narrow-dark")
+        self.b.screen(1360, 900)
+
+    def hostile(self):
+        for name in GROUPS:
+            self.open("groups")
+            self.b.click(name.replace("\u202e", "\\u202e").replace("\x1b", "\\u001b"))
+            self.look("group-hostile", "orders\t2\t40\t100\t60")
+        self.open("topic", name=MARKUP)
+        self.look("topic-missing", MARKUP, "no such topic")
+        self.open("topic", name="odd")
+        self.look("records-hostile", MARKUP, "hex ff 00", "null", "€€€")
+        self.b.run("document.querySelector('tbody button').click()")
+        self.look("record", '"large": 9223372036854775809', f"{MARKUP}: {MARKUP}", "offset 3")
+        foreign = "performance.getEntriesByType('resource').map(r => r.name).filter(name => !name.startsWith(location.origin))"
+        same([], self.b.run(foreign), "what was loaded from elsewhere")
+
+    def records(self):
+        self.open("topic", name="orders")
+        self.keys(range(299, 249, -1))
+        self.look("records")
+        for _ in range(5):
+            self.b.click("More")
+        self.keys(range(299, -1, -1))
+        moment = self.b.column(0)[9]
+        self.b.enter("Where to begin", "From a time")
+        self.b.enter("Time or offset", moment[:19].replace(" ", "T"))
+        self.keys(range(290, 300))
+        self.b.enter("Where to begin", "From an offset")
+        self.b.enter("Time or offset", "98")
+        self.b.enter("Partition", "Partition 1")
+        self.keys([295, 298])
+        self.b.enter("Partition", "All partitions")
+        self.b.enter("Search", "needle")
+        self.b.enter("Where to begin", "Oldest first")
+        self.keys([7, 107, 207])
+
+    def tail(self):
+        """It goes on over a restart, and shows each record once."""
+        self.open("topic", name="constructor")
+        self.b.click("Live")
+        self.b.sees("Following")
+        self.cli.run("produce", "constructor", "-K:", data=b"order-1:before\n")
+        self.keys([1])
+        self.broker.stop()
+        self.look("away", "does not answer")
+        self.broker.start()
+        self.cli.run("produce", "constructor", "-K:", data=b"order-2:after\n")
+        self.keys([2, 1])
+
+    def changes(self):
+        b, cli = self.b, self.cli
+        b.goto(cli.text("console", "link", self.broker.data / "sluice.token", "--url", self.console.url).strip())
+        b.sees("Signed in")
+        check("code" not in b.run("location.href"), "the link's code stays in the address")
+        self.open("topics")
+        b.click("New topic")
+        b.enter("Name", MARKUP)
+        b.click("Create")
+        self.look("create-refused", "INVALID_TOPIC")
+        b.enter("Name", "made")
+        self.submit("Create")
+        b.click("Write a record")
+        b.enter("Value", "by hand")
+        b.enter("Headers", "h=1")
+        self.submit("Write")
+        same("by hand h=1\n", cli.text("consume", "made", "--to", "end", "-f", "%v %h\\n"), "the record")
+        b.click("Add partitions")
+        self.submit("Add")
+        self.open("topic", name="made", tab="Settings")
+        b.enter("Filter", "segment.ms")
+        b.click("Edit")
+        b.enter("Value", "7200000")
+        self.submit("Save")
+        b.sees("7200000 · 2 h\tthis topic", "2 of 2")
+        b.click("Empty")
+        b.enter("Type made", "made")
+        self.submit("Empty")
+        same("", cli.text("consume", "made", "--to", "end"), "records of a topic that was emptied")
+        b.click("Delete")
+        b.enter("Type made", "another")
+        b.click("Delete")
+        self.look("delete", "Type made first")
+        b.enter("Type made", "made")
+        self.submit("Delete")
+        check("made" not in cli.text("topic", "list"), "the topic is still there")
+
+    def groups(self):
+        self.open("group", name="billing")
+        self.b.click("Move offsets")
+        self.b.click("Preview")
+        self.look("move", "120 records will be read again, and 0 skipped")
+        self.submit("Move")
+        same(ORDERS, self.cli.rows("group", "lag", "billing")[0]["lag"], "lag after the move")
+        command = [self.cli.program, "consume", "orders", "-g", "billing"]
+        with subprocess.Popen(command, env=self.cli.env, stdout=subprocess.DEVNULL) as member:
+            try:
+                self.look("group", "Stable", "orders: 0, 1, 2")
+            finally:
+                member.terminate()
+        self.open("group", name=MARKUP)
+        self.b.click("Delete")
+        self.b.enter("Type delete", "delete")
+        self.submit("Delete")
+        check("onerror" not in self.cli.text("group", "list"), "the group is still there")
+        self.b.click("Sign out")
+        self.b.sees("Read only")
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    console = Console()
+    broker = ctx.broker({"sluice.console.listener": console.address, "group.initial.rebalance.delay.ms": "0",
+                         "offsets.topic.num.partitions": "2"})  # fmt: skip
+    with Browser(ctx.tmp / "chromium") as browser:
+        t = Tour(ctx, browser, console, broker)
+        for step in (t.empty, t.pages, t.hostile, t.records, t.tail, t.changes, t.groups):
+            ctx.results.run(f"console_pages/{step.__name__}", step, ctx.logs)
+        broker.stop()

@@ -1,0 +1,36 @@
+// What the console reads of anybody: the head of a request with its Host, Origin and credentials. Bodies: fuzz_json.c.
+#include <string.h>
+
+#include "engine/base/sbuf.h"
+#include "tools/cli/console/http.h"
+#include "tools/cli/console/token.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void read_head(const char *before, const uint8_t *data, size_t size, const char *after)
+{
+    struct sbuf b = {0};
+    struct web_head h;
+    int64_t last = 0;
+    sbuf_puts(&b, before);
+    sbuf_append(&b, data, size);
+    sbuf_puts(&b, after);
+    if (!web_head_parse(b.data, b.len, &h)) {
+        SL_ASSERT(h.length <= WEB_BODY_MAX && *h.path == '/' && !strpbrk(h.host, "\r\n"));
+        if (web_host_fits(h.host, NULL) && !strcasestr(h.host, "localhost"))
+            SL_ASSERT(!h.host[strspn(h.host, "0123456789abcdefABCDEF.:[]")]);
+        if (h.origin && web_origin_fits(&h))
+            SL_ASSERT(strcasestr(h.origin, h.host));
+        SL_ASSERT(!h.authorization || !console_link_spend("secret", h.authorization, 1000, &last));
+    }
+    sbuf_free(&b);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    read_head("", data, size, "");
+    read_head("POST / HTTP/1.1\r\nHost:", data, size, "\r\n\r\n");
+    read_head("POST / HTTP/1.1\r\nHost: a\r\nOrigin:", data, size, "\r\n\r\n");
+    read_head("POST / HTTP/1.1\r\nHost: a\r\nAuthorization:", data, size, "\r\n\r\n");
+    return 0;
+}

@@ -1,0 +1,62 @@
+// Requests to the console's API, and who makes them.
+
+const STORED = 'sluice-session';
+
+/** @type {Session} */
+export const session = { right: 'none', user: '', inside: false, token: false, password: false };
+
+export class Refusal extends Error {
+    /** @param {string} message @param {number} status */
+    constructor(message, status) {
+        super(message);
+        this.status = status;
+    }
+}
+
+/** @template {keyof Answers} Name @param {Name} name @param {object} body @returns {Promise<Answers[Name]>} */
+export async function api(name, body = {}) {
+    const id = localStorage.getItem(STORED);
+    const headers = { 'Content-Type': 'application/json', ...(id && { Authorization: `Bearer ${id}` }) };
+    const response = await fetch(`api/${name}`, { method: 'POST', headers, body: JSON.stringify(body) }).catch(() => {
+        throw new Refusal('The console does not answer.', 0);
+    });
+    if (response.ok) return response.json();
+    const { error } = await response.json().catch(() => ({ error: `HTTP status ${response.status}` }));
+    throw new Refusal(error, response.status);
+}
+
+/** A request of Kafka's protocol; an error anywhere in its answer is thrown.
+ * @param {string} name @param {object} request @param {number} [node] */
+export async function call(name, request, node) {
+    const { refused, why, answer } = await api('call', { api: name, request, node });
+    if (refused) throw new Refusal(`${why} (${refused})`, 200);
+    return answer;
+}
+
+export const LATEST = -1, EARLIEST = -2;
+
+/** By partition.
+ * @param {string} topic @param {number} time */
+export async function offsets(topic, time, committed = 0) {
+    return (await api('offsets', { topic, time, committed })).offsets;
+}
+
+/** For what a page can do without.
+ * @param {unknown} error */
+export function unlessRefused(error) {
+    if (error instanceof Refusal) return null;
+    throw error;
+}
+
+export async function learnSession() {
+    Object.assign(session, await api('session'));
+}
+
+/** @param {object} proof */
+export async function signIn(proof) {
+    localStorage.setItem(STORED, (await api('login', proof)).session);
+}
+
+export async function signOut() {
+    await api('logout').finally(() => localStorage.removeItem(STORED));
+}

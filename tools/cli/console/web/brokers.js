@@ -1,0 +1,57 @@
+// The brokers of the cluster, and its controllers.
+import { api, call, unlessRefused } from './api.js';
+import { badge, card, fill, h, link } from './dom.js';
+import { bytes, sum } from './format.js';
+import { health } from './overview.js';
+import { BROKER, settings } from './settings.js';
+import { Table, figure, words } from './table.js';
+
+/** @typedef {{replicaId: number, logEndOffset: number}} Replica */
+
+/** Who holds the metadata log; nobody in a cluster with ZooKeeper. */
+async function quorum() {
+    const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
+    /** @type {{leaderId: number, highWatermark: number, currentVoters: Replica[], observers: Replica[]} | undefined} */
+    const q = (await call('DescribeQuorum', { topics }).catch(unlessRefused))?.topics[0].partitions[0];
+    return !q ? [] : [...q.currentVoters, ...q.observers].map(r => ({
+        id: r.replicaId,
+        role: r.replicaId === q.leaderId ? 'active controller' : q.observers.includes(r) ? 'observer' : 'voter',
+        end: r.logEndOffset < 0 ? null : r.logEndOffset,
+        behind: r.logEndOffset < 0 ? null : Math.max(0, q.highWatermark - r.logEndOffset),
+    }));
+}
+
+/** @returns {Page} */
+export function brokersPage() {
+    /** @type {Table<Partial<Broker> & {id: number}>} */
+    const brokers = new Table([
+        { title: 'Broker', order: b => b.id, show: b => b.host ? link('broker', `${b.id}`) : b.id },
+        { title: 'State', show: b => !b.host ? badge('bad', 'away') : b.error ? badge('bad', 'no answer') : badge('good', 'serving') },
+        words('Address', b => b.host ? `${b.host}:${b.port}` : '–'), words('Rack', b => b.rack || '–'),
+        figure('Leads', b => b.leaders ?? null), figure('Replicas', b => b.replicas ?? null), figure('Out of sync', b => b.behind ?? null),
+        figure('On disk', b => b.dirs?.length ? sum(b.dirs.map(dir => dir.size)) : null, bytes),
+    ]);
+    /** @type {Table<Awaited<ReturnType<typeof quorum>>[0]>} */
+    const voters = new Table([
+        words('Node', r => `${r.id}`), words('Role', r => r.role), figure('End of its log', r => r.end), figure('Behind', r => r.behind),
+    ], { empty: 'The cluster does not tell.' });
+    const state = h('div', 'stack'), id = h('span', 'dim');
+    return {
+        title: 'Brokers',
+        actions: id,
+        body: [state, card('', brokers.node), card('Metadata quorum', voters.node)],
+        async refresh() {
+            const c = await api('cluster');
+            fill(id, 'Cluster ', h('code', '', c.id));
+            fill(state, health(c));
+            brokers.set([...c.brokers, ...c.missing.map(id => ({ id }))].sort((a, b) => a.id - b.id));
+            voters.set(await quorum());
+        },
+    };
+}
+
+/** @param {string} id @returns {Page} */
+export function brokerPage(id) {
+    const { node, refresh } = settings(BROKER, id);
+    return { title: `Broker ${id}`, body: node, refresh };
+}

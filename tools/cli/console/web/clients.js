@@ -1,0 +1,96 @@
+// Who is connected, and what clients may do.
+import { api, call, unlessRefused } from './api.js';
+import { badge, card, fill, h, notice } from './dom.js';
+import { ago, count, many, short } from './format.js';
+import { Plot, reach, reachChoice } from './plot.js';
+import { Table, figure, words } from './table.js';
+
+/** @typedef {Connection & {connections: number}} Client */
+
+/** @param {Connection[]} connections @returns {Client[]} */
+function byClient(connections) {
+    /** @type {Map<string, Client>} */
+    const clients = new Map();
+    for (const c of connections) {
+        const key = JSON.stringify([c.id, c.address, c.user, c.listener]), had = clients.get(key);
+        clients.set(key, !had ? { ...c, connections: Number(c.open) } : {
+            ...c, software: c.software || had.software, connections: had.connections + Number(c.open), produces: had.produces + c.produces,
+            fetches: had.fetches + c.fetches, lookups: had.lookups + c.lookups, others: had.others + c.others,
+            quiet: Math.min(had.quiet, c.quiet), throttled: had.throttled || c.throttled,
+        });
+    }
+    return [...clients.values()].sort((a, b) => a.id.localeCompare(b.id) || a.address.localeCompare(b.address));
+}
+
+/** It asks for the way again and again, and never arrives. So do our own health checks.
+ * @param {Client} c */
+const isLost = c => c.lookups >= 3 && !(c.produces + c.fetches + c.others) && !c.software.startsWith('sluice ');
+
+/** @returns {Page} */
+export function clientsPage() {
+    const state = h('div', 'stack'), whose = h('span', 'dim');
+    const plots = [new Plot('Connections', { connections: 'open' }, short),
+        new Plot('Requests a second', { produces: 'produce', fetches: 'fetch' }, short)];
+    /** @type {Table<Client>} */
+    const table = new Table([
+        words('Client', c => c.id, c => [h('span', '', c.id || '(no id)'), isLost(c) && badge('warn', 'metadata only'),
+            c.throttled && badge('warn', 'throttled')]),
+        words('Software', c => c.software || '–'), words('User', c => c.user), words('Address', c => c.address),
+        words('Listener', c => c.listener), figure('Open', c => c.connections), figure('Produces', c => c.produces),
+        figure('Fetches', c => c.fetches), figure('Active', c => c.quiet, ago),
+    ], { find: c => [c.id, c.software, c.user, c.address].join(' ') });
+    return {
+        title: 'Clients',
+        actions: [whose, reachChoice()],
+        body: [state, h('div', 'grid', plots.map(plot => plot.node)), card('', table.node)],
+        async refresh() {
+            const { past } = await api('broker', reach);
+            plots.forEach(plot => plot.set(past));
+            const { node, connections, unlisted } = await api('clients');
+            const lost = table.set(byClient(connections)).rows.filter(isLost).length;
+            fill(whose, `Broker ${node}`, unlisted > 0 && ` · ${count(unlisted)} more connections are not listed`);
+            fill(state, lost > 0 && notice('warn', `${many(lost, 'client')} asked this broker for metadata and nothing else.`,
+                'If one of them does not work, it may not reach the address in advertised.listeners: run sluice doctor where it runs.'));
+        },
+    };
+}
+
+/** By their numbers in the protocol. */
+const RESOURCES = ['', '', 'Topic', 'Group', 'Cluster', 'Transactional id', 'Delegation token', 'User'];
+const OPERATIONS = ['', '', 'All', 'Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe', 'ClusterAction', 'DescribeConfigs',
+    'AlterConfigs', 'IdempotentWrite', 'CreateTokens', 'DescribeTokens', 'TwoPhaseCommit'];
+const ANY = 1, ALLOW = 3, PREFIXED = 4;
+const EVERY_ACL = {
+    resourceTypeFilter: ANY, resourceNameFilter: null, patternTypeFilter: ANY, principalFilter: null, hostFilter: null, operation: ANY,
+    permissionType: ANY,
+};
+
+/** @returns {Page} */
+export function accessPage() {
+    /** @type {Table<{principal: string, host: string, operation: number, permissionType: number, resourceType: number,
+     *     resourceName: string, patternType: number}>} */
+    const acls = new Table([
+        words('Principal', a => a.principal),
+        { title: 'Permission', show: a => a.permissionType === ALLOW ? badge('good', 'allow') : badge('bad', 'deny') },
+        words('Operation', a => OPERATIONS[a.operation]), words('On', a => RESOURCES[a.resourceType]),
+        words('Name', a => a.resourceName, a => [h('span', '', a.resourceName), a.patternType === PREFIXED && badge('dim', 'prefix')]),
+        words('From', a => a.host),
+    ], { find: a => `${a.principal} ${a.resourceName}` });
+    /** @type {Table<{entity: {entityType: string, entityName: string | null}[], values: {key: string, value: number}[]}>} */
+    const quotas = new Table([
+        words('For', q => q.entity.map(e => `${e.entityType} ${e.entityName ?? '(default)'}`).join(', ')),
+        { title: 'Limits', show: q => q.values.map(v => `${v.key}=${v.value}`).join(', '), style: 'wide' },
+    ]);
+    return {
+        title: 'Access',
+        body: [card('Access control lists', acls.node), card('Quotas', quotas.node)],
+        async refresh() {
+            const { answer, why } = await api('call', { api: 'DescribeAcls', request: EVERY_ACL });
+            acls.options.empty = why ?? 'None.';
+            acls.set(answer.resources.flatMap((/** @type {{acls: object[]}} */ on) => on.acls.map(acl => ({ ...on, ...acl }))));
+            const limits = await call('DescribeClientQuotas', {}).catch(unlessRefused);
+            quotas.options.empty = limits ? 'None.' : 'The cluster does not tell.';
+            quotas.set(limits?.entries ?? []);
+        },
+    };
+}

@@ -1,0 +1,50 @@
+// Numbers, times and bytes as people read them. What is not known is a dash.
+
+const WHOLE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
+const SHORT = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 });
+
+/** @param {(n: number) => string} show @returns {(n: Count | undefined) => string} */
+const known = show => n => n == null ? '–' : show(n);
+
+/** @param {number} n @param {string[]} units @param {number[]} steps from each unit to the next */
+function scaled(n, units, steps = units.map(() => 1000)) {
+    let at = 0;
+    while (at < units.length - 1 && Number(n.toPrecision(3)) >= steps[at]) n /= steps[at++];
+    return `${Number(n.toPrecision(3))} ${units[at]}`;
+}
+
+export const count = known(n => WHOLE.format(n));
+export const short = known(n => SHORT.format(n));
+export const bytes = known(n => scaled(n, ['B', 'kB', 'MB', 'GB', 'TB', 'PB']));
+export const byteRate = known(n => `${bytes(n)}/s`);
+export const nanos = known(n => n ? scaled(n, ['ns', 'µs', 'ms', 's']) : '0');
+export const millis = known(n => scaled(Math.max(n, 0), ['ms', 's', 'min', 'h', 'days', 'years'], [1000, 60, 60, 24, 365]));
+export const ago = known(ms => ms < 5000 ? 'just now' : `${millis(Math.round(ms / 1000) * 1000)} ago`);
+
+/** Local time. Producers may write any number there. */
+export const time = known(ms => {
+    const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60000);
+    return isNaN(local.getTime()) ? String(ms) : local.toISOString().replace('T', ' ').slice(0, -1);
+});
+
+/** @param {number} n @param {string} thing */
+export const many = (n, thing) => `${count(n)} ${thing}${n === 1 ? '' : 's'}`;
+
+/** @param {Count[]} numbers */
+export const sum = numbers => numbers.map(n => n ?? 0).reduce((all, n) => all + n, 0);
+
+/** @param {string} base64 */
+export const decode = base64 => Uint8Array.from(atob(base64), letter => letter.charCodeAt(0));
+
+/** @param {Uint8Array} data */
+export const hex = data => Array.from(data, byte => byte.toString(16).padStart(2, '0')).join(' ');
+
+/** null if it is no text in UTF-8.
+ * @param {Uint8Array} data @param {boolean} cut whether its last character may be incomplete */
+export function text(data, cut) {
+    try {
+        return data.some(byte => byte < 9) ? null : new TextDecoder('utf-8', { fatal: true }).decode(data, { stream: cut });
+    } catch {
+        return null;
+    }
+}

@@ -1,0 +1,129 @@
+// One group: its members, its offsets, and moving them.
+import { EARLIEST, LATEST, api, call, offsets, unlessRefused } from './api.js';
+import { address, card, fill, h, link, select, tiles } from './dom.js';
+import { count, decode, many, short, sum } from './format.js';
+import { action, destroy, dialog, field, placeInput } from './forms.js';
+import { learnAges, showAge } from './groups.js';
+import { Plot, reach, reachChoice } from './plot.js';
+import { Table, figure, words } from './table.js';
+
+/** @typedef {{topicName: string, partitions: number[]}} Share */
+/** @typedef {{memberId: string, clientId: string, clientHost: string, shares: Share[]}} Member */
+
+const DESCRIBE = new Map([['consumer', 'ConsumerGroupDescribe'], ['share', 'ShareGroupDescribe'], ['streams', 'StreamsGroupDescribe']]);
+
+/** ConsumerProtocolAssignment. Its bytes are a client's, and may be anything.
+ * @param {string} base64 @returns {Share[]} */
+function assignment(base64) {
+    const data = decode(base64), view = new DataView(data.buffer);
+    let at = 2;
+    const skip = (/** @type {number} */ n) => (at += n) - n;
+    /** @template T @param {() => T} item */
+    const list = item => Array.from({ length: Math.min(view.getInt32(skip(4)), data.length) }, item);
+    try {
+        return list(() => ({
+            topicName: new TextDecoder().decode(data.subarray(skip(view.getUint16(skip(2))), at)),
+            partitions: list(() => view.getInt32(skip(4))),
+        }));
+    } catch {
+        return [];
+    }
+}
+
+/** @param {Group} group @returns {Promise<Member[]>} */
+async function membersOf({ id, type, node }) {
+    const name = DESCRIBE.get(type.toLowerCase());
+    const [described] = (await call(name ?? 'DescribeGroups', name ? { groupIds: [id] } : { groups: [id] }, node)).groups;
+    return described.members.map((/** @type {any} */ m) => ({
+        ...m, shares: described.protocolType === 'consumer' ? assignment(m.memberAssignment) : m.assignment?.topicPartitions ?? [],
+    }));
+}
+
+/** A share group commits nothing: it has a start offset in each partition.
+ * @param {Group} group @returns {Promise<Offset[]>} */
+async function shareOffsets({ id, node }) {
+    const answer = await call('DescribeShareGroupOffsets', { groups: [{ groupId: id, topics: null }] }, node).catch(unlessRefused);
+    /** @type {{topicName: string, partitions: {partitionIndex: number, startOffset: number, lag: number}[]}[]} */
+    const topics = answer?.groups[0].topics ?? [];
+    return topics.flatMap(t => t.partitions.filter(p => p.startOffset >= 0).map(p =>
+        ({ topic: t.topicName, partition: p.partitionIndex, offset: p.startOffset, end: null, lag: p.lag >= 0 ? p.lag : null })));
+}
+
+/** @param {Offset[]} committed of one topic @param {string} how @param {number} place */
+async function plan(committed, how, place) {
+    const { topic } = committed[0], begins = await offsets(topic, EARLIEST), ends = await offsets(topic, LATEST);
+    const wanted = how === 'A time' ? await offsets(topic, place) : how === 'The start' ? begins : ends;
+    return committed.map(o => {
+        const begin = begins[o.partition], end = ends[o.partition];
+        if (begin == null || end == null) throw new Error(`Partition ${o.partition} of ${topic} is not served now.`);
+        return { ...o, to: Math.max(begin, Math.min(end, how === 'An offset' ? place : wanted[o.partition] ?? end)) };
+    });
+}
+
+/** @param {Group} group @param {(Offset & {to: number})[][]} moves by topic */
+function confirmMoves(group, moves) {
+    /** @type {Table<typeof moves[0][0]>} */
+    const table = new Table([
+        words('Topic', m => m.topic), figure('Partition', m => m.partition), figure('Now', m => m.offset), figure('Then', m => m.to),
+    ], { size: 10 });
+    const total = (/** @type {number} */ sign) => sum(moves.flat().map(m => Math.max(0, sign * (m.to - m.offset))));
+    const effect = `${many(total(-1), 'record')} will be read again, and ${count(total(1))} skipped.`;
+    dialog(`Move offsets of ${group.id}`, [h('p', '', effect), table.set(moves.flat()).node], 'Move', () => call('OffsetCommit', {
+        groupId: group.id,
+        topics: moves.map(ms => ({ name: ms[0].topic, partitions: ms.map(m => ({ partitionIndex: m.partition, committedOffset: m.to })) })),
+    }, group.node));
+}
+
+/** @param {Answers['group']} now */
+function move({ group, offsets: committed }) {
+    if (group.state !== 'Empty') throw new Error('The group has members. Stop them first: they would commit their own offsets again.');
+    if (!committed.length) throw new Error('The group has no committed offsets.');
+    const names = [...new Set(committed.map(o => o.topic))], topic = select('Topic', ['All topics', ...names]);
+    const how = select('To', ['The start', 'The end', 'A time', 'An offset']), place = placeInput(how);
+    dialog(`Move offsets of ${group.id}`, [field('Topic', topic), field('To', how), place.input], 'Preview', async () => {
+        const chosen = topic.selectedIndex ? [topic.value] : names;
+        confirmMoves(group, await Promise.all(chosen.map(name => plan(committed.filter(o => o.topic === name), how.value, place.read()))));
+    });
+}
+
+/** @param {Answers['group']} now */
+function remove({ group }) {
+    destroy('Delete', group.id, 'The group will forget how far it has read.', async () => {
+        await call('DeleteGroups', { groupsNames: [group.id] }, group.node);
+        location.assign(address('groups'));
+    });
+}
+
+/** @param {string} id @returns {Page} */
+export function groupPage(id) {
+    const figures = h('div', 'tiles'), plot = new Plot('Lag', { lag: 'records' }, short);
+    const load = () => api('group', { group: id, ...reach });
+    /** @type {Table<Member>} */
+    const members = new Table([
+        words('Client', m => m.clientId), words('Host', m => m.clientHost.replace(/^\//, '')), words('Member', m => m.memberId),
+        { title: 'Partitions', show: m => m.shares.map(s => `${s.topicName}: ${s.partitions.join(', ')}`).join(' · '), style: 'wide' },
+    ], { empty: 'Nobody is reading.', size: 10 });
+    /** @type {Table<Offset>} */
+    const parts = new Table([
+        words('Topic', o => o.topic, o => link('topic', o.topic)), figure('Partition', o => o.partition), figure('Offset', o => o.offset),
+        figure('End', o => o.end), figure('Lag', o => o.lag), { title: 'Behind by', show: showAge, style: 'number' },
+    ], { empty: 'Nothing is committed.' });
+    return {
+        title: id,
+        actions: [reachChoice(), action('Move offsets', async () => move(await load())),
+            action('Delete', async () => remove(await load()), 'bad')],
+        body: [figures, plot.node, card('Members', members.node), card('Offsets', parts.node)],
+        async refresh() {
+            const { group, offsets: committed, past } = await load(), shared = group.type.toLowerCase() === 'share';
+            const rows = shared ? await shareOffsets(group) : committed;
+            plot.set(shared ? undefined : past);
+            parts.set(rows.sort((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition));
+            members.set(await membersOf(group));
+            fill(figures, tiles({
+                State: group.state, Protocol: group.type || 'classic', Members: count(members.rows.length),
+                Lag: count(shared ? sum(rows.map(o => o.lag)) : group.lag), Coordinator: `Broker ${group.node}`,
+            }));
+            if (!shared) learnAges(parts, o => o);
+        },
+    };
+}

@@ -1,0 +1,67 @@
+// The first page: is all well, and what goes on.
+import { api, session, unlessRefused } from './api.js';
+import { card, fill, h, notice, tiles } from './dom.js';
+import { byteRate, bytes, count, many, millis, nanos, short } from './format.js';
+import { groupTable, learnAges } from './groups.js';
+import { Plot, reach, reachChoice } from './plot.js';
+import { untilFull } from './storage.js';
+import { Table } from './table.js';
+import { TOPIC_COLUMNS } from './topics.js';
+
+/** The worst that there is to say, with its reasons.
+ * @param {Cluster} c */
+export function health(c) {
+    const dirs = c.brokers.flatMap(b => b.dirs.map(dir => ({ ...dir, where: `${dir.path} of broker ${b.id}` })));
+    const grave = [
+        c.offline && `${many(c.offline, 'partition')} without a leader.`,
+        ...dirs.map(dir => dir.error && `${dir.where} is offline.`),
+    ].filter(Boolean);
+    const reasons = [
+        ...grave,
+        ...c.missing.map(id => `Broker ${id} is away.`),
+        ...c.brokers.map(b => b.error && `Broker ${b.id} does not answer (${b.error}).`),
+        c.under && `${many(c.under, 'partition')} with replicas out of sync.`,
+        ...dirs.map(dir => {
+            const left = untilFull(c, dir);
+            if (left !== null && left < 86400000) return `${dir.where} is full in ${millis(left)} at this pace.`;
+            return dir.total && dir.usable !== null && dir.usable < dir.total / 20 && `${dir.where} has ${bytes(dir.usable)} left.`;
+        }),
+    ].filter(Boolean).join(' ');
+    if (reasons) return grave.length ? notice('bad', 'Not all is served.', reasons) : notice('warn', 'Needs attention.', reasons);
+    return notice('good', 'Healthy.', 'Every partition has a leader, and all replicas are in sync.');
+}
+
+function firstSteps() {
+    return card('Start here', h('p', '', 'There is no topic yet. Make one on the page Topics, or from a terminal:'),
+        h('pre', '', "sluice topic create greetings\necho 'hello' | sluice produce greetings\nsluice consume greetings --to end"));
+}
+
+/** @returns {Page} */
+export function overviewPage() {
+    const state = h('div', 'stack'), figures = h('div', 'tiles');
+    const ofCluster = [new Plot('Records a second', { rate: 'written' }, short), new Plot('Lag of all groups', { lag: 'records' }, short)];
+    const ofBroker = !session.inside ? [] : [
+        new Plot('Traffic of this broker', { bytesIn: 'in', bytesOut: 'out' }, byteRate),
+        new Plot('Time of a produce', { produce50: 'median', produce99: 'p99' }, nanos)];
+    const topics = new Table(TOPIC_COLUMNS.filter(c => ['Topic', 'Records', 'Size', 'Records/s'].includes(c.title)));
+    const groups = groupTable(true);
+    return {
+        title: 'Overview',
+        actions: reachChoice(),
+        body: [state, figures, h('div', 'grid', [...ofCluster, ...ofBroker].map(plot => plot.node),
+            card('Busiest topics', topics.node), card('Groups furthest behind', groups.node))],
+        async refresh() {
+            const [c, own] = await Promise.all([api('cluster', reach), session.inside ? api('broker', reach).catch(unlessRefused) : null]);
+            fill(state, health(c), !c.topics && firstSteps());
+            fill(figures, tiles({
+                Brokers: c.missing.length ? `${c.brokers.length} of ${c.brokers.length + c.missing.length}` : c.brokers.length,
+                Topics: count(c.topics), Partitions: count(c.partitions), Groups: count(c.groups), 'On disk': bytes(c.size),
+                ...(own && { Connections: count(own.metrics.find(m => m.name === 'sluice_net_connections')?.value) }),
+            }));
+            ofCluster.forEach(plot => plot.set(c.past));
+            ofBroker.forEach(plot => plot.set(own?.past));
+            topics.set(c.busiest);
+            learnAges(groups.set(c.behind), group => group.worst);
+        },
+    };
+}

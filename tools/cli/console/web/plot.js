@@ -1,0 +1,107 @@
+// Plots over time, and bars.
+import { fill, h, refreshNow, select } from './dom.js';
+import { time } from './format.js';
+
+/** How far back all plots reach, as the API takes it. */
+export const reach = { span: 'recent' };
+
+export function reachChoice() {
+    const choice = select('Time shown', ['Last 15 minutes', 'Last 24 hours']);
+    choice.selectedIndex = Number(reach.span === 'day');
+    choice.onchange = () => {
+        reach.span = choice.selectedIndex ? 'day' : 'recent';
+        refreshNow();
+    };
+    return choice;
+}
+
+/** @param {string} tag @param {Record<string, string>} attributes */
+function svg(tag, attributes) {
+    const element = document.createElementNS('http://www.w3.org/2000/svg', tag);
+    for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
+    return element;
+}
+
+/** A round number that is not below `most`, and whose half is round too.
+ * @param {number} most */
+function ceiling(most) {
+    const power = 10 ** Math.floor(Math.log10(Math.max(most, 1)));
+    return power * ([2, 3, 4, 6, 8].find(n => n * power >= most) ?? 10);
+}
+
+/** Runs of [x, y] in percent. Large clusters are not measured in every step: only a long gap breaks the line.
+ * @param {Count[]} values @param {number} top */
+function runs(values, top) {
+    /** @type {string[][][]} */
+    const all = [];
+    let last = -Infinity;
+    values.forEach((value, i) => {
+        if (value === null) return;
+        if (i - last > 8) all.unshift([]);
+        all[0].push([100 * i / (values.length - 1), 100 - 100 * value / top].map(n => n.toFixed(2)));
+        last = i;
+    });
+    return all;
+}
+
+export class Plot {
+    /** @param {string} title @param {Record<string, string>} lines labels by the names of series @param {(n: Count) => string} format */
+    constructor(title, lines, format) {
+        this.lines = lines;
+        this.format = format;
+        /** @type {Count[][]} */
+        this.values = [];
+        this.step = 0;
+        /** Where the pointer is, from 0 to 1.
+         * @type {Count} */
+        this.pointer = null;
+        this.legend = h('div', 'row');
+        this.x = h('div', 'x');
+        this.y = h('div', 'y');
+        this.picture = svg('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img', 'aria-label': title });
+        const frame = h('div', 'frame', this.y, this.picture);
+        frame.onpointermove = frame.onpointerleave = event => {
+            const box = frame.getBoundingClientRect();
+            this.pointer = event.type === 'pointermove' ? Math.min(1, Math.max(0, (event.clientX - box.left) / box.width)) : null;
+            this.draw();
+        };
+        this.node = h('section', 'card plot', h('div', 'row', h('h2', '', title), this.legend), frame, this.x);
+    }
+
+    /** Without a past the plot is not shown. The time before the first value is left out.
+     * @param {Past | undefined} past */
+    set(past) {
+        this.node.hidden = !past;
+        if (!past) return;
+        const values = Object.keys(this.lines).map(name => past[name]), n = values[0].length;
+        const first = values[0].findIndex((_, i) => values.some(line => line[i] !== null));
+        this.values = values.map(line => line.slice(Math.min(first < 0 ? n : first, n - 1 - Math.ceil(n / 15))));
+        this.step = past.step * 1000;
+        this.draw();
+    }
+
+    draw() {
+        if (!this.values.length) return;
+        const last = this.values[0].length - 1, at = Math.round((this.pointer ?? 1) * last), pointed = this.pointer !== null;
+        const top = ceiling(Math.max(...this.values.flat().map(Number)));
+        const clock = (/** @type {number} */ i) => time(Date.now() - (last - i) * this.step).slice(11, this.step < 60000 ? 19 : 16);
+        fill(this.picture, svg('path', { class: 'rule', d: 'M0,0H100M0,50H100M0,100H100' }),
+            this.values.map((line, i) => runs(line, top).map(run => [
+                svg('path', { class: `area c${i}`, d: `M${run[0][0]},100L${run.join('L')}V100Z` }),
+                svg('path', { class: `line c${i}`, d: `M${run[0]}L${run.join('L')}` })])),
+            pointed && svg('path', { class: 'cursor', d: `M${100 * at / last},0V100` }));
+        fill(this.y, [top, top / 2, 0].map(n => h('span', '', this.format(n))));
+        fill(this.x, [clock(0), clock(last / 2), 'now'].map(label => h('span', '', label)));
+        fill(this.legend, pointed && h('span', 'dim', clock(at)), Object.values(this.lines).map((label, i) =>
+            h('span', `legend c${i}`, `${label} `, h('b', '', this.format(this.values[i][at] ?? this.values[i][at - 1])))));
+    }
+}
+
+/** @param {{title: string, value: number, colour: number}[]} pieces @param {number} whole */
+export function bar(pieces, whole) {
+    return h('div', 'bar', pieces.map(({ title, value, colour }) => {
+        const piece = h('span', { title, className: `c${colour}` });
+        piece.style.width = `${(100 * value / (whole || 1)).toFixed(1)}%`;
+        return piece;
+    }));
+}

@@ -1,0 +1,131 @@
+// The records of a topic: browsing, searching, and the live tail.
+import { EARLIEST, LATEST, offsets } from './api.js';
+import { Cursor } from './cursor.js';
+import { button, card, fill, h, messageOf, select } from './dom.js';
+import { bytes, count, many, sum, time } from './format.js';
+import { placeInput } from './forms.js';
+import { preview, showRecord } from './record.js';
+import { Table } from './table.js';
+
+const TAIL_MS = 700, TAIL_ROWS = 200, TAIL_SEARCHED = 50000;
+
+export class Browser {
+    /** @param {string} topic */
+    constructor(topic) {
+        this.topic = topic;
+        /** Counts the starts: what an earlier one began ends by itself. */
+        this.run = 0;
+        this.live = false;
+        this.from = select('Where to begin', ['Newest first', 'Oldest first', 'From a time', 'From an offset']);
+        this.place = placeInput(this.from);
+        this.partition = select('Partition', ['All partitions']);
+        this.search = h('input', { type: 'search', placeholder: 'Search keys, values, headers', ariaLabel: 'Search' });
+        this.committed = h('input', { type: 'checkbox' });
+        this.tail = button('Live', () => this.toggle());
+        this.more = button('More', () => {});
+        this.status = h('span', 'dim');
+        /** @type {Table<Message>} */
+        this.table = new Table([
+            { title: 'Time', show: r => button(time(r.time), () => showRecord(topic, r), 'plain') },
+            { title: 'Partition', show: r => r.partition, style: 'number' },
+            { title: 'Offset', show: r => r.offset, style: 'number' },
+            { title: 'Key', show: r => preview(r.key) },
+            { title: 'Value', show: r => preview(r.value), style: 'wide' },
+            { title: 'Size', show: r => bytes(r.value?.size), style: 'number' },
+        ], { empty: 'No records.', size: Number.MAX_SAFE_INTEGER });
+        const controls = h('form', 'row tools', this.from, this.place.input, this.partition, this.search,
+            h('label', '', this.committed, ' Committed only'), h('button', '', 'Show'), this.tail, this.status);
+        controls.onsubmit = controls.onchange = event => {
+            event.preventDefault();
+            if (event.target !== this.search && controls.checkValidity()) this.restart();
+        };
+        this.node = card('', controls, this.table.node, h('div', 'row end', this.more));
+    }
+
+    /** @param {Answers['topic']} now */
+    async refresh({ topic }) {
+        for (let i = this.partition.length - 1; i < topic.partitions; i++) this.partition.append(h('option', '', `Partition ${i}`));
+        if (!this.run) await this.restart();
+    }
+
+    /** What the tail has brought stays when it is stopped. */
+    toggle() {
+        this.live = this.from.disabled = !this.live;
+        this.tail.ariaPressed = String(this.live);
+        this.run++;
+        fill(this.status, 'Stopped');
+        if (!this.live) return;
+        this.from.selectedIndex = 0;
+        this.from.dispatchEvent(new Event('input'));
+        this.restart();
+    }
+
+    /** Of the partitions that are chosen and served.
+     * @param {Count[]} begins @param {Count[]} ends @returns {Stretch[]} */
+    stretches(begins, ends) {
+        const only = this.partition.selectedIndex - 1;
+        return ends.flatMap((until, partition) =>
+            until === null || (only >= 0 && only !== partition) ? [] : [{ partition, at: begins[partition] ?? until, until }]);
+    }
+
+    async restart() {
+        const run = ++this.run, wanted = () => run === this.run && this.node.isConnected;
+        const query = { topic: this.topic, search: this.search.value, committed: Number(this.committed.checked) };
+        const from = this.from.value, place = this.place.read();
+        this.more.hidden = true;
+        fill(this.status, 'Reading…');
+        try {
+            const [first, ends] = await Promise.all([
+                offsets(this.topic, from === 'From a time' ? place : EARLIEST), offsets(this.topic, LATEST, query.committed)]);
+            const begins = from === 'From an offset' ? first.map(at => Math.max(at ?? 0, place)) : first;
+            const cursor = new Cursor(query, this.stretches(begins, ends), from === 'Newest first');
+            await this.turn(cursor, [], wanted);
+            if (wanted() && ends.includes(null)) this.status.append(h('span', 'warn', ' · some partitions are not served'));
+            if (this.live) this.follow(cursor, ends, wanted);
+        } catch (error) {
+            if (wanted()) this.complain(error);
+        }
+    }
+
+    /** @param {unknown} error */
+    complain(error) {
+        fill(this.status, h('span', 'bad', messageOf(error)));
+    }
+
+    /** @param {Cursor} cursor @param {Message[]} before @param {() => boolean} wanted */
+    async turn(cursor, before, wanted) {
+        const searched = () => cursor.query.search && ` · ${count(cursor.scanned)} searched (${bytes(cursor.bytes)})`;
+        this.more.hidden = true;
+        const rows = before.concat(await cursor.page(() => {
+            if (wanted()) fill(this.status, 'Reading…', searched());
+            return wanted();
+        }));
+        if (!wanted()) return;
+        this.table.set(rows);
+        fill(this.status, many(rows.length, 'record'), searched(), !cursor.done && ' so far');
+        this.more.hidden = cursor.done || this.live;
+        this.more.onclick = () => this.turn(cursor, rows, wanted).catch(error => this.complain(error));
+    }
+
+    /** Goes on where it was after a failure. Of more than anybody can read it takes the newest, and says so.
+     * @param {Cursor} cursor @param {Count[]} seen @param {() => boolean} wanted */
+    async follow(cursor, seen, wanted) {
+        for (let skipped = 0; wanted(); await new Promise(resolve => setTimeout(resolve, TAIL_MS))) {
+            if (document.hidden) continue;
+            try {
+                const ends = await offsets(this.topic, LATEST, cursor.query.committed);
+                const grown = this.stretches(ends.map((_, i) => i < seen.length ? seen[i] : 0), ends).filter(p => p.at < p.until);
+                const most = Math.ceil((cursor.query.search ? TAIL_SEARCHED : TAIL_ROWS) / grown.length);
+                const found = await cursor.read(grown.map(p => ({ ...p, at: Math.max(p.at, p.until - most) })), wanted);
+                if (!wanted()) return;
+                skipped += sum(grown.map(p => Math.max(0, p.until - most - p.at)));
+                seen = ends.map((end, i) => end ?? seen[i]);
+                found.reverse().sort((a, b) => Number(b.time) - Number(a.time));
+                if (found.length) this.table.set(found.concat(this.table.rows).slice(0, TAIL_ROWS));
+                fill(this.status, 'Following', skipped > 0 && ` · ${count(skipped)} skipped to keep up`);
+            } catch (error) {
+                if (wanted()) this.complain(error);
+            }
+        }
+    }
+}

@@ -1,0 +1,52 @@
+// Settings of a topic or a broker: those that somebody has set come first.
+import { call } from './api.js';
+import { badge, card, h } from './dom.js';
+import { bytes, millis } from './format.js';
+import { action, dialog, field } from './forms.js';
+import { Table, words } from './table.js';
+
+/** @typedef {{name: string, value: string | null, readOnly: boolean, configSource: number, isSensitive: boolean}} Setting */
+
+export const TOPIC = 2, BROKER = 4;
+const SOURCES = ['unknown', 'this topic', 'this broker', 'all brokers', "the broker's file", 'default'], DEFAULT = 5;
+const SET = 0, UNSET = 1;
+
+/** @param {Setting} s */
+function shown({ name, value, isSensitive }) {
+    const n = Number(value), unit = name.endsWith('.ms') ? millis : name.endsWith('.bytes') ? bytes : null;
+    if (isSensitive) return badge('dim', 'hidden');
+    return [h('code', '', value), unit && n >= 1000 && n < 1e15 && h('span', 'dim', ` · ${unit(n)}`)];
+}
+
+/** @param {number} resourceType @param {string} resourceName */
+export function settings(resourceType, resourceName) {
+    const resource = { resourceType, resourceName }, node = resourceType === BROKER ? Number(resourceName) : undefined;
+
+    /** @param {Setting} setting */
+    async function edit({ name, value, isSensitive }) {
+        const resources = [{ ...resource, configurationKeys: [name] }];
+        const about = (await call('DescribeConfigs', { resources, includeDocumentation: true }, node)).results[0].configs[0]?.documentation;
+        const input = h('input', { value: value ?? '', type: isSensitive ? 'password' : 'text' });
+        const unset = h('input', { type: 'checkbox', onchange: () => { input.disabled = unset.checked; } });
+        dialog(name, [h('p', 'dim', about), field('Value', input), h('label', '', unset, ' Back to the default')], 'Save', () => {
+            const configs = [{ name, configOperation: unset.checked ? UNSET : SET, value: input.value }];
+            return call('IncrementalAlterConfigs', { resources: [{ ...resource, configs }] }, node);
+        });
+    }
+
+    /** @type {Table<Setting>} */
+    const table = new Table([
+        words('Setting', s => s.name),
+        { title: 'Value', show: shown, style: 'wide' },
+        { title: 'Set by', show: s => badge(s.configSource === DEFAULT ? 'dim' : 'good', SOURCES[s.configSource]) },
+        { title: '', show: s => !s.readOnly && action('Edit', () => edit(s), 'plain') },
+    ], { find: s => s.name });
+    return {
+        node: card('', table.node),
+        async refresh() {
+            /** @type {Setting[]} */
+            const all = (await call('DescribeConfigs', { resources: [{ ...resource, configurationKeys: null }] }, node)).results[0].configs;
+            table.set(all.sort((a, b) => a.configSource - b.configSource || a.name.localeCompare(b.name)));
+        },
+    };
+}

@@ -1,0 +1,67 @@
+// Disks of all brokers, and the storage engine of the one that the console runs in.
+import { api, session, unlessRefused } from './api.js';
+import { badge, card, fill, h, tiles } from './dom.js';
+import { byteRate, bytes, count, millis, nanos, short, sum } from './format.js';
+import { Plot, bar, reach, reachChoice } from './plot.js';
+import { Table, figure, words } from './table.js';
+
+/** ms until a directory's volume is full, if it takes its share of what the cluster grew by in the time shown. null: it does not grow,
+ * or was watched for less than five minutes.
+ * @param {Cluster} c @param {Dir} dir @returns {Count} */
+export function untilFull({ past, size }, dir) {
+    const first = past.size.findIndex(n => n !== null), watched = (past.size.length - 1 - first) * past.step * 1000;
+    if (first < 0 || watched < 300000 || !size || dir.usable === null) return null;
+    const grown = (size - Number(past.size[first])) * dir.size / size;
+    return grown > 0 ? dir.usable / grown * watched : null;
+}
+
+/** @param {Answers['broker']} own */
+function engine({ metrics, reactors, node }) {
+    const total = (/** @type {string} */ name) => sum(metrics.filter(m => m.name === `sluice_${name}`).map(m => m.value));
+    const hits = total('cold_hits_total'), reads = hits + total('cold_joined_total') + total('cold_misses_total');
+    return tiles({
+        [`I/O of broker ${node}`]: metrics.find(m => m.name === 'sluice_io_info' && m.value)?.labels.split('"')[1],
+        Reactors: reactors,
+        Checkpoints: count(total('checkpoints_total')),
+        'Cache hits of old reads': reads ? `${count(100 * hits / reads)} %` : '–',
+        'Stalls by the broker': count(total('reactor_stalls_busy_total')),
+        'Stalls by the machine': count(total('reactor_stalls_total') - total('reactor_stalls_busy_total')),
+    });
+}
+
+/** @param {Dir} dir */
+function usage({ error, size, total, usable }) {
+    if (error) return badge('bad', 'offline');
+    return total !== null && usable !== null && bar([{ title: 'Partitions', value: size, colour: 0 },
+        { title: 'Other files', value: Math.max(0, total - usable - size), colour: 6 }], total);
+}
+
+/** @returns {Page} */
+export function storagePage() {
+    /** @type {Table<Dir & {broker: number, full: Count}>} */
+    const dirs = new Table([
+        words('Broker', d => `${d.broker}`), words('Directory', d => d.path), { title: 'Volume', show: usage, style: 'wide' },
+        figure('Partitions', d => d.size, bytes), figure('Free', d => d.usable, bytes), figure('Of', d => d.total, bytes),
+        figure('Full in', d => d.full, millis),
+    ], { empty: 'Directories are shown to who may describe the cluster.' });
+    const size = new Plot('On disk, all replicas', { size: 'size' }, bytes), figures = h('div', 'tiles');
+    const plots = !session.inside ? [] : [
+        new Plot('Time of a synced write', { commit50: 'median', commit99: 'p99' }, nanos),
+        new Plot('Produces and synced writes a second', { produces: 'produces', commits: 'writes' }, short),
+        new Plot('Size of a synced write', { commitBytes: 'mean' }, bytes),
+        new Plot('Read for consumers', { bytesOut: 'all', coldBytes: 'from disk' }, byteRate),
+        new Plot('Appended', { bytesIn: 'batches' }, byteRate)];
+    return {
+        title: 'Storage',
+        actions: reachChoice(),
+        body: [card('Log directories', dirs.node), figures, h('div', 'grid', [size, ...plots].map(plot => plot.node))],
+        async refresh() {
+            const [c, own] = await Promise.all([api('cluster', reach), session.inside ? api('broker', reach).catch(unlessRefused) : null]);
+            dirs.set(c.brokers.flatMap(b => b.dirs.map(dir => ({ ...dir, broker: b.id, full: untilFull(c, dir) }))));
+            size.set(c.past);
+            plots.forEach(plot => plot.set(own?.past));
+            figures.hidden = !own;
+            fill(figures, own && engine(own));
+        },
+    };
+}

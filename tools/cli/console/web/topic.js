@@ -1,0 +1,125 @@
+// One topic, and what can be done to it.
+import { api, call } from './api.js';
+import { address, badge, card, fill, h, link, tab, tiles } from './dom.js';
+import { bytes, count, many, short } from './format.js';
+import { action, destroy, dialog, field, pairs } from './forms.js';
+import { groupTable, learnAges } from './groups.js';
+import { Browser } from './records.js';
+import { TOPIC, settings } from './settings.js';
+import { Table, figure } from './table.js';
+import { timeoutMs } from './topics.js';
+
+/** @typedef {{partitionIndex: number, leaderId: number, leaderEpoch: number, replicaNodes: number[], isrNodes: number[]}} Placed */
+/** @typedef {{node: Node, refresh: (t: Answers['topic']) => Promise<unknown>}} Tab */
+
+/** @param {string} name @returns {Promise<Placed[]>} */
+async function placement(name) {
+    return (await api('call', { api: 'Metadata', request: { topics: [{ name }] } })).answer.topics[0].partitions;
+}
+
+/** @param {string} name @returns {Tab} */
+function partitionsTab(name) {
+    /** @type {Table<Placed & Answers['topic']['parts'][0]>} */
+    const table = new Table([
+        figure('Partition', p => p.partitionIndex),
+        { title: 'Leader', order: p => p.leaderId, show: p => p.leaderId < 0 ? badge('bad', 'none') : link('broker', `${p.leaderId}`) },
+        {
+            title: 'Replicas',
+            order: p => p.isrNodes.length - p.replicaNodes.length,
+            show: p => p.replicaNodes.map(id => p.isrNodes.includes(id) ? badge('good', id) : badge('warn', `${id} out of sync`)),
+        },
+        figure('Leader epoch', p => p.leaderEpoch),
+        figure('First offset', p => p.begin),
+        figure('Next offset', p => p.end),
+        figure('Size', p => p.size, bytes),
+    ]);
+    return {
+        node: card('', table.node),
+        refresh: async ({ parts }) => table.set((await placement(name)).map(p => ({ ...p, ...parts[p.partitionIndex] }))
+            .sort((a, b) => a.partitionIndex - b.partitionIndex)),
+    };
+}
+
+/** @returns {Tab} */
+function groupsTab() {
+    const table = groupTable(false);
+    return { node: card('', table.node), refresh: ({ groups }) => learnAges(table.set(groups), group => group.worst) };
+}
+
+/** @type {Map<string, (name: string) => Tab>} */
+const TABS = new Map([
+    ['Records', name => new Browser(name)], ['Partitions', partitionsTab], ['Groups', groupsTab],
+    ['Settings', name => settings(TOPIC, name)],
+]);
+
+/** @param {string} topic @param {() => void} done */
+function produce(topic, done) {
+    const key = h('input', { placeholder: 'None' }), value = h('textarea', { rows: 7 });
+    const headers = h('textarea', { rows: 2, placeholder: 'key=value' });
+    const partition = h('input', { type: 'number', min: '0', placeholder: 'By the key' });
+    const tombstone = h('input', { type: 'checkbox', onchange: () => { value.disabled = tombstone.checked; } });
+    const body = [field('Key', key), field('Value', value), h('label', '', tombstone, ' No value (deletes the key in a compacted topic)'),
+        field('Headers', headers), field('Partition', partition)];
+    dialog(`Write to ${topic}`, body, 'Write', async () => api('produce', {
+        topic, key: key.value || null, value: tombstone.checked ? null : value.value, headers: pairs(headers.value),
+        partition: partition.value || undefined,
+    }).then(done));
+}
+
+/** @param {Answers['topic']} now */
+function grow({ topic: { name, partitions } }) {
+    const wanted = h('input', { type: 'number', required: true, min: `${partitions + 1}`, value: `${partitions + 1}` });
+    const warning = `It has ${count(partitions)}. Keys go to other partitions from then on, and partitions cannot be taken away.`;
+    dialog(`Add partitions to ${name}`, [h('p', '', warning), field('Partitions in all', wanted)], 'Add',
+        () => call('CreatePartitions', { topics: [{ name, count: wanted.value, assignments: null }], timeoutMs }));
+}
+
+/** @param {Topic} t */
+const loss = t => `${count(t.records)} records (${bytes(t.size)}) will be deleted. It is read by ${many(t.groups, 'group')}.`;
+
+/** Up to the ends that the preview has counted.
+ * @param {Answers['topic']} now @param {() => void} done */
+function empty({ topic, parts }, done) {
+    destroy('Empty', topic.name, loss(topic), async () => {
+        const placed = await placement(topic.name);
+        if (placed.some(p => p.leaderId < 0 || parts[p.partitionIndex]?.end == null)) throw new Error('A partition is not served now.');
+        for (const leader of new Set(placed.map(p => p.leaderId))) {
+            const partitions = placed.filter(p => p.leaderId === leader)
+                .map(({ partitionIndex }) => ({ partitionIndex, offset: parts[partitionIndex].end }));
+            await call('DeleteRecords', { topics: [{ name: topic.name, partitions }], timeoutMs }, leader);
+        }
+        done();
+    });
+}
+
+/** @param {Answers['topic']} now */
+function remove({ topic }) {
+    destroy('Delete', topic.name, loss(topic), async () => {
+        await call('DeleteTopics', { topicNames: [topic.name], timeoutMs });
+        location.assign(address('topics'));
+    });
+}
+
+/** @param {string} name @param {URLSearchParams} query @returns {Page} */
+export function topicPage(name, query) {
+    const [chosen, make] = [...TABS].find(([label]) => label === query.get('tab')) ?? [...TABS][0];
+    const content = make(name), figures = h('div', 'tiles');
+    const load = () => api('topic', { topic: name }), reread = () => content instanceof Browser && content.restart();
+    return {
+        title: name,
+        actions: [
+            action('Write a record', () => produce(name, reread), 'primary'), action('Add partitions', async () => grow(await load())),
+            action('Empty', async () => empty(await load(), reread), 'bad'), action('Delete', async () => remove(await load()), 'bad'),
+        ],
+        body: [figures, h('div', 'tabs', [...TABS.keys()].map(t => tab(t, address('topic', { name, tab: t }), t === chosen))),
+            content.node],
+        async refresh() {
+            const now = await load(), t = now.topic;
+            fill(figures, tiles({
+                Records: count(t.records), Size: bytes(t.size), 'Records a second': short(t.rate), Partitions: count(t.partitions),
+                Replicas: t.replicas, 'In sync': `${count(t.partitions - t.under - t.offline)} of ${count(t.partitions)}`,
+            }));
+            await content.refresh(now);
+        },
+    };
+}

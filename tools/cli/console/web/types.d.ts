@@ -1,0 +1,54 @@
+// What the console's API answers, and what its modules share. For `tsc --checkJs`; no browser gets this file.
+
+/** null: not known. */
+type Count = number | null;
+type Child = Node | string | number | null | undefined | false | Child[];
+type Tone = 'good' | 'warn' | 'bad' | 'dim';
+/** `refresh` runs at once, and then every few seconds while the page is seen. */
+interface Page { title: string; actions?: Child; body: Child; refresh?: () => Promise<void>; }
+interface Column<Row> { title: string; show: (row: Row) => Child; order?: (row: Row) => string | Count; style?: string; }
+
+type Past = { step: number } & Record<string, Count[]>;
+interface Session { right: 'none' | 'read' | 'write'; user: string; inside: boolean; token: boolean; password: boolean; }
+interface Topic {
+    name: string; internal: boolean; partitions: number; replicas: number; offline: number; under: number; groups: number;
+    records: Count; size: Count; written: Count; rate: Count;
+}
+interface Offset { topic: string; partition: number; offset: number; end: Count; lag: Count; }
+interface Group { id: string; state: string; type: string; node: number; topics: number; lag: Count; worst?: Offset; }
+interface Dir { path: string; error: string | null; total: Count; usable: Count; size: number; }
+interface Broker {
+    id: number; host: string; port: number; rack: string; leaders: number; replicas: number; behind: number;
+    error: string | null; dirs: Dir[];
+}
+interface Cluster {
+    id: string; topics: number; partitions: number; offline: number; under: number; groups: number; lag: number; size: Count;
+    rate: Count; busiest: Topic[]; behind: Group[]; brokers: Broker[]; missing: number[]; past: Past;
+}
+type Bytes = { size: number; base64: string } | null;
+interface Message {
+    partition: number; offset: number; time: Count; key: Bytes; value: Bytes; headerCount: number; headers: { key: Bytes; value: Bytes }[];
+}
+interface Stretch { partition: number; at: number; until: number; }
+interface Metric { name: string; labels: string; about: string; value: number; mean: Count; p50: Count; p99: Count; }
+interface Slow { fetch: boolean; client: string; time: number; took: number; bytes: number; stages: number[]; }
+interface Connection {
+    id: string; software: string; user: string; address: string; listener: string; produces: number; fetches: number; lookups: number;
+    others: number; quiet: number; open: boolean; throttled: boolean;
+}
+interface Answers {
+    session: Session;
+    login: { session: string };
+    logout: {};
+    cluster: Cluster;
+    topics: { topics: Topic[] };
+    topic: { topic: Topic; groups: Group[]; parts: { begin: Count; end: Count; size: Count }[] };
+    groups: { groups: Group[] };
+    group: { group: Group; offsets: Offset[]; past?: Past };
+    offsets: { offsets: Count[] };
+    records: { records: Message[]; scanned: number; bytes: number; next: number[] };
+    produce: {};
+    call: { refused?: string; why?: string; answer: any };
+    broker: { node: number; reactors: number; past: Past; metrics: Metric[]; slow: Slow[] };
+    clients: { node: number; connections: Connection[]; unlisted: number };
+}
