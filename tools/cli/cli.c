@@ -10,6 +10,7 @@
 #include "client/program.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/profile.h"
+#include "tools/cli/progress.h"
 #include "tools/cli/text.h"
 #include "tools/cli/when.h"
 
@@ -65,6 +66,7 @@ static void say(const char *begin, const char *fmt, va_list ap)
     sbuf_puts(&b, begin);
     vsnprintf(text, sizeof(text), fmt, ap);
     text_show(&b, text, strlen(text), NULL);
+    progress_end();
     fflush(stdout);
     fprintf(stderr, "%s\n", sbuf_cstr(&b));
     sbuf_free(&b);

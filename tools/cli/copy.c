@@ -9,6 +9,7 @@
 #include "proto/gen/describe_configs_response.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/reader.h"
+#include "tools/cli/progress.h"
 #include "tools/cli/topic.h"
 #include "tools/cli/writer.h"
 
@@ -19,6 +20,7 @@ struct copying {
     struct client *to;
     struct writer w;
     struct fiber_mutex lock; // of the writer: several leaders may bring records
+    uint64_t total;
     bool same_parts;
     int rc;
 };
@@ -38,6 +40,7 @@ static bool take(void *arg, const struct reader_record *r)
                            h, n);
     fiber_unlock(&x->lock);
     free(h);
+    progress_show(x->c, x->w.records, x->total);
     return x->rc == 0;
 }
 
@@ -140,7 +143,10 @@ static int copy_all(struct copying *x, const char *name)
                                           .partition = begin[i].partition,
                                           .at = begin[i].offset,
                                           .until = end[i].offset};
+    for (uint32_t i = 0; i < n; i++)
+        x->total += (uint64_t)(end[i].offset - begin[i].offset);
     rc = rc ? rc : reader_run(&r);
+    progress_end();
     if (rc)
         cli_lost(c, rc);
     if (!x->rc)

@@ -1,11 +1,13 @@
 // sluice produce: lines, JSON or a whole file become records.
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tools/cli/commands.h"
 #include "tools/cli/json.h"
 #include "tools/cli/lines.h"
 #include "tools/cli/message.h"
+#include "tools/cli/progress.h"
 #include "tools/cli/topic.h"
 #include "tools/cli/writer.h"
 
@@ -130,11 +132,13 @@ static int add_json(struct producing *p, const char *s, size_t n)
 // ---- all of it ------------------------------------------------------------------------------------------------------------
 static int add_lines(struct producing *p)
 {
-    bool json = cli_flag(p->c, "jsonl");
+    bool json = cli_flag(p->c, "jsonl"), typed = p->c->args->rest_n < 2 && isatty(STDIN_FILENO);
     const char *s;
     size_t n;
     int rc = 0;
     for (;;) {
+        if (!typed)
+            progress_show(p->c, p->w.records, 0);
         if (p->w.waiting && lines_waits(&p->in))
             rc = writer_flush(&p->w); // what was typed is there before more is
         if (rc || !lines_next(&p->in, &s, &n))
@@ -195,6 +199,7 @@ static bool prepare(struct producing *p, unsigned *codec, int16_t *acks)
 static void finish(struct producing *p, int rc)
 {
     struct cli *c = p->c;
+    progress_end();
     // What stands before a line that cannot be read is written.
     if (!rc || c->failures)
         rc = writer_flush(&p->w);

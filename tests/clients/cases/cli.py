@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import select
 import shutil
 import subprocess
 import time
@@ -101,6 +102,19 @@ def large(cli):
     cli.run("produce", "small", data=data)
     same(data, cli.run("consume", "small", "--to", "end")[0], "three megabytes in batches of twenty kilobytes")
     check("max.message.bytes" in cli.error("produce", "small", "-w", data=b"y" * 30000), "a record that is too large")
+
+
+def progress(cli):
+    """A terminal is told how far long work is, and the line is wiped in the end."""
+    cli.run("topic", "create", "slow")
+    ours, its = os.openpty()
+    with subprocess.Popen([cli.program, "produce", "slow"], env=cli.env, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=its,
+                          bufsize=0) as p:
+        wait_until(lambda: p.stdin.write(b"line\n") and select.select([ours], [], [], 0)[0], 60, "a word of progress")
+    shown = os.read(ours, 4096)
+    os.close(ours)
+    os.close(its)
+    check(b" a second" in shown and shown.endswith(b"\r\x1b[K"), f"the terminal got {shown}")
 
 
 def groups(cli, program):
@@ -272,6 +286,7 @@ def run(ctx):
         ("settings", lambda: settings(cli)),
         ("cluster", lambda: cluster(cli, broker)),
         ("completions", lambda: completions(cli)),
+        ("progress", lambda: progress(cli)),
         ("profiles", lambda: profiles(cli, broker)),
         ("committed", lambda: committed(ctx, cli, broker)),
         ("restart", lambda: restart(cli, broker, cli.program)),
