@@ -151,6 +151,10 @@ static double of_part(const struct overview_part *p, enum kafka_metric id)
         return (double)p->high_watermark;
     case KAFKA_PART_BEGIN:
         return (double)p->log_start;
+    case KAFKA_PART_DURABLE:
+        return (double)p->durable_end;
+    case KAFKA_PART_AT_RISK:
+        return (double)p->at_risk;
     case KAFKA_PART_LEADER:
         return p->leader;
     case KAFKA_PART_PREFERRED:
@@ -205,7 +209,8 @@ static void topics(struct page *p)
 static void parts(struct page *p)
 {
     // Only a shard knows ends and sizes: nothing is said of what is offline.
-    bool of_shard = p->id == KAFKA_PART_END || p->id == KAFKA_PART_BEGIN || p->id == KAFKA_PART_SIZE;
+    bool of_shard = p->id == KAFKA_PART_END || p->id == KAFKA_PART_BEGIN || p->id == KAFKA_PART_SIZE ||
+                    p->id == KAFKA_PART_DURABLE || p->id == KAFKA_PART_AT_RISK;
     for (uint32_t i = 0; i < p->o->parts_n && p->parts; i++) {
         const struct overview_part *x = &p->o->parts[i];
         const struct overview_topic *t = &p->o->topics[x->topic];

@@ -234,6 +234,8 @@ static void take_described(struct overview *o, const struct shard_ask *a)
         p->log_start = d->ends.log_start;
         p->high_watermark = d->ends.high_watermark;
         p->size = d->size;
+        p->durable_end = d->ends.durable_end;
+        p->at_risk = d->at_risk;
         p->use = d->use;
         use_add(&o->topics[p->topic].use, &d->use);
     }

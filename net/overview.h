@@ -19,8 +19,8 @@ struct overview_part {
     int32_t index, leader;
     uint32_t replicas, isr, min_isr;
     bool preferred, here; // here: a shard has told the rest
-    int64_t log_start, high_watermark;
-    uint64_t size;
+    int64_t log_start, high_watermark, durable_end;
+    uint64_t size, at_risk;
     struct shard_use use;
 };
 struct overview_offset {

@@ -32,6 +32,9 @@
     X(PART_ISR, "kafka_topic_partition_in_sync_replica", PART, GAUGE, "Replicas in sync") \
     X(PART_UNDER, "kafka_topic_partition_under_replicated_partition", PART, GAUGE, "1 if a replica is not in sync") \
     X(PART_SIZE, "kafka_log_log_size", PART, GAUGE, "Bytes on disk") \
+    X(PART_DURABLE, "sluice_partition_durable_offset", PART, GAUGE, "Records below it are synced on this broker") \
+    X(PART_AT_RISK, "sluice_partition_at_risk_bytes", PART, GAUGE, \
+      "Bytes that were acknowledged and are not synced here yet; 0 without `write.caching`") \
     X(GROUP_MEMBERS, "kafka_consumergroup_members", GROUP, GAUGE, "Members of the group") \
     X(GROUP_OFFSET, "kafka_consumergroup_current_offset", GROUP_PART, GAUGE, "The offset that the group committed") \
     X(GROUP_LAG, "kafka_consumergroup_lag", GROUP_PART, GAUGE, "Records behind it") \

@@ -590,6 +590,18 @@ uint32_t log_durable_position(const struct log *l, const struct segment *s)
     return at && s->base_offset < at->base_offset ? s->size : 0;
 }
 
+uint64_t log_at_risk_bytes(const struct log *l)
+{
+    const struct log_mark *before = &l->durable;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < l->marks_n && before->offset < l->visible.offset; i++) {
+        const struct log_mark *m = &l->marks[(l->marks_head + i) % l->marks_cap];
+        bytes += m->seg == before->seg ? m->pos - before->pos : m->pos;
+        before = m;
+    }
+    return bytes;
+}
+
 uint64_t log_durable_to(struct log *l, int64_t end_offset)
 {
     uint64_t bytes = 0;

@@ -82,6 +82,7 @@ void log_set_config(struct log *l, const struct log_config *cfg);
 struct producer_state *log_producers(struct log *l);
 struct epoch_cache *log_epochs(struct log *l);
 uint64_t log_size_bytes(const struct log *l);
+uint64_t log_at_risk_bytes(const struct log *l); // below the high watermark, and not durable
 // Its segments: how many, how many of them are finished (S9); the active one, and whether its name is durable; whether the file
 // of the next one is there, which is made from so many bytes of the active one on (ahead.h).
 struct log_segments {

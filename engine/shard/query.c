@@ -181,6 +181,7 @@ void query_describe(struct shard *s, uint32_t from, struct shard_describe *q)
         o->dir = p->s->cfg.dir_no;
         log_get_ends(p->log, &o->ends);
         o->size = log_size_bytes(p->log);
+        o->at_risk = log_at_risk_bytes(p->log);
         o->use = p->use;
     }
     shard_reply(s, from, SHARD_DESCRIBE, q);

@@ -261,7 +261,7 @@ struct shard_describe_part {
     int16_t error;
     uint32_t dir; // out: shard_config.dir_no of the directory where it is
     struct log_ends ends;
-    uint64_t size;
+    uint64_t size, at_risk; // bytes
     struct shard_use use;
 };
 struct shard_describe {

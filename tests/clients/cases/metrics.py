@@ -54,6 +54,7 @@ def names(ctx, broker, address):
     part = (("partition", "0"), ("topic", "orders"))
     reader = (("consumergroup", "billing"), *part)
     same(100, s["kafka_topic_partition_current_offset", *part], "the partition's end")
+    same((100, 0), (s["sluice_partition_durable_offset", *part], s["sluice_partition_at_risk_bytes", *part]), "what is synced")
     same(40, s["kafka_consumergroup_current_offset", *reader], "the group's offset")
     same(60, s["kafka_consumergroup_lag", *reader], "records that it has not read")
     check(0 < s["kafka_consumergroup_lag_seconds", *reader] < 60, f"their age: {s['kafka_consumergroup_lag_seconds', *reader]}")

@@ -293,6 +293,7 @@ static void caching_on(struct broker *b)
 {
     struct log_config c = t_log_config();
     struct t_append x[20];
+    uint32_t least = UINT32_MAX, most = 0;
     assert_int_equal(t_open(b, 0, "cached", 1, &c), 0);
     for (int round = 0; round < 4; round++) {
         c.write_caching = round % 2 == 0; // switched while appends are on their way
@@ -301,6 +302,8 @@ static void caching_on(struct broker *b)
             struct t_spec s = {.records = 1, .value = 300, .timestamp = 1};
             uint32_t n;
             uint8_t *batch = t_batch(b, &s, &n);
+            least = SL_MIN(least, n);
+            most = SL_MAX(most, n);
             t_append_start(b, &x[i], 0, 0, batch, n, 1, i % 2 ? -1 : 1);
         }
         for (int i = 0; i < 20; i++) {
@@ -308,6 +311,8 @@ static void caching_on(struct broker *b)
             struct log_ends e;
             log_get_ends(t_log(b, 0, 0), &e);
             assert_true(e.high_watermark > x[i].part.base_offset); // readers see what was answered
+            int64_t unsynced = SL_MAX(e.high_watermark - e.durable_end, (int64_t)0);
+            assert_in_range(log_at_risk_bytes(t_log(b, 0, 0)), unsynced * least, unsynced * most);
             if (!c.write_caching)
                 assert_true(e.durable_end > x[i].part.base_offset);
         }
