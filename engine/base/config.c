@@ -73,6 +73,16 @@ static bool is_set(const struct config *c, enum cfg_key key)
     return c->values[key].from != CFG_FROM_DEFAULT;
 }
 
+void config_default_node_id(struct config *c, int32_t id)
+{
+    char text[16];
+    if (is_set(c, CFG_NODE_ID))
+        return;
+    size_t n = (size_t)snprintf(text, sizeof(text), "%d", id);
+    config_value_clear(&c->values[CFG_NODE_ID]);
+    c->values[CFG_NODE_ID] = (struct cfg_value){.text = config_strndup(text, n), .number = id};
+}
+
 static int finish_identity(struct config *c, char *err, size_t err_len)
 {
     const struct cfg_value *id = &c->values[CFG_BROKER_ID], *node = &c->values[CFG_NODE_ID];

@@ -134,6 +134,8 @@ int config_each_pair(const char *path, config_each *each, void *arg, char *err, 
  * log.dir, node.id from broker.id, advertised listeners). Unknown keys are noted, but refused where they are about security:
  * config_unknown.c. Fills in placeholders: config_providers.c. Call once, last; reading a config before it is an assert. */
 int config_finish(struct config *c, char *err, size_t err_len);
+/* After it, before other threads read: another default of node.id. One that was set stays. */
+void config_default_node_id(struct config *c, int32_t id);
 
 /* One sentence for each key that was set but has no effect, to be logged once at start; *warning: it may not be what was
  * meant. No sentence has a value in it. NULL when i is past the last. Valid as long as c. */

@@ -67,6 +67,9 @@
       "cluster.id of an empty directory that a start formats; empty: a random one. A directory that has one keeps it.") \
     X(SLUICE_ZERO_COPY_MIN_BYTES, "sluice.zero.copy.min.bytes", INT, "32768", RANGE(0, INT32_MAX), \
       LOW, READ_ONLY, USED, 0, "Smallest send that is done without a copy; 0 always copies.") \
+    X(ZOOKEEPER_CONNECT, "zookeeper.connect", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
+      "host:port,.../chroot of ZooKeeper. It is asked when a start finds a directory that Kafka left in ZooKeeper mode, to " \
+      "take that over.") \
     X(SLUICE_CONSOLE_LISTENER, "sluice.console.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "host:port of the web console, :port for every address; empty: none.") \
     X(SLUICE_CONSOLE_ANONYMOUS, "sluice.console.anonymous", STRING, "auto", ONE_OF("auto|none|read|write"), MEDIUM, \

@@ -5,7 +5,7 @@
 /* clang-format off */
 /* Security. */
 #define CFG_TABLE_SECURITY(X) \
-    X(AUTHORIZER_CLASS_NAME, "authorizer.class.name", STRING, "", ANY, LOW, READ_ONLY, ACCEPTED, 0, \
+    X(AUTHORIZER_CLASS_NAME, "authorizer.class.name", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "Class that authorizes requests. Must be empty: there is no authorizer yet, and every request is allowed.") \
     X(PRINCIPAL_BUILDER_CLASS, "principal.builder.class", CLASS, \
       "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", ANY, MEDIUM, \

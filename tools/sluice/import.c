@@ -1,13 +1,7 @@
-#include "tools/sluice/import.h"
+#include "tools/cli/import/import.h"
 
 #include <argp.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
-#include <sys/file.h>
-#include <unistd.h>
 
 #include "tools/sluice/command.h"
 
@@ -50,29 +44,6 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     }
 }
 
-bool import_refuse(struct import *im, const char *fmt, ...)
-{
-    va_list ap;
-    va_start(ap, fmt);
-    vsnprintf(im->err, sizeof(im->err), fmt, ap);
-    va_end(ap);
-    return false;
-}
-
-/* Against both: Java locks with fcntl, we with flock. Held until the process ends. */
-static bool lock(struct import *im)
-{
-    char path[1100];
-    struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    snprintf(path, sizeof(path), "%.1000s/.lock", im->dir);
-    int f = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-    if (f < 0)
-        return import_refuse(im, "%s: %s", path, strerror(errno));
-    if (fcntl(f, F_SETLK, &whole) || flock(f, LOCK_EX | LOCK_NB))
-        return import_refuse(im, "%s: a broker runs on it; stop it first", im->dir);
-    return true;
-}
-
 static void report(const struct import *im, bool without)
 {
     uint32_t topics = 0, partitions = 0;
@@ -108,7 +79,7 @@ int command_import_zookeeper(int argc, char **argv)
         return 2;
     im.dir = o.dir;
     arena_init(&im.a, 0);
-    bool ok = import_scan(&im) && lock(&im) &&
+    bool ok = import_scan(&im) && import_lock(&im) &&
               (o.without ? import_keep_all(&im) : import_ask(&im, o.servers)) && import_write(&im);
     if (ok)
         report(&im, o.without);

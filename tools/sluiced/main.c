@@ -6,7 +6,9 @@
 #include "engine/io/make.h"
 #include "engine/io/sys/names.h"
 #include "tools/broker/broker.h"
+#include "tools/broker/syncs.h"
 #include "tools/sluiced/console.h"
+#include "tools/sluiced/takeover.h"
 
 #include <argp.h>
 #include <errno.h>
@@ -224,6 +226,8 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
         _exit(1);
     }
     catch_signals(broker_group(b));
+    for (size_t i = 0; i < cfg_list(cfg, CFG_LOG_DIRS)->count; i++)
+        syncs_warn(cfg_list(cfg, CFG_LOG_DIRS)->items[i]);
     daemon_console_start();
     int rc = reactor_group_run(broker_group(b), pin);
     if (rc)
@@ -284,7 +288,7 @@ int main(int argc, char **argv)
     uint32_t n = reactor_count_wanted(a.cfg, &machine);
     struct metrics *metrics = metrics_create(n);
     rc = 1;
-    if (!make_ios(a.cfg, ios, n, metrics) && daemon_console_open(a.cfg, metrics, n)) {
+    if (takeover(a.cfg) && !make_ios(a.cfg, ios, n, metrics) && daemon_console_open(a.cfg, metrics, n)) {
         struct prefault *prefault = start_prefault();
         rc = run(a.cfg, n, pin_wanted(a.cfg, &machine, n), ios, metrics, prefault);
         prefault_destroy(prefault);

@@ -1,4 +1,4 @@
-"""A directory that Kafka 3.9.1 left in ZooKeeper mode: refused by a start, taken over by `sluice import-zookeeper`, with its records,
+"""A directory that Kafka 3.9.1 left in ZooKeeper mode: taken over by a start or by `sluice import-zookeeper`, with its records,
 groups and settings; and refused there, untouched, where something would be lost or opened."""
 
 import pathlib
@@ -9,7 +9,7 @@ import tarfile
 from lib import batch, wire
 from lib.broker import Sluice
 from lib.results import check, same
-from lib.wait import free_port
+from lib.wait import free_port, wait_until
 from lib.zookeeper import ZooKeeper
 
 LEFT = pathlib.Path(__file__).resolve().parents[2] / "golden/zookeeper/kafka-3.9.1.tar.gz"
@@ -58,9 +58,9 @@ def settings(ctx, broker):
     return subprocess.run(command, capture_output=True, text=True, check=True, timeout=30).stdout
 
 
-def whole(ctx, data, *words):
+def whole(ctx, data, *words, kind=Sluice):
     """Records, committed offsets and settings, twice."""
-    broker = Sluice(ctx.build, ctx.deps, data.parent / "broker", {"log.dirs": str(data)})
+    broker = kind(ctx.build, ctx.deps, data.parent / "broker", {"log.dirs": str(data)})
     ctx.brokers.append(broker)
     for _ in range(2):
         broker.start()
@@ -87,6 +87,37 @@ def taken(ctx):
     whole(ctx, data, "cleanup.policy\tcompact", "segment.bytes\t104857600")
     done = take_over(ctx, data, {})
     check(done.returncode == 1 and "is not of ZooKeeper mode" in done.stderr, f"it is taken over twice: {done.stderr}")
+
+
+class Nameless(Sluice):
+    """Without a node id, as most compose files with ZooKeeper are."""
+
+    def command(self):
+        return [word.replace("node.id=1", "broker.id=-1") for word in super().command()]
+
+
+def first_start(ctx):
+    """ZooKeeper comes later than the broker, and gave it the id 1001."""
+    data, port = unpack(ctx, "first"), free_port()
+    identity, nodes = data / "meta.properties", nodes_of(data)
+    identity.write_text(identity.read_text().replace("broker.id=1", "broker.id=1001"))
+    for topic in (node for node in nodes.values() if node and "partitions" in node):
+        topic["partitions"] = {partition: [1001] for partition in topic["partitions"]}
+    before, broker = files(data), Nameless(ctx.build, ctx.deps, data.parent, {"zookeeper.connect": f"127.0.0.1:{port}"})
+    ctx.brokers.append(broker)
+    for why, more in {
+        "broker 2 of this cluster": {"/brokers/ids/2": {}},
+        "would be lost": {"/config/brokers/<default>": {"config": {"log.retention.ms": "-1"}}},
+    }.items():
+        with ZooKeeper(port, {**nodes, **more}):
+            done = subprocess.run(broker.command(), capture_output=True, text=True, check=False, timeout=30)
+        check(done.returncode == 1 and why in done.stderr and files(data) == before, f"want '{why}' and no change: {done.stderr}")
+    broker.spawn()
+    wait_until(lambda: "ZooKeeper does not answer" in broker.log_tail(), 30, "the broker to wait")
+    with ZooKeeper(port, nodes):
+        broker.wait_serving()
+    broker.stop()
+    whole(ctx, data, "cleanup.policy\tcompact", kind=Nameless)
 
 
 def without(ctx):
@@ -121,5 +152,6 @@ def run(ctx):
     if ctx.upstream:
         return
     ctx.results.run("zookeeper/taken-over", lambda: taken(ctx), ctx.logs)
+    ctx.results.run("zookeeper/first-start", lambda: first_start(ctx), ctx.logs)
     ctx.results.run("zookeeper/without", lambda: without(ctx), ctx.logs)
     ctx.results.run("zookeeper/refused", lambda: refused(ctx), ctx.logs)

@@ -225,12 +225,12 @@ static void test_authorizer(void **state)
 static void test_notices(void **state)
 {
     static const char *const known[] = {
-        "zookeeper.connect",
+        "zookeeper.sync.time.ms",
         "super.users",
         "cruise.control.metrics.reporter.ssl.truststore.location",
         "log.message.format.version",
     };
-    struct config *c = OK("zookeeper.connect=x:2181", "super.users=x", "num.io.threads=8", "num.partitions=3",
+    struct config *c = OK("zookeeper.sync.time.ms=2", "super.users=x", "num.io.threads=8", "num.partitions=3",
                           "cruise.control.metrics.reporter.ssl.truststore.location=x",
                           "log.message.format.version=2.8", "num.io.threads=9");
     for (size_t i = 0; i < SL_ARRAY_LEN(known); i++) {

@@ -1,5 +1,5 @@
-// Records of a topic: where they begin and end, reading and searching them, writing one. A read does a bounded piece of work and tells where
-// it got to; the page asks for the next piece. So a search can be stopped, and a live tail goes on where it was after any break.
+// Records of a topic: where they begin and end, reading and searching them, writing one. A read does a bounded piece of work and tells
+// where it got to; the page asks for the next piece. So a search can be stopped, and a live tail goes on where it was after any break.
 #include "tools/cli/console/console_private.h"
 
 #include <string.h>

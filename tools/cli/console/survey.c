@@ -326,8 +326,9 @@ static void sum_topic(struct survey *s, struct survey_topic *t, const struct sur
         add(&t->records, p->begin < 0 ? -1 : p->end - p->begin);
         add(&t->size, p->size);
     }
-    bool known = was && was->ends >= 0 && t->ends >= was->ends;
-    t->rate = known ? (double)(t->ends - was->ends) * 1e9 / (double)(s->at - before->at + 1) : -1;
+    int64_t from = was ? was->ends : 0;
+    bool known = before && from >= 0 && t->ends >= from;
+    t->rate = known ? (double)(t->ends - from) * 1e9 / (double)(s->at - before->at + 1) : -1;
     t->written_ms = t->rate > 0 ? s->wall_ms : was ? was->written_ms : -1;
     if (known && !t->internal)
         s->rate += t->rate;

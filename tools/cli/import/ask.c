@@ -1,4 +1,4 @@
-#include "tools/sluice/import.h"
+#include "tools/cli/import/import.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -60,6 +60,7 @@ static bool check_cluster(const struct ask *q)
                              q->im->cluster);
     if (!names_at(q, "/brokers/ids", &alive))
         return false;
+    q->im->passes = alive.n == 1 && strtol(alive.v[0], NULL, 10) == q->im->node;
     return !alive.n ||
            import_refuse(
                q->im,
@@ -80,11 +81,8 @@ static bool check_acls(const struct ask *q, const char *root)
         if (!names_at(q, path, &names))
             return false;
         if (names.n)
-            return import_refuse(
-                q->im,
-                "the cluster has access control lists (%s/%s); there is no authorizer here, and "
-                "everybody could do everything",
-                path, names.v[0]);
+            return import_refuse(q->im, "the cluster has access control lists (%s/%s), which would be lost",
+                                 path, names.v[0]);
     }
     return true;
 }
@@ -123,6 +121,9 @@ static bool check_entities(const struct ask *q)
                 return import_refuse(
                     q->im, "the cluster has settings of users (%s), passwords or quotas, which would be lost",
                     path);
+            if (config && config->items_n &&
+                q->im->unasked) /* a retention for all topics may be among them */
+                return import_refuse(q->im, "the settings in %s would be lost", path);
             if (config && config->items_n)
                 printf("%s is not taken over\n", path);
         }
@@ -224,6 +225,7 @@ static bool check_elsewhere(const struct ask *q)
 bool import_ask(struct import *im, const char *servers)
 {
     struct ask q = {.im = im, .zk = zk_open(servers, im->err, sizeof(im->err))};
+    im->passes = !q.zk;
     bool ok = q.zk && check_cluster(&q) && check_acls(&q, "/kafka-acl") && check_extended_acls(&q) &&
               check_entities(&q);
     for (uint32_t i = 0; i < im->topics_n && ok; i++)

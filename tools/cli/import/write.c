@@ -4,7 +4,7 @@
  *   meta.properties.zookeeper                      the old meta.properties
  *   meta.properties                                of version 1, by a rename
  * Until the last step the directory is what it was, but for files that Kafka passes over. */
-#include "tools/sluice/import.h"
+#include "tools/cli/import/import.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,15 +1,41 @@
-#include "tools/sluice/import.h"
+#include "tools/cli/import/import.h"
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 
 #include "engine/log/format/epoch.h"
 #include "engine/log/format/textfiles.h"
 
 enum { FILE_MAX = 1 << 20, TOPICS_GROW = 64 };
+
+bool import_refuse(struct import *im, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(im->err, sizeof(im->err), fmt, ap);
+    va_end(ap);
+    return false;
+}
+
+/* Against both: Java locks with fcntl, we with flock. */
+bool import_lock(struct import *im)
+{
+    char path[1100];
+    struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    snprintf(path, sizeof(path), "%.1000s/.lock", im->dir);
+    int f = im->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    if (f < 0)
+        return import_refuse(im, "%s: %s", path, strerror(errno));
+    if (fcntl(f, F_SETLK, &whole) || flock(f, LOCK_EX | LOCK_NB))
+        return import_refuse(im, "%s: a broker runs on it; stop it first", im->dir);
+    return true;
+}
 
 /* meta.properties of version 0: broker.id and cluster.id. */
 static int take_identity(void *arg, char *key, char *value, unsigned line)
@@ -25,10 +51,10 @@ static int take_identity(void *arg, char *key, char *value, unsigned line)
     return 0;
 }
 
-static bool read_identity(struct import *im)
+bool import_identity(struct import *im, const char *file)
 {
     char path[1100], err[512];
-    snprintf(path, sizeof(path), "%.1000s/meta.properties", im->dir);
+    snprintf(path, sizeof(path), "%.1000s/%.90s", im->dir, file);
     im->node = -1;
     if (config_each_pair(path, take_identity, im, err, sizeof(err)))
         return im->err[0] ? false : import_refuse(im, "%s", err);
@@ -126,7 +152,7 @@ static bool add_partition(struct import *im, const char *name)
 bool import_scan(struct import *im)
 {
     const struct dirent *e;
-    bool ok = read_identity(im);
+    bool ok = import_identity(im, "meta.properties");
     DIR *d = ok ? opendir(im->dir) : NULL;
     if (ok && !d)
         return import_refuse(im, "%s: %s", im->dir, strerror(errno));

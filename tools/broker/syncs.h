@@ -1,0 +1,14 @@
+// Whether the kernel says of a directory that a sync there does not make anything durable. Only cutting the power shows a drive that lies
+// by itself.
+#ifndef SLUICE_TOOLS_BROKER_SYNCS_H
+#define SLUICE_TOOLS_BROKER_SYNCS_H
+
+#include <sys/types.h>
+
+// The reason, static text, or NULL. `path`: without links; `device`: its st_dev; `root` stands before /proc and /sys: "" but in tests.
+// Blocks; any thread.
+const char *syncs_doubt(const char *path, dev_t device, const char *root);
+// Logs a warning if there is one.
+void syncs_warn(const char *dir);
+
+#endif

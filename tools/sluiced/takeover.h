@@ -1,0 +1,12 @@
+// The first start on a directory that a lone broker left in ZooKeeper mode (tools/cli/import/import.h).
+#ifndef SLUICE_TOOLS_SLUICED_TAKEOVER_H
+#define SLUICE_TOOLS_SLUICED_TAKEOVER_H
+
+#include "engine/base/config.h"
+
+// Takes it over if the ZooKeeper of zookeeper.connect shows that nothing is lost or opened by that; waits up to a minute for its answer.
+// A configuration without a node id gets the one that ZooKeeper gave, at every start. Other directories are left alone.
+// Before other threads read `cfg`. False: told, and the broker does not start.
+bool takeover(struct config *cfg);
+
+#endif
