@@ -1,4 +1,5 @@
 // The APIs that are served, by key: what is not here is not advertised and closes the connection.
+#include "net/api/quorum.h"
 #include "net/net_private.h"
 
 static const struct api_handler *const HANDLERS[] = {
@@ -43,8 +44,12 @@ static const struct api_handler *const HANDLERS[] = {
     &api_describe_client_quotas,
     &api_alter_client_quotas,
     &api_describe_user_scram_credentials,
+    &api_vote,
+    &api_begin_quorum_epoch,
+    &api_end_quorum_epoch,
     &api_describe_quorum,
     &api_update_features,
+    &api_fetch_snapshot,
     &api_describe_cluster,
     &api_describe_producers,
     &api_unregister_broker,
@@ -56,6 +61,7 @@ static const struct api_handler *const HANDLERS[] = {
     &api_describe_topic_partitions,
     &api_add_raft_voter,
     &api_remove_raft_voter,
+    &api_update_raft_voter,
 };
 
 const struct api_handler *const *api_all(uint32_t *n)

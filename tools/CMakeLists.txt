@@ -24,7 +24,7 @@ add_custom_command(OUTPUT web_files.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURR
                    DEPENDS codegen/embed.py ${web} VERBATIM)
 target_sources(sluice_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
 # Grows with its subcommands; what it links, the lint part of tools/test waits for.
-sluice_program(sluice  ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_cli)
+sluice_program(sluice  ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raft sluice_cli)
 # The simulator compiles the files that have canaries a second time, with them: nowhere else can a rule be broken. Its own objects
 # take the place of those in the rooms' archives.
 sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_client)

@@ -1,8 +1,9 @@
-// DescribeQuorum (key 55), versions 0-2 (KIP-836, KIP-853): the metadata log's leader and only voter is this node.
+// DescribeQuorum (key 55), versions 0-2 (KIP-836, KIP-853). In a cluster engine/raft answers; a lone broker is the only voter.
 //
 // Deviations from upstream 4.3: without a controller listener, the voter's endpoint is the first listener's, under the name
 // CONTROLLER, as the metadata log has it.
 #include "net/api/common.h"
+#include "net/api/quorum.h"
 
 #include "proto/gen/describe_quorum_request.h"
 #include "proto/gen/describe_quorum_response.h"
@@ -76,6 +77,10 @@ static void start(struct req *r)
     struct kp_describe_quorum_response out;
     if (!REQ_DECODE(r, &m, describe_quorum_request))
         return;
+    if (cfg_clustered(r->net->cfg.cfg) && is_metadata(&m)) {
+        quorum_start(r);
+        return;
+    }
     const struct meta_image *img = net_image(r->net);
     if (!img) {
         req_close(r, "the metadata is not loaded yet");

@@ -1,7 +1,8 @@
-// RemoveRaftVoter (key 81), versions 0 (KIP-853): this node is the quorum's only voter, and stays so.
+// RemoveRaftVoter (key 81), versions 0 (KIP-853): in a cluster, see engine/raft/change.c.
 //
-// Deviations from upstream 4.3: a request that names a voter with its directory is always refused.
+// Deviations from upstream 4.3: a lone broker is its quorum's only voter, and refuses every change.
 #include "net/api/common.h"
+#include "net/api/quorum.h"
 
 #include "proto/gen/remove_raft_voter_request.h"
 #include "proto/gen/remove_raft_voter_response.h"
@@ -12,6 +13,10 @@ static void start(struct req *r)
     struct kp_remove_raft_voter_response out;
     if (!REQ_DECODE(r, &m, remove_raft_voter_request))
         return;
+    if (cfg_clustered(r->net->cfg.cfg)) {
+        quorum_start(r);
+        return;
+    }
     const struct meta_image *img = net_image(r->net);
     if (!img) {
         req_close(r, "the metadata is not loaded yet");

@@ -16,6 +16,7 @@
 // - Fetches of followers (a replica id) are answered with NOT_LEADER_OR_FOLLOWER: there is no replication yet.
 // - One answer carries at most what the shards' fetch windows hold, so min_bytes counts up to MIN_BYTES_MAX only.
 // - A negative limit of bytes counts as 0, where upstream answers UNKNOWN_SERVER_ERROR.
+#include "net/api/quorum.h"
 #include "net/fetch/fetch.h"
 
 enum { MIN_BYTES_MAX = 2 << 20 };
@@ -275,7 +276,7 @@ static void start(struct req *r)
     struct fetch_state *st = req_alloc(r, sizeof(*st));
     r->state = st;
     st->r = r;
-    if (!REQ_DECODE(r, &m, fetch_request))
+    if (!REQ_DECODE(r, &m, fetch_request) || quorum_fetch(r, &m))
         return;
     if (m.isolation_level != API_READ_UNCOMMITTED && m.isolation_level != API_READ_COMMITTED) {
         fetch_refuse(st, &m, KERR_UNKNOWN_SERVER_ERROR);

@@ -184,7 +184,7 @@ static struct qnode *victim(struct quorum *all)
                 n = k;
         sim_run(r->w, run_below(r, 500) * MS, writing, n->host);
     }
-    sim_run(r->w, run_skewed(r, 1000, 10 * MS), NULL, NULL);
+    sim_run(r->w, run_below(r, 100000u << run_below(r, 7)), NULL, NULL);
     return n;
 }
 
@@ -287,9 +287,11 @@ void story_quorum(struct run *r)
     c.verbose = r->trace;
     c.on_fail = on_fail;
     c.on_fail_arg = r;
+    c.let_sleep = true;
     c.recv_buffers = 1;
     c.sock_buffer = 8192;
     c.faults.unreadable = 0;
+    c.faults.garbage_unsynced = 300000;
     c.faults.short_send = c.faults.short_recv = 20000;
     r->w = sim_world_create(&c);
     SL_ASSERT(r->w);

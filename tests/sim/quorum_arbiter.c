@@ -21,6 +21,7 @@ static void wake(struct qlife *l)
 {
     if (!l->dead && l->arbiter.wake)
         l->arbiter.wake(l->arbiter.q);
+    io_doorbell(NULL, reactor_io(l->r));
 }
 
 static struct raft_address address_of(const struct qnode *n)

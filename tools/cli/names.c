@@ -39,7 +39,7 @@ static const struct name NAMES[] = {
     {"kafka-console-consumer",
      "This tool helps to read data from Kafka topics and outputs it to standard output.",
      names_consumer_options, names_consumer, false},
-    {"kafka-storage", "Only random-uuid: sluiced needs no formatted directories.", NULL, names_storage, true},
+    {"kafka-storage", "random-uuid, and format, which is `sluice format`.", NULL, names_storage, true},
 };
 
 // ---- words ------------------------------------------------------------------------------------------------------------
@@ -191,7 +191,7 @@ void names_list(FILE *to)
 {
     for (size_t i = 0; i < SL_ARRAY_LEN(NAMES); i++)
         fprintf(to, "`%s`%s", NAMES[i].name,
-                i + 1 == SL_ARRAY_LEN(NAMES) ? " (random-uuid).\n"
+                i + 1 == SL_ARRAY_LEN(NAMES) ? " (random-uuid, format).\n"
                 : i % 4 == 3                 ? ",\n"
                                              : ", ");
 }

@@ -430,8 +430,7 @@ int names_storage(struct cli *c)
     struct sl_uuid id;
     char text[SL_UUID_TEXT_LEN + 1];
     if (c->args->rest_n != 1 || strcmp(c->args->rest[0], "random-uuid") != 0)
-        return names_usage(
-            c, "only random-uuid is here: sluiced formats its directories itself at the first start");
+        return names_usage(c, "only random-uuid and format are here");
     do {
         if (getrandom(id.b, sizeof(id.b), 0) != sizeof(id.b))
             return 1;

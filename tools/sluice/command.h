@@ -11,6 +11,7 @@ typedef int (*command_fn)(int argc, char **argv);
 int command_bench(int argc, char **argv);            /* bench.c */
 int command_crash_check(int argc, char **argv);      /* crash_check.c */
 int command_docs(int argc, char **argv);             /* docs.c */
+int command_format(int argc, char **argv);           /* format.c */
 int command_import_zookeeper(int argc, char **argv); /* import.c */
 int command_log(int argc, char **argv);              /* log.c */
 int command_version(int argc, char **argv);          /* version.c */

@@ -14,6 +14,7 @@ const struct cli_program command_programs[] = {
      command_crash_check},
     {"docs", "cli|config|man|metrics",
      "print docs/CLI.md, CONFIG.md, METRICS.md or the man page from the tables", command_docs},
+    {"format", "-t ID -c FILE", "give a node's log directories their cluster id", command_format},
     {"import-zookeeper", "[OPTIONS] DIRECTORY", "take over a directory that Kafka left in ZooKeeper mode",
      command_import_zookeeper},
     {"log", "dump|check", "print or verify the files of log directories", command_log},
@@ -24,6 +25,8 @@ const size_t command_programs_n = SL_ARRAY_LEN(command_programs);
 int main(int argc, char **argv)
 {
     char name[64];
+    if (argc > 1 && strstr(basename(argv[0]), "kafka-storage") && strcmp(argv[1], "format") == 0)
+        return command_format(argc - 1, argv + 1);
     int status = names_main(argc, argv);
     if (status >= 0)
         return status;

@@ -72,8 +72,13 @@ static bool turn(struct sim_world *w, struct runner *x)
     return did || !x->io->idle;
 }
 
+static bool sleeps(const struct sim_io *io)
+{
+    return io->idle && !io->bell && list_empty(&io->cqes) && io->wake_at > io->w->now;
+}
+
 // One turn of each reactor that is not stalled. False: all are idle; *wake is when the first wants to run again.
-static bool round_of(struct sim_world *w, uint64_t *wake)
+static bool round_of(struct sim_world *w, bool first, uint64_t *wake)
 {
     struct runner list[SIM_MAX_REACTORS];
     uint32_t n = collect(w, list);
@@ -81,13 +86,17 @@ static bool round_of(struct sim_world *w, uint64_t *wake)
     *wake = UINT64_MAX;
     for (uint32_t k = 0; k < n; k++) {
         struct sim_io *io = list[k].io;
+        io->idle &= !first;
         if (io->stalled_until > w->now) {
             *wake = SL_MIN(*wake, io->stalled_until);
             continue;
         }
-        any |= turn(w, &list[k]);
+        if (!w->cfg.let_sleep || !sleeps(io))
+            any |= turn(w, &list[k]);
         *wake = SL_MIN(*wake, io->idle ? io->wake_at : w->now);
     }
+    for (uint32_t k = 0; k < n && w->cfg.let_sleep && !any; k++) // a later turn may have woken an earlier one
+        any = list[k].io->stalled_until <= w->now && !sleeps(list[k].io);
     return any;
 }
 
@@ -96,13 +105,13 @@ bool sim_run(struct sim_world *w, uint64_t max_ns, bool (*stop)(void *arg), void
     SL_ASSERT(!w->scheduled);
     uint64_t until = w->now + max_ns;
     bool stopped = false;
-    for (;;) {
+    for (bool first = true;; first = false) {
         sim_run_due(w);
         if (w->failed || (stopped = stop && stop(arg)) || w->now >= until)
             break;
         uint64_t wake;
         w->scheduled = true;
-        bool any = round_of(w, &wake);
+        bool any = round_of(w, first, &wake);
         w->scheduled = false;
         if (any) {
             w->now += w->cfg.turn_min_ns;

@@ -1,0 +1,137 @@
+// The metadata log's files: against a list of batches, after damage, and after another program had them. Crashes are the
+// simulation's (sluice-sim --quorum).
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "rig.h"
+
+#include <cmocka.h>
+
+#include "engine/base/rand.h"
+
+#define FIRST RIG_DIR "/00000000000000000000.log"
+
+// A batch of two records; returns its size.
+static uint32_t append(struct rig *g, size_t bytes)
+{
+    static uint8_t value[3 << 20];
+    struct batch_builder b = {0};
+    struct batch_options o = BATCH_OPTIONS_DEFAULT;
+    const uint8_t *p;
+    size_t n;
+    o.base_offset = g->q->log.end;
+    o.leader_epoch = 1 + (int32_t)(o.base_offset / 20);
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(
+            batch_builder_append(&b, 0, RECORD_NULL, record_bytes_make(value, i * bytes), NULL, 0), 0);
+    assert_int_equal(batch_builder_finish(&b, &o, NULL, &p, &n), 0);
+    assert_int_equal(rlog_append(&g->q->log, p, n), 0);
+    batch_builder_destroy(&b);
+    return (uint32_t)n;
+}
+
+static void holds_what_a_list_holds(struct rig *g)
+{
+    uint32_t sizes[600], n = 0;
+    struct sbuf got = {0};
+    struct sl_rand rng;
+    sl_rand_seed(&rng, 7);
+    for (size_t step = 0; step < SL_ARRAY_LEN(sizes); step++) {
+        if (step % 50 == 0)
+            assert_int_equal(rig_open(g), 0);
+        if (n > 20 && sl_rand_chance(&rng, 1, 20)) {
+            n -= (uint32_t)sl_rand_range(&rng, 1, 20);
+            assert_int_equal(rlog_truncate(&g->q->log, (int64_t)n * 2 + (int64_t)(step % 2)), 0);
+        }
+        sizes[n++] = append(g, step == 549 ? 3 << 20 : sl_rand_below(&rng, step % 9 ? 300 : 9000));
+        int64_t offset = (int64_t)sl_rand_below(&rng, (uint64_t)n * 2);
+        assert_int_equal(g->q->log.end, n * 2);
+        assert_int_equal(rlog_read(&g->q->log, offset, 1, &got), 0);
+        assert_int_equal(got.len, sizes[offset / 2]);
+        assert_int_equal(batch_base_offset((const uint8_t *)got.data), offset / 2 * 2);
+        assert_int_equal(rlog_epoch_end(&g->q->log, 1 + (int32_t)(offset / 20)).end,
+                         SL_MIN(offset / 20 * 20 + 20, (int64_t)n * 2));
+    }
+    sbuf_free(&got);
+}
+
+static void last_block_is_mended_and_other_damage_refused(struct rig *g)
+{
+    assert_int_equal(rig_open(g), 0);
+    append(g, 5000);
+    append(g, 10);
+    assert_int_equal(sim_disk_poke(g->host, FIRST, 4500, "torn", 4), 0);
+    assert_int_equal(rig_open(g), 0);
+    assert_int_equal(g->q->log.end, 4);
+    assert_int_equal(sim_disk_poke(g->host, FIRST, 100, "rot", 3), 0);
+    assert_int_equal(rig_open(g), -EUCLEAN);
+    assert_string_equal(g->err, FIRST ": no sound batch at position 0");
+}
+
+static void missing_segment_is_refused(struct rig *g)
+{
+    assert_int_equal(rig_open(g), 0);
+    for (int i = 0; i < 3; i++)
+        append(g, 5000);
+    assert_int_equal(fio_unlink(RIG_DIR "/00000000000000000002.log", false), 0);
+    assert_int_equal(rig_open(g), -EUCLEAN);
+    assert_non_null(strstr(g->err, "ends at offset 2"));
+    assert_int_equal(fio_unlink(FIRST, false), 0);
+    assert_int_equal(rig_open(g), -EUCLEAN);
+    assert_non_null(strstr(g->err, "no snapshot holds what was before"));
+}
+
+static void what_kafka_appended_stays(struct rig *g)
+{
+    uint8_t old[2 * RLOG_SLOT];
+    assert_int_equal(rig_open(g), 0);
+    uint64_t size = append(g, 10);
+    assert_int_equal(sim_disk_read(g->host, RIG_DIR "/" RLOG_TAIL, 0, old, sizeof(old)), sizeof(old));
+    append(g, 10);
+    append(g, 10);
+    assert_int_equal(sim_disk_poke(g->host, RIG_DIR "/" RLOG_TAIL, 0, old, sizeof(old)), 0);
+    assert_int_equal(sim_disk_poke(g->host, FIRST, 3 * size - 4, "torn", 4), 0);
+    assert_int_equal(sim_disk_create(g->host, RIG_DIR "/00000000000000000000.index"), 0);
+    assert_int_equal(rig_open(g), 0);
+    assert_int_equal(g->q->log.end, 4);
+    assert_int_equal(sim_disk_size(g->host, FIRST), 2 * size);
+}
+
+static void retention_keeps_the_newest_snapshot(struct rig *g)
+{
+    assert_int_equal(rig_open(g), 0);
+    struct rlog *l = &g->q->log;
+    for (int i = 0; i < 5; i++) {
+        append(g, 5000);
+        assert_int_equal(rlog_add_snapshot(l, rlog_end(l), "x", 1), 0);
+    }
+    assert_int_equal(rlog_trim(l, -1, INT64_MIN), 0);
+    assert_int_equal(l->segments_n, 5);
+    assert_int_equal(rlog_trim(l, 11000, INT64_MIN), 0);
+    assert_int_equal(l->segments[0].base, 6);
+    assert_int_equal(l->snapshots[0].end, 6);
+    assert_int_equal(rlog_trim(l, -1, INT64_MAX), 0);
+    assert_int_equal(l->snapshots_n, 1);
+    assert_int_equal(sim_disk_size(g->host, FIRST), -ENOENT);
+    assert_int_equal(rig_open(g), -EUCLEAN); // "x" is no snapshot
+}
+
+static void run(void **body)
+{
+    rig_run("controller.quorum.voters=1@h:1", (void (*)(struct rig *)) * body);
+}
+
+#define CASE(f)                                                                                              \
+    {                                                                                                        \
+#f, run, NULL, NULL, (void *)(f)                                                                     \
+    }
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {CASE(holds_what_a_list_holds),
+                                       CASE(last_block_is_mended_and_other_damage_refused),
+                                       CASE(missing_segment_is_refused), CASE(what_kafka_appended_stays),
+                                       CASE(retention_keeps_the_newest_snapshot)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
