@@ -89,6 +89,7 @@ static uint32_t count_parts(const struct overview *o, enum kafka_metric id)
              : id == KAFKA_LEADERS            ? ours
              : id == KAFKA_UNDER_REPLICATED   ? ours && p->isr < p->replicas
              : id == KAFKA_UNDER_MIN_ISR      ? ours && p->isr < p->min_isr
+             : id == KAFKA_AT_MIN_ISR         ? ours && p->isr == p->min_isr
              : id == KAFKA_OFFLINE_PARTITIONS ? p->leader < 0
                                               : 1;
     }
@@ -109,6 +110,18 @@ static double of_broker(const struct page *p)
         return o->offline_dirs;
     case KAFKA_CONNECTIONS:
         return (double)metric_get(p->sum, METRIC_NET_CONNECTIONS);
+    case KAFKA_ISR_SHRINKS:
+        return (double)metric_get(p->sum, METRIC_ISR_SHRINKS);
+    case KAFKA_ISR_EXPANDS:
+        return (double)metric_get(p->sum, METRIC_ISR_EXPANDS);
+    case KAFKA_ISR_REFUSED:
+        return (double)metric_get(p->sum, METRIC_ISR_REFUSED);
+    case KAFKA_REPLICATED_IN:
+        return (double)metric_get(p->sum, METRIC_REPLICATION_IN_BYTES);
+    case KAFKA_REPLICATED_OUT:
+        return (double)metric_get(p->sum, METRIC_REPLICATION_OUT_BYTES);
+    case KAFKA_MAX_LAG:
+        return (double)o->max_lag;
     default:
         return count_parts(o, p->id);
     }

@@ -237,6 +237,7 @@ static void take_described(struct overview *o, const struct shard_ask *a)
         p->durable_end = d->ends.durable_end;
         p->at_risk = d->at_risk;
         p->use = d->use;
+        o->max_lag = SL_MAX(o->max_lag, d->lag);
         use_add(&o->topics[p->topic].use, &d->use);
     }
 }

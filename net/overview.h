@@ -44,6 +44,7 @@ struct overview_dir {
 };
 
 struct overview {
+    int64_t max_lag; // records, of the partitions that this broker follows
     struct arena arena;
     int64_t now_ms;
     int32_t node_id, controller_id;

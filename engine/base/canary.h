@@ -36,6 +36,28 @@
     X(BULK_NOT_SYNCED, "S11: a clean stop of many logs does not sync the files that it wrote")               \
     X(CACHING_NOT_SUBMITTED, "S12: groups wait for seconds before they are submitted")                       \
     X(PUBLISHED_CHANGES, "S13: write-back pads the last block in the extent, over what was published")       \
+    X(CUT_UNFENCED, "S14: a log is cut without an entry in the journal")                                     \
+    X(CUT_NOT_SYNCED, "S14: what stays of a log that is cut is not synced before its entries are void")      \
+    X(CUT_IN_FLIGHT, "S14: a cut does not wait for what is under way")                                       \
+    X(CUT_NO_PREFIX, "S14: the first append after a cut does not log the head of its block")                 \
+    X(CUT_KEEPS_SYNCED, "S14: what is written where bytes were cut off counts as synced")                    \
+    X(CUT_KEEPS_TXNINDEX, "S14: aborted transactions that were cut off stay in their file")                  \
+    X(CUT_KEEPS_PRODUCERS, "S14: producers keep the sequences of batches that were cut off")                 \
+    X(CUT_KEEPS_EPOCHS, "S14: leader epochs that were cut off stay")                                         \
+    X(REPORT_APPENDED, "replication: a follower reports what it has in memory, not on its disk")             \
+    X(SERVE_ABOVE_DURABLE, "replication: followers get what the leader's disk does not have yet")            \
+    X(PENDING_NOT_COUNTED, "replication: the high watermark passes a replica that is being added")           \
+    X(EXPAND_BELOW_EPOCH_START, "replication: a replica joins that lacks records of earlier epochs")         \
+    X(GROW_BEFORE_H, "replication: a replica joins that has not reached the high watermark")                 \
+    X(MOVE_BELOW_MIN_ISR, "replication: the high watermark moves while too few are in sync")                 \
+    X(SHRINK_UNCOMMITTED, "replication: a replica counts as out of sync before the metadata says so")        \
+    X(EPOCH_BY_FOLLOWER, "replication: a follower begins the leader's epoch at its own end")                 \
+    X(CUT_TO_HW, "replication: a follower cuts its log to its high watermark")                               \
+    X(COUNT_DIVERGING, "replication: the offset of a fetch counts that is told to cut")                      \
+    X(TAKE_NEWER_EPOCH, "replication: a follower takes batches of a later epoch than it asked in")           \
+    X(BEGIN_AT_START, "replication: an empty follower refuses a batch that begins below the log start")      \
+    X(LAG_BY_APPENDED, "replication: a follower has caught up only at the leader's appended end")            \
+    X(STALE_ROLE, "replication: appends that wait when the lead goes wait on")                               \
     X(COMPACT_NEWEST_GOES, "compaction: the newest record of a key goes when an older one does")             \
     X(COMPACT_TOMBSTONE_EARLY, "compaction: a tombstone goes before its time is over")                       \
     X(COMPACT_FORGETS_SEQUENCE, "compaction: the batch with a producer's last sequence goes")                \

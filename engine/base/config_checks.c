@@ -86,6 +86,16 @@ static int check_cluster_id(const struct config *c, char *err, size_t err_len)
     return 0;
 }
 
+static int check_selector(const struct config *c, char *err, size_t err_len)
+{
+    static const char BY_RACK[] = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+    const char *name = c->values[CFG_REPLICA_SELECTOR_CLASS].text;
+    if (!name || !*name || !strcmp(name, BY_RACK) || !cfg_clustered(c))
+        return 0;
+    return config_fail(err, err_len, "replica.selector.class=%s: there is no JVM here; only %s is built in",
+                       name, BY_RACK);
+}
+
 int config_finish_checks(const struct config *c, char *err, size_t err_len)
 {
     int rc = check_authorizer(c, err, err_len);
@@ -93,5 +103,7 @@ int config_finish_checks(const struct config *c, char *err, size_t err_len)
         rc = check_cluster_id(c, err, err_len);
     if (rc == 0)
         rc = check_numbers(c, err, err_len);
+    if (rc == 0)
+        rc = check_selector(c, err, err_len);
     return rc ? rc : check_overrides(c, err, err_len);
 }

@@ -60,6 +60,20 @@
       "Partitions that it leads with a replica that is not in sync") \
     X(UNDER_MIN_ISR, "kafka_server_replicamanager_underminisrpartitioncount", BROKER, GAUGE, \
       "Partitions that it leads with fewer replicas in sync than min.insync.replicas") \
+    X(AT_MIN_ISR, "kafka_server_replicamanager_atminisrpartitioncount", BROKER, GAUGE, \
+      "Partitions that it leads with just as many") \
+    X(ISR_SHRINKS, "kafka_server_replicamanager_isrshrinks_total", BROKER, COUNTER, \
+      "Followers of its partitions that fell out of sync") \
+    X(ISR_EXPANDS, "kafka_server_replicamanager_isrexpands_total", BROKER, COUNTER, \
+      "Followers of its partitions that came into sync") \
+    X(ISR_REFUSED, "kafka_server_replicamanager_failedisrupdates_total", BROKER, COUNTER, \
+      "Such changes that the controller refused") \
+    X(REPLICATED_IN, "kafka_server_brokertopicmetrics_replicationbytesin_total", BROKER, COUNTER, \
+      "Bytes appended as a follower") \
+    X(REPLICATED_OUT, "kafka_server_brokertopicmetrics_replicationbytesout_total", BROKER, COUNTER, \
+      "Bytes read by followers") \
+    X(MAX_LAG, "kafka_server_replicafetchermanager_maxlag", BROKER, GAUGE, \
+      "The most records that a partition which it follows lacks") \
     X(CONTROLLERS, "kafka_controller_kafkacontroller_activecontrollercount", BROKER, GAUGE, \
       "1 if this node is the controller") \
     X(OFFLINE_PARTITIONS, "kafka_controller_kafkacontroller_offlinepartitionscount", BROKER, GAUGE, \

@@ -25,6 +25,20 @@
       "Checkpoints finished") \
     X(CHECKPOINT_NS, "sluice_checkpoint_ns", "", HISTOGRAM, "ns", \
       "Time that a checkpoint took") \
+    X(REPLICATION_IN_BYTES, "sluice_replication_in_bytes_total", "", COUNTER, "bytes", \
+      "Batch bytes that this broker appended as a follower") \
+    X(REPLICATION_OUT_BYTES, "sluice_replication_out_bytes_total", "", COUNTER, "bytes", \
+      "Batch bytes read for followers") \
+    X(REPLICA_FETCHES, "sluice_replica_fetches_total", "", COUNTER, "requests", \
+      "Fetches that this broker sent to leaders") \
+    X(LOG_CUTS, "sluice_log_cuts_total", "", COUNTER, "cuts", \
+      "Logs that were cut, or began anew, to fit their leaders") \
+    X(ISR_SHRINKS, "sluice_isr_shrinks_total", "", COUNTER, "replicas", \
+      "Followers that fell out of sync, of partitions that this broker leads") \
+    X(ISR_EXPANDS, "sluice_isr_expands_total", "", COUNTER, "replicas", \
+      "Followers that came into sync") \
+    X(ISR_REFUSED, "sluice_isr_refused_total", "", COUNTER, "proposals", \
+      "Changes of the replicas in sync that the controller refused") \
     X(SEGMENTS_ROLLED, "sluice_segments_rolled_total", "", COUNTER, "segments", \
       "Segments that logs began") \
     X(SEGMENTS_AHEAD, "sluice_segments_ahead_total", "", COUNTER, "segments", \

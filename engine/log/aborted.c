@@ -205,11 +205,26 @@ int log_aborted_write_segment(struct log *l, int64_t base, int64_t next)
     return from == to ? 0 : write_file(l, base, from, to);
 }
 
+int log_aborted_rewrite_active(struct log *l)
+{
+    char path[1500];
+    int64_t base = log_active(l)->base_offset;
+    if (lower(&l->aborted, base) < l->aborted.n)
+        return log_aborted_write_segment(l, base, INT64_MAX);
+    path_of(l, base, path, sizeof(path));
+    int rc = fio_unlink(path, false);
+    return rc && rc != -ENOENT ? rc : fio_sync_dir(l->dir);
+}
+
 int log_aborted_recovered(struct log *l)
 {
+    bool too_many = l->aborted.lost ||
+                    lower(&l->aborted, l->appended.offset) < l->aborted.n; // a cut did not get to the file
     int rc = l->aborted.lost ? log_aborted_scan(l) : 0;
     log_aborted_cut_start(l, l->log_start);
     log_aborted_cut_end(l, l->appended.offset);
+    if (!rc && too_many && l->segments_n)
+        rc = log_aborted_rewrite_active(l);
     return rc ? rc : log_aborted_write(l);
 }
 
@@ -220,7 +235,7 @@ int log_aborted_settle(struct log *l)
         return 0;
     int64_t end = x->v[x->n - 1].last_offset + 1;
     fiber_lock(&l->io_lock);
-    int rc = log_wait_durable(l, end);
+    int rc = log_wait_durable(l, SL_MIN(end, l->appended.offset)); // it may have been cut meanwhile
     rc = rc ? rc : log_aborted_write(l);
     fiber_unlock(&l->io_lock);
     gate_leave(&l->gate);

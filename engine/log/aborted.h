@@ -45,6 +45,8 @@ int log_aborted_scan(struct log *l);
 int log_aborted_recovered(struct log *l);
 // Writes the files of segments with durable entries that no file has yet, durably; holds io_lock, or is the recovery.
 int log_aborted_write(struct log *l);
+// The log lost its end: the file of its active segment has what the list has, or goes, durably.
+int log_aborted_rewrite_active(struct log *l);
 // Writes the file of the segment [base, next) as the list has it, durably, whatever was there.
 int log_aborted_write_segment(struct log *l, int64_t base, int64_t next);
 

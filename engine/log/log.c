@@ -381,7 +381,7 @@ bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp)
     if (l->rolling || log_wants_roll(l, bytes, max_timestamp) || s->file < 0 || !s->index_loaded ||
         !segment_tail_in_memory(s))
         return false;
-    if ((uint64_t)s->size + bytes > s->allocated)
+    if (!segment_has_space(s, bytes))
         return false;
     if (segment_reserve(s, l->env->tail_pool, bytes))
         return true;
@@ -454,17 +454,9 @@ static void journal_confirm(struct log *l)
     list_remove(&l->confirm_node);
     if (l->confirmed >= upto)
         return;
-    struct jentry e = {.type = JE_CONFIRMED,
-                       .topic_id = l->topic_id,
-                       .partition = l->partition,
-                       .incarnation = l->incarnation,
-                       .base_offset = l->log_start,
-                       .last_offset = upto,
-                       .producer_id = -1,
-                       .base_sequence = -1,
-                       .producer_epoch = -1,
-                       .max_timestamp = -1,
-                       .leader_epoch = l->leader_epoch};
+    struct jentry e = log_entry(l, JE_CONFIRMED);
+    e.base_offset = l->log_start;
+    e.last_offset = upto;
     (void)journal_add(l->env->journal, &e, NULL, 0);
     l->confirmed = upto;
 }
@@ -532,7 +524,7 @@ static void apply_state(struct log *l, const uint8_t *batch, const struct batch_
         rc = producer_state_apply_batch(&l->producers, batch, b->size, &done);
     else
         rc = producer_state_apply(&l->producers, b);
-    if (!rc && b->leader_epoch > epoch_cache_latest(&l->epochs))
+    if (!rc && b->leader_epoch >= 0 && b->leader_epoch != epoch_cache_latest(&l->epochs))
         rc = SL_MIN(epoch_cache_assign(&l->epochs, b->leader_epoch, b->base_offset), 0);
     log_aborted_add(l, &done);
     if (rc)

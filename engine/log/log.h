@@ -46,6 +46,7 @@ struct log_left {
     enum store_kind kind; // its directory
     struct store_log *sl; // what the journal has of it; NULL: nothing
     int64_t recovery_point;
+    bool clustered; // it has other replicas, maybe: its high watermark is the one that was kept, not its end
     bool bulk; // what is laid is durable with the caller's bulk_end (bulk.h), before anyone is served (S4)
     bool
         linked; // its directory is a symbolic link: on another file system, maybe, which no bulk covers; `bulk` is not set
@@ -67,6 +68,8 @@ int log_set_leader_epoch(struct log *l, int32_t epoch);
 int log_close_clean(struct log *l, bool bulk);
 // It will be closed or deleted: fibers that wait for a fence of it give up, and no further one enters it.
 void log_close_begin(struct log *l);
+// Before log_close_begin, of a replica that may be made here again: from now on a start finds it empty.
+void log_void(struct log *l);
 // Topic deletion: durable fence, then the directory is renamed to <name>.<uuid>-delete, as upstream does, and added to the trash
 // (trash.h). Nobody uses the log by then.
 int log_delete(struct log *l);
@@ -130,7 +133,7 @@ struct log_append {
     uint32_t bytes;
     struct batch_info info; // as parsed
     bool check_crc;         // compute CRC during the copy and compare with info.crc
-    bool as_is;             // keep base offset and epoch (metadata followers, later replicas)
+    bool as_is;             // keep base offset and epoch (followers)
     // out
     int64_t base_offset, last_offset;
     uint64_t sequence; // journal group that carries it: durable when owner->durable(sequence) ran
@@ -144,6 +147,18 @@ int log_append(struct log *l, struct log_append *a);
 uint64_t log_durable_to(struct log *l, int64_t end_offset);
 // Where consumers see the log end: a batch's end, at most the appended one. It never goes back.
 void log_set_high_watermark(struct log *l, int64_t hw);
+
+// ---- one replica of several (log_replica.c; no suspension) ---------------------------------------------------------------
+// It leads in `epoch`, which begins at its appended end. 0 or -ENOMEM.
+int log_lead(struct log *l, int32_t epoch);
+// Another one leads in `epoch`. The log knows only epochs that it has batches of.
+void log_follow(struct log *l, int32_t epoch);
+// The leader's log starts at `offset`. This one's start follows as far as its high watermark, with a later call, when that is durable.
+void log_follow_start(struct log *l, int64_t offset);
+// Tells the journal of the high watermark, if that has moved. False: it has no room now.
+bool log_note_high_watermark(struct log *l);
+// At a start, of a log recovered with log_left.clustered: the high watermark that was kept.
+void log_restore_high_watermark(struct log *l, int64_t offset);
 
 // ---- read ----------------------------------------------------------------------------------------------------------------
 struct log_read {

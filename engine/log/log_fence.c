@@ -6,21 +6,27 @@
 
 #include <errno.h>
 
+struct jentry log_entry(const struct log *l, enum jentry_type type)
+{
+    return (struct jentry){.type = (uint8_t)type,
+                           .topic_id = l->topic_id,
+                           .partition = l->partition,
+                           .incarnation = l->incarnation,
+                           .producer_id = -1,
+                           .base_sequence = -1,
+                           .producer_epoch = -1,
+                           .max_timestamp = -1,
+                           .leader_epoch = l->leader_epoch};
+}
+
 uint64_t log_add_fence(struct log *l, int64_t floor, int64_t settled)
 {
-    struct jentry e = {.type = JE_FENCE,
-                       .topic_id = l->topic_id,
-                       .partition = l->partition,
-                       .incarnation = l->incarnation + 1,
-                       .segment_base = settled,
-                       .base_offset = floor,
-                       .last_offset = INT64_MAX, // nothing is cut off at the end
-                       .producer_id = l->incarnation + 1,
-                       .base_sequence = -1,
-                       .producer_epoch = -1,
-                       .max_timestamp = -1,
-                       .leader_epoch = l->leader_epoch};
     l->incarnation++;
+    struct jentry e = log_entry(l, JE_FENCE);
+    e.segment_base = settled;
+    e.base_offset = floor;
+    e.last_offset = INT64_MAX; // nothing is cut off at the end
+    e.producer_id = l->incarnation;
     return journal_add(l->env->journal, &e, NULL, 0);
 }
 
@@ -50,6 +56,12 @@ void log_move_start(struct log *l, int64_t offset)
     log_aborted_cut_start(l, offset);
 }
 
+void log_settle_start(struct log *l)
+{
+    if (l->floor > l->log_start && journal_durable_sequence(l->env->journal) >= l->floor_sequence)
+        log_move_start(l, l->floor);
+}
+
 int log_fence_wait(struct log *l, uint64_t sequence, uint64_t until)
 {
     const struct journal *j = l->env->journal;
@@ -72,6 +84,12 @@ int log_start_fenced(struct log *l, int64_t offset, uint64_t sequence, uint64_t 
     if (!rc)
         log_move_start(l, offset);
     return rc;
+}
+
+// A checkpoint leaves out a log that is being closed, and makes this durable first.
+void log_void(struct log *l)
+{
+    (void)log_add_fence(l, INT64_MAX, 0);
 }
 
 // From here on a crash finds the fence, and the log is void whatever its files hold. On a full disk the journal may have no

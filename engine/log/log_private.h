@@ -72,7 +72,10 @@ struct log {
     struct fiber_mutex
         name_lock; // one naming of segments at a time (ahead.c); beside the others, under none or io_lock
     struct ahead ahead;
-    bool rolling; // log_roll: appends wait
+    int64_t noted;  // the high watermark that a start would find
+    bool clustered; // log_left
+    bool cutting;   // cut.h: compaction gives way
+    bool rolling;   // log_roll: appends wait
     struct later_work grow;
     bool allocating;     // it allocates space ahead of the writer, or waits for its turn
     uint32_t finished_n; // segments before this one are finished
@@ -125,6 +128,18 @@ void log_dir_path(const char *dir, const char *topic, int32_t partition, char *o
 void log_aside_path(const struct log *l, const struct sl_uuid *id, const char *what, char *out, size_t cap);
 struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, const struct sl_uuid *topic_id,
                       int32_t partition, const struct log_config *cfg);
+// A journal entry of the log that tells of no batch.
+struct jentry log_entry(const struct log *l, enum jentry_type type);
+// What a checkpoint says of a log.
+struct log_state {
+    int64_t start, end, high_watermark;
+    const struct segment *active; // NULL: it has none
+    const struct producer_state *producers;
+    const struct epoch_cache *epochs;
+};
+// `put`: ckpt_add or ckpt_part_encode. 0 or -ENOMEM.
+int log_encode_state(const struct log *l, const struct log_state *st,
+                     int (*put)(struct sbuf *out, const struct ckpt_log *c), struct sbuf *out);
 int log_write_small(struct log *l, const char *name, const struct sbuf *b);
 // Writes the producer snapshot of `offset` from an encoded image.
 int log_write_snapshot(struct log *l, int64_t offset, const uint8_t *image, size_t n);
@@ -158,6 +173,8 @@ void log_seal_later(struct log *l, struct segment *s);
 int log_roll(struct log *l);
 // The log starts at `offset`, in memory: its fence is durable.
 void log_move_start(struct log *l, int64_t offset);
+// Moves the start to where a durable fence says that it is: whoever asked for it may have waited no longer.
+void log_settle_start(struct log *l);
 // How long what cannot go on without a fence waits for it: on a full disk the journal may have no room.
 static const uint64_t LOG_FENCE_WAIT_NS = 5000ull * 1000 * 1000;
 // Fiber. Waits until the fence of that group is durable. 0; -errno of a failed directory; -ECANCELED: the log was closed, or the

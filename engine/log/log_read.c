@@ -19,7 +19,8 @@ int64_t log_limit_position(const struct log *l, const struct segment *s, int64_t
     for (size_t i = 0; i < SL_ARRAY_LEN(marks); i++)
         if (marks[i]->offset == limit && marks[i]->seg)
             return marks[i]->seg == s ? marks[i]->pos : s->size;
-    return -EAGAIN;
+    int64_t end = s->sealed && !s->retired ? log_segment_end(l, s) : -1;
+    return end >= 0 && end <= limit ? (int64_t)s->size : -EAGAIN;
 }
 
 // Finds, in memory, the batch that holds `offset`; or with a limit, the position of the first batch at or above it.

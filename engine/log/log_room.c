@@ -113,7 +113,7 @@ static int make_space(struct room_run *run)
         rc = segment_load_index(s);
     if (!rc)
         rc = segment_first_ms(s, &first); // the age of a recovered one counts from its first batch
-    if (!rc && (uint64_t)s->size + run->bytes > s->allocated)
+    if (!rc && !segment_has_space(s, run->bytes))
         rc = segment_allocate(s, s->size + run->bytes, SL_MAX(l->cfg.segment_bytes, s->size + run->bytes));
     return rc;
 }

@@ -217,23 +217,26 @@ void log_seal_later(struct log *l, struct segment *s)
 }
 
 // ---- checkpoint -------------------------------------------------------------------------------------------------------------
-static int encode_checkpoint(struct log *l, struct sbuf *out)
+int log_encode_state(const struct log *l, const struct log_state *st,
+                     int (*put)(struct sbuf *out, const struct ckpt_log *c), struct sbuf *out)
 {
-    struct segment *s = log_active(l);
-    uint8_t *snapshot = NULL;
-    size_t n = 0;
-    uint8_t *epochs = malloc((size_t)l->epochs.count * EPOCH_PAIR_SIZE + 1);
-    int rc = epochs ? log_encode_snapshot(l, &snapshot, &n) : -ENOMEM;
+    const struct segment *s = st->active;
+    size_t n = producer_state_snapshot_size(st->producers);
+    uint8_t *snapshot = malloc(n);
+    uint8_t *epochs = malloc((size_t)st->epochs->count * EPOCH_PAIR_SIZE + 1);
+    int rc = epochs && snapshot ? 0 : -ENOMEM;
     if (!rc) {
-        epoch_cache_encode(&l->epochs, epochs);
+        producer_state_snapshot_encode(st->producers, snapshot);
+        epoch_cache_encode(st->epochs, epochs);
         struct ckpt_log c = {.topic_id = l->topic_id,
                              .partition = l->partition,
                              .incarnation = l->incarnation,
-                             .log_start = SL_MAX(l->log_start, l->floor),
-                             .segment_base = s ? s->base_offset : l->appended.offset,
+                             .log_start = st->start,
+                             .segment_base = s ? s->base_offset : st->end,
                              .end_position = s ? s->size : 0,
                              .leader_epoch = l->leader_epoch,
-                             .end_offset = l->appended.offset,
+                             .end_offset = st->end,
+                             .high_watermark = st->high_watermark,
                              .max_timestamp = s ? s->max_timestamp : -1,
                              .max_timestamp_offset = s ? s->max_timestamp_offset : -1,
                              .index_entries = s ? s->index_written : 0,
@@ -241,12 +244,23 @@ static int encode_checkpoint(struct log *l, struct sbuf *out)
                              .producers = snapshot,
                              .producers_len = (uint32_t)n,
                              .epochs = epochs,
-                             .epochs_len = l->epochs.count * EPOCH_PAIR_SIZE};
-        rc = ckpt_add(out, &c);
+                             .epochs_len = st->epochs->count * EPOCH_PAIR_SIZE};
+        rc = put(out, &c);
     }
     free(snapshot);
     free(epochs);
     return rc;
+}
+
+static int encode_checkpoint(struct log *l, struct sbuf *out)
+{
+    struct log_state now = {.start = SL_MAX(l->log_start, l->floor),
+                            .end = l->appended.offset,
+                            .high_watermark = l->visible.offset,
+                            .active = log_active(l),
+                            .producers = &l->producers,
+                            .epochs = &l->epochs};
+    return log_encode_state(l, &now, ckpt_add, out);
 }
 
 int log_describe_checkpoint(struct log *l, struct sbuf *out)

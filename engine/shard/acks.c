@@ -167,7 +167,8 @@ static int64_t part_visible(struct part *p, int64_t end, uint64_t bytes)
     if (hw <= e.high_watermark)
         return e.high_watermark;
     log_set_high_watermark(p->log, hw);
-    watch_arrived(p, (int64_t)SL_MIN(p->hidden, (uint64_t)INT32_MAX));
+    watch_arrived(p, p->hidden ? (int64_t)SL_MIN(p->hidden, (uint64_t)INT32_MAX)
+                               : INT32_MAX); // 0: they came before a start
     if (hw == end)
         p->hidden = 0;
     return hw;
@@ -185,6 +186,10 @@ static void part_settle(struct part *p)
     if (hw < e.durable_end)
         hw = part_visible(p, e.durable_end, bytes);
     release_durable(p, e.durable_end, hw);
+    if (p->replica) {
+        release_replicated(p, hw);
+        replica_on_durable(p, bytes);
+    }
 }
 
 void acks_cached(struct part *p, const struct log_append *la)
@@ -197,7 +202,8 @@ void acks_replicated(struct part *p, int64_t end)
     struct log_ends e;
     log_get_ends(p->log, &e);
     p->replicated = end;
-    int64_t own = log_get_config(p->log)->write_caching ? e.appended_end : e.durable_end;
+    bool follows = p->replica && p->replica->role != REPLICA_LEADS;
+    int64_t own = log_get_config(p->log)->write_caching && !follows ? e.appended_end : e.durable_end;
     release_replicated(p, part_visible(p, own, 0));
 }
 

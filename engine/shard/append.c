@@ -319,20 +319,20 @@ static void make_place(struct shard *s, uint32_t bytes)
     s->big_batch = bytes;
 }
 
-static bool append_room(struct part *p, const struct validate_result *res)
+bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
 {
     struct shard *s = p->s;
-    if (res->info.size > s->big_batch)
-        make_place(s, res->info.size);
-    if (!log_has_room(p->log, res->info.size, res->max_timestamp)) {
+    if (bytes > s->big_batch)
+        make_place(s, bytes);
+    if (!log_has_room(p->log, bytes, max_timestamp)) {
         p->making_room = true;
         p->room_since = reactor_now(s->r);
         list_push_back(&s->room_waiters, &p->room_node);
         p->refs++;
-        log_make_room(p->log, res->info.size, res->max_timestamp, append_room_made, p);
+        log_make_room(p->log, bytes, max_timestamp, append_room_made, p);
         return false;
     }
-    if (!journal_room(s->journal, res->info.size)) {
+    if (!journal_room(s->journal, bytes)) {
         p->waiting_journal = true;
         if (list_empty(&s->journal_waiters))
             s->journal_waits_since = reactor_now(s->r);
@@ -537,6 +537,17 @@ void append_run_slices(struct ready *w)
 }
 
 // ---- order ---------------------------------------------------------------------------------------------------------------
+// It is not taken now; the next one of its producer might be.
+static void note_refusal(struct part *p, const struct shard_append_part *ap)
+{
+    struct batch_info b;
+    if (batch_parse(ap->records, ap->bytes, &b) || b.producer_id < 0 || b.base_sequence < 0)
+        return;
+    const struct producer_entry *e = producer_state_find(log_producers(p->log), b.producer_id);
+    if (!e || e->epoch != b.producer_epoch)
+        refusals_note(&p->refusals, b.producer_id, b.producer_epoch, b.base_sequence);
+}
+
 // True when the append is past the point of holding: answered, or waiting for the disk.
 static bool append_try(struct part *p, struct shard_append_part *ap)
 {
@@ -559,7 +570,14 @@ static bool append_try(struct part *p, struct shard_append_part *ap)
         checked_drop(p);
         return true;
     }
-    if (ap->req->acks == -1 && c->min_insync_replicas > 1 && !is_marker(ap)) {
+    int16_t refusal = p->replica ? replica_check_append(p, ap->req) : (int16_t)KERR_NONE;
+    if (refusal) {
+        note_refusal(p, ap);
+        append_finish(s, ap, refusal, NULL);
+        checked_drop(p);
+        return true;
+    }
+    if (!p->replica && ap->req->acks == -1 && c->min_insync_replicas > 1 && !is_marker(ap)) {
         append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, NULL);
         return true;
     }
@@ -572,7 +590,7 @@ static bool append_try(struct part *p, struct shard_append_part *ap)
         return false;
     if (convert_wanted(p, ap, &res) && append_convert(p, ap, &res))
         return false;
-    if (!res.error && !append_room(p, &res)) {
+    if (!res.error && !append_room(p, res.info.size, res.max_timestamp)) {
         if (!p->checked)
             checked_keep(p, &res);
         return false;
@@ -586,6 +604,8 @@ void append_resume(struct part *p)
 {
     struct shard_append_part *ap;
     p->refs++;
+    if (p->replica && p->replica->follow.bytes)
+        follower_resume(p);
     while (!p->making_room && !p->waiting_journal && !p->slicing && (ap = held_head(p))) {
         list_remove(&ap->node);
         if (!append_try(p, ap)) {
@@ -596,21 +616,12 @@ void append_resume(struct part *p)
     shard_part_unref(p);
 }
 
-// There is no space for it now, perhaps for the next one of its producer.
-static void note_refusal(struct part *p, const struct shard_append_part *ap)
-{
-    struct batch_info b;
-    if (batch_parse(ap->records, ap->bytes, &b) || b.producer_id < 0 || b.base_sequence < 0)
-        return;
-    const struct producer_entry *e = producer_state_find(log_producers(p->log), b.producer_id);
-    if (!e || e->epoch != b.producer_epoch)
-        refusals_note(&p->refusals, b.producer_id, b.producer_epoch, b.base_sequence);
-}
-
 void append_fail_all(struct part *p, int16_t error)
 {
     bool refused = error == KERR_KAFKA_STORAGE_ERROR && !p->s->env.failed;
     struct list_node *n;
+    if (p->replica && p->replica->follow.bytes)
+        follower_fail(p, -ENOSPC);
     if (p->slicing && p->s->slice.part == p) { // a walk in progress reads the head's bytes: it ends first
         slice_end(p->s);
     } else if (p->slicing) {
@@ -638,7 +649,11 @@ static void append_one(struct shard *s, struct shard_append_part *ap)
     if (!p || ap->withheld) {
         if (p)
             note_refusal(p, ap);
-        append_finish(s, ap, p ? ap->withheld : (int16_t)KERR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
+        append_finish(s, ap, p ? ap->withheld : shard_check_serves(s, NULL, -1, false), NULL);
+        return;
+    }
+    if (p->replica && p->replica->role == REPLICA_FOLLOWS) { // not behind what that waits for
+        append_finish(s, ap, KERR_NOT_LEADER_OR_FOLLOWER, NULL);
         return;
     }
     list_push_back(&p->held, &ap->node);

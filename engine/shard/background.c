@@ -281,9 +281,18 @@ void background_init(struct shard *s)
 }
 
 // ---- checkpoint ---------------------------------------------------------------------------------------------------------
+static int image_begin(const struct shard *s, struct sbuf *out, const struct sl_uuid *life,
+                       uint64_t generation)
+{
+    int rc = ckpt_begin(out, life, s->cfg.shard, generation);
+    if (!rc && s->cfg.clustered)
+        ckpt_set_clustered(out);
+    return rc;
+}
+
 int background_first_image(struct shard *s, const struct sl_uuid *life, struct sbuf *out)
 {
-    int rc = ckpt_begin(out, life, s->cfg.shard, 1);
+    int rc = image_begin(s, out, life, 1);
     struct part *p, *tmp;
     HASH_ITER(hh, s->parts, p, tmp)
     {
@@ -308,7 +317,7 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
     struct sbuf image;
     char path[1200];
     sbuf_init(&image);
-    int rc = ckpt_begin(&image, &s->cfg.journal.life, s->cfg.shard, generation + 1);
+    int rc = image_begin(s, &image, &s->cfg.journal.life, generation + 1);
     if (!rc)
         rc = sweep(s, FLUSHERS, checkpoint_one, &image, true);
     if (!rc)

@@ -58,7 +58,7 @@ static void fetch_reply(struct fetch_run *run)
     struct shard_fetch *f = run->f;
     bool state = false; // an error is worth an answer now
     for (uint32_t i = 0; i < f->n; i++)
-        state |= f->parts[i].error != 0 || f->parts[i].diverging;
+        state |= shard_fetch_urgent(&f->parts[i]);
     if (!run->w && f->watch_key) {
         if (!state && f->total < f->watch_bytes)
             watch_register(s, f->from & 0xffff, f);
@@ -91,36 +91,80 @@ static void part_diverging(struct part *p, struct shard_fetch_part *fp)
     }
 }
 
-static struct part *part_prepare(struct shard *s, struct shard_fetch_part *fp, struct log_ends *e)
+// What a replica of several adds to a fetch that lies within its log. A watch repeats its question: that reports nothing.
+static void part_of_replica(const struct fetch_run *run, struct part *p, struct shard_fetch_part *fp,
+                            struct log_ends *e)
 {
-    fp->error = 0;
+    const struct shard_reader *who = &run->f->who;
+    fp->under_min_isr = p->replica->lead.too_few;
+    if (!who->follower) {
+        fp->preferred = leader_prefer(p, who->rack, fp->fetch_offset);
+        fp->urgent = fp->preferred >= 0;
+        return;
+    }
+    if (!run->w)
+        leader_on_fetch(p, who, fp);
+    log_get_ends(p->log, e);
+    fp->high_watermark = e->high_watermark;
+    fp->last_stable = e->last_stable;
+    fp->urgent = e->log_start > fp->told_start ||
+                 (part_owner(p)->followers_serve && e->high_watermark > fp->told_high_watermark);
+}
+
+static int16_t part_check(const struct fetch_run *run, const struct part *p,
+                          const struct shard_fetch_part *fp)
+{
+    const struct shard_reader *who = &run->f->who;
+    if (p && p->s->env.failed)
+        return KERR_KAFKA_STORAGE_ERROR;
+    int16_t error = shard_check_serves(run->s, p, fp->current_leader_epoch, who->any_replica);
+    return error || !who->follower ? error : leader_check_follower(p, who);
+}
+
+// Offsets from there on are not for this reader now.
+static int64_t part_limit(const struct shard_fetch *f, const struct part *p, const struct log_ends *e)
+{
+    if (f->who.follower && leader_holds_back(p, &f->who))
+        return 0;
+    if (f->who.follower)
+        return SL_CANARY(SERVE_ABOVE_DURABLE) ? e->appended_end : e->durable_end;
+    if (f->to_end)
+        return SL_MAX(e->durable_end, e->high_watermark);
+    return f->read_committed ? e->last_stable : e->high_watermark;
+}
+
+static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch_part *fp, struct log_ends *e)
+{
     fp->bytes = fp->pieces_n = fp->aborted_n = 0;
     fp->next_offset = fp->fetch_offset;
     fp->pieces = NULL;
     fp->aborted = NULL;
     fp->high_watermark = fp->last_stable = fp->log_start = -1;
     fp->leader_epoch = -1;
-    fp->diverging = false;
-    struct part *p = shard_find(s, &fp->topic_id, fp->partition);
-    if (!p) {
-        fp->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    fp->log_end = fp->preferred = -1;
+    fp->diverging = fp->urgent = fp->under_min_isr = false;
+    struct part *p = shard_find(run->s, &fp->topic_id, fp->partition);
+    fp->error = part_check(run, p, fp);
+    if (!p)
         return NULL;
-    }
     log_get_ends(p->log, e);
     fp->leader_epoch = e->leader_epoch;
-    fp->error = p->s->env.failed ? KERR_KAFKA_STORAGE_ERROR : shard_check_epoch(p, fp->current_leader_epoch);
     if (fp->error)
         return NULL;
     fp->high_watermark = e->high_watermark;
     fp->last_stable = e->last_stable;
     fp->log_start = e->log_start;
-    part_diverging(p, fp);
+    fp->log_end = run->f->to_end ? e->appended_end : e->durable_end;
+    if (!p->replica || (p->replica->role == REPLICA_LEADS && fp->fetch_offset >= e->log_start))
+        part_diverging(p, fp);
     if (!fp->error && !fp->diverging &&
         (fp->fetch_offset < e->log_start || fp->fetch_offset > e->appended_end)) {
         fp->error = KERR_OFFSET_OUT_OF_RANGE;
         fp->high_watermark = fp->last_stable = -1;
     }
-    return fp->error || fp->diverging ? NULL : p;
+    if (p->replica && !fp->error && (!fp->diverging || SL_CANARY(COUNT_DIVERGING)))
+        part_of_replica(run, p, fp, e);
+    return fp->error || fp->diverging || fp->preferred >= 0 ? NULL : p;
 }
 
 // Its first offset was deleted while it was read: the answer says where the log starts now.
@@ -170,14 +214,18 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp)
     else if (rd->err)
         fp->error = KERR_KAFKA_STORAGE_ERROR;
     run->part->use.fetches_failed += fp->error == KERR_UNKNOWN_SERVER_ERROR;
-    run->part->use.bytes_out += rd->bytes;
-    reactor_count(run->s->r, METRIC_FETCH_BYTES, rd->bytes);
+    if (run->f->who.follower) {
+        leader_on_sent(run->part, rd->bytes);
+    } else {
+        run->part->use.bytes_out += rd->bytes;
+        reactor_count(run->s->r, METRIC_FETCH_BYTES, rd->bytes);
+    }
     if (!rd->pieces_n)
         return;
     fp->pieces = rd->pieces;
     fp->pieces_n = rd->pieces_n;
     fp->bytes = rd->bytes;
-    if (run->w)
+    if (run->w && !run->f->who.follower)
         fp->next_offset = log_read_end(rd);
     run->f->total += rd->bytes;
     run->left = rd->bytes < run->left ? run->left - rd->bytes : 0;
@@ -199,6 +247,7 @@ static void fetch_read_done(struct log_read *rd)
 {
     struct fetch_run *run = rd->arg;
     fetch_part_done(run, &run->f->parts[run->at]);
+    run->part->readers--;
     shard_part_unref(run->part);
     run->at++;
     fetch_go(run);
@@ -217,11 +266,11 @@ static void fetch_go(struct fetch_run *run)
         struct log_ends e = {0};
         if (run->w && !run->w->all && !run->w->nodes[run->at].news)
             continue; // its last answer holds
-        struct part *p = part_prepare(run->s, fp, &e);
+        struct part *p = part_prepare(run, fp, &e);
         if (!p)
             continue;
         p->use.fetches++;
-        int64_t limit = f->read_committed ? e.last_stable : e.high_watermark;
+        int64_t limit = part_limit(f, p, &e);
         uint32_t max = fp->max_bytes > 0 ? (uint32_t)fp->max_bytes : 0;
         bool first = f->min_one && f->total == 0;
         if (fp->fetch_offset >= limit || (!first && (max == 0 || run->left == 0)))
@@ -235,6 +284,7 @@ static void fetch_go(struct fetch_run *run)
         run->part = p;
         if (log_read_start(p->log, &run->rd) == -EINPROGRESS) {
             p->refs++; // until it is done
+            p->readers++;
             return;
         }
         fetch_part_done(run, fp);

@@ -41,10 +41,10 @@ static int open_one(struct open_all *w, int32_t partition)
     int rc = 0;
     if (p) {
         log_set_config(p->log, &o->config);
-        return log_set_leader_epoch(p->log, o->leader_epoch);
+        return p->replica ? 0 : log_set_leader_epoch(p->log, o->leader_epoch);
     }
-    struct log *l = log_create(&w->s->env, w->s->cfg.dir, o->topic, &o->topic_id, partition, o->leader_epoch,
-                               &o->config, w->bulk.on, &rc);
+    struct log *l = log_create(&w->s->env, w->s->cfg.dir, o->topic, &o->topic_id, partition,
+                               w->s->cfg.clustered ? -1 : o->leader_epoch, &o->config, w->bulk.on, &rc);
     if (l)
         w->made[w->made_n++] = l;
     return rc;
@@ -164,6 +164,14 @@ static void part_close(struct part *p)
 
 static int delete_one(struct part *p)
 {
+    while (p->replica && p->replica->cutting) // its entry must not come behind the fence
+        fiber_sleep(1000000);
+    if (p->closing)
+        return 0;
+    if (p->replica)
+        replica_close(p);
+    if (p->replica && p->s->journal)
+        log_void(p->log);
     part_close(p);
     log_close_begin(p->log);
     while (p->refs > 1) // the table's own, and every append, read and query in flight

@@ -18,8 +18,22 @@ struct offsets_run {
     struct shard_offsets *q;
 };
 
+static int64_t offsets_limit(const struct shard_offsets *q, const struct log_ends *e)
+{
+    if (q->who.follower || q->who.any_replica)
+        return SL_MAX(e->durable_end, e->high_watermark);
+    return q->read_committed ? e->last_stable : e->high_watermark;
+}
+
+// A new leader's high watermark may be below what the last one has told clients (KIP-207).
+static bool end_unknown(const struct part *p, const struct shard_offsets *q, const struct log_ends *e)
+{
+    return p->replica && !q->who.follower && !q->who.any_replica &&
+           e->high_watermark < p->replica->lead.epoch_start;
+}
+
 // True when the answer needs no look into the log.
-static bool offset_at_once(struct part *p, struct shard_offset_part *o, bool read_committed)
+static bool offset_at_once(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q)
 {
     struct log_ends e;
     log_get_ends(p->log, &e);
@@ -28,7 +42,9 @@ static bool offset_at_once(struct part *p, struct shard_offset_part *o, bool rea
     o->found_timestamp = -1;
     switch (o->timestamp) {
     case TS_LATEST:
-        o->offset = read_committed ? e.last_stable : e.high_watermark;
+        if (end_unknown(p, q, &e))
+            o->error = KERR_OFFSET_NOT_AVAILABLE;
+        o->offset = offsets_limit(q, &e);
         o->leader_epoch = e.leader_epoch;
         return true;
     case TS_EARLIEST:
@@ -48,11 +64,11 @@ static bool offset_at_once(struct part *p, struct shard_offset_part *o, bool rea
     }
 }
 
-static void offset_from_log(struct part *p, struct shard_offset_part *o, bool read_committed)
+static void offset_from_log(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q)
 {
     struct log_ends e;
     log_get_ends(p->log, &e);
-    int64_t limit = read_committed ? e.last_stable : e.high_watermark;
+    int64_t limit = offsets_limit(q, &e);
     int rc;
     if (o->timestamp == TS_MAX_TIMESTAMP)
         rc = log_offset_of_max_time(p->log, &o->offset, &o->found_timestamp, &o->leader_epoch);
@@ -66,6 +82,8 @@ static void offset_from_log(struct part *p, struct shard_offset_part *o, bool re
     o->leader_epoch = -1;
     if (rc && rc != -ENOENT)
         o->error = KERR_KAFKA_STORAGE_ERROR;
+    else if (end_unknown(p, q, &e))
+        o->error = KERR_OFFSET_NOT_AVAILABLE;
 }
 
 static void offsets_fiber(void *arg)
@@ -75,10 +93,14 @@ static void offsets_fiber(void *arg)
     for (uint32_t i = 0; i < run->q->n; i++) {
         struct shard_offset_part *o = &run->q->parts[i];
         struct part *p = shard_find(s, &o->topic_id, o->partition);
-        if (!p || o->error || offset_at_once(p, o, run->q->read_committed))
+        if (!o->error)
+            o->error = shard_check_serves(s, p, o->current_leader_epoch, run->q->who.any_replica);
+        if (!p || o->error || offset_at_once(p, o, run->q))
             continue;
         p->refs++;
-        offset_from_log(p, o, run->q->read_committed);
+        p->readers++;
+        offset_from_log(p, o, run->q);
+        p->readers--;
         shard_part_unref(p);
     }
     shard_reply(s, run->q->from, SHARD_LIST_OFFSETS, run->q);
@@ -95,9 +117,9 @@ void query_offsets(struct shard *s, uint32_t from, struct shard_offsets *q)
         struct part *p = shard_find(s, &o->topic_id, o->partition);
         o->offset = o->found_timestamp = -1;
         o->leader_epoch = -1;
-        o->error = p ? shard_check_epoch(p, o->current_leader_epoch) : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+        o->error = shard_check_serves(s, p, o->current_leader_epoch, q->who.any_replica);
         if (!o->error)
-            all &= offset_at_once(p, o, q->read_committed);
+            all &= offset_at_once(p, o, q);
     }
     if (all) {
         shard_reply(s, from, SHARD_LIST_OFFSETS, q);
@@ -125,11 +147,13 @@ static void times_fiber(void *arg)
         struct shard_time_part *o = &run->q->parts[i];
         struct part *p = shard_find(s, &o->topic_id, o->partition);
         o->timestamp = -1;
-        if (!p)
+        if (shard_check_serves(s, p, -1, true))
             continue;
         p->refs++;
+        p->readers++;
         if (log_time_of(p->log, o->offset, &o->timestamp))
             o->timestamp = -1;
+        p->readers--;
         shard_part_unref(p);
     }
     shard_reply(s, run->q->from, SHARD_TIMES, run->q);
@@ -157,12 +181,14 @@ void query_epochs(struct shard *s, uint32_t from, struct shard_epochs *q)
         struct part *p = shard_find(s, &o->topic_id, o->partition);
         o->end_epoch = -1;
         o->end_offset = -1;
-        o->error = p ? shard_check_epoch(p, o->current_leader_epoch) : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+        o->error = shard_check_serves(s, p, o->current_leader_epoch, false);
         if (o->error)
             continue;
         struct log_ends e;
         log_get_ends(p->log, &e);
-        struct epoch_end end = epoch_cache_end_offset(log_epochs(p->log), o->leader_epoch, e.high_watermark);
+        struct epoch_end end =
+            epoch_cache_end_offset(log_epochs(p->log), o->leader_epoch,
+                                   p->replica ? SL_MAX(e.durable_end, e.high_watermark) : e.high_watermark);
         o->end_epoch = end.epoch;
         o->end_offset = end.end_offset;
     }
@@ -183,6 +209,8 @@ void query_describe(struct shard *s, uint32_t from, struct shard_describe *q)
         o->size = log_size_bytes(p->log);
         o->at_risk = log_at_risk_bytes(p->log);
         o->use = p->use;
+        bool lags = p->replica && p->replica->role == REPLICA_FOLLOWS && p->replicated > o->ends.appended_end;
+        o->lag = lags ? p->replicated - o->ends.appended_end : 0;
     }
     shard_reply(s, from, SHARD_DESCRIBE, q);
 }

@@ -48,11 +48,15 @@ struct part *shard_add_part(struct shard *s, struct log *l)
     list_init(&p->slice_node);
     log_set_user(l, p);
     HASH_ADD(hh, s->parts, key, sizeof(p->key), p);
+    if (s->cfg.clustered)
+        replica_open(p);
     return p;
 }
 
 static void part_free(struct part *p)
 {
+    if (p->replica)
+        replica_free(p);
     refusals_free(&p->refusals);
     log_destroy(p->log);
     free(p->checked);
@@ -72,7 +76,7 @@ void shard_reply(struct shard *s, uint32_t who, uint16_t op, void *req)
     reactor_reply(s->r, who & 0xffff, op, (enum service_kind)(who >> 16))->u[0] = (uint64_t)(uintptr_t)req;
 }
 
-int16_t shard_check_epoch(const struct part *p, int32_t current)
+static int16_t check_epoch(const struct part *p, int32_t current)
 {
     struct log_ends e;
     if (current == -1)
@@ -81,6 +85,20 @@ int16_t shard_check_epoch(const struct part *p, int32_t current)
     if (current < e.leader_epoch)
         return KERR_FENCED_LEADER_EPOCH;
     return current > e.leader_epoch ? KERR_UNKNOWN_LEADER_EPOCH : KERR_NONE;
+}
+
+// In a cluster a partition that is not here may be elsewhere, or about to be made.
+int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t current, bool any_replica)
+{
+    if (!p)
+        return s->cfg.clustered ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    const struct replica *x = p->replica;
+    if (x && (x->role == REPLICA_RESTS || x->cutting))
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+    int16_t error = check_epoch(p, current);
+    if (!error && x && x->role != REPLICA_LEADS && !any_replica)
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+    return error;
 }
 
 static void shard_on_msg(struct service *svc, uint32_t reactor, const struct spsc_msg *m)
@@ -241,6 +259,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
                               .on_stop = background_stop};
     s->r = r;
     s->cfg = *cfg;
+    SL_ASSERT(cfg->clustered == cfg->journal.clustered);
     s->store = store;
     s->front = s->row[0] = s;
     s->row_n = 1;
@@ -251,6 +270,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     list_init(&s->journal_waiters);
     list_init(&s->room_waiters);
     list_init(&s->slicing);
+    list_init(&s->proposals);
     fiber_mutex_init(&s->manage);
     s->slice_work.run = append_run_slices;
     for (uint32_t i = 0; i < REACTOR_MAX; i++)

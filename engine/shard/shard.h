@@ -19,6 +19,7 @@
 #define SLUICE_ENGINE_SHARD_SHARD_H
 
 #include "engine/base/kerr.h"
+#include "engine/base/hash.h"
 #include "engine/log/clean/compact.h"
 #include "engine/log/log.h"
 
@@ -90,6 +91,8 @@ struct shard_append {
     bool internal;       // coordinators and metadata: control batches allowed, producer sequences not checked
     // When a part is not appended those behind it are not either, unless it was refused for what its producer is or did.
     bool in_order;
+    bool fenced; // in a cluster: NOT_LEADER_OR_FOLLOWER unless the partition leads in just this epoch
+    int32_t leader_epoch;
     int16_t broken; // the shard's: that error
     int32_t timeout_ms;
     // Stage stamps, monotonic ns: of the frame; when the shard took it, its last part was in memory, the write of its
@@ -116,9 +119,15 @@ struct shard_fetch_part {
     int32_t max_bytes;
     int32_t current_leader_epoch; // -1: not checked
     int32_t last_fetched_epoch;   // -1: none
+    // Of a follower: where its log starts; and what it was told last, so that a change is worth an answer (INT64_MAX: not known).
+    int64_t follower_start, told_start, told_high_watermark;
     // out
     int16_t error;
     int64_t high_watermark, last_stable, log_start;
+    int64_t log_end;    // the durable one; with `to_end` the appended one, which it is about to reach
+    bool under_min_isr; // the high watermark stands still
+    bool urgent;        // worth an answer without records
+    int32_t preferred;  // the follower to read from instead (KIP-392); -1: none
     int32_t leader_epoch;
     bool diverging;
     int32_t diverging_epoch;
@@ -130,11 +139,31 @@ struct shard_fetch_part {
     uint32_t aborted_n;
     int64_t next_offset; // of a pushed answer: behind the bytes
 };
+// Whether its answer should leave without waiting for records.
+static inline bool shard_fetch_urgent(const struct shard_fetch_part *p)
+{
+    return p->error || p->diverging || p->urgent;
+}
+// Who asks. Zeros: a consumer, whom only the leader serves.
+struct shard_reader {
+    bool any_replica; // a follower may serve it
+    bool follower;    // it is one: it gets all that is durable, and its offsets tell the leader what it has
+    int32_t broker;   // of a follower,
+    int64_t broker_epoch; // and -1 if it does not say
+    uint64_t rack;        // of a consumer: shard_rack
+};
+// A rack by its name; 0: none.
+static inline uint64_t shard_rack(const char *name, size_t n)
+{
+    return n ? sl_hash64(name, n, 0) | 1 : 0;
+}
 struct shard_fetch {
     struct shard_fetch_part *parts;
     uint32_t n;
     uint32_t max_bytes; // of all parts of this request, in order
     bool read_committed;
+    bool to_end; // reads beyond the high watermark, all that is durable: a coordinator that loads
+    struct shard_reader who;
     bool
         min_one; // nothing was returned before this request's parts: KIP-74 holds for its first non-empty part
     uint64_t watch_key; // 0: none
@@ -175,6 +204,7 @@ struct shard_offset_part {
 struct shard_offsets {
     struct shard_offset_part *parts;
     uint32_t n;
+    struct shard_reader who;
     bool read_committed;
     void *owner;
     uint32_t from;
@@ -246,6 +276,7 @@ struct shard_trim {
     struct shard_trim_part *parts;
     uint32_t n;
     bool remove; // segments below the new start go before the answer, not with the next look of retention
+    int32_t timeout_ms; // how long the followers are waited for; then REQUEST_TIMED_OUT
     void *owner;
     uint32_t from;
 };
@@ -263,6 +294,7 @@ struct shard_describe_part {
     struct log_ends ends;
     uint64_t size, at_risk; // bytes
     struct shard_use use;
+    int64_t lag; // of a follower: records that it lacks below its leader's high watermark
 };
 struct shard_describe {
     struct shard_describe_part *parts;
@@ -275,6 +307,8 @@ struct shard_describe {
 enum { SHARD_DIRS_MAX = 32 }; // log directories of a broker, that of the metadata log among them
 struct shard_config {
     uint32_t shard, shards; // of its directory
+    bool
+        clustered; // its partitions are replicas, and do what they are told (replica.h); so is `journal` then
     // On its reactor, before it looks for logs to compact: puts what is in force now into cleaner_backoff_ms and compactor.
     // NULL: these do not change.
     void (*cleaner_now)(void *arg, struct reactor *r, struct shard_config *cfg);

@@ -3,6 +3,7 @@
 #define SLUICE_ENGINE_SHARD_SHARD_PRIVATE_H
 
 #include "engine/base/log.h"
+#include "engine/shard/replica_private.h"
 #include "engine/base/table.h"
 #include "engine/batch/convert.h"
 #include "engine/log/segment/trash.h"
@@ -21,12 +22,14 @@ struct part {
     UT_hash_handle hh;
     struct shard *s;
     struct log *log;
-    int64_t journal_end; // the journal is durable up to this offset, if anything was appended
-    int64_t replicated;  // the lowest end of the other replicas in sync; INT64_MAX: there are none
-    uint64_t hidden;     // bytes that came while the high watermark stood still
-    uint32_t refs;       // in-flight appends, reads, fibers
-    bool closing;        // being deleted: new requests find nothing
-    bool uncleanable;    // compaction gave it up
+    struct replica *replica; // NULL on a lone broker
+    uint32_t readers;        // reads and moves of the log start that are suspended: a cut waits for them
+    int64_t journal_end;     // the journal is durable up to this offset, if anything was appended
+    int64_t replicated;      // the lowest end of the other replicas in sync; INT64_MAX: there are none
+    uint64_t hidden;         // bytes that came while the high watermark stood still
+    uint32_t refs;           // in-flight appends, reads, fibers
+    bool closing;            // being deleted: new requests find nothing
+    bool uncleanable;        // compaction gave it up
     struct shard_use use;
     struct refusals *refusals;     // producers that have to come again
     bool making_room;              // log_make_room is under way: appends are held
@@ -87,6 +90,7 @@ struct watch {
     enum watch_state state;
     int64_t need;          // bytes still to come
     struct shard_fetch *f; // push: the question, then the answer; NULL without
+    bool follower;         // it waits for the durable end, not for the high watermark
     bool all;              // every part is to be read, not only those with news
     bool ahead;            // it waits for more, and nobody has said that its last answer was read
     uint32_t n;
@@ -106,6 +110,8 @@ struct shard {
     struct shard *front;               // of the row; itself if it is that
     struct shard *row[SHARD_DIRS_MAX]; // the front's: all of them, itself first
     uint32_t row_n, row_stopping;
+    struct replica_owner *owner; // the front's, in a cluster
+    struct list_node proposals;  // the front's: struct replica
     struct shard_config cfg;
     struct store *store;
     struct log_env env;
@@ -148,13 +154,19 @@ struct shard {
     int stop_error;
 };
 
+static inline struct replica_owner *part_owner(const struct part *p)
+{
+    return p->s->front->owner;
+}
+
 // In any shard of the row.
 struct part *shard_find(struct shard *s, const struct sl_uuid *topic_id, int32_t partition);
 struct part *shard_add_part(struct shard *s, struct log *l);
 void shard_part_unref(struct part *p);
 void shard_reply(struct shard *s, uint32_t who, uint16_t op, void *req);
 // 0, or the error for a request that names `current` as the leader epoch it knows (-1: not checked).
-int16_t shard_check_epoch(const struct part *p, int32_t current);
+// Only a leader serves, or with `any_replica` a follower too. `p` may be NULL.
+int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t current, bool any_replica);
 
 // append.c
 void append_handle(struct shard *s, uint32_t from, struct shard_append *a);
@@ -163,6 +175,8 @@ void append_fail_all(struct part *p, int16_t error);
 void append_finish(struct shard *s, struct shard_append_part *ap, int16_t error, const char *why);
 // It was appended, and may or may not stay: its sender asks again.
 void append_unsure(struct shard *s, struct shard_append_part *ap, int16_t error);
+// False: the partition is held, until append_resume or append_fail_all.
+bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp);
 void append_on_room(void *ctx);
 void append_run_slices(struct ready *w);
 // acks.c
@@ -188,6 +202,7 @@ void watch_register(struct shard *s, uint32_t from, const struct shard_fetch *f)
 void watch_read_done(struct shard *s, struct watch *w, bool state); // `state`: a part's is worth an answer
 void watch_drop(struct shard *s, uint32_t from, uint64_t key);
 void watch_arrived(struct part *p, int64_t bytes); // high watermark moved
+void watch_durable(struct part *p, int64_t bytes); // durable end moved
 void watch_fire_part(struct part *p);              // its state changed
 void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f);
 void watch_settle(struct shard *s, uint32_t from, const struct spsc_msg *m);

@@ -11,6 +11,7 @@
 
 static const uint64_t MS = 1000 * 1000;
 static const uint64_t TRIM_WAIT_MS = 5000; // for the fence; clients ask again
+static const uint64_t TRIM_LOOK_MS = 10;   // for the followers
 
 // Why something is tried again later.
 const char *upkeep_why(int rc)
@@ -152,8 +153,8 @@ static void trim_begin(struct shard *s, struct shard_trim_part *tp)
     struct part *p = shard_find(s, &tp->topic_id, tp->partition);
     tp->part = NULL;
     tp->low_watermark = -1;
-    tp->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (!p)
+    tp->error = shard_check_serves(s, p, -1, false);
+    if (tp->error)
         return;
     const struct log_config *c = log_get_config(p->log);
     tp->error = KERR_POLICY_VIOLATION; // a log that is only compacted keeps what it has
@@ -168,6 +169,7 @@ static void trim_begin(struct shard *s, struct shard_trim_part *tp)
         return;
     tp->part = p;
     p->refs++;
+    p->readers++;
 }
 
 static void trim_end(struct shard *s, struct shard_trim_part *tp, bool remove, uint64_t until)
@@ -183,7 +185,24 @@ static void trim_end(struct shard *s, struct shard_trim_part *tp, bool remove, u
         if (remove)
             retain(s, tp->part);
     }
+    tp->part->readers--;
     shard_part_unref(tp->part);
+}
+
+// Until every replica that is alive starts there too.
+static void trim_replicate(struct shard *s, struct shard_trim_part *tp, uint64_t until)
+{
+    while (!tp->error) {
+        struct part *p = shard_find(s, &tp->topic_id, tp->partition);
+        tp->error = shard_check_serves(s, p, -1, false);
+        tp->low_watermark = tp->error ? -1 : leader_low_watermark(p);
+        if (tp->error || tp->low_watermark >= tp->offset)
+            return;
+        if (reactor_now(s->r) >= until || reactor_group_stopping(reactor_get_group(s->r)))
+            tp->error = KERR_REQUEST_TIMED_OUT;
+        else
+            fiber_sleep(TRIM_LOOK_MS * MS);
+    }
 }
 
 // All fences first, so that one group carries them.
@@ -192,10 +211,13 @@ static void trim_fiber(void *arg)
     struct trim_run *run = arg;
     struct shard *s = run->s;
     uint64_t until = reactor_now(s->r) + TRIM_WAIT_MS * MS;
+    uint64_t deadline = reactor_now(s->r) + (uint64_t)SL_MAX(run->t->timeout_ms, 0) * MS;
     for (uint32_t i = 0; i < run->t->n; i++)
         trim_begin(s, &run->t->parts[i]);
     for (uint32_t i = 0; i < run->t->n; i++)
         trim_end(s, &run->t->parts[i], run->t->remove, until);
+    for (uint32_t i = 0; i < run->t->n && s->cfg.clustered; i++)
+        trim_replicate(s, &run->t->parts[i], deadline);
     shard_reply(s, run->t->from, SHARD_DELETE_RECORDS, run->t);
     s->fibers--;
     free(run);

@@ -79,12 +79,16 @@ void watch_drop(struct shard *s, uint32_t from, uint64_t key)
 }
 
 // What arrived while other parts were read from disk was not counted by anyone.
-static bool watch_missed(const struct part *p, const struct shard_fetch_part *fp)
+static bool watch_missed(const struct watch *w, const struct part *p, const struct shard_fetch_part *fp)
 {
     struct log_ends e;
     if (!p)
         return true;
     log_get_ends(p->log, &e);
+    if (w->follower && e.durable_end > fp->log_end)
+        return true;
+    if (w->follower && !part_owner(p)->followers_serve)
+        return e.leader_epoch != fp->leader_epoch;
     return e.high_watermark > fp->high_watermark || e.last_stable > fp->last_stable ||
            e.leader_epoch != fp->leader_epoch;
 }
@@ -97,7 +101,7 @@ static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch
     w->need = (int64_t)f->watch_bytes - (int64_t)f->total;
     for (uint32_t i = 0; i < f->n; i++) {
         struct part *p = shard_find(s, &f->parts[i].topic_id, f->parts[i].partition);
-        missed |= watch_missed(p, &f->parts[i]);
+        missed |= watch_missed(w, p, &f->parts[i]);
         w->nodes[i].news = false;
         if (p)
             list_push_back(&p->watches, &w->nodes[i].node);
@@ -132,6 +136,7 @@ void watch_register(struct shard *s, uint32_t from, const struct shard_fetch *f)
     w->id = (struct watch_key){.key = f->watch_key, .from = from};
     w->f = f->push ? question_keep(s, f) : NULL;
     w->n = f->n;
+    w->follower = f->who.follower;
     list_init(&w->fired_node);
     for (uint32_t i = 0; i < w->n; i++) {
         list_init(&w->nodes[i].node);
@@ -142,17 +147,27 @@ void watch_register(struct shard *s, uint32_t from, const struct shard_fetch *f)
     watch_arm(s, w, f);
 }
 
-void watch_arrived(struct part *p, int64_t bytes)
+static void tell(struct part *p, int64_t for_consumers, int64_t for_followers)
 {
     list_foreach_safe(node, &p->watches)
     {
         struct watch_node *n = list_entry(node, struct watch_node, node);
         struct watch *w = n->w;
-        n->news = true;
-        w->need -= bytes;
+        n->news |= w->follower || for_consumers;
+        w->need -= w->follower ? for_followers : for_consumers;
         if (w->need <= 0)
             watch_fire(p->s->front, w);
     }
+}
+
+void watch_arrived(struct part *p, int64_t bytes)
+{
+    tell(p, bytes, p->replica && part_owner(p)->followers_serve ? INT32_MAX : 0);
+}
+
+void watch_durable(struct part *p, int64_t bytes)
+{
+    tell(p, 0, bytes);
 }
 
 // The part may go: nothing stays linked to it.
@@ -218,11 +233,11 @@ void watch_settle(struct shard *s, uint32_t from, const struct spsc_msg *m)
 static bool may_go_on(const struct watch *w)
 {
     const struct shard_fetch *f = w->f;
-    if (!f || w->ahead || f->watch_bytes != 1)
+    if (!f || w->ahead || w->follower || f->watch_bytes != 1)
         return false;
     for (uint32_t i = 0; i < f->n; i++) {
         const struct shard_fetch_part *p = &f->parts[i];
-        if (p->error || p->diverging ||
+        if (shard_fetch_urgent(p) ||
             p->next_offset < (f->read_committed ? p->last_stable : p->high_watermark))
             return false;
     }

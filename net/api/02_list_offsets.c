@@ -47,6 +47,8 @@ static void finish(struct req *r)
             const struct shard_offset_part *p = &st->asks[s].parts[i];
             out_part *o = st->outs[s][i];
             o->error_code = p->error;
+            if (p->error == KERR_OFFSET_NOT_AVAILABLE && r->version < 5)
+                o->error_code = KERR_LEADER_NOT_AVAILABLE;
             if (p->error)
                 continue;
             o->timestamp = p->found_timestamp;
@@ -84,7 +86,7 @@ static int16_t check_part(const struct req *r, const struct meta_topic *t, const
 {
     if (r->version < timestamp_since(in->timestamp))
         return KERR_UNSUPPORTED_VERSION;
-    return api_check_leader(r, t, in->partition_index);
+    return api_check_replica(r, t, in->partition_index);
 }
 
 // The answer's topics and partitions, each once; what is named twice is refused.
@@ -170,6 +172,9 @@ static void start(struct req *r)
         if (!st->asks[s].n)
             continue;
         st->asks[s].read_committed = st->m.isolation_level == API_READ_COMMITTED;
+        if (net_image(r->net)->clustered)
+            st->asks[s].who = (struct shard_reader){.follower = st->m.replica_id >= 0,
+                                                    .any_replica = st->m.replica_id == API_DEBUGGING_REPLICA};
         st->pending++;
         call_send(&st->calls[s], r, net_shard_reactor(r->net, s), SHARD_LIST_OFFSETS, &st->asks[s], answered);
     }

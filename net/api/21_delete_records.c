@@ -1,8 +1,7 @@
 // DeleteRecords (key 21), versions 0-2: moves the start of a partition's log. The answer comes when that is durable, with the
-// log start as the low watermark.
+// log start as the low watermark; in a cluster, when the replicas that are alive have followed.
 //
-// Deviations from upstream 4.3: the timeout is not applied, since no follower is waited for. REQUEST_TIMED_OUT, which clients
-// retry, says that a full disk has no room to make it durable.
+// Deviations from upstream 4.3: REQUEST_TIMED_OUT, which clients retry, may also say that a full disk has no room to make it durable.
 #include "net/api/common.h"
 
 #include "proto/gen/delete_records_request.h"
@@ -92,6 +91,7 @@ static void ask_part(struct req *r, struct state *st, const struct meta_topic *t
     uint32_t s = net_shard_of(r->net, &t->id, p->in->partition_index);
     struct shard_trim *a = &st->asks[s];
     if (!a->parts) {
+        a->timeout_ms = st->m.timeout_ms;
         a->parts = req_alloc_array(r, st->counts[s], sizeof(*a->parts));
         st->outs[s] = req_alloc_array(r, st->counts[s], sizeof(**st->outs));
     }

@@ -53,7 +53,7 @@ static void check_topic(struct req *r, struct state *st, int32_t ti)
         out_part *o = &out->partitions[i];
         kp_offset_for_leader_epoch_response_epoch_end_offset_init(o);
         o->partition = in->partitions[i].partition;
-        o->error_code = api_check_leader(r, t, o->partition);
+        o->error_code = api_check_replica(r, t, o->partition);
         if (!o->error_code)
             st->counts[net_shard_of(r->net, &t->id, o->partition)]++;
     }

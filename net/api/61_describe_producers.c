@@ -77,7 +77,7 @@ static void check_topic(struct req *r, struct state *st, int32_t ti, uint32_t *c
         else if (!t)
             fail(o, KERR_UNKNOWN_TOPIC_OR_PARTITION,
                  KP_STR_LIT("This server does not host this topic-partition."));
-        else if ((o->error_code = api_check_leader(r, t, o->partition_index)) == 0)
+        else if ((o->error_code = api_check_replica(r, t, o->partition_index)) == 0)
             counts[net_shard_of(r->net, &t->id, o->partition_index)]++;
     }
 }

@@ -103,6 +103,16 @@ int16_t api_check_leader(const struct req *r, const struct meta_topic *t, int32_
     return leads ? KERR_NONE : KERR_NOT_LEADER_OR_FOLLOWER;
 }
 
+int16_t api_check_replica(const struct req *r, const struct meta_topic *t, int32_t partition)
+{
+    const struct meta_image *img = net_image(r->net);
+    int16_t error = api_check_leader(r, t, partition);
+    if (error == KERR_NOT_LEADER_OR_FOLLOWER && img->clustered &&
+        meta_role_of(&t->partitions[partition], img->node_id) == META_FOLLOWER)
+        return KERR_NONE;
+    return error;
+}
+
 int32_t api_offline_replicas(const struct req *r, const struct meta_partition *p, int32_t *out)
 {
     const struct meta_image *img = net_image(r->net);

@@ -47,6 +47,10 @@ const struct meta_topic *api_topic(const struct req *r, struct kp_str name);
 const struct meta_topic *api_topic_by_id(const struct req *r, const struct sl_uuid *id);
 // KERR_NONE if this broker leads the partition of topic `t` (NULL: unknown).
 int16_t api_check_leader(const struct req *r, const struct meta_topic *t, int32_t partition);
+// The same for a request that names a leader epoch, or that followers serve: in a cluster any replica passes, and its shard says
+// whether it serves.
+int16_t api_check_replica(const struct req *r, const struct meta_topic *t, int32_t partition);
+enum { API_DEBUGGING_REPLICA = -2 }; // a replica id: a tool that asks any replica
 // Fills `out` (room for all replicas) with those of the partition that are on no live broker, or in a log directory of this
 // one that is offline; returns how many they are.
 int32_t api_offline_replicas(const struct req *r, const struct meta_partition *p, int32_t *out);

@@ -12,14 +12,15 @@
 // came with a notice does. So a consumer that does not drain its socket holds memory, but never the credits that others need
 // (I4).
 //
+// A follower's fetch tells the leader how far it has come, and that it lives: every shard is asked each time.
+//
 // Deviations from upstream 4.3:
-// - Fetches of followers (a replica id) are answered with NOT_LEADER_OR_FOLLOWER: there is no replication yet.
 // - One answer carries at most what the shards' fetch windows hold, so min_bytes counts up to MIN_BYTES_MAX only.
 // - A negative limit of bytes counts as 0, where upstream answers UNKNOWN_SERVER_ERROR.
 #include "net/api/quorum.h"
 #include "net/fetch/fetch.h"
 
-enum { MIN_BYTES_MAX = 2 << 20 };
+enum { MIN_BYTES_MAX = 2 << 20, RACKS_SINCE = 11 };
 
 // ---- pins --------------------------------------------------------------------------------------------------------------
 // Gives back the pins of the shard's last answer, and the credit that was kept for it.
@@ -73,11 +74,6 @@ static bool part_empty(const struct fetch_state *st, const struct shard_fetch_pa
     return p->fetch_offset >= (st->read_committed ? p->last_stable : p->high_watermark);
 }
 
-static bool part_state(const struct shard_fetch_part *p)
-{
-    return p->error || p->diverging;
-}
-
 static void replied(struct call *c)
 {
     struct fetch_group *g = SL_CONTAINER_OF(c, struct fetch_group, call);
@@ -85,7 +81,7 @@ static void replied(struct call *c)
     struct fetch_kept *k = g->kept;
     bool state = false, empty = true;
     for (uint32_t i = 0; i < k->f.n; i++) {
-        state |= part_state(&k->f.parts[i]);
+        state |= shard_fetch_urgent(&k->f.parts[i]);
         empty &= part_empty(st, &k->f.parts[i]);
     }
     empty &= !state && !k->f.total; // short memory leaves a part without the bytes that it has
@@ -108,7 +104,7 @@ static void replied(struct call *c)
 static bool group_idle(const struct fetch_state *st, const struct fetch_group *g)
 {
     const struct fetch_kept *k = g->kept;
-    return k->watched && k->known == FETCH_EMPTY && st->push && k->f.watch_bytes == 1 &&
+    return !st->who.follower && k->watched && k->known == FETCH_EMPTY && st->push && k->f.watch_bytes == 1 &&
            (st->phase != FETCH_ANSWERS || g->asked);
 }
 
@@ -160,7 +156,7 @@ static bool worth_answering(const struct fetch_state *st)
         return true;
     for (uint32_t i = 0; i < st->groups_n; i++)
         for (uint32_t k = 0; k < st->groups[i].kept->f.n; k++)
-            if (part_state(&st->groups[i].kept->f.parts[k]))
+            if (shard_fetch_urgent(&st->groups[i].kept->f.parts[k]))
                 return true;
     return false;
 }
@@ -261,13 +257,19 @@ static void conn_closed(struct conn *c)
 // ---- start -------------------------------------------------------------------------------------------------------------
 static void limits_set(struct fetch_state *st, const struct kp_fetch_request *m)
 {
+    int32_t replica = st->r->version >= 15 ? m->replica_state.replica_id : m->replica_id;
+    st->who = (struct shard_reader){.follower = replica >= 0,
+                                    .any_replica = replica == API_DEBUGGING_REPLICA ||
+                                                   (replica < 0 && st->r->version >= RACKS_SINCE),
+                                    .broker = replica,
+                                    .broker_epoch = m->replica_state.replica_epoch,
+                                    .rack = shard_rack(m->rack_id.p, (size_t)SL_MAX(m->rack_id.n, 0))};
     int64_t own = cfg_int(st->r->net->cfg.cfg, CFG_FETCH_MAX_BYTES);
-    own = SL_MIN(own, (int64_t)quota_window_bytes(st->r, META_QUOTA_CONSUME)); // more could never be sent
+    if (!st->who.follower)
+        own = SL_MIN(own, (int64_t)quota_window_bytes(st->r, META_QUOTA_CONSUME)); // more could never be sent
     st->max_bytes = (uint32_t)SL_MAX(SL_MIN((int64_t)m->max_bytes, own), 0);
     st->min_bytes = SL_MIN((uint32_t)SL_MAX(m->min_bytes, 0), SL_MIN(st->max_bytes, (uint32_t)MIN_BYTES_MAX));
     st->read_committed = m->isolation_level == API_READ_COMMITTED;
-    int32_t replica = st->r->version >= 15 ? m->replica_state.replica_id : m->replica_id;
-    st->follower = replica >= 0;
 }
 
 static void start(struct req *r)
@@ -293,7 +295,7 @@ static void start(struct req *r)
     timer_init(&st->deadline, deadline_passed);
     st->go.run = closed_go;
     list_init(&st->go.node);
-    if (m.max_wait_ms <= 0 || st->groups_n == 0) {
+    if (m.max_wait_ms <= 0 || st->misled || st->groups_n == 0) {
         round_start(st, FETCH_ANSWERS);
         return;
     }

@@ -11,9 +11,8 @@ typedef void (*fetch_fired_fn)(struct net_watch *w, uint32_t from, struct shard_
 
 // A partition, in request or session order.
 struct fetch_part {
-    struct fetch_want want;       // want.id: of the topic as it is now, also when it was named
-    int16_t error;                // before any shard is asked
-    int32_t leader, leader_epoch; // the image's, for KIP-951; -1: unknown
+    struct fetch_want want; // want.id: of the topic as it is now, also when it was named
+    int16_t error;          // before any shard is asked
     uint32_t shard;
     struct shard_fetch_part *in;      // question and answer; NULL with an error
     struct fetch_session_part *known; // of an incremental session
@@ -83,7 +82,9 @@ struct fetch_state {
     struct fetch_group *groups;
     uint32_t groups_n;
     uint32_t max_bytes, min_bytes, total;
-    bool read_committed, follower;
+    bool read_committed;
+    bool misled; // a partition is not served here, and its reader should hear that at once
+    struct shard_reader who;
     struct fetch_keep *keep;
     // rounds
     uint32_t pending;

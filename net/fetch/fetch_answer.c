@@ -31,6 +31,7 @@ static void want_fill(struct fetch_want *w, const in_topic *t, const in_part *p)
                              .partition = p->partition,
                              .max_bytes = p->partition_max_bytes,
                              .offset = p->fetch_offset,
+                             .log_start = p->log_start_offset,
                              .current_leader_epoch =
                                  SL_MAX(p->current_leader_epoch, -1), // as upstream, of Fetch only
                              .last_fetched_epoch = p->last_fetched_epoch};
@@ -109,16 +110,13 @@ static void parts_resolve(struct fetch_state *st)
             t = prev && sl_uuid_eq(&prev->want.id, &asked) ? t : api_topic_by_id(r, &asked);
         else
             t = prev && kp_str_eq(prev->want.name, p->want.name) ? t : api_topic(r, p->want.name);
-        p->leader = p->leader_epoch = -1;
-        p->error = api_check_leader(r, t, p->want.partition);
+        p->error = api_check_replica(r, t, p->want.partition);
         if (!t && by_id(st))
             p->error = KERR_UNKNOWN_TOPIC_ID;
         if (p->error != KERR_NONE && p->error != KERR_NOT_LEADER_OR_FOLLOWER)
             continue;
         p->want.id = t->id;
-        p->leader = t->partitions[p->want.partition].leader;
-        p->leader_epoch = t->partitions[p->want.partition].leader_epoch;
-        if (st->follower)
+        if (st->who.follower && !net_image(r->net)->clustered)
             p->error = KERR_NOT_LEADER_OR_FOLLOWER;
     }
 }
@@ -190,6 +188,9 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
             st->parts[i].want = b->wants[i];
     }
     parts_resolve(st);
+    for (uint32_t i = 0; i < st->parts_n; i++)
+        st->misled |=
+            st->parts[i].error == KERR_NOT_LEADER_OR_FOLLOWER || (st->parts[i].error && st->who.follower);
     return KERR_NONE;
 }
 
@@ -254,6 +255,7 @@ static void part_news(const struct fetch_part *p, struct fetch_news *n)
     if (n->error)
         return;
     n->diverging = p->in->diverging;
+    n->redirected = p->in->preferred >= 0;
     n->bytes = p->in->bytes;
     n->high_watermark = p->in->high_watermark;
     n->log_start = p->in->log_start;
@@ -266,9 +268,12 @@ static void part_leader(const struct fetch_state *st, const struct fetch_part *p
         return;
     if (n->error != KERR_NOT_LEADER_OR_FOLLOWER && n->error != KERR_FENCED_LEADER_EPOCH)
         return;
-    o->current_leader.leader_id = p->leader;
-    o->current_leader.leader_epoch =
-        p->in && p->in->leader_epoch >= 0 ? p->in->leader_epoch : p->leader_epoch;
+    const struct meta_topic *t =
+        api_topic_by_id(st->r, &p->want.id); // the fetch may have waited through an election
+    if (!t || (uint32_t)p->want.partition >= t->partitions_n)
+        return;
+    o->current_leader.leader_id = t->partitions[p->want.partition].leader;
+    o->current_leader.leader_epoch = t->partitions[p->want.partition].leader_epoch;
 }
 
 // In the order of their markers, as upstream lists them.
@@ -297,11 +302,13 @@ static void part_fill(struct fetch_state *st, const struct fetch_part *p, const 
     o->last_stable_offset = p->in && !n->error ? p->in->last_stable : -1;
     o->aborted_transactions = n->bytes ? aborted(st->r, p->in) : NULL;
     o->aborted_transactions_n =
-        st->read_committed || (!p->in && !st->follower) ? 0 : -1; // null: not asked for
+        st->read_committed || (!p->in && !st->who.follower) ? 0 : -1; // null: not asked for
     if (o->aborted_transactions)
         o->aborted_transactions_n = (int32_t)p->in->aborted_n;
     o->records = (struct kp_records){.p = (const uint8_t *)"", .n = 0};
     part_leader(st, p, n, o);
+    if (n->redirected)
+        o->preferred_read_replica = p->in->preferred;
     if (n->diverging) {
         o->diverging_epoch.epoch = p->in->diverging_epoch;
         o->diverging_epoch.end_offset = p->in->diverging_end;
@@ -386,7 +393,7 @@ static int32_t answer_session(struct fetch_state *st, const struct fetch_news *n
 {
     struct fetch_begin *b = &st->begin;
     if (b->kind == FETCH_FULL)
-        return fetch_session_add(sessions(st->r->net), b->by_id, st->follower, b->wants, news, b->wants_n,
+        return fetch_session_add(sessions(st->r->net), b->by_id, st->who.follower, b->wants, news, b->wants_n,
                                  now_ms(st));
     if (b->kind == FETCH_SESSIONLESS)
         return FETCH_SESSION_NONE;
@@ -401,7 +408,7 @@ static bool throttled(struct fetch_state *st)
 {
     struct req *r = st->r;
     uint64_t bytes = 0;
-    if (!quota_any(r->net))
+    if (st->who.follower || !quota_any(r->net))
         return false;
     for (uint32_t i = 0; i < st->parts_n; i++)
         bytes += st->parts[i].in ? st->parts[i].in->bytes : 0;
@@ -434,7 +441,7 @@ void fetch_answer(struct fetch_state *st)
         memset(told, true, st->parts_n);
         out.session_id = answer_session(st, news, told);
         fill_topics(st, news, told, &out);
-        if (r->version >= LEADERS_SINCE && !st->follower) // followers know where brokers are
+        if (r->version >= LEADERS_SINCE && !st->who.follower) // followers know where brokers are
             fill_endpoints(st, &out);
     }
     REQ_RESPOND(r, &out, fetch_response); // encoded: the session's strings are not needed any more

@@ -115,6 +115,10 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n,
     if (f->n != n || f->max_bytes != max_bytes || f->read_committed != st->read_committed ||
         f->push != st->push || f->watch_bytes != need)
         outdate(g->kept);
+    if (st->who.follower || f->who.follower || f->who.any_replica != st->who.any_replica ||
+        f->who.rack != st->who.rack)
+        outdate(g->kept);
+    f->who = st->who;
     f->n = n;
     f->max_bytes = max_bytes;
     f->read_committed = st->read_committed;
@@ -136,6 +140,13 @@ static void part_ask(struct fetch_kept *k, struct shard_fetch_part *in, const st
                                     .max_bytes = w->max_bytes,
                                     .current_leader_epoch = w->current_leader_epoch,
                                     .last_fetched_epoch = w->last_fetched_epoch};
+}
+
+static void follower_ask(const struct fetch_part *p)
+{
+    p->in->follower_start = p->want.log_start;
+    p->in->told_start = p->known ? p->known->log_start : INT64_MAX;
+    p->in->told_high_watermark = p->known ? p->known->high_watermark : INT64_MAX;
 }
 
 // How many of the parts each shard has; how many they are in all.
@@ -187,6 +198,8 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
         struct fetch_kept *kept = st->groups[at[p->shard]].kept;
         p->in = &kept->f.parts[counts[p->shard]++];
         part_ask(kept, p->in, &p->want);
+        if (st->who.follower)
+            follower_ask(p);
     }
 }
 

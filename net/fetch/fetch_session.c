@@ -92,6 +92,7 @@ static struct fetch_session_part *part_put(struct fetch_session *s, const struct
     }
     p->want.max_bytes = w->max_bytes;
     p->want.offset = w->offset;
+    p->want.log_start = w->log_start;
     p->want.current_leader_epoch = w->current_leader_epoch;
     p->want.last_fetched_epoch = w->last_fetched_epoch;
     return p;
@@ -252,7 +253,7 @@ int16_t fetch_session_begin(struct fetch_sessions *fs, struct fetch_begin *b)
 
 static bool failed(const struct fetch_news *n)
 {
-    return n->error != KERR_NONE || n->diverging;
+    return n->error != KERR_NONE || n->diverging || n->redirected;
 }
 
 int32_t fetch_session_add(struct fetch_sessions *fs, bool by_id, bool privileged,

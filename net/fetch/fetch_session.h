@@ -29,12 +29,13 @@ struct fetch_want {
     int32_t partition;
     int32_t max_bytes;
     int64_t offset;
+    int64_t log_start; // a follower's
     int32_t current_leader_epoch, last_fetched_epoch;
 };
 // What was answered for one.
 struct fetch_news {
     int16_t error;
-    bool diverging;
+    bool diverging, redirected;
     uint32_t bytes;
     int64_t high_watermark, log_start;
 };

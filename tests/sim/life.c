@@ -33,13 +33,19 @@ void life_log_config(const struct run *r, const struct mtopic *t, struct log_con
         .retention_bytes = r->k.retention_bytes ? (int64_t)r->k.retention_bytes : -1,
         .file_delete_delay_ms = r->k.retention_ms / 2,
     };
-    if (t->keyed)
+    if (t->keyed && !r->follower)
         keyed_log_config(t, c);
+    else if (t->keyed) {
+        c->compacted = true;
+        c->max_compaction_lag_ms = INT64_MAX;
+    }
 }
 
-static struct journal_config journal_settings(const struct knobs *k)
+static struct journal_config journal_settings(const struct run *r)
 {
+    const struct knobs *k = &r->k;
     return (struct journal_config){
+        .clustered = r->follower,
         .file_bytes = k->journal_bytes,
         .first_file_bytes = k->journal_first,
         .files = k->journal_files,
@@ -98,7 +104,8 @@ static int make_shards(struct life *l)
                                  .cold_low = 1,
                                  .bulk_logs = k->bulk,
                                  .files_max = k->files_max,
-                                 .journal = journal_settings(k),
+                                 .journal = journal_settings(l->r),
+                                 .clustered = l->r->follower,
                                  .direct = {.min = k->direct, .flying = 1 + i % 3, .random = true}};
         snprintf(c.dir, sizeof(c.dir), "%s", LIFE_DIR);
         snprintf(c.journal.dir, sizeof(c.journal.dir), "%s/sluice.journal.d", LIFE_DIR);
@@ -164,6 +171,7 @@ static int recover_part(struct life *l, struct mtopic *t, int32_t n, const struc
     const struct log_left left = {.kind = l->kind,
                                   .sl = store_find_log(l->store, &t->id, n),
                                   .recovery_point = start_points_recovery(points, t->name, n),
+                                  .clustered = l->r->follower,
                                   .bulk = bulk};
     int rc = log_recover(env, LIFE_DIR, t->name, &t->id, n, &left, &c, &log, l->err, sizeof(l->err));
     if (!rc)
@@ -176,7 +184,8 @@ static int recover_part(struct life *l, struct mtopic *t, int32_t n, const struc
             return fail(l, rc, "log_recover");
         }
         rc = 0;
-        log = log_create(env, LIFE_DIR, t->name, &t->id, n, t->leader_epoch, &c, false, &rc);
+        log = log_create(env, LIFE_DIR, t->name, &t->id, n, l->r->follower ? -1 : t->leader_epoch, &c, false,
+                         &rc);
         if (log)
             rc = fio_sync_dir(LIFE_DIR);
     }
@@ -207,7 +216,7 @@ static int begin_life(struct life *l)
 {
     struct store_shard_begin begin[LIFE_SHARDS];
     struct sbuf images[LIFE_SHARDS];
-    struct journal_config jc = journal_settings(&l->r->k);
+    struct journal_config jc = journal_settings(l->r);
     struct store_life life;
     int rc = 0;
     store_new_life(l->store, &life.life);

@@ -7,6 +7,7 @@
 //   sluice-sim --txns ...                         the whole broker, with producers of transactions
 //   sluice-sim --dirs ...                         the whole broker, with two or three log directories, drives of which break
 //   sluice-sim --quorum ...                       the metadata quorum alone, on several machines
+//   sluice-sim --follower ...                     storage alone, as a replica whose leader has it cut its logs
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
 //   sluice-sim --canary NAME ...                  with one rule broken: exit 0 if a seed notices, 1 if none does
 //   sluice-sim --canaries [--seeds A..B]          every canary in turn, each with those seeds at most, or with as many as it
@@ -36,6 +37,7 @@ struct options {
     uint64_t from, to;
     uint32_t jobs;
     bool broker, groups, txns, several, verbose, trace, replay_check, canaries, keep_going;
+    bool follower, cluster;
     bool ranged; // seeds were given
     bool quorum;
     enum sl_canary canary;
@@ -72,6 +74,8 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .groups = o->groups,
                     .txns = o->txns,
                     .several = o->several || (o->txns && seed % 3 == 0),
+                    .follower = o->follower,
+                    .cluster = o->cluster,
                     .without = o->without,
                     .with = o->with,
                     .sum = sum};
@@ -193,6 +197,8 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
     if (s->quorum_leaders)
         printf("quorum: leaders %" PRIu64 ", snapshots read %" PRIu64 ", disks lost %" PRIu64 "\n",
                s->quorum_leaders, s->quorum_snapshots, s->quorum_wipes);
+    if (s->cuts)
+        printf("logs cut %" PRIu64 "\n", s->cuts);
     if (s->drives_broken)
         printf("drives that broke under a broker with others %" PRIu64 "\n", s->drives_broken);
     if (s->joins)
@@ -222,18 +228,35 @@ static int run_seeds(const struct options *o)
 }
 
 // ---- canaries ----------------------------------------------------------------------------------------------------------
-enum { STORAGE_RULES = 13 };
+enum { STORAGE_RULES = 14 };
 
 // What a story must be like for the rule to matter, and within how many seeds it is noticed. The first seed that notices
 // moves with every change of the code or of the stories, so there is room.
 struct canary_story {
     uint32_t with, without;
     bool broker, groups, several, txns;
+    bool follower, cluster;
     uint64_t within;
 };
 
+static struct canary_story story_of_replicas(enum sl_canary c)
+{
+    switch (c) {
+    case SL_CANARY_EPOCH_BY_FOLLOWER:
+    case SL_CANARY_TAKE_NEWER_EPOCH:
+    case SL_CANARY_BEGIN_AT_START:
+    case SL_CANARY_REPORT_APPENDED:
+        return (struct canary_story){.follower = true, .within = 200};
+    default:
+        return c < SL_CANARY_REPORT_APPENDED ? (struct canary_story){.follower = true, .within = 2000}
+                                             : (struct canary_story){.cluster = true, .within = 400};
+    }
+}
+
 static struct canary_story story_of(enum sl_canary c)
 {
+    if (c >= SL_CANARY_CUT_UNFENCED && c <= SL_CANARY_STALE_ROLE)
+        return story_of_replicas(c);
     switch (c) {
     case SL_CANARY_HELD_ON_FULL_DISK:
     case SL_CANARY_SHORT_JOURNAL_FAILS:
@@ -301,6 +324,8 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     with.groups |= story.groups;
     with.txns |= story.txns;
     with.several |= story.several;
+    with.follower |= story.follower;
+    with.cluster |= story.cluster;
     with.with |= story.with;
     with.without |= story.without;
     if (!o->ranged) {
@@ -348,12 +373,11 @@ static int run_canaries(const struct options *o)
 
 static int usage(void)
 {
-    fprintf(
-        stderr,
-        "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
-        "                  [--quorum] [--broker] [--groups] [--txns] [--dirs] [--without LIST] [--with LIST] "
-        "[--keep-going]"
-        "                  [--canary NAME | --canaries]\ncanaries:\n");
+    fprintf(stderr,
+            "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
+            "                  [--broker] [--groups] [--txns] [--dirs] [--follower] [--quorum]\n"
+            "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
+            "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
         fprintf(stderr, "  %-24s %s\n", sl_canary_name((enum sl_canary)c), sl_canary_text((enum sl_canary)c));
     return 2;
@@ -405,6 +429,8 @@ static bool parse(struct options *o, int argc, char **argv)
             o->broker = o->txns = true;
         else if (strcmp(a, "--dirs") == 0)
             o->broker = o->several = true;
+        else if (strcmp(a, "--follower") == 0)
+            o->follower = true;
         else if (strcmp(a, "--keep-going") == 0)
             o->keep_going = true;
         else if (strcmp(a, "--quorum") == 0)

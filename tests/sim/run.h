@@ -75,6 +75,8 @@ struct totals {
     uint64_t quorum_leaders, quorum_snapshots, quorum_wipes;
     uint64_t unstable_writes; // whose buffer changed while they were in flight
     uint64_t faults, events, virtual_ns, late_writes, garbage_sectors, lost_sectors;
+    uint64_t cuts, elections, moves,
+        commits; // of logs; of leaders; of partitions to other brokers; of transactions
     uint64_t hash;
 };
 
@@ -84,6 +86,8 @@ struct run {
     bool broker;      // the whole broker over sockets, not storage alone
     bool groups;      // with members of groups
     bool txns;        // with producers of transactions
+    bool follower;    // storage alone, as a replica that follows (follower.h)
+    bool cluster;     // several whole nodes (cluster/cluster.h)
     bool several;     // log directories, on drives of their own that may break
     uint32_t without; // WITHOUT_*
     uint32_t with;    // the same, for parts that every seed is to have

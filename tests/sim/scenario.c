@@ -13,6 +13,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/batch/batch.h"
+#include "tests/sim/follower.h"
 #include "tests/sim/laid.h"
 #include "tests/sim/story.h"
 #include "tests/sim/stray.h"
@@ -666,6 +667,8 @@ void scenario_run(struct run *r)
         r->k.imitate ? ", imitation" : "");
     if (r->broker) {
         story_broker(r);
+    } else if (r->follower) {
+        story_follower(r);
     } else {
         for (uint32_t k = 0; k < r->k.lives; k++) {
             one_life(r);

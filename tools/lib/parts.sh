@@ -72,6 +72,7 @@ seeds() {
 120 --quorum
 60 --dirs
 40 --txns
+90 --follower
 END
 }
 

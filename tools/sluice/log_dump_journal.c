@@ -18,7 +18,8 @@ static void print_life(const struct sl_uuid *life)
 
 static int print_entry(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload)
 {
-    static const char *const names[] = {"?", "batch", "prefix", "fence", "confirmed", "epoch"};
+    static const char *const names[] = {"?",         "batch", "prefix", "fence",
+                                        "confirmed", "epoch", "cut",    "watermark"};
     const struct log_dump_options *o = arg;
     char id[SL_UUID_TEXT_LEN + 1];
     (void)g;
@@ -28,6 +29,10 @@ static int print_entry(void *arg, const struct jgroup *g, const struct jentry *e
     if (e->type == JE_FENCE)
         printf(" floor %" PRId64 " end %" PRId64 " new incarnation %" PRId64, e->base_offset, e->last_offset,
                e->producer_id);
+    else if (e->type == JE_CUT)
+        printf(" start %" PRId64 " end %" PRId64, e->base_offset, e->last_offset);
+    else if (e->type == JE_WATERMARK)
+        printf(" %" PRId64, e->last_offset);
     else
         printf(" segment %" PRId64 " position %u bytes %u offsets %" PRId64 "..%" PRId64
                " leader epoch %d %s",

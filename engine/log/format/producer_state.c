@@ -395,6 +395,34 @@ int producer_state_apply_batch(struct producer_state *s, const uint8_t *p, size_
     return 0;
 }
 
+static int txns_copy_below(struct producer_txns *out, const struct producer_txns *x, int64_t end)
+{
+    int rc = txns_reserve(out, x->count);
+    for (uint32_t i = 0; !rc && i < x->count && x->t[i].first_offset < end; i++)
+        out->t[out->count++] = x->t[i];
+    return rc;
+}
+
+int producer_state_rewind(struct producer_state *out, const struct producer_state *s, int64_t end)
+{
+    producer_state_clear(out, end);
+    for (uint32_t i = 0; i < s->count; i++) {
+        struct producer_entry e = s->entries[i];
+        while (e.batch_count && batch_at(&e, e.batch_count - 1u)->last_offset >= end) {
+            if (--e.batch_count == 0)
+                return -ERANGE;
+            e.last_timestamp = batch_at(&e, e.batch_count - 1u)->timestamp;
+        }
+        if (e.txn_first_offset >= end)
+            e.txn_first_offset = -1;
+        if (producer_state_reserve(out, false) < 0)
+            return -ENOMEM;
+        *producer_state_add(out, e.producer_id) = e;
+    }
+    int rc = txns_copy_below(&out->ongoing, &s->ongoing, end);
+    return rc ? rc : txns_copy_below(&out->unreplicated, &s->unreplicated, end);
+}
+
 /* ---- offsets ---- */
 
 int64_t producer_state_first_undecided(const struct producer_state *s)

@@ -170,6 +170,10 @@ int64_t producer_state_oldest_txn_timestamp(const struct producer_state *s);
 /* min(high watermark, first unstable offset), but not below log_start. */
 int64_t producer_state_last_stable(const struct producer_state *s, int64_t high_watermark, int64_t log_start);
 
+/* Makes `out` what `s` was when the log ended at `end`, where no marker lies behind that. Returns 0; -ERANGE if a
+ * producer has only batches behind it, so that its state before is not known; -ENOMEM. */
+int producer_state_rewind(struct producer_state *out, const struct producer_state *s, int64_t end);
+
 /* The high watermark has risen: transactions whose marker lies below it are stable. */
 void producer_state_on_high_watermark(struct producer_state *s, int64_t high_watermark);
 

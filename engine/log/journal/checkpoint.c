@@ -10,6 +10,7 @@
 
 enum {
     CKPT_VERSION = 1,
+    CKPT_VERSION_CLUSTERED = 2,
     H_MAGIC = 0,
     H_VERSION = 8,
     H_ZERO16 = 10,
@@ -38,6 +39,7 @@ enum {
     L_EPOCHS_LEN = 84,
     CKPT_LOG = 88,
     CKPT_EPOCH = 12,
+    CKPT_WATERMARK = 8,
 };
 SL_STATIC_ASSERT(H_ZERO64 + 8 == CKPT_HEADER && L_EPOCHS_LEN + 4 == CKPT_LOG, "the parts have no holes");
 
@@ -53,9 +55,19 @@ int ckpt_begin(struct sbuf *out, const struct sl_uuid *life, uint32_t shard, uin
     return sbuf_append(out, h, sizeof(h));
 }
 
-int ckpt_add(struct sbuf *out, const struct ckpt_log *l)
+void ckpt_set_clustered(struct sbuf *out)
 {
-    SL_ASSERT(out->len >= CKPT_HEADER || out->failed);
+    SL_ASSERT(out->len == CKPT_HEADER);
+    le16_store(out->data + H_VERSION, CKPT_VERSION_CLUSTERED);
+}
+
+static bool is_clustered(const void *image)
+{
+    return le16_load((const uint8_t *)image + H_VERSION) == CKPT_VERSION_CLUSTERED;
+}
+
+static int log_encode(struct sbuf *out, const struct ckpt_log *l, bool clustered)
+{
     SL_ASSERT(l->epochs_len % CKPT_EPOCH == 0);
     uint8_t b[CKPT_LOG];
     memcpy(b + L_TOPIC, l->topic_id.b, 16);
@@ -80,6 +92,19 @@ int ckpt_add(struct sbuf *out, const struct ckpt_log *l)
         rc = sbuf_append(out, l->producers, l->producers_len);
     if (!rc && l->epochs_len)
         rc = sbuf_append(out, l->epochs, l->epochs_len);
+    le64_store(b, (uint64_t)l->high_watermark);
+    return rc || !clustered ? rc : sbuf_append(out, b, CKPT_WATERMARK);
+}
+
+int ckpt_part_encode(struct sbuf *out, const struct ckpt_log *l)
+{
+    return log_encode(out, l, true);
+}
+
+int ckpt_add(struct sbuf *out, const struct ckpt_log *l)
+{
+    SL_ASSERT(out->len >= CKPT_HEADER || out->failed);
+    int rc = out->failed ? -ENOMEM : log_encode(out, l, is_clustered(out->data));
     if (!rc)
         le32_store(out->data + H_LOGS, le32_load(out->data + H_LOGS) + 1);
     return rc;
@@ -108,7 +133,7 @@ int ckpt_rebrand(uint8_t *p, size_t n, const struct sl_uuid *life, uint32_t shar
 }
 
 // Decodes the log's part at p, of which n bytes are left. Returns its length, or 0 when it does not fit.
-static size_t log_decode(struct ckpt_log *l, const uint8_t *p, size_t n)
+static size_t log_decode(struct ckpt_log *l, const uint8_t *p, size_t n, bool clustered)
 {
     if (n < CKPT_LOG)
         return 0;
@@ -126,18 +151,24 @@ static size_t log_decode(struct ckpt_log *l, const uint8_t *p, size_t n)
     l->timeindex_entries = le32_load(p + L_TIMEINDEX);
     l->producers_len = le32_load(p + L_PRODUCERS_LEN);
     l->epochs_len = le32_load(p + L_EPOCHS_LEN);
-    uint64_t more = (uint64_t)l->producers_len + l->epochs_len;
+    uint64_t more = (uint64_t)l->producers_len + l->epochs_len + (clustered ? CKPT_WATERMARK : 0);
     if (more > n - CKPT_LOG || l->epochs_len % CKPT_EPOCH != 0)
         return 0;
     l->producers = l->producers_len ? p + CKPT_LOG : NULL;
     l->epochs = l->epochs_len ? p + CKPT_LOG + l->producers_len : NULL;
+    l->high_watermark = clustered ? (int64_t)le64_load(p + CKPT_LOG + more - CKPT_WATERMARK) : l->end_offset;
     return CKPT_LOG + (size_t)more;
+}
+
+int ckpt_part_decode(struct ckpt_log *l, const uint8_t *p, size_t n)
+{
+    return n && log_decode(l, p, n, true) == n ? 0 : -EBADMSG;
 }
 
 static int head_decode(struct ckpt_head *head, const uint8_t *p, size_t n)
 {
-    if (n < CKPT_HEADER || le64_load(p + H_MAGIC) != CKPT_MAGIC || le16_load(p + H_VERSION) != CKPT_VERSION ||
-        le16_load(p + H_ZERO16) != 0)
+    if (n < CKPT_HEADER || le64_load(p + H_MAGIC) != CKPT_MAGIC ||
+        (le16_load(p + H_VERSION) != CKPT_VERSION && !is_clustered(p)) || le16_load(p + H_ZERO16) != 0)
         return -EBADMSG;
     if (crc32c(0, p + H_LIFE, n - H_LIFE) != le32_load(p + H_CRC))
         return -EBADMSG;
@@ -154,7 +185,7 @@ int ckpt_walk(const uint8_t *p, size_t n, struct ckpt_head *head, ckpt_fn fn, vo
     size_t at = CKPT_HEADER;
     for (uint32_t i = 0; rc == 0 && i < head->logs; i++) {
         struct ckpt_log l;
-        size_t len = log_decode(&l, p + at, n - at);
+        size_t len = log_decode(&l, p + at, n - at, is_clustered(p));
         if (len == 0)
             return -EBADMSG;
         at += len;

@@ -8,6 +8,7 @@
 //   i64 end offset; i64 max timestamp; i64 offset of max timestamp; u32 index entries; u32 time index entries;
 //   u32 producers length, u32 epochs length; then producer snapshot bytes (Kafka's .snapshot body) and the epoch pairs
 //   (i32 epoch, i64 start).
+// Version 2, of a cluster's node, has an i64 high watermark behind the epochs of each log.
 #ifndef SLUICE_ENGINE_LOG_CHECKPOINT_H
 #define SLUICE_ENGINE_LOG_CHECKPOINT_H
 
@@ -23,7 +24,8 @@ struct ckpt_log {
     uint32_t end_position; // bytes of it
     int32_t leader_epoch;
     int64_t end_offset;
-    int64_t max_timestamp; // of the active segment
+    int64_t high_watermark; // version 1: the end offset
+    int64_t max_timestamp;  // of the active segment
     int64_t max_timestamp_offset;
     uint32_t index_entries; // of the active segment's .index and .timeindex files as last written
     uint32_t timeindex_entries;
@@ -42,8 +44,13 @@ struct ckpt_head {
 
 // Starts, extends and finishes an image in `out`. Owner's thread. 0 or -ENOMEM.
 int ckpt_begin(struct sbuf *out, const struct sl_uuid *life, uint32_t shard, uint64_t first_generation);
+void ckpt_set_clustered(struct sbuf *out); // before the first log: version 2
 int ckpt_add(struct sbuf *out, const struct ckpt_log *l);
 int ckpt_finish(struct sbuf *out);
+
+// One log's part by itself, in version 2. 0 or -ENOMEM; 0 or -EBADMSG, and `l` points into `p`.
+int ckpt_part_encode(struct sbuf *out, const struct ckpt_log *l);
+int ckpt_part_decode(struct ckpt_log *l, const uint8_t *p, size_t n);
 
 // Verifies an image and walks it; the logs point into `p`. 0, -EBADMSG, or fn's non-zero.
 typedef int (*ckpt_fn)(void *arg, const struct ckpt_head *h, const struct ckpt_log *l);

@@ -290,8 +290,8 @@ static uint32_t payload_crc(const struct iovec *payload, uint32_t n)
 uint64_t journal_add(struct journal *j, const struct jentry *entry, const struct iovec *payload, uint32_t n)
 {
     struct jentry e = *entry;
-    SL_ASSERT(e.type >= JE_BATCH && e.type <= JE_EPOCH);
-    bool is_reserved = e.type != JE_BATCH && e.type != JE_PREFIX;
+    SL_ASSERT(e.type >= JE_BATCH && e.type <= (j->cfg.clustered ? JE_WATERMARK : JE_EPOCH));
+    bool is_reserved = e.type == JE_FENCE || e.type == JE_CONFIRMED || e.type == JE_EPOCH;
     uint64_t need = entry_need(jentry_payload_len(&e));
     if (e.type != JE_BATCH) {
         SL_ASSERT(e.bytes == 0 || (e.flags & JE_INLINE));

@@ -69,6 +69,7 @@ enum {
     JOURNAL_HEADER = 128,
     JOURNAL_ENTRY = 128,
     JOURNAL_VERSION = 1,
+    JOURNAL_VERSION_CLUSTERED = 2, // in the file `current` (store.h); groups are the same
     JOURNAL_SLOTS_MAX =
         4, // groups in flight at most: a group's sequence is at most this much beyond its durable-through
     JOURNAL_FILES_MAX = 64,
@@ -82,6 +83,10 @@ enum jentry_type {
     JE_FENCE = 3,     // the log changes: new incarnation, floor, end (rule S3)
     JE_CONFIRMED = 4, // direct bytes up to an offset are synced
     JE_EPOCH = 5,     // a leader epoch starts at base offset (leader epoch field), before its first append
+    // Data format 2:
+    JE_CUT =
+        6, // the log is what the payload says, its part of a checkpoint; nothing earlier counts (rule S14)
+    JE_WATERMARK = 7, // the high watermark has reached the last offset field
 };
 enum { JE_INLINE = 1u << 0, JE_EDGES = 1u << 1 };
 
@@ -121,6 +126,7 @@ struct journal_config {
         max_group; // bytes after which an open group takes no more entries (a single larger batch still fits)
     uint32_t late_us;     // a second small group starts beside one in flight that is older than this
     uint32_t large_group; // bytes from which a second group may start at once
+    bool clustered;       // of a cluster's node: data format 2
 };
 
 // Called on the reactor when every group up to `sequence` is durable; in sequence order.
@@ -168,7 +174,7 @@ void journal_allow(struct journal *j, uint32_t bytes);
 // Adds an entry to the open group; `payload` is copied (JE_INLINE, JE_EDGES) from up to `n` pieces before it returns. For
 // JE_BATCH the pieces together are e->bytes long, or what jentry_edges says, and e->crc is the batch's; for the other types
 // the crc is computed here.
-// Returns the sequence of the group that will carry it. Requires journal_room for JE_BATCH and JE_PREFIX. Fences,
+// Returns the sequence of the group that will carry it. Requires journal_room, except that fences,
 // confirmations and epochs have reserved room and are always accepted: when even that is used up they wait in memory for
 // the next free file. After a failure nothing is kept; the sequence returned never becomes durable.
 uint64_t journal_add(struct journal *j, const struct jentry *e, const struct iovec *payload, uint32_t n);

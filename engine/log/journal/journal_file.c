@@ -171,7 +171,7 @@ void journal_allow(struct journal *j, uint32_t bytes)
     uint64_t want = SL_ALIGN_UP((uint64_t)bytes + ALLOW_MORE, (uint64_t)JOURNAL_BLOCK);
     struct list_node *n = list_first(&j->free_files);
     SL_ASSERT(bytes <= journal_most_bytes());
-    if (want <= j->cfg.file_bytes)
+    if (want <= j->cfg.file_bytes || bytes <= journal_max_bytes(&j->cfg))
         return;
     j->cfg.file_bytes = want;
     if (n)

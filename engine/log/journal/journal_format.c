@@ -206,7 +206,7 @@ static bool entry_ok(const struct jentry *e, const uint8_t *payload)
 {
     bool is_inline = (e->flags & JE_INLINE) != 0;
     uint32_t head, tail;
-    if (e->type < JE_BATCH || e->type > JE_EPOCH || (e->flags & ~(unsigned)(JE_INLINE | JE_EDGES)))
+    if (e->type < JE_BATCH || e->type > JE_WATERMARK || (e->flags & ~(unsigned)(JE_INLINE | JE_EDGES)))
         return false;
     if (e->flags & JE_EDGES)
         return e->type == JE_BATCH && !is_inline && e->bytes >= BATCH_HEADER_SIZE &&

@@ -19,6 +19,7 @@ struct replay_log {
     struct store_log log;
     struct store_entry *entries;
     uint32_t cap;
+    bool gone; // a fence has deleted it
     UT_hash_handle hh;
 };
 struct kept {
@@ -126,12 +127,26 @@ int replay_add_checkpoint(struct replay *r, uint8_t *image, size_t n, const stru
     return ckpt_walk(image, n, &head, add_checkpoint_log, r);
 }
 
+// A cut takes the place of all that is known so far; the checkpoint may be newer, but then the entries up to it follow. And a
+// batch behind a deletion is one of a replica that came back to this broker.
+static int log_begin_again(struct replay_log *l, const struct jentry *e, const uint8_t *payload)
+{
+    l->gone = false;
+    l->log.entries_n = 0;
+    l->log.ckpt = (struct ckpt_log){0};
+    l->log.has_checkpoint = e->type == JE_CUT;
+    return e->type == JE_CUT && ckpt_part_decode(&l->log.ckpt, payload, e->bytes) ? -EUCLEAN : 0;
+}
+
 int replay_add_entry(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload)
 {
     struct replay_log *l;
     int rc = log_get(arg, &e->topic_id, e->partition, g->shard, &l);
+    if (!rc && (e->type == JE_CUT || (l->gone && e->type == JE_BATCH)))
+        rc = log_begin_again(l, e, payload);
     if (rc)
         return rc;
+    l->gone |= e->type == JE_FENCE && e->base_offset == INT64_MAX;
     uint32_t n = l->log.entries_n;
     if (n == l->cap) {
         uint32_t cap = n ? n * 2 : 4;
@@ -171,6 +186,8 @@ static bool entry_survives(struct limits *m, struct store_entry *se)
         return false; // the log was deleted later
     switch ((enum jentry_type)e->type) {
     case JE_FENCE:
+    case JE_CUT:
+    case JE_WATERMARK:
         return true;
     case JE_BATCH:
         se->state_only = e->segment_base < m->settled;

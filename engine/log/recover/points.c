@@ -80,6 +80,8 @@ void start_points_load(struct start_points *p, const char *dir, enum store_kind 
         load_or_warn(&p->recovery, dir, "recovery-point-offset-checkpoint", "every segment is checked");
     load_or_warn(&p->cleaned, dir, "cleaner-offset-checkpoint", "logs are compacted from their start");
     load_or_warn(&p->starts, dir, "log-start-offset-checkpoint", "records that were deleted may show again");
+    load_or_warn(&p->replicated, dir, "replication-offset-checkpoint", "replicas have to report again");
+    p->loaded = true;
 }
 
 int64_t start_points_recovery(const struct start_points *p, const char *topic, int32_t partition)
@@ -92,6 +94,8 @@ int start_points_apply(const struct start_points *p, struct log *l)
     int rc = log_start_at(l, points_find(&p->starts, log_topic(l), log_partition(l)));
     if (!rc)
         log_set_first_dirty(l, points_find(&p->cleaned, log_topic(l), log_partition(l)));
+    if (!rc && p->loaded)
+        log_restore_high_watermark(l, points_find(&p->replicated, log_topic(l), log_partition(l)));
     return rc;
 }
 
@@ -100,4 +104,5 @@ void start_points_free(struct start_points *p)
     points_free(&p->recovery);
     points_free(&p->starts);
     points_free(&p->cleaned);
+    points_free(&p->replicated);
 }

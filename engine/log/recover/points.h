@@ -20,11 +20,13 @@ int points_load(struct points *p, const char *dir, const char *name);
 int64_t points_find(const struct points *p, const char *topic, int32_t partition);
 void points_free(struct points *p);
 
-// The three that a start needs. Zeroed is a valid empty set.
+// Those that a start needs. Zeroed is a valid empty set.
 struct start_points {
-    struct points recovery; // where an unclean stop of upstream makes checking begin
-    struct points starts;   // log start offsets
-    struct points cleaned;  // first offsets that compaction has not seen
+    struct points recovery;   // where an unclean stop of upstream makes checking begin
+    struct points starts;     // log start offsets
+    struct points cleaned;    // first offsets that compaction has not seen
+    struct points replicated; // high watermarks
+    bool loaded;
 };
 
 // Fiber. Reads those of `dir` that count for a directory found as `kind`: none where our journals are there, which know
@@ -32,7 +34,7 @@ struct start_points {
 void start_points_load(struct start_points *p, const char *dir, enum store_kind kind);
 // The recovery point of a partition, 0 where there is none: log_recover()'s parameter.
 int64_t start_points_recovery(const struct start_points *p, const char *topic, int32_t partition);
-// Fiber. Gives a log that was just recovered its start and its first dirty offset. 0, or -errno.
+// Fiber. Gives a log that was just recovered its start, first dirty offset and high watermark. 0, or -errno.
 int start_points_apply(const struct start_points *p, struct log *l);
 void start_points_free(struct start_points *p);
 

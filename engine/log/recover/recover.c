@@ -134,17 +134,21 @@ struct segment *recover_add_segment(struct log *l, int64_t base, uint32_t size, 
     return s;
 }
 
+int recover_unlink(struct log *l, int64_t base, const char *suffix)
+{
+    char path[1500];
+    snprintf(path, sizeof(path), "%s/%020lld.%s", l->dir, (long long)base, suffix);
+    int rc = fio_unlink(path, false);
+    return rc == -ENOENT ? 0 : rc;
+}
+
 int recover_unlink_segment(struct log *l, int64_t base)
 {
     static const char *const suffix[] = {"log", "index", "timeindex", "txnindex"};
-    char path[1500];
-    for (size_t i = 0; i < SL_ARRAY_LEN(suffix); i++) {
-        snprintf(path, sizeof(path), "%s/%020lld.%s", l->dir, (long long)base, suffix[i]);
-        int rc = fio_unlink(path, false);
-        if (rc && rc != -ENOENT)
-            return rc;
-    }
-    return 0;
+    int rc = 0;
+    for (size_t i = 0; i < SL_ARRAY_LEN(suffix) && !rc; i++)
+        rc = recover_unlink(l, base, suffix[i]);
+    return rc;
 }
 
 void recover_set_end(struct log *l, int64_t end)
@@ -296,6 +300,15 @@ static int check_identity(struct log *l, const struct recover_dir *d)
     return sl_uuid_eq(&id, &l->topic_id) ? 0 : -ESTALE;
 }
 
+static int64_t kept_high_watermark(const struct store_log *sl)
+{
+    int64_t kept = sl && sl->has_checkpoint ? sl->ckpt.high_watermark : 0;
+    for (uint32_t i = 0; sl && i < sl->entries_n; i++)
+        if (sl->entries[i].e.type == JE_WATERMARK)
+            kept = SL_MAX(kept, sl->entries[i].e.last_offset);
+    return kept;
+}
+
 static int recover_into(struct log *l, const struct log_left *left, char *err, size_t cap)
 {
     const struct store_log *sl = left->sl;
@@ -351,7 +364,14 @@ int log_recover(struct log_env *env, const char *dir, const char *topic, const s
         return -ENOMEM;
     SL_ASSERT(!left->linked || !left->bulk);
     l->linked = left->linked;
-    rc = recover_into(l, left, err, cap);
+    l->clustered = left->clustered;
+    struct store_log nothing = {.has_checkpoint = true, .ckpt = {.segment_base = -1, .leader_epoch = -1}};
+    struct log_left known = *left;
+    if (left->sl && left->sl->deleted) // a replica that left this broker, and may have come back
+        known.sl = &nothing;
+    rc = recover_into(l, &known, err, cap);
+    if (!rc && left->kind == STORE_OURS)
+        log_restore_high_watermark(l, kept_high_watermark(known.sl));
     for (uint32_t i = 0; i < l->segments_n; i++) {
         segment_close(l->segments[i]); // opened again by the first append or read
         l->segments[i]->allocated = SL_MAX(l->segments[i]->allocated, l->segments[i]->size);

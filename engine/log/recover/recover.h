@@ -26,7 +26,8 @@ bool recover_has_indexes(const struct recover_dir *d, int64_t base);
 
 // Adds a segment as sealed and clean, `size` bytes long.
 struct segment *recover_add_segment(struct log *l, int64_t base, uint32_t size, int *err);
-// Removes a segment's files.
+// Removes one file, if it is there; all files of a segment.
+int recover_unlink(struct log *l, int64_t base, const char *suffix);
 int recover_unlink_segment(struct log *l, int64_t base);
 // Forgets the segments that lie below the log start. Their files are stale then.
 void recover_drop_below_start(struct log *l);

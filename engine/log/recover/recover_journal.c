@@ -153,7 +153,8 @@ static int apply_state(struct replay *r, const struct store_entry *se, struct ba
                     : producer_state_apply_batch(&l->producers, se->payload, e->bytes, &done);
     if (!rc)
         log_aborted_add(l, &done);
-    if (!rc && b->leader_epoch > epoch_cache_latest(&l->epochs))
+    // A lower one follows an epoch in which this replica led without a batch.
+    if (!rc && b->leader_epoch >= 0 && b->leader_epoch != epoch_cache_latest(&l->epochs))
         rc = SL_MIN(epoch_cache_assign(&l->epochs, b->leader_epoch, b->base_offset), 0);
     if (rc)
         return rc;
@@ -306,17 +307,26 @@ static int restore_indexes(struct replay *r)
     return rc || !restored || !r->sync ? rc : fio_sync_dir(l->dir);
 }
 
-// Files of segments that no durable entry names: a roll whose first append was never acknowledged, or what lies below the
-// start.
-static int remove_stale(struct replay *r)
+static int remove_orphans(struct replay *r, const struct offsets *bases, const char *suffix)
 {
     int rc = 0;
-    int64_t first = r->l->segments_n ? r->l->segments[0]->base_offset : r->end;
-    for (uint32_t i = 0; i < r->dir->logs.n && !rc; i++)
-        if (!find_segment(r->l, r->dir->logs.v[i])) {
+    for (uint32_t i = 0; i < bases->n && !rc; i++)
+        if (!find_segment(r->l, bases->v[i])) {
             r->changed = true;
-            rc = recover_unlink_segment(r->l, r->dir->logs.v[i]);
+            rc = recover_unlink(r->l, bases->v[i], suffix);
         }
+    return rc;
+}
+
+// Files of segments that no durable entry names: a roll whose first append was never acknowledged, what lies below the
+// start, or what was cut off.
+static int remove_stale(struct replay *r)
+{
+    int64_t first = r->l->segments_n ? r->l->segments[0]->base_offset : r->end;
+    int rc = remove_orphans(r, &r->dir->logs, "log");
+    rc = rc ? rc : remove_orphans(r, &r->dir->indexes, "index");
+    rc = rc ? rc : remove_orphans(r, &r->dir->timeindexes, "timeindex");
+    rc = rc ? rc : remove_orphans(r, &r->dir->txnindexes, "txnindex");
     for (uint32_t i = 0; i < r->dir->snapshots.n && !rc; i++) {
         char path[1500];
         if (r->dir->snapshots.v[i] <= r->end && r->dir->snapshots.v[i] >= first)
@@ -340,9 +350,11 @@ static void begin_at(struct replay *r)
     // Nothing of the last segment counts, and it need not be whole: entries of settled segments lay no bytes.
     struct segment *s = log_active(l);
     if (s && s->base_offset < r->settled && r->end == l->log_start) {
-        segment_close(s);
-        segment_free(s);
-        l->segments_n = 0;
+        while (l->segments_n) {
+            s = l->segments[--l->segments_n];
+            segment_close(s);
+            segment_free(s);
+        }
     }
 }
 

@@ -85,6 +85,11 @@ static inline void segment_set_on_disk(struct segment *s, uint32_t size)
     s->size = s->flushed = s->synced = s->mem_start = size;
 }
 
+// Whether `bytes` more lie in whole blocks of its file, which may end inside one when the log was cut.
+static inline bool segment_has_space(const struct segment *s, uint32_t bytes)
+{
+    return (uint64_t)s->size + bytes <= SL_ALIGN_DOWN(s->allocated, (uint32_t)IO_BLOCK);
+}
 // Memory only. NULL on lack of memory.
 struct segment *segment_new(struct log_home *log, int64_t base_offset);
 void segment_free(struct segment *s); // drops its extents; the file must be closed

@@ -20,7 +20,7 @@ struct bounds {
 static int see(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload)
 {
     const struct bounds *b = arg;
-    SL_ASSERT(e->type >= JE_BATCH && e->type <= JE_EPOCH && g->length % JOURNAL_BLOCK == 0);
+    SL_ASSERT(e->type >= JE_BATCH && e->type <= JE_WATERMARK && g->length % JOURNAL_BLOCK == 0);
     if (!payload) {
         SL_ASSERT(!(e->flags & (JE_INLINE | JE_EDGES)));
         return 0;

@@ -303,6 +303,7 @@ static inline int t_recover_topics(struct broker *b)
             const struct log_left left = {.kind = b->kind,
                                           .sl = store_find_log(b->store, &t->id, (int32_t)k),
                                           .recovery_point = b->recovery_point,
+                                          .clustered = b->cfg.clustered,
                                           .bulk = bulk.on};
             rc = log_recover(shard_env(b->s), b->dir, t->name, &t->id, (int32_t)k, &left, &t->config, &l,
                              b->err, sizeof(b->err));
@@ -358,7 +359,7 @@ static inline void t_boot_fiber(struct broker *b)
     while (!b->ready)
         fiber_yield();
     for (int i = 0; i < T_TOPICS && !b->rc; i++) // a higher epoch, as a controller gives at each start
-        for (uint32_t k = 0; k < b->topics[i].parts_n; k++)
+        for (uint32_t k = 0; k < b->topics[i].parts_n && !b->cfg.clustered; k++)
             log_set_leader_epoch(shard_find(b->s, &b->topics[i].id, (int32_t)k)->log, b->topics[i].epoch + 1);
     for (int i = 0; i < T_TOPICS; i++)
         b->topics[i].epoch++;

@@ -1,0 +1,273 @@
+// The steps of a cut; see cut.h.
+#include "engine/log/cut/cut_private.h"
+#include "engine/log/stream.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { POLL_NS = 200 * 1000, ROOM_TRIES = 1000, FILES_RETRY_NS = 100 * 1000 * 1000, FILES_TRIES = 50 };
+
+// ---- alone with the log -----------------------------------------------------------------------------------------------------
+// Work that waits for its turn is forgotten: a seal would write a snapshot of what is cut off.
+static int take_log(struct log *l)
+{
+    for (;; fiber_sleep(POLL_NS)) {
+        if (l->env->failed || l->gate.closed || l->env->stopping)
+            return l->env->failed ? l->env->failed : -ECANCELED;
+        ahead_forget(l);
+        if ((!l->gate.inside && l->durable.offset == l->appended.offset) || SL_CANARY(CUT_IN_FLIGHT))
+            break;
+    }
+    gate_join(&l->gate);
+    fiber_lock(&l->life_lock);
+    fiber_lock(&l->space_lock);
+    fiber_lock(&l->io_lock);
+    return 0;
+}
+
+static void leave_log(struct log *l)
+{
+    fiber_unlock(&l->io_lock);
+    fiber_unlock(&l->space_lock);
+    fiber_unlock(&l->life_lock);
+    gate_leave(&l->gate);
+}
+
+// Before the entry: a start could not tell what the index files say of batches that were cut off from what is true.
+static int drop_index_files(struct cut *c)
+{
+    struct segment *s = c->l->segments[c->keep - 1];
+    s->index_written = s->timeindex_written = 0;
+    int rc = recover_unlink(c->l, s->base_offset, "index");
+    if (!rc)
+        rc = recover_unlink(c->l, s->base_offset, "timeindex");
+    return rc ? rc : fio_sync_dir(c->l->dir);
+}
+
+// ---- the entry --------------------------------------------------------------------------------------------------------------
+static int64_t high_watermark(const struct cut *c)
+{
+    return SL_MAX(SL_MIN(c->l->visible.offset, c->end), c->start);
+}
+
+static void cut_epochs(const struct cut *c, struct epoch_cache *epochs)
+{
+    if (!SL_CANARY(CUT_KEEPS_EPOCHS))
+        (void)epoch_cache_truncate_end(epochs, c->last ? c->end : 0);
+}
+
+static int encode(const struct cut *c, struct sbuf *out)
+{
+    struct epoch_cache epochs = c->l->epochs; // only its count changes
+    cut_epochs(c, &epochs);
+    struct log_state state = {.start = c->start,
+                              .end = c->end,
+                              .high_watermark = high_watermark(c),
+                              .active = c->last,
+                              .producers = &c->producers,
+                              .epochs = &epochs};
+    return log_encode_state(c->l, &state, ckpt_part_encode, out);
+}
+
+// Not for long: the checkpoint that would make room may be waiting for this log.
+static int wait_for_room(struct log *l, size_t bytes)
+{
+    if (bytes > journal_most_bytes())
+        return -ENOMEM;
+    journal_allow(l->env->journal, (uint32_t)bytes);
+    for (uint32_t tries = 0; !journal_room(l->env->journal, (uint32_t)bytes); tries++) {
+        if (l->env->failed || tries == ROOM_TRIES)
+            return l->env->failed ? l->env->failed : -EAGAIN;
+        fiber_sleep(POLL_NS);
+    }
+    return 0;
+}
+
+static int journal_cut(const struct cut *c)
+{
+    struct log *l = c->l;
+    struct sbuf part;
+    sbuf_init(&part);
+    int rc = encode(c, &part);
+    if (!rc)
+        rc = wait_for_room(l, part.len);
+    if (!rc) {
+        struct jentry e = log_entry(l, JE_CUT);
+        e.flags = JE_INLINE;
+        e.bytes = (uint32_t)part.len;
+        e.base_offset = c->start;
+        e.last_offset = c->end;
+        list_remove(&l->confirm_node); // or another log's append would confirm what is cut off
+        l->last_sequence = journal_add(l->env->journal, &e, &(struct iovec){part.data, part.len}, 1);
+    }
+    sbuf_free(&part);
+    while (!rc && journal_durable_sequence(l->env->journal) < l->last_sequence) {
+        fiber_sleep(POLL_NS);
+        rc = l->env->failed;
+    }
+    return rc;
+}
+
+// ---- memory -----------------------------------------------------------------------------------------------------------------
+static void take_over(struct segment *s, struct segment *old, int64_t end)
+{
+    struct offset_index no_index = s->index;
+    struct time_index no_times = s->timeindex;
+    s->index = old->index;
+    s->timeindex = old->timeindex;
+    old->index = no_index;
+    old->timeindex = no_times;
+    offset_index_truncate(&s->index, end);
+    time_index_truncate(&s->timeindex, end);
+    s->allocated = old->allocated;
+    s->jitter_ms = old->jitter_ms;
+    s->first_timestamp = s->size ? old->first_timestamp : -1;
+    if (SL_CANARY(CUT_KEEPS_SYNCED))
+        s->synced = old->synced;
+}
+
+// No suspension. The segments that leave stay in the log's array, behind its end; returns the one that is replaced, or NULL.
+static struct segment *switch_memory(struct cut *c)
+{
+    struct log *l = c->l;
+    struct segment *s = c->last, *old = s ? l->segments[c->keep - 1] : NULL;
+    if (s) {
+        take_over(s, old, c->end);
+        l->segments[c->keep - 1] = s;
+    }
+    l->segments_n = c->keep;
+    l->finished_n = s ? c->keep - 1 : 0;
+    l->visible = (struct log_mark){.offset = high_watermark(c)};
+    l->noted = l->visible.offset;
+    l->appended = l->durable = (struct log_mark){.offset = c->end, .seg = s, .pos = s ? s->size : 0};
+    l->hint = (struct log_mark){0};
+    l->log_start = l->floor = c->start;
+    l->first_dirty = s ? SL_MIN(l->first_dirty, s->base_offset) : 0;
+    l->confirmed = l->direct_end = 0;
+    l->ahead.asked_for = -1;
+    if (!SL_CANARY(CUT_NO_PREFIX))
+        l->touched = 0; // the next append logs the head of its block (S5)
+    stream_drop_all(l);
+    cut_epochs(c, &l->epochs);
+    (void)epoch_cache_truncate_start(&l->epochs, c->start);
+    log_aborted_cut_end(l, s ? c->end : 0);
+    log_aborted_cut_start(l, c->start);
+    producer_state_destroy(&l->producers);
+    l->producers = c->producers;
+    l->producers.end_offset = c->end;
+    producer_state_init(&c->producers, 0);
+    c->last = NULL;
+    return old;
+}
+
+// ---- files ------------------------------------------------------------------------------------------------------------------
+// At a block's end: inside one the file system would write that block again, of which the journal has no copy (S5).
+static int shorten(struct segment *s)
+{
+    uint32_t length = SL_ALIGN_UP(s->size, (uint32_t)IO_BLOCK);
+    int rc = segment_open(s, false);
+    if (rc || s->allocated <= length)
+        return rc;
+    rc = fio_ftruncate(s->file, length);
+    if (rc)
+        return rc;
+    s->allocated = length;
+    return fio_fsync(s->file, false);
+}
+
+// May be done again after a failure. *left: segments in the log's array, those that left it and still have files among them.
+static int switch_files(struct cut *c, uint32_t *left)
+{
+    struct log *l = c->l;
+    struct segment *s = log_active(l);
+    int rc = 0;
+    while (*left > c->keep && !(rc = segment_put_away(l->segments[*left - 1], true)))
+        segment_retire(l->segments[--*left]);
+    for (uint32_t i = 0; i < c->dir.snapshots.n && !rc; i++)
+        if (!s || c->dir.snapshots.v[i] > c->end)
+            rc = recover_unlink(l, c->dir.snapshots.v[i], "snapshot");
+    if (!rc && s)
+        rc = shorten(s);
+    if (!rc && s && c->dir.txnindexes.n && !SL_CANARY(CUT_KEEPS_TXNINDEX))
+        rc = log_aborted_rewrite_active(l);
+    if (!rc && s)
+        rc = segment_write_indexes(s, c->end);
+    return rc ? rc : fio_sync_dir(l->dir);
+}
+
+// There is no way back, and no append before it is done: a shortage is waited for.
+static int switch_files_surely(struct cut *c, uint32_t left)
+{
+    struct log *l = c->l;
+    int rc = switch_files(c, &left);
+    for (uint32_t tries = 0; rc && io_is_shortage(rc) && !l->env->failed; tries++) {
+        if (l->env->stopping && tries >= FILES_TRIES)
+            break;
+        SL_LOG_EVERY(10000, SL_ERROR, "log", "%s-%d: its files cannot be cut yet: %s", l->topic, l->partition,
+                     strerror(-rc));
+        fiber_sleep(FILES_RETRY_NS);
+        rc = switch_files(c, &left);
+    }
+    if (rc)
+        log_broken(l, -EIO);
+    while (left > c->keep)
+        segment_retire(l->segments[--left]);
+    return rc;
+}
+
+// ---- all of it --------------------------------------------------------------------------------------------------------------
+static int cut_taken(struct cut *c, int64_t offset, bool anew)
+{
+    struct log *l = c->l;
+    int rc = log_write_locked(l, !SL_CANARY(CUT_NOT_SYNCED), true);
+    if (!rc)
+        rc = ahead_drop(l);
+    if (!rc)
+        rc = recover_list(l, &c->dir);
+    if (!rc && !anew)
+        rc = cut_plan(c, offset);
+    if (!rc && c->keep)
+        rc = drop_index_files(c);
+    if (!rc && !SL_CANARY(CUT_UNFENCED))
+        rc = journal_cut(c);
+    if (rc)
+        return rc;
+    SL_ASSERT(!l->dirty_bytes && !l->marks_n);
+    uint32_t had = l->segments_n;
+    struct segment *old = switch_memory(c);
+    if (old)
+        segment_retire(old);
+    return switch_files_surely(c, had);
+}
+
+static int cut(struct log *l, int64_t offset, bool anew)
+{
+    struct cut c = {.l = l, .start = offset, .end = offset};
+    SL_ASSERT(offset >= 0 && !l->cutting);
+    l->cutting = true;
+    int rc = take_log(l);
+    if (!rc) {
+        rc = cut_taken(&c, offset, anew);
+        leave_log(l);
+    }
+    l->cutting = false;
+    if (rc == -EIO)
+        log_broken(l, rc);
+    if (c.last)
+        segment_free(c.last);
+    producer_state_destroy(&c.producers);
+    recover_dir_free(&c.dir);
+    return rc;
+}
+
+int log_cut(struct log *l, int64_t offset)
+{
+    return offset >= l->appended.offset ? 0 : cut(l, offset, false);
+}
+
+int log_begin_anew(struct log *l, int64_t offset)
+{
+    return cut(l, offset, true);
+}

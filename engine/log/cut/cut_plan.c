@@ -1,0 +1,170 @@
+// What a log will be when its end is cut off: where it ends, and what it knows of its producers there.
+#include "engine/log/cut/cut_private.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { SNAPSHOT_MAX = 1 << 30 };
+
+// Non-zero ends the walk: negative with that error.
+typedef int (*batch_fn)(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b);
+
+static int walk_segment(struct cut *c, struct segment *s, int64_t from, batch_fn fn)
+{
+    struct segment_scan scan = {.seg = s};
+    struct batch_info b = {0};
+    uint32_t pos = 0;
+    segment_hold(s);
+    int rc = from > s->base_offset ? log_find_batch(s, from, &pos, &b) : 0;
+    for (; !rc && pos < s->size; pos += b.size) {
+        rc = c->l->env->stopping ? -ECANCELED : segment_scan_header(&scan, pos, &b);
+        if (!rc)
+            rc = fn(c, s, pos, &b);
+        if (reactor_turn_spent(c->l->env->r))
+            fiber_yield();
+    }
+    free(scan.buf);
+    segment_release(s);
+    return rc == -ENOENT ? 0 : rc;
+}
+
+// Over the batches from the one with offset `from` on.
+static int walk(struct cut *c, int64_t from, batch_fn fn)
+{
+    uint32_t i = 0;
+    int rc = 0;
+    (void)log_segment_for(c->l, from, &i);
+    for (; i < c->l->segments_n && !rc; i++)
+        rc = walk_segment(c, c->l->segments[i], from, fn);
+    return rc;
+}
+
+// ---- the end ------------------------------------------------------------------------------------------------------------------
+// While this goes on c->end is the offset that was asked for, and the producers' end what has stayed so far.
+static int keep_batch(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b)
+{
+    int64_t last = batch_info_last_offset(b);
+    if (last >= c->end)
+        return 1;
+    segment_set_on_disk(c->last, pos + b->size);
+    c->producers.end_offset = last + 1;
+    if (b->max_timestamp > c->last->max_timestamp) {
+        c->last->max_timestamp = b->max_timestamp;
+        c->last->max_timestamp_offset = last;
+    }
+    return 0;
+}
+
+static int keep_from(struct cut *c, struct segment *s, int64_t from)
+{
+    int rc = walk_segment(c, s, from, keep_batch);
+    return SL_MIN(rc, 0);
+}
+
+// The time index knows the newest time up to each entry of the offset index: only what lies behind the last one is read.
+static int find_end(struct cut *c, struct segment *s)
+{
+    c->last = segment_new(&c->l->home, s->base_offset);
+    if (!c->last)
+        return -ENOMEM;
+    c->producers.end_offset = s->base_offset;
+    segment_hold(s);
+    int rc = segment_load_index(s);
+    segment_release(s);
+    if (!rc && c->end > s->base_offset)
+        rc = keep_from(c, s, offset_index_lookup(&s->index, c->end - 1).offset);
+    if (!rc && !c->last->size) // or the index was wrong
+        rc = keep_from(c, s, s->base_offset);
+    c->end = c->producers.end_offset;
+    for (uint32_t i = 0; i < s->timeindex.count; i++) {
+        struct timestamp_offset t = time_index_at(&s->timeindex, i);
+        if (t.offset < c->end && t.timestamp >= c->last->max_timestamp) {
+            c->last->max_timestamp = t.timestamp;
+            c->last->max_timestamp_offset = t.offset;
+        }
+    }
+    return rc;
+}
+
+// ---- producers ----------------------------------------------------------------------------------------------------------------
+static int is_marker(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b)
+{
+    return batch_info_is_control(b);
+}
+
+static int apply_batch(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b)
+{
+    struct producer_completed done;
+    if (batch_info_last_offset(b) >= c->end)
+        return 1;
+    if (!batch_info_is_control(b))
+        return producer_state_apply(&c->producers, b);
+    uint8_t *raw = malloc(b->size);
+    int rc = raw ? segment_read_bytes(s, pos, raw, b->size) : -ENOMEM;
+    if (!rc)
+        rc = producer_state_apply_batch(&c->producers, raw, b->size, &done);
+    producer_state_on_high_watermark(&c->producers, c->l->visible.offset);
+    free(raw);
+    return rc;
+}
+
+// The newest one that is sound and behind which all batches are still there. *at: its offset.
+static int load_snapshot(struct cut *c, int64_t *at)
+{
+    int64_t first = c->l->segments[0]->base_offset;
+    for (uint32_t i = c->dir.snapshots.n; i-- > 0;) {
+        char path[1500];
+        uint8_t *p = NULL;
+        size_t n = 0;
+        *at = c->dir.snapshots.v[i];
+        if (*at > c->end || *at < first)
+            continue;
+        snprintf(path, sizeof(path), "%s/%020lld.snapshot", c->l->dir, (long long)*at);
+        int rc = fio_read_file(path, SNAPSHOT_MAX, &p, &n);
+        if (!rc)
+            rc = producer_state_snapshot_load(&c->producers, p, n, *at, 0, INT64_MAX);
+        free(p);
+        if (rc != -EBADMSG)
+            return rc;
+    }
+    *at = first;
+    producer_state_clear(&c->producers, first);
+    return 0;
+}
+
+// As a rule a cut takes a few batches that their producers' entries still list. Else up to a segment has to be read.
+static int find_producers(struct cut *c)
+{
+    int64_t from;
+    if (SL_CANARY(CUT_KEEPS_PRODUCERS))
+        return producer_state_rewind(&c->producers, &c->l->producers, c->l->appended.offset);
+    int rc = walk(c, c->end, is_marker);
+    if (rc < 0 || (!rc && !producer_state_rewind(&c->producers, &c->l->producers, c->end)))
+        return rc;
+    rc = load_snapshot(c, &from);
+    if (!rc)
+        rc = walk(c, from, apply_batch);
+    return SL_MIN(rc, 0);
+}
+
+int cut_plan(struct cut *c, int64_t offset)
+{
+    struct log *l = c->l;
+    uint32_t at = 0;
+    c->start = SL_MAX(l->log_start, l->floor);
+    c->end = offset;
+    struct segment *s = offset > c->start ? log_segment_for(l, offset, &at) : NULL;
+    int rc = s ? find_end(c, s) : 0;
+    if (rc)
+        return rc;
+    if (s && c->end > c->start) {
+        c->keep = at + 1;
+        return find_producers(c);
+    }
+    if (c->last)
+        segment_free(c->last);
+    c->last = NULL;
+    c->start = c->end = SL_MIN(offset, c->start);
+    return 0;
+}

@@ -1,0 +1,314 @@
+// A fetcher: ask, append straight out of the receive buffer, wait for the disk, ask again. The next request is the report of what
+// is durable, so all partitions of an answer share one commit group. What a request and its answer say is round.c's.
+//
+// No partition holds up the others for long: one that is slow, or is being cut, sits out, and the requests meanwhile wait only
+// briefly at the leader.
+#include "engine/repl/repl_private.h"
+
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
+#include "proto/gen/keys.h"
+
+#include <stdlib.h>
+
+enum {
+    DISK_WAIT_MS = 50,  // then the others go on
+    BRIEF_WAIT_MS = 20, // of a request at the leader,
+    UNSETTLED_MS =
+        2000, // for so long after a partition came: more may, and the leader may not know of it yet
+    BACKOFF_FIRST_MS = 2, // most failures are images that have not arrived on one side
+    CONNECT_MS = 5000,
+    IDS_SINCE = 13,
+    REPLICA_STATE_SINCE = 15,
+};
+
+static int32_t setting(const struct fetcher *f, enum cfg_key key)
+{
+    return (int32_t)cfg_int(f->x->cfg, key);
+}
+
+uint64_t fetcher_backoff(const struct fetcher *f, uint32_t failures)
+{
+    uint64_t most = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_FETCH_BACKOFF_MS), 1);
+    uint64_t ms = (uint64_t)BACKOFF_FIRST_MS << SL_MIN(failures, 30u);
+    return SL_MIN(ms, most) * REPL_MS;
+}
+
+// ---- waiting ----------------------------------------------------------------------------------------------------------------
+static void wake(struct fetcher *f)
+{
+    if (!f->awake)
+        fiber_wake(f->fiber);
+    f->awake = true;
+}
+
+static void alarm_rings(struct timer *t)
+{
+    wake(SL_CONTAINER_OF(t, struct fetcher, alarm));
+}
+
+// Until then, or until something happens.
+static void nap(struct fetcher *f, uint64_t until)
+{
+    f->awake = false;
+    timer_set(f->x->r, &f->alarm, until);
+    fiber_park_until(&f->awake);
+    timer_cancel(f->x->r, &f->alarm);
+}
+
+// ---- one round --------------------------------------------------------------------------------------------------------------
+static void answered(struct link_call *c, int rc, const uint8_t *body, uint32_t n)
+{
+    struct fetcher *f = SL_CONTAINER_OF(c, struct fetcher, call);
+    f->result = rc;
+    f->body = body;
+    f->body_n = n;
+    if (!rc)
+        link_hold(&f->peer.link);
+    wake(f);
+}
+
+// A request cannot be called back. Where one would keep a new partition's producers waiting, its connection is given up.
+static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t version)
+{
+    struct link *l = &f->peer.link;
+    uint64_t sent = reactor_now(f->x->r), added = f->added_at, got = l->bytes_in;
+    uint64_t expected = sent + (uint64_t)m->max_wait_ms * REPL_MS;
+    uint64_t deadline = expected + (uint64_t)SL_MAX(setting(f, CFG_REPLICA_SOCKET_TIMEOUT_MS), 1) * REPL_MS;
+    f->result = 1;
+    f->call = (struct link_call){.done = answered};
+    link_encode(l, &f->call, &f->request, KEY_FETCH, version, m);
+    link_send(l, &f->call);
+    reactor_count(f->x->r, METRIC_REPLICA_FETCHES, 1);
+    while (f->result == 1) {
+        uint64_t now = reactor_now(f->x->r);
+        bool in_the_way =
+            f->added_at != added && l->bytes_in == got && expected > now + BRIEF_WAIT_MS * REPL_MS;
+        uint64_t until = in_the_way ? f->added_at + BACKOFF_FIRST_MS * REPL_MS : deadline;
+        if (now >= until && !l->broken)
+            link_fail(l, in_the_way ? -ECANCELED : -ETIMEDOUT);
+        else
+            nap(f, l->broken ? now + BRIEF_WAIT_MS * REPL_MS : until);
+    }
+    return f->result;
+}
+
+static void settle(struct followed *t)
+{
+    t->f->awaited -= t->awaited;
+    t->awaited = false;
+}
+
+static void wait_for_disk(struct fetcher *f)
+{
+    uint64_t until = reactor_now(f->x->r) + DISK_WAIT_MS * REPL_MS;
+    while (f->awaited && reactor_now(f->x->r) < until)
+        nap(f, until);
+    for (struct followed *t = f->by_key; t && f->awaited; t = t->hh.next) {
+        if (t->awaited)
+            follower_keep(t->part);
+        settle(t);
+    }
+}
+
+static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, int16_t version, uint64_t due)
+{
+    const struct meta_image *img = meta_image_get(f->x->r);
+    uint64_t now = reactor_now(f->x->r),
+             wait = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_FETCH_WAIT_MAX_MS), 0);
+    if (now < f->added_at + UNSETTLED_MS * REPL_MS)
+        wait = SL_MIN(wait, (uint64_t)BRIEF_WAIT_MS);
+    m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
+    m->min_bytes = setting(f, CFG_REPLICA_FETCH_MIN_BYTES);
+    m->max_bytes = setting(f, CFG_REPLICA_FETCH_RESPONSE_MAX_BYTES);
+    if (version < REPLICA_STATE_SINCE) {
+        m->replica_id = img->node_id;
+        return;
+    }
+    m->replica_state.replica_id = img->node_id;
+    m->replica_state.replica_epoch = img->broker_epoch;
+}
+
+// Returns the version of Fetch, or -errno.
+static int reach_leader(struct fetcher *f)
+{
+    const struct meta_broker *b = meta_find_broker(meta_image_get(f->x->r), f->leader);
+    const struct meta_endpoint *at = meta_find_endpoint(b, cfg_inter_broker(f->x->cfg)->name);
+    int rc = at ? peer_open(&f->peer, at->host, at->port, CONNECT_MS) : -EDESTADDRREQ;
+    if (!rc)
+        rc = peer_version(&f->peer, KEY_FETCH);
+    return rc >= 0 && rc < IDS_SINCE ? -EPROTONOSUPPORT : rc;
+}
+
+static int fetch_once(struct fetcher *f)
+{
+    struct kp_fetch_request request;
+    struct kp_fetch_response response;
+    uint64_t due;
+    int rc = reach_leader(f);
+    if (rc < 0 || !f->following)
+        return SL_MIN(rc, 0);
+    int16_t version = (int16_t)rc;
+    arena_reset(&f->arena);
+    if (!round_ask(f, &request, &due)) {
+        nap(f, due);
+        return 0;
+    }
+    request_fill(f, &request, version, due);
+    rc = exchange(f, &request, version);
+    if (rc)
+        return rc;
+    if (kp_fetch_response_decode(&response, f->body, f->body_n, version, &f->arena) < 0)
+        rc = -EBADMSG;
+    else if (!round_take(f, &response))
+        rc = -EPROTO;
+    wait_for_disk(f);
+    link_resume(&f->peer.link);
+    return rc ? rc : round_find_ranges(f);
+}
+
+static void failed(struct fetcher *f, int rc)
+{
+    f->session_epoch = 0;
+    if (rc == -ECANCELED || !f->following)
+        return;
+    if (++f->failures > REPL_QUIET_FAILURES)
+        SL_LOG_EVERY(
+            10000, SL_WARN, "repl", "broker %d leads %u partitions here and cannot be fetched from: %s",
+            f->leader, f->following,
+            rc == -EDESTADDRREQ ? "it has no listener named as inter.broker.listener.name" : strerror(-rc));
+    nap(f, reactor_now(f->x->r) + fetcher_backoff(f, f->failures));
+}
+
+static void fetcher_fiber(void *arg)
+{
+    struct fetcher *f = arg;
+    struct replicator *x = f->x;
+    f->fiber = fiber_current();
+    while (f->following) {
+        int rc = fetch_once(f);
+        if (rc)
+            failed(f, rc);
+        else
+            f->failures = 0;
+    }
+    peer_end(&f->peer);
+    list_remove(&f->node);
+    fetcher_free(f);
+    repl_fiber_ends(x);
+}
+
+// ---- its partitions ---------------------------------------------------------------------------------------------------------
+struct followed *fetcher_find(const struct fetcher *f, const struct sl_uuid *topic_id, int32_t partition)
+{
+    struct followed_key key = {.topic_id = *topic_id, .partition = partition};
+    struct followed *t = NULL;
+    HASH_FIND(hh, f->by_key, &key, sizeof(key), t);
+    return t;
+}
+
+void followed_free(struct followed *t)
+{
+    HASH_DEL(t->f->by_key, t);
+    list_remove(&t->node);
+    free(t);
+}
+
+void fetcher_free(struct fetcher *f)
+{
+    HASH_CLEAR(hh, f->by_key);
+    list_foreach_safe(n, &f->parts)
+    {
+        free(list_entry(n, struct followed, node));
+    }
+    link_request_free(&f->request);
+    arena_free(&f->arena);
+    free(f);
+}
+
+// One that has lost its last partition is on its way out.
+static struct fetcher *fetcher_for(struct replicator *x, int32_t leader, uint32_t lane)
+{
+    list_foreach(n, &x->fetchers)
+    {
+        struct fetcher *f = list_entry(n, struct fetcher, node);
+        if (f->leader == leader && f->lane == lane && f->following)
+            return f;
+    }
+    struct fetcher *f = malloc(sizeof(*f));
+    if (!f)
+        sl_panic("repl: out of memory for a fetcher");
+    *f = (struct fetcher){.x = x, .leader = leader, .lane = lane, .awake = true};
+    list_init(&f->parts);
+    arena_init(&f->arena, REPL_ARENA_MAX);
+    timer_init(&f->alarm, alarm_rings);
+    peer_init(&f->peer, x->r, x->cfg, PEER_BROKER, "replica");
+    list_push_back(&x->fetchers, &f->node);
+    repl_spawn(x, fetcher_fiber, f);
+    return f;
+}
+
+static struct followed *join(struct fetcher *f, struct part *p)
+{
+    const struct log *l = replica_log(p);
+    struct followed *t = fetcher_find(f, log_topic_id(l), log_partition(l));
+    if (!t) {
+        t = malloc(sizeof(*t));
+        if (!t)
+            sl_panic("repl: out of memory for a partition");
+        *t = (struct followed){.key = {.topic_id = *log_topic_id(l), .partition = log_partition(l)}, .f = f};
+        HASH_ADD(hh, f->by_key, key, sizeof(t->key), t);
+        list_push_back(&f->parts, &t->node);
+    }
+    t->part = p;
+    t->epoch = -1;
+    f->following++;
+    *replica_user(p) = t;
+    return t;
+}
+
+struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leader, int32_t epoch)
+{
+    const struct log *l = replica_log(p);
+    uint64_t lanes = (uint64_t)cfg_int(meta_image_get(x->r)->config, CFG_NUM_REPLICA_FETCHERS);
+    uint32_t lane =
+        (uint32_t)(sl_hash_u64(sl_uuid_hash(log_topic_id(l)) + (uint32_t)log_partition(l)) % lanes);
+    struct followed *t = *replica_user(p);
+    if (!t || t->f->leader != leader || t->f->lane != lane) {
+        fetcher_remove(p);
+        t = join(fetcher_for(x, leader, lane), p);
+    }
+    if (t->epoch == epoch)
+        return t;
+    t->epoch = epoch;
+    t->asked = false;
+    t->not_before = t->failures = t->f->failures = 0;
+    t->f->added_at = reactor_now(x->r);
+    wake(t->f);
+    return t;
+}
+
+void fetcher_remove(struct part *p)
+{
+    struct followed *t = *replica_user(p);
+    if (!t)
+        return;
+    *replica_user(p) = NULL;
+    follower_keep(p);
+    settle(t);
+    t->part = NULL;
+    t->asked = false;
+    if (--t->f->following == 0)
+        peer_shut(&t->f->peer);
+    wake(t->f);
+}
+
+void fetcher_idle(struct part *p)
+{
+    struct followed *t = *replica_user(p);
+    if (!t)
+        return;
+    settle(t);
+    if (!t->f->awaited)
+        wake(t->f);
+}

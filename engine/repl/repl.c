@@ -1,0 +1,193 @@
+// The service: its life, and what it does by the clock. See repl.h.
+#include "engine/repl/repl_private.h"
+
+#include <stdlib.h>
+
+enum { HAND_OVER_MS = 200, LOOK_MIN_MS = 10, WATERMARKS_AGAIN_MS = 50 };
+static const int64_t LONGEST_MS = INT32_MAX;
+
+static uint64_t interval(const struct replicator *x, enum cfg_key key)
+{
+    int64_t ms = SL_MIN(cfg_int(x->cfg, key), LONGEST_MS);
+    return (uint64_t)SL_MAX(ms, (int64_t)LOOK_MIN_MS) * REPL_MS;
+}
+
+void repl_spawn(struct replicator *x, fiber_fn fn, void *arg)
+{
+    if (!fiber_spawn(x->r, fn, arg, 0))
+        sl_panic("repl: out of memory for a fiber");
+    x->fibers++;
+}
+
+void repl_fiber_ends(struct replicator *x)
+{
+    if (--x->fibers == 0 && x->stopping)
+        reactor_service_stopped(x->r, &x->svc);
+}
+
+// ---- by the clock -----------------------------------------------------------------------------------------------------------
+static void check_lag(void *arg, struct part *p)
+{
+    leader_check_lag(p);
+}
+
+static void lag_due(struct timer *t)
+{
+    struct replicator *x = SL_CONTAINER_OF(t, struct replicator, lag);
+    replica_each(x->shard, check_lag, NULL);
+    timer_set(x->r, t, reactor_now(x->r) + x->owner.lag_ns / 4);
+}
+
+static void note_watermark(void *arg, struct part *p)
+{
+    *(bool *)arg &= log_note_high_watermark(replica_log(p));
+}
+
+static void watermarks_due(struct timer *t)
+{
+    struct replicator *x = SL_CONTAINER_OF(t, struct replicator, watermarks);
+    bool all = true;
+    replica_each(x->shard, note_watermark, &all);
+    uint64_t pause =
+        all ? interval(x, CFG_REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS) : WATERMARKS_AGAIN_MS * REPL_MS;
+    timer_set(x->r, t, reactor_now(x->r) + pause);
+}
+
+static void note_ahead(void *arg, struct part *p)
+{
+    *(bool *)arg |= leader_is_ahead(p);
+}
+
+static void hand_over_due(struct timer *t)
+{
+    struct replicator *x = SL_CONTAINER_OF(t, struct replicator, hand_over);
+    bool ahead = false;
+    replica_each(x->shard, note_ahead, &ahead);
+    if (ahead)
+        timer_set(x->r, t, reactor_now(x->r) + REPL_MS);
+    else
+        __atomic_add_fetch(&x->all->handed_over, 1, __ATOMIC_RELEASE);
+}
+
+void repl_hand_over(struct repl *x)
+{
+    struct reactor *r = reactor_current();
+    uint64_t until = reactor_now(r) + HAND_OVER_MS * REPL_MS;
+    __atomic_store_n(&x->handing_over, true, __ATOMIC_RELEASE);
+    for (uint32_t i = 0; i < x->n; i++)
+        io_doorbell(NULL, reactor_io(x->at[i].r));
+    while (__atomic_load_n(&x->handed_over, __ATOMIC_ACQUIRE) < x->n && reactor_now(r) < until)
+        fiber_sleep(REPL_MS);
+}
+
+// ---- what the shard says ------------------------------------------------------------------------------------------------------
+static void on_wants_role(struct replica_owner *o, struct part *p)
+{
+    roles_assign(SL_CONTAINER_OF(o, struct replicator, owner), p);
+}
+
+static void on_closing(struct replica_owner *o, struct part *p)
+{
+    fetcher_remove(p);
+}
+
+static void on_idle(struct replica_owner *o, struct part *p)
+{
+    fetcher_idle(p);
+}
+
+static void on_proposes(struct replica_owner *o)
+{
+    struct replicator *x = SL_CONTAINER_OF(o, struct replicator, owner);
+    if (!x->leaving)
+        timer_set(x->r, &x->alter, reactor_now(x->r));
+}
+
+// ---- the service ------------------------------------------------------------------------------------------------------------
+// Connections and coordinators stop when their appends are answered, and no follower will come for those any more.
+static void leave(struct replicator *x)
+{
+    x->leaving = true;
+    timer_cancel(x->r, &x->lag);
+    timer_cancel(x->r, &x->watermarks);
+    timer_cancel(x->r, &x->hand_over);
+    timer_cancel(x->r, &x->alter);
+    roles_assign_all(x);
+}
+
+static bool on_flush(struct service *svc)
+{
+    struct replicator *x = SL_CONTAINER_OF(svc, struct replicator, svc);
+    if (x->leaving)
+        return false;
+    if (reactor_stops(x->r, SVC_NET)) {
+        leave(x);
+        return true;
+    }
+    if (!x->owner.handing_over && __atomic_load_n(&x->all->handing_over, __ATOMIC_ACQUIRE)) {
+        x->owner.handing_over = true;
+        hand_over_due(&x->hand_over);
+    }
+    const struct meta_image *img = meta_image_get(x->r);
+    if (!img || img->version + 1 == x->version)
+        return false;
+    x->version = img->version + 1;
+    roles_assign_all(x);
+    if (!x->lag.armed && img->broker_epoch >= 0) {
+        lag_due(&x->lag);
+        watermarks_due(&x->watermarks);
+    }
+    return true;
+}
+
+static void on_stop(struct service *svc)
+{
+    struct replicator *x = SL_CONTAINER_OF(svc, struct replicator, svc);
+    leave(x);
+    x->stopping = true;
+    if (!x->fibers)
+        reactor_service_stopped(x->r, svc);
+}
+
+static void replicator_init(struct replicator *x, struct repl *all, struct reactor *r,
+                            const struct config *cfg)
+{
+    *x = (struct replicator){
+        .svc = {.kind = SVC_REPL, .name = "repl", .on_flush = on_flush, .on_stop = on_stop},
+        .all = all,
+        .r = r,
+        .cfg = cfg,
+        .follower_throttle.paid_until = &all->follower_paid};
+    const char *selector = cfg_str(cfg, CFG_REPLICA_SELECTOR_CLASS);
+    x->owner = (struct replica_owner){.wants_role = on_wants_role,
+                                      .closing = on_closing,
+                                      .idle = on_idle,
+                                      .proposes = on_proposes,
+                                      .lag_ns = interval(x, CFG_REPLICA_LAG_TIME_MAX_MS),
+                                      .followers_serve = selector && *selector,
+                                      .leader_throttle.paid_until = &all->leader_paid};
+    x->shard = replica_own(r, &x->owner);
+    list_init(&x->fetchers);
+    timer_init(&x->lag, lag_due);
+    timer_init(&x->watermarks, watermarks_due);
+    timer_init(&x->hand_over, hand_over_due);
+    timer_init(&x->alter, alter_due);
+    reactor_add_service(r, &x->svc);
+}
+
+struct repl *repl_start(struct reactor_group *g, const struct placement *pl, const struct config *cfg)
+{
+    struct repl *x = calloc(1, sizeof(*x) + pl->shards * sizeof(x->at[0]));
+    for (; x && x->n < pl->shards; x->n++)
+        replicator_init(&x->at[x->n], x, reactor_group_get(g, pl->shard_reactor[x->n]), cfg);
+    return x;
+}
+
+void repl_destroy(struct repl *x)
+{
+    struct list_node *n;
+    for (uint32_t i = 0; x && i < x->n; i++)
+        while ((n = list_pop_front(&x->at[i].fetchers)))
+            fetcher_free(list_entry(n, struct fetcher, node));
+    free(x);
+}

@@ -1,0 +1,25 @@
+// Replication of partitions between the brokers of a cluster: docs/internals/replication.md.
+//
+// One service on every reactor that has shards. It follows the metadata image by itself: in the turn in which its reactor
+// gets a new one, each partition that is open there leads, follows or rests as the image says. It fetches for those that follow,
+// and asks the controller for the changes of in-sync replicas that those that lead propose. Partitions are opened and deleted
+// by others (SHARD_OPEN, SHARD_DELETE), before or after the image that speaks of them.
+//
+// A broker without this service leads all that it has, alone.
+#ifndef SLUICE_ENGINE_REPL_REPL_H
+#define SLUICE_ENGINE_REPL_REPL_H
+
+#include "engine/meta/meta.h"
+
+struct repl;
+
+// Before the reactors run, when they have their shard services, made with shard_config.clustered. `cfg` outlives it. NULL on lack
+// of memory. It stops with the coordinators.
+struct repl *repl_start(struct reactor_group *g, const struct placement *pl, const struct config *cfg);
+// Fiber, on any reactor, before a broker that stops gives its leaderships away: clients' appends to replicated partitions are
+// refused from now on, and it returns when the followers in sync have all that was taken, or after 200 ms.
+void repl_hand_over(struct repl *x);
+// After the reactors have ended, before the shards are destroyed. NULL is allowed.
+void repl_destroy(struct repl *x);
+
+#endif

@@ -1,0 +1,122 @@
+// The replication service's own structures; see repl.h.
+#ifndef SLUICE_ENGINE_REPL_REPL_PRIVATE_H
+#define SLUICE_ENGINE_REPL_REPL_PRIVATE_H
+
+#include "client/peer.h"
+#include "engine/base/table.h"
+#include "engine/repl/repl.h"
+#include "engine/shard/replica.h"
+
+#define REPL_MS UINT64_C(1000000)
+enum {
+    REPL_ARENA_MAX = 256 << 20, // a request and its answer, without records
+    REPL_QUIET_FAILURES = 10,   // in a row are what an election brings, and not worth a warning
+};
+
+// The service of one reactor.
+struct replicator {
+    struct service svc;
+    struct replica_owner owner;
+    struct repl *all;
+    struct reactor *r;
+    struct shard *shard;
+    const struct config *cfg;
+    uint64_t version; // of the image that it has followed, plus one
+    struct throttle follower_throttle;
+    struct list_node fetchers;
+    struct timer lag, watermarks, hand_over, alter;
+    bool altering; // a fiber asks the controller
+    bool leaving;  // the broker was asked to stop
+    bool stopping; // and so was this service
+    uint32_t fibers;
+};
+
+// What the reactors share, all of it by atomic operations.
+struct repl {
+    uint64_t leader_paid, follower_paid; // throttle.h
+    bool handing_over;
+    uint32_t handed_over; // replicators
+    uint32_t n;
+    struct replicator at[];
+};
+
+// A partition of a fetcher. It outlives its part there until the leader's session has forgotten it.
+struct followed {
+    struct followed_key {
+        struct sl_uuid topic_id;
+        int32_t partition;
+    } key;
+    UT_hash_handle hh;
+    struct list_node node;
+    struct fetcher *f;
+    struct part *part; // NULL: it has left
+    int32_t epoch;
+    bool throttled, in_sync;
+    bool in_session; // with what was sent last:
+    struct follower_position sent;
+    int32_t sent_epoch;
+    bool asked;        // the request under way has it, and it still follows in that epoch
+    bool awaited;      // it appends what the last answer brought
+    bool out_of_range; // the last answer said so
+    uint32_t failures; // in a row
+    uint64_t not_before;
+};
+
+// One connection to one leader, and the fiber that fetches over it.
+struct fetcher {
+    struct list_node node;
+    struct replicator *x;
+    int32_t leader;
+    uint32_t lane;           // of num.replica.fetchers
+    struct followed *by_key; // hash
+    struct list_node parts;  // those that got records last are at the end
+    uint32_t following, awaited;
+    bool out_of_range; // one of them is
+    int32_t session_id, session_epoch;
+    struct arena arena; // of one round
+    struct peer peer;
+    struct link_call call;
+    struct link_request request;
+    int result; // of the call; 1: under way
+    const uint8_t *body;
+    uint32_t body_n;
+    uint64_t added_at; // when a partition last came, or got a new epoch
+    uint32_t failures; // rounds in a row
+    struct fiber *fiber;
+    struct timer alarm;
+    bool awake;
+};
+
+// repl.c
+void repl_spawn(struct replicator *x, fiber_fn fn, void *arg);
+void repl_fiber_ends(struct replicator *x);
+
+// roles.c. Gives one partition, or all, the role that the reactor's image has for it.
+void roles_assign(struct replicator *x, struct part *p);
+void roles_assign_all(struct replicator *x);
+
+// alter.c
+void alter_due(struct timer *t);
+
+// fetcher.c
+struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leader, int32_t epoch);
+void fetcher_remove(struct part *p); // if a fetcher has it
+void fetcher_idle(struct part *p);
+void fetcher_free(struct fetcher *f);
+void followed_free(struct followed *t);
+struct followed *fetcher_find(const struct fetcher *f, const struct sl_uuid *topic_id, int32_t partition);
+// How long to wait after so many failures in a row, in ns.
+uint64_t fetcher_backoff(const struct fetcher *f, uint32_t failures);
+
+// round.c
+struct kp_fetch_request;
+struct kp_fetch_response;
+// Fills in the partitions and the session; `m` lives in the fetcher's arena. Returns how many partitions are asked for; with none
+// nothing has to be sent. *due: when one of the others may be; UINT64_MAX: there are none.
+uint32_t round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due);
+// Hands the answer to the partitions. False: the leader refused the request as a whole.
+bool round_take(struct fetcher *f, const struct kp_fetch_response *m);
+// Fiber. Finds out where the leader's logs lie for those that were out of range. 0 or -errno.
+int round_find_ranges(struct fetcher *f);
+
+#endif

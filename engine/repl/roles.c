@@ -1,0 +1,125 @@
+// From a metadata image to the roles of this reactor's partitions.
+#include "engine/repl/repl_private.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { PEERS_FEW = 8 };
+
+// ---- throttles --------------------------------------------------------------------------------------------------------------
+// These keys exist only as a broker's dynamic configuration. 0: no limit.
+static uint64_t throttled_rate(const struct meta_image *img, const char *key)
+{
+    char id[16];
+    snprintf(id, sizeof(id), "%d", img->node_id);
+    const char *text = meta_resource_config(meta_find_resource(img, META_RES_BROKER, id), key);
+    if (!text)
+        text = meta_resource_config(meta_find_resource(img, META_RES_BROKER, ""), key);
+    return text ? (uint64_t)SL_MAX(strtoll(text, NULL, 10), 1LL) : 0;
+}
+
+// The topic's value is "*", or partition:broker,...
+static bool is_throttled(const struct meta_topic *t, const char *key, int32_t partition, int32_t broker)
+{
+    const char *at = NULL;
+    for (uint32_t i = 0; i < t->configs_n; i++)
+        if (!strcmp(t->configs[i].key, key))
+            at = t->configs[i].value;
+    for (; at; at = strchr(at, ',')) {
+        char *end;
+        at += strspn(at, ", \t");
+        if (*at == '*' ||
+            (strtol(at, &end, 10) == partition && *end == ':' && strtol(end + 1, NULL, 10) == broker))
+            return true;
+    }
+    return false;
+}
+
+// ---- roles ------------------------------------------------------------------------------------------------------------------
+static uint64_t rack_of(const struct meta_broker *b)
+{
+    return b && b->rack ? shard_rack(b->rack, strlen(b->rack)) : 0;
+}
+
+static struct replica_peer peer_of(const struct meta_image *img, const struct meta_partition *mp, int32_t id)
+{
+    const struct meta_broker *b = meta_find_broker(img, id);
+    return (struct replica_peer){.id = id,
+                                 .broker_epoch = b ? b->epoch : -1,
+                                 .rack = rack_of(b),
+                                 .in_sync = meta_ids_have(mp->isr, mp->isr_n, id),
+                                 .alive = b && !b->fenced,
+                                 .eligible = b && !b->fenced && !b->shutting_down};
+}
+
+static void lead(struct replicator *x, struct part *p, const struct meta_topic *t, int32_t partition)
+{
+    const struct meta_image *img = meta_image_get(x->r);
+    const struct meta_partition *mp = &t->partitions[partition];
+    struct replica_peer few[PEERS_FEW];
+    struct replica_peer *peers = mp->replicas_n <= PEERS_FEW ? few : calloc(mp->replicas_n, sizeof(*peers));
+    if (!peers)
+        sl_panic("repl: out of memory for a partition's replicas");
+    struct replica_lead role = {.leader_epoch = mp->leader_epoch,
+                                .partition_epoch = mp->partition_epoch,
+                                .min_in_sync = (uint32_t)t->config->min_insync_replicas,
+                                .rack = rack_of(meta_find_broker(img, img->node_id)),
+                                .peers = peers};
+    role.throttled = x->owner.leader_throttle.rate &&
+                     is_throttled(t, "leader.replication.throttled.replicas", partition, img->node_id);
+    for (uint32_t i = 0; i < mp->replicas_n; i++)
+        if (mp->replicas[i] != img->node_id)
+            peers[role.peers_n++] = peer_of(img, mp, mp->replicas[i]);
+    replica_lead(p, &role);
+    if (peers != few)
+        free(peers);
+}
+
+static void follow(struct replicator *x, struct part *p, const struct meta_topic *t, int32_t partition)
+{
+    const struct meta_partition *mp = &t->partitions[partition];
+    int32_t self = meta_image_get(x->r)->node_id;
+    replica_follow(p, mp->leader_epoch);
+    struct followed *f = fetcher_add(x, p, mp->leader, mp->leader_epoch);
+    f->in_sync = meta_ids_have(mp->isr, mp->isr_n, self);
+    f->throttled = x->follower_throttle.rate &&
+                   is_throttled(t, "follower.replication.throttled.replicas", partition, self);
+}
+
+void roles_assign(struct replicator *x, struct part *p)
+{
+    const struct meta_image *img = meta_image_get(x->r);
+    const struct log *l = replica_log(p);
+    const struct meta_topic *t =
+        img && img->broker_epoch >= 0 ? meta_find_topic_id(img, log_topic_id(l)) : NULL;
+    int32_t partition = log_partition(l);
+    const struct meta_partition *mp =
+        t && (uint32_t)partition < t->partitions_n ? &t->partitions[partition] : NULL;
+    bool rests = !mp || mp->leader < 0 || (x->leaving && mp->replicas_n > 1);
+    enum meta_role role = rests ? META_ABSENT : meta_role_of(mp, img->node_id);
+    if (role == META_FOLLOWER) {
+        follow(x, p, t, partition);
+        return;
+    }
+    fetcher_remove(p);
+    if (role == META_LEADER)
+        lead(x, p, t, partition);
+    else
+        replica_rest(p);
+}
+
+static void assign(void *arg, struct part *p)
+{
+    roles_assign(arg, p);
+}
+
+void roles_assign_all(struct replicator *x)
+{
+    const struct meta_image *img = meta_image_get(x->r);
+    if (!img)
+        return;
+    x->owner.leader_throttle.rate = throttled_rate(img, "leader.replication.throttled.rate");
+    x->follower_throttle.rate = throttled_rate(img, "follower.replication.throttled.rate");
+    replica_each(x->shard, assign, x);
+}

@@ -1,0 +1,218 @@
+// What a fetcher's request says, in a session (KIP-227), and what its partitions make of the answer.
+#include "engine/repl/repl_private.h"
+
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
+#include "proto/gen/keys.h"
+#include "proto/gen/list_offsets_request.h"
+#include "proto/gen/list_offsets_response.h"
+
+typedef struct kp_fetch_request_fetch_topic out_topic;
+typedef struct kp_fetch_request_fetch_partition out_part;
+typedef struct kp_fetch_request_forgotten_topic out_forgotten;
+typedef struct kp_fetch_response_partition_data in_part;
+
+enum { BUSY_LOOK_MS = 5, RANGES_MAX = 16, OFFSET_LATEST = -1, OFFSET_EARLIEST = -2 };
+
+static void set_back(struct followed *t, const char *why)
+{
+    t->not_before = reactor_now(t->f->x->r) + fetcher_backoff(t->f, t->failures++);
+    if (t->failures > REPL_QUIET_FAILURES)
+        SL_LOG_EVERY(
+            10000, SL_WARN, "repl", "%s-%d does not get on at offset %lld with its leader, broker %d: %s",
+            log_topic(replica_log(t->part)), t->key.partition, (long long)t->sent.offset, t->f->leader, why);
+}
+
+// ---- the request ------------------------------------------------------------------------------------------------------------
+struct question {
+    struct kp_fetch_request *m;
+    out_part *parts; // the next free ones
+    int32_t *forgotten;
+    int32_t max_bytes;
+};
+
+static void *array(struct fetcher *f, size_t size)
+{
+    void *p = arena_alloc(&f->arena, (HASH_COUNT(f->by_key) + 1) * size);
+    if (!p)
+        sl_panic("repl: out of memory for a fetch");
+    return p;
+}
+
+// When it may be asked for; now or earlier: from *at.
+static uint64_t due_at(struct followed *t, uint64_t now, struct follower_position *at)
+{
+    uint64_t due = t->throttled && !t->in_sync ? throttle_until(&t->f->x->follower_throttle) : 0;
+    due = t->part ? SL_MAX(due, t->not_before) : UINT64_MAX;
+    int rc = due > now ? 0 : follower_position(t->part, at);
+    if (!rc || rc == -EBUSY)
+        return rc ? now + BUSY_LOOK_MS * REPL_MS : due;
+    set_back(t, rc == -EBADMSG ? "a batch is damaged, or does not continue the log" : strerror(-rc));
+    return t->not_before;
+}
+
+static void name_part(struct question *q, struct followed *t, const struct follower_position *at)
+{
+    struct kp_fetch_request *m = q->m;
+    if (t->in_session && t->sent_epoch == t->epoch && t->sent.offset == at->offset &&
+        t->sent.last_epoch == at->last_epoch && t->sent.log_start == at->log_start)
+        return;
+    if (t->sent.offset != at->offset)
+        t->failures = 0;
+    t->in_session = true;
+    t->sent = *at;
+    t->sent_epoch = t->epoch;
+    out_part *o = q->parts++;
+    kp_fetch_request_fetch_partition_init(o);
+    o->partition = t->key.partition;
+    o->current_leader_epoch = t->epoch;
+    o->fetch_offset = at->offset;
+    o->last_fetched_epoch = at->last_epoch;
+    o->log_start_offset = at->log_start;
+    o->partition_max_bytes = q->max_bytes;
+    if (!m->topics_n || !sl_uuid_eq(&m->topics[m->topics_n - 1].topic_id, &t->key.topic_id))
+        m->topics[m->topics_n++] = (out_topic){.topic_id = t->key.topic_id, .partitions = o};
+    m->topics[m->topics_n - 1].partitions_n++;
+}
+
+static void forget_part(struct question *q, struct followed *t)
+{
+    if (t->in_session) {
+        *q->forgotten = t->key.partition;
+        q->m->forgotten_topics_data[q->m->forgotten_topics_data_n++] =
+            (out_forgotten){.topic_id = t->key.topic_id, .partitions = q->forgotten++, .partitions_n = 1};
+    }
+    t->in_session = false;
+    if (!t->part)
+        followed_free(t);
+}
+
+uint32_t round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
+{
+    struct question q = {.m = m,
+                         .parts = array(f, sizeof(out_part)),
+                         .forgotten = array(f, sizeof(int32_t)),
+                         .max_bytes = (int32_t)cfg_int(f->x->cfg, CFG_REPLICA_FETCH_MAX_BYTES)};
+    uint64_t now = reactor_now(f->x->r);
+    uint32_t asked = 0;
+    kp_fetch_request_init(m);
+    m->topics = array(f, sizeof(out_topic));
+    m->forgotten_topics_data = array(f, sizeof(out_forgotten));
+    m->session_id = f->session_id; // with epoch 0 it ends, and a new one begins
+    m->session_epoch = f->session_epoch;
+    *due = UINT64_MAX;
+    list_foreach_safe(n, &f->parts)
+    {
+        struct followed *t = list_entry(n, struct followed, node);
+        struct follower_position at = {0};
+        uint64_t when = due_at(t, now, &at);
+        t->in_session &= f->session_epoch != 0;
+        t->out_of_range = false;
+        t->asked = when <= now;
+        asked += t->asked;
+        if (t->asked) {
+            name_part(&q, t, &at);
+        } else {
+            *due = SL_MIN(*due, when);
+            forget_part(&q, t);
+        }
+    }
+    if (!asked)
+        f->session_epoch = 0;
+    return asked;
+}
+
+// ---- the answer -------------------------------------------------------------------------------------------------------------
+static void take_records(struct followed *t, const in_part *in)
+{
+    struct fetcher *f = t->f;
+    uint32_t bytes = (uint32_t)SL_MAX(in->records.n, 0);
+    follower_append(t->part, in->records.p, bytes, in->high_watermark, in->log_start_offset);
+    if (!bytes) {
+        t->failures = 0;
+        return;
+    }
+    t->awaited = follower_busy(t->part);
+    f->awaited += t->awaited;
+    if (t->throttled)
+        throttle_count(&f->x->follower_throttle, reactor_now(f->x->r), bytes);
+    list_remove(&t->node); // without a session the leader serves in the request's order
+    list_push_back(&f->parts, &t->node);
+}
+
+static void take_part(struct followed *t, const in_part *in)
+{
+    t->out_of_range = in->error_code == KERR_OFFSET_OUT_OF_RANGE;
+    t->f->out_of_range |= t->out_of_range;
+    if (t->out_of_range)
+        return;
+    t->asked = false; // an answer that names it twice counts once
+    if (in->error_code)
+        set_back(t, kerr_name(in->error_code));
+    else if (in->diverging_epoch.end_offset >= 0)
+        follower_diverged(t->part, in->diverging_epoch.epoch, in->diverging_epoch.end_offset);
+    else
+        take_records(t, in);
+}
+
+bool round_take(struct fetcher *f, const struct kp_fetch_response *m)
+{
+    if (m->error_code)
+        return false;
+    f->session_id = m->session_id;
+    f->session_epoch = !m->session_id ? 0 : f->session_epoch % INT32_MAX + 1;
+    for (int32_t k = 0; k < m->responses_n; k++)
+        for (int32_t i = 0; i < m->responses[k].partitions_n; i++) {
+            const in_part *in = &m->responses[k].partitions[i];
+            struct followed *t = fetcher_find(f, &m->responses[k].topic_id, in->partition_index);
+            if (t && t->asked)
+                take_part(t, in);
+        }
+    return true;
+}
+
+// ---- out of range -----------------------------------------------------------------------------------------------------------
+// If it still follows as it did afterwards, it has the offset.
+static int list_offset(struct followed *t, int64_t which, int64_t *offset)
+{
+    struct fetcher *f = t->f;
+    if (!t->asked)
+        return 0;
+    struct kp_list_offsets_request_list_offsets_partition part = {
+        .partition_index = t->key.partition, .current_leader_epoch = t->epoch, .timestamp = which};
+    struct kp_list_offsets_request_list_offsets_topic topic = {
+        .name = kp_str_of(log_topic(replica_log(t->part))), .partitions = &part, .partitions_n = 1};
+    struct kp_list_offsets_request request = {
+        .replica_id = meta_image_get(f->x->r)->node_id, .topics = &topic, .topics_n = 1};
+    struct kp_list_offsets_response m;
+    int rc = peer_ask(&f->peer, KEY_LIST_OFFSETS, &request, &m, &f->arena,
+                      (uint32_t)cfg_int(f->x->cfg, CFG_REPLICA_SOCKET_TIMEOUT_MS));
+    if (rc || m.topics_n != 1 || m.topics[0].partitions_n != 1)
+        return rc ? rc : -EBADMSG;
+    *offset = m.topics[0].partitions[0].offset;
+    if (t->asked && m.topics[0].partitions[0].error_code) {
+        t->asked = false;
+        set_back(t, kerr_name(m.topics[0].partitions[0].error_code));
+    }
+    return 0;
+}
+
+// A few in each round: the others' producers wait meanwhile.
+int round_find_ranges(struct fetcher *f)
+{
+    uint32_t left = f->out_of_range ? RANGES_MAX : 0;
+    int rc = 0;
+    f->out_of_range = false;
+    for (struct followed *t = f->by_key; t && left && !rc; t = t->hh.next) {
+        int64_t start = -1, end = -1;
+        if (!t->out_of_range)
+            continue;
+        left--;
+        rc = list_offset(t, OFFSET_LATEST, &end);
+        if (!rc)
+            rc = list_offset(t, OFFSET_EARLIEST, &start);
+        if (!rc && t->asked)
+            follower_out_of_range(t->part, start, end);
+    }
+    return rc;
+}

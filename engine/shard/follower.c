@@ -1,0 +1,227 @@
+// A replica that follows: it appends its leader's batches as they are, and cuts off what its leader does not have.
+//
+// The bytes are another broker's: what is wrong with them fails this partition, which fetches again, and nothing else.
+#include "engine/batch/legacy.h"
+#include "engine/log/cut/cut.h"
+#include "engine/shard/shard_private.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const uint64_t READERS_LOOK_NS = 200ull * 1000;
+
+bool follower_busy(const struct part *p)
+{
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    bool writes = e.durable_end < e.appended_end && !p->s->env.failed && !SL_CANARY(REPORT_APPENDED);
+    return writes || p->replica->cutting || p->replica->follow.bytes;
+}
+
+void follower_tell_idle(struct part *p)
+{
+    if (p->replica->role == REPLICA_FOLLOWS && !follower_busy(p))
+        part_owner(p)->idle(part_owner(p), p);
+}
+
+int follower_position(struct part *p, struct follower_position *out)
+{
+    struct following *x = &p->replica->follow;
+    struct log_ends e;
+    if (follower_busy(p))
+        return -EBUSY;
+    int rc = p->s->env.failed ? -EIO : x->error;
+    x->error = 0;
+    if (rc)
+        return rc;
+    log_follow_start(p->log, x->leader_start);
+    log_get_ends(p->log, &e);
+    *out = (struct follower_position){.offset = e.appended_end,
+                                      .log_start = e.log_start,
+                                      .last_epoch = epoch_cache_latest(log_epochs(p->log))};
+    return 0;
+}
+
+void follower_fail(struct part *p, int error)
+{
+    struct following *x = &p->replica->follow;
+    free(x->kept);
+    *x = (struct following){.leader_start = x->leader_start, .error = error};
+    follower_tell_idle(p);
+}
+
+// ---- cuts -------------------------------------------------------------------------------------------------------------------
+static void say_cut(struct part *p, const struct log_ends *was)
+{
+    struct log_ends is;
+    log_get_ends(p->log, &is);
+    bool loses = !p->replica->cut_anew && is.appended_end < was->high_watermark;
+    reactor_count(p->s->r, METRIC_LOG_CUTS, 1);
+    sl_log(loses ? SL_WARN : SL_INFO, "repl", "%s-%d %s offset %lld to fit its leader; it ended at %lld%s",
+           log_topic(p->log), p->key.partition, p->replica->cut_anew ? "begins anew at" : "is cut to",
+           (long long)is.appended_end, (long long)was->appended_end,
+           loses ? ": acknowledged records are lost, as after an unclean election" : "");
+}
+
+// It goes to its end under any role: what a leader said to cut was never acknowledged, whoever leads by now.
+static void cut_fiber(void *arg)
+{
+    struct part *p = arg;
+    struct replica *x = p->replica;
+    struct shard *s = p->s;
+    struct log_ends was;
+    while (p->readers)
+        fiber_sleep(READERS_LOOK_NS);
+    log_get_ends(p->log, &was);
+    int rc = x->cut_anew ? log_begin_anew(p->log, x->cut_at) : log_cut(p->log, x->cut_at);
+    x->cutting = false;
+    if (rc) {
+        follower_fail(p, rc);
+    } else {
+        p->journal_end = 0;
+        p->uncleanable = false;
+        say_cut(p, &was);
+        upkeep_trash_later(s);
+        follower_resume(p);
+    }
+    if (x->role == REPLICA_RESTS && !p->closing)
+        part_owner(p)->wants_role(part_owner(p), p);
+    shard_part_unref(p);
+    s->fibers--;
+}
+
+static void cut_begin(struct part *p, int64_t offset, bool anew)
+{
+    struct replica *x = p->replica;
+    SL_ASSERT(x->role == REPLICA_FOLLOWS && !x->cutting);
+    x->cutting = true;
+    x->cut_at = offset;
+    x->cut_anew = anew;
+    p->refs++;
+    watch_fire_part(p);
+    shard_spawn(p->s, cut_fiber, p);
+}
+
+void follower_out_of_range(struct part *p, int64_t start, int64_t end)
+{
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    if (end >= 0 && end < e.appended_end)
+        cut_begin(p, end, false);
+    else if (start > e.appended_end && start < INT64_MAX)
+        cut_begin(p, start, true);
+    else
+        p->replica->follow.error = -ERANGE;
+}
+
+// If this log lacks that epoch, the next fetch names an earlier one, and may be told to cut again (KIP-279).
+void follower_diverged(struct part *p, int32_t epoch, int64_t end)
+{
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    struct epoch_end own = epoch_cache_end_offset(log_epochs(p->log), epoch, e.appended_end);
+    follower_out_of_range(p, 0, own.end_offset < 0 ? end : SL_MIN(end, own.end_offset));
+}
+
+// ---- appends ----------------------------------------------------------------------------------------------------------------
+static int check_batch(struct part *p, const uint8_t *batch, const struct batch_info *b)
+{
+    struct producer_marker m;
+    if (b->base_offset < 0 || b->last_offset_delta < 0 || b->base_offset >= INT64_MAX - INT32_MAX - 1)
+        return -EBADMSG;
+    if (batch_info_is_control(b) && batch_info_has_producer(b) &&
+        producer_marker_parse(batch, b->size, &m) < 0)
+        return -EBADMSG;
+    // A leader that lost the lead while it answered may send what it has fetched since (KAFKA-18723).
+    if (b->leader_epoch > p->replica->epoch && !SL_CANARY(TAKE_NEWER_EPOCH))
+        return -ESTALE;
+    return b->size > p->s->max_batch ? -EMSGSIZE : 0;
+}
+
+// -EINPROGRESS: it waits for room, or for a cut.
+static int append_batch(struct part *p, const uint8_t *batch, const struct batch_info *b)
+{
+    struct log_ends e;
+    int rc = p->s->env.failed ? p->s->env.failed : check_batch(p, batch, b);
+    if (rc)
+        return rc;
+    log_get_ends(p->log, &e);
+    if (b->base_offset < e.appended_end) { // the leader's log may start inside of a batch
+        if (e.log_start < e.appended_end || !batch_info_holds(b, e.appended_end) || SL_CANARY(BEGIN_AT_START))
+            return -EBADMSG;
+        cut_begin(p, b->base_offset, true);
+        return -EINPROGRESS;
+    }
+    if (!append_room(p, b->size, b->max_timestamp))
+        return -EINPROGRESS;
+    struct log_append la = {
+        .batch = (uint8_t *)(uintptr_t)batch, .bytes = b->size, .info = *b, .check_crc = true, .as_is = true};
+    rc = log_append(p->log, &la);
+    if (rc || p->s->env.failed)
+        return rc ? rc : p->s->env.failed;
+    acks_push(p->s, p, &la);
+    reactor_count(p->s->r, METRIC_REPLICATION_IN_BYTES, b->size);
+    return 0;
+}
+
+// Message formats 0 and 1 are stored as the batch that says the same: the journal knows no other.
+static int append_legacy(struct part *p, const uint8_t *message)
+{
+    struct legacy_unpack how = {.ctx = &p->s->ctx, .limit = p->s->max_batch};
+    struct batch_info b;
+    uint8_t *batch = NULL;
+    size_t cap = 0;
+    int rc = legacy_crc_ok(message) ? legacy_to_batch(&how, message, &batch, &cap) : -EBADMSG;
+    if (!rc)
+        rc = batch_parse(batch, batch_size(batch), &b);
+    if (!rc)
+        rc = append_batch(p, batch, &b);
+    free(batch);
+    return rc;
+}
+
+void follower_resume(struct part *p)
+{
+    struct following *x = &p->replica->follow;
+    struct batch_info b;
+    int rc = 0;
+    if (x->bytes)
+        background_start(p->s);
+    while (x->bytes && !rc) {
+        if (p->making_room || p->waiting_journal || p->replica->cutting)
+            return;
+        rc = stored_parse(x->records, x->bytes, &b);
+        if (!rc)
+            rc = b.magic < BATCH_MAGIC_V2 ? append_legacy(p, x->records) : append_batch(p, x->records, &b);
+        if (rc == -EINPROGRESS)
+            return;
+        if (!rc) {
+            x->records += b.size;
+            x->bytes -= b.size;
+        }
+    }
+    follower_fail(p, rc == -EAGAIN ? 0 : rc); // a batch that was cut short comes again
+}
+
+void follower_append(struct part *p, const uint8_t *records, uint32_t bytes, int64_t high_watermark,
+                     int64_t log_start)
+{
+    struct following *x = &p->replica->follow;
+    SL_ASSERT(p->replica->role == REPLICA_FOLLOWS && !follower_busy(p));
+    *x = (struct following){.records = records, .bytes = bytes, .leader_start = log_start};
+    acks_replicated(p, high_watermark);
+    follower_resume(p);
+}
+
+void follower_keep(struct part *p)
+{
+    struct following *x = &p->replica->follow;
+    if (!x->bytes || x->kept)
+        return;
+    x->kept = malloc(x->bytes);
+    if (x->kept)
+        x->records = memcpy(x->kept, x->records, x->bytes);
+    else
+        follower_fail(p, -ENOMEM);
+}

@@ -1,0 +1,295 @@
+// A replica that leads: how far its followers have come, the high watermark that follows from it, and who should be in sync.
+//
+// The set in sync changes with the metadata alone, never with the controller's answer: it then belongs to the same image as
+// min.insync.replicas. While a proposal stands, the high watermark waits for the members of both sets.
+#include "engine/shard/shard_private.h"
+
+#include <stdlib.h>
+
+static const uint64_t QUIET_NS = 100ull * 1000 * 1000;
+
+static struct progress *find(const struct leading *x, int32_t id)
+{
+    for (uint32_t i = 0; i < x->peers_n; i++)
+        if (x->peers[i].is.id == id)
+            return &x->peers[i];
+    return NULL;
+}
+
+static bool proposing(const struct part *p)
+{
+    return list_linked(&p->replica->proposing);
+}
+
+// ---- the high watermark -----------------------------------------------------------------------------------------------------
+// One that keeps up is waited for before it is in sync: else it might never reach the high watermark.
+static bool awaited(const struct part *p, const struct progress *f)
+{
+    bool proposed = proposing(p) && f->proposed;
+    if (SL_CANARY(SHRINK_UNCOMMITTED) && proposing(p))
+        return proposed;
+    if (f->is.in_sync || SL_CANARY(PENDING_NOT_COUNTED))
+        return f->is.in_sync;
+    return proposed || (f->is.eligible && f->current_until > reactor_now(p->s->r));
+}
+
+static void advance(struct part *p)
+{
+    const struct leading *x = &p->replica->lead;
+    int64_t end = x->too_few && !SL_CANARY(MOVE_BELOW_MIN_ISR) ? -1 : INT64_MAX;
+    for (uint32_t i = 0; i < x->peers_n; i++)
+        if (awaited(p, &x->peers[i]))
+            end = SL_MIN(end, x->peers[i].end);
+    if (end != p->replicated)
+        acks_replicated(p, end);
+}
+
+bool leader_is_ahead(const struct part *p)
+{
+    const struct leading *x = &p->replica->lead;
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    for (uint32_t i = 0; i < x->peers_n; i++)
+        if (x->peers[i].is.in_sync && x->peers[i].end < e.appended_end)
+            return true;
+    return false;
+}
+
+int64_t leader_low_watermark(const struct part *p)
+{
+    const struct leading *x = &p->replica->lead;
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    for (uint32_t i = 0; i < x->peers_n; i++)
+        if (x->peers[i].is.alive)
+            e.log_start = SL_MIN(e.log_start, x->peers[i].log_start);
+    return e.log_start;
+}
+
+// ---- proposals --------------------------------------------------------------------------------------------------------------
+static bool may_propose(const struct part *p)
+{
+    return !proposing(p) && reactor_now(p->s->r) >= p->replica->lead.quiet_until;
+}
+
+static void propose(struct part *p)
+{
+    struct leading *x = &p->replica->lead;
+    x->proposal = (struct leader_proposal){.topic_id = p->key.topic_id,
+                                           .partition = p->key.partition,
+                                           .leader_epoch = p->replica->epoch,
+                                           .partition_epoch = x->partition_epoch,
+                                           .peers_n = x->peers_n};
+    list_push_back(&p->s->front->proposals, &p->replica->proposing);
+    part_owner(p)->proposes(part_owner(p));
+}
+
+// A new leader's high watermark may still lie below what the last one acknowledged; the start of its epoch does not.
+static void maybe_expand(struct part *p, struct progress *f)
+{
+    struct leading *x = &p->replica->lead;
+    struct log_ends e;
+    if (f->is.in_sync || !f->is.eligible || f->end < 0 || !may_propose(p))
+        return;
+    log_get_ends(p->log, &e);
+    if ((f->end < e.high_watermark && !SL_CANARY(GROW_BEFORE_H)) ||
+        (f->end < x->epoch_start && !SL_CANARY(EXPAND_BELOW_EPOCH_START)))
+        return;
+    for (uint32_t i = 0; i < x->peers_n; i++)
+        x->peers[i].proposed = x->peers[i].is.in_sync;
+    f->proposed = true;
+    f->proposed_epoch = f->is.broker_epoch;
+    propose(p);
+}
+
+// What followers can have: they get nothing above the durable end, and under load the appended one is always ahead.
+static int64_t own_end(const struct part *p)
+{
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    return SL_CANARY(LAG_BY_APPENDED) ? e.appended_end : e.durable_end;
+}
+
+void leader_check_lag(struct part *p)
+{
+    struct leading *x = &p->replica->lead;
+    bool shrinks = false;
+    if (!x->peers_n)
+        return;
+    for (uint32_t i = 0; i < x->peers_n && may_propose(p); i++) {
+        struct progress *f = &x->peers[i];
+        f->proposed = f->is.in_sync && (f->end >= own_end(p) || f->current_until > reactor_now(p->s->r));
+        if (f->proposed == f->is.in_sync)
+            continue;
+        shrinks = true;
+        SL_LOG_EVERY(
+            1000, SL_WARN, "repl",
+            "%s-%d: broker %d has not caught up within replica.lag.time.max.ms (it is at %lld of %lld)",
+            log_topic(p->log), p->key.partition, f->is.id, (long long)f->end, (long long)own_end(p));
+    }
+    if (shrinks)
+        propose(p);
+    advance(p);
+}
+
+void leader_each_proposal(struct shard *front,
+                          void (*fn)(void *arg, struct part *p, struct leader_proposal *q), void *arg)
+{
+    list_foreach(n, &front->proposals)
+    {
+        struct replica *x = list_entry(n, struct replica, proposing);
+        fn(arg, x->part, &x->lead.proposal);
+    }
+}
+
+bool leader_proposed(const struct part *p, uint32_t peer, int32_t *id, int64_t *broker_epoch)
+{
+    SL_ASSERT(peer < p->replica->lead.peers_n);
+    const struct progress *f = &p->replica->lead.peers[peer];
+    *id = f->is.id;
+    *broker_epoch = f->is.in_sync ? f->is.broker_epoch : f->proposed_epoch;
+    return f->proposed;
+}
+
+void leader_withdraw(struct shard *front, const struct leader_proposal *q)
+{
+    struct part *p = shard_find(front, &q->topic_id, q->partition);
+    if (!p || !proposing(p) || p->replica->epoch != q->leader_epoch ||
+        p->replica->lead.partition_epoch != q->partition_epoch)
+        return;
+    list_remove(&p->replica->proposing);
+    p->replica->lead.quiet_until = reactor_now(front->r) + QUIET_NS;
+    advance(p);
+}
+
+// ---- metadata ---------------------------------------------------------------------------------------------------------------
+void leader_end(struct part *p)
+{
+    list_remove(&p->replica->proposing);
+    free(p->replica->lead.peers);
+    p->replica->lead = (struct leading){0};
+}
+
+static void forget(struct progress *f)
+{
+    f->end = f->log_start = -1;
+    f->fetched_end = INT64_MAX;
+    if (!f->is.in_sync)
+        f->current_until = 0;
+}
+
+// The list of replicas changes only with the partition epoch.
+static void peers_renew(struct part *p, const struct replica_lead *lead)
+{
+    struct leading *x = &p->replica->lead;
+    struct progress *peers = calloc(lead->peers_n + 1, sizeof(*peers));
+    if (!peers)
+        sl_panic("shard %u: out of memory for a partition's replicas", p->s->cfg.shard);
+    for (uint32_t i = 0; i < lead->peers_n; i++) {
+        const struct progress *was = find(x, lead->peers[i].id);
+        if (was)
+            peers[i] = *was;
+        else
+            forget(&peers[i]);
+        if (was && was->is.in_sync != lead->peers[i].in_sync)
+            reactor_count(p->s->r, was->is.in_sync ? METRIC_ISR_SHRINKS : METRIC_ISR_EXPANDS, 1);
+    }
+    free(x->peers);
+    x->peers = peers;
+    x->peers_n = lead->peers_n;
+    x->partition_epoch = lead->partition_epoch;
+    list_remove(&p->replica->proposing); // carried out, or out of date
+}
+
+// A broker that was fenced, or has registered again, may come back with less.
+static void peer_update(struct part *p, struct progress *f, const struct replica_peer *is)
+{
+    struct replica_peer was = f->is;
+    f->is = *is;
+    if (is->in_sync && !was.in_sync)
+        f->current_until = reactor_now(p->s->r) + part_owner(p)->lag_ns;
+    if (is->broker_epoch != was.broker_epoch || (was.alive && !is->alive) || (was.in_sync && !is->in_sync))
+        forget(f);
+}
+
+void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
+{
+    struct leading *x = &p->replica->lead;
+    struct log_ends e;
+    if (begins) {
+        leader_end(p);
+        log_get_ends(p->log, &e);
+        x->epoch_start = e.appended_end;
+    }
+    if (begins || lead->partition_epoch != x->partition_epoch || lead->peers_n != x->peers_n)
+        peers_renew(p, lead);
+    x->peers_in_sync = 0;
+    for (uint32_t i = 0; i < x->peers_n; i++) {
+        peer_update(p, &x->peers[i], &lead->peers[i]);
+        x->peers_in_sync += lead->peers[i].in_sync;
+    }
+    x->too_few = x->peers_in_sync + 1 < SL_MIN(lead->min_in_sync, x->peers_n + 1);
+    x->throttled = lead->throttled;
+    x->rack = lead->rack;
+    for (uint32_t i = 0; i < x->peers_n; i++)
+        if (x->peers[i].current_until > reactor_now(p->s->r))
+            maybe_expand(p, &x->peers[i]);
+    advance(p);
+}
+
+// ---- fetches ----------------------------------------------------------------------------------------------------------------
+int16_t leader_check_follower(const struct part *p, const struct shard_reader *who)
+{
+    const struct progress *f = p->replica ? find(&p->replica->lead, who->broker) : NULL;
+    if (!f)
+        return p->replica ? KERR_UNKNOWN_LEADER_EPOCH : KERR_NOT_LEADER_OR_FOLLOWER;
+    if (who->broker_epoch < 0 || who->broker_epoch == f->is.broker_epoch) // before Fetch 15 it is not told
+        return KERR_NONE;
+    return who->broker_epoch < f->is.broker_epoch ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_LEADER_EPOCH;
+}
+
+void leader_on_fetch(struct part *p, const struct shard_reader *who, const struct shard_fetch_part *fp)
+{
+    struct progress *f = find(&p->replica->lead, who->broker);
+    uint64_t now = reactor_now(p->s->r), lag = part_owner(p)->lag_ns;
+    int64_t end = own_end(p);
+    SL_ASSERT(f);
+    if (fp->fetch_offset >= end)
+        f->current_until = now + lag;
+    else if (fp->fetch_offset >= f->fetched_end)
+        f->current_until = SL_MAX(f->current_until, f->fetched_at + lag);
+    f->fetched_at = now;
+    f->fetched_end = end;
+    f->end = fp->fetch_offset;
+    f->log_start = fp->follower_start;
+    maybe_expand(p, f);
+    advance(p);
+}
+
+bool leader_holds_back(const struct part *p, const struct shard_reader *who)
+{
+    const struct progress *f = p->replica->lead.throttled ? find(&p->replica->lead, who->broker) : NULL;
+    return f && !awaited(p, f) && throttle_until(&part_owner(p)->leader_throttle) > reactor_now(p->s->r);
+}
+
+void leader_on_sent(struct part *p, uint32_t bytes)
+{
+    reactor_count(p->s->r, METRIC_REPLICATION_OUT_BYTES, bytes);
+    if (p->replica->lead.throttled)
+        throttle_count(&part_owner(p)->leader_throttle, reactor_now(p->s->r), bytes);
+}
+
+int32_t leader_prefer(const struct part *p, uint64_t rack, int64_t offset)
+{
+    const struct leading *x = &p->replica->lead;
+    const struct progress *best = NULL;
+    if (!rack || rack == x->rack || !part_owner(p)->followers_serve)
+        return -1;
+    for (uint32_t i = 0; i < x->peers_n; i++) {
+        const struct progress *f = &x->peers[i];
+        bool has = f->is.in_sync && f->log_start <= offset && offset <= f->end;
+        if (has && f->is.rack == rack && (!best || f->end > best->end))
+            best = f;
+    }
+    return best ? best->is.id : -1;
+}

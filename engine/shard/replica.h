@@ -1,0 +1,98 @@
+// A partition of a clustered shard as one replica of several: what it is told, and what it asks for. The rules stand in
+// docs/internals/replication.md; engine/repl brings metadata and the network to them.
+//
+// Unlike the rest of a shard these are calls, on its reactor's thread; none suspends. A `struct part` may be kept until
+// replica_owner.closing names it.
+#ifndef SLUICE_ENGINE_SHARD_REPLICA_H
+#define SLUICE_ENGINE_SHARD_REPLICA_H
+
+#include "engine/shard/shard.h"
+#include "engine/shard/throttle.h"
+
+struct replica_owner {
+    void (*wants_role)(struct replica_owner *o,
+                       struct part *p); // it is new, or could not take the last one yet
+    void (*closing)(struct replica_owner *o, struct part *p);
+    void (*idle)(struct replica_owner *o, struct part *p); // a follower is through with what it was given
+    void (*proposes)(struct replica_owner *o);             // leader_each_proposal has a new one
+    uint64_t lag_ns;                                       // replica.lag.time.max.ms
+    bool
+        followers_serve; // consumers are sent to followers in their rack, which hear of the high watermark at once
+    bool handing_over; // leaders with followers in sync refuse clients' appends
+    struct throttle leader_throttle;
+};
+// The front of a reactor's shards; NULL: it has none.
+struct shard *shard_on(struct reactor *r);
+// The same of one that has, and `o` is their owner from now on; it outlives their last turn.
+struct shard *replica_own(struct reactor *r, struct replica_owner *o);
+void replica_each(struct shard *front, void (*fn)(void *arg, struct part *p), void *arg);
+bool replica_leads(const struct part *p);
+struct log *replica_log(const struct part *p);
+void **replica_user(struct part *p); // a pointer of the owner's, NULL at first
+
+// ---- roles ------------------------------------------------------------------------------------------------------------------
+// Another replica, as the metadata has it.
+struct replica_peer {
+    int32_t id;
+    int64_t broker_epoch; // -1: not registered
+    uint64_t rack;        // shard_rack
+    bool in_sync;
+    bool alive;    // registered and not fenced
+    bool eligible; // and not shutting down: it may join those in sync
+};
+// All of one image.
+struct replica_lead {
+    int32_t leader_epoch, partition_epoch;
+    uint32_t min_in_sync; // min.insync.replicas
+    uint64_t rack;
+    bool throttled;
+    const struct replica_peer *peers; // copied
+    uint32_t peers_n;
+};
+// Each may be said any number of times. A partition rests at first: it serves nobody.
+void replica_lead(struct part *p, const struct replica_lead *lead);
+void replica_follow(struct part *p, int32_t leader_epoch);
+void replica_rest(struct part *p);
+
+// ---- the leader; nothing happens to a partition that does not lead ---------------------------------------------------------------
+// Proposes to go on without followers that have lagged for too long.
+void leader_check_lag(struct part *p);
+// Whether a follower in sync lacks something that was appended.
+bool leader_is_ahead(const struct part *p);
+
+// A new set of replicas in sync: the leader, and those of its peers for which leader_proposed says so. It stands until the metadata
+// changes the partition, or it is withdrawn.
+struct leader_proposal {
+    struct sl_uuid topic_id;
+    int32_t partition, leader_epoch, partition_epoch;
+    uint32_t peers_n;
+    uint64_t sent_at; // the owner's; 0 at first
+};
+void leader_each_proposal(struct shard *front,
+                          void (*fn)(void *arg, struct part *p, struct leader_proposal *q), void *arg);
+bool leader_proposed(const struct part *p, uint32_t peer, int32_t *id, int64_t *broker_epoch);
+// The controller will not carry out the proposal of which `q` is a copy.
+void leader_withdraw(struct shard *front, const struct leader_proposal *q);
+
+// ---- the follower -------------------------------------------------------------------------------------------------------------
+// What to fetch next.
+struct follower_position {
+    int64_t offset; // all below is on this broker's disk
+    int64_t log_start;
+    int32_t last_epoch; // of the record before `offset`; -1: not known
+};
+// 0; -EBUSY until replica_owner.idle; another -errno, once, if what it was given last could not be done.
+int follower_position(struct part *p, struct follower_position *out);
+bool follower_busy(const struct part *p);
+
+// The answers to a fetch from that position, in the leader epoch that it follows.
+// Batches, of which the last may be cut short. They are lent while it is busy, or until follower_keep.
+void follower_append(struct part *p, const uint8_t *records, uint32_t bytes, int64_t high_watermark,
+                     int64_t log_start);
+void follower_keep(struct part *p);
+// The leader's newest epoch up to last_epoch is `epoch`, and ends at `end` (KIP-595).
+void follower_diverged(struct part *p, int32_t epoch, int64_t end);
+// The position lies outside of the leader's log, which is [start, end).
+void follower_out_of_range(struct part *p, int64_t start, int64_t end);
+
+#endif

@@ -1,0 +1,78 @@
+// What a partition of a clustered shard has beyond its log; see replica.h.
+#ifndef SLUICE_ENGINE_SHARD_REPLICA_PRIVATE_H
+#define SLUICE_ENGINE_SHARD_REPLICA_PRIVATE_H
+
+#include "engine/shard/replica.h"
+
+enum replica_role { REPLICA_RESTS, REPLICA_FOLLOWS, REPLICA_LEADS };
+
+// What a leader knows of a follower.
+struct progress {
+    struct replica_peer is;
+    int64_t end, log_start; // as it reported them; -1: it has not
+    uint64_t current_until; // it has caught up lately enough until then
+    uint64_t fetched_at;    // its last fetch,
+    int64_t fetched_end;    // and the leader's durable end then
+    bool proposed;          // in the proposal, if there is one
+    int64_t proposed_epoch; // its broker epoch when it was
+};
+
+struct leading {
+    int64_t epoch_start;
+    int32_t partition_epoch;
+    bool too_few, throttled; // too_few: in sync, for min.insync.replicas
+    uint64_t rack;
+    struct progress *peers;
+    uint32_t peers_n, peers_in_sync;
+    struct leader_proposal proposal;
+    uint64_t quiet_until; // no proposal before: the last one was refused
+};
+
+struct following {
+    const uint8_t *records; // still to be appended
+    uint32_t bytes;
+    uint8_t *kept; // their memory, if it is ours
+    int64_t leader_start;
+    int error;
+};
+
+struct replica {
+    struct part *part;
+    void *user;
+    enum replica_role role;
+    int32_t epoch; // in which it leads or follows
+    struct leading lead;
+    struct list_node proposing; // on the front's `proposals`, while it has one
+    struct following follow;
+    bool cutting, cut_anew; // a fiber is at it, whatever the role has become
+    int64_t cut_at;
+};
+
+// replica.c
+void replica_open(struct part *p);
+void replica_close(struct part *p);
+void replica_free(struct part *p);
+// 0, or why the partition does not take the append now.
+int16_t replica_check_append(const struct part *p, const struct shard_append *a);
+void replica_on_durable(struct part *p, uint64_t bytes);
+
+// leader.c
+void leader_update(struct part *p, const struct replica_lead *lead, bool begins);
+void leader_end(struct part *p);
+// 0, or the error for a fetch of this follower.
+int16_t leader_check_follower(const struct part *p, const struct shard_reader *who);
+// A fetch that has neither an error nor a divergence says what its follower has.
+void leader_on_fetch(struct part *p, const struct shard_reader *who, const struct shard_fetch_part *fp);
+bool leader_holds_back(const struct part *p, const struct shard_reader *who);
+void leader_on_sent(struct part *p, uint32_t bytes);
+// The follower that a consumer of this rack should read `offset` from; -1: the leader.
+int32_t leader_prefer(const struct part *p, uint64_t rack, int64_t offset);
+// The lowest log start of the replicas that are alive.
+int64_t leader_low_watermark(const struct part *p);
+
+// follower.c
+void follower_resume(struct part *p);          // there may be room now
+void follower_fail(struct part *p, int error); // forgets what is still to be appended
+void follower_tell_idle(struct part *p);
+
+#endif

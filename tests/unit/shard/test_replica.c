@@ -1,0 +1,370 @@
+// A partition as one replica of three. The others, and the controller, are played here.
+#include "shard_test.h"
+
+enum { MS = 1000000, LAG_MS = 1000, BROKER_EPOCH = 70 };
+
+static struct replica_owner owner;
+static struct replica_peer peers[2];
+static struct replica_lead role;
+static uint64_t paid_until;
+
+static void ignore(struct replica_owner *o, struct part *p) {}
+static void ignore_proposal(struct replica_owner *o) {}
+
+static struct part *part_of(struct broker *b)
+{
+    return shard_find(b->s, &b->topics[0].id, 0);
+}
+
+static struct log_ends ends_of(struct broker *b)
+{
+    struct log_ends e;
+    log_get_ends(part_of(b)->log, &e);
+    return e;
+}
+
+// The metadata says so of brokers 2 and 3.
+static void in_sync(struct broker *b, bool two, bool three)
+{
+    peers[0].in_sync = two;
+    peers[1].in_sync = three;
+    role.partition_epoch++;
+    replica_lead(part_of(b), &role);
+}
+
+static void begin(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    owner = (struct replica_owner){.wants_role = ignore,
+                                   .closing = ignore,
+                                   .idle = ignore,
+                                   .proposes = ignore_proposal,
+                                   .lag_ns = (uint64_t)LAG_MS * MS,
+                                   .leader_throttle.paid_until = &paid_until};
+    (void)replica_own(b->r, &owner);
+    for (int32_t i = 0; i < 2; i++)
+        peers[i] = (struct replica_peer){.id = 2 + i,
+                                         .broker_epoch = BROKER_EPOCH,
+                                         .rack = 2 + (uint64_t)i,
+                                         .alive = true,
+                                         .eligible = true};
+    role =
+        (struct replica_lead){.leader_epoch = 5, .min_in_sync = 1, .rack = 1, .peers = peers, .peers_n = 2};
+    assert_int_equal(t_open(b, 0, "replica", 1, &c), 0);
+}
+
+static void start(struct broker *b, struct t_append *x, int16_t acks)
+{
+    uint32_t n;
+    uint8_t *batch = t_batch(b, &(struct t_spec){.records = 1, .value = 1000, .timestamp = 1}, &n);
+    t_append_start(b, x, 0, 0, batch, n, 1, acks);
+    x->a.timeout_ms = 60000;
+    fiber_sleep(100ull * MS);
+}
+
+static int16_t produce(struct broker *b, int16_t acks)
+{
+    struct t_append x;
+    start(b, &x, acks);
+    return t_append_end(b, &x);
+}
+
+static struct shard_fetch_part fetch_as(struct broker *b, struct shard_reader who, int64_t offset,
+                                        int32_t last_epoch)
+{
+    struct t_call call;
+    struct shard_fetch_part fp = {.topic_id = b->topics[0].id,
+                                  .fetch_offset = offset,
+                                  .max_bytes = 1 << 20,
+                                  .current_leader_epoch = role.leader_epoch,
+                                  .last_fetched_epoch = last_epoch,
+                                  .follower_start = ends_of(b).log_start};
+    struct shard_fetch f = {.parts = &fp, .n = 1, .max_bytes = 1 << 20, .who = who, .owner = &call};
+    t_ask(b, SHARD_FETCH, &f, &call);
+    t_settle(b, f.pins, 0, 0);
+    return fp;
+}
+
+static struct shard_reader follower(int32_t id)
+{
+    return (struct shard_reader){.follower = true, .broker = id, .broker_epoch = BROKER_EPOCH};
+}
+
+static uint32_t report(struct broker *b, int32_t id, int64_t offset)
+{
+    struct shard_fetch_part fp = fetch_as(b, follower(id), offset, -1);
+    assert_int_equal(fp.error, 0);
+    return fp.bytes;
+}
+
+static void note_proposal(void *arg, struct part *p, struct leader_proposal *q)
+{
+    int *digits = arg;
+    int32_t id;
+    int64_t epoch;
+    *digits = 1;
+    for (uint32_t i = 0; i < q->peers_n; i++)
+        if (leader_proposed(p, i, &id, &epoch))
+            *digits = *digits * 10 + id;
+}
+
+// Its brokers as digits: 13 for this one and broker 3. 0: there is none.
+static int proposal(struct broker *b)
+{
+    int digits = 0;
+    leader_each_proposal(b->s, note_proposal, &digits);
+    return digits;
+}
+
+static void waits_for_all_in_sync(struct broker *b)
+{
+    struct t_append x;
+    assert_int_equal(produce(b, 1), KERR_NOT_LEADER_OR_FOLLOWER); // it has no role yet
+    in_sync(b, true, true);
+    start(b, &x, -1);
+    assert_true(report(b, 2, 0) > 1000);
+    assert_int_equal(fetch_as(b, (struct shard_reader){0}, 0, -1).bytes, 0);
+    report(b, 2, 1);
+    assert_true(fetch_as(b, follower(3), 1, 4).diverging); // its record 0 is another leader's
+    struct shard_reader old = follower(3);
+    old.broker_epoch--;
+    assert_int_equal(fetch_as(b, old, 1, 5).error, KERR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(fetch_as(b, follower(4), 1, 5).error, KERR_UNKNOWN_LEADER_EPOCH);
+    assert_int_equal(fetch_as(b, follower(3), 2, -1).error, KERR_OFFSET_OUT_OF_RANGE);
+    assert_false(x.call.done);
+    report(b, 3, 1);
+    assert_int_equal(t_append_end(b, &x), 0);
+
+    start(b, &x, -1);
+    replica_follow(part_of(b), 6);
+    assert_int_equal(t_append_end(b, &x), KERR_NOT_LEADER_OR_FOLLOWER);
+    assert_false(x.part.refused);
+    assert_int_equal(fetch_as(b, follower(2), 1, 5).error, KERR_FENCED_LEADER_EPOCH);
+}
+
+static void shrinks_by_the_metadata(struct broker *b)
+{
+    struct t_append x;
+    role.min_in_sync = 2;
+    in_sync(b, true, true);
+    start(b, &x, -1);
+    leader_check_lag(part_of(b));
+    assert_int_equal(proposal(b), 0);
+    fiber_sleep((uint64_t)LAG_MS * MS);
+    report(b, 2, 1);
+    report(b, 3, 0);
+    leader_check_lag(part_of(b));
+    assert_int_equal(proposal(b), 12);
+    assert_int_equal(ends_of(b).high_watermark, 0);
+    in_sync(b, true, false);
+    assert_int_equal(proposal(b), 0);
+    assert_int_equal(t_append_end(b, &x), 0);
+
+    in_sync(b, false, false);
+    assert_int_equal(produce(b, -1), KERR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(produce(b, 1), 0);
+    assert_int_equal(ends_of(b).high_watermark, 1);
+    role.peers_n = 0; // no more can be asked than there are replicas
+    in_sync(b, false, false);
+    assert_int_equal(produce(b, -1), 0);
+}
+
+static void joins_with_all_that_was_acknowledged(struct broker *b)
+{
+    in_sync(b, true, false);
+    assert_int_equal(produce(b, 1), 0);
+    role.leader_epoch++;
+    in_sync(b, true, false);
+    report(b, 3, 0); // the high watermark, but not the start of the epoch
+    assert_int_equal(produce(b, 1), 0);
+    fiber_sleep((uint64_t)LAG_MS * MS);
+    report(b, 2, 2);
+    report(b, 3, 1); // the other way round
+    peers[1].eligible = false;
+    replica_lead(part_of(b), &role);
+    report(b, 3, 2);
+    assert_int_equal(proposal(b), 0);
+    peers[1].eligible = true;
+    replica_lead(part_of(b), &role);
+    assert_int_equal(proposal(b), 123);
+
+    assert_int_equal(produce(b, 1), 0);
+    fiber_sleep((uint64_t)LAG_MS * MS);
+    report(b, 2, 3);
+    assert_int_equal(ends_of(b).high_watermark, 2); // the controller may have taken it
+    leader_withdraw(b->s, &part_of(b)->replica->lead.proposal);
+    assert_int_equal(ends_of(b).high_watermark, 3);
+}
+
+static void throttles_those_out_of_sync(struct broker *b)
+{
+    owner.leader_throttle.rate = 500;
+    role.throttled = true;
+    in_sync(b, true, false);
+    assert_int_equal(produce(b, 1), 0);
+    report(b, 2, 1);
+    assert_true(report(b, 3, 0) > 0);
+    assert_int_equal(report(b, 3, 0), 0);
+    assert_true(report(b, 2, 0) > 0);
+    fiber_sleep(3 * T_SECOND);
+    assert_int_equal(report(b, 3, 0), 0); // those bytes counted too
+    fiber_sleep(2 * T_SECOND);
+    assert_true(report(b, 3, 0) > 0);
+}
+
+static void sends_readers_to_their_rack(struct broker *b)
+{
+    owner.followers_serve = true;
+    in_sync(b, true, false);
+    assert_int_equal(produce(b, 1), 0);
+    report(b, 2, 1);
+    report(b, 3, 1);
+    static const int32_t PREFERRED[] = {-1, -1, 2, -1, -1};
+    for (uint64_t rack = 0; rack < SL_ARRAY_LEN(PREFERRED); rack++) {
+        struct shard_fetch_part fp =
+            fetch_as(b, (struct shard_reader){.any_replica = true, .rack = rack}, 0, -1);
+        assert_int_equal(fp.preferred, PREFERRED[rack]);
+        assert_int_equal(fp.bytes > 0, fp.preferred < 0);
+    }
+    replica_follow(part_of(b), ++role.leader_epoch);
+    assert_true(fetch_as(b, (struct shard_reader){.any_replica = true}, 0, -1).bytes > 0);
+    assert_int_equal(fetch_as(b, (struct shard_reader){0}, 0, -1).error, KERR_NOT_LEADER_OR_FOLLOWER);
+}
+
+static void deletes_on_all_that_live(struct broker *b)
+{
+    int64_t low;
+    peers[1].alive = peers[1].eligible = false;
+    in_sync(b, true, false);
+    assert_int_equal(produce(b, 1), 0);
+    assert_int_equal(t_delete_records(b, 1, &low), KERR_OFFSET_OUT_OF_RANGE);
+    report(b, 2, 1);
+    assert_int_equal(t_delete_records(b, 1, &low), KERR_REQUEST_TIMED_OUT);
+    report(b, 2, 1);
+    assert_int_equal(t_delete_records(b, 1, &low), 0);
+    assert_int_equal(low, 1);
+}
+
+static int feed(struct broker *b, const uint8_t *bytes, uint32_t n, struct follower_position *at)
+{
+    int rc;
+    follower_append(part_of(b), bytes, n, 0, 0);
+    while ((rc = follower_position(part_of(b), at)) == -EBUSY)
+        fiber_sleep(MS);
+    return rc;
+}
+
+// Headers of any content under a sound CRC, and damage under none.
+static void survives_any_bytes(struct broker *b)
+{
+    struct follower_position at = {0};
+    uint32_t n, taken = 0;
+    replica_follow(part_of(b), 5);
+    for (uint32_t i = 0; i < 1500; i++) {
+        uint8_t *batch = t_batch(b, &(struct t_spec){.records = 2, .value = 20, .pid = i % 3}, &n);
+        int64_t end = ends_of(b).appended_end;
+        batch_set_base_offset(batch, end);
+        batch_set_leader_epoch(batch, 5);
+        uint64_t byte = sl_rand_range(&b->rand, 3, BATCH_HEADER_SIZE);
+        batch[byte] ^= (uint8_t)(1u << sl_rand_below(&b->rand, 8));
+        if (i % 2 && batch_size(batch) == n)
+            batch_seal(batch);
+        int rc = feed(b, batch, n, &at);
+        if (rc || (i % 2 == 0 && byte >= BATCH_ATTRIBUTES))
+            assert_int_equal(ends_of(b).appended_end, end);
+        taken += ends_of(b).appended_end > end;
+        free(batch);
+    }
+    assert_in_range(taken, 300, 1200);
+}
+
+static void (*body)(struct broker *b);
+
+static void begin_and_go(struct broker *b)
+{
+    begin(b);
+    body(b);
+}
+
+static void live(struct broker *b, void (*fn)(struct broker *b))
+{
+    b->cfg.clustered = b->cfg.journal.clustered = true;
+    body = fn;
+    t_boot_ok(b);
+    t_run(b, begin_and_go);
+}
+
+static void one_life(void **state)
+{
+    static struct broker b;
+    t_sim(&b, 1);
+    live(&b, (void (*)(struct broker *))(uintptr_t)*state);
+    int64_t end = ends_of(&b).appended_end;
+    t_crash(&b, true);
+    t_boot_ok(&b);
+    assert_int_equal(ends_of(&b).appended_end, end);
+    assert_int_equal(t_stop(&b), 0);
+    t_down(&b);
+}
+
+static void two_of_three_replicated(struct broker *b)
+{
+    in_sync(b, true, false);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(produce(b, 1), 0);
+    report(b, 2, 2);
+    assert_true(log_note_high_watermark(part_of(b)->log));
+    fiber_sleep(T_SECOND);
+}
+
+static void leaves_and_comes_back(struct broker *b)
+{
+    assert_int_equal(t_delete(b, 0), 0);
+    b->topics[0].parts_n = 1; // under the same id
+    begin(b);
+}
+
+static void comes_back_and_writes(struct broker *b)
+{
+    leaves_and_comes_back(b);
+    in_sync(b, false, false);
+    assert_int_equal(produce(b, -1), 0);
+}
+
+static void across_lives(struct broker *b)
+{
+    live(b, two_of_three_replicated);
+    for (int i = 0; i < 2; i++) { // from the journal, then from a checkpoint
+        t_crash(b, true);
+        t_boot_ok(b);
+        assert_int_equal(ends_of(b).appended_end, 3);
+        assert_int_equal(ends_of(b).high_watermark, 2);
+    }
+    for (int writes = 1; writes >= 0; writes--) {
+        t_run(b, writes ? comes_back_and_writes : leaves_and_comes_back);
+        t_crash(b, true);
+        t_boot_ok(b);
+        assert_int_equal(ends_of(b).log_start, 0);
+        assert_int_equal(ends_of(b).appended_end, writes);
+    }
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(across_lives, 2)
+
+#define ONE_LIFE(fn)                                                                                         \
+    ((struct CMUnitTest){.name = #fn, .test_func = one_life, .initial_state = (void *)(uintptr_t)(fn)})
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ONE_LIFE(waits_for_all_in_sync),
+        ONE_LIFE(shrinks_by_the_metadata),
+        ONE_LIFE(joins_with_all_that_was_acknowledged),
+        ONE_LIFE(throttles_those_out_of_sync),
+        ONE_LIFE(sends_readers_to_their_rack),
+        ONE_LIFE(deletes_on_all_that_live),
+        ONE_LIFE(survives_any_bytes),
+        T_SIM_ENTRY(across_lives),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
