@@ -15,7 +15,7 @@ function(sluice_program name dir)
     target_link_libraries(${name} PRIVATE PkgConfig::JEMALLOC)
   endif()
 endfunction()
-sluice_room(broker ${CMAKE_CURRENT_SOURCE_DIR}/broker sluice_net)
+sluice_room(broker ${CMAKE_CURRENT_SOURCE_DIR}/broker sluice_net sluice_repl)
 sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_cli)
 # The commands over a cluster.
 sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_client sluice_log PkgConfig::SSL)

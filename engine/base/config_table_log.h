@@ -41,29 +41,29 @@
     X(MESSAGE_MAX_BYTES, "message.max.bytes", INT, "1048588", AT_LEAST(0), HIGH, CLUSTER_WIDE, USED, \
       0, "Largest batch accepted, after compression; topics override it as max.message.bytes.") \
     X(REPLICA_LAG_TIME_MAX_MS, "replica.lag.time.max.ms", LONG, "30000", ANY, HIGH, READ_ONLY, \
-      ACCEPTED, 0, "How long a follower may lag and stay in sync.") \
+      USED, 0, "How long a follower may lag and stay in sync.") \
     X(REPLICA_FETCH_BACKOFF_MS, "replica.fetch.backoff.ms", INT, "1000", AT_LEAST(0), MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Longest pause of a follower after a failed fetch.") \
+      READ_ONLY, USED, 0, "Longest pause of a follower after a failed fetch.") \
     X(REPLICA_FETCH_MAX_BYTES, "replica.fetch.max.bytes", INT, "1048576", AT_LEAST(0), MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Bytes a follower asks for per partition.") \
-    X(REPLICA_FETCH_MIN_BYTES, "replica.fetch.min.bytes", INT, "1", ANY, HIGH, READ_ONLY, ACCEPTED, \
+      READ_ONLY, USED, 0, "Bytes a follower asks for per partition.") \
+    X(REPLICA_FETCH_MIN_BYTES, "replica.fetch.min.bytes", INT, "1", ANY, HIGH, READ_ONLY, USED, \
       0, "Bytes a follower waits for.") \
     X(REPLICA_FETCH_RESPONSE_MAX_BYTES, "replica.fetch.response.max.bytes", INT, "10485760", \
-      AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, \
       "Bytes a follower asks for per fetch.") \
     X(REPLICA_FETCH_WAIT_MAX_MS, "replica.fetch.wait.max.ms", INT, "500", ANY, HIGH, READ_ONLY, \
-      ACCEPTED, 0, "How long a follower's fetch waits.") \
+      USED, 0, "How long a follower's fetch waits.") \
     X(REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS, \
       "replica.high.watermark.checkpoint.interval.ms", LONG, "5000", ANY, HIGH, READ_ONLY, ACCEPTED, \
       0, "In a cluster, how often the journal is told of high watermarks.") \
     X(REPLICA_SELECTOR_CLASS, "replica.selector.class", STRING, NULL, ANY, MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Upstream's RackAwareReplicaSelector, by its full name: consumers read in their rack.") \
+      USED, 0, "Upstream's RackAwareReplicaSelector, by its full name: consumers read in their rack.") \
     X(REPLICA_SOCKET_RECEIVE_BUFFER_BYTES, "replica.socket.receive.buffer.bytes", INT, "65536", ANY, \
       HIGH, READ_ONLY, ACCEPTED, 0, "SO_RCVBUF of replication connections; here the kernel sizes it.") \
     X(REPLICA_SOCKET_TIMEOUT_MS, "replica.socket.timeout.ms", INT, "30000", ANY, HIGH, READ_ONLY, \
-      ACCEPTED, 0, "Timeout of replication requests.") \
+      USED, 0, "Timeout of replication requests.") \
     X(NUM_REPLICA_FETCHERS, "num.replica.fetchers", INT, "1", AT_LEAST(1), HIGH, CLUSTER_WIDE, \
-      ACCEPTED, 0, "Connections of each shard to each leader.") \
+      USED, 0, "Connections of each shard to each leader.") \
     X(NUM_REPLICA_ALTER_LOG_DIRS_THREADS, "num.replica.alter.log.dirs.threads", INT, NULL, ANY, \
       HIGH, READ_ONLY, ACCEPTED, 0, "Threads that move logs between directories.") \
     X(REPLICATION_QUOTA_WINDOW_NUM, "replication.quota.window.num", INT, "11", AT_LEAST(1), LOW, \

@@ -96,6 +96,8 @@ void reactor_run_until(struct reactor *r, const bool *flag);
 void reactor_group_stop(struct reactor_group *g);
 void reactor_service_stopped(struct reactor *r, struct service *s);
 bool reactor_group_stopping(const struct reactor_group *g); // was asked to stop; any thread
+// The stop has come to services of this kind on this reactor, or past them. Its thread only.
+bool reactor_stops(const struct reactor *r, enum service_kind kind);
 bool reactor_group_stopped(const struct reactor_group *g);
 // How long the services of this kind took to stop (ns). After the group has stopped.
 uint64_t reactor_group_stop_ns(const struct reactor_group *g, enum service_kind kind);

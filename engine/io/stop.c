@@ -26,6 +26,11 @@ bool reactor_group_stopping(const struct reactor_group *g)
     return __atomic_load_n(&g->stop_asked, __ATOMIC_ACQUIRE);
 }
 
+bool reactor_stops(const struct reactor *r, enum service_kind kind)
+{
+    return r->stop_seen >= kind_step[kind];
+}
+
 bool reactor_group_stopped(const struct reactor_group *g)
 {
     return __atomic_load_n(&g->stop_step, __ATOMIC_ACQUIRE) == STOP_DONE;

@@ -3,6 +3,7 @@
 #define SLUICE_ENGINE_REPL_REPL_PRIVATE_H
 
 #include "client/peer.h"
+#include "engine/base/log.h"
 #include "engine/base/table.h"
 #include "engine/repl/repl.h"
 #include "engine/shard/replica.h"

@@ -2,6 +2,7 @@
 #ifndef SLUICE_ENGINE_SHARD_REPLICA_PRIVATE_H
 #define SLUICE_ENGINE_SHARD_REPLICA_PRIVATE_H
 
+#include "engine/base/canary.h"
 #include "engine/shard/replica.h"
 
 enum replica_role { REPLICA_RESTS, REPLICA_FOLLOWS, REPLICA_LEADS };
