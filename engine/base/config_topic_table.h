@@ -37,7 +37,7 @@
       SYNONYMS({CFG_LOG_FLUSH_INTERVAL_MS, 1}, {CFG_LOG_FLUSH_SCHEDULER_INTERVAL_MS, 1}), \
       "Upstream syncs after this time. Here every record is synced before it is acknowledged.") \
     X(FOLLOWER_REPLICATION_THROTTLED_REPLICAS, "follower.replication.throttled.replicas", LIST, "", \
-      THROTTLED, ACCEPTED, 0, NONE, NO_SYNONYM, \
+      THROTTLED, USED, 0, NONE, NO_SYNONYM, \
       "Follower replicas whose replication is throttled.") \
     X(INDEX_INTERVAL_BYTES, "index.interval.bytes", INT, "4096", AT_LEAST(0), USED, 0, \
       NUMBER(index_interval_bytes), SYNONYM(LOG_INDEX_INTERVAL_BYTES), \
@@ -46,7 +46,7 @@
       NUMBER(internal_segment_bytes), NO_SYNONYM, \
       "Segment size without the lower bound of segment.bytes, for tests.") \
     X(LEADER_REPLICATION_THROTTLED_REPLICAS, "leader.replication.throttled.replicas", LIST, "", \
-      THROTTLED, ACCEPTED, 0, NONE, NO_SYNONYM, \
+      THROTTLED, USED, 0, NONE, NO_SYNONYM, \
       "Leader replicas whose replication is throttled.") \
     X(LOCAL_RETENTION_BYTES, "local.retention.bytes", LONG, "-2", AT_LEAST(-2), ACCEPTED, 0, \
       NUMBER(local_retention_bytes), SYNONYM(LOG_LOCAL_RETENTION_BYTES), \
