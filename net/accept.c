@@ -4,6 +4,7 @@
 // first served, and its listener accepts nothing behind it but what was on its way already: clients then wait in the
 // kernel's backlog, as with upstream.
 #include "net/net_private.h"
+#include "net/renew.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -292,6 +293,7 @@ int net_listen_all(struct net *n, const char *host, uint16_t port, uint32_t back
 static int listen_one(struct net *n, const struct cfg_listener *cl, char *err, size_t cap)
 {
     io_sock socks[NET_DOORS];
+    renew_first(n);
     int got = net_listen_all(n, cl->host, cl->port, BACKLOG, socks);
     if (got < 0) {
         snprintf(err, cap, "listeners=%s://%s:%u: %s", cl->name, cl->host, cl->port, strerror(-got));

@@ -14,6 +14,8 @@
 // next. Whatever may allow progress ends in conn_wake or conn_read_more: an answer, bytes sent, memory given back.
 #include "net/net_private.h"
 
+#include "net/auth/auth.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,6 +74,7 @@ static void conn_free(struct conn *c)
     frame_grant_end(n, &c->granted);
     SL_ASSERT(c->held_n == 0 && c->frame_bytes == 0);
     free(c->held);
+    free(c->own_user);
     list_remove(&c->mem_wait);
     list_remove(&c->node);
     if (c->flush_queued)
@@ -162,7 +165,7 @@ void conn_wake(struct conn *c)
 bool conn_may_take(const struct conn *c)
 {
     return !c->closing && !c->throttled && !list_linked(&c->mem_wait) &&
-           c->requests_n + c->out_n < CONN_REQUESTS_MAX &&
+           !(c->wire.tls && tls_full(c->wire.tls)) && c->requests_n + c->out_n < CONN_REQUESTS_MAX &&
            (c->frame_bytes < c->net->frame_share || !c->requests_n);
 }
 
@@ -261,8 +264,18 @@ static bool held_drain(struct conn *c)
     return true;
 }
 
+static void secured(struct conn *c)
+{
+    reactor_count(c->net->r, METRIC_TLS_HANDSHAKES, 1);
+    if (tls_user(c->wire.tls)) {
+        c->user = tls_user(c->wire.tls);
+        c->mechanism = "certificate";
+    }
+}
+
 static void open_failed(struct conn *c, int32_t rc)
 {
+    reactor_count(c->net->r, METRIC_TLS_HANDSHAKES_FAILED, !tls_ready(c->wire.tls));
     if (rc == 0)
         recv_ended(c, 0);
     else if (rc == -ENOMSG)
@@ -271,7 +284,7 @@ static void open_failed(struct conn *c, int32_t rc)
                      c->listener->name);
     else
         SL_LOG_EVERY(1000, SL_INFO, "net", "TLS with %s on listener %s failed: %s", c->peer,
-                     c->listener->name, tls_why());
+                     c->listener->name, tls_why(c->wire.tls));
     if (rc)
         conn_end(c, NULL, true);
 }
@@ -315,7 +328,9 @@ static bool sealed_drain(struct conn *c)
             if (!s.in.n)
                 held_pop(c);
         }
-        if (n <= 0 && n != -EAGAIN) {
+        if (n == TLS_READY) {
+            secured(c);
+        } else if (n <= 0 && n != -EAGAIN) {
             open_failed(c, n);
             return false;
         }
@@ -483,7 +498,7 @@ static void start_one(struct net *n, struct req *r)
         n->busy = r;
         n->busy_since = io_now_ns(reactor_io(n->r));
     }
-    r->api->start(r);
+    auth_start(r);
     if (timed && n->busy == r) // it is still there
         r->busy_ns += io_now_ns(reactor_io(n->r)) - n->busy_since;
     n->busy = NULL;
@@ -550,6 +565,15 @@ static void conn_go(struct ready *w)
     conn_maybe_free(c);
 }
 
+void conn_set_user(struct conn *c, const char *name, size_t n)
+{
+    char *copy = strndup(name, n);
+    if (!copy)
+        sl_panic("out of memory for a user's name");
+    free(c->own_user);
+    c->user = c->own_user = copy;
+}
+
 // Where clients are told the address by which they came, that is the socket's own.
 static void conn_find_own(struct conn *c)
 {
@@ -562,7 +586,7 @@ static void conn_find_own(struct conn *c)
 void conn_new(struct net *n, struct listener *l, io_sock sock, const char *peer)
 {
     struct conn *c = calloc(1, sizeof(*c));
-    struct tls *tls = c && l->tls ? tls_new(l->tls, reactor_now(n->r)) : NULL;
+    struct tls *tls = c && l->tls ? tls_new(l->tls, &n->offloaded, reactor_now(n->r)) : NULL;
     if (!c || (l->tls && !tls)) {
         free(c);
         net_limits_leave(n->cfg.limits, peer);
@@ -575,6 +599,7 @@ void conn_new(struct net *n, struct listener *l, io_sock sock, const char *peer)
     c->id = n->next_conn++;
     c->listener = l->cfg;
     snprintf(c->peer, sizeof(c->peer), "%s", peer);
+    acl_host(peer, c->host);
     conn_find_own(c);
     c->last_active = reactor_now(n->r);
     c->go.run = conn_go;

@@ -1,6 +1,8 @@
 // The net service: flushing once a turn, idle connections, the stop.
 #include "engine/coord/runtime/coord.h"
+#include "net/auth/auth.h"
 #include "net/net_private.h"
+#include "net/renew.h"
 
 #include <stdlib.h>
 
@@ -25,7 +27,9 @@ static bool net_on_flush(struct service *svc)
 {
     struct net *n = SL_CONTAINER_OF(svc, struct net, svc);
     struct list_node *node;
-    bool any = false;
+    bool any = n->offloaded.expected && offload_drain(&n->offloaded);
+    if (any)
+        net_maybe_stopped(n);
     while ((node = list_pop_front(&n->flush))) {
         struct conn *c = list_entry(node, struct conn, flush_node);
         c->flush_queued = false;
@@ -55,7 +59,7 @@ static bool overdue(const struct conn *c, uint64_t now, uint64_t pressed_since, 
         return true;
     uint64_t shakes = c->wire.tls ? tls_shakes_since(c->wire.tls) : 0;
     *why = "its TLS handshake took too long";
-    if (shakes && now - shakes > SHAKE_MAX_NS)
+    if (shakes && now > shakes + SHAKE_MAX_NS)
         return true;
     *why = "its peer does not read";
     if (c->out_n && (idle || quiet > OUT_STALL_MAX_NS))
@@ -93,6 +97,7 @@ static void net_tick(struct timer *t)
     http_tick(n);
     if (n->cfg.census)
         census_tick(n);
+    renew_tick(n);
     list_foreach_safe(node, &n->conns)
     {
         struct conn *c = list_entry(node, struct conn, node);
@@ -120,7 +125,7 @@ void net_maybe_stopped(struct net *n)
 {
     if (!n->stopping || n->stopped || n->conns_n || n->calls_n || !list_empty(&n->closes) || !http_stopped(n))
         return;
-    if (!listeners_closed(n) || !quota_settled(n))
+    if (!listeners_closed(n) || !quota_settled(n) || n->offloaded.expected)
         return;
     n->stopped = true;
     timer_cancel(n->r, &n->tick);
@@ -188,6 +193,7 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
     obj_pool_init(&n->reqs, sizeof(struct req), SIZE_MAX / sizeof(struct req));
     obj_pool_init(&n->sends, out_send_op_size(), SIZE_MAX / out_send_op_size());
     list_init(&n->conns);
+    offload_inbox_init(&n->offloaded, reactor_io(r));
     list_init(&n->in_flight);
     list_init(&n->closes);
     list_init(&n->turned_away);
@@ -199,10 +205,12 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
     list_init(&n->pids.waiting);
     timer_init(&n->tick, net_tick);
     n->frames = buf_pool_create(&pc);
-    if (n->frames)
-        return n;
-    free(n);
-    return NULL;
+    if (!n->frames) {
+        free(n);
+        return NULL;
+    }
+    auth_create(n);
+    return n;
 }
 
 struct service *net_service(struct net *n)
@@ -225,6 +233,7 @@ void net_destroy(struct net *n)
     ready_cancel(n->r, &n->mem_go);
     timer_cancel(n->r, &n->tick);
     fetch_sessions_destroy(n);
+    auth_destroy(n);
     quota_destroy(n);
     buf_pool_destroy(n->frames);
     obj_pool_destroy(&n->reqs);

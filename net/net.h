@@ -15,11 +15,11 @@ struct net;
 struct net_config {
     const struct config *cfg; // outlives the service
     const struct placement *placement;
-    struct net_limits *limits;       // one for all services; outlives them
-    uint64_t frame_pool_bytes;       // frames in flight of this service
-    struct prefault *prefault;       // gets memory for frames ready; outlives the service; NULL: nobody does
-    const struct tls_listeners *tls; // of listeners that speak SSL; outlives the service; NULL: none does
-    struct metrics *metrics;         // of all reactors, for the metrics endpoint; NULL: there is none
+    struct net_limits *limits; // one for all services; outlives them
+    uint64_t frame_pool_bytes; // frames in flight of this service
+    struct prefault *prefault; // gets memory for frames ready; outlives the service; NULL: nobody does
+    struct tls_listeners *tls; // of listeners that speak SSL; outlives the service; NULL: none does
+    struct metrics *metrics;   // of all reactors, for the metrics endpoint; NULL: there is none
     uint32_t metrics_n;
     struct census *census; // where connections are listed; outlives the service; NULL: nowhere
 };

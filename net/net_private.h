@@ -13,10 +13,12 @@
 #ifndef SLUICE_NET_NET_PRIVATE_H
 #define SLUICE_NET_NET_PRIVATE_H
 
+#include "engine/auth/acl.h"
 #include "engine/base/arena.h"
 #include "engine/base/log.h"
 #include "engine/base/pool.h"
 #include "engine/base/table.h"
+#include "engine/io/offload.h"
 #include "engine/meta/meta.h"
 #include "net/limits.h"
 #include "net/net.h"
@@ -103,6 +105,9 @@ struct req {
     bool untimed;             // its time is nobody's: it has no answer that could tell (acks=0)
     char client[SLOW_CLIENT]; // the client id, cut short
     bool done;
+    bool from_node;                // auth_is_node has said so
+    const struct acl_who *who;     // for whom it is made, in an envelope; NULL: for its connection
+    struct audit_note *audit;      // its line for the audit log, or NULL
     void *state;                   // the handler's, usually from the arena
     void (*on_free)(struct req *); // called before the request is freed: releases what the answer pinned
     struct out_item *answer;       // NULL with done: no answer
@@ -249,6 +254,10 @@ struct conn {
     uint64_t id;
     const struct cfg_listener *listener;
     const char *user;         // its principal is User:<this>; USER_ANONYMOUS without authentication
+    char *own_user;           // the memory of that name, if conn_set_user gave it
+    const char *mechanism;    // by which it logged in: static text; NULL: it did not
+    bool by_token;            // with a delegation token
+    char host[ACL_HOST_MAX];  // its address as ACLs have it
     char peer[NET_PEER_MAX];  // its address in text
     char local[NET_PEER_MAX]; // and ours, as it sees us, where clients are told that; else empty
     struct meta_endpoint own; // with it
@@ -306,7 +315,7 @@ struct conn {
 struct listener {
     struct net *net;
     const struct cfg_listener *cfg;
-    struct ssl_ctx_st *tls; // NULL: plaintext
+    struct tls_listener *tls; // NULL: plaintext
     io_sock sock;
     struct io_op op;
     bool armed;
@@ -315,6 +324,11 @@ struct listener {
 };
 
 enum { NET_USED = MSG_OP(SVC_NET, 210) }; // quota.c: to the other net services; replied with the same op
+
+struct renew_state { // renew.c
+    bool busy;
+    uint64_t last, configs; // when the stores were last looked at, and a hash of the dynamic configs then
+};
 
 struct pid_block { // this service's part of the producer ids
     int64_t next, end;
@@ -362,6 +376,9 @@ struct net {
     bool stopping, stopped;
     struct call let_go[REACTOR_MAX]; // of a stop: to coordinators
     struct pid_block pids;
+    struct offload_inbox offloaded; // jobs that come back from other threads
+    struct renew_state renew;
+    struct auth *auth; // auth/auth.h; NULL: there is no authorizer
     struct fetch_sessions *sessions;
     struct quotas *quotas; // quota.c; NULL: none was ever met
     struct req *busy;      // its handler starts, since busy_since
@@ -371,7 +388,9 @@ struct net {
 
 // conn.c
 void conn_new(struct net *n, struct listener *l, io_sock sock, const char *peer);
-void conn_close(struct conn *c, const char *why);              // at once; answers that are not sent are lost
+void conn_set_user(struct conn *c, const char *name,
+                   size_t n);                     // copies a name that principal_name_ok has passed
+void conn_close(struct conn *c, const char *why); // at once; answers that are not sent are lost
 void conn_abort_overdue(struct conn *c, uint64_t patience_ns); // closed so long ago and not home: it is reset
 // Reads no more, and closes when what was read is answered and sent. `mute`: what is not queued yet is not
 // answered.

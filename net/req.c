@@ -2,6 +2,7 @@
 #include "net/net_private.h"
 
 #include "engine/base/bytes.h"
+#include "net/auth/audit.h"
 #include "proto/gen/request_header.h"
 #include "proto/gen/response_header.h"
 
@@ -133,6 +134,8 @@ void req_finish(struct req *r)
     struct list_node *n;
     SL_ASSERT(!r->done);
     r->done = true;
+    if (sl_unlikely(r->audit))
+        audit_finish(r);
     if (r->net->busy == r)
         r->net->busy = NULL;
     drop_frame(r);

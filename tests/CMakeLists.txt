@@ -1,7 +1,7 @@
 # tests/unit/<room>/test_*.c: one cmocka program per file, linked with its room.
 # tests/fuzz/<room>/fuzz_*.c: one libFuzzer program per file, with -DSLUICE_FUZZ=ON and clang.
 # Targets: unit-tests builds them all, unit-<room> one room's, fuzzers the fuzzers.
-set(ROOMS base io batch log shard raft meta coord proto client cli net load broker)
+set(ROOMS base auth io batch log shard raft meta coord proto client cli net load broker)
 add_custom_target(unit-tests)
 add_custom_target(fuzzers)
 foreach(room ${ROOMS})
@@ -40,6 +40,10 @@ endif()
 # Writes cases for tests/clients/groupcheck.
 add_executable(group-cases EXCLUDE_FROM_ALL clients/groupcheck/cases.c)
 target_link_libraries(group-cases PRIVATE sluice_coord)
+
+# Answers the cases of tests/clients/authcheck.
+add_executable(auth-check EXCLUDE_FROM_ALL clients/authcheck/check.c)
+target_link_libraries(auth-check PRIVATE sluice_auth)
 
 # Runs a command without io_uring.
 add_executable(nouring EXCLUDE_FROM_ALL clients/nouring.c)

@@ -18,7 +18,7 @@ endfunction()
 sluice_room(broker ${CMAKE_CURRENT_SOURCE_DIR}/broker sluice_net sluice_repl)
 sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_cli)
 # The commands over a cluster.
-sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_client sluice_log PkgConfig::SSL)
+sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_auth sluice_client sluice_log PkgConfig::SSL)
 file(GLOB web CONFIGURE_DEPENDS cli/console/web/*.html cli/console/web/*.css cli/console/web/*.js cli/console/web/*.svg)
 add_custom_command(OUTPUT web_files.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/codegen/embed.py web_files.c ${web}
                    DEPENDS codegen/embed.py ${web} VERBATIM)

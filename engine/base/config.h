@@ -176,6 +176,9 @@ bool config_resource_is_list(enum cfg_resource kind, const char *key); /* can be
 int config_resource_check(enum cfg_resource kind, const struct config *c, const struct cfg_pair *pairs,
                           size_t n, char *err, size_t err_len);
 
+/* Whether it is a key of a key store or a trust store, which may change for a listener while it serves. */
+bool config_is_store_key(const char *key);
+
 /* The broker key behind listener.name.<listener>.<key>; the key itself without such a prefix. */
 const char *config_base_key(const char *key);
 
@@ -191,6 +194,8 @@ const struct cfg_list *cfg_list(const struct config *c, enum cfg_key key); /* em
 /* The text of a key of any type for one listener (in upper case): of listener.name.<listener>.<key>, else of the key. Only keys
  * that begin with ssl. can differ between listeners. */
 const char *cfg_listener_str(const struct config *c, const char *listener, enum cfg_key key);
+/* ssl.client.auth of a listener that speaks TLS. With SASL only the key with its prefix counts, as in upstream. */
+const char *cfg_client_auth(const struct config *c, const struct cfg_listener *l);
 bool cfg_is_null(const struct config *c, enum cfg_key key);
 enum cfg_from cfg_value_from(const struct config *c, enum cfg_key key);
 

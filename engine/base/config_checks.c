@@ -59,17 +59,40 @@ static int check_overrides(const struct config *c, char *err, size_t err_len)
     return 0;
 }
 
-/* Without an authorizer every client may do everything, which is not what a file that names one asks for. */
+/* A principal that nobody can have, as with commas for semicolons, would lock the administrator out without a word. */
+static int check_super_users(const char *text, char *err, size_t err_len)
+{
+    for (const char *p = text; *(p += strspn(p, "; \t\r\n"));) {
+        size_t len = strcspn(p, ";");
+        if (!memchr(p, ':', len) || memmem(p, len, ",User:", 6) || memmem(p, len, ", User:", 7))
+            return config_fail(err, err_len, "super.users=%s: must be User:NAME;User:NAME, with semicolons",
+                               text);
+        p += len;
+    }
+    return 0;
+}
+
+/* Another class, of an authorizer or for principals, would allow and refuse other things than we do. */
 static int check_authorizer(const struct config *c, char *err, size_t err_len)
 {
+    static const char *const known[] = {"org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                                        "kafka.security.authorizer.AclAuthorizer",
+                                        "kafka.security.auth.SimpleAclAuthorizer"};
     const char *name = c->values[CFG_AUTHORIZER_CLASS_NAME].text;
     if (!*name)
         return 0;
-    return config_fail(
-        err, err_len,
-        "authorizer.class.name=%s: there is no authorizer here, and every client could do everything; "
-        "without this key the broker starts, open to whoever reaches its listeners",
-        name);
+    for (size_t i = 0; i < c->setting_count; i++)
+        if (strcmp(config_base_key(c->settings[i].key), "principal.builder.class") == 0 &&
+            !strstr(c->settings[i].value, ".DefaultKafkaPrincipalBuilder"))
+            return config_fail(
+                err, err_len,
+                "%s: Java classes do not run here; ssl.principal.mapping.rules turns certificates into names",
+                c->settings[i].key);
+    for (size_t i = 0; i < SL_ARRAY_LEN(known); i++)
+        if (strcmp(name, known[i]) == 0)
+            return check_super_users(c->values[CFG_SUPER_USERS].text, err, err_len);
+    return config_fail(err, err_len, "authorizer.class.name=%s: Java classes do not run here; %s is built in",
+                       name, known[0]);
 }
 
 /* It is a line of meta.properties, and tools pass it on as a word. */

@@ -237,19 +237,29 @@ static int check_listeners(const struct config *next, char *err, size_t err_len)
     return 0;
 }
 
-/* What a listener speaks TLS with is read at the start only. To take a new certificate and go on with the old one would be worse. */
+bool config_is_store_key(const char *key)
+{
+    return needs_listener(key);
+}
+
+static bool is_for_tls_listener(const char *key, const struct cfg_listener *l)
+{
+    size_t lead = strlen(LISTENER_PREFIX), n = strlen(l->name), prefix = (size_t)(config_base_key(key) - key);
+    return (l->protocol == CFG_SSL || l->protocol == CFG_SASL_SSL) &&
+           (!prefix || (prefix == lead + n + 1 && strncasecmp(l->name, key + lead, n) == 0));
+}
+
+/* Of TLS only the stores can change. To take ssl.client.auth=required and go on without it would be worse than to refuse it. */
 static int check_tls(const struct config *now, const struct cfg_pair *pairs, size_t n, char *err,
                      size_t err_len)
 {
     const struct config *c = now->below ? now->below : now;
     for (size_t i = 0; i < n; i++) {
-        const char *base = config_base_key(pairs[i].key), *name = pairs[i].key + strlen(LISTENER_PREFIX);
-        if (base == pairs[i].key || strncmp(base, "ssl.", 4) != 0)
+        const char *base = config_base_key(pairs[i].key);
+        if (strncmp(base, "ssl.", 4) != 0 || config_is_store_key(base))
             continue;
         for (size_t k = 0; k < c->listener_count; k++)
-            if (c->listeners[k].protocol == CFG_SSL &&
-                strlen(c->listeners[k].name) == (size_t)(base - name) - 1 &&
-                strncasecmp(c->listeners[k].name, name, strlen(c->listeners[k].name)) == 0)
+            if (is_for_tls_listener(pairs[i].key, &c->listeners[k]))
                 return config_fail(
                     err, err_len,
                     "%s: this broker reads it at the start: change its configuration file, and restart it",

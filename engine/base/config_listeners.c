@@ -157,17 +157,22 @@ static const struct cfg_listener *find_listener(const struct cfg_listener *l, si
     return NULL;
 }
 
-/* Who asks for certificates of clients wants nobody else to come in. */
-static int check_client_auth(const struct config *c, const struct cfg_listener *x, char *err, size_t err_len)
+const char *cfg_client_auth(const struct config *c, const struct cfg_listener *l)
 {
-    const char *auth = config_listener_text(c, x->name, CFG_SSL_CLIENT_AUTH);
-    if (x->protocol != CFG_SSL || x->controller || !auth || strcmp(auth, "none") == 0)
-        return 0;
-    return config_fail(
-        err, err_len,
-        "listener %s: ssl.client.auth=%s: certificates of clients are not checked here, only none is "
-        "served",
-        x->name, auth);
+    c = c->below ? c->below : c;
+    const char *text = config_listener_text(c, l->name, CFG_SSL_CLIENT_AUTH);
+    bool bare = text == c->values[CFG_SSL_CLIENT_AUTH].text;
+    return !text || (bare && l->protocol == CFG_SASL_SSL) ? "none" : text;
+}
+
+static void note_client_auth(struct config *c, const struct cfg_listener *x)
+{
+    const char *text = config_listener_text(c, x->name, CFG_SSL_CLIENT_AUTH);
+    if (text && strcmp(text, cfg_client_auth(c, x)) != 0)
+        config_note(c, true,
+                    "listener %s asks for no certificates: with SASL_SSL only "
+                    "listener.name.NAME.ssl.client.auth counts",
+                    x->name);
 }
 
 static int read_listeners(struct config *c, const struct protocol_map *m, char *err, size_t err_len)
@@ -180,7 +185,7 @@ static int read_listeners(struct config *c, const struct protocol_map *m, char *
         struct cfg_listener x;
         int rc = parse_listener(c, CFG_LISTENERS, l->items[i], m, &x, err, err_len);
         if (!rc)
-            rc = check_client_auth(c, &x, err, err_len);
+            note_client_auth(c, &x);
         if (rc)
             return rc;
         if (find_listener(c->listeners, i, x.name))

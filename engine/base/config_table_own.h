@@ -63,6 +63,12 @@
     X(SLUICE_CLUSTER_ENABLE, "sluice.cluster.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Lets other nodes join a node that has both roles and is the only voter. Any other quorum is a cluster " \
       "without this key.") \
+    X(SLUICE_AUDIT, "sluice.audit", STRING, "denied", ONE_OF("denied|all|off"), LOW, READ_ONLY, USED, 0, \
+      "Which decisions of the authorizer are logged. Changes of ACLs, users and settings always are.") \
+    X(SLUICE_TLS_THREADS, "sluice.tls.threads", INT, "1", RANGE(1, 64), LOW, READ_ONLY, USED, 0, \
+      "Threads that compute TLS handshakes, so that reactors do not.") \
+    X(SLUICE_TLS_RELOAD_MS, "sluice.tls.reload.ms", INT, "10000", RANGE(0, INT32_MAX), LOW, READ_ONLY, USED, 0, \
+      "How often key stores and trust stores are checked for a change of their files, at most once a second; 0: never.") \
     X(SLUICE_CLUSTER_ID, "sluice.cluster.id", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "cluster.id of an empty directory that a start formats; empty: a random one. A directory that has one keeps it.") \
     X(SLUICE_ZERO_COPY_MIN_BYTES, "sluice.zero.copy.min.bytes", INT, "32768", RANGE(0, INT32_MAX), \

@@ -6,7 +6,12 @@
 /* Security. */
 #define CFG_TABLE_SECURITY(X) \
     X(AUTHORIZER_CLASS_NAME, "authorizer.class.name", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
-      "Class that authorizes requests. Must be empty: there is no authorizer yet, and every request is allowed.") \
+      "`org.apache.kafka.metadata.authorizer.StandardAuthorizer` turns ACLs on, and so do the names of its two " \
+      "predecessors. Empty: every request is allowed.") \
+    X(SUPER_USERS, "super.users", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
+      "Principals that the authorizer allows everything, separated by semicolons: `User:admin;User:CN=ops,O=Acme`.") \
+    X(ALLOW_EVERYONE_IF_NO_ACL_FOUND, "allow.everyone.if.no.acl.found", BOOLEAN, "false", ANY, MEDIUM, \
+      READ_ONLY, USED, 0, "Whether the authorizer allows everybody everything with a resource that no ACL names.") \
     X(PRINCIPAL_BUILDER_CLASS, "principal.builder.class", CLASS, \
       "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", ANY, MEDIUM, \
       PER_BROKER, ACCEPTED, 0, \
@@ -127,14 +132,15 @@
       READ_ONLY, ACCEPTED, 0, "Name of the subject claim.") \
     X(SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL, "sasl.oauthbearer.token.endpoint.url", STRING, NULL, ANY, \
       MEDIUM, READ_ONLY, ACCEPTED, 0, "Where tokens are issued.") \
-    X(SSL_ALLOW_DN_CHANGES, "ssl.allow.dn.changes", BOOLEAN, "false", ANY, LOW, READ_ONLY, ACCEPTED, \
-      0, "Whether a reloaded keystore may have another distinguished name; stores are read at the start only.") \
+    X(SSL_ALLOW_DN_CHANGES, "ssl.allow.dn.changes", BOOLEAN, "false", ANY, LOW, READ_ONLY, USED, \
+      0, "Whether a reloaded keystore may have another distinguished name.") \
     X(SSL_ALLOW_SAN_CHANGES, "ssl.allow.san.changes", BOOLEAN, "false", ANY, LOW, READ_ONLY, \
-      ACCEPTED, 0, "Whether a reloaded keystore may have other alternative names.") \
+      USED, 0, "Whether a reloaded keystore may have other alternative names.") \
     X(SSL_CIPHER_SUITES, "ssl.cipher.suites", LIST, "", ANY, MEDIUM, PER_BROKER, USED, 0, \
       "Cipher suites that are offered, by their standard names; empty: those of OpenSSL.") \
     X(SSL_CLIENT_AUTH, "ssl.client.auth", STRING, "none", ONE_OF("required|requested|none"), MEDIUM, \
-      PER_BROKER, USED, 0, "Whether clients must show a certificate; only `none` is served.") \
+      PER_BROKER, USED, 0, "Whether clients must show a certificate, may, or are not asked. " \
+      "On a SASL_SSL listener it counts only with the listener's prefix.") \
     X(SSL_ENABLED_PROTOCOLS, "ssl.enabled.protocols", LIST, "TLSv1.2,TLSv1.3", ANY, MEDIUM, \
       PER_BROKER, USED, 0, "TLS versions that are offered: TLSv1.2, TLSv1.3.") \
     X(SSL_ENDPOINT_IDENTIFICATION_ALGORITHM, "ssl.endpoint.identification.algorithm", STRING, \
@@ -157,7 +163,7 @@
     X(SSL_KEYSTORE_TYPE, "ssl.keystore.type", STRING, "JKS", ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, \
       "Format of the keystore; the file itself says it.") \
     X(SSL_PRINCIPAL_MAPPING_RULES, "ssl.principal.mapping.rules", STRING, "DEFAULT", ANY, LOW, \
-      READ_ONLY, ACCEPTED, 0, "Rules from distinguished names to principals.") \
+      READ_ONLY, USED, 0, "Rules from distinguished names to principals.") \
     X(SSL_PROTOCOL, "ssl.protocol", STRING, "TLSv1.3", ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, \
       "TLS version of the context.") \
     X(SSL_PROVIDER, "ssl.provider", STRING, NULL, ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, \
@@ -167,13 +173,13 @@
     X(SSL_TRUSTMANAGER_ALGORITHM, "ssl.trustmanager.algorithm", STRING, "PKIX", ANY, MEDIUM, \
       PER_BROKER, ACCEPTED, 0, "Java trust manager algorithm.") \
     X(SSL_TRUSTSTORE_CERTIFICATES, "ssl.truststore.certificates", PASSWORD, NULL, ANY, MEDIUM, \
-      PER_BROKER, ACCEPTED, 0, "Trusted certificates in PEM.") \
+      PER_BROKER, USED, 0, "Trusted certificates in PEM.") \
     X(SSL_TRUSTSTORE_LOCATION, "ssl.truststore.location", STRING, NULL, ANY, MEDIUM, PER_BROKER, \
-      ACCEPTED, 0, "Truststore file.") \
+      USED, 0, "Truststore file: JKS, PKCS12 or PEM.") \
     X(SSL_TRUSTSTORE_PASSWORD, "ssl.truststore.password", PASSWORD, NULL, ANY, MEDIUM, PER_BROKER, \
-      ACCEPTED, 0, "Password of the truststore.") \
+      USED, 0, "Password of the truststore.") \
     X(SSL_TRUSTSTORE_TYPE, "ssl.truststore.type", STRING, "JKS", ANY, MEDIUM, PER_BROKER, ACCEPTED, \
-      0, "Format of the truststore.")
+      0, "Format of the truststore; the file itself says it.")
 
 /* Tiered storage. */
 #define CFG_TABLE_REMOTE(X) \

@@ -10,11 +10,10 @@
 #include <string.h>
 #include <strings.h>
 
-/* Of brokers before 4.3, of their authorizer, and of clients where the name is about security. */
+/* Of brokers before 4.3, and of clients where the name is about security. */
 static const char *const foreign_keys[] = {
     "advertised.host.name",
     "advertised.port",
-    "allow.everyone.if.no.acl.found",
     "auto.include.jmx.reporter",
     "broker.id.generation.enable",
     "control.plane.listener.name",
@@ -40,7 +39,6 @@ static const char *const foreign_keys[] = {
     "reserved.broker.max.id",
     "sasl.mechanism",
     "sasl.oauthbearer.header.urlencode",
-    "super.users",
     "unstable.metadata.versions.enable",
 };
 

@@ -83,6 +83,14 @@
       "Log directories that could not be opened, or failed since") \
     X(NET_CONNECTIONS, "sluice_net_connections", "", GAUGE, "connections", \
       "Open client connections") \
+    X(DENIED_REQUESTS, "sluice_denied_requests_total", "", COUNTER, "requests", \
+      "Requests of which the authorizer refused all or a part") \
+    X(TLS_HANDSHAKES, "sluice_tls_handshakes_total", "result=\"ok\"", COUNTER, "handshakes", \
+      "TLS handshakes with clients, by their result") \
+    X(TLS_HANDSHAKES_FAILED, "sluice_tls_handshakes_total", "result=\"failed\"", COUNTER, "handshakes", \
+      "TLS handshakes with clients, by their result") \
+    X(TLS_EXPIRY, "sluice_tls_certificate_expiry_seconds", "", GAUGE, "seconds", \
+      "When the first of the listeners' certificates expires, since 1970; 0 without TLS") \
     X(THROTTLED_REQUESTS, "sluice_throttled_requests_total", "", COUNTER, "requests", \
       "Requests whose answers named a throttle time, by a client quota") \
     X(PRODUCE_PARSED, "sluice_produce_stage_ns", "stage=\"parsed\"", HISTOGRAM, "ns", \

@@ -108,6 +108,9 @@ static void run_job(struct meta *m, struct meta_job *j)
     case META_ALTER_CONFIGS:
         op_alter_configs(m, j->req);
         break;
+    case META_CHANGE_ACLS:
+        op_change_acls(m, j->req);
+        break;
     case META_ALTER_QUOTAS:
         op_alter_quotas(m, j->req);
         break;

@@ -163,6 +163,17 @@ static int on_clear_elr(struct apply *x, const void *msg)
     return rc;
 }
 
+static int on_acl(struct apply *x, const void *msg)
+{
+    int rc = acls_on_entry(x->m, msg);
+    return rc == -EUCLEAN ? broken(x, "an ACL of an unknown kind") : rc;
+}
+
+static int on_remove_acl(struct apply *x, const void *msg)
+{
+    return acls_on_remove(x->m, msg);
+}
+
 static int on_config(struct apply *x, const void *msg)
 {
     const struct kp_config_record *r = msg;
@@ -378,6 +389,8 @@ static apply_fn handler(uint32_t type)
                                      [REC_REMOVE_TOPIC] = on_remove_topic,
                                      [REC_FEATURE_LEVEL] = on_feature,
                                      [REC_PRODUCER_IDS] = on_producer_ids,
+                                     [REC_ACL] = on_acl,
+                                     [REC_REMOVE_ACL] = on_remove_acl,
                                      [REC_BROKER_REGISTRATION_CHANGE] = on_registration_change,
                                      [REC_CLIENT_QUOTA] = on_quota,
                                      [REC_CLEAR_ELR] = on_clear_elr};
@@ -405,7 +418,7 @@ static int apply_one(struct apply *x, uint32_t type, uint32_t version, const uin
                          "unknown metadata record type %u version %u at offset %lld", type, version,
                          (long long)x->offset);
     apply_fn fn = handler(type);
-    if (!fn) { // ACLs, credentials, tokens: kept in the log, without effect here
+    if (!fn) { // credentials, tokens: kept in the log, without effect here
         x->m->beyond_snapshots |= type != REC_NO_OP && type != REC_ZK_MIGRATION_STATE;
         return 0;
     }

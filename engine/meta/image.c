@@ -333,7 +333,7 @@ static int fill(struct meta *m, struct image *img)
     img->pub.quotas = m->settings->quotas;
     img->pub.quotas_n = m->settings->quotas_n;
     img->pub.index = img;
-    return 0;
+    return acls_freeze(m, img);
 }
 
 struct image *meta_freeze(struct meta *m)
@@ -363,6 +363,7 @@ void image_free(struct image *img)
         return;
     for (uint32_t i = 0; i < img->retired_n; i++)
         free((void *)img->retired[i]);
+    acls_unref(img->acls);
     free(img->retired);
     settings_unref(img->settings);
     arena_free(&img->arena);

@@ -234,7 +234,8 @@ static int load(struct meta *m, struct log_env *env, char *err, size_t cap)
     m->epoch++; // every life of the broker is an election
     rc = log_set_leader_epoch(m->log, m->epoch);
     m->image = rc ? NULL : meta_freeze(m);
-    return m->image ? 0 : meta_fail(err, cap, -ENOMEM, "out of memory for the metadata image");
+    return m->image ? acls_check_enforced(m, err, cap)
+                    : meta_fail(err, cap, -ENOMEM, "out of memory for the metadata image");
 }
 
 int meta_load(struct reactor *r, struct log_env *env, struct store *st, const struct config *cfg,

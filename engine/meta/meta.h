@@ -150,7 +150,9 @@ struct meta_image {
     uint32_t resources_n;
     const struct meta_quota *quotas;
     uint32_t quotas_n;
-    void *index; // the image's tables
+    const struct acl_set *acls; // engine/auth/acl.h, with this node's super users
+    uint64_t acls_version;      // of the first image that had them
+    void *index;                // the image's tables
 };
 // This reactor's current image; valid for this turn. NULL before the first publication.
 const struct meta_image *meta_image_get(struct reactor *r);
@@ -207,6 +209,7 @@ enum meta_op {
     META_ALTER_QUOTAS = MSG_OP(SVC_META, 8),      // struct meta_alter_quotas *
     META_UPDATE_FEATURES = MSG_OP(SVC_META, 9),   // struct meta_update_features *
     META_UNREGISTER = MSG_OP(SVC_META, 10),       // struct meta_unregister *
+    META_CHANGE_ACLS = MSG_OP(SVC_META, 30),      // struct meta_acls * (acls.h)
     META_DIR_OFFLINE = MSG_OP(SVC_META, 11), // agent -> controller: u[0] number of the directory; answered
 };
 // In a cluster: a request to the active controller, wherever that is. It is sent again while connections break or the

@@ -30,6 +30,8 @@ enum meta_record {
     REC_PRODUCER_IDS = 15,
     REC_BROKER_REGISTRATION_CHANGE = 17,
     REC_ZK_MIGRATION_STATE = 21,
+    REC_ACL = 18,
+    REC_REMOVE_ACL = 19,
     REC_BEGIN_TRANSACTION = 23,
     REC_END_TRANSACTION = 24,
     REC_ABORT_TRANSACTION = 25,
@@ -83,6 +85,7 @@ struct topic_table {
 struct image {
     struct meta_image pub;
     struct topic_table names, ids;
+    struct frozen_acls *acls;
     struct arena arena; // everything that is not a topic or settings
     struct settings *settings;
     const struct meta_topic **retired; // topics that newer images no longer hold
@@ -193,6 +196,8 @@ struct meta {
     uint32_t brokers_n, controllers_n;
     struct named_level *features;
     uint32_t features_n;
+    struct frozen_acls *acls;       // NULL: never frozen
+    struct acl_change *acl_changes; // since then
     struct resource_state *resources;
     struct quota_state *quotas;
     struct mutation_bucket *mutations; // of mutations.c
@@ -325,6 +330,20 @@ bool dir_is(const struct sl_uuid *id, enum dir_reserved which);
 // Applies one record's value, which was read at `offset`. -EPROTONOSUPPORT: unknown type, version or feature
 // level.
 int meta_apply(struct meta *m, int64_t offset, const uint8_t *p, size_t n, char *err, size_t cap);
+
+// ---- acls.c -----------------------------------------------------------------------------------------------
+// Apply a decoded record. 0, -ENOMEM, or -EUCLEAN: it is no ACL that this broker could enforce.
+int acls_on_entry(struct meta *m, const void *record);
+int acls_on_remove(struct meta *m, const void *record);
+int acls_freeze(struct meta *m,
+                struct image *img); // gives an image that has its version its ACLs; 0 or -ENOMEM
+// For a start, of the frozen state: 0, or -EINVAL if there are ACLs and no authorizer.
+int acls_check_enforced(const struct meta *m, char *err, size_t cap);
+void acls_unref(struct frozen_acls *f);
+void acls_snapshot(const struct meta *m, struct recs *rs);
+void acls_clear(struct meta *m); // the state has none afterwards
+struct meta_acls;
+void op_change_acls(struct meta *m, struct meta_acls *q);
 
 // ---- recs.c -----------------------------------------------------------------------------------------------
 void recs_init(struct recs *rs);

@@ -4,10 +4,10 @@
 // last record in it, E the epoch of that record, both in decimal. It holds record batches, offsets from 0 on:
 //   control batch   SnapshotHeader; with kraft.version 1 also KRaftVersion and KRaftVoters
 //   data batches    the records that make the state: FeatureLevel (metadata.version first), RegisterController,
-//                   RegisterBroker, Topic and Partition, Config, ClientQuota, ProducerIds
+//                   RegisterBroker, Topic and Partition, Config, AccessControlEntry, ClientQuota, ProducerIds
 //   control batch   SnapshotFooter
 // The file appears whole, by a rename, when it is synced. Older ones, and the log before the oldest, go as trim.c says. What the
-// state cannot give back exactly (access control lists, credentials: a directory that
+// state cannot give back exactly (credentials: a directory that
 // a larger cluster left) makes no snapshot: the log keeps it.
 #include "engine/meta/meta_private.h"
 
@@ -159,6 +159,7 @@ void snapshot_records(struct meta *m, struct recs *rs)
     add_features(m, rs);
     add_registrations(m, rs);
     add_topics(m, rs);
+    acls_snapshot(m, rs);
     for (uint32_t i = 0; i < m->image->pub.quotas_n; i++)
         add_quota(rs, &m->image->pub.quotas[i]);
     if (m->next_pid > 0) {

@@ -199,6 +199,7 @@ void state_destroy(struct meta *m)
     registrations_clear(m);
     free(m->features);
     free(m->reconfigured);
+    acls_clear(m);
     settings_destroy(m);
     arena_free(&m->drafts);
     arena_free(&m->decode);

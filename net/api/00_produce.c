@@ -267,11 +267,12 @@ static void refuse_all(struct state *st, int16_t error)
     }
 }
 
-static bool transactional_without_id(const struct state *st)
+// Records of a transaction need a transactional id, and the right to it.
+static bool transaction_denied(struct req *r, const struct state *st)
 {
-    for (uint32_t k = 0; k < st->parts_n && st->m.transactional_id.n < 0; k++)
+    for (uint32_t k = 0; k < st->parts_n; k++)
         if (is_transactional(&st->parts[k].in->records))
-            return true;
+            return st->m.transactional_id.n < 0 || auth_txn(r, st->m.transactional_id);
     return false;
 }
 
@@ -280,11 +281,14 @@ static void check_parts(struct req *r, struct state *st)
 {
     const struct meta_topic *t = NULL;
     uint32_t topic = UINT32_MAX;
+    int16_t denied = KERR_NONE;
     for (uint32_t k = 0; k < st->parts_n; k++) {
         struct part *p = &st->parts[k];
-        if (p->topic != topic)
+        if (p->topic != topic) {
             t = find_topic(r, st->topics[topic = p->topic]);
-        p->out->error_code = check_part(r, st, t, p);
+            denied = api_check_topic(r, ACL_WRITE, t, r->version >= 13, st->topics[topic]->name);
+        }
+        p->out->error_code = denied ? denied : check_part(r, st, t, p);
         if (p->out->error_code)
             continue;
         p->topic_id = t->id;
@@ -464,7 +468,7 @@ static void start(struct req *r)
     if (!REQ_DECODE(r, &st->m, produce_request))
         return;
     parts_make(r, st);
-    if (transactional_without_id(st)) {
+    if (transaction_denied(r, st)) {
         refuse_all(st, KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
         finish(r);
         return;

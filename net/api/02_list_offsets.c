@@ -116,6 +116,8 @@ static void parts_make(struct req *r, struct state *st)
         kp_list_offsets_response_list_offsets_partition_response_init(o);
         o->partition_index = p->partition;
         o->error_code = p->times > 1 ? KERR_INVALID_REQUEST : KERR_NONE;
+        if (!auth_may(r, ACL_DESCRIBE, ACL_TOPIC, t->name))
+            o->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
         st->parts[k] = (struct part){.in = p->in, .out = o, .topic = p->topic};
     }
 }

@@ -96,27 +96,48 @@ static int16_t missing_error(struct req *r, const struct state *st, const in_top
                : KERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
+static bool may_create(const struct req *r, const struct state *st)
+{
+    return !st->all && cfg_bool(r->net->cfg.cfg, CFG_AUTO_CREATE_TOPICS_ENABLE) &&
+           (r->version < 4 || st->m.allow_auto_topic_creation);
+}
+
+// Who may not describe a topic gets back what he gave, its name or its id, whether it exists or not.
+static void add_wanted(struct req *r, struct state *st, const in_topic *w, out_topic *o)
+{
+    const struct meta_topic *t = find(r, w);
+    bool by_id = !sl_uuid_is_zero(&w->topic_id);
+    o->name = by_id ? KP_STR_NULL : w->name;
+    o->topic_id = w->topic_id;
+    o->error_code = api_check_topic(r, ACL_DESCRIBE, t, by_id, w->name);
+    if (o->error_code)
+        return;
+    o->is_internal = api_is_internal(w->name);
+    if (t)
+        add_topic(r, t, o);
+    else if (!by_id && may_create(r, st) && !auth_may_create(r, w->name))
+        o->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
+    else
+        o->error_code = missing_error(r, st, w);
+}
+
 static void add_topics(struct req *r, struct state *st, struct kp_metadata_response *out)
 {
     const struct meta_image *img = net_image(r->net);
     uint32_t n = st->all ? img->topics_n : st->wanted_n;
     out->topics = req_alloc_array(r, n, sizeof(*out->topics));
-    out->topics_n = (int32_t)n;
     for (uint32_t i = 0; i < n; i++) {
-        out_topic *o = &out->topics[i];
-        const struct meta_topic *t = st->all ? img->topics[i] : find(r, st->wanted[i]);
+        if (st->all && !auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, api_topic_name(img->topics[i])))
+            continue;
+        out_topic *o = &out->topics[out->topics_n++];
         kp_metadata_response_metadata_response_topic_init(o);
-        if (t) {
-            add_topic(r, t, o);
-        } else {
-            const in_topic *w = st->wanted[i];
-            o->error_code = missing_error(r, st, w);
-            o->name = o->error_code == KERR_UNKNOWN_TOPIC_ID ? KP_STR_NULL : w->name;
-            o->topic_id = w->topic_id;
-            o->is_internal = api_is_internal(w->name);
-        }
-        if (st->m.include_topic_authorized_operations && o->error_code != KERR_UNKNOWN_TOPIC_ID)
-            o->topic_authorized_operations = API_TOPIC_OPS;
+        if (st->all)
+            add_topic(r, img->topics[i], o);
+        else
+            add_wanted(r, st, st->wanted[i], o);
+        if (st->m.include_topic_authorized_operations && o->error_code != KERR_UNKNOWN_TOPIC_ID &&
+            o->error_code != KERR_TOPIC_AUTHORIZATION_FAILED)
+            o->topic_authorized_operations = auth_operations(r, ACL_TOPIC, o->name);
     }
 }
 
@@ -131,7 +152,7 @@ static void answer(struct req *r)
     out.controller_id = api_controller_id(r);
     add_topics(r, st, &out);
     if (st->m.include_cluster_authorized_operations)
-        out.cluster_authorized_operations = API_CLUSTER_OPS;
+        out.cluster_authorized_operations = auth_operations(r, AUTH_CLUSTER);
     REQ_RESPOND(r, &out, metadata_response);
 }
 
@@ -191,13 +212,7 @@ static void created(struct call *c)
     answer(c->req);
 }
 
-static bool may_create(const struct req *r, const struct state *st)
-{
-    return !st->all && cfg_bool(r->net->cfg.cfg, CFG_AUTO_CREATE_TOPICS_ENABLE) &&
-           (r->version < 4 || st->m.allow_auto_topic_creation);
-}
-
-// Topics to be created: named, missing, valid. The rest of a longer list is created when the client asks again.
+// Topics to be created: named, missing, valid, allowed. The rest of a longer list is created when the client asks again.
 static void collect_missing(struct req *r, struct state *st)
 {
     st->create.topics =
@@ -207,6 +222,8 @@ static void collect_missing(struct req *r, struct state *st)
         const in_topic *w = st->wanted[i];
         if (!sl_uuid_is_zero(&w->topic_id) || find(r, w) || api_is_internal(w->name) ||
             api_topic_name_error(r, w->name))
+            continue;
+        if (!auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, w->name) || !auth_may_create(r, w->name))
             continue;
         st->create.topics[st->create.n++] = (struct meta_create_topic){
             .name = w->name.p, .name_len = w->name.n, .partitions = -1, .replication_factor = -1};

@@ -26,8 +26,8 @@ static void out_part(out_topic *o, int32_t i, int32_t partition, int16_t error)
     o->partitions[i].error_code = error;
 }
 
-// Fills the topic's answer with errors where there are any, and asks for the rest.
-static void check_topic(struct req *r, struct state *st, int32_t i)
+// Fills the topic's answer with errors where there are any, and asks for the rest. `denied`: of the group.
+static void check_topic(struct req *r, struct state *st, int32_t i, int16_t denied)
 {
     const in_topic *in = &st->m.topics[i];
     bool by_id = r->version >= TOPIC_IDS_SINCE;
@@ -35,6 +35,11 @@ static void check_topic(struct req *r, struct state *st, int32_t i)
     out_topic *o = &st->out.topics[i];
     in_topic *ask = &st->ask.topics[st->ask.topics_n];
     int16_t unknown = by_id ? KERR_UNKNOWN_TOPIC_ID : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    denied = denied ? denied : api_check_topic(r, ACL_READ, t, by_id, in->name);
+    if (denied) {
+        t = NULL;
+        unknown = denied;
+    }
     o->name = by_id ? KP_STR_LIT("") : in->name;
     o->topic_id = in->topic_id;
     o->partitions_n = SL_MAX(in->partitions_n, 0);
@@ -89,8 +94,9 @@ static void start(struct req *r)
     st->ask = st->m;
     st->ask.topics_n = 0;
     st->ask.topics = req_alloc_array(r, n, sizeof(*st->ask.topics));
+    int16_t denied = auth_group(r, st->m.group_id);
     for (size_t i = 0; i < n; i++)
-        check_topic(r, st, (int32_t)i);
+        check_topic(r, st, (int32_t)i, denied);
     groups_init(r, 1);
     groups_ask(r, 0, st->m.group_id, &st->ask);
     if (st->ask.topics_n)

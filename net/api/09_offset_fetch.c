@@ -18,6 +18,7 @@ struct state {
     struct kp_offset_fetch_request m;
     in_group *groups; // what coordinators are asked: all topics have names, and exist where they came by id
     const in_group *given;
+    int16_t **errors; // of each group, as resolve returns them
     uint32_t n;
 };
 
@@ -39,25 +40,32 @@ static in_group *single_group(struct req *r, const struct kp_offset_fetch_reques
     return g;
 }
 
-static void resolve(struct req *r, const in_group *in, in_group *out)
+// Returns for each topic that was given why the coordinator is not asked for it, or KERR_NONE.
+static int16_t *resolve(struct req *r, const in_group *in, in_group *out)
 {
+    bool by_id = r->version >= TOPIC_IDS_SINCE;
     *out = *in;
-    if (r->version < TOPIC_IDS_SINCE || in->topics_n <= 0)
-        return;
+    if (in->topics_n <= 0)
+        return NULL;
+    int16_t *errors = req_alloc_array(r, (size_t)in->topics_n, sizeof(*errors));
     out->topics = req_alloc_array(r, (size_t)in->topics_n, sizeof(*out->topics));
     out->topics_n = 0;
     for (int32_t i = 0; i < in->topics_n; i++) {
-        const struct meta_topic *t = api_topic_by_id(r, &in->topics[i].topic_id);
-        if (!t)
+        const struct meta_topic *t = by_id ? api_topic_by_id(r, &in->topics[i].topic_id) : NULL;
+        struct kp_str name = t ? api_copy(r, t->name) : in->topics[i].name;
+        errors[i] = by_id && !t ? KERR_UNKNOWN_TOPIC_ID : auth_check(r, ACL_DESCRIBE, ACL_TOPIC, name);
+        if (errors[i])
             continue;
         out->topics[out->topics_n] = in->topics[i];
-        out->topics[out->topics_n++].name = api_copy(r, t->name);
+        out->topics[out->topics_n++].name = name;
     }
+    return errors;
 }
 
 // ---- answers -------------------------------------------------------------------------------------------------------------
-static void unknown_topic(struct req *r, const in_topic *in, out_topic *o)
+static void refused_topic(struct req *r, const in_topic *in, int16_t error, out_topic *o)
 {
+    o->name = in->name;
     o->topic_id = in->topic_id;
     o->partitions_n = SL_MAX(in->partition_indexes_n, 0);
     o->partitions = req_alloc_array(r, (size_t)o->partitions_n, sizeof(*o->partitions));
@@ -66,28 +74,31 @@ static void unknown_topic(struct req *r, const in_topic *in, out_topic *o)
                                       .committed_offset = -1,
                                       .committed_leader_epoch = -1,
                                       .metadata = KP_STR_LIT(""),
-                                      .error_code = KERR_UNKNOWN_TOPIC_ID};
+                                      .error_code = error};
 }
 
-// Topics asked for by ids that nobody has come back behind the others; topics found by name get their ids, and are left
-// out if there is no such topic any more.
-static void ids_fill(struct req *r, const in_group *in, out_group *g)
+// Topics that were refused come back behind the others. Of all of a group's, those are left out that may not be described, and
+// where ids are answered those that are gone.
+static void topics_fill(struct req *r, const in_group *in, const int16_t *errors, out_group *g)
 {
+    bool by_id = r->version >= TOPIC_IDS_SINCE;
     int32_t room = g->topics_n + SL_MAX(in->topics_n, 0);
     out_topic *all = req_alloc_array(r, (size_t)room, sizeof(*all));
     int32_t n = 0;
     for (int32_t i = 0; i < g->topics_n; i++) {
-        const struct meta_topic *t = api_topic(r, g->topics[i].name);
-        if (in->topics_n < 0 && !t)
+        const struct meta_topic *t = by_id && in->topics_n < 0 ? api_topic(r, g->topics[i].name) : NULL;
+        if (in->topics_n < 0 && ((by_id && !t) || !auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, g->topics[i].name)))
             continue;
         all[n] = g->topics[i];
-        if (in->topics_n < 0)
+        if (t)
             all[n].topic_id = t->id;
-        all[n++].name = KP_STR_LIT("");
+        if (by_id)
+            all[n].name = KP_STR_LIT("");
+        n++;
     }
     for (int32_t i = 0; i < in->topics_n; i++)
-        if (!api_topic_by_id(r, &in->topics[i].topic_id))
-            unknown_topic(r, &in->topics[i], &all[n++]);
+        if (errors[i])
+            refused_topic(r, &in->topics[i], errors[i], &all[n++]);
     g->topics = all;
     g->topics_n = n;
 }
@@ -101,8 +112,7 @@ static void group_fill(struct req *r, struct state *st, uint32_t i, out_group *o
         o->topics_n = 0;
     } else {
         *o = *(const out_group *)q->out;
-        if (r->version >= TOPIC_IDS_SINCE)
-            ids_fill(r, &st->given[i], o);
+        topics_fill(r, &st->given[i], st->errors[i], o);
     }
     o->group_id = q->group.n < 0 ? KP_STR_LIT("") : q->group;
 }
@@ -179,11 +189,13 @@ static void start(struct req *r)
     st->given = several ? st->m.groups : single_group(r, &st->m);
     st->n = several ? (uint32_t)SL_MAX(st->m.groups_n, 0) : 1;
     st->groups = req_alloc_array(r, st->n, sizeof(*st->groups));
+    st->errors = req_alloc_array(r, st->n, sizeof(*st->errors));
     if (!groups_init(r, st->n))
         return;
     for (uint32_t i = 0; i < st->n; i++) {
-        resolve(r, &st->given[i], &st->groups[i]);
         groups_ask(r, i, st->given[i].group_id, &st->groups[i]);
+        if (!groups_answer(r, i)->error)
+            st->errors[i] = resolve(r, &st->given[i], &st->groups[i]);
         groups_answer(r, i)->require_stable = st->m.require_stable;
     }
     groups_send(r, answered);

@@ -62,7 +62,14 @@ static const char *topic_of(int8_t type)
     return type == KEY_TRANSACTION ? COORD_TXN_TOPIC : COORD_GROUP_TOPIC;
 }
 
-static int16_t find(const struct req *r, int8_t type, struct kp_str key, found *o)
+static int16_t check_key(struct req *r, int8_t type, struct kp_str key)
+{
+    if (type == KEY_SHARE)
+        return auth_check(r, ACL_CLUSTER_ACTION, AUTH_CLUSTER);
+    return auth_check(r, ACL_DESCRIBE, type == KEY_GROUP ? ACL_GROUP : ACL_TXN_ID, key);
+}
+
+static int16_t find(struct req *r, int8_t type, struct kp_str key, found *o)
 {
     o->key = key;
     o->node_id = -1;
@@ -70,16 +77,21 @@ static int16_t find(const struct req *r, int8_t type, struct kp_str key, found *
     o->port = -1;
     if (type < KEY_GROUP || type > KEY_SHARE || (type == KEY_SHARE && r->version < KEY_SHARE_SINCE))
         return KERR_INVALID_REQUEST;
+    int16_t denied = check_key(r, type, key);
+    if (denied)
+        return denied;
     if (type == KEY_SHARE && !share_key_ok(key))
         return KERR_INVALID_REQUEST;
     return type == KEY_SHARE ? (int16_t)KERR_COORDINATOR_NOT_AVAILABLE
                              : find_leader(r, topic_of(type), key, o);
 }
 
-// Lists carry a text only when the kind of key is unknown, which upstream finds before it looks at a key.
+// Lists carry a text only when the kind of key is unknown or not allowed, which upstream finds before it looks at a key.
 static struct kp_str list_text(int8_t type, int16_t error)
 {
-    return type < KEY_GROUP || type > KEY_SHARE ? kp_str_of(kerr_text(error)) : KP_STR_LIT("");
+    return type < KEY_GROUP || type > KEY_SHARE || error == KERR_CLUSTER_AUTHORIZATION_FAILED
+               ? kp_str_of(kerr_text(error))
+               : KP_STR_LIT("");
 }
 
 static void answer_list(struct req *r, const struct kp_find_coordinator_request *m,
@@ -137,7 +149,9 @@ static void start(struct req *r)
     if (!REQ_DECODE(r, &st->m, find_coordinator_request))
         return;
     int8_t type = r->version >= 1 ? st->m.key_type : KEY_GROUP;
-    bool any = r->version < 4 || st->m.coordinator_keys_n > 0;
+    bool any = r->version < 4 && !check_key(r, type, st->m.key);
+    for (int32_t i = 0; i < st->m.coordinator_keys_n && !any; i++)
+        any = !check_key(r, type, st->m.coordinator_keys[i]);
     if ((type == KEY_GROUP || type == KEY_TRANSACTION) && any && net_image(r->net) &&
         !api_topic(r, kp_str_of(topic_of(type))))
         create(r, st, topic_of(type));

@@ -48,7 +48,9 @@ static void start(struct req *r)
         return;
     if (r->version < REBALANCE_TIMEOUT_SINCE)
         st->m.rebalance_timeout_ms = st->m.session_timeout_ms;
-    if (st->m.group_id.n <= 0) {
+    if (auth_group(r, st->m.group_id)) {
+        refuse(r, KERR_GROUP_AUTHORIZATION_FAILED, KP_STR_LIT(""));
+    } else if (st->m.group_id.n <= 0) {
         refuse(r, KERR_INVALID_GROUP_ID, st->m.member_id);
     } else if (st->m.session_timeout_ms < cfg_int(cfg, CFG_GROUP_MIN_SESSION_TIMEOUT_MS) ||
                st->m.session_timeout_ms > cfg_int(cfg, CFG_GROUP_MAX_SESSION_TIMEOUT_MS)) {

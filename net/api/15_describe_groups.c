@@ -24,7 +24,7 @@ static void fill(struct req *r, uint32_t i, struct kp_describe_groups_response_d
         o->group_state = o->protocol_type = o->protocol_data = KP_STR_LIT("");
     }
     if (st->m.include_authorized_operations && r->version >= OPERATIONS_SINCE && !o->error_code)
-        o->authorized_operations = GROUP_OPS;
+        o->authorized_operations = auth_operations(r, ACL_GROUP, q->group);
 }
 
 static void answered(struct req *r)

@@ -5,8 +5,6 @@
 #include "proto/gen/list_groups_request.h"
 #include "proto/gen/list_groups_response.h"
 
-#include <string.h>
-
 struct state {
     struct group_asks asks;
     struct kp_list_groups_request m;
@@ -23,6 +21,7 @@ static void answered(struct req *r)
     struct group_asks *a = r->state;
     struct kp_list_groups_response out;
     size_t total = 0;
+    bool all = auth_sees(r, ACL_DESCRIBE, AUTH_CLUSTER);
     kp_list_groups_response_init(&out);
     for (uint32_t i = 0; i < a->n; i++) {
         const struct kp_list_groups_response *got = groups_answer(r, i)->out;
@@ -32,10 +31,9 @@ static void answered(struct req *r)
     out.groups = req_alloc_array(r, out.error_code ? 0 : total, sizeof(*out.groups));
     for (uint32_t i = 0; i < a->n && !out.error_code; i++) {
         const struct kp_list_groups_response *got = groups_answer(r, i)->out;
-        if (!got || !got->groups_n)
-            continue;
-        memcpy(&out.groups[out.groups_n], got->groups, (size_t)got->groups_n * sizeof(*out.groups));
-        out.groups_n += got->groups_n;
+        for (int32_t k = 0; got && k < got->groups_n; k++)
+            if (all || auth_sees(r, ACL_DESCRIBE, ACL_GROUP, got->groups[k].group_id))
+                out.groups[out.groups_n++] = got->groups[k];
     }
     REQ_RESPOND(r, &out, list_groups_response);
 }

@@ -137,6 +137,10 @@ static void created(struct call *call)
         if (c->error)
             continue;
         o->topic_id = c->id;
+        if (!auth_sees(r, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, o->name)) {
+            o->topic_config_error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
+            continue;
+        }
         o->num_partitions = c->out_partitions;
         o->replication_factor = c->out_replication;
         if (r->version >= 5)
@@ -167,6 +171,8 @@ static void plan(struct req *r, struct state *st)
             refuse(st, in, "Duplicate topic name.");
         else if (kp_str_eq(in->name, KP_STR_LIT(META_TOPIC_NAME)))
             refuse(st, in, "Creation of internal topic " META_TOPIC_NAME " is prohibited.");
+        else if (!auth_may_create(r, in->name))
+            refuse(st, in, "Authorization failed.")->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
         else
             topic_ask(r, st, in);
     }

@@ -3,8 +3,8 @@
 // Partitions count for the client's quota on changes (KIP-599): who owes is refused from version 5 on, before it he is
 // throttled only.
 //
-// Deviations from upstream 4.3: the timeout is not applied; answers stand in request order, where upstream shuffles them
-// to hide what an unauthorized client may not see.
+// Deviations from upstream 4.3: the timeout is not applied; answers are not shuffled, since their order does not depend on
+// what an unauthorized client may not see.
 #include "net/api/common.h"
 
 #include "proto/gen/delete_topics_request.h"
@@ -79,6 +79,25 @@ static const void *asked_key(const struct asked *a, size_t *n)
     return by_name ? (const void *)a->name.p : a->id.b;
 }
 
+// Answers for a topic that may not be deleted. Its name, or that there is none of this name, is told to who may describe it.
+// What this image lacks is answered here too, since the controller may find a topic that was never checked.
+static bool denied(struct req *r, struct state *st, const struct asked *a)
+{
+    bool by_id = a->name.n < 0;
+    const struct meta_topic *t = by_id ? api_topic_by_id(r, &a->id) : api_topic(r, a->name);
+    if (auth_sees(r, ACL_DELETE, AUTH_CLUSTER))
+        return false;
+    struct kp_str name = t ? api_copy(r, t->name) : a->name;
+    bool deletes = name.n >= 0 && auth_may(r, ACL_DELETE, ACL_TOPIC, name);
+    bool sees = name.n < 0 || auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, name);
+    if (deletes && (by_id || auth_may(r, ACL_DESCRIBE, ACL_TOPIC, name)))
+        return false;
+    int16_t unknown = by_id ? KERR_UNKNOWN_TOPIC_ID : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    int16_t error = sees && !t ? unknown : KERR_TOPIC_AUTHORIZATION_FAILED;
+    add(st, sees ? name : a->name, &a->id, error, api_error_text(error));
+    return true;
+}
+
 // Repetitions count at their first place, names and ids apart.
 static void asked_count(struct req *r, struct state *st)
 {
@@ -94,6 +113,9 @@ static void asked_count(struct req *r, struct state *st)
         else
             st->asked[api_set_put(a->name.n >= 0 ? &names : &ids, key, n, i)].times++;
     }
+    for (uint32_t i = 0; i < st->asked_n; i++)
+        if (st->asked[i].times && !contradiction(&st->asked[i]) && denied(r, st, &st->asked[i]))
+            st->asked[i].times = 0;
     for (uint32_t i = 0; i < st->asked_n; i++) { // a topic that is given by name and by id
         struct asked *a = &st->asked[i];
         const struct meta_topic *t = a->name.n >= 0 ? api_topic(r, a->name) : NULL;

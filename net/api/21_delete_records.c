@@ -79,9 +79,10 @@ static void parts_make(struct req *r, struct state *st)
     }
 }
 
-static int16_t check_part(const struct req *r, const struct meta_topic *t, struct kp_str name,
-                          int32_t partition)
+static int16_t check_part(struct req *r, const struct meta_topic *t, struct kp_str name, int32_t partition)
 {
+    if (!auth_may(r, ACL_DELETE, ACL_TOPIC, name))
+        return KERR_TOPIC_AUTHORIZATION_FAILED;
     int16_t error = api_check_leader(r, t, partition);
     return !error && api_is_internal(name) ? KERR_INVALID_TOPIC_EXCEPTION : error;
 }

@@ -51,8 +51,12 @@ static void got_pid(struct req *r, int16_t error, int64_t pid)
     txns_send(r, answered);
 }
 
-static int16_t check(const struct req *r, const struct kp_init_producer_id_request *m)
+static int16_t check(struct req *r, const struct kp_init_producer_id_request *m)
 {
+    if (m->transactional_id.n >= 0 && auth_txn(r, m->transactional_id))
+        return KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    if (m->transactional_id.n < 0 && !auth_may_write_idempotently(r))
+        return KERR_CLUSTER_AUTHORIZATION_FAILED;
     if ((m->producer_id == -1) != (m->producer_epoch == -1))
         return KERR_INVALID_REQUEST;
     if (m->transactional_id.n < 0)

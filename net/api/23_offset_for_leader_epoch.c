@@ -46,6 +46,8 @@ static void check_topic(struct req *r, struct state *st, int32_t ti)
     const in_topic *in = &st->m.topics[ti];
     const struct meta_topic *t = api_topic(r, in->topic);
     struct kp_offset_for_leader_epoch_response_offset_for_leader_topic_result *out = &st->out.topics[ti];
+    bool allowed =
+        auth_sees(r, ACL_CLUSTER_ACTION, AUTH_CLUSTER) || auth_may(r, ACL_DESCRIBE, ACL_TOPIC, in->topic);
     out->topic = in->topic;
     out->partitions_n = in->partitions_n;
     out->partitions = req_alloc_array(r, (size_t)in->partitions_n, sizeof(*out->partitions));
@@ -53,7 +55,7 @@ static void check_topic(struct req *r, struct state *st, int32_t ti)
         out_part *o = &out->partitions[i];
         kp_offset_for_leader_epoch_response_epoch_end_offset_init(o);
         o->partition = in->partitions[i].partition;
-        o->error_code = api_check_replica(r, t, o->partition);
+        o->error_code = allowed ? api_check_replica(r, t, o->partition) : KERR_TOPIC_AUTHORIZATION_FAILED;
         if (!o->error_code)
             st->counts[net_shard_of(r->net, &t->id, o->partition)]++;
     }

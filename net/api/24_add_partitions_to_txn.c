@@ -5,6 +5,7 @@
 // answers CONCURRENT_TRANSACTIONS at once. A partition that is named twice is answered twice.
 #include "net/api/groups.h"
 
+#include "net/auth/rules.h"
 #include "proto/gen/add_partitions_to_txn_request.h"
 #include "proto/gen/add_partitions_to_txn_response.h"
 
@@ -40,17 +41,31 @@ static void out_make(struct req *r, const in_txn *in, out_txn *o)
     }
 }
 
-// If one partition does not exist none is added, and the others say so. True if all do.
-static bool check_parts(const struct req *r, out_txn *o)
+// A broker has checked its client. A client needs the id and the topic, and may not add an internal one.
+static int16_t check_rights(struct req *r, struct kp_str id, struct kp_str topic)
+{
+    if (r->version >= BATCHES_SINCE || !auth_enabled(r->net))
+        return KERR_NONE;
+    if (auth_txn(r, id))
+        return KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    return api_is_internal(topic) ? KERR_TOPIC_AUTHORIZATION_FAILED
+                                  : auth_check(r, ACL_WRITE, ACL_TOPIC, topic);
+}
+
+// If one partition is not allowed or does not exist none is added, and the others say so. True if all can be.
+static bool check_parts(struct req *r, out_txn *o)
 {
     bool ok = true;
     for (int32_t i = 0; i < o->topic_results_n; i++) {
-        const struct meta_topic *t = api_topic(r, o->topic_results[i].name);
+        int16_t denied = check_rights(r, o->transactional_id, o->topic_results[i].name);
+        const struct meta_topic *t = denied ? NULL : api_topic(r, o->topic_results[i].name);
         for (int32_t k = 0; k < o->topic_results[i].results_by_partition_n; k++) {
             int32_t p = o->topic_results[i].results_by_partition[k].partition_index;
             bool there = t && p >= 0 && (uint32_t)p < t->partitions_n;
             o->topic_results[i].results_by_partition[k].partition_error_code =
-                there ? KERR_OPERATION_NOT_ATTEMPTED : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+                there    ? KERR_OPERATION_NOT_ATTEMPTED
+                : denied ? denied
+                         : KERR_UNKNOWN_TOPIC_OR_PARTITION;
             ok &= there;
         }
     }
@@ -89,6 +104,10 @@ static void start(struct req *r)
 {
     struct state *st = req_alloc(r, sizeof(*st));
     r->state = st;
+    if (r->version >= BATCHES_SINCE && !auth_is_node(r)) {
+        auth_refuse(r, AUTH_NODES_ONLY);
+        return;
+    }
     if (!REQ_DECODE(r, &st->m, add_partitions_to_txn_request))
         return;
     bool several = r->version >= BATCHES_SINCE;

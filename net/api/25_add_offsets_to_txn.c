@@ -35,6 +35,12 @@ static void start(struct req *r)
     r->state = st;
     if (!REQ_DECODE(r, &st->m, add_offsets_to_txn_request))
         return;
+    int16_t denied = auth_txn(r, st->m.transactional_id);
+    denied = denied ? denied : auth_group(r, st->m.group_id);
+    if (denied) {
+        respond(r, denied);
+        return;
+    }
     if (!groups_partitions(r) || st->m.group_id.n < 0) {
         respond(r, groups_partitions(r) ? KERR_INVALID_GROUP_ID : KERR_COORDINATOR_NOT_AVAILABLE);
         return;

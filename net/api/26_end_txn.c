@@ -48,7 +48,7 @@ static void start(struct req *r)
     r->state = st;
     if (!REQ_DECODE(r, &st->m, end_txn_request))
         return;
-    if (r->version >= EPOCHS_RISE_SINCE &&
+    if (r->version >= EPOCHS_RISE_SINCE && !auth_txn(r, st->m.transactional_id) &&
         st->m.producer_epoch >= LAST_EPOCH) // it may need another producer id
         pids_take(r, &st->pid, ask);
     else

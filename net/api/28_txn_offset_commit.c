@@ -26,11 +26,12 @@ struct state {
     struct coord_txn txn;
 };
 
-static void check_topic(struct req *r, struct state *st, int32_t i)
+static void check_topic(struct req *r, struct state *st, int32_t i, int16_t denied)
 {
     const struct kp_txn_offset_commit_request_txn_offset_commit_request_topic *in = &st->m.topics[i];
     struct kp_offset_commit_request_offset_commit_request_topic *ask = &st->ask.topics[st->ask.topics_n];
-    const struct meta_topic *t = api_topic(r, in->name);
+    denied = denied ? denied : auth_check(r, ACL_READ, ACL_TOPIC, in->name);
+    const struct meta_topic *t = denied ? NULL : api_topic(r, in->name);
     out_topic *o = &st->out.topics[i];
     o->name = in->name;
     o->partitions_n = SL_MAX(in->partitions_n, 0);
@@ -42,7 +43,7 @@ static void check_topic(struct req *r, struct state *st, int32_t i)
         int32_t p = in->partitions[k].partition_index;
         bool there = t && p >= 0 && (uint32_t)p < t->partitions_n;
         o->partitions[k].partition_index = p;
-        o->partitions[k].error_code = there ? KERR_NONE : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+        o->partitions[k].error_code = there ? KERR_NONE : denied ? denied : KERR_UNKNOWN_TOPIC_OR_PARTITION;
         if (there)
             ask->partitions[ask->partitions_n++] =
                 (struct kp_offset_commit_request_offset_commit_request_partition){
@@ -127,8 +128,10 @@ static void ask_make(struct req *r, struct state *st)
     st->ask.group_instance_id = st->m.group_instance_id;
     st->ask.generation_id_or_member_epoch = st->m.generation_id;
     st->ask.retention_time_ms = -1;
+    int16_t denied = auth_txn(r, st->m.transactional_id);
+    denied = denied ? denied : auth_group(r, st->m.group_id);
     for (size_t i = 0; i < n; i++)
-        check_topic(r, st, (int32_t)i);
+        check_topic(r, st, (int32_t)i, denied);
 }
 
 static void start(struct req *r)

@@ -223,6 +223,11 @@ static void describe(struct req *r, const struct kp_describe_configs_request *m,
     kp_describe_configs_response_describe_configs_result_init(out);
     out->resource_type = in->resource_type;
     out->resource_name = in->resource_name;
+    int16_t denied = auth_configs(r, ACL_DESCRIBE_CONFIGS, in->resource_type, in->resource_name);
+    if (denied) {
+        fail(out, denied, kp_str_of(kerr_text(denied)));
+        return;
+    }
     switch (in->resource_type) {
     case META_RES_TOPIC:
         describe_topic(r, m, in, out);

@@ -34,6 +34,8 @@ static int16_t answer_of(struct req *r, const in_dir *in, const in_topic *topic,
     const struct meta_image *img = net_image(r->net);
     const struct meta_topic *t = api_topic(r, topic->name);
     const struct meta_dir *d = find_dir(r, in->path);
+    if (!auth_may(r, ACL_ALTER, AUTH_CLUSTER))
+        return KERR_CLUSTER_AUTHORIZATION_FAILED;
     if (!d)
         return KERR_LOG_DIR_NOT_FOUND;
     if (!d->online)

@@ -73,6 +73,8 @@ static void plan(struct req *r, struct state *st)
     for (uint32_t i = 0; i < n; i++) {
         if (times[i] > 1)
             add(st, st->m.topics[i].name, KERR_INVALID_REQUEST, "Duplicate topic name.");
+        else if (times[i] == 1 && !auth_may(r, ACL_ALTER, ACL_TOPIC, st->m.topics[i].name))
+            add(st, st->m.topics[i].name, KERR_TOPIC_AUTHORIZATION_FAILED, NULL);
         else if (times[i] == 1)
             topic_ask(r, st, &st->m.topics[i]);
     }

@@ -19,7 +19,8 @@ struct state {
 static void check_topic(struct req *r, struct state *st, int32_t i)
 {
     const in_topic *in = &st->m.topics[i];
-    const struct meta_topic *t = api_topic(r, in->name);
+    int16_t denied = auth_check(r, ACL_READ, ACL_TOPIC, in->name);
+    const struct meta_topic *t = denied ? NULL : api_topic(r, in->name);
     out_topic *o = &st->out.topics[i];
     in_topic *ask = &st->ask.topics[st->ask.topics_n];
     o->name = in->name;
@@ -32,7 +33,7 @@ static void check_topic(struct req *r, struct state *st, int32_t i)
         int32_t p = in->partitions[k].partition_index;
         bool there = t && p >= 0 && (uint32_t)p < t->partitions_n;
         o->partitions[k].partition_index = p;
-        o->partitions[k].error_code = there ? KERR_NONE : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+        o->partitions[k].error_code = there ? KERR_NONE : denied ? denied : KERR_UNKNOWN_TOPIC_OR_PARTITION;
         if (there)
             ask->partitions[ask->partitions_n++] = in->partitions[k];
     }
@@ -72,10 +73,10 @@ static void start(struct req *r)
     st->ask = st->m;
     st->ask.topics_n = 0;
     st->ask.topics = req_alloc_array(r, n, sizeof(*st->ask.topics));
-    for (size_t i = 0; i < n; i++)
-        check_topic(r, st, (int32_t)i);
     groups_init(r, 1);
     groups_ask(r, 0, st->m.group_id.n > 0 ? st->m.group_id : KP_STR_NULL, &st->ask);
+    for (size_t i = 0; i < n && !groups_answer(r, 0)->error; i++)
+        check_topic(r, st, (int32_t)i);
     groups_send(r, answered);
 }
 

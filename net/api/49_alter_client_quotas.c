@@ -4,6 +4,7 @@
 // Deviations from upstream 4.3: the name of an address is not looked up; it must be an address or localhost.
 #include "net/api/common.h"
 
+#include "net/auth/audit.h"
 #include "proto/gen/alter_client_quotas_request.h"
 #include "proto/gen/alter_client_quotas_response.h"
 
@@ -140,6 +141,13 @@ static void respond(struct req *r, struct state *st)
 
 static void altered(struct call *c)
 {
+    const struct meta_alter_quotas *a = c->ptr;
+    for (uint32_t i = 0; i < a->n && !a->validate_only && auth_enabled(c->net); i++)
+        for (uint32_t k = 0; k < a->entries[i].entity_n && !a->entries[i].error; k++) {
+            const struct meta_quota_entity *e = &a->entries[i].entity[k];
+            audit_change(c->req, "quota", api_text(c->req, "%s:%s", e->type, e->name ? e->name : "<default>"),
+                         "altered");
+        }
     respond(c->req, c->req->state);
 }
 

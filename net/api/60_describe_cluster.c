@@ -60,7 +60,7 @@ static void start(struct req *r)
         out.controller_id = api_controller_id(r);
         add_brokers(r, img, r->version >= 2 && m.include_fenced_brokers, &out);
         if (m.include_cluster_authorized_operations)
-            out.cluster_authorized_operations = API_CLUSTER_OPS;
+            out.cluster_authorized_operations = auth_operations(r, AUTH_CLUSTER);
     }
     REQ_RESPOND(r, &out, describe_cluster_response);
 }

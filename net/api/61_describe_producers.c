@@ -65,6 +65,7 @@ static void check_topic(struct req *r, struct state *st, int32_t ti, uint32_t *c
     struct kp_describe_producers_response_topic_response *out = &st->out.topics[ti];
     const struct meta_topic *t = api_topic(r, in->name);
     const char *bad = api_topic_name_error(r, in->name);
+    int16_t denied = auth_check(r, ACL_READ, ACL_TOPIC, in->name);
     out->name = in->name;
     out->partitions_n = SL_MAX(in->partition_indexes_n, 0);
     out->partitions = req_alloc_array(r, (size_t)out->partitions_n, sizeof(out_part));
@@ -74,6 +75,8 @@ static void check_topic(struct req *r, struct state *st, int32_t ti, uint32_t *c
         o->partition_index = in->partition_indexes[i];
         if (bad)
             fail(o, KERR_INVALID_TOPIC_EXCEPTION, kp_str_of(bad));
+        else if (denied)
+            fail(o, denied, kp_str_of(kerr_text(denied)));
         else if (!t)
             fail(o, KERR_UNKNOWN_TOPIC_OR_PARTITION,
                  KP_STR_LIT("This server does not host this topic-partition."));

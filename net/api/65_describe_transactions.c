@@ -13,6 +13,15 @@ struct state {
     struct kp_describe_transactions_request m;
 };
 
+static void hide_topics(struct req *r, described *o)
+{
+    int32_t kept = 0;
+    for (int32_t i = 0; i < o->topics_n; i++)
+        if (auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, o->topics[i].topic))
+            o->topics[kept++] = o->topics[i];
+    o->topics_n = kept;
+}
+
 static void answered(struct req *r)
 {
     const struct state *st = r->state;
@@ -29,6 +38,7 @@ static void answered(struct req *r)
             *o = *(const described *)q->out;
         else
             o->error_code = q->error;
+        hide_topics(r, o);
         o->transactional_id = st->m.transactional_ids[i];
     }
     REQ_RESPOND(r, &out, describe_transactions_response);

@@ -36,9 +36,10 @@ static bool pattern_take(const struct req *r, struct state *st)
     return st->pattern != NULL;
 }
 
-static bool matches(const struct state *st, struct kp_str id)
+static bool listed(struct req *r, const struct state *st, struct kp_str id)
 {
-    return !st->pattern || cg_regex_matches(st->pattern, id.p, (size_t)id.n);
+    return auth_sees(r, ACL_DESCRIBE, ACL_TXN_ID, id) &&
+           (!st->pattern || cg_regex_matches(st->pattern, id.p, (size_t)id.n));
 }
 
 static void respond(struct req *r)
@@ -65,7 +66,7 @@ static void answered(struct req *r)
     for (uint32_t i = 0; i < st->asks.n && !st->out.error_code; i++) {
         const struct kp_list_transactions_response *got = groups_answer(r, i)->out;
         for (int32_t k = 0; got && k < got->transaction_states_n; k++)
-            if (matches(st, got->transaction_states[k].transactional_id))
+            if (listed(r, st, got->transaction_states[k].transactional_id))
                 st->out.transaction_states[st->out.transaction_states_n++] = got->transaction_states[k];
     }
     respond(r);

@@ -54,6 +54,11 @@ static void start(struct req *r)
         refuse(r, KERR_UNSUPPORTED_VERSION, NULL);
         return;
     }
+    int16_t denied = auth_group(r, st->m.group_id);
+    if (denied || !auth_may_describe_all(r, st->m.subscribed_topic_names, st->m.subscribed_topic_names_n)) {
+        refuse(r, denied ? denied : KERR_TOPIC_AUTHORIZATION_FAILED, NULL);
+        return;
+    }
     groups_init(r, 1);
     groups_ask(r, 0, st->m.group_id, &st->m);
     groups_answer(r, 0)->client_host = groups_client_host(r);

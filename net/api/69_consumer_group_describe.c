@@ -11,20 +11,39 @@ struct state {
     struct kp_consumer_group_describe_request m;
 };
 
+static bool may_see_assignment(struct req *r, const struct kp_consumer_group_describe_response_assignment *a)
+{
+    for (int32_t i = 0; i < a->topic_partitions_n; i++)
+        if (!auth_may(r, ACL_DESCRIBE, ACL_TOPIC, a->topic_partitions[i].topic_name))
+            return false;
+    return true;
+}
+
+static bool may_see(struct req *r, const described *g)
+{
+    for (int32_t i = 0; i < g->members_n; i++)
+        if (!may_see_assignment(r, &g->members[i].assignment) ||
+            !may_see_assignment(r, &g->members[i].target_assignment))
+            return false;
+    return true;
+}
+
 static void fill(struct req *r, uint32_t i, described *o)
 {
     const struct state *st = r->state;
     const struct coord_req *q = groups_answer(r, i);
-    if (q->out) {
+    if (q->out && may_see(r, q->out)) {
         *o = *(const described *)q->out;
     } else {
         kp_consumer_group_describe_response_described_group_init(o);
         o->group_id = st->m.group_ids[i];
         o->group_state = o->assignor_name = KP_STR_LIT("");
-        o->error_code = q->error;
+        o->error_code = q->out ? KERR_TOPIC_AUTHORIZATION_FAILED : q->error;
+        if (q->out)
+            o->error_message = KP_STR_LIT(GROUP_TOPICS_DENIED);
     }
     if (st->m.include_authorized_operations && !o->error_code)
-        o->authorized_operations = GROUP_OPS;
+        o->authorized_operations = auth_operations(r, ACL_GROUP, q->group);
 }
 
 static void answered(struct req *r)

@@ -87,7 +87,7 @@ static void topic_fill(struct page *p, struct kp_str name, const struct meta_top
     o->name = name;
     o->topic_id = t->id;
     o->is_internal = t->internal;
-    o->topic_authorized_operations = API_TOPIC_OPS;
+    o->topic_authorized_operations = auth_operations(p->r, ACL_TOPIC, name);
     o->partitions = req_alloc_array(p->r, n, sizeof(*o->partitions));
     o->partitions_n = (int32_t)n;
     for (uint32_t i = 0; i < n; i++)
@@ -103,6 +103,8 @@ static void page_fill(struct page *p)
     for (uint32_t i = 0; i < p->names_n && !p->out.next_cursor; i++) {
         struct kp_str name = p->names[i];
         const struct meta_topic *t = api_topic(p->r, name);
+        if (!auth_sees(p->r, ACL_DESCRIBE, ACL_TOPIC, name))
+            continue;
         if (!p->left) {
             next_set(p, name, 0);
             break;
@@ -115,9 +117,22 @@ static void page_fill(struct page *p)
         }
         o->name = name;
         o->is_internal = api_is_internal(name);
-        o->topic_authorized_operations = API_TOPIC_OPS;
+        o->topic_authorized_operations = auth_operations(p->r, ACL_TOPIC, name);
         o->error_code =
             api_topic_name_error(p->r, name) ? KERR_INVALID_TOPIC_EXCEPTION : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+}
+
+// Topics that were named and may not be described come behind the page, wherever it ends.
+static void denied_fill(struct page *p)
+{
+    for (uint32_t i = 0; i < p->names_n && !p->all; i++) {
+        if (auth_may(p->r, ACL_DESCRIBE, ACL_TOPIC, p->names[i]))
+            continue;
+        out_topic *o = &p->out.topics[p->out.topics_n++];
+        kp_describe_topic_partitions_response_describe_topic_partitions_response_topic_init(o);
+        o->name = p->names[i];
+        o->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
     }
 }
 
@@ -162,6 +177,7 @@ static void start(struct req *r)
     } else {
         names_collect(&p);
         page_fill(&p);
+        denied_fill(&p);
     }
     REQ_RESPOND(r, &p.out, describe_topic_partitions_response);
 }

@@ -1,6 +1,9 @@
 // See alter_configs.h.
 #include "net/api/alter_configs.h"
 
+#include "net/auth/audit.h"
+#include "net/renew.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -103,8 +106,10 @@ static void alter_logger(struct req *r, struct alter_item *it, bool validate_onl
     }
     for (uint32_t i = 0; i < it->entries_n && !it->error; i++)
         logger_entry(r, it, &it->entries[i], &level);
-    if (!it->error && !validate_only && it->entries_n)
+    if (!it->error && !validate_only && it->entries_n) {
+        audit_change(r, "logger", KP_STR_LIT("root"), it->entries[0].value);
         sl_log_set_level(level);
+    }
 }
 
 // ---- the controller ----------------------------------------------------------------------------------------------------
@@ -144,6 +149,27 @@ static void mark_repeated(struct req *r, struct alter_state *st)
                    KP_STR_LIT("Each resource must appear at most once."));
 }
 
+// The keys, and never their values.
+static void audit_item(struct req *r, const struct alter_item *it, bool incremental)
+{
+    char how[512];
+    const char *what = it->type == META_RES_TOPIC     ? "topic"
+                       : it->type == META_RES_GROUP   ? "group"
+                       : it->type == META_RES_METRICS ? "subscription"
+                                                      : "broker";
+    size_t n = (size_t)snprintf(how, sizeof(how), "%s", incremental ? "altered" : "replaced by");
+    for (uint32_t i = 0; i < it->entries_n && n < sizeof(how); i++)
+        n += (size_t)snprintf(how + n, sizeof(how) - n, " %s", it->entries[i].key);
+    audit_change(r, what, it->name, how);
+}
+
+static void renewed(struct req *r, const char *why)
+{
+    struct alter_state *st = r->state;
+    (void)why;
+    st->answer(r, st);
+}
+
 static void altered(struct call *c)
 {
     struct alter_state *st = c->req->state;
@@ -151,8 +177,38 @@ static void altered(struct call *c)
         const struct meta_alter_resource *a = st->items[i].asked;
         if (a)
             refuse(&st->items[i], a->error, a->error && a->message[0] ? kp_str_of(a->message) : KP_STR_NULL);
+        if (a && !a->error && !st->ask.validate_only)
+            audit_item(c->req, &st->items[i], st->ask.incremental);
     }
-    st->answer(c->req, st);
+    if (st->stores && !st->stores->error && !st->ask.validate_only)
+        renew_now(c->req, renewed);
+    else
+        st->answer(c->req, st);
+}
+
+static struct meta_alter_resource resource_of(struct req *r, const struct alter_item *it)
+{
+    return (struct meta_alter_resource){
+        .type = it->type, .name = api_cstr(r, it->name), .entries = it->entries, .entries_n = it->entries_n};
+}
+
+// `why`: the new stores are no good.
+static void ask_controller(struct req *r, const char *why)
+{
+    struct alter_state *st = r->state;
+    if (why)
+        refuse(st->stores, KERR_INVALID_REQUEST, api_copy(r, why));
+    for (uint32_t i = 0; i < st->n; i++) {
+        struct alter_item *it = &st->items[i];
+        if (it->error || (it->type == META_RES_LOGGER && st->ask.incremental))
+            continue;
+        it->asked = &st->ask.resources[st->ask.n++];
+        *it->asked = resource_of(r, it);
+    }
+    if (st->ask.n)
+        call_send(&st->call, r, net_controller_reactor(r->net), META_ALTER_CONFIGS, &st->ask, altered);
+    else
+        st->answer(r, st);
 }
 
 void alter_go(struct req *r, struct alter_state *st, bool incremental, bool validate_only,
@@ -169,18 +225,21 @@ void alter_go(struct req *r, struct alter_state *st, bool incremental, bool vali
         struct alter_item *it = &st->items[i];
         if (it->error || !item_sound(it))
             continue;
+        int16_t denied = auth_configs(r, ACL_ALTER_CONFIGS, it->type, it->name);
+        if (denied) {
+            refuse(it, denied, kp_str_of(kerr_text(denied)));
+            continue;
+        }
         if (it->type == META_RES_LOGGER && incremental) {
             alter_logger(r, it, validate_only);
             continue;
         }
-        it->asked = &st->ask.resources[st->ask.n++];
-        *it->asked = (struct meta_alter_resource){.type = it->type,
-                                                  .name = api_cstr(r, it->name),
-                                                  .entries = it->entries,
-                                                  .entries_n = it->entries_n};
+        struct meta_alter_resource change = resource_of(r, it);
+        if (renew_concerns(r->net, &change)) {
+            st->stores = it;
+            renew_check(r, &change, incremental, ask_controller);
+        }
     }
-    if (st->ask.n)
-        call_send(&st->call, r, net_controller_reactor(r->net), META_ALTER_CONFIGS, &st->ask, altered);
-    else
-        answer(r, st);
+    if (!st->stores)
+        ask_controller(r, NULL);
 }

@@ -20,6 +20,7 @@ struct alter_state {
     struct call call;
     struct alter_item *items;
     uint32_t n;
+    struct alter_item *stores; // the one that changes this broker's key stores or trust stores, or NULL
     void (*answer)(struct req *r, struct alter_state *st);
 };
 // Items for n resources, to be filled in.

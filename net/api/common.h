@@ -2,6 +2,7 @@
 #ifndef SLUICE_NET_API_COMMON_H
 #define SLUICE_NET_API_COMMON_H
 
+#include "net/auth/auth.h"
 #include "net/net_private.h"
 
 // AclOperation bits of a topic and of the cluster: what upstream reports without an authorizer, when it is asked to.
@@ -45,6 +46,19 @@ static inline bool api_is_internal(struct kp_str name)
 // NULL for a null name, an unknown topic, or before the first image.
 const struct meta_topic *api_topic(const struct req *r, struct kp_str name);
 const struct meta_topic *api_topic_by_id(const struct req *r, const struct sl_uuid *id);
+static inline struct kp_str api_topic_name(const struct meta_topic *t)
+{
+    return (struct kp_str){t->name, t->name_len};
+}
+// auth_check of a topic `t` (NULL: unknown) that the request gave by `name`, or with `by_id` by its id. An unknown id passes: it has
+// no name to check, and may be told.
+static inline int16_t api_check_topic(struct req *r, enum acl_operation op, const struct meta_topic *t,
+                                      bool by_id, struct kp_str name)
+{
+    if (!auth_enabled(r->net) || (by_id && !t))
+        return KERR_NONE;
+    return auth_check(r, op, ACL_TOPIC, t ? api_topic_name(t) : name);
+}
 // KERR_NONE if this broker leads the partition of topic `t` (NULL: unknown).
 int16_t api_check_leader(const struct req *r, const struct meta_topic *t, int32_t partition);
 // The same for a request that names a leader epoch, or that followers serve: in a cluster any replica passes, and its shard says

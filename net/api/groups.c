@@ -60,6 +60,7 @@ static struct coord_req *prepare(struct req *r, uint32_t i, const void *in)
     q->in = in;
     q->client_id = r->client_id;
     q->group = KP_STR_LIT("");
+    q->who = auth_enabled(r->net) ? auth_who(r) : (struct acl_who){0};
     q->fresh_pid = -1;
     arena_init(&q->arena, 0);
     a->v[i].ready = true;
@@ -96,8 +97,9 @@ void txns_ask(struct req *r, uint32_t i, struct kp_str id, int16_t api, const vo
     int32_t n = txns_partitions(r);
     txns_ask_partition(r, i, n && id.n >= 0 ? coord_partition_of(id.p, (size_t)id.n, n) : 0, api, in);
     groups_answer(r, i)->group = id;
-    if (id.n <= 0)
-        groups_answer(r, i)->error = KERR_INVALID_REQUEST;
+    int16_t denied = auth_txn(r, id);
+    if (denied || id.n <= 0)
+        groups_answer(r, i)->error = denied ? denied : KERR_INVALID_REQUEST;
 }
 
 void groups_ask(struct req *r, uint32_t i, struct kp_str id, const void *in)
@@ -106,8 +108,9 @@ void groups_ask(struct req *r, uint32_t i, struct kp_str id, const void *in)
     groups_ask_partition(r, i, n && id.n >= 0 ? coord_partition_of(id.p, (size_t)id.n, n) : 0, in);
     struct coord_req *q = groups_answer(r, i);
     q->group = id;
-    if (id.n < 0)
-        q->error = KERR_INVALID_GROUP_ID;
+    int16_t denied = auth_group(r, id);
+    if (denied || id.n < 0)
+        q->error = denied ? denied : KERR_INVALID_GROUP_ID;
 }
 
 static void chain_done(struct group_asks *a)

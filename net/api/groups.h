@@ -9,6 +9,8 @@
 // AclOperation bits of a group (see API_TOPIC_OPS).
 enum { GROUP_OPS = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11 };
 
+#define GROUP_TOPICS_DENIED "The group uses a topic that this client may not describe."
+
 // Requests to coordinators on behalf of one request of a client: those to one reactor travel together. The handler's
 // state begins with a struct group_asks, so that the answers' memory goes with the request.
 struct group_ask {
@@ -29,7 +31,8 @@ struct group_asks {
 // hundred bytes, and its name in the request perhaps two.
 enum { GROUP_ASKS_MAX = 100000 };
 bool groups_init(struct req *r, uint32_t n);
-// The i-th asks the coordinator of group `id`; `in` as req.h says. Its error is set instead when that cannot be known.
+// The i-th asks the coordinator of group `id`; `in` as req.h says. Its error is set instead when that cannot be known,
+// or when the right to the group is lacking (auth_group).
 void groups_ask(struct req *r, uint32_t i, struct kp_str id, const void *in);
 // The same for a partition of the groups' topic.
 void groups_ask_partition(struct req *r, uint32_t i, int32_t partition, const void *in);

@@ -85,6 +85,8 @@ struct fetch_state {
     bool read_committed;
     bool misled; // a partition is not served here, and its reader should hear that at once
     struct shard_reader who;
+    bool as_node;          // its replica id is no consumer's
+    uint64_t acls_version; // by which its parts were allowed
     struct fetch_keep *keep;
     // rounds
     uint32_t pending;
@@ -111,6 +113,9 @@ void fetch_keep_end(struct fetch_state *st);
 
 // Makes the parts of the request, or of its session. A session error to answer with, or KERR_NONE.
 int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m);
+// With an authorizer (fetch_auth.c): takes the parts out that may not be read, before the first round, and again before the answer
+// if the ACLs have changed.
+void fetch_authorize(struct fetch_state *st);
 // Answers the request with what the last round brought; the session, if any, is let go.
 void fetch_answer(struct fetch_state *st);
 void fetch_answer_error(struct fetch_state *st, int16_t error);

@@ -173,6 +173,7 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
     b->session_id = m->session_id;
     b->epoch = m->session_epoch;
     b->by_id = by_id(st);
+    b->user = st->r->conn->user;
     b->now_ms = now_ms(st);
     b->wants = wants_make(st, m, &b->wants_n);
     b->forgotten = forgotten_make(st, m, &b->forgotten_n);
@@ -188,6 +189,8 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
             st->parts[i].want = b->wants[i];
     }
     parts_resolve(st);
+    if (auth_enabled(st->r->net))
+        fetch_authorize(st);
     for (uint32_t i = 0; i < st->parts_n; i++)
         st->misled |=
             st->parts[i].error == KERR_NOT_LEADER_OR_FOLLOWER || (st->parts[i].error && st->who.follower);
@@ -393,8 +396,8 @@ static int32_t answer_session(struct fetch_state *st, const struct fetch_news *n
 {
     struct fetch_begin *b = &st->begin;
     if (b->kind == FETCH_FULL)
-        return fetch_session_add(sessions(st->r->net), b->by_id, st->who.follower, b->wants, news, b->wants_n,
-                                 now_ms(st));
+        return fetch_session_add(sessions(st->r->net), b->user, b->by_id, st->who.follower, b->wants, news,
+                                 b->wants_n, now_ms(st));
     if (b->kind == FETCH_SESSIONLESS)
         return FETCH_SESSION_NONE;
     for (uint32_t i = 0; i < st->parts_n; i++)
@@ -429,6 +432,8 @@ void fetch_answer(struct fetch_state *st)
         out.error_code = KERR_INVALID_FETCH_SESSION_EPOCH;
         out.session_id = s->id;
     } else {
+        if (auth_enabled(r->net) && st->acls_version != auth_version(r->net))
+            fetch_authorize(st);
         parts_trim(st);
     }
     if (!out.error_code && throttled(st)) {

@@ -196,9 +196,15 @@ static int32_t fresh_id(struct fetch_sessions *fs)
 }
 
 // ---- requests and answers ----------------------------------------------------------------------------------------------
+static struct fetch_session *session_of(struct fetch_sessions *fs, const struct fetch_begin *b)
+{
+    struct fetch_session *s = session_find(fs, b->session_id);
+    return s && strcmp(s->user, b->user ? b->user : "") == 0 ? s : NULL;
+}
+
 static void begin_full(struct fetch_sessions *fs, struct fetch_begin *b)
 {
-    struct fetch_session *s = b->session_id == FETCH_SESSION_NONE ? NULL : session_find(fs, b->session_id);
+    struct fetch_session *s = b->session_id == FETCH_SESSION_NONE ? NULL : session_of(fs, b);
     if (s)
         session_remove(fs, s);
     b->kind = b->epoch == FETCH_EPOCH_FINAL ? FETCH_SESSIONLESS : FETCH_FULL;
@@ -225,7 +231,7 @@ int16_t fetch_session_begin(struct fetch_sessions *fs, struct fetch_begin *b)
         begin_full(fs, b);
         return KERR_NONE;
     }
-    struct fetch_session *s = session_find(fs, b->session_id);
+    struct fetch_session *s = session_of(fs, b);
     if (!s)
         return KERR_FETCH_SESSION_ID_NOT_FOUND;
     if (s->epoch != b->epoch)
@@ -256,13 +262,13 @@ static bool failed(const struct fetch_news *n)
     return n->error != KERR_NONE || n->diverging || n->redirected;
 }
 
-int32_t fetch_session_add(struct fetch_sessions *fs, bool by_id, bool privileged,
+int32_t fetch_session_add(struct fetch_sessions *fs, const char *user, bool by_id, bool privileged,
                           const struct fetch_want *wants, const struct fetch_news *news, uint32_t n,
                           uint64_t now_ms)
 {
     if (n > FETCH_SESSION_PARTS_MAX || !make_room(fs, privileged, n, now_ms))
         return FETCH_SESSION_NONE;
-    struct fetch_session *s = calloc(1, sizeof(*s));
+    struct fetch_session *s = calloc(1, sizeof(*s) + strlen(user) + 1);
     if (!s)
         sl_panic("out of memory for a fetch session");
     *s = (struct fetch_session){.by_id = by_id,
@@ -270,6 +276,7 @@ int32_t fetch_session_add(struct fetch_sessions *fs, bool by_id, bool privileged
                                 .refs = 1,
                                 .epoch = next_epoch(FETCH_EPOCH_INITIAL),
                                 .created_ms = now_ms};
+    memcpy(s->user, user, strlen(user) + 1);
     list_init(&s->parts);
     list_init(&s->lru);
     for (uint32_t i = 0; i < n; i++) {

@@ -57,6 +57,7 @@ struct fetch_session {
     uint64_t used_ms, created_ms;
     struct list_node lru; // the least recently used first
     UT_hash_handle hh;    // by id; in the cache while lru is linked
+    char user[];          // who made it: nobody else finds it
 };
 
 struct fetch_sessions;
@@ -73,6 +74,7 @@ uint32_t fetch_sessions_count(const struct fetch_sessions *fs);
 enum fetch_kind { FETCH_SESSIONLESS, FETCH_FULL, FETCH_INCREMENTAL };
 struct fetch_begin {
     // in
+    const char *user; // who asks; NULL counts as ""
     int32_t session_id, epoch;
     bool by_id; // Fetch 13 and later
     const struct fetch_want *wants;
@@ -91,7 +93,7 @@ int16_t fetch_session_begin(struct fetch_sessions *fs, struct fetch_begin *b);
 void fetch_session_unref(struct fetch_session *s);
 
 // Full answers: makes a session of what was asked and answered. Its id, or FETCH_SESSION_NONE when there is no room.
-int32_t fetch_session_add(struct fetch_sessions *fs, bool by_id, bool privileged,
+int32_t fetch_session_add(struct fetch_sessions *fs, const char *user, bool by_id, bool privileged,
                           const struct fetch_want *wants, const struct fetch_news *news, uint32_t n,
                           uint64_t now_ms);
 // Incremental answers: true if the partition belongs into the answer; remembers what was told, and moves a partition that

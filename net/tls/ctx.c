@@ -1,9 +1,9 @@
-// What the listeners offer: their certificates, versions and cipher suites. See tls.h.
+// What the listeners offer: their certificates, versions and cipher suites, and whom they trust. See tls.h.
 #include "net/tls/tls_private.h"
 
 #include "engine/base/err.h"
 #include "engine/base/log.h"
-#include "net/tls/keystore.h"
+#include "engine/auth/keystore.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -14,29 +14,38 @@
 #include <string.h>
 #include <strings.h>
 
-enum { WARN_DAYS = 30 };
-
-struct tls_listeners {
-    uint32_t n;
-    struct {
-        const char *name;
-        SSL_CTX *ctx;
-    } at[];
-};
-
-// One of them, while it is read.
+// A listener, while its context is made or told of.
 struct door {
     const struct config *cfg;
     const struct cfg_listener *l;
+    const struct tls_settings *settings;
     SSL_CTX *ctx;
     char *err;
     size_t cap;
 };
 
+const char *tls_key_of(const struct tls_listener *l, const char *key)
+{
+    const char *base = config_base_key(key);
+    size_t lead = strlen("listener.name."), n = strlen(l->l->name);
+    return (size_t)(base - key) == lead + n + 1 && strncasecmp(key + lead, l->l->name, n) == 0 ? base : NULL;
+}
+
+const char *tls_setting(const struct tls_settings *s, enum cfg_key key)
+{
+    const char *v = NULL;
+    for (size_t i = config_is_store_key(cfg_key_name(key)) ? s->dynamic_n : 0; i-- > 0;) {
+        const char *base = tls_key_of(s->of, s->dynamic[i].key);
+        if (base && strcmp(base, cfg_key_name(key)) == 0)
+            v = s->dynamic[i].value;
+    }
+    v = v ? v : cfg_listener_str(s->of->cfg, s->of->l->name, key);
+    return v && *v ? v : NULL;
+}
+
 static const char *value(const struct door *d, enum cfg_key key)
 {
-    const char *v = cfg_listener_str(d->cfg, d->l->name, key);
-    return v && *v ? v : NULL;
+    return tls_setting(d->settings, key);
 }
 
 __attribute__((format(printf, 2, 3))) static int refuse(const struct door *d, const char *fmt, ...)
@@ -147,7 +156,7 @@ static void say_certificate(const struct door *d, X509 *x)
     X509_NAME_oneline(X509_get_subject_name(x), subject, sizeof(subject));
     (void)ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(x));
     bool late = days < 0 || seconds < 0;
-    sl_log(days < WARN_DAYS ? SL_WARN : SL_INFO, "net",
+    sl_log(days < TLS_WARN_DAYS ? SL_WARN : SL_INFO, "net",
            "listener %s: TLS with the certificate of %s, which %s %s", d->l->name, subject,
            late ? "expired on" : "is good until", until);
     say_name(d, x);
@@ -168,11 +177,36 @@ static int set_certificate(struct door *d)
     if (SSL_CTX_use_cert_and_key(d->ctx, ks.cert, ks.key, ks.chain, 1) != 1) {
         const char *text = ERR_reason_error_string(ERR_peek_last_error());
         rc = refuse(d, "its certificate cannot be used: %s", text ? text : "OpenSSL refuses it");
-    } else {
-        say_certificate(d, ks.cert);
     }
     keystore_free(&ks);
     return rc;
+}
+
+// ---- certificates of clients -----------------------------------------------------------------------------------------------
+static int set_trust(struct door *d)
+{
+    const char *wanted = cfg_client_auth(d->cfg, d->l);
+    STACK_OF(X509) * anchors;
+    char why[512];
+    if (strcmp(wanted, "none") == 0)
+        return 0;
+    if (truststore_load(value(d, CFG_SSL_TRUSTSTORE_LOCATION), value(d, CFG_SSL_TRUSTSTORE_PASSWORD),
+                        value(d, CFG_SSL_TRUSTSTORE_CERTIFICATES), &anchors, why, sizeof(why)))
+        return refuse(d, "ssl.client.auth=%s: %s", wanted, why);
+    X509_STORE *store = SSL_CTX_get_cert_store(d->ctx);
+    bool ok =
+        X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN); // as in Java, an anchor need not be a root
+    for (int i = 0; i < sk_X509_num(anchors) && ok; i++)
+        ok = X509_STORE_add_cert(store, sk_X509_value(anchors, i)) &&
+             SSL_CTX_add_client_CA(d->ctx, sk_X509_value(anchors, i));
+    sk_X509_pop_free(anchors, X509_free);
+    SSL_CTX_set_verify(
+        d->ctx, SSL_VERIFY_PEER | (strcmp(wanted, "required") == 0 ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+        NULL);
+    // A resumed session shows no certificate, so it would outlive one that has expired.
+    SSL_CTX_set_options(d->ctx, SSL_OP_NO_TICKET);
+    (void)SSL_CTX_set_num_tickets(d->ctx, 0);
+    return ok ? 0 : refuse(d, "no memory for its trust store");
 }
 
 // ---- a listener ------------------------------------------------------------------------------------------------------------
@@ -184,52 +218,45 @@ static int make(struct door *d)
     if (value(d, CFG_SSL_ENGINE_FACTORY_CLASS))
         return refuse(d, "ssl.engine.factory.class: Java classes do not run here");
     SSL_CTX_set_options(d->ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
-    SSL_CTX_set_mode(d->ctx, SSL_MODE_RELEASE_BUFFERS);
+    SSL_CTX_set_mode(d->ctx, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_session_cache_mode(d->ctx, SSL_SESS_CACHE_OFF); // tickets only
     (void)SSL_CTX_set_num_tickets(d->ctx, 1);
     int rc = set_versions(d);
     if (!rc)
         rc = set_suites(d);
-    return rc ? rc : set_certificate(d);
+    if (!rc)
+        rc = set_certificate(d);
+    return rc ? rc : set_trust(d);
 }
 
-int tls_listeners_load(const struct config *cfg, struct tls_listeners **out, char *err, size_t cap)
+SSL_CTX *tls_ctx_make(const struct tls_settings *s, char *err, size_t cap)
 {
-    size_t n;
-    const struct cfg_listener *l = cfg_listeners(cfg, &n);
-    struct tls_listeners *all = calloc(1, sizeof(*all) + n * sizeof(all->at[0]));
-    int rc = 0;
-    *out = NULL;
-    if (!all)
-        sl_panic("out of memory for TLS");
-    for (size_t i = 0; i < n && !rc; i++) {
-        struct door d = {.cfg = cfg, .l = &l[i], .err = err, .cap = cap};
-        if (l[i].controller || l[i].protocol != CFG_SSL)
-            continue;
-        tls_prepare();
-        rc = make(&d);
-        all->at[all->n].name = l[i].name;
-        all->at[all->n++].ctx = d.ctx;
-    }
+    struct door d = {.cfg = s->of->cfg, .l = s->of->l, .settings = s, .err = err, .cap = cap};
+    int rc = make(&d);
     ERR_clear_error();
-    if (!rc && all->n)
-        *out = all;
-    else
-        tls_listeners_free(all);
-    return rc;
-}
-
-void tls_listeners_free(struct tls_listeners *all)
-{
-    for (uint32_t i = 0; all && i < all->n; i++)
-        SSL_CTX_free(all->at[i].ctx);
-    free(all);
-}
-
-struct ssl_ctx_st *tls_listener(const struct tls_listeners *all, const char *name)
-{
-    for (uint32_t i = 0; all && i < all->n; i++)
-        if (!strcmp(all->at[i].name, name))
-            return all->at[i].ctx;
+    if (!rc)
+        return d.ctx;
+    SSL_CTX_free(d.ctx);
     return NULL;
+}
+
+void tls_ctx_tell(const struct tls_listener *l, SSL_CTX *ctx)
+{
+    const STACK_OF(X509_NAME) *anchors = SSL_CTX_get_client_CA_list(ctx);
+    struct sbuf name;
+    say_certificate(&(struct door){.cfg = l->cfg, .l = l->l}, SSL_CTX_get0_certificate(ctx));
+    sbuf_init(&name);
+    for (int i = 0; i < sk_X509_NAME_num(anchors); i++) {
+        sbuf_reset(&name);
+        (void)principal_dn(sk_X509_NAME_value(anchors, i), &name);
+        sl_log(SL_INFO, "net", "listener %s: trusts the certificates of clients from %s", l->l->name,
+               sbuf_cstr(&name));
+    }
+    sbuf_free(&name);
+}
+
+int64_t tls_ctx_expiry(SSL_CTX *ctx)
+{
+    struct tm tm;
+    return ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(ctx)), &tm) == 1 ? timegm(&tm) : 0;
 }

@@ -14,23 +14,6 @@ enum {
     RECORD = 16 << 10,    // plaintext of a full record
     SEAL_MAX = 128 << 10, // plaintext that one send takes
     OUT_MAX = 512 << 10,  // sealed and not taken by a peer that goes on asking for more, such as new keys
-    HANDSHAKE = 0x16,     // the first byte of a client that speaks TLS
-};
-
-struct tls {
-    SSL *ssl;
-    uint64_t since;
-    bool begun, dropped;
-    struct tls_in *in; // while OpenSSL reads
-    uint8_t *out;      // sealed, and not on its way yet
-    uint32_t out_n, out_cap;
-    uint8_t *going; // what the kernel has
-    struct iovec left;
-    struct io_op op;
-    struct wire *owner;
-    bool sending;
-    struct io_op *asked; // whose bytes these are; it is done when all have left
-    int32_t asked_n;
 };
 
 // ---- what OpenSSL takes for a socket ---------------------------------------------------------------------------------------
@@ -38,6 +21,13 @@ static int bio_read(BIO *b, char *out, int n)
 {
     struct tls *t = BIO_get_data(b);
     BIO_clear_retry_flags(b);
+    struct tls_shake *s = t->shake;
+    if (s && s->taken_at < s->taken.len) {
+        size_t k = SL_MIN((size_t)SL_MAX(n, 0), s->taken.len - s->taken_at);
+        memcpy(out, s->taken.data + s->taken_at, k);
+        s->taken_at += k;
+        return (int)k;
+    }
     struct tls_in *in = t->in;
     if (!in || (!in->n && !in->next(in))) {
         BIO_set_retry_read(b);
@@ -91,22 +81,28 @@ void tls_prepare(void)
     (void)method();
 }
 
-struct tls *tls_new(struct ssl_ctx_st *ctx, uint64_t now)
+struct tls *tls_new(struct tls_listener *l, struct offload_inbox *inbox, uint64_t now)
 {
     struct tls *t = calloc(1, sizeof(*t));
-    BIO *b = t ? BIO_new(method()) : NULL;
-    if (t)
-        t->ssl = b ? SSL_new(ctx) : NULL;
-    if (!t || !t->ssl) {
+    if (!t)
+        return NULL;
+    BIO *b = BIO_new(method());
+    t->shake = calloc(1, sizeof(*t->shake));
+    pthread_mutex_lock(&l->lock);
+    t->ssl = SSL_new(l->ctx);
+    pthread_mutex_unlock(&l->lock);
+    if (!b || !t->shake || !t->ssl) {
         BIO_free(b);
-        free(t);
+        tls_free(t);
         return NULL;
     }
     BIO_set_data(b, t);
     BIO_set_init(b, 1);
     SSL_set_bio(t->ssl, b, b);
     SSL_set_accept_state(t->ssl);
-    t->since = now;
+    t->listener = l;
+    t->shake->inbox = inbox;
+    t->shake->since = now;
     return t;
 }
 
@@ -115,6 +111,8 @@ void tls_free(struct tls *t)
     if (!t)
         return;
     SSL_free(t->ssl);
+    tls_shake_free(t);
+    free(t->user);
     free(t->out);
     free(t->going);
     free(t);
@@ -131,10 +129,10 @@ static void send_left(struct wire *w)
     io_send(w->io, &t->op, w->sock, &t->left, 1, 0);
 }
 
-static void push(struct wire *w)
+void tls_push(struct wire *w)
 {
     struct tls *t = w->tls;
-    if (t->sending || !t->out_n)
+    if (t->sending || t->working || !t->out_n)
         return;
     t->going = t->out;
     t->left = (struct iovec){.iov_base = t->going, .iov_len = t->out_n};
@@ -153,7 +151,7 @@ static void ended(struct wire *w, int32_t error)
     t->going = NULL;
     t->sending = false;
     if (!error)
-        push(w);
+        tls_push(w);
     if (t->sending)
         return;
     t->asked = NULL;
@@ -230,20 +228,26 @@ void tls_send(struct wire *w, struct io_op *op, const struct iovec *iov, uint32_
         io_shutdown(w->io, w->sock);
         (void)bio_write(SSL_get_wbio(t->ssl), "", 1);
     }
-    push(w);
+    tls_push(w);
 }
 
 void tls_bye(struct wire *w)
 {
+    if (w->tls->working) {
+        if (w->tls->shake->rounds ==
+            1) // it left after its hello; behind a later flight there may be a request
+            tls_drop(w->tls);
+        return;
+    }
     ERR_clear_error();
     if (SSL_is_init_finished(w->tls->ssl) && !(SSL_get_shutdown(w->tls->ssl) & SSL_SENT_SHUTDOWN))
         (void)SSL_shutdown(w->tls->ssl);
-    push(w);
+    tls_push(w);
 }
 
 bool tls_busy(const struct tls *t)
 {
-    return t->sending;
+    return t->sending || t->working;
 }
 
 // ---- receiving ---------------------------------------------------------------------------------------------------------
@@ -251,41 +255,46 @@ int32_t tls_open(struct wire *w, struct tls_in *in, uint8_t *out, uint32_t cap)
 {
     struct tls *t = w->tls;
     size_t got = 0;
-    if (!t->begun && in->n && *in->p != HANDSHAKE)
-        return -ENOMSG; // an alert would only confuse it
-    t->begun |= in->n > 0;
+    if (sl_unlikely(!t->ready))
+        return tls_shake(w, in);
     ERR_clear_error();
     t->in = in;
     int rc = SSL_read_ex(t->ssl, out, cap, &got);
     int what = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(t->ssl, rc);
     t->in = NULL;
-    push(w);
+    if (t->shake && t->shake->taken_at == t->shake->taken.len)
+        tls_shake_free(t);
+    tls_push(w);
     if (t->out_n > OUT_MAX)
         return -EPROTO;
     if (what == SSL_ERROR_NONE)
         return (int32_t)got;
     if (what == SSL_ERROR_WANT_READ)
         return -EAGAIN;
+    t->dropped = true; // what lies behind the end is not read
     return what == SSL_ERROR_ZERO_RETURN ? 0 : -EPROTO;
 }
 
-const char *tls_why(void)
+const char *tls_why(const struct tls *t)
 {
+    if (!t->ready)
+        return t->shake->why;
     const char *text = ERR_reason_error_string(ERR_peek_last_error());
-    return text ? text : "it ended within the handshake";
+    return text ? text : "the connection broke off";
 }
 
 bool tls_pending(const struct tls *t)
 {
-    return !t->dropped && SSL_pending(t->ssl) > 0;
+    if (t->dropped || t->working)
+        return false;
+    if (!t->ready)
+        return t->shake->result || t->shake->arrived.len;
+    return t->shake || SSL_pending(t->ssl) > 0;
 }
 
 void tls_drop(struct tls *t)
 {
     t->dropped = true;
-}
-
-uint64_t tls_shakes_since(const struct tls *t)
-{
-    return SSL_is_init_finished(t->ssl) ? 0 : t->since;
+    if (t->shake)
+        __atomic_store_n(&t->shake->gone, true, __ATOMIC_RELAXED);
 }

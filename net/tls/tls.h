@@ -7,27 +7,45 @@
 
 #include "engine/base/config.h"
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/uio.h>
 
 struct io_op;
-struct ssl_ctx_st;
+struct offload;
+struct offload_inbox;
 struct tls;
 struct wire;
 
-// ---- listeners (ctx.c) -------------------------------------------------------------------------------------------------
+// ---- listeners (listeners.c) -------------------------------------------------------------------------------------------
+struct tls_listener;
 struct tls_listeners;
+enum { TLS_WARN_DAYS = 30 }; // before a certificate expires
 // Reads the key stores of all listeners that speak SSL. Before the reactors run. *out is NULL when there are none. 0, or -EINVAL
 // with err naming the listener and the key at fault.
 int tls_listeners_load(const struct config *cfg, struct tls_listeners **out, char *err, size_t cap);
 void tls_listeners_free(struct tls_listeners *all); // after the connections
 // NULL: the listener speaks plaintext. Any thread.
-struct ssl_ctx_st *tls_listener(const struct tls_listeners *all, const char *name);
+struct tls_listener *tls_listener(struct tls_listeners *all, const char *name);
+int64_t tls_listeners_expiry(
+    struct tls_listeners *all); // of the first certificate, in seconds since 1970. Any thread
+
+enum tls_renewal {
+    TLS_CHECK, // changes nothing. Returns 0, or -EINVAL with err
+    TLS_APPLY, // stores that are no good are logged, and the listener keeps the old ones. Returns 0
+    TLS_FIRST, // the same before the first client, when the certificate may be for other names than the old one
+};
+// Reads the stores again whose settings or files have changed; connections keep what they began with. `dynamic`: this broker's
+// dynamic configs, of which the first of a key counts, and a NULL value as not set. It blocks: for tls_listeners_thread.
+int tls_listeners_renew(struct tls_listeners *all, const struct cfg_pair *dynamic, size_t n,
+                        enum tls_renewal how, char *err, size_t cap);
+struct offload *tls_listeners_thread(struct tls_listeners *all);
 
 // ---- connections (tls.c), on their own reactor -----------------------------------------------------------------------------
-struct tls *tls_new(struct ssl_ctx_st *ctx, uint64_t now); // NULL: no memory
+// Its handshake runs on another thread and comes back by `inbox`; with NULL it runs in tls_open. NULL: no memory.
+struct tls *tls_new(struct tls_listener *l, struct offload_inbox *inbox, uint64_t now);
 void tls_free(struct tls *t);
 // Received bytes, to be taken. A record may lie in several pieces: `next` puts the following one here when all `n` bytes at p were
 // taken, or says that there is none.
@@ -38,16 +56,22 @@ struct tls_in {
 };
 // Takes received bytes and gives plaintext. Returns how many bytes; 0: the peer has said
 // that it ends; -EAGAIN: all were taken, and more are needed; -ENOMSG: it does not speak TLS; -EPROTO: it ends in an error.
+// Once, before any plaintext, TLS_READY: the handshake is over.
+enum { TLS_READY = -EISCONN };
 int32_t tls_open(struct wire *w, struct tls_in *in, uint8_t *out, uint32_t cap);
-const char *tls_why(void);             // in words, why the last tls_open of this thread returned -EPROTO
-bool tls_pending(const struct tls *t); // there is plaintext, without receiving more
-void tls_drop(struct tls *t);          // nobody wants it any more
+const char *tls_why(const struct tls *t); // in words, why tls_open has just returned -EPROTO
+bool tls_pending(const struct tls *t);    // tls_open has work, without receiving more
+void tls_drop(struct tls *t);             // nobody wants it any more
 // As io_send: the result is how many bytes of plaintext have left, perhaps fewer than there are.
 void tls_send(struct wire *w, struct io_op *op, const struct iovec *iov, uint32_t n);
 void tls_bye(struct wire *w); // says that nothing more will come
-bool tls_busy(
-    const struct tls *t); // something of its own is being sent; wire.idle is called when that has ended
-// When it began, while the handshake is not over; else 0.
+// Something of its own is being sent or computed; wire.idle is called when that has ended.
+bool tls_busy(const struct tls *t);
+bool tls_full(const struct tls *t); // it is busy, and has enough received bytes waiting
+bool tls_ready(const struct tls *t);
+const char *
+tls_user(const struct tls *t); // whom the peer's certificate names; NULL: nobody. Lives as long as t
+// While the handshake waits for the peer: when it began, moved on by the time that it waited for us. Else 0.
 uint64_t tls_shakes_since(const struct tls *t);
 
 #endif

@@ -248,6 +248,7 @@ static int boot(struct broker *b)
                                    : check_sizes(b);
     if (!rc && !(b->limits = net_limits_create(b->cfg, err, sizeof(err))))
         return boot_fail(b, -EINVAL, "%s", err);
+    doors_tell(b->cfg);
     if (!rc && tls_listeners_load(b->cfg, &b->tls, err, sizeof(err)))
         return boot_fail(b, -EINVAL, "%s", err);
     if (!rc) {

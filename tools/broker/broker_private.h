@@ -77,4 +77,7 @@ int recover_partitions(struct broker *b);
 // finish.c
 void finish_fiber(void *arg);
 
+// doors.c
+void doors_tell(const struct config *cfg);
+
 #endif

@@ -37,6 +37,12 @@ static bool at(struct reactor *r, uint32_t i, struct coord_topic *out)
     return img && i < img->topics_n && fill(img->topics[i], out);
 }
 
+static bool may_describe(struct reactor *r, const struct acl_who *who, const struct coord_topic *t)
+{
+    return acl_may(meta_image_get(r)->acls, who, ACL_DESCRIBE, ACL_TOPIC,
+                   (struct acl_text){t->name, (int32_t)t->name_len}, NULL);
+}
+
 static bool leads(struct reactor *r, const struct sl_uuid *id, int32_t partition)
 {
     const struct meta_image *img = meta_image_get(r);
@@ -78,6 +84,7 @@ const struct coord_topics broker_coord_topics = {.version = version,
                                                  .by_name = by_name,
                                                  .by_id = by_id,
                                                  .at = at,
+                                                 .may_describe = may_describe,
                                                  .leads = leads,
                                                  .leader_epoch = leader_epoch,
                                                  .feature = feature,

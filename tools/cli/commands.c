@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "tools/cli/acl.h"
 #include "tools/cli/command.h"
 #include "tools/cli/group.h"
 #include "tools/cli/profile.h"
@@ -158,6 +159,24 @@ const struct cli_command cli_commands[] = {
      RESET, group_reset, 1, -1, CLI_GROUP},
     {"group delete", "GROUP...", "delete groups with their offsets", NULL, SURE, group_delete, 1, -1,
      CLI_GROUP},
+    {"acl list", "[USER [OPERATION...]]", "ACLs: all, a user's, or those that apply to a resource", NULL,
+     acl_options, acl_show, 0, -1, CLI_WORD},
+    {"acl allow", "USER OPERATION...", "allow a user something",
+     "sluice acl allow alice produce --topic 'orders.*'\n"
+     "sluice acl allow bob consume --topic orders.eu --group billing\n\n"
+     "USER * is everybody. Operations: read, write, create, delete, alter, describe, describe-configs, "
+     "alter-configs, cluster-action, idempotent-write, create-tokens, describe-tokens, two-phase-commit, "
+     "all. produce is write and describe on topics and transactional ids; consume is read and describe on "
+     "topics, and read on groups.",
+     acl_options, acl_allow, 2, -1, CLI_WORD},
+    {"acl deny", "USER OPERATION...", "deny a user something, whatever other ACLs allow", NULL, acl_options,
+     acl_deny, 2, -1, CLI_WORD},
+    {"acl remove", "USER [OPERATION...]", "remove ACLs of a user, both kinds",
+     "What is left out matches anything.", acl_remove_options, acl_remove, 1, -1, CLI_WORD},
+    {"acl check", "USER OPERATION...", "whether the ACLs allow a user something, and which one decides",
+     "Exit status 1 unless an ACL allows each. The brokers' super.users and allow.everyone.if.no.acl.found "
+     "are not looked at.",
+     acl_options, acl_check, 2, -1, CLI_WORD},
     {"config get", "topic|broker|group|metrics [NAME] [KEY...]", "settings, and where they come from",
      "sluice config get topic orders retention.ms\nsluice config get broker 1\n\nbroker without a number, or "
      "default: what is set for "

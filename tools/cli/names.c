@@ -28,6 +28,7 @@ static const struct name NAMES[] = {
      "reset consumer group "
      "offsets.",
      names_groups_options, names_groups, false},
+    {"kafka-acls", "Adds, removes and lists ACLs.", names_acls_options, names_acls, false},
     {"kafka-get-offsets", "An interactive shell for getting topic-partition offsets.", names_offsets_options,
      names_offsets, false},
     {"kafka-log-dirs", "This tool helps to query log directory usage on the specified brokers.",
@@ -102,6 +103,9 @@ static const struct {
     {KERR_UNKNOWN_TOPIC_OR_PARTITION, NULL, "This server does not host this topic-partition."},
     {KERR_GROUP_ID_NOT_FOUND, NULL, "The group id does not exist."},
     {KERR_NON_EMPTY_GROUP, "GroupNotEmptyException", "The group is not empty."},
+    {KERR_CLUSTER_AUTHORIZATION_FAILED, "ClusterAuthorizationException", "Cluster authorization failed."},
+    {KERR_TOPIC_AUTHORIZATION_FAILED, "TopicAuthorizationException", "Topic authorization failed."},
+    {KERR_GROUP_AUTHORIZATION_FAILED, "GroupAuthorizationException", "Group authorization failed."},
     {KERR_INVALID_GROUP_ID, NULL, "The group id is invalid."},
     {KERR_INVALID_CONFIG, "InvalidConfigurationException", "Configuration is invalid."},
     {KERR_INVALID_TOPIC_EXCEPTION, "InvalidTopicException",

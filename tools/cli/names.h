@@ -50,6 +50,8 @@ bool names_ask(struct cli *c, struct client_to to, int16_t api, const void *req,
 extern const struct cli_option names_topics_options[], names_configs_options[], names_groups_options[],
     names_offsets_options[], names_dirs_options[], names_versions_options[], names_producer_options[],
     names_consumer_options[];
+extern const struct cli_option names_acls_options[];
+int names_acls(struct cli *c);
 int names_topics(struct cli *c);
 int names_configs(struct cli *c);
 int names_groups(struct cli *c);

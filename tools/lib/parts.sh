@@ -86,9 +86,10 @@ part_fuzz() {
 
 part_proto() {
     need build clients
-    build release proto-roundtrip group-cases
+    build release proto-roundtrip group-cases auth-check
     counted tests/clients/protocheck/run "$BUILD"
     counted tests/clients/groupcheck/run "$BUILD"
+    counted tests/clients/authcheck/run "$BUILD"
 }
 
 # The broker as an ordinary user with little locked memory has it, and where the machine refuses it something.
@@ -109,11 +110,13 @@ part_clients() {
 
 # Clients that send what no client should.
 part_hostile() {
-    local count=40
+    local count=40 sample=()
     long && count=500
     need build clients
     build asan sluiced
     counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" --count "$count"
+    long || sample=(--only "handshakes,mutate,serves-afterwards" --frames 150 --apis "0,1,3,29,30")
+    counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" --count "$((count / 8))" --tls "${sample[@]}"
 }
 
 # Killed under load, again and again, and on full, broken or failing disks; what was acknowledged or read must be there. The
@@ -127,6 +130,7 @@ part_kill9() {
     counted tests/clients/diskfull "$BUILD/asan"
     counted tests/clients/diskfaults "$BUILD/asan"
     long || return 0
+    counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds 20 --tls
     build release sluiced sluice
     counted tests/clients/crashdisks "$BUILD"
     counted tests/clients/restart2g "$BUILD"

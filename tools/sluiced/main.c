@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 const char *argp_program_version = "sluiced " SLUICE_VERSION;
@@ -283,6 +284,7 @@ int main(int argc, char **argv)
     }
     sys_names_in_background();
     say_limits(&machine);
+    umask(umask(0) | S_IRWXO); // ACLs guard nothing that every local user can read from the disk
     raise_limits();
     struct io *ios[REACTOR_MAX] = {0};
     uint32_t n = reactor_count_wanted(a.cfg, &machine);

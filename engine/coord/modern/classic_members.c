@@ -209,7 +209,7 @@ void cg_classic_join(struct groups *gs, struct group *g, struct coord_req *q)
     } else {
         answer_join(&op, q, id, epoch); // op.m may be gone with the group
         if (op.cg) {
-            cg_after_member(&op, m->session_timeout_ms);
+            cg_after_member(&op, m->session_timeout_ms, &q->who);
             set_classic_timers(&op, m);
         }
     }

@@ -278,7 +278,7 @@ void cg_heartbeat(struct groups *gs, struct coord_req *q)
         q->out = new_response(q, m->member_id, m->member_epoch);
         coord_answer(gs->x, q);
     } else {
-        cg_after_member(&op, op.set.session_ms);
+        cg_after_member(&op, op.set.session_ms, &q->who);
         answer(&op, q, changed);
     }
     cg_op_free(&op);

@@ -221,7 +221,7 @@ void cg_update_epoch(struct cg_op *op, bool bump)
     op->image = image;
 }
 
-void cg_after_member(struct cg_op *op, int32_t session_ms)
+void cg_after_member(struct cg_op *op, int32_t session_ms, const struct acl_who *who)
 {
     SL_ASSERT(op->cg && !op->error);
     struct cg_member *m = cg_find(op->cg, op->m.id);
@@ -236,5 +236,5 @@ void cg_after_member(struct cg_op *op, int32_t session_ms)
     } else if (op->rebalance_timer == CG_TIMER_CANCEL) {
         coord_timer_cancel(x, &m->rebalance);
     }
-    cg_search_start(op->cg, op->search);
+    cg_search_start(op->cg, op->search, who);
 }

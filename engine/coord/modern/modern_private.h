@@ -122,7 +122,7 @@ struct cg_news cg_take_over(struct cg_op *op);
 void cg_update_epoch(struct cg_op *op, bool bump);
 int16_t cg_full(struct cg_op *op, struct kp_str member_id); // 0, or the group takes no new member
 // After a successful operation: the timers of the member, and searches.
-void cg_after_member(struct cg_op *op, int32_t session_ms);
+void cg_after_member(struct cg_op *op, int32_t session_ms, const struct acl_who *who);
 
 // ---- fence.c -----------------------------------------------------------------------------------------------------------
 // Removes members from the group; it may become a classic group.
@@ -135,7 +135,7 @@ void cg_loaded(struct groups *gs, struct group *g);
 
 // ---- patterns.c --------------------------------------------------------------------------------------------------------
 // Begins a search for the topics that the group's patterns match, if it is time. `asked`: a member brought a new one.
-void cg_search_start(struct cg *c, bool asked);
+void cg_search_start(struct cg *c, bool asked, const struct acl_who *who);
 void cg_search_stop(struct cg *c);
 void cg_fire_search(struct coord_timer *t, void *co);
 

@@ -4,6 +4,7 @@
 // It begins when a pattern was not searched for yet, when the metadata changed, or every
 // group.consumer.regex.refresh.interval.ms; not within MIN_INTERVAL_MS of the last one, so that many new topics make few
 // rebalances. If topics come or go meanwhile, the next search sees them: it is remembered of which image this one began.
+// It finds only topics that the member whose heartbeat began it may describe.
 // Unlike upstream, a search that finds what was found before writes no record.
 #include "engine/coord/modern/modern_private.h"
 #include "engine/coord/modern/regex.h"
@@ -26,6 +27,7 @@ struct cg_search {
     uint32_t topic; // the next one to look at
     uint64_t image;
     int64_t start_ms;
+    char *user, *host; // whose heartbeat began it; NULL without an authorizer
 };
 
 static void *must(void *p)
@@ -51,7 +53,7 @@ static bool due(const struct cg *c, bool asked)
            now > c->searched_ms + set.regex_refresh_ms;
 }
 
-void cg_search_start(struct cg *c, bool asked)
+void cg_search_start(struct cg *c, bool asked, const struct acl_who *who)
 {
     struct cg_pattern *p, *tmp;
     if (!due(c, asked))
@@ -63,6 +65,10 @@ void cg_search_start(struct cg *c, bool asked)
         s->results[s->n++].text = group_strdup(kp_str_of(p->text));
     SL_ASSERT(s->n == c->patterns_used);
     s->image = c->gs->env->topics->version(c->gs->env->r);
+    if (who->user) {
+        s->user = group_strdup(kp_str_of(who->user));
+        s->host = group_strdup(kp_str_of(who->host));
+    }
     s->start_ms = c->gs->x->wall_ms;
     coord_timer_set(c->gs->x, &c->search_timer, 0);
 }
@@ -81,6 +87,8 @@ void cg_search_stop(struct cg *c)
     }
     cg_regex_free(s->re);
     free(s->results);
+    free(s->user);
+    free(s->host);
     free(s);
     c->search = NULL;
 }
@@ -100,6 +108,7 @@ static bool search_on(struct cg *c, struct cg_search *s)
 {
     const struct groups_env *env = c->gs->env;
     const char *why = "";
+    struct acl_who who = {.user = s->user, .host = s->host};
     for (int left = SLICE; left > 0 && s->at < s->n; left--) {
         struct coord_topic t;
         struct result *r = &s->results[s->at];
@@ -108,7 +117,8 @@ static bool search_on(struct cg *c, struct cg_search *s)
         if (!s->re)
             sl_log(SL_WARN, "coord", "group=%s pattern %s matches nothing: %s", c->group->id, r->text, why);
         if (s->re && env->topics->at(env->r, s->topic++, &t)) {
-            if (cg_regex_matches(s->re, t.name, t.name_len))
+            if (cg_regex_matches(s->re, t.name, t.name_len) &&
+                (!who.user || env->topics->may_describe(env->r, &who, &t)))
                 found(r, &t);
             continue;
         }

@@ -2,6 +2,7 @@
 #ifndef SLUICE_ENGINE_COORD_RUNTIME_REQ_H
 #define SLUICE_ENGINE_COORD_RUNTIME_REQ_H
 
+#include "engine/auth/acl.h"
 #include "engine/base/arena.h"
 #include "engine/base/list.h"
 #include "engine/base/uuid.h"
@@ -56,6 +57,7 @@ struct coord_req {
     int32_t partition;       // of it
     struct kp_str group;     // group id, never null
     struct kp_str client_id, client_host;
+    struct acl_who who; // its user is NULL without an authorizer
     const void *in;
     const struct coord_txn *txn; // the transaction that it belongs to, or ends; NULL: none
     bool require_stable;         // OffsetFetch

@@ -3,6 +3,7 @@
 #ifndef SLUICE_ENGINE_COORD_RUNTIME_TOPICS_H
 #define SLUICE_ENGINE_COORD_RUNTIME_TOPICS_H
 
+#include "engine/auth/acl.h"
 #include "engine/base/config.h"
 #include "engine/base/uuid.h"
 #include "engine/io/reactor.h"
@@ -22,6 +23,8 @@ struct coord_topics {
     bool (*by_id)(struct reactor *r, const struct sl_uuid *id, struct coord_topic *out);
     // The i-th topic in the order of names; false past the last.
     bool (*at)(struct reactor *r, uint32_t i, struct coord_topic *out);
+    // Whether the ACLs let somebody describe a topic. Asked only with an authorizer.
+    bool (*may_describe)(struct reactor *r, const struct acl_who *who, const struct coord_topic *t);
     // Whether this broker leads the partition.
     bool (*leads)(struct reactor *r, const struct sl_uuid *id, int32_t partition);
     // Its leader epoch; -1: there is no such partition. May be NULL.

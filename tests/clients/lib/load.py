@@ -6,6 +6,7 @@ A report is 24 bytes: kind u8 ('A' acknowledged, 'R' read), pad, partition u16, 
 u32, offset i64, sequence u64.
 """
 
+import os
 import random
 import struct
 import zlib
@@ -34,3 +35,9 @@ def parse_value(value):
     if magic != MAGIC or body != len(filler) or crc != zlib.crc32(filler):
         raise ValueError("a value that no producer made")
     return producer, partition, sequence
+
+
+def security():
+    """librdkafka's settings for mutual TLS, if the environment names the files."""
+    ca, pem = os.environ.get("SLUICE_LOAD_CA"), os.environ.get("SLUICE_LOAD_PEM")
+    return {"security.protocol": "SSL", "ssl.ca.location": ca, "ssl.key.location": pem, "ssl.certificate.location": pem} if ca else {}

@@ -261,7 +261,8 @@ class Closed(Exception):
 class Caller:
     """One connection; a broker that closes it gets a new one with the next request."""
 
-    def __init__(self, apis, host, port, client_id="compare"):
+    def __init__(self, apis, host, port, client_id="compare", tls=None):
+        self.tls = tls
         self.apis, self.host, self.port, self.client_id = apis, host, port, client_id
         self.conn = None
 
@@ -281,7 +282,7 @@ class Caller:
     def send(self, api, version, body):
         """The request alone: its answer, if it gets one, is taken by `take`."""
         if self.conn is None:
-            self.conn = wire.Connection(self.host, self.port, timeout=60.0, client_id=self.client_id)
+            self.conn = wire.Connection(self.host, self.port, timeout=60.0, client_id=self.client_id, tls=self.tls)
         c = self.conn
         c.correlation += 1
         flexible = within(version, api.request.flexible)

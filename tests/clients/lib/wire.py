@@ -71,9 +71,11 @@ class Reader:
 class Connection:
     """One connection. Every call sends one request and reads its answer (unless acks=0)."""
 
-    def __init__(self, host, port, timeout=10.0, client_id="sluice-test"):
+    def __init__(self, host, port, timeout=10.0, client_id="sluice-test", tls=None):
         self.sock = socket.create_connection((host, port), timeout)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.sock = tls.wrap_socket(self.sock, server_hostname=host)
         self.client_id = client_id
         self.correlation = 0
 

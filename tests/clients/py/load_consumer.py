@@ -31,6 +31,7 @@ def main():
     consumer = Consumer(
         {
             "bootstrap.servers": bootstrap,
+            **load.security(),
             "group.id": "unused",
             "enable.auto.commit": False,
             "auto.offset.reset": "error",

@@ -31,6 +31,7 @@ class Load:
         self.client = Producer(
             {
                 "bootstrap.servers": bootstrap,
+                **load.security(),
                 "enable.idempotence": idempotent,
                 "acks": "all",
                 "message.timeout.ms": 300_000,

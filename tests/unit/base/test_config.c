@@ -214,23 +214,35 @@ static void test_unsafe_keys(void **state)
 
 static void test_authorizer(void **state)
 {
-    struct config *c;
-    config_free(OK("authorizer.class.name=", "super.users=User:admin"));
-    assert_int_equal(
-        BUILD(c, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"), -EINVAL);
-    assert_non_null(strstr(err, "there is no authorizer here, and every client could do everything"));
-    config_free(c);
+    static const char standard[] =
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    static const char *const refused[][2] = {
+        {"authorizer.class.name=com.example.Authorizer", "Java classes do not run here"},
+        {"principal.builder.class=com.example.Builder", "Java classes do not run here"},
+        {"listener.name.plaintext.principal.builder.class=com.example.Builder",
+         "Java classes do not run here"},
+        {"super.users=admin", "must be User:NAME;User:NAME"},
+        {"super.users=User:a,User:b", "with semicolons"},
+    };
+    config_free(OK("authorizer.class.name=", "super.users=admin"));
+    config_free(OK(standard, "super.users=User:CN=a,O=b; User:c;"));
+    for (size_t i = 0; i < SL_ARRAY_LEN(refused); i++) {
+        struct config *c;
+        assert_int_equal(BUILD(c, standard, refused[i][0]), -EINVAL);
+        assert_non_null(strstr(err, refused[i][1]));
+        config_free(c);
+    }
 }
 
 static void test_notices(void **state)
 {
     static const char *const known[] = {
         "zookeeper.sync.time.ms",
-        "super.users",
+        "host.name",
         "cruise.control.metrics.reporter.ssl.truststore.location",
         "log.message.format.version",
     };
-    struct config *c = OK("zookeeper.sync.time.ms=2", "super.users=x", "num.io.threads=8", "num.partitions=3",
+    struct config *c = OK("zookeeper.sync.time.ms=2", "host.name=x", "num.io.threads=8", "num.partitions=3",
                           "cruise.control.metrics.reporter.ssl.truststore.location=x",
                           "log.message.format.version=2.8", "num.io.threads=9");
     for (size_t i = 0; i < SL_ARRAY_LEN(known); i++) {

@@ -122,8 +122,6 @@ static void test_refused_listeners(void **state)
     REFUSED("listeners=: must be a list of at least one item", "listeners=");
     REFUSED("only PLAINTEXT and SSL listeners are served, and SASL_SSL speaks SASL_SSL",
             "listeners=SASL_SSL://:9093");
-    REFUSED("listener SSL: ssl.client.auth=required: certificates of clients are not checked",
-            "listeners=SSL://:9093", "listener.name.ssl.ssl.client.auth=required");
     REFUSED("S speaks SASL_SSL", "listeners=S://:9093", "listener.security.protocol.map=S:SASL_SSL");
     REFUSED("listener.security.protocol.map has no protocol for FOO", "listeners=FOO://:9092");
     REFUSED("names PLAINTEXT twice", "listeners=PLAINTEXT://a:1,plaintext://a:2");

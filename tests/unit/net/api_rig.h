@@ -738,7 +738,7 @@ static void rig_start(struct rig *t, struct conn *c, const struct api_handler *a
     list_init(&r->node);
     list_push_back(&c->requests, &r->node);
     c->requests_n++;
-    api->start(r);
+    auth_start(r);
     rig_turns(t);
 }
 

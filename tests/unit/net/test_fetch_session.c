@@ -46,7 +46,7 @@ static int32_t add(struct fetch_sessions *fs, uint32_t n, bool privileged, uint6
         w[i] = want("t", (int32_t)i, 5);
         news[i] = told(5);
     }
-    return fetch_session_add(fs, false, privileged, w, news, n, now);
+    return fetch_session_add(fs, "", false, privileged, w, news, n, now);
 }
 
 static int16_t begin(struct fetch_sessions *fs, struct fetch_begin *b, int32_t id, int32_t epoch)
@@ -139,7 +139,7 @@ static void test_ids_and_names_are_apart(void **state)
                               {.id = sl_uuid_make(2, 1), .partition = 3}};
     struct fetch_news news[2] = {told(1), told(1)};
     struct fetch_begin b = {.by_id = true, .forgotten = w, .forgotten_n = 1};
-    int32_t id = fetch_session_add(fs, true, false, w, news, 2, 0);
+    int32_t id = fetch_session_add(fs, "", true, false, w, news, 2, 0);
     assert_int_equal(begin(fs, &b, id, 1), KERR_NONE);
     assert_int_equal(b.session->n, 1);
     assert_true(sl_uuid_eq(&nth(b.session, 0)->want.id, &w[1].id));

@@ -90,7 +90,7 @@ static int32_t arrive(struct play *p, uint8_t *out, uint32_t cap)
     uint32_t got = 0;
     while (in.n || tls_pending(p->w.tls)) {
         int32_t k = tls_open(&p->w, &in, out + got, 1 + (uint32_t)sl_rand_below(&p->r, cap - got));
-        if (k <= 0 && k != -EAGAIN)
+        if (k <= 0 && k != -EAGAIN && k != TLS_READY)
             return k;
         got += (uint32_t)SL_MAX(k, 0);
     }
@@ -113,11 +113,11 @@ static struct tls_listeners *listeners_new(struct config **cfg)
     return all;
 }
 
-static struct play *play_new(struct ssl_ctx_st *server, SSL_CTX *client, uint64_t seed)
+static struct play *play_new(struct tls_listener *server, SSL_CTX *client, uint64_t seed)
 {
     struct play *p = calloc(1, sizeof(*p));
     p->io.vt = &vt;
-    p->w = (struct wire){.io = &p->io, .tls = tls_new(server, 7), .idle = on_idle};
+    p->w = (struct wire){.io = &p->io, .tls = tls_new(server, NULL, 7), .idle = on_idle};
     sl_rand_seed(&p->r, seed);
     p->client = SSL_new(client);
     SSL_set_bio(p->client, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));

@@ -1,7 +1,7 @@
 // Java key stores with a seal that holds: whatever they contain is read, or refused.
-#include "tests/unit/net/jks_seal.h"
+#include "tests/unit/auth/jks_seal.h"
 
-#include "net/tls/keystore.h"
+#include "engine/auth/keystore.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(p + sizeof(magic), data, size);
     jks_seal(p, n);
     (void)jks_read(p, n + JKS_SEAL, "", "key-password", &key, certs);
+    (void)truststore_read(p, n + JKS_SEAL, NULL, certs);
     EVP_PKEY_free(key);
     sk_X509_pop_free(certs, X509_free);
     free(p);

@@ -1,6 +1,6 @@
 // Seals the bytes of a JKS file anew, so that what is in them is looked at.
-#ifndef SLUICE_TESTS_UNIT_NET_JKS_SEAL_H
-#define SLUICE_TESTS_UNIT_NET_JKS_SEAL_H
+#ifndef SLUICE_TESTS_UNIT_AUTH_JKS_SEAL_H
+#define SLUICE_TESTS_UNIT_AUTH_JKS_SEAL_H
 
 #include <openssl/evp.h>
 #include <stdint.h>

@@ -8,7 +8,7 @@
 //
 // string: u16 length, bytes. Certificate: string type (from version 2 on), u32 length, DER. Passwords count as UTF-16, big-endian.
 // A key is 20 bytes of salt, the key XORed with SHA-1(password, salt), SHA-1(password, that) and so on, and SHA-1(password, key).
-#include "net/tls/keystore.h"
+#include "engine/auth/keystore.h"
 
 #include "engine/base/bytes.h"
 #include "engine/base/err.h"
@@ -123,7 +123,7 @@ static int read_key(struct in *in, const struct utf16 *pw, EVP_PKEY **key)
     const ASN1_OCTET_STRING *box;
     const ASN1_OBJECT *oid;
     char name[64] = "";
-    if (!p || *key) // the first one counts
+    if (!p || !key || *key) // the first one counts
         return p ? 0 : KEYSTORE_DAMAGED;
     X509_SIG *sig = d2i_X509_SIG(NULL, &p, (long)n);
     if (!sig)
@@ -157,11 +157,12 @@ static int read_cert(struct in *in, uint32_t version, STACK_OF(X509) * keep)
     return 0;
 }
 
+// With `key` NULL, `certs` gets the first certificate of each entry; else all of the first key.
 static int read_entry(struct in *in, uint32_t version, const struct utf16 *pw, EVP_PKEY **key,
                       STACK_OF(X509) * certs)
 {
     uint32_t tag = take_u32(in), n = 1;
-    bool first = !*key;
+    bool first = key && !*key;
     skip_string(in);
     (void)take(in, 8);
     if (in->bad || (tag != TAG_KEY && tag != TAG_TRUSTED))
@@ -170,7 +171,7 @@ static int read_entry(struct in *in, uint32_t version, const struct utf16 *pw, E
     if (!rc && tag == TAG_KEY)
         n = take_u32(in);
     for (uint32_t i = 0; i < n && !rc; i++)
-        rc = read_cert(in, version, tag == TAG_KEY && first ? certs : NULL);
+        rc = read_cert(in, version, (key ? tag == TAG_KEY && first : i == 0) ? certs : NULL);
     return rc;
 }
 
@@ -182,16 +183,21 @@ int jks_read(const uint8_t *p, size_t n, const char *password, const char *key_p
     uint8_t d[SHA];
     if (n < 12 + SHA || be32_load(p) != (uint32_t)MAGIC)
         return KEYSTORE_DAMAGED;
-    if (!to_utf16(password, &pw) || !to_utf16(key_password, &key_pw))
+    if (!to_utf16(password ? password : "", &pw) || !to_utf16(key_password, &key_pw))
         return KEYSTORE_PASSWORD;
     struct in in = {.p = p + 4, .n = n - 4 - SHA};
     digest(&pw, white, sizeof(white) - 1, p, n - SHA, d);
-    int rc = CRYPTO_memcmp(d, p + n - SHA, SHA) ? KEYSTORE_PASSWORD : 0;
+    int rc = password && CRYPTO_memcmp(d, p + n - SHA, SHA) ? KEYSTORE_PASSWORD : 0;
     uint32_t version = take_u32(&in), entries = take_u32(&in);
     for (uint32_t i = 0; i < entries && !rc; i++)
         rc = read_entry(&in, version, &key_pw, key, certs);
     OPENSSL_cleanse(&pw, sizeof(pw));
     OPENSSL_cleanse(&key_pw, sizeof(key_pw));
     ERR_clear_error();
-    return !rc && !*key ? KEYSTORE_NO_KEY : rc;
+    return !rc && key && !*key ? KEYSTORE_NO_KEY : rc;
+}
+
+int jks_anchors(const uint8_t *p, size_t n, const char *password, STACK_OF(X509) * anchors)
+{
+    return jks_read(p, n, password, "", NULL, anchors);
 }

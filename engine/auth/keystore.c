@@ -1,5 +1,5 @@
 // See keystore.h.
-#include "net/tls/keystore.h"
+#include "engine/auth/keystore.h"
 
 #include "engine/base/err.h"
 
@@ -87,7 +87,7 @@ static int pem_key(const char *p, size_t n, const char *password, EVP_PKEY **key
     return *key ? 0 : locked ? KEYSTORE_KEY_PASSWORD : KEYSTORE_NO_KEY;
 }
 
-static void pem_certs(const char *p, size_t n, STACK_OF(X509) * certs)
+void keystore_pem_certs(const char *p, size_t n, STACK_OF(X509) * certs)
 {
     BIO *b = pem_text(p, n);
     X509 *x;
@@ -192,7 +192,7 @@ static int chain_make(STACK_OF(X509) * all, struct keystore *ks)
     return ks->cert ? 0 : -ENOENT;
 }
 
-static uint8_t *read_file(const char *path, size_t *n)
+uint8_t *keystore_read_file(const char *path, size_t *n)
 {
     FILE *f = fopen(path, "rbe");
     uint8_t *p = f ? malloc(FILE_MAX) : NULL;
@@ -213,7 +213,7 @@ static uint8_t *read_file(const char *path, size_t *n)
     return NULL;
 }
 
-static const char *word_of(int fault)
+const char *keystore_fault_text(int fault)
 {
     switch (fault) {
     case KEYSTORE_PASSWORD:
@@ -235,14 +235,14 @@ static int load_file(const struct keystore_source *s, struct keystore *out, STAC
 {
     static const char key[] = "ssl.keystore.location";
     size_t n = 0;
-    uint8_t *p = read_file(s->location, &n);
+    uint8_t *p = keystore_read_file(s->location, &n);
     int rc;
     if (!p)
         return fail(err, cap, key, s->location, strerror(errno));
     bool pem = memmem(p, n, "-----BEGIN ", 11);
     if (pem) {
         rc = pem_key((const char *)p, n, s->key_password ? s->key_password : s->password, &out->key);
-        pem_certs((const char *)p, n, all);
+        keystore_pem_certs((const char *)p, n, all);
     } else if (!s->password) {
         rc = fail(err, cap, key, s->location, "its password is not set (ssl.keystore.password)");
     } else if (n > 4 && !memcmp(p, "\xfe\xed\xfe\xed", 4)) {
@@ -252,7 +252,7 @@ static int load_file(const struct keystore_source *s, struct keystore *out, STAC
     }
     OPENSSL_cleanse(p, n);
     free(p);
-    return rc && rc != -EINVAL ? fail(err, cap, key, s->location, word_of(rc)) : rc;
+    return rc && rc != -EINVAL ? fail(err, cap, key, s->location, keystore_fault_text(rc)) : rc;
 }
 
 static int load_text(const struct keystore_source *s, struct keystore *out, STACK_OF(X509) * all, char *err,
@@ -266,9 +266,9 @@ static int load_text(const struct keystore_source *s, struct keystore *out, STAC
     if (!s->certificates)
         return fail(err, cap, "ssl.keystore.key", NULL, "needs ssl.keystore.certificate.chain beside it");
     int rc = pem_key(s->key, strlen(s->key), s->key_password, &out->key);
-    pem_certs(s->certificates, strlen(s->certificates), all);
+    keystore_pem_certs(s->certificates, strlen(s->certificates), all);
     return rc ? fail(err, cap, "ssl.keystore.key", NULL,
-                     rc == KEYSTORE_KEY_PASSWORD ? word_of(rc) : "it is no private key in PEM")
+                     rc == KEYSTORE_KEY_PASSWORD ? keystore_fault_text(rc) : "it is no private key in PEM")
               : 0;
 }
 

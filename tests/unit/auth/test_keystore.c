@@ -12,7 +12,7 @@
 
 #include "engine/base/err.h"
 #include "engine/base/rand.h"
-#include "net/tls/keystore.h"
+#include "engine/auth/keystore.h"
 #include "jks_seal.h"
 
 #define AT(name) SLUICE_GOLDEN_DIR "/keystores/" name

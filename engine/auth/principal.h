@@ -1,0 +1,26 @@
+// Names of users: which may log in at all, and the name that a client's certificate stands for. Any thread.
+#ifndef SLUICE_ENGINE_AUTH_PRINCIPAL_H
+#define SLUICE_ENGINE_AUTH_PRINCIPAL_H
+
+#include "engine/base/sbuf.h"
+
+#include <openssl/x509.h>
+
+enum { PRINCIPAL_NAME_MAX = 1024 }; // bytes
+
+// False for what could pass for somebody else: nothing, a NUL or another control character, ANONYMOUS, "*"; and for a long name.
+bool principal_name_ok(const char *p, size_t n);
+
+// Appends a distinguished name as Java's X500Principal.getName() writes it (RFC 2253), which is how ACLs have it. OpenSSL's own
+// printer reverses multi-valued parts and has names for more attributes. 0, -EINVAL: a string is not of its type, or -ENOMEM.
+int principal_dn(const X509_NAME *name, struct sbuf *out);
+
+// ssl.principal.mapping.rules (KIP-371): DEFAULT and RULE:pattern/replacement/[LU], with commas between them. Patterns are in
+// RE2's syntax. L and U change Latin and Cyrillic letters.
+struct principal_rules;
+struct principal_rules *principal_rules_parse(const char *text, char *err, size_t cap); // NULL: err says why
+void principal_rules_free(struct principal_rules *rules);                               // may be NULL
+// Appends what the first rule that matches all of `dn` makes of it. 0, -ENOENT: none matches, -ENAMETOOLONG, or -ENOMEM.
+int principal_rules_apply(const struct principal_rules *rules, const char *dn, struct sbuf *out);
+
+#endif
