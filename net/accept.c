@@ -312,24 +312,34 @@ static int listen_one(struct net *n, const struct cfg_listener *cl, char *err, s
     return 0;
 }
 
-int net_listen(struct net *n, char *err, size_t cap)
+static int listen_kind(struct net *n, bool controller, char *err, size_t cap)
 {
     size_t count;
     const struct cfg_listener *all = cfg_listeners(n->cfg.cfg, &count);
-    timer_init(&n->admit, admit_due);
-    n->listeners = calloc(NET_DOORS * count + 1, sizeof(*n->listeners));
+    if (!n->listeners) {
+        timer_init(&n->admit, admit_due);
+        n->listeners = calloc(NET_DOORS * count + 1, sizeof(*n->listeners));
+    }
     if (!n->listeners)
         return -ENOMEM;
     for (size_t i = 0; i < count; i++) {
-        int rc = all[i].controller ? 0 : listen_one(n, &all[i], err, cap);
+        int rc = all[i].controller == controller ? listen_one(n, &all[i], err, cap) : 0;
         if (rc)
             return rc;
     }
-    int rc = http_listen(n, err, cap);
-    if (rc)
-        return rc;
     net_tick_start(n);
     return 0;
+}
+
+int net_listen_controller(struct net *n, char *err, size_t cap)
+{
+    return listen_kind(n, true, err, cap);
+}
+
+int net_listen(struct net *n, char *err, size_t cap)
+{
+    int rc = listen_kind(n, false, err, cap);
+    return rc ? rc : http_listen(n, err, cap);
 }
 
 // ---- now and then, and the end --------------------------------------------------------------------------------------------------

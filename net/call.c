@@ -215,5 +215,5 @@ const struct meta_endpoint *conn_endpoint(const struct conn *c, const struct met
     for (uint32_t i = 0; i < b->endpoints_n; i++)
         if (!strcmp(b->endpoints[i].listener, c->listener->name))
             return &b->endpoints[i];
-    return b->endpoints_n ? &b->endpoints[0] : NULL;
+    return b->endpoints_n && !net_image(c->net)->clustered ? &b->endpoints[0] : NULL;
 }

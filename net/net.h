@@ -29,6 +29,8 @@ struct service *net_service(struct net *n);
 // Opens every client listener of the configuration (each reactor listens) and starts to accept.
 // This reactor's thread or before it runs. 0, or -errno with err naming the listener.
 int net_listen(struct net *n, char *err, size_t cap);
+// The same for the controller listeners of a node in a cluster, which open first.
+int net_listen_controller(struct net *n, char *err, size_t cap);
 void net_destroy(struct net *n);
 
 #endif

@@ -118,6 +118,28 @@ static void note_replicas(struct config *c)
                         cfg_rows[keys[i]].spec.name, c->values[keys[i]].text);
 }
 
+/* Groups and transactions are to outlive a machine: in a cluster these have upstream's defaults. */
+static void default_replicas(struct config *c)
+{
+    static const struct {
+        enum cfg_key key;
+        const char *text;
+    } rows[] = {{CFG_OFFSETS_TOPIC_REPLICATION_FACTOR, "3"},
+                {CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR, "3"},
+                {CFG_TRANSACTION_STATE_LOG_MIN_ISR, "2"},
+                {CFG_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR, "3"},
+                {CFG_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR, "2"}};
+    char err[256];
+    for (size_t i = 0; i < SL_ARRAY_LEN(rows); i++) {
+        struct cfg_value *v = &c->values[rows[i].key];
+        if (is_set(c, rows[i].key))
+            continue;
+        config_value_clear(v);
+        if (config_value_parse(&cfg_rows[rows[i].key].spec, rows[i].text, v, err, sizeof(err)))
+            sl_panic("config: %s", err);
+    }
+}
+
 int config_finish(struct config *c, char *err, size_t err_len)
 {
     SL_ASSERT(!c->finished);
@@ -139,7 +161,9 @@ int config_finish(struct config *c, char *err, size_t err_len)
         if (is_set(c, i) && cfg_rows[i].spec.meaning == CFG_ACCEPTED)
             config_note(c, false, "%s has no effect here: %s", cfg_rows[i].spec.name, cfg_rows[i].spec.doc);
     }
-    if (!c->clustered)
+    if (c->clustered)
+        default_replicas(c);
+    else
         note_replicas(c);
     c->finished = true;
     return 0;

@@ -182,7 +182,7 @@
       "share.coordinator.state.topic.compression.codec", INT, "0", ANY, HIGH, READ_ONLY, ACCEPTED, \
       0, "Codec of __share_group_state, by number.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR, "share.coordinator.state.topic.min.isr", SHORT, "1", \
-      AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, \
+      AT_LEAST(1), HIGH, READ_ONLY, USED, 0, \
       "Replicas that must hold share state; in a cluster the default is 2.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS, "share.coordinator.state.topic.num.partitions", \
       INT, "50", AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "Partitions of __share_group_state.") \

@@ -88,10 +88,10 @@
       "The same; log.dirs wins.") \
     X(METADATA_LOG_DIR, "metadata.log.dir", STRING, NULL, ANY, HIGH, READ_ONLY, USED, 0, \
       "Directory of the metadata log, one of log.dirs or another. Null: the first of log.dirs.") \
-    X(CORDONED_LOG_DIRS, "cordoned.log.dirs", LIST, "", ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, \
+    X(CORDONED_LOG_DIRS, "cordoned.log.dirs", LIST, "", ANY, MEDIUM, PER_BROKER, USED, 0, \
       "Directories that take no new partitions.") \
     X(LOG_DIR_FAILURE_TIMEOUT_MS, "log.dir.failure.timeout.ms", LONG, "30000", AT_LEAST(1), LOW, \
-      READ_ONLY, ACCEPTED, 0, "How long a failed directory may stay unreported before the broker stops.") \
+      READ_ONLY, USED, 0, "How long a failed directory may stay unreported before the broker stops.") \
     X(LOG_SEGMENT_BYTES, "log.segment.bytes", INT, "1073741824", AT_LEAST(1048576), HIGH, \
       CLUSTER_WIDE, USED, 0, "Size at which the active segment is closed and a new one begun.") \
     X(LOG_ROLL_MS, "log.roll.ms", LONG, NULL, ANY, HIGH, CLUSTER_WIDE, USED, 0, \

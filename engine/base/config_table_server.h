@@ -99,7 +99,7 @@
       "share.fetch.purgatory.purge.interval.requests", INT, "1000", ANY, MEDIUM, READ_ONLY, \
       ACCEPTED, 0, "Upstream's clean-up interval of waiting share fetches.") \
     X(CONTROLLED_SHUTDOWN_ENABLE, "controlled.shutdown.enable", BOOLEAN, "true", ANY, MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, \
+      READ_ONLY, USED, 0, \
       "Whether leaders move away before a stop.") \
     X(SERVER_MAX_STARTUP_TIME_MS, "server.max.startup.time.ms", LONG, "9223372036854775807", \
       AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, INTERNAL, \
@@ -171,11 +171,11 @@
       "60000", AT_LEAST(100), MEDIUM, READ_ONLY, ACCEPTED, INTERNAL, \
       "Interval of upstream's controller performance lines.") \
     X(BROKER_HEARTBEAT_INTERVAL_MS, "broker.heartbeat.interval.ms", INT, "2000", ANY, MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Interval of heartbeats to the controller.") \
+      READ_ONLY, USED, 0, "Interval of heartbeats to the controller.") \
     X(BROKER_SESSION_TIMEOUT_MS, "broker.session.timeout.ms", INT, "9000", ANY, MEDIUM, READ_ONLY, \
       USED, 0, "Silence after which the controller fences a broker.") \
     X(INITIAL_BROKER_REGISTRATION_TIMEOUT_MS, "initial.broker.registration.timeout.ms", INT, \
-      "60000", ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, "How long registration with the controller may take.") \
+      "60000", ANY, MEDIUM, READ_ONLY, USED, 0, "How long registration with the controller may take.") \
     X(METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS, \
       "metadata.log.max.record.bytes.between.snapshots", LONG, "20971520", AT_LEAST(1), HIGH, \
       READ_ONLY, USED, 0, "Bytes of metadata records after which a snapshot is written.") \

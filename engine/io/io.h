@@ -67,6 +67,7 @@ enum { IO_SEND_ZC = 1u << 0 }; // zero-copy: done runs twice, see IO_OP_MORE and
 
 struct io_stat {
     uint64_t size;
+    uint64_t inode, device;
     uint32_t links;      // names that the file has
     int64_t modified_ms; // wall clock when it was last written to or cut
     bool is_dir;

@@ -71,8 +71,8 @@ void log_close_begin(struct log *l);
 // Before log_close_begin, of a replica that may be made here again: from now on a start finds it empty.
 void log_void(struct log *l);
 // Topic deletion: durable fence, then the directory is renamed to <name>.<uuid>-delete, as upstream does, and added to the trash
-// (trash.h). Nobody uses the log by then.
-int log_delete(struct log *l);
+// (trash.h). Nobody uses the log by then. `stray`: it is named <name>.<uuid>-stray instead, and kept.
+int log_delete(struct log *l, bool stray);
 void log_destroy(struct log *l); // frees memory only
 
 // ---- what it is ------------------------------------------------------------------------------------------------------

@@ -199,21 +199,23 @@ void log_aside_path(const struct log *l, const struct sl_uuid *id, const char *w
     snprintf(out, cap, "%s/%.*s%s", parent, 255 - n, l->topic, tail);
 }
 
-int log_delete(struct log *l)
+int log_delete(struct log *l, bool stray)
 {
     char gone[1500];
     log_shut(l);
     fiber_lock(&l->io_lock);
     int rc = log_fence_all(l);
-    log_aside_path(l, &l->topic_id, "delete", gone, sizeof(gone));
+    log_aside_path(l, &l->topic_id, stray ? "stray" : "delete", gone, sizeof(gone));
+    if (stray)
+        sl_log(SL_WARN, "log", "%s is of no topic that the cluster knows: kept as %s", l->dir, gone);
     if (!rc)
-        rc = aside_delete(l->dir, gone);
+        rc = stray ? aside_move(l->dir, gone) : aside_delete(l->dir, gone);
     if (!rc)
         rc = fio_sync_parent(gone);
     for (uint32_t i = 0; i < l->segments_n; i++)
         (void)segment_close(l->segments[i]);
     (void)ahead_drop(l); // its name is gone
-    if (!rc)
+    if (!rc && !stray)
         trash_add_dir(l->env, gone);
     log_mark_written(l, l->dirty_bytes);
     fiber_unlock(&l->io_lock);

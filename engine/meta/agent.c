@@ -61,7 +61,9 @@ void meta_publish_begin(struct meta *m)
     m->next_image = meta_freeze(m);
     if (!m->next_image) // records are durable that no image shows: only a new start can go on
         sl_panic("meta: out of memory for an image");
-    if (m->reconfigured_n)
+    if (m->node)
+        node_delta(m->node);
+    else if (m->reconfigured_n)
         configure_topics(m);
 }
 
@@ -141,7 +143,9 @@ static void worker(void *arg)
     struct meta *m = arg;
     struct list_node *n;
     for (;;) {
-        if (m->dirs_due && !m->dirs_waiting)
+        if (node_due(m->node))
+            node_work(m->node);
+        else if (m->dirs_due && !m->dirs_waiting)
             dirs_offline(m);
         else if (m->control_due)
             control_work(m);
@@ -161,7 +165,7 @@ static void worker(void *arg)
 void meta_work(struct meta *m)
 {
     bool due = m->control_due || m->reopen_due || m->trim_due || (m->dirs_due && !m->dirs_waiting);
-    if (m->working || !m->begun || (list_empty(&m->jobs) && !due))
+    if (m->working || !m->begun || (list_empty(&m->jobs) && !due && !node_due(m->node)))
         return;
     m->working = true;
     if (!fiber_spawn(m->r, worker, m, 0))
@@ -234,6 +238,8 @@ static void agent_on_msg(struct service *svc, uint32_t from, const struct spsc_m
         dirs_on_msg(a, from, msg);
         return;
     }
+    if (m->node && node_on_msg(a, from, msg))
+        return;
     SL_ASSERT(a->r == m->r); // everything else is for the controller
     if (msg->op == META_IMAGE_ACK) {
         reactor_credit_give(m->r, from, 1);
@@ -251,7 +257,7 @@ static void stop_fiber(void *arg)
     struct meta *m = arg;
     while (m->beginning || m->working)
         fiber_sleep(1000 * 1000);
-    if (m->begun && meta_append_fence(m))
+    if (m->begun && !m->node && meta_append_fence(m))
         sl_log(SL_WARN, "meta",
                "the broker could not be fenced: another broker on this directory waits for its session");
     reactor_service_stopped(m->r, &m->agents[m->controller].svc);
@@ -288,5 +294,7 @@ int meta_start(struct meta *m, struct reactor_group *g, const struct placement *
             a->svc.on_stop = controller_stop;
         reactor_add_service(a->r, &a->svc);
     }
+    if (m->node)
+        node_start(m->node);
     return 0;
 }

@@ -126,7 +126,7 @@ static void add_min_isr(struct meta *m, struct recs *rs)
 }
 
 // A directory that upstream's tool formatted says what to finalize; else we finalize what we serve.
-static int append_bootstrap(struct meta *m)
+int meta_append_bootstrap(struct meta *m)
 {
     struct kp_begin_transaction_record begin = {.name = KP_STR_LIT("Bootstrap records")};
     struct kp_end_transaction_record end;
@@ -138,6 +138,9 @@ static int append_bootstrap(struct meta *m)
         rs.rc = recs_add_raw(&rs, m->bootstrap.v[i].p, m->bootstrap.v[i].n);
     if (!m->has_bootstrap)
         add_own_features(&rs);
+    if (!m->has_bootstrap && m->node)
+        recs_add(&rs, REC_FEATURE_LEVEL, 0,
+                 &(struct kp_feature_level_record){KP_STR_LIT("eligible.leader.replicas.version"), 1});
     if (level_in(&rs, "eligible.leader.replicas.version") > 0)
         add_min_isr(m, &rs);
     recs_add(&rs, REC_END_TRANSACTION, 0, &end);
@@ -324,7 +327,7 @@ static int begin(struct meta *m, char *err, size_t cap)
     if (!rc)
         rc = append_control(m);
     if (!rc && state_feature(m, "metadata.version") == 0)
-        rc = append_bootstrap(m);
+        rc = meta_append_bootstrap(m);
     if (!rc && state_feature(m, "metadata.version") == 0)
         return meta_fail(err, cap, -EUCLEAN, "the metadata log finalizes no metadata.version");
     if (!rc && dirs_check_version(m, err, cap))
@@ -344,6 +347,10 @@ static int begin(struct meta *m, char *err, size_t cap)
 int meta_begin(struct meta *m, char *err, size_t cap)
 {
     uint64_t t0 = io_now_ns(reactor_io(m->r));
+    if (m->node) {
+        node_begin(m->node);
+        return 0;
+    }
     m->beginning = true;
     int rc = begin(m, err, cap);
     m->beginning = false;

@@ -26,9 +26,14 @@ static void credit_back(struct ready *w)
 
 void call_credit(struct meta *m, uint32_t to)
 {
-    while (!reactor_credit_take(m->r, to, 1)) {
+    call_credit_from(m->r, to);
+}
+
+void call_credit_from(struct reactor *r, uint32_t to)
+{
+    while (!reactor_credit_take(r, to, 1)) {
         struct credit_wait c = {.ready = {.run = credit_back}, .fiber = fiber_current()};
-        reactor_credit_wait(m->r, to, &c.ready);
+        reactor_credit_wait(r, to, &c.ready);
         fiber_park_until(&c.woken);
     }
 }
@@ -102,6 +107,8 @@ static int append_slice(struct meta *m, const struct recs *rs, uint32_t from, ui
     size_t n;
     int64_t now = reactor_wall_ms(m->r), base = m->next_offset;
     int rc = 0;
+    if (m->node)
+        return node_append(m->node, &rs->v[from], to - from);
     for (uint32_t i = from; i < to && !rc; i++)
         rc = batch_builder_append(&b, now, RECORD_NULL, record_bytes_make(rs->v[i].p, rs->v[i].n), NULL, 0);
     o.leader_epoch = m->epoch;
@@ -150,7 +157,7 @@ static int wrap(struct meta *m, struct recs *rs)
 }
 
 // A transaction that was begun and not ended, by the last life or by an append that was refused half-way, is void.
-static int abort_open(struct meta *m)
+int meta_abort_open(struct meta *m)
 {
     struct kp_abort_transaction_record a = {.reason = KP_STR_LIT("Controller failover")};
     struct recs rs;
@@ -165,7 +172,7 @@ int meta_append(struct meta *m, struct recs *rs, bool atomic)
 {
     int rc = rs->rc;
     if (!rc && m->in_txn && rs->n)
-        rc = abort_open(m);
+        rc = meta_abort_open(m);
     if (!rc && atomic && rs->n && slice_end(m, rs, 0) < rs->n)
         rc = wrap(m, rs);
     for (uint32_t i = 0, to; i < rs->n && !rc; i = to) {
@@ -196,8 +203,8 @@ void meta_open_wait(struct meta_open *run)
     }
 }
 
-static void open_send(struct meta_open *run, const struct meta_topic *t, const int32_t *ids, uint32_t n,
-                      int dir, int16_t *error)
+void meta_open_parts(struct meta_open *run, const struct meta_topic *t, const int32_t *ids, uint32_t n,
+                     int dir, int16_t *error)
 {
     struct open_req *q = malloc(sizeof(*q) + n * sizeof(int32_t));
     if (!q)
@@ -243,7 +250,7 @@ static uint32_t open_group(const struct meta *m, const struct meta_topic *t, uin
 void meta_open_topic(struct meta_open *run, const struct meta_topic *t, uint32_t from, int16_t *error)
 {
     struct meta *m = run->m;
-    uint32_t n = t->partitions_n;
+    uint32_t n = m->node ? 0 : t->partitions_n; // there each image brings its logs along
     int32_t *ids = malloc((n + 1) * sizeof(*ids));
     bool *done = calloc(n + 1, sizeof(*done));
     if (!ids || !done)
@@ -252,7 +259,7 @@ void meta_open_topic(struct meta_open *run, const struct meta_topic *t, uint32_t
         int dir = dirs_of(m, &t->partitions[i]);
         if (done[i] || dir < 0 || meta_role_of(&t->partitions[i], m->id.node_id) == META_ABSENT)
             continue;
-        open_send(run, t, ids, open_group(m, t, i, dir, done, ids), dir, error);
+        meta_open_parts(run, t, ids, open_group(m, t, i, dir, done, ids), dir, error);
         call_wait(&run->w, OPEN_WINDOW);
     }
     free(ids);
@@ -289,22 +296,35 @@ struct drop_req {
     int32_t ids[];
 };
 
+void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int32_t *ids, uint32_t n,
+                     bool stray, int16_t *error)
+{
+    struct drop_req *q = malloc(sizeof(*q) + n * sizeof(*ids));
+    if (!q)
+        sl_panic("meta: out of memory for deleting partitions");
+    memcpy(q->ids, ids, n * sizeof(*ids));
+    q->d = (struct shard_delete){
+        .topic_id = *id, .partitions = q->ids, .n = n, .stray = stray, .owner = &run->w};
+    q->error = error;
+    q->next = run->all;
+    run->all = q;
+    call_shard(run->m, shard_of(id, ids[0], run->m->placement.shards), SHARD_DELETE, &q->d, &run->w);
+    call_wait(&run->w, OPEN_WINDOW);
+}
+
 void meta_drop_topic(struct meta_drop *run, const struct sl_uuid *id, uint32_t n, int16_t *error)
 {
     uint32_t shards = run->m->placement.shards;
-    for (uint32_t i = 0; i < SL_MIN(shards, n); i++) {
-        struct drop_req *q = malloc(sizeof(*q) + (n / shards + 1) * sizeof(int32_t));
-        if (!q)
-            sl_panic("meta: out of memory for deleting partitions");
-        q->d = (struct shard_delete){.topic_id = *id, .partitions = q->ids, .owner = &run->w};
+    int32_t *ids = malloc((n / shards + 1) * sizeof(*ids));
+    if (!ids)
+        sl_panic("meta: out of memory for deleting partitions");
+    for (uint32_t i = 0; i < SL_MIN(shards, n) && !run->m->node; i++) {
+        uint32_t count = 0;
         for (uint32_t p = i; p < n; p += shards)
-            q->ids[q->d.n++] = (int32_t)p;
-        q->error = error;
-        q->next = run->all;
-        run->all = q;
-        call_shard(run->m, shard_of(id, (int32_t)i, shards), SHARD_DELETE, &q->d, &run->w);
-        call_wait(&run->w, OPEN_WINDOW);
+            ids[count++] = (int32_t)p;
+        meta_drop_parts(run, id, ids, count, false, error);
     }
+    free(ids);
 }
 
 void meta_drop_wait(struct meta_drop *run)

@@ -48,7 +48,7 @@ static int first_usable(const struct meta *m)
     return -1;
 }
 
-static uint32_t missing_count(const struct meta *m)
+uint32_t dirs_missing(const struct meta *m)
 {
     uint32_t n = 0;
     for (uint32_t i = 0; i < m->id.dirs_n; i++)
@@ -81,12 +81,12 @@ uint32_t dirs_online(const struct meta *m, struct sl_uuid *out)
 void dirs_tell(struct meta *m)
 {
     if (reactor_metrics(m->r))
-        metric_set(reactor_metrics(m->r), METRIC_OFFLINE_DIRS, missing_count(m));
+        metric_set(reactor_metrics(m->r), METRIC_OFFLINE_DIRS, dirs_missing(m));
 }
 
 int dirs_check_version(const struct meta *m, char *err, size_t cap)
 {
-    uint32_t n = usable_count(m) + missing_count(m);
+    uint32_t n = usable_count(m) + dirs_missing(m);
     if (n < 2 || version_partition(m) >= 1)
         return 0;
     return meta_fail(err, cap, -EINVAL,
@@ -100,7 +100,7 @@ int dirs_of(const struct meta *m, const struct meta_partition *p)
     if (version_partition(m) < 1 || dir_is(&p->directory, DIR_UNASSIGNED))
         return first;
     if (dir_is(&p->directory, DIR_MIGRATING))
-        return missing_count(m) ? -1 : first;
+        return dirs_missing(m) ? -1 : first;
     for (uint32_t i = 0; i < m->id.dirs_n; i++)
         if (usable(m, i) && sl_uuid_eq(&m->id.dirs[i].id, &p->directory))
             return (int)i;
@@ -123,8 +123,7 @@ void dirs_count(const struct meta *m, struct placing *pl)
         }
 }
 
-// The one with the fewest, of those the first in log.dirs; -1: none is online. It counts as placed.
-static int choose(const struct meta *m, struct placing *pl)
+int dirs_choose(const struct meta *m, struct placing *pl)
 {
     int best = -1;
     for (uint32_t i = 0; i < m->id.dirs_n; i++)
@@ -155,9 +154,9 @@ static void add_directory(struct meta *m, struct recs *rs, const struct sl_uuid 
 void dirs_add_choice(struct meta *m, struct recs *rs, struct placing *pl, const struct sl_uuid *topic,
                      int32_t partition)
 {
-    if (usable_count(m) < 2)
+    if (usable_count(m) < 2 || m->node)
         return;
-    add_directory(m, rs, topic, partition, choose(m, pl));
+    add_directory(m, rs, topic, partition, dirs_choose(m, pl));
 }
 
 // ---- a start ------------------------------------------------------------------------------------------------
@@ -169,11 +168,15 @@ int meta_dir_for(struct meta *m, const struct meta_partition *p)
     if (!m->boot_counted)
         dirs_count(m, &m->boot_placing);
     m->boot_counted = true;
-    return choose(m, &m->boot_placing);
+    return dirs_choose(m, &m->boot_placing);
 }
 
 void meta_found(struct meta *m, const struct meta_topic *t, int32_t partition, uint32_t dir)
 {
+    if (m->node) {
+        node_found(m->node, &t->id, partition, dir);
+        return;
+    }
     const struct meta_partition *p = &t->partitions[partition];
     if (version_partition(m) < 1 || sl_uuid_eq(&p->directory, &m->id.dirs[dir].id))
         return;
@@ -256,7 +259,9 @@ void dirs_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg
         return;
     }
     SL_ASSERT(a->r == m->r && msg->u[0] < m->id.dirs_n);
-    if (m->id.dirs[msg->u[0]].online)
+    if (m->node)
+        node_dir_offline(m->node, (uint32_t)msg->u[0]);
+    else if (m->id.dirs[msg->u[0]].online)
         m->dirs_due |= 1ull << msg->u[0];
     reactor_reply(m->r, from, META_DIR_OFFLINE, SVC_META)->u[0] = msg->u[0];
     meta_work(m);

@@ -188,10 +188,15 @@ static int place_frozen(struct meta *m, struct topic_state *t, const struct meta
     return rc ? rc : table_put(&m->ids, f);
 }
 
+bool meta_same_config(const struct meta_topic *a, const struct meta_topic *b)
+{
+    return !memcmp(a->config, b->config, sizeof(*a->config));
+}
+
 // Shards must hear of it when a topic's settings changed.
 static int note_config(struct meta *m, const struct meta_topic *was, const struct meta_topic *is)
 {
-    if (!memcmp(was->config, is->config, sizeof(*is->config)))
+    if (meta_same_config(was, is))
         return 0;
     if (m->reconfigured_n == m->reconfigured_cap) {
         uint32_t cap = m->reconfigured_cap ? m->reconfigured_cap * 2 : 8;
@@ -333,7 +338,9 @@ static int fill(struct meta *m, struct image *img)
     img->pub.quotas = m->settings->quotas;
     img->pub.quotas_n = m->settings->quotas_n;
     img->pub.index = img;
-    return acls_freeze(m, img);
+    if (acls_freeze(m, img))
+        return -ENOMEM;
+    return m->node ? node_fill_image(m->node, img) : 0;
 }
 
 struct image *meta_freeze(struct meta *m)

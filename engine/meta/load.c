@@ -196,8 +196,7 @@ static int load_snapshot(struct meta *m, const struct log_ends *e, int64_t *from
     return replay_snapshot(m, path, NULL, err, cap);
 }
 
-// What upstream's format tool left for the first start.
-static int load_bootstrap(struct meta *m, char *err, size_t cap)
+int meta_load_bootstrap(struct meta *m, char *err, size_t cap)
 {
     char path[1200];
     struct io_stat st;
@@ -226,7 +225,7 @@ static int load(struct meta *m, struct log_env *env, char *err, size_t cap)
     if (!rc && e.appended_end > from)
         rc = replay_log(m, from, e.appended_end, err, cap);
     if (!rc && state_feature(m, "metadata.version") == 0)
-        rc = load_bootstrap(m, err, cap);
+        rc = meta_load_bootstrap(m, err, cap);
     if (!rc && state_feature(m, "metadata.version") != 0)
         rc = dirs_check_version(m, err, cap);
     if (rc)
@@ -238,12 +237,12 @@ static int load(struct meta *m, struct log_env *env, char *err, size_t cap)
                     : meta_fail(err, cap, -ENOMEM, "out of memory for the metadata image");
 }
 
-int meta_load(struct reactor *r, struct log_env *env, struct store *st, const struct config *cfg,
-              const struct meta_identity *id, struct meta **out, struct log **log, char *err, size_t cap)
+struct meta *meta_new(struct reactor *r, struct store *st, const struct config *cfg,
+                      const struct meta_identity *id)
 {
     struct meta *m = calloc(1, sizeof(*m));
     if (!m)
-        return meta_fail(err, cap, -ENOMEM, "out of memory for metadata");
+        return NULL;
     int64_t room = cfg_int(cfg, CFG_SLUICE_JOURNAL_FILE_BYTES) / 8;
     m->cfg = cfg;
     m->store = st;
@@ -266,6 +265,15 @@ int meta_load(struct reactor *r, struct log_env *env, struct store *st, const st
     arena_init(&m->decode, 0);
     recs_init(&m->txn_recs);
     recs_init(&m->bootstrap);
+    return m;
+}
+
+int meta_load(struct reactor *r, struct log_env *env, struct store *st, const struct config *cfg,
+              const struct meta_identity *id, struct meta **out, struct log **log, char *err, size_t cap)
+{
+    struct meta *m = meta_new(r, st, cfg, id);
+    if (!m)
+        return meta_fail(err, cap, -ENOMEM, "out of memory for metadata");
     err[0] = 0;
     int rc = load(m, env, err, cap);
     if (rc) {
@@ -295,6 +303,7 @@ void meta_destroy(struct meta *m)
         free(list_entry(n, struct meta_job, node));
     if (m->log)
         log_destroy(m->log);
+    node_destroy(m->node);
     image_free(m->image);
     image_free(m->next_image);
     control_destroy(m);

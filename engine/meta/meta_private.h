@@ -280,6 +280,7 @@ const struct meta_topic *table_find_id(const struct topic_table *t, const struct
 // Turns drafts into frozen topics and makes the next image of the state; meta->image stays as it is. NULL: no
 // memory.
 struct image *meta_freeze(struct meta *m);
+bool meta_same_config(const struct meta_topic *a, const struct meta_topic *b);
 void image_free(struct image *img);
 void image_free_topics(struct meta *m); // all of them, at the end
 
@@ -293,6 +294,7 @@ int state_set_config(struct meta *m, struct topic_state *t, struct kp_str key, s
 struct draft_part *state_part(struct draft *d, int32_t partition, bool create);
 int state_set_feature(struct meta *m, struct kp_str name, int16_t level);
 int16_t state_feature(const struct meta *m, const char *name); // 0: not finalized
+void state_clear(struct meta *m); // forgets all that records have said: a snapshot follows
 void state_destroy(struct meta *m);
 void draft_free(struct draft *d);
 
@@ -318,6 +320,7 @@ int settings_keep(struct meta *m, uint8_t kind, const void *key, size_t n, const
 int settings_freeze(struct meta *m);
 struct settings *settings_ref(struct settings *s);
 void settings_unref(struct settings *s);
+void settings_clear(struct meta *m);
 void settings_destroy(struct meta *m);
 // lookup.c: orders of the frozen arrays, for qsort and bsearch.
 int meta_resource_cmp(const void *a, const void *b);
@@ -358,11 +361,13 @@ void call_wait(struct meta_wait *w, uint32_t most); // until at most `most` are 
 void call_done(struct meta_wait *w);
 // Takes a credit towards a reactor, waiting for it.
 void call_credit(struct meta *m, uint32_t to);
+void call_credit_from(struct reactor *r, uint32_t to);
 // Appends records in batches of at most meta->batch_limit bytes, waits until they are durable and applies
 // them. `atomic`:
 // more than one batch become a metadata transaction. 0 or -errno; after a failure nothing more is appended.
 int meta_append(struct meta *m, struct recs *rs, bool atomic);
 int meta_append_batch(struct meta *m, const uint8_t *batch, size_t n, uint32_t count);
+int meta_abort_open(struct meta *m);
 int16_t meta_error_of(int rc);
 // Opens partitions [from, n) of a topic where they belong, and raises the epochs of those that are open already:
 // several topics at a time, between a zeroed meta_open with its `m` set and meta_open_wait. *error: a Kafka error,
@@ -375,6 +380,9 @@ struct meta_open {
     bool configure; // tells their config to partitions that are open, nothing else
 };
 void meta_open_topic(struct meta_open *run, const struct meta_topic *t, uint32_t from, int16_t *error);
+// One request: for partitions of one shard, directory and number of replicas.
+void meta_open_parts(struct meta_open *run, const struct meta_topic *t, const int32_t *ids, uint32_t n,
+                     int dir, int16_t *error);
 void meta_open_wait(struct meta_open *run);
 // All topics of the present image, several at a time; those that cannot be opened are tried again later.
 void meta_open_all(struct meta *m);
@@ -386,6 +394,9 @@ struct meta_drop {
     struct drop_req *all;
 };
 void meta_drop_topic(struct meta_drop *run, const struct sl_uuid *id, uint32_t n, int16_t *error);
+// One request: for partitions of one shard. `stray`: as in struct shard_delete.
+void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int32_t *ids, uint32_t n,
+                     bool stray, int16_t *error);
 void meta_drop_wait(struct meta_drop *run);
 // Freezes the state and makes the image current on every reactor; returns when all have acknowledged it.
 void meta_publish(struct meta *m);
@@ -423,6 +434,9 @@ void snapshot_path(const struct meta *m, const struct snapshot_id *id, char *out
 void dirs_init(struct meta *m);
 // The directory id that a new partition's record carries.
 struct sl_uuid dirs_default(const struct meta *m);
+uint32_t dirs_missing(const struct meta *m); // of log.dirs, how many are offline
+// The one with the fewest, of those the first in log.dirs; -1: none is online. It counts as placed.
+int dirs_choose(const struct meta *m, struct placing *pl);
 void dirs_count(const struct meta *m, struct placing *pl);
 // Adds the record that places a new partition, if its own did not, where there are the fewest.
 void dirs_add_choice(struct meta *m, struct recs *rs, struct placing *pl, const struct sl_uuid *topic,
@@ -441,7 +455,25 @@ void dirs_offline(struct meta *m);
 void dirs_tell(struct meta *m); // the metric
 void dirs_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg);
 
-// begin.c: the record of a clean stop.
+// ---- node/: what a node of a cluster does in place of the above -----------------------------------------------
+void node_start(struct node *n);
+void node_begin(struct node *n);
+void node_destroy(struct node *n);   // NULL is allowed
+bool node_due(const struct node *n); // there is work for node_work; NULL is allowed
+void node_work(struct node *n);      // the worker: applies and publishes what was committed
+// One batch through the quorum; returns when it is committed and applied. -ENOLINK: this is not the active controller, or
+// ceased to be, and the batch may be committed or not.
+int node_append(struct node *n, const struct rec *v, uint32_t count);
+int node_fill_image(struct node *n, struct image *img);
+void node_delta(struct node *n); // makes the logs match m->next_image
+void node_found(struct node *n, const struct sl_uuid *topic, int32_t partition, uint32_t dir);
+void node_topic_removed(struct node *n, const struct sl_uuid *topic);
+void node_dir_offline(struct node *n, uint32_t dir);
+bool node_on_msg(struct meta_agent *a, uint32_t from,
+                 const struct spsc_msg *msg); // false: it is not the node's
+
+// begin.c: the first records of a new log, and the record of a clean stop.
+int meta_append_bootstrap(struct meta *m);
 int meta_append_fence(struct meta *m);
 
 // ---- snapshot.c: the controller's fiber, between operations ------------------------------------------------
@@ -451,6 +483,11 @@ int snapshot_write(struct meta *m);  // 0 or -errno, logged
 void snapshot_maybe(struct meta *m); // writes one when it is due
 
 // ---- load.c, replay.c -------------------------------------------------------------------------------------
+// An empty state; NULL: no memory.
+struct meta *meta_new(struct reactor *r, struct store *st, const struct config *cfg,
+                      const struct meta_identity *id);
+// What a format tool left for the first start, if anything.
+int meta_load_bootstrap(struct meta *m, char *err, size_t cap);
 // Applies the batches of the log's segment files from `from` up to `end`.
 int replay_log(struct meta *m, int64_t from, int64_t end, char *err, size_t cap);
 // Applies a snapshot file, or collects its records (`into` not NULL).

@@ -347,7 +347,7 @@ void settings_unref(struct settings *s)
     free(s);
 }
 
-void settings_destroy(struct meta *m)
+void settings_clear(struct meta *m)
 {
     struct resource_state *r, *rt;
     struct quota_state *q, *qt;
@@ -366,5 +366,11 @@ void settings_destroy(struct meta *m)
         HASH_DEL(m->kept, k);
         free(k);
     }
+    m->settings_changed = true;
+}
+
+void settings_destroy(struct meta *m)
+{
+    settings_clear(m);
     settings_unref(m->settings);
 }

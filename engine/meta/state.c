@@ -183,26 +183,34 @@ int16_t state_feature(const struct meta *m, const char *name)
     return 0;
 }
 
-void state_destroy(struct meta *m)
+void state_clear(struct meta *m)
 {
     struct topic_state *t, *tmp;
     HASH_ITER(by_name, m->by_name, t, tmp)
     {
         state_remove_topic(m, t);
     }
+    registrations_clear(m);
+    settings_clear(m);
+    recs_free(&m->txn_recs);
+    m->features_n = 0;
+    m->in_txn = m->beyond_snapshots = false;
+}
+
+void state_destroy(struct meta *m)
+{
     struct list_node *n;
+    state_clear(m);
     while ((n = list_pop_front(&m->changed))) {
-        t = list_entry(n, struct topic_state, changed);
+        struct topic_state *t = list_entry(n, struct topic_state, changed);
         free(t->name);
         free(t);
     }
-    registrations_clear(m);
     free(m->features);
     free(m->reconfigured);
     acls_clear(m);
     settings_destroy(m);
     arena_free(&m->drafts);
     arena_free(&m->decode);
-    recs_free(&m->txn_recs);
     recs_free(&m->bootstrap);
 }

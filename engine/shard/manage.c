@@ -162,7 +162,7 @@ static void part_close(struct part *p)
     watch_fire_part(p);
 }
 
-static int delete_one(struct part *p)
+static int delete_one(struct part *p, bool stray)
 {
     while (p->replica && p->replica->cutting) // its entry must not come behind the fence
         fiber_sleep(1000000);
@@ -176,7 +176,7 @@ static int delete_one(struct part *p)
     log_close_begin(p->log);
     while (p->refs > 1) // the table's own, and every append, read and query in flight
         fiber_sleep(1000000);
-    int rc = p->s->journal ? log_delete(p->log) : 0;
+    int rc = p->s->journal ? log_delete(p->log, stray) : 0;
     upkeep_trash_later(p->s);
     if (p->s->env.failed) // what is left of it belongs to no topic when its directory is back
         rc = 0;
@@ -199,7 +199,7 @@ static void deleter(void *arg)
     struct delete_all *w = arg;
     while (w->next < w->d->n) {
         struct part *p = shard_find(w->s, &w->d->topic_id, w->d->partitions[w->next++]);
-        int rc = p && !p->closing ? delete_one(p) : 0; // one that is closing was named twice
+        int rc = p && !p->closing ? delete_one(p, w->d->stray) : 0; // one that is closing was named twice
         w->rc = w->rc ? w->rc : rc;
     }
     fiber_wait_done(&w->wait);

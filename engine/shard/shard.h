@@ -256,6 +256,7 @@ struct shard_delete {
     struct sl_uuid topic_id;
     const int32_t *partitions;
     uint32_t n;
+    bool stray; // their files are kept, under another name
     int16_t error;
     void *owner;
     uint32_t from;

@@ -1,8 +1,9 @@
 // DescribeCluster (key 60), versions 0-2: cluster id, controller, brokers; from version 1 the kind of endpoint is checked,
 // from version 2 fenced brokers may be asked for.
 //
-// Deviations from upstream 4.3: the controller id is the controller's own where it is a reachable broker, where upstream
-// names a random live broker.
+// A controller's listener names the controllers instead.
+//
+// Deviations from upstream 4.3: a broker names itself as the controller, where upstream names a random live broker.
 #include "net/api/common.h"
 
 #include "proto/gen/describe_cluster_request.h"
@@ -13,9 +14,11 @@ enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
 static void add_brokers(struct req *r, const struct meta_image *img, bool fenced,
                         struct kp_describe_cluster_response *out)
 {
-    out->brokers = req_alloc_array(r, img->brokers_n, sizeof(*out->brokers));
-    for (uint32_t i = 0; i < img->brokers_n; i++) {
-        const struct meta_broker *b = &img->brokers[i];
+    bool controllers = r->conn->listener->controller;
+    uint32_t n = controllers ? img->controllers_n : img->brokers_n;
+    out->brokers = req_alloc_array(r, n, sizeof(*out->brokers));
+    for (uint32_t i = 0; i < n; i++) {
+        const struct meta_broker *b = controllers ? &img->controllers[i] : &img->brokers[i];
         const struct meta_endpoint *ep = conn_endpoint(r->conn, b);
         if (!ep || (b->fenced && !fenced))
             continue;
@@ -28,17 +31,18 @@ static void add_brokers(struct req *r, const struct meta_image *img, bool fenced
     }
 }
 
-static int16_t check_endpoint(struct req *r, int8_t type, struct kp_str *why)
+static int16_t check_endpoint(struct req *r, int8_t type, int8_t own, struct kp_str *why)
 {
-    if (r->version == 0 || type == ENDPOINT_BROKERS)
+    static const char *const names[] = {[ENDPOINT_BROKERS] = "BROKER", [ENDPOINT_CONTROLLERS] = "CONTROLLER"};
+    if (type == own)
         return KERR_NONE;
-    if (type != ENDPOINT_CONTROLLERS) {
+    if (type != ENDPOINT_BROKERS && type != ENDPOINT_CONTROLLERS) {
         *why = api_text(r, "Unsupported endpoint type %d", type);
         return KERR_UNSUPPORTED_ENDPOINT_TYPE;
     }
-    *why = KP_STR_LIT(
-        "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER");
-    return KERR_MISMATCHED_ENDPOINT_TYPE;
+    *why = api_text(r, "The request was sent to an endpoint of type %s, but we wanted an endpoint of type %s",
+                    names[own], names[type]);
+    return r->version ? KERR_MISMATCHED_ENDPOINT_TYPE : KERR_INVALID_REQUEST;
 }
 
 static void start(struct req *r)
@@ -53,11 +57,12 @@ static void start(struct req *r)
         return;
     }
     kp_describe_cluster_response_init(&out);
-    out.endpoint_type = ENDPOINT_BROKERS;
-    out.error_code = check_endpoint(r, m.endpoint_type, &out.error_message);
+    int8_t own = r->conn->listener->controller ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
+    out.error_code = check_endpoint(r, m.endpoint_type, own, &out.error_message);
     if (!out.error_code) {
+        out.endpoint_type = own;
         out.cluster_id = kp_str_of(img->cluster_id);
-        out.controller_id = api_controller_id(r);
+        out.controller_id = own == ENDPOINT_BROKERS ? api_controller_id(r) : img->controller_id;
         add_brokers(r, img, r->version >= 2 && m.include_fenced_brokers, &out);
         if (m.include_cluster_authorized_operations)
             out.cluster_authorized_operations = auth_operations(r, AUTH_CLUSTER);

@@ -1,7 +1,5 @@
 // DescribeTopicPartitions (key 75), version 0: topics in the order of their names, a page of at most
 // min(max.request.partition.size.limit, the request's limit) partitions at a time, and a cursor to go on from.
-//
-// Deviations from upstream 4.3: eligible leader replicas are shown as empty lists.
 #include "net/api/common.h"
 
 #include "proto/gen/describe_topic_partitions_request.h"
@@ -65,7 +63,10 @@ static void part_fill(struct req *r, const struct meta_partition *in, int32_t in
     o->replica_nodes_n = (int32_t)in->replicas_n;
     o->isr_nodes = (int32_t *)in->isr;
     o->isr_nodes_n = (int32_t)in->isr_n;
-    o->eligible_leader_replicas_n = o->last_known_elr_n = 0;
+    o->eligible_leader_replicas = (int32_t *)in->elr;
+    o->eligible_leader_replicas_n = (int32_t)in->elr_n;
+    o->last_known_elr = (int32_t *)in->last_known_elr;
+    o->last_known_elr_n = (int32_t)in->last_known_elr_n;
     o->offline_replicas = req_alloc_array(r, in->replicas_n, sizeof(int32_t));
     o->offline_replicas_n = api_offline_replicas(r, in, o->offline_replicas);
 }

@@ -118,10 +118,11 @@ int32_t api_offline_replicas(const struct req *r, const struct meta_partition *p
     const struct meta_image *img = net_image(r->net);
     const struct meta_endpoint *ep;
     int32_t n = 0;
-    for (uint32_t i = 0; i < p->replicas_n; i++)
-        if (!api_live_broker(r, p->replicas[i], &ep) ||
-            (p->replicas[i] == img->node_id && meta_offline_here(img, p)))
+    for (uint32_t i = 0; i < p->replicas_n; i++) {
+        const struct meta_broker *b = api_live_broker(r, p->replicas[i], &ep);
+        if (!b || !meta_dir_online(b, b->id == img->node_id ? &p->directory : &p->directories[i]))
             out[n++] = p->replicas[i];
+    }
     return n;
 }
 
@@ -139,6 +140,8 @@ int32_t api_controller_id(const struct req *r)
 {
     const struct meta_image *img = net_image(r->net);
     const struct meta_endpoint *ep;
+    if (img && img->clustered && api_live_broker(r, img->node_id, &ep))
+        return img->node_id; // every broker forwards, and this one is known to run
     if (!img || api_live_broker(r, img->controller_id, &ep))
         return img ? img->controller_id : -1;
     for (uint32_t i = 0; i < img->brokers_n; i++)

@@ -43,6 +43,7 @@ static struct journal_config journal_settings(const struct broker *b)
     struct journal_config j = {.files = (uint32_t)cfg_int(c, CFG_SLUICE_JOURNAL_FILES),
                                .slots = (uint32_t)cfg_int(c, CFG_SLUICE_JOURNAL_SLOTS),
                                .max_group = (uint32_t)cfg_int(c, CFG_SLUICE_COMMIT_MAX_BYTES),
+                               .clustered = cfg_clustered(c),
                                .late_us = 2000,
                                .large_group = 256 << 10};
     // A small first file keeps the start short; the others are zero-filled in the background. It must hold a largest batch.
@@ -126,6 +127,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .producer_check_ms = cfg_int(c, CFG_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
         .retention_check_ms = cfg_int(c, CFG_LOG_RETENTION_CHECK_INTERVAL_MS),
         .cleaner_now = cleaner_now,
+        .clustered = cfg_clustered(c),
         .max_watches = 100000,
         .fetch_window = 4u << 20,
         .bulk_logs = BROKER_BULK_LOGS,
@@ -162,6 +164,8 @@ static void register_fiber(void *arg)
         return;
     }
     b->registered = true;
+    if (!cfg_clustered(b->cfg))
+        b->admitted = true;
 }
 
 struct listen_run {
@@ -169,14 +173,32 @@ struct listen_run {
     struct net *net;
 };
 
+// False: the broker ends first. In a cluster it may take any time.
+static bool await(struct broker *b, const _Atomic bool *flag)
+{
+    for (uint64_t waited = 0; !b->failed && !reactor_group_stopping(b->group);) {
+        uint64_t ns = SL_MIN(200 * 1000 + waited / 64, (uint64_t)20 * 1000 * 1000);
+        if (*flag)
+            return true;
+        fiber_sleep(ns);
+        waited += ns;
+    }
+    return false;
+}
+
 static void listen_fiber(void *arg)
 {
-    struct listen_run *run = arg;
-    struct broker *b = run->b;
+    struct listen_run run = *(struct listen_run *)arg;
+    struct broker *b = run.b;
     char err[512];
-    while (!b->registered && !b->failed)
-        fiber_sleep(200 * 1000);
-    int rc = b->failed ? 0 : net_listen(run->net, err, sizeof(err));
+    free(arg);
+    int rc = cfg_clustered(b->cfg) && await(b, &b->registered)
+                 ? net_listen_controller(run.net, err, sizeof(err))
+                 : 0;
+    if (!rc && !await(b, &b->admitted))
+        return;
+    if (!rc)
+        rc = net_listen(run.net, err, sizeof(err));
     if (rc) {
         b->failed = rc;
         sl_log(SL_ERROR, "broker", "%s", err);
@@ -190,7 +212,6 @@ static void listen_fiber(void *arg)
         if (config_has_env(b->cfg))
             sl_log(SL_INFO, "broker", "Kafka Server started: Transitioning from RECOVERY to RUNNING");
     }
-    free(run);
 }
 
 static int place_coordinators(struct broker *b)
@@ -205,13 +226,20 @@ static int place_coordinators(struct broker *b)
     return 0;
 }
 
+// What only a broker has.
+static int place_storage(struct broker *b)
+{
+    int rc = dirs_place_shards(b);
+    if (!rc && cfg_clustered(b->cfg) && !(b->repl = repl_start(b->group, &b->placement, b->cfg)))
+        rc = boot_fail(b, -ENOMEM, "out of memory for replication");
+    return rc ? rc : place_coordinators(b);
+}
+
 static int place_services(struct broker *b)
 {
     uint32_t controller = b->placement.shard_reactor[shard_of(&meta_topic_uuid, 0, b->placement.shards)];
     uint64_t frames = (uint64_t)cfg_int(b->cfg, CFG_SLUICE_POOL_BYTES) / 4 / b->placement.nets;
-    int rc = dirs_place_shards(b);
-    if (!rc)
-        rc = place_coordinators(b);
+    int rc = cfg_is_broker(b->cfg) ? place_storage(b) : 0;
     if (rc)
         return rc;
     rc = meta_start(b->meta, b->group, &b->placement);
@@ -240,12 +268,20 @@ static int place_services(struct broker *b)
     return 0;
 }
 
+static int load_alone(struct broker *b, const struct meta_identity *id)
+{
+    struct shard *owner = dir_shard(b, b->meta_dir, &meta_topic_uuid, 0);
+    struct log *log;
+    int rc = meta_load(reactor_group_get(b->group, 0), shard_env(owner), b->dirs[b->meta_dir].store, b->cfg,
+                       id, &b->meta, &log, b->text, sizeof(b->text));
+    return rc ? rc : shard_adopt(owner, log);
+}
+
 static int boot(struct broker *b)
 {
     struct meta_identity id = {0};
     char err[900];
-    int rc = cfg_clustered(b->cfg) ? boot_fail(b, -EINVAL, "quorums of several controllers are not served")
-                                   : check_sizes(b);
+    int rc = check_sizes(b);
     if (!rc && !(b->limits = net_limits_create(b->cfg, err, sizeof(err))))
         return boot_fail(b, -EINVAL, "%s", err);
     doors_tell(b->cfg);
@@ -255,19 +291,13 @@ static int boot(struct broker *b)
         net_limits_set_sockets(b->limits, open_sockets(b));
         rc = dirs_open(b, &id);
     }
-    if (!rc)
+    if (!rc && cfg_is_broker(b->cfg))
         rc = shards_make(b, shard_ready);
     if (rc)
         return rc;
-    struct shard *owner = dir_shard(b, b->meta_dir, &meta_topic_uuid, 0);
-    rc = meta_load(reactor_group_get(b->group, 0), shard_env(owner), b->dirs[b->meta_dir].store, b->cfg, &id,
-                   &b->meta, &b->meta_log, err, sizeof(err));
-    if (rc)
-        return boot_fail(b, rc, "%s", err);
-    rc = shard_adopt(owner, b->meta_log);
-    b->meta_log = NULL;
+    rc = cfg_clustered(b->cfg) ? cluster_load(b, &id) : load_alone(b, &id);
     struct journal_config jc = journal_settings(b);
-    if (!rc)
+    if (!rc && cfg_is_broker(b->cfg))
         rc = recover_partitions(b);
     if (!rc)
         rc = dirs_begin_life(b, &jc);

@@ -79,12 +79,11 @@ void broker_destroy(struct broker *b)
             net_destroy(b->nets[i]);
     for (uint32_t i = 0; i < REACTOR_MAX; i++)
         coord_destroy(b->coords[i]);
+    repl_destroy(b->repl);
     net_limits_destroy(b->limits);
     tls_listeners_free(b->tls);
     if (b->meta)
         meta_destroy(b->meta);
-    if (b->meta_log)
-        log_destroy(b->meta_log);
     dirs_destroy(b);
     reactor_group_destroy(b->group);
     free(b);

@@ -4,6 +4,7 @@
 
 #include "engine/base/log.h"
 #include "engine/coord/runtime/coord.h"
+#include "engine/repl/repl.h"
 #include "tools/broker/broker.h"
 
 // So many logs made or closed together are made durable by one syncfs (engine/log/journal/bulk.h). Fewer are not worth what the
@@ -33,12 +34,13 @@ struct broker {
     struct placement placement;
     struct bdir *dirs; // those of log.dirs first
     uint32_t dirs_n, meta_dir;
+    int64_t clean_epoch; // in a cluster: the broker epoch of the last stop, if that was clean; else -1
     struct meta *meta;
+    struct repl *repl;                 // of a broker in a cluster
     struct coord *coords[REACTOR_MAX]; // by shard
     struct net *nets[REACTOR_MAX];
     struct tls_listeners *tls;
     struct net_limits *limits;
-    struct log *meta_log;
     bool booted, finished;
     int rc;
     char text[1024];
@@ -47,6 +49,7 @@ struct broker {
     _Atomic uint32_t shards_ready;
     _Atomic int failed;      // first error after boot
     _Atomic bool registered; // the controller has appended what a start appends
+    _Atomic bool admitted;   // clients may come
     _Atomic uint32_t listening;
 };
 
@@ -70,6 +73,8 @@ int dirs_begin_life(struct broker *b, const struct journal_config *jc);
 // Clean ends, of those that were stopped cleanly. The first error of one that had not failed before.
 int dirs_end(struct broker *b);
 void dirs_destroy(struct broker *b);
+// cluster.c: in place of the metadata log of a lone broker. Fiber.
+int cluster_load(struct broker *b, const struct meta_identity *id);
 // coordinators.c
 extern const struct coord_topics broker_coord_topics;
 // recover.c: every partition of the image that lives here. Fiber.

@@ -2,6 +2,8 @@
 // each place. See docs/internals/dirs.md for what happens to one that fails.
 #include "tools/broker/broker_private.h"
 
+#include "engine/log/format/textfiles.h"
+
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -41,7 +43,7 @@ static int list(struct broker *b)
         struct bdir *d = &b->dirs[b->dirs_n];
         snprintf(d->path, sizeof(d->path), "%s", dirs->items[i]);
         d->data = true;
-        d->shards_n = b->placement.shards;
+        d->shards_n = cfg_is_broker(b->cfg) ? b->placement.shards : 0;
         for (uint32_t k = 0; k < b->dirs_n; k++)
             if (same_path(b->dirs[k].path, d->path))
                 return boot_fail(b, -EINVAL, "log.dirs: %s is given twice", d->path);
@@ -53,7 +55,7 @@ static int list(struct broker *b)
         b->meta_dir = b->dirs_n;
         struct bdir *d = &b->dirs[b->dirs_n++];
         snprintf(d->path, sizeof(d->path), "%s", meta);
-        d->shards_n = 1;
+        d->shards_n = cfg_clustered(b->cfg) ? 0 : 1; // the quorum's log needs none
     }
     return 0;
 }
@@ -223,7 +225,7 @@ static int check_all(struct broker *b)
     char path[1100];
     bool formatted = store_get_identity(md->store, &ref);
     snprintf(path, sizeof(path), "%s/" META_TOPIC_NAME "-0", md->path);
-    bool has_metadata = fio_stat(path, &st) == 0;
+    bool has_metadata = fio_stat(path, &st) == 0 || cfg_clustered(b->cfg); // there it is fetched again
     for (uint32_t i = 0; i < b->dirs_n; i++) {
         if (!dir_up(&b->dirs[i]) || store_kind(b->dirs[i].store) == STORE_EMPTY)
             continue;
@@ -257,6 +259,11 @@ static int identify_meta(struct broker *b, struct meta_identity *id)
     if (rc)
         return boot_fail(b, rc, "%s: %s", d->path, strerror(-rc));
     if (!store_get_identity(d->store, &si)) {
+        if (cfg_clustered(b->cfg) && !*cfg_str(b->cfg, CFG_SLUICE_CLUSTER_ID))
+            return boot_fail(b, -EINVAL,
+                             "%s is empty, and a node has to know its cluster: set sluice.cluster.id (in a "
+                             "container CLUSTER_ID) to the same id on all nodes, or run `sluice format`",
+                             d->path);
         rc = meta_format(d->store, b->cfg, id, err, sizeof(err));
         d->id = id->directory_id;
         return rc ? boot_fail(b, rc, "%s", err) : 0;
@@ -265,7 +272,7 @@ static int identify_meta(struct broker *b, struct meta_identity *id)
     id->directory_id = si.directory_id;
     snprintf(id->cluster_id, sizeof(id->cluster_id), "%s", si.cluster_id);
     look_at_cluster_id(b, si.cluster_id);
-    if (b->dirs_n > 1 && sl_uuid_is_zero(&id->directory_id) &&
+    if ((b->dirs_n > 1 || cfg_clustered(b->cfg)) && sl_uuid_is_zero(&id->directory_id) &&
         (rc = meta_format_more(d->store, id, &id->directory_id, err, sizeof(err))))
         return boot_fail(b, rc, "%s", err);
     d->id = id->directory_id;
@@ -287,6 +294,29 @@ static int identify_other(struct broker *b, uint32_t dir, const struct meta_iden
     return rc ? dir_give_up(b, dir, rc, err) : 0;
 }
 
+// The one that all directories agree on, but for new ones. Before they are marked dirty.
+static int64_t clean_epoch(const struct broker *b)
+{
+    int64_t all = -1;
+    for (uint32_t i = 0; i < b->dirs_n; i++) {
+        const struct bdir *d = &b->dirs[i];
+        char path[1100];
+        uint8_t *text = NULL;
+        size_t n;
+        int64_t epoch = -1;
+        if (!d->data || !dir_up(d) || store_kind(d->store) == STORE_EMPTY)
+            continue;
+        snprintf(path, sizeof(path), "%s/.kafka_cleanshutdown", d->path);
+        bool read =
+            !fio_read_file(path, 4096, &text, &n) && !clean_shutdown_parse((const char *)text, n, &epoch);
+        free(text);
+        if (!read || epoch < 0 || (all >= 0 && epoch != all))
+            return -1;
+        all = epoch;
+    }
+    return all;
+}
+
 int dirs_open(struct broker *b, struct meta_identity *id)
 {
     int rc = list(b);
@@ -294,6 +324,8 @@ int dirs_open(struct broker *b, struct meta_identity *id)
         rc = open_all(b);
     if (!rc)
         rc = check_all(b);
+    if (!rc && cfg_clustered(b->cfg))
+        b->clean_epoch = clean_epoch(b);
     if (!rc)
         rc = identify_meta(b, id);
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
@@ -423,7 +455,7 @@ int dirs_begin_life(struct broker *b, const struct journal_config *jc)
     char err[900];
     int rc = 0;
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++) {
-        if (dir_up(&b->dirs[i]))
+        if (dir_up(&b->dirs[i]) && b->dirs[i].shards_n)
             rc = begin_life(&b->dirs[i], jc, err, sizeof(err));
         if (rc)
             rc = dir_give_up(b, i, rc, err);
@@ -446,7 +478,7 @@ int dirs_end(struct broker *b)
     int rc = 0;
     for (uint32_t i = 0; i < b->dirs_n; i++) {
         struct bdir *d = &b->dirs[i];
-        int e = dir_up(d) ? end_one(b, d) : 0;
+        int e = dir_up(d) && d->shards_n ? end_one(b, d) : 0;
         if (e)
             sl_log(SL_WARN, "broker", "dir=%s was not stopped cleanly (%s): the next start recovers it",
                    d->path, strerror(-e));

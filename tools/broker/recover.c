@@ -1,10 +1,10 @@
-// Recovery of the partitions that the metadata image places here, several at a time.
-#include "tools/broker/broker_private.h"
+// Recovery of the partitions that the metadata image places here, or in a cluster of all that are found; several at a time.
+#include "tools/broker/found.h"
 
 #include "engine/log/segment/aside.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/recover/points.h"
-#include "engine/log/format/textfiles.h"
+#include "engine/meta/node/node.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -18,6 +18,7 @@ struct job {
     bool here;       // one of its replicas is ours
     uint32_t found;  // bits: directories where something of its name lies
     uint32_t linked; // and where that is a symbolic link
+    int64_t *end;    // in a cluster: where its end is noted
 };
 struct run_dir {
     struct start_points points;
@@ -30,6 +31,7 @@ struct run {
     uint32_t n, next;
     uint32_t *first; // of each topic: its first job
     struct run_dir *dirs;
+    struct found found;
     uint32_t here, offline, done;
     uint64_t said_ns; // when progress was last told
     int rc;
@@ -41,13 +43,10 @@ _Static_assert(SHARD_DIRS_MAX <= 32, "a bit for each directory");
 static void note_dirent(struct run *run, uint32_t dir, const struct io_dirent *e)
 {
     const struct meta_image *img = meta_boot_image(run->b->meta);
-    const char *dash = strrchr(e->name, '-');
-    char *end;
-    if ((!e->is_dir && !e->is_link) || !dash || dash == e->name || dash[1] < '0' || dash[1] > '9')
-        return;
-    long n = strtol(dash + 1, &end, 10);
-    const struct meta_topic *t = meta_find_topic(img, e->name, (size_t)(dash - e->name));
-    if (*end || !t || n < 0 || (uint64_t)n >= t->partitions_n || (dash[1] == '0' && dash[2]))
+    size_t len;
+    int32_t n = found_parse_name(e, &len);
+    const struct meta_topic *t = n < 0 ? NULL : meta_find_topic(img, e->name, len);
+    if (!t || (uint32_t)n >= t->partitions_n)
         return;
     uint32_t lo = 0, hi = img->topics_n - 1;
     while (lo < hi) { // they are sorted by name
@@ -108,17 +107,8 @@ static int set_stray_aside(struct broker *b, uint32_t dir, const char *topic, in
 
 static bool is_its_own(struct broker *b, uint32_t dir, const struct job *j)
 {
-    char path[1400];
-    uint8_t *text = NULL;
-    size_t n = 0;
     struct sl_uuid id;
-    snprintf(path, sizeof(path), "%s/%s-%d/partition.metadata", b->dirs[dir].path, j->topic->name,
-             j->partition);
-    int rc = fio_read_file(path, 4096, &text, &n);
-    if (!rc)
-        rc = partition_metadata_parse((const char *)text, n, &id);
-    free(text);
-    return !rc && sl_uuid_eq(&id, &j->topic->id);
+    return !found_read_id(&b->dirs[dir], j->topic->name, j->partition, &id) && sl_uuid_eq(&id, &j->topic->id);
 }
 
 // The directory where the partition lies; *dir -1: in none. In two, upstream refuses to start, and so do we: which one holds
@@ -192,7 +182,8 @@ static int recover_in(struct run *run, const struct job *j, uint32_t dir, const 
                                   .sl = store_find_log(store, &t->id, j->partition),
                                   .recovery_point = start_points_recovery(points, t->name, j->partition),
                                   .bulk = run->dirs[dir].bulk.on && !linked,
-                                  .linked = linked};
+                                  .linked = linked,
+                                  .clustered = cfg_clustered(b->cfg)};
     int rc = log_recover(shard_env(s), b->dirs[dir].path, t->name, &t->id, j->partition, &left, lc, &l, err,
                          sizeof(err));
     if (!rc)
@@ -207,6 +198,11 @@ static int recover_in(struct run *run, const struct job *j, uint32_t dir, const 
         return rc;
     if (rc)
         return fail_one(run, j, dir, rc, err);
+    if (j->end) {
+        struct log_ends ends;
+        log_get_ends(l, &ends);
+        *j->end = ends.appended_end;
+    }
     run->dirs[dir].written += left.kind == STORE_OURS;
     meta_found(b->meta, t, j->partition, dir);
     return shard_adopt(s, l);
@@ -240,7 +236,10 @@ static int recover_one(struct run *run, const struct job *j)
         rc = check_journals(b, j, (uint32_t)dir);
     if (rc)
         return rc;
-    meta_log_config(meta_boot_image(b->meta)->config, j->topic, j->partition, &lc);
+    if (cfg_clustered(b->cfg))
+        node_log_config(b->meta, &lc);
+    else
+        meta_log_config(meta_boot_image(b->meta)->config, j->topic, j->partition, &lc);
     rc = dir >= 0 ? recover_in(run, j, (uint32_t)dir, &lc) : -ENOENT;
     if (rc != -ENOENT)
         return rc;
@@ -250,6 +249,8 @@ static int recover_one(struct run *run, const struct job *j)
             meta_found(b->meta, j->topic, j->partition, i);
             return 0;
         }
+    if (cfg_clustered(b->cfg))
+        return 0;
     dir = meta_dir_for(b->meta, &j->topic->partitions[j->partition]);
     run->offline += dir < 0;
     return dir < 0 ? 0 : create_in(run, j, (uint32_t)dir, &lc);
@@ -283,7 +284,7 @@ static void worker(void *arg)
 
 static int jobs_list(struct run *run, const struct meta_image *img)
 {
-    uint32_t cap = 0;
+    uint32_t cap = run->found.n;
     for (uint32_t i = 0; i < img->topics_n; i++)
         cap += img->topics[i]->partitions_n;
     run->jobs = calloc(cap + 1, sizeof(*run->jobs));
@@ -293,6 +294,15 @@ static int jobs_list(struct run *run, const struct meta_image *img)
         return -ENOMEM;
     for (uint32_t i = 0; i < run->b->dirs_n; i++)
         run->dirs[i].bulk.dir = -1;
+    for (; run->n < run->found.n; run->n++, run->here++) {
+        struct found_log *l = &run->found.v[run->n];
+        run->jobs[run->n] = (struct job){.topic = &l->topic,
+                                         .partition = l->partition,
+                                         .here = true,
+                                         .found = l->dirs,
+                                         .linked = l->linked,
+                                         .end = &l->end};
+    }
     for (uint32_t i = 0; i < img->topics_n; i++) {
         run->first[i] = run->n;
         for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++) {
@@ -351,15 +361,19 @@ int recover_partitions(struct broker *b)
     struct run run = {.b = b};
     uint64_t t0 = io_now_ns(reactor_io(reactor_group_get(b->group, 0)));
     run.said_ns = t0;
-    int rc = jobs_list(&run, meta_boot_image(b->meta));
-    if (rc)
-        boot_fail(b, rc, "out of memory for recovery");
-    else
+    bool clustered = cfg_clustered(b->cfg); // its image is still empty
+    int rc = clustered ? found_list(b, &run.found) : 0;
+    if (!rc && jobs_list(&run, meta_boot_image(b->meta)))
+        rc = boot_fail(b, -ENOMEM, "out of memory for recovery");
+    if (!rc && !clustered)
         rc = survey_dirs(&run);
     if (!rc) {
         recover_all(&run);
         rc = run.rc;
     }
+    if (!rc && clustered)
+        rc = node_recovered(b->meta, found_whole(b, &run.found), b->clean_epoch, b->text, sizeof(b->text));
+    found_free(&run.found);
     uint64_t t1 = io_now_ns(reactor_io(reactor_group_get(b->group, 0)));
     sl_log(SL_INFO, "broker", "recovered partitions=%u ms=%llu", run.here - run.offline,
            (unsigned long long)((t1 - t0) / 1000000));

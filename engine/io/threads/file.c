@@ -96,6 +96,8 @@ static int32_t stat_now(const struct th_op *o)
     if (stat((const char *)(uintptr_t)o->addr, &st) < 0)
         return -errno;
     *out = (struct io_stat){.size = (uint64_t)st.st_size,
+                            .inode = st.st_ino,
+                            .device = st.st_dev,
                             .links = (uint32_t)st.st_nlink,
                             .modified_ms = st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000,
                             .is_dir = S_ISDIR(st.st_mode),

@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "engine/base/log.h"
@@ -232,7 +233,7 @@ void up_statx(struct io *io, struct io_op *op, const char *path, struct io_stat 
 {
     struct up_stat *s = calloc(1, sizeof(*s));
     struct up_op *o = up_prep(op, UK_STAT, IORING_OP_STATX, AT_FDCWD, path,
-                              STATX_TYPE | STATX_SIZE | STATX_NLINK | STATX_MTIME,
+                              STATX_TYPE | STATX_SIZE | STATX_INO | STATX_NLINK | STATX_MTIME,
                               (uint64_t)(uintptr_t)(s ? &s->stx : NULL), 0);
     if (!s) {
         up_local(up_ring(io), op, -ENOMEM);
@@ -248,6 +249,8 @@ int32_t up_stat_done(struct up_op *o, int32_t res)
     struct up_stat *s = o->aux;
     if (res == 0)
         *s->out = (struct io_stat){.size = s->stx.stx_size,
+                                   .inode = s->stx.stx_ino,
+                                   .device = makedev(s->stx.stx_dev_major, s->stx.stx_dev_minor),
                                    .links = s->stx.stx_nlink,
                                    .modified_ms =
                                        s->stx.stx_mtime.tv_sec * 1000 + s->stx.stx_mtime.tv_nsec / 1000000,

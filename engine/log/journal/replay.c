@@ -244,3 +244,12 @@ struct store_log *replay_log_at(struct replay *r, uint32_t i)
         l = l->hh.next;
     return l ? &l->log : NULL;
 }
+
+uint32_t replay_logs_unused(const struct replay *r)
+{
+    uint32_t n = 0;
+    for (const struct replay_log *l = r->logs; l; l = l->hh.next)
+        n += !l->log.used && !l->log.deleted &&
+             (l->log.entries_n || (l->log.has_checkpoint && l->log.ckpt.end_offset > 0));
+    return n;
+}

@@ -79,6 +79,7 @@ void replay_apply_fences(struct replay *r);
 struct store_log *replay_find(struct replay *r, const struct sl_uuid *topic_id, int32_t partition);
 // The i-th log in no order; NULL beyond the last.
 struct store_log *replay_log_at(struct replay *r, uint32_t i);
+uint32_t replay_logs_unused(const struct replay *r);
 
 // ---- files (replay_read.c), fibers ------------------------------------------------------------------------------------
 struct replay_source {

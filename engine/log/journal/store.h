@@ -88,6 +88,8 @@ struct store_entry {
 struct store_log *store_find_log(struct store *s, const struct sl_uuid *topic_id, int32_t partition);
 // The i-th log that the last life knows, in no order; NULL beyond the last. For checks and reports: it walks a list.
 struct store_log *store_log_at(struct store *s, uint32_t i);
+// How many logs had records in the last life, were not deleted, and have not been recovered.
+uint32_t store_logs_unused(const struct store *s);
 
 // One shard's part of a new life, filled by the caller: the serialized first checkpoint (checkpoint.h).
 struct store_shard_begin {

@@ -177,6 +177,60 @@ static void test_partition_change(void **state)
 }
 
 // Many topics come and go; image and model agree after every publication.
+static void expect_moving(const struct kp_partition_change_record *c)
+{
+    const struct meta_partition *p = &find("t")->partitions[0];
+    const struct meta_broker *b = meta_find_broker(&m->image->pub, 1);
+    assert_true(p->replicas_n == 3 && p->adding_n == 1 && p->removing_n == 1 && p->elr_n == 1 &&
+                p->last_known_elr_n == 1);
+    assert_true(p->adding[0] == 3 && p->removing[0] == 1 && p->elr[0] == 2 && p->last_known_elr[0] == 3 &&
+                p->recovering);
+    assert_memory_equal(p->directories, c->directories, 3 * sizeof(struct sl_uuid));
+    assert_true(sl_uuid_eq(&p->directory, &c->directories[2]));
+    assert_true(b->shutting_down && !b->fenced && b->cordoned_n == 1 && b->features_n == 1);
+    assert_string_equal(b->features[0].name, "group.version");
+}
+
+// A snapshot gives back a cluster in the middle of its work, and takes the place of all that a node knew.
+static void test_snapshot_of_a_cluster(void **state)
+{
+    struct sl_uuid dirs[] = {{{1}}, {{2}}, {{3}}};
+    int32_t ids[] = {2, 3, 1};
+    struct kp_register_broker_record_broker_feature feature = {KP_STR_LIT("group.version"), 0, 1};
+    struct kp_register_broker_record b = {
+        .broker_id = 1, .features = &feature, .features_n = 1, .rack = KP_STR_NULL};
+    struct kp_broker_registration_change_record leaves = {
+        .broker_id = 1, .in_controlled_shutdown = 1, .cordoned_log_dirs = dirs, .cordoned_log_dirs_n = 1};
+    struct kp_partition_change_record c = {.topic_id = sl_uuid_make(0x4000, 1),
+                                           .leader = NO_LEADER_CHANGE,
+                                           .isr_n = -1,
+                                           .leader_recovery_state = 1};
+    struct recs rs;
+    c.replicas = c.eligible_leader_replicas = ids;
+    c.adding_replicas = c.last_known_elr = &ids[1];
+    c.removing_replicas = &ids[2];
+    c.directories = dirs;
+    c.replicas_n = c.directories_n = 3;
+    c.adding_replicas_n = c.removing_replicas_n = c.eligible_leader_replicas_n = c.last_known_elr_n = 1;
+    assert_int_equal(state_set_feature(m, KP_STR_LIT("metadata.version"), MV_LATEST), 0);
+    assert_false(apply_rec(REC_REGISTER_BROKER, 4, &b) || add_topic("t", 1) || add_part(1, 0, 1));
+    assert_false(apply_rec(REC_PARTITION_CHANGE, 2, &c) ||
+                 apply_rec(REC_BROKER_REGISTRATION_CHANGE, 3, &leaves));
+    publish();
+    expect_moving(&c);
+    recs_init(&rs);
+    snapshot_records(m, &rs);
+    assert_false(rs.rc || add_topic("later", 2) || add_part(2, 0, 5));
+    publish();
+    state_clear(m);
+    for (uint32_t i = 0; i < rs.n; i++)
+        assert_int_equal(bare_apply(m, rs.v[i].p, rs.v[i].n, err, sizeof(err)), 0);
+    recs_free(&rs);
+    publish();
+    expect_moving(&c);
+    assert_true(m->image->pub.topics_n == 1 && m->image->pub.brokers_n == 1);
+}
+
 static void test_many_topics(void **state)
 {
     enum { N = 300 };
@@ -418,6 +472,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(test_topic),
         T(test_partition_change),
+        T(test_snapshot_of_a_cluster),
         T(test_many_topics),
         T(test_transactions),
         T(test_refused),

@@ -1,0 +1,159 @@
+// Requests to the active controller, whoever the quorum says that is. They go over its listener also when it is this node.
+#include "engine/meta/node/node_private.h"
+
+#include "proto/gen/allocate_producer_ids_response.h"
+#include "proto/gen/alter_partition_response.h"
+#include "proto/gen/assign_replicas_to_dirs_response.h"
+#include "proto/gen/broker_heartbeat_response.h"
+#include "proto/gen/broker_registration_response.h"
+#include "proto/gen/controller_registration_response.h"
+#include "proto/gen/envelope_response.h"
+#include "proto/gen/keys.h"
+
+#include <stdlib.h>
+
+enum { CONNECT_MS = 5000, BACKOFF_MIN_MS = 5, BACKOFF_MAX_MS = 200 };
+
+static const struct route {
+    int16_t api;
+    enum lane lane;
+    size_t error_at; // of the answer's top-level error code
+} ROUTES[] = {
+    {KEY_BROKER_REGISTRATION, LANE_LIFE, offsetof(struct kp_broker_registration_response, error_code)},
+    {KEY_BROKER_HEARTBEAT, LANE_LIFE, offsetof(struct kp_broker_heartbeat_response, error_code)},
+    {KEY_ALTER_PARTITION, LANE_ISR, offsetof(struct kp_alter_partition_response, error_code)},
+    {KEY_ALLOCATE_PRODUCER_IDS, LANE_OWN, offsetof(struct kp_allocate_producer_ids_response, error_code)},
+    {KEY_ASSIGN_REPLICAS_TO_DIRS, LANE_OWN, offsetof(struct kp_assign_replicas_to_dirs_response, error_code)},
+    {KEY_CONTROLLER_REGISTRATION, LANE_OWN, offsetof(struct kp_controller_registration_response, error_code)},
+    {KEY_ENVELOPE, LANE_CLIENTS, offsetof(struct kp_envelope_response, error_code)},
+};
+
+static const struct route *route_of(int16_t api)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(ROUTES); i++)
+        if (ROUTES[i].api == api)
+            return &ROUTES[i];
+    return NULL;
+}
+
+void channel_init(struct node *n)
+{
+    static const char *const purposes[LANES] = {"heartbeat", "alter-partition", "node", "forwarding"};
+    for (int i = 0; i < LANES; i++)
+        peer_init(&n->lanes[i], n->m->r, n->m->cfg, PEER_CONTROLLER, purposes[i]);
+}
+
+static const struct raft_address *leader(const struct node *n)
+{
+    return n->status->leader_id >= 0 && n->status->leader.port ? &n->status->leader : NULL;
+}
+
+void channel_follow_leader(struct node *n)
+{
+    const struct raft_address *to = leader(n);
+    for (int i = 0; to && i < LANES; i++)
+        if (n->lanes[i].link.port != to->port || strcmp(n->lanes[i].link.host, to->host) != 0)
+            peer_drop(&n->lanes[i]);
+}
+
+static uint32_t left_ms(const struct node *n, uint64_t deadline)
+{
+    return node_past(n, deadline) ? 1 : (uint32_t)((deadline - reactor_now(n->m->r) - 1) / 1000000) + 1;
+}
+
+// -EAGAIN: another try may do better.
+static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
+{
+    const struct route *route = route_of(a->api);
+    const struct raft_address *to = leader(n);
+    struct peer *p = &n->lanes[route ? route->lane : LANE_CLIENTS];
+    int16_t error = KERR_NONE;
+    if (!to || peer_open(p, to->host, to->port, SL_MIN(left_ms(n, deadline), (uint32_t)CONNECT_MS)))
+        return -EAGAIN;
+    int rc = peer_ask(p, a->api, a->request, a->response, a->arena, left_ms(n, deadline));
+    if (rc)
+        return rc == -EPROTONOSUPPORT || rc == -EINVAL || rc == -ENOMEM ? rc : -EAGAIN;
+    if (route)
+        memcpy(&error, (const char *)a->response + route->error_at, sizeof(error));
+    return error == KERR_NOT_CONTROLLER ? -EAGAIN : 0;
+}
+
+static int ask(struct node *n, struct meta_ask *a)
+{
+    uint64_t deadline = node_in(n, a->timeout_ms);
+    for (int pause = BACKOFF_MIN_MS; !n->closed; pause = SL_MIN(pause * 2, (int)BACKOFF_MAX_MS)) {
+        int rc = try_once(n, a, deadline);
+        if (rc != -EAGAIN)
+            return rc;
+        if (!n->closed)
+            node_nap(n, SL_MIN(node_in(n, pause), deadline));
+        if (node_past(n, deadline))
+            return -ETIMEDOUT;
+    }
+    return -ECANCELED;
+}
+
+int channel_ask(struct node *n, int16_t api, const void *request, void *response, int64_t timeout_ms)
+{
+    struct arena arena;
+    arena_init(&arena, 0);
+    struct meta_ask a = {.api = api,
+                         .request = request,
+                         .response = response,
+                         .arena = &arena,
+                         .timeout_ms = (uint32_t)timeout_ms};
+    int rc = ask(n, &a);
+    arena_free(&arena);
+    return rc;
+}
+
+// ---- for other services -----------------------------------------------------------------------------------
+struct errand {
+    struct node *n;
+    uint32_t from;
+    uint16_t op;
+    enum service_kind kind;
+    void *req;
+};
+
+static void errand_fiber(void *arg)
+{
+    struct errand e = *(struct errand *)arg;
+    free(arg);
+    if (e.op == META_ASK)
+        ((struct meta_ask *)e.req)->rc = ask(e.n, e.req);
+    else
+        tell_alloc_pids(e.n, e.req);
+    reactor_reply(e.n->m->r, e.from, e.op, e.kind)->u[0] = (uint64_t)(uintptr_t)e.req;
+    fiber_wait_done(&e.n->fibers);
+}
+
+bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg)
+{
+    void *req = (void *)(uintptr_t)msg->u[0]; // NOLINT(performance-no-int-to-ptr): messages carry pointers
+    if (msg->op != META_ASK && msg->op != META_ALLOC_PIDS)
+        return false;
+    if (msg->flags & MSG_REPLY) {
+        reactor_credit_give(a->r, from, 1);
+        call_done(((struct meta_ask *)req)->owner);
+        return true;
+    }
+    struct errand *e = malloc(sizeof(*e));
+    if (!e)
+        sl_panic("node: out of memory for a request"); // bounded by the senders' credits
+    *e = (struct errand){a->m->node, from, msg->op, (enum service_kind)(msg->flags & MSG_ASKER), req};
+    node_spawn(e->n, errand_fiber, e);
+    return true;
+}
+
+int meta_ask_wait(struct reactor *r, struct meta_ask *a)
+{
+    const struct meta *m = SL_CONTAINER_OF(reactor_service(r, SVC_META), struct meta_agent, svc)->m;
+    struct meta_wait w = {.pending = 1, .fiber = fiber_current()};
+    call_credit_from(r, m->controller);
+    a->owner = &w;
+    reactor_request(r, m->controller, META_ASK, SVC_META)->u[0] = (uint64_t)(uintptr_t)a;
+    call_wait(&w, 0);
+    a->owner = NULL;
+    return a->rc;
+}

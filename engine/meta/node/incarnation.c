@@ -1,0 +1,110 @@
+#include "engine/meta/node/incarnation.h"
+
+#include "engine/base/log.h"
+#include "engine/io/fiber.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FILE_NAME       "sluice.incarnation"
+#define BOOT_ID_LETTERS "0123456789abcdef-"
+enum { PATH_BYTES = 1100 };
+
+size_t incarnation_print(const struct incarnation *x, char out[INCARNATION_TEXT_MAX])
+{
+    char id[SL_UUID_TEXT_LEN + 1];
+    sl_uuid_to_text(&x->id, id);
+    return (size_t)snprintf(out, INCARNATION_TEXT_MAX, "1 %s %" PRId64 " %d %" PRIu64 " %" PRIu64 " %s\n", id,
+                            x->previous_epoch, x->whole, x->place.inode, x->place.device, x->place.boot);
+}
+
+static void take_boot_id(struct incarnation_place *p, const char *text)
+{
+    size_t n = SL_MIN(strspn(text, BOOT_ID_LETTERS), sizeof(p->boot) - 1);
+    memset(p->boot, 0, sizeof(p->boot));
+    memcpy(p->boot, n ? text : "-", n ? n : 1);
+}
+
+// Only what prints the same again is taken.
+int incarnation_parse(const char *text, struct incarnation *out)
+{
+    char again[INCARNATION_TEXT_MAX], *at;
+    if (strlen(text) < 2 + SL_UUID_TEXT_LEN || sl_uuid_from_text(text + 2, SL_UUID_TEXT_LEN, &out->id))
+        return -EBADMSG;
+    out->previous_epoch = strtoll(text + 2 + SL_UUID_TEXT_LEN, &at, 10);
+    out->whole = strtol(at, &at, 10) != 0;
+    out->place.inode = strtoull(at, &at, 10);
+    out->place.device = strtoull(at, &at, 10);
+    take_boot_id(&out->place, at + (*at == ' '));
+    incarnation_print(out, again);
+    return strcmp(text, again) == 0 ? 0 : -EBADMSG;
+}
+
+struct incarnation incarnation_next(const struct incarnation *last, const struct incarnation_place *here,
+                                    const struct meta_broker *registered, int64_t clean_epoch)
+{
+    struct incarnation next = {
+        .previous_epoch = last->whole ? clean_epoch : -1, .whole = true, .place = *here};
+    // A copy may have been taken at any time: only a clean stop speaks for it.
+    if (!last->whole || sl_uuid_is_zero(&last->id) || last->place.inode != here->inode)
+        return next;
+    if (!registered || !sl_uuid_eq(&registered->incarnation, &last->id)) {
+        next.previous_epoch = SL_MAX(clean_epoch, last->previous_epoch);
+        return next;
+    }
+    next.previous_epoch = registered->epoch;
+    // On the same kernel the directory's lock shows that the last life is over. A cloned machine cannot know that.
+    if (last->place.device == here->device && !strcmp(last->place.boot, here->boot) &&
+        !registered->shutting_down)
+        next.id = last->id;
+    return next;
+}
+
+static int find_place(const char *dir, struct incarnation_place *here)
+{
+    struct io_stat st = {0};
+    char text[sizeof(here->boot)] = "";
+    io_file f = fio_open("/proc/sys/kernel/random/boot_id", IO_RDONLY, 0);
+    if (f >= 0) {
+        (void)fio_read_once(f, text, sizeof(text) - 1, 0);
+        (void)fio_close(f);
+    }
+    take_boot_id(here, text);
+    int rc = fio_stat(dir, &st);
+    here->inode = st.inode;
+    here->device = st.device;
+    return rc;
+}
+
+int incarnation_load(const char *dir, struct incarnation *last, struct incarnation_place *here)
+{
+    char path[PATH_BYTES];
+    uint8_t *text = NULL;
+    size_t n;
+    int rc = find_place(dir, here);
+    if (rc)
+        return rc;
+    snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
+    rc = fio_read_file(path, INCARNATION_TEXT_MAX, &text, &n);
+    if (!rc)
+        rc = incarnation_parse((const char *)text, last);
+    free(text);
+    if (rc != -ENOENT && rc != -EBADMSG && rc != -EFBIG)
+        return rc;
+    if (rc != -ENOENT)
+        sl_log(SL_WARN, "node", "%s is damaged: the broker registers as one that may have lost records",
+               path);
+    *last = (struct incarnation){.previous_epoch = -1, .whole = rc == -ENOENT, .place = *here};
+    return 0;
+}
+
+int incarnation_store(const char *dir, const struct incarnation *x)
+{
+    char path[PATH_BYTES], text[INCARNATION_TEXT_MAX];
+    snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
+    size_t n = incarnation_print(x, text);
+    return fio_write_file(path, text, n);
+}

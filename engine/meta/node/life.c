@@ -1,0 +1,325 @@
+// A broker's life as the controller sees it (KIP-631): registration, heartbeats, and the stop.
+//
+// A life never leads in an epoch in which it did not begin to lead. So one that keeps its incarnation first has itself fenced, which
+// takes all leaderships away, then registers, and acts only on images that hold that registration. The stop asks to be fenced too, never
+// to be shut down: that would stick to the incarnation.
+#include "engine/meta/node/node_private.h"
+
+#include "proto/gen/broker_heartbeat_request.h"
+#include "proto/gen/broker_heartbeat_response.h"
+#include "proto/gen/broker_registration_request.h"
+#include "proto/gen/broker_registration_response.h"
+#include "proto/gen/keys.h"
+
+#include <stdlib.h>
+
+enum {
+    ASK_MS = 4000,   // for an answer, before another connection is tried
+    AGAIN_MS = 100,  // between two tries while the broker does not serve
+    WARN_MS = 10000, // between two lines that say what it waits for
+    LEAVE_MS = 3000, // that a stop waits for the controller
+    LINGER_MS = 100, // in which clients are still told who leads now
+};
+
+static bool goes_on(const struct node *n)
+{
+    return !n->leaving && !n->failed;
+}
+
+static const struct meta_broker *registration(const struct node *n)
+{
+    return meta_find_broker(&n->m->image->pub, n->m->id.node_id);
+}
+
+static bool in_image(const struct node *n)
+{
+    const struct meta_broker *b = registration(n);
+    return b && b->epoch == n->m->broker_epoch;
+}
+
+// Results of requests here are 0, -errno, or a Kafka error.
+static const char *reason(int rc)
+{
+    return rc == -ETIMEDOUT ? "no active controller answers"
+           : rc < 0         ? strerror(-rc)
+                            : kerr_name((int16_t)rc);
+}
+
+// ---- requests ---------------------------------------------------------------------------------------------
+static bool is_cordoned(const struct config *cfg, const char *path)
+{
+    const struct cfg_list *l = cfg_list(cfg, CFG_CORDONED_LOG_DIRS);
+    for (size_t i = 0; i < l->count; i++)
+        if (!strcmp(l->items[i], "*") || !strcmp(l->items[i], path))
+            return true;
+    return false;
+}
+
+static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker_heartbeat_response *out)
+{
+    const struct meta *m = n->m;
+    const struct meta_image *img = &m->image->pub;
+    int16_t level = meta_feature_level(img, "metadata.version");
+    struct sl_uuid offline[SHARD_DIRS_MAX], cordoned[SHARD_DIRS_MAX];
+    struct kp_broker_heartbeat_request r = {.broker_id = m->id.node_id,
+                                            .broker_epoch = epoch,
+                                            .current_metadata_offset = n->published,
+                                            .want_fence = want_fence,
+                                            .offline_log_dirs = offline,
+                                            .cordoned_log_dirs = cordoned};
+    for (uint32_t i = 0; i < m->id.dirs_n && level >= MV_DIRECTORIES; i++) {
+        const struct meta_dir *d = &m->id.dirs[i];
+        if (d->data && !d->online && !sl_uuid_is_zero(&d->id))
+            offline[r.offline_log_dirs_n++] = d->id;
+        if (d->data && d->online && is_cordoned(img->config, d->path))
+            cordoned[r.cordoned_log_dirs_n++] = d->id;
+    }
+    if (level < MV_LATEST || !n->admitted)
+        r.cordoned_log_dirs_n = -1;
+    n->beat_due = false;
+    int rc = channel_ask(n, KEY_BROKER_HEARTBEAT, &r, out, n->leaving ? LEAVE_MS : ASK_MS);
+    return rc ? rc : out->error_code;
+}
+
+static int send_registration(struct node *n)
+{
+    struct meta *m = n->m;
+    struct kp_broker_registration_request_feature features[NODE_FEATURES_MAX];
+    struct kp_broker_registration_response out;
+    struct sl_uuid dirs[SHARD_DIRS_MAX];
+    size_t count;
+    const struct cfg_listener *l = cfg_advertised(m->cfg, &count);
+    struct kp_broker_registration_request_listener *listeners = calloc(count, sizeof(*listeners));
+    if (!listeners)
+        return -ENOMEM;
+    struct kp_broker_registration_request r = {.broker_id = m->id.node_id,
+                                               .cluster_id = kp_str_of(m->id.cluster_id),
+                                               .incarnation_id = n->self.id,
+                                               .listeners = listeners,
+                                               .listeners_n = (int32_t)count,
+                                               .rack = kp_str_of(cfg_str(m->cfg, CFG_BROKER_RACK)),
+                                               .log_dirs = dirs,
+                                               .log_dirs_n = (int32_t)dirs_online(m, dirs),
+                                               .previous_broker_epoch = n->self.previous_epoch};
+    for (size_t i = 0; i < count; i++)
+        listeners[i] =
+            (struct kp_broker_registration_request_listener){.name = kp_str_of(l[i].name),
+                                                             .host = kp_str_of(l[i].host),
+                                                             .port = l[i].port,
+                                                             .security_protocol = (int16_t)l[i].protocol};
+    NODE_FILL_FEATURES(&r, features);
+    int rc = channel_ask(n, KEY_BROKER_REGISTRATION, &r, &out, ASK_MS);
+    free(listeners);
+    if (rc || out.error_code)
+        return rc ? rc : out.error_code;
+    m->broker_epoch = out.broker_epoch;
+    return 0;
+}
+
+// ---- coming in --------------------------------------------------------------------------------------------
+static void await_metadata(struct node *n)
+{
+    int64_t end = -1;
+    for (uint64_t warn = node_in(n, WARN_MS); goes_on(n); node_nap(n, warn)) {
+        if (end < 0 && n->status->caught_up)
+            end = n->status->read_end;
+        if (end >= 0 && n->published >= end - 1 && meta_feature_level(&n->m->image->pub, "metadata.version"))
+            return;
+        if (!node_past(n, warn))
+            continue;
+        sl_log(SL_WARN, "node", "waiting for the metadata: %s",
+               n->status->leader_id < 0
+                   ? "no active controller is known; most of the voters have to run and reach each other"
+                   : "it is being fetched");
+        warn = node_in(n, WARN_MS);
+    }
+}
+
+// What the image asks of a broker and this one cannot do.
+static void check_metadata(struct node *n)
+{
+    char err[256];
+    if (dirs_check_version(n->m, err, sizeof(err)))
+        node_fail(n, -EINVAL, "%s", err);
+}
+
+// False: the controller does not know the last life's registration any more.
+static bool fence_last_life(struct node *n)
+{
+    struct kp_broker_heartbeat_response out;
+    while (goes_on(n)) {
+        int rc = beat(n, n->self.previous_epoch, true, &out);
+        if (rc >= 0 && rc != KERR_REQUEST_TIMED_OUT)
+            return rc == 0 && out.is_fenced;
+        node_pause(n, AGAIN_MS);
+    }
+    return true;
+}
+
+static void choose_incarnation(struct node *n)
+{
+    struct meta *m = n->m;
+    n->self.whole &= !delta_lost_any(n);
+    n->self = incarnation_next(&n->self, &n->here, registration(n), n->clean_epoch);
+    m->broker_epoch = n->self.previous_epoch;
+    if (registration(n) && registration(n)->epoch != n->self.previous_epoch)
+        sl_log(SL_WARN, "node",
+               "this broker may have lost records: its replicas count again when they have caught up");
+    if (!sl_uuid_is_zero(&n->self.id) && fence_last_life(n))
+        return;
+    meta_random_id(m, &n->self.id);
+    int rc = incarnation_store(m->dir, &n->self);
+    if (rc)
+        node_fail(n, rc, "%s/sluice.incarnation: %s", m->dir, strerror(-rc));
+}
+
+static const char *refusal(int error)
+{
+    switch (error) {
+    case KERR_DUPLICATE_BROKER_REGISTRATION:
+        return "another broker with this node.id runs, or its session is not over yet";
+    case KERR_UNSUPPORTED_VERSION:
+        return "the cluster has finalized a feature that this broker does not support";
+    case KERR_INVALID_REGISTRATION:
+        return "the registration is invalid, as it is when a log directory is a copy of another broker's";
+    case KERR_CLUSTER_AUTHORIZATION_FAILED:
+        return "this broker's principal lacks ClusterAction on the cluster";
+    default:
+        return reason(error);
+    }
+}
+
+// A quorum that is away is waited for. Only refusals run out of time.
+static void enter(struct node *n)
+{
+    uint64_t give_up = 0, warn = 0;
+    for (; goes_on(n); node_pause(n, AGAIN_MS)) {
+        int rc = send_registration(n);
+        n->registered = !rc;
+        if (!rc || n->leaving)
+            return;
+        if (rc < 0 || !give_up)
+            give_up = node_in(n, cfg_int(n->m->cfg, CFG_INITIAL_BROKER_REGISTRATION_TIMEOUT_MS));
+        if (node_past(n, give_up))
+            node_fail(n, -EPERM, "node.id=%d was not let in: %s", n->m->id.node_id, refusal(rc));
+        if (node_past(n, warn)) {
+            sl_log(SL_WARN, "node", "node.id=%d is not let in yet: %s", n->m->id.node_id, refusal(rc));
+            warn = node_in(n, WARN_MS);
+        }
+    }
+}
+
+// Fenced, until the controller says that the registration is among what was published here.
+static void catch_up(struct node *n)
+{
+    struct kp_broker_heartbeat_response out;
+    while (goes_on(n)) {
+        int64_t told = n->published;
+        int rc = beat(n, n->m->broker_epoch, true, &out);
+        if (!rc && out.is_caught_up && in_image(n) && registration(n)->fenced) {
+            n->admitted = true;
+            stream_republish(n);
+            return;
+        }
+        if (rc == KERR_STALE_BROKER_EPOCH)
+            node_fail(n, -EPERM, "node.id=%d was unregistered, or another broker has taken it",
+                      n->m->id.node_id);
+        if (told == n->published)
+            node_nap(n, node_in(n, AGAIN_MS));
+    }
+}
+
+// ---- serving ----------------------------------------------------------------------------------------------
+void node_dir_offline(struct node *n, uint32_t dir)
+{
+    n->m->id.dirs[dir].online = false;
+    n->beat_due = true;
+    if (!n->dir_failed_at)
+        n->dir_failed_at = reactor_now(n->m->r);
+    stream_republish(n);
+}
+
+// Partitions of a failed directory keep their leader until the controller knows.
+static void check_dirs_told(struct node *n, bool answered)
+{
+    int64_t limit = cfg_int(n->m->cfg, CFG_LOG_DIR_FAILURE_TIMEOUT_MS);
+    if (answered && !n->beat_due)
+        n->dir_failed_at = 0;
+    if (n->dir_failed_at && (int64_t)((reactor_now(n->m->r) - n->dir_failed_at) / 1000000) > limit)
+        node_fail(
+            n, -EIO,
+            "a log directory is offline, and no controller could be told within log.dir.failure.timeout.ms");
+}
+
+static bool logs_open(const struct node *n)
+{
+    return n->m->image->pub.broker_epoch >= 0 && !n->m->publishing.pending;
+}
+
+static void look_at_image(struct node *n)
+{
+    const struct meta *m = n->m;
+    if (!in_image(n)) {
+        node_fail(n, -EPERM, "node.id=%d was unregistered, or another broker has taken it", m->id.node_id);
+    } else if (!n->serving && logs_open(n) && !registration(n)->fenced) {
+        n->serving = true;
+        sl_log(SL_INFO, "node", "registered node.id=%d broker.epoch=%lld controller=%d topics=%u",
+               m->id.node_id, (long long)m->broker_epoch, n->status->leader_id, m->image->pub.topics_n);
+        n->host.serving(n->host.arg);
+    }
+}
+
+static void serve(struct node *n)
+{
+    struct kp_broker_heartbeat_response out;
+    const struct meta *m = n->m;
+    bool ready = false;
+    for (uint64_t next = node_in(n, AGAIN_MS); goes_on(n); look_at_image(n)) {
+        if (!node_past(n, next) && !n->beat_due && (ready || !logs_open(n))) {
+            node_nap(n, next);
+            continue;
+        }
+        ready |= logs_open(n);
+        // A registration from before metadata.version knew directories is made anew, with them.
+        if (in_image(n) && !registration(n)->dirs_n && version_partition(m) >= 1)
+            (void)send_registration(n);
+        int rc = beat(n, m->broker_epoch, !ready, &out);
+        if (rc)
+            SL_LOG_EVERY(WARN_MS, SL_WARN, "node", "a heartbeat failed: %s", refusal(rc));
+        check_dirs_told(n, !rc);
+        next = node_in(n, rc || out.is_fenced
+                              ? AGAIN_MS
+                              : SL_MAX(cfg_int(m->cfg, CFG_BROKER_HEARTBEAT_INTERVAL_MS), (int64_t)1));
+    }
+}
+
+// ---- leaving ----------------------------------------------------------------------------------------------
+static void hand_over(struct node *n)
+{
+    struct kp_broker_heartbeat_response out;
+    n->host.hand_over(n->host.arg);
+    uint64_t deadline = node_in(n, LEAVE_MS);
+    int rc = beat(n, n->m->broker_epoch, true, &out);
+    if (rc) {
+        sl_log(SL_WARN, "node", "leaderships move only when this broker's session ends: %s", reason(rc));
+        return;
+    }
+    while (in_image(n) && !registration(n)->fenced && !n->m->broken && !node_past(n, deadline))
+        node_nap(n, deadline);
+    fiber_sleep(LINGER_MS * 1000000ull);
+}
+
+void life_fiber(void *node)
+{
+    static void (*const steps[])(struct node *) = {await_metadata, check_metadata, choose_incarnation,
+                                                   enter,          catch_up,       serve};
+    struct node *n = node;
+    for (size_t i = 0; i < SL_ARRAY_LEN(steps) && goes_on(n); i++)
+        steps[i](n);
+    if (n->admitted && cfg_bool(n->m->cfg, CFG_CONTROLLED_SHUTDOWN_ENABLE))
+        hand_over(n);
+    n->admitted = n->registered = false; // nothing leads any more, so no request waits for followers
+    stream_republish(n);
+    node_wake(n);
+    fiber_wait_done(&n->fibers);
+}

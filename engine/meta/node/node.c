@@ -1,0 +1,211 @@
+// A node's start and stop, and what its fibers wait with.
+#include "engine/meta/node/node_private.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+// ---- fibers -----------------------------------------------------------------------------------------------
+void node_spawn(struct node *n, fiber_fn fn, void *arg)
+{
+    fiber_wait_add(&n->fibers, 1);
+    if (!fiber_spawn(n->m->r, fn, arg, 0))
+        sl_panic("node: out of memory for a fiber");
+}
+
+void node_fail(struct node *n, int rc, const char *fmt, ...)
+{
+    char why[600];
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(why, sizeof(why), fmt, ap);
+    va_end(ap);
+    if (!n->failed)
+        n->host.failed(n->host.arg, rc, why);
+    n->failed = true;
+}
+
+uint64_t node_in(const struct node *n, int64_t ms)
+{
+    return reactor_now(n->m->r) + (uint64_t)SL_MIN(SL_MAX(ms, (int64_t)0), (int64_t)UINT32_MAX) * 1000000;
+}
+
+bool node_past(const struct node *n, uint64_t at)
+{
+    return reactor_now(n->m->r) >= at;
+}
+
+struct nap {
+    struct list_node node;
+    struct timer timer;
+    struct fiber *fiber;
+    bool over;
+};
+
+static void nap_end(struct timer *t)
+{
+    struct nap *x = SL_CONTAINER_OF(t, struct nap, timer);
+    if (!x->over)
+        fiber_wake(x->fiber);
+    x->over = true;
+}
+
+void node_nap(struct node *n, uint64_t at)
+{
+    struct nap x = {.fiber = fiber_current()};
+    list_init(&x.node);
+    list_push_back(&n->naps, &x.node);
+    timer_init(&x.timer, nap_end);
+    timer_set(n->m->r, &x.timer, at);
+    fiber_park_until(&x.over);
+    timer_cancel(n->m->r, &x.timer);
+    list_remove(&x.node);
+}
+
+void node_wake(struct node *n)
+{
+    list_foreach(at, &n->naps) nap_end(&list_entry(at, struct nap, node)->timer);
+}
+
+void node_pause(struct node *n, int64_t ms)
+{
+    for (uint64_t at = node_in(n, ms); !n->leaving && !node_past(n, at);)
+        node_nap(n, at);
+}
+
+// ---- the stop ---------------------------------------------------------------------------------------------
+// While listeners and replication still run: the broker gives its leaderships away (life.c), then the controller its own.
+static void stop_fiber(void *arg)
+{
+    struct node *n = arg;
+    while (n->registered)
+        node_nap(n, node_in(n, 1000));
+    n->closed = true;
+    timer_cancel(n->m->r, &n->retry);
+    raft_resign(n->raft, true);
+    stream_changed(n);
+    for (int i = 0; i < LANES; i++)
+        peer_end(&n->lanes[i]);
+    control_stop(n->m);
+    fiber_wait(&n->fibers);
+    reactor_service_stopped(n->m->r, &n->svc);
+}
+
+static void on_stop(struct service *svc)
+{
+    struct node *n = SL_CONTAINER_OF(svc, struct node, svc);
+    n->leaving = true;
+    node_wake(n);
+    if (!fiber_spawn(n->m->r, stop_fiber, n, 0))
+        sl_panic("node: out of memory for a fiber");
+}
+
+void node_destroy(struct node *n)
+{
+    if (!n)
+        return;
+    raft_destroy(n->raft);
+    delta_destroy(n);
+    free(n);
+}
+
+// ---- the start --------------------------------------------------------------------------------------------
+static int open_log(struct node *n, char *err, size_t cap)
+{
+    struct meta *m = n->m;
+    const struct raft_options o = {.cfg = m->cfg,
+                                   .dir = m->dir,
+                                   .cluster_id = m->id.cluster_id,
+                                   .node_id = m->id.node_id,
+                                   .directory_id = m->id.directory_id,
+                                   .changed = stream_changed,
+                                   .arg = n};
+    if (store_find_log(m->store, &meta_topic_uuid, 0))
+        return meta_fail(err, cap, -EINVAL,
+                         "%s is of a lone broker that was not stopped cleanly: start it alone and stop it, "
+                         "before it becomes part of a cluster",
+                         m->dir);
+    int rc = raft_open(&o, &n->raft, err, cap);
+    if (rc)
+        return rc;
+    n->status = raft_status(n->raft);
+    rc = cfg_is_controller(m->cfg) ? meta_load_bootstrap(m, err, cap) : 0;
+    if (rc)
+        return rc;
+    m->image = meta_freeze(m);
+    return m->image ? 0 : meta_fail(err, cap, -ENOMEM, "out of memory for the metadata image");
+}
+
+int node_load(struct reactor *r, struct store *st, const struct config *cfg, const struct meta_identity *id,
+              const struct node_host *host, struct meta **out, char *err, size_t cap)
+{
+    struct node *n = malloc(sizeof(*n));
+    struct meta *m = n ? meta_new(r, st, cfg, id) : NULL;
+    if (!m) {
+        free(n);
+        return meta_fail(err, cap, -ENOMEM, "out of memory for metadata");
+    }
+    *n = (struct node){.svc = {.kind = SVC_NODE, .name = "node", .on_stop = on_stop},
+                       .m = m,
+                       .host = *host,
+                       .published = -1};
+    list_init(&n->naps);
+    delta_init(n);
+    m->node = n;
+    m->broker_epoch = -1;
+    int rc = open_log(n, err, cap);
+    if (rc)
+        meta_destroy(m);
+    else
+        *out = m;
+    return rc;
+}
+
+void node_log_config(const struct meta *m, struct log_config *out)
+{
+    const struct meta_partition p = {0};
+    const struct meta_topic t = {.partitions = &p, .partitions_n = 1, .config = &m->base};
+    meta_log_config(m->cfg, &t, 0, out);
+    out->deletes = out->compacted = false;
+    out->retention_ms = out->retention_bytes = -1;
+    out->producer_expiration_ms = INT64_MAX;
+}
+
+int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, size_t cap)
+{
+    struct node *n = m->node;
+    int rc = incarnation_load(m->dir, &n->self, &n->here);
+    n->self.whole &= whole;
+    m->broker_epoch = n->clean_epoch = n->self.whole ? clean_epoch : -1;
+    if (!rc && !whole)
+        rc = incarnation_store(m->dir, &n->self);
+    return rc ? meta_fail(err, cap, rc, "%s/sluice.incarnation: %s", m->dir, strerror(-rc)) : 0;
+}
+
+void node_start(struct node *n)
+{
+    channel_init(n);
+    reactor_add_service(n->m->r, &n->svc);
+    raft_start(n->raft, n->m->r);
+}
+
+void node_begin(struct node *n)
+{
+    struct meta *m = n->m;
+    if (n->leaving)
+        return;
+    m->beginning = n->stale = true;
+    node_work(n);
+    m->beginning = false;
+    m->begun = n->due = true;
+    meta_work(m);
+    if (n->leaving)
+        return;
+    if (cfg_is_controller(m->cfg))
+        control_start(m);
+    node_spawn(n, tell_fiber, n);
+    if (cfg_is_broker(m->cfg))
+        node_spawn(n, life_fiber, n);
+    else
+        n->host.serving(n->host.arg);
+}

@@ -1,0 +1,31 @@
+// A node of a cluster: a broker, a controller, or both. docs/internals/node.md tells its life.
+//
+// Its metadata is what the quorum has committed (engine/raft). In place of meta_load it begins with node_load; meta_start,
+// meta_begin and meta_destroy follow as for a lone broker. meta_begin returns at once, with an image of what this node knew
+// before, and does not wait for any other node.
+#ifndef SLUICE_ENGINE_META_NODE_NODE_H
+#define SLUICE_ENGINE_META_NODE_NODE_H
+
+#include "engine/meta/meta.h"
+
+// What the node needs of its program. Called on the controller's reactor.
+struct node_host {
+    void *arg;
+    void (*serving)(void *arg);   // clients may come: the broker is registered and not fenced. Once
+    void (*hand_over)(void *arg); // Fiber. The broker is about to give its leaderships away
+    void (*failed)(void *arg, int rc, const char *why); // the node cannot go on, and has to be stopped
+};
+
+// Fiber, at boot. Opens the metadata log in the directory of `st`. 0, or -errno with a sentence.
+int node_load(struct reactor *r, struct store *st, const struct config *cfg, const struct meta_identity *id,
+              const struct node_host *host, struct meta **out, char *err, size_t cap);
+
+// Settings for a log whose topic is not known yet: they delete and compact nothing.
+void node_log_config(const struct meta *m, struct log_config *out);
+
+// Fiber, at boot: after meta_found of every log on the disks, and before their new lives begin, which forget what the last
+// one had. `whole`: nothing of that is missing. `clean_epoch`: the broker epoch that all directories were stopped cleanly
+// in, or -1. 0, or -errno with a sentence.
+int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, size_t cap);
+
+#endif

@@ -1,0 +1,118 @@
+// The parts of a node; see node.h. All run on the controller's reactor.
+//
+//   node.c      start and stop
+//   stream.c    committed records into the state, and this node's own into the quorum
+//   delta.c     makes and removes logs as a new image says
+//   life.c      a broker's registration and heartbeats
+//   tell.c      what else the active controller is told or asked
+//   channel.c   requests to the active controller
+#ifndef SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
+#define SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
+
+#include "client/peer.h"
+#include "engine/meta/meta_private.h"
+#include "engine/meta/node/incarnation.h"
+#include "engine/meta/node/node.h"
+#include "engine/raft/raft.h"
+
+// Connections to the active controller. It answers each in order, and a heartbeat must not wait behind a client's request.
+enum lane { LANE_LIFE, LANE_ISR, LANE_OWN, LANE_CLIENTS, LANES };
+
+enum held_state {
+    HELD_NONE,
+    HELD_FOUND,  // recovered, without its topic's settings yet
+    HELD_MAKING, // a shard was asked to make it
+    HELD_OPEN,
+};
+struct held_part {
+    uint8_t state, dir;
+};
+// The logs of a topic on this broker's disks.
+struct held {
+    UT_hash_handle hh;
+    struct sl_uuid id;
+    struct held_part *parts; // by partition
+    uint32_t parts_n;
+    bool removed;   // a record has said so
+    bool unsettled; // to be looked at with the next image, changed or not
+    int16_t error;  // of the shards
+};
+
+struct node {
+    struct service svc;
+    struct meta *m;
+    struct node_host host;
+    struct raft *raft;
+    const struct raft_status *status;
+    struct fiber_wait fibers;
+    struct list_node naps;
+    bool leaving, closed, failed; // the stop has begun; nothing more is asked of anybody; the host was told
+    // stream.c
+    bool due;          // the worker is to read and publish
+    bool stale;        // there is something that the image does not show
+    int64_t published; // the last offset whose effects every reactor has
+    char err[400];
+    // delta.c
+    struct held *held;
+    struct timer retry;
+    bool misplaced; // the metadata may name other directories than those where logs lie
+    // life.c
+    struct incarnation self;
+    struct incarnation_place here;
+    int64_t clean_epoch;
+    bool registered;
+    bool admitted; // the state has this life's registration, and no leadership of an earlier one
+    bool serving, beat_due;
+    uint64_t dir_failed_at; // ns: since when the controller has not heard of it; 0: it knows all
+    // channel.c
+    struct peer lanes[LANES];
+};
+
+// ---- node.c
+void node_spawn(struct node *n, fiber_fn fn, void *arg); // `fn` ends with fiber_wait_done(&n->fibers)
+void node_fail(struct node *n, int rc, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+uint64_t node_in(const struct node *n, int64_t ms); // the clock so much later
+bool node_past(const struct node *n, uint64_t at);
+// Fiber. Sleeps until `at`, or until node_wake: after each change of the image or of the quorum, and at the stop.
+void node_nap(struct node *n, uint64_t at);
+void node_wake(struct node *n);
+void node_pause(struct node *n, int64_t ms); // Fiber. Only the stop ends it early
+
+// ---- stream.c
+void stream_changed(void *node);       // raft_options.changed
+void stream_republish(struct node *n); // soon, though no record came
+
+// ---- delta.c
+void delta_init(struct node *n);
+void delta_destroy(struct node *n);
+// Whether the image places a replica here that was on a disk which is gone, and that is going to be made anew.
+bool delta_lost_any(const struct node *n);
+const struct held_part *delta_find(const struct node *n, const struct sl_uuid *topic,
+                                   uint32_t partition); // NULL: no log
+
+// ---- life.c, tell.c: fibers of the node
+void life_fiber(void *node);
+void tell_fiber(void *node);
+// The same features, for the two kinds of registration.
+#define NODE_FILL_FEATURES(request, array)                                                                   \
+    do {                                                                                                     \
+        SL_ASSERT(meta_supported_n <= SL_ARRAY_LEN(array));                                                  \
+        (request)->features = (array);                                                                       \
+        (request)->features_n = (int32_t)meta_supported_n;                                                   \
+        for (uint32_t i = 0; i < meta_supported_n; i++) {                                                    \
+            (array)[i].name = kp_str_of(meta_supported[i].name);                                             \
+            (array)[i].min_supported_version = meta_supported[i].min;                                        \
+            (array)[i].max_supported_version = meta_supported[i].known;                                      \
+        }                                                                                                    \
+    } while (0)
+enum { NODE_FEATURES_MAX = 16 };
+void tell_alloc_pids(struct node *n, struct meta_pids *p); // Fiber
+
+// ---- channel.c
+void channel_init(struct node *n);
+void channel_follow_leader(
+    struct node *n); // ends what waits for a controller that is not the active one any more
+// Fiber. As META_ASK, for an answer that is not looked at beyond its numbers.
+int channel_ask(struct node *n, int16_t api, const void *request, void *response, int64_t timeout_ms);
+
+#endif

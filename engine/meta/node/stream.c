@@ -1,0 +1,173 @@
+// Commit, then apply: the state holds only what the quorum has committed, on the active controller too. That one makes one
+// decision at a time and reads its records back like any other node, so a lost lead leaves nothing to undo.
+//
+// Only the worker (agent.c) reads and appends.
+#include "engine/meta/node/node_private.h"
+
+#include <stdlib.h>
+
+void stream_changed(void *node)
+{
+    struct node *n = node;
+    n->due = true;
+    if (!n->m->begun)
+        return;
+    channel_follow_leader(n);
+    node_wake(n);
+    meta_work(n->m);
+}
+
+void stream_republish(struct node *n)
+{
+    n->due = n->stale = true;
+    meta_work(n->m);
+}
+
+bool node_due(const struct node *n)
+{
+    return n && n->due && !n->m->stopping;
+}
+
+// ---- reading ----------------------------------------------------------------------------------------------
+static int on_reset(void *arg, int64_t end)
+{
+    struct node *n = arg;
+    (void)end;
+    state_clear(n->m);
+    n->stale = true;
+    return 0;
+}
+
+static int on_record(void *arg, int64_t offset, const uint8_t *p, size_t len)
+{
+    struct node *n = arg;
+    n->stale |= len < 2 || p[1] != REC_NO_OP; // upstream's controllers write two a second
+    return meta_apply(n->m, offset, p, len, n->err, sizeof(n->err));
+}
+
+// After a failure the state may be half of a batch or of a snapshot: no image is made of it.
+static int read_committed(struct node *n)
+{
+    struct meta *m = n->m;
+    const struct raft_reader reader = {.reset = on_reset, .record = on_record, .arg = n};
+    int rc = m->broken ? -EIO : raft_read(n->raft, &reader);
+    if (n->status->failed)
+        node_fail(n, n->status->failed, "%s", n->status->why);
+    else if (rc < 0)
+        node_fail(n, rc, "the metadata cannot be read: %s", n->err[0] ? n->err : strerror(-rc));
+    m->broken = rc < 0;
+    m->next_offset = n->status->read_end;
+    n->stale |= m->kraft_version != n->status->kraft_version;
+    m->kraft_version = n->status->kraft_version;
+    return SL_MIN(rc, 0);
+}
+
+// ---- writing ----------------------------------------------------------------------------------------------
+static struct raft_record *raft_records(const struct rec *v, uint32_t count)
+{
+    struct raft_record *out = calloc(count + 1, sizeof(*out));
+    for (uint32_t i = 0; out && i < count; i++)
+        out[i] = (struct raft_record){.p = v[i].p, .n = v[i].n};
+    return out;
+}
+
+int node_append(struct node *n, const struct rec *v, uint32_t count)
+{
+    struct meta *m = n->m;
+    if (!meta_active(m))
+        return -ENOLINK;
+    struct raft_record *records = raft_records(v, count);
+    int64_t end = records ? raft_append(n->raft, m->epoch, -1, records, count) : -ENOMEM;
+    free(records);
+    int rc = end < 0 ? (int)end : raft_wait(n->raft, m->epoch, end);
+    n->due = true;
+    if (rc)
+        return rc == -ENOMEM || rc == -EFBIG ? rc : -ENOLINK;
+    return read_committed(n);
+}
+
+static void write_snapshot(struct node *n)
+{
+    struct meta *m = n->m;
+    struct recs rs;
+    if (m->in_txn || m->beyond_snapshots || !state_feature(m, "metadata.version"))
+        return;
+    recs_init(&rs);
+    snapshot_records(m, &rs);
+    struct raft_record *records = rs.rc ? NULL : raft_records(rs.v, rs.n);
+    if (records)
+        (void)raft_snapshot(n->raft, records, rs.n);
+    else
+        SL_LOG_EVERY(60000, SL_WARN, "node", "no snapshot was written: %s",
+                     strerror(rs.rc ? -rs.rc : ENOMEM));
+    free(records);
+    recs_free(&rs);
+}
+
+// ---- images -----------------------------------------------------------------------------------------------
+int node_fill_image(struct node *n, struct image *img)
+{
+    const struct raft_status *s = n->status;
+    const struct meta_broker *self = meta_find_broker(&img->pub, img->pub.node_id);
+    img->pub.clustered = true;
+    img->pub.controller_id = s->leader_id;
+    img->pub.controller_epoch = s->epoch;
+    img->pub.controller_host = arena_strndup(&img->arena, s->leader.host, strlen(s->leader.host));
+    img->pub.controller_port = s->leader.port;
+    img->pub.broker_epoch = n->admitted && self && self->epoch == n->m->broker_epoch ? self->epoch : -1;
+    n->stale = false;
+    return img->pub.controller_host ? 0 : -ENOMEM;
+}
+
+static void publish(struct node *n)
+{
+    struct meta *m = n->m;
+    const struct meta_image *img = &m->image->pub;
+    if (n->stale || img->controller_id != n->status->leader_id || img->controller_epoch != n->status->epoch ||
+        img->controller_port != n->status->leader.port)
+        meta_publish(m);
+    if (!m->in_txn)
+        n->published = m->next_offset - 1;
+    node_wake(n);
+}
+
+// ---- the lead ---------------------------------------------------------------------------------------------
+static void activate(struct node *n)
+{
+    struct meta *m = n->m;
+    m->epoch = n->status->epoch;
+    m->active = true;
+    int rc = m->in_txn ? meta_abort_open(m) : 0;
+    if (!rc && !state_feature(m, "metadata.version"))
+        rc = meta_append_bootstrap(m);
+    if (rc) {
+        m->active = false;
+        if (rc != -ENOLINK)
+            node_fail(n, rc, "the metadata log could not be written: %s", strerror(-rc));
+        return;
+    }
+    publish(n);
+    sl_log(SL_INFO, "node", "this is the active controller epoch=%d", m->epoch);
+    control_activate(m);
+}
+
+static bool leads(const struct node *n)
+{
+    return n->status->leading && !n->closed && !n->failed;
+}
+
+void node_work(struct node *n)
+{
+    struct meta *m = n->m;
+    n->due = false;
+    int rc = read_committed(n);
+    if (m->active && (!leads(n) || n->status->epoch != m->epoch))
+        m->active = false;
+    if (rc)
+        return;
+    publish(n);
+    if (raft_snapshot_due(n->raft))
+        write_snapshot(n);
+    if (!m->active && m->begun && leads(n))
+        activate(n);
+}

@@ -1,0 +1,127 @@
+// What the active controller is told beside heartbeats, until the metadata shows it: where a broker's replicas lie (KIP-858), and a
+// controller's own registration (KIP-919). And what it is asked for: producer ids (KIP-730).
+#include "engine/meta/node/node_private.h"
+
+#include "proto/gen/allocate_producer_ids_request.h"
+#include "proto/gen/allocate_producer_ids_response.h"
+#include "proto/gen/assign_replicas_to_dirs_request.h"
+#include "proto/gen/assign_replicas_to_dirs_response.h"
+#include "proto/gen/controller_registration_request.h"
+#include "proto/gen/controller_registration_response.h"
+#include "proto/gen/keys.h"
+
+#include <stdlib.h>
+
+enum { ASK_MS = 5000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 5000, IDLE_MS = 60000 };
+enum { ASSIGNMENTS_MAX = 2250 }; // of a request: upstream's controller takes no more
+
+void tell_alloc_pids(struct node *n, struct meta_pids *p)
+{
+    const struct kp_allocate_producer_ids_request r = {.broker_id = n->m->id.node_id,
+                                                       .broker_epoch = n->m->broker_epoch};
+    struct kp_allocate_producer_ids_response out = {0};
+    p->error =
+        channel_ask(n, KEY_ALLOCATE_PRODUCER_IDS, &r, &out, ASK_MS) ? KERR_REQUEST_TIMED_OUT : out.error_code;
+    if (!p->error && (out.producer_id_start < 0 || out.producer_id_len < 1 ||
+                      out.producer_id_start > INT64_MAX - out.producer_id_len))
+        p->error = KERR_UNKNOWN_SERVER_ERROR;
+    p->first = p->error ? -1 : out.producer_id_start;
+    p->count = p->error ? 0 : out.producer_id_len;
+}
+
+// ---- directories ------------------------------------------------------------------------------------------
+struct assignments {
+    struct kp_assign_replicas_to_dirs_request_directory_data dirs[SHARD_DIRS_MAX];
+    struct kp_assign_replicas_to_dirs_request_topic_data topics[ASSIGNMENTS_MAX];
+    struct kp_assign_replicas_to_dirs_request_partition_data parts[ASSIGNMENTS_MAX];
+    int32_t dirs_n, topics_n, parts_n;
+};
+
+static void add_topic(const struct node *n, struct assignments *a, const struct meta_topic *t, uint32_t dir)
+{
+    int32_t first = a->parts_n;
+    for (uint32_t i = 0; i < t->partitions_n && a->parts_n < ASSIGNMENTS_MAX; i++) {
+        const struct held_part *x = delta_find(n, &t->id, i);
+        if (x && x->dir == dir && !sl_uuid_eq(&t->partitions[i].directory, &n->m->id.dirs[dir].id))
+            a->parts[a->parts_n++].partition_index = (int32_t)i;
+    }
+    if (a->parts_n > first)
+        a->topics[a->topics_n++] = (struct kp_assign_replicas_to_dirs_request_topic_data){
+            .topic_id = t->id, .partitions = &a->parts[first], .partitions_n = a->parts_n - first};
+}
+
+// These two return whether there was something to tell.
+static bool tell_directories(struct node *n)
+{
+    const struct meta *m = n->m;
+    const struct meta_image *img = &m->image->pub;
+    struct kp_assign_replicas_to_dirs_response out;
+    if (!n->misplaced || m->next_image || version_partition(m) < 1)
+        return false;
+    struct assignments *a = calloc(1, sizeof(*a));
+    if (!a)
+        return true;
+    for (uint32_t dir = 0; dir < m->id.dirs_n; dir++) {
+        int32_t first = a->topics_n;
+        for (uint32_t i = 0; i < img->topics_n; i++)
+            add_topic(n, a, img->topics[i], dir);
+        if (a->topics_n > first)
+            a->dirs[a->dirs_n++] = (struct kp_assign_replicas_to_dirs_request_directory_data){
+                .id = m->id.dirs[dir].id, .topics = &a->topics[first], .topics_n = a->topics_n - first};
+    }
+    const struct kp_assign_replicas_to_dirs_request r = {.broker_id = m->id.node_id,
+                                                         .broker_epoch = m->broker_epoch,
+                                                         .directories = a->dirs,
+                                                         .directories_n = a->dirs_n};
+    n->misplaced = a->dirs_n > 0;
+    if (n->misplaced)
+        (void)channel_ask(n, KEY_ASSIGN_REPLICAS_TO_DIRS, &r, &out, ASK_MS);
+    else
+        sl_log(SL_INFO, "node", "the metadata has the directories of all replicas");
+    free(a);
+    return n->misplaced;
+}
+
+// ---- a controller's registration --------------------------------------------------------------------------
+static bool tell_controller(struct node *n)
+{
+    const struct meta *m = n->m;
+    const struct meta_image *img = &m->image->pub;
+    const struct cfg_listener *l = cfg_controller(m->cfg);
+    struct kp_controller_registration_request_feature features[NODE_FEATURES_MAX];
+    struct kp_controller_registration_response out;
+    if (!cfg_is_controller(m->cfg) || !n->status->caught_up ||
+        meta_feature_level(img, "metadata.version") < MV_REGISTRATION)
+        return false;
+    for (uint32_t i = 0; i < img->controllers_n; i++)
+        if (sl_uuid_eq(&img->controllers[i].incarnation, &m->incarnation))
+            return false;
+    struct kp_controller_registration_request_listener listener = {.name = kp_str_of(l->name),
+                                                                   .host = kp_str_of(l->host),
+                                                                   .port = l->port,
+                                                                   .security_protocol = (int16_t)l->protocol};
+    struct kp_controller_registration_request r = {.controller_id = m->id.node_id,
+                                                   .incarnation_id = m->incarnation,
+                                                   .listeners = &listener,
+                                                   .listeners_n = 1};
+    NODE_FILL_FEATURES(&r, features);
+    (void)channel_ask(n, KEY_CONTROLLER_REGISTRATION, &r, &out, ASK_MS);
+    return true;
+}
+
+void tell_fiber(void *node)
+{
+    struct node *n = node;
+    int pause = PAUSE_MIN_MS;
+    meta_random_id(n->m, &n->m->incarnation);
+    while (!n->leaving) {
+        bool told = tell_controller(n);
+        told |= tell_directories(n);
+        if (told)
+            node_pause(n, pause);
+        else
+            node_nap(n, node_in(n, IDLE_MS));
+        pause = told ? SL_MIN(pause * 2, (int)PAUSE_MAX_MS) : PAUSE_MIN_MS;
+    }
+    fiber_wait_done(&n->fibers);
+}

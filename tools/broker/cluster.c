@@ -1,0 +1,34 @@
+// What a node of a cluster (engine/meta/node/node.h) sees of its program.
+#include "tools/broker/broker_private.h"
+
+#include "engine/meta/node/node.h"
+
+#include <stdatomic.h>
+
+static void serving(void *arg)
+{
+    struct broker *b = arg;
+    b->admitted = true;
+}
+
+static void hand_over(void *arg)
+{
+    struct broker *b = arg;
+    repl_hand_over(b->repl);
+}
+
+static void failed(void *arg, int rc, const char *why)
+{
+    struct broker *b = arg;
+    int none = 0;
+    sl_log(SL_ERROR, "broker", "the node ends: %s", why);
+    atomic_compare_exchange_strong(&b->failed, &none, rc);
+    reactor_group_stop(b->group);
+}
+
+int cluster_load(struct broker *b, const struct meta_identity *id)
+{
+    const struct node_host host = {.arg = b, .serving = serving, .hand_over = hand_over, .failed = failed};
+    return node_load(reactor_group_get(b->group, 0), b->dirs[b->meta_dir].store, b->cfg, id, &host, &b->meta,
+                     b->text, sizeof(b->text));
+}
