@@ -13,3 +13,6 @@ _spec.loader.exec_module(_package)
 
 brokers = importlib.import_module("clients_lib.broker")
 host = importlib.import_module("clients_lib.host")
+batch = importlib.import_module("clients_lib.batch")
+cluster = importlib.import_module("clients_lib.cluster")
+context = importlib.import_module("clients_lib.context")

@@ -99,6 +99,11 @@ static const struct cli_option API[] = {
     {"transaction", 't', "ID", "Ask the coordinator of this transactional id", CLI_WORD},
     {"api-version", 'v', "N", "The highest version to use", CLI_WORD},
     END};
+static const struct cli_option SPREAD[] = {
+    {"replicas", 0, "N", "So many of each partition; without it, as many as it has", CLI_WORD},
+    {"without", 0, "BROKER", "Move everything off the broker with this id", CLI_WORD},
+    {"dry-run", 0, NULL, "Only print what would move", CLI_WORD},
+    END};
 static const struct cli_option COPY[] = {
     {"to", 0, "PROFILE", "The other cluster: a profile, or HOST:PORT", CLI_PROFILE},
     {"as", 0, "NAME", "The topic's name there", CLI_WORD},
@@ -188,6 +193,14 @@ const struct cli_command cli_commands[] = {
      "sluice config set broker default log.retention.ms=604800000", UNSET, settings_set, 2, -1, CLI_WORD},
     {"status", "", "the cluster's health, in one look", "Exit status 1 when a partition has no leader.", NULL,
      cluster_status, 0, 0, CLI_WORD},
+    {"cluster", "", "every node: roles, state, lag, replicas",
+     "LAG counts records of the metadata. Exit status 1 when a node is fenced, silent, or has replicas that "
+     "are not in sync.",
+     NULL, cluster_nodes, 0, 0, CLI_WORD},
+    {"spread", "[TOPIC...]", "spread replicas and leaders evenly over the brokers",
+     "Of all topics, if none is named. Goes by racks and numbers of replicas, not by bytes. Waits until all "
+     "have moved; they go on moving without it.\n\nsluice spread --replicas 3\nsluice spread --without 4",
+     SPREAD, cluster_spread, 0, -1, CLI_TOPIC},
     {"ready", "", "whether the broker serves, by the exit status",
      "For health checks: HEALTHCHECK CMD sluice ready --from-env", READY, cluster_ready, 0, 0, CLI_WORD},
     {"top", "[TOPIC...]", "records per second, by topic", NULL, TOP, cluster_top, 0, -1, CLI_TOPIC},

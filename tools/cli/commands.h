@@ -9,6 +9,8 @@ int settings_get(struct cli *c);
 int settings_set(struct cli *c);
 int settings_diff(struct cli *c);
 int cluster_status(struct cli *c);
+int cluster_nodes(struct cli *c);
+int cluster_spread(struct cli *c);
 int cluster_ready(struct cli *c);
 int cluster_top(struct cli *c);
 int doctor(struct cli *c);

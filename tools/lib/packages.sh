@@ -36,6 +36,10 @@ libre2-dev module re2
 libssl-dev module openssl
 libxxhash-dev module libxxhash
 END
+    network) cat <<'END' ;;
+iproute2 have ip
+util-linux have nsenter
+END
     lint) cat <<'END' ;;
 python3 have python3
 python3-venv venv

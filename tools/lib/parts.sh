@@ -4,10 +4,10 @@
 
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
-PARTS=(lint unit tsan fuzz proto sim machine clients hostile kill9 noring interop containers packages)
+PARTS=(lint unit tsan fuzz proto sim machine clients hostile kill9 cluster noring interop containers packages)
 # Those that talk to brokers, and so wait most of the time.
 # shellcheck disable=SC2034
-TALKING=(machine clients hostile kill9 noring interop containers packages)
+TALKING=(machine clients hostile kill9 cluster noring interop containers packages)
 
 long() { [ "${SLUICE_LONG:-0}" = 1 ]; }
 
@@ -135,6 +135,15 @@ part_kill9() {
     counted tests/clients/crashdisks "$BUILD"
     counted tests/clients/restart2g "$BUILD"
     counted tests/clients/groupchurn "$BUILD" --minutes 3
+}
+
+# Several nodes, ours and upstream's: killed, cut off and replaced under load.
+part_cluster() {
+    local args=()
+    long && args+=(--long)
+    need build clients network
+    build asan sluiced sluice
+    counted tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
 }
 
 # Without io_uring, as in containers: a sample of other parts with its system calls forbidden. Each can be run so as a whole:

@@ -1,0 +1,81 @@
+"""Three nodes of ours under load (lib/traffic.py), while they are killed, frozen and cut off."""
+
+import random
+import signal
+import time
+
+from lib import network
+from lib.cluster import BOTH, Cluster, three
+from lib.traffic import under_load
+
+
+def kills(ctx):
+    """The active controller stays away, a node comes back at once, one stops cleanly, and all are killed together."""
+    c = three(ctx)
+    with under_load(c) as load:
+        c.active().kill()
+        c.whole()
+        load.flows()
+        c.start()
+        for end in (c.node(1).kill, c.node(2).stop):
+            end()
+            c.start()
+            load.flows()
+        for n in c.nodes:
+            n.kill()
+        c.start()
+
+
+def random_kills(ctx):
+    """kill -9 of a random node every ten seconds, for ten minutes."""
+    c, rand = three(ctx), random.Random(1)
+    with under_load(c) as load:
+        for _ in range(60):
+            until = time.monotonic() + 10
+            rand.choice(c.nodes).kill()
+            time.sleep(rand.choice((0, 0, 1, 5)))
+            c.start()
+            load.flows()
+            time.sleep(max(0, until - time.monotonic()))
+
+
+def pauses(ctx):
+    """A node sleeps through its session, and wakes up believing that it leads."""
+    c = three(ctx)
+    with under_load(c) as load:
+        for n in (c.active(), *c.nodes):
+            n.proc.send_signal(signal.SIGSTOP)
+            fenced(c, n)
+            load.flows()
+            n.proc.send_signal(signal.SIGCONT)
+            c.whole()
+
+
+def fenced(c, node):
+    c.until(lambda: node.id not in c.metadata(c.node(node.id % 3 + 1))[0], f"node {node.id} to be fenced")
+
+
+def cuts(ctx):
+    """Two nodes do not reach each other; then the active controller reaches nobody, while clients still reach it."""
+    c = Cluster(ctx)
+    nodes = [c.add(BOTH) for _ in range(3)]
+    with network.routed(nodes):
+        c.start()
+        with under_load(c) as load:
+            active = c.active()
+            a, b = (n for n in nodes if n is not active)
+            with network.cut(a, [b]):
+                c.until(lambda: any(len(p.isr) == 2 for p in c.partitions("source", active)), "a replica to fall behind")
+                load.flows()
+            c.whole()
+            for _ in range(3 if ctx.long else 0):
+                active = c.active()
+                with network.cut(active, [n for n in nodes if n is not active]):
+                    fenced(c, active)
+                    time.sleep(3)
+                c.whole()
+                load.flows()
+
+
+CASES = [kills, cuts]
+LONG = [random_kills, pauses]

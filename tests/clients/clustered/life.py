@@ -1,0 +1,161 @@
+"""A broker's life: what it makes of its last one, of its disks, and of what happened while it was away."""
+
+import re
+import shutil
+
+from lib.cluster import BROKER, CONTROLLER, Cluster, Node
+from lib.results import check, same
+
+LOST = "may have lost records"
+
+
+def small(ctx, config=None, controller="sluice"):
+    c = Cluster(ctx, {"min.insync.replicas": 1, **(config or {})})
+    c.add(CONTROLLER, controller)
+    return c, c.add(BROKER), c.add(BROKER)
+
+
+def broker_epoch(node):
+    return int(node.cluster.until(lambda: re.search(r"registered .*broker.epoch=(\d+)", node.said()), "a line of the log")[1])
+
+
+def leader_epoch(node, topic):
+    return node.call("Metadata", 9, {"Topics": [{"Name": topic}]})["Topics"][0]["Partitions"][0]["LeaderEpoch"]
+
+
+def bounce(ctx, controller="sluice"):
+    """No session ends in this test. A restart keeps the registration, and leads in a new epoch."""
+    c, a, b = small(ctx, {"broker.session.timeout.ms": 600_000}, controller)
+    c.start()
+    registered = broker_epoch(a)
+    for i in range(100 if ctx.long else 4):
+        topic = f"new-{i}"
+        c.create(topic, replicas=[a])
+        at, led = c.write(topic, b"kept"), leader_epoch(a, topic)
+        (a.stop if i % 4 == 1 else a.kill)()
+        if i % 4 == 2:  # its own copy of the metadata does not know the topic
+            shutil.rmtree(a.data / "__cluster_metadata-0")
+        c.start()
+        same(registered, broker_epoch(a), "broker epoch")
+        check(leader_epoch(a, topic) > led, "two lives lead in one epoch")
+        same(b"kept", c.read(topic, at), "the record")
+    c.create("both", replicas=[a, b])
+    a.stop()
+    c.until(lambda: c.partitions("both")[0].leader == b.id, "the stop to move the lead")
+    c.stop()
+
+
+def strangers(ctx, controller="sluice"):
+    """A copy of a broker that runs, a node of another cluster, one of none, and one that was unregistered."""
+    c, a, b = small(ctx, {"broker.session.timeout.ms": 600_000}, controller)
+    c.start()
+    clone = Node(c, a.id, BROKER, "sluice", {"initial.broker.registration.timeout.ms": 300})
+    a.stop()
+    shutil.copytree(a.data, clone.data)
+    c.start()
+    clone.refused("another broker with this node.id runs")
+    Node(c, 8, BROKER, "sluice", {"sluice.cluster.id": "another"}).refused("cluster")
+    Node(c, 9, BROKER, "sluice", {"sluice.cluster.id": None}).refused("set sluice.cluster.id")
+    same(0, a.call("UnregisterBroker", 0, {"BrokerId": b.id})["ErrorCode"], "error of UnregisterBroker")
+    b.ends("was unregistered")
+    c.start()
+    c.stop()
+
+
+def lost_log(ctx, controller="sluice"):
+    """A broker that has lost a partition gives up its claim to lead it, though it was the last leader."""
+    c, a, b = small(ctx, {"min.insync.replicas": 2}, controller)
+    c.start()
+    for topic, end in (("killed", a.kill), ("stopped", a.stop)):
+        c.create(topic, replicas=[a, b])
+        at = c.write(topic, b"kept")
+        b.stop()
+        end()
+        shutil.rmtree(a.data / f"{topic}-0")
+        a.start()
+        check(LOST in a.said(), "the loss was not noticed")
+        same(-1, c.partitions(topic)[0].leader, "leader while only the empty replica is there")
+        c.start()
+        same(b"kept", c.read(topic, at), "the record")
+    c.stop()
+    c.same_replicas("killed", 2)
+
+
+def while_away(ctx):
+    """Topics are deleted and made again. A record of that removes the log; a snapshot that lacks the topic only sets it aside."""
+    c, a, b = small(ctx)
+    controller = c.node(1)
+
+    def renew(value):
+        with b.connect() as to:
+            same(0, to.delete_topic("again"), "error of DeleteTopics")
+        c.until(lambda: not c.partitions("again"), "the deletion")
+        c.create("again", replicas=[b, a])
+        c.write("again", value)
+
+    c.start()
+    c.create("again", replicas=[a, b])
+    c.write("again", b"first")
+    a.stop()
+    renew(b"second")
+    c.start()
+    same([], list(a.data.glob("*-stray")), "what was set aside")
+    a.stop()
+    controller.stop()
+    controller.config = {"metadata.log.max.record.bytes.between.snapshots": 1, "internal.metadata.log.segment.bytes": 2048}
+    controller.config["metadata.max.retention.bytes"] = 1
+    controller.start()
+    for _ in range(20):
+        renew(b"third")
+    c.start()
+    same([True], [b"second" in f.read_bytes() for f in a.data.glob("*-stray/*.log")], "what was set aside")
+    b.stop()
+    same(b"third", c.read("again", 0), "the record")
+    c.stop()
+
+
+def directories(ctx, controller="sluice"):
+    """Two disks: the controller learns where replicas lie, those of a dead disk are offline, and a new disk is filled again."""
+    c, a, b = small(ctx, controller=controller)
+    second = a.dir / "second"
+    a.config = {"log.dirs": f"{a.data},{second}", "metadata.log.dir": a.dir / "metadata"}
+    c.start()
+    c.create("spread", 4, [a, b])
+    offsets = [c.write("spread", b"kept", p) for p in range(4)]
+    there = sorted(int(d.name[-1]) for d in second.glob("spread-?"))
+    same(2, len(there), "partitions on the second disk")
+    c.until(lambda: "has the directories" in a.said(), "the controller to know the directories")
+    a.kill()
+    shutil.rmtree(second)
+    second.write_text("not a directory")
+    a.start()
+    parts = a.call("Metadata", 9, {"Topics": [{"Name": "spread"}]})["Topics"][0]["Partitions"]
+    same(there, [p["PartitionIndex"] for p in parts if a.id in p["OfflineReplicas"]], "offline replicas")
+    same(2, len(list(a.data.glob("spread-?"))), "partitions on the first disk")
+    a.stop()
+    second.unlink()
+    c.start()
+    check(LOST in a.said(), "the new disk was not noticed")
+    b.stop()
+    same([b"kept"] * 4, [c.read("spread", at, p) for p, at in enumerate(offsets)], "the records")
+    c.stop()
+
+
+def cordon(ctx, controller="sluice"):
+    """A cordoned broker gets no partition unless it is named."""
+    c, a, b = small(ctx, controller=controller)
+    a.config = {"cordoned.log.dirs": "*"}
+    c.start()
+    c.create("placed", 4, 1)
+    same({b.id}, {p.leader for p in c.partitions("placed")}, "leaders")
+    c.stop()
+
+
+def under_upstream(ctx):
+    """The same under upstream's controller."""
+    for case in (bounce, strangers, lost_log, directories, cordon):
+        case(ctx, "upstream")
+
+
+CASES = [bounce, strangers, lost_log, while_away, directories, cordon]
+LONG = [under_upstream]

@@ -1,0 +1,70 @@
+"""Our nodes and upstream's in one cluster, under load (lib/traffic.py)."""
+
+import json
+import re
+
+from lib.cluster import BROKER, CONTROLLER, Cluster, three
+from lib.results import check, same
+from lib.traffic import under_load
+
+
+def back_to_preferred(c, load):
+    """Each broker leads again, and has served as leader."""
+    c.whole()
+    c.running[0].call("ElectLeaders", 2, {"TopicPartitions": None})
+    load.flows()
+
+
+def replacement(ctx):
+    """Under upstream's controllers its brokers become ours in place, one after the other, and upstream's again.
+
+    The short form has one controller, and two brokers that are ours all along.
+    """
+    c = Cluster(ctx, {"metadata.log.max.record.bytes.between.snapshots": 4096})
+    controllers = [c.add(CONTROLLER, "upstream") for _ in range(3 if ctx.long else 1)]
+    theirs = [c.add(BROKER, "upstream") for _ in controllers]
+    while len(c.brokers) < 3:
+        c.add(BROKER)
+    c.start()
+    with under_load(c) as load:
+        for n in theirs:
+            n.replace("sluice")
+            back_to_preferred(c, load)
+            check("may have lost" not in n.said(), "upstream's clean stop did not count")
+            n.kill()
+            if ctx.long:
+                c.active().kill()
+            c.start()
+            check("not let in" not in n.said(), "a restart waited for the session of the last life")
+            back_to_preferred(c, load)
+        for n in theirs:
+            n.replace("upstream")
+            back_to_preferred(c, load)
+
+
+def upstream_joins(ctx):
+    """An upstream broker under our controllers, given partitions by upstream's tools."""
+    c = three(ctx)
+    plan = ctx.tmp / "plan.json"
+    moves = [{"topic": t, "partition": p, "replicas": r} for t in ("source", "copy") for p, r in enumerate(([4, 1, 2], [2, 3, 4]))]
+    moves += [{"topic": t, "partition": p, "replicas": [4, 2, 3]} for t in ("__transaction_state",) for p in range(3)]
+    plan.write_text(json.dumps({"version": 1, "partitions": moves}))
+    with under_load(c) as load:
+        guest = c.add(BROKER, "upstream")
+        c.start()
+        c.tool("reassign.ReassignPartitionsCommand", "--reassignment-json-file", plan, "--execute")
+        c.until(lambda: all(c.partitions(m["topic"])[m["partition"]].replicas == m["replicas"] for m in moves), "the reassignment")
+        back_to_preferred(c, load)
+        described = c.tool("TopicCommand", "--describe", "--topic", "source")
+        check(re.search(r"Partition: 0\s+Leader: 4\s+Replicas: 4,1,2", described), described)
+        rows = [line.split() for line in c.tool("MetadataQuorumCommand", "describe", "--replication").splitlines()[1:]]
+        same(["Follower", "Follower", "Leader", "Observer"], sorted(row[-1] for row in rows), "the quorum")
+        with guest.connect() as through:
+            same(0, through.create_topic("forwarded", 1), "error of CreateTopics through upstream's broker")
+        for end in (c.active().kill, guest.stop, guest.kill) if ctx.long else ():
+            end()
+            c.start()
+            back_to_preferred(c, load)
+
+
+CASES = [replacement, upstream_joins]

@@ -1,0 +1,73 @@
+"""A network that can be cut: each node in a network namespace of its own, and the test in one that routes between them.
+
+Nothing of the machine's own network is touched. Needs root and iproute2.
+"""
+
+import contextlib
+import ctypes
+import os
+import pathlib
+import subprocess
+
+CLONE_NEWNET = 0x40000000
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+
+class Unavailable(BaseException):
+    """This machine gives no network namespaces to this user: the test is skipped, and neither passes nor fails."""
+
+
+def ip(*commands):
+    subprocess.run(["ip", "-batch", "-"], input="\n".join(commands), text=True, check=True)
+
+
+def present():
+    return os.open("/proc/thread-self/ns/net", os.O_RDONLY)
+
+
+@contextlib.contextmanager
+def new_namespace():
+    """This thread, and what it starts meanwhile, is in a new one. Yields a path of the one that it came from."""
+    before = present()
+    try:
+        if LIBC.unshare(CLONE_NEWNET):
+            raise Unavailable(f"no network namespace: {os.strerror(ctypes.get_errno())}")
+        try:
+            ip("link set lo up")
+            yield f"/proc/{os.getpid()}/fd/{before}"
+        finally:
+            if LIBC.setns(before, CLONE_NEWNET):
+                raise OSError(ctypes.get_errno(), "setns")
+    finally:
+        os.close(before)
+
+
+@contextlib.contextmanager
+def routed(nodes):
+    """Gives the nodes, which do not run yet, their namespaces and addresses."""
+    with new_namespace(), contextlib.ExitStack() as kept:
+        try:
+            pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+        except OSError as e:
+            raise Unavailable(f"no routing: {e}") from None
+        for n in nodes:
+            n.host, gateway = f"10.77.{n.id}.2", f"10.77.{n.id}.1"
+            with new_namespace() as router:
+                own = present()
+                kept.callback(os.close, own)
+                ip(f"link add eth0 type veth peer name node{n.id} netns {router}", f"addr add {n.host}/24 dev eth0")
+                ip("link set eth0 up", f"route add default via {gateway}")
+            ip(f"addr add {gateway}/24 dev node{n.id}", f"link set node{n.id} up")
+            n.wrapper = ["nsenter", f"--net=/proc/{os.getpid()}/fd/{own}"]
+        yield
+
+
+@contextlib.contextmanager
+def cut(node, others):
+    """Meanwhile packets between `node` and `others` vanish. The test and its clients reach all."""
+    rules = [f"from {a.host} to {b.host} blackhole" for other in others for a, b in ((node, other), (other, node))]
+    ip(*(f"rule add {rule}" for rule in rules))
+    try:
+        yield
+    finally:
+        ip(*(f"rule del {rule}" for rule in rules))

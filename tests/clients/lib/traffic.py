@@ -1,0 +1,66 @@
+"""The load under which a cluster is troubled: py/traffic.py, which says what it does and checks."""
+
+import contextlib
+import pathlib
+import subprocess
+
+from .cluster import LIMIT
+from .results import check
+from .wait import Timeout
+
+PROGRAM = pathlib.Path(__file__).resolve().parent.parent / "py" / "traffic.py"
+TOPICS, PARTITIONS = ("source", "copy"), 6
+
+
+class Traffic:
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.log = cluster.ctx.tmp / "traffic.log"
+        command = [cluster.ctx.deps / "venv/bin/python", PROGRAM, cluster.bootstrap, *TOPICS, str(PARTITIONS)]
+        with open(self.log, "wb") as log:
+            self.proc = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0)
+
+    def said(self):
+        return "\n".join(self.log.read_text(errors="replace").splitlines()[-15:])
+
+    def counts(self):
+        """Of each partition how many records were written, then how many copied, then how many read."""
+        with contextlib.suppress(BrokenPipeError):
+            self.proc.stdin.write(b"\n")
+        line = self.proc.stdout.readline()
+        check(line, f"the load has ended:\n{self.said()}")
+        return [int(n) for n in line.split()]
+
+    def flows(self):
+        """Waits until each partition has a new record that was written, copied and read."""
+        written = self.counts()[:PARTITIONS] * 3
+        try:
+            self.cluster.until(lambda: all(b > a for a, b in zip(written, self.counts(), strict=True)), "the load to go on")
+        except Timeout as e:
+            check(False, f"{e}: {self.counts()}\n{self.cluster.metadata()}\n{self.said()}")
+
+    def finish(self):
+        self.flows()
+        out, _ = self.proc.communicate(timeout=2 * LIMIT)
+        check(self.proc.returncode == 0, f"the load has failed:\n{self.said()}")
+        self.cluster.ctx.results.say(f"      {out.decode().strip()}")
+
+
+@contextlib.contextmanager
+def under_load(cluster):
+    """At the end the cluster is stopped, and its replicas are compared."""
+    for topic in TOPICS:
+        cluster.create(topic, PARTITIONS, config={"segment.bytes": 1 << 20})
+    load = Traffic(cluster)
+    try:
+        load.flows()
+        yield load
+        cluster.whole()
+        load.finish()
+    finally:
+        load.proc.kill()
+        load.proc.wait()
+    cluster.whole()
+    cluster.stop()
+    for topic in TOPICS:
+        cluster.same_replicas(topic)
