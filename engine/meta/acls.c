@@ -162,7 +162,7 @@ int acls_freeze(struct meta *m, struct image *img)
 int acls_check_enforced(const struct meta *m, char *err, size_t cap)
 {
     uint32_t n;
-    (void)acl_set_all(m->acls->set, &n);
+    (void)acl_set_all(m->image->pub.acls, &n);
     if (!n || *cfg_str(m->cfg, CFG_AUTHORIZER_CLASS_NAME))
         return 0;
     return meta_fail(

@@ -192,6 +192,7 @@ void state_clear(struct meta *m)
     }
     registrations_clear(m);
     settings_clear(m);
+    acls_clear(m);
     recs_free(&m->txn_recs);
     m->features_n = 0;
     m->in_txn = m->beyond_snapshots = false;
@@ -208,7 +209,6 @@ void state_destroy(struct meta *m)
     }
     free(m->features);
     free(m->reconfigured);
-    acls_clear(m);
     settings_destroy(m);
     arena_free(&m->drafts);
     arena_free(&m->decode);

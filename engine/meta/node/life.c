@@ -138,8 +138,8 @@ static void await_metadata(struct node *n)
 // What the image asks of a broker and this one cannot do.
 static void check_metadata(struct node *n)
 {
-    char err[256];
-    if (dirs_check_version(n->m, err, sizeof(err)))
+    char err[400];
+    if (dirs_check_version(n->m, err, sizeof(err)) || acls_check_enforced(n->m, err, sizeof(err)))
         node_fail(n, -EINVAL, "%s", err);
 }
 
