@@ -14,6 +14,7 @@
 // next. Whatever may allow progress ends in conn_wake or conn_read_more: an answer, bytes sent, memory given back.
 #include "net/net_private.h"
 
+#include "net/cluster/cluster.h"
 #include "net/auth/auth.h"
 
 #include <errno.h>
@@ -185,6 +186,8 @@ void conn_close(struct conn *c, const char *why)
     drop_backlog(c);
     if (c->on_close)
         c->on_close(c);
+    if (c->has_heartbeats)
+        duty_broker_left(c->net, c->heartbeats_of);
     conn_wake(c);
 }
 
@@ -498,7 +501,10 @@ static void start_one(struct net *n, struct req *r)
         n->busy = r;
         n->busy_since = io_now_ns(reactor_io(n->r));
     }
-    auth_start(r);
+    if (req_passes_through(r))
+        forward_start(r);
+    else
+        auth_start(r);
     if (timed && n->busy == r) // it is still there
         r->busy_ns += io_now_ns(reactor_io(n->r)) - n->busy_since;
     n->busy = NULL;

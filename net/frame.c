@@ -18,6 +18,7 @@
 // until its frame is answered (or it stalls: net.c).
 #include "net/net_private.h"
 
+#include "net/cluster/cluster.h"
 #include "engine/base/bytes.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/request_header.h"
@@ -235,7 +236,7 @@ static int parse_header(struct req *r, const uint8_t *p, uint32_t n)
     r->version = (int16_t)be16_load(p + 2);
     r->correlation_id = (int32_t)be32_load(p + 4);
     r->api = api_find(r->key);
-    if (!r->api)
+    if (!r->api || !api_served(r->conn, r->key))
         return -EPROTONOSUPPORT;
     bool known = r->version >= r->api->min && r->version <= r->api->max;
     if (!known && r->key != KEY_API_VERSIONS)

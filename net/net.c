@@ -4,6 +4,8 @@
 #include "net/net_private.h"
 #include "net/renew.h"
 
+#include "net/cluster/cluster.h"
+
 #include <stdlib.h>
 
 #define MS               1000000ull
@@ -154,10 +156,37 @@ static void abort_all(struct timer *t)
         timer_set(n->r, t, reactor_now(n->r) + ABORT_STOP_NS);
 }
 
+static void peers_stopped(void *arg)
+{
+    struct net *n = arg;
+    n->calls_n--;
+    net_maybe_stopped(n);
+}
+
+static void stop_peers(struct net *n)
+{
+    n->calls_n++;
+    peers_stop(n->peers, peers_stopped, n);
+}
+
+struct peers *net_peers(struct net *n)
+{
+    if (n->peers)
+        return n->peers;
+    n->peers = peers_create(n->r, n->cfg.cfg, meta_locate);
+    if (!n->peers)
+        sl_panic("out of memory for connections to other brokers");
+    if (n->stopping)
+        stop_peers(n);
+    return n->peers;
+}
+
 static void net_on_stop(struct service *svc)
 {
     struct net *n = SL_CONTAINER_OF(svc, struct net, svc);
     n->stopping = true;
+    if (n->peers)
+        stop_peers(n);
     timer_cancel(n->r, &n->tick);
     timer_init(&n->tick, abort_all);
     timer_set(n->r, &n->tick, reactor_now(n->r) + ABORT_STOP_NS);
@@ -226,6 +255,8 @@ void net_destroy(struct net *n)
         return;
     HASH_CLEAR(hh, n->calls); // whose memory goes with their requests
     HASH_CLEAR(hh, n->watches);
+    peers_destroy(n->peers);
+    free(n->enlisted);
     list_foreach_safe(node, &n->conns) conn_destroy(list_entry(node, struct conn, node));
     out_destroy(n);
     http_destroy(n);

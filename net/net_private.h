@@ -90,7 +90,8 @@ struct req {
     int16_t key, version;
     int32_t correlation_id;
     struct kp_str client_id;
-    struct frame_mem frame; // its p is NULL once answered: body and client_id are gone then
+    struct envelope *envelope; // NULL: it did not come in one (net/cluster/envelope.c)
+    struct frame_mem frame;    // its p is NULL once answered: body and client_id are gone then
     uint32_t decoded;
     bool granted; // its frame was let in above the limits
     const uint8_t *body;
@@ -122,6 +123,9 @@ struct api_handler {
     void (*start)(struct req *r);
     bool pipelined; // may start behind unanswered requests of the same API
 };
+// A controller's (net/cluster/scope.c).
+extern const struct api_handler api_alter_partition, api_envelope, api_broker_registration,
+    api_broker_heartbeat, api_allocate_producer_ids, api_controller_registration, api_assign_replicas_to_dirs;
 // One per file net/api/NN_name.c, and net/fetch/01_fetch.c.
 extern const struct api_handler api_produce, api_fetch, api_list_offsets, api_metadata, api_offset_commit,
     api_offset_fetch, api_find_coordinator, api_join_group, api_heartbeat, api_leave_group, api_sync_group,
@@ -268,6 +272,8 @@ struct conn {
     bool muted;   // with eof: what is not queued for sending by now is not answered either
     const char *why; // said in the log when it closes: static text, NULL for an ordinary end
     uint64_t last_active, closed_at;
+    bool has_heartbeats; // BrokerHeartbeats came over it
+    int32_t heartbeats_of;
     // receiving
     struct io_op recv_op;
     enum conn_mode mode;
@@ -378,7 +384,9 @@ struct net {
     struct pid_block pids;
     struct offload_inbox offloaded; // jobs that come back from other threads
     struct renew_state renew;
-    struct auth *auth; // auth/auth.h; NULL: there is no authorizer
+    struct auth *auth;         // auth/auth.h; NULL: there is no authorizer
+    struct peers *peers;       // net_peers; NULL: never needed
+    struct enlisted *enlisted; // net/cluster/enlist.c
     struct fetch_sessions *sessions;
     struct quotas *quotas; // quota.c; NULL: none was ever met
     struct req *busy;      // its handler starts, since busy_since

@@ -224,6 +224,11 @@ bool quota_any(const struct net *n)
     return img && img->quotas_n;
 }
 
+static const char *user_of(const struct req *r)
+{
+    return r->who ? r->who->user : r->conn->user;
+}
+
 static const char *client_of(struct req *r)
 {
     size_t n = (size_t)SL_MAX(r->client_id.n, 0);
@@ -236,14 +241,14 @@ static const char *client_of(struct req *r)
 // The quota that counts for the request's client; NULL: none.
 static const struct meta_quota *quota_of(struct req *r, enum meta_quota_key what)
 {
-    return quota_any(r->net) ? meta_find_quota(net_image(r->net), r->conn->user, client_of(r), what) : NULL;
+    return quota_any(r->net) ? meta_find_quota(net_image(r->net), user_of(r), client_of(r), what) : NULL;
 }
 
 // Who shares it, with its NUL. The quota of a default entity is a budget for each name that it stands for.
 static void key_make(struct req *r, const struct meta_quota *quota, struct sbuf *key)
 {
     sbuf_init(key);
-    const char *user = r->conn->user;
+    const char *user = user_of(r);
     int rc = quota->has[META_QUOTA_USER] ? sbuf_printf(key, "u%zu:%s", strlen(user), user) : 0;
     if (!rc && quota->has[META_QUOTA_CLIENT])
         rc = sbuf_printf(key, "c%s", client_of(r));

@@ -1,6 +1,7 @@
 // Requests: making one of a frame, starting, answering, freeing.
 #include "net/net_private.h"
 
+#include "net/cluster/cluster.h"
 #include "engine/base/bytes.h"
 #include "net/auth/audit.h"
 #include "proto/gen/request_header.h"
@@ -175,7 +176,8 @@ static uint64_t busy_ns(const struct req *r)
 
 uint32_t req_throttle(struct req *r)
 {
-    if (r->counted || !quota_any(r->net))
+    // A controller's connections carry the requests of many clients, and are never held up.
+    if (r->counted || !quota_any(r->net) || r->envelope || r->conn->listener->controller)
         return r->throttle_ms;
     r->counted = true;
     uint32_t ms = r->untimed ? 0 : quota_record(r, META_QUOTA_REQUEST, (double)busy_ns(r));
@@ -282,6 +284,10 @@ void req_respond_as(struct req *r, const void *m, int16_t version, kp_size_fn si
 {
     if (r->conn->muted) { // nobody reads it
         req_finish(r);
+        return;
+    }
+    if (r->envelope) {
+        envelope_respond(r, m, version, size, encode);
         return;
     }
     int64_t n = size(m, version);

@@ -16,7 +16,7 @@
     X(OFFSETS_LOAD_BUFFER_SIZE, "offsets.load.buffer.size", INT, "5242880", AT_LEAST(1), HIGH, \
       READ_ONLY, ACCEPTED, 0, "Upstream's read size when a coordinator loads.") \
     X(OFFSETS_COMMIT_TIMEOUT_MS, "offsets.commit.timeout.ms", INT, "5000", AT_LEAST(1), HIGH, \
-      READ_ONLY, ACCEPTED, 0, "In a cluster: how long a coordinator waits for replicas.") \
+      READ_ONLY, USED, 0, "In a cluster: how long a coordinator waits for replicas.") \
     X(OFFSETS_RETENTION_MINUTES, "offsets.retention.minutes", INT, "10080", AT_LEAST(1), HIGH, \
       READ_ONLY, USED, 0, "How long an empty group's offsets are kept.") \
     X(OFFSETS_RETENTION_CHECK_INTERVAL_MS, "offsets.retention.check.interval.ms", LONG, "600000", \

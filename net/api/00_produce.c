@@ -407,6 +407,7 @@ static void txn_apply(struct req *r, struct state *st)
         if (!concerned(&st->parts[k]))
             continue;
         int16_t e = !q->error && errors ? errors[at] : q->error;
+        int16_t cause = e;
         at++;
         out_part *o = st->parts[k].out;
         e = txns_record_error(e, r->version, ABORTABLE_SINCE);
@@ -421,7 +422,7 @@ static void txn_apply(struct req *r, struct state *st)
             o->error_message = api_text(r,
                                         "Unable to verify the partition has been added to the transaction. "
                                         "Underlying error: %s",
-                                        kerr_name(q->error));
+                                        kerr_name(cause));
     }
 }
 

@@ -5,6 +5,7 @@
 // controller id is the controller's own where it is a reachable broker, where upstream names a random live broker.
 #include "net/api/common.h"
 
+#include "net/cluster/cluster.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 
@@ -250,7 +251,7 @@ static void start(struct req *r)
     if (may_create(r, st))
         collect_missing(r, st);
     if (st->create.n)
-        call_send(&st->call, r, net_controller_reactor(r->net), META_CREATE_TOPICS, &st->create, created);
+        net_create_topics(&st->call, r->net, r, &st->create, created);
     else
         answer(r);
 }

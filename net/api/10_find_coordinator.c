@@ -8,6 +8,7 @@
 // missing.
 #include "net/api/groups.h"
 
+#include "net/cluster/cluster.h"
 #include "proto/gen/find_coordinator_request.h"
 #include "proto/gen/find_coordinator_response.h"
 
@@ -139,7 +140,7 @@ static void create(struct req *r, struct state *st, const char *topic)
     st->topic = (struct meta_create_topic){
         .name = topic, .name_len = (int32_t)strlen(topic), .partitions = -1, .replication_factor = -1};
     st->create = (struct meta_create){.topics = &st->topic, .n = 1, .auto_create = true};
-    call_send(&st->call, r, net_controller_reactor(r->net), META_CREATE_TOPICS, &st->create, created);
+    net_create_topics(&st->call, r->net, r, &st->create, created);
 }
 
 static void start(struct req *r)

@@ -2,6 +2,7 @@
 // naming only ApiVersions itself, its body unread (KIP-511). Only what is served is named.
 #include "net/net_private.h"
 
+#include "net/cluster/cluster.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
 
@@ -13,8 +14,9 @@ typedef struct kp_api_versions_response_api_version entry_t;
 static void add(struct req *r, struct kp_api_versions_response *out, const struct api_handler *const *all,
                 uint32_t n)
 {
-    (void)r;
     for (uint32_t i = 0; i < n; i++) {
+        if (!api_served(r->conn, all[i]->key))
+            continue;
         entry_t *e = &out->api_keys[out->api_keys_n++];
         kp_api_versions_response_api_version_init(e);
         e->api_key = all[i]->key;

@@ -118,7 +118,7 @@ static void end_one(struct req *r, int32_t i)
                                      .epoch = in->producer_epoch,
                                      .version = in->transaction_version,
                                      .coordinator_epoch = in->coordinator_epoch,
-                                     .ticket = reactor_now(r->net->r)};
+                                     .ticket = io_now_ns(reactor_io(r->net->r))};
     o->producer_id = in->producer_id;
     o->topics_n = SL_MAX(in->topics_n, 0);
     o->topics = req_alloc_array(r, (size_t)o->topics_n, sizeof(*o->topics));

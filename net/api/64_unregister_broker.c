@@ -1,6 +1,6 @@
-// UnregisterBroker (key 64), version 0: forgets a broker that a larger cluster left in the metadata.
+// UnregisterBroker (key 64), version 0: forgets a broker that has left the cluster.
 //
-// Deviations from upstream 4.3: this broker itself cannot be unregistered.
+// Deviations from upstream 4.3: a lone broker cannot unregister itself.
 #include "net/api/common.h"
 
 #include "proto/gen/unregister_broker_request.h"

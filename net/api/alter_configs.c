@@ -1,6 +1,7 @@
 // See alter_configs.h.
 #include "net/api/alter_configs.h"
 
+#include "net/cluster/cluster.h"
 #include "net/auth/audit.h"
 #include "net/renew.h"
 
@@ -170,6 +171,22 @@ static void renewed(struct req *r, const char *why)
     st->answer(r, st);
 }
 
+void alter_end(struct req *r, struct alter_state *st)
+{
+    if (st->stores && !st->stores->error && !st->validate_only)
+        renew_now(r, renewed);
+    else
+        st->answer(r, st);
+}
+
+static void go_on(struct req *r, struct alter_state *st)
+{
+    if (st->ask.as_broker)
+        alter_forward(r, st);
+    else
+        alter_end(r, st);
+}
+
 static void altered(struct call *c)
 {
     struct alter_state *st = c->req->state;
@@ -180,10 +197,7 @@ static void altered(struct call *c)
         if (a && !a->error && !st->ask.validate_only)
             audit_item(c->req, &st->items[i], st->ask.incremental);
     }
-    if (st->stores && !st->stores->error && !st->ask.validate_only)
-        renew_now(c->req, renewed);
-    else
-        st->answer(c->req, st);
+    go_on(c->req, st);
 }
 
 static struct meta_alter_resource resource_of(struct req *r, const struct alter_item *it)
@@ -202,13 +216,16 @@ static void ask_controller(struct req *r, const char *why)
         struct alter_item *it = &st->items[i];
         if (it->error || (it->type == META_RES_LOGGER && st->ask.incremental))
             continue;
+        it->theirs = st->ask.as_broker;
+        if (it->theirs && it->type != META_RES_BROKER)
+            continue;
         it->asked = &st->ask.resources[st->ask.n++];
         *it->asked = resource_of(r, it);
     }
     if (st->ask.n)
         call_send(&st->call, r, net_controller_reactor(r->net), META_ALTER_CONFIGS, &st->ask, altered);
     else
-        st->answer(r, st);
+        go_on(r, st);
 }
 
 void alter_go(struct req *r, struct alter_state *st, bool incremental, bool validate_only,
@@ -217,7 +234,9 @@ void alter_go(struct req *r, struct alter_state *st, bool incremental, bool vali
     r->state = st;
     st->answer = answer;
     st->ask.incremental = incremental;
-    st->ask.validate_only = validate_only;
+    st->validate_only = validate_only;
+    st->ask.as_broker = req_for_controller(r);
+    st->ask.validate_only = validate_only || st->ask.as_broker;
     for (uint32_t i = 0; i < st->n; i++)
         st->items[i].message = KP_STR_NULL;
     mark_repeated(r, st);

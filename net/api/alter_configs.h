@@ -14,11 +14,13 @@ struct alter_item {
     int16_t error;
     struct kp_str message;
     struct meta_alter_resource *asked; // NULL: answered here
+    bool theirs;                       // for the controller of a cluster
 };
 struct alter_state {
     struct meta_alter ask;
     struct call call;
     struct alter_item *items;
+    bool validate_only;
     uint32_t n;
     struct alter_item *stores; // the one that changes this broker's key stores or trust stores, or NULL
     void (*answer)(struct req *r, struct alter_state *st);
@@ -31,5 +33,9 @@ void alter_entry(struct req *r, struct alter_item *it, struct kp_str key, struct
 // result.
 void alter_go(struct req *r, struct alter_state *st, bool incremental, bool validate_only,
               void (*answer)(struct req *r, struct alter_state *st));
+
+// A broker of a cluster, which has checked its own settings: the items that are `theirs` go to the active controller.
+void alter_forward(struct req *r, struct alter_state *st);
+void alter_end(struct req *r, struct alter_state *st); // all items have their result
 
 #endif

@@ -1,6 +1,8 @@
 // See groups.h.
 #include "net/api/groups.h"
 
+#include "net/cluster/cluster.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -137,6 +139,11 @@ void net_coord_done(struct net *n, struct coord_req *q)
     chain_done(q->owner);
 }
 
+static void enlisted(struct coord_req *q)
+{
+    chain_done(q->owner);
+}
+
 void groups_send(struct req *r, void (*done)(struct req *r))
 {
     struct group_asks *a = r->state;
@@ -152,6 +159,10 @@ void groups_send(struct req *r, void (*done)(struct req *r))
         g->q.next = NULL;
         if (g->q.error)
             continue;
+        a->pending++;
+        if (enlist_elsewhere(r, &g->q, enlisted))
+            continue;
+        a->pending--;
         if (last[g->to])
             last[g->to]->q.next = &g->q;
         else

@@ -48,7 +48,8 @@ static bool leads(struct reactor *r, const struct sl_uuid *id, int32_t partition
     const struct meta_image *img = meta_image_get(r);
     const struct meta_topic *t = img ? meta_find_topic_id(img, id) : NULL;
     return t && partition >= 0 && (uint32_t)partition < t->partitions_n &&
-           meta_role_of(&t->partitions[partition], img->node_id) == META_LEADER;
+           meta_role_of(&t->partitions[partition], img->node_id) == META_LEADER &&
+           (!img->clustered || img->broker_epoch >= 0);
 }
 
 static int32_t leader_epoch(struct reactor *r, const struct sl_uuid *id, int32_t partition)
@@ -57,6 +58,18 @@ static int32_t leader_epoch(struct reactor *r, const struct sl_uuid *id, int32_t
     const struct meta_topic *t = img ? meta_find_topic_id(img, id) : NULL;
     bool there = t && partition >= 0 && (uint32_t)partition < t->partitions_n;
     return there ? t->partitions[partition].leader_epoch : -1;
+}
+
+static int32_t leader(struct reactor *r, const struct sl_uuid *id, int32_t partition)
+{
+    return meta_find_topic_id(meta_image_get(r), id)->partitions[partition].leader;
+}
+
+static bool writable(struct reactor *r, const struct sl_uuid *id, int32_t partition)
+{
+    const struct meta_topic *t = meta_find_topic_id(meta_image_get(r), id);
+    const struct meta_partition *p = &t->partitions[partition];
+    return p->isr_n == p->replicas_n || p->isr_n >= t->config->min_insync_replicas;
 }
 
 static int16_t feature(struct reactor *r, const char *name)
@@ -87,6 +100,9 @@ const struct coord_topics broker_coord_topics = {.version = version,
                                                  .may_describe = may_describe,
                                                  .leads = leads,
                                                  .leader_epoch = leader_epoch,
+                                                 .leader = leader,
+                                                 .writable = writable,
+                                                 .locate = meta_locate,
                                                  .feature = feature,
                                                  .group_config = group_config,
                                                  .config = config_in_force};

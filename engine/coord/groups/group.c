@@ -358,6 +358,7 @@ static void on_destroy(void *co)
 }
 
 const struct crt_ops groups_ops = {
+    .serves_uncommitted = true,
     .name = "groups",
     .create = on_create,
     .replay = groups_replay,

@@ -6,6 +6,7 @@
 #include "engine/coord/groups/group.h"
 #include "engine/coord/runtime/runtime.h"
 #include "engine/coord/txn/txns.h"
+#include "proto/gen/keys.h"
 
 #include <stddef.h>
 #include <stdlib.h>
@@ -94,11 +95,19 @@ static bool may_park(const struct coord_req *q)
     return q->api == 11 || q->api == 14 || q->api == 22 || q->api == 24 || q->api == 26;
 }
 
+// Refused before it changes anything, so that those who only read need not wait for it.
+static bool cannot_write(const struct crt_part *p, const struct coord_req *q)
+{
+    return p->too_few &&
+           (q->api == KEY_OFFSET_COMMIT || q->api == KEY_WRITE_TXN_MARKERS ||
+            q->api == KEY_INIT_PRODUCER_ID || q->api == KEY_DELETE_GROUPS || q->api == KEY_OFFSET_DELETE);
+}
+
 static void run_request(struct coord *c, struct coord_req *q)
 {
     struct crt_part *p = crt_part_find(&c->rt, &q->topic_id, q->partition);
-    if (!p || c->stopping) {
-        q->error = KERR_NOT_COORDINATOR;
+    if (!p || c->stopping || cannot_write(p, q)) {
+        q->error = !p || c->stopping ? KERR_NOT_COORDINATOR : KERR_COORDINATOR_NOT_AVAILABLE;
         q->answered = true;
         reply(&c->rt, q);
         return;
@@ -179,6 +188,12 @@ static bool lives_here(const struct coord *c, const struct sl_uuid *id, int32_t 
     return c->pl->shard_reactor[shard] == reactor_id(c->r) && c->topics->leads(c->r, id, partition);
 }
 
+// In another epoch the log may hold what another broker wrote meanwhile.
+static int32_t epoch_of(const struct coord *c, const struct sl_uuid *id, int32_t partition)
+{
+    return cfg_clustered(c->cfg) ? c->topics->leader_epoch(c->r, id, partition) : -1;
+}
+
 // A batch is as large as a client's may be, and always fits into a journal file (which the broker checks at start).
 static size_t batch_limit(const struct coord *c, const struct coord_topic *t)
 {
@@ -205,12 +220,14 @@ static void place_kind(struct coord *c, const struct kind *k)
     HASH_ITER(hh, c->rt.parts, p, tmp)
     {
         if (p->ops == k->ops && (!there || memcmp(&p->key.topic_id, &t.id, sizeof(t.id)) ||
-                                 !lives_here(c, &t.id, p->key.partition)))
+                                 !lives_here(c, &t.id, p->key.partition) ||
+                                 p->leader_epoch != epoch_of(c, &t.id, p->key.partition)))
             crt_part_drop(p);
     }
     for (int32_t i = 0; there && i < t.partitions; i++)
         if (lives_here(c, &t.id, i) && !crt_part_find(&c->rt, &t.id, i))
-            crt_part_add(&c->rt, &t.id, i, k->ops, (char *)c + k->env, batch_limit(c, &t));
+            crt_part_add(&c->rt, &t.id, i, epoch_of(c, &t.id, i), k->ops, (char *)c + k->env,
+                         batch_limit(c, &t));
 }
 
 static void place(struct coord *c)
@@ -219,7 +236,10 @@ static void place(struct coord *c)
     for (size_t i = 0; i < SL_ARRAY_LEN(KINDS); i++)
         place_kind(c, &KINDS[i]);
     HASH_ITER(hh, c->rt.parts, p, tmp)
-    crt_image(p);
+    {
+        p->too_few = p->leader_epoch >= 0 && !c->topics->writable(c->r, &p->key.topic_id, p->key.partition);
+        crt_image(p);
+    }
 }
 
 static bool on_flush(struct service *svc)
@@ -257,6 +277,7 @@ static void on_stop(struct service *svc)
 {
     struct coord *c = SL_CONTAINER_OF(svc, struct coord, svc);
     c->stopping = c->rt.stopping = true;
+    txns_env_stop(&c->txns);
     if (!c->rt.in_flight)
         maybe_stopped(&c->rt);
 }
@@ -275,6 +296,7 @@ struct coord *coord_create(struct reactor *r, const struct config *cfg, const st
     group_settings_load(&c->groups.set, cfg);
     crt_init(&c->rt, r);
     txns_env_init(&c->txns, &c->rt, pl, topics, cfg);
+    c->rt.patience_ns = (uint64_t)cfg_int(cfg, CFG_OFFSETS_COMMIT_TIMEOUT_MS) * 1000000;
     c->rt.reply = reply;
     c->rt.idle = maybe_stopped;
     for (uint32_t i = 0; i < REACTOR_MAX; i++)

@@ -13,7 +13,8 @@
 enum {
     SLICE_BYTES = 1 << 20,
     DECOMPRESSED_MAX = 128 << 20, // of one batch
-    MEMORY_PAUSE_MS = 10,
+    PAUSE_MS = 10,
+    REPLICAS_PAUSE_MS = 200,
 };
 
 static void load_ask(struct crt_part *p)
@@ -29,10 +30,14 @@ static void load_ask(struct crt_part *p)
                                               .partition = p->key.partition,
                                               .fetch_offset = p->load_at,
                                               .max_bytes = SLICE_BYTES,
-                                              .current_leader_epoch = -1,
+                                              .current_leader_epoch = p->leader_epoch,
                                               .last_fetched_epoch = -1};
-    p->fetch = (struct shard_fetch){
-        .parts = &p->fetch_part, .n = 1, .max_bytes = SLICE_BYTES, .min_one = true, .owner = p};
+    p->fetch = (struct shard_fetch){.parts = &p->fetch_part,
+                                    .n = 1,
+                                    .max_bytes = SLICE_BYTES,
+                                    .min_one = true,
+                                    .to_end = p->leader_epoch >= 0,
+                                    .owner = p};
     crt_ref(p);
     reactor_request(rt->r, p->to, SHARD_FETCH, SVC_COORD)->u[0] = (uint64_t)(uintptr_t)&p->fetch;
 }
@@ -148,6 +153,26 @@ static void load_failed(struct crt_part *p, int16_t error, const char *why)
     crt_fail(p, error);
 }
 
+static void load_later(struct crt_part *p)
+{
+    uint64_t ms = p->too_few ? REPLICAS_PAUSE_MS : PAUSE_MS;
+    timer_set(p->rt->r, &p->timer, reactor_now(p->rt->r) + ms * 1000000);
+}
+
+// What lies above the high watermark may yet be cut off, and then what was told of it would go back.
+static bool may_serve(const struct crt_part *p)
+{
+    const struct shard_fetch_part *fp = &p->fetch_part;
+    return fp->high_watermark >= p->load_end || (fp->under_min_isr && p->ops->serves_uncommitted);
+}
+
+// The shard hears of a new leadership by itself, a moment before or after the coordinator.
+static bool shard_disagrees(const struct crt_part *p, int16_t e)
+{
+    return p->leader_epoch >= 0 && (e == KERR_NOT_LEADER_OR_FOLLOWER || e == KERR_UNKNOWN_LEADER_EPOCH ||
+                                    e == KERR_FENCED_LEADER_EPOCH);
+}
+
 static void load_done(struct crt_part *p)
 {
     free(p->load_buf);
@@ -185,10 +210,12 @@ static void load_work(struct crt_part *p)
         }
     }
     p->load_len = p->load_pos = 0;
-    if (p->load_at >= p->load_end)
+    if (p->load_at < p->load_end)
+        load_ask(p);
+    else if (may_serve(p))
         load_done(p);
     else
-        load_ask(p);
+        load_later(p);
 }
 
 static void load_go(struct ready *w)
@@ -233,12 +260,14 @@ void load_slice_came(struct crt_part *p)
     if (fp->error == KERR_OFFSET_OUT_OF_RANGE && fp->log_start > p->load_at) {
         p->load_at = fp->log_start;
         load_ask(p);
+    } else if (shard_disagrees(p, fp->error)) {
+        load_later(p);
     } else if (fp->error) {
         load_failed(p, fp->error, kerr_name(fp->error));
     } else {
-        p->load_end = fp->high_watermark;
-        if (!p->load_len && p->load_at < p->load_end) // memory is short
-            timer_set(rt->r, &p->timer, reactor_now(rt->r) + MEMORY_PAUSE_MS * 1000000ull);
+        p->load_end = p->fetch.to_end ? fp->log_end : fp->high_watermark;
+        if (!p->load_len && p->load_at < p->load_end) // memory is short, or the end is not durable yet
+            load_later(p);
         else
             load_work(p);
     }

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { RELOAD_PAUSE_MS = 500 };
+enum { RELOAD_PAUSE_MS = 500, WATCH_MS = 100, HELD_BATCHES_MAX = 64 };
 
 static void crt_free(struct crt_part *p);
 
@@ -61,12 +61,20 @@ void crt_on_reply(struct crt *rt, const struct spsc_msg *m)
 }
 
 // ---- batches -------------------------------------------------------------------------------------------------------------
+static void watch(struct crt_part *p)
+{
+    if (p->leader_epoch >= 0 && !p->watch.armed)
+        timer_set(p->rt->r, &p->watch, reactor_now(p->rt->r) + WATCH_MS * 1000000ull);
+}
+
 static struct crt_batch *batch_open(struct crt_part *p)
 {
     struct crt_batch *b = calloc(1, sizeof(*b));
     if (!b)
         sl_panic("coordinator: out of memory for a batch");
     b->number = p->next++;
+    b->since = reactor_now(p->rt->r);
+    watch(p);
     list_init(&b->waiters);
     list_push_back(&p->batches, &b->node);
     return b;
@@ -82,7 +90,7 @@ static void batch_free(struct crt_batch *b)
 
 static void want_to_send(struct crt_part *p)
 {
-    if (!p->in_flight && !list_linked(&p->ready_node))
+    if (!p->in_flight && !p->held && !list_linked(&p->ready_node))
         list_push_back(&p->rt->ready, &p->ready_node);
 }
 
@@ -303,6 +311,8 @@ static bool send_batches(struct crt_part *p)
                                       .api_version = 13,
                                       .internal = true,
                                       .in_order = true,
+                                      .fenced = p->leader_epoch >= 0,
+                                      .leader_epoch = p->leader_epoch,
                                       .owner = p};
     list_foreach(node, &p->batches)
     {
@@ -396,6 +406,8 @@ static void unload(struct crt_part *p, int16_t error)
     }
     list_remove(&p->ready_node);
     timer_cancel(p->rt->r, &p->timer);
+    timer_cancel(p->rt->r, &p->watch);
+    p->held = false;
     p->state = CRT_FAILED;
 }
 
@@ -404,6 +416,45 @@ void crt_fail(struct crt_part *p, int16_t error)
     unload(p, append_error(error));
     if (!p->dropped && !p->rt->stopping)
         timer_set(p->rt->r, &p->timer, reactor_now(p->rt->r) + RELOAD_PAUSE_MS * 1000000ull);
+}
+
+// Clients stop waiting for a batch. What the coordinator does once it is committed still waits.
+static void give_up(struct crt_part *p, struct crt_batch *b)
+{
+    list_foreach_safe(n, &b->waiters)
+    {
+        struct coord_req *q = list_entry(n, struct coord_req, node);
+        if (q->home)
+            continue;
+        list_remove(n);
+        q->error = KERR_COORDINATOR_NOT_AVAILABLE;
+        q->message = NULL;
+        q->out = NULL;
+        answer_now(p, q);
+    }
+}
+
+static void watch_fired(struct timer *t)
+{
+    struct crt_part *p = SL_CONTAINER_OF(t, struct crt_part, watch);
+    struct crt *rt = p->rt;
+    uint32_t n = 0;
+    list_foreach(node, &p->batches)
+    {
+        struct crt_batch *b = list_entry(node, struct crt_batch, node);
+        if (p->held || p->too_few || p->ctx.letting_go || reactor_now(rt->r) - b->since >= rt->patience_ns)
+            give_up(p, b);
+        n++;
+    }
+    if (p->held && (rt->stopping || n > HELD_BATCHES_MAX)) {
+        crt_busy(rt);
+        crt_fail(p, KERR_NOT_ENOUGH_REPLICAS);
+        crt_idle(rt); // a stop may have waited for these batches
+    } else if (n) {
+        p->held &= p->too_few;
+        want_to_send(p);
+        watch(p);
+    }
 }
 
 // What the log says of a producer, not of its own state.
@@ -446,9 +497,13 @@ void crt_appended(struct crt_part *p)
     for (uint32_t i = 0; i < p->append.n; i++) {
         const struct shard_append_part *ap = &p->append_parts[i];
         struct crt_batch *b = list_entry(list_first(&p->batches), struct crt_batch, node);
+        p->held = ap->error == KERR_NOT_ENOUGH_REPLICAS && p->leader_epoch >= 0;
+        if (p->held)
+            return;
         if (ap->error && !is_refusal(b, ap->error)) {
-            sl_log(SL_ERROR, "coord", "%s: partition=%d append failed: %s %s; loading again", p->ops->name,
-                   p->key.partition, kerr_name(ap->error), ap->error_text);
+            sl_log(ap->error == KERR_NOT_LEADER_OR_FOLLOWER ? SL_DEBUG : SL_ERROR, "coord",
+                   "%s: partition=%d append failed: %s %s; loading again", p->ops->name, p->key.partition,
+                   kerr_name(ap->error), ap->error_text);
             crt_fail(p, ap->error);
             return;
         }
@@ -474,7 +529,7 @@ struct crt_part *crt_part_find(struct crt *rt, const struct sl_uuid *topic_id, i
 }
 
 struct crt_part *crt_part_add(struct crt *rt, const struct sl_uuid *topic_id, int32_t partition,
-                              const struct crt_ops *ops, void *arg, size_t batch_limit)
+                              int32_t leader_epoch, const struct crt_ops *ops, void *arg, size_t batch_limit)
 {
     struct crt_part *p = calloc(1, sizeof(*p));
     if (!p)
@@ -490,6 +545,8 @@ struct crt_part *crt_part_add(struct crt *rt, const struct sl_uuid *topic_id, in
     list_init(&p->ready_node);
     list_init(&p->load_go.node);
     timer_init(&p->timer, timer_fired);
+    timer_init(&p->watch, watch_fired);
+    p->leader_epoch = leader_epoch;
     coord_ctx_init(&p->ctx, batch_limit);
     p->ctx.random = random_bytes;
     p->ctx.random_arg = rt->r;
@@ -503,6 +560,7 @@ static void crt_free(struct crt_part *p)
 {
     SL_ASSERT(!p->co && !p->refs && list_empty(&p->batches));
     timer_cancel(p->rt->r, &p->timer);
+    timer_cancel(p->rt->r, &p->watch);
     ready_cancel(p->rt->r, &p->load_go);
     coord_ctx_destroy(&p->ctx);
     free(p->load_buf);

@@ -14,6 +14,11 @@
 // that wait are answered with the error, the coordinator is thrown away and loaded again. Not so when a transaction's batch
 // is refused for what its producer is or did: then only the request that wrote it is answered with the error.
 //
+// In a cluster a part lives for one leader epoch, and durable means below the high watermark. It loads to the log's end, and
+// serves when the high watermark is there. Batches that are refused for want of replicas stay and are sent again: who waits for
+// them, or longer than offsets.commit.timeout.ms for any, is answered COORDINATOR_NOT_AVAILABLE, which leaves their fate open.
+// So a group's members go on reading while nothing can be written.
+//
 // While loading, and after a failure, requests are answered COORDINATOR_LOAD_IN_PROGRESS.
 #ifndef SLUICE_ENGINE_COORD_RUNTIME_RUNTIME_H
 #define SLUICE_ENGINE_COORD_RUNTIME_RUNTIME_H
@@ -30,6 +35,9 @@ struct crt_part;
 // A kind of coordinator. `co` is what create returned.
 struct crt_ops {
     const char *name;
+    // It serves what it has loaded even while too few replicas are in sync to commit that. Not for one that acts on its records
+    // elsewhere: a marker cannot be taken back.
+    bool serves_uncommitted;
     // A coordinator without content for this partition. Panics on lack of memory.
     void *(*create)(struct crt_part *p, struct coord_ctx *x, void *arg);
     // One record of the log, in order. -EBADMSG: malformed (the load fails).
@@ -61,7 +69,7 @@ SL_STATIC_ASSERT(sizeof(struct crt_key) == 20, "hashed as bytes");
 
 struct crt_batch {
     struct list_node node; // on part->batches
-    uint64_t number;
+    uint64_t number, since;
     struct coord_txn txn;
     int32_t fenced_by; // shard_append_part
     struct batch_builder b;
@@ -80,6 +88,10 @@ struct crt_part {
     enum crt_state state;
     bool dropped;             // not led here any more
     uint32_t refs;            // messages under way
+    int32_t leader_epoch;     // in a cluster; else -1
+    bool too_few;             // replicas are in sync for a write, says the image
+    bool held;                // the log said so: the batches wait for `watch`
+    struct timer watch;       // in a cluster, while there are batches
     uint64_t next, durable;   // batch numbers: of the open batch; the last one durable
     struct list_node batches; // the first ones are in flight, or about to be
     bool in_flight;
@@ -110,6 +122,7 @@ struct crt {
     struct list_node ready; // crt_part.ready_node
     struct ready sending;   // waits for a credit
     bool stopping;
+    uint64_t patience_ns;                               // of answers that wait for replicas
     uint32_t in_flight;                                 // messages to the shard
     void (*reply)(struct crt *rt, struct coord_req *q); // an answer may leave: the service's
     void (*idle)(struct crt *rt);                       // in_flight became 0
@@ -119,7 +132,7 @@ void crt_init(struct crt *rt, struct reactor *r);
 void crt_destroy(struct crt *rt); // tear-down without I/O
 // Makes and begins to load a partition; batch_limit: bytes of records of one batch.
 struct crt_part *crt_part_add(struct crt *rt, const struct sl_uuid *topic_id, int32_t partition,
-                              const struct crt_ops *ops, void *arg, size_t batch_limit);
+                              int32_t leader_epoch, const struct crt_ops *ops, void *arg, size_t batch_limit);
 struct crt_part *crt_part_find(struct crt *rt, const struct sl_uuid *topic_id, int32_t partition);
 // Answers what is parked and waiting with NOT_COORDINATOR; freed when its messages are home.
 void crt_part_drop(struct crt_part *p);

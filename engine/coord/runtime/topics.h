@@ -4,6 +4,7 @@
 #define SLUICE_ENGINE_COORD_RUNTIME_TOPICS_H
 
 #include "engine/auth/acl.h"
+#include "client/peers.h"
 #include "engine/base/config.h"
 #include "engine/base/uuid.h"
 #include "engine/io/reactor.h"
@@ -35,6 +36,11 @@ struct coord_topics {
     const char *(*group_config)(struct reactor *r, const char *group, const char *key);
     // The configuration in force, dynamic settings included. May be NULL: that of the start counts.
     const struct config *(*config)(struct reactor *r);
+    // The rest is asked only in a cluster, and only of partitions that exist.
+    int32_t (*leader)(struct reactor *r, const struct sl_uuid *id, int32_t partition); // -1: none
+    // Whether enough replicas are in sync for a write.
+    bool (*writable)(struct reactor *r, const struct sl_uuid *id, int32_t partition);
+    peers_locate_fn locate;
 };
 
 #endif

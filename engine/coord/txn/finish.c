@@ -2,25 +2,33 @@
 // once, and again until it has it; then the entry hears of it (txns_finished).
 //
 //   txns_changed ─► finish_begin ─(record durable)─► round ─► SHARD_APPEND, one a reactor ───────┐
-//                                                     ▲   └─► COORD_REQUEST to groups' partitions ┤
+//                                                     ▲   ├─► COORD_REQUEST to groups' partitions ┤
+//                                                     │   └─► WriteTxnMarkers, one a broker ──────┤
 //                                                     └──────── pause ◄── some failed ────────────┤
 //                                                                         txns_finished ◄── all ──┘
 //
 // A marker counts as there when the log says that its producer has a newer epoch: the transaction has ended in it before. A
 // partition that is gone needs none; whether it is gone only the metadata says, for one whose directory is offline is not.
-// A log that has seen a higher coordinator epoch (from an administrator's marker) gets markers of that one: there is no other
-// coordinator that could be meant.
+// A log that has seen a higher coordinator epoch (from an administrator's marker) gets markers of that one on a lone
+// broker, where no other coordinator could be meant. In a cluster it says that this coordinator has a successor.
 #include "engine/coord/txn/txns.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/coord/groups/group.h"
+#include "engine/coord/txn/remote.h"
 #include "engine/batch/record.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIRST_PAUSE_MS = 20, MOST_PAUSE_MS = 10000, MARKER_MAX = 128, KEY_MARKERS = 27 };
+enum {
+    FIRST_PAUSE_MS = 20,
+    MOST_PAUSE_MS = 10000,
+    CLUSTER_PAUSE_MS = 250,
+    MARKER_MAX = 128,
+    KEY_MARKERS = 27
+};
 
 struct target {
     char *topic; // terminated
@@ -44,18 +52,19 @@ struct txn_finish {
     char id[64]; // for logs
 };
 
-// One message: markers for the logs of a reactor, or for one partition of groups.
+// One message: markers for the logs of a reactor, for one partition of groups, or for another broker.
 struct txn_send {
     struct list_node node; // on the finish
     struct txn_finish *f;
     uint32_t to, n;
     struct ready wait;
-    bool sent, groups;
+    bool sent, groups, remote;
     uint32_t *targets;
     struct shard_append a;
     struct shard_append_part *parts;
     uint8_t (*bytes)[MARKER_MAX];
     struct coord_req q;
+    struct remote_markers markers;
 };
 
 static void *want(void *p)
@@ -100,6 +109,8 @@ static void finish_drop(struct txn_finish *f)
     list_foreach_safe(n, &f->sends)
     {
         struct txn_send *s = list_entry(n, struct txn_send, node);
+        if (s->remote)
+            peers_withdraw(&s->markers.call);
         if (!s->sent) {
             f->out--;
             send_free(s);
@@ -126,7 +137,7 @@ static void settle(struct txn_finish *f)
         all &= f->targets[i].done;
     if (f->e && !all) {
         timer_set(f->env->r, &f->again, reactor_now(f->env->r) + f->pause_ms * 1000000ull);
-        f->pause_ms = SL_MIN(f->pause_ms * 2, (uint32_t)MOST_PAUSE_MS);
+        f->pause_ms = SL_MIN(f->pause_ms * 2, (uint32_t)(f->env->peers ? CLUSTER_PAUSE_MS : MOST_PAUSE_MS));
         return;
     }
     if (f->e)
@@ -140,7 +151,7 @@ static void target_answered(struct txn_finish *f, struct target *t, int16_t erro
     t->done = !error || error == KERR_INVALID_PRODUCER_EPOCH || (SL_CANARY(TXN_OFFLINE_IS_DELETED) && away);
     if (t->done || !f->e)
         return;
-    if (error == KERR_TRANSACTION_COORDINATOR_FENCED) {
+    if (error == KERR_TRANSACTION_COORDINATOR_FENCED && !f->env->peers) {
         struct txns *ts = f->e->of;
         ts->coordinator_epoch = SL_MAX(ts->coordinator_epoch, fenced_by);
         f->marker.coordinator_epoch = ts->coordinator_epoch;
@@ -153,10 +164,13 @@ static void send_home(struct txn_send *s)
 {
     struct txn_finish *f = s->f;
     struct crt *rt = f->env->rt;
-    reactor_credit_give(f->env->r, s->to, 1);
+    if (!s->remote)
+        reactor_credit_give(f->env->r, s->to, 1);
     for (uint32_t i = 0; i < s->n; i++) {
         struct target *t = &f->targets[s->targets[i]];
-        if (s->groups)
+        if (s->remote)
+            target_answered(f, t, remote_error(&s->markers, kp_str_of(t->topic), t->partition), -1);
+        else if (s->groups)
             target_answered(f, t, s->q.error, s->q.fenced_by);
         else
             target_answered(f, t, s->parts[i].error, s->parts[i].fenced_by);
@@ -177,16 +191,25 @@ void finish_answered(struct coord_req *q)
     send_home(SL_CONTAINER_OF(q, struct txn_send, q));
 }
 
+static void remote_answered(struct peer_call *c)
+{
+    send_home(SL_CONTAINER_OF(c, struct txn_send, markers.call));
+}
+
 static void send_go(struct ready *w)
 {
     struct txn_send *s = SL_CONTAINER_OF(w, struct txn_send, wait);
     struct txns_env *env = s->f->env;
-    if (!reactor_credit_take(env->r, s->to, 1)) {
+    if (!s->remote && !reactor_credit_take(env->r, s->to, 1)) {
         reactor_credit_wait(env->r, s->to, &s->wait);
         return;
     }
     s->sent = true;
     crt_busy(env->rt);
+    if (s->remote) {
+        peers_send(env->peers, &s->markers.call);
+        return;
+    }
     struct spsc_msg *m = reactor_request(env->r, s->to, s->groups ? COORD_REQUEST : SHARD_APPEND, SVC_COORD);
     m->u[0] = s->groups ? (uint64_t)(uintptr_t)&s->q : (uint64_t)(uintptr_t)&s->a;
 }
@@ -261,6 +284,34 @@ static void to_groups(struct txn_finish *f, uint32_t i, const struct coord_topic
     s->q.txn = &f->marker;
 }
 
+static struct txn_send *send_to_broker(struct txn_finish *f, int32_t broker)
+{
+    list_foreach(n, &f->sends)
+    {
+        struct txn_send *s = list_entry(n, struct txn_send, node);
+        if (s->remote && s->markers.call.node == broker)
+            return s;
+    }
+    struct txn_send *s = send_make(f, 0, f->n);
+    s->remote = true;
+    remote_begin(&s->markers, broker, &f->marker, f->n, &s->q.arena);
+    s->markers.call.done = remote_answered;
+    return s;
+}
+
+static void to_leader(struct txn_finish *f, uint32_t i, const struct coord_topic *topic)
+{
+    struct target *t = &f->targets[i];
+    int32_t leader = f->env->topics->leader(f->env->r, &topic->id, t->partition);
+    if (leader < 0) {
+        target_answered(f, t, KERR_LEADER_NOT_AVAILABLE, -1);
+        return;
+    }
+    struct txn_send *s = send_to_broker(f, leader);
+    remote_add(&s->markers, kp_str_of(t->topic), t->partition);
+    s->targets[s->n++] = i;
+}
+
 // Topics are looked up anew each time: one of the name may have been deleted, and made again.
 static void round_begin(struct txn_finish *f)
 {
@@ -281,6 +332,8 @@ static void round_begin(struct txn_finish *f)
             continue;
         if (!there || t->partition < 0 || t->partition >= topic.partitions)
             t->done = true;
+        else if (env->peers && !env->topics->leads(env->r, &topic.id, t->partition))
+            to_leader(f, i, &topic);
         else if (!strcmp(t->topic, COORD_GROUP_TOPIC))
             to_groups(f, i, &topic);
         else
@@ -373,10 +426,26 @@ void txns_env_init(struct txns_env *env, struct crt *rt, const struct placement 
                              .finish = finish_begin,
                              .finish_drop = finish_drop};
     list_init(&env->finishes);
+    if (cfg_clustered(cfg))
+        env->peers = want(peers_create(rt->r, cfg, topics->locate));
+}
+
+static void peers_stopped(void *rt)
+{
+    crt_idle(rt);
+}
+
+void txns_env_stop(struct txns_env *env)
+{
+    if (!env->peers)
+        return;
+    crt_busy(env->rt);
+    peers_stop(env->peers, peers_stopped, env->rt);
 }
 
 void txns_env_destroy(struct txns_env *env)
 {
+    peers_destroy(env->peers);
     while (!list_empty(&env->finishes)) // of a simulated kill
         finish_free(list_entry(list_first(&env->finishes), struct txn_finish, node));
 }

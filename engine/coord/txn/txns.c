@@ -161,6 +161,8 @@ static void on_loaded(void *co)
     const struct coord_topics *t = ts->env->topics;
     if (ts->part && t->leader_epoch)
         ts->coordinator_epoch = t->leader_epoch(ts->env->r, &ts->part->key.topic_id, ts->part->key.partition);
+    if (ts->part && ts->part->leader_epoch >= 0) // the image may show its successor's already
+        ts->coordinator_epoch = ts->part->leader_epoch;
     ts->last_ticket = ts->x->now_ns;
     HASH_ITER(hh, ts->table, e, tmp)
     {

@@ -51,6 +51,7 @@ struct txns_env {
     const struct placement *pl; // its too
     struct list_node finishes;  // struct txn_finish
     const struct config *cfg;
+    struct peers *peers; // to the leaders of partitions; NULL on a lone broker
     // Sends the markers of an entry that is undecided, once what this operation writes is durable; then txns_finished is an
     // operation. finish_drop: the entry goes away, and nobody wants to hear of it.
     void (*finish)(struct txns_env *env, struct txn_entry *e);
@@ -74,6 +75,7 @@ extern const struct crt_ops txns_ops;
 
 void txns_env_init(struct txns_env *env, struct crt *rt, const struct placement *pl,
                    const struct coord_topics *topics, const struct config *cfg);
+void txns_env_stop(struct txns_env *env);    // the runtime is busy until other brokers were let go
 void txns_env_destroy(struct txns_env *env); // after the parts
 // Replies to what finish.c has sent: a SHARD_APPEND without an owner, a COORD_REQUEST.
 void finish_appended(struct shard_append *a);

@@ -1,4 +1,5 @@
 // The active controller's duties towards brokers and partitions, as the net services ask for them.
+// docs/internals/controller.md has the rules.
 #ifndef SLUICE_ENGINE_META_CONTROL_CONTROL_H
 #define SLUICE_ENGINE_META_CONTROL_CONTROL_H
 

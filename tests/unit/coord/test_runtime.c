@@ -226,7 +226,7 @@ static struct rig *rig_up(void)
 static void part_up(struct rig *t)
 {
     struct sl_uuid id = sl_uuid_make(1, 2);
-    t->p = crt_part_add(&t->rt, &id, 0, &groups_ops, &t->env, 4096);
+    t->p = crt_part_add(&t->rt, &id, 0, -1, &groups_ops, &t->env, 4096);
     turns(t, 20);
 }
 

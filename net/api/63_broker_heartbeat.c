@@ -1,0 +1,7 @@
+// BrokerHeartbeat (key 63), versions 0-2: a broker's session, fencing and directories (engine/meta/control/brokers.c).
+//
+// Deviations from upstream 4.3: a broker without an online directory is fenced.
+#include "net/cluster/cluster.h"
+
+const struct api_handler api_broker_heartbeat = {
+    .key = 63, .min = 0, .max = 2, .advertise_min = 0, .start = duty_start};

@@ -1,0 +1,7 @@
+// AllocateProducerIds (key 67), version 0: a block of 1,000 for a broker (engine/meta/control/brokers.c).
+//
+// Deviations from upstream 4.3: none known.
+#include "net/cluster/cluster.h"
+
+const struct api_handler api_allocate_producer_ids = {
+    .key = 67, .min = 0, .max = 0, .advertise_min = 0, .start = duty_start};

@@ -1,0 +1,7 @@
+// ControllerRegistration (key 70), version 0: a controller's listeners and features (engine/meta/control/register.c).
+//
+// Deviations from upstream 4.3: none known.
+#include "net/cluster/cluster.h"
+
+const struct api_handler api_controller_registration = {
+    .key = 70, .min = 0, .max = 0, .advertise_min = 0, .start = duty_start};

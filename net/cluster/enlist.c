@@ -1,0 +1,198 @@
+// Records of a transaction whose coordinator is another broker: it is asked by AddPartitionsToTxn (KIP-890) whether their
+// partitions are part of the transaction or, with transaction.version 2, to make them so.
+//
+// A marker may overtake the records meanwhile. Markers from other brokers get the time of their arrival as their ticket
+// (engine/coord/txn/txns.h), and records that were only checked the time at which the question left: so the log refuses
+// them. With transaction.version 2 the marker's higher epoch does that, and the question may well leave before the marker of
+// the transaction before has come. An epoch then names one transaction, so a partition that was added is remembered.
+#include "net/cluster/cluster.h"
+
+#include "engine/base/hash.h"
+#include "net/api/groups.h"
+#include "proto/gen/add_partitions_to_txn_response.h"
+#include "proto/gen/keys.h"
+
+#include <stdlib.h>
+
+enum { ASK_MS = 5000, BUSY_PAUSE_MS = 5, BUSY_MS = 200, REMEMBERED = 2048, REMEMBERED_MS = 10000 };
+#define MS 1000000ull
+
+typedef struct kp_add_partitions_to_txn_request_add_partitions_to_txn_transaction transaction;
+
+struct enlisted_key {
+    struct sl_uuid topic;
+    int64_t producer;
+    uint64_t id_hash;
+    int32_t partition, epoch;
+};
+SL_STATIC_ASSERT(sizeof(struct enlisted_key) == 40, "hashed as bytes");
+struct enlisted {
+    struct enlisted_key key;
+    uint64_t until;
+};
+
+struct enlist {
+    struct req *r;
+    struct coord_req *q;
+    void (*done)(struct coord_req *q);
+    struct enlisted_key *keys; // of the partitions, in order
+    uint32_t n;
+    int64_t epochs;
+    uint64_t since;
+    struct kp_add_partitions_to_txn_request request;
+    struct kp_add_partitions_to_txn_response response;
+    struct peer_call call;
+    struct timer again;
+};
+
+// Not the turn's: tickets of different reactors are compared.
+static uint64_t now_of(const struct enlist *e)
+{
+    return io_now_ns(reactor_io(e->r->net->r));
+}
+
+// ---- the partitions -----------------------------------------------------------------------------------------------------
+static void make_keys(struct enlist *e, const transaction *txn)
+{
+    struct enlisted_key key = {.producer = txn->producer_id,
+                               .epoch = txn->producer_epoch,
+                               .id_hash =
+                                   sl_hash64(txn->transactional_id.p, (size_t)txn->transactional_id.n, 0)};
+    size_t n = 0;
+    for (int32_t i = 0; i < txn->topics_n; i++)
+        n += (size_t)txn->topics[i].partitions_n;
+    e->keys = req_alloc_array(e->r, n, sizeof(*e->keys));
+    for (int32_t i = 0; i < txn->topics_n; i++) {
+        key.topic = api_topic(e->r, txn->topics[i].name)->id; // the handler found it in this turn
+        for (int32_t k = 0; k < txn->topics[i].partitions_n; k++) {
+            key.partition = txn->topics[i].partitions[k];
+            e->keys[e->n++] = key;
+        }
+    }
+}
+
+// Changes when one of them had another leader, whose markers carry no ticket of ours.
+static int64_t sum_of_epochs(const struct enlist *e)
+{
+    int64_t sum = 0;
+    for (uint32_t i = 0; i < e->n; i++) {
+        const struct meta_topic *t = api_topic_by_id(e->r, &e->keys[i].topic);
+        sum += t ? t->partitions[e->keys[i].partition].leader_epoch : 0;
+    }
+    return sum;
+}
+
+static struct enlisted *slot_of(struct net *n, const struct enlisted_key *key)
+{
+    if (!n->enlisted)
+        n->enlisted = calloc(REMEMBERED, sizeof(*n->enlisted));
+    if (!n->enlisted)
+        sl_panic("out of memory for the partitions of transactions");
+    return &n->enlisted[sl_hash64(key, sizeof(*key), 0) % REMEMBERED];
+}
+
+static bool all_remembered(const struct enlist *e)
+{
+    for (uint32_t i = 0; i < e->n; i++) {
+        const struct enlisted *s = slot_of(e->r->net, &e->keys[i]);
+        if (s->until <= e->since || memcmp(&s->key, &e->keys[i], sizeof(s->key)) != 0)
+            return false;
+    }
+    return true;
+}
+
+// ---- the answer ---------------------------------------------------------------------------------------------------------
+// The errors of the partitions in the order of the question, which upstream's answer does not keep.
+static int16_t *take_errors(struct enlist *e)
+{
+    const struct kp_add_partitions_to_txn_response_add_partitions_to_txn_result *got =
+        e->response.results_by_transaction;
+    int16_t *errors = req_alloc_array(e->r, e->n, sizeof(*errors));
+    struct enlisted_key key = e->keys[0];
+    struct api_set asked;
+    api_set_init(e->r, &asked, e->n);
+    for (uint32_t i = 0; i < e->n; i++) {
+        api_set_put(&asked, &e->keys[i], sizeof(key), i);
+        errors[i] = KERR_COORDINATOR_NOT_AVAILABLE;
+    }
+    for (int32_t i = 0; i < got->topic_results_n; i++) {
+        const struct meta_topic *t = api_topic(e->r, got->topic_results[i].name);
+        for (int32_t k = 0; t && k < got->topic_results[i].results_by_partition_n; k++) {
+            int16_t error = got->topic_results[i].results_by_partition[k].partition_error_code;
+            key.topic = t->id;
+            key.partition = got->topic_results[i].results_by_partition[k].partition_index;
+            uint32_t at = api_set_get(&asked, &key, sizeof(key));
+            bool lags = error == KERR_UNKNOWN_TOPIC_OR_PARTITION || error == KERR_OPERATION_NOT_ATTEMPTED;
+            if (at != UINT32_MAX && !lags) // a coordinator that has not heard of a new topic is asked again
+                errors[at] = error;
+        }
+    }
+    return errors;
+}
+
+static void ask(struct timer *t)
+{
+    struct enlist *e = SL_CONTAINER_OF(t, struct enlist, again);
+    peers_send(net_peers(e->r->net), &e->call);
+}
+
+static void answered(struct peer_call *c)
+{
+    struct enlist *e = SL_CONTAINER_OF(c, struct enlist, call);
+    struct net *n = e->r->net;
+    bool adds = !e->request.transactions->verify_only;
+    if (!c->err && e->response.error_code)
+        SL_LOG_EVERY(10000, SL_WARN, "net", "broker %d does not answer for its transactions: %s", c->node,
+                     kerr_name(e->response.error_code));
+    if (c->err || e->response.error_code || e->response.results_by_transaction_n != 1 ||
+        sum_of_epochs(e) != e->epochs) {
+        e->q->error = KERR_COORDINATOR_NOT_AVAILABLE;
+        e->done(e->q);
+        return;
+    }
+    int16_t *errors = take_errors(e);
+    // Upstream's coordinator does not hold the question while the transaction before ends.
+    if (adds && errors[0] == KERR_CONCURRENT_TRANSACTIONS && now_of(e) < e->since + BUSY_MS * MS) {
+        timer_set(n->r, &e->again, reactor_now(n->r) + BUSY_PAUSE_MS * MS);
+        return;
+    }
+    for (uint32_t i = 0; i < e->n && adds; i++)
+        if (!errors[i])
+            *slot_of(n, &e->keys[i]) = (struct enlisted){e->keys[i], e->since + REMEMBERED_MS * MS};
+    e->q->out = errors;
+    e->q->ticket = adds ? now_of(e) : e->since;
+    e->done(e->q);
+}
+
+bool enlist_elsewhere(struct req *r, struct coord_req *q, void (*done)(struct coord_req *q))
+{
+    const struct meta_image *img = net_image(r->net);
+    if (q->api != TXNS_ADD || !img->clustered || (r->key != KEY_PRODUCE && r->key != KEY_TXN_OFFSET_COMMIT))
+        return false;
+    int32_t leader = meta_find_topic_id(img, &q->topic_id)->partitions[q->partition].leader;
+    if (leader == img->node_id)
+        return false;
+    struct enlist *e = req_alloc(r, sizeof(*e));
+    *e = (struct enlist){.r = r, .q = q, .done = done};
+    kp_add_partitions_to_txn_request_init(&e->request);
+    e->request.transactions = (transaction *)q->in;
+    e->request.transactions_n = 1;
+    e->since = now_of(e);
+    make_keys(e, q->in);
+    if (!e->request.transactions->verify_only && all_remembered(e)) {
+        q->ticket = e->since;
+        done(q);
+        return true;
+    }
+    e->epochs = sum_of_epochs(e);
+    e->call = (struct peer_call){.node = leader,
+                                 .api = TXNS_ADD,
+                                 .req = &e->request,
+                                 .resp = &e->response,
+                                 .arena = &r->arena,
+                                 .timeout_ms = ASK_MS,
+                                 .done = answered};
+    timer_init(&e->again, ask);
+    ask(&e->again);
+    return true;
+}

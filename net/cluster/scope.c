@@ -1,0 +1,86 @@
+// Which listener serves which API, and who decides. An API that is not named here is a broker's own.
+#include "net/cluster/cluster.h"
+
+enum scope {
+    BROKER,
+    BOTH,       // each node answers for itself
+    CONTROLLER, // between nodes
+    FORWARDED,  // a broker passes it on unread
+    SHARED,     // a broker's handler does its part, and passes the rest on
+};
+
+static const uint8_t SCOPES[] = {
+    [1] = BOTH,        // Fetch
+    [17] = BOTH,       // SaslHandshake
+    [18] = BOTH,       // ApiVersions
+    [19] = FORWARDED,  // CreateTopics
+    [20] = FORWARDED,  // DeleteTopics
+    [29] = BOTH,       // DescribeAcls
+    [30] = FORWARDED,  // CreateAcls
+    [31] = FORWARDED,  // DeleteAcls
+    [32] = BOTH,       // DescribeConfigs
+    [33] = SHARED,     // AlterConfigs
+    [36] = BOTH,       // SaslAuthenticate
+    [37] = FORWARDED,  // CreatePartitions
+    [38] = SHARED,     // CreateDelegationToken
+    [39] = SHARED,     // RenewDelegationToken
+    [40] = SHARED,     // ExpireDelegationToken
+    [41] = BOTH,       // DescribeDelegationToken
+    [43] = FORWARDED,  // ElectLeaders
+    [44] = SHARED,     // IncrementalAlterConfigs
+    [45] = FORWARDED,  // AlterPartitionReassignments
+    [46] = FORWARDED,  // ListPartitionReassignments
+    [49] = FORWARDED,  // AlterClientQuotas
+    [50] = BOTH,       // DescribeUserScramCredentials
+    [51] = FORWARDED,  // AlterUserScramCredentials
+    [52] = CONTROLLER, // Vote
+    [53] = CONTROLLER, // BeginQuorumEpoch
+    [54] = CONTROLLER, // EndQuorumEpoch
+    [55] = FORWARDED,  // DescribeQuorum
+    [56] = CONTROLLER, // AlterPartition
+    [57] = FORWARDED,  // UpdateFeatures
+    [58] = CONTROLLER, // Envelope
+    [59] = CONTROLLER, // FetchSnapshot
+    [60] = BOTH,       // DescribeCluster
+    [62] = CONTROLLER, // BrokerRegistration
+    [63] = CONTROLLER, // BrokerHeartbeat
+    [64] = FORWARDED,  // UnregisterBroker
+    [67] = CONTROLLER, // AllocateProducerIds
+    [70] = CONTROLLER, // ControllerRegistration
+    [73] = CONTROLLER, // AssignReplicasToDirs
+    [80] = FORWARDED,  // AddRaftVoter
+    [81] = FORWARDED,  // RemoveRaftVoter
+    [82] = CONTROLLER, // UpdateRaftVoter
+};
+
+static enum scope scope_of(int16_t key)
+{
+    return (uint16_t)key < SL_ARRAY_LEN(SCOPES) ? (enum scope)SCOPES[key] : BROKER;
+}
+
+static bool serves_controller(const struct conn *c)
+{
+    return c->listener->controller;
+}
+
+bool api_served(const struct conn *c, int16_t key)
+{
+    enum scope s = scope_of(key);
+    return s == BROKER ? !c->listener->controller : s != CONTROLLER || serves_controller(c);
+}
+
+bool api_forwardable(int16_t key)
+{
+    return scope_of(key) >= FORWARDED;
+}
+
+bool req_for_controller(const struct req *r)
+{
+    return api_forwardable(r->key) && cfg_clustered(r->net->cfg.cfg) && !r->conn->listener->controller &&
+           !r->envelope;
+}
+
+bool req_passes_through(const struct req *r)
+{
+    return scope_of(r->key) == FORWARDED && req_for_controller(r);
+}
