@@ -12,7 +12,7 @@
 #include "proto/gen/metadata_response.h"
 #include "proto/reflect.h"
 
-enum { TIMEOUT_MS = 30000, PAUSE_MS = 20, PAUSE_MAX_MS = 1000 };
+enum { TIMEOUT_MS = 30000, PAUSE_MS = 20, PAUSE_MAX_MS = 1000, SHUT_OUT_MAX = 4 };
 
 // ---- life ---------------------------------------------------------------------------------------------------------
 struct client *client_create(struct reactor *r, const struct client_config *cfg, char *err, size_t err_cap)
@@ -21,6 +21,7 @@ struct client *client_create(struct reactor *r, const struct client_config *cfg,
     SL_ASSERT(c);
     c->r = r;
     c->id = cfg->id;
+    c->security = cfg->security;
     c->timeout_ms = cfg->timeout_ms ? cfg->timeout_ms : TIMEOUT_MS;
     c->resolve = cfg->resolve;
     c->controller = -1;
@@ -231,6 +232,8 @@ static bool passes(const struct client *c, int rc)
 {
     if (rc == -EAGAIN)
         return true;
+    if (!c->served && c->shut_out >= SHUT_OUT_MAX) // no restart: it wants a login
+        return false;
     return c->worked && (rc == -ECONNRESET || rc == -ECONNREFUSED || rc == -EPIPE || rc == -ECANCELED ||
                          rc == -ECONNABORTED || rc == -EHOSTUNREACH);
 }

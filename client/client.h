@@ -2,8 +2,7 @@
 // again until the deadline what failed for a reason that passes: a broker that restarts, a leader or coordinator that moved.
 //
 // Everything belongs to one reactor's thread; several fibers may use a client at once. It knows the addresses of `brokers`
-// first, and those of the cluster's metadata afterwards. node.c makes the connections; what a security protocol needs, its
-// handshake and its login, goes into `greet` there.
+// first, and those of the cluster's metadata afterwards.
 #ifndef SLUICE_CLIENT_CLIENT_H
 #define SLUICE_CLIENT_CLIENT_H
 
@@ -23,8 +22,9 @@ struct client_config {
     const char
         *brokers;   // host:port,host:port; [::1]:9092; without a port 9092. Needed during client_create only
     const char *id; // of each request; at most LINK_ID_MAX bytes that live as long as the client
-    uint32_t timeout_ms;       // of a request with all its tries; 0: 30000
-    client_resolve_fn resolve; // client_resolve; NULL: the io's first address of a name
+    uint32_t timeout_ms;            // of a request with all its tries; 0: 30000
+    client_resolve_fn resolve;      // client_resolve; NULL: the io's first address of a name
+    struct link_security *security; // security.h, finished; NULL: plaintext
 };
 
 // The client, or NULL with the reason in `err` when `brokers` cannot be read. Connects to nobody yet.

@@ -23,11 +23,14 @@ struct client_known; // a topic, in topics.c
 struct client {
     struct reactor *r;
     const char *id;
+    struct link_security *security;
     uint32_t timeout_ms;
     client_resolve_fn resolve;
     struct client_node **nodes; // those of `brokers` first
     uint32_t nodes_n, last;     // last: the one that served CLIENT_ANY
     bool worked;                // some broker answered: from now on failures pass
+    bool served;                // ...with more than ApiVersions
+    uint32_t shut_out;          // until then: connections that were closed right behind it
     bool learnt;                // the nodes are the cluster's
     bool given_up;
     const struct client_address *home;

@@ -1,11 +1,14 @@
-#include "client/link.h"
+#include "client/link_private.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/security_private.h"
 #include "engine/base/bytes.h"
+#include "engine/base/log.h"
 #include "engine/io/fiber.h"
 #include "proto/gen/request_header.h"
 #include "proto/gen/response_header.h"
@@ -29,6 +32,8 @@ static void close_done(struct io_op *op, int32_t res)
     l->sock = -1;
     free(l->in);
     l->in = NULL;
+    link_tls_free(l->tls);
+    l->tls = NULL;
     l->ended = true;
     wake(l);
 }
@@ -39,12 +44,13 @@ static void fail_calls(struct link *l)
     if (l->sending)
         return;
     struct list_node *n;
-    while ((n = list_pop_front(&l->calls))) {
+    while ((n = list_pop_front(&l->calls)) || (n = list_pop_front(&l->parked))) {
         struct link_call *c = list_entry(n, struct link_call, node);
         l->calls_n--;
         c->done(c, l->why, NULL, 0);
     }
     l->at = NULL;
+    link_login_free(l);
 }
 
 static void maybe_close(struct link *l)
@@ -84,6 +90,18 @@ void link_close(struct link *l)
 
 void link_fail(struct link *l, int why)
 {
+    break_now(l, why);
+}
+
+void link_refuse(struct link *l, int why, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(l->said, sizeof(l->said), fmt, ap);
+    va_end(ap);
+    if (l->security->listener && why != -ECONNRESET)
+        SL_LOG_EVERY(5000, SL_ERROR, "login", "towards listener %s of %s:%u: %s", l->security->listener,
+                     l->host, l->port, l->said);
     break_now(l, why);
 }
 
@@ -154,6 +172,15 @@ static void advance(struct link *l, size_t n)
     SL_ASSERT(n == 0);
 }
 
+// What `n` sealed bytes that have left stand for. Calls count as sent a little early, which does no harm: TLS has copied them.
+static size_t sent_in_plaintext(struct link *l, size_t n)
+{
+    link_tls_sent(l->tls, n);
+    size_t plain = l->sealed && link_tls_sealed(l->tls).iov_len ? SL_MIN(n, l->sealed - 1) : l->sealed;
+    l->sealed -= plain;
+    return plain;
+}
+
 static void send_done(struct io_op *op, int32_t res)
 {
     struct link *l = SL_CONTAINER_OF(op, struct link, send_op);
@@ -164,7 +191,8 @@ static void send_done(struct io_op *op, int32_t res)
     }
     if (res > 0) {
         l->bytes_out += (uint64_t)res;
-        advance(l, (size_t)res); // may queue calls: they leave below
+        advance(l, l->tls ? sent_in_plaintext(l, (size_t)res)
+                          : (size_t)res); // may queue calls: they leave below
     }
     l->sending = false;
     if (l->broken) {
@@ -175,11 +203,21 @@ static void send_done(struct io_op *op, int32_t res)
     receive_more(l); // an answer may have been faster than this completion
 }
 
+static uint32_t gather_sealed(struct link *l)
+{
+    if (l->at && !l->sealed && link_tls_ready(l->tls))
+        l->sealed = link_tls_seal(l->tls, l->iov, gather(l));
+    l->iov[0] = link_tls_sealed(l->tls);
+    return l->iov[0].iov_len > 0;
+}
+
 static void send_more(struct link *l)
 {
-    if (l->sending || l->broken || l->connecting || !l->at)
+    if (l->sending || l->broken || l->connecting)
         return;
-    uint32_t n = gather(l);
+    uint32_t n = l->tls ? gather_sealed(l) : gather(l);
+    if (!n)
+        return;
     l->sending = true;
     l->send_op = (struct io_op){.done = send_done};
     io_send(reactor_io(l->r), &l->send_op, l->sock, l->iov, n, 0);
@@ -230,22 +268,57 @@ void link_request_free(struct link_request *q)
     *q = (struct link_request){0};
 }
 
-void link_send(struct link *l, struct link_call *c)
+static void enqueue(struct link *l, struct link_call *c)
 {
-    SL_ASSERT(c->iov_n > 0 && c->done);
     c->in_send = false;
-    c->t_send = reactor_now(l->r);
     list_push_back(&l->calls, &c->node);
-    l->calls_n++;
     if (!l->at) {
         l->at = c;
         l->at_iov = 0;
         l->at_off = 0;
     }
+}
+
+void link_send_now(struct link *l, struct link_call *c)
+{
+    enqueue(l, c);
+    l->calls_n++;
     if (l->broken)
         fail_calls(l);
     else
         send_more(l);
+}
+
+void link_send(struct link *l, struct link_call *c)
+{
+    SL_ASSERT(c->iov_n > 0 && c->done);
+    c->t_send = reactor_now(l->r);
+    if (l->login_again && c->t_send >= l->login_again && !l->broken)
+        link_login_begin(l);
+    if (l->login) {
+        list_push_back(&l->parked, &c->node);
+        l->calls_n++;
+    } else {
+        link_send_now(l, c);
+    }
+}
+
+// Who waits for the connection goes on when nothing stands before its calls any more.
+static void maybe_met(struct link *l)
+{
+    if (l->met || l->login || (l->tls && !link_tls_ready(l->tls)))
+        return;
+    l->met = true;
+    wake(l);
+}
+
+void link_logged_in(struct link *l)
+{
+    struct list_node *n;
+    while ((n = list_pop_front(&l->parked)))
+        enqueue(l, list_entry(n, struct link_call, node));
+    maybe_met(l);
+    send_more(l);
 }
 
 // ---- receiving ----------------------------------------------------------------------------------------------------
@@ -322,38 +395,65 @@ static void recv_done(struct io_op *op, int32_t res)
         break_now(l, res < 0 ? res : -ECONNRESET);
         return;
     }
-    if (res > 0) {
+    if (res > 0 && l->tls)
+        link_tls_received(l->tls, (size_t)res);
+    else if (res > 0)
         l->in_len += (uint32_t)res;
-        l->bytes_in += (uint64_t)res;
-    }
+    l->bytes_in += (uint64_t)SL_MAX(res, 0);
     receive_more(l);
+}
+
+// Takes the answers that are here. True: more bytes are wanted, and there is room for them.
+static bool wants_more(struct link *l)
+{
+    if (l->receiving || l->connecting)
+        return false;
+    if (!l->broken && !take_all(l)) {
+        break_now(l, -EBADMSG);
+        return false;
+    }
+    if (l->broken) {
+        maybe_close(l);
+        return false;
+    }
+    if (l->held)
+        return false;
+    struct list_node *first = list_first(&l->calls);
+    // A whole answer waits for the completion of its own request's send.
+    if (first && list_entry(first, struct link_call, node)->in_send && l->in_len > l->in_at)
+        return false;
+    if (make_room(l))
+        return true;
+    break_now(l, -ENOMEM);
+    return false;
+}
+
+// False: TLS needs more bytes.
+static bool open_sealed(struct link *l)
+{
+    char why[LINK_SAID_MAX] = "";
+    int32_t n = link_tls_open(l->tls, l->in + l->in_len, l->in_cap - l->in_len, why, sizeof(why));
+    if (n < 0) {
+        link_refuse(l, n, "%s", why);
+        return true;
+    }
+    l->in_len += (uint32_t)n;
+    maybe_met(l);
+    send_more(l); // the handshake's next flight, or the calls that waited for its end
+    return n > 0;
 }
 
 static void receive_more(struct link *l)
 {
-    if (l->receiving || l->connecting)
-        return;
-    if (!l->broken && !take_all(l)) {
-        break_now(l, -EBADMSG);
-        return;
-    }
-    if (l->broken) {
-        maybe_close(l);
-        return;
-    }
-    if (l->held)
-        return;
-    struct list_node *first = list_first(&l->calls);
-    // A whole answer waits for the completion of its own request's send.
-    if (first && list_entry(first, struct link_call, node)->in_send && l->in_len > l->in_at)
-        return;
-    if (!make_room(l)) {
-        break_now(l, -ENOMEM);
-        return;
-    }
+    do {
+        if (!wants_more(l))
+            return;
+    } while (l->tls && open_sealed(l));
+    struct iovec room =
+        l->tls ? link_tls_room(l->tls) : (struct iovec){l->in + l->in_len, l->in_cap - l->in_len};
     l->receiving = true;
     l->recv_op = (struct io_op){.done = recv_done};
-    io_recv(reactor_io(l->r), &l->recv_op, l->sock, l->in + l->in_len, l->in_cap - l->in_len);
+    io_recv(reactor_io(l->r), &l->recv_op, l->sock, room.iov_base, (uint32_t)room.iov_len);
 }
 
 void link_hold(struct link *l)
@@ -380,8 +480,7 @@ static void connect_done(struct io_op *op, int32_t res)
         break_now(l, res < 0 ? res : -ECANCELED);
         return;
     }
-    l->met = true;
-    wake(l);
+    maybe_met(l);
     send_more(l);
     receive_more(l);
 }
@@ -402,18 +501,33 @@ void link_open(struct link *l, struct reactor *r, const char *client_id, const c
         .r = r, .sock = -1, .port = port, .connecting = true, .next_correlation = 1, .client_id = client_id};
     snprintf(l->host, sizeof(l->host), "%s", host);
     list_init(&l->calls);
+    list_init(&l->parked);
     l->connect_op = (struct io_op){.done = connect_done};
     io_connect(reactor_io(r), &l->connect_op, l->host, port);
 }
 
+void link_secure(struct link *l, struct link_security *security, const char *name)
+{
+    if (!security)
+        return;
+    SL_ASSERT(security->finished && l->connecting && !l->calls_n);
+    l->security = security;
+    if (security->tls && !(l->tls = link_tls_new(security, name ? name : l->host)))
+        link_refuse(l, -EKEYREJECTED, "no certificate can be for this name");
+    else if (security->sasl)
+        link_login_begin(l);
+}
+
 void link_reopen(struct link *l, const char *host, uint16_t port)
 {
+    struct link_security *security = l->security;
     void *owner = l->owner;
     void (*on_broken)(struct link *) = l->on_broken;
     int32_t node_id = l->node_id;
     uint64_t out = l->bytes_out, in = l->bytes_in;
     SL_ASSERT(link_closed(l));
     link_open(l, l->r, l->client_id, host, port);
+    link_secure(l, security, NULL);
     l->owner = owner;
     l->on_broken = on_broken;
     l->node_id = node_id;

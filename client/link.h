@@ -12,6 +12,7 @@
 
 struct fiber;
 struct link;
+struct link_security; // security.h
 
 struct link_call {
     struct list_node node;
@@ -26,13 +27,13 @@ struct link_call {
     uint64_t t_send; // when it was handed to the link
 };
 
-enum { LINK_IOV = 64, LINK_SEND_BYTES = 4 << 20, LINK_ID_MAX = 40, LINK_HEAD_MAX = 64 };
+enum { LINK_IOV = 64, LINK_SEND_BYTES = 4 << 20, LINK_ID_MAX = 40, LINK_HEAD_MAX = 64, LINK_SAID_MAX = 400 };
 
 struct link {
     struct reactor *r;
     io_sock sock;
     bool connecting, broken, sending, receiving, held, closing, ended;
-    bool met; // connected, or broken
+    bool met; // connected and logged in, or broken
     int why;  // broken: -errno
     int32_t node_id;
     struct list_node calls; // sent or to be sent, in order
@@ -51,15 +52,27 @@ struct link {
     void (*on_broken)(struct link *l); // may be NULL
     char host[256];
     uint16_t port;
-    const char *client_id; // the caller's, at most LINK_ID_MAX bytes
+    const char *client_id;          // the caller's, at most LINK_ID_MAX bytes
+    struct link_security *security; // NULL: plaintext, no login
+    struct link_tls *tls;
+    size_t sealed;            // bytes of calls that TLS has taken, and the socket not yet
+    struct link_login *login; // one that is under way
+    struct list_node parked;  // calls that wait for it; they count in calls_n
+    uint64_t login_again;     // from then on (ns) the next call begins a login; 0: never
+    char said[LINK_SAID_MAX]; // broken by TLS or by the login: why, for a person. Else empty
 };
 
 // Begins to connect. Calls may be sent at once. `l` is the caller's and lives until link_closed says true. `client_id`: how
 // the program names itself in each request.
 void link_open(struct link *l, struct reactor *r, const char *client_id, const char *host, uint16_t port);
 
-// Connects anew, after link_closed said true, to where the broker is now. Owner, on_broken, node_id, client id and the counts
-// of bytes stay.
+// Right after link_open: the link speaks TLS and logs in as `security` says (finished; NULL: neither), and logs in again when the
+// broker wants that. Calls wait meanwhile. `name`: what the broker's certificate must be for; NULL: the link's host. A refused
+// login breaks the link with -EACCES, a refused certificate of either side with -EKEYREJECTED.
+void link_secure(struct link *l, struct link_security *security, const char *name);
+
+// Connects anew, after link_closed said true, to where the broker is now. Owner, on_broken, node_id, client id, security and the
+// counts of bytes stay.
 void link_reopen(struct link *l, const char *host, uint16_t port);
 
 // Writes the request's length and header into `out` (LINK_HEAD_MAX bytes); the body of `body` bytes follows.

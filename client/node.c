@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "client/client_private.h"
+#include "client/security.h"
 #include "engine/base/kerr.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
@@ -32,10 +33,11 @@ struct client_node *client_node_add(struct client *c, int32_t id, const char *ho
 static int parse_one(struct client *c, const char *one)
 {
     const char *sep = strstr(one, "://"), *host = sep ? sep + 3 : one;
-    if (sep && strncasecmp(one, "PLAINTEXT", (size_t)(sep - one)) != 0 && sep - one != 0 &&
+    if (sep && link_security_protocol(c->security) == CFG_PLAINTEXT &&
         (strncasecmp(one, "SSL", 3) == 0 || strncasecmp(one, "SASL", 4) == 0))
-        return client_fail(c, -EINVAL, "%s: this client speaks PLAINTEXT only: name a listener of that kind",
-                           one);
+        return client_fail(
+            c, -EINVAL, "%s: the client's settings (-X FILE) need a security.protocol other than PLAINTEXT",
+            one);
     const char *end = host + strlen(host), *colon = strrchr(host, ':');
     long port = CLIENT_PORT;
     if (*host == '[') {
@@ -128,10 +130,29 @@ static uint32_t left_ms(const struct client *c, uint64_t deadline)
     return deadline > now ? (uint32_t)((deadline - now) / 1000000) + 1 : 1;
 }
 
+// A broker says nothing to a client of the wrong protocol: how far the connection came tells which one is missing.
+static const char *why_closed(const struct client_node *n)
+{
+    enum cfg_protocol ours = link_security_protocol(n->c->security);
+    if (n->c->served)
+        return "the connection was closed";
+    if (n->greeted && !cfg_protocol_sasl(ours))
+        return "the connection was closed; if this listener wants a login, the client's settings (-X FILE) "
+               "need security.protocol=SASL_PLAINTEXT or SASL_SSL";
+    if (n->link.bytes_in)
+        return "the connection was closed";
+    if (ours == CFG_SSL || ours == CFG_SASL_SSL)
+        return "the connection was closed; if this listener has no TLS, security.protocol must be PLAINTEXT "
+               "or SASL_PLAINTEXT";
+    return "the connection was closed; if this listener speaks TLS, the client's settings (-X FILE) need "
+           "security.protocol=SSL or SASL_SSL";
+}
+
 static int why(struct client_node *n, int rc)
 {
-    const char *said = rc == -ECONNRESET  ? "the connection was closed"
-                       : rc == -ETIMEDOUT ? "no answer in time"
+    const char *said = n->link.said[0]     ? n->link.said
+                       : rc == -ECONNRESET ? why_closed(n)
+                       : rc == -ETIMEDOUT  ? "no answer in time"
                        : rc == -EBADMSG
                            ? "what answers there does not speak Kafka's protocol, or TLS is needed"
                        : rc == -EADDRNOTAVAIL || rc == -ENOENT ? "the name cannot be resolved"
@@ -190,8 +211,9 @@ static int dial(struct client_node *n, uint64_t deadline)
         if (n->link.r)
             link_end(&n->link);
         link_open(&n->link, n->c->r, n->c->id, hosts[i], n->at.port);
+        link_secure(&n->link, n->c->security, n->at.host);
         rc = greet(n, deadline);
-        if (rc == -ETIMEDOUT)
+        if (rc == -ETIMEDOUT || rc == -ECONNRESET || n->link.said[0]) // somebody is there
             break;
     }
     return rc;
@@ -244,5 +266,7 @@ int client_node_ask(struct client_node *n, int16_t api, int16_t version, const v
                            n->at.port, version, kp_api_find(api)->name);
     int rc = ask_into(&n->link, &k, api, version, req, resp, a, left_ms(n->c, deadline));
     ask_free(&k);
+    n->c->served |= !rc;
+    n->c->shut_out += rc == -ECONNRESET && !n->c->served;
     return rc ? why(n, rc) : 0;
 }

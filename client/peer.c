@@ -1,5 +1,6 @@
 #include "client/peer.h"
 
+#include "client/security.h"
 #include "engine/base/kerr.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
@@ -8,6 +9,29 @@
 #include <stdio.h>
 
 enum { GREETING_VERSION = 3 }; // of ApiVersions: every release with KRaft has it
+
+int peer_security_load(struct peer_security *s, const struct config *cfg, char *err, size_t cap)
+{
+    *s = (struct peer_security){0};
+    if (!cfg_clustered(cfg))
+        return 0;
+    int rc = link_security_of_node(cfg, cfg_controller(cfg), &s->towards[PEER_CONTROLLER], err, cap);
+    return rc || !cfg_inter_broker(cfg)
+               ? rc
+               : link_security_of_node(cfg, cfg_inter_broker(cfg), &s->towards[PEER_BROKER], err, cap);
+}
+
+void peer_security_free(struct peer_security *s)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(s->towards); i++)
+        link_security_free(s->towards[i]);
+}
+
+void peer_secure(struct link *l, enum peer_kind kind)
+{
+    const struct peer_security *s = reactor_group_security(reactor_get_group(l->r));
+    link_secure(l, s ? s->towards[kind] : NULL, NULL);
+}
 
 void peer_init(struct peer *p, struct reactor *r, const struct config *cfg, enum peer_kind kind,
                const char *purpose)
@@ -52,6 +76,7 @@ static int dial(struct peer *p, const char *host, uint16_t port, uint32_t timeou
     if (p->shut)
         return -ECANCELED;
     link_open(&p->link, p->r, p->client_id, host, port);
+    peer_secure(&p->link, p->kind);
     int rc = greet(p, timeout_ms);
     p->greeted = !rc;
     if (rc)

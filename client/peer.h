@@ -14,6 +14,16 @@ enum peer_kind {
 };
 enum { PEER_KEYS = 128 };
 
+// A node's TLS and logins towards others, by kind; for reactor_group_set_security.
+struct peer_security {
+    struct link_security *towards[PEER_CONTROLLER + 1];
+};
+// At a start; blocks. A lone broker needs none. 0, or -EINVAL with `err`; peer_security_free in any case, after the links.
+int peer_security_load(struct peer_security *s, const struct config *cfg, char *err, size_t cap);
+void peer_security_free(struct peer_security *s);
+// For who opens a link to another node himself: right after link_open.
+void peer_secure(struct link *l, enum peer_kind kind);
+
 struct peer {
     struct link link; // after peer_open it may be used by itself, too: link_send, ask_send
     struct reactor *r;

@@ -3,6 +3,7 @@
 // A connection that has to wait (max.connections, max.connection.creation.rate) is kept as a bare socket, first come,
 // first served, and its listener accepts nothing behind it but what was on its way already: clients then wait in the
 // kernel's backlog, as with upstream.
+#include "net/login/login.h"
 #include "net/net_private.h"
 #include "net/renew.h"
 
@@ -12,6 +13,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/auth/sasl/realm.h"
 #include "engine/io/fiber.h"
 
 enum { BACKLOG = 1024, HELD_MAX = 2 * BACKLOG };
@@ -116,6 +118,8 @@ static bool admit(struct listener *l, struct arrival *a, uint64_t *until)
 {
     struct net *n = l->net;
     uint64_t wait;
+    if (!login_room(l, until))
+        return false;
     switch (net_limits_enter(n->cfg.limits, net_config(n), a->peer, l->cfg, reactor_now(n->r), &a->counted,
                              until)) {
     case NET_WAIT:
@@ -127,7 +131,7 @@ static bool admit(struct listener *l, struct arrival *a, uint64_t *until)
         return true;
     case NET_ADMIT:
         if ((wait = beyond_own_rate(n, a->peer))) {
-            net_limits_leave(n->cfg.limits, a->peer);
+            net_limits_leave(n->cfg.limits, a->peer, l->cfg);
             turn_away(n, a, wait);
             return true;
         }
@@ -154,7 +158,7 @@ static void hold(struct listener *l, const struct arrival *a, uint64_t until)
     SL_LOG_EVERY(
         1000, SL_WARN, "net",
         "connections wait: max.connections, max.connection.creation.rate or their part of the open files "
-        "(ulimit -n) is reached");
+        "(ulimit -n) is reached, or too many are logging in");
     if (!h) {
         if (may)
             net_limits_unhold(l->net->cfg.limits);
@@ -306,6 +310,8 @@ static int listen_one(struct net *n, const struct cfg_listener *cl, char *err, s
                                .tls = tls_listener(n->cfg.tls, cl->name),
                                .sock = socks[i],
                                .op = {.done = accepted}};
+        l->realm = sasl_realm_of(n->cfg.realms, cl->name);
+        list_init(&l->strangers);
         list_init(&l->held);
         listener_arm(l);
     }

@@ -12,6 +12,7 @@
 //
 // Nothing is freed under a caller: conn_close and conn_end only mark, and `go` does the rest in this turn or the
 // next. Whatever may allow progress ends in conn_wake or conn_read_more: an answer, bytes sent, memory given back.
+#include "net/login/login.h"
 #include "net/net_private.h"
 
 #include "net/cluster/cluster.h"
@@ -81,8 +82,9 @@ static void conn_free(struct conn *c)
     if (c->flush_queued)
         list_remove(&c->flush_node);
     n->conns_n--;
+    login_free(c);
     tls_free(c->wire.tls);
-    net_limits_leave(n->cfg.limits, c->peer);
+    net_limits_leave(n->cfg.limits, c->peer, c->listener);
     listeners_room(n);
     reactor_count(n->r, METRIC_NET_CONNECTIONS, UINT64_MAX); // -1
     free(c);
@@ -167,7 +169,7 @@ bool conn_may_take(const struct conn *c)
 {
     return !c->closing && !c->throttled && !list_linked(&c->mem_wait) &&
            !(c->wire.tls && tls_full(c->wire.tls)) && c->requests_n + c->out_n < CONN_REQUESTS_MAX &&
-           (c->frame_bytes < c->net->frame_share || !c->requests_n);
+           !(c->logs_in && c->requests_n) && (c->frame_bytes < c->net->frame_share || !c->requests_n);
 }
 
 void conn_close(struct conn *c, const char *why)
@@ -270,6 +272,7 @@ static bool held_drain(struct conn *c)
 static void secured(struct conn *c)
 {
     reactor_count(c->net->r, METRIC_TLS_HANDSHAKES, 1);
+    login_secured(c);
     if (tls_user(c->wire.tls)) {
         c->user = tls_user(c->wire.tls);
         c->mechanism = "certificate";
@@ -279,12 +282,14 @@ static void secured(struct conn *c)
 static void open_failed(struct conn *c, int32_t rc)
 {
     reactor_count(c->net->r, METRIC_TLS_HANDSHAKES_FAILED, !tls_ready(c->wire.tls));
+    if (rc && rc != -ENOMSG && !tls_ready(c->wire.tls))
+        login_failed(c);
     if (rc == 0)
         recv_ended(c, 0);
     else if (rc == -ENOMSG)
         SL_LOG_EVERY(1000, SL_WARN, "net",
-                     "%s speaks plaintext on listener %s: it needs security.protocol=SSL", c->peer,
-                     c->listener->name);
+                     "%s speaks plaintext on listener %s: it needs security.protocol=%s", c->peer,
+                     c->listener->name, c->logs_in ? "SASL_SSL" : "SSL");
     else
         SL_LOG_EVERY(1000, SL_INFO, "net", "TLS with %s on listener %s failed: %s", c->peer,
                      c->listener->name, tls_why(c->wire.tls));
@@ -519,7 +524,8 @@ static void start_requests(struct conn *c)
             break;
         list_remove(n);
         list_push_back(&c->requests, n);
-        start_one(c->net, r);
+        if (!c->login || login_admits(r))
+            start_one(c->net, r);
     }
 }
 
@@ -595,7 +601,7 @@ void conn_new(struct net *n, struct listener *l, io_sock sock, const char *peer)
     struct tls *tls = c && l->tls ? tls_new(l->tls, &n->offloaded, reactor_now(n->r)) : NULL;
     if (!c || (l->tls && !tls)) {
         free(c);
-        net_limits_leave(n->cfg.limits, peer);
+        net_limits_leave(n->cfg.limits, peer, l->cfg);
         conn_discard(n, sock);
         return;
     }
@@ -621,5 +627,6 @@ void conn_new(struct net *n, struct listener *l, io_sock sock, const char *peer)
     list_push_back(&n->conns, &c->node);
     n->conns_n++;
     reactor_count(n->r, METRIC_NET_CONNECTIONS, 1);
+    login_open(c, l);
     conn_read_more(c);
 }

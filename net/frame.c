@@ -16,6 +16,7 @@
 // before it. So that parts of frames which use up all memory cannot wait for each other, and frames larger
 // than the limits still come in, the first in line gets the grant, if nobody has it: it may exceed the limits
 // until its frame is answered (or it stalls: net.c).
+#include "net/login/login.h"
 #include "net/net_private.h"
 
 #include "net/cluster/cluster.h"
@@ -257,6 +258,15 @@ static int parse_header(struct req *r, const uint8_t *p, uint32_t n)
     return 0;
 }
 
+static int take_bare(struct req *r, const uint8_t *p, uint32_t n)
+{
+    r->api = &api_sasl_authenticate;
+    r->key = r->api->key;
+    r->body = p;
+    r->body_len = n;
+    return 0;
+}
+
 // A request of the frame of `size` bytes at `at` in a buffer that becomes its own. False: the connection
 // ends.
 static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at, uint32_t size)
@@ -278,7 +288,7 @@ static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at,
     c->last_frame = size;
     c->trust = SL_MAX(c->trust, size);
     c->small_frames = size <= CONN_SMALL_FRAME ? (uint8_t)SL_MIN(c->small_frames + 1, UINT8_MAX) : 0;
-    int rc = parse_header(r, m->p + at + 4, size - 4);
+    int rc = (c->logs_in && login_is_bare(c) ? take_bare : parse_header)(r, m->p + at + 4, size - 4);
     if (rc) {
         req_free(r);
         conn_end(
@@ -326,13 +336,15 @@ static bool frame_take(struct conn *c, uint32_t size)
 
 bool frame_take_all(struct conn *c)
 {
+    if (c->login && !login_may_receive(c))
+        return false;
     while (c->in_len - c->in_at >= 4 && conn_may_take(c)) {
         uint32_t n = be32_load(c->in + c->in_at);
         if (n > c->net->frame_max) {
             bool tls = !c->wire.tls && n >> 8 == 0x160301; // the head of a first TLS record
             conn_end(c,
                      tls ? "it speaks TLS on a PLAINTEXT listener: it needs one that speaks SSL, or "
-                           "security.protocol=PLAINTEXT"
+                           "security.protocol=PLAINTEXT or SASL_PLAINTEXT"
                          : "a frame length out of range (socket.request.max.bytes)",
                      false);
             return false;

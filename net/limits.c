@@ -36,6 +36,14 @@ struct comer {
     UT_hash_handle hh;
 };
 
+// A listener's part, for listener.name.NAME.max.connections and .max.connection.creation.rate.
+struct door {
+    struct door *next;
+    char name[64];
+    uint32_t n;
+    struct sl_rate *rate;
+};
+
 struct net_limits {
     pthread_mutex_t lock;
     uint64_t rate_wait_max; // ns: the longest that one connection is held for the rate
@@ -43,6 +51,7 @@ struct net_limits {
     char *overrides_text; // what the table was made of
     struct address *overrides, *addresses;
     struct comer *comers;
+    struct door *doors;
     const struct config *cfg;      // for windows: these never change
     uint32_t total, total_max;     // max: by descriptors
     uint32_t waiting, waiting_max; // sockets that are not let in yet
@@ -182,6 +191,10 @@ void net_limits_destroy(struct net_limits *l)
     }
     table_free(&l->overrides);
     table_free(&l->addresses);
+    for (struct door *d; (d = l->doors); free(d)) {
+        l->doors = d->next;
+        free(d->rate);
+    }
     pthread_mutex_destroy(&l->lock);
     free(l->rate);
     free(l->overrides_text);
@@ -217,14 +230,34 @@ static bool address_full(struct net_limits *l, const struct config *cfg, const c
     return (a ? a->n : 0) >= max;
 }
 
-// How long this connection is held for the rate.
-static uint64_t rate_wait(struct net_limits *l, const struct config *cfg, uint64_t now)
+static struct door *door_of(struct net_limits *l, const struct cfg_listener *listener)
 {
-    int64_t max = cfg_int(cfg, CFG_MAX_CONNECTION_CREATION_RATE);
+    struct door *d = l->doors;
+    while (d && strcmp(d->name, listener->name))
+        d = d->next;
+    if (d)
+        return d;
+    d = calloc(1, sizeof(*d));
+    if (!d || !(d->rate = quota_rate_new(l->cfg)))
+        sl_panic("out of memory for the limits of a listener");
+    snprintf(d->name, sizeof(d->name), "%s", listener->name);
+    d->next = l->doors;
+    return l->doors = d;
+}
+
+static int64_t door_max(const struct door *d, const struct config *cfg, enum cfg_key key)
+{
+    const char *own = cfg_mechanism_str(cfg, d->name, "", key);
+    return own ? strtoll(own, NULL, 10) : UNLIMITED;
+}
+
+// How long this connection is held for a rate.
+static uint64_t rate_wait(const struct net_limits *l, struct sl_rate *rate, int64_t max, uint64_t now)
+{
     if (max == UNLIMITED)
         return 0;
-    sl_rate_add(l->rate, 1, now);
-    uint64_t wait = max ? sl_rate_excess_ns(l->rate, (double)max, now) : l->rate_wait_max;
+    sl_rate_add(rate, 1, now);
+    uint64_t wait = max > 0 ? sl_rate_excess_ns(rate, (double)max, now) : l->rate_wait_max;
     return SL_MIN(wait, l->rate_wait_max);
 }
 
@@ -233,18 +266,23 @@ static int64_t connections_max(const struct net_limits *l, const struct config *
     return SL_MIN(cfg_int(cfg, CFG_MAX_CONNECTIONS), (int64_t)l->total_max);
 }
 
-static enum net_admit enter(struct net_limits *l, const struct config *cfg, const char *peer, bool protect,
-                            uint64_t now, bool *counted, uint64_t *until)
+static enum net_admit enter(struct net_limits *l, const struct config *cfg, const char *peer,
+                            const struct cfg_listener *listener, uint64_t now, bool *counted, uint64_t *until)
 {
+    bool protect = net_limits_protected(l, listener);
+    struct door *d = door_of(l, listener);
     char err[256] = "";
     if (overrides_set(l, cfg_str(cfg, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES), AI_NUMERICHOST, err,
                       sizeof(err)))
         sl_log(SL_WARN, "net", "%s", err);
-    if (!protect && l->total >= connections_max(l, cfg)) {
+    if ((!protect && l->total >= connections_max(l, cfg)) || d->n >= door_max(d, cfg, CFG_MAX_CONNECTIONS)) {
         *until = now + ASK_AGAIN;
         return NET_WAIT;
     }
-    uint64_t wait = protect || *counted ? 0 : rate_wait(l, cfg, now);
+    uint64_t wait =
+        protect || *counted ? 0 : rate_wait(l, l->rate, cfg_int(cfg, CFG_MAX_CONNECTION_CREATION_RATE), now);
+    if (!*counted)
+        wait = SL_MAX(wait, rate_wait(l, d->rate, door_max(d, cfg, CFG_MAX_CONNECTION_CREATION_RATE), now));
     *counted = true;
     *until = now + wait;
     if (wait)
@@ -253,6 +291,7 @@ static enum net_admit enter(struct net_limits *l, const struct config *cfg, cons
         return NET_REFUSE;
     address_of(l, peer)->n++;
     l->total++;
+    d->n++;
     return NET_ADMIT;
 }
 
@@ -260,20 +299,20 @@ enum net_admit net_limits_enter(struct net_limits *l, const struct config *cfg, 
                                 const struct cfg_listener *listener, uint64_t now, bool *counted,
                                 uint64_t *until)
 {
-    bool protect = net_limits_protected(l, listener);
     pthread_mutex_lock(&l->lock);
-    enum net_admit a = enter(l, cfg, peer, protect, now, counted, until);
+    enum net_admit a = enter(l, cfg, peer, listener, now, counted, until);
     pthread_mutex_unlock(&l->lock);
     return a;
 }
 
-void net_limits_leave(struct net_limits *l, const char *peer)
+void net_limits_leave(struct net_limits *l, const char *peer, const struct cfg_listener *listener)
 {
     struct address *a = NULL;
     pthread_mutex_lock(&l->lock);
     HASH_FIND_STR(l->addresses, peer, a);
     SL_ASSERT(a && a->n > 0 && l->total > 0);
     l->total--;
+    door_of(l, listener)->n--;
     if (--a->n == 0) {
         HASH_DEL(l->addresses, a);
         free(a);

@@ -1,5 +1,5 @@
 // How many connections there may be, over all net services of the process: max.connections, max.connections.per.ip with
-// its overrides, max.connection.creation.rate (KIP-402, KIP-612).
+// its overrides, max.connection.creation.rate (KIP-402, KIP-612). A listener may have a number and a rate of its own beside them.
 //
 // Beyond max.connections, and beyond the rate, a connection waits and nothing is accepted behind it; an address that has
 // its share is refused, which closes the socket. The inter-broker listener, if it is not the only one, is let in all the
@@ -34,7 +34,7 @@ void net_limits_set_sockets(struct net_limits *l, uint32_t n);
 enum net_admit net_limits_enter(struct net_limits *l, const struct config *cfg, const char *peer,
                                 const struct cfg_listener *listener, uint64_t now, bool *counted,
                                 uint64_t *until);
-void net_limits_leave(struct net_limits *l, const char *peer);
+void net_limits_leave(struct net_limits *l, const char *peer, const struct cfg_listener *listener);
 // One more is to wait: false if there is no descriptor left for it. It waits until net_limits_unhold.
 bool net_limits_hold(struct net_limits *l);
 void net_limits_unhold(struct net_limits *l);

@@ -1,6 +1,7 @@
 // The net service: flushing once a turn, idle connections, the stop.
 #include "engine/coord/runtime/coord.h"
 #include "net/auth/auth.h"
+#include "net/login/login.h"
 #include "net/net_private.h"
 #include "net/renew.h"
 
@@ -16,7 +17,6 @@
 #define PRESSED_NS       (2000 * MS) // someone waits for so long: those who keep memory and do not move...
 #define HOLD_MAX_NS      (10 * 1000 * MS) // ...for so long are closed
 #define GRANT_QUIET_NS   (2000 * MS)      // and who has the grant is closed when nothing comes for so long
-#define SHAKE_MAX_NS     (10 * 1000 * MS)
 #define MEM_WAIT_MAX_NS  (20 * 1000 * MS)
 #define ABORT_NS         (1000 * MS)       // closing has so long to bring what was sent home...
 #define ABORT_STOP_NS    (100 * MS)        // ...or so long at a stop
@@ -58,10 +58,6 @@ static bool overdue(const struct conn *c, uint64_t now, uint64_t pressed_since, 
     bool idle = idle_ms > 0 && quiet > (uint64_t)idle_ms * MS;
     *why = NULL;
     if (idle && list_empty(&c->requests))
-        return true;
-    uint64_t shakes = c->wire.tls ? tls_shakes_since(c->wire.tls) : 0;
-    *why = "its TLS handshake took too long";
-    if (shakes && now > shakes + SHAKE_MAX_NS)
         return true;
     *why = "its peer does not read";
     if (c->out_n && (idle || quiet > OUT_STALL_MAX_NS))
@@ -105,6 +101,8 @@ static void net_tick(struct timer *t)
         struct conn *c = list_entry(node, struct conn, node);
         const char *why;
         conn_abort_overdue(c, ABORT_NS);
+        if (c->login && !c->closing)
+            login_tick(c);
         if (c->closing)
             continue;
         if (overdue(c, now, pressed, &why))
@@ -258,6 +256,7 @@ void net_destroy(struct net *n)
     peers_destroy(n->peers);
     free(n->enlisted);
     list_foreach_safe(node, &n->conns) conn_destroy(list_entry(node, struct conn, node));
+    login_salter_destroy(n);
     out_destroy(n);
     http_destroy(n);
     conn_discards_destroy(n);

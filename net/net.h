@@ -21,7 +21,9 @@ struct net_config {
     struct tls_listeners *tls; // of listeners that speak SSL; outlives the service; NULL: none does
     struct metrics *metrics;   // of all reactors, for the metrics endpoint; NULL: there is none
     uint32_t metrics_n;
-    struct census *census; // where connections are listed; outlives the service; NULL: nowhere
+    const struct sasl_realm *realms; // of listeners that speak SASL; outlive the service
+    struct login_failures *failures; // one for all services; outlives them; NULL: no limit
+    struct census *census;           // where connections are listed; outlives the service; NULL: nowhere
 };
 // Makes the service of reactor `r`. It opens no port before net_listen. NULL on lack of memory.
 struct net *net_create(struct reactor *r, const struct net_config *cfg);

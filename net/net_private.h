@@ -140,6 +140,9 @@ extern const struct api_handler api_produce, api_fetch, api_list_offsets, api_me
     api_describe_producers, api_unregister_broker, api_describe_transactions, api_list_transactions,
     api_consumer_group_heartbeat, api_consumer_group_describe, api_list_config_resources,
     api_describe_topic_partitions, api_add_raft_voter, api_remove_raft_voter;
+extern const struct api_handler api_sasl_handshake, api_sasl_authenticate, api_create_delegation_token,
+    api_renew_delegation_token, api_expire_delegation_token, api_describe_delegation_token,
+    api_alter_user_scram_credentials;
 // All that are served, by key; NULL if not. *n: how many (for ApiVersions).
 const struct api_handler *api_find(int16_t key);
 const struct api_handler *const *api_all(uint32_t *n);
@@ -165,6 +168,8 @@ void req_respond(struct req *r, const void *m, kp_size_fn size, kp_encode_fn enc
 uint32_t req_throttle(struct req *r);
 // As req_respond in another version than the request's (ApiVersions).
 void req_respond_as(struct req *r, const void *m, int16_t version, kp_size_fn size, kp_encode_fn encode);
+// With a frame of these bytes, without a header (SASL behind SaslHandshake 0).
+void req_respond_bare(struct req *r, const void *p, size_t n);
 void req_respond_none(struct req *r); // acks=0
 // For a request that may wait long: the body and the client id move into the arena, the frame's memory is given back.
 void req_keep_body(struct req *r);
@@ -274,6 +279,8 @@ struct conn {
     uint64_t last_active, closed_at;
     bool has_heartbeats; // BrokerHeartbeats came over it
     int32_t heartbeats_of;
+    struct login *login; // login/login.h
+    bool logs_in;        // its first SASL login is not over: it has one request at a time
     // receiving
     struct io_op recv_op;
     enum conn_mode mode;
@@ -327,6 +334,9 @@ struct listener {
     bool armed;
     struct list_node held; // accepted, waiting to be let in (accept.c)
     uint32_t held_n;
+    const struct sasl_realm *realm; // NULL: no SASL
+    struct list_node strangers;     // who have not logged in yet, the oldest first (login/strangers.c)
+    uint32_t strangers_n;
 };
 
 enum { NET_USED = MSG_OP(SVC_NET, 210) }; // quota.c: to the other net services; replied with the same op
@@ -376,6 +386,8 @@ struct net {
     uint32_t turned_away_n;
     struct timer admit; // the next look at connections that wait to be let in, at admit_at if it is set
     uint64_t admit_at;
+    uint64_t stranger_bytes;     // of large frames before a login
+    struct login_salter *salter; // NULL: none was needed yet
     bool admit_set;
     struct census_row closed[CENSUS_CLOSED]; // a ring of the last ones
     uint64_t closed_n;

@@ -156,6 +156,18 @@ void req_respond_none(struct req *r)
     req_finish(r);
 }
 
+void req_respond_bare(struct req *r, const void *p, size_t n)
+{
+    struct out_item *it = r->answer = malloc(sizeof(*it) + 4 + n);
+    if (!it)
+        sl_panic("out of memory for an answer of %zu bytes", n);
+    *it = (struct out_item){.iov = &it->one, .one = {it->buf, 4 + n}, .iov_n = 1, .bytes = 4 + n, .req = r};
+    list_init(&it->node);
+    be32_store(it->buf, (uint32_t)n);
+    memcpy(it->buf + 4, p, n);
+    req_finish(r);
+}
+
 void req_close(struct req *r, const char *why)
 {
     r->close_why = why;

@@ -45,6 +45,10 @@ target_link_libraries(group-cases PRIVATE sluice_coord)
 add_executable(auth-check EXCLUDE_FROM_ALL clients/authcheck/check.c)
 target_link_libraries(auth-check PRIVATE sluice_auth)
 
+# Reads the cases of tests/clients/saslcheck.
+add_executable(sasl-check EXCLUDE_FROM_ALL clients/saslcheck/check.c)
+target_link_libraries(sasl-check PRIVATE sluice_auth)
+
 # Runs a command without io_uring.
 add_executable(nouring EXCLUDE_FROM_ALL clients/nouring.c)
 target_link_libraries(nouring PRIVATE sluice_flags)

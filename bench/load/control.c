@@ -401,8 +401,10 @@ void control_fiber(void *arg)
 {
     struct run *run = arg;
     struct control c = {.run = run};
-    struct client_config cfg = {
-        .brokers = run->plan->brokers, .id = LOAD_CLIENT_ID, .resolve = client_resolve};
+    struct client_config cfg = {.brokers = run->plan->brokers,
+                                .id = LOAD_CLIENT_ID,
+                                .security = run->security,
+                                .resolve = client_resolve};
     char err[256];
     arena_init(&c.arena, 0);
     c.client = client_create(reactor_current(), &cfg, err, sizeof(err));

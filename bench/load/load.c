@@ -8,6 +8,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
+#include "client/security.h"
 #include "engine/io/fiber.h"
 #include "engine/io/make.h"
 
@@ -15,17 +16,19 @@ enum { PREP_MEMORY = 4 << 20 };
 
 struct args {
     struct plan *plan;
+    struct link_security *security;
     const char *json;
     bool quiet;
     char err[4096];
 };
 
-enum { KEY_WORKLOAD = 'w', KEY_JSON = 'j', KEY_QUIET = 'q', KEY_KEYS = 0x100 };
+enum { KEY_WORKLOAD = 'w', KEY_JSON = 'j', KEY_QUIET = 'q', KEY_CLIENT = 'X', KEY_KEYS = 0x100 };
 
 static const struct argp_option OPTIONS[] = {
     {"workload", KEY_WORKLOAD, "FILE", 0, "Read keys from a file; later arguments win", 0},
     {"json", KEY_JSON, "FILE", 0, "Write the whole result as JSON; - is standard output, without the summary",
      0},
+    {"command-config", KEY_CLIENT, "FILE", 0, "A client's properties file, for TLS and the login", 0},
     {"quiet", KEY_QUIET, NULL, 0, "No progress line", 0},
     {"keys", KEY_KEYS, NULL, 0, "Print all keys and exit", 0},
     {0}};
@@ -37,6 +40,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     switch (key) {
     case KEY_WORKLOAD:
         rc = plan_load(a->plan, arg, a->err, sizeof(a->err));
+        break;
+    case KEY_CLIENT:
+        rc = link_security_load(a->security, arg, a->err, sizeof(a->err));
         break;
     case KEY_JSON:
         a->json = arg;
@@ -183,14 +189,16 @@ int load_main(int argc, char **argv)
         NULL,
         NULL,
         NULL};
-    struct args a = {.plan = plan_new()};
+    struct args a = {.plan = plan_new(), .security = link_security_new()};
     struct io *ios[RUN_THREADS_MAX] = {0};
     argp_parse(&argp, argc, argv, ARGP_IN_ORDER, NULL, &a);
-    struct run run = {.plan = a.plan};
+    struct run run = {.plan = a.plan, .security = a.security};
     if (plan_is_ramp(a.plan) && a.plan->rate == 0)
         a.plan->rate = a.plan->ramp_from;
-    if (plan_check(a.plan, a.err, sizeof(a.err)) || !preps_make(&run, a.err, sizeof(a.err))) {
+    if (plan_check(a.plan, a.err, sizeof(a.err)) || link_security_finish(a.security, a.err, sizeof(a.err)) ||
+        !preps_make(&run, a.err, sizeof(a.err))) {
         fprintf(stderr, "sluice bench: %s\n", a.err);
+        link_security_free(a.security);
         plan_free(a.plan);
         return 2;
     }
@@ -209,6 +217,7 @@ int load_main(int argc, char **argv)
     for (uint32_t i = 0; i < run.preps_n; i++)
         prep_free(run.preps[i]);
     cluster_free(&run.cluster);
+    link_security_free(a.security);
     plan_free(a.plan);
     return rc;
 }

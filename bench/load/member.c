@@ -721,6 +721,7 @@ static bool dialled(struct member *m, uint64_t now)
     }
     n = n ? n : view_any_node(m->w->view, m->turn++);
     link_open(&m->link, m->w->r, LOAD_CLIENT_ID, n->host, n->port);
+    link_secure(&m->link, m->w->run->security, NULL);
     m->link.node_id = n->id;
     m->link.owner = m;
     m->link.on_broken = on_broken;

@@ -46,6 +46,7 @@ void redial_open(struct redial *rd, void *owner, void (*on_broken)(struct link *
     const struct node *n = view_node(rd->w->view, id);
     SL_ASSERT(n);
     link_open(rd->link, rd->w->r, LOAD_CLIENT_ID, n->host, n->port);
+    link_secure(rd->link, rd->w->run->security, NULL);
     rd->link->node_id = id;
     rd->link->owner = owner;
     rd->link->on_broken = on_broken;

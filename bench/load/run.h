@@ -65,6 +65,7 @@ struct worker;
 
 struct run {
     const struct plan *plan;
+    struct link_security *security;
     struct cluster cluster;
     struct reactor_group *group;
     struct prep *preps[RUN_PREPS_MAX];

@@ -276,6 +276,7 @@ void transactor_begin(struct transactor *t)
 {
     struct client_config cfg = {.brokers = t->plan->brokers,
                                 .id = LOAD_CLIENT_ID,
+                                .security = t->w->run->security,
                                 .timeout_ms = (uint32_t)t->plan->timeout_ms,
                                 .resolve = client_resolve};
     char err[256];

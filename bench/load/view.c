@@ -127,6 +127,7 @@ static void fire(struct timer *t)
     if (!v->link.r || v->link.broken) {
         const struct node *n = &v->nodes[v->turn++ % v->nodes_n];
         link_open(&v->link, v->w->r, LOAD_CLIENT_ID, n->host, n->port);
+        link_secure(&v->link, v->w->run->security, NULL);
     }
     ask(v);
 }

@@ -1,10 +1,12 @@
 /* A broker's configuration: filling it, checking what keys say together, reading it. */
 #include "engine/base/config_private.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 struct config *config_new(void)
 {
@@ -33,6 +35,8 @@ void config_free(struct config *c)
     for (size_t i = 0; i < c->scoped_count; i++)
         free(c->scoped[i].text);
     free(c->scoped);
+    for (size_t i = 0; i < CFG_ENV_LOGINS; i++)
+        free(c->env.logins[i]);
     config_settings_free(c);
     free(c);
 }
@@ -153,6 +157,8 @@ int config_finish(struct config *c, char *err, size_t err_len)
     if (rc == 0)
         rc = config_finish_listeners(c, err, err_len);
     if (rc == 0)
+        rc = config_env_logins(c, err, err_len);
+    if (rc == 0)
         rc = config_finish_quorum(c, err, err_len);
     if (rc)
         return rc;
@@ -176,12 +182,40 @@ static const struct cfg_value *read_value(const struct config *c, enum cfg_key k
     return &c->values[key];
 }
 
-const char *config_listener_text(const struct config *c, const char *listener, enum cfg_key key)
+void config_scope(struct config *c, const char *listener, const char *mechanism, enum cfg_key key,
+                  const char *text)
+{
+    c->scoped = config_grow(c->scoped, c->scoped_count, sizeof(*c->scoped));
+    struct cfg_scoped *s = &c->scoped[c->scoped_count++];
+    *s = (struct cfg_scoped){.key = key, .text = text ? config_strndup(text, strlen(text)) : NULL};
+    for (size_t i = 0; listener[i] && i < sizeof(s->listener) - 1; i++)
+        s->listener[i] = (char)toupper((unsigned char)listener[i]);
+    snprintf(s->mechanism, sizeof(s->mechanism), "%s", mechanism);
+}
+
+static const struct cfg_scoped *find_scoped(const struct config *c, const char *listener,
+                                            const char *mechanism, enum cfg_key key)
 {
     for (size_t i = 0; i < c->scoped_count; i++)
-        if (c->scoped[i].key == key && strcmp(c->scoped[i].listener, listener) == 0)
-            return c->scoped[i].text;
-    return c->values[key].text;
+        if (c->scoped[i].key == key && strcasecmp(c->scoped[i].listener, listener) == 0 &&
+            strcasecmp(c->scoped[i].mechanism, mechanism) == 0)
+            return &c->scoped[i];
+    return NULL;
+}
+
+const char *config_listener_text(const struct config *c, const char *listener, enum cfg_key key)
+{
+    const struct cfg_scoped *s = find_scoped(c, listener, "", key);
+    return s ? s->text : c->values[key].text;
+}
+
+const char *cfg_mechanism_str(const struct config *c, const char *listener, const char *mechanism,
+                              enum cfg_key key)
+{
+    const struct cfg_scoped *s = find_scoped(c, listener, mechanism, key);
+    if (!s && c->below)
+        s = find_scoped(c->below, listener, mechanism, key);
+    return s ? s->text : NULL;
 }
 
 const char *cfg_listener_str(const struct config *c, const char *listener, enum cfg_key key)

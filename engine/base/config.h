@@ -78,6 +78,10 @@ enum cfg_meaning { CFG_USED, CFG_ACCEPTED };
 enum cfg_importance { CFG_HIGH, CFG_MEDIUM, CFG_LOW };
 
 enum cfg_protocol { CFG_PLAINTEXT, CFG_SSL, CFG_SASL_PLAINTEXT, CFG_SASL_SSL };
+static inline bool cfg_protocol_sasl(enum cfg_protocol p)
+{
+    return p == CFG_SASL_PLAINTEXT || p == CFG_SASL_SSL;
+}
 
 /* One entry of listeners or advertised.listeners. */
 struct cfg_listener {
@@ -129,6 +133,9 @@ int config_load_text(struct config *c, const char *name, const char *text, size_
  * is returned. 0 or -errno with a message in err. For files that are not a broker's. */
 typedef int config_each(void *arg, char *key, char *value, unsigned line);
 int config_each_pair(const char *path, config_each *each, void *arg, char *err, size_t err_len);
+
+/* A text file of at most 1 MiB, decoded as config_load_file does, with a NUL behind it; the caller frees it. NULL, with err. */
+char *config_read_text(const char *path, char *err, size_t err_len);
 
 /* Checks what each key says, and keys together (roles, ids, listeners, quorum), and derives what follows (log.dirs from
  * log.dir, node.id from broker.id, advertised listeners). Unknown keys are noted, but refused where they are about security:
@@ -192,10 +199,14 @@ double cfg_double(const struct config *c, enum cfg_key key);
 const char *cfg_str(const struct config *c, enum cfg_key key); /* STRING, CLASS, PASSWORD; NULL when null */
 const struct cfg_list *cfg_list(const struct config *c, enum cfg_key key); /* empty when null */
 /* The text of a key of any type for one listener (in upper case): of listener.name.<listener>.<key>, else of the key. Only keys
- * that begin with ssl. can differ between listeners. */
+ * of TLS, of logins and of the number of connections can differ between listeners. */
 const char *cfg_listener_str(const struct config *c, const char *listener, enum cfg_key key);
 /* ssl.client.auth of a listener that speaks TLS. With SASL only the key with its prefix counts, as in upstream. */
 const char *cfg_client_auth(const struct config *c, const struct cfg_listener *l);
+/* The text of listener.name.<listener>.<mechanism>.<key>, or with mechanism "" of listener.name.<listener>.<key>; NULL if that very
+ * key is not set. */
+const char *cfg_mechanism_str(const struct config *c, const char *listener, const char *mechanism,
+                              enum cfg_key key);
 bool cfg_is_null(const struct config *c, enum cfg_key key);
 enum cfg_from cfg_value_from(const struct config *c, enum cfg_key key);
 

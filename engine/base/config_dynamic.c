@@ -74,12 +74,29 @@ static void overlay_add(struct config *c, int layer, const struct cfg_pair *pair
     }
 }
 
+/* A listener's own limits on connections. */
+static void overlay_scope(struct config *c, const struct cfg_pair *pairs, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const char *base = config_base_key(pairs[i].key);
+        int k = base == pairs[i].key ? -ENOENT : cfg_key_find(base);
+        char name[64];
+        if (k != CFG_MAX_CONNECTIONS && k != CFG_MAX_CONNECTION_CREATION_RATE)
+            continue;
+        const char *from = pairs[i].key + strlen(LISTENER_PREFIX);
+        snprintf(name, sizeof(name), "%.*s", (int)(base - from) - 1, from);
+        config_scope(c, name, "", (enum cfg_key)k, pairs[i].value);
+    }
+}
+
 struct config *config_overlay(const struct config *base, const struct cfg_pair *cluster, size_t cluster_n,
                               const struct cfg_pair *broker, size_t broker_n)
 {
     struct config *c = overlay_new(base);
     overlay_add(c, CFG_LAYER_CLUSTER, cluster, cluster_n);
     overlay_add(c, CFG_LAYER_BROKER, broker, broker_n);
+    overlay_scope(c, broker, broker_n);
+    overlay_scope(c, cluster, cluster_n);
     return c;
 }
 
@@ -279,6 +296,21 @@ static size_t other_layer(const struct config *now, bool cluster, struct cfg_pai
     return n;
 }
 
+static bool speaks_sasl(const struct config *c)
+{
+    for (size_t i = 0; i < c->listener_count; i++)
+        if (cfg_protocol_sasl(c->listeners[i].protocol))
+            return true;
+    return false;
+}
+
+/* Who takes a user out of a JAAS text must not be told that it is done. */
+static bool is_of_logins(const char *key)
+{
+    return strstr(key, "sasl.jaas.config") || strstr(key, "sasl.enabled.mechanisms") ||
+           strstr(key, "sluice.users");
+}
+
 int config_dynamic_check(const struct config *now, const struct cfg_pair *pairs, size_t n, bool cluster,
                          char *err, size_t err_len)
 {
@@ -293,6 +325,11 @@ int config_dynamic_check(const struct config *now, const struct cfg_pair *pairs,
         rc = check_types(pairs, n, err, err_len);
     if (!rc)
         rc = check_tls(now, pairs, n, err, err_len);
+    if (!rc && speaks_sasl(now))
+        rc =
+            refuse_keys(pairs, n, is_of_logins,
+                        "This broker reads these at the start: change its configuration file, and restart it",
+                        err, err_len);
     if (!rc && cluster)
         rc = refuse_keys(pairs, n, needs_broker,
                          "Cannot update these configs at default cluster level, broker id must be specified",

@@ -102,6 +102,20 @@ static void spell_protocols(char *key)
             p[strlen("sasl")] = '_';
 }
 
+/* The images write their variables into a properties file, and people write JAAS texts for that: with \ at the ends of lines, and
+ * before quotes. */
+static void unescape(char *text)
+{
+    char *out = text;
+    for (const char *p = text; *p; p++) {
+        if (*p == '\\' && (p[1] == '\n' || p[1] == '\r'))
+            p += strspn(p + 1, " \t\r\n");
+        else
+            *out++ = *p == '\\' && p[1] && !isalnum((unsigned char)p[1]) ? *++p : *p;
+    }
+    *out = '\0';
+}
+
 static void bring_key(struct config *c, const char *variable, const char *name, const char *value)
 {
     bool bitnami = name == variable + sizeof(bitnami_prefix) - 1;
@@ -111,6 +125,8 @@ static void bring_key(struct config *c, const char *variable, const char *name, 
         spell_protocols(key);
     if (*key) {
         config_bring(c, key, value, CFG_FROM_ENVIRONMENT, variable);
+        if (ends_with(key, "sasl.jaas.config"))
+            unescape(c->settings[c->setting_count - 1].value);
         c->env.keys++;
         c->env.bitnami |= bitnami;
     }
@@ -154,7 +170,7 @@ static bool take_secret(struct config *c, const char *variable, const char *name
 static void take_variable(struct config *c, const char *variable, const char *value, bool bitnami)
 {
     bool is_bitnami = strncmp(variable, bitnami_prefix, sizeof(bitnami_prefix) - 1) == 0;
-    if (is_bitnami != bitnami)
+    if (is_bitnami != bitnami || config_env_take_login(c, variable, value))
         return;
     if (is_in(cluster_ids, SL_ARRAY_LEN(cluster_ids), variable)) {
         if (*value)

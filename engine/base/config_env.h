@@ -22,6 +22,9 @@ void config_load_env(struct config *c, const char *const *env);
  * /mnt/shared/config, /bitnami/kafka/config. Variables win over it. 0, or -errno with a message in err. */
 int config_load_container(struct config *c, const char *const *env, char *err, size_t err_len);
 
+/* The file of -Djava.security.auth.login.config among Java's options, such as KAFKA_OPTS; the caller frees it. NULL: none. */
+char *config_jaas_file_of(const char *options);
+
 /* Whether one of them was called for c. Any thread, after config_finish. */
 bool config_has_env(const struct config *c);
 

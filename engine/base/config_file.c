@@ -249,3 +249,19 @@ int config_each_pair(const char *path, config_each *each, void *arg, char *err, 
     free(text);
     return rc;
 }
+
+char *config_read_text(const char *path, char *err, size_t err_len)
+{
+    int rc;
+    size_t len, n = 0;
+    bool latin;
+    const char *fault = NULL;
+    char *bytes = config_read_file(path, &len, &rc, err, err_len);
+    char *decoded = bytes ? config_decode(bytes, len, &n, &latin, &fault) : NULL;
+    char *text = decoded && !fault ? config_strndup(decoded, n) : NULL;
+    if (fault)
+        config_fail(err, err_len, "%s: %s", path, fault);
+    free(decoded);
+    free(bytes);
+    return text;
+}

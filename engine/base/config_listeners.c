@@ -134,10 +134,6 @@ static int parse_listener(const struct config *c, enum cfg_key key, const char *
     if (protocol < 0)
         return config_fail(err, err_len, "%s=%s: listener.security.protocol.map has no protocol for %s", k,
                            item, out->name);
-    if (protocol != CFG_PLAINTEXT && protocol != CFG_SSL)
-        return config_fail(err, err_len,
-                           "%s=%s: only PLAINTEXT and SSL listeners are served, and %s speaks %s", k, item,
-                           out->name, protocol == CFG_SASL_SSL ? "SASL_SSL" : "SASL_PLAINTEXT");
     out->protocol = (enum cfg_protocol)protocol;
     out->controller = is_controller_name(c, out->name);
     return 0;
@@ -302,10 +298,6 @@ static int check_inter_broker(const struct config *c, char *err, size_t err_len)
         return config_fail(err, err_len,
                            "inter.broker.listener.name=%s: must be one of the advertised listeners",
                            name->text);
-    if (strcmp(protocol->text, "PLAINTEXT") != 0 && strcmp(protocol->text, "SSL") != 0)
-        return config_fail(err, err_len,
-                           "security.inter.broker.protocol=%s: only PLAINTEXT and SSL are served",
-                           protocol->text);
     return 0;
 }
 
@@ -326,14 +318,22 @@ static int check_listener_keys(const struct config *c, const struct protocol_map
     return 0;
 }
 
-/* A key store for a listener that speaks plaintext protects nothing. */
+/* A key store, or users, for a listener that speaks plaintext protect nothing. */
 static void note_idle_keys(struct config *c, const struct protocol_map *m)
 {
     for (size_t i = 0; i < c->scoped_count; i++) {
         const struct cfg_scoped *s = &c->scoped[i];
-        if (map_find(m, s->listener) != CFG_SSL)
-            config_note(c, false, "%s of listener %s has no effect here: it does not speak SSL",
-                        cfg_rows[s->key].spec.name, s->listener);
+        const char *key = cfg_rows[s->key].spec.name;
+        int protocol = map_find(m, s->listener);
+        if (strncmp(key, "ssl.", 4) == 0 && protocol != CFG_SSL && protocol != CFG_SASL_SSL)
+            config_note(c, false, "%s of listener %s has no effect here: it does not speak SSL", key,
+                        s->listener);
+        if ((strncmp(key, "sasl.", 5) == 0 || s->key == CFG_SLUICE_USERS) &&
+            !cfg_protocol_sasl((enum cfg_protocol)protocol))
+            config_note(
+                c, true,
+                "%s of listener %s has no effect here: it asks for no login (listener.security.protocol.map)",
+                key, s->listener);
     }
 }
 

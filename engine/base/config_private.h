@@ -98,14 +98,16 @@ struct cfg_notice {
     bool warning;
 };
 
-/* listener.name.LISTENER.KEY, for keys that single listeners can have. */
+/* listener.name.LISTENER.[MECHANISM.]KEY, for keys that single listeners can have. */
 struct cfg_scoped {
-    char listener[64]; /* upper case */
+    char listener[64];  /* upper case */
+    char mechanism[16]; /* of SASL; empty: all */
     enum cfg_key key;
     char *text;
 };
 
 #define CFG_LISTENERS_MAX 32
+#define CFG_ENV_LOGINS    6
 
 enum { CFG_LAYER_CLUSTER, CFG_LAYER_BROKER, CFG_LAYERS };
 
@@ -126,12 +128,19 @@ struct config {
     struct cfg_notice *notices;
     size_t notice_count;
     struct {
-        bool read, bitnami; /* there was config_load_env, with variables of Bitnami's */
-        size_t keys;        /* variables that set a key */
+        bool read, bitnami;           /* there was config_load_env, with variables of Bitnami's */
+        size_t keys;                  /* variables that set a key */
+        char *logins[CFG_ENV_LOGINS]; /* names and passwords of Bitnami's: config_env_logins.c */
     } env;
     bool finished;
 };
 
+/* Keeps what a key says for one listener; of two alike the first counts. */
+void config_scope(struct config *c, const char *listener, const char *mechanism, enum cfg_key key,
+                  const char *text);
+/* config_env_logins.c: whether the variable is one of its own; and what they say, once the listeners are known. */
+bool config_env_take_login(struct config *c, const char *variable, const char *value);
+int config_env_logins(struct config *c, char *err, size_t err_len);
 /* As cfg_listener_str, while the configuration is being finished. */
 const char *config_listener_text(const struct config *c, const char *listener, enum cfg_key key);
 

@@ -191,7 +191,7 @@
       ACCEPTED, INTERNAL, "Interval at which old share state is removed.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR, \
       "share.coordinator.state.topic.replication.factor", SHORT, "1", AT_LEAST(1), HIGH, READ_ONLY, \
-      ACCEPTED, 0, "Replicas of __share_group_state; in a cluster the default is 3.") \
+      USED, 0, "Replicas of __share_group_state; in a cluster the default is 3.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES, "share.coordinator.state.topic.segment.bytes", \
       INT, "104857600", AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "Segment size of __share_group_state.") \
     X(SHARE_COORDINATOR_THREADS, "share.coordinator.threads", INT, "1", AT_LEAST(1), MEDIUM, \

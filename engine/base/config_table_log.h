@@ -54,7 +54,7 @@
     X(REPLICA_FETCH_WAIT_MAX_MS, "replica.fetch.wait.max.ms", INT, "500", ANY, HIGH, READ_ONLY, \
       USED, 0, "How long a follower's fetch waits.") \
     X(REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS, \
-      "replica.high.watermark.checkpoint.interval.ms", LONG, "5000", ANY, HIGH, READ_ONLY, ACCEPTED, \
+      "replica.high.watermark.checkpoint.interval.ms", LONG, "5000", ANY, HIGH, READ_ONLY, USED, \
       0, "In a cluster, how often the journal is told of high watermarks.") \
     X(REPLICA_SELECTOR_CLASS, "replica.selector.class", STRING, NULL, ANY, MEDIUM, READ_ONLY, \
       USED, 0, "Upstream's RackAwareReplicaSelector, by its full name: consumers read in their rack.") \

@@ -71,6 +71,17 @@
       "How often key stores and trust stores are checked for a change of their files, at most once a second; 0: never.") \
     X(SLUICE_CLUSTER_ID, "sluice.cluster.id", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "cluster.id of an empty directory that a start formats; empty: a random one. A directory that has one keeps it.") \
+    X(SLUICE_USERS, "sluice.users", PASSWORD, NULL, ANY, MEDIUM, READ_ONLY, USED, 0, \
+      "Users of PLAIN and SCRAM that need no metadata log, such as the first one: `admin=\"secret\" app=\"other\"`. A name " \
+      "that has SCRAM credentials in the log does not count here.") \
+    X(SLUICE_JAAS_FILE, "sluice.jaas.file", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
+      "JAAS file with a section `KafkaServer` or `listener.KafkaServer`, which Java takes as java.security.auth.login.config.") \
+    X(SLUICE_LOGIN_TIMEOUT_MS, "sluice.login.timeout.ms", INT, "10000", AT_LEAST(100), LOW, READ_ONLY, USED, 0, \
+      "Time that a new connection has for its TLS handshake, and again for its login.") \
+    X(SLUICE_LOGIN_FAILURES_PER_IP, "sluice.login.failures.per.ip", INT, "10", RANGE(0, 1000000), LOW, READ_ONLY, USED, 0, \
+      "Failed logins and TLS handshakes a second, of one address on one listener, beyond which its connections wait; 0: no limit.") \
+    X(SLUICE_CORE_DUMPS, "sluice.core.dumps", BOOLEAN, "false", ANY, LOW, READ_ONLY, USED, 0, \
+      "Whether a broker with TLS or SASL, which has keys and passwords in memory, may dump core and be traced by its user.") \
     X(SLUICE_ZERO_COPY_MIN_BYTES, "sluice.zero.copy.min.bytes", INT, "32768", RANGE(0, INT32_MAX), \
       LOW, READ_ONLY, USED, 0, "Smallest send that is done without a copy; 0 always copies.") \
     X(ZOOKEEPER_CONNECT, "zookeeper.connect", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \

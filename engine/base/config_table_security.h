@@ -14,25 +14,25 @@
       READ_ONLY, USED, 0, "Whether the authorizer allows everybody everything with a resource that no ACL names.") \
     X(PRINCIPAL_BUILDER_CLASS, "principal.builder.class", CLASS, \
       "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", ANY, MEDIUM, \
-      PER_BROKER, ACCEPTED, 0, \
+      PER_BROKER, USED, 0, \
       "Java class that makes a principal from a connection; there is no JVM here.") \
     X(DELEGATION_TOKEN_SECRET_KEY, "delegation.token.secret.key", PASSWORD, NULL, ANY, MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Secret from which delegation tokens are made; tokens are not served.") \
+      READ_ONLY, USED, 0, "Secret from which delegation tokens are made, the same on all nodes; without it there are none.") \
     X(DELEGATION_TOKEN_MAX_LIFETIME_MS, "delegation.token.max.lifetime.ms", LONG, "604800000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Longest life of a delegation token.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Longest life of a delegation token.") \
     X(DELEGATION_TOKEN_EXPIRY_TIME_MS, "delegation.token.expiry.time.ms", LONG, "86400000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Life of a delegation token between renewals.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Life of a delegation token between renewals.") \
     X(DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS, "delegation.token.expiry.check.interval.ms", LONG, \
-      "3600000", AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, 0, \
-      "Interval at which expired tokens are removed.") \
+      "3600000", AT_LEAST(1), LOW, READ_ONLY, USED, 0, \
+      "How long an expired token is still listed.") \
     X(SASL_ENABLED_MECHANISMS, "sasl.enabled.mechanisms", LIST, "GSSAPI", ANY, MEDIUM, PER_BROKER, \
-      ACCEPTED, 0, "SASL mechanisms that are offered; SASL is not served.") \
+      USED, 0, "Mechanisms that are offered: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. GSSAPI is refused.") \
     X(SASL_MECHANISM_INTER_BROKER_PROTOCOL, "sasl.mechanism.inter.broker.protocol", STRING, \
-      "GSSAPI", ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, "SASL mechanism among brokers.") \
+      "GSSAPI", ANY, MEDIUM, PER_BROKER, USED, 0, "SASL mechanism among brokers.") \
     X(SASL_MECHANISM_CONTROLLER_PROTOCOL, "sasl.mechanism.controller.protocol", STRING, "GSSAPI", \
-      ANY, HIGH, READ_ONLY, ACCEPTED, 0, "SASL mechanism towards controllers.") \
-    X(SASL_JAAS_CONFIG, "sasl.jaas.config", PASSWORD, NULL, ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, \
-      "JAAS login module for SASL.") \
+      ANY, HIGH, READ_ONLY, USED, 0, "SASL mechanism towards controllers.") \
+    X(SASL_JAAS_CONFIG, "sasl.jaas.config", PASSWORD, NULL, ANY, MEDIUM, PER_BROKER, USED, 0, \
+      "JAAS text; it counts as `listener.name.LISTENER.MECHANISM.sasl.jaas.config`.") \
     X(SASL_CLIENT_CALLBACK_HANDLER_CLASS, "sasl.client.callback.handler.class", CLASS, NULL, ANY, \
       MEDIUM, READ_ONLY, ACCEPTED, 0, "Java callback handler of a SASL client.") \
     X(SASL_LOGIN_CALLBACK_HANDLER_CLASS, "sasl.login.callback.handler.class", CLASS, NULL, ANY, \
@@ -40,9 +40,9 @@
     X(SASL_LOGIN_CLASS, "sasl.login.class", CLASS, NULL, ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, \
       "Java class of a SASL login.") \
     X(SASL_SERVER_CALLBACK_HANDLER_CLASS, "sasl.server.callback.handler.class", CLASS, NULL, ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, "Java callback handler of a SASL server.") \
+      MEDIUM, READ_ONLY, USED, 0, "Java callback handler of a SASL server; one that is not upstream's own is refused.") \
     X(SASL_SERVER_MAX_RECEIVE_SIZE, "sasl.server.max.receive.size", INT, "524288", ANY, MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Largest SASL message before authentication.") \
+      READ_ONLY, USED, 0, "Largest SASL message before authentication.") \
     X(SASL_KERBEROS_KINIT_CMD, "sasl.kerberos.kinit.cmd", STRING, "/usr/bin/kinit", ANY, MEDIUM, \
       PER_BROKER, ACCEPTED, 0, "Path of kinit.") \
     X(SASL_KERBEROS_MIN_TIME_BEFORE_RELOGIN, "sasl.kerberos.min.time.before.relogin", LONG, "60000", \
@@ -98,40 +98,40 @@
       NULL, ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Template of a client assertion.") \
     X(SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_ID, \
       "sasl.oauthbearer.client.credentials.client.id", STRING, NULL, ANY, MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Client id towards the OAuth provider.") \
+      USED, 0, "Client id towards the OAuth provider.") \
     X(SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_SECRET, \
       "sasl.oauthbearer.client.credentials.client.secret", PASSWORD, NULL, ANY, MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Client secret towards the OAuth provider.") \
+      USED, 0, "Client secret towards the OAuth provider.") \
     X(SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS, "sasl.oauthbearer.clock.skew.seconds", INT, "30", ANY, \
-      LOW, READ_ONLY, ACCEPTED, 0, "Difference of clocks that is tolerated.") \
+      LOW, READ_ONLY, USED, 0, "Difference of clocks that is tolerated.") \
     X(SASL_OAUTHBEARER_EXPECTED_AUDIENCE, "sasl.oauthbearer.expected.audience", LIST, "", ANY, HIGH, \
-      READ_ONLY, ACCEPTED, 0, "Audiences of which a token must name one.") \
+      READ_ONLY, USED, 0, "Audiences of which a token must name one; OAUTHBEARER needs it.") \
     X(SASL_OAUTHBEARER_EXPECTED_ISSUER, "sasl.oauthbearer.expected.issuer", STRING, NULL, ANY, HIGH, \
-      READ_ONLY, ACCEPTED, 0, "Issuer that a token must name.") \
+      READ_ONLY, USED, 0, "Issuer that a token must name.") \
     X(SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS, "sasl.oauthbearer.jwks.endpoint.refresh.ms", LONG, \
-      "3600000", ANY, LOW, READ_ONLY, ACCEPTED, 0, "Interval at which the provider's keys are fetched.") \
+      "3600000", ANY, LOW, READ_ONLY, USED, 0, "Interval at which the provider's keys are fetched.") \
     X(SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS, \
-      "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", LONG, "100", ANY, LOW, READ_ONLY, ACCEPTED, \
+      "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", LONG, "100", ANY, LOW, READ_ONLY, USED, \
       0, "First pause before they are fetched again.") \
     X(SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS, \
       "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", LONG, "10000", ANY, LOW, READ_ONLY, \
-      ACCEPTED, 0, "Longest such pause.") \
+      USED, 0, "Longest such pause.") \
     X(SASL_OAUTHBEARER_JWKS_ENDPOINT_URL, "sasl.oauthbearer.jwks.endpoint.url", STRING, NULL, ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, "Where the provider's keys are.") \
+      MEDIUM, READ_ONLY, USED, 0, "Where the provider's keys are, https://, http:// or file:; OAUTHBEARER needs it.") \
     X(SASL_OAUTHBEARER_JWT_RETRIEVER_CLASS, "sasl.oauthbearer.jwt.retriever.class", CLASS, \
       "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", ANY, MEDIUM, READ_ONLY, \
       ACCEPTED, 0, "Java class that fetches tokens.") \
     X(SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS, "sasl.oauthbearer.jwt.validator.class", CLASS, \
       "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", ANY, MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Java class that checks tokens.") \
+      USED, 0, "Java class that checks tokens; one that is not upstream's own is refused.") \
     X(SASL_OAUTHBEARER_SCOPE, "sasl.oauthbearer.scope", STRING, NULL, ANY, MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Scope asked for in a token.") \
+      USED, 0, "Scope asked for in a token.") \
     X(SASL_OAUTHBEARER_SCOPE_CLAIM_NAME, "sasl.oauthbearer.scope.claim.name", STRING, "scope", ANY, \
       LOW, READ_ONLY, ACCEPTED, 0, "Name of the scope claim.") \
     X(SASL_OAUTHBEARER_SUB_CLAIM_NAME, "sasl.oauthbearer.sub.claim.name", STRING, "sub", ANY, LOW, \
-      READ_ONLY, ACCEPTED, 0, "Name of the subject claim.") \
+      READ_ONLY, USED, 0, "Name of the subject claim.") \
     X(SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL, "sasl.oauthbearer.token.endpoint.url", STRING, NULL, ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, "Where tokens are issued.") \
+      MEDIUM, READ_ONLY, USED, 0, "Where a node gets the token with which it logs in at others.") \
     X(SSL_ALLOW_DN_CHANGES, "ssl.allow.dn.changes", BOOLEAN, "false", ANY, LOW, READ_ONLY, USED, \
       0, "Whether a reloaded keystore may have another distinguished name.") \
     X(SSL_ALLOW_SAN_CHANGES, "ssl.allow.san.changes", BOOLEAN, "false", ANY, LOW, READ_ONLY, \
@@ -144,7 +144,7 @@
     X(SSL_ENABLED_PROTOCOLS, "ssl.enabled.protocols", LIST, "TLSv1.2,TLSv1.3", ANY, MEDIUM, \
       PER_BROKER, USED, 0, "TLS versions that are offered: TLSv1.2, TLSv1.3.") \
     X(SSL_ENDPOINT_IDENTIFICATION_ALGORITHM, "ssl.endpoint.identification.algorithm", STRING, \
-      "https", ANY, LOW, PER_BROKER, ACCEPTED, 0, \
+      "https", ANY, LOW, PER_BROKER, USED, 0, \
       "How a server's name is checked against its certificate.") \
     X(SSL_ENGINE_FACTORY_CLASS, "ssl.engine.factory.class", CLASS, NULL, ANY, LOW, PER_BROKER, \
       USED, 0, "Java class that makes TLS engines; refused with a listener that speaks SSL.") \

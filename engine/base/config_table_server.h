@@ -65,10 +65,10 @@
     X(CONNECTIONS_MAX_IDLE_MS, "connections.max.idle.ms", LONG, "600000", ANY, MEDIUM, READ_ONLY, \
       USED, 0, "A connection without requests for this long is closed; a negative value never closes.") \
     X(CONNECTION_FAILED_AUTHENTICATION_DELAY_MS, "connection.failed.authentication.delay.ms", INT, \
-      "100", AT_LEAST(0), LOW, READ_ONLY, ACCEPTED, 0, \
-      "How long to hold a connection whose authentication failed; needs SASL.") \
+      "100", AT_LEAST(0), LOW, READ_ONLY, USED, 0, \
+      "How long to hold a connection whose authentication failed.") \
     X(CONNECTIONS_MAX_REAUTH_MS, "connections.max.reauth.ms", LONG, "0", ANY, MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Longest time between two authentications of a connection; needs SASL.") \
+      USED, 0, "Longest time between two authentications of a connection; 0: no limit but the end of its token.") \
     X(MAX_CONNECTIONS, "max.connections", INT, "2147483647", AT_LEAST(0), MEDIUM, CLUSTER_WIDE, \
       USED, 0, "Most client connections at a time.") \
     X(MAX_CONNECTIONS_PER_IP, "max.connections.per.ip", INT, "2147483647", AT_LEAST(0), MEDIUM, \

@@ -168,15 +168,34 @@ static const char *skip_mechanism(const char *key)
     return key;
 }
 
-/* Keeps what a key says for one listener. */
-static void scope(struct config *c, const char *key, const char *base, enum cfg_key k, const char *text)
+static bool is_of_mechanisms(const char *key)
 {
-    size_t lead = strlen("listener.name."), n = (size_t)(base - key) - lead - 1;
-    c->scoped = config_grow(c->scoped, c->scoped_count, sizeof(*c->scoped));
-    struct cfg_scoped *s = &c->scoped[c->scoped_count++];
-    *s = (struct cfg_scoped){.key = k, .text = text ? config_strndup(text, strlen(text)) : NULL};
-    for (size_t i = 0; i < n && i < sizeof(s->listener) - 1; i++)
-        s->listener[i] = (char)toupper((unsigned char)key[lead + i]);
+    return has_prefix(key, "sasl.oauthbearer.") ||
+           config_word_in("sasl.jaas.config|sasl.server.callback.handler.class|connections.max.reauth.ms",
+                          key, false, NULL);
+}
+
+static bool is_of_listeners(const char *key)
+{
+    return has_prefix(key, "ssl.") || is_of_mechanisms(key) ||
+           config_word_in("sasl.enabled.mechanisms|sasl.server.max.receive.size|sluice.users|principal."
+                          "builder.class|max.connections|max.connection.creation.rate",
+                          key, false, NULL);
+}
+
+/* False: a single listener, or a single mechanism, cannot have this key. */
+static bool scope(struct config *c, const char *key, const char *base, enum cfg_key k, const char *text)
+{
+    const char *name = key + strlen("listener.name."), *bare = skip_mechanism(base);
+    if (cfg_rows[k].spec.meaning != CFG_USED ||
+        !(bare == base ? is_of_listeners(bare) : is_of_mechanisms(bare)))
+        return false;
+    char *listener = config_strndup(name, (size_t)(base - name) - 1),
+         *mechanism = config_strndup(base, bare == base ? 0 : (size_t)(bare - base) - 1);
+    config_scope(c, listener, mechanism, k, text);
+    free(listener);
+    free(mechanism);
+    return true;
 }
 
 /* listener.name.NAME.KEY: what it says must hold as it would without the prefix. */
@@ -196,11 +215,12 @@ static int listener_key(struct config *c, const struct cfg_setting *s, char *err
     int rc = config_check_setting(c, s, k, &v, err, err_len);
     if (rc)
         return rc;
-    if (cfg_rows[k].spec.meaning == CFG_USED && has_prefix(base, "ssl."))
-        scope(c, s->key, base, (enum cfg_key)k, v.text);
-    else
-        config_note(c, false, "%s has no effect here: single listeners have only keys of TLS", s->key);
+    bool kept = scope(c, s->key, base, (enum cfg_key)k, v.text);
     config_value_clear(&v);
+    if (!kept && cfg_rows[k].spec.meaning == CFG_USED && is_of_listeners(skip_mechanism(base)))
+        return config_fail(err, err_len, "%s: must be without the mechanism, for the whole listener", s->key);
+    if (!kept)
+        config_note(c, false, "%s has no effect here", s->key);
     return 0;
 }
 

@@ -75,6 +75,12 @@
       "Bytes of record batches appended to logs") \
     X(FETCH_BYTES, "sluice_fetch_bytes_total", "", COUNTER, "bytes", \
       "Bytes of record batches read for consumers") \
+    X(LOGINS, "sluice_logins_total", "result=\"ok\"", COUNTER, "logins", \
+      "SASL logins, re-authentications among them, by their result") \
+    X(LOGINS_FAILED, "sluice_logins_total", "result=\"failed\"", COUNTER, "logins", \
+      "SASL logins, re-authentications among them, by their result") \
+    X(SESSIONS_EXPIRED, "sluice_sessions_expired_total", "", COUNTER, "connections", \
+      "Connections closed because their session or their token had ended") \
     X(NET_BYTES_IN, "sluice_net_received_bytes_total", "", COUNTER, "bytes", \
       "Bytes received from clients") \
     X(NET_BYTES_OUT, "sluice_net_sent_bytes_total", "", COUNTER, "bytes", \

@@ -179,3 +179,13 @@ int reactor_group_run(struct reactor_group *g, bool pin)
     CPU_FREE(cpus.set);
     return rc;
 }
+
+const struct peer_security *reactor_group_security(const struct reactor_group *g)
+{
+    return g->security;
+}
+
+void reactor_group_set_security(struct reactor_group *g, const struct peer_security *s)
+{
+    g->security = s;
+}

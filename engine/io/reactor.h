@@ -77,6 +77,10 @@ void reactor_group_destroy(struct reactor_group *g);
 struct reactor *reactor_group_get(struct reactor_group *g, uint32_t i);
 uint32_t reactor_group_size(const struct reactor_group *g);
 
+// How links from these reactors to other nodes are secured (client/peer.h); only kept here, and set before they run. NULL: not at all.
+const struct peer_security *reactor_group_security(const struct reactor_group *g);
+void reactor_group_set_security(struct reactor_group *g, const struct peer_security *s);
+
 // Puts a service on a reactor, before it runs. One service of a kind per reactor.
 void reactor_add_service(struct reactor *r, struct service *s);
 struct service *reactor_service(struct reactor *r, enum service_kind kind);

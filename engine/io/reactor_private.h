@@ -85,6 +85,7 @@ struct reactor_group {
     struct reactor *reactors[REACTOR_MAX];
     struct spsc *rings[REACTOR_MAX][REACTOR_MAX]; // [from][to]
     struct io *ios[REACTOR_MAX];
+    const struct peer_security *security;
     // Shared words; off the data path but for one relaxed load of each a turn.
     uint32_t stop_asked __attribute__((aligned(SL_CACHE_LINE)));
     uint32_t stop_step;

@@ -5,6 +5,7 @@
 // had read the
 // old image in the same turn may go on with it, and the old one is freed only after every reactor's
 // acknowledgement.
+#include "engine/meta/logins_private.h"
 #include "engine/meta/meta_private.h"
 
 #include "engine/meta/control/control.h"
@@ -112,6 +113,12 @@ static void run_job(struct meta *m, struct meta_job *j)
         break;
     case META_CHANGE_ACLS:
         op_change_acls(m, j->req);
+        break;
+    case META_ALTER_USERS:
+        op_alter_users(m, j->req);
+        break;
+    case META_ALTER_TOKEN:
+        op_alter_token(m, j->req);
         break;
     case META_ALTER_QUOTAS:
         op_alter_quotas(m, j->req);

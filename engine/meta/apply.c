@@ -1,4 +1,5 @@
 // What each record does to the state: the same for records replayed at start and for those just made durable.
+#include "engine/meta/logins_private.h"
 #include "engine/meta/meta_private.h"
 
 #include "engine/base/varint.h"
@@ -24,6 +25,7 @@
 struct apply {
     struct meta *m;
     int64_t offset;
+    enum meta_record type;
     char *err;
     size_t cap;
 };
@@ -375,6 +377,11 @@ static int on_quota(struct apply *x, const void *msg)
     return settings_set_quota(x->m, &q, r->key, r->value, r->remove);
 }
 
+static int on_login(struct apply *x, const void *msg)
+{
+    return logins_apply(x->m, x->type, msg);
+}
+
 typedef int (*apply_fn)(struct apply *x, const void *msg);
 
 static apply_fn handler(uint32_t type)
@@ -395,6 +402,10 @@ static apply_fn handler(uint32_t type)
                                      [REC_REMOVE_ACL] = on_remove_acl,
                                      [REC_BROKER_REGISTRATION_CHANGE] = on_registration_change,
                                      [REC_CLIENT_QUOTA] = on_quota,
+                                     [REC_SCRAM_USER] = on_login,
+                                     [REC_REMOVE_SCRAM_USER] = on_login,
+                                     [REC_TOKEN] = on_login,
+                                     [REC_REMOVE_TOKEN] = on_login,
                                      [REC_CLEAR_ELR] = on_clear_elr};
     return type < SL_ARRAY_LEN(table) ? table[type] : NULL;
 }
@@ -420,7 +431,7 @@ static int apply_one(struct apply *x, uint32_t type, uint32_t version, const uin
                          "unknown metadata record type %u version %u at offset %lld", type, version,
                          (long long)x->offset);
     apply_fn fn = handler(type);
-    if (!fn) { // credentials, tokens: kept in the log, without effect here
+    if (!fn) { // kept in the log, without effect here
         x->m->beyond_snapshots |= type != REC_NO_OP && type != REC_ZK_MIGRATION_STATE;
         return 0;
     }
@@ -435,6 +446,7 @@ static int apply_one(struct apply *x, uint32_t type, uint32_t version, const uin
     int64_t got = k->decode(msg, p, n, (int16_t)version, &x->m->decode);
     if (got < 0)
         return got == -ENOMEM ? -ENOMEM : broken(x, "a record cannot be decoded");
+    x->type = (enum meta_record)type;
     return fn(x, msg);
 }
 

@@ -337,6 +337,7 @@ static int fill(struct meta *m, struct image *img)
     img->pub.resources_n = m->settings->resources_n;
     img->pub.quotas = m->settings->quotas;
     img->pub.quotas_n = m->settings->quotas_n;
+    img->pub.credentials = m->settings->credentials;
     img->pub.index = img;
     if (acls_freeze(m, img))
         return -ENOMEM;

@@ -152,7 +152,9 @@ struct meta_image {
     uint32_t quotas_n;
     const struct acl_set *acls; // engine/auth/acl.h, with this node's super users
     uint64_t acls_version;      // of the first image that had them
-    void *index;                // the image's tables
+    const struct credentials
+        *credentials; // SCRAM users and delegation tokens: engine/auth/sasl/credentials.h
+    void *index;      // the image's tables
 };
 // This reactor's current image; valid for this turn. NULL before the first publication.
 const struct meta_image *meta_image_get(struct reactor *r);

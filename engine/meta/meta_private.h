@@ -26,6 +26,10 @@ enum meta_record {
     REC_FENCE_BROKER = 7,
     REC_UNFENCE_BROKER = 8,
     REC_REMOVE_TOPIC = 9,
+    REC_TOKEN = 10,
+    REC_SCRAM_USER = 11,
+    REC_REMOVE_SCRAM_USER = 22,
+    REC_REMOVE_TOKEN = 26,
     REC_FEATURE_LEVEL = 12,
     REC_PRODUCER_IDS = 15,
     REC_BROKER_REGISTRATION_CHANGE = 17,
@@ -127,6 +131,7 @@ struct settings {
     uint32_t resources_n;
     struct meta_quota *quotas;
     uint32_t quotas_n;
+    const struct credentials *credentials;
     struct config *config;
 };
 
@@ -202,7 +207,8 @@ struct meta {
     struct quota_state *quotas;
     struct mutation_bucket *mutations; // of mutations.c
     struct kept_record *kept;
-    struct settings *settings; // frozen; NULL: never
+    struct login_record *logins; // of logins.c
+    struct settings *settings;   // frozen; NULL: never
     bool settings_changed;
     bool beyond_snapshots;        // there was something that a snapshot could not give back
     int64_t snapshot_bytes;       // appended since the last snapshot

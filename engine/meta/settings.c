@@ -1,6 +1,7 @@
 // What is set of things other than topics: configs of brokers, groups and metrics subscriptions, and quotas. The state
 // is the controller's; its frozen form (struct settings) is shared by all images until something changes, for it may be
 // large and changes seldom.
+#include "engine/meta/logins_private.h"
 #include "engine/meta/meta_private.h"
 
 #include <stdlib.h>
@@ -294,7 +295,7 @@ static struct settings *settings_make(struct meta *m)
         return NULL;
     s->refs = 1; // the controller's
     arena_init(&s->arena, 0);
-    if (!freeze_resources(m, s) && !freeze_quotas(m, s))
+    if (!freeze_resources(m, s) && !freeze_quotas(m, s) && (s->credentials = logins_freeze(m, &s->arena)))
         s->config = overlay(m, s);
     if (s->config)
         return s;
@@ -352,6 +353,7 @@ void settings_clear(struct meta *m)
     struct resource_state *r, *rt;
     struct quota_state *q, *qt;
     struct kept_record *k, *kt;
+    logins_destroy(m);
     HASH_ITER(hh, m->resources, r, rt)
     {
         resource_drop(m, r);

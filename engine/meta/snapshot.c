@@ -9,6 +9,7 @@
 // The file appears whole, by a rename, when it is synced. Older ones, and the log before the oldest, go as trim.c says. What the
 // state cannot give back exactly (credentials: a directory that
 // a larger cluster left) makes no snapshot: the log keeps it.
+#include "engine/meta/logins_private.h"
 #include "engine/meta/meta_private.h"
 
 #include "engine/base/canary.h"
@@ -158,6 +159,7 @@ void snapshot_records(struct meta *m, struct recs *rs)
 {
     add_features(m, rs);
     add_registrations(m, rs);
+    logins_snapshot(m, rs);
     add_topics(m, rs);
     acls_snapshot(m, rs);
     for (uint32_t i = 0; i < m->image->pub.quotas_n; i++)

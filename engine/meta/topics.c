@@ -178,36 +178,6 @@ static void add_records(struct meta *m, struct meta_create_topic *t, struct recs
     }
 }
 
-// ---- internal topics --------------------------------------------------------------------------------------
-void meta_fill_internal(const struct config *cfg, struct meta_create_topic *t, struct meta_internal *d)
-{
-    static const char offsets[] = "__consumer_offsets", txns[] = "__transaction_state";
-    size_t n = (size_t)SL_MAX(t->name_len, 0);
-    bool off = n == sizeof(offsets) - 1 && !memcmp(t->name, offsets, n),
-         txn = n == sizeof(txns) - 1 && !memcmp(t->name, txns, n);
-    if ((!off && !txn) || t->configs_n || t->partitions != -1)
-        return;
-    uint32_t k = 0;
-    snprintf(d->segment, sizeof(d->segment), "%lld",
-             (long long)cfg_int(cfg, off ? CFG_OFFSETS_TOPIC_SEGMENT_BYTES
-                                         : CFG_TRANSACTION_STATE_LOG_SEGMENT_BYTES));
-    d->configs[k++] = (struct meta_config_entry){"cleanup.policy", "compact"};
-    d->configs[k++] = (struct meta_config_entry){"compression.type", off ? "producer" : "uncompressed"};
-    d->configs[k++] = (struct meta_config_entry){"segment.bytes", d->segment};
-    if (txn) {
-        snprintf(d->min_isr, sizeof(d->min_isr), "%lld",
-                 (long long)cfg_int(cfg, CFG_TRANSACTION_STATE_LOG_MIN_ISR));
-        d->configs[k++] = (struct meta_config_entry){"min.insync.replicas", d->min_isr};
-        d->configs[k++] = (struct meta_config_entry){"unclean.leader.election.enable", "false"};
-    }
-    t->configs = d->configs;
-    t->configs_n = k;
-    t->partitions = (int32_t)cfg_int(cfg, off ? CFG_OFFSETS_TOPIC_NUM_PARTITIONS
-                                              : CFG_TRANSACTION_STATE_LOG_NUM_PARTITIONS);
-    t->replication_factor = (int16_t)cfg_int(cfg, off ? CFG_OFFSETS_TOPIC_REPLICATION_FACTOR
-                                                      : CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR);
-}
-
 // ---- the request ------------------------------------------------------------------------------------------
 static void create_one(struct meta *m, struct meta_create *c, struct meta_create_topic *t, struct recs *rs,
                        struct placer **pl)

@@ -1,6 +1,7 @@
 // Connections to other controllers. Each begins with ApiVersions, and then carries one request at a time.
 #include "engine/raft/raft_private.h"
 
+#include "client/peer.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
 
@@ -47,10 +48,8 @@ static void dial(struct raft *q, struct raft_peer *p, raft_answer_fn *failed)
     p->q = q;
     p->open = true;
     p->greeted = false;
-    if (q->o.dial)
-        q->o.dial(q->o.arg, &p->link, q->r, p->address.host, p->address.port);
-    else
-        link_open(&p->link, q->r, "sluice-quorum", p->address.host, p->address.port);
+    link_open(&p->link, q->r, "sluice-quorum", p->address.host, p->address.port);
+    peer_secure(&p->link, PEER_CONTROLLER);
     raft_peer_send(p, RAFT_API_VERSIONS, &m, failed);
 }
 

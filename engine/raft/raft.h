@@ -32,8 +32,6 @@ struct raft_options {
     struct raft_arbiter *arbiter; // takes the place of the votes (arbiter.h); NULL: there are votes
     // raft_status has changed, or raft_read has more. It must not wait or call back: wake a fiber.
     void (*changed)(void *arg);
-    // Opens a link to a controller with the security of its listener. NULL: link_open.
-    void (*dial)(void *arg, struct link *l, struct reactor *r, const char *host, uint16_t port);
     void *arg;
 };
 

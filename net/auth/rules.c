@@ -51,6 +51,10 @@ static const struct auth_rule RULES[] = {
     [35] = {CLUSTER(ACL_DESCRIBE)},                        // DescribeLogDirs
     [36] = {OPEN},                                         // SaslAuthenticate
     [37] = {HANDLER},                                      // CreatePartitions
+    [38] = {HANDLER},                                      // CreateDelegationToken
+    [39] = {HANDLER},                                      // RenewDelegationToken
+    [40] = {HANDLER},                                      // ExpireDelegationToken
+    [41] = {HANDLER},                                      // DescribeDelegationToken
     [42] = {HANDLER, .group = ACL_DELETE},                 // DeleteGroups
     [43] = {CLUSTER(ACL_ALTER),                            // ElectLeaders
             ECHO({"ReplicaElectionResults", "TopicPartitions"}, SAME("Topic"),

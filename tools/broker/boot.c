@@ -250,6 +250,8 @@ static int place_services(struct broker *b)
         struct net_config nc = {.cfg = b->cfg,
                                 .placement = &b->placement,
                                 .limits = b->limits,
+                                .realms = b->realms,
+                                .failures = b->failures,
                                 .frame_pool_bytes = frames,
                                 .prefault = b->prefault,
                                 .census = b->census,
@@ -285,6 +287,11 @@ static int boot(struct broker *b)
     if (!rc && !(b->limits = net_limits_create(b->cfg, err, sizeof(err))))
         return boot_fail(b, -EINVAL, "%s", err);
     doors_tell(b->cfg);
+    b->failures = login_failures_create((uint32_t)cfg_int(b->cfg, CFG_SLUICE_LOGIN_FAILURES_PER_IP));
+    reactor_group_set_security(b->group, &b->security);
+    if (!rc && (sasl_realms_load(b->cfg, &b->realms, err, sizeof(err)) ||
+                peer_security_load(&b->security, b->cfg, err, sizeof(err))))
+        return boot_fail(b, -EINVAL, "%s", err);
     if (!rc && tls_listeners_load(b->cfg, &b->tls, err, sizeof(err)))
         return boot_fail(b, -EINVAL, "%s", err);
     if (!rc) {

@@ -81,10 +81,13 @@ void broker_destroy(struct broker *b)
         coord_destroy(b->coords[i]);
     repl_destroy(b->repl);
     net_limits_destroy(b->limits);
+    sasl_realms_free(b->realms);
+    login_failures_destroy(b->failures);
     tls_listeners_free(b->tls);
     if (b->meta)
         meta_destroy(b->meta);
     dirs_destroy(b);
     reactor_group_destroy(b->group);
+    peer_security_free(&b->security);
     free(b);
 }

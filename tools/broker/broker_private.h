@@ -2,9 +2,12 @@
 #ifndef SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 #define SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 
+#include "client/peer.h"
+#include "engine/auth/sasl/realm.h"
 #include "engine/base/log.h"
 #include "engine/coord/runtime/coord.h"
 #include "engine/repl/repl.h"
+#include "net/login/failures.h"
 #include "tools/broker/broker.h"
 
 // So many logs made or closed together are made durable by one syncfs (engine/log/journal/bulk.h). Fewer are not worth what the
@@ -41,6 +44,9 @@ struct broker {
     struct net *nets[REACTOR_MAX];
     struct tls_listeners *tls;
     struct net_limits *limits;
+    struct sasl_realm *realms;
+    struct login_failures *failures;
+    struct peer_security security;
     bool booted, finished;
     int rc;
     char text[1024];

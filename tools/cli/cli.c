@@ -171,12 +171,16 @@ bool cli_sure(struct cli *c, const char *fmt, ...)
 // ---- the cluster ----------------------------------------------------------------------------------------------------
 bool cli_connect(struct cli *c)
 {
-    struct client_config cfg = {
-        .brokers = c->brokers, .id = CLIENT_ID, .timeout_ms = c->timeout_ms, .resolve = client_resolve};
+    struct client_config cfg = {.brokers = c->brokers,
+                                .id = CLIENT_ID,
+                                .timeout_ms = c->timeout_ms,
+                                .resolve = client_resolve,
+                                .security = c->security};
     char err[512];
     if (c->client)
         return true;
-    c->client = client_create(reactor_current(), &cfg, err, sizeof(err));
+    if (!c->security || !link_security_finish(c->security, err, sizeof(err)))
+        c->client = client_create(reactor_current(), &cfg, err, sizeof(err));
     if (!c->client)
         cli_error(c, "%s", err);
     return c->client != NULL;
@@ -328,8 +332,11 @@ static int complete(struct cli *c, int argc, char **argv)
     arena_init(&c->arena, 0);
     take_common(c);
     for (int i = 0; i + 1 < argc; i++)
-        if (strcmp(argv[i], "-b") == 0 || strcmp(argv[i], "--brokers") == 0)
+        if (strcmp(argv[i], "-b") == 0 || strcmp(argv[i], "--brokers") == 0) {
             c->brokers = argv[i + 1];
+            link_security_free(c->security); // a profile's password is for its own cluster
+            c->security = NULL;
+        }
     c->timeout_ms = 1500;
     c->argc = argc;
     c->argv = argv;
@@ -345,6 +352,7 @@ int cli_main(int argc, char **argv, const struct cli_program *programs, size_t p
     SL_ASSERT(a);
     bool words = argc > 1 && strcmp(argv[1], "__complete") == 0;
     int status = words ? complete(&c, argc - 2, argv + 2) : choose(&c, argc - 1, argv + 1);
+    link_security_free(c.security);
     free(a);
     return status;
 }

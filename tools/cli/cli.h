@@ -3,6 +3,7 @@
 #define SLUICE_TOOLS_CLI_CLI_H
 
 #include "client/client.h"
+#include "client/security.h"
 #include "engine/base/kerr.h"
 #include "engine/io/fiber.h"
 #include "tools/cli/args.h"
@@ -15,9 +16,10 @@ struct cli {
     const struct cli_command *command;
     struct args *args;
     struct out out;
-    struct arena arena;    // until the command ends
-    struct client *client; // after cli_connect
-    const char *brokers;   // where to begin
+    struct arena arena;             // until the command ends
+    struct client *client;          // after cli_connect
+    const char *brokers;            // where to begin
+    struct link_security *security; // the client's settings; finished by cli_connect
     uint32_t timeout_ms;
     bool quiet;
     uint32_t failures; // cli_error was called
@@ -43,8 +45,9 @@ bool cli_ask(struct cli *c, struct client_to to, int16_t api, const void *req, v
 // What client_error says, with what to do.
 void cli_lost(struct cli *c, int rc);
 
-// The addresses behind a profile's name; what is none is taken as addresses. NULL: told.
-const char *cli_brokers_of(struct cli *c, const char *text);
+// The addresses behind a profile's name; what is none is taken as addresses. A profile's other settings go into `security`.
+// NULL: told.
+const char *cli_brokers_of(struct cli *c, const char *text, struct link_security *security);
 
 // ---- words ------------------------------------------------------------------------------------------------------------
 // A failure: "sluice: ..." on standard error. Returns CLI_FAILED. Text of users in `fmt`'s arguments is made safe.

@@ -99,6 +99,18 @@ static bool serves(struct cli *c)
            !client_learn_nodes(c->client) && client_nodes_n(c->client) > 0;
 }
 
+// A broker's listeners open when it serves: that has to do where we cannot log in.
+static bool listens(struct cli *c, const struct cfg_listener *l)
+{
+    struct link link;
+    const char *host =
+        !l->host[0] || !strcmp(l->host, "0.0.0.0") || !strcmp(l->host, "::") ? "127.0.0.1" : l->host;
+    link_open(&link, reactor_current(), "sluice", host, l->port);
+    int rc = link_wait(&link);
+    link_end(&link);
+    return !rc || !client_fail(c->client, rc, "%s:%u: %s", host, l->port, strerror(-rc));
+}
+
 // Where this machine reaches a listener. False: out of memory.
 static bool go_to(struct cli *c, const struct cfg_listener *l)
 {
@@ -110,20 +122,27 @@ static bool go_to(struct cli *c, const struct cfg_listener *l)
     return c->brokers || !cli_error(c, "out of memory");
 }
 
-// The first listener that speaks PLAINTEXT with clients, as the broker beside this program reads it from the same variables.
-static bool find_beside(struct cli *c)
+static int listener_rank(const struct cfg_listener *l)
+{
+    return l->controller ? 0 : l->protocol == CFG_PLAINTEXT ? 2 : 1;
+}
+
+// The first listener that speaks PLAINTEXT with clients, else another one, as the broker beside this program reads them from the same
+// variables.
+static bool find_beside(struct cli *c, struct cfg_listener *out)
 {
     struct config *cfg = config_new();
     char err[1024];
     bool ok = !config_load_container(cfg, (const char *const *)environ, err, sizeof(err)) &&
               !config_finish(cfg, err, sizeof(err));
     if (ok) {
-        size_t n, i = 0;
+        size_t n;
         const struct cfg_listener *l = cfg_listeners(cfg, &n);
-        while (i < n && (l[i].controller || l[i].protocol != CFG_PLAINTEXT))
-            i++;
-        ok = i < n ? go_to(c, &l[i])
-                   : !cli_error(c, "no listener speaks PLAINTEXT, and this client speaks nothing else");
+        *out = l[0];
+        for (size_t i = 1; i < n; i++)
+            if (listener_rank(&l[i]) > listener_rank(out))
+                *out = l[i];
+        ok = go_to(c, out);
     } else {
         cli_error(c, "%s", err);
     }
@@ -140,9 +159,10 @@ int cluster_ready(struct cli *c)
     if (!cli_option(c, "timeout"))
         c->timeout_ms = 3000;
     uint64_t until = reactor_now(reactor_current()) + (uint64_t)ms * 1000000;
-    if ((cli_option(c, "from-env") && !find_beside(c)) || !cli_connect(c))
+    struct cfg_listener beside = {0};
+    if ((cli_option(c, "from-env") && !find_beside(c, &beside)) || !cli_connect(c))
         return CLI_FAILED;
-    while (!serves(c)) {
+    while (!(beside.controller || beside.protocol != CFG_PLAINTEXT ? listens(c, &beside) : serves(c))) {
         if (reactor_now(reactor_current()) >= until) {
             if (c->quiet)
                 return CLI_FAILED;

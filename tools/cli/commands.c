@@ -8,6 +8,7 @@
 #include "tools/cli/group.h"
 #include "tools/cli/profile.h"
 #include "tools/cli/topic.h"
+#include "tools/cli/user.h"
 
 #define END                                                                                                  \
     {                                                                                                        \
@@ -22,7 +23,9 @@ const struct cli_option cli_common[] = {
     {"brokers", 'b', "HOST:PORT,...",
      "Brokers to begin with; without it SLUICE_BROKERS, the profile in use, localhost:9092", CLI_WORD},
     {"profile", 'P', "NAME", "A profile of the configuration file", CLI_PROFILE},
-    {"command-config", 'X', "FILE", "A Java client's properties file, for its bootstrap.servers", CLI_FILE},
+    {"command-config", 'X', "FILE",
+     "A client's properties file, of Java or librdkafka: bootstrap.servers, security.protocol, ssl.*, sasl.*",
+     CLI_FILE},
     {"json", 0, NULL, "One JSON object a line", CLI_WORD},
     {"quiet", 'q', NULL, "Names or values only, and no word about what went well", CLI_WORD},
     {"timeout", 0, "TIME", "How long a request may take with all its tries (30s)", CLI_WORD},
@@ -220,10 +223,17 @@ const struct cli_command cli_commands[] = {
      "what the broker serves.\n\n"
      "sluice api DescribeCluster\nsluice api Metadata '{\"topics\":[{\"name\":\"orders\"}]}'",
      API, api_call, 0, 2, CLI_WORD},
+    {"user list", "", "list SCRAM users", NULL, NULL, user_list, 0, 0, CLI_WORD},
+    {"user set", "NAME", "make a SCRAM user, or change the password",
+     "The password is asked for, or is the first line of standard input.", user_set_options, user_set, 1, 1,
+     CLI_WORD},
+    {"user delete", "NAME", "remove a SCRAM user",
+     "Connections that are open stay until their session ends (connections.max.reauth.ms).", SURE,
+     user_delete, 1, 1, CLI_WORD},
     {"profile list", "", "clusters that have a name here", NULL, NULL, profile_list, 0, 0, CLI_WORD},
     {"profile add", "NAME HOST:PORT,...", "give a cluster a name",
      "The file is ~/.config/sluice/config: NAME.bootstrap.servers=HOST:PORT,... and profile=NAME for the one "
-     "in use.",
+     "in use. What -X takes stands there with NAME. in front: NAME.security.protocol=SASL_SSL.",
      NULL, profile_add, 2, 2, CLI_PROFILE},
     {"profile use", "NAME", "use a cluster from now on", NULL, NULL, profile_use, 1, 1, CLI_PROFILE},
     {"completion", "bash|zsh|fish", "print the completion of a shell",

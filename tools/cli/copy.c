@@ -163,7 +163,8 @@ static int copy_all(struct copying *x, const char *name)
     return CLI_OK;
 }
 
-int copy(struct cli *c)
+// `theirs`: for the other cluster, which never gets this one's password.
+static int copy_with(struct cli *c, struct link_security *theirs)
 {
     const char *to = cli_option(c, "to"), *name = cli_option(c, "as");
     struct copying x = {.c = c};
@@ -172,17 +173,29 @@ int copy(struct cli *c)
         return cli_wrong(c, "where to? --to HOST:PORT or a profile, --as NAME, or both");
     if (!cli_connect(c))
         return CLI_FAILED;
-    const char *brokers = to ? cli_brokers_of(c, to) : c->brokers;
+    const char *brokers = to ? cli_brokers_of(c, to, theirs) : c->brokers;
     if (!brokers)
         return CLI_FAILED;
-    struct client_config cfg = {
-        .brokers = brokers, .id = "sluice", .timeout_ms = c->timeout_ms, .resolve = client_resolve};
+    struct client_config cfg = {.brokers = brokers,
+                                .id = "sluice",
+                                .timeout_ms = c->timeout_ms,
+                                .resolve = client_resolve,
+                                .security = to ? theirs : c->security};
     fiber_mutex_init(&x.lock);
-    x.to = client_create(reactor_current(), &cfg, err, sizeof(err));
+    if (!link_security_finish(theirs, err, sizeof(err)))
+        x.to = client_create(reactor_current(), &cfg, err, sizeof(err));
     if (!x.to)
         return cli_error(c, "--to %s: %s", to, err);
     int status = copy_all(&x, name ? name : c->args->rest[0]);
     writer_close(&x.w);
     client_destroy(x.to);
+    return status;
+}
+
+int copy(struct cli *c)
+{
+    struct link_security *theirs = link_security_new();
+    int status = copy_with(c, theirs);
+    link_security_free(theirs);
     return status;
 }

@@ -21,8 +21,11 @@ struct look {
 static void look_at(struct cli *c, const char *host, uint16_t port, struct look *out)
 {
     char at[CLIENT_HOST_MAX + 16], hosts[CLIENT_ADDRESSES][CLIENT_HOST_MAX];
-    struct client_config cfg = {
-        .brokers = at, .id = "sluice", .timeout_ms = LOOK_MS, .resolve = client_resolve};
+    struct client_config cfg = {.brokers = at,
+                                .id = "sluice",
+                                .timeout_ms = LOOK_MS,
+                                .resolve = client_resolve,
+                                .security = c->security};
     struct kp_metadata_request req;
     *out = (struct look){0};
     snprintf(at, sizeof(at), strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);

@@ -321,8 +321,11 @@ static void beat_fiber(void *arg)
 // this one leaves takes another one.
 static void leave_now(struct member *m)
 {
-    struct client_config cfg = {
-        .brokers = m->c->brokers, .id = "sluice", .timeout_ms = 2000, .resolve = client_resolve};
+    struct client_config cfg = {.brokers = m->c->brokers,
+                                .id = "sluice",
+                                .timeout_ms = 2000,
+                                .resolve = client_resolve,
+                                .security = m->c->security};
     struct kp_leave_group_request q = {.group_id = kp_str_of(m->group), .member_id = kp_str_of(m->id)};
     struct kp_leave_group_response s;
     char err[256];

@@ -4,7 +4,7 @@
 
 #include "engine/base/sbuf.h"
 #include "proto/reflect.h"
-#include "tools/cli/json.h"
+#include "engine/base/json.h"
 
 // Appends the fields that the version has.
 void message_print(struct sbuf *out, const struct kp_struct_info *info, const void *s, int16_t version);

@@ -239,9 +239,8 @@ static int run_named(struct named *n, int argc, char **argv)
     if (!n->name->offline && !cli_option(c, "bootstrap-server"))
         return cli_flag(c, "zookeeper") ? names_usage(c, "zookeeper is not a recognized option")
                                         : names_usage(c, "Missing required argument \"[bootstrap-server]\"");
-    if (!n->name->offline && !profile_brokers(c))
-        return 1;
-    int status = client_program(run, n, err, sizeof(err));
+    int status = n->name->offline || profile_brokers(c) ? client_program(run, n, err, sizeof(err)) : 1;
+    link_security_free(c->security);
     if (status < 0)
         fprintf(stderr, "%s\n", err);
     return status < 0 || fflush(stdout) ? 1 : status;

@@ -1,4 +1,4 @@
-// kafka-configs: settings of topics, brokers, groups and client metrics, and quotas of users, clients and addresses.
+// kafka-configs: settings of topics, brokers, groups and client metrics, quotas of users, clients and addresses, SCRAM credentials.
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +18,7 @@
 #include "tools/cli/group.h"
 #include "tools/cli/names.h"
 #include "tools/cli/topic.h"
+#include "tools/cli/user.h"
 
 enum { LOGGER = 8 };
 enum { ENTITIES_MAX = 2, CHANGES_MAX = 256 };
@@ -336,7 +337,8 @@ static int refused(struct cli *c, int16_t error, struct kp_str message)
 {
     fputs("Error while executing config command with args '", stderr);
     for (int i = 0; i < c->argc; i++)
-        fprintf(stderr, "%s%s", i ? " " : "", names_safe(c, c->argv[i]));
+        fprintf(stderr, "%s%s", i ? " " : "",
+                strstr(c->argv[i], "password") ? "[hidden]" : names_safe(c, c->argv[i]));
     fprintf(stderr, "'\njava.util.concurrent.ExecutionException: %s: %s\n", names_class(c, error),
             names_text(c, error, message));
     return 1;
@@ -459,6 +461,70 @@ static int describe_quotas(struct configs *x)
     return 0;
 }
 
+// ---- credentials ----------------------------------------------------------------------------------------------------------------
+static int mechanism_of(const struct change *one)
+{
+    return sasl_find(one->key, strlen(one->key));
+}
+
+static int alter_credentials(struct configs *x, const struct changes *ch)
+{
+    struct cli *c = x->c;
+    if (x->n != 1 || strcmp(TYPES[x->all[0].type].type, "users") != 0 || !*x->all[0].name)
+        return wrong(
+            c, "SCRAM credentials can be altered for one user only, with --entity-type users and a name",
+            NULL);
+    struct user_credential *all = arena_zalloc(&c->arena, ch->n * sizeof(*all));
+    for (uint32_t i = 0; i < ch->n; i++) {
+        if (!sasl_is_scram(mechanism_of(&ch->all[i])))
+            return wrong(c,
+                         "Cannot alter both quota and SCRAM credential configs simultaneously for 'users' "
+                         "using --bootstrap-server.",
+                         NULL);
+        all[i] = (struct user_credential){.name = x->all[0].name,
+                                          .mechanism = (enum sasl_mechanism)mechanism_of(&ch->all[i])};
+        if (ch->all[i].value && !user_read_config(ch->all[i].value, &all[i]))
+            return wrong(
+                c, "Invalid credential property, which must be [iterations=4096..16384,password=PASSWORD]: ",
+                ch->all[i].key);
+    }
+    for (uint32_t i = 0; i < ch->n; i++) {
+        struct kp_str message;
+        int error = user_alter(c, &all[i], &message);
+        if (error)
+            return error < 0 ? 1 : refused(c, (int16_t)error, message);
+    }
+    return 0;
+}
+
+static bool has_credentials(const struct changes *ch)
+{
+    for (uint32_t i = 0; i < ch->n; i++)
+        if (sasl_is_scram(mechanism_of(&ch->all[i])))
+            return true;
+    return false;
+}
+
+static int describe_credentials(struct configs *x)
+{
+    struct kp_describe_user_scram_credentials_response m;
+    const char *name = x->all[0].name;
+    if (x->n != 1 || strcmp(TYPES[x->all[0].type].type, "users") != 0 || (name && !*name))
+        return 0;
+    if (!user_describe(x->c, name, &m))
+        return 1;
+    for (int32_t i = 0; i < m.results_n; i++) {
+        int32_t n = m.results[i].credential_infos_n;
+        if (n > 0)
+            printf("SCRAM credential configs for user-principal '%s' are ",
+                   names_str(x->c, m.results[i].user));
+        for (int32_t k = 0; k < n; k++)
+            printf("%s=iterations=%d%s", user_mechanism_name(m.results[i].credential_infos[k].mechanism),
+                   m.results[i].credential_infos[k].iterations, k + 1 < n ? ", " : "\n");
+    }
+    return 0;
+}
+
 // ---- the command ------------------------------------------------------------------------------------------------------------------
 static int alter(struct configs *x)
 {
@@ -473,7 +539,9 @@ static int alter(struct configs *x)
             return wrong(c, "An entity name must be specified with --alter of ", TYPES[x->all[i].type].type);
     if (!read_changes(ch))
         return 1;
-    int status = TYPES[e->type].resource ? alter_settings(c, e, ch) : alter_quotas(x, ch);
+    int status = TYPES[e->type].resource ? alter_settings(c, e, ch)
+                 : has_credentials(ch)   ? alter_credentials(x, ch)
+                                         : alter_quotas(x, ch);
     if (status)
         return status;
     if (*e->name)
@@ -492,5 +560,6 @@ int names_configs(struct cli *c)
         return 1;
     if (cli_flag(c, "alter"))
         return alter(&x);
-    return TYPES[x.all[0].type].resource ? describe_settings(c, &x.all[0]) : describe_quotas(&x);
+    return TYPES[x.all[0].type].resource ? describe_settings(c, &x.all[0])
+                                         : describe_quotas(&x) || describe_credentials(&x);
 }

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "tools/cli/commands.h"
-#include "tools/cli/json.h"
+#include "engine/base/json.h"
 #include "tools/cli/lines.h"
 #include "tools/cli/message.h"
 #include "tools/cli/progress.h"

@@ -8,11 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/base/config.h"
+#include "engine/base/config_env.h"
 
 enum { NAMES_MAX = 256, PATH_BYTES = 1024 };
-#define SERVERS  ".bootstrap.servers"
-#define PROTOCOL "security.protocol"
+#define SERVERS ".bootstrap.servers"
 
 struct profiles {
     struct cli *c;
@@ -21,7 +20,6 @@ struct profiles {
     } all[NAMES_MAX];
     uint32_t n;
     const char *in_use;
-    const char *secure; // a security protocol that is asked for, and is not served here
 };
 
 // ---- the file ---------------------------------------------------------------------------------------------------------
@@ -41,12 +39,10 @@ static const char *keep(struct profiles *p, const char *text, size_t n)
 static int take(void *arg, char *key, char *value, unsigned line)
 {
     struct profiles *p = arg;
-    size_t n = strlen(key), tail = strlen(SERVERS), protocol = strlen(PROTOCOL);
+    size_t n = strlen(key), tail = strlen(SERVERS);
     (void)line;
     if (strcmp(key, "profile") == 0)
         p->in_use = keep(p, value, strlen(value));
-    if (n >= protocol && strcmp(key + n - protocol, PROTOCOL) == 0 && strcasecmp(value, "PLAINTEXT") != 0)
-        p->secure = keep(p, value, strlen(value));
     if (strcmp(key, &SERVERS[1]) == 0)
         n = tail; // of a client's own file: a profile without a name
     else if (n <= tail || strcmp(key + n - tail, SERVERS) != 0)
@@ -88,15 +84,59 @@ static bool from_client_file(struct cli *c, const char *path)
     char err[1024];
     if (config_each_pair(path, take, &p, err, sizeof(err)))
         return !cli_error(c, "%s", err);
-    if (p.secure)
-        return !cli_error(c, "%s: security.protocol=%s: this client speaks PLAINTEXT only", path, p.secure);
     const char *brokers = find(&p, "");
     if (brokers)
         c->brokers = brokers;
     return true;
 }
 
-bool profile_brokers(struct cli *c)
+struct named {
+    const char *name;
+    struct link_security *security;
+};
+
+static int take_setting(void *arg, char *key, char *value, unsigned line)
+{
+    const struct named *x = arg;
+    size_t n = strlen(x->name);
+    (void)line;
+    if (strncmp(key, x->name, n) == 0 && key[n] == '.')
+        link_security_set(x->security, key + n + 1, value);
+    return 0;
+}
+
+// What else the file says of a profile that is there. False: told.
+static bool settings_of(struct cli *c, const char *name, struct link_security *security)
+{
+    char path[PATH_BYTES], err[1024] = "HOME is not set";
+    return (path_of(path) &&
+            !config_each_pair(path, take_setting, &(struct named){name, security}, err, sizeof(err))) ||
+           !cli_error(c, "%s", err);
+}
+
+// Files and single properties, under all the names that upstream's tools have for them. False: told.
+static bool given_settings(struct cli *c)
+{
+    static const char *const files[] = {"command-config", "producer.config", "consumer.config"};
+    static const char *const pairs[] = {"command-property", "producer-property", "consumer-property"};
+    char err[1024], *jaas = config_jaas_file_of(getenv("KAFKA_OPTS"));
+    struct kp_str key, value;
+    const char *text;
+    if (jaas)
+        link_security_set(c->security, "sluice.jaas.file", jaas);
+    free(jaas);
+    for (size_t i = 0; i < SL_ARRAY_LEN(files); i++)
+        if ((text = cli_option(c, files[i])) && link_security_load(c->security, text, err, sizeof(err)))
+            return !cli_error(c, "%s", err);
+    for (size_t i = 0; i < SL_ARRAY_LEN(pairs); i++)
+        for (uint32_t at = 0; (text = args_next(c->args, pairs[i], &at));)
+            if (cli_pair(c, text, &key, &value))
+                link_security_set(c->security, cli_text(c, key), cli_text(c, value));
+    return true;
+}
+
+// The password of the profile in use goes to its own brokers only; that of one that is named, to those that are given too.
+static bool find_brokers(struct cli *c)
 {
     const char *file = cli_option(c, "command-config"), *name = cli_option(c, "profile"),
                *set = getenv("SLUICE_BROKERS");
@@ -110,21 +150,32 @@ bool profile_brokers(struct cli *c)
         c->brokers = brokers;
     if (!c->brokers && !name && set && *set)
         c->brokers = set;
-    if (c->brokers)
+    if (c->brokers && !name)
         return true;
     if (!load(&p, c))
         return false;
     name = name ? name : p.in_use;
-    c->brokers = name ? find(&p, name) : "localhost:9092";
+    if (!c->brokers)
+        c->brokers = name ? find(&p, name) : "localhost:9092";
+    if (name && find(&p, name))
+        return settings_of(c, name, c->security);
     return c->brokers || !cli_error(c, "there is no profile %s: `sluice profile list` shows them", name);
 }
 
-const char *cli_brokers_of(struct cli *c, const char *text)
+bool profile_brokers(struct cli *c)
+{
+    c->security = link_security_new();
+    return find_brokers(c) && given_settings(c);
+}
+
+const char *cli_brokers_of(struct cli *c, const char *text, struct link_security *security)
 {
     struct profiles p;
     if (!load(&p, c))
         return NULL;
     const char *brokers = find(&p, text);
+    if (brokers && !settings_of(c, text, security))
+        return NULL;
     return brokers ? brokers : text;
 }
 
@@ -197,7 +248,9 @@ static int set(struct cli *c, const char *key, const char *value)
     FILE *in = fopen(path, "re");
     if (!in && errno != ENOENT) // what is in it would be lost
         return cli_error(c, "%s: %s", path, strerror(errno));
+    mode_t mask = umask(077); // it may have passwords
     FILE *out = fopen(fresh, "wxe");
+    umask(mask);
     bool whole = out && copy_with(in, out, key, value);
     if (in)
         fclose(in);

@@ -1,13 +1,15 @@
 // Clusters by name: ~/.config/sluice/config, a properties file ($XDG_CONFIG_HOME counts).
 //
 //   staging.bootstrap.servers=10.0.0.1:9092,10.0.0.2:9092
+//   staging.security.protocol=SASL_SSL     and the other settings of client/security.h
 //   profile=staging            the one in use
 #ifndef SLUICE_TOOLS_CLI_PROFILE_H
 #define SLUICE_TOOLS_CLI_PROFILE_H
 
 #include "tools/cli/cli.h"
 
-// Sets c->brokers: from -b, -X, --profile, SLUICE_BROKERS, the profile in use, else localhost:9092. False: told.
+// Sets c->brokers: from -b, -X, --profile, SLUICE_BROKERS, the profile in use, else localhost:9092; and c->security, which the
+// caller frees. False: told.
 bool profile_brokers(struct cli *c);
 
 // Calls `each` for every profile, in the order of the file. False: told.

@@ -2,29 +2,11 @@
 
 #include <string.h>
 
-uint32_t text_next(const uint8_t *p, size_t n, uint32_t *code)
-{
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    uint32_t len = p[0] < 0x80 ? 1 : p[0] >= 0xf0 ? 4 : p[0] >= 0xe0 ? 3 : p[0] >= 0xc2 ? 2 : 0;
-    if (!len || len > n || p[0] > 0xf4)
-        return 0;
-    uint32_t c = len == 1 ? p[0] : p[0] & (0x7fu >> len);
-    for (uint32_t i = 1; i < len; i++) {
-        if ((p[i] & 0xc0) != 0x80)
-            return 0;
-        c = c << 6 | (p[i] & 0x3f);
-    }
-    if (c < least[len] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000))
-        return 0;
-    *code = c;
-    return len;
-}
-
 bool text_is_utf8(const void *p, size_t n)
 {
     uint32_t code, len;
     for (const uint8_t *at = p, *end = at + n; at < end; at += len) {
-        len = text_next(at, (size_t)(end - at), &code);
+        len = sl_utf8_checked(at, (size_t)(end - at), &code);
         if (!len)
             return false;
     }
@@ -56,7 +38,7 @@ void text_show(struct sbuf *out, const void *p, size_t n, uint32_t *width)
     const uint8_t *at = p, *end = at + n;
     uint32_t columns = 0;
     while (at < end) {
-        uint32_t c = *at, len = text_next(at, (size_t)(end - at), &c);
+        uint32_t c = *at, len = sl_utf8_checked(at, (size_t)(end - at), &c);
         size_t before = out->len;
         if (len && !is_control(c)) {
             sbuf_append(out, at, len);
@@ -80,7 +62,7 @@ void text_json(struct sbuf *out, const void *p, size_t n)
     const uint8_t *at = p, *end = at + n;
     sbuf_putc(out, '"');
     while (at < end) {
-        uint32_t c = *at, len = text_next(at, (size_t)(end - at), &c);
+        uint32_t c = *at, len = sl_utf8_checked(at, (size_t)(end - at), &c);
         if (!len)
             sbuf_puts(out, "\xef\xbf\xbd");
         else if (c == '"' || c == '\\')

@@ -3,9 +3,8 @@
 #define SLUICE_TOOLS_CLI_TEXT_H
 
 #include "engine/base/sbuf.h"
+#include "engine/base/utf8.h"
 
-// Bytes of the UTF-8 character at p, of which n bytes are there, and its code point; 0: not UTF-8.
-uint32_t text_next(const uint8_t *p, size_t n, uint32_t *code);
 bool text_is_utf8(const void *p, size_t n);
 
 // Appends n bytes as one line of plain text: control characters, those that change the writing direction and bytes that are

@@ -89,6 +89,8 @@ part_proto() {
     build release proto-roundtrip group-cases auth-check
     counted tests/clients/protocheck/run "$BUILD"
     counted tests/clients/groupcheck/run "$BUILD"
+    build release sasl-check
+    counted tests/clients/saslcheck/run "$BUILD"
     counted tests/clients/authcheck/run "$BUILD"
 }
 

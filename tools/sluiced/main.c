@@ -15,6 +15,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -125,6 +126,22 @@ static void raise_limits(void)
         rl.rlim_cur = rl.rlim_max;
         setrlimit(RLIMIT_NOFILE, &rl);
     }
+}
+
+// A core file would have keys and passwords in it. The limit alone does not bind a core_pattern that is a pipe. LeakSanitizer
+// traces the process at its end, and cannot once it is not dumpable.
+static void keep_secrets(const struct config *cfg)
+{
+    size_t n;
+    const struct cfg_listener *l = cfg_listeners(cfg, &n);
+    while (n && l[n - 1].protocol == CFG_PLAINTEXT)
+        n--;
+    if (!n || cfg_bool(cfg, CFG_SLUICE_CORE_DUMPS))
+        return;
+    setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+#ifndef SLUICE_SANITIZED
+    prctl(PR_SET_DUMPABLE, 0);
+#endif
 }
 
 static int make_ios(const struct config *cfg, struct io **ios, uint32_t n, struct metrics *metrics)
@@ -286,6 +303,7 @@ int main(int argc, char **argv)
     say_limits(&machine);
     umask(umask(0) | S_IRWXO); // ACLs guard nothing that every local user can read from the disk
     raise_limits();
+    keep_secrets(a.cfg);
     struct io *ios[REACTOR_MAX] = {0};
     uint32_t n = reactor_count_wanted(a.cfg, &machine);
     struct metrics *metrics = metrics_create(n);

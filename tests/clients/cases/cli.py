@@ -225,7 +225,7 @@ def profiles(cli, broker):
         file.write_bytes(b"\xef\xbb\xbf# saved by hand\r\n bootstrap.servers = " + escaped.encode() + b"\r\n")
         check("r" in cli.text("topic", "list", "-q", "-X", file, "--profile", "nowhere").split(), "a client's file")
         file.write_text("security.protocol=SASL_SSL\n")
-        check("SASL_SSL" in cli.error("topic", "list", "-X", file, status=2), "a security protocol that is not served")
+        check("sasl.mechanism" in cli.error("topic", "list", "-X", file), "a login without a mechanism")
     finally:
         cli.env["SLUICE_BROKERS"] = broker.bootstrap
 

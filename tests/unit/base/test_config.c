@@ -76,7 +76,7 @@ static void test_defaults(void **state)
 static void test_table_is_whole(void **state)
 {
     struct config *c = OK(NULL);
-    assert_int_equal(CFG_KEY_COUNT, 360 + 27);
+    assert_int_equal(CFG_KEY_COUNT, 360 + 37);
     assert_int_equal(TOPIC_KEY_COUNT, 34 + 1);
     for (int i = 0; i < CFG_KEY_COUNT; i++) {
         struct cfg_view v;
@@ -256,11 +256,11 @@ static void test_notices(void **state)
     config_free(c);
     c = OK("listener.name.plaintext.ssl.keystore.password=hunter2",
            "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config=hunter2");
-    assert_string_equal(config_notice(c, 0, &warning),
-                        "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config has no effect here: "
-                        "single listeners have only keys of TLS");
+    assert_string_equal(cfg_mechanism_str(c, "SASL_SSL", "SCRAM-SHA-256", CFG_SASL_JAAS_CONFIG), "hunter2");
+    assert_null(cfg_mechanism_str(c, "SASL_SSL", "PLAIN", CFG_SASL_JAAS_CONFIG));
+    assert_null(cfg_listener_str(c, "SASL_SSL", CFG_SASL_JAAS_CONFIG));
     assert_string_equal(
-        config_notice(c, 1, &warning),
+        config_notice(c, 0, &warning),
         "ssl.keystore.password of listener PLAINTEXT has no effect here: it does not speak SSL");
     config_free(c);
 }

@@ -101,7 +101,9 @@ static void test_unsafe_names(void **state)
     assert_non_null(strstr(err, "a variable has __ for each _ of NAME"));
     expect_refused(ENV("KAFKA_SSL_CLEINT_AUTH=required"), "ssl.cleint.auth: unknown key");
     expect_refused(ENV("KAFKA_AUTHORIZER_CLASS_NAME=com.example.Authorizer"), "Java classes do not run here");
-    expect_refused(ENV("KAFKA_ADVERTISED_LISTENERS=SASL_SSL://a:9093"), "speaks SASL_SSL");
+    expect_refused(ENV("KAFKA_ADVERTISED_LISTENERS=SASL_SSL://a:9093", "KAFKA_CLIENT_USERS=a,b",
+                       "KAFKA_CLIENT_PASSWORDS=x"),
+                   "a password for each name");
     expect_refused(ENV("KAFKA_NUM_PARTITIONS=many"), "KAFKA_NUM_PARTITIONS: num.partitions=many: must be");
 }
 

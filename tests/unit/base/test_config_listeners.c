@@ -120,9 +120,7 @@ static void test_refused_listeners(void **state)
     REFUSED("must be NAME://host:port", "listeners=PLAINTEXT://::1:9092");
     REFUSED("must be NAME://host:port", "listeners=PLAINTEXT://[::1:9092");
     REFUSED("listeners=: must be a list of at least one item", "listeners=");
-    REFUSED("only PLAINTEXT and SSL listeners are served, and SASL_SSL speaks SASL_SSL",
-            "listeners=SASL_SSL://:9093");
-    REFUSED("S speaks SASL_SSL", "listeners=S://:9093", "listener.security.protocol.map=S:SASL_SSL");
+    REFUSED("must be without the mechanism", "listener.name.sasl_ssl.plain.ssl.client.auth=required");
     REFUSED("listener.security.protocol.map has no protocol for FOO", "listeners=FOO://:9092");
     REFUSED("names PLAINTEXT twice", "listeners=PLAINTEXT://a:1,plaintext://a:2");
     REFUSED("two listeners share a port", "listeners=A://h:1,B://h:1",
@@ -139,8 +137,6 @@ static void test_refused_advertised(void **state)
     REFUSED("SSL is not in listeners", "advertised.listeners=SSL://a:9092",
             "listener.security.protocol.map=SSL:PLAINTEXT,PLAINTEXT:PLAINTEXT");
     REFUSED("must be one of the advertised listeners", "inter.broker.listener.name=OTHER");
-    REFUSED("security.inter.broker.protocol=SASL_SSL: only PLAINTEXT and SSL are served",
-            "security.inter.broker.protocol=SASL_SSL");
     REFUSED("max.connections.per.ip.overrides=a:x: must be host:count",
             "max.connections.per.ip.overrides=a:x");
 }

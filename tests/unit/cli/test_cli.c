@@ -11,7 +11,7 @@
 #include "engine/base/rand.h"
 #include "tools/cli/args.h"
 #include "tools/cli/format.h"
-#include "tools/cli/json.h"
+#include "engine/base/json.h"
 #include "tools/cli/lines.h"
 #include "tools/cli/message.h"
 #include "tools/cli/text.h"
@@ -67,7 +67,7 @@ static void test_random_bytes(void **state)
         text_show(&shown, in, n, NULL);
         assert_true(text_is_utf8(sbuf_cstr(&shown), shown.len));
         for (size_t at = 0; at < shown.len;) {
-            at += text_next((const uint8_t *)shown.data + at, shown.len - at, &code);
+            at += sl_utf8_checked((const uint8_t *)shown.data + at, shown.len - at, &code);
             assert_true(code >= 0x20 && code != 0x7f && (code < 0x80 || code >= 0xa0));
         }
         text_json(&json, in, n);

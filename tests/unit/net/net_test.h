@@ -15,6 +15,8 @@
 #include "engine/base/bytes.h"
 #include "engine/base/rand.h"
 #include "engine/io/sim/sim.h"
+#include "engine/auth/sasl/realm.h"
+#include "net/login/failures.h"
 #include "net/net_private.h"
 #include "engine/batch/validate.h"
 #include "proto/gen/api_versions_request.h"
@@ -124,6 +126,8 @@ struct rig {
     struct placement pl;
     struct net *nets[REACTORS];
     struct net_limits *limits;
+    struct sasl_realm *realms;
+    struct login_failures *failures;
     struct fake_shard shards[REACTORS];
     struct service csvc;
     struct metrics *metrics;
@@ -343,11 +347,14 @@ static inline void rig_up(struct rig *g, const struct rig_opts *o)
     placement_make(&g->pl, REACTORS, false);
     char err[256] = "";
     g->limits = net_limits_create(g->cfg, err, sizeof(err));
-    if (!g->limits)
+    g->failures = login_failures_create((uint32_t)cfg_int(g->cfg, CFG_SLUICE_LOGIN_FAILURES_PER_IP));
+    if (!g->limits || sasl_realms_load(g->cfg, &g->realms, err, sizeof(err)))
         fail_msg("%s", err);
     struct net_config nc = {.cfg = g->cfg,
                             .placement = &g->pl,
                             .limits = g->limits,
+                            .realms = g->realms,
+                            .failures = g->failures,
                             .frame_pool_bytes = o->pool ? o->pool : 64u << 20,
                             .metrics = g->metrics,
                             .metrics_n = REACTORS};
@@ -594,6 +601,8 @@ static inline void rig_free(struct rig *g)
         list_foreach_safe(n, &g->shards[i].pending) free(list_entry(n, struct pending, node));
     }
     net_limits_destroy(g->limits);
+    sasl_realms_free(g->realms);
+    login_failures_destroy(g->failures);
     reactor_group_destroy(g->g);
     reactor_group_destroy(g->cg);
     metrics_destroy(g->metrics);

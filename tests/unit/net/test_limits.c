@@ -33,7 +33,7 @@ static void an_address_has_its_share(void **state)
     assert_int_equal(enter(l, cfg, "10.0.0.1", 0), NET_REFUSE);
     assert_int_equal(enter(l, cfg, "::1", 0), NET_REFUSE);
     assert_int_equal(net_limits_total(l), 5);
-    net_limits_leave(l, "10.0.0.9");
+    net_limits_leave(l, "10.0.0.9", cfg_listeners(cfg, &(size_t){0}));
     assert_int_equal(enter(l, cfg, "10.0.0.9", 0), NET_ADMIT);
     assert_int_equal(enter(l, cfg, "10.0.0.9", 0), NET_REFUSE);
     config_free(cfg);
@@ -91,7 +91,7 @@ static void descriptors_are_for_files_too(void **state)
     assert_false(net_limits_hold(l));
     net_limits_unhold(l);
     assert_true(net_limits_hold(l));
-    net_limits_leave(l, "10.0.0.9");
+    net_limits_leave(l, "10.0.0.9", cfg_listeners(cfg, &(size_t){0}));
     assert_int_equal(enter(l, cfg, "10.0.0.9", 0), NET_ADMIT);
     net_limits_destroy(l);
     config_free(cfg);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/cli/json.h"
+#include "engine/base/json.h"
 #include "tools/cli/zookeeper.h"
 
 struct ask {

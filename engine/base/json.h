@@ -1,6 +1,6 @@
-// JSON as people and programs hand it to the command line (RFC 8259), read into a tree. One thread; pure.
-#ifndef SLUICE_TOOLS_CLI_JSON_H
-#define SLUICE_TOOLS_CLI_JSON_H
+// JSON (RFC 8259), read into a tree. One thread; pure.
+#ifndef SLUICE_BASE_JSON_H
+#define SLUICE_BASE_JSON_H
 
 #include "engine/base/arena.h"
 

@@ -1,11 +1,11 @@
-#include "tools/cli/json.h"
+#include "engine/base/json.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/cli/text.h"
+#include "engine/base/utf8.h"
 
 enum { DEPTH = 64 };
 
@@ -148,7 +148,7 @@ static bool string(struct reader *r, const char **text, size_t *n)
     r->p = from;
     *n = 0;
     while (r->p < r->end && *r->p != '"') {
-        uint32_t code, len = text_next((const uint8_t *)r->p, (size_t)(r->end - r->p), &code);
+        uint32_t code, len = sl_utf8_checked((const uint8_t *)r->p, (size_t)(r->end - r->p), &code);
         if (!len)
             return wrong(r, "a string that is not UTF-8");
         if (code < 0x20)

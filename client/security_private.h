@@ -1,0 +1,30 @@
+// What a link needs of its security: security.h.
+#ifndef SLUICE_CLIENT_SECURITY_PRIVATE_H
+#define SLUICE_CLIENT_SECURITY_PRIVATE_H
+
+#include "client/security.h"
+#include "engine/auth/poller.h"
+#include "engine/auth/sasl/bearer.h"
+#include "engine/auth/sasl/client.h"
+#include "engine/auth/tls_client.h"
+
+#include <pthread.h>
+
+struct link_security {
+    struct arena arena;
+    const struct jaas_option *settings;
+    bool finished, tls, sasl;
+    const char *listener; // of a node; NULL: a program's
+    struct sasl_identity who;
+    struct bearer *bearer;
+    // a node's stores are looked at now and then
+    struct poller *renewal;
+    int64_t renewal_ms;
+    uint64_t files_stamp;
+    pthread_mutex_t lock; // of what follows
+    SSL_CTX *ctx;
+    uint8_t salted_id[32],
+        salted[SCRAM_KEY_MAX]; // the last salting, which all brokers of a cluster ask for alike
+};
+
+#endif

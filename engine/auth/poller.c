@@ -1,0 +1,90 @@
+#include "engine/auth/poller.h"
+
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <time.h>
+
+struct poller {
+    pthread_t thread;
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    poller_fn *fn;
+    void *arg;
+    int64_t last_ms, next_ms;
+    bool ran, stopping;
+};
+
+int64_t poller_now_ms(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
+}
+
+static void *run(void *arg)
+{
+    struct poller *p = arg;
+    pthread_mutex_lock(&p->lock);
+    while (!p->stopping) {
+        if (poller_now_ms() < p->next_ms) {
+            struct timespec until = {p->next_ms / 1000, p->next_ms % 1000 * 1000000};
+            pthread_cond_clockwait(&p->changed, &p->lock, CLOCK_MONOTONIC, &until);
+            continue;
+        }
+        pthread_mutex_unlock(&p->lock);
+        int64_t pause = p->fn(p->arg);
+        pthread_mutex_lock(&p->lock);
+        p->last_ms = poller_now_ms();
+        p->next_ms = p->last_ms + SL_MIN(pause, INT64_MAX / 2);
+        p->ran = true;
+        pthread_cond_broadcast(&p->changed);
+    }
+    pthread_mutex_unlock(&p->lock);
+    return NULL;
+}
+
+struct poller *poller_start(poller_fn *fn, void *arg)
+{
+    struct poller *p = malloc(sizeof(*p));
+    sigset_t all, before;
+    if (!p)
+        return NULL;
+    *p = (struct poller){
+        .lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER, .fn = fn, .arg = arg};
+    sigfillset(&all); // SIGPIPE above all
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    int rc = pthread_create(&p->thread, NULL, run, p);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (rc) {
+        free(p);
+        return NULL;
+    }
+    pthread_mutex_lock(&p->lock);
+    while (!p->ran)
+        pthread_cond_wait(&p->changed, &p->lock);
+    pthread_mutex_unlock(&p->lock);
+    return p;
+}
+
+void poller_hurry(struct poller *p, int64_t apart_ms)
+{
+    pthread_mutex_lock(&p->lock);
+    if (p->last_ms + apart_ms < p->next_ms) {
+        p->next_ms = p->last_ms + apart_ms;
+        pthread_cond_broadcast(&p->changed);
+    }
+    pthread_mutex_unlock(&p->lock);
+}
+
+void poller_stop(struct poller *p)
+{
+    if (!p)
+        return;
+    pthread_mutex_lock(&p->lock);
+    p->stopping = true;
+    pthread_cond_broadcast(&p->changed);
+    pthread_mutex_unlock(&p->lock);
+    pthread_join(p->thread, NULL);
+    free(p);
+}

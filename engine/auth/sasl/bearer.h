@@ -1,0 +1,22 @@
+// A client's OAuth token, kept fresh by a thread: from a provider by the grant of client credentials (RFC 6749, 4.4), or from a file
+// that another program renews.
+#ifndef SLUICE_ENGINE_AUTH_SASL_BEARER_H
+#define SLUICE_ENGINE_AUTH_SASL_BEARER_H
+
+#include "engine/auth/sasl/jaas.h"
+
+struct bearer;
+
+struct bearer_config { // its texts outlive the bearer
+    const char *url;
+    const char *id, *secret, *scope; // not needed for a file; scope may be NULL
+    const struct jaas_option *tls;
+};
+
+// Blocks for the first try, which may fail: bearer_token tells. NULL, with `err`: the settings are wrong.
+struct bearer *bearer_start(const struct bearer_config *cfg, char *err, size_t cap);
+void bearer_stop(struct bearer *b); // NULL is allowed
+// Any thread. The latest token, the caller's to free; NULL, with `err`, while there never was one.
+char *bearer_token(struct bearer *b, char *err, size_t cap);
+
+#endif

@@ -1,0 +1,231 @@
+#include "engine/auth/sasl/realm.h"
+
+#include "engine/auth/sasl/fields_private.h"
+#include "engine/base/log.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define UPSTREAM "org.apache.kafka.common.security."
+enum { KAFKAJS_AHEAD_MS = 15000, FRAME_MIN = 1024 };
+
+// One listener, while it is read.
+struct reading {
+    const struct config *cfg;
+    struct sasl_realm *realm;
+    enum sasl_mechanism mechanism;
+    char why[700];
+};
+#define REFUSE(x, ...) sasl_refuse((x)->why, sizeof((x)->why), __VA_ARGS__)
+
+// Of the mechanism, else of the listener, else of the broker. NULL: empty, too.
+static const char *value(const struct reading *x, enum cfg_key key)
+{
+    const char *v = cfg_mechanism_str(x->cfg, x->realm->listener, sasl_name(x->mechanism), key);
+    v = v ? v : cfg_listener_str(x->cfg, x->realm->listener, key);
+    return v && *v ? v : NULL;
+}
+
+static int64_t number(const struct reading *x, enum cfg_key key)
+{
+    const char *v = value(x, key);
+    return v ? strtoll(v, NULL, 10) : 0;
+}
+
+// A class of somebody's own decides who comes in. To go on without it would let others in.
+static int check_classes(struct reading *x)
+{
+    static const enum cfg_key keys[] = {CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS,
+                                        CFG_SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS,
+                                        CFG_PRINCIPAL_BUILDER_CLASS};
+    for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++) {
+        const char *name = value(x, keys[i]);
+        if (name && strncmp(name, UPSTREAM, strlen(UPSTREAM)) != 0)
+            return REFUSE(x,
+                          "%s=%s: Java classes do not run here; without this key users come from JAAS texts, "
+                          "SCRAM credentials or an OAuth provider",
+                          cfg_key_name(keys[i]), name);
+    }
+    return 0;
+}
+
+static int read_plain(struct reading *x, const struct jaas_option *options)
+{
+    char key[SASL_JAAS_KEY_MAX];
+    bool any = x->realm->users;
+    x->realm->plain = options;
+    for (const struct jaas_option *o = options; o; o = o->next)
+        any |= !strncmp(o->key, "user_", strlen("user_"));
+    if (any)
+        return 0;
+    sasl_jaas_key(x->realm->listener, SASL_PLAIN, key);
+    REFUSE(x, "PLAIN has no users: set %s=%s required user_NAME=\"PASSWORD\";%s", key,
+           sasl_module(SASL_PLAIN),
+           cfg_listener_str(x->cfg, x->realm->listener, CFG_SASL_JAAS_CONFIG)
+               ? " (a sasl.jaas.config without listener and mechanism does not count)"
+               : "");
+    if (x->realm->offered_n == 1)
+        return -EINVAL;
+    sl_log(SL_WARN, "login", "listener %s: %s", x->realm->listener, x->why);
+    return 0;
+}
+
+static int read_oauth(struct reading *x, const struct jaas_option *options)
+{
+    struct sasl_realm *r = x->realm;
+    struct issuer_config issuer = {.url = value(x, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL),
+                                   .tls = options,
+                                   .refresh_ms = number(x, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS),
+                                   .retry_ms = number(x, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS),
+                                   .retry_max_ms =
+                                       number(x, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS)};
+    r->rules = (struct jwt_rules){.audiences = value(x, CFG_SASL_OAUTHBEARER_EXPECTED_AUDIENCE),
+                                  .issuer = value(x, CFG_SASL_OAUTHBEARER_EXPECTED_ISSUER),
+                                  .subject = value(x, CFG_SASL_OAUTHBEARER_SUB_CLAIM_NAME),
+                                  .skew_ms = 1000 * number(x, CFG_SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS)};
+    if (!issuer.url)
+        return REFUSE(x, "OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url, the provider's keys: "
+                         "unsigned tokens, which anybody can make, are not accepted");
+    if (!r->rules.audiences)
+        return REFUSE(x, "OAUTHBEARER needs sasl.oauthbearer.expected.audience: without it the provider's "
+                         "tokens for every other application would log in");
+    if (!r->rules.subject)
+        return REFUSE(x, "sasl.oauthbearer.sub.claim.name: must name a claim");
+    if (!r->rules.issuer)
+        sl_log(SL_WARN, "login",
+               "listener %s: sasl.oauthbearer.expected.issuer is not set: all who share the provider's keys "
+               "can issue tokens",
+               r->listener);
+    if (!strncmp(issuer.url, "http:", strlen("http:")))
+        sl_log(SL_WARN, "login",
+               "listener %s: sasl.oauthbearer.jwks.endpoint.url has no TLS: who can answer in the provider's "
+               "place can log in",
+               r->listener);
+    r->issuer = issuer_start(&issuer, x->why, sizeof(x->why));
+    return r->issuer ? 0 : -EINVAL;
+}
+
+static int read_mechanism(struct reading *x, enum sasl_mechanism m)
+{
+    struct sasl_realm *r = x->realm;
+    const struct jaas_option *options = NULL;
+    x->mechanism = m;
+    r->session_ms[m] = number(x, CFG_CONNECTIONS_MAX_REAUTH_MS);
+    if (r->session_ms[m] > 0 && r->session_ms[m] < KAFKAJS_AHEAD_MS)
+        SL_LOG_EVERY(1000, SL_WARN, "login",
+                     "listener %s: connections.max.reauth.ms is below 15000: kafkajs, which logs in again 10 "
+                     "s before the end, does so too often and is refused",
+                     r->listener);
+    int rc = check_classes(x);
+    if (!rc)
+        rc = sasl_listener_options(x->cfg, r->listener, m, &r->arena, &options, x->why, sizeof(x->why));
+    if (rc || sasl_is_scram((int)m))
+        return rc;
+    return m == SASL_PLAIN ? read_plain(x, options) : read_oauth(x, options);
+}
+
+static int read_offered(struct reading *x)
+{
+    struct sasl_realm *r = x->realm;
+    const char *list = cfg_listener_str(x->cfg, r->listener, CFG_SASL_ENABLED_MECHANISMS);
+    for (struct span rest = {list ? list : "", list ? strlen(list) : 0}; rest.p;) {
+        struct span name = span_field(&rest, ',');
+        int m = sasl_find(name.p, name.n);
+        if (span_is(name, "GSSAPI"))
+            return REFUSE(x, "GSSAPI (Kerberos), the default of sasl.enabled.mechanisms, is not served: set "
+                             "that key to some of " SASL_SERVED);
+        if (m < 0)
+            return REFUSE(x, "sasl.enabled.mechanisms has '%.*s': served are " SASL_SERVED ", in capitals",
+                          (int)name.n, name.p);
+        if (!sasl_realm_offers(r, m))
+            r->offered[r->offered_n++] = (enum sasl_mechanism)m;
+    }
+    return 0;
+}
+
+static int read_realm(struct reading *x)
+{
+    struct sasl_realm *r = x->realm;
+    const char *users = cfg_listener_str(x->cfg, r->listener, CFG_SLUICE_USERS);
+    char why[200];
+    r->token_secret = value(x, CFG_DELEGATION_TOKEN_SECRET_KEY);
+    r->frame_max = (uint32_t)SL_MAX(number(x, CFG_SASL_SERVER_MAX_RECEIVE_SIZE), (int64_t)FRAME_MIN);
+    if (users && jaas_parse_options(users, &r->arena, &r->users, why, sizeof(why)))
+        return REFUSE(x, "sluice.users: %s", why);
+    int rc = read_offered(x);
+    for (uint32_t i = 0; i < r->offered_n && !rc; i++)
+        rc = read_mechanism(x, r->offered[i]);
+    for (enum sasl_mechanism m = SASL_PLAIN; m < SASL_MECHANISMS && !rc; m++)
+        if (!sasl_realm_offers(r, (int)m) &&
+            cfg_mechanism_str(x->cfg, r->listener, sasl_name(m), CFG_SASL_JAAS_CONFIG))
+            sl_log(SL_WARN, "login",
+                   "listener %s has a JAAS text for %s, which is not in sasl.enabled.mechanisms", r->listener,
+                   sasl_name(m));
+    return rc;
+}
+
+// A name is one principal by whichever door it comes, and at some providers people choose theirs.
+static void warn_of_super_users(const struct config *cfg, const struct sasl_realm *all)
+{
+    const char *names = cfg_str(cfg, CFG_SUPER_USERS);
+    for (const struct sasl_realm *r = all; r && names && *names; r = r->next)
+        if (r->issuer)
+            sl_log(SL_WARN, "login",
+                   "listener %s: a token whose claim %s has a name of super.users makes its bearer that "
+                   "super user: the provider must give those names to nobody else",
+                   r->listener, r->rules.subject);
+}
+
+int sasl_realms_load(const struct config *cfg, struct sasl_realm **out, char *err, size_t cap)
+{
+    size_t n;
+    const struct cfg_listener *l = cfg_listeners(cfg, &n);
+    *out = NULL;
+    for (size_t i = 0; i < n; i++) {
+        if (!cfg_protocol_sasl(l[i].protocol) || (l[i].controller && !cfg_clustered(cfg)))
+            continue;
+        struct reading x = {.cfg = cfg, .realm = malloc(sizeof(*x.realm))};
+        SL_ASSERT(x.realm);
+        *x.realm = (struct sasl_realm){.next = *out, .listener = l[i].name};
+        arena_init(&x.realm->arena, 0);
+        *out = x.realm;
+        if (read_realm(&x)) {
+            sasl_realms_free(*out);
+            *out = NULL;
+            return sasl_refuse(err, cap, "listener %s: %s", l[i].name, x.why);
+        }
+        bool bare = l[i].protocol == CFG_SASL_PLAINTEXT &&
+                    (x.realm->issuer || sasl_realm_offers(x.realm, SASL_PLAIN));
+        sl_log(SL_INFO, "login", "listener %s: logins by %s%s", l[i].name,
+               cfg_listener_str(cfg, l[i].name, CFG_SASL_ENABLED_MECHANISMS),
+               bare ? "; without TLS the network sees passwords of PLAIN and tokens" : "");
+    }
+    warn_of_super_users(cfg, *out);
+    return 0;
+}
+
+void sasl_realms_free(struct sasl_realm *all)
+{
+    while (all) {
+        struct sasl_realm *r = all;
+        all = r->next;
+        issuer_stop(r->issuer);
+        arena_free(&r->arena);
+        free(r);
+    }
+}
+
+const struct sasl_realm *sasl_realm_of(const struct sasl_realm *all, const char *listener)
+{
+    while (all && strcmp(all->listener, listener) != 0)
+        all = all->next;
+    return all;
+}
+
+bool sasl_realm_offers(const struct sasl_realm *r, int mechanism)
+{
+    for (uint32_t i = 0; i < r->offered_n; i++)
+        if ((int)r->offered[i] == mechanism)
+            return true;
+    return false;
+}

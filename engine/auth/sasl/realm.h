@@ -1,0 +1,46 @@
+// Whom each SASL listener lets in, as the configuration says it at a start. Afterwards any thread reads it.
+#ifndef SLUICE_ENGINE_AUTH_SASL_REALM_H
+#define SLUICE_ENGINE_AUTH_SASL_REALM_H
+
+#include "engine/auth/sasl/issuer.h"
+#include "engine/auth/sasl/sasl.h"
+#include "engine/base/config.h"
+
+struct sasl_realm {
+    struct sasl_realm *next;
+    const char *listener;
+    enum sasl_mechanism offered[SASL_MECHANISMS]; // in the configuration's order
+    uint32_t offered_n;
+    int64_t session_ms[SASL_MECHANISMS]; // connections.max.reauth.ms; 0 or less: no limit
+    const struct jaas_option *plain;     // of its PlainLoginModule: user_NAME="password"
+    const struct jaas_option *users;     // sluice.users
+    const char *token_secret;            // NULL: no delegation tokens
+    uint32_t frame_max;                  // before a login, bytes
+    struct issuer *issuer;               // with OAUTHBEARER
+    struct jwt_rules rules;
+    struct arena arena;
+};
+
+// One for each listener that speaks SASL; *out is NULL without any. Reads files and asks providers, so it blocks. `cfg` outlives them.
+// 0, or -EINVAL with `err` naming the listener and the key, and never a secret.
+int sasl_realms_load(const struct config *cfg, struct sasl_realm **out, char *err, size_t cap);
+void sasl_realms_free(struct sasl_realm *all);
+const struct sasl_realm *sasl_realm_of(const struct sasl_realm *all,
+                                       const char *listener); // NULL: it has no SASL
+
+bool sasl_realm_offers(const struct sasl_realm *r, int mechanism);
+
+// The options of a listener's login module for a mechanism, in `a`: from listener.name.L.M.sasl.jaas.config, else from the section
+// l.KafkaServer or KafkaServer of sluice.jaas.file. *out is NULL if there are none. 0, or -EINVAL with `err`.
+int sasl_listener_options(const struct config *cfg, const char *listener, enum sasl_mechanism m,
+                          struct arena *a, const struct jaas_option **out, char *err, size_t cap);
+// The same of a sasl.jaas.config, which is called `key` in messages.
+int sasl_text_options(const char *key, const char *text, enum sasl_mechanism m, struct arena *a,
+                      const struct jaas_option **out, char *err, size_t cap);
+// The same of the first of two sections that a file has.
+int sasl_file_options(const char *path, const char *const sections[2], enum sasl_mechanism m, struct arena *a,
+                      const struct jaas_option **out, char *err, size_t cap);
+enum { SASL_JAAS_KEY_MAX = 128 };
+void sasl_jaas_key(const char *listener, enum sasl_mechanism m, char out[SASL_JAAS_KEY_MAX]);
+
+#endif

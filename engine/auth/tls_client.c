@@ -1,0 +1,174 @@
+#include "engine/auth/tls_client.h"
+
+#include "engine/auth/keystore.h"
+#include "engine/auth/sasl/sasl.h"
+#include "engine/base/config.h"
+
+#include <errno.h>
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+static const char *value(const struct jaas_option *settings, const char *key)
+{
+    const char *v = jaas_find(settings, "ssl.", key);
+    return v && *v ? v : NULL;
+}
+
+static int set_anchors(SSL_CTX *ctx, const struct jaas_option *settings, char *err, size_t cap)
+{
+    const char *location = value(settings, "truststore.location"),
+               *text = value(settings, "truststore.certificates");
+    STACK_OF(X509) *anchors = NULL;
+    location = location ? location : value(settings, "ca.location");
+    if (!location && !text) {
+        (void)SSL_CTX_set_default_verify_paths(
+            ctx); // without them no server is trusted, and the handshake says so
+        return 0;
+    }
+    int rc = truststore_load(location, value(settings, "truststore.password"), text, &anchors, err, cap);
+    if (rc)
+        return rc;
+    for (int i = 0; i < sk_X509_num(anchors); i++)
+        (void)X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), sk_X509_value(anchors, i));
+    sk_X509_pop_free(anchors, X509_free);
+    (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx),
+                                      X509_V_FLAG_PARTIAL_CHAIN); // as Java: an anchor need not be a root
+    return 0;
+}
+
+static int use_keystore(SSL_CTX *ctx, const struct keystore_source *source, char *err, size_t cap)
+{
+    struct keystore ks;
+    int rc = keystore_load(source, &ks, err, cap);
+    if (rc)
+        return rc;
+    if (SSL_CTX_use_cert_and_key(ctx, ks.cert, ks.key, ks.chain, 1) != 1) {
+        const char *why = ERR_reason_error_string(ERR_peek_last_error());
+        rc = sasl_refuse(err, cap, "the key store's certificate cannot be used: %s",
+                         why ? why : "OpenSSL refuses it");
+    }
+    keystore_free(&ks);
+    return rc;
+}
+
+static int set_certificate(SSL_CTX *ctx, const struct jaas_option *settings, char *err, size_t cap)
+{
+    const char *key_file = value(settings, "key.location"),
+               *chain_file = value(settings, "certificate.location");
+    struct keystore_source s = {.location = value(settings, "keystore.location"),
+                                .password = value(settings, "keystore.password"),
+                                .key_password = value(settings, "key.password"),
+                                .key = value(settings, "keystore.key"),
+                                .certificates = value(settings, "keystore.certificate.chain")};
+    if (!key_file && !chain_file)
+        return s.location || s.key || s.certificates ? use_keystore(ctx, &s, err, cap) : 0;
+    if (!key_file || !chain_file)
+        return sasl_refuse(err, cap, "ssl.key.location and ssl.certificate.location: each needs the other");
+    char *key = config_read_text(key_file, err, cap),
+         *chain = key ? config_read_text(chain_file, err, cap) : NULL;
+    s.key = key;
+    s.certificates = chain;
+    int rc = chain ? use_keystore(ctx, &s, err, cap) : -EINVAL;
+    free(key);
+    free(chain);
+    return rc;
+}
+
+static int set_versions(SSL_CTX *ctx, const char *list, char *err, size_t cap)
+{
+    bool old = !list || strcasestr(list, "TLSv1.2"), new = !list || strcasestr(list, "TLSv1.3");
+    if ((old || new) && SSL_CTX_set_min_proto_version(ctx, old ? TLS1_2_VERSION : TLS1_3_VERSION) == 1 &&
+        SSL_CTX_set_max_proto_version(ctx, new ? TLS1_3_VERSION : TLS1_2_VERSION) == 1)
+        return 0;
+    return sasl_refuse(err, cap, "ssl.enabled.protocols: must have TLSv1.2 or TLSv1.3");
+}
+
+SSL_CTX *tls_client_make(const struct jaas_option *settings, char *err, size_t cap)
+{
+    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
+    if (!ctx)
+        sl_panic("out of memory for TLS");
+    SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
+    SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
+    int rc = set_versions(ctx, value(settings, "enabled.protocols"), err, cap);
+    if (!rc)
+        rc = set_anchors(ctx, settings, err, cap);
+    if (!rc)
+        rc = set_certificate(ctx, settings, err, cap);
+    ERR_clear_error();
+    if (rc)
+        SSL_CTX_free(ctx);
+    return rc ? NULL : ctx;
+}
+
+uint64_t tls_client_files_stamp(const struct jaas_option *settings)
+{
+    uint64_t stamp = 0;
+    struct stat st;
+    for (const struct jaas_option *o = settings; o; o = o->next)
+        if (strstr(o->key, ".location") && !stat(o->value, &st))
+            stamp = stamp * 31 + st.st_ino + (uint64_t)st.st_size + (uint64_t)st.st_ctim.tv_sec * 1000000000 +
+                    (uint64_t)st.st_ctim.tv_nsec;
+    return stamp;
+}
+
+SSL *tls_client_begin(SSL_CTX *ctx, const struct jaas_option *settings, const char *host)
+{
+    const char *how = jaas_find(settings, "", cfg_key_name(CFG_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM));
+    bool checks_name = !how || (*how && strcasecmp(how, "none") != 0);
+    ASN1_OCTET_STRING *address = a2i_IPADDRESS(host);
+    SSL *ssl = *host ? SSL_new(ctx) : NULL;
+    bool ok = ssl && (address || SSL_set_tlsext_host_name(ssl, host) == 1) &&
+              (!checks_name || SSL_set1_host(ssl, host) == 1);
+    ASN1_OCTET_STRING_free(address);
+    if (!ok) {
+        SSL_free(ssl);
+        return NULL;
+    }
+    SSL_set_connect_state(ssl);
+    return ssl;
+}
+
+static const char *advice(int reason)
+{
+    switch (reason) {
+    case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
+        return "; it wants a certificate of the client: set ssl.keystore.location";
+    case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
+    case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
+    case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
+        return "; ssl.keystore.location needs a client's certificate from an authority in the broker's trust "
+               "store";
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+        return "; renew the certificate in ssl.keystore.location";
+    case SSL_R_WRONG_VERSION_NUMBER:
+        return "; what listens there does not speak TLS";
+    default:
+        return "";
+    }
+}
+
+void tls_client_why(const SSL *ssl, char *out, size_t cap)
+{
+    long verdict = SSL_get_verify_result(ssl);
+    unsigned long error = ERR_peek_last_error();
+    const char *text = error ? ERR_reason_error_string(error) : NULL;
+    if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH)
+        snprintf(out, cap,
+                 "its certificate is for other names: use one of them, or set "
+                 "ssl.endpoint.identification.algorithm to nothing");
+    else if (verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID)
+        snprintf(out, cap, "its %s: renew it, or compare the clocks", X509_verify_cert_error_string(verdict));
+    else if (verdict != X509_V_OK)
+        snprintf(out, cap,
+                 "its certificate is not trusted (%s): ssl.truststore.location must have its authority",
+                 X509_verify_cert_error_string(verdict));
+    else
+        snprintf(out, cap, "TLS failed: %s%s", text ? text : "the connection was closed",
+                 advice(ERR_GET_REASON(error)));
+    ERR_clear_error();
+}

@@ -1,0 +1,121 @@
+/* Logins as the images' variables set them up, beyond keys: the JAAS file that KAFKA_OPTS names, and the users of Bitnami's image.
+ * Its default users and passwords, which everybody knows, are not taken over. */
+#include "engine/base/config_private.h"
+
+#include "engine/base/config_env.h"
+#include "engine/base/sbuf.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const char *const variables[CFG_ENV_LOGINS] = {
+    "KAFKA_CLIENT_USERS",          "KAFKA_CLIENT_PASSWORDS", "KAFKA_INTER_BROKER_USER",
+    "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_USER",  "KAFKA_CONTROLLER_PASSWORD"};
+enum { CLIENTS = 0, BROKERS = 2, CONTROLLERS = 4 }; /* names; their passwords follow */
+
+char *config_jaas_file_of(const char *options)
+{
+    static const char option[] = "-Djava.security.auth.login.config=";
+    const char *p = options ? strstr(options, option) : NULL;
+    if (!p)
+        return NULL;
+    p += strlen(option);
+    p += strspn(p, "=\"'");
+    if (strncmp(p, "file:", strlen("file:")) == 0)
+        p += strlen("file:");
+    return config_strndup(p, strcspn(p, " \t\r\n\"'"));
+}
+
+bool config_env_take_login(struct config *c, const char *variable, const char *value)
+{
+    char *path = strcmp(variable, "KAFKA_OPTS") == 0 ? config_jaas_file_of(value) : NULL;
+    if (path) {
+        config_bring(c, "sluice.jaas.file", path, CFG_FROM_ENVIRONMENT, variable);
+        free(path);
+        return true;
+    }
+    for (size_t i = 0; i < CFG_ENV_LOGINS; i++)
+        if (strcmp(variable, variables[i]) == 0) {
+            free(c->env.logins[i]);
+            c->env.logins[i] = *value ? config_strndup(value, strlen(value)) : NULL;
+            return true;
+        }
+    return false;
+}
+
+static void put_quoted(struct sbuf *out, const char *before, const char *p, size_t n)
+{
+    sbuf_printf(out, "%s\"", before);
+    for (size_t i = 0; i < n; i++)
+        sbuf_printf(out, "%s%c", strchr("\"\\\r\n", p[i]) ? "\\" : "", p[i]);
+    sbuf_putc(out, '"');
+}
+
+/* As sluice.users has them. */
+static int put_users(const struct config *c, int which, struct sbuf *out, char *err, size_t err_len)
+{
+    const char *name = c->env.logins[which], *password = c->env.logins[which + 1],
+               *between = which == CLIENTS ? ",; " : "";
+    for (name = name ? name : "", password = password ? password : ""; *name && *password;) {
+        size_t name_n = strcspn(name, between), password_n = strcspn(password, between);
+        put_quoted(out, " ", name, name_n);
+        put_quoted(out, "=", password, password_n);
+        name += name_n + strspn(name + name_n, between);
+        password += password_n + strspn(password + password_n, between);
+    }
+    if (*name || *password)
+        return config_fail(err, err_len,
+                           "%s and %s: must have a password for each name, and a name for each password",
+                           variables[which], variables[which + 1]);
+    return 0;
+}
+
+/* As whom this node logs in at the same listener of others. */
+static void set_identity(struct config *c, const char *listener, int which)
+{
+    static const char *const mechanisms[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"};
+    const char *name = c->env.logins[which], *password = c->env.logins[which + 1];
+    struct sbuf text = {0};
+    if (!name || !password || *c->values[CFG_SLUICE_JAAS_FILE].text)
+        return;
+    put_quoted(&text, "org.apache.kafka.common.security.plain.PlainLoginModule required username=", name,
+               strlen(name));
+    put_quoted(&text, " password=", password, strlen(password));
+    sbuf_putc(&text, ';');
+    for (size_t i = 0; i < SL_ARRAY_LEN(mechanisms); i++)
+        if (strstr(config_listener_text(c, listener, CFG_SASL_ENABLED_MECHANISMS), mechanisms[i]))
+            config_scope(c, listener, mechanisms[i], CFG_SASL_JAAS_CONFIG, sbuf_cstr(&text));
+    sbuf_free(&text);
+}
+
+/* What was set by keys stands before this among the scoped values, and so wins. */
+static int set_listener(struct config *c, const char *listener, bool controller, char *err, size_t err_len)
+{
+    struct sbuf users = {0};
+    int rc = put_users(c, controller ? CONTROLLERS : BROKERS, &users, err, err_len);
+    if (rc == 0 && !controller)
+        rc = put_users(c, CLIENTS, &users, err, err_len);
+    if (rc == 0 && users.len) {
+        if (c->values[CFG_SASL_ENABLED_MECHANISMS].from == CFG_FROM_DEFAULT)
+            config_scope(c, listener, "", CFG_SASL_ENABLED_MECHANISMS, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
+        if (c->values[CFG_SLUICE_USERS].text)
+            sbuf_printf(&users, " %s", c->values[CFG_SLUICE_USERS].text);
+        config_scope(c, listener, "", CFG_SLUICE_USERS, sbuf_cstr(&users));
+        set_identity(c, listener, controller ? CONTROLLERS : BROKERS);
+    }
+    sbuf_free(&users);
+    return rc;
+}
+
+int config_env_logins(struct config *c, char *err, size_t err_len)
+{
+    const struct cfg_list *controllers = &c->values[CFG_CONTROLLER_LISTENER_NAMES].list;
+    int rc = 0;
+    for (size_t i = 0; i < c->listener_count && rc == 0; i++)
+        if (cfg_protocol_sasl(c->listeners[i].protocol) && !c->listeners[i].controller)
+            rc = set_listener(c, c->listeners[i].name, false, err, err_len);
+    for (size_t i = 0; i < controllers->count && rc == 0;
+         i++) /* a broker alone has no such listener, and logs in there */
+        rc = set_listener(c, controllers->items[i], true, err, err_len);
+    return rc;
+}

@@ -1,0 +1,131 @@
+// Creating, renewing and expiring delegation tokens, with upstream's errors in upstream's order.
+//
+// A token that has expired lets nobody in, so nothing hurries: it is removed together with the next new one, once
+// delegation.token.expiry.check.interval.ms has passed.
+#include "engine/meta/logins_private.h"
+
+#include "proto/gen/delegation_token_record.h"
+#include "proto/gen/remove_delegation_token_record.h"
+
+// Whoever has logged in may make tokens, and every node keeps them in memory.
+enum { MV_TOKENS = 14, SWEEP_MAX = 1000, TOKENS_OF_ONE_MAX = 10000, NAMES_MAX = 4096 }; // 3.6-IV2
+
+static int64_t after(int64_t now, int64_t ms)
+{
+    return ms > INT64_MAX - now ? INT64_MAX : now + ms;
+}
+
+// What was asked for, if anything, within what the key allows.
+static int64_t period(const struct meta *m, enum cfg_key key, int64_t asked)
+{
+    return asked > 0 ? SL_MIN(asked, cfg_int(m->cfg, key)) : cfg_int(m->cfg, key);
+}
+
+static void add_token(struct recs *rs, const struct delegation_token *t, int64_t expires_ms)
+{
+    struct kp_delegation_token_record r = {.owner = kp_str_of(t->owner),
+                                           .requester = kp_str_of(t->requester),
+                                           .renewers =
+                                               arena_array(&rs->arena, t->renewers_n, sizeof(struct kp_str)),
+                                           .issue_timestamp = t->issued_ms,
+                                           .max_timestamp = t->max_ms,
+                                           .expiration_timestamp = expires_ms,
+                                           .token_id = kp_str_of(t->id)};
+    if (!r.renewers)
+        rs->rc = -ENOMEM;
+    for (uint32_t i = 0; r.renewers && i < t->renewers_n; i++)
+        r.renewers[r.renewers_n++] = kp_str_of(t->renewers[i]);
+    recs_add(rs, REC_TOKEN, 0, &r);
+}
+
+static void add_removal(struct recs *rs, const struct delegation_token *t)
+{
+    recs_add(rs, REC_REMOVE_TOKEN, 0, &(struct kp_remove_delegation_token_record){kp_str_of(t->id)});
+}
+
+// Returns how many that `requester` has asked for stay.
+static uint32_t sweep(const struct meta *m, struct recs *rs, int64_t now, const char *requester)
+{
+    const struct credentials *c = m->image->pub.credentials;
+    uint32_t his = 0;
+    for (uint32_t i = 0; i < c->tokens_n; i++)
+        if (rs->n < SWEEP_MAX &&
+            token_expired(&c->tokens[i],
+                          now - cfg_int(m->cfg, CFG_DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS)))
+            add_removal(rs, &c->tokens[i]);
+        else
+            his += !strcmp(c->tokens[i].requester, requester);
+    return his;
+}
+
+static int16_t create(struct meta *m, struct meta_alter_token *a, struct recs *rs, int64_t now)
+{
+    struct delegation_token *t = &a->token;
+    struct sl_uuid id;
+    size_t bytes = strlen(t->owner) + strlen(a->by);
+    for (uint32_t i = 0; i < t->renewers_n; i++)
+        bytes += strlen(t->renewers[i]);
+    if (bytes > NAMES_MAX || sweep(m, rs, now, a->by) >= TOKENS_OF_ONE_MAX)
+        return KERR_POLICY_VIOLATION;
+    meta_random_id(m, &id);
+    sl_uuid_to_text(&id, a->id);
+    t->id = a->id;
+    t->requester = a->by;
+    t->issued_ms = now;
+    t->max_ms = after(now, period(m, CFG_DELEGATION_TOKEN_MAX_LIFETIME_MS, a->period_ms));
+    t->expires_ms = SL_MIN(t->max_ms, after(now, cfg_int(m->cfg, CFG_DELEGATION_TOKEN_EXPIRY_TIME_MS)));
+    token_hmac(cfg_str(m->cfg, CFG_DELEGATION_TOKEN_SECRET_KEY), t->id, a->new_hmac);
+    add_token(rs, t, t->expires_ms);
+    return KERR_NONE;
+}
+
+static int16_t change(struct meta *m, struct meta_alter_token *a, struct recs *rs, int64_t now)
+{
+    const char *id = logins_token_of(m, a->hmac);
+    const struct delegation_token *t = id ? credentials_token(m->image->pub.credentials, id) : NULL;
+    bool renew = a->op == META_TOKEN_RENEW;
+    if (!t)
+        return KERR_DELEGATION_TOKEN_NOT_FOUND;
+    if (renew && token_expired(t, now))
+        return KERR_DELEGATION_TOKEN_EXPIRED;
+    if (!token_renewed_by(t, a->by))
+        return KERR_DELEGATION_TOKEN_OWNER_MISMATCH;
+    snprintf(a->id, sizeof(a->id), "%s", t->id);
+    if (!renew && a->period_ms < 0) {
+        a->token.expires_ms = now;
+        add_removal(rs, t);
+        return KERR_NONE;
+    }
+    if (token_expired(t, now))
+        return KERR_DELEGATION_TOKEN_EXPIRED;
+    a->token.expires_ms =
+        SL_MIN(t->max_ms, after(now, renew ? period(m, CFG_DELEGATION_TOKEN_EXPIRY_TIME_MS, a->period_ms)
+                                           : a->period_ms));
+    add_token(rs, t, a->token.expires_ms);
+    return KERR_NONE;
+}
+
+static int16_t decide(struct meta *m, struct meta_alter_token *a, struct recs *rs)
+{
+    const char *secret = cfg_str(m->cfg, CFG_DELEGATION_TOKEN_SECRET_KEY);
+    if (!meta_active(m))
+        return KERR_NOT_CONTROLLER;
+    if (!secret || !*secret)
+        return KERR_DELEGATION_TOKEN_AUTH_DISABLED;
+    if (state_feature(m, "metadata.version") < MV_TOKENS)
+        return KERR_UNSUPPORTED_VERSION;
+    return (a->op == META_TOKEN_CREATE ? create : change)(m, a, rs, reactor_wall_ms(m->r));
+}
+
+void op_alter_token(struct meta *m, struct meta_alter_token *a)
+{
+    static const char *const done[] = {"created", "renewed", "expired"};
+    struct recs rs;
+    recs_init(&rs);
+    a->error = decide(m, a, &rs);
+    int16_t error = logins_commit(m, &rs);
+    if (error)
+        a->error = error;
+    if (!a->error)
+        sl_log(SL_INFO, "audit", "delegation token %s principal=%s id=%s", done[a->op], a->by, a->id);
+}

@@ -1,0 +1,104 @@
+// Altering SCRAM users, with upstream's errors in upstream's order. Beyond it a credential that could never log in is refused.
+#include "engine/meta/logins_private.h"
+
+#include "engine/auth/principal.h"
+#include "proto/gen/remove_user_scram_credential_record.h"
+#include "proto/gen/user_scram_credential_record.h"
+
+enum { MV_SCRAM = 11, USER_NAME_MAX = 1024 }; // 3.5-IV2
+
+static int16_t refuse(struct meta_user_change *c, int16_t error, const char *message)
+{
+    c->message = message;
+    return c->error = error;
+}
+
+int16_t meta_user_check(struct meta_user_change *c)
+{
+    if (!c->name.n)
+        return refuse(c, KERR_UNACCEPTABLE_CREDENTIAL, "Username must not be empty");
+    if (!sasl_is_scram(c->mechanism))
+        return refuse(c, KERR_UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism");
+    if (c->remove)
+        return KERR_NONE;
+    if (c->iterations < SCRAM_ITERATIONS_MIN)
+        return refuse(c, KERR_UNACCEPTABLE_CREDENTIAL, "Too few iterations");
+    if (c->iterations > SCRAM_ITERATIONS_MAX)
+        return refuse(c, KERR_UNACCEPTABLE_CREDENTIAL, "Too many iterations");
+    if (c->name.n > USER_NAME_MAX || !principal_name_ok(c->name.p, (size_t)c->name.n))
+        return refuse(
+            c, KERR_UNACCEPTABLE_CREDENTIAL,
+            "Username must not be ANONYMOUS or *, have control characters, or be longer than 1024 bytes");
+    if (c->salt.n > SCRAM_SALT_MAX || c->salted.n <= 0 || c->salted.n > SCRAM_SALT_MAX)
+        return refuse(c, KERR_UNACCEPTABLE_CREDENTIAL,
+                      "The salted password must not be empty, nor it or the salt longer than 1024 bytes");
+    return KERR_NONE;
+}
+
+void meta_user_record(const struct meta_user_change *c, struct scram_keys *keys,
+                      struct kp_user_scram_credential_record *out)
+{
+    enum sasl_mechanism mechanism = (enum sasl_mechanism)c->mechanism;
+    int32_t size = (int32_t)scram_size(mechanism);
+    scram_keys_of(mechanism, c->salted.p, (size_t)c->salted.n, keys);
+    *out = (struct kp_user_scram_credential_record){.name = c->name,
+                                                    .mechanism = c->mechanism,
+                                                    .salt = c->salt,
+                                                    .stored_key = {keys->stored, size},
+                                                    .server_key = {keys->server, size},
+                                                    .iterations = c->iterations};
+}
+
+static bool exists(const struct meta *m, const struct meta_user_change *c)
+{
+    return strlen(c->name.p) == (size_t)c->name.n &&
+           credentials_user(m->image->pub.credentials, c->name.p, (enum sasl_mechanism)c->mechanism);
+}
+
+static int16_t check(struct meta *m, const struct meta_alter_users *a, struct meta_user_change *c)
+{
+    if (!meta_active(m))
+        return refuse(c, KERR_NOT_CONTROLLER, kerr_text(KERR_NOT_CONTROLLER));
+    if (a->n > MAX_RECORDS_PER_OP)
+        return refuse(c, KERR_POLICY_VIOLATION, "A request may alter 10000 users at most");
+    if (state_feature(m, "metadata.version") < MV_SCRAM)
+        return refuse(c, KERR_UNSUPPORTED_VERSION, "The current metadata.version does not support SCRAM");
+    if (meta_user_check(c))
+        return c->error;
+    if (c->remove && !exists(m, c))
+        return refuse(c, KERR_RESOURCE_NOT_FOUND, "Attempt to delete a user credential that does not exist");
+    if (c->twice)
+        return refuse(c, KERR_DUPLICATE_RESOURCE,
+                      "A user credential cannot be altered twice in the same request");
+    return KERR_NONE;
+}
+
+static void add_record(struct recs *rs, const struct meta_user_change *c)
+{
+    struct kp_user_scram_credential_record r;
+    struct scram_keys keys;
+    if (c->remove) {
+        recs_add(rs, REC_REMOVE_SCRAM_USER, 0,
+                 &(struct kp_remove_user_scram_credential_record){c->name, c->mechanism});
+        return;
+    }
+    meta_user_record(c, &keys, &r);
+    recs_add(rs, REC_SCRAM_USER, 0, &r);
+}
+
+void op_alter_users(struct meta *m, struct meta_alter_users *a)
+{
+    struct recs rs;
+    recs_init(&rs);
+    for (uint32_t i = 0; i < a->n; i++)
+        if (!check(m, a, &a->changes[i]))
+            add_record(&rs, &a->changes[i]);
+    int16_t error = logins_commit(m, &rs);
+    for (struct meta_user_change *c = a->changes; c < a->changes + a->n; c++)
+        if (!c->error && error)
+            refuse(c, error, "The metadata log could not be written.");
+        else if (!c->error)
+            sl_log(SL_INFO, "audit", "password %s principal=User:%s mechanism=%s user=%s",
+                   c->remove ? "removed" : "set", a->by, sasl_name((enum sasl_mechanism)c->mechanism),
+                   c->name.p);
+}

@@ -1,0 +1,63 @@
+// AlterUserScramCredentials (key 51), version 0 (KIP-554). The client has salted the password; engine/meta/users.c has the rules.
+#include "net/api/common.h"
+
+#include "engine/meta/logins.h"
+#include "net/auth/auth.h"
+#include "proto/gen/alter_user_scram_credentials_request.h"
+#include "proto/gen/alter_user_scram_credentials_response.h"
+
+struct state {
+    struct call call;
+    struct meta_alter_users ask;
+    struct api_set seen;
+};
+
+static void altered(struct call *c)
+{
+    const struct meta_alter_users *a = &SL_CONTAINER_OF(c, struct state, call)->ask;
+    struct kp_alter_user_scram_credentials_response out = {.results_n = (int32_t)a->n};
+    out.results = req_alloc_array(c->req, a->n, sizeof(*out.results));
+    for (uint32_t i = 0; i < a->n; i++) {
+        out.results[i].user = a->changes[i].name;
+        out.results[i].error_code = a->changes[i].error;
+        out.results[i].error_message = kp_str_of(a->changes[i].message);
+    }
+    REQ_RESPOND(c->req, &out, alter_user_scram_credentials_response);
+}
+
+static void add(struct req *r, struct state *st, struct meta_user_change c)
+{
+    uint32_t at = api_set_put(&st->seen, c.name.p, (size_t)c.name.n, st->ask.n);
+    c.name.p = api_cstr(r, c.name);
+    if (at == st->ask.n)
+        st->ask.changes[st->ask.n++] = c;
+    else
+        st->ask.changes[at].twice = true;
+}
+
+static void start(struct req *r)
+{
+    struct kp_alter_user_scram_credentials_request m;
+    if (!REQ_DECODE(r, &m, alter_user_scram_credentials_request))
+        return;
+    struct state *st = req_alloc(r, sizeof(*st));
+    uint32_t n = (uint32_t)(m.deletions_n + m.upsertions_n);
+    st->ask.by = api_copy(r, auth_who(r).user).p;
+    st->ask.changes = req_alloc_array(r, n, sizeof(*st->ask.changes));
+    api_set_init(r, &st->seen, n);
+    for (int32_t i = 0; i < m.deletions_n; i++)
+        add(r, st,
+            (struct meta_user_change){
+                .name = m.deletions[i].name, .mechanism = m.deletions[i].mechanism, .remove = true});
+    for (int32_t i = 0; i < m.upsertions_n; i++)
+        add(r, st,
+            (struct meta_user_change){.name = m.upsertions[i].name,
+                                      .mechanism = m.upsertions[i].mechanism,
+                                      .iterations = m.upsertions[i].iterations,
+                                      .salt = m.upsertions[i].salt,
+                                      .salted = m.upsertions[i].salted_password});
+    call_send(&st->call, r, net_controller_reactor(r->net), META_ALTER_USERS, &st->ask, altered);
+}
+
+const struct api_handler api_alter_user_scram_credentials = {
+    .key = 51, .min = 0, .max = 0, .advertise_min = 0, .start = start};

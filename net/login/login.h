@@ -1,0 +1,37 @@
+// Logins of connections: the limits on strangers, who have not finished TLS and SASL yet (strangers.c), SASL's order of requests and
+// the session that follows (login.c), and passwords that are salted between other work (salter.c).
+//
+// conn->login is NULL on a PLAINTEXT listener, and on an SSL listener after the handshake. All on the connection's reactor.
+#ifndef SLUICE_NET_LOGIN_LOGIN_H
+#define SLUICE_NET_LOGIN_LOGIN_H
+
+#include "net/net_private.h"
+
+// ---- strangers.c -------------------------------------------------------------------------------------------------------
+// Whether the listener has room for another stranger, which it may make. If not, *until is when to ask again.
+bool login_room(struct listener *l, uint64_t *until);
+// A new connection, before anything is read. It may be made to wait, or closed.
+void login_open(struct conn *c, struct listener *l);
+// Its TLS handshake is over. The time for SASL begins.
+void login_secured(struct conn *c);
+// With conn->login, before frames are taken: whether what was received is within a stranger's limits. False: the connection ends.
+bool login_may_receive(struct conn *c);
+// Its handshake or its login has failed: counts against its address, once.
+void login_failed(struct conn *c);
+void login_free(struct conn *c);
+
+// ---- login.c -----------------------------------------------------------------------------------------------------------
+// With conn->login: whether the request may start. False: it was ended, and its connection with it.
+bool login_admits(struct req *r);
+// The next frame is a bare SASL message, as after SaslHandshake 0.
+bool login_is_bare(const struct conn *c);
+// Each second, with conn->login: closes it if its delegation token has gone.
+void login_tick(struct conn *c);
+// The two APIs. They answer the request, now or later.
+void login_handshake(struct req *r, struct kp_str mechanism);
+void login_authenticate(struct req *r, struct kp_bytes message);
+
+// ---- salter.c ----------------------------------------------------------------------------------------------------------
+void login_salter_destroy(struct net *n); // after the connections
+
+#endif

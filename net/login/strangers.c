@@ -1,0 +1,184 @@
+// What a connection may cost before it has logged in: login.h.
+//
+// Time: sluice.login.timeout.ms. Number: STRANGERS_MAX on a listener, or a quarter of max.connections; beyond it newcomers wait in the
+// listener's line, and take the places of those that dawdle. Memory: one frame at a time, of sasl.server.max.receive.size at most,
+// and the large ones of all strangers together get a small part of the frame pool. Failures: failures.h.
+#include "net/login/failures.h"
+#include "net/login/login_private.h"
+
+#include <stdlib.h>
+
+enum { STRANGERS_MAX = 1024, STRANGERS_MIN = 4, SMALL_FRAME = 16 << 10, POOL_PART = 8 };
+#define QUIET_NS                                                                                             \
+    (1000 * LOGIN_MS) // while others wait for its place, a stranger may say nothing for so long...
+#define CROWDED_NS   (3000 * LOGIN_MS) // ...and has so long in all
+#define ASK_AGAIN_NS (20 * LOGIN_MS)
+
+static uint32_t strangers_max(const struct net *n)
+{
+    int64_t all = SL_MIN(cfg_int(net_config(n), CFG_MAX_CONNECTIONS) / 4, (int64_t)STRANGERS_MAX);
+    return SL_MAX((uint32_t)all / n->cfg.placement->nets, (uint32_t)STRANGERS_MIN);
+}
+
+static void leave_place(struct login *g)
+{
+    g->listener->strangers_n -= list_linked(&g->stranger);
+    list_remove(&g->stranger);
+}
+
+// Its time so far. What its handshake spent in our own line is not its fault.
+static uint64_t age(struct login *g, uint64_t now)
+{
+    const struct tls *tls = g->conn->wire.tls;
+    if (tls && !tls_ready(tls)) {
+        if (!tls_shakes_since(tls))
+            return 0;
+        g->since = SL_MAX(g->since, tls_shakes_since(tls));
+    }
+    return now - SL_MIN(now, g->since);
+}
+
+static bool dawdles(struct login *g, uint64_t now)
+{
+    uint64_t spent = age(g, now);
+    return !g->pending && (spent > CROWDED_NS || SL_MIN(spent, now - g->conn->last_active) > QUIET_NS);
+}
+
+bool login_room(struct listener *l, uint64_t *until)
+{
+    uint64_t now = reactor_now(l->net->r);
+    if (l->strangers_n < STRANGERS_MIN || l->strangers_n < strangers_max(l->net))
+        return true;
+    list_foreach(node, &l->strangers)
+    {
+        struct login *g = list_entry(node, struct login, stranger);
+        if (dawdles(g, now)) {
+            leave_place(g);
+            conn_close(g->conn, "it did not log in, and others wait for its place");
+            return true;
+        }
+    }
+    *until = now + ASK_AGAIN_NS;
+    return false;
+}
+
+static void patience_over(struct timer *t)
+{
+    struct login *g = SL_CONTAINER_OF(t, struct login, patience);
+    struct net *n = g->conn->net;
+    uint64_t now = reactor_now(n->r),
+             limit = (uint64_t)cfg_int(n->cfg.cfg, CFG_SLUICE_LOGIN_TIMEOUT_MS) * LOGIN_MS;
+    if (g->waits) {
+        g->waits = false;
+        g->since = now;
+        list_push_back(&g->listener->strangers, &g->stranger);
+        g->listener->strangers_n++;
+    }
+    if (age(g, now) < limit)
+        timer_set(n->r, t, now + limit - age(g, now));
+    else if (g->pending)
+        timer_set(n->r, t, now + QUIET_NS);
+    else
+        conn_close(g->conn, "it did not finish its TLS handshake or its login in sluice.login.timeout.ms");
+}
+
+void login_open(struct conn *c, struct listener *l)
+{
+    struct net *n = c->net;
+    if (l->cfg->protocol == CFG_PLAINTEXT)
+        return;
+    SL_ASSERT(cfg_protocol_sasl(l->cfg->protocol) == (l->realm != NULL));
+    uint64_t now = reactor_now(n->r), wait = login_failures_turn(n->cfg.failures, c->peer, l->cfg->name, now);
+    struct login *g = c->login = malloc(sizeof(*g));
+    if (!g)
+        sl_panic("out of memory for a login");
+    *g = (struct login){.conn = c, .listener = l, .waits = true, .has_turn = wait && wait != LOGIN_NO_TURN};
+    list_init(&g->stranger);
+    timer_init(&g->patience, patience_over);
+    login_sasl_init(g);
+    if (!wait) {
+        patience_over(&g->patience);
+        return;
+    }
+    SL_LOG_EVERY(10000, SL_WARN, "login",
+                 "connections from %s to listener %s wait or are closed: too many of its logins failed "
+                 "(sluice.login.failures.per.ip)",
+                 c->peer, l->cfg->name);
+    if (wait == LOGIN_NO_TURN) {
+        conn_close(c, NULL);
+        return;
+    }
+    conn_throttle(c, (uint32_t)(wait / LOGIN_MS) + 1);
+    timer_set(n->r, &g->patience, now + wait);
+}
+
+void login_secured(struct conn *c)
+{
+    if (c->logs_in)
+        c->login->since = reactor_now(c->net->r);
+    else
+        login_free(c);
+}
+
+static void hold_bytes(struct login *g, uint32_t bytes)
+{
+    struct net *n = g->conn->net;
+    n->stranger_bytes = n->stranger_bytes - g->large_bytes + bytes;
+    g->large_bytes = bytes;
+}
+
+bool login_may_receive(struct conn *c)
+{
+    struct login *g = c->login;
+    const struct sasl_realm *realm = g->listener->realm;
+    if (!c->logs_in)
+        return true;
+    uint32_t have = c->in_len - c->in_at, most = SL_MAX(have, frame_need(c)), before = g->large_bytes;
+    hold_bytes(g, most > SMALL_FRAME ? most : 0);
+    if (most > realm->frame_max + 4)
+        conn_end(c, "a frame before its login is longer than sasl.server.max.receive.size", true);
+    else if (g->large_bytes > before &&
+             c->net->stranger_bytes > SL_MAX(c->net->cfg.frame_pool_bytes / POOL_PART, (uint64_t)most))
+        conn_end(c, "large frames of connections that have not logged in take too much memory", true);
+    else
+        return true;
+    hold_bytes(g, 0);
+    return false;
+}
+
+static void count(const struct login *g, int n)
+{
+    const struct conn *c = g->conn;
+    login_failures_add(c->net->cfg.failures, c->peer, c->listener->name, reactor_now(c->net->r), n);
+}
+
+void login_failed(struct conn *c)
+{
+    struct login *g = c->login;
+    if (!g || g->failed)
+        return;
+    if (!g->has_turn)
+        count(g, 1);
+    g->failed = true;
+    g->has_turn = false;
+}
+
+void login_welcome(struct login *g)
+{
+    if (g->has_turn)
+        count(g, -1);
+    g->has_turn = false;
+    hold_bytes(g, 0);
+    leave_place(g);
+    timer_cancel(g->conn->net->r, &g->patience);
+}
+
+void login_free(struct conn *c)
+{
+    if (!c->login)
+        return;
+    login_welcome(c->login);
+    login_sasl_free(c->login);
+    free(c->login);
+    c->login = NULL;
+}

@@ -1,0 +1,218 @@
+"""Setting logins up, rightly and wrongly: JAAS files, the images' variables, the command line; and what each mistake is answered with.
+For Sluice only."""
+
+import json
+import os
+import subprocess
+
+from lib.logins import (
+    FAILED,
+    OAUTH,
+    PLAIN,
+    SCRAM,
+    SECRET,
+    SHA256,
+    SHA512,
+    Session,
+    certificates,
+    logged,
+    password_of,
+    secured,
+    sluice,
+    stores,
+)
+from lib.provider import Provider
+from lib.results import check, same
+
+JAAS = "listener.name.sasl.plain.sasl.jaas.config"
+NO_TEXTS = {f"listener.name.sasl.{m}.sasl.jaas.config".lower(): None for m in ("PLAIN", SHA256, SHA512)}
+BEARER = {"sasl.enabled.mechanisms": "OAUTHBEARER"}
+KEYS = {**BEARER, "sasl.oauthbearer.jwks.endpoint.url": "file:absent.json"}
+# What is wrong with a broker's settings, and what it says instead of starting.
+STARTS = {
+    "kerberos-by-default": ({"sasl.enabled.mechanisms": None}, "GSSAPI (Kerberos), the default of sasl.enabled.mechanisms, is not served"),
+    "mechanism-mistyped": ({"sasl.enabled.mechanisms": "plain"}, "has 'plain': served are PLAIN, SCRAM-SHA-256"),
+    "jaas-without-semicolon": ({JAAS: f'{PLAIN} user_a="{SECRET}"'}, f"{JAAS}: line 1, column 81: expected ; behind the last option"),
+    "jaas-without-quotes": ({JAAS: f"{PLAIN} user_a=1{SECRET};"}, "column 73: expected a value in quotes"),
+    "jaas-with-an-address": ({JAAS: f'{PLAIN} user_a@b="{SECRET}";'}, "needs quotes around all of it"),
+    "jaas-without-prefix": (
+        {JAAS: None, "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": f'{PLAIN} user_a="{SECRET}";'},
+        f"PLAIN has no users: set {JAAS}=",
+    ),
+    "jaas-for-no-listener": ({"listener.name.sals.plain.sasl.jaas.config": f'{PLAIN} a="{SECRET}";'}, "protocol.map has no SALS"),
+    "key-mistyped": ({"listener.name.sasl.plain.sasl.jass.config": SECRET}, "must be listener.name.NAME.KEY"),
+    "foreign-module": ({JAAS: f'com.example.Ldap required bind="{SECRET}";'}, "other Java classes do not run here"),
+    "foreign-handler": ({"listener.name.sasl.plain.sasl.server.callback.handler.class": "com.example.Ldap"}, "classes do not run here"),
+    "jaas-file-missing": ({**NO_TEXTS, "sluice.jaas.file": "absent.conf"}, "the JAAS file absent.conf"),
+    "users-with-commas": ({"sluice.users": f'a="{SECRET}",b="{SECRET}"'}, "with a blank before the next"),
+    "unsigned-tokens": (BEARER, "needs sasl.oauthbearer.jwks.endpoint.url"),
+    "no-audience": (KEYS, "needs sasl.oauthbearer.expected.audience"),
+    "keys-missing": ({**KEYS, "sasl.oauthbearer.expected.audience": "kafka"}, "jwks.endpoint.url: absent.json"),
+}
+FILE = f"""// as the guides have it
+KafkaServer {{ {PLAIN} user_other="{password_of("other")}"; }};
+sasl.KafkaServer {{
+    {SCRAM};
+    {PLAIN} /* the users */
+    "user_jörg@example.org"='{password_of("jörg@example.org")}';
+}};
+Client {{ org.apache.zookeeper.server.auth.DigestLoginModule required username="zk"; }};
+"""
+
+
+def says(done, text):
+    check(done.returncode in (1, 2) and text in done.stderr, f"want '{text}', got {done.returncode}: {done.stderr}")
+    check(SECRET not in done.stderr + done.stdout, f"a secret is shown: {done.stderr}")
+
+
+def works(done):
+    same(0, done.returncode, f"exit status; {done.stderr}")
+    return done.stdout
+
+
+def refused_start(b, config, text):
+    before = b.config
+    b.config = {k: v for k, v in {**before, **config}.items() if v is not None}
+    command, b.config = b.command(), before
+    says(subprocess.run(command, cwd=b.dir, capture_output=True, text=True, timeout=60, check=False), text)
+
+
+def from_variables(ctx, variables, config):
+    b = secured(ctx, {"SASL": "SASL_PLAINTEXT"}, {**NO_TEXTS, **config}, name="variables", start=False)
+    command, environment = b.command(), b.environment()
+    b.command, b.environment = lambda: [*command, "--from-env"], lambda: {**environment, **variables}
+    b.start()
+    return b
+
+
+def jaas_files(ctx):
+    path = ctx.tmp / "jaas.conf"
+    for encoding in ("utf-8-sig", "utf-16", "latin-1"):
+        path.write_bytes(FILE.replace("\n", "\r\n").encode(encoding))
+        b = from_variables(ctx, {"KAFKA_OPTS": f"-Xmx1g -Djava.security.auth.login.config={path} -Dx=y"}, {})
+        same([0, FAILED], [Session(b, "SASL").plain(u)["ErrorCode"] for u in ("jörg@example.org", "other")], f"logins with {encoding}")
+        b.stop()
+
+
+def images(ctx):
+    variables = {"KAFKA_CLIENT_USERS": "one,two", "KAFKA_CLIENT_PASSWORDS": f'{password_of("one")},q"\\'}
+    variables |= {"KAFKA_CONTROLLER_USER": "node", "KAFKA_CONTROLLER_PASSWORD": password_of("node")}
+    variables["KAFKA_LISTENER_NAME_SASL_PLAIN_SASL_JAAS_CONFIG"] = f'{PLAIN} \\\n  user_three="{password_of("three")}";\n'
+    variables["KAFKA_LISTENER_NAME_SASL_SCRAM___SHA___256_SASL_JAAS_CONFIG"] = f"{SCRAM};"
+    b = from_variables(ctx, variables, {"sasl.enabled.mechanisms": None})
+    same([0, 0, FAILED], [Session(b, "SASL").plain(u)["ErrorCode"] for u in ("one", "three", "node")], "logins")
+    same(0, Session(b, "SASL").scram("two", SHA512, 'q"\\')["ErrorCode"], "a login by SCRAM")
+    alone = {**os.environ, "KAFKA_LISTENERS": f"SASL_PLAINTEXT://{b.host}:{b.ports['SASL']}"}
+    ready = [ctx.build / "sluice", "ready", "--from-env"]
+    works(subprocess.run(ready, env=alone, capture_output=True, text=True, timeout=60, check=False))
+    b.stop()
+    says(subprocess.run(ready, env=alone, capture_output=True, text=True, timeout=60, check=False), "refused")
+
+
+def login_of(user, mechanism="PLAIN", protocol="SASL_PLAINTEXT"):
+    return {"security.protocol": protocol, "sasl.mechanism": mechanism, "sasl.username": user, "sasl.password": password_of(user)}
+
+
+def client_mistakes(d, provider):
+    """The listener, the client's settings, what the client says, and what the broker logs."""
+    tls, alice = {"security.protocol": "SSL", **stores(d)}, login_of("alice")
+    bearer = {**stores(d), "security.protocol": "SASL_SSL", "sasl.mechanism": "OAUTHBEARER"}
+    url = "sasl.oauthbearer.token.endpoint.url"
+    (d / "token").write_text(provider.token("alice", aud="elsewhere") + "\n")
+    return {
+        "no-login": ("SASL", {}, "need security.protocol=SASL_PLAINTEXT", "it needs security.protocol=SASL_PLAINTEXT, a sasl.mechanism"),
+        "login-not-wanted": ("PLAINTEXT", alice, "security.protocol must be PLAINTEXT", "which has no SASL"),
+        "no-tls": ("BOTH", alice, "need security.protocol=SSL or SASL_SSL", "speaks plaintext on listener BOTH"),
+        "tls-not-wanted": ("SASL", tls, "must be PLAINTEXT or SASL_PLAINTEXT", ""),
+        "no-mechanism": ("SASL", {"security.protocol": "SASL_PLAINTEXT"}, "sasl.mechanism: must be one of PLAIN", ""),
+        "no-password": ("SASL", {**alice, "sasl.password": ""}, "needs sasl.username and sasl.password, or sasl.jaas.config=", ""),
+        "mechanism-not-offered": ("SASL", login_of("alice", SHA512), f"must be one of PLAIN, {SHA256}", "not in sasl.enabled.mechanisms"),
+        "wrong-password": ("SASL", {**alice, "sasl.password": SECRET}, "Invalid username or password", "mechanism=PLAIN user=alice"),
+        "no-such-user": ("SASL", login_of("nobody", SHA256), "the broker's log says which", "no such user: `sluice user set`"),
+        "other-scram": ("SASL", login_of("half", SHA256), "invalid credentials", "for the other SCRAM mechanism only"),
+        "broker-not-trusted": ("MUTUAL", {"security.protocol": "SSL"}, "ssl.truststore.location must have its authority", ""),
+        "other-name": ("ELSEWHERE", tls, "its certificate is for other names", ""),
+        "no-certificate": ("MUTUAL", tls, "set ssl.keystore.location", ""),
+        "client-not-trusted": ("MUTUAL", {**tls, **stores(d, "stranger")}, "from an authority in the broker's trust store", ""),
+        "other-audience": ("BOTH", {**bearer, url: f"file:{d}/token"}, "sasl.oauthbearer.expected.audience", "for another audience"),
+        "wrong-client-secret": (
+            "BOTH",
+            {**bearer, url: f"{provider.url}/token", "sasl.jaas.config": f'{OAUTH} clientId="a" clientSecret="{SECRET}";'},
+            "HTTP status 401",
+            "",
+        ),
+    }
+
+
+def mistake(ctx, b, listener, settings, text, line):
+    says(sluice(ctx, f"{b.host}:{b.ports[listener]}", settings, "topic", "list"), text)
+    logged(b, line)
+
+
+def users(ctx, b):
+    def run(*args, text=""):
+        return sluice(ctx, f"{b.host}:{b.ports['SASL']}", login_of("alice"), "user", *args, text=text)
+
+    def configs(*args):
+        command = ["kafka-configs.sh", "--bootstrap-server", b.bootstrap, "--entity-type", "users", "--entity-name", "tool", *args]
+        return works(subprocess.run(command, executable=ctx.build / "sluice", capture_output=True, text=True, timeout=60, check=False))
+
+    works(run("set", "half", "-m", SHA512, "--iterations", "5000", text=password_of("half")))
+    works(run("set", "app", text=f"\ufeff{password_of('app')}\r\n"))
+    configs("--alter", "--add-config", f"{SHA256}=[iterations=8192,password=a=b],{SHA512}=[password=c]")
+    same([0, 0], [Session(b, "SASL").scram(u, password=p)["ErrorCode"] for u, p in (("app", None), ("tool", "a=b"))], "logins")
+    configs("--alter", "--delete-config", SHA512)
+    same(f"SCRAM credential configs for user-principal 'tool' are {SHA256}=iterations=8192\n", configs("--describe"), "the description")
+    works(run("delete", "app", "--yes"))
+    says(run("delete", "app", "--yes"), "there is no user app")
+    says(run("set", "app"), "no password")
+    same(f"half\t{SHA512}\t5000\ntool\t{SHA256}\t8192\n", works(run("list")), "the list")
+
+
+def profiles(ctx, b):
+    """A profile's password goes to its own cluster only."""
+    path, address = ctx.tmp / "sluice" / "config", f"{b.host}:{b.ports['SASL']}"
+    path.parent.mkdir()
+    path.write_text("".join(f"safe.{k}={v}\n" for k, v in {"bootstrap.servers": address, **login_of("alice")}.items()))
+
+    def run(*args):
+        environment = {**os.environ, "XDG_CONFIG_HOME": str(ctx.tmp)}
+        return subprocess.run([ctx.build / "sluice", *args], env=environment, capture_output=True, text=True, timeout=60, check=False)
+
+    works(run("profile", "use", "safe"))
+    same(0o600, path.stat().st_mode & 0o777, "the file's mode")
+    works(run("topic", "create", "a", "b"))
+    works(run("copy", "a", "--to", b.bootstrap, "--as", "b"))
+    works(run("copy", "a", "-b", b.bootstrap, "--to", "safe", "--as", "b"))
+    says(run("topic", "list", "-b", address), "wants a login")
+
+
+def bench(ctx, b, d):
+    """Large batches both ways, for longer than a session."""
+    keys = ["e2e", "duration.s=4", "warmup.s=0", "rate=20", "record.bytes=300k", "batch.bytes=700k", "partitions=2", "verify=crc", "-q"]
+    settings = {**login_of("half", SHA512, "SASL_SSL"), **stores(d)}
+    out = works(sluice(ctx, f"{b.host}:{b.ports['BOTH']}", settings, "bench", *keys, "--json", "-"))
+    check(json.loads(out), "no report")
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    never = secured(ctx, {"SASL": "SASL_PLAINTEXT"}, name="never", start=False)
+    for name, how in STARTS.items():
+        ctx.results.run(f"login_setup/start/{name}", lambda h=how: refused_start(never, *h))
+    ctx.results.run("login_setup/jaas-files", lambda: jaas_files(ctx), ctx.logs)
+    ctx.results.run("login_setup/images", lambda: images(ctx), ctx.logs)
+    d = certificates(ctx.tmp / "certificates")
+    with Provider(ctx) as provider:
+        config = {**provider.settings(), **stores(d, "broker"), "listener.name.mutual.ssl.client.auth": "required"}
+        config |= {"sasl.enabled.mechanisms": f"PLAIN,{SHA256}", "listener.name.both.sasl.enabled.mechanisms": f"{SHA512},OAUTHBEARER"}
+        config["listener.name.elsewhere.ssl.keystore.location"] = str(d / "client.pem")
+        config["listener.name.both.connections.max.reauth.ms"] = 3000
+        b = secured(ctx, {"SASL": "SASL_PLAINTEXT", "BOTH": "SASL_SSL", "MUTUAL": "SSL", "ELSEWHERE": "SSL"}, config)
+        ctx.results.run("login_setup/users", lambda: users(ctx, b), b.log_tail)
+        for name, how in client_mistakes(d, provider).items():
+            ctx.results.run(f"login_setup/client/{name}", lambda h=how: mistake(ctx, b, *h), lambda: b.log_tail(5))
+        ctx.results.run("login_setup/profiles", lambda: profiles(ctx, b), b.log_tail)
+        ctx.results.run("login_setup/bench", lambda: bench(ctx, b, d), b.log_tail)
+        ctx.results.run("login_setup/clean-stop", b.stop, b.log_tail)

@@ -1,0 +1,105 @@
+"""OAUTHBEARER against a provider of our own: which tokens log in, new keys, a provider that hangs. For Sluice only."""
+
+import hmac
+import json
+import time
+
+from lib.logins import FAILED, OAUTH, Session, certificates, logged, secured, sluice, stores
+from lib.provider import AUDIENCE, CLIENT_SECRET, Provider, claims, part
+from lib.results import check, same
+from lib.wait import wait_until
+
+CURVES = {"ES256": "P-256", "ES384": "P-384", "ES512": "P-521", "EdDSA": "Ed25519"}
+
+
+def algorithms(b, p):
+    for alg in ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", *CURVES]:
+        s, token = Session(b, "SASL"), p.signed(claims(f"jörg-{alg}", aud=["x", AUDIENCE]), CURVES.get(alg, "first"), alg)
+        check(0 < s.bearer(token)["SessionLifetimeMs"] <= 3600_000, f"{alg}: no session that ends with the token")
+        same(f"jörg-{alg}", s.principal(), "the principal")
+        head, _, signature = token.split(".")
+        same(FAILED, Session(b, "SASL").bearer(f"{head}.{part(claims('root'))}.{signature}")["ErrorCode"], f"{alg} with other claims")
+
+
+def bad_tokens(b, p):
+    now, body = time.time(), claims("alice")
+    own = p.key("own")
+    by_hmac = f"{part({'alg': 'HS256', 'kid': 'first'})}.{part(body)}"
+    for token, text in (
+        (f"{part({'alg': 'none'})}.{part(body)}.", "not signed with a private key"),
+        (f"{by_hmac}.{part(hmac.digest(json.dumps(p.published[0]).encode(), by_hmac.encode(), 'sha256'))}", "not signed with a private"),
+        (p.signed(body, "own", kid="first", jwk=own), "signature is wrong"),
+        (p.token("alice").rpartition(".")[0] + ".", "signature is wrong"),
+        (f"{part({'alg': 'ES256', 'kid': 'P-256'})}.{part(body)}.{part(bytes(64))}", "signature is wrong"),
+        (p.signed(body, "weak"), "jwks.endpoint.url"),
+        (p.signed(body, "encrypts", "ES256"), "jwks.endpoint.url"),
+        (p.signed(body, crit=["x"]), "no signed JWT"),
+        ("opaque", "no signed JWT"),
+        (p.token("alice", exp=now - 31), "expired"),
+        (p.token("alice", exp=None), "(iat, exp)"),
+        (p.token("alice", nbf=now + 900), "not valid yet"),
+        (p.token("alice", aud="kafk"), "expected.audience"),
+        (p.token("alice", aud=None), "expected.audience"),
+        (p.token("alice", iss="https://other.example"), "expected.issuer"),
+        (p.token(None), "sub.claim.name"),
+        (p.token("root\0.example"), "sub.claim.name"),
+        (p.token("ANONYMOUS"), "must not be ANONYMOUS"),
+        (p.token("*"), "must not be ANONYMOUS"),
+        (p.signed(json.dumps(body).replace("{", '{"sub": "root", ').encode()), "a claim twice"),
+    ):
+        answer = Session(b, "SASL").bearer(token)
+        check(answer["ErrorCode"] == FAILED and text in answer["ErrorMessage"], f"want '{text}', got {answer}")
+    s = Session(b, "SASL")
+    same("invalid_token", json.loads(s.begin("OAUTHBEARER", "n,,\1auth=Bearer x\1\1")["AuthBytes"])["status"], "the status")
+    same(FAILED, s.say(f"n,,\1auth=Bearer {p.token('alice')}\1\1")["ErrorCode"], "a second try on one connection")
+
+
+def new_keys(b, p):
+    p.published.append(p.key("next", "P-256"))
+    token = p.signed(claims("alice"), "next", "ES256")
+    wait_until(lambda: Session(b, "SASL").bearer(token)["ErrorCode"] == 0, 60, "a login by the new key")
+    p.published.pop()
+    unknown, before, begin = p.signed(claims("alice"), kid="unknown"), p.fetches, time.monotonic()
+    for _ in range(50):
+        Session(b, "SASL").bearer(unknown)
+    check(p.fetches - before <= 2 + (time.monotonic() - begin) / 0.2, "strangers make the broker ask as often as they like")
+    wait_until(lambda: all(Session(b, "SASL").bearer(t)["ErrorCode"] for t in (unknown, token)), 60, "the end of a key that was taken back")
+
+
+def provider_hangs(ctx, b, p, d):
+    """Handshakes and logins go on meanwhile."""
+    p.answers.clear()
+    before = p.fetches
+    wait_until(lambda: Session(b, "SASL").bearer(p.signed(claims("a"), kid="unknown")) and p.fetches > before, 60, "a fetch")
+    settings = {"security.protocol": "SASL_SSL", "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": f"{p.url}/token"}
+    jaas = f'{OAUTH} clientId="app" clientSecret="{CLIENT_SECRET}" scope="a b" ssl.truststore.location="{d}/ca.crt";'
+    done = sluice(ctx, f"{b.host}:{b.ports['TLS']}", {**settings, **stores(d), "sasl.jaas.config": jaas}, "topic", "list")
+    same((0, ""), (done.returncode, done.stderr), "the command line's end")
+    if ctx.long:
+        logged(b, "no answer in 5 s")
+    p.answers.set()
+
+
+def untrusted_provider(b, p):
+    logged(b, "jwks.endpoint.url: its certificate is not trusted")
+    same(FAILED, Session(b, "WARY").bearer(p.token("alice"))["ErrorCode"], "a login by its keys")
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    d = certificates(ctx.tmp / "certificates")
+    with Provider(ctx, d / "broker.pem") as p:
+        p.published += [p.key(kind, kind) for kind in [*CURVES.values(), "weak"]] + [{**p.key("encrypts", "P-256"), "use": "enc"}]
+        config = {"sasl.enabled.mechanisms": "OAUTHBEARER", **p.settings(), **stores(d, "broker"), "super.users": "User:root"}
+        config |= {"connection.failed.authentication.delay.ms": 0, "sluice.login.failures.per.ip": 0}
+        config["listener.name.sasl.sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"] = 200
+        for listener, trusts in (("sasl", "ca"), ("tls", "ca"), ("wary", "other")):
+            config[f"listener.name.{listener}.oauthbearer.sasl.jaas.config"] = f'{OAUTH} ssl.truststore.location="{d}/{trusts}.crt";'
+        b = secured(ctx, {"SASL": "SASL_PLAINTEXT", "TLS": "SASL_SSL", "WARY": "SASL_PLAINTEXT"}, config)
+        for test in (algorithms, bad_tokens, new_keys, untrusted_provider):
+            ctx.results.run(f"oauth/{test.__name__.replace('_', '-')}", lambda t=test: t(b, p), ctx.logs)
+        ctx.results.run("oauth/provider-hangs", lambda: provider_hangs(ctx, b, p, d), ctx.logs)
+        ctx.results.run("oauth/super-users-are-warned-of", lambda: logged(b, "has a name of super.users"), ctx.logs)
+        ctx.results.run("oauth/clean-stop", b.stop, ctx.logs)
+        ctx.results.run("oauth/no-token-in-the-log", lambda: check("eyJ" not in b.log_path.read_text(), "there is one"), ctx.logs)
