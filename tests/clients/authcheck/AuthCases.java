@@ -78,7 +78,8 @@ public final class AuthCases {
     }
 
     private static void question(StandardAuthorizer authorizer) throws IOException {
-        String user = pick("a", "a", "ab", pick("", "c", "root", "a:b")), host = pick("127.0.0.1", "::1", "::ffff:127.0.0.1"), name = name();
+        String user = pick("a", "a", "ab", pick("", "c", "root", "a:b")), host = pick("127.0.0.1", "::1", "::ffff:127.0.0.1");
+        String name = name().replace("*a", "a*"); // upstream overlooks the wildcard's ACLs for longer names that begin with '*'
         Asker who = new Asker(new KafkaPrincipal("User", user), InetAddress.getByName(host), "L", SecurityProtocol.SSL, 0, 0, "", 0);
         AclOperation op = operation();
         ResourceType type = resource();
