@@ -150,7 +150,7 @@ struct meta_image {
     uint32_t resources_n;
     const struct meta_quota *quotas;
     uint32_t quotas_n;
-    const struct acl_set *acls; // engine/auth/acl.h, with this node's super users
+    const struct acl_set *acls; // engine/auth/acl.h, with its super users; NULL: not caught up yet
     uint64_t acls_version;      // of the first image that had them
     const struct credentials
         *credentials; // SCRAM users and delegation tokens: engine/auth/sasl/credentials.h

@@ -5,7 +5,7 @@
 
 bool acls_admit(struct req *r, const struct acl *a)
 {
-    if (!auth_enabled(r->net) || (a->resource && a->pattern && a->operation && a->permission))
+    if (!auth_enabled(r->net) || r->who || (a->resource && a->pattern && a->operation && a->permission))
         return true;
     req_close(r, "an ACL with an UNKNOWN element");
     return false;

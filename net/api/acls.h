@@ -15,7 +15,8 @@ static inline struct kp_str acls_str(struct acl_text t)
     return (struct kp_str){t.p, t.n};
 }
 
-// False: one of its numbers is UNKNOWN (0), and the connection is closed, as by upstream.
+// False: one of its numbers is UNKNOWN (0), and the connection is closed, as by upstream. Not that of an envelope, which
+// other clients share.
 bool acls_admit(struct req *r, const struct acl *a);
 
 // The handler's state begins with this.

@@ -86,6 +86,8 @@ bool auth_decide(struct req *r, enum acl_operation op, enum acl_resource resourc
 {
     struct acl_who who = auth_who(r);
     struct audit_event e = decide(r->net, &who, op, resource, name);
+    if (!e.allowed && auth_acls(r->net) == r->net->auth->early)
+        e.remark = "no ACLs are known yet: nodes have to be in super.users";
     audit_note(r, &e);
     return e.allowed;
 }
@@ -188,7 +190,10 @@ int32_t auth_operations(struct req *r, enum acl_resource resource, struct kp_str
 // ---- the gate --------------------------------------------------------------------------------------------------------
 bool auth_gate(struct req *r)
 {
-    const struct auth_rule *rule = auth_rule_of(r->key);
+    const struct auth_rule *rule =
+        r->conn->listener->controller ? auth_controller_rule_of(r->key) : auth_rule_of(r->key);
+    r->from_node = false; // these may be its envelope's
+    r->audit = NULL;
     switch (rule->gate) {
     case GATE_OPEN:
     case GATE_HANDLER:

@@ -2,6 +2,7 @@
 #include "net/auth/rules.h"
 
 #include "engine/base/err.h"
+#include "proto/gen/keys.h"
 
 // clang-format off
 #define ECHO(...) .echo = (const struct auth_echo[]){__VA_ARGS__, {0}}
@@ -111,4 +112,10 @@ const struct auth_rule *auth_rule_of(int16_t key)
 {
     static const struct auth_rule UNSTATED = {.gate = GATE_SUPER};
     return key >= 0 && (size_t)key < SL_ARRAY_LEN(RULES) ? &RULES[key] : &UNSTATED;
+}
+
+const struct auth_rule *auth_controller_rule_of(int16_t key)
+{
+    static const struct auth_rule METADATA_LOG = {NODE}, CONTROLLERS = {CLUSTER(ACL_ALTER)};
+    return key == KEY_FETCH ? &METADATA_LOG : key == KEY_DESCRIBE_CLUSTER ? &CONTROLLERS : auth_rule_of(key);
 }

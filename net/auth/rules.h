@@ -27,6 +27,8 @@ struct auth_rule {
 };
 
 const struct auth_rule *auth_rule_of(int16_t key); // never NULL
+// The same on a controller's listener, where two APIs are about the quorum.
+const struct auth_rule *auth_controller_rule_of(int16_t key);
 
 // Answers with CLUSTER_AUTHORIZATION_FAILED and `why` in every place that the answer has for an error (refuse.c).
 void auth_refuse(struct req *r, const char *why);

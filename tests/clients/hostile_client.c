@@ -10,6 +10,7 @@
  *
  * SEEDS is the file that java/Seeds.java writes. Everything goes to 127.0.0.1, from source addresses spread
  * over 127.0.0.0/8 so that closed connections do not use up the ports. Prints one line of counts.
+ * If HOSTILE_PEM names a file with a key and its certificate, all of it goes over TLS, and a flood is one of hellos.
  */
 #include <arpa/inet.h>
 #include <assert.h>
@@ -17,6 +18,8 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -274,6 +277,46 @@ static uint32_t mutant(const struct kind *k, uint8_t *buf)
 
 /* ---- connections ---- */
 
+static SSL_CTX *tls;
+static SSL *sessions[1 << 16]; /* by descriptor */
+
+static void tls_set_up(const char *pem)
+{
+    tls = SSL_CTX_new(TLS_client_method());
+    if (!tls || !SSL_CTX_use_certificate_chain_file(tls, pem) ||
+        !SSL_CTX_use_PrivateKey_file(tls, pem, SSL_FILETYPE_PEM))
+        die(pem);
+    SSL_CTX_set_mode(tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+}
+
+static ssize_t tls_result(int fd, int n)
+{
+    int what = SSL_get_error(sessions[fd], n);
+    ERR_clear_error();
+    errno = what == SSL_ERROR_WANT_READ || what == SSL_ERROR_WANT_WRITE ? EAGAIN : ECONNRESET;
+    return n > 0 ? n : -1;
+}
+
+/* A socket that blocks has its whole handshake here, another one sends its hello. */
+static void tls_begin(int fd)
+{
+    assert((size_t)fd < sizeof sessions / sizeof(SSL *));
+    sessions[fd] = SSL_new(tls);
+    if (!sessions[fd] || !SSL_set_fd(sessions[fd], fd))
+        die("SSL_new");
+    (void)tls_result(fd, SSL_connect(sessions[fd]));
+}
+
+static ssize_t wire_send(int fd, const void *p, size_t n)
+{
+    return tls ? tls_result(fd, SSL_write(sessions[fd], p, (int)n)) : send(fd, p, n, MSG_NOSIGNAL);
+}
+
+static ssize_t wire_recv(int fd, void *p, size_t n, int flags)
+{
+    return tls ? tls_result(fd, SSL_read(sessions[fd], p, (int)n)) : recv(fd, p, n, flags);
+}
+
 static int open_socket(bool blocking)
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | (blocking ? 0 : SOCK_NONBLOCK), 0);
@@ -291,6 +334,8 @@ static int open_socket(bool blocking)
         close(fd);
         return -1;
     }
+    if (tls)
+        tls_begin(fd);
     return fd;
 }
 
@@ -299,6 +344,8 @@ static void close_hard(int fd)
     /* Half of the connections end with a reset, half with a FIN. */
     struct linger l = {.l_onoff = (int)below(2), .l_linger = 0};
     setsockopt(fd, SOL_SOCKET, SO_LINGER, &l, sizeof l);
+    if (tls)
+        SSL_free(sessions[fd]);
     close(fd);
 }
 
@@ -327,9 +374,10 @@ static void conn_append(struct conn *c, const void *data, size_t n)
 
 static bool conn_open(struct conn *c)
 {
-    c->fd = open_socket(false);
+    c->fd = open_socket(tls != NULL); /* a handshake does not count against its patience */
     if (c->fd < 0)
         return false;
+    fcntl(c->fd, F_SETFL, O_NONBLOCK);
     struct epoll_event ev = {.events = EPOLLIN | EPOLLOUT | EPOLLET, .data.ptr = c};
     if (epoll_ctl(g.epoll, EPOLL_CTL_ADD, c->fd, &ev))
         die("epoll_ctl");
@@ -365,7 +413,7 @@ static bool conn_pump(struct conn *c)
 {
     static uint8_t in[1 << 16];
     while (c->out_at < c->out_len) {
-        ssize_t n = send(c->fd, c->out + c->out_at, c->out_len - c->out_at, MSG_NOSIGNAL);
+        ssize_t n = wire_send(c->fd, c->out + c->out_at, c->out_len - c->out_at);
         if (n < 0)
             break;
         c->out_at += (size_t)n;
@@ -373,7 +421,7 @@ static bool conn_pump(struct conn *c)
     if (c->out_at < c->out_len && errno != EAGAIN && errno != ENOTCONN)
         return false;
     for (;;) {
-        ssize_t n = recv(c->fd, in, sizeof in, 0);
+        ssize_t n = wire_recv(c->fd, in, sizeof in, 0);
         if (n == 0)
             return false;
         if (n < 0)
@@ -481,7 +529,7 @@ static void wait_for_close(int fd, int ms)
     struct timeval t = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &t, sizeof t);
     char buf[4096];
-    while (recv(fd, buf, sizeof buf, 0) > 0)
+    while (wire_recv(fd, buf, sizeof buf, 0) > 0)
         continue;
 }
 
@@ -503,8 +551,8 @@ static int run_frames(uint64_t count)
         if (fd < 0)
             return fprintf(stderr, "the broker refuses connections\n"), 1;
         uint32_t head = kind == 1 && below(4) == 0 ? below(4) : 4;
-        if (send(fd, prefix, head, MSG_NOSIGNAL) == (ssize_t)head && head == 4)
-            (void)!send(fd, s->data, send_len, MSG_NOSIGNAL);
+        if (wire_send(fd, prefix, head) == (ssize_t)head && head == 4)
+            (void)!wire_send(fd, s->data, send_len);
         if (below(4) == 0)
             shutdown(fd, SHUT_WR);
         wait_for_close(fd, 1 + (int)below(3));
@@ -526,7 +574,7 @@ static int run_slow(uint32_t count)
     }
     for (size_t at = 0; at < sizeof api_versions; at++) {
         for (uint32_t i = 0; i < count; i++) {
-            if (send(fds[i], api_versions + at, 1, MSG_NOSIGNAL) != 1)
+            if (wire_send(fds[i], api_versions + at, 1) != 1)
                 return perror("a slow sender was cut off"), 1;
         }
         usleep(20000);
@@ -535,7 +583,7 @@ static int run_slow(uint32_t count)
         uint8_t head[8];
         struct timeval t = {.tv_sec = 10};
         setsockopt(fds[i], SOL_SOCKET, SO_RCVTIMEO, &t, sizeof t);
-        if (recv(fds[i], head, sizeof head, MSG_WAITALL) != (ssize_t)sizeof head || be32(head + 4) != 7)
+        if (wire_recv(fds[i], head, sizeof head, MSG_WAITALL) != (ssize_t)sizeof head || be32(head + 4) != 7)
             return fprintf(stderr, "slow sender %u has no answer\n", i), 1;
         g.answers++;
         close_hard(fds[i]);
@@ -559,7 +607,7 @@ static int run_flood(uint32_t count)
             if (fds[i] < 0)
                 continue;
             if (below(3) == 0)
-                (void)!send(fds[i], "\0\0", 2, MSG_NOSIGNAL);
+                (void)!wire_send(fds[i], "\0\0", 2);
             close_hard(fds[i]);
             g.frames++;
         }
@@ -574,6 +622,8 @@ int main(int argc, char **argv)
         return fprintf(stderr, "usage: hostile_client PORT mutate|frames|slow|flood [SEEDS] COUNT [SEED]\n"),
                2;
     signal(SIGPIPE, SIG_IGN);
+    if (getenv("HOSTILE_PEM"))
+        tls_set_up(getenv("HOSTILE_PEM"));
     g.broker.sin_family = AF_INET;
     g.broker.sin_port = htons((uint16_t)atoi(argv[1]));
     g.broker.sin_addr.s_addr = htonl(INADDR_LOOPBACK);

@@ -39,8 +39,9 @@ static bool at(struct reactor *r, uint32_t i, struct coord_topic *out)
 
 static bool may_describe(struct reactor *r, const struct acl_who *who, const struct coord_topic *t)
 {
-    return acl_may(meta_image_get(r)->acls, who, ACL_DESCRIBE, ACL_TOPIC,
-                   (struct acl_text){t->name, (int32_t)t->name_len}, NULL);
+    const struct acl_set *acls = meta_image_get(r)->acls;
+    return acls && acl_may(acls, who, ACL_DESCRIBE, ACL_TOPIC,
+                           (struct acl_text){t->name, (int32_t)t->name_len}, NULL);
 }
 
 static bool leads(struct reactor *r, const struct sl_uuid *id, int32_t partition)

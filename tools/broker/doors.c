@@ -25,7 +25,8 @@ void doors_tell(const struct config *cfg)
     bool super = set && acl_is_super(set, "ANONYMOUS");
     acl_set_free(set);
     for (size_t i = 0; i < n; i++)
-        if (admits_anonymous(cfg, &l[i]) && !l[i].controller && (super || policy.allow_if_none))
+        if (admits_anonymous(cfg, &l[i]) && (!l[i].controller || cfg_clustered(cfg)) &&
+            (super || policy.allow_if_none))
             sl_log(SL_WARN, "net", "listener %s asks for no login, and %s", l[i].name,
                    super ? "super.users has User:ANONYMOUS: whoever reaches it may do everything"
                          : "allow.everyone.if.no.acl.found=true: whoever reaches it may do everything with "

@@ -115,6 +115,9 @@ int node_fill_image(struct node *n, struct image *img)
     img->pub.controller_host = arena_strndup(&img->arena, s->leader.host, strlen(s->leader.host));
     img->pub.controller_port = s->leader.port;
     img->pub.broker_epoch = n->admitted && self && self->epoch == n->m->broker_epoch ? self->epoch : -1;
+    if (!s->caught_up && !s->leading &&
+        !n->admitted) // those so far may lack a DENY, or all that guard a resource
+        img->pub.acls = NULL;
     n->stale = false;
     return img->pub.controller_host ? 0 : -ENOMEM;
 }
@@ -123,6 +126,7 @@ static void publish(struct node *n)
 {
     struct meta *m = n->m;
     const struct meta_image *img = &m->image->pub;
+    n->stale |= !img->acls && n->status->caught_up;
     if (n->stale || img->controller_id != n->status->leader_id || img->controller_epoch != n->status->epoch ||
         img->controller_port != n->status->leader.port)
         meta_publish(m);

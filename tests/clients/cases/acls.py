@@ -11,9 +11,6 @@ from lib.broker import BrokerDied
 from lib.results import Failure, check, same
 from lib.wait import wait_until
 
-# Anybody may ask these. Tokens are renewed, ended and listed by their owners.
-OPEN = {"ApiVersions", "SaslHandshake", "SaslAuthenticate", "GetTelemetrySubscriptions", "PushTelemetry"}
-OPEN |= {"RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken"}
 KAFKA_ACLS = """
 --list
 --add --allow-principal User:a --allow-principal User:CN=b,O=c --operation Read --operation describeconfigs --topic t --group g
@@ -45,7 +42,7 @@ def strangers(g, names):
     g.set_acls([r.acl(resource, r.ALL, user="another") for resource in (r.TOPIC, r.GROUP, r.CLUSTER, r.TXN)])
     bob, served, absent = g.user("bob"), g.served(), r.Names("absent", names.topic_id)
     real, made_up = ([*r.requests(n), *r.deletions(n)] for n in (names, absent))
-    same(set(), set(served) - OPEN - {api for api, _, _ in real}, "APIs without a request in lib/rights.py")
+    same(set(), set(served) - r.OPEN - {api for api, _, _ in real}, "APIs without a request in lib/rights.py")
     for (api, label, body), (_, _, other) in zip(real, made_up, strict=True):
         for version in r.versions(label, served.get(api, ())):
             where, got, blind = f"{api} {label} {version}", r.ask(bob, api, version, body), json.dumps(r.ask(bob, api, version, other))

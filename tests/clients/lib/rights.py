@@ -15,6 +15,9 @@ ANY, ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE
 MATCH, LITERAL, PREFIXED = 2, 3, 4
 DENY, ALLOW = 2, 3
 REFUSALS = {29, 30, 31, 53, 65}
+# Anybody may ask these. Tokens are renewed, ended and listed by their owners.
+OPEN = {"ApiVersions", "SaslHandshake", "SaslAuthenticate", "GetTelemetrySubscriptions", "PushTelemetry"}
+OPEN |= {"RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken"}
 CONFIG = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS;User:root",
