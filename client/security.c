@@ -1,6 +1,7 @@
 #include "client/security_private.h"
 
 #include "engine/auth/sasl/realm.h"
+#include "engine/base/hash.h"
 #include "engine/base/log.h"
 
 #include <ctype.h>
@@ -14,7 +15,7 @@ struct link_security *link_security_new(void)
 {
     struct link_security *s = malloc(sizeof(*s));
     SL_ASSERT(s);
-    *s = (struct link_security){.lock = PTHREAD_MUTEX_INITIALIZER};
+    *s = (struct link_security){.lock = PTHREAD_MUTEX_INITIALIZER, .renewing = PTHREAD_MUTEX_INITIALIZER};
     arena_init(&s->arena, 0);
     return s;
 }
@@ -48,7 +49,6 @@ void link_security_free(struct link_security *s)
 {
     if (!s)
         return;
-    poller_stop(s->renewal);
     bearer_stop(s->bearer);
     SSL_CTX_free(s->ctx);
     arena_free(&s->arena);
@@ -168,7 +168,7 @@ struct link_security *link_security_as(const struct link_security *base, const c
         link_security_set(s, "sasl.mechanism", mechanism);
     link_security_set(s, "sasl.username", user);
     link_security_set(s, "sasl.password", password);
-    if (!base->renewal && base->ctx && SSL_CTX_up_ref(base->ctx))
+    if (!base->listener && base->ctx && SSL_CTX_up_ref(base->ctx))
         s->ctx = base->ctx;
     int rc = cfg_protocol_sasl(link_security_protocol(s))
                  ? link_security_finish(s, err, cap)
@@ -179,26 +179,46 @@ struct link_security *link_security_as(const struct link_security *base, const c
 }
 
 // ---- nodes -------------------------------------------------------------------------------------------------------------
-static int64_t renew(void *arg)
+static void use_stores(struct link_security *s, const struct jaas_option *settings)
 {
-    struct link_security *s = arg;
-    uint64_t stamp = tls_client_files_stamp(s->settings);
     char why[512];
-    if (stamp == s->files_stamp)
-        return s->renewal_ms;
-    SSL_CTX *fresh = tls_client_make(s->settings, why, sizeof(why)), *old = s->ctx;
-    s->files_stamp = stamp;
+    SSL_CTX *fresh = tls_client_make(settings, why, sizeof(why));
     if (!fresh) {
         sl_log(SL_ERROR, "login", "towards listener %s of other nodes the stores from before stay in use: %s",
                s->listener, why);
-        return s->renewal_ms;
+        return;
     }
     pthread_mutex_lock(&s->lock);
+    SSL_CTX *old = s->ctx;
     s->ctx = fresh;
     pthread_mutex_unlock(&s->lock);
     SSL_CTX_free(old);
     sl_log(SL_INFO, "login", "towards listener %s of other nodes the renewed stores are in use", s->listener);
-    return s->renewal_ms;
+}
+
+void link_security_renew(struct link_security *s, const struct cfg_pair *dynamic, size_t n)
+{
+    if (!s || !s->tls)
+        return;
+    struct jaas_option *more = calloc(n + 1, sizeof(*more));
+    const struct jaas_option *settings = s->settings;
+    uint64_t stamp = 0;
+    SL_ASSERT(more);
+    for (size_t i = 0; i < n; i++) {
+        const char *key = config_key_of_listener(dynamic[i].key, s->listener);
+        if (!key || !config_is_store_key(key))
+            continue;
+        more[i] = (struct jaas_option){settings, key, dynamic[i].value};
+        settings = &more[i];
+        stamp = sl_hash64(dynamic[i].value, strlen(dynamic[i].value), stamp);
+    }
+    stamp ^= tls_client_files_stamp(settings);
+    pthread_mutex_lock(&s->renewing);
+    if (stamp != s->files_stamp)
+        use_stores(s, settings);
+    s->files_stamp = stamp;
+    pthread_mutex_unlock(&s->renewing);
+    free(more);
 }
 
 static void take_listener_keys(struct link_security *s, const struct config *cfg)
@@ -227,11 +247,7 @@ static int read_node(struct link_security *s, const struct config *cfg, const st
     link_security_set(s, "security.protocol", PROTOCOLS[l->protocol]);
     take_listener_keys(s, cfg);
     s->files_stamp = tls_client_files_stamp(s->settings);
-    s->renewal_ms = cfg_int(cfg, CFG_SLUICE_TLS_RELOAD_MS);
-    int rc = link_security_finish(s, err, cap);
-    if (!rc && s->tls && s->renewal_ms > 0 && !(s->renewal = poller_start(renew, s)))
-        rc = sasl_refuse(err, cap, "there is no thread to look for renewed stores (ulimit -u)");
-    return rc;
+    return link_security_finish(s, err, cap);
 }
 
 int link_security_of_node(const struct config *cfg, const struct cfg_listener *listener,

@@ -28,9 +28,12 @@ struct link_security *link_security_as(const struct link_security *base, const c
 // What its settings ask for, finished or not; CFG_PLAINTEXT for NULL.
 enum cfg_protocol link_security_protocol(const struct link_security *s);
 
-// How a node reaches this listener of the others: with the listener's own stores, which are read again when their files change, and
+// How a node reaches this listener of the others: with the listener's own stores, and
 // as the username of its JAAS options. Failed logins go to the log. *out is NULL for PLAINTEXT. Blocks. 0, or -EINVAL with `err`.
 int link_security_of_node(const struct config *cfg, const struct cfg_listener *listener,
                           struct link_security **out, char *err, size_t cap);
+// Reads a node's stores again if their files have changed, or its dynamic configs (listener.name.NAME.ssl.*). Stores that are no good
+// are logged. `s` may be NULL. Any thread; blocks.
+void link_security_renew(struct link_security *s, const struct cfg_pair *dynamic, size_t n);
 
 #endif

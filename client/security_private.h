@@ -3,7 +3,6 @@
 #define SLUICE_CLIENT_SECURITY_PRIVATE_H
 
 #include "client/security.h"
-#include "engine/auth/poller.h"
 #include "engine/auth/sasl/bearer.h"
 #include "engine/auth/sasl/client.h"
 #include "engine/auth/tls_client.h"
@@ -17,9 +16,7 @@ struct link_security {
     const char *listener; // of a node; NULL: a program's
     struct sasl_identity who;
     struct bearer *bearer;
-    // a node's stores are looked at now and then
-    struct poller *renewal;
-    int64_t renewal_ms;
+    pthread_mutex_t renewing; // of files_stamp
     uint64_t files_stamp;
     pthread_mutex_t lock; // of what follows
     SSL_CTX *ctx;

@@ -1,6 +1,8 @@
 // See renew.h.
 #include "net/renew.h"
 
+#include "client/peer.h"
+#include "client/security.h"
 #include "engine/base/hash.h"
 
 #include <stdio.h>
@@ -57,7 +59,10 @@ static void add(struct renewal *x, const char *key, const char *value)
 static void work(struct offload_job *j)
 {
     struct renewal *x = SL_CONTAINER_OF(j, struct renewal, job);
+    const struct peer_security *peers = reactor_group_security(reactor_get_group(x->net->r));
     x->rc = tls_listeners_renew(x->net->cfg.tls, x->pairs, x->n, x->how, x->err, sizeof(x->err));
+    for (size_t i = 0; peers && x->how != TLS_CHECK && i < SL_ARRAY_LEN(peers->towards); i++)
+        link_security_renew(peers->towards[i], x->pairs, x->n);
 }
 
 static void finish(struct offload_job *j)
@@ -121,6 +126,8 @@ static uint64_t configs_hash(const struct meta_resource *own)
 static void tell_expiry(struct net *n)
 {
     int64_t expiry = tls_listeners_expiry(n->cfg.tls), left = expiry - reactor_wall_ms(n->r) / 1000;
+    if (expiry == INT64_MAX)
+        return;
     if (reactor_metrics(n->r))
         metric_set(reactor_metrics(n->r), METRIC_TLS_EXPIRY, (uint64_t)SL_MAX(expiry, 0));
     if (left / DAY_S < TLS_WARN_DAYS)

@@ -188,6 +188,8 @@ bool config_is_store_key(const char *key);
 
 /* The broker key behind listener.name.<listener>.<key>; the key itself without such a prefix. */
 const char *config_base_key(const char *key);
+/* The same if the prefix is that listener's, in any case; else NULL. */
+const char *config_key_of_listener(const char *key, const char *listener);
 
 /* ---- Reading: any thread, after config_finish ----------------------------------------------------------- *
  * Pointers are valid as long as c. A key of another type than asked for is an assert, as is a number or bool

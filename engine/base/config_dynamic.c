@@ -17,6 +17,13 @@ const char *config_base_key(const char *key)
     return dot && dot[1] ? dot + 1 : key;
 }
 
+const char *config_key_of_listener(const char *key, const char *listener)
+{
+    const char *base = config_base_key(key);
+    size_t lead = strlen(LISTENER_PREFIX), n = strlen(listener);
+    return (size_t)(base - key) == lead + n + 1 && strncasecmp(key + lead, listener, n) == 0 ? base : NULL;
+}
+
 bool config_is_list(const char *key)
 {
     int k = cfg_key_find(config_base_key(key));
@@ -261,9 +268,8 @@ bool config_is_store_key(const char *key)
 
 static bool is_for_tls_listener(const char *key, const struct cfg_listener *l)
 {
-    size_t lead = strlen(LISTENER_PREFIX), n = strlen(l->name), prefix = (size_t)(config_base_key(key) - key);
     return (l->protocol == CFG_SSL || l->protocol == CFG_SASL_SSL) &&
-           (!prefix || (prefix == lead + n + 1 && strncasecmp(l->name, key + lead, n) == 0));
+           (config_base_key(key) == key || config_key_of_listener(key, l->name));
 }
 
 /* Of TLS only the stores can change. To take ssl.client.auth=required and go on without it would be worse than to refuse it. */

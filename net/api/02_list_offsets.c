@@ -103,7 +103,9 @@ static void parts_make(struct req *r, struct state *st)
     kp_list_offsets_response_init(&st->out);
     st->out.topics_n = (int32_t)places.topics_n;
     st->out.topics = req_alloc_array(r, places.topics_n, sizeof(*st->out.topics));
+    bool *allowed = req_alloc_array(r, places.topics_n, sizeof(*allowed));
     for (uint32_t k = 0; k < places.topics_n; k++) {
+        allowed[k] = auth_may(r, ACL_DESCRIBE, ACL_TOPIC, places.names[k]);
         st->out.topics[k].name = places.names[k];
         st->out.topics[k].partitions = req_alloc_array(r, places.room[k], sizeof(out_part));
     }
@@ -116,7 +118,7 @@ static void parts_make(struct req *r, struct state *st)
         kp_list_offsets_response_list_offsets_partition_response_init(o);
         o->partition_index = p->partition;
         o->error_code = p->times > 1 ? KERR_INVALID_REQUEST : KERR_NONE;
-        if (!auth_may(r, ACL_DESCRIBE, ACL_TOPIC, t->name))
+        if (!allowed[p->topic])
             o->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
         st->parts[k] = (struct part){.in = p->in, .out = o, .topic = p->topic};
     }

@@ -62,7 +62,9 @@ static void parts_make(struct req *r, struct state *st)
     kp_delete_records_response_init(&st->out);
     st->out.topics_n = (int32_t)places.topics_n;
     st->out.topics = req_alloc_array(r, places.topics_n, sizeof(*st->out.topics));
+    int16_t *denied = req_alloc_array(r, places.topics_n, sizeof(*denied));
     for (uint32_t k = 0; k < places.topics_n; k++) {
+        denied[k] = auth_check(r, ACL_DELETE, ACL_TOPIC, places.names[k]);
         st->out.topics[k].name = places.names[k];
         st->out.topics[k].partitions = req_alloc_array(r, places.room[k], sizeof(out_part));
     }
@@ -75,14 +77,14 @@ static void parts_make(struct req *r, struct state *st)
         kp_delete_records_response_delete_records_partition_result_init(o);
         o->partition_index = p->partition;
         o->low_watermark = -1;
+        o->error_code = denied[p->topic];
         st->parts[k] = (struct part){.in = p->in, .out = o, .topic = p->topic};
     }
 }
 
-static int16_t check_part(struct req *r, const struct meta_topic *t, struct kp_str name, int32_t partition)
+static int16_t check_part(const struct req *r, const struct meta_topic *t, struct kp_str name,
+                          int32_t partition)
 {
-    if (!auth_may(r, ACL_DELETE, ACL_TOPIC, name))
-        return KERR_TOPIC_AUTHORIZATION_FAILED;
     int16_t error = api_check_leader(r, t, partition);
     return !error && api_is_internal(name) ? KERR_INVALID_TOPIC_EXCEPTION : error;
 }
@@ -112,6 +114,8 @@ static void plan(struct req *r, struct state *st)
     for (uint32_t k = 0; k < st->parts_n; k++) {
         struct part *p = &st->parts[k];
         struct kp_str name = st->out.topics[p->topic].name;
+        if (p->out->error_code)
+            continue;
         t = api_topic(r, name);
         p->out->error_code = check_part(r, t, name, p->in->partition_index);
         if (!p->out->error_code)

@@ -41,13 +41,11 @@ static void out_make(struct req *r, const in_txn *in, out_txn *o)
     }
 }
 
-// A broker has checked its client. A client needs the id and the topic, and may not add an internal one.
-static int16_t check_rights(struct req *r, struct kp_str id, struct kp_str topic)
+// A broker has checked its client. A client needs the topic, and may not add an internal one.
+static int16_t check_rights(struct req *r, struct kp_str topic)
 {
     if (r->version >= BATCHES_SINCE || !auth_enabled(r->net))
         return KERR_NONE;
-    if (auth_txn(r, id))
-        return KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     return api_is_internal(topic) ? KERR_TOPIC_AUTHORIZATION_FAILED
                                   : auth_check(r, ACL_WRITE, ACL_TOPIC, topic);
 }
@@ -56,8 +54,9 @@ static int16_t check_rights(struct req *r, struct kp_str id, struct kp_str topic
 static bool check_parts(struct req *r, out_txn *o)
 {
     bool ok = true;
+    int16_t of_id = auth_txn(r, o->transactional_id);
     for (int32_t i = 0; i < o->topic_results_n; i++) {
-        int16_t denied = check_rights(r, o->transactional_id, o->topic_results[i].name);
+        int16_t denied = of_id ? of_id : check_rights(r, o->topic_results[i].name);
         const struct meta_topic *t = denied ? NULL : api_topic(r, o->topic_results[i].name);
         for (int32_t k = 0; k < o->topic_results[i].results_by_partition_n; k++) {
             int32_t p = o->topic_results[i].results_by_partition[k].partition_index;

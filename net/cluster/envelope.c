@@ -35,7 +35,7 @@ static int16_t take_client(struct req *r, const struct kp_envelope_request *m, s
     if (raw.n < 2 || kp_default_principal_data_decode(&p, raw.p + 2, (size_t)raw.n - 2,
                                                       (int16_t)be16_load(raw.p), &r->arena) < 0)
         return KERR_PRINCIPAL_DESERIALIZATION_FAILURE;
-    if (!kp_str_eq(p.type, KP_STR_LIT("User")) || p.name.n <= 0 || memchr(p.name.p, 0, (size_t)p.name.n))
+    if (!kp_str_eq(p.type, KP_STR_LIT("User")) || (p.name.n > 0 && memchr(p.name.p, 0, (size_t)p.name.n)))
         return KERR_PRINCIPAL_DESERIALIZATION_FAILURE;
     if ((at.n != 4 && at.n != 16) ||
         !inet_ntop(at.n == 4 ? AF_INET : AF_INET6, at.p, address, sizeof(address)))
@@ -64,6 +64,8 @@ static int16_t take_request(struct req *r, struct kp_bytes data)
     r->version = version;
     r->correlation_id = h.correlation_id;
     r->client_id = h.client_id;
+    snprintf(r->client, sizeof(r->client), "%.*s", SL_MAX(h.client_id.n, 0),
+             h.client_id.n > 0 ? h.client_id.p : "");
     r->body = data.p + used;
     r->body_len = (size_t)(data.n - used);
     return KERR_NONE;

@@ -10,6 +10,10 @@ typedef struct kp_fetch_response_partition_data out_part;
 
 enum { IDS_SINCE = 13, LEADERS_SINCE = 16 };
 
+enum {
+    NAME_KEY_MAX = 250
+}; // no topic's name is so long; one of 32 KiB must not be copied for each of its partitions
+
 static bool by_id(const struct fetch_state *st)
 {
     return st->r->version >= IDS_SINCE;
@@ -47,7 +51,7 @@ static const void *want_key(struct req *r, const struct fetch_state *st, const s
         *n = sizeof(*k);
         return k;
     }
-    size_t len = (size_t)SL_MAX(w->name.n, 0);
+    size_t len = w->name.n > NAME_KEY_MAX ? NAME_KEY_MAX : (size_t)SL_MAX(w->name.n, 0);
     uint8_t *k = req_alloc(r, len + 4);
     if (len)
         memcpy(k, w->name.p, len);

@@ -24,18 +24,11 @@ struct door {
     size_t cap;
 };
 
-const char *tls_key_of(const struct tls_listener *l, const char *key)
-{
-    const char *base = config_base_key(key);
-    size_t lead = strlen("listener.name."), n = strlen(l->l->name);
-    return (size_t)(base - key) == lead + n + 1 && strncasecmp(key + lead, l->l->name, n) == 0 ? base : NULL;
-}
-
 const char *tls_setting(const struct tls_settings *s, enum cfg_key key)
 {
     const char *v = NULL;
     for (size_t i = config_is_store_key(cfg_key_name(key)) ? s->dynamic_n : 0; i-- > 0;) {
-        const char *base = tls_key_of(s->of, s->dynamic[i].key);
+        const char *base = config_key_of_listener(s->dynamic[i].key, s->of->l->name);
         if (base && strcmp(base, cfg_key_name(key)) == 0)
             v = s->dynamic[i].value;
     }

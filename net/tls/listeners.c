@@ -105,7 +105,7 @@ static int renew(struct tls_listener *l, const struct tls_settings *s, enum tls_
 static bool is_named(const struct tls_settings *s)
 {
     for (size_t i = 0; i < s->dynamic_n; i++)
-        if (tls_key_of(s->of, s->dynamic[i].key))
+        if (config_key_of_listener(s->dynamic[i].key, s->of->l->name))
             return true;
     return false;
 }
@@ -143,6 +143,11 @@ struct offload *tls_listeners_thread(struct tls_listeners *all)
 }
 
 // ---- the start -------------------------------------------------------------------------------------------------------
+static bool speaks_tls(const struct cfg_listener *l)
+{
+    return l->protocol == CFG_SSL || l->protocol == CFG_SASL_SSL;
+}
+
 static int start_threads(struct tls_listeners *all, const struct config *cfg, char *err, size_t cap)
 {
     tls_prepare();
@@ -186,10 +191,11 @@ int tls_listeners_load(const struct config *cfg, struct tls_listeners **out, cha
         sl_panic("out of memory for TLS");
     pthread_mutex_init(&all->renewing, NULL);
     for (size_t i = 0; i < n && !rc; i++)
-        if ((l[i].protocol == CFG_SSL || l[i].protocol == CFG_SASL_SSL) &&
-            (!l[i].controller || cfg_clustered(cfg)))
+        if (speaks_tls(&l[i]) && (!l[i].controller || cfg_clustered(cfg)))
             rc = add(all, cfg, &l[i], err, cap);
-    if (!rc && all->n)
+    if (!rc && !all->n && cfg_clustered(cfg) && speaks_tls(cfg_controller(cfg))) // as a client only
+        rc = start_threads(all, cfg, err, cap);
+    if (!rc && all->stores)
         *out = all;
     else
         tls_listeners_free(all);

@@ -23,14 +23,14 @@ struct wire;
 struct tls_listener;
 struct tls_listeners;
 enum { TLS_WARN_DAYS = 30 }; // before a certificate expires
-// Reads the key stores of all listeners that speak SSL. Before the reactors run. *out is NULL when there are none. 0, or -EINVAL
+// Reads the key stores of all listeners that speak SSL. Before the reactors run. *out is NULL when the node has no TLS. 0, or -EINVAL
 // with err naming the listener and the key at fault.
 int tls_listeners_load(const struct config *cfg, struct tls_listeners **out, char *err, size_t cap);
 void tls_listeners_free(struct tls_listeners *all); // after the connections
 // NULL: the listener speaks plaintext. Any thread.
 struct tls_listener *tls_listener(struct tls_listeners *all, const char *name);
 int64_t tls_listeners_expiry(
-    struct tls_listeners *all); // of the first certificate, in seconds since 1970. Any thread
+    struct tls_listeners *all); // of the first certificate, in seconds since 1970; or INT64_MAX. Any thread
 
 enum tls_renewal {
     TLS_CHECK, // changes nothing. Returns 0, or -EINVAL with err

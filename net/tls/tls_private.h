@@ -25,8 +25,6 @@ struct tls_settings {
     const struct cfg_pair *dynamic;
     size_t dynamic_n;
 };
-// KEY of listener.name.NAME.KEY, if NAME is this listener's; else NULL.
-const char *tls_key_of(const struct tls_listener *l, const char *key);
 const char *tls_setting(const struct tls_settings *s, enum cfg_key key); // NULL: not set, or empty
 // Reads the stores. NULL: err names the listener and the key at fault.
 SSL_CTX *tls_ctx_make(const struct tls_settings *s, char *err, size_t cap);

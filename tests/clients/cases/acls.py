@@ -3,6 +3,7 @@ audit log, the command line. Several checks are stricter than upstream, so the c
 
 import base64
 import json
+import pathlib
 import subprocess
 
 from lib import drivers
@@ -64,6 +65,19 @@ def name_with_nul(g, _):
     resources = [{"ResourceType": 32, "ResourceName": name, "ConfigurationKeys": None} for name in ("open", "closed", "closed\0")]
     got = g.user("bob").call("DescribeConfigs", 4, {"Resources": resources})
     same([0, 30, 30], [x["ErrorCode"] for x in got["Results"]], "errors")
+
+
+def long_name(g, _):
+    """A stranger's request of a long name with many partitions costs what its bytes do, not their product."""
+    g.set_acls([])
+    status = pathlib.Path(f"/proc/{g.broker.pid}/status")
+
+    def peak_mib():
+        return int(status.read_text().split("VmHWM:")[1].split()[0]) >> 10
+
+    before, topic = peak_mib(), {"Topic": "x" * 32000, "Partitions": [{"Partition": i} for i in range(10000)]}
+    same([29] * 10000, r.errors(g.user("bob").call("Fetch", 12, {"Topics": [topic], "SessionEpoch": 0})), "errors")
+    check(peak_mib() - before < 150, f"a fetch of 360 KB took {peak_mib() - before} MiB")
 
 
 def held_fetch(g, _):
@@ -255,7 +269,7 @@ def run(ctx):
     g.broker.start()
     names = g.furnish("secret")
     checks = [audit, strangers, one_name_two_types, name_with_nul, held_fetch, sessions, nodes_only, auto_creation, pattern, fixed_settings]
-    for f in [*checks, file_modes, starts, *[limits] * ctx.long]:
+    for f in [*checks, long_name, file_modes, starts, *[limits] * ctx.long]:
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(g, names), ctx.logs)
     for f in (command_line, kafka_acls):
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(ctx, g), ctx.logs)

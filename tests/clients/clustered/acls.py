@@ -12,7 +12,7 @@ from lib.wait import free_port
 
 class Guarded(Cluster):
     def __init__(self, ctx, nodes, **config):
-        self.ca = certs.Authority(ctx.tmp / "certs")
+        self.ca = certs.Authority(ctx.tmp / f"certs-{len(ctx.brokers)}")
         tls = {
             "ssl.keystore.type": "PEM",
             "ssl.keystore.location": self.ca.issue("root"),
@@ -23,7 +23,7 @@ class Guarded(Cluster):
             "inter.broker.listener.name": "NODES",
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,NODES:SSL,CONTROLLER:SSL",
         }
-        super().__init__(ctx, {**r.CONFIG, **tls, **config})
+        super().__init__(ctx, {**r.CONFIG, **tls, "sluice.cluster.enable": "true", **config})
         for roles, kind in nodes:
             n = self.add(roles, kind)
             n.tls_port = free_port()
@@ -134,7 +134,6 @@ def beside_upstream(ctx):
     """Each reads the other's ACL records and envelopes."""
     for first, second in (("upstream", "sluice"), ("sluice", "upstream")):
         c = Guarded(ctx, [(BOTH, first), (BROKER, second)])
-        (c.ca.dir / "bob.pem").unlink(missing_ok=True)
         c.start()
         as_the_client(c)
         c.stop()

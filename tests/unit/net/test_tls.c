@@ -13,10 +13,12 @@
 #include "engine/base/config.h"
 #include "engine/base/err.h"
 #include "engine/base/rand.h"
+#include "net/tls/tls_private.h"
 #include "net/wire.h"
 
 #include <errno.h>
 #include <openssl/ssl.h>
+#include <semaphore.h>
 
 enum { STREAM = 600000, PIECES = 40 };
 
@@ -49,7 +51,21 @@ static void on_shutdown(struct io *io, io_sock s)
     SL_CONTAINER_OF(io, struct play, io)->shut = true;
 }
 
-static const struct io_vtable vt = {.name = "play", .send = on_send, .shutdown = on_shutdown};
+static uint64_t clock_ns;
+static sem_t bell, go_on;
+
+static uint64_t on_now(struct io *io)
+{
+    return clock_ns;
+}
+
+static void on_doorbell(struct io *from, struct io *to)
+{
+    sem_post(&bell);
+}
+
+static const struct io_vtable vt = {
+    .now_ns = on_now, .doorbell = on_doorbell, .name = "play", .send = on_send, .shutdown = on_shutdown};
 
 static void on_idle(struct wire *w)
 {
@@ -273,9 +289,55 @@ static void test_asks_and_never_reads(void **state)
     config_free(cfg);
 }
 
+static void hold_up(struct offload_job *j)
+{
+    sem_wait(&go_on);
+}
+
+static void held_up(struct offload_job *j) {}
+
+// Behind a long line: time in it does not count against a client, and nothing is signed for one that has left.
+static void test_waiting_for_the_thread(void **state)
+{
+    struct config *cfg;
+    struct tls_listeners *all = listeners_new(&cfg);
+    struct tls_listener *l = tls_listener(all, "SSL");
+    SSL_CTX *client = SSL_CTX_new(TLS_client_method());
+    struct play *both[] = {play_new(l, client, 1), play_new(l, client, 2)}, *stays = both[0],
+                *leaves = both[1];
+    struct offload_job line = {.work = hold_up, .done = held_up};
+    struct offload_inbox inbox;
+    uint8_t hello[4096], out[1];
+    sem_init(&bell, 0, 0);
+    sem_init(&go_on, 0, 0);
+    offload_inbox_init(&inbox, &stays->io);
+    offload_submit(l->handshakes, &inbox, &line);
+    for (int i = 0; i < 2; i++) {
+        both[i]->w.tls->shake->inbox = &inbox;
+        assert_int_equal(SSL_do_handshake(both[i]->client), -1);
+        struct tls_in in = {hello, (uint32_t)BIO_read(SSL_get_wbio(both[i]->client), hello, sizeof(hello)),
+                            no_more};
+        assert_int_equal(tls_open(&both[i]->w, &in, out, 1), -EAGAIN);
+        assert_true(tls_busy(both[i]->w.tls) && !tls_shakes_since(both[i]->w.tls));
+    }
+    tls_bye(&leaves->w);
+    clock_ns += 1000;
+    sem_post(&go_on);
+    while (inbox.expected && sem_wait(&bell) == 0)
+        offload_drain(&inbox);
+    assert_true(stays->op && !leaves->op && !tls_busy(leaves->w.tls));
+    assert_int_equal(tls_shakes_since(stays->w.tls), 1007);
+    play_free(stays);
+    play_free(leaves);
+    SSL_CTX_free(client);
+    tls_listeners_free(all);
+    config_free(cfg);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_pieces), cmocka_unit_test(test_strangers),
+                                       cmocka_unit_test(test_waiting_for_the_thread),
                                        cmocka_unit_test(test_asks_and_never_reads)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
