@@ -115,19 +115,22 @@ static bool says_not_controller(const struct kp_struct_info *s, const char *m)
 void envelope_respond(struct req *r, const void *m, int16_t version, kp_size_fn size, kp_encode_fn encode)
 {
     struct kp_response_header h = {.correlation_id = r->correlation_id};
-    bool elsewhere = says_not_controller(kp_message_reflect(kp_message_find(KP_KIND_RESPONSE, r->key)), m);
+    const struct kp_message *k = kp_message_find(KP_KIND_RESPONSE, r->key);
     r->arena.limit = SIZE_MAX;
     struct kp_bytes head =
         ENCODED(r, ENCODED_NOTHING, &h, kp_response_header_version(r->key, r->version), response_header);
-    struct kp_bytes data = elsewhere ? KP_BYTES_NULL : encoded(r, head, m, version, size, encode);
+    struct kp_bytes data = encoded(r, head, m, version, size, encode);
+    void *inner =
+        req_alloc(r, k->struct_size); // `m` is whatever its encoder takes, not always the message's struct
+    int16_t error = KERR_NONE;
+    if (data.n < 0 || k->decode(inner, data.p + head.n, (size_t)(data.n - head.n), version, &r->arena) < 0)
+        error = KERR_UNKNOWN_SERVER_ERROR;
+    else if (says_not_controller(kp_message_reflect(k), inner))
+        error = KERR_NOT_CONTROLLER;
     r->api = &api_envelope;
     r->key = api_envelope.key;
     r->version = r->envelope->version;
     r->correlation_id = r->envelope->correlation_id;
     r->envelope = NULL;
-    answer(r,
-           (int16_t)(elsewhere    ? KERR_NOT_CONTROLLER
-                     : data.n < 0 ? KERR_UNKNOWN_SERVER_ERROR
-                                  : KERR_NONE),
-           data);
+    answer(r, error, error ? KP_BYTES_NULL : data);
 }
