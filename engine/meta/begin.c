@@ -134,13 +134,13 @@ int meta_append_bootstrap(struct meta *m)
     recs_init(&rs);
     kp_end_transaction_record_init(&end);
     recs_add(&rs, REC_BEGIN_TRANSACTION, 0, &begin);
-    for (uint32_t i = 0; i < m->bootstrap.n && !rs.rc; i++)
-        rs.rc = recs_add_raw(&rs, m->bootstrap.v[i].p, m->bootstrap.v[i].n);
     if (!m->has_bootstrap)
         add_own_features(&rs);
     if (!m->has_bootstrap && m->node)
         recs_add(&rs, REC_FEATURE_LEVEL, 0,
                  &(struct kp_feature_level_record){KP_STR_LIT("eligible.leader.replicas.version"), 1});
+    for (uint32_t i = 0; i < m->bootstrap.n && !rs.rc; i++)
+        rs.rc = recs_add_raw(&rs, m->bootstrap.v[i].p, m->bootstrap.v[i].n);
     if (level_in(&rs, "eligible.leader.replicas.version") > 0)
         add_min_isr(m, &rs);
     recs_add(&rs, REC_END_TRANSACTION, 0, &end);

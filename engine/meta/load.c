@@ -1,4 +1,5 @@
 // Boot: formatting an empty directory, and loading the metadata log of one that is not.
+#include "engine/meta/logins.h"
 #include "engine/meta/meta_private.h"
 
 #include "engine/log/format/textfiles.h"
@@ -201,11 +202,10 @@ int meta_load_bootstrap(struct meta *m, char *err, size_t cap)
     char path[1200];
     struct io_stat st;
     snprintf(path, sizeof(path), "%s/bootstrap.checkpoint", m->dir);
-    int rc = fio_stat(path, &st);
-    if (rc == -ENOENT)
-        return 0;
-    m->has_bootstrap = true;
-    return replay_snapshot(m, path, &m->bootstrap, err, cap);
+    m->has_bootstrap = fio_stat(path, &st) != -ENOENT;
+    if (!m->has_bootstrap)
+        snprintf(path, sizeof(path), "%s/" META_FIRST_USERS, m->dir);
+    return fio_stat(path, &st) == -ENOENT ? 0 : replay_snapshot(m, path, &m->bootstrap, err, cap);
 }
 
 static int load(struct meta *m, struct log_env *env, char *err, size_t cap)

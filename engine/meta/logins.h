@@ -43,12 +43,7 @@ struct meta_alter_token {
     uint8_t new_hmac[TOKEN_HMAC];
 };
 
-// The record of a user, as it is appended to a metadata log or a bootstrap.checkpoint.
-struct kp_user_scram_credential_record;
-// `keys` is the memory that the record points to, beside that of the change.
-void meta_user_record(const struct meta_user_change *c, struct scram_keys *keys,
-                      struct kp_user_scram_credential_record *out);
-// What is wrong with a new credential by itself: 0, or Kafka's error, which is set in `c` with its message.
-int16_t meta_user_check(struct meta_user_change *c);
+// Beside meta.properties, in the format of a snapshot: users that are appended with the first records of a new metadata log.
+#define META_FIRST_USERS "bootstrap-users.checkpoint"
 
 #endif

@@ -13,7 +13,7 @@ static int16_t refuse(struct meta_user_change *c, int16_t error, const char *mes
     return c->error = error;
 }
 
-int16_t meta_user_check(struct meta_user_change *c)
+static int16_t check_alone(struct meta_user_change *c)
 {
     if (!c->name.n)
         return refuse(c, KERR_UNACCEPTABLE_CREDENTIAL, "Username must not be empty");
@@ -35,20 +35,6 @@ int16_t meta_user_check(struct meta_user_change *c)
     return KERR_NONE;
 }
 
-void meta_user_record(const struct meta_user_change *c, struct scram_keys *keys,
-                      struct kp_user_scram_credential_record *out)
-{
-    enum sasl_mechanism mechanism = (enum sasl_mechanism)c->mechanism;
-    int32_t size = (int32_t)scram_size(mechanism);
-    scram_keys_of(mechanism, c->salted.p, (size_t)c->salted.n, keys);
-    *out = (struct kp_user_scram_credential_record){.name = c->name,
-                                                    .mechanism = c->mechanism,
-                                                    .salt = c->salt,
-                                                    .stored_key = {keys->stored, size},
-                                                    .server_key = {keys->server, size},
-                                                    .iterations = c->iterations};
-}
-
 static bool exists(const struct meta *m, const struct meta_user_change *c)
 {
     return strlen(c->name.p) == (size_t)c->name.n &&
@@ -63,7 +49,7 @@ static int16_t check(struct meta *m, const struct meta_alter_users *a, struct me
         return refuse(c, KERR_POLICY_VIOLATION, "A request may alter 10000 users at most");
     if (state_feature(m, "metadata.version") < MV_SCRAM)
         return refuse(c, KERR_UNSUPPORTED_VERSION, "The current metadata.version does not support SCRAM");
-    if (meta_user_check(c))
+    if (check_alone(c))
         return c->error;
     if (c->remove && !exists(m, c))
         return refuse(c, KERR_RESOURCE_NOT_FOUND, "Attempt to delete a user credential that does not exist");
@@ -75,14 +61,21 @@ static int16_t check(struct meta *m, const struct meta_alter_users *a, struct me
 
 static void add_record(struct recs *rs, const struct meta_user_change *c)
 {
-    struct kp_user_scram_credential_record r;
     struct scram_keys keys;
     if (c->remove) {
         recs_add(rs, REC_REMOVE_SCRAM_USER, 0,
                  &(struct kp_remove_user_scram_credential_record){c->name, c->mechanism});
         return;
     }
-    meta_user_record(c, &keys, &r);
+    enum sasl_mechanism mechanism = (enum sasl_mechanism)c->mechanism;
+    int32_t size = (int32_t)scram_size(mechanism);
+    scram_keys_of(mechanism, c->salted.p, (size_t)c->salted.n, &keys);
+    struct kp_user_scram_credential_record r = {.name = c->name,
+                                                .mechanism = c->mechanism,
+                                                .salt = c->salt,
+                                                .stored_key = {keys.stored, size},
+                                                .server_key = {keys.server, size},
+                                                .iterations = c->iterations};
     recs_add(rs, REC_SCRAM_USER, 0, &r);
 }
 

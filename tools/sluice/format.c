@@ -10,10 +10,12 @@
 #include "client/program.h"
 #include "engine/io/fiber.h"
 #include "engine/log/journal/store.h"
+#include "engine/meta/logins.h"
 #include "engine/raft/format.h"
 #include "tools/sluice/command.h"
+#include "tools/sluice/format_users.h"
 
-enum { DIRS_MAX = 64, PATH_BYTES = 1400 };
+enum { DIRS_MAX = 64, USERS_MAX = 256, PATH_BYTES = 1400 };
 
 struct format {
     const char *cluster_id, *file;
@@ -24,6 +26,9 @@ struct format {
     struct sl_uuid directory;       // of the metadata log
     struct store *stores[DIRS_MAX]; // that of the metadata log first
     uint32_t stores_n;
+    struct raft_record users[USERS_MAX];
+    uint32_t users_n;
+    struct arena arena;
     char err[PATH_BYTES + 200];
 };
 
@@ -36,6 +41,8 @@ static const struct argp_option OPTIONS[] = {
     {"standalone", 's', NULL, 0, "This controller is the first and only voter", 0},
     {"initial-controllers", 'I', "LIST", 0, "The first voters, as id@host:port:directory-id,...", 0},
     {"no-initial-controllers", 'N', NULL, 0, "This controller joins a quorum that exists", 0},
+    {"add-scram", 'S', "USER", 0,
+     "A first user, the same on all controllers: SCRAM-SHA-512=[name=NAME,password=@FILE] (repeatable)", 0},
     {0}};
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -59,6 +66,12 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'N':
         f->no_controllers = true;
+        return 0;
+    case 'S':
+        if (f->users_n == USERS_MAX)
+            argp_error(state, "--add-scram: at most %d", USERS_MAX);
+        else if (format_user(arg, &f->arena, &f->users[f->users_n++], f->err, sizeof(f->err)))
+            argp_error(state, "%s", f->err);
         return 0;
     case ARGP_KEY_END:
         if (!f->cluster_id || !*f->cluster_id || !f->file)
@@ -187,6 +200,18 @@ static int write_first_snapshot(const struct format *f, const char *dir)
     return rc;
 }
 
+static int write_users(const struct format *f, const char *dir)
+{
+    char path[PATH_BYTES];
+    struct sbuf bytes = {0};
+    snprintf(path, sizeof(path), "%s/" META_FIRST_USERS, dir);
+    int rc =
+        raft_format_snapshot(&(struct raft_format){.records = f->users, .records_n = f->users_n}, &bytes);
+    rc = rc ? rc : fio_write_file(path, bytes.data, bytes.len);
+    sbuf_free(&bytes);
+    return rc;
+}
+
 // meta.properties comes last: a directory that has it is whole.
 static int format_dir(struct format *f, uint32_t i)
 {
@@ -196,6 +221,8 @@ static int format_dir(struct format *f, uint32_t i)
     bool empty = store_kind(f->stores[i]) == STORE_EMPTY;
     snprintf(id.cluster_id, sizeof(id.cluster_id), "%s", f->cluster_id);
     int rc = empty && !i && f->quorum.voters_n ? write_first_snapshot(f, dir) : 0;
+    if (!rc && empty && !i && f->users_n)
+        rc = write_users(f, dir);
     if (!rc && empty)
         rc = store_write_identity(f->stores[i], &id);
     if (rc)
@@ -224,6 +251,7 @@ int command_format(int argc, char **argv)
     const struct argp argp = {OPTIONS, parse, NULL, "Gives a node's log directories their cluster id.",
                               NULL,    NULL,  NULL};
     struct format f = {0};
+    arena_init(&f.arena, 0);
     argp_err_exit_status = 2;
     argp_parse(&argp, argc, argv, 0, NULL, &f);
     f.cfg = config_new();
@@ -239,5 +267,6 @@ int command_format(int argc, char **argv)
     if (rc)
         fprintf(stderr, "%s: %s\n", argv[0], f.err);
     config_free(f.cfg);
+    arena_free(&f.arena);
     return rc != 0;
 }

@@ -13,6 +13,7 @@ enum { KAFKAJS_AHEAD_MS = 15000, FRAME_MIN = 1024 };
 struct reading {
     const struct config *cfg;
     struct sasl_realm *realm;
+    bool controller;
     enum sasl_mechanism mechanism;
     char why[700];
 };
@@ -105,6 +106,19 @@ static int read_oauth(struct reading *x, const struct jaas_option *options)
     return r->issuer ? 0 : -EINVAL;
 }
 
+// Controllers log in at each other before they can read the metadata log. So whom this one logs in as there, it lets in here.
+static void add_own_user(struct sasl_realm *r, const struct jaas_option *options)
+{
+    struct jaas_option own = {r->users, jaas_find(options, "", "username"),
+                              jaas_find(options, "", "password")};
+    if (!own.key || !own.value || jaas_find(r->users, "", own.key))
+        return;
+    struct jaas_option *kept = arena_alloc(&r->arena, sizeof(own));
+    SL_ASSERT(kept);
+    *kept = own;
+    r->users = kept;
+}
+
 static int read_mechanism(struct reading *x, enum sasl_mechanism m)
 {
     struct sasl_realm *r = x->realm;
@@ -119,6 +133,9 @@ static int read_mechanism(struct reading *x, enum sasl_mechanism m)
     int rc = check_classes(x);
     if (!rc)
         rc = sasl_listener_options(x->cfg, r->listener, m, &r->arena, &options, x->why, sizeof(x->why));
+    if (sasl_is_scram((int)m) && x->controller &&
+        !strcmp(sasl_name(m), cfg_str(x->cfg, CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL)))
+        add_own_user(r, options);
     if (rc || sasl_is_scram((int)m))
         return rc;
     return m == SASL_PLAIN ? read_plain(x, options) : read_oauth(x, options);
@@ -184,7 +201,7 @@ int sasl_realms_load(const struct config *cfg, struct sasl_realm **out, char *er
     for (size_t i = 0; i < n; i++) {
         if (!cfg_protocol_sasl(l[i].protocol) || (l[i].controller && !cfg_clustered(cfg)))
             continue;
-        struct reading x = {.cfg = cfg, .realm = malloc(sizeof(*x.realm))};
+        struct reading x = {.cfg = cfg, .controller = l[i].controller, .realm = malloc(sizeof(*x.realm))};
         SL_ASSERT(x.realm);
         *x.realm = (struct sasl_realm){.next = *out, .listener = l[i].name};
         arena_init(&x.realm->arena, 0);

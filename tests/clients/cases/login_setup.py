@@ -1,6 +1,7 @@
 """Setting logins up, rightly and wrongly: JAAS files, the images' variables, the command line; and what each mistake is answered with.
 For Sluice only."""
 
+import base64
 import json
 import os
 import subprocess
@@ -20,6 +21,7 @@ from lib.logins import (
     secured,
     sluice,
     stores,
+    upsertion,
 )
 from lib.provider import Provider
 from lib.results import check, same
@@ -107,6 +109,33 @@ def images(ctx):
     works(subprocess.run(ready, env=alone, capture_output=True, text=True, timeout=60, check=False))
     b.stop()
     says(subprocess.run(ready, env=alone, capture_output=True, text=True, timeout=60, check=False), "refused")
+
+
+def first_users(ctx):
+    b = secured(ctx, {"SASL": "SASL_PLAINTEXT"}, name="formatted", start=False)
+    (b.dir / "server.properties").write_text(f"log.dirs={b.data}\nnode.id=1\n")
+    (b.dir / "password").write_text(password_of("a") + "\r\n", encoding="utf-16")
+
+    def format_with(*users):
+        command = [ctx.build / "sluice", "format", "-t", "cluster", "-c", "server.properties"]
+        command += [f"--add-scram={SHA256}=[{u}]" for u in users]
+        return subprocess.run(command, cwd=b.dir, capture_output=True, text=True, timeout=60, check=False)
+
+    says(format_with(f"name=a,password=x,{SECRET}"), "a value with a comma needs quotes")
+    says(format_with(f"name=a,password=@{SECRET}"), "cannot be read")
+    says(format_with(f"name=*,password={SECRET}"), "must not be ANONYMOUS or *")
+    salted = base64.b64encode(upsertion("c", SHA256, iterations=5000, salt=b"salt")["SaltedPassword"]).decode()
+    users = ["name=a,password=@password", 'name="b",password="@x,y"', f'name=c,iterations=5000,salt="c2FsdA==",saltedpassword={salted}']
+    works(format_with(*users))
+    same(0, (b.data / "bootstrap-users.checkpoint").stat().st_mode & 0o007, "what others may do with the keys")
+    b.start()
+    same(0, Session(b, "SASL").scram("a")["ErrorCode"], "a login with the file's password")
+    Session(b).alter_users(deletions=[{"Name": "a", "Mechanism": 1}])
+    b.stop()
+    b.start()
+    same({"b": {1: 4096}, "c": {1: 5000}}, Session(b).users(), "users after one was removed, and a restart")
+    same([0, 0], [Session(b, "SASL").scram(u, password=p)["ErrorCode"] for u, p in (("b", "@x,y"), ("c", None))], "logins")
+    b.stop()
 
 
 def login_of(user, mechanism="PLAIN", protocol="SASL_PLAINTEXT"):
@@ -202,6 +231,7 @@ def run(ctx):
     for name, how in STARTS.items():
         ctx.results.run(f"login_setup/start/{name}", lambda h=how: refused_start(never, *h))
     ctx.results.run("login_setup/jaas-files", lambda: jaas_files(ctx), ctx.logs)
+    ctx.results.run("login_setup/first-users", lambda: first_users(ctx), ctx.logs)
     ctx.results.run("login_setup/images", lambda: images(ctx), ctx.logs)
     d = certificates(ctx.tmp / "certificates")
     with Provider(ctx) as provider:

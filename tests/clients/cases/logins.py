@@ -88,7 +88,7 @@ def java_settings(door, d):
     out = {"security.protocol": door["protocol"], **stores(d, "client" if door["cert"] else None)}
     if door["mechanism"] == "OAUTHBEARER":
         out["sasl.login.callback.handler.class"] = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
-        out["sasl.oauthbearer.token.endpoint.url"] = door["oidc"]["sasl.oauthbearer.token.endpoint.url"]
+        out["sasl.oauthbearer.token.endpoint.url"] = door["oidc"].get("sasl.oauthbearer.token.endpoint.url")
         jaas = f'{OAUTH} clientId="alice" clientSecret="{CLIENT_SECRET}";'
     else:
         module = PLAIN if door["mechanism"] == "PLAIN" else SCRAM

@@ -92,8 +92,8 @@ def apis(deps):
 class Session(Caller):
     """One connection. Logins return the last answer of SaslAuthenticate."""
 
-    def __init__(self, broker, listener="PLAINTEXT"):
-        super().__init__(apis(broker.deps), broker.host, broker.ports[listener], "logins")
+    def __init__(self, broker, listener="PLAINTEXT", tls=None):
+        super().__init__(apis(broker.deps), broker.host, broker.ports[listener], "logins", tls=tls)
 
     def __del__(self):
         self.close()

@@ -1,0 +1,176 @@
+"""Clusters without a plaintext port: nodes log in at each other over TLS, and ACLs hold for what they pass on."""
+
+import base64
+import contextlib
+
+from lib.certs import Authority
+from lib.cluster import BOTH, BROKER, CLUSTER_ID, CONTROLLER, Cluster, Node, run
+from lib.logins import OAUTH, PLAIN, SCRAM, SECRET, SHA256, SHA512, Session, password_of, sluice, stores
+from lib.provider import CLIENT_SECRET, Provider
+from lib.results import check, same
+
+OWN = f'username="node" password="{password_of("node")}"'
+USERS = " ".join(f'user_{u}="{password_of(u)}"' for u in ("node", "admin"))
+
+
+class SecuredNode(Node):
+    """The rig's own requests are made as admin. The listener keeps the rig's name, PLAINTEXT, whatever it speaks."""
+
+    def session(self):
+        return Session(self, tls=self.cluster.ca.client())
+
+    def as_admin(self):
+        s = self.session()
+        same(0, s.plain("admin")["ErrorCode"], "error of admin's login")
+        return s
+
+    @property
+    def ports(self):
+        return {"PLAINTEXT": self.port}
+
+    def serving(self):
+        return BROKER not in self.roles or self.as_admin().served()
+
+    def connect(self):
+        s = self.as_admin()
+        connection, s.conn = s.conn, None
+        return connection
+
+    def call(self, name, version, request):
+        with contextlib.closing(self.as_admin()) as s:
+            return s.call(name, version, request)
+
+
+def cluster(ctx, nodes, config):
+    ca = Authority(ctx.tmp / "certificates")
+    ca.issue("node")
+    base = {
+        **stores(ca.dir, "node"),
+        "listener.security.protocol.map": "PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL",
+        "inter.broker.listener.name": "PLAINTEXT",
+        "sasl.enabled.mechanisms": f"PLAIN,{SHA256},{SHA512}",
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users": "User:admin;User:node;User:CN=node",
+        "delegation.token.secret.key": password_of("tokens"),
+    }
+    for listener in ("plaintext", "controller"):
+        base[f"listener.name.{listener}.plain.sasl.jaas.config"] = f"{PLAIN} {OWN} {USERS};"
+        base |= {f"listener.name.{listener}.{m.lower()}.sasl.jaas.config": f"{SCRAM} {OWN};" for m in (SHA256, SHA512)}
+    c = Cluster(ctx, {**base, **config})
+    c.ca = ca
+    c.nodes += [SecuredNode(c, i + 1, roles, kind, None) for i, (roles, kind) in enumerate(nodes)]
+    return c
+
+
+def command(c, user, *args, text="", jaas=None):
+    mechanism, module = ("PLAIN", PLAIN) if user == "admin" else (SHA256, SCRAM)
+    settings = {"security.protocol": "SASL_SSL", **stores(c.ca.dir), "sasl.mechanism": mechanism}
+    settings["sasl.jaas.config"] = jaas or f'{module} username="{user}" password="{password_of(user)}";'
+    return sluice(c.ctx, ",".join(n.bootstrap for n in c.running), settings, *args, text=text)
+
+
+def works(done):
+    same(0, done.returncode, f"exit status; {done.stderr}")
+    return done.stdout
+
+
+def users_rights_and_tokens(c):
+    """Made through one broker, they hold on all."""
+    c.create("orders", 3, len(c.brokers))
+    works(command(c, "admin", "acl", "allow", "shop", "produce", "--topic", "orders"))
+    works(command(c, "admin", "user", "set", "shop", text=password_of("shop")))
+    c.until(lambda: not any(n.session().scram("shop", SHA512)["ErrorCode"] for n in c.running), "shop to be known everywhere")
+    for n in c.running:
+        s = n.session()
+        s.scram("shop")
+        topic = {"Name": "mine", "NumPartitions": 1, "ReplicationFactor": 1}
+        same(29, s.call("CreateTopics", 7, {"Topics": [topic], "timeoutMs": 30000})["Topics"][0]["ErrorCode"], "a topic in shop's name")
+        same(31, s.alter_users(deletions=[{"Name": "shop", "Mechanism": 1}])["shop"][0], "a user removed in shop's name")
+        token = s.new_token()
+        same((0, "shop"), (token["ErrorCode"], token["PrincipalName"]), "error and owner of a token")
+    c.until(lambda: not any(n.session().by_token(token)["ErrorCode"] for n in c.running), "the token to be known everywhere")
+    jaas = f'{SCRAM} username="{token["TokenId"]}" password="{base64.b64encode(token["Hmac"]).decode()}" tokenauth=true;'
+    works(command(c, "shop", "produce", "orders", text="".join(f"{i}{'x' * 20_000}\n" for i in range(200)), jaas=jaas))
+    check("AUTHORIZATION_FAILED" in command(c, "shop", "consume", "orders", "--to", "end").stderr, "shop may read")
+
+
+def end(c):
+    c.whole()
+    c.stop()
+    c.same_replicas("orders", len(c.brokers))
+    check(not any(SECRET in n.log_path.read_text() for n in c.nodes if n.kind == "sluice"), "a log has a secret")
+
+
+def scram(ctx):
+    """The nodes' user comes from the format tool. Sessions are short, so every link logs in again."""
+    mechanisms = {"sasl.mechanism.inter.broker.protocol": SHA512, "sasl.mechanism.controller.protocol": SHA512}
+    c = cluster(ctx, [(BOTH, "sluice")] * 3, {**mechanisms, "listener.name.controller.connections.max.reauth.ms": 3000})
+    c.config["listener.name.plaintext.scram-sha-512.connections.max.reauth.ms"] = 3000
+    user = f"{SHA512}=[name=node,password={password_of('node')}]"
+    for n in c.nodes:
+        n.prepare()
+        run([ctx.build / "sluice", "format", "-t", CLUSTER_ID, "-c", n.properties, "--add-scram", user])
+    c.start()
+    users_rights_and_tokens(c)
+    gone = c.active()
+    gone.kill()
+    c.whole()
+    works(command(c, "shop", "produce", "orders", text="after\n"))
+    gone.config["listener.name.controller.scram-sha-512.sasl.jaas.config"] = f'{SCRAM} username="node" password="wrong";'
+    gone.spawn()
+    c.until(lambda: "the login was refused" in gone.said(), "a node with a wrong password to say so")
+    gone.kill()
+    gone.config.clear()
+    c.start()
+    same(201, len(works(command(c, "admin", "consume", "orders", "--to", "end", "-q")).split()), "records")
+    end(c)
+
+
+def certificates_and_oauth(ctx):
+    """Controllers know nodes by certificate, brokers by token. The authority is replaced while all run."""
+    with Provider(ctx) as provider:
+        provider.life_s = 6
+        config = {
+            **provider.settings(),
+            "listener.security.protocol.map": "PLAINTEXT:SASL_SSL,CONTROLLER:SSL",
+            "listener.name.controller.ssl.client.auth": "required",
+            "sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
+            "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER",
+            "sasl.oauthbearer.token.endpoint.url": f"{provider.url}/token",
+            "listener.name.plaintext.oauthbearer.sasl.jaas.config": f'{OAUTH} clientId="node" clientSecret="{CLIENT_SECRET}";',
+            "sluice.tls.reload.ms": 200,
+        }
+        c = cluster(ctx, [(CONTROLLER, "sluice"), (BROKER, "sluice"), (BROKER, "sluice")], config)
+        c.start()
+        c.create("orders", 2, 2)
+        c.ca = Authority(c.ca.dir)
+        c.ca.issue("node")
+        c.until(lambda: all(n.serving() for n in c.brokers), "the new certificates")
+        for n in c.nodes[:2]:  # the last one has to reach both anew
+            n.stop()
+            c.start()
+        for partition in range(2):
+            c.write("orders", b"renewed", partition)
+        end(c)
+
+
+def beside_upstream(ctx, nodes):
+    c = cluster(ctx, nodes, {"sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN"})
+    c.config["connections.max.reauth.ms"] = 10_000
+    c.start()
+    users_rights_and_tokens(c)
+    for partition in range(3):
+        c.write("orders", b"by either leader", partition)
+    end(c)
+
+
+def under_upstream(ctx):
+    beside_upstream(ctx, [(BOTH, "upstream"), (BROKER, "sluice")])
+
+
+def over_upstream(ctx):
+    beside_upstream(ctx, [(BOTH, "sluice"), (BROKER, "upstream")])
+
+
+CASES = [scram]
+LONG = [certificates_and_oauth, under_upstream, over_upstream]
