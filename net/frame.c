@@ -285,8 +285,8 @@ static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at,
     r->granted = c->granted; // until it is answered
     c->granted = false;
     c->frame_bytes += m->cap;
-    c->last_frame = size;
-    c->trust = SL_MAX(c->trust, size);
+    c->last_frame = c->logs_in ? 0 : size; // nothing is reserved ahead for a stranger
+    c->trust = SL_MAX(c->trust, c->last_frame);
     c->small_frames = size <= CONN_SMALL_FRAME ? (uint8_t)SL_MIN(c->small_frames + 1, UINT8_MAX) : 0;
     int rc = (c->logs_in && login_is_bare(c) ? take_bare : parse_header)(r, m->p + at + 4, size - 4);
     if (rc) {

@@ -21,6 +21,7 @@
 #define LINGER_NS      (500 * LOGIN_MS)
 #define LOOK_AGAIN_NS  (50 * LOGIN_MS)
 #define SESSION_MAX_MS (INT64_C(1) << 40)
+enum { OPENINGS_MAX = 16 };
 
 // ---- answers -----------------------------------------------------------------------------------------------------------
 static void answer_handshake(struct req *r, int16_t error, const struct sasl_realm *realm)
@@ -106,6 +107,8 @@ static void note_failure(struct login *g, const char *mechanism, const char *why
 static void refuse(struct login *g, int16_t error)
 {
     struct net *n = g->conn->net;
+    g->pending->body_len = 0;
+    req_keep_body(g->pending); // its frame's memory does not wait with it
     g->refusal = error;
     g->conn->on_close = cut_delay;
     timer_set(n->r, &g->delay,
@@ -197,7 +200,7 @@ bool login_is_bare(const struct conn *c)
 bool login_admits(struct req *r)
 {
     struct conn *c = r->conn;
-    const struct login *g = c->login;
+    struct login *g = c->login;
     if (g->phase == LOGIN_SESSION) {
         bool over = (g->ends && reactor_now(r->net->r) >= g->ends) || token_gone(g);
         if (!over || r->key == KEY_SASL_HANDSHAKE)
@@ -207,6 +210,10 @@ bool login_admits(struct req *r)
     }
     if (g->phase == LOGIN_REFUSED) {
         req_close(r, "a request after its login was refused");
+        return false;
+    }
+    if (g->phase == LOGIN_OPENS && ++g->openings > OPENINGS_MAX) {
+        req_close(r, "it asks for versions again and again, and does not log in");
         return false;
     }
     r->counted = true; // it has no user whose quota it could use up

@@ -26,6 +26,7 @@ struct login {
     uint32_t large_bytes; // its part of net->stranger_bytes
     // SASL
     enum login_phase phase;
+    uint32_t openings; // requests in LOGIN_OPENS
     struct sasl_server sasl;
     struct req *pending;      // is answered after the salting, or after the delay of a refusal
     int16_t refusal;          // Kafka's error

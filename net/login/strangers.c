@@ -134,11 +134,12 @@ bool login_may_receive(struct conn *c)
     if (!c->logs_in)
         return true;
     uint32_t have = c->in_len - c->in_at, most = SL_MAX(have, frame_need(c)), before = g->large_bytes;
-    hold_bytes(g, most > SMALL_FRAME ? most : 0);
+    uint32_t held = SL_MAX(most, c->in_cap);
+    hold_bytes(g, held > SMALL_FRAME ? held : 0);
     if (most > realm->frame_max + 4)
         conn_end(c, "a frame before its login is longer than sasl.server.max.receive.size", true);
     else if (g->large_bytes > before &&
-             c->net->stranger_bytes > SL_MAX(c->net->cfg.frame_pool_bytes / POOL_PART, (uint64_t)most))
+             c->net->stranger_bytes > SL_MAX(c->net->cfg.frame_pool_bytes / POOL_PART, (uint64_t)held))
         conn_end(c, "large frames of connections that have not logged in take too much memory", true);
     else
         return true;

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "client/program.h"
 #include "engine/io/fiber.h"
@@ -252,6 +253,7 @@ int command_format(int argc, char **argv)
                               NULL,    NULL,  NULL};
     struct format f = {0};
     arena_init(&f.arena, 0);
+    umask(umask(0) | 027); // users' keys are among the files
     argp_err_exit_status = 2;
     argp_parse(&argp, argc, argv, 0, NULL, &f);
     f.cfg = config_new();

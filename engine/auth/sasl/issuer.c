@@ -9,12 +9,14 @@
 #include <stdlib.h>
 
 #define KEY          "sasl.oauthbearer.jwks.endpoint.url"
+#define WARN_MS      60000
 #define PAUSE_MIN_MS INT64_C(100)
 
 struct issuer {
     struct issuer_config cfg;
     struct poller *poller;
     int64_t pause_ms; // after the last failure; 0: the last fetch went well
+    struct sl_log_every warned;
     pthread_mutex_t lock;
     struct jwks *keys;
 };
@@ -34,8 +36,9 @@ static int64_t refresh(void *arg)
     char why[512];
     struct jwks *keys = fetch(&i->cfg, why, sizeof(why)), *old = i->keys;
     if (!keys) {
-        SL_LOG_EVERY(60000, SL_WARN, "login", KEY ": %s; until it can be read %s", why,
-                     old ? "the keys from before count" : "every OAUTHBEARER login fails");
+        if (sl_log_every_due(&i->warned, WARN_MS, &(uint64_t){0}))
+            sl_log(SL_WARN, "login", KEY ": %s; until it can be read %s", why,
+                   old ? "the keys from before count" : "every OAUTHBEARER login fails");
         i->pause_ms = SL_MAX(SL_MIN(i->pause_ms ? 2 * i->pause_ms : i->cfg.retry_ms, i->cfg.retry_max_ms),
                              PAUSE_MIN_MS);
         return i->pause_ms;

@@ -120,6 +120,30 @@ static void strangers_get_little_memory(void **state)
     rig_down(&rig);
 }
 
+// Neither a large frame that it completed, nor answers that it does not read.
+static void a_stranger_earns_no_memory(void **state)
+{
+    static uint8_t frame[400000] = {[5] = 18, [12] = 0xff, [13] = 0xff}; // ApiVersions 0 and a long rest
+    struct buf_pool_stats st;
+    be32_store(frame, sizeof(frame) - 4);
+    up(LOGIN_CONFIG(NULL));
+    for (int i = 0; i < 60; i++) {
+        struct client *c = client_up(&rig);
+        client_send(c, frame, sizeof(frame));
+        client_wait(c, 1, 20 * MSEC);
+        client_send(c, frame, 1);
+    }
+    pass(10 * MSEC);
+    buf_pool_get_stats(rig.nets[0]->frames, &st);
+    assert_in_range(st.in_use, 1, (16 << 20) / 8);
+    struct client *asks = client_up(&rig);
+    for (int i = 0; i < 100; i++)
+        client_ask_versions(asks);
+    assert_true(client_wait_end(asks, SEC));
+    assert_in_range(asks->frames, 1, 16);
+    rig_down(&rig);
+}
+
 static void an_address_fails_at_its_rate(void **state)
 {
     struct login_failures *f = login_failures_create(10);
@@ -247,6 +271,7 @@ int main(void)
         cmocka_unit_test(strangers_are_few_and_make_room),
         cmocka_unit_test(a_listener_has_limits_of_its_own),
         cmocka_unit_test(strangers_get_little_memory),
+        cmocka_unit_test(a_stranger_earns_no_memory),
         cmocka_unit_test(an_address_fails_at_its_rate),
         cmocka_unit_test(who_fails_waits_in_a_place_of_his_own),
         cmocka_unit_test(a_request_that_waits_is_cut_off_with_its_session),
