@@ -17,6 +17,19 @@ static const char *value(const struct jaas_option *settings, const char *key)
     return v && *v ? v : NULL;
 }
 
+// Without any no server is trusted, and the handshake says so. An OpenSSL that came along with the program looks where Debian's
+// package would have put a link.
+static void trust_system(SSL_CTX *ctx)
+{
+    static const char *const bundles[] = {"/etc/ssl/certs/ca-certificates.crt",
+                                          "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"};
+    struct stat st;
+    bool found = getenv(X509_get_default_cert_file_env()) || !stat(X509_get_default_cert_file(), &st);
+    (void)SSL_CTX_set_default_verify_paths(ctx);
+    for (size_t i = 0; i < SL_ARRAY_LEN(bundles) && !found; i++)
+        found = SSL_CTX_load_verify_file(ctx, bundles[i]) == 1;
+}
+
 static int set_anchors(SSL_CTX *ctx, const struct jaas_option *settings, char *err, size_t cap)
 {
     const char *location = value(settings, "truststore.location"),
@@ -24,8 +37,7 @@ static int set_anchors(SSL_CTX *ctx, const struct jaas_option *settings, char *e
     STACK_OF(X509) *anchors = NULL;
     location = location ? location : value(settings, "ca.location");
     if (!location && !text) {
-        (void)SSL_CTX_set_default_verify_paths(
-            ctx); // without them no server is trusted, and the handshake says so
+        trust_system(ctx);
         return 0;
     }
     int rc = truststore_load(location, value(settings, "truststore.password"), text, &anchors, err, cap);
