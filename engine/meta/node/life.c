@@ -12,6 +12,7 @@
 #include "proto/gen/keys.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 enum {
     ASK_MS = 4000,   // for an answer, before another connection is tried
@@ -135,10 +136,27 @@ static void await_metadata(struct node *n)
     }
 }
 
+static bool is_tiered_here(const struct meta_topic *t, int32_t broker)
+{
+    const struct meta_resource set = {.configs = t->configs, .configs_n = t->configs_n};
+    const char *tiered = meta_resource_config(&set, "remote.storage.enable");
+    for (uint32_t i = 0; tiered && !strcasecmp(tiered, "true") && i < t->partitions_n; i++)
+        if (meta_role_of(&t->partitions[i], broker) != META_ABSENT)
+            return true;
+    return false;
+}
+
 // What the image asks of a broker and this one cannot do.
 static void check_metadata(struct node *n)
 {
+    const struct meta_image *img = &n->m->image->pub;
     char err[400];
+    for (uint32_t i = 0; i < img->topics_n; i++)
+        if (is_tiered_here(img->topics[i], img->node_id))
+            node_fail(n, -EINVAL,
+                      "topic %s is tiered, and its older records could not be read here: move it off this "
+                      "broker first",
+                      img->topics[i]->name);
     if (dirs_check_version(n->m, err, sizeof(err)) || acls_check_enforced(n->m, err, sizeof(err)))
         node_fail(n, -EINVAL, "%s", err);
 }

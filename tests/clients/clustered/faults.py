@@ -51,6 +51,19 @@ def pauses(ctx):
             c.whole()
 
 
+def many_partitions(ctx):
+    """3,000 partitions on each node are made, moved by a kill and by a stop, and deleted."""
+    c = three(ctx)
+    with under_load(c) as load:
+        c.create("many", 3000)
+        for end in (c.active().kill, c.node(2).stop):
+            end()
+            c.start()
+            load.flows()
+        c.sluice("topic", "delete", "many", "--yes")
+        c.until(lambda: not any((n.data / "many-2999").exists() for n in c.nodes), "the logs to go")
+
+
 def fenced(c, node):
     c.until(lambda: node.id not in c.metadata(c.node(node.id % 3 + 1))[0], f"node {node.id} to be fenced")
 
@@ -78,4 +91,4 @@ def cuts(ctx):
 
 
 CASES = [kills, cuts]
-LONG = [random_kills, pauses]
+LONG = [random_kills, pauses, many_partitions]

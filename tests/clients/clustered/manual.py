@@ -1,21 +1,26 @@
-"""The README's way from one broker to three, with its commands and files as they are. Only the ports are others."""
+"""What the README and docs/CLUSTER.md tell people to do."""
 
 import json
 import pathlib
 import re
+import shutil
 import subprocess
+import urllib.request
 
-from lib.cluster import BOTH, Cluster, run
+from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster, run, three
 from lib.results import check, same
+from lib.traffic import under_load
+from lib.wait import free_port
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 def commands_of(page):
-    return re.search(r"## From one broker to three\n.*?```\n(.*?)```", (ROOT / page).read_text(), re.S)[1].splitlines()
+    return re.search(r"## From one broker to three\n.*?```\w*\n(.*?)```", (ROOT / page).read_text(), re.S)[1].splitlines()
 
 
 def one_to_three(ctx):
+    """With the README's commands and files as they are. Only the ports are others."""
     c = Cluster(ctx)
     nodes = [c.add(BOTH) for _ in range(3)]
     ports = {f"9{i}9{k}": port for i, n in enumerate(nodes) for k, port in ((2, n.port), (3, n.controller_port))}
@@ -23,7 +28,7 @@ def one_to_three(ctx):
     (ctx.tmp / "packaging/cluster").mkdir(parents=True)
     for file in ROOT.glob("packaging/cluster/*.properties"):
         (ctx.tmp / file.relative_to(ROOT)).write_text(re.sub(r"9\d9[23]", lambda m: str(ports[m[0]]), file.read_text()))
-    lone = ctx.broker({"log.dirs": ctx.tmp / "data", "offsets.topic.num.partitions": 2})
+    lone = ctx.broker({"log.dirs": ctx.tmp / "data", "offsets.topic.num.partitions": 2, "group.initial.rebalance.delay.ms": 0})
     subprocess.run([ctx.build / "sluice", "topic", "create", "greetings", "-b", lone.bootstrap], check=True, capture_output=True)
     subprocess.run(["kcat", "-P", "-t", "greetings", "-b", lone.bootstrap], input=b"hello\n", check=True, timeout=60)
     run(["kcat", "-b", lone.bootstrap, "-G", "readers", "-o", "beginning", "-e", "greetings"])
@@ -49,4 +54,51 @@ def one_to_three(ctx):
     c.stop()
 
 
-CASES = [one_to_three]
+def states(c):
+    """What `sluice cluster` says of each node, and whether it ends with 0."""
+    command = [c.ctx.build / "sluice", "cluster", "--json", "-b", c.running[0].bootstrap]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=LIMIT)
+    return {r["node"]: r for r in map(json.loads, done.stdout.splitlines())}, done.returncode == 0
+
+
+def changes(ctx):
+    """Under load a broker is added and removed, and a node gets an empty disk."""
+    c = three(ctx, {"sluice.cluster.id": "orders-production"})
+    with under_load(c) as load:
+        fourth = c.add(BROKER)
+        c.start()
+        c.sluice("spread")
+        c.until(lambda: {r["replicas"] for r in states(c)[0].values()} == {13, 14}, "54 replicas to be spread")
+        load.flows()
+        c.sluice("spread", "--without", "4")
+        c.until(lambda: not fourth.segments("source") and not fourth.segments("copy"), "the logs to go")
+        fourth.stop()
+        c.whole()
+        rows, well = states(c)
+        same(("fenced", False), (rows[4]["state"], well), "a broker that is stopped")
+        c.sluice("api", "UnregisterBroker", '{"brokerId":4}')
+        c.nodes.remove(fourth)
+        c.node(1).kill()
+        shutil.rmtree(c.node(1).data)
+        c.start()
+        c.until(lambda: states(c)[1], "all to be up")
+
+
+def controller_alone(ctx):
+    """A node that is no broker has metrics, and names the controllers."""
+    c, address = Cluster(ctx), f"127.0.0.1:{free_port()}"
+    controller = c.add(CONTROLLER, config={"sluice.metrics.listener": address})
+    c.add(BROKER)
+    c.start()
+    c.create("counted", 5, 1)
+    with urllib.request.urlopen(f"http://{address}/metrics", timeout=LIMIT) as page:
+        lines = page.read().decode().splitlines()
+    for line in ("activecontrollercount 1", "globalpartitioncount 5"):
+        check(f"kafka_controller_kafkacontroller_{line}" in lines, f"no {line}")
+    named = c.until(lambda: controller.call("DescribeCluster", 1, {"EndpointType": 2}, True)["Brokers"], "its registration")
+    same([(1, controller.controller_port)], [(n["BrokerId"], n["Port"]) for n in named], "controllers")
+    same({1: CONTROLLER, 2: BROKER}, {node: r["roles"] for node, r in states(c)[0].items()}, "roles")
+    c.stop()
+
+
+CASES = [one_to_three, changes, controller_alone]

@@ -3,7 +3,7 @@
 import json
 import re
 
-from lib.cluster import BROKER, CONTROLLER, Cluster, three
+from lib.cluster import BOTH, BROKER, CONTROLLER, Cluster, three
 from lib.results import check, same
 from lib.traffic import under_load
 
@@ -42,6 +42,31 @@ def replacement(ctx):
             back_to_preferred(c, load)
 
 
+def replacement_of_voters(ctx):
+    """Three of upstream's nodes with both roles become ours in place, and upstream's again."""
+    c = Cluster(ctx, {"metadata.log.max.record.bytes.between.snapshots": 4096})
+    for _ in range(3):
+        c.add(BOTH, "upstream")
+    c.start()
+    with under_load(c) as load:
+        for kind in ("sluice", "upstream"):
+            for n in c.nodes:
+                n.replace(kind)
+                back_to_preferred(c, load)
+
+
+def tiered(ctx):
+    """A broker does not come in where it would serve half of a topic."""
+    c = Cluster(ctx)
+    c.add(CONTROLLER, "upstream", {"remote.log.storage.system.enable": "true"})
+    ours = c.add(BROKER)
+    c.start()
+    c.create("old", replicas=1, config={"remote.storage.enable": "true"})
+    ours.stop()
+    ours.refused("topic old is tiered")
+    c.stop()
+
+
 def upstream_joins(ctx):
     """An upstream broker under our controllers, given partitions by upstream's tools."""
     c = three(ctx)
@@ -68,3 +93,4 @@ def upstream_joins(ctx):
 
 
 CASES = [replacement, upstream_joins]
+LONG = [replacement_of_voters, tiered]

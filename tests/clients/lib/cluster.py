@@ -12,6 +12,7 @@ It runs with quick timers (QUICK) unless other settings are given.
 import contextlib
 import functools
 import hashlib
+import os
 import subprocess
 from collections import namedtuple
 
@@ -21,7 +22,7 @@ from .wait import Timeout, free_port, wait_until
 
 BROKER, CONTROLLER, BOTH = "broker", "controller", "broker,controller"
 CLUSTER_ID = "c2x1aWNlLXRlc3RzLTAwMQ"
-LIMIT = 120  # seconds, for whatever is bound to happen
+LIMIT = int(os.environ.get("SLUICE_TEST_PATIENCE", "120"))  # seconds, for whatever is bound to happen
 SMALL_JVM = ["-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto"]
 QUICK = {
     "broker.session.timeout.ms": 3000,
