@@ -380,6 +380,8 @@ int overview_gather(struct net *n, struct overview_times *known, struct overview
     *o = (struct overview){.now_ms = reactor_wall_ms(n->r)};
     arena_init(&o->arena, 0);
     int rc = img ? take_image(o, img) : -EAGAIN;
+    if (!cfg_is_broker(n->cfg.cfg)) // it has no shards or coordinators to ask
+        return rc;
     rc = rc ? rc : gather_groups(n, o);
     rc = rc ? rc : gather_parts(n, o);
     return rc ? rc : gather_lag(n, known, o);

@@ -124,7 +124,8 @@ static void await_metadata(struct node *n)
     for (uint64_t warn = node_in(n, WARN_MS); goes_on(n); node_nap(n, warn)) {
         if (end < 0 && n->status->caught_up)
             end = n->status->read_end;
-        if (end >= 0 && n->published >= end - 1 && meta_feature_level(&n->m->image->pub, "metadata.version"))
+        const struct meta_image *img = &n->m->image->pub;
+        if (end >= 0 && n->published >= end - 1 && img->acls && meta_feature_level(img, "metadata.version"))
             return;
         if (!node_past(n, warn))
             continue;

@@ -79,7 +79,7 @@ def cuts(ctx):
             a, b = (n for n in nodes if n is not active)
             with network.cut(a, [b]):
                 c.until(lambda: any(len(p.isr) == 2 for p in c.partitions("source", active)), "a replica to fall behind")
-                load.flows()
+                load.flows(transactions=False)  # their coordinator has to reach every leader
             c.whole()
             for _ in range(3 if ctx.long else 0):
                 active = c.active()

@@ -91,7 +91,7 @@ def controller_alone(ctx):
     c.add(BROKER)
     c.start()
     c.create("counted", 5, 1)
-    with urllib.request.urlopen(f"http://{address}/metrics", timeout=LIMIT) as page:
+    with urllib.request.urlopen(f"http://{address}/metrics/kafka", timeout=LIMIT) as page:
         lines = page.read().decode().splitlines()
     for line in ("activecontrollercount 1", "globalpartitioncount 5"):
         check(f"kafka_controller_kafkacontroller_{line}" in lines, f"no {line}")

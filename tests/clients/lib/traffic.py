@@ -31,9 +31,11 @@ class Traffic:
         check(line, f"the load has ended:\n{self.said()}")
         return [int(n) for n in line.split()]
 
-    def flows(self):
+    def flows(self, transactions=True):
         """Waits until each partition has a new record that was written, copied and read."""
         written = self.counts()[:PARTITIONS] * 3
+        if not transactions:
+            written[PARTITIONS : 2 * PARTITIONS] = [-1] * PARTITIONS
         try:
             self.cluster.until(lambda: all(b > a for a, b in zip(written, self.counts(), strict=True)), "the load to go on")
         except Timeout as e:
