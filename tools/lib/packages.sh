@@ -67,9 +67,11 @@ python3-venv venv
 kcat have kcat
 strace have strace
 zsh have zsh
+iproute2 have ip
 END
     containers) cat <<'END' ;;
 podman have podman
+libzookeeper-java test -f /usr/share/java/zookeeper.jar
 runc have runc
 netavark test -x /usr/lib/podman/netavark
 aardvark-dns test -x /usr/lib/podman/aardvark-dns

@@ -108,6 +108,7 @@ part_clients() {
     need build clients browser
     build asan sluiced sluice
     counted tests/clients/run "$BUILD/asan" --deps "$BUILD" "${args[@]}"
+    counted tests/clients/manual "$BUILD/asan" "$BUILD"
 }
 
 # Clients that send what no client should.
@@ -166,6 +167,7 @@ part_noring() {
 part_containers() {
     need build clients containers
     build release sluiced sluice
+    tests/clients/setup "$BUILD" node jars java
     counted tests/clients/containers "$BUILD"
 }
 

@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 INSIDE = "SLUICE_TEST_NAMESPACES"  # set in them
-PROGRAMS = "bash sh cat chmod chown cp echo env grep id ldconfig ln ls mkdir mv rm sed sleep tail test touch true".split()
+PROGRAMS = "bash sh cat chmod chown cp echo env grep id ldconfig ln ls mkdir mv rm sed sleep tail test timeout touch true".split()
 CONF = """[engine]
 runtime = "runc"
 cgroup_manager = "cgroupfs"
@@ -22,6 +22,7 @@ network_backend = "netavark"
 network_config_dir = "{root}/networks"
 [containers]
 default_ulimits = ["nofile={files}:{files}", "nproc=4096:4096"]
+volumes = {volumes}
 """
 STORAGE = """[storage]
 driver = "overlay"
@@ -88,12 +89,14 @@ def control_groups():
 
 
 class Podman:
-    def __init__(self, root):
+    def __init__(self, root, lent=()):
+        """`lent`: directories that every container may read at their own place, too large to be copied into images."""
+        volumes = [f"{path}:{path}:ro" for path in lent]
         self.not_ours = control_groups()
         self.root = pathlib.Path(root)
         self.root.mkdir(parents=True)
         files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-        (self.root / "containers.conf").write_text(CONF.format(root=self.root, files=min(files, 20000)))
+        (self.root / "containers.conf").write_text(CONF.format(root=self.root, files=min(files, 20000), volumes=volumes))
         (self.root / "storage.conf").write_text(STORAGE.format(root=self.root))
         self.env = {
             **os.environ,
