@@ -86,7 +86,7 @@ static void *run(void *arg)
         on_fiber(r, start_fiber);
     // A batch thread that wakes does not take the core from a reactor (sched(7)).
     sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0});
-    setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
+    setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICE);
     while (!stopped())
         reactor_turn(r, 1000000000);
     if (the.console)

@@ -24,7 +24,7 @@ static const struct route ROUTES[] = {
 static void serve_file(struct exchange *x)
 {
     const struct web_file *f = web_files;
-    while (f->path && strcmp(f->path, x->head.path[1] ? x->head.path + 1 : "index.html"))
+    while (f->path && strcmp(f->path, x->head.path))
         f++;
     if (!f->path) {
         x_refuse(x, 404, "There is no such page.");

@@ -140,12 +140,13 @@ static bool answer(struct peer *p, struct exchange *x, bool last)
 {
     struct sbuf head;
     bool bare = x->status == 304 || (x->head.method && !strcmp(x->head.method, "HEAD"));
+    const char *kept = !x->tag ? "no-store" : x->head.path[1] ? "max-age=31536000, immutable" : "no-cache";
     sbuf_init(&head);
     sbuf_printf(&head, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n" GUARDS, x->status,
                 x->status < 400 ? "OK" : "Refused", x->type, x->out.len);
     if (x->tag)
         sbuf_printf(&head, "ETag: %s\r\n", x->tag);
-    sbuf_printf(&head, "Cache-Control: %s\r\n%s%s\r\n", x->tag ? "no-cache" : "no-store",
+    sbuf_printf(&head, "Cache-Control: %s\r\n%s%s\r\n", kept,
                 x->status == 401 ? "WWW-Authenticate: Bearer\r\n" : "", last ? "Connection: close\r\n" : "");
     bool ok = !head.failed && !x->out.failed && transfer_all(p, true, head.data, head.len) &&
               (bare || transfer_all(p, true, x->out.data, x->out.len));

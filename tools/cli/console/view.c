@@ -127,7 +127,7 @@ const struct survey *view_survey(struct exchange *x)
     uint64_t now = now_of(v), was = v->began, changed = v->changed;
     bool must = !v->survey || was < changed; // people want to see what they have just done
     bool due = must || now - was >= SL_MAX(SECOND, WATCHED_SHARE * v->took);
-    uint64_t until = now + (must ? TIMEOUT_MS : 120) * MS;
+    uint64_t until = now + (must ? TIMEOUT_MS : 60) * MS;
     while (due && (v->began == was || v->began < changed) && now_of(v) < until && !v->k->stopping) {
         begin_survey(v);
         fiber_sleep(2 * MS);

@@ -49,7 +49,7 @@ async function enter(proof) {
 function showMenu(name) {
     const labels = MENU.filter(label => session.right !== 'none' && (session.inside || !INSIDE.includes(label)));
     const who = session.user ? `Signed in: ${session.user}` : { none: '', read: 'Read only', write: 'Open to everybody' }[session.right];
-    fill(nav, h('div', 'brand', h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), 'Sluice'),
+    fill(nav, h('div', 'brand', h('img', { src: new URL('icon.svg', import.meta.url).href, alt: '', width: 28, height: 28 }), 'Sluice'),
         labels.map(label => tab(label, address(label.toLowerCase()), label.toLowerCase().startsWith(name))),
         h('div', 'who', h('p', '', who), session.user ? button('Sign out', () => signOut().then(start, start))
             : session.right !== 'none' && button('Sign in', () => location.assign(address('enter')))));
