@@ -220,10 +220,12 @@ static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_k
         f->answer->pins = NULL;
     if (!g || st->phase != FETCH_WAITS)
         return;
-    if (kept)
+    if (kept) {
+        st->r->t[REQ_QUEUED] = reactor_now(st->r->net->r); // until this turn it waited
         gathered(st);
-    else
+    } else {
         round_start(st, FETCH_ASKS);
+    }
 }
 
 static void deadline_passed(struct timer *t)

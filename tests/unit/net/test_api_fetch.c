@@ -111,8 +111,10 @@ static void test_waits_for_records(void **state)
     assert_int_equal(rig_watches(t), 1);
     rig_pass(t, 499);
     assert_false(rig_answered(c));
+    const struct req *r = list_entry(list_first(&c->requests), struct req, node);
     rig_append(t, mt, 0, 1);
     rig_turns(t);
+    assert_true(r->t[REQ_QUEUED] - r->t[REQ_PARSED] > 400000000); // counted as waiting, not as reading
     struct kp_fetch_response m = peek(t, c, 12);
     assert_int_equal(m.responses[0].partitions[0].records.n, 100);
     assert_int_equal(m.responses[0].partitions[0].aborted_transactions_n, 0); // read_committed: a list
