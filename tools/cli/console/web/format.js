@@ -1,8 +1,5 @@
 // Numbers, times and bytes as people read them. What is not known is a dash.
 
-const WHOLE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
-const SHORT = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 });
-
 /** @param {(n: number) => string} show @returns {(n: Count | undefined) => string} */
 const known = show => n => n == null ? '–' : show(n);
 
@@ -13,8 +10,8 @@ function scaled(n, units, steps = units.map(() => 1000)) {
     return `${Number(n.toPrecision(3))} ${units[at]}`;
 }
 
-export const count = known(n => WHOLE.format(n));
-export const short = known(n => SHORT.format(n));
+export const count = known(n => n.toFixed(0).replace(/\B(?=(\d{3})+$)/g, ','));
+export const short = known(n => scaled(n, ['', 'K', 'M', 'B', 'T']).replace(' ', ''));
 export const bytes = known(n => scaled(n, ['B', 'kB', 'MB', 'GB', 'TB', 'PB']));
 export const byteRate = known(n => `${bytes(n)}/s`);
 export const nanos = known(n => n ? scaled(n, ['ns', 'µs', 'ms', 's']) : '0');

@@ -1,0 +1,45 @@
+"""The console of one node shows the whole cluster, and a broker that has gone."""
+
+from cases.console_pages import Tour
+from lib.browser import Browser
+from lib.cluster import BOTH, Cluster
+from lib.console import Console
+
+
+def story(ctx):
+    c, console = Cluster(ctx), Console()
+    one = c.add(BOTH, config={"sluice.console.listener": console.address, "sluice.console.anonymous": "write"})
+    two, three = c.add(BOTH), c.add(BOTH)
+    c.start()
+    c.create("copied", 3)
+    c.create("spread", 3, 1, {"min.insync.replicas": "1"})
+    for partition in range(3):
+        c.write("spread", f"in-{partition}".encode(), partition)
+    c.sluice("consume", "spread", "-g", "readers", "-n", "3")
+    with Browser(ctx.tmp / "chromium") as browser:
+        t = Tour(ctx, browser, console, one)
+        t.open("topic", name="spread")
+        t.look("cluster-records", "in-0", "in-1", "in-2", "Records\n3")
+        browser.click("Empty")
+        browser.enter("Type spread", "spread")
+        t.submit("Empty")
+        browser.sees("No records.")
+        t.open("group", name="readers")
+        t.look("cluster-group", "spread\t2\t1\t1\t0")
+        t.open("brokers")
+        browser.sees("Healthy.", two.bootstrap, three.bootstrap, "voter")
+        three.kill()
+        t.look("cluster-brokers", "1 partition without a leader", "Broker 3 is away", "3\taway", "active controller")
+        t.open("topic", name="copied", tab="Partitions")
+        t.look("cluster-partitions", "3 out of sync")
+        t.open("topic", name="spread")
+        browser.sees("some partitions are not served")
+        c.start()
+        t.open("overview")
+        browser.sees("Healthy.")
+    c.stop()
+
+
+def run(ctx):
+    if not ctx.upstream:
+        ctx.results.run("console_cluster", lambda: story(ctx), ctx.logs)
