@@ -62,6 +62,11 @@ static const char *value(const struct link_security *s, const char *key)
     return v && *v ? v : NULL;
 }
 
+const char *link_security_get(const struct link_security *s, const char *key)
+{
+    return value(s, key);
+}
+
 static const char *either(const char *a, const char *b)
 {
     return a ? a : b;

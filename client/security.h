@@ -15,6 +15,8 @@ struct link_security;
 struct link_security *link_security_new(void);
 // Both texts are copied; of one key the last counts.
 void link_security_set(struct link_security *s, const char *key, const char *value);
+// What was set, or NULL.
+const char *link_security_get(const struct link_security *s, const char *key);
 // All of a properties file. 0, or -errno with `err`.
 int link_security_load(struct link_security *s, const char *path, char *err, size_t cap);
 // Checks the settings, reads stores and fetches a first token, so it blocks. 0, or -EINVAL with `err`, which has no secret.

@@ -93,6 +93,9 @@
       READ_ONLY, USED, 0, \
       "What a visitor of the console may do without signing in. auto: read, if the console listens on loopback and there " \
       "are neither an authorizer nor credentials of its own; else none.") \
+    X(SLUICE_CONSOLE_CLIENT_CONFIG, "sluice.console.client.config", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
+      "A client's properties file for the console's connections: a login of its own, stores for TLS, or another listener " \
+      "(bootstrap.servers with security.protocol).") \
     X(SLUICE_CONSOLE_HOSTS, "sluice.console.hosts", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "Names that browsers may call the console by, with commas. localhost and addresses always do.") \
     X(SLUICE_METRICS_LISTENER, "sluice.metrics.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \

@@ -98,24 +98,82 @@ static void *run(void *arg)
 }
 
 // ---- the main thread ------------------------------------------------------------------------------------------------------
-// The console reaches its own broker where that listens: what clients are told may be a port that is mapped outside of a container.
-static bool choose_listener(const struct config *cfg)
+// Where people have passwords the console asks for them.
+static const struct cfg_listener *choose_listener(const struct config *cfg)
+{
+    static const enum cfg_protocol liked[] = {CFG_SASL_PLAINTEXT, CFG_SASL_SSL, CFG_PLAINTEXT, CFG_SSL};
+    size_t n;
+    const struct cfg_listener *all = cfg_listeners(cfg, &n);
+    for (size_t i = 0; i < SL_ARRAY_LEN(liked); i++) {
+        for (const struct cfg_listener *l = all; l < all + n; l++) {
+            const char *mechanisms = cfg_listener_str(cfg, l->name, CFG_SASL_ENABLED_MECHANISMS);
+            bool passwords = mechanisms && (strstr(mechanisms, "PLAIN") || strstr(mechanisms, "SCRAM"));
+            if (l->protocol == liked[i] && !l->controller && l->port &&
+                (passwords || !cfg_protocol_sasl(l->protocol)))
+                return l;
+        }
+    }
+    return NULL;
+}
+
+// By the name that its certificate is for, trusting whom the listener trusts. The broker's own key is not lent.
+static void reach_by_tls(const struct config *cfg, const struct cfg_listener *l)
 {
     size_t n;
-    const struct cfg_listener *all = cfg_listeners(cfg, &n), *l = all;
-    while (l < all + n && (l->controller || l->protocol != CFG_PLAINTEXT || !l->port))
-        l++;
-    if (l == all + n) {
-        snprintf(the.err, sizeof(the.err), "the console needs a listener that speaks PLAINTEXT");
-        return false;
+    const struct cfg_listener *told = cfg_advertised(cfg, &n);
+    for (size_t i = 0; i < n; i++)
+        if (!strcmp(told[i].name, l->name))
+            snprintf(the.brokers, sizeof(the.brokers), "[%s]:%u", told[i].host, told[i].port);
+    for (enum cfg_key key = 0; key < CFG_KEY_COUNT; key++) {
+        const char *name = cfg_key_name(key);
+        bool trust =
+            strstr(name, "ssl.truststore.") == name || !strcmp(name, "ssl.endpoint.identification.algorithm");
+        if (trust && cfg_listener_str(cfg, l->name, key))
+            link_security_set(the.config.security, name, cfg_listener_str(cfg, l->name, key));
     }
+}
+
+// Where it listens: what clients are told may be a port that is mapped outside of a container.
+static void reach_directly(const struct cfg_listener *l)
+{
     const char *host =
         !*l->host || !strcmp(l->host, "0.0.0.0") || !strcmp(l->host, "::") ? "localhost" : l->host;
     the.home = (struct client_address){.id = the.config.node, .port = l->port};
     snprintf(the.home.host, sizeof(the.home.host), "%s", host);
     snprintf(the.brokers, sizeof(the.brokers), "[%s]:%u", host, l->port);
     the.config.home = &the.home;
-    return true;
+}
+
+static bool load_client_file(const struct config *cfg)
+{
+    const char *file = cfg_str(cfg, CFG_SLUICE_CONSOLE_CLIENT_CONFIG);
+    return !file || !*file || !link_security_load(the.config.security, file, the.err, sizeof(the.err));
+}
+
+// A file that names brokers says all; any other one is laid over what follows from a listener.
+static bool find_way(const struct config *cfg)
+{
+    static const char *const protocols[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
+    const struct cfg_listener *l = choose_listener(cfg);
+    the.config.security = link_security_new();
+    if (!load_client_file(cfg))
+        return false;
+    the.config.brokers = link_security_get(the.config.security, "bootstrap.servers");
+    if (the.config.brokers)
+        return true;
+    if (!l) {
+        snprintf(the.err, sizeof(the.err),
+                 "no listener suits the console: give it bootstrap.servers in sluice.console.client.config");
+        return false;
+    }
+    the.config.brokers = the.brokers;
+    the.config.mechanisms = cfg_listener_str(cfg, l->name, CFG_SASL_ENABLED_MECHANISMS);
+    link_security_set(the.config.security, "security.protocol", protocols[l->protocol]);
+    if (l->protocol == CFG_SSL || l->protocol == CFG_SASL_SSL)
+        reach_by_tls(cfg, l);
+    else
+        reach_directly(l);
+    return load_client_file(cfg);
 }
 
 static bool start_thread(void)
@@ -150,12 +208,11 @@ bool daemon_console_open(const struct config *cfg, const struct metrics *metrics
                                          .hosts = cfg_str(cfg, CFG_SLUICE_CONSOLE_HOSTS),
                                          .anonymous = cfg_str(cfg, CFG_SLUICE_CONSOLE_ANONYMOUS),
                                          .guarded = authorizer && *authorizer,
-                                         .brokers = the.brokers,
                                          .metrics = metrics,
                                          .census = &the.census,
                                          .reactors = reactors,
                                          .node = (int32_t)cfg_int(cfg, CFG_NODE_ID)};
-    if (!the.config.listen || !*the.config.listen || (choose_listener(cfg) && start_thread()))
+    if (!the.config.listen || !*the.config.listen || (find_way(cfg) && start_thread()))
         return true;
     sl_log_plain("sluiced: sluice.console.listener: %s", the.err);
     return false;
@@ -181,6 +238,7 @@ void daemon_console_close(void)
     io_doorbell(NULL, the.io);
     sem_post(&the.rung);
     pthread_join(the.thread, NULL);
+    link_security_free(the.config.security);
     for (int i = 0; i < REACTOR_MAX; i++)
         free(the.census.lists[i]);
 }

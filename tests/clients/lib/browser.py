@@ -16,7 +16,7 @@ FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--d
          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]  # fmt: skip
 LIMIT = 90
 # What a person can reach: the topmost dialog, else the page.
-REACH = "([...document.querySelectorAll('dialog[open]')].pop() ?? document.body)"
+REACH = "([...document.querySelectorAll('dialog[open]')].pop() ?? document)"
 
 
 class Browser:

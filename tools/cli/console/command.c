@@ -55,7 +55,8 @@ int console_serve_command(struct cli *c)
     const struct console_config cfg = {.listen = option_or(c, "listen", "127.0.0.1:8080"),
                                        .hosts = cli_option(c, "hosts"),
                                        .anonymous = option_or(c, "anonymous", "auto"),
-                                       .brokers = c->brokers};
+                                       .brokers = c->brokers,
+                                       .security = c->security};
     console_secret_new(token);
     if (file && !console_token_load(file, true, token, err, sizeof(err)))
         return cli_error(c, "%s", err);

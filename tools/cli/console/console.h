@@ -6,6 +6,7 @@
 #define SLUICE_TOOLS_CLI_CONSOLE_CONSOLE_H
 
 #include "client/client.h"
+#include "client/security.h"
 #include "engine/base/metrics.h"
 
 struct console;
@@ -20,8 +21,11 @@ struct console_config {
         hosts; // names that browsers may call it by, with commas, beside localhost and addresses; may be NULL
     const char
         *anonymous; // what a visitor may do: none, read, write; auto: read on loopback unless `guarded`
-    bool guarded;   // the cluster checks rights, or the console's connections have credentials
+    bool guarded;   // the cluster checks rights; always taken so with TLS or SASL
     const char *brokers;
+    // Not finished yet. With SASL people sign in as users of the cluster; without a login in it nobody else gets in.
+    struct link_security *security;
+    const char *mechanisms; // that passwords are tried with, with commas; NULL: that of `security`, else all
     const struct client_address *home; // as client_config's
     // The broker that it runs in; metrics NULL: none.
     const struct metrics *metrics;

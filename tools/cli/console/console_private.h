@@ -30,6 +30,7 @@ struct console_view {
     struct list_node node;
     struct console *k;
     struct client *client;
+    struct link_security *login; // of a user who signed in; NULL: the console's own
     uint32_t refs;
     struct survey *survey; // the last one, valid until the fiber waits; NULL: none yet
     char error[768];       // why the last try failed, or ""
@@ -59,6 +60,7 @@ struct console {
         *own; // of visitors and of who has the token; NULL: the cluster wants everybody to log in
     struct inside *inside;
     struct fiber_mutex reading, logging_in;
+    uint32_t logins; // that hold or wait for it
     // server.c
     io_sock door;
     struct io_op accept;
@@ -131,7 +133,8 @@ void serve_login(struct exchange *x);
 void serve_logout(struct exchange *x);
 
 // view.c
-struct console_view *view_open(struct console *k, char *err, size_t cap);
+// Takes `login`, also when it fails.
+struct console_view *view_open(struct console *k, struct link_security *login, char *err, size_t cap);
 struct console_view *view_hold(struct console_view *v);
 void view_release(struct console_view *v); // NULL is none
 void view_tick(struct console_view *v);

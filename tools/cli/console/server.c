@@ -330,6 +330,19 @@ static bool open_door(struct console *k, char *err, size_t cap)
     return k->door >= 0;
 }
 
+static bool open_own(struct console *k, char *err, size_t cap)
+{
+    struct link_security *s = k->cfg.security;
+    bool login = link_security_get(s, "sasl.username") || link_security_get(s, "sasl.jaas.config") ||
+                 link_security_get(s, "sluice.jaas.file") ||
+                 link_security_get(s, "sasl.oauthbearer.token.endpoint.url");
+    k->cfg.guarded |= link_security_protocol(s) != CFG_PLAINTEXT;
+    if (cfg_protocol_sasl(link_security_protocol(s)) && !login)
+        return true;
+    k->own = link_security_finish(s, err, cap) ? NULL : view_open(k, NULL, err, cap);
+    return k->own;
+}
+
 struct console *console_open(struct reactor *r, const struct console_config *cfg, char *err, size_t cap)
 {
     struct console *k = calloc(1, sizeof(*k));
@@ -345,8 +358,7 @@ struct console *console_open(struct reactor *r, const struct console_config *cfg
     fiber_mutex_init(&k->reading);
     fiber_mutex_init(&k->logging_in);
     timer_init(&k->tick, tick);
-    k->own = view_open(k, err, cap);
-    if (k->own && open_door(k, err, cap))
+    if (open_own(k, err, cap) && open_door(k, err, cap))
         return k;
     console_close(k);
     return NULL;

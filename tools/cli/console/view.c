@@ -117,6 +117,8 @@ static void begin_survey(struct console_view *v)
 
 void view_tick(struct console_view *v)
 {
+    if (v->login && !v->survey) // its password may be wrong
+        return;
     if (now_of(v) - v->began >= SL_MAX((STEPS[SPAN_RECENT] - 1) * SECOND, IDLE_SHARE * v->took))
         begin_survey(v);
 }
@@ -139,19 +141,22 @@ const struct survey *view_survey(struct exchange *x)
 }
 
 // ---- life ---------------------------------------------------------------------------------------------------------------
-struct console_view *view_open(struct console *k, char *err, size_t cap)
+struct console_view *view_open(struct console *k, struct link_security *login, char *err, size_t cap)
 {
     const struct client_config cfg = {.brokers = k->cfg.brokers,
                                       .id = "sluice-console",
                                       .timeout_ms = TIMEOUT_MS,
                                       .resolve = client_resolve,
+                                      .security = login ? login : k->cfg.security,
                                       .home = k->cfg.home};
     struct client *c = client_create(k->r, &cfg, err, cap);
-    if (!c)
+    if (!c) {
+        link_security_free(login);
         return NULL;
+    }
     struct console_view *v = malloc(sizeof(*v));
     SL_ASSERT(v);
-    *v = (struct console_view){.k = k, .client = c, .refs = 1};
+    *v = (struct console_view){.k = k, .client = c, .login = login, .refs = 1};
     for (enum series_span i = 0; i < SPANS; i++)
         series_init(&v->totals[i], i, STEPS[i], SL_ARRAY_LEN(TOTALS));
     list_push_back(&k->views, &v->node);
@@ -168,6 +173,7 @@ static void destroy_fiber(void *arg)
 {
     struct console_view *v = arg;
     client_destroy(v->client);
+    link_security_free(v->login);
     survey_free(v->survey);
     forget_groups(v, UINT64_MAX);
     for (int i = 0; i < SPANS; i++)

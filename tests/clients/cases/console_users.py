@@ -1,0 +1,96 @@
+"""The console on a broker with logins and access control lists: each person sees and does what the broker allows that person."""
+
+import json
+
+from cases.cli import Cli
+from cases.console import ALL, READING, creation, token_of
+from lib import logins
+from lib.browser import Browser
+from lib.console import Console, served
+from lib.logins import password_of
+from lib.results import check, same
+
+
+def sign_in(c, user):
+    return c.ask("login", user=user, password=password_of(user))["session"]
+
+
+def names(c, bearer):
+    return [t["name"] for t in c.ask("topics", bearer)["topics"] if not t["internal"]]
+
+
+def strangers(c, broker):
+    """The PLAINTEXT listener beside it, where everybody is a super user, is of no help."""
+    for name in READING:
+        c.ask(name, status=401)
+        c.ask(name, token_of(broker), 401)
+    c.ask("login", status=403, token=token_of(broker))
+    for password in (password_of("bob"), "", None):
+        c.ask("login", status=403, user="alice", password=password)
+
+
+def users(c, broker):
+    alice, bob = sign_in(c, "alice"), sign_in(c, "bob")
+    same((["listed", "open", "private"], ["listed", "open"]), (names(c, alice), names(c, bob)), "topics that each sees")
+    check("private-readers" in json.dumps(c.ask("groups", alice)), "a super user misses a group")
+    for name in ("cluster", "groups", "topic"):
+        check("private" not in json.dumps(c.ask(name, bob, topic="open")), f"bob sees too much in {name}")
+    same(1, len(c.ask("records", bob, topic="open", parts=ALL)["records"]), "records of what he may read")
+    for name, topic in (("records", "listed"), ("records", "private"), ("offsets", "private"), ("produce", "open")):
+        check("AUTHORIZATION_FAILED" in c.ask(name, bob, None, topic=topic, parts=ALL)["error"], f"{name} of {topic}")
+    same("TOPIC_AUTHORIZATION_FAILED", c.ask("call", bob, **creation("his"))["refused"], "error of CreateTopics")
+    c.ask("broker", bob, 403)
+    c.ask("clients", bob, 403)
+    c.ask("broker", alice)
+    check(logins.SECRET not in broker.log_path.read_text(), "a password is in the log")
+
+
+def form(ctx, c):
+    with Browser(ctx.tmp / "chromium") as b:
+        b.goto(f"{c.url}#/access")
+        b.enter("User", "alice")
+        b.enter("Password", password_of("alice"))
+        b.screenshot(ctx.build / "screenshots/sign-in.png")
+        b.click("Sign in")
+        b.sees("Signed in: alice", "User:bob\tallow\tRead\tTopic\topen")
+        same([], b.complaints, "complaints of the browser")
+
+
+def own_login(ctx, c, broker, certificates):
+    """The token has the rights of the console's user, and a visitor still has none."""
+    file = ctx.tmp / "console.properties"
+    settings = {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.username": "bob", "sasl.password": password_of("bob")}
+    file.write_text("".join(f"{k}={v}\n" for k, v in {**settings, **logins.stores(certificates)}.items()))
+    broker.stop()
+    broker.config["sluice.console.client.config"] = file
+    broker.start()
+    address = f"{broker.host}:{broker.ports['USERS']}"
+    with served(ctx.build / "sluice", address, "-X", file, "--token-file", broker.data / "sluice.token") as alone:
+        for console in (c, alone):
+            console.ask("topics", status=401)
+            console.ask("login", status=403, user="bob", password="")
+            same(["listed", "open"], names(console, token_of(broker)), "topics for the token")
+            same([], names(console, sign_in(console, "carol")), "topics of a user without rights")
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    c, certificates = Console(), logins.certificates(ctx.tmp / "certificates")
+    broker = logins.secured(ctx, {"USERS": "SASL_SSL"}, {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS;User:alice",
+        "sluice.console.listener": c.address, "offsets.topic.num.partitions": 1, **logins.stores(certificates, "broker")})  # fmt: skip
+    cli = Cli(ctx, broker.bootstrap)
+    cli.run("topic", "create", "open", "listed", "private")
+    cli.run("produce", "open", data=b"one\n")
+    cli.run("consume", "open", "-g", "private-readers", "-n", "1")
+    cli.run("acl", "allow", "bob", "read", "--topic", "open")
+    cli.run("acl", "allow", "bob", "describe", "--topic", "listed")
+    for name, body in (
+        ("strangers", lambda: strangers(c, broker)),
+        ("users", lambda: users(c, broker)),
+        ("form", lambda: form(ctx, c)),
+        ("own-login", lambda: own_login(ctx, c, broker, certificates)),
+    ):
+        ctx.results.run(f"console_users/{name}", body, ctx.logs)
+    broker.stop()
