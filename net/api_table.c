@@ -1,6 +1,7 @@
 // The APIs that are served, by key: what is not here is not advertised and closes the connection.
 #include "net/api/quorum.h"
 #include "net/net_private.h"
+#include "net/share/share.h"
 
 static const struct api_handler *const HANDLERS[] = {
     &api_produce,
@@ -73,9 +74,21 @@ static const struct api_handler *const HANDLERS[] = {
     &api_assign_replicas_to_dirs,
     &api_list_config_resources,
     &api_describe_topic_partitions,
+    &api_share_group_heartbeat,
+    &api_share_group_describe,
+    &api_share_fetch,
+    &api_share_acknowledge,
     &api_add_raft_voter,
     &api_remove_raft_voter,
     &api_update_raft_voter,
+    &api_initialize_share_group_state,
+    &api_read_share_group_state,
+    &api_write_share_group_state,
+    &api_delete_share_group_state,
+    &api_read_share_group_state_summary,
+    &api_describe_share_group_offsets,
+    &api_alter_share_group_offsets,
+    &api_delete_share_group_offsets,
 };
 
 const struct api_handler *const *api_all(uint32_t *n)

@@ -1,6 +1,7 @@
 // Calls to shards and the controller on behalf of requests, with credits; and watches.
 #include "engine/coord/runtime/coord.h"
 #include "net/net_private.h"
+#include "net/share/share.h"
 
 #include <stdlib.h>
 
@@ -160,6 +161,8 @@ void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
         reactor_credit_give(n->r, from, 1);
     else if (m->op == NET_USED)
         quota_on_msg(n, from, m);
+    else if (m->op == NET_SHARE && !(m->flags & MSG_REPLY))
+        share_on_msg(n, from, m);
     else if (m->op == COORD_DONE)
         coord_done(n, from, m);
     else

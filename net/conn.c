@@ -14,6 +14,7 @@
 // next. Whatever may allow progress ends in conn_wake or conn_read_more: an answer, bytes sent, memory given back.
 #include "net/login/login.h"
 #include "net/net_private.h"
+#include "net/share/share.h"
 
 #include "net/cluster/cluster.h"
 #include "net/auth/auth.h"
@@ -99,6 +100,7 @@ void conn_maybe_free(struct conn *c)
         census_closed(c);
     conn_discard(n, c->wire.sock);
     fetch_keep_free(c, true);
+    share_conn_gone(c);
     conn_free(c);
     net_maybe_stopped(n);
 }

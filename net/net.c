@@ -3,6 +3,7 @@
 #include "net/auth/auth.h"
 #include "net/login/login.h"
 #include "net/net_private.h"
+#include "net/share/share.h"
 #include "net/renew.h"
 
 #include "net/cluster/cluster.h"
@@ -191,6 +192,7 @@ static void net_on_stop(struct service *svc)
     listeners_stop(n);
     list_foreach(node, &n->conns) conn_close(list_entry(node, struct conn, node), NULL);
     net_let_go(n);
+    share_stop(n);
     http_stop(n);
     net_maybe_stopped(n);
 }
@@ -255,6 +257,7 @@ void net_destroy(struct net *n)
     HASH_CLEAR(hh, n->watches);
     peers_destroy(n->peers);
     free(n->enlisted);
+    share_destroy(n);
     list_foreach_safe(node, &n->conns) conn_destroy(list_entry(node, struct conn, node));
     login_salter_destroy(n);
     out_destroy(n);

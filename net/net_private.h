@@ -313,6 +313,7 @@ struct conn {
         struct conn *c); // a waiting request wants to know; also called when the peer has shut its side down
     void *close_arg;
     struct fetch_keep *fetches; // what its last fetch left for the next one (fetch/fetch_keep.c), or NULL
+    uint64_t share_homes;       // bits: reactors that may have share sessions of it (share/job.h)
     // output
     struct list_node out;     // struct out_item
     struct list_node leaving; // those wholly sent whose bytes the kernel still holds
@@ -400,8 +401,9 @@ struct net {
     struct peers *peers;       // net_peers; NULL: never needed
     struct enlisted *enlisted; // net/cluster/enlist.c
     struct fetch_sessions *sessions;
-    struct quotas *quotas; // quota.c; NULL: none was ever met
-    struct req *busy;      // its handler starts, since busy_since
+    struct share_home *share; // NULL: no share group was ever met
+    struct quotas *quotas;    // quota.c; NULL: none was ever met
+    struct req *busy;         // its handler starts, since busy_since
     uint64_t busy_since;
     struct http *http; // the metrics endpoint, on one reactor
 };

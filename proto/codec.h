@@ -17,7 +17,8 @@
  *     }
  *     struct Shared @4+ { ... }
  *
- * Head: kind (request response header metadata group-key group-value txn-key txn-value data), Kafka's name
+ * Head: kind (request response header metadata group-key group-value txn-key txn-value share-key share-value
+ * data), Kafka's name
  * without Request or Response, `key` (API key or record type), `class` (requests and responses: how soon
  * clients need it, A first), the versions we serve, the first flexible version (KIP-482) or `never`, and
  * `hot` for messages whose helpers are inlined. Field: Name, type, options in this order:
@@ -145,6 +146,8 @@ enum kp_kind {
     KP_KIND_GROUP_VALUE, /* key as of its KP_KIND_GROUP_KEY; the int16 in front of a value is its version */
     KP_KIND_TXN_KEY,     /* __transaction_state, likewise */
     KP_KIND_TXN_VALUE,
+    KP_KIND_SHARE_KEY, /* __share_group_state, likewise */
+    KP_KIND_SHARE_VALUE,
     KP_KIND_DATA,
 };
 

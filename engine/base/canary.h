@@ -80,6 +80,11 @@
     X(COORD_FORGETS, "a generation's assignment is given out without being written")                         \
     X(COORD_TWO_OWNERS, "a partition of a consumer group is given out while another member holds it")        \
     X(COORD_NO_EPOCH_FENCE, "a consumer group takes commits of any member epoch, and of no member")          \
+    X(SHARE_COMPACTED, "of the updates of a share partition only the last counts, as if compacted")          \
+    X(SHARE_START_NOT_WRITTEN, "a share group gives records out before its start offset is durable")         \
+    X(SHARE_CUT_EARLY, "the log of share state is cut before the snapshots behind the cut are durable")      \
+    X(SHARE_ACK_EARLY, "acknowledgements of share groups are answered before they are durable")              \
+    X(SHARE_ANY_HOLDER, "a member of a share group may acknowledge records that it does not hold")           \
     X(TXN_MARKER_EARLY, "markers are sent before the decision of their transaction is durable")              \
     X(TXN_NEXT_EARLY, "a transaction begins before all partitions have the marker of the one before")        \
     X(TXN_NO_TICKET, "a log takes records whose transaction has ended there while they were under way")      \
@@ -87,6 +92,13 @@
     X(TXN_LISTED_LATE, "partitions are written to before the record that adds them is durable")              \
     X(TXN_OFFLINE_IS_DELETED, "a partition whose drive is broken counts as deleted, and needs no marker")    \
     X(TXN_EPOCH_FIRST, "ids and epochs of requests are judged while a transaction is still ending")          \
+    X(TXN_MARKER_UNCHECKED, "a log takes markers of any epoch")                                              \
+    X(TXN_REFUSAL_UNLOADS, "a group coordinator loads again when a marker is refused")                       \
+    X(TXN_MEMBER_CHECKED_EARLY, "offsets that waited for their transaction are taken from any member")       \
+    X(TXN_HELD_OUTLIVES, "a held request is served after its client has gone")                               \
+    X(TXN_BATCHES_OVERTAKE, "batches that waited for their coordinator reach the log in another order")      \
+    X(TXN_REFUSAL_FORGOTTEN, "a log takes the batch behind one that its coordinator has refused")            \
+    X(COORD_EPOCH_KEPT, "markers have the same coordinator epoch in every life")                             \
     X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")
 
 enum sl_canary {

@@ -114,8 +114,10 @@ static void finish_dirs(struct config *c)
 static void note_replicas(struct config *c)
 {
     static const enum cfg_key keys[] = {
-        CFG_DEFAULT_REPLICATION_FACTOR, CFG_MIN_INSYNC_REPLICAS, CFG_OFFSETS_TOPIC_REPLICATION_FACTOR,
-        CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR, CFG_TRANSACTION_STATE_LOG_MIN_ISR};
+        CFG_DEFAULT_REPLICATION_FACTOR,           CFG_MIN_INSYNC_REPLICAS,
+        CFG_OFFSETS_TOPIC_REPLICATION_FACTOR,     CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
+        CFG_TRANSACTION_STATE_LOG_MIN_ISR,        CFG_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR,
+        CFG_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR};
     for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++)
         if (c->values[keys[i]].number > 1)
             config_note(c, false, "%s=%s counts as 1: there is one node, and one replica of each partition",

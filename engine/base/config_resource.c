@@ -1,5 +1,6 @@
 /* Configurations of groups and of client metrics subscriptions: their keys, what may be set, how they show. */
 #include "engine/base/config_private.h"
+#include "engine/base/duration.h"
 
 #include <errno.h>
 #include <regex.h>
@@ -112,8 +113,9 @@ static const char *pair_of(const struct cfg_pair *pairs, size_t n, const char *k
 static bool is_reset(const char *v)
 {
     size_t n = strlen("by_duration:");
+    int64_t ms;
     return !strcmp(v, "earliest") || !strcmp(v, "latest") ||
-           (!strncmp(v, "by_duration:", n) && v[n] == 'P' && v[n + 1]);
+           (!strncmp(v, "by_duration:", n) && iso_duration_ms(v + n, &ms) && ms >= 0);
 }
 
 static int64_t broker_number(const struct config *c, const char *key, int64_t none)

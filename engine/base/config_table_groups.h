@@ -79,16 +79,16 @@
       "600000", AT_LEAST(10000), MEDIUM, READ_ONLY, USED, INTERNAL, \
       "Interval at which subscribed patterns are matched again.") \
     X(GROUP_SHARE_ASSIGNMENT_INTERVAL_MS, "group.share.assignment.interval.ms", INT, "1000", \
-      AT_LEAST(0), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
-      "Smallest time between two assignments of a share group; share groups are not served.") \
+      AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, 0, \
+      "Smallest time between two assignments of a share group.") \
     X(GROUP_SHARE_ASSIGNORS, "group.share.assignors", LIST, "simple", SOME, MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Assignors of share groups; share groups are not served.") \
+      ACCEPTED, 0, "Assignors of share groups; there is only simple.") \
     X(GROUP_SHARE_DELIVERY_COUNT_LIMIT, "group.share.delivery.count.limit", INT, "5", RANGE(2, 10), \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, "Deliveries of a record in a share group before it is given up.") \
+      MEDIUM, READ_ONLY, USED, 0, "Deliveries of a record in a share group before it is given up.") \
     X(GROUP_SHARE_HEARTBEAT_INTERVAL_MS, "group.share.heartbeat.interval.ms", INT, "5000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Heartbeat interval of share groups.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Heartbeat interval of share groups.") \
     X(GROUP_SHARE_INITIALIZE_RETRY_INTERVAL_MS, "group.share.initialize.retry.interval.ms", INT, \
-      "30000", AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, INTERNAL, \
+      "30000", AT_LEAST(1), LOW, READ_ONLY, USED, INTERNAL, \
       "Pause before share state is initialised again.") \
     X(GROUP_SHARE_MAX_ASSIGNMENT_INTERVAL_MS, "group.share.max.assignment.interval.ms", INT, \
       "15000", AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
@@ -106,9 +106,9 @@
     X(GROUP_SHARE_MAX_SESSION_TIMEOUT_MS, "group.share.max.session.timeout.ms", INT, "60000", \
       AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Upper bound of a share group's session timeout.") \
     X(GROUP_SHARE_MAX_SHARE_SESSIONS, "group.share.max.share.sessions", INT, "2000", AT_LEAST(1), \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, "Most share sessions.") \
+      MEDIUM, READ_ONLY, USED, 0, "Most share sessions of the groups that one core serves.") \
     X(GROUP_SHARE_MAX_SIZE, "group.share.max.size", INT, "200", RANGE(1, 1000), MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Most members of a share group.") \
+      USED, 0, "Most members of a share group.") \
     X(GROUP_SHARE_MIN_ASSIGNMENT_INTERVAL_MS, "group.share.min.assignment.interval.ms", INT, "0", \
       AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a share group's assignment interval.") \
     X(GROUP_SHARE_MIN_DELIVERY_COUNT_LIMIT, "group.share.min.delivery.count.limit", INT, "2", \
@@ -124,14 +124,14 @@
     X(GROUP_SHARE_MIN_SESSION_TIMEOUT_MS, "group.share.min.session.timeout.ms", INT, "45000", \
       AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a share group's session timeout.") \
     X(GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS, "group.share.partition.max.record.locks", INT, "2000", \
-      RANGE(100, 10000), MEDIUM, READ_ONLY, ACCEPTED, 0, "Records locked at a time per share partition.") \
+      RANGE(100, 10000), MEDIUM, READ_ONLY, USED, 0, "Records locked at a time per share partition.") \
     X(GROUP_SHARE_PERSISTER_CLASS_NAME, "group.share.persister.class.name", STRING, \
       "org.apache.kafka.server.share.persister.DefaultStatePersister", ANY, MEDIUM, READ_ONLY, \
       ACCEPTED, INTERNAL, "Java class that keeps share state; there is no JVM here.") \
     X(GROUP_SHARE_RECORD_LOCK_DURATION_MS, "group.share.record.lock.duration.ms", INT, "30000", \
-      RANGE(1000, 3600000), MEDIUM, READ_ONLY, ACCEPTED, 0, "How long a fetched record stays locked.") \
+      RANGE(1000, 3600000), MEDIUM, READ_ONLY, USED, 0, "How long a fetched record stays locked.") \
     X(GROUP_SHARE_SESSION_TIMEOUT_MS, "group.share.session.timeout.ms", INT, "45000", AT_LEAST(1), \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, "Session timeout of share groups.") \
+      MEDIUM, READ_ONLY, USED, 0, "Session timeout of share groups.") \
     X(GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS, "group.streams.assignment.interval.ms", INT, "1000", \
       AT_LEAST(0), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
       "Smallest time between two assignments of a streams group; streams groups are not served.") \
@@ -166,7 +166,7 @@
       AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Session timeout of streams groups.") \
     X(SHARE_COORDINATOR_APPEND_LINGER_MS, "share.coordinator.append.linger.ms", INT, "-1", \
       AT_LEAST(-1), MEDIUM, READ_ONLY, ACCEPTED, 0, \
-      "How long the share coordinator collects writes; share groups are not served.") \
+      "How long the share coordinator collects writes.") \
     X(SHARE_COORDINATOR_CACHED_BUFFER_MAX_BYTES, "share.coordinator.cached.buffer.max.bytes", INT, \
       "1048588", AT_LEAST(524288), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
       "Largest buffer that the share coordinator keeps.") \
@@ -177,7 +177,7 @@
       AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "Read size when the share coordinator loads.") \
     X(SHARE_COORDINATOR_SNAPSHOT_UPDATE_RECORDS_PER_SNAPSHOT, \
       "share.coordinator.snapshot.update.records.per.snapshot", INT, "500", RANGE(0, 500), MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Updates between two snapshots of share state.") \
+      READ_ONLY, USED, 0, "Updates between two snapshots of share state.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC, \
       "share.coordinator.state.topic.compression.codec", INT, "0", ANY, HIGH, READ_ONLY, ACCEPTED, \
       0, "Codec of __share_group_state, by number.") \
@@ -185,19 +185,19 @@
       AT_LEAST(1), HIGH, READ_ONLY, USED, 0, \
       "Replicas that must hold share state; in a cluster the default is 2.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS, "share.coordinator.state.topic.num.partitions", \
-      INT, "50", AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "Partitions of __share_group_state.") \
+      INT, "50", AT_LEAST(1), HIGH, READ_ONLY, USED, 0, "Partitions of __share_group_state.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_PRUNE_INTERVAL_MS, \
       "share.coordinator.state.topic.prune.interval.ms", INT, "300000", AT_LEAST(1), LOW, READ_ONLY, \
-      ACCEPTED, INTERNAL, "Interval at which old share state is removed.") \
+      USED, INTERNAL, "Interval at which old share state is removed.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR, \
       "share.coordinator.state.topic.replication.factor", SHORT, "1", AT_LEAST(1), HIGH, READ_ONLY, \
       USED, 0, "Replicas of __share_group_state; in a cluster the default is 3.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES, "share.coordinator.state.topic.segment.bytes", \
-      INT, "104857600", AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "Segment size of __share_group_state.") \
+      INT, "104857600", AT_LEAST(1), HIGH, READ_ONLY, USED, 0, "Segment size of __share_group_state.") \
     X(SHARE_COORDINATOR_THREADS, "share.coordinator.threads", INT, "1", AT_LEAST(1), MEDIUM, \
       READ_ONLY, ACCEPTED, 0, "Threads of the share coordinator.") \
     X(SHARE_COORDINATOR_WRITE_TIMEOUT_MS, "share.coordinator.write.timeout.ms", INT, "5000", \
-      AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "How long a write of share state may take.")
+      AT_LEAST(1), HIGH, READ_ONLY, USED, 0, "How long a write of share state may take.")
 
 /* Transactions. */
 #define CFG_TABLE_TXN(X) \

@@ -127,6 +127,18 @@
       "Time of Fetch requests, by stage: until the socket took the answer") \
     X(FETCH_TOTAL, "sluice_fetch_stage_ns", "stage=\"total\"", HISTOGRAM, "ns", \
       "Time of Fetch requests, by stage: from the whole frame to the answer sent") \
+    X(SHARE_SESSIONS, "sluice_share_sessions", "", GAUGE, "sessions", \
+      "Sessions of members of share groups") \
+    X(SHARE_ACQUIRED, "sluice_share_records_total", "event=\"acquired\"", COUNTER, "records", \
+      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
+    X(SHARE_ACCEPTED, "sluice_share_records_total", "event=\"accepted\"", COUNTER, "records", \
+      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
+    X(SHARE_RELEASED, "sluice_share_records_total", "event=\"released\"", COUNTER, "records", \
+      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
+    X(SHARE_REJECTED, "sluice_share_records_total", "event=\"rejected\"", COUNTER, "records", \
+      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
+    X(SHARE_GIVEN_UP, "sluice_share_records_total", "event=\"given_up\"", COUNTER, "records", \
+      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
     X(COLD_HITS, "sluice_cold_hits_total", "", COUNTER, "extents", \
       "Extents of segments that a reader of old records found in the cache") \
     X(COLD_JOINED, "sluice_cold_joined_total", "", COUNTER, "extents", \

@@ -326,7 +326,7 @@ const struct meta_supported meta_supported[] = {
     {"group.version", 0, 1, 1, true},
     {"kraft.version", 0, 1, 1, false},
     {"metadata.version", MV_MIN, MV_LATEST, MV_LATEST, true},
-    {"share.version", 0, 0, 1, false},
+    {"share.version", 0, 1, 1, true},
     {"streams.version", 0, 0, 1, false},
     {"transaction.version", 0, 2, 2, true},
 };

@@ -148,12 +148,32 @@ bool meta_offline_here(const struct meta_image *img, const struct meta_partition
 }
 
 // ---- internal topics --------------------------------------------------------------------------------------
+// Its records are changes: it is never compacted, and only its coordinator knows what may be deleted.
+static void fill_share_state(const struct config *cfg, struct meta_create_topic *t, struct meta_internal *d)
+{
+    const struct meta_config_entry configs[] = {
+        {"cleanup.policy", "delete"},     {"retention.ms", "-1"},        {"retention.bytes", "-1"},
+        {"compression.type", "producer"}, {"segment.bytes", d->segment}, {"min.insync.replicas", d->min_isr}};
+    SL_STATIC_ASSERT(sizeof(configs) <= sizeof(d->configs), "room for all");
+    snprintf(d->segment, sizeof(d->segment), "%d",
+             (int)cfg_int(cfg, CFG_SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES));
+    snprintf(d->min_isr, sizeof(d->min_isr), "%d",
+             (int)cfg_int(cfg, CFG_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR));
+    t->configs = memcpy(d->configs, configs, sizeof(configs));
+    t->configs_n = SL_ARRAY_LEN(configs);
+    t->partitions = (int32_t)cfg_int(cfg, CFG_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS);
+    t->replication_factor = (int16_t)cfg_int(cfg, CFG_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR);
+}
+
 void meta_fill_internal(const struct config *cfg, struct meta_create_topic *t, struct meta_internal *d)
 {
-    static const char offsets[] = "__consumer_offsets", txns[] = "__transaction_state";
+    static const char offsets[] = "__consumer_offsets", txns[] = "__transaction_state",
+                      share[] = "__share_group_state";
     size_t n = (size_t)SL_MAX(t->name_len, 0);
     bool off = n == sizeof(offsets) - 1 && !memcmp(t->name, offsets, n),
          txn = n == sizeof(txns) - 1 && !memcmp(t->name, txns, n);
+    if (n == sizeof(share) - 1 && !memcmp(t->name, share, n) && !t->configs_n && t->partitions == -1)
+        fill_share_state(cfg, t, d);
     if ((!off && !txn) || t->configs_n || t->partitions != -1)
         return;
     uint32_t k = 0;

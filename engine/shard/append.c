@@ -282,7 +282,8 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
             return;
         }
     }
-    int16_t err = is_marker(ap) ? check_marker(p, ap) : (int16_t)KERR_NONE;
+    int16_t err =
+        is_marker(ap) && !SL_CANARY(TXN_MARKER_UNCHECKED) ? check_marker(p, ap) : (int16_t)KERR_NONE;
     if (err)
         append_finish(s, ap, err, NULL);
     else
@@ -647,7 +648,7 @@ static void append_one(struct shard *s, struct shard_append_part *ap)
     ap->log_start = -1;
     ap->log_append_time = -1;
     if (!p || ap->withheld) {
-        if (p)
+        if (p && !SL_CANARY(TXN_REFUSAL_FORGOTTEN))
             note_refusal(p, ap);
         append_finish(s, ap, p ? ap->withheld : shard_check_serves(s, NULL, -1, false), NULL);
         return;

@@ -12,6 +12,7 @@
 // - The error message is filled for more errors than upstream's. Of a batch, the first 32 records at fault are named.
 #include "net/api/groups.h"
 
+#include "engine/base/canary.h"
 #include "engine/batch/batch.h"
 #include "engine/batch/validate.h"
 #include "proto/gen/produce_request.h"
@@ -432,7 +433,7 @@ static void txn_answered(struct req *r)
     struct conn *c = r->conn;
     struct list_node *n;
     ((struct state *)r->state)->answered = true;
-    while ((n = list_first(&c->in_txns))) {
+    while ((n = SL_CANARY(TXN_BATCHES_OVERTAKE) ? list_last(&c->in_txns) : list_first(&c->in_txns))) {
         struct state *st = list_entry(n, struct state, node);
         struct req *first = st->asks.r;
         if (!st->answered)

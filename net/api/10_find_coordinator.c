@@ -1,11 +1,12 @@
 // FindCoordinator (key 10), versions 0-6: which broker coordinates a group, a transaction or a share group.
 // Up to version 3 one key, from 4 a list of keys.
 //
-// The first one who asks for a group's coordinator has __consumer_offsets created, for a transaction's __transaction_state.
+// The first one who asks for a group's coordinator has __consumer_offsets created, for a transaction's __transaction_state,
+// for a share partition's __share_group_state.
 //
 // Deviations from upstream 4.3: the creation is waited for, where upstream answers COORDINATOR_NOT_AVAILABLE and lets the
-// client ask again. No share coordinator runs yet: COORDINATOR_NOT_AVAILABLE, as upstream answers while its topic is
-// missing.
+// client ask again.
+#include "engine/coord/share/state.h"
 #include "net/api/groups.h"
 
 #include "net/cluster/cluster.h"
@@ -60,7 +61,9 @@ static int16_t find_leader(const struct req *r, const char *topic, struct kp_str
 
 static const char *topic_of(int8_t type)
 {
-    return type == KEY_TRANSACTION ? COORD_TXN_TOPIC : COORD_GROUP_TOPIC;
+    return type == KEY_TRANSACTION ? COORD_TXN_TOPIC
+           : type == KEY_SHARE     ? COORD_SHARE_TOPIC
+                                   : COORD_GROUP_TOPIC;
 }
 
 static int16_t check_key(struct req *r, int8_t type, struct kp_str key)
@@ -83,8 +86,7 @@ static int16_t find(struct req *r, int8_t type, struct kp_str key, found *o)
         return denied;
     if (type == KEY_SHARE && !share_key_ok(key))
         return KERR_INVALID_REQUEST;
-    return type == KEY_SHARE ? (int16_t)KERR_COORDINATOR_NOT_AVAILABLE
-                             : find_leader(r, topic_of(type), key, o);
+    return find_leader(r, topic_of(type), key, o);
 }
 
 // Lists carry a text only when the kind of key is unknown or not allowed, which upstream finds before it looks at a key.
@@ -153,8 +155,9 @@ static void start(struct req *r)
     bool any = r->version < 4 && !check_key(r, type, st->m.key);
     for (int32_t i = 0; i < st->m.coordinator_keys_n && !any; i++)
         any = !check_key(r, type, st->m.coordinator_keys[i]);
-    if ((type == KEY_GROUP || type == KEY_TRANSACTION) && any && net_image(r->net) &&
-        !api_topic(r, kp_str_of(topic_of(type))))
+    if ((type == KEY_GROUP || type == KEY_TRANSACTION ||
+         (type == KEY_SHARE && r->version >= KEY_SHARE_SINCE)) &&
+        any && net_image(r->net) && !api_topic(r, kp_str_of(topic_of(type))))
         create(r, st, topic_of(type));
     else
         answer(r);

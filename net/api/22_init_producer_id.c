@@ -45,6 +45,10 @@ static void got_pid(struct req *r, int16_t error, int64_t pid)
         answer(r, error, pid, 0);
         return;
     }
+    if (r->conn->eof) { // its client has gone while it waited for the id: it must not fence its successor
+        answer(r, KERR_CONCURRENT_TRANSACTIONS, -1, -1);
+        return;
+    }
     groups_init(r, 1);
     txns_ask(r, 0, st->m.transactional_id, r->key, &st->m);
     groups_answer(r, 0)->fresh_pid = pid;

@@ -1,6 +1,7 @@
 // DeleteGroups (key 42), versions 0-2: groups without members, with their offsets. A name that comes twice is answered
 // once.
 #include "net/api/groups.h"
+#include "net/share/state_call.h"
 
 #include "proto/gen/delete_groups_request.h"
 #include "proto/gen/delete_groups_response.h"
@@ -24,6 +25,11 @@ static void answered(struct req *r)
     REQ_RESPOND(r, &out, delete_groups_response);
 }
 
+static void asked(struct req *r)
+{
+    share_work_do(r, answered);
+}
+
 static void start(struct req *r)
 {
     struct state *st = req_alloc(r, sizeof(*st));
@@ -42,7 +48,7 @@ static void start(struct req *r)
         return;
     for (uint32_t i = 0; i < kept; i++)
         groups_ask(r, i, st->m.groups_names[i], NULL);
-    groups_send(r, answered);
+    groups_send(r, asked);
 }
 
 const struct api_handler api_delete_groups = {

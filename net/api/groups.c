@@ -199,6 +199,8 @@ void txns_send(struct req *r, void (*done)(struct req *r))
     a->then = done;
     r->conn->on_close = client_left;
     r->conn->close_arg = a;
+    if (r->conn->eof)
+        client_left(r->conn);
     groups_send(r, came);
 }
 

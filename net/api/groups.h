@@ -24,7 +24,8 @@ struct group_asks {
     struct group_ask *v;
     uint32_t n, pending;
     void (*done)(struct req *r);
-    void (*then)(struct req *r); // txns_send's
+    void (*then)(struct req *r); // of txns_send and share_work_do
+    struct share_ask *work;      // share_work_do's
 };
 
 // Makes room for n of them; r->state must be set already. False beyond GROUP_ASKS_MAX: the connection is closed. Each takes some
@@ -42,7 +43,12 @@ static inline struct coord_req *groups_answer(struct req *r, uint32_t i)
 {
     return &((struct group_asks *)r->state)->v[i].q;
 }
-// The same for transactional ids and their topic.
+// What an answer's error is in words; null without one.
+static inline struct kp_str groups_error_text(const struct coord_req *q)
+{
+    return kp_str_of(q->error && !q->message ? kerr_text(q->error) : q->message);
+}
+// As groups_ask, for transactional ids and their topic.
 void txns_ask(struct req *r, uint32_t i, struct kp_str id, int16_t api, const void *in);
 void txns_ask_partition(struct req *r, uint32_t i, int32_t partition, int16_t api, const void *in);
 // As groups_send, for one that may be held by its coordinator; it is told when the client goes away.

@@ -97,6 +97,10 @@ static const struct auth_rule RULES[] = {
     [73] = {NODE},                                         // AssignReplicasToDirs
     [74] = {CLUSTER(ACL_DESCRIBE_CONFIGS)},                // ListConfigResources
     [75] = {HANDLER},                                      // DescribeTopicPartitions
+    [76] = {HANDLER, .group = ACL_READ},                   // ShareGroupHeartbeat
+    [77] = {HANDLER, .group = ACL_DESCRIBE},               // ShareGroupDescribe
+    [78] = {HANDLER, .group = ACL_READ},                   // ShareFetch
+    [79] = {HANDLER, .group = ACL_READ},                   // ShareAcknowledge
     [80] = {CLUSTER(ACL_ALTER)},                           // AddRaftVoter
     [81] = {CLUSTER(ACL_ALTER)},                           // RemoveRaftVoter
     [82] = {NODE},                                         // UpdateRaftVoter
@@ -105,6 +109,9 @@ static const struct auth_rule RULES[] = {
     [85] = {SHARE_STATE},                                  // WriteShareGroupState
     [86] = {SHARE_STATE},                                  // DeleteShareGroupState
     [87] = {SHARE_STATE},                                  // ReadShareGroupStateSummary
+    [90] = {HANDLER, .group = ACL_DESCRIBE},               // DescribeShareGroupOffsets
+    [91] = {HANDLER, .group = ACL_READ},                   // AlterShareGroupOffsets
+    [92] = {HANDLER, .group = ACL_DELETE},                 // DeleteShareGroupOffsets
 };
 // clang-format on
 

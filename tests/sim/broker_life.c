@@ -7,6 +7,7 @@
 
 #include "tests/sim/model.h"
 #include "tests/sim/people.h"
+#include "tests/sim/sharers.h"
 
 static void set(struct config *c, const char *key, const char *fmt, long long v)
 {
@@ -42,6 +43,24 @@ static void config_keyed(struct run *r, struct config *c)
     set(c, "log.segment.delete.delay.ms", "%lld", r->k.retention_ms / 2);
     if (!r->calm && r->k.retention_ms)
         set(c, "log.retention.check.interval.ms", "%lld", r->k.retention_ms);
+}
+
+static void config_shares(struct run *r, struct config *c)
+{
+    set(c, "offsets.topic.num.partitions", "2", 0);
+    set(c, "share.coordinator.state.topic.num.partitions", "2", 0);
+    set(c, "share.coordinator.state.topic.prune.interval.ms", "%lld", 10 << run_below(r, 8));
+    set(c, "share.coordinator.snapshot.update.records.per.snapshot", "%lld", run_below(r, 30));
+    set(c, "share.coordinator.write.timeout.ms", "%lld", 100 << run_below(r, 5));
+    set(c, "group.share.min.heartbeat.interval.ms", "50", 0);
+    set(c, "group.share.heartbeat.interval.ms", "50", 0);
+    set(c, "group.share.min.session.timeout.ms", "800", 0);
+    set(c, "group.share.session.timeout.ms", "800", 0);
+    set(c, "group.share.assignment.interval.ms", "%lld", run_chance(r, 1, 2) ? 0 : 60);
+    set(c, "group.share.min.record.lock.duration.ms", "%lld", SHARERS_LOCK_MS);
+    set(c, "group.share.record.lock.duration.ms", "%lld", SHARERS_LOCK_MS);
+    set(c, "group.share.delivery.count.limit", "%lld", SHARERS_DELIVERIES);
+    set(c, "group.share.partition.max.record.locks", "100", 0);
 }
 
 static void set_dirs(struct config *c, const struct run *r)
@@ -87,6 +106,8 @@ static struct config *config_make(struct run *r)
         set(c, "group.consumer.session.timeout.ms", "300", 0);
         set(c, "group.consumer.assignment.interval.ms", "%lld", run_chance(r, 1, 2) ? 0 : 60);
     }
+    if (r->shares)
+        config_shares(r, c);
     if (r->txns) {
         set(c, "transaction.state.log.num.partitions", "2", 0);
         set(c, "offsets.topic.num.partitions", "2", 0);

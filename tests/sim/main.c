@@ -5,6 +5,7 @@
 //   sluice-sim --broker ...                       the whole broker over sockets, not the storage rooms alone
 //   sluice-sim --groups ...                       the whole broker, with members of groups
 //   sluice-sim --txns ...                         the whole broker, with producers of transactions
+//   sluice-sim --shares ...                       the whole broker, with members of share groups
 //   sluice-sim --dirs ...                         the whole broker, with two or three log directories, drives of which break
 //   sluice-sim --quorum ...                       the metadata quorum alone, on several machines
 //   sluice-sim --follower ...                     storage alone, as a replica whose leader has it cut its logs
@@ -36,7 +37,7 @@ enum { MAX_JOBS = 64, SEED_SECONDS = 120 };
 struct options {
     uint64_t from, to;
     uint32_t jobs;
-    bool broker, groups, txns, several, verbose, trace, replay_check, canaries, keep_going;
+    bool broker, groups, shares, txns, several, verbose, trace, replay_check, canaries, keep_going;
     bool follower, cluster;
     bool ranged; // seeds were given
     bool quorum;
@@ -73,6 +74,7 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .broker = o->broker,
                     .groups = o->groups,
                     .txns = o->txns,
+                    .shares = o->shares,
                     .several = o->several || (o->txns && seed % 3 == 0),
                     .follower = o->follower,
                     .cluster = o->cluster,
@@ -201,6 +203,8 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
         printf("logs cut %" PRIu64 "\n", s->cuts);
     if (s->drives_broken)
         printf("drives that broke under a broker with others %" PRIu64 "\n", s->drives_broken);
+    if (s->shared)
+        printf("records delivered to members of share groups %" PRIu64 "\n", s->shared);
     if (s->joins)
         printf("members of consumer groups: joined %" PRIu64 " times, thrown out %" PRIu64
                ", began anew %" PRIu64 "\n",
@@ -234,7 +238,7 @@ enum { STORAGE_RULES = 14 };
 // moves with every change of the code or of the stories, so there is room.
 struct canary_story {
     uint32_t with, without;
-    bool broker, groups, several, txns;
+    bool broker, groups, shares, several, txns;
     bool follower, cluster;
     uint64_t within;
 };
@@ -295,6 +299,7 @@ static struct canary_story story_of(enum sl_canary c)
     case SL_CANARY_TXN_NEXT_EARLY:
     case SL_CANARY_TXN_LISTED_LATE:
     case SL_CANARY_TXN_EPOCH_FIRST:
+    case SL_CANARY_TXN_MARKER_UNCHECKED ... SL_CANARY_COORD_EPOCH_KEPT:
         return (struct canary_story){.broker = true, .txns = true, .within = 200};
     case SL_CANARY_TXN_OFFLINE_IS_DELETED:
         return (struct canary_story){.broker = true, .txns = true, .several = true, .within = 400};
@@ -302,6 +307,8 @@ static struct canary_story story_of(enum sl_canary c)
         return (struct canary_story){.broker = true, .txns = true, .with = WITHOUT_FAULTS, .within = 600};
     case SL_CANARY_TXN_CACHED: // only producers of transactions can; on a slow disk, over power cuts
         return (struct canary_story){.broker = true, .txns = true, .with = WITHOUT_DIRECT, .within = 200};
+    case SL_CANARY_SHARE_COMPACTED ... SL_CANARY_SHARE_ANY_HOLDER:
+        return (struct canary_story){.broker = true, .shares = true, .within = 400};
     case SL_CANARY_DIR_MADE_ANEW:
         return (struct canary_story){.broker = true, .several = true, .within = 100};
     case SL_CANARY_META_CUT_EARLY:
@@ -322,6 +329,7 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     with.quorum = !strncmp(sl_canary_text(c), "quorum:", 7);
     with.broker |= story.broker;
     with.groups |= story.groups;
+    with.shares |= story.shares;
     with.txns |= story.txns;
     with.several |= story.several;
     with.follower |= story.follower;
@@ -375,7 +383,7 @@ static int usage(void)
 {
     fprintf(stderr,
             "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
-            "                  [--broker] [--groups] [--txns] [--dirs] [--follower] [--quorum]\n"
+            "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
             "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
@@ -427,6 +435,8 @@ static bool parse(struct options *o, int argc, char **argv)
             o->broker = o->groups = true;
         else if (strcmp(a, "--txns") == 0)
             o->broker = o->txns = true;
+        else if (strcmp(a, "--shares") == 0)
+            o->broker = o->shares = true;
         else if (strcmp(a, "--dirs") == 0)
             o->broker = o->several = true;
         else if (strcmp(a, "--follower") == 0)

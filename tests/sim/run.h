@@ -73,6 +73,7 @@ struct totals {
     uint64_t meta_trims;              // metadata logs that did not begin at 0 any more, at the end
     uint64_t joins, fenced, switches; // of members of consumer groups: got in, were thrown out, began anew
     uint64_t quorum_leaders, quorum_snapshots, quorum_wipes;
+    uint64_t shared;          // deliveries to members of share groups
     uint64_t unstable_writes; // whose buffer changed while they were in flight
     uint64_t faults, events, virtual_ns, late_writes, garbage_sectors, lost_sectors;
     uint64_t cuts, elections, moves,
@@ -88,6 +89,7 @@ struct run {
     bool txns;        // with producers of transactions
     bool follower;    // storage alone, as a replica that follows (follower.h)
     bool cluster;     // several whole nodes (cluster/cluster.h)
+    bool shares;      // with members of share groups
     bool several;     // log directories, on drives of their own that may break
     uint32_t without; // WITHOUT_*
     uint32_t with;    // the same, for parts that every seed is to have
@@ -99,6 +101,8 @@ struct run {
     uint32_t loots;          // payloads made of what lies on the disk
     struct members *members; // NULL: none
     struct counters *counters;
+    struct plots *plots;
+    struct sharers *sharers;
     struct totals *sum;
     uint32_t life_no;
     uint32_t dirs;      // of log.dirs: run_dirs[0..n)

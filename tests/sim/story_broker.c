@@ -10,6 +10,8 @@
 #include "tests/sim/counters.h"
 #include "tests/sim/members.h"
 #include "tests/sim/people.h"
+#include "tests/sim/plots.h"
+#include "tests/sim/sharers.h"
 #include "tests/sim/stray.h"
 
 static void wait_or_fail(struct run *r, struct people *p, bool (*done)(void *), void *arg, const char *what)
@@ -200,7 +202,7 @@ static void one_life(struct run *r, struct people *p)
     }
     if (story_may_heal(r) && !r->several) // a drive that broke is not healed by space
         heal(r, p);
-    if (r->groups && run_chance(r, 1, 6))
+    if ((r->groups || r->shares) && run_chance(r, 1, 6))
         sim_run(r->w, run_skewed(r, SEC, 4 * SEC), NULL, NULL); // long enough for time-outs
     end_life(r, p, l);
     if (run_chance(r, 1, 4))
@@ -221,6 +223,11 @@ static uint64_t verify(struct run *r, struct people *p)
         counters_verify(r->counters);
         wait_or_fail(r, p, counters_verified, r->counters, "verification of transactions");
         content ^= counters_content(r->counters);
+        plots_play(r);
+    }
+    if (r->sharers) {
+        sharers_verify(r->sharers);
+        wait_or_fail(r, p, sharers_verified, r->sharers, "the work of share groups");
     }
     return content;
 }
@@ -290,6 +297,8 @@ void story_broker(struct run *r)
         r->counters = counters_create(r);
         counters_start(r->counters);
     }
+    if (r->shares)
+        r->sharers = sharers_start(r);
     for (uint32_t k = 0; k < r->k.lives; k++) {
         stray_plant(r);
         one_life(r, p);

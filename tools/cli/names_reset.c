@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/cli/lines.h"
+#include "engine/base/duration.h"
 #include "tools/cli/names_groups.h"
 #include "tools/cli/topic.h"
 #include "tools/cli/when.h"
@@ -49,33 +50,6 @@ struct client_part *names_group_topics(struct cli *c, uint32_t *n)
     return out;
 }
 
-// ISO 8601's PnDTnHnMnS in ms.
-static bool read_duration(const char *p, int64_t *ms)
-{
-    bool time = false;
-    *ms = 0;
-    if (*p++ != 'P' || !*p)
-        return false;
-    while (*p) {
-        char *end;
-        if (*p == 'T' && !time && p++) {
-            time = true;
-            continue;
-        }
-        double v = strtod(p, &end);
-        double unit = time && *end == 'H'    ? 3.6e6
-                      : time && *end == 'M'  ? 6e4
-                      : time && *end == 'S'  ? 1e3
-                      : !time && *end == 'D' ? 8.64e7
-                                             : 0;
-        if (end == p || !unit)
-            return false;
-        *ms += (int64_t)(v * unit);
-        p = end + 1;
-    }
-    return true;
-}
-
 // The one place of the options; WHEN_SHIFT 0: where it is. False: told.
 static bool read_place(struct cli *c, struct when *to)
 {
@@ -99,7 +73,7 @@ static bool read_place(struct cli *c, struct when *to)
         return false;
     if (time && !when_moment(time, now, &to->n))
         return !names_usage(c, "%s: must be 'YYYY-MM-DDThh:mm:ss.sss'", time);
-    if (ago && !read_duration(ago, &n))
+    if (ago && !iso_duration_ms(ago, &n))
         return !names_usage(c, "%s: must be 'PnDTnHnMnS'", ago);
     if (ago)
         to->n = now - n;

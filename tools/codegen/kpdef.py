@@ -31,6 +31,8 @@ KINDS = {
     "group-value": "values of __consumer_offsets",
     "txn-key": "keys of __transaction_state",
     "txn-value": "values of __transaction_state",
+    "share-key": "keys of __share_group_state",
+    "share-value": "values of __share_group_state",
     "data": "other stored structures",
 }
 

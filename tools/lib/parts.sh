@@ -72,6 +72,7 @@ seeds() {
 120 --quorum
 60 --dirs
 40 --txns
+24 --shares
 90 --follower
 END
 }
@@ -185,6 +186,6 @@ part_interop() {
     build release sluiced
     counted tests/clients/metacheck/run "$BUILD"
     counted tests/clients/run "$BUILD" --only transactions
-    counted tests/clients/run "$BUILD" --only dirs_handover
+    counted tests/clients/run "$BUILD" --only dirs_handover --only state_handover
     counted tests/clients/compare/run "$BUILD"
 }

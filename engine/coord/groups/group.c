@@ -2,6 +2,7 @@
 #include "engine/coord/groups/group.h"
 #include "engine/coord/modern/hash.h"
 #include "engine/coord/modern/modern.h"
+#include "engine/coord/share/share.h"
 
 #include "engine/base/log.h"
 #include "proto/gen/join_group_request.h"
@@ -283,6 +284,12 @@ static const struct {
     {COORD_OVERVIEW, groups_overview},
     {KEY_WRITE_TXN_MARKERS, groups_end_txn},
     {KEY_DELETE_GROUPS, groups_delete},
+    {KEY_SHARE_GROUP_HEARTBEAT, sg_heartbeat},
+    {KEY_SHARE_GROUP_DESCRIBE, sg_describe},
+    {KEY_DESCRIBE_SHARE_GROUP_OFFSETS, sg_describe_offsets},
+    {KEY_ALTER_SHARE_GROUP_OFFSETS, sg_alter_offsets},
+    {KEY_DELETE_SHARE_GROUP_OFFSETS, sg_delete},
+    {COORD_SHARE_DONE, sg_work_done},
     {KEY_OFFSET_DELETE, groups_delete_offsets},
     {KEY_CONSUMER_GROUP_HEARTBEAT, cg_heartbeat},
     {KEY_CONSUMER_GROUP_DESCRIBE, cg_describe},

@@ -7,6 +7,7 @@
 //   kind      state                record types (keys) that build it at a load          where
 //   CLASSIC   struct classic       2 GroupMetadata                                      classic*.c
 //   CONSUMER  its own              3-8 ConsumerGroup..., 16 regular expressions         modern/
+//   SHARE     its own              10-15 ShareGroup...                                  share/
 //   none      NULL                 none: only offsets (0, 1) were committed ("simple"): shown as an empty classic group
 //
 // To add a kind: a struct group_type with its functions; rows in the table of record types (group_records.c) that name

@@ -1,6 +1,7 @@
 // DescribeGroups, ListGroups and DeleteGroups.
 #include "engine/coord/classic/classic.h"
 #include "engine/coord/groups/group.h"
+#include "engine/coord/share/share.h"
 
 #include "proto/gen/describe_groups_response.h"
 #include "proto/gen/list_groups_request.h"
@@ -119,6 +120,10 @@ void groups_overview(struct groups *gs, struct coord_req *q)
 void groups_delete(struct groups *gs, struct coord_req *q)
 {
     struct group *g = groups_find(gs, q->group);
+    if (g && group_kind(g) == GROUP_SHARE) { // its state goes first
+        sg_delete(gs, q);
+        return;
+    }
     q->error = g ? group_rules(g)->check_delete(g) : KERR_GROUP_ID_NOT_FOUND;
     if (!q->error)
         groups_drop(gs, g);

@@ -1,6 +1,7 @@
 // Replay of records of __consumer_offsets: which kind each type belongs to.
 #include "engine/coord/groups/group.h"
 #include "engine/coord/modern/modern.h"
+#include "engine/coord/share/share.h"
 
 #include "engine/base/bytes.h"
 
@@ -9,7 +10,7 @@
 
 typedef int (*replay_fn)(struct groups *gs, const struct coord_record *r);
 
-// Types that are not here belong to share and streams groups, or to a later Kafka: they stay in the log, unread.
+// Types that are not here belong to streams groups, or to a later Kafka: they stay in the log, unread.
 static const struct {
     int16_t type;
     replay_fn fn;
@@ -26,6 +27,8 @@ int groups_replay(void *co, const struct coord_record *r)
     if (r->key.n < 2)
         return -EBADMSG;
     int16_t type = (int16_t)be16_load(r->key.p);
+    if (type >= GREC_SHARE_MEMBER && type <= GREC_SHARE_PARTITIONS)
+        return sg_replay(co, r);
     for (size_t i = 0; i < SL_ARRAY_LEN(TYPES); i++)
         if (TYPES[i].type == type)
             return TYPES[i].fn(co, r);

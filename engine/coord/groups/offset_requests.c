@@ -1,6 +1,7 @@
 // OffsetCommit, OffsetFetch and OffsetDelete, as upstream's OffsetMetadataManager answers them.
 #include "engine/coord/groups/group.h"
 
+#include "engine/base/canary.h"
 #include "proto/gen/offset_commit_key.h"
 #include "proto/gen/offset_commit_request.h"
 #include "proto/gen/offset_commit_response.h"
@@ -48,7 +49,7 @@ static struct group *commit_group(struct groups *gs, struct coord_req *q, const 
         e = KERR_COORDINATOR_NOT_AVAILABLE;
     else if (!g)
         g = groups_make(gs, q->group);
-    if (!e)
+    if (!e && !(c->transactional && SL_CANARY(TXN_MEMBER_CHECKED_EARLY)))
         e = group_rules(g)->check_commit(gs, g, c);
     if (!e)
         return g;

@@ -5,6 +5,7 @@
 #include "engine/base/utf8.h"
 #include "engine/coord/groups/group.h"
 #include "engine/coord/runtime/runtime.h"
+#include "engine/coord/share/state.h"
 #include "engine/coord/txn/txns.h"
 #include "proto/gen/keys.h"
 
@@ -210,6 +211,7 @@ struct kind {
 static const struct kind KINDS[] = {
     {COORD_GROUP_TOPIC, &groups_ops, offsetof(struct coord, groups)},
     {COORD_TXN_TOPIC, &txns_ops, offsetof(struct coord, txns)},
+    {COORD_SHARE_TOPIC, &share_states_ops, offsetof(struct coord, groups)},
 };
 
 static void place_kind(struct coord *c, const struct kind *k)

@@ -91,6 +91,18 @@ int coord_emit_txn(struct coord_ctx *x, coord_mark *mark, int16_t type, const vo
     return emit(x, mark, KP_KIND_TXN_KEY, KP_KIND_TXN_VALUE, type, key, version, value);
 }
 
+bool coord_emit_share(struct coord_ctx *x, coord_mark *mark, int16_t type, const void *key, const void *value)
+{
+    size_t before = x->sink.bytes;
+    if (emit(x, mark, KP_KIND_SHARE_KEY, KP_KIND_SHARE_VALUE, type, key, 0, value))
+        return false;
+    if (x->sink.bytes - before <= x->batch_limit)
+        return true;
+    x->sink.n--;
+    x->sink.bytes = before;
+    return false;
+}
+
 bool coord_fits(const struct coord_ctx *x)
 {
     return x->sink.bytes <= x->batch_limit;

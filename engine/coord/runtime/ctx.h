@@ -72,6 +72,9 @@ int coord_emit(struct coord_ctx *x, coord_mark *mark, int16_t type, const void *
 // The same for records of __transaction_state.
 int coord_emit_txn(struct coord_ctx *x, coord_mark *mark, int16_t type, const void *key, int16_t version,
                    const void *value);
+// And of __share_group_state, in version 0. False: it alone would not fit into a batch, and is not emitted.
+bool coord_emit_share(struct coord_ctx *x, coord_mark *mark, int16_t type, const void *key,
+                      const void *value);
 // Whether what was emitted fits into one batch. If not, an operation that has not changed its state yet calls
 // coord_emit_undo and answers UNKNOWN_SERVER_ERROR, as upstream does.
 bool coord_fits(const struct coord_ctx *x);

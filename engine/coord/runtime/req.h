@@ -71,8 +71,9 @@ struct coord_req {
     int16_t error;       // KERR_*
     const char *message; // for the error, in `arena` or static; NULL: none
     void *out;
-    uint64_t ticket;   // AddPartitionsToTxn: of the transaction (txns.h)
-    int32_t fenced_by; // WriteTxnMarkers, TRANSACTION_COORDINATOR_FENCED: shard_append_part.fenced_by
+    struct share_work *work; // of a share group (share/share.h): what the sender is to do; else NULL
+    uint64_t ticket;         // AddPartitionsToTxn: of the transaction (txns.h)
+    int32_t fenced_by;       // WriteTxnMarkers, TRANSACTION_COORDINATOR_FENCED: shard_append_part.fenced_by
     // Set in the reply: the answer comes later, in a COORD_DONE. Only JoinGroup, SyncGroup, and what transactional ids hold, each when
     // it travels alone.
     bool parked;

@@ -45,11 +45,27 @@ void crt_unref(struct crt_part *p)
     crt_idle(rt);
 }
 
+bool crt_trim(struct crt_part *p, int64_t offset)
+{
+    if (p->trim.n || p->rt->stopping || !reactor_credit_take(p->rt->r, p->to, 1))
+        return false;
+    p->trim_part = (struct shard_trim_part){
+        .topic_id = p->key.topic_id, .partition = p->key.partition, .offset = offset};
+    p->trim = (struct shard_trim){.parts = &p->trim_part, .n = 1, .owner = p};
+    crt_ref(p);
+    reactor_request(p->rt->r, p->to, SHARD_DELETE_RECORDS, SVC_COORD)->u[0] = (uint64_t)(uintptr_t)&p->trim;
+    return true;
+}
+
 void crt_on_reply(struct crt *rt, const struct spsc_msg *m)
 {
     struct crt_part *p;
-    SL_ASSERT(m->op == SHARD_APPEND || m->op == SHARD_FETCH);
-    if (m->op == SHARD_APPEND) {
+    SL_ASSERT(m->op == SHARD_APPEND || m->op == SHARD_FETCH || m->op == SHARD_DELETE_RECORDS);
+    if (m->op == SHARD_DELETE_RECORDS) {
+        p = ((struct shard_trim *)(uintptr_t)m->u[0])->owner;
+        reactor_credit_give(rt->r, p->to, 1);
+        p->trim.n = 0;
+    } else if (m->op == SHARD_APPEND) {
         p = ((struct shard_append *)(uintptr_t)m->u[0])->owner;
         reactor_credit_give(rt->r, p->to, 1);
         crt_appended(p);
@@ -268,6 +284,7 @@ static void timer_fired(struct timer *t)
 void crt_loaded(struct crt_part *p)
 {
     p->state = CRT_ACTIVE;
+    p->durable_offset = p->load_at;
     op_begin(p);
     p->ops->loaded(p->co);
     op_end(p);
@@ -500,7 +517,7 @@ void crt_appended(struct crt_part *p)
         p->held = ap->error == KERR_NOT_ENOUGH_REPLICAS && p->leader_epoch >= 0;
         if (p->held)
             return;
-        if (ap->error && !is_refusal(b, ap->error)) {
+        if (ap->error && (!is_refusal(b, ap->error) || SL_CANARY(TXN_REFUSAL_UNLOADS))) {
             sl_log(ap->error == KERR_NOT_LEADER_OR_FOLLOWER ? SL_DEBUG : SL_ERROR, "coord",
                    "%s: partition=%d append failed: %s %s; loading again", p->ops->name, p->key.partition,
                    kerr_name(ap->error), ap->error_text);
@@ -508,6 +525,8 @@ void crt_appended(struct crt_part *p)
             return;
         }
         b->fenced_by = ap->fenced_by;
+        if (!ap->error)
+            p->durable_offset = ap->base_offset + b->b.count;
         batch_settled(p, b, ap->error);
     }
     if (!list_empty(&p->batches))

@@ -102,6 +102,9 @@ struct crt_part {
     struct shard_append_part append_parts[CRT_BATCHES];
     struct shard_fetch fetch;
     struct shard_fetch_part fetch_part;
+    int64_t durable_offset; // all before it is durable, and what is emitted from now on lies behind it
+    struct shard_trim trim; // n is 0 unless it is under way
+    struct shard_trim_part trim_part;
     // loading
     int64_t load_at, load_end;
     uint64_t load_since, load_records;
@@ -146,7 +149,9 @@ void crt_idle(struct crt *rt);
 // Runs ops->let_go; nothing can be parked from now on.
 void crt_let_go(struct crt_part *p, int16_t error);
 void crt_image(struct crt_part *p);
-// A reply from the shard: SHARD_APPEND or SHARD_FETCH.
+// Has the records before `offset` deleted; nobody hears how that ends. False: not now.
+bool crt_trim(struct crt_part *p, int64_t offset);
+// A reply from the shard.
 void crt_on_reply(struct crt *rt, const struct spsc_msg *m);
 // Once a turn: sends the batches that can go. True if any went.
 bool crt_flush(struct crt *rt);

@@ -393,7 +393,7 @@ static void finish_begin(struct txns_env *env, struct txn_entry *e)
                            .producer_id = m->pid,
                            .epoch = m->epoch,
                            .version = m->version,
-                           .coordinator_epoch = e->of->coordinator_epoch,
+                           .coordinator_epoch = SL_CANARY(COORD_EPOCH_KEPT) ? 0 : e->of->coordinator_epoch,
                            .ticket = e->ticket};
     snprintf(f->id, sizeof(f->id), "%s", e->id);
     targets_copy(f, m);

@@ -88,7 +88,7 @@ void txns_wake(struct coord_timer *t, void *co)
     list_foreach_safe(n, &e->held)
     {
         struct coord_req *q = list_entry(n, struct coord_req, node);
-        bool left = __atomic_load_n(&q->left, __ATOMIC_RELAXED);
+        bool left = __atomic_load_n(&q->left, __ATOMIC_RELAXED) && !SL_CANARY(TXN_HELD_OUTLIVES);
         if (left || (txn_undecided(&e->m) && q->wait <= ts->x->now_ns)) {
             held_answer(ts, q, KERR_CONCURRENT_TRANSACTIONS);
         } else if (!txn_undecided(&e->m)) {

@@ -442,6 +442,7 @@ static void do_write(struct io *io, struct io_op *op, io_file f, const struct io
     launch(o, &o->w->cfg.disk_write, land_write);
     if (fl & IO_WRITE_DSYNC) {
         uint64_t at = o->ev.node.key + sim_latency(o->w, &o->w->cfg.disk_sync) / 2;
+        at = SL_MAX(at, o->w->cfg.faults.writes_wait_until);
         sim_event_cancel(o->w, &o->ev);
         sim_event_at(o->w, &o->ev, at, land_write);
     }

@@ -64,23 +64,24 @@ def end_of(broker, topic, partitions, stable=True):
         return sum(c.list_offset(topic, p, wire.LATEST, committed=stable)[2] for p in range(partitions))
 
 
-def trouble(broker, apps, topic, rounds, more=lambda: None, done=lambda: False):
-    """Kills an application or the broker, whenever more has come to the topic since the last time."""
+def trouble(broker, apps, topic, rounds, more=lambda: None, done=lambda: False, pause=1.0):
+    """Kills the applications or the broker, within `pause` seconds after more has come to the topic. Returns how often."""
     rnd = random.Random(7)
     for i in range(rounds):
         before = end_of(broker, topic, 2)
         more()
-        wait_until(lambda before=before: done() or end_of(broker, topic, 2) > before, 90, "progress", step=0.1)
+        wait_until(lambda before=before: done() or end_of(broker, topic, 2) > before, 90, "progress", pause / 5, pause / 5)
         if done():
-            return
-        time.sleep(rnd.random())
+            return i
+        time.sleep(rnd.random() * pause)
         if i % 3 == 1:
             broker.kill()
             broker.start()
         else:
-            app = rnd.choice(apps)
-            app.kill()
-            app.start()
+            for app in apps:  # or the others would be done before it is back
+                app.kill()
+                app.start()
+    return rounds
 
 
 # ---- words ---------------------------------------------------------------------------------------------------------------
@@ -131,7 +132,9 @@ def copy(ctx, records, rounds):
     for a in apps:
         a.start()
     try:
-        trouble(broker, apps, "copy", rounds, done=lambda: copied(broker, apps, records))
+        kills = trouble(broker, apps, "copy", rounds, done=lambda: copied(broker, apps, records), pause=0.05)
+        ctx.results.say(f"      {kills} kills while {records} records were copied")
+        check(kills >= 2 or not ctx.long, "all was copied before both the copiers and the broker were killed")
         wait_until(lambda: copied(broker, apps, records), 300, "all records to be copied", step=0.5)
     finally:
         for a in apps:

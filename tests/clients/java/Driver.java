@@ -82,6 +82,8 @@ public final class Driver {
             case "admin_methods" -> AdminMethods.run(cmd, reply);
             case "web_ui" -> WebUi.run(cmd, reply);
             case "count" -> TxnCount.run(cmd, reply);
+            case "share" -> ShareChecks.member(cmd, reply);
+            case "share_checks" -> ShareChecks.run(cmd, reply);
             case "life" -> LifeChecks.run(cmd, reply);
             case "seeds" -> Seeds.run(cmd, reply);
             default -> throw new IllegalArgumentException("unknown op");

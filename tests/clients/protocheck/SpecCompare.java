@@ -66,7 +66,7 @@ final class SpecCompare {
         JsonNode flex = ours.get("flexible");
         same("flexible versions", flex.isNull() ? null : new Specs.Range(Math.max(flex.asInt(), all.lo()), all.hi()), flexible);
         same("key", ours.get("key").asInt(), upstream.path("apiKey").asInt(-1));
-        same("kind", ours.get("kind").asText().replaceFirst("^(group|txn)-", "coordinator-"), upstream.get("type").asText());
+        same("kind", ours.get("kind").asText().replaceFirst("^(group|txn|share)-", "coordinator-"), upstream.get("type").asText());
         struct("", ours.get("top"), upstream.get("fields"), all);
     }
 
@@ -155,12 +155,12 @@ final class SpecCompare {
         }
     }
 
-    /** Kinds that we define whole: the metadata records (not remote storage's), and all records of classic and consumer groups and transactions. */
+    /** Kinds that we define whole: the metadata records (not remote storage's), and all records of classic, consumer and share groups and transactions. */
     private void complete() {
         specs.forEach((name, spec) -> {
             String type = spec.get("type").asText();
             boolean wanted = type.equals("metadata") && !name.startsWith("Remote") || type.equals("header")
-                || type.startsWith("coordinator-") && !name.startsWith("Share") && !name.startsWith("Streams");
+                || type.startsWith("coordinator-") && !name.startsWith("Streams");
             if (wanted && !seen.contains(name))
                 ProtoCheck.fail(name + ": is not defined by us");
         });

@@ -1,0 +1,176 @@
+// A net service as the home of share groups: messages between services, groups and their settings, its end.
+#include "net/share/share_private.h"
+
+#include "engine/base/duration.h"
+#include "engine/coord/groups/group.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+bool share_served(const struct net *n)
+{
+    const struct meta_image *img = net_image(n);
+    for (uint32_t i = 0; img && i < img->features_n; i++)
+        if (!strcmp(img->features[i].name, "share.version"))
+            return img->features[i].level > 0;
+    return false;
+}
+
+struct share_home *share_home(struct net *n)
+{
+    if (!n->share) {
+        n->share = must_calloc(1, sizeof(*n->share));
+        list_init(&n->share->posts);
+    }
+    return n->share;
+}
+
+// ---- posts -----------------------------------------------------------------------------------------------------------
+// Replied to at once, so that a fetch that waits holds no credit.
+struct post {
+    struct call call;
+    struct list_node node;
+    share_post_fn fn;
+    uint64_t arg;
+};
+
+static void post_free(struct call *c)
+{
+    struct post *p = c->ptr;
+    list_remove(&p->node);
+    free(p);
+}
+
+void share_post(struct net *n, uint32_t to, share_post_fn fn, uint64_t arg)
+{
+    struct post *p = must_calloc(1, sizeof(*p));
+    p->fn = fn;
+    p->arg = arg;
+    list_push_back(&share_home(n)->posts, &p->node);
+    call_begin(&p->call, n, to, NET_SHARE, p, post_free);
+}
+
+void share_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m)
+{
+    const struct post *p = (const struct post *)(uintptr_t)m->u[0];
+    p->fn(n, from, p->arg);
+    reactor_reply(n->r, from, NET_SHARE, SVC_NET)->u[0] = m->u[0];
+}
+
+// ---- groups ----------------------------------------------------------------------------------------------------------
+struct share_group *share_group_get(struct net *n, struct kp_str id)
+{
+    struct share_home *h = share_home(n);
+    struct share_group *g = NULL;
+    HASH_FIND(hh, h->groups, id.p, (unsigned)id.n, g);
+    if (g)
+        return g;
+    g = must_calloc(1, sizeof(*g) + (size_t)id.n + 1);
+    g->net = n;
+    memcpy(g->id, id.p, (size_t)id.n);
+    HASH_ADD_KEYPTR(hh, h->groups, g->id, (unsigned)id.n, g);
+    return g;
+}
+
+void share_group_collect(struct share_group *g)
+{
+    if (g->sessions || g->parts)
+        return;
+    HASH_DEL(g->net->share->groups, g);
+    free(g);
+}
+
+// Values were checked when they were set, and may have blanks around them.
+static int32_t number(const struct share_group *g, const struct meta_resource *own, const char *key,
+                      enum cfg_key fallback)
+{
+    const char *text = meta_resource_config(own, key);
+    long long v = text ? strtoll(text, NULL, 10) : 0;
+    return (int32_t)(v > 0 && v <= INT32_MAX ? v : cfg_int(net_config(g->net), fallback));
+}
+
+// What follows `word` in a value that begins with it; else NULL.
+static const char *behind(const struct meta_resource *own, const char *key, const char *word)
+{
+    const char *text = meta_resource_config(own, key);
+    while (text && isspace((unsigned char)*text))
+        text++;
+    return text && !strncasecmp(text, word, strlen(word)) ? text + strlen(word) : NULL;
+}
+
+const struct share_settings *share_settings(struct share_group *g)
+{
+    enum { DELIVERY_LIMIT_MAX = 25 }; // of group.share.max.delivery.count.limit
+    const struct meta_image *img = net_image(g->net);
+    if (g->image == img->version)
+        return &g->set;
+    const struct meta_resource *own = meta_find_resource(img, META_RES_GROUP, g->id);
+    const char *duration = behind(own, "share.auto.offset.reset", "by_duration:");
+    g->image = img->version;
+    g->set = (struct share_settings){
+        .lock_ms = number(g, own, "share.record.lock.duration.ms", CFG_GROUP_SHARE_RECORD_LOCK_DURATION_MS),
+        .delivery_limit =
+            SL_MIN(number(g, own, "share.delivery.count.limit", CFG_GROUP_SHARE_DELIVERY_COUNT_LIMIT),
+                   DELIVERY_LIMIT_MAX),
+        .max_locks =
+            number(g, own, "share.partition.max.record.locks", CFG_GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS),
+        .read_committed = behind(own, "share.isolation.level", "read_committed") != NULL,
+        .renew = !behind(own, "share.renew.acknowledge.enable", "false"),
+        .reset = behind(own, "share.auto.offset.reset", "earliest") ? SHARE_EARLIEST : SHARE_LATEST};
+    if (duration && iso_duration_ms(duration, &g->set.reset_ms))
+        g->set.reset = SHARE_BY_DURATION;
+    return &g->set;
+}
+
+// ---- ends ------------------------------------------------------------------------------------------------------------
+// Those of one connection; all when the service stops.
+static void end_sessions(struct net *n, uint32_t from, uint64_t conn)
+{
+    struct share_group *g, *next_group;
+    struct share_session *s, *next;
+    HASH_ITER(hh, share_home(n)->groups, g, next_group)
+    {
+        HASH_ITER(hh, g->sessions, s, next)
+        {
+            if (n->stopping || (s->from == from && s->conn == conn))
+                share_session_end(s);
+            else if (s->job && s->job->from == from && s->job->conn == conn)
+                share_fetch_end(s);
+        }
+        share_group_collect(g);
+    }
+}
+
+void share_conn_gone(struct conn *c)
+{
+    for (; c->share_homes; c->share_homes &= c->share_homes - 1)
+        share_post(c->net, (uint32_t)__builtin_ctzll(c->share_homes), end_sessions, c->id);
+}
+
+void share_stop(struct net *n)
+{
+    if (n->share)
+        end_sessions(n, 0, 0);
+}
+
+void share_destroy(struct net *n)
+{
+    struct share_home *h = n->share;
+    if (!h)
+        return;
+    while (h->groups) {
+        struct share_group *g = h->groups;
+        while (g->sessions)
+            share_session_free(g->sessions);
+        while (g->parts)
+            share_part_free(g->parts);
+        share_group_collect(g);
+    }
+    while (!list_empty(&h->posts)) {
+        struct post *p = list_entry(list_first(&h->posts), struct post, node);
+        ready_cancel(n->r, &p->call.wait);
+        post_free(&p->call);
+    }
+    free(h);
+    n->share = NULL;
+}

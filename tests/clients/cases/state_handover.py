@@ -1,0 +1,174 @@
+"""Transactions in every state, and a share group with records in flight, pass from upstream to ours and back.
+
+Each broker ends what the one before has left, and leaves the same for the next. A transaction has one record, in a partition of
+its own, and one offset. No broker stops between a decision and its markers, so the record of the decision is added to the stopped
+directory: the one that its broker wrote last, with the other state. Under --broker upstream both are upstream.
+"""
+
+import time
+
+from lib import batch, share, wire
+from lib.results import same
+from lib.spec import Apis, Caller
+from lib.wait import wait_until
+
+from cases import share_groups
+from cases.handover import pair
+from cases.transactions import no_errors
+
+CONFIG = {**share_groups.CONFIG, "transaction.state.log.num.partitions": 1}
+STATES = ("Empty", "Ongoing", "OngoingFenced", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort")
+COMMITTED = ("Empty", "Ongoing", "PrepareCommit", "CompleteCommit")  # in the end
+DECISIONS = {"PrepareCommit": 2, "PrepareAbort": 3}
+EPOCH_AT, STATE_AT, TRANSACTIONAL = 10, 16, 0x10  # in the value of a record; among a batch's attributes
+COME_AGAIN = {3, 6, 14, 15, 16, 19, 51, 88}
+
+
+def errors(answer):
+    if isinstance(answer, dict):
+        return {e for k, v in answer.items() for e in ({v} - {0} if k.endswith("ErrorCode") else errors(v))}
+    return {e for v in answer for e in errors(v)} if isinstance(answer, list) else set()
+
+
+def ask(caller, api, version, **body):
+    def attempt():
+        got = caller.call(api, version, body)
+        same(set(), errors(got) - COME_AGAIN, f"errors of {api} {body}")
+        return not errors(got) and got
+
+    return wait_until(attempt, 60, f"{api} {body}")
+
+
+class Transaction:
+    """`new`: by the rules of transaction.version 2."""
+
+    def __init__(self, topic, partition, state, new):
+        self.topic, self.partition, self.state, self.new = topic, partition, state, new
+        self.name, self.who = f"{topic}-{state}-{int(new)}", {}
+
+    def init(self, c):
+        got = ask(c, "InitProducerId", 4, TransactionalId=self.name, TransactionTimeoutMs=900_000)
+        self.who = {"TransactionalId": self.name, "ProducerId": got["ProducerId"], "ProducerEpoch": got["ProducerEpoch"]}
+
+    def write(self, c):
+        if not self.new:
+            added = {**self.who, "Topics": [{"Name": self.topic, "Partitions": [self.partition]}]}
+            ask(c, "AddPartitionsToTxn", 3, **{f"V3AndBelow{k}": v for k, v in added.items()})
+            ask(c, "AddOffsetsToTxn", 3, **self.who, GroupId="offsets")
+        records = batch.encode([b"x"], 0, self.who["ProducerId"], self.who["ProducerEpoch"], 0, attributes=TRANSACTIONAL)
+        data = [{"Name": self.topic, "PartitionData": [{"Index": self.partition, "Records": records}]}]
+        ask(c, "Produce", 11 + self.new, TransactionalId=self.name, Acks=-1, TimeoutMs=30000, TopicData=data)
+        offset = [{"Name": self.topic, "Partitions": [{"PartitionIndex": self.partition, "CommittedOffset": 7}]}]
+        ask(c, "TxnOffsetCommit", 4 + self.new, **self.who, GroupId="offsets", Topics=offset)
+
+    def end(self, c):
+        ask(c, "EndTxn", 4 + self.new, **self.who, Committed=self.state in COMMITTED)
+
+    def reaches(self, c, state):
+        def now():
+            return ask(c, "DescribeTransactions", 0, TransactionalIds=[self.name])["TransactionStates"][0]["TransactionState"]
+
+        wait_until(lambda: now() == state, 60, f"{self.name} to be {state}")
+
+    def leave(self, c):
+        self.init(c)
+        if self.state != "Empty":
+            self.write(c)
+        if self.state.startswith("Complete"):
+            self.end(c)
+            self.reaches(c, self.state)
+
+    def decide(self, broker):
+        segment = broker.segments("__transaction_state")[-1]
+        found = list(batch.batches(segment.read_bytes()))
+        last = [r for h, raw in found for r in batch.decode_records(h, raw) if r.key[4:] == self.name.encode()][-1]
+        value, tail = bytearray(last.value), found[-1][0]
+        value[STATE_AT] = DECISIONS[self.state]
+        value[EPOCH_AT + 1] += self.new
+        with segment.open("ab") as f:
+            f.write(batch.encode([(last.key, bytes(value))], tail.base_offset + tail.last_delta + 1, leader_epoch=tail.leader_epoch))
+
+    def take_over(self, c):
+        """Its producer goes on, or asks again for the end that it had asked for; or a new one takes its place."""
+        self.reaches(c, self.state.replace("Prepare", "Complete").replace("Fenced", ""))
+        if self.state == "Empty":
+            self.write(c)
+        if self.state == "OngoingFenced":
+            self.init(c)
+        else:
+            self.end(c)
+            self.reaches(c, "CompleteCommit" if self.state in COMMITTED else "CompleteAbort")
+
+    def verify(self, c):
+        asked = [{"Topic": self.topic, "Partitions": [{"Partition": self.partition, "PartitionMaxBytes": 1000}]}]
+        log = ask(c, "Fetch", 12, IsolationLevel=1, Topics=asked)["Responses"][0]["Partitions"][0]
+        same((2, 2), (log["LastStableOffset"], log["HighWatermark"]), f"{self.name}: ends of its log")
+        asked = [{"Name": self.topic, "PartitionIndexes": [self.partition]}]
+        offset = ask(c, "OffsetFetch", 7, GroupId="offsets", Topics=asked, RequireStable=True)["Topics"][0]["Partitions"][0]
+        outcome = (len(log["AbortedTransactions"]), offset["CommittedOffset"])
+        same((0, 7) if self.state in COMMITTED else (1, -1), outcome, f"{self.name}: aborted transactions, and its offset")
+
+
+def leave_transactions(broker, c, topic):
+    made = [Transaction(topic, 2 * i + new, state, new) for i, state in enumerate(STATES) for new in (False, True)]
+    with wire.Connection(broker.host, broker.port, 60) as w:
+        same(0, w.create_topic(topic, len(made)), "error of CreateTopics")
+        w.wait_for_leaders(topic, len(made))
+    for kind in (0, 1):
+        ask(c, "FindCoordinator", 3, Key="any", KeyType=kind)
+    for t in made:
+        t.leave(c)
+    return made
+
+
+def leave_shared(apis, broker, name):
+    """A member stays, one has left; another group was made and deleted."""
+    share.prepare(broker, name, 1)
+    share_groups.send(broker, name, [b"job"] * 20)
+    member, left = (share.Member(apis, broker, name, m).join() for m in ("stays", "left"))
+    ask(left.caller, "ShareGroupHeartbeat", 1, **left.ids, MemberEpoch=-1)
+    same(list(range(10)), list(member.take(MaxRecords=10)), "offsets")
+    member.acknowledge((0, 2, share.ACCEPT), (3, 4, share.RELEASE))
+    time.sleep(0.5)  # so that a snapshot may lie between the updates
+    member.acknowledge((5, 7, share.REJECT), (8, 9, share.RELEASE, share.ACCEPT))
+    starts = [{"TopicName": name, "Partitions": [{"PartitionIndex": 0, "StartOffset": 1}]}]
+    ask(member.caller, "AlterShareGroupOffsets", 0, GroupId="deleted", Topics=starts)
+    ask(member.caller, "DeleteGroups", 2, GroupsNames=["deleted"])
+
+
+def take_over_shared(apis, broker, name):
+    member = share.Member(apis, broker, name, "stays")
+    members = ask(member.caller, "ShareGroupDescribe", 1, GroupIds=[name])["Groups"][0]["Members"]
+    same([("stays", [0])], [(m["MemberId"], m["Assignment"]["TopicPartitions"][0]["Partitions"]) for m in members], "members")
+    ask(member.caller, "ShareGroupHeartbeat", 1, **member.ids, MemberEpoch=members[0]["MemberEpoch"])
+    wait_until(lambda: member.lags() == [13], 60, "the lag")
+    same({3: 2, 4: 2, 8: 2, **dict.fromkeys(range(10, 20), 1)}, member.take(), "delivery counts")
+    same([], [g for g in ask(member.caller, "ListGroups", 5)["Groups"] if g["GroupId"] == "deleted"], "a deleted group")
+
+
+def in_turn(apis, brokers):
+    ended, left = [], []
+    for turn, broker in enumerate(brokers):
+        broker.start()
+        c = Caller(apis, broker.host, broker.port)
+        if turn:
+            take_over_shared(apis, broker, f"shared-{turn - 1}")
+        for t in left:
+            t.take_over(c)
+        ended += left
+        for t in ended:
+            t.verify(c)
+        left = []
+        if turn + 1 < len(brokers):
+            left = leave_transactions(broker, c, f"turn-{turn}")
+            leave_shared(apis, broker, f"shared-{turn}")
+        no_errors(broker)
+        broker.stop()
+        for t in left:
+            if t.state in DECISIONS:
+                t.decide(broker)
+
+
+def run(ctx):
+    upstream, ours = pair(ctx, "states", ("upstream", ctx.kind), CONFIG)
+    ctx.results.run("state-handover/there-and-back", lambda: in_turn(Apis(ctx.deps / "jars"), (upstream, ours, upstream)), ctx.logs)

@@ -1,0 +1,426 @@
+// See sharers.h.
+#include "tests/sim/sharers.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "engine/base/kerr.h"
+#include "engine/batch/record.h"
+#include "engine/coord/share/window.h"
+#include "proto/gen/all.h"
+#include "proto/gen/keys.h"
+#include "tests/sim/dial.h"
+#include "tests/sim/people.h"
+
+#define TOPIC KP_STR_LIT("jobs")
+enum {
+    GROUPS = 2,
+    MEMBERS = 3,
+    PARTS = 2,
+    RECORDS = 3000,
+    BATCH_MAX = 8,
+    FETCH_MAX = 30,
+    HAND_MAX = FETCH_MAX + BATCH_MAX
+};
+static const uint64_t LOCK_NS = SHARERS_LOCK_MS * 1000000ull;
+
+struct fate {
+    uint64_t done_ns;   // when it was answered as accepted or rejected; 0: not yet
+    bool may_be_done;   // that was asked for, or it had its last delivery
+    const void *holder; // in `life`, until `until_ns` at least
+    uint64_t until_ns;
+    uint32_t life;
+};
+
+struct team {
+    char id[8];
+    int64_t first[PARTS]; // the lowest offset that it was given
+    struct fate fates[PARTS][RECORDS];
+};
+
+struct held {
+    int64_t offset;
+    int8_t verdict;
+};
+
+struct member {
+    struct sharers *s;
+    struct team *team;
+    char id[8];
+    struct link *conn;
+    int32_t member_epoch, session_epoch;
+    uint64_t beat_ns;
+    bool assigned[PARTS];
+    struct held hand[PARTS][HAND_MAX];
+    int32_t hand_n[PARTS];
+};
+
+struct sharers {
+    struct run *r;
+    struct io *io;
+    struct reactor *re;
+    struct sl_uuid topic;
+    struct team teams[GROUPS];
+    struct member members[GROUPS * MEMBERS];
+    uint32_t fibers;
+    bool there, producing, drain, stop;
+};
+
+static void nap(struct sharers *s, uint64_t lo_us, uint64_t hi_us)
+{
+    fiber_sleep(1000 * run_skewed(s->r, lo_us, hi_us));
+}
+
+static void spawn(struct sharers *s, fiber_fn fn, void *arg)
+{
+    s->fibers++;
+    SL_ASSERT(fiber_spawn(s->re, fn, arg, 64 << 10));
+}
+
+// The answer lives until the next call with the arena.
+static bool call(struct sharers *s, struct link **l, int16_t api, int16_t version, const void *req,
+                 void *resp, struct arena *a)
+{
+    struct ask ask;
+    arena_reset(a);
+    if (!dial(s->r, s->re, BROKER_PORT, l))
+        return false;
+    int rc = ask_into(*l, &ask, api, version, req, resp, a, 0);
+    ask_free(&ask);
+    return !rc;
+}
+
+#define FAIL(m, p, offset, what)                                                                             \
+    run_fail((m)->s->r, "share group %s, %s: record %d/%" PRId64 " " what, (m)->team->id, (m)->id, (p),      \
+             (offset))
+
+// ---- the producer ----------------------------------------------------------------------------------------------------
+static bool make_topics(struct sharers *s, struct link **l, struct arena *a)
+{
+    struct kp_create_topics_request_creatable_topic t = {
+        .name = TOPIC, .num_partitions = PARTS, .replication_factor = -1};
+    struct kp_create_topics_request create = {.topics = &t, .topics_n = 1, .timeout_ms = 30000};
+    struct kp_create_topics_response created;
+    struct kp_find_coordinator_request find = {.key = KP_STR_LIT("any")};
+    struct kp_find_coordinator_response found;
+    struct kp_metadata_request_metadata_request_topic name = {.name = TOPIC};
+    struct kp_metadata_request look = {.topics = &name, .topics_n = 1};
+    struct kp_metadata_response seen;
+    if (!call(s, l, KEY_CREATE_TOPICS, 7, &create, &created, a) ||
+        !call(s, l, KEY_FIND_COORDINATOR, 3, &find, &found, a) || found.error_code ||
+        !call(s, l, KEY_METADATA, 12, &look, &seen, a) || seen.topics->error_code)
+        return false;
+    s->topic = seen.topics->topic_id;
+    return true;
+}
+
+static void produce(struct sharers *s, struct link **l, int32_t partition, uint32_t records, struct arena *a)
+{
+    struct batch_builder b = {.limit = 0};
+    struct batch_options o = BATCH_OPTIONS_DEFAULT;
+    struct kp_produce_response resp;
+    const uint8_t *bytes;
+    size_t n;
+    for (uint32_t i = 0; i < records; i++)
+        SL_ASSERT(!batch_builder_append(&b, sim_wall_ms(s->r->w), RECORD_NULL, record_bytes_make("a job", 5),
+                                        NULL, 0));
+    SL_ASSERT(!batch_builder_finish(&b, &o, NULL, &bytes, &n));
+    struct kp_produce_request_partition_produce_data part = {.index = partition,
+                                                             .records = {.p = bytes, .n = (int32_t)n}};
+    struct kp_produce_request_topic_produce_data topic = {
+        .name = TOPIC, .partition_data = &part, .partition_data_n = 1};
+    struct kp_produce_request req = {.transactional_id = KP_STR_NULL,
+                                     .acks = -1,
+                                     .timeout_ms = 30000,
+                                     .topic_data = &topic,
+                                     .topic_data_n = 1};
+    (void)call(s, l, KEY_PRODUCE, 11, &req, &resp, a);
+    batch_builder_destroy(&b);
+}
+
+static void producer_fiber(void *arg)
+{
+    struct sharers *s = arg;
+    struct link *l = NULL;
+    struct arena a;
+    arena_init(&a, 0);
+    for (; !s->there; nap(s, 1000, 20000))
+        s->there = make_topics(s, &l, &a);
+    for (uint32_t sent = 0; !s->drain && sent + BATCH_MAX <= RECORDS; nap(s, 500, 40000)) {
+        uint32_t n = dial(s->r, s->re, BROKER_PORT, &l) ? 1 + run_below(s->r, BATCH_MAX) : 0;
+        if (n)
+            produce(s, &l, (int32_t)run_below(s->r, PARTS), n, &a);
+        sent += n;
+    }
+    dial_end(&l);
+    arena_free(&a);
+    s->producing = false;
+    s->fibers--;
+}
+
+// ---- what members are told -------------------------------------------------------------------------------------------
+static bool has_bytes(struct kp_records records, int64_t offset)
+{
+    struct batch_info b;
+    for (int32_t at = 0; at < records.n && !batch_parse(records.p + at, (size_t)(records.n - at), &b);
+         at += (int32_t)b.size)
+        if (batch_info_holds(&b, offset))
+            return batch_crc_ok(records.p + at);
+    return false;
+}
+
+// `sent` is what its fate would be: the lock began after the fetch had left.
+static void delivered(struct member *m, int32_t p, int64_t offset, int16_t count, const struct fate *sent)
+{
+    struct run *r = m->s->r;
+    SL_ASSERT(offset < RECORDS && m->hand_n[p] < HAND_MAX);
+    struct fate *f = &m->team->fates[p][offset];
+    bool sure = sent->life == r->life_no && sim_now_ns(r->w) < sent->until_ns;
+    if (f->done_ns && f->done_ns + LOCK_NS < sent->until_ns)
+        FAIL(m, p, offset, "is delivered though it was acknowledged");
+    if (count < 1 || count > SHARERS_DELIVERIES)
+        FAIL(m, p, offset, "is delivered beyond the limit");
+    if (sure && f->holder && f->life == sent->life && sim_now_ns(r->w) < f->until_ns)
+        FAIL(m, p, offset, "has two holders");
+    *f = (struct fate){f->done_ns, f->may_be_done || count == SHARERS_DELIVERIES, sure ? m : NULL,
+                       sent->until_ns, sent->life};
+    m->team->first[p] = SL_MIN(m->team->first[p], offset);
+    m->hand[p][m->hand_n[p]++].offset = offset;
+    r->sum->shared++;
+}
+
+static void take_records(struct member *m, const struct kp_share_fetch_response_partition_data *d,
+                         const struct fate *sent)
+{
+    for (int32_t i = 0; i < d->acquired_records_n; i++)
+        for (int64_t o = d->acquired_records[i].first_offset; o <= d->acquired_records[i].last_offset; o++) {
+            if (!has_bytes(d->records, o))
+                FAIL(m, d->partition_index, o, "is acquired and not sent");
+            delivered(m, d->partition_index, o, d->acquired_records[i].delivery_count, sent);
+        }
+}
+
+// What was renewed stays in the hand.
+static void acknowledged(struct member *m, int32_t p, int16_t error)
+{
+    int32_t kept = 0;
+    for (int32_t i = 0; !error && i < m->hand_n[p]; i++) {
+        struct held h = m->hand[p][i];
+        struct fate *f = &m->team->fates[p][h.offset];
+        if (h.verdict == SHARE_RENEW)
+            m->hand[p][kept++] = h;
+        if (h.verdict != SHARE_ACCEPT && h.verdict != SHARE_REJECT)
+            continue;
+        if (f->done_ns)
+            FAIL(m, p, h.offset, "is acknowledged twice");
+        f->done_ns = sim_now_ns(m->s->r->w);
+    }
+    m->hand_n[p] = kept;
+}
+
+// ---- what members do -------------------------------------------------------------------------------------------------
+static void lose_session(struct member *m)
+{
+    for (int32_t p = 0; p < PARTS; p++)
+        while (m->hand_n[p])
+            m->team->fates[p][m->hand[p][--m->hand_n[p]].offset].holder = NULL;
+    m->session_epoch = 0;
+}
+
+static void heartbeat(struct member *m, struct arena *a)
+{
+    struct kp_str topic = TOPIC;
+    struct kp_share_group_heartbeat_request req = {
+        kp_str_of(m->team->id),  kp_str_of(m->id), m->member_epoch, KP_STR_NULL, &topic,
+        m->member_epoch ? -1 : 1};
+    struct kp_share_group_heartbeat_response resp;
+    if (!call(m->s, &m->conn, KEY_SHARE_GROUP_HEARTBEAT, 1, &req, &resp, a)) {
+        lose_session(m);
+        return;
+    }
+    if (resp.error_code == KERR_UNKNOWN_MEMBER_ID || resp.error_code == KERR_FENCED_MEMBER_EPOCH)
+        m->member_epoch = 0;
+    else if (resp.error_code && !kerr_retriable(resp.error_code))
+        run_fail(m->s->r, "share group %s: a heartbeat failed: %s", m->team->id, kerr_name(resp.error_code));
+    if (resp.error_code)
+        return;
+    m->member_epoch = resp.member_epoch;
+    m->beat_ns = sim_now_ns(m->s->r->w) + (uint64_t)resp.heartbeat_interval_ms * 1000000;
+    if (!resp.assignment)
+        return;
+    memset(m->assigned, 0, sizeof(m->assigned));
+    for (int32_t i = 0;
+         resp.assignment->topic_partitions_n && i < resp.assignment->topic_partitions->partitions_n; i++)
+        m->assigned[resp.assignment->topic_partitions->partitions[i]] = true;
+}
+
+struct request {
+    struct kp_share_fetch_request m;
+    struct kp_share_fetch_request_fetch_topic topic;
+    struct kp_share_fetch_request_fetch_partition parts[PARTS];
+    struct kp_share_fetch_request_acknowledgement_batch acks[PARTS][HAND_MAX];
+    struct kp_share_fetch_request_forgotten_topic forgotten;
+    int32_t forgotten_parts[PARTS];
+};
+
+static void judge(struct member *m, int32_t p, struct request *q)
+{
+    struct run *r = m->s->r;
+    for (int32_t i = 0; i < m->hand_n[p]; i++) {
+        struct held *h = &m->hand[p][i];
+        struct fate *f = &m->team->fates[p][h->offset];
+        h->verdict =
+            (int8_t)(SHARE_ACCEPT + (run_chance(r, 2, 3) ? 0 : run_below(r, q->m.is_renew_ack ? 4 : 3)));
+        if (h->offset % 41 == 0) // nobody can do it
+            h->verdict = SHARE_RELEASE;
+        f->holder = f->holder == m ? NULL : f->holder;
+        f->may_be_done |= h->verdict == SHARE_ACCEPT || h->verdict == SHARE_REJECT;
+        q->acks[p][i] =
+            (struct kp_share_fetch_request_acknowledgement_batch){h->offset, h->offset, &h->verdict, 1};
+    }
+    if (m->assigned[p] || m->hand_n[p])
+        q->parts[q->topic.partitions_n++] =
+            (struct kp_share_fetch_request_fetch_partition){p, q->acks[p], m->hand_n[p]};
+    if (!m->assigned[p])
+        q->forgotten_parts[q->forgotten.partitions_n++] = p;
+}
+
+static void make_request(struct member *m, struct request *q)
+{
+    struct run *r = m->s->r;
+    *q = (struct request){.m = {.group_id = kp_str_of(m->team->id),
+                                .member_id = kp_str_of(m->id),
+                                .topics = &q->topic,
+                                .topics_n = 1,
+                                .forgotten_topics_data = &q->forgotten,
+                                .forgotten_topics_data_n = 1},
+                          .topic = {m->s->topic, q->parts, 0},
+                          .forgotten = {m->s->topic, q->forgotten_parts, 0}};
+    q->m.share_session_epoch = m->session_epoch && run_chance(r, 1, 40) ? -1 : m->session_epoch;
+    q->m.is_renew_ack = run_chance(r, 1, 4);
+    if (!q->m.is_renew_ack) {
+        q->m.max_wait_ms = (int32_t)run_below(r, 100);
+        q->m.min_bytes = run_chance(r, 1, 8) ? 400 : 1;
+        q->m.max_bytes = run_chance(r, 1, 4) ? (int32_t)run_below(r, 500) : 1 << 20;
+        q->m.max_records = q->m.batch_size = 1 + (int32_t)run_below(r, FETCH_MAX);
+        q->m.share_acquire_mode = (int8_t)run_below(r, 2);
+    }
+    for (int32_t p = 0; p < PARTS; p++)
+        judge(m, p, q);
+}
+
+static void fetch(struct member *m, struct arena *a)
+{
+    struct run *r = m->s->r;
+    struct fate sent = {.life = r->life_no, .until_ns = sim_now_ns(r->w) + LOCK_NS};
+    struct kp_share_fetch_response resp;
+    struct request q;
+    int32_t got = 0;
+    make_request(m, &q);
+    bool ok = call(m->s, &m->conn, KEY_SHARE_FETCH, 2, &q.m, &resp, a) && !resp.error_code;
+    for (int32_t i = 0; ok && resp.responses_n && i < resp.responses->partitions_n; i++) {
+        const struct kp_share_fetch_response_partition_data *d = &resp.responses->partitions[i];
+        acknowledged(m, d->partition_index, d->acknowledge_error_code);
+        take_records(m, d, &sent);
+        got += m->hand_n[d->partition_index];
+    }
+    if (q.m.share_acquire_mode && got > q.m.max_records)
+        run_fail(r, "a strict fetch of %d records got %d", q.m.max_records, got);
+    m->session_epoch++;
+    if (!ok || q.m.share_session_epoch < 0)
+        lose_session(m);
+}
+
+static void member_fiber(void *arg)
+{
+    struct member *m = arg;
+    struct sharers *s = m->s;
+    struct arena a;
+    arena_init(&a, 0);
+    for (; !s->stop; nap(s, 100, 40000)) {
+        if (!s->there)
+            continue;
+        if (sim_now_ns(s->r->w) >= m->beat_ns)
+            heartbeat(m, &a);
+        fetch(m, &a);
+        if (!s->drain && run_chance(s->r, 1, 60))
+            fiber_sleep(LOCK_NS / 2 + run_below(s->r, (uint32_t)LOCK_NS));
+        if (run_chance(s->r, 1, 50)) {
+            lose_session(m);
+            dial_end(&m->conn);
+        }
+    }
+    dial_end(&m->conn);
+    arena_free(&a);
+    s->fibers--;
+}
+
+// ---- the end ---------------------------------------------------------------------------------------------------------
+static bool worked_off(struct member *m, struct arena *a)
+{
+    struct kp_describe_share_group_offsets_request_describe_share_group_offsets_request_group g = {
+        kp_str_of(m->team->id), NULL, -1};
+    struct kp_describe_share_group_offsets_request req = {&g, 1};
+    struct kp_describe_share_group_offsets_response resp;
+    if (m->s->producing || !call(m->s, &m->conn, KEY_DESCRIBE_SHARE_GROUP_OFFSETS, 1, &req, &resp, a) ||
+        !resp.groups->topics_n)
+        return false;
+    SL_ASSERT(resp.groups->topics->partitions_n == PARTS);
+    for (int32_t p = 0; p < PARTS; p++) {
+        if (resp.groups->topics->partitions[p].lag)
+            return false;
+        for (int64_t o = m->team->first[p]; o < resp.groups->topics->partitions[p].start_offset; o++)
+            if (!m->team->fates[p][o].may_be_done)
+                FAIL(m, p, o, "is lost");
+    }
+    return true;
+}
+
+static void verify_fiber(void *arg)
+{
+    struct sharers *s = arg;
+    struct member me = {.s = s, .id = "at last"};
+    struct arena a;
+    arena_init(&a, 0);
+    for (me.team = s->teams; me.team < s->teams + GROUPS; me.team++)
+        while (!worked_off(&me, &a))
+            nap(s, 50000, 200000);
+    dial_end(&me.conn);
+    arena_free(&a);
+    s->stop = true;
+    s->fibers--;
+}
+
+void sharers_verify(struct sharers *s)
+{
+    s->drain = true;
+    spawn(s, verify_fiber, s);
+}
+
+bool sharers_verified(void *sharers)
+{
+    return ((struct sharers *)sharers)->fibers == 0;
+}
+
+struct sharers *sharers_start(struct run *r)
+{
+    struct sharers *s = must_calloc(1, sizeof(*s));
+    struct sim_process *proc = sim_process_create(r->w, NULL);
+    s->r = r;
+    s->io = sim_io_create(proc);
+    struct reactor_group *group = must_have(reactor_group_create(1, &s->io, 4, NULL));
+    s->re = reactor_group_get(group, 0);
+    s->producing = true;
+    sim_attach(proc, group);
+    spawn(s, producer_fiber, s);
+    for (uint32_t i = 0; i < SL_ARRAY_LEN(s->members); i++) {
+        struct member *m = &s->members[i];
+        *m = (struct member){.s = s, .team = &s->teams[i % GROUPS]};
+        snprintf(m->id, sizeof(m->id), "m%u", i);
+        snprintf(m->team->id, sizeof(m->team->id), "team%u", i % GROUPS);
+        for (int32_t p = 0; p < PARTS; p++)
+            m->team->first[p] = INT64_MAX;
+        spawn(s, member_fiber, m);
+    }
+    return s;
+}
