@@ -325,8 +325,8 @@ static bool sealed_drain(struct conn *c)
         struct sealed s = {.in = {.p = h->p, .n = h->n, .next = sealed_next}, .c = c};
         uint32_t have = c->in_len - c->in_at, need = frame_need(c);
         uint32_t want = have + SL_MAX(h->n, (uint32_t)SEALED_ROOM);
-        if (need > have)
-            want = SL_MAX(want, frame_want(c, need, have));
+        if (need > have) // no room beyond its end, for which all of it would be moved: OpenSSL keeps the rest
+            want = SL_MIN(need, SL_MAX(want, frame_want(c, need, have)));
         if (frame_reserve(c, want, need))
             return false;
         if (!have)

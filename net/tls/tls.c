@@ -12,6 +12,7 @@
 
 enum {
     RECORD = 16 << 10,    // plaintext of a full record
+    RECORD_MORE = 128,    // what sealing adds to one, at most
     SEAL_MAX = 128 << 10, // plaintext that one send takes
     OUT_MAX = 512 << 10,  // sealed and not taken by a peer that goes on asking for more, such as new keys
 };
@@ -40,19 +41,24 @@ static int bio_read(BIO *b, char *out, int n)
     return (int)k;
 }
 
+static void out_reserve(struct tls *t, uint32_t n)
+{
+    if (t->out_cap - t->out_n >= n)
+        return;
+    uint32_t cap = SL_MAX(t->out_cap * 2, t->out_n + n);
+    uint8_t *more = realloc(t->out, cap);
+    if (!more)
+        sl_panic("out of memory for TLS");
+    t->out = more;
+    t->out_cap = cap;
+}
+
 static int bio_write(BIO *b, const char *p, int n)
 {
     struct tls *t = BIO_get_data(b);
     uint32_t k = (uint32_t)SL_MAX(n, 0);
     BIO_clear_retry_flags(b);
-    if (t->out_cap - t->out_n < k) {
-        uint32_t cap = SL_MAX(t->out_cap * 2, t->out_n + k);
-        uint8_t *more = realloc(t->out, cap);
-        if (!more)
-            sl_panic("out of memory for TLS");
-        t->out = more;
-        t->out_cap = cap;
-    }
+    out_reserve(t, k);
     memcpy(t->out + t->out_n, p, k);
     t->out_n += k;
     return n;
@@ -223,6 +229,11 @@ void tls_send(struct wire *w, struct io_op *op, const struct iovec *iov, uint32_
     SL_ASSERT(!t->asked);
     ERR_clear_error();
     t->asked = op;
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < n; i++)
+        bytes = SL_MIN(bytes + iov[i].iov_len, (size_t)SEAL_MAX);
+    out_reserve(
+        t, (uint32_t)(bytes + (bytes / RECORD + 1) * RECORD_MORE)); // growing would copy all of it once more
     t->asked_n = seal_all(t, iov, n);
     if (t->asked_n < 0) { // its send fails, and that tells the connection
         io_shutdown(w->io, w->sock);
