@@ -27,12 +27,13 @@ static void tell_error(struct share_job *j, struct share_link *l, int16_t error)
     l->round = l->session->round;
 }
 
-// By this turn's metadata and ACLs: a session outlives both.
+// By this turn's metadata and ACLs: a session outlives both. Clients know no error of the group's for a partition.
 static int16_t refusal(const struct share_job *j, struct share_part *p)
 {
     const struct meta_topic *t =
         auth_enabled(j->home) ? meta_find_topic_id(net_image(j->home), &p->key.id) : NULL;
-    if (t && !auth_allows(j->home, &j->who, ACL_READ, ACL_TOPIC, kp_str_of(t->name)))
+    if (t && (!auth_allows(j->home, &j->who, ACL_READ, ACL_TOPIC, kp_str_of(t->name)) ||
+              !auth_allows(j->home, &j->who, ACL_READ, ACL_GROUP, j->group)))
         return KERR_TOPIC_AUTHORIZATION_FAILED;
     return share_part_check(p);
 }

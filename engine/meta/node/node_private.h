@@ -50,6 +50,7 @@ struct node {
     // stream.c
     bool due;          // the worker is to read and publish
     bool stale;        // there is something that the image does not show
+    bool acls_checked; // the start has seen the ACLs
     int64_t published; // the last offset whose effects every reactor has
     char err[400];
     // delta.c

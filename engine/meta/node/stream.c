@@ -160,6 +160,21 @@ static bool leads(const struct node *n)
     return n->status->leading && !n->closed && !n->failed;
 }
 
+// A controller without an authorizer would do whatever a broker passes on. A node that runs already is only warned: that is how
+// ACLs are put in place before each broker gets its authorizer.
+static void check_acls(struct node *n)
+{
+    char why[400];
+    if (!n->m->image->pub.acls)
+        return;
+    int rc = acls_check_enforced(n->m, why, sizeof(why));
+    if (rc && !n->acls_checked)
+        node_fail(n, rc, "%s", why);
+    else if (rc)
+        SL_LOG_EVERY(60000, SL_WARN, "node", "%s", why);
+    n->acls_checked = true;
+}
+
 void node_work(struct node *n)
 {
     struct meta *m = n->m;
@@ -170,6 +185,7 @@ void node_work(struct node *n)
     if (rc)
         return;
     publish(n);
+    check_acls(n);
     if (raft_snapshot_due(n->raft))
         write_snapshot(n);
     if (!m->active && m->begun && leads(n))

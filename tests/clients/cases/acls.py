@@ -98,6 +98,30 @@ def held_fetch(g, _):
         check(b"too late" in base64.b64decode(part["Records"]), "no records with the right back")
 
 
+def held_share_fetch(g, _):
+    """The same of a share group's fetch, for either of its two rights."""
+    api, both = g.apis["ShareFetch"], [r.acl(r.TOPIC, r.READ), r.acl(r.GROUP, r.READ)]
+    names, bob = g.furnish("queue"), g.user("bob")
+    topics = [{"TopicId": names.topic_id, "Partitions": [{}]}]
+    body = {"GroupId": "queue-share", "MemberId": r.MEMBER, "MinBytes": 1, "MaxRecords": 1000, "BatchSize": 1000, "Topics": topics}
+
+    def records(answer):
+        return b"".join(base64.b64decode(p["Records"]) for t in answer["Responses"] for p in t["Partitions"])
+
+    def flows():
+        g.until_done("Produce", 12, r.produce(names))
+        return records(bob.call("ShareFetch", 1, {**body, "MaxWaitMs": 200}))
+
+    for kept in both:
+        g.set_acls(both)
+        wait_until(flows, 60, "records with both rights")
+        bob.send(api, 1, api.request.encode(1, {**body, "ShareSessionEpoch": 1, "MaxWaitMs": 700}))
+        g.set_acls([kept])
+        late = b"after %d" % kept["ResourceType"]
+        g.until_done("Produce", 12, r.produce(names, late))
+        check(late not in records(api.response.decode(1, bob.take(api, 1))), f"a record came with only {kept}")
+
+
 def sessions(g, names):
     g.set_acls([r.acl(r.TOPIC, r.READ, user="*")])
     bob, eve = g.user("bob"), g.user("eve")
@@ -269,7 +293,7 @@ def run(ctx):
     g.broker.start()
     names = g.furnish("secret")
     checks = [audit, strangers, one_name_two_types, name_with_nul, held_fetch, sessions, nodes_only, auto_creation, pattern, fixed_settings]
-    for f in [*checks, long_name, file_modes, starts, *[limits] * ctx.long]:
+    for f in [*checks, held_share_fetch, long_name, file_modes, starts, *[limits] * ctx.long]:
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(g, names), ctx.logs)
     for f in (command_line, kafka_acls):
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(ctx, g), ctx.logs)

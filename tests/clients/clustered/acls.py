@@ -113,13 +113,14 @@ def new_authority(c):
         same([], r.errors(got), f"errors in {got}")
     c.node(2).stop()
     c.start()
-    c.create("both-ways", 2, [[1, 2], [2, 1]])
-    for partition in range(2):
-        c.write("both-ways", b"replicated", partition)
+    for replicas in (c.nodes, c.nodes[::-1]):
+        c.create(f"led-by-{replicas[0].id}", 1, replicas)
+        c.write(f"led-by-{replicas[0].id}", b"replicated")
 
 
 def before_catching_up(ctx):
-    """A controller without a quorum does not know which ACLs there are, so allow.everyone.if.no.acl.found does not hold yet."""
+    """A controller without a quorum does not know which ACLs there are, so allow.everyone.if.no.acl.found does not hold yet.
+    One that finds some and has no authorizer ends."""
     c = Guarded(ctx, [(CONTROLLER, "sluice")] * 2, **{"allow.everyone.if.no.acl.found": "true"})
     bob = c.user("bob", c.node(1).controller_port)
     c.node(1).spawn()
@@ -127,6 +128,11 @@ def before_catching_up(ctx):
     same([31], r.errors(bob.call("DescribeAcls", 3, r.EVERY_ACL)), "errors without a quorum")
     c.node(2).spawn()
     c.until(lambda: not r.errors(bob.call("DescribeAcls", 3, r.EVERY_ACL)), "the metadata to be known")
+    root = [c.user("root", n.controller_port) for n in c.nodes]
+    c.until(lambda: any(not r.errors(x.call("CreateAcls", 3, {"Creations": [r.acl(r.TOPIC, r.READ)]})) for x in root), "an ACL")
+    c.node(2).stop()
+    c.node(2).config["authorizer.class.name"] = None
+    c.node(2).refused("the metadata has 1 ACLs")
     c.stop()
 
 
