@@ -262,7 +262,7 @@ static void part_news(const struct fetch_part *p, struct fetch_news *n)
     if (n->error)
         return;
     n->diverging = p->in->diverging;
-    n->redirected = p->in->preferred >= 0;
+    n->redirected = p->in->urgent && p->in->preferred >= 0;
     n->bytes = p->in->bytes;
     n->high_watermark = p->in->high_watermark;
     n->log_start = p->in->log_start;
