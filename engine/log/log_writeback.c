@@ -128,6 +128,8 @@ int log_write_locked(struct log *l, bool sync, bool finish)
     }
     if (!rc && sync)
         rc = log_aborted_write(l);
+    if (rc == -EIO) // before the lock goes: its next holder's sync would succeed (S8)
+        log_broken(l, rc);
     return rc;
 }
 

@@ -21,6 +21,8 @@ static int take_log(struct log *l)
             break;
     }
     gate_join(&l->gate);
+    if (SL_CANARY(CUT_IN_FLIGHT))
+        return 0;
     fiber_lock(&l->life_lock);
     fiber_lock(&l->space_lock);
     fiber_lock(&l->io_lock);
@@ -29,10 +31,12 @@ static int take_log(struct log *l)
 
 static void leave_log(struct log *l)
 {
+    gate_leave(&l->gate);
+    if (SL_CANARY(CUT_IN_FLIGHT))
+        return;
     fiber_unlock(&l->io_lock);
     fiber_unlock(&l->space_lock);
     fiber_unlock(&l->life_lock);
-    gate_leave(&l->gate);
 }
 
 // Before the entry: a start could not tell what the index files say of batches that were cut off from what is true.
@@ -82,7 +86,7 @@ static int wait_for_room(struct log *l, size_t bytes)
             return l->env->failed ? l->env->failed : -EAGAIN;
         fiber_sleep(POLL_NS);
     }
-    return 0;
+    return l->env->failed;
 }
 
 static int journal_cut(const struct cut *c)

@@ -323,6 +323,8 @@ static int remove_orphans(struct replay *r, const struct offsets *bases, const c
 static int remove_stale(struct replay *r)
 {
     int64_t first = r->l->segments_n ? r->l->segments[0]->base_offset : r->end;
+    if (!r->l->segments_n && r->l->clustered) // it may have begun anew where it had other producers
+        first = INT64_MAX;
     int rc = remove_orphans(r, &r->dir->logs, "log");
     rc = rc ? rc : remove_orphans(r, &r->dir->indexes, "index");
     rc = rc ? rc : remove_orphans(r, &r->dir->timeindexes, "timeindex");
