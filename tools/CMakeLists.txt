@@ -1,7 +1,7 @@
 # Programs land at the top of the build directory.
 # sluice_program(NAME DIR DEPS...)
 function(sluice_program name dir)
-  file(GLOB srcs CONFIGURE_DEPENDS ${dir}/*.c)
+  file(GLOB_RECURSE srcs CONFIGURE_DEPENDS ${dir}/*.c)
   if(NOT srcs)
     return()
   endif()

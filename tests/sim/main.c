@@ -9,6 +9,7 @@
 //   sluice-sim --dirs ...                         the whole broker, with two or three log directories, drives of which break
 //   sluice-sim --quorum ...                       the metadata quorum alone, on several machines
 //   sluice-sim --follower ...                     storage alone, as a replica whose leader has it cut its logs
+//   sluice-sim --cluster ...                      three to five whole nodes, whose links break and whose power goes
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
 //   sluice-sim --canary NAME ...                  with one rule broken: exit 0 if a seed notices, 1 if none does
 //   sluice-sim --canaries [--seeds A..B]          every canary in turn, each with those seeds at most, or with as many as it
@@ -199,6 +200,10 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
     if (s->quorum_leaders)
         printf("quorum: leaders %" PRIu64 ", snapshots read %" PRIu64 ", disks lost %" PRIu64 "\n",
                s->quorum_leaders, s->quorum_snapshots, s->quorum_wipes);
+    if (s->elections)
+        printf("leaders elected %" PRIu64 ", partitions moved %" PRIu64 ", transactions committed %" PRIu64
+               "\n",
+               s->elections, s->moves, s->commits);
     if (s->cuts)
         printf("logs cut %" PRIu64 "\n", s->cuts);
     if (s->drives_broken)
@@ -384,6 +389,7 @@ static int usage(void)
     fprintf(stderr,
             "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
             "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
+            "                  [--cluster]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
             "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
@@ -441,6 +447,8 @@ static bool parse(struct options *o, int argc, char **argv)
             o->broker = o->several = true;
         else if (strcmp(a, "--follower") == 0)
             o->follower = true;
+        else if (strcmp(a, "--cluster") == 0)
+            o->cluster = true;
         else if (strcmp(a, "--keep-going") == 0)
             o->keep_going = true;
         else if (strcmp(a, "--quorum") == 0)

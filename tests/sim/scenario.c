@@ -13,6 +13,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/batch/batch.h"
+#include "tests/sim/cluster/cluster.h"
 #include "tests/sim/follower.h"
 #include "tests/sim/laid.h"
 #include "tests/sim/story.h"
@@ -649,6 +650,7 @@ void scenario_run(struct run *r)
     struct sim_config c;
     world_config(&c, r->seed, (r->with & WITHOUT_DIRECT) != 0);
     c.verbose = r->trace;
+    c.let_sleep = r->cluster;
     c.on_fail = failed;
     c.on_fail_arg = r;
     r->w = sim_world_create(&c);
@@ -669,6 +671,8 @@ void scenario_run(struct run *r)
         story_broker(r);
     } else if (r->follower) {
         story_follower(r);
+    } else if (r->cluster) {
+        story_cluster(r);
     } else {
         for (uint32_t k = 0; k < r->k.lives; k++) {
             one_life(r);

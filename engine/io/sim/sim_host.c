@@ -153,7 +153,7 @@ int sim_disk_poke(struct sim_host *h, const char *path, uint64_t pos, const void
     return err;
 }
 
-int sim_disk_create(struct sim_host *h, const char *path)
+static int make_name(struct sim_host *h, const char *path, bool is_dir)
 {
     int err = 0;
     const char *name;
@@ -162,8 +162,18 @@ int sim_disk_create(struct sim_host *h, const char *path)
         return err;
     if (sim_dir_find(dir, name))
         return -EEXIST;
-    sim_dir_create(&h->disk, dir, name, false);
+    sim_dir_create(&h->disk, dir, name, is_dir);
     return 0;
+}
+
+int sim_disk_create(struct sim_host *h, const char *path)
+{
+    return make_name(h, path, false);
+}
+
+int sim_disk_mkdir(struct sim_host *h, const char *path)
+{
+    return make_name(h, path, true);
 }
 
 int sim_disk_break(struct sim_host *h, const char *path, uint64_t pos)

@@ -1,0 +1,339 @@
+// Those who use a simulated cluster; see cluster.h. Topic t0 has the transactions, t1 loses its front to DeleteRecords.
+#include "tests/sim/cluster/cluster.h"
+
+#include <stdio.h>
+
+#include "client/ask.h"
+#include "proto/gen/alter_partition_reassignments_request.h"
+#include "proto/gen/alter_partition_reassignments_response.h"
+#include "proto/gen/create_topics_request.h"
+#include "proto/gen/create_topics_response.h"
+#include "proto/gen/delete_records_request.h"
+#include "proto/gen/delete_records_response.h"
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
+#include "proto/gen/keys.h"
+#include "proto/gen/list_offsets_request.h"
+#include "proto/gen/list_offsets_response.h"
+#include "proto/gen/produce_request.h"
+#include "proto/gen/produce_response.h"
+
+enum { TIMEOUT_MS = 2000, VALUE_MAX = 6000, OWN_PRODUCER_IDS = 1 << 30 };
+
+// ---- connections ------------------------------------------------------------------------------------------------------------
+void visitor_init(struct visitor *v, struct cluster *c)
+{
+    *v = (struct visitor){.c = c, .node = 1 + (int32_t)run_below(c->r, c->n)};
+    arena_init(&v->arena, 16 << 20);
+}
+
+static void move_to(struct visitor *v, int32_t node)
+{
+    if (v->link.r)
+        link_end(&v->link);
+    v->link.r = NULL;
+    v->node = node;
+}
+
+static void move_on(struct visitor *v)
+{
+    move_to(v, v->node % (int32_t)v->c->n + 1);
+    fiber_sleep((1 + run_below(v->c->r, 40)) * MS);
+}
+
+void visitor_end(struct visitor *v)
+{
+    move_to(v, 0);
+    arena_free(&v->arena);
+    batch_builder_destroy(&v->batch);
+}
+
+static bool ask(struct visitor *v, int16_t api, int16_t version, const void *request, void *response)
+{
+    struct ask a;
+    if (!v->link.r) {
+        char host[32];
+        snprintf(host, sizeof(host), "10.0.0.%d", v->node);
+        link_open(&v->link, v->c->people, "sim", host, CLUSTER_PORT);
+    }
+    arena_reset(&v->arena);
+    int rc = ask_into(&v->link, &a, api, version, request, response, &v->arena, TIMEOUT_MS + 500);
+    ask_free(&a);
+    if (rc == -EBADMSG)
+        run_fail(v->c->r, "node %d's answer to API %d cannot be read", v->node, api);
+    if (rc)
+        move_on(v);
+    return !rc;
+}
+
+struct client *clients_connect(struct cluster *c)
+{
+    char err[200];
+    struct client_config cfg = {
+        .brokers = "10.0.0.1,10.0.0.2,10.0.0.3", .id = "sim", .timeout_ms = TIMEOUT_MS};
+    struct client *client = client_create(c->people, &cfg, err, sizeof(err));
+    SL_ASSERT(client);
+    return client;
+}
+
+void clients_spawn(struct cluster *c, fiber_fn fn, void *arg)
+{
+    c->clients++;
+    SL_ASSERT(fiber_spawn(c->people, fn, arg, 0));
+}
+
+// ---- writers ----------------------------------------------------------------------------------------------------------------
+int32_t visitor_fill(struct visitor *v, struct stamp stamp, const struct batch_options *o)
+{
+    struct run *r = v->c->r;
+    uint8_t value[VALUE_MAX];
+    const uint8_t *bytes;
+    size_t size;
+    batch_builder_reset(&v->batch);
+    for (uint32_t n = 1 + run_below(r, 3); n; n--) {
+        size = run_skewed(r, 1, sizeof(value));
+        sl_rand_bytes(r->rng, value, size);
+        SL_ASSERT(!batch_builder_append(&v->batch, sim_wall_ms(r->w),
+                                        (struct record_bytes){(uint8_t *)&stamp, sizeof(stamp)},
+                                        (struct record_bytes){value, (int32_t)size}, NULL, 0));
+    }
+    SL_ASSERT(!batch_builder_finish(&v->batch, o, NULL, &bytes, &size) && bytes == v->batch.buf);
+    return v->batch.count;
+}
+
+int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, const char *txn_id)
+{
+    struct totals *sum = v->c->r->sum;
+    struct kp_produce_request_partition_produce_data part = {
+        .index = h->partition, .records = {.p = v->batch.buf, .n = (int32_t)v->batch.len}};
+    struct kp_produce_request_topic_produce_data topic = {
+        .name = kp_str_of(h->topic), .partition_data = &part, .partition_data_n = 1};
+    struct kp_produce_request request = {
+        .transactional_id = kp_str_of(txn_id), .acks = acks, .topic_data = &topic, .topic_data_n = 1};
+    struct kp_produce_response m;
+    int32_t epoch = h->leader_epoch;
+    request.timeout_ms = run_chance(v->c->r, 1, 2) ? TIMEOUT_MS : 100;
+    if (!ask(v, KEY_PRODUCE, 12, &request, &m))
+        return KERR_NETWORK_EXCEPTION;
+    const struct kp_produce_response_partition_produce_response *in = m.responses[0].partition_responses;
+    if (in->error_code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+        (v->node != h->leader || epoch != h->leader_epoch)) {
+        move_on(v); // it does not know yet that it was deposed, nor of the batches since
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    if (in->error_code && in->current_leader.leader_id > 0 && run_chance(v->c->r, 2, 3)) {
+        move_to(v, in->current_leader.leader_id);
+    } else if (in->error_code) {
+        move_on(v);
+    } else if (acks < 0) {
+        history_tell(h, in->base_offset, batch_crc(v->batch.buf));
+        h->acks++;
+        sum->batches_acked++;
+        sum->records_acked += (uint64_t)v->batch.count;
+        sum->bytes_acked += v->batch.len;
+    }
+    return in->error_code;
+}
+
+static bool passes(int16_t error)
+{
+    return error == KERR_NETWORK_EXCEPTION || error == KERR_NOT_LEADER_OR_FOLLOWER ||
+           error == KERR_REQUEST_TIMED_OUT || error == KERR_NOT_ENOUGH_REPLICAS ||
+           error == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+static void write_on(struct history *h, int16_t acks)
+{
+    struct cluster *c = h->c;
+    struct stamp stamp = {.writer = c->writers++};
+    struct batch_options o = BATCH_OPTIONS_DEFAULT;
+    struct visitor v;
+    bool idempotent = acks < 0 && !h->unclean;
+    if (idempotent)
+        o = (struct batch_options){.producer_id = OWN_PRODUCER_IDS + stamp.writer, .leader_epoch = -1};
+    visitor_init(&v, c);
+    while (!c->ending) {
+        stamp.number++;
+        int32_t records = visitor_fill(&v, stamp, &o);
+        int16_t error;
+        while ((error = visitor_produce(&v, h, acks, NULL)) && !c->ending)
+            if (!passes(error))
+                HISTORY_FAIL(h, "writer %u is told %s", stamp.writer, kerr_name(error));
+        o.base_sequence += idempotent ? records : 0;
+        fiber_sleep(run_chance(c->r, 1, 2) ? 1 : run_below(c->r, c->pause_us) * 1000ull);
+    }
+    visitor_end(&v);
+    c->clients--;
+}
+
+static void careful_writer(void *arg)
+{
+    write_on(arg, -1);
+}
+
+// What it leaves on a leader that was cut off has to go again.
+static void hasty_writer(void *arg)
+{
+    write_on(arg, 1);
+}
+
+// ---- readers ----------------------------------------------------------------------------------------------------------------
+static int64_t read_once(struct visitor *v, struct history *h, int64_t offset)
+{
+    struct kp_fetch_request_fetch_partition part;
+    struct kp_fetch_request_fetch_topic topic = {
+        .topic = kp_str_of(h->topic), .partitions = &part, .partitions_n = 1};
+    struct kp_fetch_request request;
+    struct kp_fetch_response m;
+    struct batch_info b;
+    kp_fetch_request_init(&request);
+    kp_fetch_request_fetch_partition_init(&part);
+    part.partition = h->partition;
+    part.fetch_offset = offset;
+    part.partition_max_bytes = 20000;
+    request.topics = &topic;
+    request.topics_n = request.min_bytes = 1;
+    request.max_wait_ms = 200;
+    request.rack_id = KP_STR_LIT("r2");
+    if (!ask(v, KEY_FETCH, 12, &request, &m))
+        return offset;
+    const struct kp_fetch_response_partition_data *in = m.responses[0].partitions;
+    for (int32_t at = 0;
+         at < in->records.n && !batch_parse(in->records.p + at, (size_t)(in->records.n - at), &b);
+         at += (int32_t)b.size) {
+        if (!batch_info_holds(&b, offset) || b.base_offset >= in->high_watermark)
+            HISTORY_FAIL(h, "node %d answers offset %lld with %lld", v->node, (long long)offset,
+                         (long long)b.base_offset);
+        history_tell(h, b.base_offset, b.crc);
+        offset = batch_info_last_offset(&b) + 1;
+        v->c->r->sum->batches_read++;
+    }
+    if (in->preferred_read_replica >= 0)
+        move_to(v, in->preferred_read_replica);
+    else if (in->error_code || run_chance(v->c->r, 1, 20))
+        move_on(v);
+    return offset;
+}
+
+// A leader of the newest epoch names no end below one that was committed before (KIP-207).
+static void ask_end(struct visitor *v, struct history *h)
+{
+    int64_t committed = h->committed;
+    struct kp_list_offsets_request_list_offsets_partition part = {
+        .partition_index = h->partition, .current_leader_epoch = h->leader_epoch, .timestamp = -1};
+    struct kp_list_offsets_request_list_offsets_topic topic = {
+        .name = kp_str_of(h->topic), .partitions = &part, .partitions_n = 1};
+    struct kp_list_offsets_request request = {.replica_id = -1, .topics = &topic, .topics_n = 1};
+    struct kp_list_offsets_response m;
+    if (ask(v, KEY_LIST_OFFSETS, 7, &request, &m) && !m.topics[0].partitions[0].error_code && !h->unclean &&
+        m.topics[0].partitions[0].offset < committed)
+        HISTORY_FAIL(h, "node %d says that it ends below %lld", v->node, (long long)committed);
+}
+
+static void reader(void *arg)
+{
+    struct history *h = arg;
+    struct visitor v;
+    visitor_init(&v, h->c);
+    for (int64_t offset = 0; !h->c->ending; fiber_sleep(run_below(h->c->r, h->c->pause_us) * 1000ull)) {
+        offset -= run_chance(h->c->r, 1, 10) ? run_below(h->c->r, 100) : 0;
+        offset = read_once(&v, h, SL_MAX(offset, h->deleted));
+        if (run_chance(h->c->r, 1, 4))
+            ask_end(&v, h);
+    }
+    visitor_end(&v);
+    h->c->clients--;
+}
+
+// ---- the operator -------------------------------------------------------------------------------------------------------------
+static void create(struct visitor *v, const struct history *h)
+{
+    struct run *r = v->c->r;
+    struct kp_create_topics_request_creatable_topic_config configs[] = {
+        {KP_STR_LIT("min.insync.replicas"), kp_str_of(run_chance(r, 1, 2) ? "1" : "2")},
+        {KP_STR_LIT("internal.segment.bytes"), KP_STR_LIT("32768")},
+        {KP_STR_LIT("unclean.leader.election.enable"), kp_str_of(h->unclean ? "true" : "false")}};
+    struct kp_create_topics_request_creatable_topic topic = {.name = kp_str_of(h->topic),
+                                                             .num_partitions = CLUSTER_PARTS,
+                                                             .replication_factor =
+                                                                 run_chance(r, 1, 4) ? 2 : 3,
+                                                             .configs = configs,
+                                                             .configs_n = SL_ARRAY_LEN(configs)};
+    struct kp_create_topics_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = TIMEOUT_MS};
+    struct kp_create_topics_response m;
+    while (!h->replicas)
+        if (ask(v, KEY_CREATE_TOPICS, 7, &request, &m) && m.topics[0].error_code) {
+            run_say(r, "  %s is not created: %s", h->topic, kerr_name(m.topics[0].error_code));
+            move_on(v);
+        }
+}
+
+static void reassign(struct visitor *v, const struct history *h)
+{
+    struct cluster *c = v->c;
+    int32_t to[3], first = (int32_t)run_below(c->r, c->n);
+    for (int32_t i = 0; i < 3; i++)
+        to[i] = (first + i) % (int32_t)c->n + 1;
+    struct kp_alter_partition_reassignments_request_reassignable_partition part = {
+        .partition_index = h->partition, .replicas = to, .replicas_n = run_chance(c->r, 1, 3) ? 2 : 3};
+    struct kp_alter_partition_reassignments_request_reassignable_topic topic = {
+        .name = kp_str_of(h->topic), .partitions = &part, .partitions_n = 1};
+    struct kp_alter_partition_reassignments_request request = {
+        .timeout_ms = TIMEOUT_MS, .allow_replication_factor_change = true, .topics = &topic, .topics_n = 1};
+    struct kp_alter_partition_reassignments_response m;
+    run_say(c->r, "%s-%d is to move to %d nodes from %d on", h->topic, h->partition, part.replicas_n, to[0]);
+    (void)ask(v, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &m);
+}
+
+static void delete_records(struct visitor *v, struct history *h)
+{
+    h->deleted = SL_MAX(h->deleted, h->committed - (int64_t)run_skewed(v->c->r, 0, 200));
+    struct kp_delete_records_request_delete_records_partition part = {.partition_index = h->partition,
+                                                                      .offset = h->deleted};
+    struct kp_delete_records_request_delete_records_topic topic = {
+        .name = kp_str_of(h->topic), .partitions = &part, .partitions_n = 1};
+    struct kp_delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = 500};
+    struct kp_delete_records_response m;
+    run_say(v->c->r, "%s-%d is to start at %lld", h->topic, h->partition, (long long)h->deleted);
+    move_to(v, h->leader);
+    v->c->r->sum->trims +=
+        ask(v, KEY_DELETE_RECORDS, 2, &request, &m) && !m.topics[0].partitions[0].error_code;
+}
+
+static void operate(void *arg)
+{
+    struct cluster *c = arg;
+    struct run *r = c->r;
+    struct visitor v;
+    visitor_init(&v, c);
+    cluster_each_part(h, c)
+    {
+        create(&v, h);
+        clients_spawn(c, careful_writer, h);
+        clients_spawn(c, run_chance(r, 1, 3) ? careful_writer : hasty_writer, h);
+        clients_spawn(c, reader, h);
+    }
+    for (uint32_t n = run_below(r, 3); n; n--)
+        clients_spawn(c, txns_writer, c);
+    c->created = true;
+    for (bool moves = run_chance(r, 2, 3); !c->ending; fiber_sleep(run_below(r, 800) * MS)) {
+        struct history *h = &c->parts[run_below(r, SL_ARRAY_LEN(c->parts))];
+        if (!c->hushed && moves && run_chance(r, 1, 2))
+            reassign(&v, h);
+        else if (!c->hushed && h >= c->parts + CLUSTER_PARTS && !h->unclean && h->leader > 0)
+            delete_records(&v, h);
+    }
+    visitor_end(&v);
+    c->clients--;
+}
+
+void clients_start(struct cluster *c)
+{
+    struct sim_process *p = sim_process_create(c->r->w, NULL);
+    struct io *io = sim_io_create(p);
+    struct reactor_group *g = reactor_group_create(1, &io, 16, NULL);
+    SL_ASSERT(g);
+    sim_attach(p, g);
+    c->people = reactor_group_get(g, 0);
+    clients_spawn(c, operate, c);
+}

@@ -1,0 +1,158 @@
+// What has to be true within a cluster's nodes between any two turns; see cluster.h.
+//
+// - One life of one node leads in an epoch.
+// - No follower has more of an epoch than its leader's disk.
+// - Whatever lay below a high watermark, anywhere, is on the disk of every replica that could be elected.
+#include "tests/sim/cluster/cluster.h"
+
+#include <inttypes.h>
+
+#include "engine/shard/replica.h"
+
+struct look {
+    struct cluster *c;
+    struct machine *m; // being looked at
+    uint32_t n;
+    struct seen {
+        struct history *h;
+        const struct machine *m;
+        struct part *p;
+        struct log_ends ends;
+    } v[CLUSTER_NODES * CLUSTER_TOPICS * CLUSTER_PARTS];
+};
+
+static uint32_t set_of(const int32_t *ids, uint32_t n)
+{
+    uint32_t set = 0;
+    for (uint32_t i = 0; i < n; i++)
+        set |= 1u << ids[i];
+    return set;
+}
+
+static void see_partition(struct history *h, const struct meta_partition *p)
+{
+    uint32_t replicas = set_of(p->replicas, p->replicas_n), isr = set_of(p->isr, p->isr_n),
+             elr = set_of(p->elr, p->elr_n);
+    if (h->leader_epoch != p->leader_epoch || h->replicas != replicas || h->isr != isr || h->elr != elr)
+        run_say(h->c->r,
+                "  %s-%d: leader %d in epoch %d, replicas %#x, in sync %#x, eligible %#x; committed %" PRId64,
+                h->topic, h->partition, p->leader, p->leader_epoch, replicas, isr, elr, h->committed);
+    if (p->leader_epoch < h->leader_epoch || p->leader_epoch >= CLUSTER_EPOCHS || ((isr | elr) & ~replicas))
+        HISTORY_FAIL(h, "the metadata has epoch %d after %d, replicas %#x of which %#x can be elected",
+                     p->leader_epoch, h->leader_epoch, replicas, isr | elr);
+    h->c->r->sum->elections += p->leader != h->leader && p->leader >= 0;
+    h->c->r->sum->moves += (h->replicas & ~replicas) != 0;
+    h->leader = p->leader;
+    h->leader_epoch = p->leader_epoch;
+    h->replicas = replicas;
+    h->isr = isr;
+    h->elr = elr;
+}
+
+static void see_image(struct cluster *c, const struct meta_image *img)
+{
+    if (!img || img->offset <= c->metadata_offset)
+        return;
+    c->metadata_offset = img->offset;
+    c->controller = img->controller_id;
+    cluster_each_part(h, c)
+    {
+        const struct meta_topic *t = meta_find_topic(img, h->topic, strlen(h->topic));
+        if (t)
+            see_partition(h, &t->partitions[h->partition]);
+        else if (h->replicas)
+            HISTORY_FAIL(h, "the metadata of offset %" PRId64 " has lost it", img->offset);
+    }
+}
+
+static void see_replica(void *arg, struct part *p)
+{
+    struct look *k = arg;
+    const struct log *l = replica_log(p);
+    const char *topic = log_topic(l);
+    if (topic[0] != 't')
+        return;
+    struct seen *s = &k->v[k->n++];
+    s->h = &k->c->parts[(topic[1] - '0') * CLUSTER_PARTS + log_partition(l)];
+    s->m = k->m;
+    s->p = p;
+    log_get_ends(l, &s->ends);
+}
+
+static void look(struct cluster *c, struct look *k)
+{
+    k->c = c;
+    k->n = 0;
+    cluster_each_node(m, c)
+    {
+        bool runs = (m->state == MACHINE_UP || m->state == MACHINE_STOPS) && *broker_booted(m->b);
+        k->m = m;
+        for (uint32_t i = 0; runs && i < m->reactors; i++) {
+            struct reactor *r = reactor_group_get(broker_group(m->b), i);
+            see_image(c, meta_image_get(r));
+            if (shard_on(r))
+                replica_each(shard_on(r), see_replica, k);
+        }
+    }
+}
+
+static int32_t epoch_below(const struct seen *s, int64_t offset)
+{
+    return offset > s->ends.log_start ? epoch_cache_for_offset(log_epochs(replica_log(s->p)), offset - 1)
+                                      : -1;
+}
+
+static void note(const struct seen *s)
+{
+    struct history *h = s->h;
+    int32_t epoch = s->ends.leader_epoch;
+    if (s->ends.high_watermark > h->committed) {
+        h->committed = s->ends.high_watermark;
+        h->committed_epoch = epoch_below(s, h->committed);
+    }
+    if (!replica_leads(s->p))
+        return;
+    if (h->led_by[epoch] && h->led_by[epoch] != s->m->life)
+        HISTORY_FAIL(h, "node %d leads in epoch %d, as another life did", s->m->id, epoch);
+    h->led_by[epoch] = s->m->life;
+}
+
+static void check(const struct look *k, const struct seen *s)
+{
+    const struct history *h = s->h;
+    for (const struct seen *o = k->v; o < k->v + k->n; o++)
+        if (o->h == h && o != s && o->ends.durable_end < s->ends.appended_end && replica_leads(o->p) &&
+            epoch_below(s, s->ends.appended_end) == o->ends.leader_epoch)
+            HISTORY_FAIL(h, "node %d has more than the disk of its leader, node %d", s->m->id, o->m->id);
+    if (h->unclean || s->m->wiped || !((h->isr | h->elr) & 1u << s->m->id))
+        return;
+    int32_t epoch = epoch_below(s, h->committed);
+    if (s->ends.durable_end < h->committed ||
+        (epoch != h->committed_epoch && epoch >= 0 && h->committed_epoch >= 0))
+        HISTORY_FAIL(h,
+                     "node %d could be elected with %" PRId64 " records, epoch %d; committed are %" PRId64
+                     ", epoch %d",
+                     s->m->id, s->ends.durable_end, epoch, h->committed, h->committed_epoch);
+}
+
+void inside_check(struct cluster *c)
+{
+    struct look k;
+    look(c, &k);
+    for (uint32_t i = 0; i < k.n; i++)
+        note(&k.v[i]);
+    for (uint32_t i = 0; i < k.n; i++)
+        check(&k, &k.v[i]);
+}
+
+bool inside_level(struct cluster *c)
+{
+    struct look k;
+    look(c, &k);
+    for (const struct seen *s = k.v; s < k.v + k.n; s++)
+        for (const struct seen *o = k.v; o < k.v + k.n; o++)
+            if (o->h == s->h &&
+                (o->ends.appended_end != s->ends.last_stable || !(s->h->replicas & 1u << s->m->id)))
+                return false;
+    return true;
+}

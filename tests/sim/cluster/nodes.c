@@ -1,0 +1,195 @@
+// The lives of a cluster's nodes; see cluster.h.
+#include "tests/sim/cluster/cluster.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+__attribute__((format(printf, 3, 4))) static void set(struct config *cfg, const char *key, const char *fmt,
+                                                      ...)
+{
+    char text[256], err[512];
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    if (config_set(cfg, key, text, CFG_FROM_FILE, err, sizeof(err)))
+        sl_panic("sim: %s", err);
+}
+
+static const char *const SETTINGS[][2] = {
+    {"log.dirs", "/data"},
+    {"sluice.cluster.id", "c2x1aWNlLXNpbXVsYXRlZA"},
+    {"controller.listener.names", "CONTROLLER"},
+    {"controller.quorum.voters", "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093"},
+    {"controller.quorum.election.timeout.ms", "200"},
+    {"controller.quorum.election.backoff.max.ms", "200"},
+    {"controller.quorum.fetch.timeout.ms", "600"},
+    {"controller.quorum.request.timeout.ms", "600"},
+    {"leader.imbalance.check.interval.seconds", "2"},
+    {"unclean.leader.election.interval.ms", "500"},
+    {"replica.fetch.backoff.ms", "100"},
+    {"replica.fetch.wait.max.ms", "100"},
+    {"replica.socket.timeout.ms", "1000"},
+    {"replica.high.watermark.checkpoint.interval.ms", "300"},
+    {"auto.create.topics.enable", "false"},
+    {"log.retention.check.interval.ms", "300"},
+    {"log.segment.delete.delay.ms", "100"},
+    {"message.max.bytes", "32768"},
+    {"offsets.topic.num.partitions", "1"},
+    {"offsets.topic.replication.factor", "3"},
+    {"transaction.state.log.num.partitions", "2"},
+    {"transaction.state.log.replication.factor", "3"},
+    {"transaction.state.log.min.isr", "2"},
+    {"sluice.pool.bytes", "16777216"},
+    {"sluice.journal.file.bytes", "262144"},
+    {"sluice.journal.files", "3"},
+    {"sluice.commit.max.bytes", "65536"},
+};
+
+static struct config *config_make(struct cluster *c, const struct machine *m)
+{
+    struct run *r = c->r;
+    struct config *cfg = config_new();
+    bool votes = m->id <= CLUSTER_VOTERS;
+    char err[512], controller[64];
+    for (size_t i = 0; i < SL_ARRAY_LEN(SETTINGS); i++)
+        set(cfg, SETTINGS[i][0], "%s", SETTINGS[i][1]);
+    snprintf(controller, sizeof(controller), ",CONTROLLER://10.0.0.%d:9093", m->id);
+    set(cfg, "node.id", "%d", m->id);
+    set(cfg, "process.roles", "broker%s", votes ? ",controller" : "");
+    set(cfg, "listeners", "PLAINTEXT://10.0.0.%d:%d%s", m->id, CLUSTER_PORT, votes ? controller : "");
+    set(cfg, "broker.session.timeout.ms", "%u", c->session_ms);
+    set(cfg, "broker.heartbeat.interval.ms", "%u", c->session_ms / 5);
+    set(cfg, "replica.lag.time.max.ms", "%u", c->lag_ms);
+    set(cfg, "replica.fetch.max.bytes", "%u", 1024u << run_below(r, 10));
+    set(cfg, "num.replica.fetchers", "%u", 1 + run_chance(r, 1, 4));
+    set(cfg, "max.incremental.fetch.session.cache.slots", "%u", run_chance(r, 1, 6) ? 1 : 1000);
+    set(cfg, "sluice.journal.slots", "%u", r->k.slots);
+    set(cfg, "sluice.writeback.age.ms", "%u", r->k.writeback_ms);
+    set(cfg, "sluice.placement", "%s", run_chance(r, 1, 4) ? "split" : "fused");
+    if (c->racks) {
+        set(cfg, "broker.rack", "r%d", m->id);
+        set(cfg, "replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
+    }
+    if (r->seed % 2) { // nodes that were away need a snapshot
+        set(cfg, "internal.metadata.log.segment.bytes", "4096");
+        set(cfg, "metadata.log.max.record.bytes.between.snapshots", "2000");
+        set(cfg, "metadata.max.retention.bytes", "1");
+    }
+    if (config_finish(cfg, err, sizeof(err)))
+        sl_panic("sim: %s", err);
+    return cfg;
+}
+
+// By it a node knows a restart of its process from one of its machine.
+#define BOOT_ID "/proc/sys/kernel/random/boot_id"
+
+static void reboot(struct cluster *c, struct machine *m)
+{
+    char id[16];
+    int n = snprintf(id, sizeof(id), "%08x\n", sl_rand_u32(c->r->rng));
+    SL_ASSERT(sim_disk_poke(m->host, BOOT_ID, 0, id, (size_t)n) == 0);
+}
+
+void machine_new_disk(struct cluster *c, struct machine *m)
+{
+    m->host = sim_host_create(c->r->w);
+    static const char *const DIRS[] = {"/proc", "/proc/sys", "/proc/sys/kernel", "/proc/sys/kernel/random"};
+    for (size_t i = 0; i < SL_ARRAY_LEN(DIRS); i++)
+        SL_ASSERT(sim_disk_mkdir(m->host, DIRS[i]) == 0);
+    SL_ASSERT(sim_disk_create(m->host, BOOT_ID) == 0);
+    reboot(c, m);
+    sim_disk_settle(m->host);
+    sim_host_place(m->host, (uint32_t)m->id);
+    sim_host_clock(m->host, (int64_t)run_below(c->r, 1200000) - 600000,
+                   (int32_t)run_below(c->r, 20000) - 10000);
+}
+
+static void start(struct cluster *c, struct machine *m)
+{
+    struct run *r = c->r;
+    m->state = MACHINE_UP;
+    m->life = ++r->life_no;
+    m->reactors = 1 + run_below(r, CLUSTER_REACTORS);
+    m->cfg = config_make(c, m);
+    m->p = sim_process_create(r->w, m->host);
+    for (uint32_t k = 0; k < m->reactors; k++)
+        m->ios[k] = sim_io_create(m->p);
+    m->metrics = metrics_create(m->reactors);
+    m->b = broker_create(m->cfg, m->reactors, m->ios, m->metrics);
+    SL_ASSERT(m->b && m->metrics);
+    run_say(r, "node %d starts with %u reactors", m->id, m->reactors);
+    r->sum->lives++;
+    sim_attach(m->p, broker_group(m->b));
+    SL_ASSERT(broker_boot(m->b) == 0);
+}
+
+static void ended(struct cluster *c, struct machine *m, uint64_t down_ns)
+{
+    for (uint32_t k = 0; k < m->reactors; k++)
+        c->r->sum->cuts += metric_get(metrics_at(m->metrics, k), METRIC_LOG_CUTS);
+    sim_detach(m->p);
+    m->state = MACHINE_DOWN;
+    m->due = sim_now_ns(c->r->w) + down_ns;
+}
+
+void machine_crash(struct cluster *c, struct machine *m, bool power_cut, uint64_t down_ns)
+{
+    run_say(c->r, "node %d: %s", m->id, power_cut ? "power cut" : "killed");
+    if (power_cut) {
+        sim_power_cut(m->host);
+        reboot(c, m);
+    }
+    if (m->state == MACHINE_DOWN)
+        return;
+    if (!power_cut)
+        sim_process_kill(m->p);
+    ++*(power_cut ? &c->r->sum->power_cuts : &c->r->sum->kills);
+    c->r->sum->boots_broken += !broker_serving(m->b);
+    ended(c, m, down_ns);
+}
+
+void machine_stop(struct cluster *c, struct machine *m)
+{
+    if (m->state != MACHINE_UP || !*broker_booted(m->b))
+        return;
+    run_say(c->r, "node %d stops", m->id);
+    m->state = MACHINE_STOPS;
+    m->due = sim_now_ns(c->r->w) + 40 * SEC;
+    reactor_group_stop(broker_group(m->b));
+}
+
+static void destroy(struct cluster *c, struct machine *m)
+{
+    run_say(c->r, "node %d has stopped", m->id);
+    c->r->sum->clean_stops++;
+    ended(c, m, run_below(c->r, 300) * MS);
+    broker_destroy(m->b);
+    for (uint32_t k = 0; k < m->reactors; k++)
+        io_destroy(m->ios[k]);
+    sim_process_free(m->p);
+    metrics_destroy(m->metrics);
+    config_free(m->cfg);
+}
+
+void machine_tend(struct cluster *c, struct machine *m, bool may_start)
+{
+    const char *text = "";
+    bool due = sim_now_ns(c->r->w) >= m->due;
+    if (m->state == MACHINE_DOWN) {
+        if (due && may_start)
+            start(c, m);
+        return;
+    }
+    int rc = broker_error(m->b, &text);
+    if (rc)
+        run_fail(c->r, "node %d failed: %d %s", m->id, rc, text);
+    if (m->state != MACHINE_UP && due)
+        run_fail(c->r, "the stop of node %d does not end", m->id);
+    if (m->state == MACHINE_STOPS && reactor_group_stopped(broker_group(m->b))) {
+        m->state = MACHINE_FINISHES;
+        SL_ASSERT(broker_finish(m->b) == 0);
+    } else if (m->state == MACHINE_FINISHES && *broker_finished(m->b)) {
+        destroy(c, m);
+    }
+}

@@ -1,0 +1,252 @@
+// What happens to a simulated cluster; see cluster.h.
+//
+//   it forms - troubles, one upon the other - calm: every replica comes back in sync, every partition takes writes -
+//   perhaps a disk is lost, or all lose power - calm - the clients go - all stop - the files are read
+#include "tests/sim/cluster/cluster.h"
+
+#include <stdlib.h>
+
+static const uint64_t TEND_NS = 5 * MS, PATIENCE_NS = 45 * SEC;
+
+static bool checked(void *arg)
+{
+    inside_check(arg);
+    return false;
+}
+
+static void pass(struct cluster *c, uint64_t ns, bool starts)
+{
+    for (uint64_t step; ns; ns -= step) {
+        step = SL_MIN(ns, TEND_NS);
+        sim_run(c->r->w, step, checked, c);
+        cluster_each_node(m, c)
+        {
+            machine_tend(c, m, starts);
+        }
+    }
+}
+
+static void await(struct cluster *c, bool (*done)(struct cluster *c), const char *what)
+{
+    for (uint64_t until = sim_now_ns(c->r->w) + PATIENCE_NS; !done(c); pass(c, TEND_NS, !c->ending))
+        if (sim_now_ns(c->r->w) > until)
+            run_fail(c->r, "waited in vain until %s", what);
+}
+
+// ---- troubles ---------------------------------------------------------------------------------------------------------------
+static struct machine *victim(struct cluster *c)
+{
+    uint32_t who = run_below(c->r, 6);
+    int32_t id = who < 3    ? c->parts[run_below(c->r, SL_ARRAY_LEN(c->parts))].leader
+                 : who == 3 ? c->controller
+                            : 0;
+    return &c->nodes[id > 0 ? (uint32_t)id - 1 : run_below(c->r, c->n)];
+}
+
+static uint64_t a_while(struct cluster *c)
+{
+    return MS * run_below(c->r, run_chance(c->r, 1, 2) ? 100 : 2 * c->session_ms) + run_below(c->r, MS);
+}
+
+static void heal(struct cluster *c)
+{
+    run_say(c->r, "the network heals");
+    for (uint32_t a = 1; a <= c->n; a++)
+        for (uint32_t b = 1; b <= c->n; b++) {
+            sim_link_cut(c->r->w, a, b, false);
+            sim_link_delay(c->r->w, a, b, 0);
+        }
+}
+
+static void cut_link(struct cluster *c, uint32_t a, uint32_t b, bool both)
+{
+    if (a == b)
+        return;
+    run_say(c->r, "nothing gets from node %u to node %u%s", a, b, both ? ", or back" : "");
+    sim_link_cut(c->r->w, a, b, true);
+    if (both)
+        sim_link_cut(c->r->w, b, a, true);
+}
+
+static void network_trouble(struct cluster *c)
+{
+    struct run *r = c->r;
+    uint32_t a = (uint32_t)victim(c)->id, b = (a + run_below(r, c->n - 1)) % c->n + 1, what = run_below(r, 8);
+    if (what < 2) {
+        heal(c);
+        for (b = 1; b <= c->n; b++)
+            cut_link(c, a, b, true);
+    } else if (what < 5) {
+        cut_link(c, a, b, what > 2);
+    } else if (what < 7) {
+        run_say(r, "the link from node %u to node %u is slow", b, a);
+        sim_link_delay(r->w, b, a, run_below(r, 150) * MS);
+    } else {
+        run_say(r, "connections of nodes %u and %u break", a, b);
+        sim_link_reset(r->w, a, b);
+    }
+}
+
+static void power_cut(struct cluster *c, bool all)
+{
+    cluster_each_node(m, c)
+    {
+        if (all || run_chance(c->r, 1, 2))
+            machine_crash(c, m, true, a_while(c));
+    }
+}
+
+static void trouble(struct cluster *c)
+{
+    struct run *r = c->r;
+    struct machine *m = victim(c);
+    uint32_t what = run_below(r, 20);
+    if (what < 5) {
+        machine_crash(c, m, what < 2, a_while(c));
+    } else if (what < 6) {
+        power_cut(c, run_chance(r, 1, 2));
+    } else if (what < 8) {
+        machine_stop(c, m);
+    } else if (what < 10 && m->state != MACHINE_DOWN) {
+        run_say(r, "node %d sleeps", m->id);
+        sim_process_pause(m->p, a_while(c));
+    } else if (what < 16) {
+        network_trouble(c);
+    } else {
+        heal(c);
+    }
+}
+
+// ---- calm -------------------------------------------------------------------------------------------------------------------
+static bool created(struct cluster *c)
+{
+    return c->created;
+}
+
+static bool whole(struct cluster *c)
+{
+    cluster_each_node(m, c)
+    {
+        if (m->state != MACHINE_UP || !broker_serving(m->b))
+            return false;
+        const struct meta_image *img = meta_image_get(reactor_group_get(broker_group(m->b), 0));
+        for (uint32_t t = 0; t < img->topics_n; t++)
+            for (uint32_t i = 0; i < img->topics[t]->partitions_n; i++)
+                if (img->topics[t]->partitions[i].isr_n < img->topics[t]->partitions[i].replicas_n)
+                    return false;
+    }
+    cluster_each_part(h, c)
+    {
+        if (h->acks < 3)
+            return false;
+    }
+    return true;
+}
+
+static void calm(struct cluster *c)
+{
+    heal(c);
+    cluster_each_part(h, c)
+    {
+        h->acks = 0;
+    }
+    await(c, whole, "all replicas are in sync and take writes");
+}
+
+// Of a broker that is no voter, while all others are well.
+static void lose_disk(struct cluster *c, struct machine *m)
+{
+    pass(c, 2ull * c->session_ms * MS, true);
+    calm(c);
+    run_say(c->r, "node %d loses its disk", m->id);
+    machine_crash(c, m, true, a_while(c));
+    machine_new_disk(c, m);
+    m->wiped = true;
+    calm(c);
+    m->wiped = false;
+}
+
+static bool deserted(struct cluster *c)
+{
+    return !c->clients;
+}
+
+static bool level(struct cluster *c)
+{
+    return whole(c) && inside_level(c);
+}
+
+static bool all_down(struct cluster *c)
+{
+    cluster_each_node(m, c)
+    {
+        if (m->state != MACHINE_DOWN)
+            return false;
+    }
+    return true;
+}
+
+static void end(struct cluster *c)
+{
+    struct sim_faults *f = sim_world_faults(c->r->w);
+    f->stall = f->reset = 0;
+    c->hushed = true;
+    calm(c);
+    if (c->n > CLUSTER_VOTERS && run_chance(c->r, 1, 4))
+        lose_disk(c, &c->nodes[c->n - 1]);
+    if (run_chance(c->r, 1, 2)) {
+        power_cut(c, true);
+        calm(c);
+    }
+    run_say(c->r, "the clients go");
+    c->ending = true;
+    await(c, deserted, "the clients are through");
+    await(c, level, "the replicas are level and no transaction is open");
+    cluster_each_node(m, c)
+    {
+        machine_stop(c, m);
+    }
+    await(c, all_down, "all have stopped");
+    history_check_files(c);
+}
+
+void story_cluster(struct run *r)
+{
+    struct cluster *c = calloc(1, sizeof(*c));
+    struct sim_faults *f = sim_world_faults(r->w);
+    SL_ASSERT(c);
+    c->r = r;
+    c->n = CLUSTER_VOTERS + run_below(r, CLUSTER_NODES - CLUSTER_VOTERS + 1);
+    c->session_ms = 500u << run_below(r, 2);
+    c->lag_ms = 200u << run_below(r, 4);
+    c->pause_us = 50000u << run_below(r, 3);
+    c->racks = run_chance(r, 1, 4);
+    cluster_each_node(m, c)
+    {
+        m->id = (int32_t)(m - c->nodes) + 1;
+        machine_new_disk(c, m);
+    }
+    cluster_each_part(h, c)
+    {
+        int32_t k = (int32_t)(h - c->parts);
+        *h = (struct history){.c = c,
+                              .topic = {'t', (char)('0' + k / CLUSTER_PARTS)},
+                              .partition = k % CLUSTER_PARTS,
+                              .unclean = k >= CLUSTER_PARTS && r->seed % 5 == 0};
+    }
+    f->unreadable = 0; // such sectors need an operator
+    if (r->k.faults) {
+        f->short_read = f->short_write = f->short_send = f->short_recv = 30000;
+        f->stall = 500;
+        f->reset = 200;
+    }
+    clients_start(c);
+    if (run_chance(r, 9, 10))
+        await(c, created, "the cluster has formed");
+    for (uint32_t n = 4 + run_below(r, 16); n; n--) {
+        pass(c, a_while(c), true);
+        trouble(c);
+    }
+    pass(c, a_while(c), true);
+    end(c);
+}
