@@ -202,7 +202,7 @@ static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_k
     struct fetch_state *st = keep->st;
     struct fetch_group *g = group_of(st, from);
     struct fetch_kept *k = fetch_kept_at(keep, from);
-    bool kept = (g ? !g->busy && !g->pusher : !st) && fetch_answer_keep(k, f);
+    bool kept = (g ? !g->busy && !g->pusher && !g->pins : !st) && fetch_answer_keep(k, f);
     k->watched = f->again;
     if (!kept) {
         k->again = false;
