@@ -63,6 +63,7 @@ struct quorum {
     const struct qlife *leaders[QUORUM_EPOCHS];
     // The arbiter.
     struct raft_view ruling;
+    const struct qlife *seated;
 };
 
 // quorum.c

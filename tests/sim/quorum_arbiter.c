@@ -38,7 +38,7 @@ static void look(void *arg)
     struct raft_arbiter *a = &l->arbiter;
     if (l->dead)
         return;
-    if (all->ruling.seated > 0 && !connected(&all->nodes[all->ruling.seated - 1]) &&
+    if (all->ruling.seated > 0 && (all->seated->dead || !connected(all->seated->node)) &&
         run_chance(all->run, 1, 40))
         all->ruling.seated = -1; // its session has expired
     a->view = all->ruling;
@@ -61,6 +61,7 @@ static void land(void *arg)
     if (done) {
         *v = (struct raft_view){
             .exists = true, .version = v->version + 1, .ruling = w->ruling, .seated = n->key.id};
+        n->all->seated = w->life;
         run_say(n->all->run, "arbiter: node %d in epoch %d with %u members", n->key.id, w->ruling.epoch,
                 w->ruling.members_n);
     }

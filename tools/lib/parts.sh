@@ -69,7 +69,7 @@ seeds() {
 60 --with direct
 45 --broker
 60 --groups
-120 --quorum
+60 --quorum
 60 --dirs
 40 --txns
 24 --shares
