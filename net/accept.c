@@ -329,7 +329,7 @@ static int listen_kind(struct net *n, bool controller, char *err, size_t cap)
     if (!n->listeners)
         return -ENOMEM;
     for (size_t i = 0; i < count; i++) {
-        int rc = all[i].controller == controller ? listen_one(n, &all[i], err, cap) : 0;
+        int rc = (all[i].controller || all[i].shared) == controller ? listen_one(n, &all[i], err, cap) : 0;
         if (rc)
             return rc;
     }
@@ -344,6 +344,7 @@ int net_listen_controller(struct net *n, char *err, size_t cap)
 
 int net_listen(struct net *n, char *err, size_t cap)
 {
+    n->admitted = true;
     int rc = listen_kind(n, false, err, cap);
     return rc ? rc : http_listen(n, err, cap);
 }

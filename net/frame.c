@@ -237,7 +237,7 @@ static int parse_header(struct req *r, const uint8_t *p, uint32_t n)
     r->version = (int16_t)be16_load(p + 2);
     r->correlation_id = (int32_t)be32_load(p + 4);
     r->api = api_find(r->key);
-    if (!r->api || !api_served(r->conn, r->key))
+    if (!r->api || !api_served(r->conn, r->key) || api_too_early(r->conn, r->key))
         return -EPROTONOSUPPORT;
     bool known = r->version >= r->api->min && r->version <= r->api->max;
     if (!known && r->key != KEY_API_VERSIONS)

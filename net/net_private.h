@@ -357,6 +357,7 @@ struct net {
     struct service svc;
     struct reactor *r;
     struct net_config cfg;
+    bool admitted;           // the listeners for clients are open
     struct buf_pool *frames; // frames up to BUF_POOL_SLAB; larger ones are mapped one by one
     uint64_t large_bytes, large_limit;
     uint64_t frame_share; // frame memory that the requests of one connection may hold before it is read on

@@ -189,7 +189,7 @@ static uint64_t busy_ns(const struct req *r)
 uint32_t req_throttle(struct req *r)
 {
     // A controller's connections carry the requests of many clients, and are never held up.
-    if (r->counted || !quota_any(r->net) || r->envelope || r->conn->listener->controller)
+    if (r->counted || !quota_any(r->net) || r->envelope || api_between_nodes(r->conn, r->key))
         return r->throttle_ms;
     r->counted = true;
     uint32_t ms = r->untimed ? 0 : quota_record(r, META_QUOTA_REQUEST, (double)busy_ns(r));

@@ -171,7 +171,7 @@ int config_finish(struct config *c, char *err, size_t err_len)
     }
     if (c->clustered)
         default_replicas(c);
-    else
+    else if (!c->zookeeper)
         note_replicas(c);
     c->finished = true;
     return 0;
@@ -314,4 +314,26 @@ bool cfg_clustered(const struct config *c)
 const struct cfg_listener *cfg_controller(const struct config *c)
 {
     return &(c->below ? c->below : c)->controller;
+}
+
+bool cfg_uses_zookeeper(const struct config *c)
+{
+    return (c->below ? c->below : c)->zookeeper;
+}
+
+int config_join_zookeeper(struct config *c, const char *cluster_id, char *err, size_t err_len)
+{
+    const struct cfg_listener *between = cfg_inter_broker(c);
+    struct cfg_value *id = &c->values[CFG_SLUICE_CLUSTER_ID];
+    if (!between)
+        return config_fail(err, err_len,
+                           "inter.broker.listener.name: must name one of the advertised listeners, since "
+                           "ZooKeeper has other brokers");
+    c->clustered = true;
+    c->controller = *between;
+    for (size_t i = 0; i < c->listener_count; i++)
+        c->listeners[i].shared = strcmp(c->listeners[i].name, between->name) == 0;
+    default_replicas(c);
+    config_value_clear(id);
+    return config_value_parse(&cfg_rows[CFG_SLUICE_CLUSTER_ID].spec, cluster_id, id, err, err_len);
 }

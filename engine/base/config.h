@@ -91,6 +91,7 @@ struct cfg_listener {
         port; /* 0 in listeners: the kernel chooses; then also 0 in advertised, and the bound port counts */
     enum cfg_protocol protocol;
     bool controller; /* named in controller.listener.names: not for clients */
+    bool shared;     /* a broker's listener that serves as the controller's too: config_join_zookeeper */
     bool reached;    /* clients are told the address by which they came; `host` stands for it elsewhere */
 };
 
@@ -226,6 +227,10 @@ bool cfg_clustered(const struct config *c);
 const struct cfg_listener *cfg_inter_broker(const struct config *c);
 /* In a cluster: name and protocol by which controllers are reached; of a controller also its advertised host and port. */
 const struct cfg_listener *cfg_controller(const struct config *c);
+/* Whether zookeeper.connect is in force. Such a broker is alone until config_join_zookeeper. */
+bool cfg_uses_zookeeper(const struct config *c);
+/* Makes it a node of that cluster, whose controller is reached on the inter-broker listener. Before other threads read c. */
+int config_join_zookeeper(struct config *c, const char *cluster_id, char *err, size_t err_len);
 
 /* ---- Topics -------------------------------------------------------------------------------------------- */
 

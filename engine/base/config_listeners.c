@@ -486,8 +486,34 @@ static int check_reachable(struct config *c, char *err, size_t err_len)
     return name_host(&c->controller, err, err_len);
 }
 
+static bool says_true(const struct config *c, enum cfg_key key)
+{
+    return c->values[key].text && strcasecmp(c->values[key].text, "true") == 0;
+}
+
+static bool uses_zookeeper(struct config *c)
+{
+    const char *servers = c->values[CFG_ZOOKEEPER_CONNECT].text;
+    if (!servers || !*servers)
+        return false;
+    if (c->values[CFG_CONTROLLER_QUORUM_VOTERS].list.count ||
+        c->values[CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].list.count || c->controller.name[0] ||
+        !cfg_is_broker(c) || !cfg_is_controller(c))
+        config_note(c, false, "zookeeper.connect has no effect beside the settings of a KRaft quorum");
+    else if (says_true(c, CFG_ZOOKEEPER_SET_ACL) || says_true(c, CFG_ZOOKEEPER_SSL_CLIENT_ENABLE))
+        config_note(c, true,
+                    "this broker stays alone and does not register in ZooKeeper: zookeeper.set.acl and "
+                    "zookeeper.ssl.client.enable are not served");
+    else
+        return true;
+    return false;
+}
+
 int config_finish_quorum(struct config *c, char *err, size_t err_len)
 {
+    c->zookeeper = uses_zookeeper(c);
+    if (c->zookeeper)
+        return 0;
     c->clustered = !cfg_is_broker(c) || !cfg_is_controller(c) || c->values[CFG_SLUICE_CLUSTER_ENABLE].number;
     int rc = c->values[CFG_CONTROLLER_QUORUM_VOTERS].list.count ? read_voters(c, err, err_len)
                                                                 : read_servers(c, err, err_len);

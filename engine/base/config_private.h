@@ -118,7 +118,7 @@ struct config {
     struct cfg_listener listeners[CFG_LISTENERS_MAX];
     struct cfg_listener advertised[CFG_LISTENERS_MAX];
     struct cfg_listener controller; /* cfg_controller */
-    bool clustered;
+    bool clustered, zookeeper;
     size_t listener_count;
     size_t advertised_count;
     struct cfg_setting *settings; /* until config_finish */

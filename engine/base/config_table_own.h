@@ -62,7 +62,7 @@
       "acknowledged, and logs end there. Otherwise such a start is refused.") \
     X(SLUICE_CLUSTER_ENABLE, "sluice.cluster.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Lets other nodes join a node that has both roles and is the only voter. Any other quorum is a cluster " \
-      "without this key.") \
+      "without this key. With zookeeper.connect: a first start waits for ZooKeeper, however long.") \
     X(SLUICE_AUDIT, "sluice.audit", STRING, "denied", ONE_OF("denied|all|off"), LOW, READ_ONLY, USED, 0, \
       "Which decisions of the authorizer are logged. Changes of ACLs, users and settings always are.") \
     X(SLUICE_TLS_THREADS, "sluice.tls.threads", INT, "1", RANGE(1, 64), LOW, READ_ONLY, USED, 0, \
@@ -85,8 +85,16 @@
     X(SLUICE_ZERO_COPY_MIN_BYTES, "sluice.zero.copy.min.bytes", INT, "32768", RANGE(0, INT32_MAX), \
       LOW, READ_ONLY, USED, 0, "Smallest send that is done without a copy; 0 always copies.") \
     X(ZOOKEEPER_CONNECT, "zookeeper.connect", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
-      "host:port,.../chroot of ZooKeeper. It is asked when a start finds a directory that Kafka left in ZooKeeper mode, to " \
-      "take that over.") \
+      "host:port,.../chroot of ZooKeeper. Brokers that name the same one form a cluster, and a directory that Kafka left in " \
+      "ZooKeeper mode is taken over. Not used beside controller.quorum.voters or bootstrap servers.") \
+    X(ZOOKEEPER_SESSION_TIMEOUT_MS, "zookeeper.session.timeout.ms", INT, "18000", ANY, LOW, READ_ONLY, USED, 0, \
+      "Silence after which ZooKeeper drops a broker's registration.") \
+    X(ZOOKEEPER_CONNECTION_TIMEOUT_MS, "zookeeper.connection.timeout.ms", INT, NULL, ANY, LOW, READ_ONLY, USED, 0, \
+      "How long the first start of one of several brokers waits for ZooKeeper; null: the session timeout.") \
+    X(ZOOKEEPER_SET_ACL, "zookeeper.set.acl", STRING, "false", ANY, LOW, READ_ONLY, USED, 0, \
+      "Not served: if true, the broker stays alone and writes nothing to ZooKeeper.") \
+    X(ZOOKEEPER_SSL_CLIENT_ENABLE, "zookeeper.ssl.client.enable", STRING, "false", ANY, LOW, READ_ONLY, USED, 0, \
+      "Not served: if true, the broker stays alone and writes nothing to ZooKeeper.") \
     X(SLUICE_CONSOLE_LISTENER, "sluice.console.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "host:port of the web console, :port for every address; empty: none.") \
     X(SLUICE_CONSOLE_ANONYMOUS, "sluice.console.anonymous", STRING, "auto", ONE_OF("auto|none|read|write"), MEDIUM, \

@@ -1,6 +1,8 @@
 #include "net/api/quorum.h"
 
 #include "engine/raft/raft.h"
+#include "net/auth/auth.h"
+#include "proto/gen/fetch_response.h"
 #include "proto/gen/fetch_request.h"
 
 struct quorum_call {
@@ -48,8 +50,18 @@ void quorum_start(struct req *r)
 
 bool quorum_fetch(struct req *r, const struct kp_fetch_request *m)
 {
-    if (!r->conn->listener->controller)
+    const struct cfg_listener *l = r->conn->listener;
+    struct kp_fetch_response refusal = {.error_code = KERR_CLUSTER_AUTHORIZATION_FAILED};
+    if (l->controller ||
+        (l->shared && m->topics_n == 1 && sl_uuid_eq(&m->topics->topic_id, &meta_topic_uuid))) {
+        if (auth_is_node(r))
+            quorum_start(r);
+        else
+            REQ_RESPOND(r, &refusal, fetch_response);
+        return true;
+    }
+    if (!l->shared || r->net->admitted)
         return false;
-    quorum_start(r);
+    req_close(r, "the broker is still starting");
     return true;
 }

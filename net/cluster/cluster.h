@@ -8,6 +8,9 @@
 
 // ---- scope.c: which listener serves which API ---------------------------------------------------------------------------
 bool api_served(const struct conn *c, int16_t key);
+// The listener is open for the quorum's sake, and the broker behind it has not been let in yet.
+bool api_too_early(const struct conn *c, int16_t key);
+bool api_between_nodes(const struct conn *c, int16_t key); // no quota holds it up
 bool api_forwardable(int16_t key);
 // What the request changes is for the active controller to decide, and it has not come to a controller.
 bool req_for_controller(const struct req *r);

@@ -60,7 +60,7 @@ static enum scope scope_of(int16_t key)
 
 static bool serves_controller(const struct conn *c)
 {
-    return c->listener->controller;
+    return c->listener->controller || c->listener->shared;
 }
 
 bool api_served(const struct conn *c, int16_t key)
@@ -69,15 +69,33 @@ bool api_served(const struct conn *c, int16_t key)
     return s == BROKER ? !c->listener->controller : s != CONTROLLER || serves_controller(c);
 }
 
+bool api_between_nodes(const struct conn *c, int16_t key)
+{
+    return c->listener->controller || scope_of(key) == CONTROLLER;
+}
+
+bool api_too_early(const struct conn *c, int16_t key)
+{
+    return c->listener->shared && !c->net->admitted && scope_of(key) == BROKER;
+}
+
 bool api_forwardable(int16_t key)
 {
     return scope_of(key) >= FORWARDED;
 }
 
+// On a shared listener only the client id tells. A node's own request, passed on once more, would wait behind itself on that node's
+// one connection. Who claims such an id gains nothing: rights are checked either way.
+static bool asks_controller(const struct req *r)
+{
+    const struct cfg_listener *l = r->conn->listener;
+    return l->controller || (l->shared && (!strncmp(r->client, "sluice-forwarding-", 18) ||
+                                           !strcmp(r->client, "sluice-quorum")));
+}
+
 bool req_for_controller(const struct req *r)
 {
-    return api_forwardable(r->key) && cfg_clustered(r->net->cfg.cfg) && !r->conn->listener->controller &&
-           !r->envelope;
+    return api_forwardable(r->key) && cfg_clustered(r->net->cfg.cfg) && !asks_controller(r) && !r->envelope;
 }
 
 bool req_passes_through(const struct req *r)

@@ -20,6 +20,10 @@ void broker_set_prefault(struct broker *b, struct prefault *f);
 // Before broker_boot: where it lists its connections (net/census.h), which outlives the broker; NULL: nowhere.
 void broker_set_census(struct broker *b, struct census *c);
 struct reactor_group *broker_group(struct broker *b);
+// Before the boot: who takes the place of the quorum's votes. It runs on the metadata's reactor, and outlives the reactors.
+struct raft_arbiter;
+void broker_set_arbiter(struct broker *b, struct raft_arbiter *a);
+struct reactor *broker_metadata_reactor(struct broker *b);
 
 // Starts the boot fiber on reactor 0. *broker_booted becomes true when it ended; broker_error then tells how (0 or
 // -errno, with text).

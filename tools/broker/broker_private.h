@@ -39,6 +39,7 @@ struct broker {
     uint32_t dirs_n, meta_dir;
     int64_t clean_epoch; // in a cluster: the broker epoch of the last stop, if that was clean; else -1
     struct meta *meta;
+    struct raft_arbiter *arbiter;
     struct repl *repl;                 // of a broker in a cluster
     struct coord *coords[REACTOR_MAX]; // by shard
     struct net *nets[REACTOR_MAX];

@@ -28,7 +28,19 @@ static void failed(void *arg, int rc, const char *why)
 
 int cluster_load(struct broker *b, const struct meta_identity *id)
 {
-    const struct node_host host = {.arg = b, .serving = serving, .hand_over = hand_over, .failed = failed};
+    const struct node_host host = {
+        .arbiter = b->arbiter, .arg = b, .serving = serving, .hand_over = hand_over, .failed = failed};
     return node_load(reactor_group_get(b->group, 0), b->dirs[b->meta_dir].store, b->cfg, id, &host, &b->meta,
                      b->text, sizeof(b->text));
+}
+
+void broker_set_arbiter(struct broker *b, struct raft_arbiter *a)
+{
+    b->arbiter = a;
+}
+
+struct reactor *broker_metadata_reactor(struct broker *b)
+{
+    return reactor_group_get(b->group,
+                             b->placement.shard_reactor[shard_of(&meta_topic_uuid, 0, b->placement.shards)]);
 }

@@ -36,6 +36,7 @@ libre2-dev module re2
 libssl-dev module openssl
 ca-certificates test -f /etc/ssl/certs/ca-certificates.crt
 libxxhash-dev module libxxhash
+libzookeeper-st-dev header zookeeper/zookeeper.h
 END
     network) cat <<'END' ;;
 iproute2 have ip
@@ -80,6 +81,7 @@ podman-compose have podman-compose
 END
     packages) printf '%s\n' 'debootstrap have debootstrap' 'dpkg-dev have dpkg-shlibdeps' 'iproute2 have ip' ;;
     browser) printf '%s\n' 'chromium have chromium' 'fonts-liberation test -d /usr/share/fonts/truetype/liberation' ;;
+    zookeeper) echo "libzookeeper-java test -f /usr/share/java/zookeeper.jar" ;;
     faults) echo "libfuse3-dev module fuse3" ;;
     micro) echo "libbenchmark-dev test -f /usr/include/benchmark/benchmark.h" ;;
     *) die "no package group $1" ;;

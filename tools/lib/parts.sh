@@ -145,7 +145,7 @@ part_kill9() {
 part_cluster() {
     local args=()
     long && args+=(--long)
-    need build clients network
+    need build clients network zookeeper
     build asan sluiced sluice
     counted tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
 }

@@ -9,6 +9,7 @@
 #include "tools/broker/syncs.h"
 #include "tools/sluiced/console.h"
 #include "tools/sluiced/takeover.h"
+#include "tools/sluiced/zookeeper.h"
 
 #include <argp.h>
 #include <errno.h>
@@ -169,10 +170,12 @@ static int make_ios(const struct config *cfg, struct io **ios, uint32_t n, struc
 
 // ---- signals -------------------------------------------------------------------------------------------------------------
 static struct reactor_group *the_group;
+static volatile sig_atomic_t signalled;
 
 static void on_signal(int sig)
 {
     (void)sig;
+    signalled = 1;
     reactor_group_stop(the_group);
 }
 
@@ -223,6 +226,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     struct broker *b = broker_create(cfg, n, ios, metrics);
     if (b) {
         broker_set_prefault(b, prefault);
+        daemon_zookeeper_attach(b);
         broker_set_census(b, daemon_console_census());
     }
     if (!b || broker_boot(b)) {
@@ -232,6 +236,8 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     struct reactor *first = reactor_group_get(broker_group(b), 0);
     reactor_run_until(first, broker_booted(b));
     int refused = broker_error(b, &text);
+    if (!refused)
+        refused = daemon_zookeeper_start(b, &text);
     if (refused) {
         sl_log_plain("sluiced: %s%s", text, thread_hint(refused));
         say_whose(cfg, refused);
@@ -255,6 +261,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     else
         reactor_run_until(first, broker_finished(b));
     rc = rc || broker_error(b, &text) ? 1 : 0;
+    daemon_zookeeper_close(!rc);
     broker_destroy(b);
     return rc;
 }
@@ -308,7 +315,8 @@ int main(int argc, char **argv)
     uint32_t n = reactor_count_wanted(a.cfg, &machine);
     struct metrics *metrics = metrics_create(n);
     rc = 1;
-    if (takeover(a.cfg) && !make_ios(a.cfg, ios, n, metrics) && daemon_console_open(a.cfg, metrics, n)) {
+    if (takeover(a.cfg) && daemon_zookeeper_open(a.cfg) && !make_ios(a.cfg, ios, n, metrics) &&
+        daemon_console_open(a.cfg, metrics, n)) {
         struct prefault *prefault = start_prefault();
         rc = run(a.cfg, n, pin_wanted(a.cfg, &machine, n), ios, metrics, prefault);
         prefault_destroy(prefault);
@@ -321,5 +329,5 @@ int main(int argc, char **argv)
             io_destroy(ios[i]);
     metrics_destroy(metrics);
     config_free(a.cfg);
-    return rc;
+    return rc || signalled ? rc : daemon_zookeeper_again(argv);
 }

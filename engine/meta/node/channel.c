@@ -38,7 +38,8 @@ static const struct route *route_of(int16_t api)
 
 void channel_init(struct node *n)
 {
-    static const char *const purposes[LANES] = {"heartbeat", "alter-partition", "node", "forwarding"};
+    // net/cluster/scope.c knows the last by its name.
+    static const char *const purposes[LANES] = {"heartbeat", "alter-partition", "node", "sluice-forwarding"};
     for (int i = 0; i < LANES; i++)
         peer_init(&n->lanes[i], n->m->r, n->m->cfg, PEER_CONTROLLER, purposes[i]);
 }

@@ -118,6 +118,7 @@ static int open_log(struct node *n, char *err, size_t cap)
                                    .cluster_id = m->id.cluster_id,
                                    .node_id = m->id.node_id,
                                    .directory_id = m->id.directory_id,
+                                   .arbiter = n->host.arbiter,
                                    .changed = stream_changed,
                                    .arg = n};
     if (store_find_log(m->store, &meta_topic_uuid, 0))

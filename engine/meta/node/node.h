@@ -9,7 +9,9 @@
 #include "engine/meta/meta.h"
 
 // What the node needs of its program. Called on the controller's reactor.
+struct raft_arbiter;
 struct node_host {
+    struct raft_arbiter *arbiter; // NULL: the quorum votes
     void *arg;
     void (*serving)(void *arg);   // clients may come: the broker is registered and not fenced. Once
     void (*hand_over)(void *arg); // Fiber. The broker is about to give its leaderships away

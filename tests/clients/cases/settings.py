@@ -88,7 +88,7 @@ def prepare(ctx, sample):
     (directory / "secrets").write_text(f"keystore.password={SECRET}\n")
     places = {"port": free_port(), "controller": free_port(), "other": free_port()}
     text = sample.read_text()
-    for name, value in {**places, "data": directory / "data", "secrets": directory / "secrets"}.items():
+    for name, value in {**places, "zookeeper": free_port(), "data": directory / "data", "secrets": directory / "secrets"}.items():
         text = text.replace("{" + name + "}", str(value))
     path = directory / "server.properties"
     path.write_text(text)
@@ -150,7 +150,7 @@ def from_environment(ctx):
     """--from-env with the variables of a compose file."""
     port, other = free_port(), free_port()
     variables = {
-        "KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181",
+        "KAFKA_ZOOKEEPER_CONNECT": f"127.0.0.1:{free_port()}",
         "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT",
         "KAFKA_INTER_BROKER_LISTENER_NAME": "PLAINTEXT",
         "KAFKA_ADVERTISED_LISTENERS": f"PLAINTEXT://kafka:{other},PLAINTEXT_HOST://localhost:{port}",

@@ -6,7 +6,7 @@ import struct
 import threading
 
 GET_DATA, GET_CHILDREN = 4, 8
-NO_NODE = -101
+NO_NODE, NO_AUTH = -101, -102
 
 
 class ZooKeeper:
@@ -53,7 +53,8 @@ class ZooKeeper:
             return NO_NODE, b""
         if kind == GET_CHILDREN:
             return 0, struct.pack(">i", len(below)) + b"".join(text(name) for name in sorted(below))
-        assert kind == GET_DATA, kind
+        if kind != GET_DATA:
+            return NO_AUTH, b""
         return 0, text(json.dumps(self.nodes.get(path))) + bytes(68)
 
 
