@@ -170,6 +170,10 @@ void req_respond_bare(struct req *r, const void *p, size_t n)
 
 void req_close(struct req *r, const char *why)
 {
+    if (r->envelope) {
+        envelope_refuse(r);
+        return;
+    }
     r->close_why = why;
     req_finish(r);
 }

@@ -24,6 +24,27 @@ const char *config_key_of_listener(const char *key, const char *listener)
     return (size_t)(base - key) == lead + n + 1 && strncasecmp(key + lead, listener, n) == 0 ? base : NULL;
 }
 
+const struct cfg_spec *config_dynamic_spec(const char *key)
+{
+    /* What kafka-reassign-partitions --throttle sets. No configuration file has these. */
+    static const struct cfg_spec rates[] = {
+        {.name = "leader.replication.throttled.rate",
+         .type = CFG_LONG,
+         .check = {.kind = CFG_CHECK_RANGE, .hi = INT64_MAX}},
+        {.name = "follower.replication.throttled.rate",
+         .type = CFG_LONG,
+         .check = {.kind = CFG_CHECK_RANGE, .hi = INT64_MAX}},
+        {.name = "replica.alter.log.dirs.io.max.bytes.per.second",
+         .type = CFG_LONG,
+         .check = {.kind = CFG_CHECK_RANGE, .hi = INT64_MAX}},
+    };
+    int k = cfg_key_find(config_base_key(key));
+    for (size_t i = 0; i < SL_ARRAY_LEN(rates); i++)
+        if (!strcmp(key, rates[i].name))
+            return &rates[i];
+    return k < 0 ? NULL : &cfg_rows[k].spec;
+}
+
 bool config_is_list(const char *key)
 {
     int k = cfg_key_find(config_base_key(key));
@@ -147,11 +168,11 @@ static int refuse_keys(const struct cfg_pair *pairs, size_t n, bool (*kind)(cons
 static int check_types(const struct cfg_pair *pairs, size_t n, char *err, size_t err_len)
 {
     for (size_t i = 0; i < n; i++) {
-        int k = cfg_key_find(config_base_key(pairs[i].key));
+        const struct cfg_spec *spec = config_dynamic_spec(pairs[i].key);
         struct cfg_value v;
-        if (k < 0)
+        if (!spec)
             continue;
-        int rc = config_value_read(&cfg_rows[k].spec, pairs[i].value, &v, err, err_len);
+        int rc = config_value_read(spec, pairs[i].value, &v, err, err_len);
         if (rc)
             return rc;
         config_value_clear(&v);

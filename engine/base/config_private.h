@@ -36,6 +36,9 @@ struct cfg_spec {
     const char *doc;
 };
 
+/* Of a key that a broker may be given while it runs; NULL: it is not known. */
+const struct cfg_spec *config_dynamic_spec(const char *key);
+
 struct cfg_row {
     struct cfg_spec spec;
     enum cfg_importance importance;

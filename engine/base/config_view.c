@@ -99,11 +99,12 @@ void config_layer_view(const struct config *c, const char *key, const char *brok
 {
     int k = cfg_key_find(config_base_key(key));
     SL_ASSERT(c->finished && (broker || cluster));
-    if (k >= 0)
-        fill_spec(out, &cfg_rows[k].spec);
+    const struct cfg_spec *spec = config_dynamic_spec(key);
+    if (spec)
+        fill_spec(out, spec);
     else
         memset(out, 0, sizeof(*out));
-    out->sensitive |= k < 0; /* of a plugin, perhaps: nobody knows what it says */
+    out->sensitive |= !spec; /* of a plugin, perhaps: nobody knows what it says */
     out->read_only = k < 0 || key != config_base_key(key) || cfg_rows[k].update == CFG_READ_ONLY;
     out->name = key;
     out->value = out->sensitive ? NULL : broker ? broker : cluster;

@@ -284,7 +284,10 @@ static int16_t check_broker(struct change *c)
 {
     struct meta_alter_resource *r = c->r;
     char text[META_MESSAGE_MAX];
-    if (config_dynamic_check(c->m->settings->config, c->now, c->now_n, !r->name[0], text, sizeof(text)))
+    // Another node has checked its own settings, against a configuration that only it knows.
+    bool ours = !r->name[0] || strtol(r->name, NULL, 10) == c->m->id.node_id;
+    if (ours &&
+        config_dynamic_check(c->m->settings->config, c->now, c->now_n, !r->name[0], text, sizeof(text)))
         return refuse(r, KERR_INVALID_REQUEST, "%s", text);
     return check_elr(c);
 }

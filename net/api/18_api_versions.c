@@ -25,6 +25,27 @@ static void add(struct req *r, struct kp_api_versions_response *out, const struc
     }
 }
 
+// A node of a cluster may be asked to go to any level that it has registered.
+static void registered_features(struct req *r, const struct meta_image *img,
+                                struct kp_api_versions_response *out)
+{
+    const struct meta_broker *self = meta_find_broker(img, img->node_id);
+    for (uint32_t i = 0; i < img->controllers_n && !self; i++)
+        if (img->controllers[i].id == img->node_id)
+            self = &img->controllers[i];
+    if (!self)
+        return;
+    out->supported_features = req_alloc_array(r, self->features_n, sizeof(*out->supported_features));
+    out->supported_features_n = 0;
+    for (uint32_t i = 0; i < self->features_n; i++) {
+        const struct meta_range *f = &self->features[i];
+        if (f->min > 0 || r->version >= 4)
+            out->supported_features[out->supported_features_n++] =
+                (struct kp_api_versions_response_supported_feature_key){
+                    .name = kp_str_of(f->name), .min_version = f->min, .max_version = f->max};
+    }
+}
+
 static void features(struct req *r, struct kp_api_versions_response *out)
 {
     const struct meta_image *img = net_image(r->net);
@@ -49,6 +70,8 @@ static void features(struct req *r, struct kp_api_versions_response *out)
         out->finalized_features[i].max_version_level = f->level;
         out->finalized_features[i].min_version_level = f->level;
     }
+    if (img->clustered)
+        registered_features(r, img, out);
 }
 
 // Upstream's rule for names and versions of client software: [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?

@@ -45,6 +45,8 @@ void net_create_topics(struct call *c, struct net *n, struct req *r, struct meta
 void envelope_open(struct req *r);
 // req_respond_as, for a request that came in one.
 void envelope_respond(struct req *r, const void *m, int16_t version, kp_size_fn size, kp_encode_fn encode);
+// req_close for it: the connection is a broker's, and carries the requests of other clients too.
+void envelope_refuse(struct req *r);
 
 // ---- duties.c -----------------------------------------------------------------------------------------------------------
 // The handler of the APIs that engine/meta/control/control.h names.

@@ -38,6 +38,7 @@ struct enlist {
     struct enlisted_key *keys; // of the partitions, in order
     uint32_t n;
     int64_t epochs;
+    bool by_epoch; // the producer's epoch names its transaction
     uint64_t since;
     struct kp_add_partitions_to_txn_request request;
     struct kp_add_partitions_to_txn_response response;
@@ -156,7 +157,7 @@ static void answered(struct peer_call *c)
         timer_set(n->r, &e->again, reactor_now(n->r) + BUSY_PAUSE_MS * MS);
         return;
     }
-    for (uint32_t i = 0; i < e->n && adds; i++)
+    for (uint32_t i = 0; i < e->n && e->by_epoch; i++)
         if (!errors[i])
             *slot_of(n, &e->keys[i]) = (struct enlisted){e->keys[i], e->since + REMEMBERED_MS * MS};
     e->q->out = errors;
@@ -179,7 +180,9 @@ bool enlist_elsewhere(struct req *r, struct coord_req *q, void (*done)(struct co
     e->request.transactions_n = 1;
     e->since = now_of(e);
     make_keys(e, q->in);
-    if (!e->request.transactions->verify_only && all_remembered(e)) {
+    e->by_epoch =
+        !e->request.transactions->verify_only && meta_feature_level(img, "transaction.version") >= 2;
+    if (e->by_epoch && all_remembered(e)) {
         q->ticket = e->since;
         done(q);
         return true;

@@ -95,6 +95,21 @@ void envelope_open(struct req *r)
     auth_start(r);
 }
 
+static void turn_back(struct req *r)
+{
+    r->api = &api_envelope;
+    r->key = api_envelope.key;
+    r->version = r->envelope->version;
+    r->correlation_id = r->envelope->correlation_id;
+    r->envelope = NULL;
+}
+
+void envelope_refuse(struct req *r)
+{
+    turn_back(r);
+    answer(r, KERR_INVALID_REQUEST, KP_BYTES_NULL);
+}
+
 // Whether any ErrorCode of a response says NOT_CONTROLLER.
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the message's definition
 static bool says_not_controller(const struct kp_struct_info *s, const char *m)
@@ -127,10 +142,6 @@ void envelope_respond(struct req *r, const void *m, int16_t version, kp_size_fn 
         error = KERR_UNKNOWN_SERVER_ERROR;
     else if (says_not_controller(kp_message_reflect(k), inner))
         error = KERR_NOT_CONTROLLER;
-    r->api = &api_envelope;
-    r->key = api_envelope.key;
-    r->version = r->envelope->version;
-    r->correlation_id = r->envelope->correlation_id;
-    r->envelope = NULL;
+    turn_back(r);
     answer(r, error, error ? KP_BYTES_NULL : data);
 }

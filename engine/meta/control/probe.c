@@ -2,6 +2,7 @@
 #include "engine/meta/control/probe.h"
 
 #include "client/link.h"
+#include "engine/base/log.h"
 
 #include <stdlib.h>
 
@@ -52,7 +53,11 @@ static void take_result(struct probe *x)
     if (!x->judged) {
         bool refused = x->link.broken && x->link.why == -ECONNREFUSED;
         x->refusals = refused && x->reached ? x->refusals + 1 : 0;
-        x->reached |= x->link.met && !x->link.broken;
+        if (!x->reached && x->link.met && !x->link.broken) {
+            x->reached = true;
+            sl_log(SL_INFO, "controller", "broker %d accepts connections at %s:%u", x->id, x->link.host,
+                   x->link.port);
+        }
         x->judged = true;
     }
     link_close(&x->link);

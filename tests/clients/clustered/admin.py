@@ -48,6 +48,8 @@ def topics_and_settings(c):
         same([0, 40], [conn.alter_config("t", {"retention.ms": v}) for v in (5000, "soon")], "errors of a topic's settings")
         errors = [conn.alter_config(str(n), {"log.retention.ms": 9 << 30}, kind=4) for n in (via.id, via.id % 3 + 1)]
         same([0, 42], errors, "errors of its own settings and another broker's")
+        errors = [conn.alter_config(str(via.id), {"leader.replication.throttled.rate": v}, kind=4) for v in ("fast", -1, 1 << 30)]
+        same([42, 42, 0], errors, "errors of throttles")
         same(0, conn.delete_topic("needed"), "error of DeleteTopics")
         check(not {56, 58, 62} & set(conn.api_versions()[1]), "a client's listener offers the controller's APIs")
 
@@ -63,6 +65,7 @@ def duties(ctx):
     home, other = (n for n in c.nodes if n is not dead)
     c.create("m", 1, [home])
     c.write("m", b"moved")
+    c.until(lambda: all(f"broker {dead.id} accepts" in n.said() for n in (home, other)), "the controllers to reach it")
     dead.kill()
     c.whole()
     move(other, "m", [dead.id])
@@ -104,6 +107,7 @@ def envelopes(ctx):
     same([29, 29, 41, 0], [ask(user=b"other"), ask(ClientHostAddress=bytes(16)), ask(via), ask()], "errors by who asks where")
     same([97] * 3, [ask(user=b"ANONYMOUS\0"), ask(RequestPrincipal=None), ask(RequestPrincipal=b"\0\7")], "errors of principals")
     same([42, 42, 35], [ask(ClientHostAddress=b"1"), ask(RequestData=b"\0"), ask(RequestData=b"\0\x13\0\x63")], "errors of the rest")
+    same(42, ask(RequestData=b"\0\x13\0\2" + bytes(6)), "error of a header without a body")
     same(42, envelope(c, active, "BrokerHeartbeat", {}, b"app")[0], "error of an API that is not forwarded")
     try:
         active.call("BrokerHeartbeat", 0, {})
@@ -139,6 +143,7 @@ def tools(ctx):
     shows(c.tool("MetadataQuorumCommand", "describe", "--status"), rf"LeaderId:\s+{c.active().id}")
     same(2, c.tool("MetadataQuorumCommand", "describe", "--replication").count("Follower"), "followers in the quorum")
     shows(c.tool("FeatureCommand", "downgrade", "--feature", "transaction.version=1"), "was downgraded to 1")
+    shows(c.tool("FeatureCommand", "describe"), r"transaction.version.*SupportedMaxVersion: 2\s+FinalizedVersionLevel: 1")
     direct = ("org.apache.kafka.tools.FeatureCommand", "--bootstrap-controller", f"{c.node(1).host}:{c.node(1).controller_port}")
     shows(cluster.run(c.java(cluster.SMALL_JVM, *direct, "upgrade", "--feature", "transaction.version=2")), "was upgraded to 2")
     c.node(2).stop()

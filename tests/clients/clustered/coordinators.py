@@ -1,9 +1,11 @@
 """Groups and transactions whose coordinators and partitions are on different brokers, and outlive them. Request by request."""
 
 import itertools
+import threading
 
+from cases import exactly_once
 from lib import batch, cluster
-from lib.results import same
+from lib.results import check, same
 
 GROUP, TRANSACTION = 0, 1
 PASSING = (6, 7, 14, 15, 16, 19, 51, 88)  # errors after which a client asks again
@@ -214,5 +216,27 @@ def under_upstream(ctx):
     with_upstream(ctx, "upstream")
 
 
+def clients(ctx):
+    """Java's producer (transaction.version 2) and librdkafka's (1) count in transactions while their coordinators are killed."""
+    c, kinds, upto, found, kills = cluster.three(ctx), ("java", "confluent"), 1000, {}, 0
+    for kind in kinds:
+        c.create(exactly_once.topic_of(kind), exactly_once.PARTS)
+    threads = [threading.Thread(target=exactly_once.counted, args=(ctx, c, kind, upto, found)) for kind in kinds]
+    for t in threads:
+        t.start()
+    for at, (key, of) in enumerate((("id-java", TRANSACTION), ("group-java", GROUP), ("id-confluent", TRANSACTION)), 1):
+        c.until(lambda at=at: c.at_leader("counts-java", 0, lambda k: k.fetch("counts-java", 0, 0)).high_watermark > at * 200, "records")
+        kills += not found
+        coordinator(c, key, of).kill()
+        c.whole()
+        c.start()
+    for t in threads:
+        t.join()
+    check(kills, "a client was done before the first kill: this shows nothing")
+    for kind in kinds:
+        exactly_once.verify(ctx, c, kind, upto, found[kind])
+    c.stop()
+
+
 CASES = (ours,)
-LONG = (with_upstream, under_upstream)
+LONG = (clients, with_upstream, under_upstream)

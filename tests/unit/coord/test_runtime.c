@@ -36,6 +36,8 @@ struct rig {
     uint8_t *log;
     uint32_t log_n;
     int64_t log_start, end;
+    int64_t uncommitted; // offsets above the high watermark
+    bool under_min_isr;
     struct shard_append *held; // an append that is not answered yet
     uint32_t appends, fetches, releases;
     int16_t fail;   // the next batch's error
@@ -121,7 +123,9 @@ static void fetch_go(struct rig *t, struct shard_fetch *f)
     uint32_t pos = 0, n = 0;
     t->fetches++;
     p->error = p->fetch_offset < t->log_start ? KERR_OFFSET_OUT_OF_RANGE : 0;
-    p->high_watermark = p->error ? -1 : t->end;
+    p->high_watermark = p->error ? -1 : t->end - t->uncommitted;
+    p->log_end = t->end;
+    p->under_min_isr = t->under_min_isr;
     p->log_start = t->log_start;
     p->bytes = p->pieces_n = 0;
     f->pins = NULL;
@@ -614,6 +618,71 @@ static void a_refused_transaction_fails_alone(void **state)
     rig_down(t);
 }
 
+// ---- in a cluster --------------------------------------------------------------------------------------------------------
+static void pass_ms(struct rig *t, uint64_t ms)
+{
+    t->now += ms * 1000000;
+    turns(t, 20);
+}
+
+static void lead(struct rig *t, int32_t epoch, const struct crt_ops *ops)
+{
+    struct sl_uuid id = sl_uuid_make(1, 2);
+    if (t->p)
+        crt_part_drop(t->p);
+    t->rt.patience_ns = 5000000000;
+    t->p = crt_part_add(&t->rt, &id, 0, epoch, ops, &t->env, 4096);
+    turns(t, 20);
+}
+
+static void a_new_leader_waits_for_the_high_watermark(void **state)
+{
+    struct rig *t = rig_up();
+    struct crt_ops strict = groups_ops;
+    strict.serves_uncommitted = false;
+    lead(t, 1, &groups_ops);
+    commit(t, 5);
+    turns(t, 5);
+    t->uncommitted = 1;
+    lead(t, 2, &groups_ops);
+    pass_ms(t, 1000);
+    assert_int_equal(fetch(t)->error, KERR_COORDINATOR_LOAD_IN_PROGRESS);
+    t->under_min_isr = true;
+    pass_ms(t, 1000);
+    assert_int_equal(offset_of(fetch(t)), 5);
+    lead(t, 3, &strict);
+    pass_ms(t, 1000);
+    assert_int_equal(fetch(t)->error, KERR_COORDINATOR_LOAD_IN_PROGRESS);
+    t->uncommitted = 0;
+    pass_ms(t, 1000);
+    assert_int_equal(offset_of(fetch(t)), 5);
+    rig_down(t);
+}
+
+static void a_write_without_replicas_unloads_nothing(void **state)
+{
+    struct rig *t = rig_up();
+    lead(t, 4, &groups_ops);
+    uint32_t fetches = t->fetches;
+    t->fail = KERR_NOT_ENOUGH_REPLICAS;
+    struct coord_req *refused = commit(t, 5);
+    turns(t, 5);
+    pass_ms(t, 200);
+    assert_true(home(refused) && refused->error == KERR_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(t->end, 1); // the log has caught up with memory
+    t->hold = true;
+    struct coord_req *slow = commit(t, 6);
+    pass_ms(t, 4000);
+    assert_true(!home(slow) && t->held->fenced && t->held->leader_epoch == 4);
+    pass_ms(t, 1100);
+    assert_true(home(slow) && slow->error == KERR_COORDINATOR_NOT_AVAILABLE);
+    append_go(t);
+    turns(t, 5);
+    assert_int_equal(offset_of(fetch(t)), 6);
+    assert_int_equal(t->fetches, fetches);
+    rig_down(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -624,6 +693,8 @@ int main(void)
         cmocka_unit_test(a_corrupt_log_is_not_served),
         cmocka_unit_test(without_credits),
         cmocka_unit_test(dropped_in_flight),
+        cmocka_unit_test(a_new_leader_waits_for_the_high_watermark),
+        cmocka_unit_test(a_write_without_replicas_unloads_nothing),
         cmocka_unit_test(a_transactions_offsets_wait_for_its_marker),
         cmocka_unit_test(a_refused_transaction_fails_alone),
     };

@@ -76,10 +76,15 @@ static inline void put_record(enum meta_record type, int16_t version, const void
         decision_end(&d);                                                                                    \
     } while (0)
 
+// Sees each request before it is decided.
+static void (*overhear)(int16_t api, const void *request);
+
 static inline int16_t ask(int16_t api, const void *request, void *response)
 {
     struct meta_control c = {.api = api, .request = request, .response = response, .arena = &answers};
     int16_t error;
+    if (overhear)
+        overhear(api, request);
     DECIDE(error = decision_make(&d, &c));
     return error;
 }

@@ -131,6 +131,31 @@ static void step(void)
         check(i, unclean && i == index);
 }
 
+// Variants of a request with a few bytes changed are decided too, and not committed: records and answer must be encodable.
+static void decide_damaged(int16_t api, const void *request)
+{
+    const struct kp_message *in = kp_message_find(KP_KIND_REQUEST, api),
+                            *out = kp_message_find(KP_KIND_RESPONSE, api);
+    struct sessions apart = {0};
+    for (int i = 0; i < 20; i++) {
+        uint8_t bytes[512];
+        struct kp_writer w = {.buf = bytes, .cap = sizeof(bytes)};
+        struct decision d;
+        CHECK(in->encode(request, in->max, &w) == 0);
+        for (int k = below(3); k >= 0; k--)
+            bytes[below((uint32_t)w.len)] = (uint8_t)(below(8) - 1);
+        decision_begin(&d, m, &apart, now);
+        void *damaged = control_array(&d.rs.arena, 1, in->struct_size);
+        struct meta_control c = {api, damaged, control_array(&d.rs.arena, 1, out->struct_size), &d.rs.arena};
+        if (in->decode(damaged, bytes, w.len, in->max, c.arena) >= 0) {
+            CHECK(!decision_make(&d, &c) || !d.rs.n);
+            CHECK(!d.rs.rc && out->size(c.response, out->max) >= 0);
+        }
+        decision_end(&d);
+    }
+    free(apart.v);
+}
+
 static void test_no_history_loses_a_record(void **state)
 {
     const char *asked = getenv("SLUICE_RULES_SEEDS");
@@ -139,6 +164,7 @@ static void test_no_history_loses_a_record(void **state)
         sl_rand_seed(&dice, seed);
         bool elr = seed % 4 != 0;
         disks_fail = seed % 4 == 1;
+        overhear = seed % 25 == 0 ? decide_damaged : NULL;
         cluster_begin((int16_t)(elr ? MV_LATEST : MV_MIN + below(MV_LATEST - MV_MIN)), elr);
         for (int32_t id = 0; id < BROKERS; id++)
             join(id, NULL);
