@@ -12,7 +12,7 @@
 
 #include <stdlib.h>
 
-enum { CONNECT_MS = 5000, BACKOFF_MIN_MS = 5, BACKOFF_MAX_MS = 200 };
+enum { CONNECT_MS = 5000, HASTY_MS = 5000, BACKOFF_MIN_MS = 5, BACKOFF_MAX_MS = 200 };
 
 static const struct route {
     int16_t api;
@@ -38,8 +38,9 @@ static const struct route *route_of(int16_t api)
 
 void channel_init(struct node *n)
 {
-    // net/cluster/scope.c knows the last by its name.
-    static const char *const purposes[LANES] = {"heartbeat", "alter-partition", "node", "sluice-forwarding"};
+    // net/cluster/scope.c knows the last two by their name.
+    static const char *const purposes[LANES] = {"heartbeat", "alter-partition", "node", "sluice-forwarding",
+                                                "sluice-forwarding"};
     for (int i = 0; i < LANES; i++)
         peer_init(&n->lanes[i], n->m->r, n->m->cfg, PEER_CONTROLLER, purposes[i]);
 }
@@ -67,7 +68,8 @@ static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
 {
     const struct route *route = route_of(a->api);
     const struct raft_address *to = leader(n);
-    struct peer *p = &n->lanes[route ? route->lane : LANE_CLIENTS];
+    enum lane lane = route ? route->lane : LANE_CLIENTS;
+    struct peer *p = &n->lanes[lane == LANE_CLIENTS && a->timeout_ms <= HASTY_MS ? LANE_HASTY : lane];
     int16_t error = KERR_NONE;
     if (!to || peer_open(p, to->host, to->port, SL_MIN(left_ms(n, deadline), (uint32_t)CONNECT_MS)))
         return -EAGAIN;

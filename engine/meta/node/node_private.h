@@ -16,7 +16,9 @@
 #include "engine/raft/raft.h"
 
 // Connections to the active controller. It answers each in order, and a heartbeat must not wait behind a client's request.
-enum lane { LANE_LIFE, LANE_ISR, LANE_OWN, LANE_CLIENTS, LANES };
+// A timeout breaks the connection, and all that was under way is sent again: requests with little patience go apart, or a slow
+// CreateTopics would be told that its own topic exists.
+enum lane { LANE_LIFE, LANE_ISR, LANE_OWN, LANE_CLIENTS, LANE_HASTY, LANES };
 
 enum held_state {
     HELD_NONE,
