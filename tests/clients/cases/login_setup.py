@@ -221,7 +221,8 @@ def bench(ctx, b, d):
     keys = ["e2e", "duration.s=4", "warmup.s=0", "rate=20", "record.bytes=300k", "batch.bytes=700k", "partitions=2", "verify=crc", "-q"]
     settings = {**login_of("half", SHA512, "SASL_SSL"), **stores(d)}
     out = works(sluice(ctx, f"{b.host}:{b.ports['BOTH']}", settings, "bench", *keys, "--json", "-"))
-    check(json.loads(out), "no report")
+    totals = json.loads(out)["totals"]
+    check(totals["read"] >= totals["acked"] > 0, f"records were not read back: {totals}")
 
 
 def run(ctx):
