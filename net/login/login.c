@@ -137,7 +137,7 @@ static void expired(struct timer *t)
     }
     int16_t key = list_entry(list_first(&c->requests), struct req, node)->key;
     timer_set(c->net->r, t, now + LOOK_AGAIN_NS);
-    if (c->on_close && key == KEY_FETCH)
+    if (c->on_close && (key == KEY_FETCH || key == KEY_SHARE_FETCH))
         c->on_close(c);
 }
 

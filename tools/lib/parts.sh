@@ -91,7 +91,7 @@ part_proto() {
     counted tests/clients/protocheck/run "$BUILD"
     counted tests/clients/groupcheck/run "$BUILD"
     build release sasl-check
-    counted tests/clients/saslcheck/run "$BUILD"
+    counted tests/clients/saslcheck/run "$BUILD" "$(long && echo 100000 || echo 20000)"
     counted tests/clients/authcheck/run "$BUILD"
 }
 

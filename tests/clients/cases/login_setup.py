@@ -217,8 +217,9 @@ def profiles(ctx, b):
 
 
 def bench(ctx, b, d):
-    """Large batches both ways, for longer than a session."""
-    keys = ["e2e", "duration.s=4", "warmup.s=0", "rate=20", "record.bytes=300k", "batch.bytes=700k", "partitions=2", "verify=crc", "-q"]
+    """Large batches both ways; with --long for longer than a session."""
+    keys = ["e2e", "warmup.s=0", "rate=20", "record.bytes=300k", "batch.bytes=700k", "partitions=2", "verify=crc", "-q"]
+    keys.append(f"duration.s={12 if ctx.long else 1}")
     settings = {**login_of("half", SHA512, "SASL_SSL"), **stores(d)}
     out = works(sluice(ctx, f"{b.host}:{b.ports['BOTH']}", settings, "bench", *keys, "--json", "-"))
     totals = json.loads(out)["totals"]
@@ -239,7 +240,7 @@ def run(ctx):
         config = {**provider.settings(), **stores(d, "broker"), "listener.name.mutual.ssl.client.auth": "required"}
         config |= {"sasl.enabled.mechanisms": f"PLAIN,{SHA256}", "listener.name.both.sasl.enabled.mechanisms": f"{SHA512},OAUTHBEARER"}
         config["listener.name.elsewhere.ssl.keystore.location"] = str(d / "client.pem")
-        config["listener.name.both.connections.max.reauth.ms"] = 3000
+        config["listener.name.both.connections.max.reauth.ms"] = 10_000
         b = secured(ctx, {"SASL": "SASL_PLAINTEXT", "BOTH": "SASL_SSL", "MUTUAL": "SSL", "ELSEWHERE": "SSL"}, config)
         ctx.results.run("login_setup/users", lambda: users(ctx, b), b.log_tail)
         for name, how in client_mistakes(d, provider).items():
