@@ -32,7 +32,7 @@ if(SLUICE_FUZZ)
       target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
       target_link_options(${name} PRIVATE -fsanitize=fuzzer)
       add_dependencies(fuzzers ${name})
-      target_link_libraries(${name} PRIVATE sluice_${room})
+      target_link_libraries(${name} PRIVATE sluice_${room} PkgConfig::CMOCKA) # rigs assert by it
     endforeach()
   endforeach()
 endif()

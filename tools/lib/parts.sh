@@ -80,7 +80,7 @@ END
 part_fuzz() {
     local seconds=10 runs=50000
     long && seconds=100 runs=0
-    need build fuzz
+    need build test fuzz
     build fuzz fuzzers
     counted tools/lib/fuzz.py --jobs "$JOBS" --seconds "$seconds" --runs "$runs" "$BUILD/fuzz/bin" tests/fuzz "$BUILD/fuzz/work"
 }

@@ -13,7 +13,7 @@ enum { KAFKAJS_AHEAD_MS = 15000, FRAME_MIN = 1024 };
 struct reading {
     const struct config *cfg;
     struct sasl_realm *realm;
-    bool controller;
+    const char *of_quorum; // the mechanism by which controllers log in here; "": they do not
     enum sasl_mechanism mechanism;
     char why[700];
 };
@@ -133,8 +133,7 @@ static int read_mechanism(struct reading *x, enum sasl_mechanism m)
     int rc = check_classes(x);
     if (!rc)
         rc = sasl_listener_options(x->cfg, r->listener, m, &r->arena, &options, x->why, sizeof(x->why));
-    if (sasl_is_scram((int)m) && x->controller &&
-        !strcmp(sasl_name(m), cfg_str(x->cfg, CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL)))
+    if (sasl_is_scram((int)m) && !strcmp(sasl_name(m), x->of_quorum))
         add_own_user(r, options);
     if (rc || sasl_is_scram((int)m))
         return rc;
@@ -193,6 +192,13 @@ static void warn_of_super_users(const struct config *cfg, const struct sasl_real
                    r->listener, r->rules.subject);
 }
 
+static const char *quorum_mechanism(const struct config *cfg, const struct cfg_listener *l)
+{
+    if (l->shared)
+        return cfg_str(cfg, CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL);
+    return l->controller ? cfg_str(cfg, CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL) : "";
+}
+
 int sasl_realms_load(const struct config *cfg, struct sasl_realm **out, char *err, size_t cap)
 {
     size_t n;
@@ -201,7 +207,8 @@ int sasl_realms_load(const struct config *cfg, struct sasl_realm **out, char *er
     for (size_t i = 0; i < n; i++) {
         if (!cfg_protocol_sasl(l[i].protocol) || (l[i].controller && !cfg_clustered(cfg)))
             continue;
-        struct reading x = {.cfg = cfg, .controller = l[i].controller, .realm = malloc(sizeof(*x.realm))};
+        struct reading x = {
+            .cfg = cfg, .of_quorum = quorum_mechanism(cfg, &l[i]), .realm = malloc(sizeof(*x.realm))};
         SL_ASSERT(x.realm);
         *x.realm = (struct sasl_realm){.next = *out, .listener = l[i].name};
         arena_init(&x.realm->arena, 0);
