@@ -14,8 +14,9 @@
       "How deep a produced batch is checked: full walks every record, compressed ones too; header " \
       "trusts the records.") \
     X(SLUICE_REACTORS, "sluice.reactors", INT, "0", RANGE(0, 256), HIGH, READ_ONLY, USED, 0, \
-      "Number of reactors, each one thread; 0 is one for each core that the process may use, " \
-      "by affinity and by the CPU quota of its control group.") \
+      "Number of reactors, each one thread. 0 is one for each core that affinity and the CPU quota allow, " \
+      "but a machine of 2 to 4 cores keeps one free for the kernel's workers and for clients: 1 on 2 cores " \
+      "(measured), 3 on 4, 8 on 8, 16 on 16 (reasoned). Beside busy programs, take fewer than there are cores.") \
     X(SLUICE_IO, "sluice.io", STRING, "auto", ONE_OF("auto|uring|threads"), MEDIUM, READ_ONLY, USED, 0, \
       "How the kernel is asked for I/O. uring: io_uring. threads: epoll and threads, which need no permission " \
       "and take more processor time. auto: io_uring, or threads where it is refused, with a warning.") \

@@ -27,6 +27,14 @@ static inline uint32_t machine_cores(const struct machine *m)
     return m->quota && m->quota < m->allowed ? m->quota : m->allowed;
 }
 
+/* Reactors by default: one for each core, but a machine of 2 to 4 cores keeps one free. There the kernel's workers and, mostly,
+ * the clients would wait behind a reactor, which costs more than one more reactor gains. A quota leaves cores free by itself. */
+static inline uint32_t machine_reactors(const struct machine *m)
+{
+    uint32_t cores = machine_cores(m);
+    return cores == m->allowed && cores >= 2 && cores <= 4 ? cores - 1 : cores;
+}
+
 /* Memory for frames and cached records: half of what is left beside the rest of the program, 256 MiB at most, 8 at least. */
 uint64_t machine_pool_bytes(const struct machine *m);
 

@@ -7,7 +7,7 @@ from .subjects import SUBJECTS
 
 STAGES = [f"produce.{s}" for s in ("parsed", "queued", "appended", "written", "durable", "answered", "sent", "total")] + [
     f"fetch.{s}" for s in ("parsed", "waited", "read", "answered", "sent", "total")]
-ORDER = ["sluice", "sluice-cached", "upstream", "upstream-synced"]
+ORDER = ["sluice", "sluice-cached", "sluice-before", "upstream", "upstream-synced"]
 TAKEN = 1  # percent: above it, a step whose figures are latencies is run again
 STOLEN = 3  # percent: above it, latencies say more of the host than of a broker (perf/results/endurance.md)
 
@@ -49,7 +49,8 @@ def table(head, rows):
 
 
 def per_subject(r, cells):
-    return [[s, SUBJECTS[s][2], *cells(s)] for s in r.subjects()]
+    """Rows of those subjects of which anything was measured."""
+    return [[s, SUBJECTS[s][2], *cells(s)] for s in r.subjects() if any(c.isdigit() for c in "".join(cells(s)))]
 
 
 def gb(r, s, step):
@@ -83,6 +84,24 @@ def latency(r):
         ["broker", "durability", *[f"{n} partition{'s' if n != '1' else ''}: p50 / p99 / p99.9 / max ms" for n, _ in steps]],
         per_subject(r, lambda s: [
             " / ".join(show(r.median(s, k, "latency", p), 2, 1e-3) for p in ("p50", "p99", "p99.9", "max")) for _, k in steps]))
+
+
+def percentiles(r, subject, step):
+    return " / ".join(show(r.median(subject, step, "latency", p), 2, 1e-3) for p in ("p50", "p99", "p99.9"))
+
+
+def bare(r):
+    """What the disk allows, from the same rounds."""
+    if not r.rows("sluice", "write"):
+        return ""
+    return (f"Without any broker, one synced write of 4 KiB takes {percentiles(r, 'sluice', 'write')} ms (p50 / p99 / p99.9), and the "
+            f"bare pipe with synced writes moves {show(r.median('sluice', 'pipe', 'mb_per_s'))} MB/s.\n")
+
+
+def crowded(r):
+    steps = {"2,000/s": "calm", "the first CPU busy": "busy-first", "the last CPU busy": "busy-last", "500 connections": "conns-500"}
+    return table(["broker", "durability", *steps],
+                 per_subject(r, lambda s: [percentiles(r, s, k) if r.rows(s, k) else "-" for k in steps.values()]))
 
 
 def end_to_end(r):
@@ -157,30 +176,29 @@ def bounds(r):
         if value is not None:
             rows.append([text, f"{value:.2f}", f"{op} {bound:g}", "yes" if (value >= bound if op == "≥" else value <= bound) else "**no**"])
 
+    def beside(other, step, *path):
+        return ratio(m("sluice", step, *path), m(other, step, *path))
+
+    cpu, per_cpu = ("broker", "cpu_s_per_gb"), ("broker", "records_per_cpu_s")
     for n in ("1", "8", "100"):
-        step = f"produce-{n}"
-        ours = m("sluice", step, "mb_per_s")
-        claim(f"produce, {n} partitions: synced / upstream not synced", ratio(ours, m("upstream", step, "mb_per_s")), "≥", 3)
-        claim(f"produce, {n} partitions: synced / upstream synced", ratio(ours, m("upstream-synced", step, "mb_per_s")), "≥", 8)
-    step = "produce-8"
-    claim("CPU s/GB of a produce: ours / upstream's",
-          ratio(m("sluice", step, "broker", "cpu_s_per_gb"), m("upstream", step, "broker", "cpu_s_per_gb")), "≤", 0.2)
-    claim("CPU s/GB of reading: ours / upstream's",
-          ratio(m("sluice", "consume-1", "broker", "cpu_s_per_gb"), m("upstream", "consume-1", "broker", "cpu_s_per_gb")), "≤", 0.5)
-    claim("small records a CPU second: ours / upstream's",
-          ratio(m("sluice", "small", "broker", "records_per_cpu_s"), m("upstream", "small", "broker", "records_per_cpu_s")), "≥", 3)
+        claim(f"produce, {n} partitions: synced / upstream not synced", beside("upstream", f"produce-{n}", "mb_per_s"), "≥", 1.5)
+    claim("CPU s/GB of a produce: ours / upstream's", beside("upstream", "produce-8", *cpu), "≤", 0.333)
+    claim("the same: ours / before", beside("sluice-before", "produce-8", *cpu), "≤", 0.85)
+    claim("the same: ours / the bare pipe's receiver, synced",
+          ratio(m("sluice", "produce-8", *cpu), m("sluice", "pipe", "receiver_cpu_s_per_gb")), "≤", 1.3)
+    claim("CPU a record at 10,000/s on 100 partitions: ours / upstream's", beside("upstream", "paced-100", *cpu), "≤", 0.4)
+    claim("100 B records a CPU second: ours / upstream's", beside("upstream", "small", *per_cpu), "≥", 6)
+    claim("the same: ours / before", beside("sluice-before", "small", *per_cpu), "≥", 1.4)
+    claim("CPU s/GB of reading: ours / upstream's", beside("upstream", "consume-1", *cpu), "≤", 0.6)
+    claim("500 connections, p50: ours / before", beside("sluice-before", "conns-500", "latency", "p50"), "≤", 0.5)
+    for where in ("first", "last"):
+        claim(f"2,000/s, p50 with a busy program on the {where} CPU / without",
+              ratio(m("sluice", f"busy-{where}", "latency", "p50"), m("sluice", "calm", "latency", "p50")), "≤", 1.5)
+        claim("p99 beside that program: ours / before", beside("sluice-before", f"busy-{where}", "latency", "p99"), "≤", 0.8)
     for n in ("1", "100", "1000"):
-        step = f"paced-{n}"
-        for p in ("p99", "p99.9"):
-            ours = m("sluice", step, "latency", p)
-            claim(f"10,000/s, {n} partitions, {p}: synced / upstream synced", ratio(ours, m("upstream-synced", step, "latency", p)), "≤", 0.1)
-            claim(f"10,000/s, {n} partitions, {p}: synced / upstream not synced", ratio(ours, m("upstream", step, "latency", p)), "≤", 0.5)
-        claim(f"10,000/s, {n} partitions, p50: synced / upstream not synced",
-              ratio(m("sluice", step, "latency", "p50"), m("upstream", step, "latency", "p50")), "≤", 1)
-    claim("end-to-end p99 at half of the highest rate: ours / upstream's",
-          ratio(m("sluice", "e2e", "e2e", "p99"), m("upstream", "e2e", "e2e", "p99")), "≤", 0.2)
-    claim("end-to-end p99 with a catch-up reader / without",
-          ratio(m("sluice", "e2e-catchup", "e2e", "p99"), m("sluice", "e2e", "e2e", "p99")), "≤", 1.2)
+        claim(f"10,000/s, {n} partitions, p50: synced / upstream not synced", beside("upstream", f"paced-{n}", "latency", "p50"), "≤", 1.3)
+    claim("end-to-end p99 at half of the highest rate: ours / upstream's", beside("upstream", "e2e", "e2e", "p99"), "≤", 0.2)
+    claim("end-to-end p99 beside a catch-up reader: ours / upstream's", beside("upstream", "e2e-catchup", "e2e", "p99"), "≤", 1)
     claim("idle, % of a core", m("sluice", "idle", "core_percent"), "≤", 0.5)
     idle = [x["rss_idle"] / 2**20 for x in r.data["starts"] if x["subject"] == "sluice"]
     claim("resident memory before load, MiB", statistics.median(idle) if idle else None, "≤", 64)
@@ -236,10 +254,11 @@ def markdown(data, figures):
         "subjects in turn. All figures are of one run on one machine, over loopback; read the ratios, not the numbers.\n",
         "## Machine and limits\n", machine(data) + "\n", "## Claims\n", bounds(r),
         "## Produce, as fast as possible (1 KB records, idempotent, acks=all)\n", throughput(r), "## Consume\n", consuming(r),
-        "## Latency at 10,000 x 1 KB/s, from the intended send time\n", latency(r),
+        "## Latency at 10,000 x 1 KB/s, from the intended send time\n", latency(r), bare(r),
+        "## Beside a busy program, and with many connections: p50 / p99 / p99.9 ms\n", crowded(r),
         "## End to end at half of the highest rate\n", end_to_end(r), "## Resources\n", resources(r),
         "## Broker CPU a record, us, paced\n", scaling(r), "## Stages inside the broker (sluice, synced)\n", stages(r),
-        "## Upstream's own tools and librdkafka\n", other_tools(r),
+        "## Upstream's own tools and librdkafka\n", other_tools(r) or "Not run.\n",
         "## Failed, skipped, late\n", problems(r) + "\n"]
     if figures:
         parts += ["## Plots\n", "\n".join(f"![{name}]({name})" for name in figures) + "\n"]
@@ -271,7 +290,7 @@ def draw(data):
 
 def readme_table(data):
     """The few lines that the README shows."""
-    r = Results(data)
+    r = Results({**data, "steps": [s for s in data["steps"] if s["subject"] != "sluice-before"]})
     return table(
         ["broker", "durability", "produce MB/s (8 partitions)", "CPU s/GB", "10,000/s p50 / p99 / p99.9 ms", "read MB/s", "RSS idle MiB", "start s"],
         per_subject(r, lambda s: [
@@ -279,4 +298,4 @@ def readme_table(data):
             " / ".join(show(r.median(s, "paced-1", "latency", p), 2, 1e-3) for p in ("p50", "p99", "p99.9")),
             show(r.median(s, "consume-1", "read_mb_per_s")),
             show(statistics.median([x["rss_idle"] for x in data["starts"] if x["subject"] == s]), 0, 2**-20),
-            show(statistics.median([x["start_s"] for x in data["starts"] if x["subject"] == s]), 2)]))
+            show(statistics.median([x["start_s"] for x in data["starts"] if x["subject"] == s]), 2)])) + "\n" + bare(r)

@@ -4,6 +4,8 @@ A step is skipped when the time that is left does not suffice for it; the report
 """
 
 import json
+import mmap
+import os
 import re
 import subprocess
 import time
@@ -88,6 +90,24 @@ def pipe(run_, subject, memory):
     return json.loads(run_.execute(command, 3))
 
 
+def bare_write(run_, subject, memory):
+    """4 KiB with O_DIRECT and O_DSYNC over blocks that were written before, as a commit is: what no synced broker gets below."""
+    del memory
+    blocks, took = 2048, []
+    fd = os.open(subject.broker.dir / "write", os.O_CREAT | os.O_WRONLY | os.O_DIRECT | os.O_DSYNC, 0o600)
+    try:
+        os.write(fd, mmap.mmap(-1, 4096 * blocks))
+        block, end = mmap.mmap(-1, 4096), time.monotonic() + run_.scale
+        while (begin := time.monotonic()) < end:
+            os.pwrite(fd, block, len(took) % blocks * 4096)
+            took.append((time.monotonic() - begin) * 1e6)
+    finally:
+        os.close(fd)
+    took.sort()
+    shares = {"p50": 0.5, "p99": 0.99, "p99.9": 0.999, "max": 1}
+    return {"latency": {"count": len(took)} | {k: took[int(q * (len(took) - 1))] for k, q in shares.items()}}
+
+
 def produce(name, partitions, extra=(), share=1.0):
     def run(run_, subject, memory):
         seconds = run_.scale * share
@@ -126,6 +146,21 @@ def paced(name, partitions, rate=10000, extra=(), seconds_share=1.2):
     return run
 
 
+def beside_busy(step, cpu):
+    """A step while a program keeps the first (0) or the last (-1) CPU busy: it matters where the disk's interrupt is."""
+
+    def run(run_, subject, memory):
+        on = sorted(os.sched_getaffinity(subject.broker.pid) | os.sched_getaffinity(0))[cpu]
+        with subprocess.Popen(["timeout", "120", "taskset", "-c", str(on), "sh", "-c", "while :; do :; done"]) as loop:
+            try:
+                return step(run_, subject, memory)
+            finally:
+                loop.terminate()
+
+    return run
+
+
+CALM = paced("calm", 1, 2000, ("warmup.s=0.5",), 1)
 END_TO_END = [KB, "topic=produce-8", "partitions=8", "producers=2", "batch.bytes=64k"]
 
 
@@ -311,6 +346,10 @@ STEPS = [
     ("warm", warm, True),
     ("paced-1", paced("paced-1", 1), True),
     ("paced-100", paced("paced-100", 100), True),
+    ("write", bare_write, True),
+    ("calm", CALM, False),
+    ("busy-first", beside_busy(CALM, 0), False),
+    ("busy-last", beside_busy(CALM, -1), False),
     ("produce-1", produce("produce-1", 1), True),
     ("pipe", pipe, True),
     ("produce-large", produce("produce-large", 1, ("batch.bytes=1m", "request.bytes=2m"), 0.6), True),
@@ -336,6 +375,20 @@ STEPS = [
     ("java-e2e", java_end_to_end, False),
     ("kcat", kcat, False),
 ]
+
+# They do not touch the broker, and are run beside one subject only.
+BARE = ("pipe", "write")
+
+# With --goals each subject sees only what the claims and the README's table need of it.
+HEADLINE = ("warm", "paced-1", "produce-1", "produce-8", "consume-1")
+BESIDE_UPSTREAM = ("paced-100", "produce-100", "small", "e2e-max", "e2e-catchup")
+BESIDE_BEFORE = ("busy-first", "busy-last", "small", "conns-500")
+GOALS = {
+    "upstream": HEADLINE + BESIDE_UPSTREAM,
+    "sluice": HEADLINE + BESIDE_UPSTREAM + BESIDE_BEFORE + BARE + ("calm",),
+    "upstream-synced": HEADLINE,
+    "sluice-before": HEADLINE + BESIDE_BEFORE,
+}
 
 # What a CPU that is taken away for some ms makes worthless.
 LATENCIES = ("paced-1", "paced-100", "paced-1000", "e2e", "e2e-catchup", "tail", "conns-1", "conns-500", "java-paced", "java-e2e")

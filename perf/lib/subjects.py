@@ -1,4 +1,4 @@
-"""The four brokers that are compared, started with the same limits, and what is read off them from outside."""
+"""The brokers that are compared, started with the same limits, and what is read off them from outside."""
 
 import os
 import pathlib
@@ -27,6 +27,7 @@ SUBJECTS = {
     "sluice": (brokers.Sluice, {}, "synced"),
     "upstream-synced": (UpstreamFull, {"log.flush.interval.messages": "1"}, "synced"),
     "sluice-cached": (brokers.Sluice, {"write.caching.default": "true"}, "write-cached"),
+    "sluice-before": (brokers.Sluice, {}, "synced"),  # another build of ours
 }
 # Both sides, so that neither deletes or compacts while it is measured.
 COMMON = {"log.retention.hours": "24", "auto.create.topics.enable": "false"}

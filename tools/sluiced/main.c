@@ -94,7 +94,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 static uint32_t reactor_count_wanted(const struct config *cfg, const struct machine *m)
 {
     int64_t n = cfg_int(cfg, CFG_SLUICE_REACTORS);
-    return (uint32_t)SL_MIN(n ? n : (int64_t)machine_cores(m), (int64_t)REACTOR_MAX);
+    return (uint32_t)SL_MIN(n ? n : (int64_t)machine_reactors(m), (int64_t)REACTOR_MAX);
 }
 
 // With fewer reactors than cores the kernel finds better places: other programs' reactors would be pinned to the same ones.

@@ -174,6 +174,8 @@ class Sluice(Broker):
             "log.dirs": str(self.data),
             "node.id": "1",
         }
+        if reactors := os.environ.get("SLUICE_TEST_REACTORS"):
+            conf["sluice.reactors"] = reactors
         conf.update(self.config)
         args = [str(self.binary)]
         for key, value in conf.items():

@@ -66,6 +66,10 @@ static void test_container(void **state)
     assert_int_equal(m.quota, 2);
     m.allowed = 64;
     assert_int_equal(machine_cores(&m), 2);
+    assert_int_equal(machine_reactors(&m), 2);
+    static const uint32_t reactors[] = {0, 1, 1, 2, 3, 5};
+    for (uint32_t cores = 1; cores <= 5; cores++)
+        assert_int_equal(machine_reactors(&(struct machine){.allowed = cores}), reactors[cores]);
     m.allowed = 1;
     assert_int_equal(machine_cores(&m), 1);
     assert_int_equal(machine_pool_bytes(&m), 232 * MIB);
