@@ -2,6 +2,7 @@
 #include "engine/coord/runtime/coord.h"
 #include "net/net_private.h"
 #include "net/share/share.h"
+#include "net/telemetry/telemetry.h"
 
 #include <stdlib.h>
 
@@ -163,6 +164,8 @@ void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
         quota_on_msg(n, from, m);
     else if (m->op == NET_SHARE && !(m->flags & MSG_REPLY))
         share_on_msg(n, from, m);
+    else if (m->op == NET_TELEMETRY && !(m->flags & MSG_REPLY))
+        telemetry_on_msg(n, from, m);
     else if (m->op == COORD_DONE)
         coord_done(n, from, m);
     else

@@ -3,6 +3,7 @@
 //
 //   GET /metrics        every row of engine/base/metrics_table.h, summed over reactors, text format 0.0.4
 //   GET /metrics/kafka  topics and groups, by the names of kafka_exporter and the JMX exporter (http_kafka.c)
+//   GET /metrics/clients  what clients have pushed (telemetry/)
 //   GET /slow           the slowest requests of the last two minutes with what each stage took, one a line
 //   GET /healthz        200 while the broker runs
 //   GET /readyz         200 when clients are served, else 503 with the reason
@@ -11,6 +12,7 @@
 // connections the one that has been silent for longest makes room for the next, so that nobody can keep a health check out by
 // saying nothing. Anything else is answered with 400, 404, 405 or 503.
 #include "net/http_pages.h"
+#include "net/telemetry/telemetry.h"
 #include "proto/gen/keys.h"
 
 #include <errno.h>
@@ -26,6 +28,7 @@ enum { HTTP_CONNS = 8, HTTP_CLOSING = 8, HTTP_HEAD = 2048 };
 struct http_conn {
     struct list_node node;
     struct http *h;
+    int (*page)(struct http_conn *c, struct sbuf *body); // that a fiber makes
     io_sock sock;
     struct io_op op;
     struct timer timer;
@@ -55,6 +58,7 @@ struct http {
     uint32_t conns_n;
     struct fiber_mutex looking; // at topics and groups, one page at a time
     struct overview_times times;
+    struct pushed_store series;
 };
 
 static void accept_arm(struct door *d);
@@ -215,8 +219,14 @@ static int kafka_page(struct http_conn *c, struct sbuf *body)
     return rc;
 }
 
-// Asks all other reactors, so it is a fiber. The connection is busy meanwhile, and outlives it.
-static void kafka_fiber(void *arg)
+static int clients_page(struct http_conn *c, struct sbuf *body)
+{
+    pushed_print(&c->h->series, body, breathe, c);
+    return body->failed ? -ENOMEM : 0;
+}
+
+// For pages that are long, or ask other reactors. The connection is busy meanwhile, and outlives it.
+static void page_fiber(void *arg)
 {
     struct http_conn *c = arg;
     struct sbuf body;
@@ -224,7 +234,7 @@ static void kafka_fiber(void *arg)
     sbuf_init(&body);
     fiber_lock(&c->h->looking);
     if (!c->over)
-        rc = kafka_page(c, &body);
+        rc = c->page(c, &body);
     fiber_unlock(&c->h->looking);
     c->busy = false;
     if (c->over)
@@ -236,10 +246,11 @@ static void kafka_fiber(void *arg)
     sbuf_free(&body);
 }
 
-static void serve_kafka(struct http_conn *c)
+static void serve_slowly(struct http_conn *c, int (*page)(struct http_conn *, struct sbuf *))
 {
+    c->page = page;
     c->busy = true;
-    if (fiber_spawn(c->h->net->r, kafka_fiber, c, 0))
+    if (fiber_spawn(c->h->net->r, page_fiber, c, 0))
         return;
     c->busy = false;
     answer_error(c, "503 Service Unavailable");
@@ -259,7 +270,8 @@ static void serve_page(struct http_conn *c, const char *path)
     bool slow = !strcmp(path, "/slow");
     sbuf_init(&body);
     if (!slow && strcmp(path, "/metrics"))
-        answer_error(c, "404 Not Found: there are /metrics, /metrics/kafka, /slow, /healthz and /readyz");
+        answer_error(c, "404 Not Found: there are /metrics, /metrics/kafka, /metrics/clients, /slow, "
+                        "/healthz and /readyz");
     else if (slow ? page_slow(c->h->net, &body) : page_metrics(c->h->net, &body))
         answer_error(c, "503 Service Unavailable");
     else
@@ -282,7 +294,9 @@ static void serve(struct http_conn *c)
     if (!c->head_only && strncmp(c->in, "GET ", 4))
         answer_error(c, "405 Method Not Allowed");
     else if (!strcmp(path + 1, "/metrics/kafka"))
-        serve_kafka(c);
+        serve_slowly(c, kafka_page);
+    else if (!strcmp(path + 1, "/metrics/clients"))
+        serve_slowly(c, clients_page);
     else if (!strcmp(path + 1, "/healthz"))
         answer_error(c, "200 OK");
     else if (!strcmp(path + 1, "/readyz"))
@@ -404,6 +418,7 @@ int http_listen(struct net *n, char *err, size_t cap)
     if (!h)
         return -ENOMEM;
     h->net = n;
+    h->series.limit = (size_t)cfg_int(n->cfg.cfg, CFG_SLUICE_POOL_BYTES) / 16;
     list_init(&h->conns);
     fiber_mutex_init(&h->looking);
     io_sock socks[NET_DOORS];
@@ -421,8 +436,15 @@ int http_listen(struct net *n, char *err, size_t cap)
     return 0;
 }
 
+struct pushed_store *http_series(struct net *n)
+{
+    return n->http ? &n->http->series : NULL;
+}
+
 void http_tick(struct net *n)
 {
+    if (n->http)
+        pushed_expire(&n->http->series, reactor_now(n->r));
     for (uint32_t i = 0; n->http && !n->http->stopping && i < n->http->doors_n; i++)
         if (!n->http->doors[i].armed)
             accept_arm(&n->http->doors[i]);
@@ -464,6 +486,7 @@ void http_destroy(struct net *n)
         sbuf_free(&c->out);
         free(c);
     }
+    pushed_expire(&n->http->series, UINT64_MAX);
     free(n->http->times.v);
     free(n->http);
     n->http = NULL;

@@ -42,7 +42,7 @@ static size_t character(const char *p)
     return c < least[n] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ? 0 : n;
 }
 
-static void label(struct sbuf *out, const char *name, const char *text)
+void http_label(struct sbuf *out, const char *name, const char *text)
 {
     sbuf_printf(out, "%s=\"", name);
     while (*text) {
@@ -67,10 +67,10 @@ static void line(struct page *p, const char *group, const char *topic, int32_t p
     if (group || topic)
         sbuf_putc(p->out, '{');
     if (group)
-        label(p->out, "consumergroup", group);
+        http_label(p->out, "consumergroup", group);
     if (topic) {
         sbuf_puts(p->out, group ? "," : "");
-        label(p->out, "topic", topic);
+        http_label(p->out, "topic", topic);
     }
     if (partition >= 0)
         sbuf_printf(p->out, ",partition=\"%d\"", partition);
@@ -195,7 +195,7 @@ static void nodes(struct page *p)
 {
     for (uint32_t i = 0; i < p->o->nodes_n; i++) {
         sbuf_printf(p->out, "%s{id=\"%d\",", ROWS[p->id].name, p->o->nodes[i].id);
-        label(p->out, "address", p->o->nodes[i].address);
+        http_label(p->out, "address", p->o->nodes[i].address);
         sbuf_puts(p->out, "} 1\n");
     }
 }
@@ -205,7 +205,7 @@ static void dirs(struct page *p)
     for (uint32_t i = 0; i < p->o->dirs_n; i++) {
         const struct overview_dir *d = &p->o->dirs[i];
         sbuf_printf(p->out, "%s{", ROWS[p->id].name);
-        label(p->out, "dir", d->path);
+        http_label(p->out, "dir", d->path);
         sbuf_printf(p->out, "} %llu\n", (unsigned long long)(p->id == KAFKA_DIR_FREE ? d->free : d->size));
     }
 }

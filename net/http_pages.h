@@ -9,5 +9,7 @@
 // there are sums by topic and group alone. `breathe` runs between lines. 0 or -ENOMEM.
 int http_kafka_print(const struct overview *o, const struct metrics *sum, uint32_t parts_max,
                      struct sbuf *out, void (*breathe)(void *arg), void *arg);
+// Appends name="text", escaped; what is no UTF-8 becomes U+FFFD.
+void http_label(struct sbuf *out, const char *name, const char *text);
 
 #endif

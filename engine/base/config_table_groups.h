@@ -33,7 +33,7 @@
       "1048588", AT_LEAST(524288), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
       "Largest buffer an upstream coordinator keeps.") \
     X(GROUP_COORDINATOR_REBALANCE_PROTOCOLS, "group.coordinator.rebalance.protocols", LIST, \
-      "classic,consumer", SOME_ITEMS("consumer|classic|share|streams"), MEDIUM, READ_ONLY, USED, 0, \
+      "classic,consumer,streams", SOME_ITEMS("consumer|classic|share|streams"), MEDIUM, READ_ONLY, USED, 0, \
       "Group protocols that are served.") \
     X(GROUP_COORDINATOR_THREADS, "group.coordinator.threads", INT, "4", AT_LEAST(1), HIGH, \
       READ_ONLY, ACCEPTED, 0, \
@@ -133,12 +133,12 @@
     X(GROUP_SHARE_SESSION_TIMEOUT_MS, "group.share.session.timeout.ms", INT, "45000", AT_LEAST(1), \
       MEDIUM, READ_ONLY, USED, 0, "Session timeout of share groups.") \
     X(GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS, "group.streams.assignment.interval.ms", INT, "1000", \
-      AT_LEAST(0), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
-      "Smallest time between two assignments of a streams group; streams groups are not served.") \
+      AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, 0, \
+      "Smallest time between two assignments of a streams group.") \
     X(GROUP_STREAMS_HEARTBEAT_INTERVAL_MS, "group.streams.heartbeat.interval.ms", INT, "5000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Heartbeat interval of streams groups.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Heartbeat interval of streams groups.") \
     X(GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS, "group.streams.initial.rebalance.delay.ms", INT, \
-      "3000", AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "3000", AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, \
       "How long a new streams group waits for more members.") \
     X(GROUP_STREAMS_MAX_ASSIGNMENT_INTERVAL_MS, "group.streams.max.assignment.interval.ms", INT, \
       "15000", AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
@@ -149,7 +149,7 @@
     X(GROUP_STREAMS_MAX_SESSION_TIMEOUT_MS, "group.streams.max.session.timeout.ms", INT, "60000", \
       AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Upper bound of a streams group's session timeout.") \
     X(GROUP_STREAMS_MAX_SIZE, "group.streams.max.size", INT, "2147483647", AT_LEAST(1), MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Most members of a streams group.") \
+      READ_ONLY, USED, 0, "Most members of a streams group.") \
     X(GROUP_STREAMS_MAX_STANDBY_REPLICAS, "group.streams.max.standby.replicas", INT, "2", \
       AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, "Upper bound of a streams group's standby tasks.") \
     X(GROUP_STREAMS_MIN_ASSIGNMENT_INTERVAL_MS, "group.streams.min.assignment.interval.ms", INT, \
@@ -161,9 +161,9 @@
     X(GROUP_STREAMS_MIN_SESSION_TIMEOUT_MS, "group.streams.min.session.timeout.ms", INT, "45000", \
       AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a streams group's session timeout.") \
     X(GROUP_STREAMS_NUM_STANDBY_REPLICAS, "group.streams.num.standby.replicas", INT, "0", \
-      AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, "Standby tasks of a streams group.") \
+      AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, "Standby tasks of a streams group.") \
     X(GROUP_STREAMS_SESSION_TIMEOUT_MS, "group.streams.session.timeout.ms", INT, "45000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Session timeout of streams groups.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Session timeout of streams groups.") \
     X(SHARE_COORDINATOR_APPEND_LINGER_MS, "share.coordinator.append.linger.ms", INT, "-1", \
       AT_LEAST(-1), MEDIUM, READ_ONLY, ACCEPTED, 0, \
       "How long the share coordinator collects writes.") \

@@ -121,7 +121,7 @@
     X(KAFKA_METRICS_REPORTERS, "kafka.metrics.reporters", LIST, "", ANY, LOW, READ_ONLY, ACCEPTED, \
       0, "Java metrics reporters of the older kind.") \
     X(TELEMETRY_MAX_BYTES, "telemetry.max.bytes", INT, "1048576", AT_LEAST(1), LOW, READ_ONLY, \
-      ACCEPTED, 0, "Largest client telemetry push; telemetry is not served.") \
+      USED, 0, "Largest push of a client's metrics, before and after decompression.") \
     X(UNSTABLE_API_VERSIONS_ENABLE, "unstable.api.versions.enable", BOOLEAN, "false", ANY, HIGH, \
       READ_ONLY, ACCEPTED, INTERNAL, \
       "Whether unreleased API versions are served; here only released ones are.") \

@@ -1,6 +1,6 @@
 /* The walk over a batch's records. Bytes come from the batch itself or, compressed, through the context's
- * window of 64 KiB. Plain records are passed over in one loop. Any other that lies whole in the bytes at hand is parsed at once; a larger one passes
- * through the states below, which need only the next number at hand:
+ * window of 64 KiB. Plain records are passed over in one loop. Any other that lies whole in the bytes at hand
+ * is parsed at once; a larger one passes through the states below, which need only the next number at hand:
  *
  *   START --> VALUE_LEN --> HEADER_COUNT --> HEADER_KEY --> HEADER_VALUE --> END --> START
  *     (skip key)   (skip value)      |            ^  (skip)     |  (skip)     ^

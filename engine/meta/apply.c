@@ -327,7 +327,7 @@ const struct meta_supported meta_supported[] = {
     {"kraft.version", 0, 1, 1, false},
     {"metadata.version", MV_MIN, MV_LATEST, MV_LATEST, true},
     {"share.version", 0, 1, 1, true},
-    {"streams.version", 0, 0, 1, false},
+    {"streams.version", 0, 1, 1, true},
     {"transaction.version", 0, 2, 2, true},
 };
 const uint32_t meta_supported_n = SL_ARRAY_LEN(meta_supported);

@@ -12,16 +12,15 @@ struct state {
     struct kp_consumer_group_heartbeat_request m;
 };
 
-bool groups_consumer_protocol(const struct req *r)
+bool groups_protocol(const struct req *r, const char *name, const char *feature)
 {
     const struct cfg_list *l = cfg_list(r->net->cfg.cfg, CFG_GROUP_COORDINATOR_REBALANCE_PROTOCOLS);
     const struct meta_image *img = meta_image_get(r->net->r);
     bool configured = false, finalized = false;
     for (size_t i = 0; i < l->count; i++)
-        configured = configured || !strcmp(l->items[i], "consumer");
+        configured = configured || !strcmp(l->items[i], name);
     for (uint32_t i = 0; img && i < img->features_n; i++)
-        finalized =
-            finalized || (!strcmp(img->features[i].name, "group.version") && img->features[i].level > 0);
+        finalized = finalized || (!strcmp(img->features[i].name, feature) && img->features[i].level > 0);
     return configured && finalized;
 }
 
@@ -50,7 +49,7 @@ static void start(struct req *r)
     r->state = st;
     if (!REQ_DECODE(r, &st->m, consumer_group_heartbeat_request))
         return;
-    if (!groups_consumer_protocol(r)) {
+    if (!groups_protocol(r, "consumer", "group.version")) {
         refuse(r, KERR_UNSUPPORTED_VERSION, NULL);
         return;
     }

@@ -65,7 +65,7 @@ static void start(struct req *r)
     if (!REQ_DECODE(r, &st->m, consumer_group_describe_request))
         return;
     uint32_t n = (uint32_t)SL_MAX(st->m.group_ids_n, 0);
-    bool served = groups_consumer_protocol(r);
+    bool served = groups_protocol(r, "consumer", "group.version");
     if (!groups_init(r, n))
         return;
     for (uint32_t i = 0; i < n; i++) {

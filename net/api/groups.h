@@ -79,8 +79,8 @@ void pids_take(struct req *r, struct pid_wait *w, void (*then)(struct req *r, in
 bool groups_decode_kept(struct req *r, void *m, kp_decode_fn decode);
 // "/127.0.0.1", as Java writes an address; in the request's arena.
 struct kp_str groups_client_host(struct req *r);
-// Whether the consumer protocol (KIP-848) is served: by the configuration and by the finalized features.
-bool groups_consumer_protocol(const struct req *r);
+// Whether a group protocol ("consumer", "streams") is served: by the configuration and by the finalized features.
+bool groups_protocol(const struct req *r, const char *name, const char *feature);
 // Partitions of __consumer_offsets; 0: there is none yet.
 int32_t groups_partitions(const struct req *r);
 

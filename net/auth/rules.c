@@ -109,6 +109,8 @@ static const struct auth_rule RULES[] = {
     [85] = {SHARE_STATE},                                  // WriteShareGroupState
     [86] = {SHARE_STATE},                                  // DeleteShareGroupState
     [87] = {SHARE_STATE},                                  // ReadShareGroupStateSummary
+    [88] = {HANDLER, .group = ACL_READ},                   // StreamsGroupHeartbeat
+    [89] = {HANDLER, .group = ACL_DESCRIBE},               // StreamsGroupDescribe
     [90] = {HANDLER, .group = ACL_DESCRIBE},               // DescribeShareGroupOffsets
     [91] = {HANDLER, .group = ACL_READ},                   // AlterShareGroupOffsets
     [92] = {HANDLER, .group = ACL_DELETE},                 // DeleteShareGroupOffsets

@@ -1,6 +1,9 @@
 // Which listener serves which API, and who decides. An API that is not named here is a broker's own.
 #include "net/cluster/cluster.h"
 
+#include "net/telemetry/telemetry.h"
+#include "proto/gen/keys.h"
+
 enum scope {
     BROKER,
     BOTH,       // each node answers for itself
@@ -66,6 +69,8 @@ static bool serves_controller(const struct conn *c)
 bool api_served(const struct conn *c, int16_t key)
 {
     enum scope s = scope_of(key);
+    if ((key == KEY_GET_TELEMETRY_SUBSCRIPTIONS || key == KEY_PUSH_TELEMETRY) && !telemetry_served(c->net))
+        return false;
     return s == BROKER ? !c->listener->controller : s != CONTROLLER || serves_controller(c);
 }
 

@@ -1,8 +1,10 @@
 // See group.h: the table of groups, and requests to the kinds.
 #include "engine/coord/groups/group.h"
+#include "engine/coord/classic/classic.h"
 #include "engine/coord/modern/hash.h"
 #include "engine/coord/modern/modern.h"
 #include "engine/coord/share/share.h"
+#include "engine/coord/streams/streams.h"
 
 #include "engine/base/log.h"
 #include "proto/gen/join_group_request.h"
@@ -241,6 +243,27 @@ void groups_join(struct groups *gs, struct coord_req *q)
         group_classic_type.join(gs, NULL, q);
 }
 
+void groups_join_empty(struct groups *gs, struct group *g, struct coord_req *q)
+{
+    const struct kp_join_group_request *m = q->in;
+    if (m->member_id.n > 0) {
+        coord_answer_error(gs->x, q, KERR_UNKNOWN_MEMBER_ID);
+        return;
+    }
+    if (gs->x->letting_go ||
+        groups_full(gs, true)) { // the same that classic_join would say, before anything is changed
+        coord_answer_error(gs->x, q,
+                           gs->x->letting_go ? KERR_NOT_COORDINATOR : KERR_COORDINATOR_NOT_AVAILABLE);
+        return;
+    }
+    g->type->tombstones(gs, g);
+    uint32_t n = gs->x->sink.n;
+    group_reset(gs, g, NULL, NULL);
+    classic_join(gs, g, q);
+    if (group_kind(g) == GROUP_CLASSIC && gs->x->sink.n == n)
+        classic_emit_new(gs, classic_of(g));
+}
+
 void groups_sync(struct groups *gs, struct coord_req *q)
 {
     struct group *g = groups_find(gs, q->group);
@@ -293,6 +316,8 @@ static const struct {
     {KEY_OFFSET_DELETE, groups_delete_offsets},
     {KEY_CONSUMER_GROUP_HEARTBEAT, cg_heartbeat},
     {KEY_CONSUMER_GROUP_DESCRIBE, cg_describe},
+    {KEY_STREAMS_GROUP_HEARTBEAT, streams_heartbeat},
+    {KEY_STREAMS_GROUP_DESCRIBE, streams_describe},
 };
 
 static void on_request(void *co, struct coord_req *q)

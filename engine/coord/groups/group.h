@@ -8,6 +8,7 @@
 //   CLASSIC   struct classic       2 GroupMetadata                                      classic*.c
 //   CONSUMER  its own              3-8 ConsumerGroup..., 16 regular expressions         modern/
 //   SHARE     its own              10-15 ShareGroup...                                  share/
+//   STREAMS   its own              17, 19-23 StreamsGroup...                            streams/
 //   none      NULL                 none: only offsets (0, 1) were committed ("simple"): shown as an empty classic group
 //
 // To add a kind: a struct group_type with its functions; rows in the table of record types (group_records.c) that name
@@ -178,6 +179,8 @@ void *req_zalloc(struct coord_req *q, size_t n);
 // Answers with an error and a text for it, cut at 511 bytes.
 void req_fail(struct groups *gs, struct coord_req *q, int16_t error, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+// A classic join to a group of another kind that is empty: it becomes a classic one, and keeps its offsets.
+void groups_join_empty(struct groups *gs, struct group *g, struct coord_req *q);
 // The configuration in force, for this turn.
 const struct config *groups_config(const struct groups_env *env);
 // The number that a group has set under `key` ("share.session.timeout.ms"), else the broker's under `fallback`.

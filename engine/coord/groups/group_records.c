@@ -2,6 +2,7 @@
 #include "engine/coord/groups/group.h"
 #include "engine/coord/modern/modern.h"
 #include "engine/coord/share/share.h"
+#include "engine/coord/streams/streams.h"
 
 #include "engine/base/bytes.h"
 
@@ -10,16 +11,19 @@
 
 typedef int (*replay_fn)(struct groups *gs, const struct coord_record *r);
 
-// Types that are not here belong to streams groups, or to a later Kafka: they stay in the log, unread.
+// Types that are not here belong to a later Kafka: they stay in the log, unread.
 static const struct {
     int16_t type;
     replay_fn fn;
 } TYPES[] = {
-    {GREC_LEGACY_OFFSET_COMMIT, offset_replay},    {GREC_OFFSET_COMMIT, offset_replay},
-    {GREC_GROUP_METADATA, classic_replay},         {GREC_CONSUMER_METADATA, cg_replay},
-    {GREC_CONSUMER_PARTITION_METADATA, cg_replay}, {GREC_CONSUMER_MEMBER_METADATA, cg_replay},
-    {GREC_CONSUMER_TARGET_METADATA, cg_replay},    {GREC_CONSUMER_TARGET_MEMBER, cg_replay},
-    {GREC_CONSUMER_CURRENT_MEMBER, cg_replay},     {GREC_CONSUMER_REGEX, cg_replay},
+    {GREC_LEGACY_OFFSET_COMMIT, offset_replay},     {GREC_OFFSET_COMMIT, offset_replay},
+    {GREC_GROUP_METADATA, classic_replay},          {GREC_CONSUMER_METADATA, cg_replay},
+    {GREC_CONSUMER_PARTITION_METADATA, cg_replay},  {GREC_CONSUMER_MEMBER_METADATA, cg_replay},
+    {GREC_CONSUMER_TARGET_METADATA, cg_replay},     {GREC_CONSUMER_TARGET_MEMBER, cg_replay},
+    {GREC_CONSUMER_CURRENT_MEMBER, cg_replay},      {GREC_CONSUMER_REGEX, cg_replay},
+    {GREC_STREAMS_METADATA, streams_replay},        {GREC_STREAMS_MEMBER, streams_replay},
+    {GREC_STREAMS_TARGET_METADATA, streams_replay}, {GREC_STREAMS_TARGET_MEMBER, streams_replay},
+    {GREC_STREAMS_CURRENT_MEMBER, streams_replay},  {GREC_STREAMS_TOPOLOGY, streams_replay},
 };
 
 int groups_replay(void *co, const struct coord_record *r)

@@ -160,35 +160,13 @@ static void set_classic_timers(struct cg_op *op, const join_request *m)
     coord_timer_set(op->gs->x, &is->sync, m->rebalance_timeout_ms);
 }
 
-// The group is empty: it becomes a classic one, as if it had not been there.
-static void join_empty(struct groups *gs, struct group *g, struct coord_req *q)
-{
-    const join_request *m = q->in;
-    if (m->member_id.n > 0) {
-        coord_answer_error(gs->x, q, KERR_UNKNOWN_MEMBER_ID);
-        return;
-    }
-    if (gs->x->letting_go ||
-        groups_full(gs, true)) { // the same that classic_join would say, before anything is changed
-        coord_answer_error(gs->x, q,
-                           gs->x->letting_go ? KERR_NOT_COORDINATOR : KERR_COORDINATOR_NOT_AVAILABLE);
-        return;
-    }
-    cg_tombstones(gs, g);
-    uint32_t n = gs->x->sink.n;
-    group_reset(gs, g, NULL, NULL);
-    classic_join(gs, g, q);
-    if (group_kind(g) == GROUP_CLASSIC && gs->x->sink.n == n)
-        classic_emit_new(gs, classic_of(g));
-}
-
 void cg_classic_join(struct groups *gs, struct group *g, struct coord_req *q)
 {
     const join_request *m = q->in;
     struct cg_op op;
     char uuid[37];
     if (!cg_of(g)->joined_n) {
-        join_empty(gs, g, q);
+        groups_join_empty(gs, g, q);
         return;
     }
     cg_op_begin(&op, gs, q->group);

@@ -1,4 +1,4 @@
-"""Transactions in every state, and a share group with records in flight, pass from upstream to ours and back.
+"""Transactions in every state, a share group with records in flight and a streams group pass from upstream to ours and back.
 
 Each broker ends what the one before has left, and leaves the same for the next. A transaction has one record, in a partition of
 its own, and one offset. No broker stops between a decision and its markers, so the record of the decision is added to the stopped
@@ -17,6 +17,7 @@ from cases.handover import pair
 from cases.transactions import no_errors
 
 CONFIG = {**share_groups.CONFIG, "transaction.state.log.num.partitions": 1}
+CONFIG |= {"group.streams.initial.rebalance.delay.ms": 0, "group.streams.assignment.interval.ms": 0}
 STATES = ("Empty", "Ongoing", "OngoingFenced", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort")
 COMMITTED = ("Empty", "Ongoing", "PrepareCommit", "CompleteCommit")  # in the end
 DECISIONS = {"PrepareCommit": 2, "PrepareAbort": 3}
@@ -146,12 +147,36 @@ def take_over_shared(apis, broker, name):
     same([], [g for g in ask(member.caller, "ListGroups", 5)["Groups"] if g["GroupId"] == "deleted"], "a deleted group")
 
 
+def leave_streams(c, topic):
+    """One member is giving up tasks, one waits for them, one has left; another group was made and deleted."""
+    topology = {"Subtopologies": [{"SubtopologyId": "0", "SourceTopics": [topic]}]}
+    join = {"RebalanceTimeoutMs": 900_000, "Topology": topology, "ActiveTasks": [], "StandbyTasks": [], "WarmupTasks": []}
+    for group, member in ((topic, "gives"), (topic, "left"), (topic, "waits"), ("gone", "left")):
+        ask(c, "StreamsGroupHeartbeat", 0, GroupId=group, MemberId=member, ProcessId=member, **join)
+        if member == "left":
+            ask(c, "StreamsGroupHeartbeat", 0, GroupId=group, MemberId=member, MemberEpoch=-1)
+    ask(c, "StreamsGroupHeartbeat", 0, GroupId=topic, MemberId="gives", MemberEpoch=2)
+    ask(c, "DeleteGroups", 2, GroupsNames=["gone"])
+
+
+def take_over_streams(c, topic):
+    def beat(member, epoch, **more):
+        return ask(c, "StreamsGroupHeartbeat", 0, GroupId=topic, MemberId=member, MemberEpoch=epoch, **more)
+
+    members = {m["MemberId"]: m for m in ask(c, "StreamsGroupDescribe", 0, GroupIds=[topic])["Groups"][0]["Members"]}
+    same({"gives": 2, "waits": 5}, {k: m["MemberEpoch"] for k, m in members.items()}, "epochs of the members")
+    same(None, beat("waits", 5)["ActiveTasks"], "tasks that another still holds")
+    same(5, beat("gives", 2, **members["gives"]["Assignment"])["MemberEpoch"], "its epoch once it has given them up")
+    same(len(STATES), len(beat("waits", 5)["ActiveTasks"][0]["Partitions"]), "half of the tasks")
+
+
 def in_turn(apis, brokers):
     ended, left = [], []
     for turn, broker in enumerate(brokers):
         broker.start()
         c = Caller(apis, broker.host, broker.port)
         if turn:
+            take_over_streams(c, f"turn-{turn - 1}")
             take_over_shared(apis, broker, f"shared-{turn - 1}")
         for t in left:
             t.take_over(c)
@@ -161,6 +186,7 @@ def in_turn(apis, brokers):
         left = []
         if turn + 1 < len(brokers):
             left = leave_transactions(broker, c, f"turn-{turn}")
+            leave_streams(c, f"turn-{turn}")
             leave_shared(apis, broker, f"shared-{turn}")
         no_errors(broker)
         broker.stop()

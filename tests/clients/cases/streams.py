@@ -16,6 +16,9 @@ from lib.results import check, same
 from lib.wait import wait_until
 
 WORDS = ("ode", "rill", "sluice", "weir", "lock", "tarn", "über")
+QUICK = {"group.initial.rebalance.delay.ms": 0, "group.streams.initial.rebalance.delay.ms": 0}
+QUICK |= {f"group.streams.{k}heartbeat.interval.ms": 300 for k in ("", "min.")}
+QUICK |= {f"group.streams.{k}session.timeout.ms": 6000 for k in ("", "min.")}
 
 
 class Application:
@@ -85,12 +88,12 @@ def trouble(broker, apps, topic, rounds, more=lambda: None, done=lambda: False, 
 
 
 # ---- words ---------------------------------------------------------------------------------------------------------------
-def count_words(ctx, lines, rounds):
-    broker = ctx.broker({"group.initial.rebalance.delay.ms": 0}, "words")
+def count_words(ctx, lines, rounds, protocol):
+    broker = ctx.broker(QUICK, f"words-{protocol}")
     make(broker, {"lines": 2, "counts": 2})
     rnd, sent = random.Random(3), dict.fromkeys(WORDS, 0)
     app = Application(
-        ctx, "words", ("StreamsWords", broker.bootstrap, "words", "lines", "counts", str(ctx.tmp / "streams"))
+        ctx, "words", ("StreamsWords", broker.bootstrap, "words", "lines", "counts", str(ctx.tmp / protocol), protocol)
     )
 
     def more(n):
@@ -173,5 +176,6 @@ def copier(broker, partition):
 
 def run(ctx):
     many = ctx.long
-    ctx.results.run("streams/words", lambda: count_words(ctx, 20_000 if many else 1_200, 12 if many else 3), ctx.logs)
+    ctx.results.run("streams/words", lambda: count_words(ctx, 20_000 if many else 1_200, 12 if many else 2, "classic"), ctx.logs)
+    ctx.results.run("streams/words-by-streams-group", lambda: count_words(ctx, 1_200, 12 if many else 2, "streams"), ctx.logs)
     ctx.results.run("streams/copies", lambda: copy(ctx, 100_000 if many else 12_000, 20 if many else 4), ctx.logs)

@@ -52,6 +52,7 @@ NAMES = (
     ("Key",),
     ("TransactionalId",),
     ("TopicId",),
+    ("SubtopologyId",),
 )
 
 

@@ -3,7 +3,7 @@
 from lib.spec import Caller, Closed
 
 QUIET = ("Describe", "List", "ApiVersions", "Metadata", "Find", "Fetch", "JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup")
-QUIET += ("Offset", "ConsumerGroup", "Produce", "InitProducerId", "DeleteRecords", "Share", "ReadShare", "WriteShare")
+QUIET += ("Offset", "ConsumerGroup", "StreamsGroup", "Produce", "InitProducerId", "DeleteRecords", "Share", "ReadShare", "WriteShare")
 
 
 class Side:

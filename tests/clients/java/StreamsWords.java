@@ -15,7 +15,7 @@ import org.apache.kafka.streams.state.Stores;
 public final class StreamsWords {
     private StreamsWords() {}
 
-    // Arguments: address, application id, topic of lines, topic of counts, directory for its state.
+    // Arguments: address, application id, topic of lines, topic of counts, directory for its state, group protocol.
     public static void main(String[] a) {
         Properties p = new Properties();
         p.put("bootstrap.servers", a[0]);
@@ -27,8 +27,11 @@ public final class StreamsWords {
         p.put("num.stream.threads", "2");
         p.put("replication.factor", "1");
         p.put("consumer.auto.offset.reset", "earliest");
-        p.put("consumer.session.timeout.ms", "6000");
-        p.put("consumer.heartbeat.interval.ms", "500");
+        p.put("group.protocol", a[5]);
+        if (a[5].equals("classic")) {
+            p.put("consumer.session.timeout.ms", "6000");
+            p.put("consumer.heartbeat.interval.ms", "500");
+        }
         p.put("producer.transaction.timeout.ms", "6000");
         StreamsBuilder b = new StreamsBuilder();
         b.stream(a[2], Consumed.with(Serdes.ByteArray(), Serdes.String()))

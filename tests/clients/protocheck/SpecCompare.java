@@ -155,12 +155,12 @@ final class SpecCompare {
         }
     }
 
-    /** Kinds that we define whole: the metadata records (not remote storage's), and all records of classic, consumer and share groups and transactions. */
+    /** Kinds that we define whole: the metadata records (not remote storage's), and all records of groups and transactions. */
     private void complete() {
         specs.forEach((name, spec) -> {
             String type = spec.get("type").asText();
             boolean wanted = type.equals("metadata") && !name.startsWith("Remote") || type.equals("header")
-                || type.startsWith("coordinator-") && !name.startsWith("Streams");
+                || type.startsWith("coordinator-");
             if (wanted && !seen.contains(name))
                 ProtoCheck.fail(name + ": is not defined by us");
         });

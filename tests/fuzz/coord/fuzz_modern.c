@@ -11,6 +11,7 @@
 #include "proto/gen/heartbeat_request.h"
 #include "proto/gen/join_group_request.h"
 #include "proto/gen/leave_group_request.h"
+#include "proto/gen/streams_group_heartbeat_request.h"
 #include "proto/gen/sync_group_request.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -70,7 +71,7 @@ static void random_bytes(void *arg, void *buf, size_t n)
     memset(buf, ++next, n);
 }
 
-/* The kinds of requests that groups of the consumer protocol answer. */
+/* The kinds of requests that consumer groups and streams groups answer. */
 static const struct {
     int16_t api, newest;
     size_t size;
@@ -86,6 +87,7 @@ static const struct {
     KIND(14, 5, sync_group_request),
     KIND(12, 4, heartbeat_request),
     KIND(13, 5, leave_group_request),
+    KIND(88, 0, streams_group_heartbeat_request),
 };
 
 struct world {
@@ -168,6 +170,8 @@ static void piece(struct world *w, uint8_t what, const uint8_t *p, size_t n)
         load_record(w, p, n);
     } else if (what % 8 < 5) {
         request(w, what % 8, p, n);
+    } else if (what % 8 == 7) {
+        request(w, 5, p, n);
     } else if (what % 8 == 5) {
         pass(w, n > 1 ? be16_load(p) : 5000);
         return;

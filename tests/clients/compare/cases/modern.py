@@ -1,5 +1,6 @@
 """Groups of the consumer protocol: heartbeats that join, go on, leave and are refused, and the descriptions of it all."""
 
+from cases import streams
 from cases.groups import commit, fetch, heartbeat, join, keep, leave, member, prepare, sync  # noqa: F401
 from step import Step
 
@@ -8,6 +9,7 @@ CONFIG = {
     "group.consumer.max.size": "2",
     "group.consumer.assignment.interval.ms": "0",
     "offsets.topic.num.partitions": "3",
+    **streams.CONFIG,
 }
 TOPIC = "q"
 LATEST = 1
@@ -175,3 +177,4 @@ def steps():
     yield from full()
     yield from patterns()
     yield from mixed()
+    yield from streams.steps()

@@ -1,0 +1,71 @@
+// Sets of tasks of a streams group. A task is one partition number of one subtopology. Pure; lack of memory panics.
+#ifndef SLUICE_ENGINE_COORD_STREAMS_TASKS_H
+#define SLUICE_ENGINE_COORD_STREAMS_TASKS_H
+
+#include "proto/codec.h"
+
+// The protocol also has warm-up tasks, which Kafka 4.3 neither assigns nor accepts.
+enum task_role { TASK_ACTIVE, TASK_STANDBY };
+
+struct task {
+    struct kp_str subtopology; // borrowed
+    int32_t partition;
+    int32_t epoch; // the member's when it was given an active task
+    enum task_role role;
+};
+// After tasks_sort: by role, subtopology and partition, each once. Zeroed is empty.
+struct tasks {
+    struct task *v;
+    uint32_t n, cap;
+};
+// The tasks of one role and subtopology, as messages have them.
+struct task_run {
+    struct kp_str subtopology;
+    int32_t *partitions, *epochs, n;
+};
+
+// n zeroed elements; a negative n counts as 0.
+void *streams_array(struct arena *a, int64_t n, size_t size);
+#define STREAMS_ARRAY(a, p, n) ((p) = streams_array(a, n, sizeof(*(p))))
+struct kp_str streams_str(struct arena *a, struct kp_str s); // a terminated copy; null stays null
+
+void tasks_add(struct tasks *s, struct task t, struct arena *a);
+void tasks_sort(struct tasks *s);
+// Of sorted sets. Epochs are not compared.
+const struct task *tasks_find(const struct tasks *s, const struct task *like);
+bool tasks_equal(const struct tasks *a, const struct tasks *b);
+uint32_t tasks_common(const struct tasks *a, const struct tasks *b);
+// The runs of a role, wholly in `a`; returns how many.
+int32_t tasks_runs(const struct tasks *s, enum task_role role, struct arena *a, struct task_run **out);
+// A copy with its texts in one block of tasks_bytes(s), which free(copy.v) gives back.
+struct tasks tasks_keep(const struct tasks *s);
+size_t tasks_bytes(const struct tasks *s);
+
+// Five messages have a list of {subtopology_id, partitions}, each of a type of its own.
+#define TASKS_READ(set, role_, list, a)                                                                      \
+    for (int32_t i_ = 0; i_ < list##_n; i_++)                                                                \
+        for (int32_t k_ = 0; k_ < (list)[i_].partitions_n; k_++)                                             \
+    tasks_add(set, (struct task){(list)[i_].subtopology_id, (list)[i_].partitions[k_], 0, role_}, a)
+#define TASKS_WRITE(list, set, role, a)                                                                      \
+    do {                                                                                                     \
+        struct task_run *runs_;                                                                              \
+        list##_n = tasks_runs(set, role, a, &runs_);                                                         \
+        STREAMS_ARRAY(a, list, list##_n);                                                                    \
+        for (int32_t i_ = 0; i_ < list##_n; i_++) {                                                          \
+            (list)[i_].subtopology_id = runs_[i_].subtopology;                                               \
+            (list)[i_].partitions = runs_[i_].partitions;                                                    \
+            (list)[i_].partitions_n = runs_[i_].n;                                                           \
+        }                                                                                                    \
+    } while (0)
+// The same for lists of {key, value}; the texts are copied.
+#define PAIRS_COPY(to, from, a)                                                                              \
+    do {                                                                                                     \
+        to##_n = from##_n;                                                                                   \
+        STREAMS_ARRAY(a, to, to##_n);                                                                        \
+        for (int32_t i_ = 0; i_ < to##_n; i_++) {                                                            \
+            (to)[i_].key = streams_str(a, (from)[i_].key);                                                   \
+            (to)[i_].value = streams_str(a, (from)[i_].value);                                               \
+        }                                                                                                    \
+    } while (0)
+
+#endif
