@@ -8,7 +8,7 @@
 #include "net/telemetry/pushed.h"
 #include "proto/gen/push_telemetry_request.h"
 
-enum { NET_TELEMETRY = MSG_OP(SVC_NET, 220) }; // struct telemetry_ask *
+enum { NET_TELEMETRY = MSG_OP(SVC_NET, 230) }; // struct telemetry_ask *
 
 // What all subscriptions that match a client want of it together.
 struct telemetry_subscription {
