@@ -19,11 +19,11 @@ int client_resolve(const char *host, char out[CLIENT_ADDRESSES][CLIENT_HOST_MAX]
 struct client_config {
     // A broker that is reached here whatever it advertises; lives as long as the client. NULL: none.
     const struct client_address *home;
-    const char
-        *brokers;   // host:port,host:port; [::1]:9092; without a port 9092. Needed during client_create only
-    const char *id; // of each request; at most LINK_ID_MAX bytes that live as long as the client
-    uint32_t timeout_ms;            // of a request with all its tries; 0: 30000
-    client_resolve_fn resolve;      // client_resolve; NULL: the io's first address of a name
+    // host:port,host:port; [::1]:9092; without a port 9092. Needed during client_create only
+    const char *brokers;
+    const char *id;            // of each request; at most LINK_ID_MAX bytes that live as long as the client
+    uint32_t timeout_ms;       // of a request with all its tries; 0: 30000
+    client_resolve_fn resolve; // client_resolve; NULL: the io's first address of a name
     struct link_security *security; // security.h, finished; NULL: plaintext
 };
 

@@ -90,12 +90,7 @@ struct late {
 
 bool net_credit_spare(struct net *n, uint32_t to)
 {
-    uint32_t k = 0;
-    while (k < CREDITS_SPARE && reactor_credit_take(n->r, to, 1)) // there may be fewer in all
-        k++;
-    if (k)
-        reactor_credit_give(n->r, to, k);
-    return k == CREDITS_SPARE;
+    return reactor_credits(n->r, to) >= CREDITS_SPARE;
 }
 
 // Wakes the shard, and us for its reply, only when credits are short. While they are not, those that nobody waits for can

@@ -13,6 +13,7 @@
 // Nothing is freed under a caller: conn_close and conn_end only mark, and `go` does the rest in this turn or the
 // next. Whatever may allow progress ends in conn_wake or conn_read_more: an answer, bytes sent, memory given back.
 #include "net/login/login.h"
+#include "engine/base/vec.h"
 #include "net/net_private.h"
 #include "net/share/share.h"
 
@@ -357,14 +358,8 @@ static bool sealed_drain(struct conn *c)
 // are freed.
 static void held_push(struct conn *c, const struct io_op *op, uint32_t n)
 {
-    if (c->held_n == c->held_cap) {
-        uint32_t cap = c->held_cap ? c->held_cap * 2 : 4;
-        struct held_buf *h = realloc(c->held, cap * sizeof(*h));
-        if (!h)
-            sl_panic("out of memory for received bytes");
-        c->held = h;
-        c->held_cap = cap;
-    }
+    if (!VEC_ROOM(c->held, c->held_n, c->held_cap))
+        sl_panic("out of memory for received bytes");
     c->held[c->held_n++] = (struct held_buf){.p = op->buf, .id = op->buf_id, .n = n};
 }
 

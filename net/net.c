@@ -126,7 +126,7 @@ void net_maybe_stopped(struct net *n)
 {
     if (!n->stopping || n->stopped || n->conns_n || n->calls_n || !list_empty(&n->closes) || !http_stopped(n))
         return;
-    if (!listeners_closed(n) || !quota_settled(n) || n->offloaded.expected)
+    if (!listeners_closed(n) || !quota_idle(n) || n->offloaded.expected)
         return;
     n->stopped = true;
     timer_cancel(n->r, &n->tick);

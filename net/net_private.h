@@ -272,8 +272,8 @@ struct conn {
     char peer[NET_PEER_MAX];  // its address in text
     char local[NET_PEER_MAX]; // and ours, as it sees us, where clients are told that; else empty
     struct meta_endpoint own; // with it
-    uint32_t
-        ops; // operations in flight, and callers up the stack: the connection is freed when none are left
+    // operations in flight, and callers up the stack: the connection is freed when none are left
+    uint32_t ops;
     bool closing; // shut down: nothing is read, started or sent any more
     bool eof;     // nothing more is read; it closes when what was read is answered and the answers are sent
     bool muted;   // with eof: what is not queued for sending by now is not answered either
@@ -304,8 +304,8 @@ struct conn {
     // requests
     struct list_node backlog;  // struct req: read, not started
     struct list_node requests; // struct req: started, not answered; answers leave in this order
-    struct list_node
-        in_txns;          // Produce requests that wait for their transaction's coordinator (api/00_produce.c)
+    // Produce requests that wait for their transaction's coordinator (api/00_produce.c)
+    struct list_node in_txns;
     uint32_t requests_n;  // on both
     uint64_t frame_bytes; // frame memory of its requests
     struct ready go;      // starts requests, reads on, closes
@@ -385,8 +385,8 @@ struct net {
     struct call *calls;
     uint32_t calls_n;  // under way or waiting for a credit, settlements that wait for one among them
     struct timer tick; // idle connections, memory waiters
-    struct list_node
-        turned_away; // accepted beyond the rate of their address, closed when their time is over (accept.c)
+    // accepted beyond the rate of their address, closed when their time is over (accept.c)
+    struct list_node turned_away;
     uint32_t turned_away_n;
     struct timer admit; // the next look at connections that wait to be let in, at admit_at if it is set
     uint64_t admit_at;

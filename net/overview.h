@@ -26,8 +26,8 @@ struct overview_part {
 struct overview_offset {
     uint32_t part;
     int64_t offset, lag; // lag: records
-    int64_t
-        since_ms; // when the first record came that the group has not read; -1: it has read all, or nobody knows
+    // when the first record came that the group has not read; -1: it has read all, or nobody knows
+    int64_t since_ms;
 };
 struct overview_group {
     const char *id;

@@ -197,7 +197,7 @@ void quota_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m)
     net_maybe_stopped(n);
 }
 
-bool quota_settled(const struct net *n)
+bool quota_idle(const struct net *n)
 {
     return !n->quotas || !n->quotas->told;
 }

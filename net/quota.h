@@ -42,7 +42,7 @@ void quota_mutated(struct req *r, const struct meta_mutations *q);
 
 // What another service used, or the reply to what this one told. From net_on_msg.
 void quota_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m);
-bool quota_settled(const struct net *n); // nothing told is under way
+bool quota_idle(const struct net *n); // nothing told is under way
 void quota_destroy(struct net *n);
 
 #endif

@@ -131,7 +131,7 @@ static void part_ready(struct ppart *part);
 static bool front_ready(const struct producer *p, const struct ppart *part);
 
 // Nothing of a muted partition is in flight: it sends again, or goes on.
-static void part_settle(struct producer *p, struct ppart *part)
+static void part_advance_durable(struct producer *p, struct ppart *part)
 {
     if (!part->muted || part->inflight)
         return;
@@ -169,7 +169,7 @@ static void req_over(struct preq *q)
         else
             batch_put(p, b);
         if (part->muted)
-            part_settle(p, part);
+            part_advance_durable(p, part);
     }
     list_push_front(&p->reqs_free, &q->node);
 }
@@ -545,7 +545,7 @@ static void part_move(struct producer *p, struct ppart *part, struct lane *to)
     to->parts[to->parts_n++] = part;
     part->muted |= part->inflight > 0;
     if (part->muted)
-        part_settle(p, part);
+        part_advance_durable(p, part);
     else if (!list_empty(&part->batches))
         part_ready(part);
     if (!to->link.r)

@@ -149,7 +149,7 @@ static void default_replicas(struct config *c)
 int config_finish(struct config *c, char *err, size_t err_len)
 {
     SL_ASSERT(!c->finished);
-    int rc = config_settle(c, err, err_len);
+    int rc = config_resolve(c, err, err_len);
     if (rc == 0)
         config_env_defaults(c);
     if (rc == 0)

@@ -87,8 +87,8 @@ static inline bool cfg_protocol_sasl(enum cfg_protocol p)
 struct cfg_listener {
     char name[64];  /* upper case, as Kafka normalises it */
     char host[256]; /* without brackets; "" listens on every address */
-    uint16_t
-        port; /* 0 in listeners: the kernel chooses; then also 0 in advertised, and the bound port counts */
+    /* 0 in listeners: the kernel chooses; then also 0 in advertised, and the bound port counts */
+    uint16_t port;
     enum cfg_protocol protocol;
     bool controller; /* named in controller.listener.names: not for clients */
     bool shared;     /* a broker's listener that serves as the controller's too: config_join_zookeeper */

@@ -163,7 +163,7 @@ __attribute__((format(printf, 3, 4))) void config_note(struct config *c, bool wa
 void config_bring(struct config *c, const char *key, const char *value, enum cfg_from from,
                   const char *where);
 /* Gives every setting that counts to its key. */
-int config_settle(struct config *c, char *err, size_t err_len);
+int config_resolve(struct config *c, char *err, size_t err_len);
 /* What the setting says for `key` of the table, with placeholders filled in; *v owns its memory. */
 int config_check_setting(struct config *c, const struct cfg_setting *s, int key, struct cfg_value *v,
                          char *err, size_t err_len);

@@ -115,7 +115,7 @@ int config_check_setting(struct config *c, const struct cfg_setting *s, int key,
     return rc;
 }
 
-static int settle_one(struct config *c, const struct cfg_setting *s, char *err, size_t err_len)
+static int resolve_one(struct config *c, const struct cfg_setting *s, char *err, size_t err_len)
 {
     int i = cfg_key_find(s->key);
     if (i < 0)
@@ -130,7 +130,7 @@ static int settle_one(struct config *c, const struct cfg_setting *s, char *err, 
     return 0;
 }
 
-int config_settle(struct config *c, char *err, size_t err_len)
+int config_resolve(struct config *c, char *err, size_t err_len)
 {
     int rc = 0;
     mark_counting(c);
@@ -139,7 +139,7 @@ int config_settle(struct config *c, char *err, size_t err_len)
         char why[640];
         if (!s->counts)
             continue;
-        rc = settle_one(c, s, why, sizeof(why));
+        rc = resolve_one(c, s, why, sizeof(why));
         if (rc)
             config_fail(err, err_len, "%s%s%s", s->where ? s->where : "", s->where ? ": " : "", why);
     }

@@ -33,7 +33,8 @@ struct prefault *prefault_create(void)
     struct prefault *f = calloc(1, sizeof(*f));
     if (!f)
         return NULL;
-    SL_ASSERT(sem_init(&f->wake, 0, 0) == 0);
+    if (sem_init(&f->wake, 0, 0) != 0)
+        sl_panic("sem_init failed");
     f->node = NO_NODE;
     return f;
 }
@@ -192,7 +193,8 @@ void prefault_drain(struct prefault *f)
 {
     sem_t done;
     struct prefault_job last = {.tell = &done};
-    SL_ASSERT(sem_init(&done, 0, 0) == 0);
+    if (sem_init(&done, 0, 0) != 0)
+        sl_panic("sem_init failed");
     prefault_push(f, &last);
     if (!f->started)
         prefault_step(f);

@@ -21,8 +21,8 @@
  * attributes or the max timestamp needs a new CRC. Accessors work in place at any alignment and check
  * nothing: at least BATCH_HEADER_SIZE bytes must be there. Everything here is pure and may be called from any
  * thread. */
-#ifndef SLUICE_LOG_BATCH_H
-#define SLUICE_LOG_BATCH_H
+#ifndef SLUICE_ENGINE_BATCH_BATCH_H
+#define SLUICE_ENGINE_BATCH_BATCH_H
 
 #include "engine/base/bytes.h"
 #include "engine/base/err.h"

@@ -14,8 +14,8 @@
  * times its compressed size; blocks above 1 MiB are decoded piecemeal).
  * A context is reused from batch to batch, and serves one decompressor at a time. Pure: no I/O; any thread
  * that owns the objects. */
-#ifndef SLUICE_LOG_COMPRESS_H
-#define SLUICE_LOG_COMPRESS_H
+#ifndef SLUICE_ENGINE_BATCH_COMPRESS_H
+#define SLUICE_ENGINE_BATCH_COMPRESS_H
 
 #include <sys/types.h>
 

@@ -1,6 +1,6 @@
 /* Between the files of compression. */
-#ifndef SLUICE_LOG_COMPRESS_PRIVATE_H
-#define SLUICE_LOG_COMPRESS_PRIVATE_H
+#ifndef SLUICE_ENGINE_BATCH_COMPRESS_PRIVATE_H
+#define SLUICE_ENGINE_BATCH_COMPRESS_PRIVATE_H
 
 #include <lz4frame.h>
 

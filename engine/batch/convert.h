@@ -3,8 +3,8 @@
 // timestamps of records stay.
 //
 // It goes on in slices: each step reads some records from the old stream and puts them into the new one.
-#ifndef SLUICE_ENGINE_LOG_CONVERT_H
-#define SLUICE_ENGINE_LOG_CONVERT_H
+#ifndef SLUICE_ENGINE_BATCH_CONVERT_H
+#define SLUICE_ENGINE_BATCH_CONVERT_H
 
 #include "engine/batch/compress.h"
 #include "engine/batch/validate.h"

@@ -16,8 +16,8 @@
  *
  * Such bytes are kept and served as they are. Whoever looks into them gets the same records as a record batch (legacy_to_batch).
  * Nothing is written in these formats. Everything here is pure and may be called from any thread. */
-#ifndef SLUICE_LOG_LEGACY_H
-#define SLUICE_LOG_LEGACY_H
+#ifndef SLUICE_ENGINE_BATCH_LEGACY_H
+#define SLUICE_ENGINE_BATCH_LEGACY_H
 
 #include "engine/batch/batch.h"
 

@@ -15,8 +15,8 @@
  * Nothing here copies or keeps record bytes: a struct record points into the memory that was parsed. All
  * functions are pure apart from the builder's own memory, and may be called from any thread that owns the
  * objects. */
-#ifndef SLUICE_LOG_RECORD_H
-#define SLUICE_LOG_RECORD_H
+#ifndef SLUICE_ENGINE_BATCH_RECORD_H
+#define SLUICE_ENGINE_BATCH_RECORD_H
 
 #include <sys/types.h>
 

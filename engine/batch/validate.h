@@ -18,8 +18,8 @@
  * Recompression for `compression.type` is not done here.
  *
  * Functions that return int16_t return a Kafka error. Pure; the shard's thread. */
-#ifndef SLUICE_LOG_VALIDATE_H
-#define SLUICE_LOG_VALIDATE_H
+#ifndef SLUICE_ENGINE_BATCH_VALIDATE_H
+#define SLUICE_ENGINE_BATCH_VALIDATE_H
 
 #include "engine/base/kerr.h"
 #include "engine/batch/batch.h"
@@ -75,8 +75,8 @@ struct validate_result {
     uint32_t error_count;   /* bad records */
     uint64_t records_bytes; /* of the records, decompressed */
     const char *reason;     /* why error is not 0, for logs: static storage; NULL when 0 */
-    struct validate_record_error
-        errors[VALIDATE_MAX_RECORD_ERRORS]; /* the first ones; not initialized beyond */
+    /* the first ones; not initialized beyond */
+    struct validate_record_error errors[VALIDATE_MAX_RECORD_ERRORS];
 };
 
 /* A record walk in progress. The caller allocates it; its fields are the implementation's. */

@@ -1,6 +1,6 @@
 /* Shared by validate.c (header rules, result) and validate_walk.c (records). */
-#ifndef SLUICE_LOG_VALIDATE_PRIVATE_H
-#define SLUICE_LOG_VALIDATE_PRIVATE_H
+#ifndef SLUICE_ENGINE_BATCH_VALIDATE_PRIVATE_H
+#define SLUICE_ENGINE_BATCH_VALIDATE_PRIVATE_H
 
 #include "engine/batch/validate.h"
 

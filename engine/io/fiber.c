@@ -218,7 +218,7 @@ void fiber_abandon_all(struct reactor *r)
 {
     SL_ASSERT(!sched.current);
     if (!list_empty(&r->fibers))
-        io_settle(reactor_io(r));
+        io_quiesce(reactor_io(r));
     for (struct list_node *n; (n = list_first(&r->fibers));) {
         struct fiber *f = list_entry(n, struct fiber, node);
         ready_cancel(r, &f->ready);

@@ -131,7 +131,7 @@ struct io_vtable {
     // the loop
     int (*poll)(struct io *, uint64_t wait_ns);
     void (*doorbell)(struct io *from, struct io *to);
-    void (*settle)(struct io *); // NULL: there is nothing to wait for
+    void (*quiesce)(struct io *); // NULL: there is nothing to wait for
     uint64_t (*counter)(struct io *, uint32_t which);
     void (*destroy)(struct io *);
 };
@@ -375,10 +375,10 @@ static inline uint64_t io_counter(struct io *io, uint32_t which)
     return io->vt->counter(io, which);
 }
 // Before memory of operations goes that were never polled for: afterwards nothing writes to them or to their buffers.
-static inline void io_settle(struct io *io)
+static inline void io_quiesce(struct io *io)
 {
-    if (io->vt->settle)
-        io->vt->settle(io);
+    if (io->vt->quiesce)
+        io->vt->quiesce(io);
 }
 static inline void io_destroy(struct io *io)
 {

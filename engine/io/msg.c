@@ -167,13 +167,22 @@ bool msg_waiting(struct reactor *r)
 
 // ---- credits -----------------------------------------------------------------------------------------------------
 
+// While others wait, only the one who is being served gets any.
+static bool may_take(const struct reactor *r, uint32_t to)
+{
+    SL_ASSERT(to < r->n);
+    return r->credit_served == to + 1 || list_empty(&r->peers[to].waiting);
+}
+
+uint32_t reactor_credits(const struct reactor *r, uint32_t to)
+{
+    return may_take(r, to) ? credit_available(&r->peers[to].credit) : 0;
+}
+
 bool reactor_credit_take(struct reactor *r, uint32_t to, uint32_t n)
 {
-    SL_ASSERT(to < r->n && n <= r->group->credits);
-    struct peer *p = &r->peers[to];
-    if (r->credit_served != to + 1 && !list_empty(&p->waiting))
-        return false;
-    return credit_reserve(&p->credit, n);
+    SL_ASSERT(n <= r->group->credits);
+    return may_take(r, to) && credit_reserve(&r->peers[to].credit, n);
 }
 
 void reactor_credit_give(struct reactor *r, uint32_t to, uint32_t n)

@@ -41,6 +41,17 @@ enum service_kind {
 // Flags of a message: the low byte is the asking service's kind; MSG_REPLY sends it to that kind instead of the op's.
 enum { MSG_ASKER = 0xff, MSG_REPLY = 0x100 };
 
+// Whom a request came from, for its reply.
+struct asker {
+    uint16_t reactor;
+    uint16_t kind; // enum service_kind
+};
+static inline struct asker asker_of(uint32_t from, const struct spsc_msg *m)
+{
+    struct asker a = {(uint16_t)from, (uint16_t)(m->flags & MSG_ASKER)};
+    return a;
+}
+
 // A service on a reactor. All callbacks run on the reactor's thread.
 struct service {
     enum service_kind kind;
@@ -123,6 +134,8 @@ struct metrics *reactor_metrics(struct reactor *r);
 // Takes `n` request credits towards reactor `to`: all or nothing.
 bool reactor_credit_take(struct reactor *r, uint32_t to, uint32_t n);
 void reactor_credit_give(struct reactor *r, uint32_t to, uint32_t n);
+// How many reactor_credit_take would give now.
+uint32_t reactor_credits(const struct reactor *r, uint32_t to);
 // Registers `w` to run when a credit towards `to` comes back after a refusal (fair, first come first served: while
 // someone waits, newcomers are refused; one that is woken and refused again goes back to the front).
 void reactor_credit_wait(struct reactor *r, uint32_t to, struct ready *w);

@@ -1,6 +1,8 @@
 #include "engine/log/aborted.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/vec.h"
+#include "engine/log/format/textfiles.h"
 #include "engine/log/log_private.h"
 
 #include <errno.h>
@@ -19,14 +21,8 @@ void aborted_list_free(struct aborted_list *x)
 static void push(struct log *l, const struct aborted_txn *t)
 {
     struct aborted_list *x = &l->aborted;
-    if (x->n == x->cap) {
-        uint32_t cap = x->cap ? x->cap * 2 : 8;
-        struct aborted_txn *v = realloc(x->v, cap * sizeof(*v));
-        if (!v) // the marker is in the journal and cannot be taken back
-            sl_panic("%s-%d: out of memory for aborted transactions", l->topic, l->partition);
-        x->v = v;
-        x->cap = cap;
-    }
+    if (!VEC_ROOM(x->v, x->n, x->cap)) // the marker is in the journal and cannot be taken back
+        sl_panic("%s-%d: out of memory for aborted transactions", l->topic, l->partition);
     x->v[x->n++] = *t;
 }
 
@@ -142,7 +138,7 @@ uint32_t log_aborted_read(const struct log *l, const struct log_read *rd, struct
 // ---- files ----------------------------------------------------------------------------------------------------------------
 static void path_of(const struct log *l, int64_t base, char *out, size_t cap)
 {
-    snprintf(out, cap, "%s/%020lld.txnindex", l->dir, (long long)base);
+    text_segment_path(out, cap, l->dir, base, "txnindex");
 }
 
 static int load_file(struct log *l, int64_t base)
@@ -228,7 +224,7 @@ int log_aborted_recovered(struct log *l)
     return rc ? rc : log_aborted_write(l);
 }
 
-int log_aborted_settle(struct log *l)
+int log_aborted_sync(struct log *l)
 {
     const struct aborted_list *x = &l->aborted;
     if (!x->n || x->v[x->n - 1].last_offset < x->written || !gate_enter(&l->gate))

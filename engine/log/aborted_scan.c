@@ -11,20 +11,20 @@ struct open_txn {
     UT_hash_handle hh; // by producer id
     int64_t producer_id, first;
 };
-struct scan {
+struct aborted_walk {
     struct log *l;
     struct open_txn *open; // hash
     bool over;
 };
 
-static struct open_txn *find(const struct scan *sc, int64_t pid)
+static struct open_txn *find(const struct aborted_walk *sc, int64_t pid)
 {
     struct open_txn *o = NULL;
     HASH_FIND(hh, sc->open, &pid, sizeof(pid), o);
     return o;
 }
 
-static int begin(struct scan *sc, const struct batch_info *b)
+static int begin(struct aborted_walk *sc, const struct batch_info *b)
 {
     struct open_txn *o = calloc(1, sizeof(*o));
     if (!o)
@@ -36,7 +36,7 @@ static int begin(struct scan *sc, const struct batch_info *b)
 }
 
 // It has left the table. What is stable behind its marker: up to the first offset of those still open.
-static void aborted(struct scan *sc, const struct open_txn *done, int64_t last)
+static void aborted(struct aborted_walk *sc, const struct open_txn *done, int64_t last)
 {
     int64_t stable = last + 1;
     struct open_txn *o, *tmp;
@@ -51,7 +51,7 @@ static void aborted(struct scan *sc, const struct open_txn *done, int64_t last)
                                                         .aborted = true});
 }
 
-static int end(struct scan *sc, struct open_txn *o, struct segment *s, uint32_t pos,
+static int end(struct aborted_walk *sc, struct open_txn *o, struct segment *s, uint32_t pos,
                const struct batch_info *b)
 {
     uint8_t *raw = malloc(b->size);
@@ -67,7 +67,7 @@ static int end(struct scan *sc, struct open_txn *o, struct segment *s, uint32_t 
     return 0;
 }
 
-static int scan_batch(struct scan *sc, struct segment *s, uint32_t pos, const struct batch_info *b)
+static int scan_batch(struct aborted_walk *sc, struct segment *s, uint32_t pos, const struct batch_info *b)
 {
     if (b->base_offset >= sc->l->visible.offset) {
         sc->over = true;
@@ -81,7 +81,7 @@ static int scan_batch(struct scan *sc, struct segment *s, uint32_t pos, const st
     return o ? 0 : begin(sc, b);
 }
 
-static int scan_segment(struct scan *sc, struct segment *s)
+static int scan_segment(struct aborted_walk *sc, struct segment *s)
 {
     struct segment_scan hs = {.seg = s};
     struct batch_info b;
@@ -99,7 +99,7 @@ static int scan_segment(struct scan *sc, struct segment *s)
 
 int log_aborted_scan(struct log *l)
 {
-    struct scan sc = {.l = l};
+    struct aborted_walk sc = {.l = l};
     struct segment *s = l->segments_n ? l->segments[0] : NULL, *next;
     struct open_txn *o, *tmp;
     int rc = 0;

@@ -8,7 +8,7 @@
 //
 // How an acknowledged record could be lost, and why it is not:
 // - The name goes in a crash, and the file with it. All that an unnamed segment holds is in the journal, from its first byte:
-//   no batch goes direct (direct_wanted), and nothing leaves the journal before a checkpoint, which names first. Nor is
+//   no batch goes direct (direct_choose), and nothing leaves the journal before a checkpoint, which names first. Nor is
 //   anything written back before: flush_segment names. A start finds the entries from position 0 on and lays them into a file
 //   that it makes (recover_journal.c). That tells it from a segment that was there: of one that a checkpoint knows, or that
 //   has direct batches, the bytes are not in the journal, and the start is refused, or the log ends, as ever.

@@ -103,7 +103,7 @@ static bool by_chance(struct log *l)
     return coin & 1;
 }
 
-bool direct_wanted(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes)
+bool direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes)
 {
     struct direct_env *d = &l->env->direct;
     uint32_t head, tail;
@@ -339,7 +339,7 @@ bool direct_flush(struct log_env *env)
 }
 
 // ---- what is durable ----------------------------------------------------------------------------------------------------
-int64_t direct_settled(const struct log *l, int64_t end)
+int64_t direct_durable_end(const struct log *l, int64_t end)
 {
     struct list_node *n = list_first(&l->directs);
     if (!n || SL_CANARY(DIRECT_NOT_AWAITED))

@@ -10,7 +10,7 @@
 //
 // How an acknowledged record could be lost, and why it is not:
 // - Told before it is there. A log's durable end passes a direct batch when its entry's group *and* its range are durable: the
-//   end is the lower of what the journal says and where the first unfinished range begins (direct_settled). Ranges end
+//   end is the lower of what the journal says and where the first unfinished range begins (direct_durable_end). Ranges end
 //   in any order and hold up only their own log.
 // - A block with acknowledged bytes is torn by a range. The block of `a` is written only if nothing wrote it before: then all it
 //   holds is in the journal, which is kept until a checkpoint has written the block, and that counts as written
@@ -52,15 +52,15 @@ void direct_env_destroy(struct direct_env *d);
 // When the oldest of the writes that find no space first found none: monotonic ns; 0: they do.
 uint64_t direct_short_since(const struct direct_env *d);
 
-// Whether the published batch at [pos, pos + bytes) is to go direct; asked once for every batch that is not a control batch, as
-// it counts them. True: direct_add follows.
-bool direct_wanted(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes);
+// Counts the published batch at [pos, pos + bytes) and chooses its way; once for every batch that is not a control
+// batch. True: direct_add follows.
+bool direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes);
 // `before`: the log's end before the batch; `end`: behind it.
 void direct_add(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes, int64_t before, int64_t end);
 // Once a turn: starts what may start. True if something was started.
 bool direct_flush(struct log_env *env);
 // Up to where the log is durable when the journal is up to `end`.
-int64_t direct_settled(const struct log *l, int64_t end);
+int64_t direct_durable_end(const struct log *l, int64_t end);
 // Below which offset all ranges are whole and synced, for JE_CONFIRMED.
 int64_t direct_confirmed(const struct log *l);
 // Fibers. Wait for the ranges of a log, or of the shard, that are open now; end early when the directory fails: 0 or its error.

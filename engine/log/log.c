@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/vec.h"
 #include "engine/log/stream.h"
 
 #include <errno.h>
@@ -57,14 +58,8 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
 
 int log_push_segment(struct log *l, struct segment *s)
 {
-    if (l->segments_n == l->segments_cap) {
-        uint32_t cap = l->segments_cap ? l->segments_cap * 2 : 4;
-        struct segment **p = realloc(l->segments, cap * sizeof(*p));
-        if (!p)
-            return -ENOMEM;
-        l->segments = p;
-        l->segments_cap = cap;
-    }
+    if (!VEC_ROOM(l->segments, l->segments_n, l->segments_cap))
+        return -ENOMEM;
     l->segments[l->segments_n++] = s;
     return 0;
 }
@@ -556,7 +551,7 @@ int log_append(struct log *l, struct log_append *a)
     journal_confirm(l);
     a->base_offset = b.base_offset;
     a->last_offset = b.base_offset + b.last_offset_delta;
-    bool direct = !(b.attributes & BATCH_ATTR_CONTROL) && direct_wanted(l, s, pos, a->bytes);
+    bool direct = !(b.attributes & BATCH_ATTR_CONTROL) && direct_choose(l, s, pos, a->bytes);
     a->sequence = journal_batch(l, s, pos, a, &b, direct);
     if (direct)
         direct_add(l, s, pos, a->bytes, l->appended.offset, a->last_offset + 1);
@@ -597,7 +592,7 @@ uint64_t log_at_risk_bytes(const struct log *l)
 uint64_t log_durable_to(struct log *l, int64_t end_offset)
 {
     uint64_t bytes = 0;
-    end_offset = direct_settled(l, end_offset);
+    end_offset = direct_durable_end(l, end_offset);
     while (l->marks_n && l->marks[l->marks_head].offset <= end_offset) {
         const struct log_mark *m = &l->marks[l->marks_head];
         bytes += m->seg == l->durable.seg ? m->pos - l->durable.pos : m->pos;

@@ -48,8 +48,8 @@ struct log_left {
     int64_t recovery_point;
     bool clustered; // it has other replicas, maybe: its high watermark is the one that was kept, not its end
     bool bulk; // what is laid is durable with the caller's bulk_end (bulk.h), before anyone is served (S4)
-    bool
-        linked; // its directory is a symbolic link: on another file system, maybe, which no bulk covers; `bulk` is not set
+    // its directory is a symbolic link: on another file system, maybe, which no bulk covers; `bulk` is not set
+    bool linked;
 };
 // Recovers one log from its directory and what the last life's journal says: rule text in store.h. Every byte accepted is
 // verified, and synced unless a bulk does that. 0 and *out; -EUCLEAN with err text naming file and position for corruption of
@@ -182,7 +182,7 @@ int log_read_start(struct log *l, struct log_read *rd);
 int64_t log_read_end(const struct log_read *rd);
 // Fiber. Before a checkpoint counts that speaks of what was appended by now: the files of aborted transactions have what it
 // tells of. 0 or -errno.
-int log_aborted_settle(struct log *l);
+int log_aborted_sync(struct log *l);
 // The aborted transactions that a read_committed reader of [from, upto), or of what was read, must know of. Returns how many;
 // *out is malloc'd, or NULL for none.
 uint32_t log_aborted_between(const struct log *l, int64_t from, int64_t upto, struct aborted_txn **out);

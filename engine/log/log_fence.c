@@ -62,20 +62,26 @@ void log_settle_start(struct log *l)
         log_move_start(l, l->floor);
 }
 
-int log_fence_wait(struct log *l, uint64_t sequence, uint64_t until)
+static int wait_journal(struct log *l, uint64_t sequence, uint64_t until, bool gives_up)
 {
-    const struct journal *j = l->env->journal;
-    if (SL_CANARY(FENCE_LATE))
-        sequence = 0;
-    while (journal_durable_sequence(j) < sequence && !l->env->failed && !l->gate.closed &&
-           !l->env->stopping) {
+    while (!l->env->failed && journal_durable_sequence(l->env->journal) < sequence) {
+        if (gives_up && (l->gate.closed || l->env->stopping))
+            return -ECANCELED;
         if (reactor_now(l->env->r) >= until)
             return -ETIMEDOUT;
         fiber_sleep(200 * 1000);
     }
-    if (l->env->failed)
-        return l->env->failed;
-    return journal_durable_sequence(j) < sequence ? -ECANCELED : 0;
+    return l->env->failed;
+}
+
+int log_wait_journal(struct log *l, uint64_t sequence)
+{
+    return wait_journal(l, sequence, UINT64_MAX, false);
+}
+
+int log_fence_wait(struct log *l, uint64_t sequence, uint64_t until)
+{
+    return wait_journal(l, SL_CANARY(FENCE_LATE) ? 0 : sequence, until, true);
 }
 
 int log_start_fenced(struct log *l, int64_t offset, uint64_t sequence, uint64_t until)
@@ -97,17 +103,11 @@ void log_void(struct log *l)
 // unknown topic void as well.
 int log_fence_all(struct log *l)
 {
-    const struct journal *j = l->env->journal;
     uint64_t until = reactor_now(l->env->r) + LOG_FENCE_WAIT_NS;
     l->last_sequence = log_add_fence(l, INT64_MAX, 0); // floor: nothing of the log remains
-    while (!SL_CANARY(FENCE_LATE) && journal_durable_sequence(j) < l->last_sequence && !l->env->failed) {
-        if (reactor_now(l->env->r) >= until) {
-            sl_log(SL_WARN, "log", "%s-%d is deleted before its fence is durable: the journal has no room",
-                   l->topic, l->partition);
-            break;
-        }
-        fiber_sleep(200 * 1000);
-    }
+    if (!SL_CANARY(FENCE_LATE) && wait_journal(l, l->last_sequence, until, false) && !l->env->failed)
+        sl_log(SL_WARN, "log", "%s-%d is deleted before its fence is durable: the journal has no room",
+               l->topic, l->partition);
     return l->env->failed;
 }
 

@@ -27,7 +27,7 @@ static int put_small(struct log *l, const char *name, const struct sbuf *b, bool
 static int put_snapshot(struct log *l, const uint8_t *image, size_t n, bool sync)
 {
     char path[1500];
-    snprintf(path, sizeof(path), "%s/%020lld.snapshot", l->dir, (long long)l->appended.offset);
+    text_segment_path(path, sizeof(path), l->dir, l->appended.offset, "snapshot");
     return fio_put_file(path, image, n, sync);
 }
 

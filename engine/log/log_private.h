@@ -35,8 +35,8 @@ struct log {
     uint32_t incarnation;
     int32_t leader_epoch;
     int64_t log_start;
-    int64_t
-        floor; // of the last fence that was asked for: the log start once it is durable, and of checkpoints
+    // of the last fence that was asked for: the log start once it is durable, and of checkpoints
+    int64_t floor;
     uint64_t floor_sequence; // the group of that fence
     int64_t first_dirty;     // what lies below was compacted
     uint64_t swap_sequence;  // the group of a fence that compaction did not wait for to its end
@@ -67,10 +67,10 @@ struct log {
     // One roll, opening or growth of the active segment at a time, beside a write-back: appends wait for this one only.
     // Nobody waits for memory while holding either.
     struct fiber_mutex space_lock;
-    struct fiber_mutex
-        life_lock; // one retention or compaction at a time: who removes segments, or puts others in their place
-    struct fiber_mutex
-        name_lock; // one naming of segments at a time (ahead.c); beside the others, under none or io_lock
+    // one retention or compaction at a time: who removes segments, or puts others in their place
+    struct fiber_mutex life_lock;
+    // one naming of segments at a time (ahead.c); beside the others, under none or io_lock
+    struct fiber_mutex name_lock;
     struct ahead ahead;
     int64_t noted;  // the high watermark that a start would find
     bool clustered; // log_left
@@ -113,6 +113,8 @@ void log_journal_head(struct log *l, struct segment *s, uint32_t pos, const uint
 int log_hold_tail(struct log *l, struct segment *s, bool wait);
 int log_wait_durable(struct log *l, int64_t offset);       // until what lies below is
 int log_wait_tail(struct log *l, const struct segment *s); // until that is durable
+// Fiber: until the journal has the group `sequence` durably. 0, or the error of a directory that failed.
+int log_wait_journal(struct log *l, uint64_t sequence);
 // Where the durable bytes of a segment end.
 uint32_t log_durable_position(const struct log *l, const struct segment *s);
 // Work on it that nobody waits for failed. A broken disk takes the directory offline (S8); what else it was is tried again.

@@ -14,13 +14,13 @@ struct found {
 };
 
 // ---- records of one batch, as a stream: a bomb costs a window of memory and yields between turns --------------------------
-struct stream {
+struct time_reader {
     struct decompressor d;
     uint32_t at, n;
     uint8_t window[WINDOW];
 };
 
-static int stream_fill(struct stream *st)
+static int stream_fill(struct time_reader *st)
 {
     if (reactor_turn_spent(fiber_reactor(fiber_current())))
         fiber_yield();
@@ -30,7 +30,7 @@ static int stream_fill(struct stream *st)
     return k > 0 ? 0 : k < 0 ? (int)k : -EBADMSG;
 }
 
-static int stream_varlong(struct stream *st, int64_t *out, uint32_t *taken)
+static int stream_varlong(struct time_reader *st, int64_t *out, uint32_t *taken)
 {
     uint64_t v = 0;
     for (uint32_t shift = 0; shift < 70; shift += 7) {
@@ -48,7 +48,7 @@ static int stream_varlong(struct stream *st, int64_t *out, uint32_t *taken)
     return -EBADMSG;
 }
 
-static int stream_skip(struct stream *st, uint64_t n)
+static int stream_skip(struct time_reader *st, uint64_t n)
 {
     while (n) {
         int rc = st->at == st->n ? stream_fill(st) : 0;
@@ -62,7 +62,7 @@ static int stream_skip(struct stream *st, uint64_t n)
 }
 
 // One record: length, attributes, timestamp delta, offset delta; the rest is passed over (record.h).
-static int stream_record(struct stream *st, int64_t *timestamp_delta, int64_t *offset_delta)
+static int stream_record(struct time_reader *st, int64_t *timestamp_delta, int64_t *offset_delta)
 {
     int64_t len = 0;
     uint32_t taken = 0;
@@ -79,7 +79,7 @@ static int stream_record(struct stream *st, int64_t *timestamp_delta, int64_t *o
     return rc ? rc : stream_skip(st, (uint64_t)(len - taken));
 }
 
-static int search_records(struct stream *st, const struct batch_info *b, int64_t ts, int64_t start,
+static int search_records(struct time_reader *st, const struct batch_info *b, int64_t ts, int64_t start,
                           struct found *f)
 {
     for (int32_t i = 0; i < b->record_count; i++) {
@@ -127,7 +127,7 @@ static int record_at_time(struct segment *s, uint32_t pos, const struct batch_in
         return 0;
     }
     uint8_t *raw = malloc(b->size);
-    struct stream *st = malloc(sizeof(*st));
+    struct time_reader *st = malloc(sizeof(*st));
     int rc = raw && st ? segment_read_bytes(s, pos, raw, b->size) : -ENOMEM;
     if (!rc && b->magic < BATCH_MAGIC_V2) {
         rc = from_legacy(&ctx, &raw, &made);

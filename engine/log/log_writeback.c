@@ -3,6 +3,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/format/textfiles.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -85,10 +86,7 @@ int log_hold_tail(struct log *l, struct segment *s, bool wait)
 
 int log_wait_tail(struct log *l, const struct segment *s)
 {
-    struct journal *j = l->env->journal;
-    while (j && journal_durable_sequence(j) < s->tail_sequence && !l->env->failed)
-        fiber_sleep(200 * 1000);
-    return l->env->failed;
+    return l->env->journal ? log_wait_journal(l, s->tail_sequence) : l->env->failed;
 }
 
 // Write the tail, sync, cut to length, sync the file and its indexes (S9).
@@ -169,7 +167,7 @@ int log_encode_snapshot(const struct log *l, uint8_t **image, size_t *n)
 int log_write_snapshot(struct log *l, int64_t offset, const uint8_t *image, size_t n)
 {
     char path[1500];
-    snprintf(path, sizeof(path), "%s/%020lld.snapshot", l->dir, (long long)offset);
+    text_segment_path(path, sizeof(path), l->dir, offset, "snapshot");
     return fio_write_file(path, image, n);
 }
 
@@ -273,7 +271,7 @@ int log_describe_checkpoint(struct log *l, struct sbuf *out)
 
 // What the entries of full journal files tell of was durable in the journal when the checkpoint began. Ranges that hold the
 // durable end back, or that have the last block of what is durable, end first.
-static int write_settled(struct log *l)
+static int write_for_checkpoint(struct log *l)
 {
     int rc = direct_wait(l);
     struct segment *s = l->durable.seg;
@@ -294,7 +292,7 @@ static int checkpoint_locked(struct log *l, struct sbuf *out, bool write)
 {
     int rc = 0;
     while (write && !rc) {
-        rc = write_settled(l);
+        rc = write_for_checkpoint(l);
         struct segment *s = log_active(l);
         if (!rc && s && (rc = segment_write_indexes(s, l->durable.offset)) != -EIO)
             rc = 0;

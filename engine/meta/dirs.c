@@ -8,6 +8,7 @@
 #include "engine/meta/meta_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/vec.h"
 #include "proto/gen/broker_registration_change_record.h"
 #include "proto/gen/partition_change_record.h"
 
@@ -180,14 +181,8 @@ void meta_found(struct meta *m, const struct meta_topic *t, int32_t partition, u
     const struct meta_partition *p = &t->partitions[partition];
     if (version_partition(m) < 1 || sl_uuid_eq(&p->directory, &m->id.dirs[dir].id))
         return;
-    if (m->found_n == m->found_cap) {
-        uint32_t cap = m->found_cap ? m->found_cap * 2 : 64;
-        struct found_part *more = realloc(m->found, cap * sizeof(*more));
-        if (!more)
-            sl_panic("meta: out of memory for partitions that were found");
-        m->found = more;
-        m->found_cap = cap;
-    }
+    if (!VEC_ROOM(m->found, m->found_n, m->found_cap))
+        sl_panic("meta: out of memory for partitions that were found");
     m->found[m->found_n++] =
         (struct found_part){.topic = t->id, .partition = partition, .dir = dir, .alone = p->replicas_n == 1};
 }

@@ -1,6 +1,8 @@
 // Frozen topics and images.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/vec.h"
+
 #include <stdlib.h>
 
 static const char *const internal_topics[] = {"__consumer_offsets", "__transaction_state",
@@ -142,14 +144,8 @@ static int sorted_reserve(struct meta *m, uint32_t more)
 
 static int retire(struct meta *m, const struct meta_topic *f)
 {
-    if (m->retired_n == m->retired_cap) {
-        uint32_t cap = m->retired_cap ? m->retired_cap * 2 : 8;
-        const struct meta_topic **p = realloc(m->retired, cap * sizeof(*p));
-        if (!p)
-            return -ENOMEM;
-        m->retired = p;
-        m->retired_cap = cap;
-    }
+    if (!VEC_ROOM(m->retired, m->retired_n, m->retired_cap))
+        return -ENOMEM;
     m->retired[m->retired_n++] = f;
     return 0;
 }
@@ -198,14 +194,8 @@ static int note_config(struct meta *m, const struct meta_topic *was, const struc
 {
     if (meta_same_config(was, is))
         return 0;
-    if (m->reconfigured_n == m->reconfigured_cap) {
-        uint32_t cap = m->reconfigured_cap ? m->reconfigured_cap * 2 : 8;
-        struct sl_uuid *v = realloc(m->reconfigured, cap * sizeof(*v));
-        if (!v)
-            return -ENOMEM;
-        m->reconfigured = v;
-        m->reconfigured_cap = cap;
-    }
+    if (!VEC_ROOM(m->reconfigured, m->reconfigured_n, m->reconfigured_cap))
+        return -ENOMEM;
     m->reconfigured[m->reconfigured_n++] = is->id;
     return 0;
 }

@@ -97,8 +97,8 @@ enum meta_resource_type { // ConfigResource.Type
     META_RES_METRICS = 16,
     META_RES_GROUP = 32,
 };
-struct
-    meta_resource { // what is set of a broker, a group, a metrics subscription; topics have theirs in meta_topic
+// what is set of a broker, a group, a metrics subscription; topics have theirs in meta_topic
+struct meta_resource {
     int8_t type;
     const char *name;
     const struct meta_config_entry *configs; // sorted by key
@@ -144,17 +144,17 @@ struct meta_image {
     const struct meta_feature *features; // finalized
     uint32_t features_n;
     int64_t features_epoch;
-    const struct config
-        *config; // the configuration in force: the static one with this broker's dynamic configs
+    // the configuration in force: the static one with this broker's dynamic configs
+    const struct config *config;
     const struct meta_resource *resources; // sorted by type and name
     uint32_t resources_n;
     const struct meta_quota *quotas;
     uint32_t quotas_n;
     const struct acl_set *acls; // engine/auth/acl.h, with its super users; NULL: not caught up yet
     uint64_t acls_version;      // of the first image that had them
-    const struct credentials
-        *credentials; // SCRAM users and delegation tokens: engine/auth/sasl/credentials.h
-    void *index;      // the image's tables
+    // SCRAM users and delegation tokens: engine/auth/sasl/credentials.h
+    const struct credentials *credentials;
+    void *index; // the image's tables
 };
 // This reactor's current image; valid for this turn. NULL before the first publication.
 const struct meta_image *meta_image_get(struct reactor *r);
@@ -199,7 +199,7 @@ const struct meta_quota *meta_find_ip_quota(const struct meta_image *img,
 
 // Requests to the controller: a pointer to a struct that the sender lends until the reply (same op, same pointer;
 // sent with reactor_request, answered with reactor_reply(.., m->flags & MSG_ASKER)), one credit each. Strings are
-// borrowed for that time.
+// borrowed for that time. The sender names each topic once, and has looked at delete.topic.enable.
 enum meta_op {
     META_IMAGE = MSG_OP(SVC_META, 1), // controller -> agent: u[0] image; answered with META_IMAGE_ACK
     META_IMAGE_ACK = MSG_OP(SVC_META, 2),
@@ -257,8 +257,8 @@ struct meta_mutations {
     const char *key; // with rate
     double rate;     // partitions a second; 0: no quota
     double burst;    // the most that can be saved up, in partitions
-    bool
-        strict; // who owes tokens is refused with THROTTLING_QUOTA_EXCEEDED; else he is counted and throttled only
+    // who owes tokens is refused with THROTTLING_QUOTA_EXCEEDED; else he is counted and throttled only
+    bool strict;
     // out
     uint32_t throttle_ms;
 };

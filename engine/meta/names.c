@@ -2,16 +2,12 @@
 // client).
 #include "engine/meta/meta_private.h"
 
+#include "engine/log/format/textfiles.h"
+
 #include "proto/gen/partition_record.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-static bool name_char(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
-}
 
 static bool collides(const char *a, const char *b, size_t n)
 {
@@ -32,24 +28,7 @@ static const struct meta_topic *find_collision(const struct meta *m, const char 
 
 int16_t topic_name_form(const char *name, int32_t len, char *msg, size_t cap)
 {
-    static const char *const invalid = "Topic name is invalid: ";
-    int32_t i = 0;
-    while (i < len && name_char(name[i]))
-        i++;
-    if (len == 0)
-        snprintf(msg, cap, "%sthe empty string is not allowed", invalid);
-    else if ((len == 1 && name[0] == '.') || (len == 2 && name[0] == '.' && name[1] == '.'))
-        snprintf(msg, cap, "%s'%.*s' is not allowed", invalid, len, name);
-    else if (len > 249)
-        snprintf(msg, cap, "%sthe length of '%.*s' is longer than the max allowed length 249", invalid, len,
-                 name);
-    else if (i < len)
-        snprintf(msg, cap,
-                 "%s'%.*s' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
-                 invalid, len, name);
-    else
-        return KERR_NONE;
-    return KERR_INVALID_TOPIC_EXCEPTION;
+    return topic_name_legal(name, (size_t)len, msg, cap) ? KERR_NONE : KERR_INVALID_TOPIC_EXCEPTION;
 }
 
 int16_t topic_name_check(const struct meta *m, const char *name, int32_t len, char *msg, size_t cap)

@@ -6,6 +6,7 @@
 #include "engine/meta/meta_private.h"
 
 #include "engine/base/varint.h"
+#include "engine/base/vec.h"
 
 #include <stdlib.h>
 
@@ -25,14 +26,8 @@ void recs_free(struct recs *rs)
 
 static int push(struct recs *rs, const uint8_t *p, size_t n)
 {
-    if (rs->n == rs->cap) {
-        uint32_t cap = rs->cap ? rs->cap * 2 : 16;
-        struct rec *v = realloc(rs->v, cap * sizeof(*v));
-        if (!v)
-            return -ENOMEM;
-        rs->v = v;
-        rs->cap = cap;
-    }
+    if (!VEC_ROOM(rs->v, rs->n, rs->cap))
+        return -ENOMEM;
     rs->v[rs->n++] = (struct rec){.p = p, .n = (uint32_t)n};
     return 0;
 }

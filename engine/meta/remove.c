@@ -15,13 +15,9 @@ static void refuse(struct meta_delete_topic *t, int16_t error, const char *text)
 
 static void find(struct meta *m, struct meta_delete_topic *t)
 {
-    struct topic_state *s;
-    bool by_id = !sl_uuid_is_zero(&t->id);
-    if (!t->name && !by_id) {
-        refuse(t, KERR_INVALID_REQUEST, "Neither topic name nor id were specified.");
-    } else if (t->name && by_id) {
-        refuse(t, KERR_INVALID_REQUEST, "You may not specify both topic name and topic id.");
-    } else if (!(s = t->name ? state_find_name(m, t->name, (size_t)t->name_len) : state_find_id(m, &t->id))) {
+    struct topic_state *s =
+        t->name ? state_find_name(m, t->name, (size_t)t->name_len) : state_find_id(m, &t->id);
+    if (!s) {
         refuse(t, t->name ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_UNKNOWN_TOPIC_ID,
                t->name ? "This server does not host this topic-partition."
                        : "This server does not host this topic ID.");
@@ -31,15 +27,12 @@ static void find(struct meta *m, struct meta_delete_topic *t)
     }
 }
 
-// One topic named twice, or by name and by id.
+// One topic by name and by id, which the handler cannot tell if it is newer than its image.
 static void mark_twice(struct meta_delete_topic *a, struct meta_delete_topic *b)
 {
     if (sl_uuid_is_zero(&a->out_id) || !sl_uuid_eq(&a->out_id, &b->out_id))
         return;
-    const char *text = a->name && b->name ? "Duplicate topic name."
-                       : !a->name && !b->name
-                           ? "Duplicate topic id."
-                           : "The provided topic name maps to an ID that was already supplied.";
+    const char *text = "The provided topic name maps to an ID that was already supplied.";
     refuse(a, KERR_INVALID_REQUEST, text);
     refuse(b, KERR_INVALID_REQUEST, text);
 }
@@ -53,8 +46,6 @@ static void check(struct meta *m, struct meta_delete *d)
         memset(&t->out_id, 0, sizeof(t->out_id));
         if (!meta_active(m))
             refuse(t, KERR_NOT_CONTROLLER, meta_inactive_why(m));
-        else if (!cfg_bool(m->cfg, CFG_DELETE_TOPIC_ENABLE))
-            refuse(t, KERR_TOPIC_DELETION_DISABLED, "Topic deletion is disabled.");
         else
             find(m, t);
     }
@@ -113,11 +104,6 @@ static void refuse_grow(struct meta_grow_topic *t, int16_t error, const char *te
 {
     t->error = error;
     snprintf(t->message, sizeof(t->message), "%s", text);
-}
-
-static bool same_name(const struct meta_grow_topic *a, const struct meta_grow_topic *b)
-{
-    return a->name_len == b->name_len && !memcmp(a->name, b->name, (size_t)a->name_len);
 }
 
 static int16_t check_count(struct meta_grow_topic *t, int32_t have)
@@ -224,11 +210,6 @@ void op_create_partitions(struct meta *m, struct meta_grow *g)
     }
     for (uint32_t i = 0; i < g->n; i++) {
         struct meta_grow_topic *t = &g->topics[i];
-        for (uint32_t k = i + 1; k < g->n; k++)
-            if (same_name(t, &g->topics[k])) {
-                refuse_grow(t, KERR_INVALID_REQUEST, "Duplicate topic name.");
-                refuse_grow(&g->topics[k], KERR_INVALID_REQUEST, "Duplicate topic name.");
-            }
         if (!meta_active(m))
             refuse_grow(t, KERR_NOT_CONTROLLER, meta_inactive_why(m));
         struct topic_state *s = state_find_name(m, t->name, (size_t)SL_MAX(t->name_len, 0));

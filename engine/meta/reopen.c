@@ -2,6 +2,8 @@
 // so that a created topic serves as soon as there is space (rule S8), not with the next start only.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/vec.h"
+
 #include <stdlib.h>
 
 static const uint64_t RETRY_MIN_NS = 500ull * 1000 * 1000, RETRY_MAX_NS = 5000ull * 1000 * 1000;
@@ -16,14 +18,8 @@ static bool is_noted(const struct meta *m, const struct sl_uuid *id)
 
 static void note(struct meta *m, const struct sl_uuid *id)
 {
-    if (m->unopened_n == m->unopened_cap) {
-        uint32_t cap = m->unopened_cap ? m->unopened_cap * 2 : 16;
-        struct sl_uuid *more = realloc(m->unopened, cap * sizeof(*more));
-        if (!more)
-            sl_panic("meta: out of memory for topics that wait to be opened");
-        m->unopened = more;
-        m->unopened_cap = cap;
-    }
+    if (!VEC_ROOM(m->unopened, m->unopened_n, m->unopened_cap))
+        sl_panic("meta: out of memory for topics that wait to be opened");
     m->unopened[m->unopened_n++] = *id;
 }
 
@@ -50,7 +46,7 @@ void meta_reopen_init(struct meta *m)
 }
 
 // What opened is open for the topic's present partitions; the rest waits longer.
-static void settle(struct meta *m, const struct sl_uuid *ids, const int16_t *errors, uint32_t n)
+static void note_opened(struct meta *m, const struct sl_uuid *ids, const int16_t *errors, uint32_t n)
 {
     uint32_t left = 0;
     for (uint32_t i = 0; i < n; i++) {
@@ -85,7 +81,7 @@ void meta_reopen(struct meta *m)
     }
     meta_open_wait(&run);
     if (!m->stopping)
-        settle(m, ids, errors, n);
+        note_opened(m, ids, errors, n);
     free(errors);
     free(ids);
 }

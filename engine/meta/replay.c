@@ -3,7 +3,9 @@
 // read here.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/vec.h"
 #include "engine/batch/record.h"
+#include "engine/log/format/textfiles.h"
 #include "proto/gen/kraft_version_record.h"
 #include "proto/gen/voters_record.h"
 
@@ -181,14 +183,8 @@ static int add_base(void *arg, const struct io_dirent *e)
     long long base = strtoll(e->name, &end, 10);
     if (e->is_dir || end - e->name != 20 || strcmp(end, ".log") != 0)
         return 0;
-    if (b->n == b->cap) {
-        uint32_t cap = b->cap ? b->cap * 2 : 8;
-        int64_t *v = realloc(b->v, cap * sizeof(*v));
-        if (!v)
-            return -ENOMEM;
-        b->v = v;
-        b->cap = cap;
-    }
+    if (!VEC_ROOM(b->v, b->n, b->cap))
+        return -ENOMEM;
     b->v[b->n++] = base;
     return 0;
 }
@@ -245,7 +241,7 @@ int replay_log(struct meta *m, int64_t from, int64_t end, char *err, size_t cap)
                            (long long)b.v[i] - 1);
             break;
         }
-        snprintf(path, sizeof(path), "%s/%020lld.log", dir, (long long)b.v[i]);
+        text_segment_path(path, sizeof(path), dir, b.v[i], "log");
         next = b.v[i];
         rc = replay_segment(&s, path, from, end, &next);
     }

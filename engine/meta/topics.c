@@ -18,22 +18,6 @@ static int16_t refuse(struct meta_create_topic *t, int16_t error, const char *te
     return error;
 }
 
-static bool same_name(const struct meta_create_topic *a, const struct meta_create_topic *b)
-{
-    return a->name && b->name && a->name_len == b->name_len && !memcmp(a->name, b->name, (size_t)a->name_len);
-}
-
-// Upstream answers a name that comes twice once; here every one of them carries the error.
-static void mark_duplicates(struct meta_create *c)
-{
-    for (uint32_t i = 0; i < c->n; i++)
-        for (uint32_t k = i + 1; k < c->n; k++)
-            if (same_name(&c->topics[i], &c->topics[k])) {
-                refuse(&c->topics[i], KERR_INVALID_REQUEST, "Duplicate topic name.");
-                refuse(&c->topics[k], KERR_INVALID_REQUEST, "Duplicate topic name.");
-            }
-}
-
 static bool too_many(const struct meta *m, const struct meta_create *c)
 {
     int64_t total = 0;
@@ -258,7 +242,6 @@ void op_create_topics(struct meta *m, struct meta_create *c)
         c->topics[i].message[0] = 0;
         memset(&c->topics[i].id, 0, sizeof(c->topics[i].id));
     }
-    mark_duplicates(c);
     if (!meta_active(m))
         fail_rest(c, KERR_NOT_CONTROLLER, meta_inactive_why(m));
     else if (too_many(m, c))

@@ -10,6 +10,7 @@
 // its segments go; the older snapshot goes. A snapshot below the log start, which such a crash left, goes with the next look.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/vec.h"
 #include "engine/batch/record.h"
 #include "proto/gen/snapshot_header_record.h"
 
@@ -38,14 +39,8 @@ static int add_one(void *arg, const struct io_dirent *e)
     struct snapshot_id id;
     if (e->is_dir || !parse_name(e->name, &id))
         return 0;
-    if (s->n == s->cap) {
-        uint32_t cap = s->cap ? s->cap * 2 : 16;
-        struct snapshot_id *v = realloc(s->v, cap * sizeof(*v));
-        if (!v)
-            return -ENOMEM;
-        s->v = v;
-        s->cap = cap;
-    }
+    if (!VEC_ROOM(s->v, s->n, s->cap))
+        return -ENOMEM;
     s->v[s->n++] = id;
     return 0;
 }

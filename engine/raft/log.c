@@ -2,6 +2,8 @@
 // leaves a gap. Indexes and epochs are kept in memory only: Kafka makes its files for them anew when it opens the directory.
 #include "engine/raft/log_private.h"
 
+#include "engine/log/format/textfiles.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +25,7 @@ void rlog_path(const struct rlog *l, const char *name, char out[RLOG_PATH_MAX])
 
 void rlog_segment_path(const struct rlog *l, int64_t base, char out[RLOG_PATH_MAX])
 {
-    snprintf(out, RLOG_PATH_MAX, "%s/%020lld.log", l->dir, (long long)base);
+    text_segment_path(out, RLOG_PATH_MAX, l->dir, base, "log");
 }
 
 void rlog_snapshot_path(const struct rlog *l, struct rlog_point id, char out[RLOG_PATH_MAX])

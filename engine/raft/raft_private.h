@@ -125,8 +125,8 @@ struct raft {
 
     // voters.c
     struct voter_set named; // by the configuration; bootstrap servers have the id -1
-    struct voter_set
-        unlogged;           // in force while the log has no set: the named, those who form a cluster, or none
+    // in force while the log has no set: the named, those who form a cluster, or none
+    struct voter_set unlogged;
     bool is_static;         // kraft.version 0
     struct voter_set *sets; // of the newest snapshot and the log behind it
     uint32_t sets_n;

@@ -175,7 +175,7 @@ static int64_t part_visible(struct part *p, int64_t end, uint64_t bytes)
 }
 
 // Moves the durable end as far as the journal and the log's direct writes let it.
-static void part_settle(struct part *p)
+static void part_advance_durable(struct part *p)
 {
     struct log_ends e;
     uint64_t bytes = log_durable_to(p->log, p->journal_end);
@@ -218,18 +218,18 @@ void acks_on_durable(void *ctx, uint64_t sequence)
         s->inflight_head = (s->inflight_head + 1) % s->inflight_cap;
         s->inflight_n--;
         f.part->journal_end = f.end_offset;
-        part_settle(f.part);
+        part_advance_durable(f.part);
         shard_part_unref(f.part);
     }
 }
 
 // A direct write of the log has ended.
-void acks_on_settled(void *ctx, struct log *l)
+void acks_on_direct_done(void *ctx, struct log *l)
 {
     struct part *p = log_user(l);
     (void)ctx;
     p->refs++;
-    part_settle(p);
+    part_advance_durable(p);
     shard_part_unref(p);
 }
 

@@ -192,7 +192,8 @@ static void append_store(struct part *p, struct shard_append_part *ap, struct va
             return;
         }
         validate_apply(res, batch_of(ap));
-        SL_ASSERT(batch_parse(batch_of(ap), la.bytes, &la.info) == 0);
+        if (batch_parse(batch_of(ap), la.bytes, &la.info) != 0)
+            sl_panic("batch_parse failed");
         la.check_crc = false;
     }
     int rc = log_append(p->log, &la);
@@ -664,7 +665,7 @@ static void append_one(struct shard *s, struct shard_append_part *ap)
     background_start(owner);
 }
 
-void append_handle(struct shard *s, uint32_t from, struct shard_append *a)
+void append_handle(struct shard *s, struct asker from, struct shard_append *a)
 {
     a->from = from;
     a->t_taken = io_now_ns(reactor_io(s->r));

@@ -309,7 +309,7 @@ static int checkpoint_one(struct sweep *w, struct part *p)
 static int settle_one(struct sweep *w, struct part *p)
 {
     (void)w;
-    return log_aborted_settle(p->log);
+    return log_aborted_sync(p->log);
 }
 
 static int checkpoint_once(struct shard *s, uint64_t generation)

@@ -61,9 +61,9 @@ static void fetch_reply(struct fetch_run *run)
         state |= shard_fetch_urgent(&f->parts[i]);
     if (!run->w && f->watch_key) {
         if (!state && f->total < f->watch_bytes)
-            watch_register(s, f->from & 0xffff, f);
+            watch_register(s, f->from.reactor, f);
         else
-            watch_drop(s, f->from & 0xffff, f->watch_key);
+            watch_drop(s, f->from.reactor, f->watch_key);
     }
     reactor_count(s->r, METRIC_FETCH_REQUESTS, 1);
     if (run->w)
@@ -304,7 +304,7 @@ static void fetch_start(struct shard *s, struct shard_fetch *f, struct watch *w)
     fetch_go(run);
 }
 
-void fetch_handle(struct shard *s, uint32_t from, struct shard_fetch *f)
+void fetch_handle(struct shard *s, struct asker from, struct shard_fetch *f)
 {
     f->from = from;
     fetch_start(s, f, NULL);

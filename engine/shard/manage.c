@@ -118,7 +118,7 @@ static struct shard *of_dir(struct shard *front, uint32_t dir)
     return NULL;
 }
 
-void manage_open(struct shard *front, uint32_t from, struct shard_open *o)
+void manage_open(struct shard *front, struct asker from, struct shard_open *o)
 {
     struct shard *s = of_dir(front, o->dir);
     struct open_run *run = malloc(sizeof(*run));
@@ -135,7 +135,7 @@ void manage_open(struct shard *front, uint32_t from, struct shard_open *o)
     shard_spawn(s, open_fiber, run);
 }
 
-void manage_config(struct shard *s, uint32_t from, struct shard_open *o)
+void manage_config(struct shard *s, struct asker from, struct shard_open *o)
 {
     o->from = from;
     o->error = 0;
@@ -230,7 +230,7 @@ static void delete_fiber(void *arg)
     free(run);
 }
 
-void manage_delete(struct shard *s, uint32_t from, struct shard_delete *d)
+void manage_delete(struct shard *s, struct asker from, struct shard_delete *d)
 {
     struct delete_run *run = malloc(sizeof(*run));
     d->from = from;

@@ -26,7 +26,7 @@ struct shard_producers {
     struct shard_producers_part *parts;
     uint32_t n;
     void *owner;
-    uint32_t from;
+    struct asker from;
 };
 
 #endif

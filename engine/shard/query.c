@@ -108,7 +108,7 @@ static void offsets_fiber(void *arg)
     free(run);
 }
 
-void query_offsets(struct shard *s, uint32_t from, struct shard_offsets *q)
+void query_offsets(struct shard *s, struct asker from, struct shard_offsets *q)
 {
     bool all = true;
     q->from = from;
@@ -161,7 +161,7 @@ static void times_fiber(void *arg)
     free(run);
 }
 
-void query_times(struct shard *s, uint32_t from, struct shard_times *q)
+void query_times(struct shard *s, struct asker from, struct shard_times *q)
 {
     struct times_run *run = malloc(sizeof(*run));
     q->from = from;
@@ -173,7 +173,7 @@ void query_times(struct shard *s, uint32_t from, struct shard_times *q)
     s->fibers++;
 }
 
-void query_epochs(struct shard *s, uint32_t from, struct shard_epochs *q)
+void query_epochs(struct shard *s, struct asker from, struct shard_epochs *q)
 {
     q->from = from;
     for (uint32_t i = 0; i < q->n; i++) {
@@ -195,7 +195,7 @@ void query_epochs(struct shard *s, uint32_t from, struct shard_epochs *q)
     shard_reply(s, from, SHARD_EPOCH_END, q);
 }
 
-void query_describe(struct shard *s, uint32_t from, struct shard_describe *q)
+void query_describe(struct shard *s, struct asker from, struct shard_describe *q)
 {
     q->from = from;
     for (uint32_t i = 0; i < q->n; i++) {
@@ -234,7 +234,7 @@ static void list_producers(const struct producer_state *ps, struct shard_produce
     }
 }
 
-void query_producers(struct shard *s, uint32_t from, struct shard_producers *q)
+void query_producers(struct shard *s, struct asker from, struct shard_producers *q)
 {
     q->from = from;
     for (uint32_t i = 0; i < q->n; i++) {

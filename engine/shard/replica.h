@@ -16,8 +16,8 @@ struct replica_owner {
     void (*idle)(struct replica_owner *o, struct part *p); // a follower is through with what it was given
     void (*proposes)(struct replica_owner *o);             // leader_each_proposal has a new one
     uint64_t lag_ns;                                       // replica.lag.time.max.ms
-    bool
-        followers_serve; // consumers are sent to followers in their rack, which hear of the high watermark at once
+    // consumers are sent to followers in their rack, which hear of the high watermark at once
+    bool followers_serve;
     bool handing_over; // leaders with followers in sync refuse clients' appends
     struct throttle leader_throttle;
 };

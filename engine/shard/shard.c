@@ -71,9 +71,9 @@ void shard_part_unref(struct part *p)
 }
 
 // `who`: the asking reactor and, above bit 16, its service's kind.
-void shard_reply(struct shard *s, uint32_t who, uint16_t op, void *req)
+void shard_reply(struct shard *s, struct asker who, uint16_t op, void *req)
 {
-    reactor_reply(s->r, who & 0xffff, op, (enum service_kind)(who >> 16))->u[0] = (uint64_t)(uintptr_t)req;
+    reactor_reply(s->r, who.reactor, op, (enum service_kind)who.kind)->u[0] = (uint64_t)(uintptr_t)req;
 }
 
 static int16_t check_epoch(const struct part *p, int32_t current)
@@ -104,7 +104,7 @@ int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t 
 static void shard_on_msg(struct service *svc, uint32_t reactor, const struct spsc_msg *m)
 {
     struct shard *s = SL_CONTAINER_OF(svc, struct shard, svc);
-    uint32_t from = reactor | (uint32_t)(m->flags & MSG_ASKER) << 16;
+    struct asker from = asker_of(reactor, m);
     void *req = (void *)(uintptr_t)m->u[0];
     switch (m->op) {
     case SHARD_APPEND:
@@ -282,7 +282,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     s->env.files.max = cfg->files_max;
     direct_env_init(&s->env, &cfg->direct);
     s->env.direct.ctx = s;
-    s->env.direct.settled = acks_on_settled;
+    s->env.direct.settled = acks_on_direct_done;
     s->env.direct.failed = background_direct_failed;
     uint64_t most = cfg->largest_batch ? READ_MOST : 0; // others' segments may have larger ones than may come
     s->env.tail_pool =

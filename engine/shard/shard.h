@@ -66,8 +66,8 @@ struct shard_append_part {
     // out
     int32_t fenced_by; // TRANSACTION_COORDINATOR_FENCED: the coordinator epoch that the log has seen
     int16_t error;     // KERR_*
-    bool
-        refused; // with an error: nothing was appended, nor will be; without it the batch's fate is not known
+    // with an error: nothing was appended, nor will be; without it the batch's fate is not known
+    bool refused;
     int64_t base_offset;
     int64_t log_append_time; // -1 for CreateTime
     int64_t log_start;
@@ -98,9 +98,9 @@ struct shard_append {
     // Stage stamps, monotonic ns: of the frame; when the shard took it, its last part was in memory, the write of its
     // last commit group began, and was done. 0: not passed (an error, write caching, no acks).
     uint64_t t_received, t_taken, t_appended, t_written, t_durable;
-    void *owner;      // the sender's
-    uint32_t pending; // the shard's
-    uint32_t from;    // the shard's: whom to answer
+    void *owner;       // the sender's
+    uint32_t pending;  // the shard's
+    struct asker from; // the shard's: whom to answer
 };
 
 // ---- fetch -----------------------------------------------------------------------------------------------------------
@@ -164,15 +164,15 @@ struct shard_fetch {
     bool read_committed;
     bool to_end; // reads beyond the high watermark, all that is durable: a coordinator that loads
     struct shard_reader who;
-    bool
-        min_one; // nothing was returned before this request's parts: KIP-74 holds for its first non-empty part
+    // nothing was returned before this request's parts: KIP-74 holds for its first non-empty part
+    bool min_one;
     uint64_t watch_key; // 0: none
     uint32_t watch_bytes;
     bool push;
     struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_RELEASE
     uint32_t total;          // out: bytes of all parts
     void *owner;
-    uint32_t from;
+    struct asker from;
 };
 struct shard_pins; // what a fetch reply holds on to
 // The shard's, lent until SHARD_FIRED_ACK. Of an answer the receiver copies what it needs; it takes the pins by setting them to
@@ -194,8 +194,8 @@ struct shard_fired {
 struct shard_offset_part {
     struct sl_uuid topic_id;
     int32_t partition;
-    int64_t
-        timestamp; // -1 latest, -2 earliest, -3 max timestamp, -4 earliest local, -5, -6 tiered; >= 0 a time
+    // -1 latest, -2 earliest, -3 max timestamp, -4 earliest local, -5, -6 tiered; >= 0 a time
+    int64_t timestamp;
     int32_t current_leader_epoch;
     int16_t error;
     int64_t offset, found_timestamp; // -1, -1: none
@@ -207,21 +207,21 @@ struct shard_offsets {
     struct shard_reader who;
     bool read_committed;
     void *owner;
-    uint32_t from;
+    struct asker from;
 };
 // When records came: for how long a reader is behind.
 struct shard_time_part {
     struct sl_uuid topic_id;
     int32_t partition;
     int64_t offset;
-    int64_t
-        timestamp; // out: of the batch with the first record from there on, its first record's; -1: there is none
+    // out: of the batch with the first record from there on, its first record's; -1: there is none
+    int64_t timestamp;
 };
 struct shard_times {
     struct shard_time_part *parts;
     uint32_t n;
     void *owner;
-    uint32_t from;
+    struct asker from;
 };
 struct shard_epoch_part {
     struct sl_uuid topic_id;
@@ -235,7 +235,7 @@ struct shard_epochs {
     struct shard_epoch_part *parts;
     uint32_t n;
     void *owner;
-    uint32_t from;
+    struct asker from;
 };
 
 // ---- partitions --------------------------------------------------------------------------------------------------------
@@ -250,7 +250,7 @@ struct shard_open {
     struct log_config config;
     int16_t error; // out
     void *owner;
-    uint32_t from;
+    struct asker from;
 };
 struct shard_delete {
     struct sl_uuid topic_id;
@@ -259,7 +259,7 @@ struct shard_delete {
     bool stray; // their files are kept, under another name
     int16_t error;
     void *owner;
-    uint32_t from;
+    struct asker from;
 };
 // DeleteRecords: answered when the new log starts are durable.
 struct shard_trim_part {
@@ -279,7 +279,7 @@ struct shard_trim {
     bool remove; // segments below the new start go before the answer, not with the next look of retention
     int32_t timeout_ms; // how long the followers are waited for; then REQUEST_TIMED_OUT
     void *owner;
-    uint32_t from;
+    struct asker from;
 };
 // What was asked of a partition since the broker started. Failed: as upstream counts it, so without what a client has to
 // expect (a batch that is too large, a wrong CRC, a disk that is offline).
@@ -301,15 +301,15 @@ struct shard_describe {
     struct shard_describe_part *parts;
     uint32_t n;
     void *owner;
-    uint32_t from;
+    struct asker from;
 };
 
 // ---- set-up (composition root, before the reactors run) -------------------------------------------------------------------
 enum { SHARD_DIRS_MAX = 32 }; // log directories of a broker, that of the metadata log among them
 struct shard_config {
     uint32_t shard, shards; // of its directory
-    bool
-        clustered; // its partitions are replicas, and do what they are told (replica.h); so is `journal` then
+    // its partitions are replicas, and do what they are told (replica.h); so is `journal` then
+    bool clustered;
     // On its reactor, before it looks for logs to compact: puts what is in force now into cleaner_backoff_ms and compactor.
     // NULL: these do not change.
     void (*cleaner_now)(void *arg, struct reactor *r, struct shard_config *cfg);

@@ -163,13 +163,13 @@ static inline struct replica_owner *part_owner(const struct part *p)
 struct part *shard_find(struct shard *s, const struct sl_uuid *topic_id, int32_t partition);
 struct part *shard_add_part(struct shard *s, struct log *l);
 void shard_part_unref(struct part *p);
-void shard_reply(struct shard *s, uint32_t who, uint16_t op, void *req);
+void shard_reply(struct shard *s, struct asker who, uint16_t op, void *req);
 // 0, or the error for a request that names `current` as the leader epoch it knows (-1: not checked).
 // Only a leader serves, or with `any_replica` a follower too. `p` may be NULL.
 int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t current, bool any_replica);
 
 // append.c
-void append_handle(struct shard *s, uint32_t from, struct shard_append *a);
+void append_handle(struct shard *s, struct asker from, struct shard_append *a);
 void append_resume(struct part *p); // tries the held appends again
 void append_fail_all(struct part *p, int16_t error);
 void append_finish(struct shard *s, struct shard_append_part *ap, int16_t error, const char *why);
@@ -188,13 +188,13 @@ void acks_push(struct shard *s, struct part *p, const struct log_append *la);
 void acks_wait(struct part *p, struct shard_append_part *ap, int64_t offset, bool cached);
 void acks_cached(struct part *p, const struct log_append *la); // with write caching readers see it at once
 void acks_on_durable(void *ctx, uint64_t sequence);
-void acks_on_settled(void *ctx, struct log *l);
+void acks_on_direct_done(void *ctx, struct log *l);
 void acks_forget(struct shard *s);                 // the journal failed: nothing in flight becomes durable
 void acks_fail_all(struct part *p, int16_t error); // that are durable and wait for other replicas
 // The other replicas in sync have everything below `end`; INT64_MAX: there are none, as at the start.
 void acks_replicated(struct part *p, int64_t end);
 // fetch.c
-void fetch_handle(struct shard *s, uint32_t from, struct shard_fetch *f);
+void fetch_handle(struct shard *s, struct asker from, struct shard_fetch *f);
 void fetch_release(struct shard *s, struct shard_pins *pins);
 void fetch_watched(struct shard *s, struct watch *w); // reads the parts with news; ends with watch_read_done
 // watch.c
@@ -205,19 +205,19 @@ void watch_arrived(struct part *p, int64_t bytes); // high watermark moved
 void watch_durable(struct part *p, int64_t bytes); // durable end moved
 void watch_fire_part(struct part *p);              // its state changed
 void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f);
-void watch_settle(struct shard *s, uint32_t from, const struct spsc_msg *m);
+void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m);
 bool watch_flush(struct shard *s);
 void watch_destroy_all(struct shard *s);
 // query.c
-void query_offsets(struct shard *s, uint32_t from, struct shard_offsets *q);
-void query_times(struct shard *s, uint32_t from, struct shard_times *q);
-void query_epochs(struct shard *s, uint32_t from, struct shard_epochs *q);
-void query_describe(struct shard *s, uint32_t from, struct shard_describe *q);
-void query_producers(struct shard *s, uint32_t from, struct shard_producers *q);
+void query_offsets(struct shard *s, struct asker from, struct shard_offsets *q);
+void query_times(struct shard *s, struct asker from, struct shard_times *q);
+void query_epochs(struct shard *s, struct asker from, struct shard_epochs *q);
+void query_describe(struct shard *s, struct asker from, struct shard_describe *q);
+void query_producers(struct shard *s, struct asker from, struct shard_producers *q);
 // manage.c
-void manage_open(struct shard *front, uint32_t from, struct shard_open *o);
-void manage_config(struct shard *s, uint32_t from, struct shard_open *o);
-void manage_delete(struct shard *s, uint32_t from, struct shard_delete *d);
+void manage_open(struct shard *front, struct asker from, struct shard_open *o);
+void manage_config(struct shard *s, struct asker from, struct shard_open *o);
+void manage_delete(struct shard *s, struct asker from, struct shard_delete *d);
 // A pass over all partitions, several at a time.
 struct sweep {
     struct shard *s;
@@ -240,7 +240,7 @@ void upkeep_init(struct shard *s);
 void upkeep_start_timers(struct shard *s);
 void upkeep_stop(struct shard *s);        // no new work
 void upkeep_trash_later(struct shard *s); // segments were removed: their files are to be unlinked in time
-void upkeep_delete_records(struct shard *s, uint32_t from, struct shard_trim *t);
+void upkeep_delete_records(struct shard *s, struct asker from, struct shard_trim *t);
 const char *upkeep_why(int rc); // in words, why what failed with `rc` is tried again later
 // cleaner.c
 void cleaner_init(struct shard *s);

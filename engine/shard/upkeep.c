@@ -223,7 +223,7 @@ static void trim_fiber(void *arg)
     free(run);
 }
 
-void upkeep_delete_records(struct shard *s, uint32_t from, struct shard_trim *t)
+void upkeep_delete_records(struct shard *s, struct asker from, struct shard_trim *t)
 {
     struct trim_run *run = malloc(sizeof(*run));
     if (!run)

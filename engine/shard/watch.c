@@ -11,6 +11,8 @@
 // of its reader: one who keeps up at the tail is brought everything without asking.
 #include "engine/shard/shard_private.h"
 
+#include "engine/base/vec.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -213,10 +215,9 @@ void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f)
     reactor_credit_give(s->r, from, 1);
 }
 
-// `from`: as shard_reply takes it.
-void watch_settle(struct shard *s, uint32_t from, const struct spsc_msg *m)
+void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m)
 {
-    uint32_t to = from & 0xffff;
+    uint32_t to = from.reactor;
     if (m->u[0])
         fetch_release(s, (struct shard_pins *)(uintptr_t)m->u[0]);
     if (m->u[1])
@@ -226,7 +227,7 @@ void watch_settle(struct shard *s, uint32_t from, const struct spsc_msg *m)
         w->ahead = false;
     struct spsc_msg *out =
         m->u[2] ? reactor_send_lazy(s->r, to, SHARD_SETTLE) : reactor_send(s->r, to, SHARD_SETTLE);
-    out->flags = (uint16_t)(MSG_REPLY | from >> 16);
+    out->flags = (uint16_t)(MSG_REPLY | from.kind);
 }
 
 // Its answer has all that its parts have, and its reader wants any byte that comes.
@@ -258,12 +259,8 @@ static void watch_go_on(struct shard *s, struct watch *w, const struct shard_fet
 
 static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
 {
-    if (f->n == f->cap) {
-        f->cap = f->cap ? f->cap * 2 : 64;
-        f->keys = realloc(f->keys, f->cap * sizeof(f->keys[0]));
-        if (!f->keys)
-            sl_panic("shard %u: out of memory for fired watches", s->cfg.shard);
-    }
+    if (!VEC_ROOM(f->keys, f->n, f->cap))
+        sl_panic("shard %u: out of memory for fired watches", s->cfg.shard);
     struct shard_fired_key *k = &f->keys[f->n++];
     *k = (struct shard_fired_key){.key = w->id.key, .answer = w->f, .again = may_go_on(w)};
     w->f = NULL;

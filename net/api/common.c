@@ -1,6 +1,8 @@
 // See common.h.
 #include "net/api/common.h"
 
+#include "engine/log/format/textfiles.h"
+
 #include "engine/base/hash.h"
 
 #include <ctype.h>
@@ -9,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { TOPIC_NAME_MAX = 249, TEXT_MAX = 1024 };
+enum { TEXT_MAX = 1024 };
 
 // ---- strings -----------------------------------------------------------------------------------------------------------
 struct kp_str api_copy(struct req *r, const char *s)
@@ -52,31 +54,10 @@ struct kp_str api_path(struct req *r, const char *path)
     return api_text(r, "%s/%s", here, path);
 }
 
-static bool name_char(char c)
-{
-    return isalnum((unsigned char)c) || c == '.' || c == '_' || c == '-';
-}
-
 const char *api_topic_name_error(struct req *r, struct kp_str name)
 {
-    int n = name.n;
-    if (n <= 0)
-        return "Topic name is invalid: the empty string is not allowed";
-    if ((n == 1 && name.p[0] == '.') || (n == 2 && !memcmp(name.p, "..", 2)))
-        return api_text(r, "Topic name is invalid: '%.*s' is not allowed", n, name.p).p;
-    if (n > TOPIC_NAME_MAX)
-        return api_text(
-                   r, "Topic name is invalid: the length of '%.*s' is longer than the max allowed length %d",
-                   n, name.p, TOPIC_NAME_MAX)
-            .p;
-    for (int i = 0; i < n; i++)
-        if (!name_char(name.p[i]))
-            return api_text(r,
-                            "Topic name is invalid: '%.*s' contains one or more characters other than ASCII "
-                            "alphanumerics, '.', '_' and '-'",
-                            n, name.p)
-                .p;
-    return NULL;
+    char why[TEXT_MAX];
+    return topic_name_legal(name.p, (size_t)SL_MAX(name.n, 0), why, sizeof(why)) ? NULL : api_copy(r, why).p;
 }
 
 // ---- the image ---------------------------------------------------------------------------------------------------------

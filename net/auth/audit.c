@@ -27,8 +27,8 @@ struct line {
 struct audit_note {
     struct line line;
     bool allowed;
-    uint64_t
-        last; // hash of the last decision: one that is asked again, for the next partition, does not count
+    // hash of the last decision: one that is asked again, for the next partition, does not count
+    uint64_t last;
     uint32_t count; // of decisions
 };
 

@@ -46,8 +46,8 @@ struct member {
 
     // of modern groups
     char instance[8]; // "": dynamic
-    uint32_t
-        doomed; // of what it believes to own: given to another one meanwhile. It must hear that it was thrown out
+    // of what it believes to own: given to another one meanwhile. It must hear that it was thrown out
+    uint32_t doomed;
     int32_t epoch_was; // the highest epoch that this id was told
     bool classic;      // speaks the classic protocol at present
     bool eager;        // and gives up everything before it joins again

@@ -1,5 +1,6 @@
 #include "tools/broker/found.h"
 
+#include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/recover/points.h"
 
@@ -43,14 +44,8 @@ static int on_dirent(void *arg, const struct io_dirent *e)
     int32_t partition = found_parse_name(e, &len);
     if (partition < 0 || !strcmp(e->name, META_TOPIC_NAME "-0"))
         return 0;
-    if (f->n == f->cap) {
-        uint32_t cap = f->cap ? f->cap * 2 : 64;
-        struct found_log *v = realloc(f->v, cap * sizeof(*v));
-        if (!v)
-            return -ENOMEM;
-        f->v = v;
-        f->cap = cap;
-    }
+    if (!VEC_ROOM(f->v, f->n, f->cap))
+        return -ENOMEM;
     char *name = strndup(e->name, len);
     if (name)
         f->v[f->n++] = (struct found_log){

@@ -10,8 +10,8 @@ struct spread_broker {
     uint32_t replicas, leads; // out
 };
 struct spread_part {
-    int32_t
-        *replicas; // in: `n` brokers; out: `wanted` of them, the preferred leader first. Has room for both
+    // in: `n` brokers; out: `wanted` of them, the preferred leader first. Has room for both
+    int32_t *replicas;
     uint32_t n, wanted; // wanted: from 1 to the number of brokers
 };
 

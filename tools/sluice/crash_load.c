@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "engine/base/kerr.h"
+#include "engine/base/vec.h"
 #include "engine/batch/record.h"
 #include "proto/gen/init_producer_id_request.h"
 #include "proto/gen/init_producer_id_response.h"
@@ -77,14 +78,8 @@ static int note_acked(struct crash_producer *p, int64_t offset)
                  (long long)l->next);
         return -EUCLEAN;
     }
-    if (l->n == l->cap) {
-        size_t cap = l->cap * 2 + 1024;
-        struct crash_batch *grown = realloc(l->acked, cap * sizeof(*grown));
-        if (!grown)
-            return -ENOMEM;
-        l->acked = grown;
-        l->cap = cap;
-    }
+    if (!VEC_ROOM(l->acked, l->n, l->cap))
+        return -ENOMEM;
     l->open_batch.offset = offset;
     l->acked[l->n++] = l->open_batch;
     l->next = offset + l->open_batch.records;

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "engine/log/format/producer_state.h"
+#include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
 #include "tools/sluice/log_check.h"
 
@@ -25,13 +26,8 @@ static int by_value(const void *a, const void *b)
 
 static bool add_base(struct bases *x, int64_t base)
 {
-    if (x->n == x->cap) {
-        x->cap = x->cap * 2 + 64;
-        int64_t *grown = realloc(x->v, x->cap * sizeof(*grown));
-        if (!grown)
-            return false;
-        x->v = grown;
-    }
+    if (!VEC_ROOM(x->v, x->n, x->cap))
+        return false;
     x->v[x->n++] = base;
     return true;
 }
@@ -168,7 +164,7 @@ static bool check_segment(struct check_log *l, int64_t base, bool last)
 {
     char path[1400];
     struct logfile f;
-    snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", l->path, base);
+    text_segment_path(path, sizeof(path), l->path, base, "log");
     int rc = logfile_open(&f, path);
     if (rc == -ENOENT && l->sl) {
         f = (struct logfile){0};

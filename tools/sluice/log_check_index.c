@@ -9,8 +9,10 @@
 #include <unistd.h>
 
 #include "engine/batch/batch.h"
+#include "engine/base/vec.h"
 #include "engine/log/format/index.h"
 #include "engine/batch/legacy.h"
+#include "engine/log/format/textfiles.h"
 #include "engine/log/format/timeindex.h"
 #include "engine/log/format/txnindex.h"
 #include "tools/sluice/log_check.h"
@@ -33,14 +35,10 @@ static int collect(const struct check_segment *s, struct batches *out)
     int64_t newest = BATCH_NO_TIMESTAMP, end = s->base;
     struct batch_info b;
     for (size_t at = 0; at < s->len; at += b.size) {
-        SL_ASSERT(stored_parse(s->data + at, s->len - at, &b) == 0); /* they were checked */
-        if (out->n == cap) {
-            cap = cap * 2 + 1024;
-            struct batch_at *grown = realloc(out->b, cap * sizeof(*grown));
-            if (!grown)
-                return -ENOMEM;
-            out->b = grown;
-        }
+        if (stored_parse(s->data + at, s->len - at, &b) != 0)
+            sl_panic("stored_parse failed"); /* they were checked */
+        if (!VEC_ROOM(out->b, out->n, cap))
+            return -ENOMEM;
         int64_t base =
             b.magic < BATCH_MAGIC_V2 ? end : b.base_offset; /* a wrapper does not say what it begins at */
         end = batch_info_last_offset(&b) + 1;
@@ -151,7 +149,8 @@ static int rebuild(const struct check_segment *s, const char *index_path, const 
     offset_index_init(&x, s->base, INDEX_BYTES);
     time_index_init(&t, s->base, INDEX_BYTES);
     for (size_t at = 0; at < s->len && rc >= 0; at += b.size) {
-        SL_ASSERT(stored_parse(s->data + at, s->len - at, &b) == 0);
+        if (stored_parse(s->data + at, s->len - at, &b) != 0)
+            sl_panic("stored_parse failed");
         int64_t last = batch_info_last_offset(&b);
         if (b.max_timestamp > newest) {
             newest = b.max_timestamp;
@@ -203,7 +202,7 @@ static void check_txnindex(const struct check_segment *s)
 {
     char path[1500];
     struct logfile f;
-    snprintf(path, sizeof(path), "%s/%020" PRId64 ".txnindex", s->log->path, s->base);
+    text_segment_path(path, sizeof(path), s->log->path, s->base, "txnindex");
     int rc = logfile_open(&f, path);
     if (rc == -ENOENT)
         return; /* no transaction was aborted there */
@@ -221,8 +220,8 @@ void check_indexes(struct check_segment *s)
     struct check *c = s->log->c;
     struct batches x = {0};
     char index_path[1500], time_path[1500];
-    snprintf(index_path, sizeof(index_path), "%s/%020" PRId64 ".index", s->log->path, s->base);
-    snprintf(time_path, sizeof(time_path), "%s/%020" PRId64 ".timeindex", s->log->path, s->base);
+    text_segment_path(index_path, sizeof(index_path), s->log->path, s->base, "index");
+    text_segment_path(time_path, sizeof(time_path), s->log->path, s->base, "timeindex");
     check_txnindex(s);
     if (collect(s, &x)) {
         check_problem(c, index_path, "out of memory: not checked");

@@ -8,12 +8,13 @@
 #include "engine/batch/compress.h"
 #include "engine/batch/legacy.h"
 #include "engine/batch/record.h"
+#include "engine/log/format/textfiles.h"
 #include "tools/sluice/log_check.h"
 
 static bool bad(struct check_segment *s, size_t at, const char *what)
 {
     char path[1400];
-    snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", s->log->path, s->base);
+    text_segment_path(path, sizeof(path), s->log->path, s->base, "log");
     check_problem(s->log->c, path, "position %zu, offset %" PRId64 ": %s; %zu bytes follow", at, s->log->end,
                   what, s->len - at);
     return false;

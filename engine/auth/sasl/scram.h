@@ -36,8 +36,8 @@ struct scram_salting {
     struct evp_mac_ctx_st *mac;
     int32_t left; // iterations
     size_t size;
-    uint8_t
-        id[32]; // the same for the same mechanism, password, salt and iterations: for who remembers results
+    // the same for the same mechanism, password, salt and iterations: for who remembers results
+    uint8_t id[32];
     uint8_t last[SCRAM_KEY_MAX], salted[SCRAM_KEY_MAX];
 };
 void scram_salting_begin(struct scram_salting *s, enum sasl_mechanism m, const char *password,

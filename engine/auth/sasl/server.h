@@ -21,8 +21,8 @@ struct sasl_server {
     struct sbuf out;  // for the client: the next message, or with SASL_FAILED the reason
     const char *why;  // of a failure, for the log alone: static text
     struct sbuf user; // proven only with SASL_DONE
-    bool
-        known; // somebody has this name. Else it may be a password typed in the wrong place, and is not for a log
+    // somebody has this name. Else it may be a password typed in the wrong place, and is not for a log
+    bool known;
     struct sbuf token;            // id of the delegation token by which it logs in; empty: none
     int64_t expires_ms;           // when its token ends; 0: never
     struct scram_salting salting; // with SASL_SALT

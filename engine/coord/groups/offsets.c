@@ -1,6 +1,7 @@
 // See offsets.h.
 #include "engine/coord/groups/group.h"
 
+#include "engine/base/vec.h"
 #include "proto/gen/legacy_offset_commit_key.h"
 #include "proto/gen/legacy_offset_commit_value.h"
 #include "proto/gen/offset_commit_key.h"
@@ -114,12 +115,8 @@ static struct offset_part *part_make(struct groups *gs, struct group_offsets *o,
     uint32_t i = part_index(t, partition);
     if (i < t->n && t->parts[i].partition == partition)
         return &t->parts[i];
-    if (t->n == t->cap) {
-        t->cap = t->cap ? t->cap * 2 : 4;
-        t->parts = realloc(t->parts, t->cap * sizeof(*t->parts));
-        if (!t->parts)
-            sl_panic("coordinator: out of memory for offsets");
-    }
+    if (!VEC_ROOM(t->parts, t->n, t->cap))
+        sl_panic("coordinator: out of memory for offsets");
     memmove(&t->parts[i + 1], &t->parts[i], (t->n - i) * sizeof(*t->parts));
     t->n++;
     t->parts[i] = (struct offset_part){.partition = partition};
@@ -198,12 +195,8 @@ static void txn_note(struct groups *gs, const struct group *g, int64_t producer_
     for (uint32_t i = 0; i < t->n; i++)
         if (!strcmp(t->groups[i], g->id))
             return;
-    if (t->n == t->cap) {
-        t->cap = t->cap ? t->cap * 2 : 2;
-        t->groups = realloc(t->groups, t->cap * sizeof(*t->groups));
-        if (!t->groups)
-            sl_panic("coordinator: out of memory for a transaction");
-    }
+    if (!VEC_ROOM(t->groups, t->n, t->cap))
+        sl_panic("coordinator: out of memory for a transaction");
     t->groups[t->n++] = group_strdup(group_id(g));
 }
 

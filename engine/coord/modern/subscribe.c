@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-struct scan {
+struct subscription_scan {
     struct cg_op *op;
     const struct cg_change *change;
     const struct cg_pattern *left;     // the pattern that its last member gave up, or NULL
@@ -32,7 +32,7 @@ static const struct cg_meta *meta_or_none(const struct cg_meta *m)
 }
 
 // Members that subscribe by a pattern after the change.
-static uint32_t users_after(const struct scan *s, const struct cg_pattern *p)
+static uint32_t users_after(const struct subscription_scan *s, const struct cg_pattern *p)
 {
     struct kp_str text = kp_str_of(p->text);
     uint32_t n = p->members;
@@ -43,7 +43,7 @@ static uint32_t users_after(const struct scan *s, const struct cg_pattern *p)
     return n;
 }
 
-static void scan_patterns(struct scan *s)
+static void scan_patterns(struct subscription_scan *s)
 {
     const struct cg *c = s->op->cg;
     struct cg_pattern *p, *tmp;
@@ -67,7 +67,7 @@ static void scan_patterns(struct scan *s)
     s->one_pattern = all;
 }
 
-static void scan_use(struct scan *s, const struct cg_use *u)
+static void scan_use(struct subscription_scan *s, const struct cg_use *u)
 {
     struct kp_str name = kp_str_of(u->name);
     const struct cg_meta *was = meta_or_none(s->change->old_meta), *is = meta_or_none(s->change->new_meta);
@@ -86,7 +86,7 @@ static void scan_use(struct scan *s, const struct cg_use *u)
 }
 
 // Topics that the change brings and that nobody named before.
-static void scan_new_names(struct scan *s)
+static void scan_new_names(struct subscription_scan *s)
 {
     const struct cg_meta *is = meta_or_none(s->change->new_meta);
     for (uint32_t i = 0; i < is->topics_n; i++) {
@@ -100,7 +100,7 @@ static void scan_new_names(struct scan *s)
 
 void cg_subscriptions_after(struct cg_op *op, const struct cg_change *change, struct cg_after *out)
 {
-    struct scan s = {.op = op, .change = change};
+    struct subscription_scan s = {.op = op, .change = change};
     struct cg_use *u, *tmp;
     scan_patterns(&s);
     s.names =

@@ -72,7 +72,7 @@ static void send_done(struct coord *c, uint32_t to)
 
 static void chain_reply(struct coord *c, struct coord_req *head)
 {
-    reactor_reply(c->r, head->from & 0xffff, COORD_REQUEST, (enum service_kind)(head->from >> 16))->u[0] =
+    reactor_reply(c->r, head->from.reactor, COORD_REQUEST, (enum service_kind)head->from.kind)->u[0] =
         (uint64_t)(uintptr_t)head;
 }
 
@@ -83,7 +83,7 @@ static void reply(struct crt *rt, struct coord_req *q)
     struct coord_req *head = q->head;
     SL_ASSERT(q->answered && head->pending > 0);
     if (q->parked) {
-        list_push_back(&c->done[q->from & 0xffff].done, &q->node);
+        list_push_back(&c->done[q->from.reactor].done, &q->node);
         return;
     }
     if (--head->pending == 0)
@@ -119,7 +119,7 @@ static void run_request(struct coord *c, struct coord_req *q)
 static void take_chain(struct coord *c, uint32_t from, const struct spsc_msg *m)
 {
     struct coord_req *head = (struct coord_req *)(uintptr_t)m->u[0], *next;
-    uint32_t who = from | (uint32_t)(m->flags & MSG_ASKER) << 16;
+    struct asker who = asker_of(from, m);
     bool alone = !head->next;
     head->pending = 0;
     for (struct coord_req *q = head; q; q = q->next) {

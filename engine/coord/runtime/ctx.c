@@ -2,6 +2,7 @@
 #include "engine/coord/runtime/ctx.h"
 
 #include "engine/base/bytes.h"
+#include "engine/base/vec.h"
 
 #include <stdlib.h>
 
@@ -37,12 +38,8 @@ void coord_ctx_begin(struct coord_ctx *x, uint64_t now_ns, int64_t wall_ms)
 // ---- records -------------------------------------------------------------------------------------------------------
 static struct coord_record *sink_grow(struct coord_sink *s)
 {
-    if (s->n == s->cap) {
-        s->cap = s->cap ? s->cap * 2 : 16;
-        s->v = realloc(s->v, s->cap * sizeof(*s->v));
-        if (!s->v)
-            sl_panic("coordinator: out of memory for records");
-    }
+    if (!VEC_ROOM(s->v, s->n, s->cap))
+        sl_panic("coordinator: out of memory for records");
     return &s->v[s->n];
 }
 

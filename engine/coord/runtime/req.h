@@ -6,6 +6,7 @@
 #include "engine/base/arena.h"
 #include "engine/base/list.h"
 #include "engine/base/uuid.h"
+#include "engine/io/reactor.h"
 #include "proto/codec.h"
 
 struct coord_txn; // ctx.h
@@ -83,7 +84,7 @@ struct coord_req {
     struct list_node node;
     struct coord_req *head;
     uint32_t pending; // of the head: how many of the chain are not answered
-    uint32_t from;
+    struct asker from;
     uint64_t wait;  // batch that must be durable
     uint64_t wrote; // batch with what this request wrote; 0: nothing
     bool answered;

@@ -489,7 +489,7 @@ static void lent_free(struct crt_part *p)
 }
 
 // The first batch is in the log, or was refused for its producer.
-static void batch_settled(struct crt_part *p, struct crt_batch *b, int16_t error)
+static void batch_ended(struct crt_part *p, struct crt_batch *b, int16_t error)
 {
     p->durable = b->number;
     if (b->txn.kind) {
@@ -527,7 +527,7 @@ void crt_appended(struct crt_part *p)
         b->fenced_by = ap->fenced_by;
         if (!ap->error)
             p->durable_offset = ap->base_offset + b->b.count;
-        batch_settled(p, b, ap->error);
+        batch_ended(p, b, ap->error);
     }
     if (!list_empty(&p->batches))
         want_to_send(p);

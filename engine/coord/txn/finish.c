@@ -128,7 +128,7 @@ static void completed(void *co, void *arg)
 }
 
 // Nothing is under way: it is over, or begins again after a pause.
-static void settle(struct txn_finish *f)
+static void end_or_retry(struct txn_finish *f)
 {
     bool all = true;
     if (f->out)
@@ -177,7 +177,7 @@ static void send_home(struct txn_send *s)
     }
     f->out--;
     send_free(s);
-    settle(f);
+    end_or_retry(f);
     crt_idle(rt); // may end everything
 }
 
@@ -341,7 +341,7 @@ static void round_begin(struct txn_finish *f)
     }
     list_foreach_safe(n, &f->sends) send_go(&list_entry(n, struct txn_send, node)->wait);
     f->out--;
-    settle(f);
+    end_or_retry(f);
 }
 
 static void on_go(struct ready *w)

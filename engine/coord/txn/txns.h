@@ -68,8 +68,8 @@ struct txns {
     struct crt_part *part;   // NULL in unit tests
     struct txn_entry *table; // hash by id
     uint64_t last_ticket;
-    int32_t
-        coordinator_epoch; // of markers: this partition's leader epoch, or above it when a log has seen a higher one
+    // of markers: this partition's leader epoch, or above it when a log has seen a higher one
+    int32_t coordinator_epoch;
 };
 extern const struct crt_ops txns_ops;
 

@@ -41,8 +41,8 @@ struct sim_latency {
 struct sim_faults {
     uint32_t short_read, short_write;       // files; whole multiples of dio_align
     uint32_t eio_read, eio_write, eio_sync; // the operation fails; a write may have landed in part
-    uint32_t
-        lost_sync; // a sync of an IO_DIRECT file fails that has something to write: it is lost, the next one succeeds
+    // a sync of an IO_DIRECT file fails that has something to write: it is lost, the next one succeeds
+    uint32_t lost_sync;
     uint32_t enospc;    // an allocation fails although there is room
     uint32_t emfile;    // an open finds no free descriptor
     uint32_t no_thread; // the kernel has no thread for it: -ENOMEM, and nothing of it was done

@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 
 #include "engine/base/hash.h"
+#include "engine/base/vec.h"
 #include "engine/io/file_error.h"
 
 #include <errno.h>
@@ -13,12 +14,8 @@
 // ---- handles -------------------------------------------------------------------------------------------------------
 static io_file handle_new(struct sim_process *p, struct sim_inode *i, uint32_t flags)
 {
-    if (p->handles_n == p->handles_cap) {
-        p->handles_cap = p->handles_cap ? p->handles_cap * 2 : 32;
-        p->handles = realloc(p->handles, p->handles_cap * sizeof(*p->handles));
-        if (!p->handles)
-            sl_panic("sim: out of memory");
-    }
+    if (!VEC_ROOM(p->handles, p->handles_n, p->handles_cap))
+        sl_panic("sim: out of memory");
     sim_inode_ref(i)->opens++;
     p->handles[p->handles_n] = (struct sim_handle){i, flags};
     return (io_file)p->handles_n++; // never reused: a stale handle is noticed

@@ -5,6 +5,7 @@
 #include "engine/io/sim/sim_private.h"
 
 #include "engine/base/hash.h"
+#include "engine/base/vec.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -41,12 +42,8 @@ static struct sim_dirent *make_ent(struct sim_inode *dir, const char *name)
         if (!dir->ents[k].cur && !dir->ents[k].dur)
             e = &dir->ents[k];
     if (!e) {
-        if (dir->ents_n == dir->ents_cap) {
-            dir->ents_cap = dir->ents_cap ? dir->ents_cap * 2 : 8;
-            dir->ents = realloc(dir->ents, dir->ents_cap * sizeof(*dir->ents));
-            if (!dir->ents)
-                sl_panic("sim: out of memory");
-        }
+        if (!VEC_ROOM(dir->ents, dir->ents_n, dir->ents_cap))
+            sl_panic("sim: out of memory");
         e = &dir->ents[dir->ents_n++];
         memset(e, 0, sizeof(*e));
     }

@@ -70,8 +70,8 @@ struct sim_dirop {
 struct sim_disk {
     struct sim_world *w;
     uint32_t seq; // of changes; a sync covers what is <= its submission's
-    uint32_t
-        cached_names; // changes up to here are in the drive's cache: the next sync of anything makes them durable
+    // changes up to here are in the drive's cache: the next sync of anything makes them durable
+    uint32_t cached_names;
     uint64_t next_inode;
     uint32_t drives, broken_drives; // how many were mounted; bits
     uint64_t capacity, used;        // pages; capacity 0: no limit

@@ -6,6 +6,8 @@
 // reference per operation in flight.
 #include "engine/io/sim/sim_private.h"
 
+#include "engine/base/vec.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,12 +81,8 @@ static void sock_adopt(struct sim_process *p, struct sim_sock *s)
 {
     s->p = p;
     list_push_back(&p->socks, &s->node);
-    if (p->socktab_n == p->socktab_cap) {
-        p->socktab_cap = p->socktab_cap ? p->socktab_cap * 2 : 16;
-        p->socktab = realloc(p->socktab, p->socktab_cap * sizeof(struct sim_sock *));
-        if (!p->socktab)
-            sl_panic("sim: out of memory");
-    }
+    if (!VEC_ROOM(p->socktab, p->socktab_n, p->socktab_cap))
+        sl_panic("sim: out of memory");
     p->socktab[p->socktab_n] = s;
     s->fd = (io_sock)p->socktab_n++;
 }

@@ -1,6 +1,8 @@
 // The world: clock, events, chance, trace. See sim.h.
 #include "engine/io/sim/sim_private.h"
 
+#include "engine/base/vec.h"
+
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -243,12 +245,8 @@ void sim_page_buf_free(struct sim_world *w, uint8_t *b)
 {
     if (!b)
         return;
-    if (w->free_pages_n == w->free_pages_cap) {
-        w->free_pages_cap = w->free_pages_cap ? w->free_pages_cap * 2 : 64;
-        w->free_pages = realloc(w->free_pages, w->free_pages_cap * sizeof(*w->free_pages));
-        if (!w->free_pages)
-            sl_panic("sim: out of memory");
-    }
+    if (!VEC_ROOM(w->free_pages, w->free_pages_n, w->free_pages_cap))
+        sl_panic("sim: out of memory");
     w->free_pages[w->free_pages_n++] = b;
 }
 

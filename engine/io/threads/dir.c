@@ -128,7 +128,8 @@ struct th_file *th_file_of(int fd)
         if (!c)
             return NULL;
         for (int i = 0; i < FILE_CHUNK; i++)
-            SL_ASSERT(pthread_mutex_init(&c[i].sync, NULL) == 0);
+            if (pthread_mutex_init(&c[i].sync, NULL) != 0)
+                sl_panic("pthread_mutex_init failed");
         if (!atomic_compare_exchange_strong(&files[at], &none, c)) {
             free(c);
             c = none;

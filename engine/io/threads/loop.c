@@ -253,7 +253,7 @@ static uint64_t th_counter(struct io *io, uint32_t which)
     return __atomic_load_n(&th_io_of(io)->ctr[which], __ATOMIC_RELAXED);
 }
 
-static void th_settle(struct io *io)
+static void th_quiesce(struct io *io)
 {
     while (atomic_load(&th_io_of(io)->jobs))
         usleep(100);
@@ -262,7 +262,7 @@ static void th_settle(struct io *io)
 static void th_destroy(struct io *io)
 {
     struct th_io *t = th_io_of(io);
-    th_settle(io);
+    th_quiesce(io);
     th_socks_destroy(t);
     if (t->efd >= 0)
         close(t->efd);
@@ -310,7 +310,7 @@ static const struct io_vtable th_vtable = {
     .random = sys_random,
     .poll = th_poll,
     .doorbell = th_doorbell,
-    .settle = th_settle,
+    .quiesce = th_quiesce,
     .counter = th_counter,
     .destroy = th_destroy,
 };

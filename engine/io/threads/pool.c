@@ -42,7 +42,8 @@ void th_pool_start(void)
 void th_lane_init(struct th_lane *l, enum th_lane_kind kind, struct th_dir *d)
 {
     *l = (struct th_lane){.kind = kind, .dir = d};
-    SL_ASSERT(pthread_mutex_init(&l->lock, NULL) == 0);
+    if (pthread_mutex_init(&l->lock, NULL) != 0)
+        sl_panic("pthread_mutex_init failed");
 }
 
 // ---- threads -----------------------------------------------------------------------------------------------------------

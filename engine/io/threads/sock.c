@@ -64,7 +64,7 @@ static struct th_sock *sock_get(struct th_io *t, int fd)
 }
 
 // Closes what was to be closed and has nothing in flight any more.
-static void sock_settle(struct th_io *t, struct th_sock *s)
+static void sock_close_if_idle(struct th_io *t, struct th_sock *s)
 {
     if (!s->closing || s->ops || s->busy || s->queued)
         return;
@@ -303,7 +303,7 @@ static int sock_run(struct th_io *t, struct th_sock *s)
     s->busy = false;
     if ((s->in_ready && s->in.first) || (s->out_ready && s->out.first))
         sock_try(t, s); // others first
-    sock_settle(t, s);
+    sock_close_if_idle(t, s);
     return ran;
 }
 
@@ -402,7 +402,7 @@ void th_connect(struct io *io, struct io_op *op, const char *host, uint16_t port
     if (connect(fd, (struct sockaddr *)&to, len) < 0 && errno != EINPROGRESS) {
         th_local(t, op, -errno);
         s->closing = true;
-        sock_settle(t, s);
+        sock_close_if_idle(t, s);
         return;
     }
     s->out_ready = false; // epoll tells when it is through
@@ -449,7 +449,7 @@ void th_sock_cancel(struct th_io *t, struct io_op *op)
     // What went, went.
     bool part = (o->kind == TK_SEND || o->kind == TK_RECV_ALL) && o->off;
     th_local(t, op, part ? (int32_t)o->off : -ECANCELED);
-    sock_settle(t, s);
+    sock_close_if_idle(t, s);
 }
 
 // Whatever waits is tried once more: it ends with what the kernel says now.
@@ -482,7 +482,7 @@ void th_close_sock(struct io *io, struct io_op *op, io_sock fd)
     th_prep(t, op, TK_CLOSE, fd, NULL, 0, 0, 0);
     if (s) {
         s->closing = true;
-        sock_settle(t, s);
+        sock_close_if_idle(t, s);
     } else {
         close(fd);
     }

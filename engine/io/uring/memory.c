@@ -2,6 +2,8 @@
 
 #include "engine/io/uring/uring_private.h"
 
+#include "engine/base/vec.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,14 +112,8 @@ static void slab_forget(struct uring *u, uint32_t index)
 
 static int slab_remember(struct uring *u, void *base, size_t len, uint32_t index)
 {
-    if (u->slab_n == u->slab_cap) {
-        uint32_t cap = u->slab_cap ? u->slab_cap * 2 : 64;
-        struct up_slab *s = realloc(u->slabs, cap * sizeof(*s));
-        if (!s)
-            return -ENOMEM;
-        u->slabs = s;
-        u->slab_cap = cap;
-    }
+    if (!VEC_ROOM(u->slabs, u->slab_n, u->slab_cap))
+        return -ENOMEM;
     uint32_t at = slab_place(u, (uintptr_t)base);
     memmove(&u->slabs[at + 1], &u->slabs[at], (u->slab_n - at) * sizeof(u->slabs[0]));
     u->slabs[at] = (struct up_slab){.base = (uintptr_t)base, .len = len, .index = index};

@@ -12,8 +12,8 @@
 //   3. The new file takes the old ones' place (compact_swap.c).
 //
 // One compactor per shard works on one log at a time; its buffers and its map are reused. Fibers of the shard's reactor.
-#ifndef SLUICE_ENGINE_LOG_COMPACT_H
-#define SLUICE_ENGINE_LOG_COMPACT_H
+#ifndef SLUICE_ENGINE_LOG_CLEAN_COMPACT_H
+#define SLUICE_ENGINE_LOG_CLEAN_COMPACT_H
 
 #include "engine/log/log.h"
 

@@ -1,6 +1,6 @@
 // The compactor's own structures; see compact.h.
-#ifndef SLUICE_ENGINE_LOG_COMPACT_PRIVATE_H
-#define SLUICE_ENGINE_LOG_COMPACT_PRIVATE_H
+#ifndef SLUICE_ENGINE_LOG_CLEAN_COMPACT_PRIVATE_H
+#define SLUICE_ENGINE_LOG_CLEAN_COMPACT_PRIVATE_H
 
 #include "engine/base/table.h"
 #include "engine/log/clean/compact.h"

@@ -13,6 +13,7 @@
 #include "engine/log/clean/compact_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/vec.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -73,14 +74,8 @@ static int out_flush(struct compact_out *o, uint32_t n)
 
 static int note_marker(struct compact_out *o, int64_t offset)
 {
-    if (o->markers_n == o->markers_cap) {
-        uint32_t cap = o->markers_cap ? o->markers_cap * 2 : 16;
-        int64_t *v = realloc(o->markers, cap * sizeof(*v));
-        if (!v)
-            return -ENOMEM;
-        o->markers = v;
-        o->markers_cap = cap;
-    }
+    if (!VEC_ROOM(o->markers, o->markers_n, o->markers_cap))
+        return -ENOMEM;
     o->markers[o->markers_n++] = offset;
     return 0;
 }

@@ -107,11 +107,7 @@ static int journal_cut(const struct cut *c)
         l->last_sequence = journal_add(l->env->journal, &e, &(struct iovec){part.data, part.len}, 1);
     }
     sbuf_free(&part);
-    while (!rc && journal_durable_sequence(l->env->journal) < l->last_sequence) {
-        fiber_sleep(POLL_NS);
-        rc = l->env->failed;
-    }
-    return rc;
+    return rc ? rc : log_wait_journal(l, l->last_sequence);
 }
 
 // ---- memory -----------------------------------------------------------------------------------------------------------------

@@ -1,16 +1,16 @@
-/* The leader epochs of a log, and where each began: upstream's LeaderEpochFileCache.
- *
- * Epochs and start offsets both rise. An epoch covers the offsets from its start to the next one's.
- * File (leader-epoch-checkpoint), text:
- *   0                 version
- *   2                 number of lines that follow
- *   3 0               epoch, start offset
- *   5 117
- * Checkpoint images use pairs of 12 bytes, big-endian: int32 epoch, int64 start offset.
- *
- * One owner thread; 16 bytes an epoch. */
-#ifndef SLUICE_LOG_EPOCH_H
-#define SLUICE_LOG_EPOCH_H
+// The leader epochs of a log, and where each began: upstream's LeaderEpochFileCache.
+//
+// Epochs and start offsets both rise. An epoch covers the offsets from its start to the next one's.
+// File (leader-epoch-checkpoint), text:
+//   0                 version
+//   2                 number of lines that follow
+//   3 0               epoch, start offset
+//   5 117
+// Checkpoint images use pairs of 12 bytes, big-endian: int32 epoch, int64 start offset.
+//
+// One owner thread; 16 bytes an epoch.
+#ifndef SLUICE_ENGINE_LOG_FORMAT_EPOCH_H
+#define SLUICE_ENGINE_LOG_FORMAT_EPOCH_H
 
 #include "engine/base/err.h"
 #include "engine/base/sbuf.h"

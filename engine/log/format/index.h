@@ -1,15 +1,15 @@
-/* Kafka's sparse offset index of a segment (.index), in memory.
- *
- * File: entries of 8 bytes, big-endian:
- *   0  4  offset relative to the segment's base offset (the last offset of a batch)
- *   4  4  position in the segment file of that batch's first byte
- * Entries rise strictly in offset and position. An entry is added before a batch is appended when more than
- * index.interval.bytes went into the segment since the last entry, so none points at position 0.
- *
- * An index is a hint (rule S10): every hit is verified at the batch it points to. One owner thread; memory
- * grows with the entries, 8 bytes each. */
-#ifndef SLUICE_LOG_INDEX_H
-#define SLUICE_LOG_INDEX_H
+// Kafka's sparse offset index of a segment (.index), in memory.
+//
+// File: entries of 8 bytes, big-endian:
+//   0  4  offset relative to the segment's base offset (the last offset of a batch)
+//   4  4  position in the segment file of that batch's first byte
+// Entries rise strictly in offset and position. An entry is added before a batch is appended when more than
+// index.interval.bytes went into the segment since the last entry, so none points at position 0.
+//
+// An index is a hint (rule S10): every hit is verified at the batch it points to. One owner thread; memory
+// grows with the entries, 8 bytes each.
+#ifndef SLUICE_ENGINE_LOG_FORMAT_INDEX_H
+#define SLUICE_ENGINE_LOG_FORMAT_INDEX_H
 
 #include "engine/base/err.h"
 

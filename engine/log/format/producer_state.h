@@ -1,26 +1,26 @@
-/* What a log knows of its producers: sequences of idempotent ones and open transactions, as upstream's
- * ProducerStateManager (4.3).
- *
- * Appends go check, then apply, with nothing in between: apply cannot fail after a check said KERR_NONE, so
- * there is no undo. State is of the appended end; a duplicate is answered only when its original is durable
- * (rule S6), which is the caller's to see to.
- *
- * A producer keeps its last 5 batches. A batch with exactly the first and last sequence of one of them is a
- * duplicate. Sequences run 0 .. INT32_MAX and wrap to 0. A new epoch starts at sequence 0; a producer of
- * which nothing is known may start anywhere, but at 0 under transactions v2.
- *
- * Snapshot file (.snapshot), big-endian:
- *   0  2  version, 1
- *   2  4  CRC-32C of everything from offset 6 on
- *   6  4  number of entries, each 46 bytes:
- *         8 producer id, 2 epoch, 4 last sequence, 8 last offset, 4 offset delta of the last batch,
- *         8 timestamp, 4 coordinator epoch, 8 first offset of the open transaction (-1: none)
- * Only the last batch of each producer survives a snapshot.
- *
- * Memory: 160 bytes a producer in one array, and from 9 producers on a hash table of 4 bytes a slot; nothing
- * for a log without producers. One owner thread. */
-#ifndef SLUICE_LOG_PRODUCER_STATE_H
-#define SLUICE_LOG_PRODUCER_STATE_H
+// What a log knows of its producers: sequences of idempotent ones and open transactions, as upstream's
+// ProducerStateManager (4.3).
+//
+// Appends go check, then apply, with nothing in between: apply cannot fail after a check said KERR_NONE, so
+// there is no undo. State is of the appended end; a duplicate is answered only when its original is durable
+// (rule S6), which is the caller's to see to.
+//
+// A producer keeps its last 5 batches. A batch with exactly the first and last sequence of one of them is a
+// duplicate. Sequences run 0 .. INT32_MAX and wrap to 0. A new epoch starts at sequence 0; a producer of
+// which nothing is known may start anywhere, but at 0 under transactions v2.
+//
+// Snapshot file (.snapshot), big-endian:
+//   0  2  version, 1
+//   2  4  CRC-32C of everything from offset 6 on
+//   6  4  number of entries, each 46 bytes:
+//         8 producer id, 2 epoch, 4 last sequence, 8 last offset, 4 offset delta of the last batch,
+//         8 timestamp, 4 coordinator epoch, 8 first offset of the open transaction (-1: none)
+// Only the last batch of each producer survives a snapshot.
+//
+// Memory: 160 bytes a producer in one array, and from 9 producers on a hash table of 4 bytes a slot; nothing
+// for a log without producers. One owner thread.
+#ifndef SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_H
+#define SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_H
 
 #include "engine/base/kerr.h"
 #include "engine/batch/batch.h"

@@ -1,6 +1,6 @@
-/* Shared by producer_state.c and producer_state_snapshot.c. */
-#ifndef SLUICE_LOG_PRODUCER_STATE_PRIVATE_H
-#define SLUICE_LOG_PRODUCER_STATE_PRIVATE_H
+// Shared by producer_state.c and producer_state_snapshot.c.
+#ifndef SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_PRIVATE_H
+#define SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_PRIVATE_H
 
 #include "engine/log/format/producer_state.h"
 

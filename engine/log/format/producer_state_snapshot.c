@@ -1,4 +1,4 @@
-/* The .snapshot format; producer_state.h tabulates it. */
+// The .snapshot format; producer_state.h tabulates it.
 #include <errno.h>
 
 #include "engine/base/crc32c.h"

@@ -1,6 +1,7 @@
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/log/format/textfiles_private.h"
@@ -89,17 +90,42 @@ int text_checkpoint_parse(const char *p, size_t n, text_line_fn fn, void *arg)
     return seen == count ? 0 : -EBADMSG;
 }
 
+static bool name_char(char c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
+           c == '_' || c == '-';
+}
+
+bool topic_name_legal(const char *s, size_t n, char *why, size_t cap)
+{
+    static const char *const invalid = "Topic name is invalid: ";
+    size_t i = 0;
+    while (i < n && name_char(s[i]))
+        i++;
+    if (n == 0)
+        snprintf(why, cap, "%sthe empty string is not allowed", invalid);
+    else if (n <= 2 && s[0] == '.' && s[n - 1] == '.')
+        snprintf(why, cap, "%s'%.*s' is not allowed", invalid, (int)n, s);
+    else if (n > TEXT_TOPIC_MAX)
+        snprintf(why, cap, "%sthe length of '%.*s' is longer than the max allowed length %d", invalid, (int)n,
+                 s, TEXT_TOPIC_MAX);
+    else if (i < n)
+        snprintf(why, cap,
+                 "%s'%.*s' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
+                 invalid, (int)n, s);
+    else
+        return true;
+    return false;
+}
+
 bool topic_name_ok(const char *s, size_t n)
 {
-    if (n == 0 || n > TEXT_TOPIC_MAX || (n == 1 && s[0] == '.') || (n == 2 && s[0] == '.' && s[1] == '.'))
-        return false;
-    for (size_t i = 0; i < n; i++) {
-        char c = s[i];
-        if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-              c == '_' || c == '-'))
-            return false;
-    }
-    return true;
+    return topic_name_legal(s, n, NULL, 0);
+}
+
+void text_segment_path(char *out, size_t cap, const char *dir, int64_t base, const char *suffix)
+{
+    snprintf(out, cap, "%s/%020lld.%s", dir, (long long)base, suffix);
 }
 
 struct offset_sink {

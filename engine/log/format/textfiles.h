@@ -1,28 +1,28 @@
-/* Kafka's small text files of a log directory, to and from memory. Parsers are strict and never read past n
- * bytes; they accept what upstream writes, and what it reads unless said otherwise. Printers append to a
- * buffer. Pure; any thread.
- *
- * Offset checkpoints (recovery-point-offset-checkpoint, replication-offset-checkpoint,
- * log-start-offset-checkpoint, cleaner-offset-checkpoint):
- *   0                      version
- *   2                      number of lines that follow
- *   topic-a 0 1234         topic, partition, offset
- *   topic-b 7 99
- * partition.metadata:
- *   version: 0
- *   topic_id: Wq1mFpMSSkmKe4EHjYWblg
- * meta.properties (Java properties, in any order):
- *   version=1
- *   node.id=1
- *   cluster.id=...
- *   directory.id=...
- * .kafka_cleanshutdown: {"version":0,"brokerEpoch":42}
- * quorum-state, data_version 0 (kraft.version 0) and 1, one line:
- *   {"clusterId":"","leaderId":1,"leaderEpoch":2,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":1}],
- *    "data_version":0}
- *   {"leaderId":-1,"leaderEpoch":2,"votedId":1,"votedDirectoryId":"...","data_version":1} */
-#ifndef SLUICE_LOG_TEXTFILES_H
-#define SLUICE_LOG_TEXTFILES_H
+// Kafka's small text files of a log directory, to and from memory. Parsers are strict and never read past n
+// bytes; they accept what upstream writes, and what it reads unless said otherwise. Printers append to a
+// buffer. Pure; any thread.
+//
+// Offset checkpoints (recovery-point-offset-checkpoint, replication-offset-checkpoint,
+// log-start-offset-checkpoint, cleaner-offset-checkpoint):
+//   0                      version
+//   2                      number of lines that follow
+//   topic-a 0 1234         topic, partition, offset
+//   topic-b 7 99
+// partition.metadata:
+//   version: 0
+//   topic_id: Wq1mFpMSSkmKe4EHjYWblg
+// meta.properties (Java properties, in any order):
+//   version=1
+//   node.id=1
+//   cluster.id=...
+//   directory.id=...
+// .kafka_cleanshutdown: {"version":0,"brokerEpoch":42}
+// quorum-state, data_version 0 (kraft.version 0) and 1, one line:
+//   {"clusterId":"","leaderId":1,"leaderEpoch":2,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":1}],
+//    "data_version":0}
+//   {"leaderId":-1,"leaderEpoch":2,"votedId":1,"votedDirectoryId":"...","data_version":1}
+#ifndef SLUICE_ENGINE_LOG_FORMAT_TEXTFILES_H
+#define SLUICE_ENGINE_LOG_FORMAT_TEXTFILES_H
 
 #include "engine/base/sbuf.h"
 #include "engine/base/uuid.h"
@@ -88,6 +88,11 @@ int quorum_state_print(struct sbuf *out, const struct quorum_state *q);
 
 /* Whether the n bytes at s are a legal topic name: 1 to 249 of [a-zA-Z0-9._-], not "." or "..". */
 bool topic_name_ok(const char *s, size_t n);
+/* The same; if not, `why` says so in Kafka's words, cut to `cap` bytes. */
+bool topic_name_legal(const char *s, size_t n, char *why, size_t cap);
+
+/* The path of a partition's file that is named by an offset: dir/00000000000000000042.suffix, cut to `cap` bytes. */
+void text_segment_path(char *out, size_t cap, const char *dir, int64_t base, const char *suffix);
 
 SL_EXTERN_C_END
 

@@ -1,5 +1,5 @@
-/* The two JSON files. A value is walked by recursive descent with a bound on its depth; fields that nobody
- * asked for are checked for syntax and passed over. */
+// The two JSON files. A value is walked by recursive descent with a bound on its depth; fields that nobody
+// asked for are checked for syntax and passed over.
 #include <errno.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
-/* Lines and tokens of Kafka's small text files; used by textfiles.c and epoch.c. */
-#ifndef SLUICE_LOG_TEXTFILES_PRIVATE_H
-#define SLUICE_LOG_TEXTFILES_PRIVATE_H
+// Lines and tokens of Kafka's small text files; used by textfiles.c and epoch.c.
+#ifndef SLUICE_ENGINE_LOG_FORMAT_TEXTFILES_PRIVATE_H
+#define SLUICE_ENGINE_LOG_FORMAT_TEXTFILES_PRIVATE_H
 
 #include "engine/base/err.h"
 

@@ -1,14 +1,14 @@
-/* Kafka's time index of a segment (.timeindex), in memory.
- *
- * File: entries of 12 bytes, big-endian:
- *   0  8  timestamp, ms: no record before the next entry's offset is newer
- *   8  4  offset relative to the segment's base offset: last offset of the first batch with that timestamp
- * Timestamps rise strictly, offsets do not fall. An entry is offered whenever the offset index gets one, and
- * once more when the segment is sealed (that one may use the last slot, which appends leave free).
- *
- * A hint, like the offset index. One owner thread; 12 bytes an entry. */
-#ifndef SLUICE_LOG_TIMEINDEX_H
-#define SLUICE_LOG_TIMEINDEX_H
+// Kafka's time index of a segment (.timeindex), in memory.
+//
+// File: entries of 12 bytes, big-endian:
+//   0  8  timestamp, ms: no record before the next entry's offset is newer
+//   8  4  offset relative to the segment's base offset: last offset of the first batch with that timestamp
+// Timestamps rise strictly, offsets do not fall. An entry is offered whenever the offset index gets one, and
+// once more when the segment is sealed (that one may use the last slot, which appends leave free).
+//
+// A hint, like the offset index. One owner thread; 12 bytes an entry.
+#ifndef SLUICE_ENGINE_LOG_FORMAT_TIMEINDEX_H
+#define SLUICE_ENGINE_LOG_FORMAT_TIMEINDEX_H
 
 #include "engine/base/err.h"
 

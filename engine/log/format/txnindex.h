@@ -1,13 +1,13 @@
-/* Entries of Kafka's index of aborted transactions (.txnindex). File: entries of 34 bytes, big-endian, in
- * the order in which the transactions were aborted (so last offsets rise):
- *    0  2  version, 0
- *    2  8  producer id
- *   10  8  first offset of the transaction
- *   18  8  last offset: of its abort marker
- *   26  8  last stable offset when the marker was written
- * Pure; any thread. */
-#ifndef SLUICE_LOG_TXNINDEX_H
-#define SLUICE_LOG_TXNINDEX_H
+// Entries of Kafka's index of aborted transactions (.txnindex). File: entries of 34 bytes, big-endian, in
+// the order in which the transactions were aborted (so last offsets rise):
+//    0  2  version, 0
+//    2  8  producer id
+//   10  8  first offset of the transaction
+//   18  8  last offset: of its abort marker
+//   26  8  last stable offset when the marker was written
+// Pure; any thread.
+#ifndef SLUICE_ENGINE_LOG_FORMAT_TXNINDEX_H
+#define SLUICE_ENGINE_LOG_FORMAT_TXNINDEX_H
 
 #include "engine/base/err.h"
 

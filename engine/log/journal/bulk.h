@@ -3,8 +3,8 @@
 //
 // It is for files that nobody relies on before the end: until bulk_end said 0 a crash may leave each of them old, new, or
 // damaged. What was written while the bulk was on counts as durable (S9, S11) only from there on.
-#ifndef SLUICE_ENGINE_LOG_BULK_H
-#define SLUICE_ENGINE_LOG_BULK_H
+#ifndef SLUICE_ENGINE_LOG_JOURNAL_BULK_H
+#define SLUICE_ENGINE_LOG_JOURNAL_BULK_H
 
 #include "engine/io/fiber.h"
 

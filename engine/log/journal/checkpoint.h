@@ -9,8 +9,8 @@
 //   u32 producers length, u32 epochs length; then producer snapshot bytes (Kafka's .snapshot body) and the epoch pairs
 //   (i32 epoch, i64 start).
 // Version 2, of a cluster's node, has an i64 high watermark behind the epochs of each log.
-#ifndef SLUICE_ENGINE_LOG_CHECKPOINT_H
-#define SLUICE_ENGINE_LOG_CHECKPOINT_H
+#ifndef SLUICE_ENGINE_LOG_JOURNAL_CHECKPOINT_H
+#define SLUICE_ENGINE_LOG_JOURNAL_CHECKPOINT_H
 
 #include "engine/base/sbuf.h"
 #include "engine/base/uuid.h"

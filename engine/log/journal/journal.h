@@ -58,8 +58,8 @@
 // PREFIX entry*: at a log's first batch in a file generation, a PREFIX entry logs the bytes from the start of its 4 KiB
 // block to the append position. So the files still held always hold every acknowledged block that can be rewritten,
 // from its first byte.
-#ifndef SLUICE_ENGINE_LOG_JOURNAL_H
-#define SLUICE_ENGINE_LOG_JOURNAL_H
+#ifndef SLUICE_ENGINE_LOG_JOURNAL_JOURNAL_H
+#define SLUICE_ENGINE_LOG_JOURNAL_JOURNAL_H
 
 #include "engine/base/uuid.h"
 #include "engine/io/fiber.h"
@@ -122,8 +122,8 @@ struct journal_config {
     uint64_t first_file_bytes;
     uint32_t files; // at least 3
     uint32_t slots; // groups in flight at most (1..4)
-    uint32_t
-        max_group; // bytes after which an open group takes no more entries (a single larger batch still fits)
+    // bytes after which an open group takes no more entries (a single larger batch still fits)
+    uint32_t max_group;
     uint32_t late_us;     // a second small group starts beside one in flight that is older than this
     uint32_t large_group; // bytes from which a second group may start at once
     bool clustered;       // of a cluster's node: data format 2

@@ -10,8 +10,8 @@
 // groups of reserved entries (fences and the like) may wait without a place. Sealing fixes its length, and so
 // the place of the next one: groups are placed, sealed, started and completed in sequence order, though
 // writes may end in any order.
-#ifndef SLUICE_ENGINE_LOG_JOURNAL_PRIVATE_H
-#define SLUICE_ENGINE_LOG_JOURNAL_PRIVATE_H
+#ifndef SLUICE_ENGINE_LOG_JOURNAL_JOURNAL_PRIVATE_H
+#define SLUICE_ENGINE_LOG_JOURNAL_JOURNAL_PRIVATE_H
 
 #include "engine/log/journal/journal.h"
 

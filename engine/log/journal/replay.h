@@ -14,8 +14,8 @@
 // So a start reads what the last life wrote since its last checkpoint, that rest, and little more.
 //
 // The chain of a file whose generation is below the needed one only tells which sequence the needed one begins with.
-#ifndef SLUICE_ENGINE_LOG_REPLAY_H
-#define SLUICE_ENGINE_LOG_REPLAY_H
+#ifndef SLUICE_ENGINE_LOG_JOURNAL_REPLAY_H
+#define SLUICE_ENGINE_LOG_JOURNAL_REPLAY_H
 
 #include "engine/log/journal/store.h"
 

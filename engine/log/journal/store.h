@@ -18,8 +18,8 @@
 //   16; 16 16B life id; 32 u32 shard count; 36 u32 zero; then per shard: u32 number of its first journal file (0).
 // A crash between any two steps leaves either the old life in force, with all its files, or the new one, whose
 // checkpoints say what recovery from the old one found; nothing of a new life is acknowledged before the rename is durable.
-#ifndef SLUICE_ENGINE_LOG_STORE_H
-#define SLUICE_ENGINE_LOG_STORE_H
+#ifndef SLUICE_ENGINE_LOG_JOURNAL_STORE_H
+#define SLUICE_ENGINE_LOG_JOURNAL_STORE_H
 
 #include "engine/log/journal/checkpoint.h"
 #include "engine/log/journal/journal.h"

@@ -1,6 +1,6 @@
 // The store's own header: store.c opens and classifies a directory, store_life.c begins and ends lives.
-#ifndef SLUICE_ENGINE_LOG_STORE_PRIVATE_H
-#define SLUICE_ENGINE_LOG_STORE_PRIVATE_H
+#ifndef SLUICE_ENGINE_LOG_JOURNAL_STORE_PRIVATE_H
+#define SLUICE_ENGINE_LOG_JOURNAL_STORE_PRIVATE_H
 
 #include "engine/log/journal/replay.h"
 #include "engine/log/journal/store.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/vec.h"
 #include "engine/log/clean/compact.h"
 #include "engine/log/recover/recover.h"
 
@@ -18,14 +19,8 @@ static int by_partition(const void *a, const void *b)
 static int add(void *arg, const struct offset_checkpoint *c)
 {
     struct points *p = arg;
-    if (p->n == p->cap) {
-        uint32_t cap = p->cap ? p->cap * 2 : 64;
-        struct offset_checkpoint *v = realloc(p->v, cap * sizeof(*v));
-        if (!v)
-            return -ENOMEM;
-        p->v = v;
-        p->cap = cap;
-    }
+    if (!VEC_ROOM(p->v, p->n, p->cap))
+        return -ENOMEM;
     p->v[p->n++] = *c;
     return 0;
 }

@@ -1,8 +1,8 @@
 // Upstream's offset checkpoint files of a log directory (recovery-point-, replication-, log-start-, cleaner-offset-checkpoint),
 // read whole at a start and asked partition by partition. They count where no journal speaks of the logs: after a clean
 // stop, or where upstream was.
-#ifndef SLUICE_ENGINE_LOG_POINTS_H
-#define SLUICE_ENGINE_LOG_POINTS_H
+#ifndef SLUICE_ENGINE_LOG_RECOVER_POINTS_H
+#define SLUICE_ENGINE_LOG_RECOVER_POINTS_H
 
 #include "engine/log/log.h"
 #include "engine/log/journal/store.h"

@@ -2,6 +2,7 @@
 #include "engine/log/recover/recover.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
@@ -14,14 +15,8 @@ enum { LAYER_BUF = 1 << 20 };
 // ---- the directory ------------------------------------------------------------------------------------------------------
 static int push(struct offsets *o, int64_t x)
 {
-    if (o->n == o->cap) {
-        uint32_t cap = o->cap ? o->cap * 2 : 8;
-        int64_t *p = realloc(o->v, cap * sizeof(*p));
-        if (!p)
-            return -ENOMEM;
-        o->v = p;
-        o->cap = cap;
-    }
+    if (!VEC_ROOM(o->v, o->n, o->cap))
+        return -ENOMEM;
     o->v[o->n++] = x;
     return 0;
 }
@@ -90,7 +85,7 @@ int recover_list(struct log *l, struct recover_dir *d)
         return -ENOMEM;
     for (uint32_t i = 0; i < d->logs.n && !rc; i++) {
         struct io_stat st;
-        snprintf(path, sizeof(path), "%s/%020lld.log", l->dir, (long long)d->logs.v[i]);
+        text_segment_path(path, sizeof(path), l->dir, d->logs.v[i], "log");
         rc = fio_stat(path, &st);
         d->sizes[i] = rc ? 0 : st.size;
     }
@@ -137,7 +132,7 @@ struct segment *recover_add_segment(struct log *l, int64_t base, uint32_t size, 
 int recover_unlink(struct log *l, int64_t base, const char *suffix)
 {
     char path[1500];
-    snprintf(path, sizeof(path), "%s/%020lld.%s", l->dir, (long long)base, suffix);
+    text_segment_path(path, sizeof(path), l->dir, base, suffix);
     int rc = fio_unlink(path, false);
     return rc == -ENOENT ? 0 : rc;
 }

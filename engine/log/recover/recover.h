@@ -1,6 +1,6 @@
 // Recovery of one log, in parts; see log_recover in log.h for the rules. Fibers on the boot reactor.
-#ifndef SLUICE_ENGINE_LOG_RECOVER_H
-#define SLUICE_ENGINE_LOG_RECOVER_H
+#ifndef SLUICE_ENGINE_LOG_RECOVER_RECOVER_H
+#define SLUICE_ENGINE_LOG_RECOVER_RECOVER_H
 
 #include "engine/log/log_private.h"
 

@@ -6,6 +6,7 @@
 
 #include "engine/base/crc32c.h"
 #include "engine/batch/legacy.h"
+#include "engine/log/format/textfiles.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -54,7 +55,7 @@ static int64_t load_snapshot(struct scan *sc, int64_t upto)
         int64_t at = sc->dir->snapshots.v[i];
         if (at > upto || at < l->log_start)
             continue;
-        snprintf(path, sizeof(path), "%s/%020lld.snapshot", l->dir, (long long)at);
+        text_segment_path(path, sizeof(path), l->dir, at, "snapshot");
         int rc = fio_read_file(path, 1u << 30, &p, &n);
         if (!rc)
             rc = producer_state_snapshot_load(&l->producers, p, n, at, 0, INT64_MAX);
@@ -267,10 +268,10 @@ static int recover_clean(struct scan *sc, bool *sound)
 
 // ---- unclean --------------------------------------------------------------------------------------------------------------
 // Cut, synced, with indexes made anew: what was only readable is durable from here on.
-static int settle_segment(struct segment *s)
+static int sync_segment(struct segment *s)
 {
     char path[1500];
-    snprintf(path, sizeof(path), "%s/%020lld.txnindex", s->log->dir, (long long)s->base_offset);
+    text_segment_path(path, sizeof(path), s->log->dir, s->base_offset, "txnindex");
     int rc = fio_unlink(path, false); // written again by log_aborted_recovered, if its batches say so
     rc = rc == -ENOENT ? 0 : rc;
     if (!rc)
@@ -288,7 +289,7 @@ static int drop_snapshots_behind(struct scan *sc)
     for (uint32_t i = 0; i < sc->dir->snapshots.n && !rc; i++) {
         if (sc->dir->snapshots.v[i] <= sc->end)
             continue;
-        snprintf(path, sizeof(path), "%s/%020lld.snapshot", sc->l->dir, (long long)sc->dir->snapshots.v[i]);
+        text_segment_path(path, sizeof(path), sc->l->dir, sc->dir->snapshots.v[i], "snapshot");
         rc = fio_unlink(path, false);
     }
     return rc;
@@ -328,7 +329,7 @@ static int check_from(struct scan *sc, uint32_t first)
             rc = drop_segments_behind(l, i + 1);
         }
         if (!rc)
-            rc = settle_segment(s);
+            rc = sync_segment(s);
     }
     if (!rc)
         rc = drop_snapshots_behind(sc);

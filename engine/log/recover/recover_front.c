@@ -2,6 +2,7 @@
 #include "engine/log/recover/recover.h"
 
 #include "engine/log/clean/compact.h"
+#include "engine/log/format/textfiles.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -70,7 +71,7 @@ static int unlink_indexes(struct log *l, int64_t base)
     char path[1600];
     int rc = 0;
     for (size_t i = 0; i < SL_ARRAY_LEN(suffix) && !rc; i++) {
-        snprintf(path, sizeof(path), "%s/%020lld.%s", l->dir, (long long)base, suffix[i]);
+        text_segment_path(path, sizeof(path), l->dir, base, suffix[i]);
         rc = fio_unlink(path, false);
         rc = rc == -ENOENT ? 0 : rc;
     }
@@ -88,14 +89,14 @@ static int finish_swap(struct log *l, const char *path, int64_t base, int64_t ne
         if (d.logs.v[i] >= base && d.logs.v[i] < next)
             rc = recover_unlink_segment(l, d.logs.v[i]);
     for (uint32_t i = 0; i < d.snapshots.n && !rc; i++) {
-        snprintf(to, sizeof(to), "%s/%020lld.snapshot", l->dir, (long long)d.snapshots.v[i]);
+        text_segment_path(to, sizeof(to), l->dir, d.snapshots.v[i], "snapshot");
         if (d.snapshots.v[i] > base && d.snapshots.v[i] < next)
             rc = fio_unlink(to, false);
     }
     recover_dir_free(&d);
     if (!rc)
         rc = unlink_indexes(l, base);
-    snprintf(to, sizeof(to), "%s/%020lld.log", l->dir, (long long)base);
+    text_segment_path(to, sizeof(to), l->dir, base, "log");
     if (!rc)
         rc = fio_sync_dir(l->dir);
     return rc ? rc : fio_rename(path, to);

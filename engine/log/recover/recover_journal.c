@@ -6,13 +6,14 @@
 #include "engine/log/recover/recover.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/format/textfiles.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct replay {
+struct recovery {
     struct log *l;
     struct recover_dir *dir;
     struct layer layer;
@@ -28,7 +29,7 @@ struct replay {
     size_t cap;
 };
 
-static int broken(struct replay *r, const struct jentry *e, const char *what)
+static int broken(struct recovery *r, const struct jentry *e, const char *what)
 {
     snprintf(r->err, r->cap,
              "journal entry of %s-%d (segment %lld, position %u, offset %lld) %s: the journal and the log do "
@@ -57,7 +58,7 @@ static uint64_t file_size(const struct recover_dir *d, int64_t base)
 // The segments that the checkpoint or a fence knows: those below the checkpoint's active one, or settled, were finished. The
 // active one may be shorter in the file than the checkpoint says: what was allocated after the sync is durable only as
 // entries, which are laid first.
-static int load_segments(struct replay *r, const struct ckpt_log *c)
+static int load_segments(struct recovery *r, const struct ckpt_log *c)
 {
     struct log *l = r->l;
     int rc = 0;
@@ -81,7 +82,7 @@ static int load_segments(struct replay *r, const struct ckpt_log *c)
     return rc;
 }
 
-static int load_checkpoint(struct replay *r, const struct ckpt_log *c)
+static int load_checkpoint(struct recovery *r, const struct ckpt_log *c)
 {
     struct log *l = r->l;
     int rc = 0;
@@ -105,7 +106,7 @@ static int load_checkpoint(struct replay *r, const struct ckpt_log *c)
 }
 
 // A segment that entries name and that the checkpoint did not know: its file was made by a roll.
-static struct segment *new_segment(struct replay *r, const struct jentry *e, int *rc)
+static struct segment *new_segment(struct recovery *r, const struct jentry *e, int *rc)
 {
     struct segment *last = log_active(r->l);
     if (last && e->segment_base <= last->base_offset) {
@@ -137,7 +138,7 @@ static void info_of(const struct jentry *e, struct batch_info *b)
 }
 
 // What a batch says of producers and epochs, and where the log ends.
-static int apply_state(struct replay *r, const struct store_entry *se, struct batch_info *b)
+static int recover_state(struct recovery *r, const struct store_entry *se, struct batch_info *b)
 {
     struct log *l = r->l;
     const struct jentry *e = &se->e;
@@ -163,14 +164,14 @@ static int apply_state(struct replay *r, const struct store_entry *se, struct ba
     return 0;
 }
 
-static int apply_batch(struct replay *r, struct segment *s, const struct store_entry *se)
+static int apply_batch(struct recovery *r, struct segment *s, const struct store_entry *se)
 {
     struct log *l = r->l;
     const struct jentry *e = &se->e;
     struct batch_info b;
     if (e->position != s->size)
         return broken(r, e, "does not continue the log");
-    int rc = apply_state(r, se, &b);
+    int rc = recover_state(r, se, &b);
     if (rc)
         return rc;
     s->size += e->bytes;
@@ -183,7 +184,7 @@ static int apply_batch(struct replay *r, struct segment *s, const struct store_e
     return 0;
 }
 
-static int lay(struct replay *r, struct segment *s, const struct store_entry *se)
+static int lay(struct recovery *r, struct segment *s, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
     uint32_t head, tail;
@@ -197,7 +198,7 @@ static int lay(struct replay *r, struct segment *s, const struct store_entry *se
 }
 
 // A batch in the file alone: 0, also where the log ends before it.
-static int check_direct(struct replay *r, struct segment *s, const struct store_entry *se)
+static int check_direct(struct recovery *r, struct segment *s, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
     bool confirmed = e->last_offset < SL_MAX(r->confirmed, r->ckpt_end);
@@ -223,7 +224,7 @@ static int check_direct(struct replay *r, struct segment *s, const struct store_
     return 0;
 }
 
-static int replay_entry(struct replay *r, const struct store_entry *se)
+static int replay_entry(struct recovery *r, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
     int rc = 0;
@@ -231,7 +232,7 @@ static int replay_entry(struct replay *r, const struct store_entry *se)
         return 0;
     bool behind = e->type == JE_BATCH && e->last_offset >= r->ckpt_end;
     if (se->state_only || e->segment_base < r->settled)
-        return behind ? apply_state(r, se, &(struct batch_info){0}) : 0;
+        return behind ? recover_state(r, se, &(struct batch_info){0}) : 0;
     // Finished segments have all their bytes and end where their file ends. Laying blocks there would make it longer, and a
     // crash before it is cut again would leave it so.
     if (e->segment_base < r->ckpt_segment)
@@ -250,7 +251,7 @@ static int replay_entry(struct replay *r, const struct store_entry *se)
     return rc || !behind ? rc : apply_batch(r, s, se);
 }
 
-static int check_length(struct replay *r, const struct segment *s)
+static int check_length(struct recovery *r, const struct segment *s)
 {
     if (s->allocated >= s->size)
         return 0;
@@ -264,7 +265,7 @@ static int check_length(struct replay *r, const struct segment *s)
 // segments but the last are finished: the next checkpoint will say so. A log without entries is as it was when its checkpoint was written,
 // and that was synced before; but a segment of which the checkpoint has no byte may be a roll that was cut short, whose name
 // is not durable.
-static int sync_touched(struct replay *r)
+static int sync_touched(struct recovery *r)
 {
     struct log *l = r->l;
     int rc = 0;
@@ -290,7 +291,7 @@ static int sync_touched(struct replay *r)
 // Settled segments' index files were synced, but not the directory for their names' sake: a power cut may take one of the two
 // or both. This log does without (segment_load_index), but upstream believes an index that has no time index beside it, and
 // then finds no time in that segment.
-static int restore_indexes(struct replay *r)
+static int restore_indexes(struct recovery *r)
 {
     struct log *l = r->l;
     bool restored = false;
@@ -307,7 +308,7 @@ static int restore_indexes(struct replay *r)
     return rc || !restored || !r->sync ? rc : fio_sync_dir(l->dir);
 }
 
-static int remove_orphans(struct replay *r, const struct offsets *bases, const char *suffix)
+static int remove_orphans(struct recovery *r, const struct offsets *bases, const char *suffix)
 {
     int rc = 0;
     for (uint32_t i = 0; i < bases->n && !rc; i++)
@@ -320,7 +321,7 @@ static int remove_orphans(struct replay *r, const struct offsets *bases, const c
 
 // Files of segments that no durable entry names: a roll whose first append was never acknowledged, what lies below the
 // start, or what was cut off.
-static int remove_stale(struct replay *r)
+static int remove_stale(struct recovery *r)
 {
     int64_t first = r->l->segments_n ? r->l->segments[0]->base_offset : r->end;
     if (!r->l->segments_n && r->l->clustered) // it may have begun anew where it had other producers
@@ -334,14 +335,14 @@ static int remove_stale(struct replay *r)
         if (r->dir->snapshots.v[i] <= r->end && r->dir->snapshots.v[i] >= first)
             continue;
         r->changed = true;
-        snprintf(path, sizeof(path), "%s/%020lld.snapshot", r->l->dir, (long long)r->dir->snapshots.v[i]);
+        text_segment_path(path, sizeof(path), r->l->dir, r->dir->snapshots.v[i], "snapshot");
         rc = fio_unlink(path, false);
     }
     return rc;
 }
 
 // Before the segments below the start go: what is left is what the log is.
-static void begin_at(struct replay *r)
+static void begin_at(struct recovery *r)
 {
     struct log *l = r->l;
     // With write caching the fence may have outlived the records that it deletes: the log goes on behind them.
@@ -386,15 +387,15 @@ int recover_from_journal(struct log *l, struct recover_dir *d, const struct log_
                          size_t cap)
 {
     struct store_log *sl = left->sl;
-    struct replay r = {.l = l,
-                       .dir = d,
-                       .ckpt_segment = sl->has_checkpoint ? sl->ckpt.segment_base : INT64_MIN,
-                       .settled = SL_MAX(sl->settled, first_needed(d, sl)),
-                       .changed = sl->entries_n > 0,
-                       .sync = !left->bulk,
-                       .layer = {.err = err, .cap = cap},
-                       .err = err,
-                       .cap = cap};
+    struct recovery r = {.l = l,
+                         .dir = d,
+                         .ckpt_segment = sl->has_checkpoint ? sl->ckpt.segment_base : INT64_MIN,
+                         .settled = SL_MAX(sl->settled, first_needed(d, sl)),
+                         .changed = sl->entries_n > 0,
+                         .sync = !left->bulk,
+                         .layer = {.err = err, .cap = cap},
+                         .err = err,
+                         .cap = cap};
     for (uint32_t i = 0; i < sl->entries_n; i++)
         if (sl->entries[i].e.type == JE_CONFIRMED)
             r.confirmed = SL_MAX(r.confirmed, sl->entries[i].e.last_offset);

@@ -2,8 +2,8 @@
 // as those of a container's image do, cannot be renamed (-EXDEV: "redirect_dir" in the kernel's
 // Documentation/filesystems/overlayfs.rst); what is in it can. Then `partition.metadata` is the last file to go, so that after
 // a crash half-way the rest still says which topic it belongs to.
-#ifndef SLUICE_ENGINE_LOG_ASIDE_H
-#define SLUICE_ENGINE_LOG_ASIDE_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_ASIDE_H
+#define SLUICE_ENGINE_LOG_SEGMENT_ASIDE_H
 
 // Fibers. 0 or -errno; the caller syncs the directory above.
 

@@ -17,8 +17,8 @@
 // at most is kept. An entry that a reader holds stays. The tail's memory is another pool's.
 //
 // One shard's; its reactor's thread only.
-#ifndef SLUICE_ENGINE_LOG_CACHE_H
-#define SLUICE_ENGINE_LOG_CACHE_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_CACHE_H
+#define SLUICE_ENGINE_LOG_SEGMENT_CACHE_H
 
 #include "engine/base/table.h"
 #include "engine/io/reactor.h"

@@ -8,8 +8,8 @@
 // and a slower one over half a minute.
 //
 // Plain arithmetic: no I/O, no clock of its own; whose it is, its thread only.
-#ifndef SLUICE_ENGINE_LOG_COLD_PACE_H
-#define SLUICE_ENGINE_LOG_COLD_PACE_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_COLD_PACE_H
+#define SLUICE_ENGINE_LOG_SEGMENT_COLD_PACE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 // What a shard has of direct writes, in its log_env; direct.h says what they are.
-#ifndef SLUICE_ENGINE_LOG_DIRECT_ENV_H
-#define SLUICE_ENGINE_LOG_DIRECT_ENV_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_DIRECT_ENV_H
+#define SLUICE_ENGINE_LOG_SEGMENT_DIRECT_ENV_H
 
 #include "engine/base/list.h"
 #include "engine/base/pool.h"

@@ -1,6 +1,6 @@
 // What the logs of a shard share, and what the segments of a log know of it: the rooms below log.h see no more of a log than this.
-#ifndef SLUICE_ENGINE_LOG_ENV_H
-#define SLUICE_ENGINE_LOG_ENV_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_ENV_H
+#define SLUICE_ENGINE_LOG_SEGMENT_ENV_H
 
 #include "engine/log/segment/direct_env.h"
 #include "engine/log/segment/files.h"
@@ -49,8 +49,8 @@ struct log_env {
     struct list_node dirty; // logs with dirty bytes, oldest first
     struct list_node lru;   // extents that are clean and may be dropped, oldest first
     struct cache *cache;    // cold reads; its memory is read_pool
-    struct list_node
-        streams; // sequential readers of all logs (stream.h), the one that was here last at the end
+    // sequential readers of all logs (stream.h), the one that was here last at the end
+    struct list_node streams;
     uint32_t streams_n;
     uint32_t read_ahead;   // bytes that one of them is read ahead at most; 0: never
     struct list_node idle; // open files of finished segments that nobody reads

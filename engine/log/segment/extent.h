@@ -4,8 +4,8 @@
 // is a multiple of 4 KiB, aligned to 4 KiB, and starts at a block of the file, so that whole blocks are written back as they
 // are. Reference counted: one reference is the segment's while the extent is on its list, one
 // for each piece handed to a reader. The cache key is (file id, pos); file ids are never reused.
-#ifndef SLUICE_ENGINE_LOG_EXTENT_H
-#define SLUICE_ENGINE_LOG_EXTENT_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_EXTENT_H
+#define SLUICE_ENGINE_LOG_SEGMENT_EXTENT_H
 
 #include "engine/base/list.h"
 #include "engine/base/pool.h"

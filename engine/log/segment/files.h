@@ -1,8 +1,8 @@
 // Open segment files of a shard, in the order of their use. Each file that appends or reads have opened stays open, so that
 // the next does not wait; beyond a limit the ones used longest ago are closed, if nobody is at work on them, and opened again
 // when they are needed. The limit is soft: files with bytes that are not written back yet stay open until they are.
-#ifndef SLUICE_ENGINE_LOG_FILES_H
-#define SLUICE_ENGINE_LOG_FILES_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_FILES_H
+#define SLUICE_ENGINE_LOG_SEGMENT_FILES_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 // Who is at work on a log across suspensions, and whether anyone may still begin: what closes it shuts the gate and waits until
 // those inside have left. One thread.
-#ifndef SLUICE_ENGINE_LOG_GATE_H
-#define SLUICE_ENGINE_LOG_GATE_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_GATE_H
+#define SLUICE_ENGINE_LOG_SEGMENT_GATE_H
 
 #include "engine/base/err.h"
 

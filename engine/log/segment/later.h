@@ -3,8 +3,8 @@
 //
 // What is waiting is no fiber and holds nothing: a log that is closed or deleted forgets its own (later_forget). What has
 // begun is in its log (gate.h), and is waited for there.
-#ifndef SLUICE_ENGINE_LOG_LATER_H
-#define SLUICE_ENGINE_LOG_LATER_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_LATER_H
+#define SLUICE_ENGINE_LOG_SEGMENT_LATER_H
 
 #include "engine/base/list.h"
 

@@ -3,8 +3,8 @@
 // A commit group's write stands behind whatever the device has to do. So while there is room, write-back keeps little in
 // flight: it takes longer, and nobody waits for it. When someone will soon wait for it, for a journal file or for memory, it
 // takes all that the disk gives.
-#ifndef SLUICE_ENGINE_LOG_PACE_H
-#define SLUICE_ENGINE_LOG_PACE_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_PACE_H
+#define SLUICE_ENGINE_LOG_SEGMENT_PACE_H
 
 #include "engine/base/err.h"
 #include "engine/base/list.h"

@@ -7,8 +7,8 @@
 //
 // mem_start <= flushed: only clean bytes leave memory, from the front. The file grows by fallocate, never by a write. Beyond
 // `flushed` there may be ranges of blocks that direct writes (direct.h) brought there, or are bringing: `cov`.
-#ifndef SLUICE_ENGINE_LOG_SEGMENT_H
-#define SLUICE_ENGINE_LOG_SEGMENT_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_SEGMENT_H
+#define SLUICE_ENGINE_LOG_SEGMENT_SEGMENT_H
 
 #include "engine/io/fiber.h"
 #include "engine/batch/batch.h"
@@ -45,8 +45,8 @@ struct segment {
     uint32_t flushed;   // written back up to here
     uint32_t synced;    // and synced up to here
     uint32_t allocated; // bytes of the file
-    uint32_t
-        wb_end; // write-back wrote, or writes, up to this block boundary; after a start `flushed` says so
+    // write-back wrote, or writes, up to this block boundary; after a start `flushed` says so
+    uint32_t wb_end;
     struct segment_cov cov[DIRECT_COV_MAX];
     uint32_t cov_n;
     uint32_t mem_start; // == size when nothing is in memory
@@ -62,10 +62,10 @@ struct segment {
     uint32_t timeindex_written;
     int64_t first_timestamp; // of its first batch: age for segment.ms; -1: empty
     int64_t max_timestamp, max_timestamp_offset;
-    int64_t
-        created_ms; // wall clock when this was made, here: age for segment.ms of records without a timestamp
-    uint64_t
-        tail_sequence; // journal group with the head of its last block, to be durable before the file is cut
+    // wall clock when this was made, here: age for segment.ms of records without a timestamp
+    int64_t created_ms;
+    // journal group with the head of its last block, to be durable before the file is cut
+    uint64_t tail_sequence;
     enum segment_name name;
     int64_t spare_base;  // the base in its name while it is SEG_SPARE
     bool sealed;         // no append goes there any more

@@ -2,6 +2,7 @@
 #include "engine/log/segment/segment.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/format/textfiles.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -19,7 +20,7 @@ enum {
 void segment_path(const struct segment *s, enum segment_file which, char *out, size_t cap)
 {
     static const char *const suffix[] = {"log", "index", "timeindex", "snapshot"};
-    snprintf(out, cap, "%s/%020lld.%s", s->log->dir, (long long)s->base_offset, suffix[which]);
+    text_segment_path(out, cap, s->log->dir, s->base_offset, suffix[which]);
 }
 
 static int open_file(struct segment *s, bool create)

@@ -4,6 +4,7 @@
 #include "engine/base/log.h"
 #include "engine/base/sbuf.h"
 #include "engine/io/space.h"
+#include "engine/log/format/textfiles.h"
 #include "engine/log/segment/segment.h"
 
 #include <errno.h>
@@ -69,7 +70,7 @@ int segment_put_away(struct segment *s, bool with_snapshot)
         s->trash_no = ++l->env->trash_no << 16 | (uint16_t)reactor_id(l->env->r);
     rc = 0;
     for (size_t k = 0; k < SL_ARRAY_LEN(SUFFIX) - !with_snapshot && !rc; k++) {
-        snprintf(from, sizeof(from), "%s/%020lld.%s", l->dir, (long long)s->base_offset, SUFFIX[k]);
+        text_segment_path(from, sizeof(from), l->dir, s->base_offset, SUFFIX[k]);
         trash_path(l->dir, s->base_offset, s->trash_no, k, to, sizeof(to));
         rc = fio_rename(from, to);
         if (rc == -ENOENT)

@@ -7,8 +7,8 @@
 // system that is mounted with `discard` tells the device of freed blocks before the call returns (mount(8), ext4), and a device
 // that hears of a GiB at once may let everybody else's writes wait meanwhile: measured in perf/results/engine.md. What would miss
 // the bytes is unlinked whole: a file that a reader still has open, and one that has a name elsewhere.
-#ifndef SLUICE_ENGINE_LOG_TRASH_H
-#define SLUICE_ENGINE_LOG_TRASH_H
+#ifndef SLUICE_ENGINE_LOG_SEGMENT_TRASH_H
+#define SLUICE_ENGINE_LOG_SEGMENT_TRASH_H
 
 #include <stdbool.h>
 #include <stddef.h>

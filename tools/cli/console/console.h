@@ -17,11 +17,11 @@ enum console_right { CONSOLE_NONE, CONSOLE_READ, CONSOLE_WRITE };
 // All that it points to outlives the console.
 struct console_config {
     const char *listen; // host:port; without a host every address
-    const char *
-        hosts; // names that browsers may call it by, with commas, beside localhost and addresses; may be NULL
-    const char
-        *anonymous; // what a visitor may do: none, read, write; auto: read on loopback unless `guarded`
-    bool guarded;   // the cluster checks rights; always taken so with TLS or SASL
+    // names that browsers may call it by, with commas, beside localhost and addresses; may be NULL
+    const char *hosts;
+    // what a visitor may do: none, read, write; auto: read on loopback unless `guarded`
+    const char *anonymous;
+    bool guarded; // the cluster checks rights; always taken so with TLS or SASL
     const char *brokers;
     // Not finished yet. With SASL people sign in as users of the cluster; without a login in it nobody else gets in.
     struct link_security *security;

@@ -56,8 +56,8 @@ struct console {
     int64_t last_link_ms;
     struct console_session sessions[CONSOLE_SESSIONS];
     struct list_node views;
-    struct console_view
-        *own; // of visitors and of who has the token; NULL: the cluster wants everybody to log in
+    // of visitors and of who has the token; NULL: the cluster wants everybody to log in
+    struct console_view *own;
     struct inside *inside;
     struct fiber_mutex reading, logging_in;
     uint32_t logins; // that hold or wait for it
