@@ -3,6 +3,7 @@
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -347,14 +348,29 @@ int shard_adopt(struct shard *s, struct log *l)
     return 0;
 }
 
-void shard_set_life(struct shard *s, const struct sl_uuid *life)
+int shards_begin_life(struct store *store, struct shard *const *shards, uint32_t n,
+                      const struct journal_config *jc, char *err, size_t cap)
 {
-    s->cfg.journal.life = *life;
-}
-
-int shard_first_checkpoint(struct shard *s, const struct sl_uuid *life, struct sbuf *out)
-{
-    return background_first_image(s, life, out);
+    struct store_shard_begin begin[REACTOR_MAX];
+    struct sbuf images[REACTOR_MAX];
+    struct store_life life;
+    int rc = 0;
+    store_new_life(store, &life.life);
+    for (uint32_t i = 0; i < n; i++) {
+        sbuf_init(&images[i]);
+        rc = rc ? rc : background_first_image(shards[i], &life.life, &images[i]);
+        begin[i] = (struct store_shard_begin){.checkpoint = (const uint8_t *)images[i].data,
+                                              .checkpoint_len = images[i].len};
+    }
+    if (!rc)
+        rc = store_begin_life(store, jc, n, begin, &life, err, cap);
+    else
+        snprintf(err, cap, "first checkpoint: %s", strerror(-rc));
+    for (uint32_t i = 0; i < n; i++) {
+        sbuf_free(&images[i]);
+        shards[i]->cfg.journal.life = life.life;
+    }
+    return rc;
 }
 
 int shard_stop_error(const struct shard *s)

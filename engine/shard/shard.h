@@ -367,10 +367,10 @@ int shard_write_points(struct shard *const *shards, uint32_t n, const struct sl_
 int shard_each_log(struct shard *s, int (*fn)(void *arg, struct log *l), void *arg);
 // Frees memory; no I/O. Watches that are still linked are dropped.
 void shard_destroy(struct shard *s);
-// The life that store_begin_life began; before the first turn.
-void shard_set_life(struct shard *s, const struct sl_uuid *life);
-// Fiber: appends every log's part to a first checkpoint image (store_begin_life).
-int shard_first_checkpoint(struct shard *s, const struct sl_uuid *life, struct sbuf *out);
+// Fiber, after recovery and before their first turn: writes the first checkpoint and journal file of each of a directory's shards,
+// then switches it to the new life. 0, or -errno with a text.
+int shards_begin_life(struct store *store, struct shard *const *shards, uint32_t n,
+                      const struct journal_config *jc, char *err, size_t cap);
 
 // Which shard, and which reactor, a partition lives on.
 static inline uint32_t shard_of(const struct sl_uuid *topic_id, int32_t partition, uint32_t shards)

@@ -214,23 +214,8 @@ static int recover_topics(struct life *l)
 
 static int begin_life(struct life *l)
 {
-    struct store_shard_begin begin[LIFE_SHARDS];
-    struct sbuf images[LIFE_SHARDS];
     struct journal_config jc = journal_settings(l->r);
-    struct store_life life;
-    int rc = 0;
-    store_new_life(l->store, &life.life);
-    for (uint32_t i = 0; i < l->shards_n; i++) {
-        sbuf_init(&images[i]);
-        rc = rc ? rc : shard_first_checkpoint(l->shards[i], &life.life, &images[i]);
-        begin[i] = (struct store_shard_begin){(const uint8_t *)images[i].data, images[i].len};
-    }
-    if (!rc)
-        rc = store_begin_life(l->store, &jc, l->shards_n, begin, &life, l->err, sizeof(l->err));
-    for (uint32_t i = 0; i < l->shards_n; i++) {
-        sbuf_free(&images[i]);
-        shard_set_life(l->shards[i], &life.life);
-    }
+    int rc = shards_begin_life(l->store, l->shards, l->shards_n, &jc, l->err, sizeof(l->err));
     return rc ? fail(l, rc, "store_begin_life") : 0;
 }
 

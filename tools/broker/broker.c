@@ -57,6 +57,11 @@ int broker_error(const struct broker *b, const char **text)
     return b->rc ? b->rc : failed;
 }
 
+struct meta *broker_meta(const struct broker *b)
+{
+    return b->meta;
+}
+
 bool broker_serving(const struct broker *b)
 {
     return b->listening == b->placement.nets;

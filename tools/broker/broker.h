@@ -30,6 +30,8 @@ struct reactor *broker_metadata_reactor(struct broker *b);
 int broker_boot(struct broker *b);
 const bool *broker_booted(const struct broker *b);
 int broker_error(const struct broker *b, const char **text);
+// The broker's own; NULL until the boot has loaded it.
+struct meta *broker_meta(const struct broker *b);
 
 // True once listeners are open (any thread); -errno text as above if that failed.
 bool broker_serving(const struct broker *b);

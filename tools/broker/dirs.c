@@ -424,39 +424,14 @@ int dirs_place_shards(struct broker *b)
 }
 
 // ---- lives ----------------------------------------------------------------------------------------------------------------
-// The first checkpoint and journal file of every shard, then the switch to the new life.
-static int begin_life(struct bdir *d, const struct journal_config *jc, char *err, size_t cap)
-{
-    struct store_shard_begin begin[REACTOR_MAX];
-    struct sbuf images[REACTOR_MAX];
-    struct store_life life;
-    uint32_t n = d->shards_n;
-    int rc = 0;
-    store_new_life(d->store, &life.life);
-    for (uint32_t i = 0; i < n; i++) {
-        sbuf_init(&images[i]);
-        rc = rc ? rc : shard_first_checkpoint(d->shards[i], &life.life, &images[i]);
-        begin[i] = (struct store_shard_begin){.checkpoint = (const uint8_t *)images[i].data,
-                                              .checkpoint_len = images[i].len};
-    }
-    if (!rc)
-        rc = store_begin_life(d->store, jc, n, begin, &life, err, cap);
-    else
-        snprintf(err, cap, "first checkpoint: %s", strerror(-rc));
-    for (uint32_t i = 0; i < n; i++) {
-        sbuf_free(&images[i]);
-        shard_set_life(d->shards[i], &life.life);
-    }
-    return rc;
-}
-
 int dirs_begin_life(struct broker *b, const struct journal_config *jc)
 {
     char err[900];
     int rc = 0;
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++) {
         if (dir_up(&b->dirs[i]) && b->dirs[i].shards_n)
-            rc = begin_life(&b->dirs[i], jc, err, sizeof(err));
+            rc = shards_begin_life(b->dirs[i].store, b->dirs[i].shards, b->dirs[i].shards_n, jc, err,
+                                   sizeof(err));
         if (rc)
             rc = dir_give_up(b, i, rc, err);
     }

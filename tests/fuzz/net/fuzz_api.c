@@ -2,7 +2,7 @@
  * the second its version and what else happens, the rest is the body. Requests of one connection follow one
  * another, so that sessions live. Whatever comes, it is answered or the connection ends, and then nothing is
  * pinned, watched or under way. */
-#include "tests/unit/net/api_rig.h"
+#include "tests/rig/net_api.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

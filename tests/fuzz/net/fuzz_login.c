@@ -1,6 +1,7 @@
 // Any frames on a SASL listener. No request reaches a shard before a login with the right password, and nothing is left behind.
 //
 // An input is steps: a byte that says what is sent, and for some a byte of length and so many bytes.
+#include "tests/rig/net.h"
 #include "tests/unit/net/login_test.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -18,7 +18,7 @@ typedef struct kp_add_partitions_to_txn_request_add_partitions_to_txn_topic add_
 enum { ASKS = 64, LOG = 256 };
 enum { INIT = 22, ADD = 24, END = 26, DESCRIBE = 65 };
 
-struct ask {
+struct question {
     struct coord_req q;
     struct kp_init_producer_id_request init;
     struct kp_end_txn_request end;
@@ -39,7 +39,7 @@ struct rig {
     int64_t ms; // both clocks
     struct rec log[LOG];
     uint32_t log_n, asks_n, finishes;
-    struct ask asks[ASKS];
+    struct question asks[ASKS];
     struct txn_entry *marking;
     int16_t version;
     const char *id; // of what is asked for
@@ -157,7 +157,7 @@ static void marked(struct rig *t)
 
 static struct coord_req *ask(struct rig *t, int16_t api, int64_t pid, int16_t epoch, int what)
 {
-    struct ask *a = &t->asks[t->asks_n++];
+    struct question *a = &t->asks[t->asks_n++];
     assert_true(t->asks_n < ASKS);
     kp_init_producer_id_request_init(&a->init);
     a->init.transaction_timeout_ms = 5000;
@@ -348,7 +348,7 @@ static void large_records(void **s)
     struct rig *t = rig_up(0);
     static char id[8000];
     memset(id, 'i', sizeof(id));
-    struct ask *a = &t->asks[t->asks_n++];
+    struct question *a = &t->asks[t->asks_n++];
     kp_init_producer_id_request_init(&a->init);
     a->init.transaction_timeout_ms = 5000;
     a->init.producer_id = a->init.producer_epoch = -1;

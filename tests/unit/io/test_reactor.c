@@ -248,7 +248,7 @@ static void test_messages(void **state)
 }
 
 // A reply with the request's own op goes to the service that asked, not to the one that the op names.
-struct asker {
+struct credit_asker {
     struct service s;
     struct reactor *r;
     uint64_t answer;
@@ -257,7 +257,7 @@ struct asker {
 
 static void asker_msg(struct service *s, uint32_t from, const struct spsc_msg *m)
 {
-    struct asker *a = SL_CONTAINER_OF(s, struct asker, s);
+    struct credit_asker *a = SL_CONTAINER_OF(s, struct credit_asker, s);
     if (m->flags & MSG_REPLY) {
         assert_int_equal(m->flags & MSG_ASKER, s->kind);
         a->answer = m->u[0];
@@ -301,12 +301,12 @@ static void test_request_reply(void **state)
 {
     static const enum service_kind kinds[] = {SVC_NET, SVC_COORD, SVC_SHARD};
     struct rig rig;
-    struct asker a[2][3];
+    struct credit_asker a[2][3];
     rig_make(&rig, 4);
     for (uint32_t i = 0; i < 2; i++) {
         for (int k = 0; k < 3; k++) {
-            a[i][k] =
-                (struct asker){.s = {.kind = kinds[k], .name = "asker", .on_msg = asker_msg}, .r = rig.r[i]};
+            a[i][k] = (struct credit_asker){.s = {.kind = kinds[k], .name = "asker", .on_msg = asker_msg},
+                                            .r = rig.r[i]};
             reactor_add_service(rig.r[i], &a[i][k].s);
         }
     }

@@ -1,5 +1,5 @@
 // The journal's writer in the simulated world: batching, order, slots, rotation, stalls, failures, the closing header.
-#include "tests/unit/log/journal_test.h"
+#include "tests/rig/log_journal.h"
 
 #define DIR "/j"
 

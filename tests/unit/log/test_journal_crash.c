@@ -6,7 +6,7 @@
 // model, which stands for the log's segments.
 //
 // SLUICE_TEST_SEEDS=first-last runs other seeds.
-#include "tests/unit/log/journal_test.h"
+#include "tests/rig/log_journal.h"
 
 #include "engine/log/journal/store.h"
 

@@ -1,5 +1,5 @@
 // The journal's bytes: vectors made by hand, round trips, and a walk that notices every changed byte.
-#include "tests/unit/log/journal_test.h"
+#include "tests/rig/log_journal.h"
 
 static void header_vector(void **state)
 {

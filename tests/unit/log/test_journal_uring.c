@@ -1,6 +1,6 @@
 // Store and journal over the kernel, in a temporary directory: lives, batching under load, rotation, a refused second
 // owner. What is read back is what was acknowledged.
-#include "tests/unit/log/journal_test.h"
+#include "tests/rig/log_journal.h"
 
 #include <sys/stat.h>
 #include <sys/wait.h>

@@ -1,5 +1,5 @@
 // Replay over images in memory: where the chain ends, when that is damage, and what fences leave.
-#include "tests/unit/log/journal_test.h"
+#include "tests/rig/log_journal.h"
 
 enum { FILE_BYTES = 16 * JOURNAL_BLOCK, MAX_SEEN = 64 };
 

@@ -1,6 +1,6 @@
 // One segment: extents against a flat copy of what was appended, write-back in whole blocks up to the durable end, space,
 // cutting, and indexes as a crash may leave them.
-#include "journal_test.h"
+#include "tests/rig/log_journal.h"
 
 #include "engine/log/log_private.h"
 

@@ -1,6 +1,6 @@
 // A log directory in the simulated world: what it is taken for, its locks and identity, and the switch from life to life
 // with a power cut at every moment of it.
-#include "tests/unit/log/journal_test.h"
+#include "tests/rig/log_journal.h"
 
 #include "engine/log/journal/store.h"
 

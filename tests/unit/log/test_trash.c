@@ -1,5 +1,5 @@
 // Removed segments on their way off the disk (trash.h): in steps, and whole where somebody reads.
-#include "journal_test.h"
+#include "tests/rig/log_journal.h"
 
 #include "engine/log/log_private.h"
 

@@ -1,6 +1,6 @@
 // Altering configurations through the controller: what is refused, what reaches the image and the shards, what a restart
 // finds.
-#include "tests/unit/meta/rig.h"
+#include "tests/rig/meta.h"
 
 #include "engine/batch/batch.h"
 #include "engine/batch/record.h"

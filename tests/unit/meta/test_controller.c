@@ -1,5 +1,5 @@
 // The controller with real shards in the simulated world: requests, and lives one after another.
-#include "rig.h"
+#include "tests/rig/meta.h"
 
 // ---- creating, adding, deleting ---------------------------------------------------------------------------
 static void script_topics(struct rig *r, void *arg)

@@ -1,5 +1,5 @@
 // Brokers that die while the controller works or starts: what was answered holds, and the next life goes on.
-#include "rig.h"
+#include "tests/rig/meta.h"
 
 #include "engine/base/rand.h"
 
@@ -133,19 +133,9 @@ static void test_deaths_at_start(void **state)
         struct rig r;
         rig_new(&r, seed);
         for (uint32_t life = 0; life < 3; life++) { // cut short, before anything was answered
-            r.p = sim_process_create(r.w, r.h);
-            for (uint32_t i = 0; i < RIG_REACTORS; i++)
-                r.ios[i] = sim_io_create(r.p);
-            r.metrics = metrics_create(RIG_REACTORS);
-            r.g = reactor_group_create(RIG_REACTORS, r.ios, 16, r.metrics);
-            placement_make(&r.pl, RIG_REACTORS, false);
-            r.serving = false;
-            r.shards_ready = 0;
-            r.rc = 0;
-            sim_attach(r.p, r.g);
-            fiber_spawn(reactor_group_get(r.g, 0), rig_boot_fiber, &r, 512 << 10);
+            rig_spawn(&r);
             sim_run(r.w, 1 + sl_rand_below(sim_rand(r.w), RIG_SEC / 20), NULL, NULL);
-            assert_int_equal(r.rc, 0);
+            assert_int_equal(rig_error(&r), 0);
             rig_kill(&r, sl_rand_below(sim_rand(r.w), 2) == 0);
         }
         if (rig_start(&r))

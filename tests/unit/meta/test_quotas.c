@@ -1,6 +1,6 @@
 // Client quotas, feature levels and registrations through the controller: what is refused, which quota counts for whom, and
 // that a restart finds them.
-#include "tests/unit/meta/rig.h"
+#include "tests/rig/meta.h"
 
 static const struct meta_image *image(struct rig *r)
 {

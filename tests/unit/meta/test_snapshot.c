@@ -1,5 +1,5 @@
 // Snapshots of the metadata: one read by itself is the state it was made of, and a start uses it.
-#include "tests/unit/meta/rig.h"
+#include "tests/rig/meta.h"
 
 #include "tests/unit/meta/bare.h"
 

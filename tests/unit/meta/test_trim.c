@@ -1,5 +1,5 @@
 // What is kept of the metadata log and its snapshots, and that a start needs no more than that.
-#include "tests/unit/meta/rig.h"
+#include "tests/rig/meta.h"
 
 #define META_DIR "/data/__cluster_metadata-0"
 

@@ -2,7 +2,7 @@
 #ifndef SLUICE_TESTS_UNIT_NET_LOGIN_TEST_H
 #define SLUICE_TESTS_UNIT_NET_LOGIN_TEST_H
 
-#include "net_test.h"
+#include "tests/rig/net.h"
 
 #include "proto/gen/sasl_authenticate_request.h"
 #include "proto/gen/sasl_handshake_request.h"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/api_rig.h"
+#include "tests/rig/net_api.h"
 
 static void assert_str(struct kp_str s, const char *want)
 {

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "net/api/groups.h"
-#include "tests/unit/net/api_rig.h"
+#include "tests/rig/net_api.h"
 
 // Sends a request of `message` in version v and decodes the answer.
 #define ASK(t, v, message, m, out)                                                                           \

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/api_rig.h"
+#include "tests/rig/net_api.h"
 
 #include "engine/base/log.h"
 

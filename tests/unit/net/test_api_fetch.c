@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "net/fetch/fetch_session.h"
-#include "tests/unit/net/api_rig.h"
+#include "tests/rig/net_api.h"
 
 typedef struct kp_fetch_request_fetch_topic in_topic;
 typedef struct kp_fetch_request_fetch_partition in_part;

@@ -9,7 +9,7 @@
 
 #include "net/auth/rules.h"
 #include "proto/reflect.h"
-#include "tests/unit/net/api_rig.h"
+#include "tests/rig/net_api.h"
 
 static const char *const CONFIG[] = {
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:root",

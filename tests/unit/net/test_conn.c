@@ -1,5 +1,5 @@
 // Connections: order, limits, memory, and every way to end.
-#include "net_test.h"
+#include "tests/rig/net.h"
 
 // SLUICE_SEEDS: how many worlds each seeded test plays.
 static uint64_t seeds(void)

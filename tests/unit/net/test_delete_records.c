@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/api_rig.h"
+#include "tests/rig/net_api.h"
 
 typedef struct kp_delete_records_request_delete_records_topic dr_topic;
 typedef struct kp_delete_records_request_delete_records_partition dr_part;

@@ -1,5 +1,5 @@
 // Frames as they arrive: cut anywhere, many at once, slowly, with lengths that lie.
-#include "net_test.h"
+#include "tests/rig/net.h"
 
 static void cut_at_every_byte(void **state)
 {

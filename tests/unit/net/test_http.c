@@ -1,5 +1,5 @@
 // The metrics endpoint: pages, bad requests, slow ones, too many at once, and stage stamps of a produce.
-#include "tests/unit/net/net_test.h"
+#include "tests/rig/net.h"
 
 enum { HTTP_PORT = 19464 };
 static const char *const http_cfg[] = {"sluice.metrics.listener=127.0.0.1:19464", NULL};

@@ -1,5 +1,5 @@
 // Limits of connections: the counting itself, then connections in the simulated world.
-#include "net_test.h"
+#include "tests/rig/net.h"
 
 static struct net_limits *limits_of(struct config **cfg, const char *const *pairs)
 {

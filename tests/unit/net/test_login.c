@@ -1,4 +1,5 @@
 // Logins in the simulated world: what a stranger may cost, the end of a session, and a link that logs in.
+#include "tests/rig/net.h"
 #include "login_test.h"
 
 #include "client/ask.h"

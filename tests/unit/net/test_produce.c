@@ -1,5 +1,5 @@
 // Produce and ApiVersions: fields, refusals, order; what is expected was seen from upstream 4.3.1.
-#include "net_test.h"
+#include "tests/rig/net.h"
 
 #include "engine/batch/batch.h"
 

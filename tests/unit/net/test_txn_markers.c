@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "api_rig.h"
+#include "tests/rig/net_api.h"
 #include "engine/coord/runtime/coord.h"
 
 static void test_nobodys_marker(void **state)

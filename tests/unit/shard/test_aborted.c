@@ -2,7 +2,7 @@
 // whatever offset, after any end of the broker, and when parts of the log have gone.
 #include "engine/log/aborted.h"
 #include "engine/log/clean/compact.h"
-#include "tests/unit/shard/shard_test.h"
+#include "tests/rig/shard.h"
 
 enum { PIDS = 6, OFFSETS = 20000 };
 

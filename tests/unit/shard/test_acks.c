@@ -1,5 +1,5 @@
 // What an append's answer waits for while the high watermark is behind the durable end: other replicas are played here.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 enum { TIMEOUT_MS = 50 };
 

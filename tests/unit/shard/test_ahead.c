@@ -1,6 +1,6 @@
 // Segment files that are made ahead of the rolls that take them (engine/log/ahead.c), what a crash, a stop or a full disk makes of
 // them, and sealing a few at a time (later.h).
-#include "tests/unit/shard/shard_test.h"
+#include "tests/rig/shard.h"
 
 #include "engine/log/ahead.h"
 

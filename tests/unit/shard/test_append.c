@@ -1,5 +1,5 @@
 // Append and read: random sizes, batches above an extent, rolls, cold reads, errors, duplicates, write caching.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 // ---- round trips --------------------------------------------------------------------------------------------------------
 static void many_sizes(struct broker *b)

@@ -1,5 +1,5 @@
 // Many logs made, and closed, under one sync of their file system (engine/log/journal/bulk.h).
-#include "tests/unit/shard/shard_test.h"
+#include "tests/rig/shard.h"
 
 enum { SEEDS = 20 };
 

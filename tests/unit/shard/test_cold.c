@@ -1,6 +1,6 @@
 // The cold cache and read-ahead: what is read from disk how often, what is evicted, what stuck readers hold, and that nothing
 // of a segment that went is found. Bytes read are counted by the simulated disk.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 #include "engine/log/stream.h"
 

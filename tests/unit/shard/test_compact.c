@@ -1,7 +1,7 @@
 // Compaction: of each key the newest record of the closed segments stays, with its offset, time, headers; and what a crash at
 // any moment leaves.
 #include "engine/log/clean/compact.h"
-#include "tests/unit/shard/shard_test.h"
+#include "tests/rig/shard.h"
 
 enum { KEYS = 40, RECORDS = 20000 };
 

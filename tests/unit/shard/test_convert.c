@@ -1,5 +1,5 @@
 // compression.type: batches stored in the topic's codec, whatever they came in (engine/batch/convert.h).
-#include "tests/unit/shard/shard_test.h"
+#include "tests/rig/shard.h"
 
 #include "engine/batch/record.h"
 

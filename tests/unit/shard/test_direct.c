@@ -1,6 +1,6 @@
 // The direct path (engine/log/direct.h): large batches in the segment alone, through every kind of end; what is damaged there
 // and not confirmed ends the log, what is confirmed refuses the start.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 enum { BIG = 100 * 1000 };
 

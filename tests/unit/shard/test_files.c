@@ -1,5 +1,5 @@
 // Few files open, many logs that are written and read (engine/log/segment/files.h).
-#include "tests/unit/shard/shard_test.h"
+#include "tests/rig/shard.h"
 
 enum { MAX = 3, ROUNDS = 12 };
 

@@ -1,6 +1,6 @@
 // Batches larger than a core's share of memory, and than a journal file, several at a time: each is taken, acknowledged when it
 // is durable, and read again, also after a crash and by a shard whose memory has not grown yet.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 enum { MB = 1 << 20, LARGE = 4 * MB };
 

@@ -1,6 +1,6 @@
 // Segments with message sets of formats 0 and 1, as upstream has them of old: kept, served as they are, found by offset and
 // time, compacted. A format that is still to come refuses the start, whole.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 #include "engine/log/clean/compact.h"
 #include "engine/batch/legacy.h"

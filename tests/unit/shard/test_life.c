@@ -1,5 +1,5 @@
 // The front of a log: retention by size and time, deletion of records, what a crash leaves of either, and who reads meanwhile.
-#include "tests/unit/shard/shard_test.h"
+#include "tests/rig/shard.h"
 
 static struct log_config config(void)
 {

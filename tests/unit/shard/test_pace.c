@@ -1,5 +1,5 @@
 // Write-back keeps little in flight while there is room (engine/log/segment/pace.h), and memory comes back while it is under way.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 enum { FIBERS = 50, PIECE = 64 << 10 };
 

@@ -1,6 +1,6 @@
 // Shortage: little memory, a full disk, a broken disk, long validation, stops and deletions under load. What is asked is
 // answered once, nothing is lost, nothing leaks, and it ends.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 #include "engine/base/kerr.h"
 

@@ -1,6 +1,6 @@
 // Offsets by time and the special timestamps, epochs' ends, watches, fetch rules, creation and deletion.
 #include "engine/log/journal/checkpoint.h"
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 // ---- ListOffsets ----------------------------------------------------------------------------------------------------------
 static struct shard_offset_part list(struct broker *b, int64_t timestamp)

@@ -1,6 +1,6 @@
 // Starts after every kind of end: clean, killed, power cut, during the start itself; damaged tails, indexes and snapshots; what
 // upstream left uncleanly.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 #include "engine/log/recover/recover.h"
 

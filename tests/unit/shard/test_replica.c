@@ -1,5 +1,5 @@
 // A partition as one replica of three. The others, and the controller, are played here.
-#include "shard_test.h"
+#include "tests/rig/shard.h"
 
 enum { MS = 1000000, LAG_MS = 1000, BROKER_EPOCH = 70 };
 

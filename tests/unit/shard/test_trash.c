@@ -1,5 +1,5 @@
 // Deleted topics on their way off the disk, behind the answer (trash.h).
-#include "tests/unit/shard/shard_test.h"
+#include "tests/rig/shard.h"
 
 #include <unistd.h>
 

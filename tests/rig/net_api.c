@@ -1,143 +1,21 @@
-// What the handlers' tests share: a net service without sockets on a hand-wound clock, shards and a controller that are
-// played here, and an image made by hand. A request goes into its handler, and the answer is taken from the connection's
-// output, decoded.
-#ifndef SLUICE_TESTS_UNIT_NET_API_RIG_H
-#define SLUICE_TESTS_UNIT_NET_API_RIG_H
+// See net_api.h.
+#include "tests/rig/net_api.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "engine/base/rand.h"
-#include "engine/io/reactor.h"
-#include "engine/shard/producers.h"
-#include "net/api/common.h"
-#include "net/net_private.h"
-#include "proto/gen/all.h"
-
-enum { RIG_SHARDS = 2, RIG_TOPICS = 4, RIG_PARTS = 8, RIG_CONNS = 64, RIG_BYTES = 1 << 20, RIG_NODE = 1 };
-
-struct rig;
-
-// ---- io: a clock and nothing else ------------------------------------------------------------------------------------
-struct rig_io {
-    struct io io;
-    struct rig *rig;
-};
-
-// ---- a played shard ----------------------------------------------------------------------------------------------------
-struct shard_pins {
-    struct rig_shard *s;
-    uint32_t n;
-    struct log_piece pieces[];
-};
-struct rig_watch {
-    uint64_t key;
-    int64_t need;
-    bool alive;
-    struct shard_fetch f; // its question
-    struct shard_fetch_part parts[RIG_PARTS];
-};
-struct rig_shard {
-    struct service svc;
-    struct reactor *r;
-    struct rig *rig;
-    uint32_t index;
-    struct rig_watch watches[64];
-    uint32_t pins, fetches, pushes, unwatches, read; // read: answers that it was told of
-    bool goes_on;                                    // watches wait on behind what they brought
-    struct shard_fired_key fired_keys[64];
-    struct shard_fired fired;
-    bool fired_out;
-};
-// A partition as its shard has it: offsets [start, end), each a batch of batch_bytes.
-struct rig_part {
-    struct meta_topic *t;
-    int32_t partition;
-    int64_t start, end;
-    uint32_t batch_bytes;
-    int32_t epoch;
-    int16_t error;
-    uint32_t dir; // where it lies
-};
-
-struct rig {
-    uint64_t now;
-    struct rig_io ios[RIG_SHARDS];
-    struct reactor_group *g;
-    struct metrics *m;
-    struct config *cfg;
-    struct placement pl;
-    struct net n;
-    struct cfg_listener listener;
-    struct rig_shard shards[RIG_SHARDS];
-    struct service meta;
-    struct meta_image img;
-    struct meta_dir dirs[4];
-    uint32_t altered; // resources that the controller was last asked to alter
-    bool altered_incremental;
-    struct meta_broker broker;
-    struct meta_endpoint endpoint;
-    struct meta_topic topics[RIG_TOPICS];
-    const struct meta_topic *sorted[RIG_TOPICS];
-    struct meta_partition mparts[RIG_TOPICS][RIG_PARTS];
-    struct rig_part parts[RIG_TOPICS * RIG_PARTS];
-    uint32_t parts_n;
-    struct conn conns[RIG_CONNS];
-    void *bodies[256];
-    uint32_t bodies_n;
-    struct arena arena;
-    struct sl_rand rand;
-    uint8_t *bytes;
-    int64_t next_pid;
-    uint32_t creates, pid_blocks; // requests that the controller saw
-    uint32_t create_configs;      // of the topics that it was last asked to make
-    int16_t controller_error;
-};
-
-static struct rig *rig_now; // the image's functions below have no other way to it
 static const int32_t rig_replicas[] = {RIG_NODE};
 
-// ---- the image: instead of engine/meta's ---------------------------------------------------------------------------------
-const struct sl_uuid meta_topic_uuid = {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
+static void rig_io_bell(struct io *from, struct io *to) {}
 
-const struct meta_image *meta_image_get(struct reactor *r)
-{
-    return &rig_now->img;
-}
+static void rig_io_shutdown(struct io *io, io_sock s) {}
 
-const struct meta_topic *meta_find_topic(const struct meta_image *img, const char *name, size_t len)
-{
-    for (uint32_t i = 0; i < img->topics_n; i++)
-        if (img->topics[i]->name_len == len && !memcmp(img->topics[i]->name, name, len))
-            return img->topics[i];
-    return NULL;
-}
+static void rig_conn_go(struct ready *w) {}
 
-const struct meta_topic *meta_find_topic_id(const struct meta_image *img, const struct sl_uuid *id)
-{
-    for (uint32_t i = 0; i < img->topics_n; i++)
-        if (sl_uuid_eq(&img->topics[i]->id, id))
-            return img->topics[i];
-    return NULL;
-}
-
-const struct meta_broker *meta_find_broker(const struct meta_image *img, int32_t id)
-{
-    for (uint32_t i = 0; i < img->brokers_n; i++)
-        if (img->brokers[i].id == id)
-            return &img->brokers[i];
-    return NULL;
-}
-
-static int rig_by_name(const void *a, const void *b)
+// ---- the image ----------------------------------------------------------------------------------------------------
+int rig_by_name(const void *a, const void *b)
 {
     return strcmp((*(const struct meta_topic *const *)a)->name, (*(const struct meta_topic *const *)b)->name);
 }
 
-// Adds a topic to the image and its partitions to the shards. `name` is static.
-static inline struct meta_topic *rig_topic(struct rig *t, const char *name, uint32_t parts)
+struct meta_topic *rig_topic(struct rig *t, const char *name, uint32_t parts)
 {
     uint32_t k = t->img.topics_n;
     SL_ASSERT(k < RIG_TOPICS && parts <= RIG_PARTS);
@@ -164,7 +42,7 @@ static inline struct meta_topic *rig_topic(struct rig *t, const char *name, uint
     return mt;
 }
 
-static struct rig_part *rig_part(struct rig *t, const struct sl_uuid *id, int32_t partition)
+struct rig_part *rig_part(struct rig *t, const struct sl_uuid *id, int32_t partition)
 {
     for (uint32_t i = 0; i < t->parts_n; i++)
         if (sl_uuid_eq(&t->parts[i].t->id, id) && t->parts[i].partition == partition)
@@ -193,23 +71,19 @@ static int rig_io_poll(struct io *io, uint64_t wait_ns)
     return 0;
 }
 
-static void rig_io_bell(struct io *from, struct io *to) {}
-
 static uint64_t rig_io_counter(struct io *io, uint32_t which)
 {
     return 0;
 }
 
-static void rig_io_shutdown(struct io *io, io_sock s) {}
-
-static const struct io_vtable rig_vt = {.name = "rig",
-                                        .now_ns = rig_io_now,
-                                        .wall_ms = rig_io_wall,
-                                        .random = rig_io_random,
-                                        .poll = rig_io_poll,
-                                        .doorbell = rig_io_bell,
-                                        .counter = rig_io_counter,
-                                        .shutdown = rig_io_shutdown};
+const struct io_vtable rig_vt = {.name = "rig",
+                                 .now_ns = rig_io_now,
+                                 .wall_ms = rig_io_wall,
+                                 .random = rig_io_random,
+                                 .poll = rig_io_poll,
+                                 .doorbell = rig_io_bell,
+                                 .counter = rig_io_counter,
+                                 .shutdown = rig_io_shutdown};
 
 // ---- the played shard ------------------------------------------------------------------------------------------------------
 static void rig_read(struct rig_shard *s, struct shard_fetch *f, struct shard_fetch_part *p, uint32_t *left)
@@ -337,7 +211,7 @@ static void rig_epochs(struct rig_shard *s, struct shard_epochs *q)
     }
 }
 
-static void rig_describe(struct rig_shard *s, struct shard_describe *q)
+void rig_describe(struct rig_shard *s, struct shard_describe *q)
 {
     for (uint32_t i = 0; i < q->n; i++) {
         struct rig_part *x = rig_part(s->rig, &q->parts[i].topic_id, q->parts[i].partition);
@@ -435,8 +309,7 @@ static struct shard_fetch *rig_push(struct rig_shard *s, const struct rig_watch 
     return f;
 }
 
-// Something happened to a partition of the shard: its watches that need `bytes` or less fire.
-static inline void rig_fire(struct rig_shard *s, int64_t bytes)
+void rig_fire(struct rig_shard *s, int64_t bytes)
 {
     SL_ASSERT(!s->fired_out);
     s->fired = (struct shard_fired){.keys = s->fired_keys};
@@ -459,15 +332,14 @@ static inline void rig_fire(struct rig_shard *s, int64_t bytes)
     reactor_send(s->r, 0, SHARD_FIRED)->u[0] = (uint64_t)(uintptr_t)&s->fired;
 }
 
-// `n` records more in a partition.
-static inline void rig_append(struct rig *t, const struct meta_topic *mt, int32_t partition, int64_t n)
+void rig_append(struct rig *t, const struct meta_topic *mt, int32_t partition, int64_t n)
 {
     struct rig_part *x = rig_part(t, &mt->id, partition);
     x->end += n;
     rig_fire(&t->shards[net_shard_of(&t->n, &mt->id, partition)], n * x->batch_bytes);
 }
 
-static uint32_t rig_watches(const struct rig *t)
+uint32_t rig_watches(const struct rig *t)
 {
     uint32_t n = 0;
     for (uint32_t s = 0; s < RIG_SHARDS; s++)
@@ -476,7 +348,7 @@ static uint32_t rig_watches(const struct rig *t)
     return n;
 }
 
-static uint32_t rig_pins(const struct rig *t)
+uint32_t rig_pins(const struct rig *t)
 {
     uint32_t n = 0;
     for (uint32_t s = 0; s < RIG_SHARDS; s++)
@@ -485,7 +357,7 @@ static uint32_t rig_pins(const struct rig *t)
 }
 
 // ---- the played controller -------------------------------------------------------------------------------------------------
-static void rig_create(struct rig *t, struct meta_create *q)
+void rig_create(struct rig *t, struct meta_create *q)
 {
     static const char *const names[] = {"made-a", "made-b", "made-c", "made-d"};
     t->creates++;
@@ -558,9 +430,7 @@ static void rig_meta_msg(struct service *svc, uint32_t from, const struct spsc_m
 }
 
 // ---- set-up ----------------------------------------------------------------------------------------------------------------
-static void rig_conn_go(struct ready *w) {}
-
-static void rig_conn(struct rig *t, struct conn *c)
+void rig_conn(struct rig *t, struct conn *c)
 {
     memset(c, 0, sizeof(*c));
     c->net = &t->n;
@@ -578,7 +448,7 @@ static void rig_conn(struct rig *t, struct conn *c)
     c->ops = 1; // never freed: it is the rig's
 }
 
-static void rig_image(struct rig *t)
+static void rig_make_image(struct rig *t)
 {
     t->endpoint = (struct meta_endpoint){.listener = "PLAINTEXT", .host = "127.0.0.1", .port = 9092};
     t->broker =
@@ -599,12 +469,12 @@ static void rig_image(struct rig *t)
     t->img.dirs_n = (uint32_t)dirs->count;
 }
 
-static inline struct rig *rig_new_with(uint32_t credits, const char *const *pairs)
+struct rig *rig_new_with(uint32_t credits, const char *const *pairs)
 {
     char err[512];
     struct io *ios[RIG_SHARDS];
     struct rig *t = calloc(1, sizeof(*t));
-    rig_now = t;
+    rig_image = &t->img;
     t->now = 1000000000;
     t->bytes = malloc(RIG_BYTES);
     memset(t->bytes, 0x5a, RIG_BYTES);
@@ -645,18 +515,17 @@ static inline struct rig *rig_new_with(uint32_t credits, const char *const *pair
     reactor_add_service(reactor_group_get(t->g, net_controller_reactor(&t->n)), &t->meta);
     for (uint32_t i = 0; i < RIG_CONNS; i++)
         rig_conn(t, &t->conns[i]);
-    rig_image(t);
+    rig_make_image(t);
     t->next_pid = 5000;
     return t;
 }
 
-static inline struct rig *rig_new(void)
+struct rig *rig_new(void)
 {
     return rig_new_with(1024, NULL);
 }
 
-// Turns until nothing moves.
-static void rig_turns(struct rig *t)
+void rig_turns(struct rig *t)
 {
     for (bool any = true; any;) {
         any = false;
@@ -665,14 +534,13 @@ static void rig_turns(struct rig *t)
     }
 }
 
-static inline void rig_pass(struct rig *t, uint64_t ms)
+void rig_pass(struct rig *t, uint64_t ms)
 {
     t->now += ms * 1000000;
     rig_turns(t);
 }
 
-// Drops answers that nobody took, and what they hold.
-static inline void rig_drop(struct rig *t, struct conn *c)
+void rig_drop(struct rig *t, struct conn *c)
 {
     struct list_node *n;
     while ((n = list_pop_front(&c->out)))
@@ -680,8 +548,7 @@ static inline void rig_drop(struct rig *t, struct conn *c)
     rig_turns(t);
 }
 
-// Everything is home once connections have gone: nothing pinned or watched, no call under way, all credits free.
-static inline void rig_quiet(struct rig *t, uint32_t credits)
+void rig_quiet(struct rig *t, uint32_t credits)
 {
     rig_turns(t);
     for (uint32_t i = 0; i < RIG_CONNS; i++)
@@ -695,7 +562,7 @@ static inline void rig_quiet(struct rig *t, uint32_t credits)
     }
 }
 
-static inline void rig_free(struct rig *t)
+void rig_free(struct rig *t)
 {
     for (uint32_t i = 0; i < RIG_CONNS; i++)
         rig_drop(t, &t->conns[i]);
@@ -715,9 +582,8 @@ static inline void rig_free(struct rig *t)
 }
 
 // ---- requests and answers ----------------------------------------------------------------------------------------------
-// Starts a request from its body's bytes, which are copied.
-static void rig_start(struct rig *t, struct conn *c, const struct api_handler *api, int16_t version,
-                      const void *body, size_t len)
+void rig_start(struct rig *t, struct conn *c, const struct api_handler *api, int16_t version,
+               const void *body, size_t len)
 {
     struct req *r = obj_pool_alloc(&t->n.reqs);
     void *copy = malloc(len + 1);
@@ -742,8 +608,8 @@ static void rig_start(struct rig *t, struct conn *c, const struct api_handler *a
     rig_turns(t);
 }
 
-static inline void rig_send(struct rig *t, struct conn *c, const struct api_handler *api, int16_t version,
-                            const void *m, kp_size_fn size, kp_encode_fn encode)
+void rig_send(struct rig *t, struct conn *c, const struct api_handler *api, int16_t version, const void *m,
+              kp_size_fn size, kp_encode_fn encode)
 {
     int64_t n = size(m, version);
     SL_ASSERT(n >= 0);
@@ -753,18 +619,13 @@ static inline void rig_send(struct rig *t, struct conn *c, const struct api_hand
     rig_start(t, c, api, version, buf, w.len);
     free(buf);
 }
-#define RIG_SEND(t, c, api, version, m, message)                                                             \
-    rig_send((t), (c), (api), (version), (m), (kp_size_fn)kp_##message##_size,                               \
-             (kp_encode_fn)kp_##message##_encode)
 
-// True if an answer waits on the connection.
-static inline bool rig_answered(const struct conn *c)
+bool rig_answered(const struct conn *c)
 {
     return !list_empty(&c->out);
 }
 
-// Decodes the first answer into `m`; it stays on the connection (and what it pins) until rig_drop. False: there is none.
-static inline bool rig_peek(struct rig *t, struct conn *c, int16_t version, void *m, kp_decode_fn decode)
+bool rig_peek(struct rig *t, struct conn *c, int16_t version, void *m, kp_decode_fn decode)
 {
     if (list_empty(&c->out))
         return false;
@@ -785,7 +646,3 @@ static inline bool rig_peek(struct rig *t, struct conn *c, int16_t version, void
                  (long long)used, n - head);
     return true;
 }
-#define RIG_PEEK(t, c, version, m, message)                                                                  \
-    rig_peek((t), (c), (version), (m), (kp_decode_fn)kp_##message##_decode)
-
-#endif

@@ -1,45 +1,19 @@
-// What the tests of journal, replay and store share: batches, groups built in memory, a simulated broker's life.
-#ifndef SLUICE_TESTS_UNIT_LOG_JOURNAL_TEST_H
-#define SLUICE_TESTS_UNIT_LOG_JOURNAL_TEST_H
+// See log_journal.h.
+#include "tests/rig/log_journal.h"
 
-#include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-#include "engine/base/bytes.h"
-#include "engine/base/crc32c.h"
-#include "engine/base/log.h"
-#include "engine/base/rand.h"
-#include "engine/io/fiber.h"
-#include "engine/io/sim/sim.h"
-#include "engine/batch/batch.h"
-#include "engine/log/journal/journal_private.h"
-#include "engine/log/journal/replay.h"
-
-#define SECOND 1000000000ull
-
-static inline void t_sink(void *ctx, enum sl_log_level level, const char *line, size_t len) {}
-
-// The failures that tests provoke are not worth a line each.
-static inline void t_quiet(void)
+void t_quiet(void)
 {
     if (!getenv("SLUICE_TEST_VERBOSE"))
         sl_log_set_sink(t_sink, NULL);
 }
 
-static inline struct sl_uuid t_uuid(uint64_t n)
+struct sl_uuid t_uuid(uint64_t n)
 {
     return sl_uuid_make(0x1122334455667788ull + (n << 40), n);
 }
 
-// A sound record batch of `bytes` with one record's worth of random bytes, and its entry.
-static inline void t_batch(struct jentry *e, uint8_t *out, uint32_t bytes, uint64_t topic, int32_t partition,
-                           int64_t offset, uint64_t seed)
+void t_batch(struct jentry *e, uint8_t *out, uint32_t bytes, uint64_t topic, int32_t partition,
+             int64_t offset, uint64_t seed)
 {
     struct sl_rand r;
     assert_true(bytes >= BATCH_HEADER_SIZE);
@@ -69,7 +43,7 @@ static inline void t_batch(struct jentry *e, uint8_t *out, uint32_t bytes, uint6
                          .record_count = 1};
 }
 
-static inline struct jentry t_fence(uint64_t topic, int32_t partition, int64_t floor, int64_t end)
+struct jentry t_fence(uint64_t topic, int32_t partition, int64_t floor, int64_t end)
 {
     return (struct jentry){.type = JE_FENCE,
                            .topic_id = t_uuid(topic),
@@ -80,25 +54,14 @@ static inline struct jentry t_fence(uint64_t topic, int32_t partition, int64_t f
 }
 
 // ---- groups in memory -------------------------------------------------------------------------------------------------
-// A journal file's image and the chain that runs through it.
-struct t_file {
-    uint8_t *data;
-    uint64_t len, at;
-    struct jgroup g; // of the next group
-    uint64_t stream;
-    uint32_t entries_crc;
-};
-
-static inline void t_file_init(struct t_file *f, uint64_t len, const struct sl_uuid *life,
-                               uint64_t generation)
+void t_file_init(struct t_file *f, uint64_t len, const struct sl_uuid *life, uint64_t generation)
 {
     *f = (struct t_file){.data = calloc(1, len), .len = len};
     f->g = (struct jgroup){.life = *life, .generation = generation, .sequence = 1};
     f->stream = JOURNAL_HEADER;
 }
 
-// The chain goes on in another file.
-static inline void t_file_next(struct t_file *to, uint64_t len, const struct t_file *from)
+void t_file_next(struct t_file *to, uint64_t len, const struct t_file *from)
 {
     t_file_init(to, len, &from->g.life, from->g.generation + 1);
     to->g.sequence = from->g.sequence;
@@ -106,7 +69,7 @@ static inline void t_file_next(struct t_file *to, uint64_t len, const struct t_f
     to->g.shard = from->g.shard;
 }
 
-static inline void t_add(struct t_file *f, const struct jentry *e, const void *payload)
+void t_add(struct t_file *f, const struct jentry *e, const void *payload)
 {
     uint8_t *p = f->data + f->at + f->stream;
     jentry_encode(e, p);
@@ -117,7 +80,7 @@ static inline void t_add(struct t_file *f, const struct jentry *e, const void *p
     f->g.count++;
 }
 
-static inline void t_add_batch(struct t_file *f, uint32_t bytes, uint64_t topic, int64_t offset)
+void t_add_batch(struct t_file *f, uint32_t bytes, uint64_t topic, int64_t offset)
 {
     struct jentry e;
     uint8_t *b = malloc(bytes);
@@ -126,8 +89,7 @@ static inline void t_add_batch(struct t_file *f, uint32_t bytes, uint64_t topic,
     free(b);
 }
 
-// Ends the group, which says that everything up to `durable` was durable. Returns where it starts.
-static inline uint64_t t_end(struct t_file *f, uint64_t durable)
+uint64_t t_end(struct t_file *f, uint64_t durable)
 {
     uint64_t start = f->at;
     f->g.position = start;
@@ -148,36 +110,20 @@ static inline uint64_t t_end(struct t_file *f, uint64_t durable)
     return start;
 }
 
-// A group of one batch.
-static inline uint64_t t_group(struct t_file *f, uint64_t topic, int64_t offset, uint64_t durable)
+uint64_t t_group(struct t_file *f, uint64_t topic, int64_t offset, uint64_t durable)
 {
     t_add_batch(f, 300, topic, offset);
     return t_end(f, durable);
 }
 
 // ---- a simulated process with one reactor -----------------------------------------------------------------------------
-struct t_life {
-    struct sim_world *w;
-    struct sim_host *host;
-    struct sim_process *p;
-    struct io *io;
-    struct metrics *metrics;
-    struct reactor_group *g;
-    struct reactor *r;
-    struct service svc;
-    struct journal *flush; // flushed once per turn, if set
-    fiber_fn fn;
-    void *arg;
-    bool finished;
-};
-
-static inline bool t_on_flush(struct service *s)
+static bool t_on_flush(struct service *s)
 {
     struct t_life *l = SL_CONTAINER_OF(s, struct t_life, svc);
     return l->flush && journal_flush(l->flush);
 }
 
-static inline void t_life_start(struct t_life *l, struct sim_world *w, struct sim_host *host)
+void t_life_start(struct t_life *l, struct sim_world *w, struct sim_host *host)
 {
     *l = (struct t_life){.w = w, .host = host};
     l->p = sim_process_create(w, host);
@@ -191,20 +137,19 @@ static inline void t_life_start(struct t_life *l, struct sim_world *w, struct si
     sim_attach(l->p, l->g);
 }
 
-static inline void t_life_entry(void *arg)
+static void t_life_entry(void *arg)
 {
     struct t_life *l = arg;
     l->fn(l->arg);
     l->finished = true;
 }
 
-static inline bool t_life_finished(void *arg)
+static bool t_life_finished(void *arg)
 {
     return ((struct t_life *)arg)->finished;
 }
 
-// Runs fn(arg) in a fiber of the life until it returns.
-static inline void t_life_run(struct t_life *l, fiber_fn fn, void *arg)
+void t_life_run(struct t_life *l, fiber_fn fn, void *arg)
 {
     l->fn = fn;
     l->arg = arg;
@@ -213,7 +158,7 @@ static inline void t_life_run(struct t_life *l, fiber_fn fn, void *arg)
     assert_true(sim_run(l->w, 600 * SECOND, t_life_finished, l));
 }
 
-static inline void t_life_end(struct t_life *l)
+void t_life_end(struct t_life *l)
 {
     sim_detach(l->p);
     fiber_abandon_all(l->r);
@@ -223,9 +168,7 @@ static inline void t_life_end(struct t_life *l)
     sim_process_free(l->p);
 }
 
-static inline bool t_no_fibers(void *arg)
+bool t_no_fibers(void *arg)
 {
     return fiber_count(((struct t_life *)arg)->r) == 0;
 }
-
-#endif

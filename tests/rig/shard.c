@@ -1,120 +1,17 @@
-// What the shard's tests share: a storage-only broker with one shard on one reactor, over the simulator or over the kernel
-// in a temporary directory; requests by message from fibers; a model of what each partition must hold.
-#ifndef SLUICE_TESTS_UNIT_SHARD_SHARD_TEST_H
-#define SLUICE_TESTS_UNIT_SHARD_SHARD_TEST_H
+// See shard.h.
+#include "tests/rig/shard.h"
 
-#include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
-#include <cmocka.h>
-
-#include "engine/base/hash.h"
-#include "engine/base/sbuf.h"
-#include "engine/log/journal/bulk.h"
-#include "engine/log/segment/cache.h"
-#include "engine/base/log.h"
-#include "engine/base/rand.h"
-#include "engine/io/fiber.h"
-#include "engine/io/sim/sim.h"
-#include "engine/io/make.h"
-#include "engine/log/recover/points.h"
-#include "engine/batch/record.h"
-#include "engine/shard/shard_private.h"
-
-// Lives that are killed are torn down with what their fibers hold: no leaks are looked for (lsan_interface.h).
-int __lsan_is_turned_off(void);
 int __lsan_is_turned_off(void)
 {
     return 1;
 }
 
-#define T_SECOND 1000000000ull
-
-// A killed life leaks what its fibers held.
-const char *__asan_default_options(void);
 const char *__asan_default_options(void)
 {
     return "detect_leaks=0";
 }
 
-// NAME(struct broker *) is wrapped as a test: in the simulated world, in the kernel's, or in both.
-#define T_IN(name, world, up, seed)                                                                          \
-    static void name##_##world(void **state)                                                                 \
-    {                                                                                                        \
-        struct broker *b = malloc(sizeof(*b));                                                               \
-        up(b, seed);                                                                                         \
-        name(b);                                                                                             \
-        t_down(b);                                                                                           \
-        free(b);                                                                                             \
-    }
-#define T_SIM(name, seed)    T_IN(name, sim, t_sim, seed)
-#define T_KERNEL(name, seed) T_IN(name, kernel, t_uring, seed)
-#define T_BOTH(name, seed)   T_SIM(name, seed) T_KERNEL(name, seed)
-#define T_SIM_ENTRY(name)    cmocka_unit_test(name##_sim)
-#define T_KERNEL_ENTRY(name) cmocka_unit_test(name##_kernel)
-#define T_BOTH_ENTRIES(name) T_SIM_ENTRY(name), T_KERNEL_ENTRY(name)
-enum { T_PARTS = 8, T_TOPICS = 4 };
-
-// A batch that was acknowledged.
-struct t_claim {
-    int64_t offset;
-    uint32_t records, bytes;
-    uint64_t hash;
-};
-struct t_part {
-    struct t_claim *claims;
-    uint32_t n, cap;
-    int64_t start; // of the log
-};
-struct t_topic {
-    char name[300];
-    struct sl_uuid id;
-    uint32_t parts_n; // 0: none
-    struct log_config config;
-    int32_t epoch;
-    struct t_part parts[T_PARTS];
-};
-
-struct broker {
-    // what outlives a life
-    struct sim_world *w; // NULL: the kernel
-    struct sim_host *host;
-    char dir[256];
-    struct t_topic topics[T_TOPICS];
-    struct shard_config cfg;
-    struct sl_rand rand;
-    // a life
-    struct sim_process *p;
-    struct io *io;
-    struct reactor_group *g;
-    struct reactor *r;
-    struct metrics *metrics;
-    struct store *store;
-    enum store_kind kind;
-    int64_t recovery_point; // of every log, where upstream had the directory last
-    struct shard *s;
-    struct service net;
-    bool ready;
-    int rc;
-    char err[700];
-    uint32_t in_flight, fired;
-    uint64_t fired_key;
-    struct shard_fetch_part pushed[T_PARTS]; // the last notice's answer
-    uint32_t pushed_n, pushed_bytes, settled;
-    struct shard_pins *pushed_pins; // taken if take_pins
-    bool take_pins, again;
-    void (*fn)(struct broker *b);
-    bool finished;
-};
-
-static inline void t_sink(void *ctx, enum sl_log_level level, const char *line, size_t len) {}
-
-static inline void t_defaults(struct broker *b)
+static void t_defaults(struct broker *b)
 {
     if (!getenv("SLUICE_TEST_VERBOSE"))
         sl_log_set_sink(t_sink, NULL);
@@ -135,7 +32,7 @@ static inline void t_defaults(struct broker *b)
                                              .large_group = 256 << 10};
 }
 
-static inline void t_sim(struct broker *b, uint64_t seed)
+void t_sim(struct broker *b, uint64_t seed)
 {
     struct sim_config c;
     memset(b, 0, sizeof(*b));
@@ -148,7 +45,7 @@ static inline void t_sim(struct broker *b, uint64_t seed)
     sl_rand_seed(&b->rand, seed);
 }
 
-static inline void t_uring(struct broker *b, uint64_t seed)
+void t_uring(struct broker *b, uint64_t seed)
 {
     const char *tmp = getenv("SLUICE_TEST_DIR");
     memset(b, 0, sizeof(*b));
@@ -158,7 +55,7 @@ static inline void t_uring(struct broker *b, uint64_t seed)
     sl_rand_seed(&b->rand, seed);
 }
 
-static inline void t_down(struct broker *b)
+void t_down(struct broker *b)
 {
     for (int i = 0; i < T_TOPICS; i++)
         for (int k = 0; k < T_PARTS; k++)
@@ -172,7 +69,7 @@ static inline void t_down(struct broker *b)
     assert_int_equal(system(cmd), 0);
 }
 
-static inline struct log_config t_log_config(void)
+struct log_config t_log_config(void)
 {
     return (struct log_config){.segment_bytes = 64 << 20,
                                .segment_ms = INT64_MAX,
@@ -187,20 +84,19 @@ static inline struct log_config t_log_config(void)
 }
 
 // ---- running -----------------------------------------------------------------------------------------------------------
-static inline void t_entry(void *arg)
+void t_entry(void *arg)
 {
     struct broker *b = arg;
     b->fn(b);
     b->finished = true;
 }
 
-static inline bool t_finished(void *arg)
+bool t_finished(void *arg)
 {
     return ((struct broker *)arg)->finished;
 }
 
-// Runs fn in a fiber of the broker's reactor until it returns.
-static inline void t_run(struct broker *b, void (*fn)(struct broker *b))
+void t_run(struct broker *b, void (*fn)(struct broker *b))
 {
     b->fn = fn;
     b->finished = false;
@@ -212,12 +108,7 @@ static inline void t_run(struct broker *b, void (*fn)(struct broker *b))
 }
 
 // ---- life -----------------------------------------------------------------------------------------------------------------
-struct t_call {
-    struct fiber *f;
-    bool done;
-};
-
-static inline void t_fired(struct broker *b, struct shard_fired *f)
+static void t_fired(struct broker *b, struct shard_fired *f)
 {
     struct shard_fetch *answer = f->keys[f->n - 1].answer;
     b->fired += f->n;
@@ -236,7 +127,7 @@ static inline void t_fired(struct broker *b, struct shard_fired *f)
     }
 }
 
-static inline void t_message(struct service *svc, uint32_t from, const struct spsc_msg *m)
+void t_message(struct service *svc, uint32_t from, const struct spsc_msg *m)
 {
     struct broker *b = SL_CONTAINER_OF(svc, struct broker, net);
     void *req = (void *)(uintptr_t)m->u[0];
@@ -267,7 +158,7 @@ static inline void t_message(struct service *svc, uint32_t from, const struct sp
         fiber_wake(c->f);
 }
 
-static inline void t_send(struct broker *b, uint16_t op, void *req, struct t_call *c)
+void t_send(struct broker *b, uint16_t op, void *req, struct t_call *c)
 {
     while (!reactor_credit_take(b->r, 0, 1))
         fiber_yield();
@@ -276,21 +167,21 @@ static inline void t_send(struct broker *b, uint16_t op, void *req, struct t_cal
     reactor_request(b->r, 0, op, SVC_NET)->u[0] = (uint64_t)(uintptr_t)req;
 }
 
-static inline void t_ask(struct broker *b, uint16_t op, void *req, struct t_call *c)
+void t_ask(struct broker *b, uint16_t op, void *req, struct t_call *c)
 {
     c->f = fiber_current();
     t_send(b, op, req, c);
     fiber_park_until(&c->done);
 }
 
-static inline void t_ready(void *arg, int err)
+static void t_ready(void *arg, int err)
 {
     struct broker *b = arg;
     b->rc = err;
     b->ready = true;
 }
 
-static inline int t_recover_topics(struct broker *b)
+static int t_recover_topics(struct broker *b)
 {
     struct points starts = {0};
     struct bulk bulk;
@@ -319,22 +210,7 @@ static inline int t_recover_topics(struct broker *b)
     return rc ? rc : bulk_end(&bulk);
 }
 
-static inline int t_begin(struct broker *b)
-{
-    struct store_life life;
-    struct sbuf image;
-    store_new_life(b->store, &life.life);
-    sbuf_init(&image);
-    int rc = shard_first_checkpoint(b->s, &life.life, &image);
-    struct store_shard_begin begin = {(const uint8_t *)image.data, image.len};
-    if (!rc)
-        rc = store_begin_life(b->store, &b->cfg.journal, 1, &begin, &life, b->err, sizeof(b->err));
-    sbuf_free(&image);
-    shard_set_life(b->s, &life.life);
-    return rc;
-}
-
-static inline void t_boot_fiber(struct broker *b)
+void t_boot_fiber(struct broker *b)
 {
     int rc = 0;
     b->store = store_open(b->r, b->dir, 10000, b->err, sizeof(b->err), &rc);
@@ -350,7 +226,7 @@ static inline void t_boot_fiber(struct broker *b)
     snprintf(b->cfg.journal.dir, sizeof(b->cfg.journal.dir), "%s/sluice.journal.d", b->dir);
     b->s = shard_create(b->r, b->store, &b->cfg, t_ready, b);
     rc = rc ? rc : t_recover_topics(b);
-    rc = rc ? rc : t_begin(b);
+    rc = rc ? rc : shards_begin_life(b->store, &b->s, 1, &b->cfg.journal, b->err, sizeof(b->err));
     b->rc = rc;
     if (rc)
         return;
@@ -365,7 +241,7 @@ static inline void t_boot_fiber(struct broker *b)
         b->topics[i].epoch++;
 }
 
-static inline int t_boot(struct broker *b)
+int t_boot(struct broker *b)
 {
     struct io_made made = {0};
     if (b->w) {
@@ -390,7 +266,7 @@ static inline int t_boot(struct broker *b)
     return b->rc;
 }
 
-static inline void t_boot_ok(struct broker *b)
+void t_boot_ok(struct broker *b)
 {
     int rc = t_boot(b);
     if (rc)
@@ -398,7 +274,7 @@ static inline void t_boot_ok(struct broker *b)
 }
 
 // What the process held in memory is given back without a word to the disk.
-static inline void t_free_life(struct broker *b)
+static void t_free_life(struct broker *b)
 {
     fiber_abandon_all(b->r);
     reactor_group_destroy(b->g);
@@ -411,8 +287,7 @@ static inline void t_free_life(struct broker *b)
     b->in_flight = 0;
 }
 
-// The process dies (over the kernel: its ring is closed, the rest is forgotten), or the power goes. What fibers held leaks.
-static inline void t_crash(struct broker *b, bool power)
+void t_crash(struct broker *b, bool power)
 {
     if (!b->w) {
         for (int i = 0; i < 3; i++) // what readers gave back comes home: a pool is not freed under them
@@ -430,12 +305,12 @@ static inline void t_crash(struct broker *b, bool power)
     b->in_flight = 0;
 }
 
-static inline bool t_stopped(void *arg)
+bool t_stopped(void *arg)
 {
     return reactor_group_stopped(((struct broker *)arg)->g);
 }
 
-static inline void t_end_clean(struct broker *b)
+static void t_end_clean(struct broker *b)
 {
     b->rc = shard_stop_error(b->s);
     if (!b->rc)
@@ -445,7 +320,7 @@ static inline void t_end_clean(struct broker *b)
     store_close(b->store);
 }
 
-static inline int t_stop(struct broker *b)
+int t_stop(struct broker *b)
 {
     reactor_group_stop(b->g);
     if (b->w)
@@ -466,8 +341,7 @@ static inline int t_stop(struct broker *b)
 }
 
 // ---- between lives ----------------------------------------------------------------------------------------------------------
-// As if upstream, which had it last, had been killed.
-static inline void t_unlink_clean(struct broker *b)
+void t_unlink_clean(struct broker *b)
 {
     char path[600];
     snprintf(path, sizeof(path), "%s/.kafka_cleanshutdown", b->dir);
@@ -475,13 +349,12 @@ static inline void t_unlink_clean(struct broker *b)
     assert_int_equal(fio_sync_dir(b->dir), 0);
 }
 
-static inline bool t_is_snapshot(void *arg, const struct io_dirent *e)
+static bool t_is_snapshot(void *arg, const struct io_dirent *e)
 {
     return strstr(e->name, ".snapshot") != NULL;
 }
 
-// Fiber. Of partition 0 of the first topic.
-static inline void t_drop_snapshots(struct broker *b)
+void t_drop_snapshots(struct broker *b)
 {
     char dir[600], path[900];
     struct sbuf names;
@@ -495,8 +368,7 @@ static inline void t_drop_snapshots(struct broker *b)
     sbuf_free(&names);
 }
 
-// A process of its own changes the directory.
-static inline void t_between_lives(struct broker *b, void (*fn)(struct broker *b))
+void t_between_lives(struct broker *b, void (*fn)(struct broker *b))
 {
     b->p = sim_process_create(b->w, b->host);
     b->io = sim_io_create(b->p);
@@ -509,8 +381,7 @@ static inline void t_between_lives(struct broker *b, void (*fn)(struct broker *b
 }
 
 // ---- requests (fibers) ------------------------------------------------------------------------------------------------------
-static inline int16_t t_open(struct broker *b, int at, const char *name, uint32_t parts,
-                             const struct log_config *c)
+int16_t t_open(struct broker *b, int at, const char *name, uint32_t parts, const struct log_config *c)
 {
     struct t_topic *t = &b->topics[at];
     int32_t list[T_PARTS];
@@ -535,8 +406,7 @@ static inline int16_t t_open(struct broker *b, int at, const char *name, uint32_
     return o.error;
 }
 
-// DeleteRecords of the first topic's partition 0; *low: NULL, or where it starts then.
-static inline int16_t t_delete_records(struct broker *b, int64_t offset, int64_t *low)
+int16_t t_delete_records(struct broker *b, int64_t offset, int64_t *low)
 {
     struct t_call call;
     struct shard_trim_part p = {.topic_id = b->topics[0].id, .offset = offset};
@@ -547,7 +417,7 @@ static inline int16_t t_delete_records(struct broker *b, int64_t offset, int64_t
     return p.error;
 }
 
-static inline int16_t t_delete(struct broker *b, int at)
+int16_t t_delete(struct broker *b, int at)
 {
     struct t_topic *t = &b->topics[at];
     int32_t list[T_PARTS];
@@ -562,18 +432,7 @@ static inline int16_t t_delete(struct broker *b, int at)
     return d.error;
 }
 
-// How a batch is made.
-struct t_spec {
-    uint32_t records, value; // bytes of each record's value
-    int64_t timestamp;       // of the first; +1 each
-    int64_t pid;             // 0: none
-    int32_t sequence;
-    int16_t pid_epoch;
-    uint8_t codec;
-    bool bad_crc, flat; // flat: compressible values
-};
-
-static inline uint8_t *t_batch(struct broker *b, const struct t_spec *s, uint32_t *bytes)
+uint8_t *t_batch(struct broker *b, const struct t_spec *s, uint32_t *bytes)
 {
     static struct compress_ctx ctx; // one for all tests of a program
     struct batch_builder bb = {.limit = 0};
@@ -606,23 +465,13 @@ static inline uint8_t *t_batch(struct broker *b, const struct t_spec *s, uint32_
     return copy;
 }
 
-static inline uint64_t t_hash(const uint8_t *batch, uint32_t n)
+uint64_t t_hash(const uint8_t *batch, uint32_t n)
 {
     return sl_hash64(batch + BATCH_ATTRIBUTES, n - BATCH_ATTRIBUTES, 1);
 }
 
-// An append that may be one of several in flight.
-struct t_append {
-    struct shard_append a;
-    struct shard_append_part part;
-    struct t_call call;
-    int topic;
-    uint32_t records;
-    uint64_t hash;
-};
-
-static inline void t_append_start(struct broker *b, struct t_append *x, int topic, int32_t part,
-                                  uint8_t *batch, uint32_t n, uint32_t records, int16_t acks)
+void t_append_start(struct broker *b, struct t_append *x, int topic, int32_t part, uint8_t *batch, uint32_t n,
+                    uint32_t records, int16_t acks)
 {
     *x = (struct t_append){.topic = topic, .records = records, .hash = t_hash(batch, n)};
     x->part = (struct shard_append_part){
@@ -632,7 +481,7 @@ static inline void t_append_start(struct broker *b, struct t_append *x, int topi
     t_send(b, SHARD_APPEND, &x->a, &x->call);
 }
 
-static inline void t_claim(struct broker *b, const struct t_append *x)
+void t_claim(struct broker *b, const struct t_append *x)
 {
     struct t_part *p = &b->topics[x->topic].parts[x->part.partition];
     for (uint32_t i = p->n; i-- > 0;)
@@ -653,8 +502,7 @@ static inline void t_claim(struct broker *b, const struct t_append *x)
                                      .hash = x->hash};
 }
 
-// Waits for the answer, notes what it claims, frees the batch.
-static inline int16_t t_append_end(struct broker *b, struct t_append *x)
+int16_t t_append_end(struct broker *b, struct t_append *x)
 {
     x->call.f = fiber_current();
     fiber_park_until(&x->call.done);
@@ -664,8 +512,7 @@ static inline int16_t t_append_end(struct broker *b, struct t_append *x)
     return x->part.error;
 }
 
-static inline int16_t t_produce(struct broker *b, int topic, int32_t part, const struct t_spec *s,
-                                int64_t *offset)
+int16_t t_produce(struct broker *b, int topic, int32_t part, const struct t_spec *s, int64_t *offset)
 {
     struct t_append x;
     uint32_t n;
@@ -677,7 +524,7 @@ static inline int16_t t_produce(struct broker *b, int topic, int32_t part, const
     return error;
 }
 
-static inline void t_settle(struct broker *b, struct shard_pins *pins, uint64_t key, uint64_t read)
+void t_settle(struct broker *b, struct shard_pins *pins, uint64_t key, uint64_t read)
 {
     uint32_t before = b->settled;
     while (!reactor_credit_take(b->r, 0, 1))
@@ -691,9 +538,7 @@ static inline void t_settle(struct broker *b, struct shard_pins *pins, uint64_t 
         fiber_yield();
 }
 
-// Leaves a watch that pushes on parts 0 to n - 1 of a topic, from `offsets`. Nothing may be there yet.
-static inline void t_watch(struct broker *b, int topic, int32_t n, const int64_t *offsets, uint64_t key,
-                           bool committed)
+void t_watch(struct broker *b, int topic, int32_t n, const int64_t *offsets, uint64_t key, bool committed)
 {
     struct t_call call;
     struct shard_fetch_part parts[T_PARTS];
@@ -718,16 +563,15 @@ static inline void t_watch(struct broker *b, int topic, int32_t n, const int64_t
     assert_null(f.pins);
 }
 
-static inline void t_until_fired(struct broker *b, uint32_t n)
+void t_until_fired(struct broker *b, uint32_t n)
 {
     while (b->fired < n)
         fiber_yield();
     assert_int_equal(b->fired, n);
 }
 
-// Bytes from `offset`, malloc'd.
-static inline uint8_t *t_fetch(struct broker *b, int topic, int32_t part, int64_t offset, uint32_t max,
-                               uint64_t key, struct shard_fetch_part *fp)
+uint8_t *t_fetch(struct broker *b, int topic, int32_t part, int64_t offset, uint32_t max, uint64_t key,
+                 struct shard_fetch_part *fp)
 {
     struct t_call call;
     *fp = (struct shard_fetch_part){.topic_id = b->topics[topic].id,
@@ -760,8 +604,7 @@ static inline uint8_t *t_fetch(struct broker *b, int topic, int32_t part, int64_
     return out;
 }
 
-// Reads a partition from its start and compares it with what was acknowledged; `more`: there may be batches beside.
-static inline void t_verify(struct broker *b, int topic, int32_t part, uint32_t max, bool more)
+void t_verify(struct broker *b, int topic, int32_t part, uint32_t max, bool more)
 {
     const struct t_part *p = &b->topics[topic].parts[part];
     struct shard_fetch_part fp;
@@ -798,8 +641,7 @@ static inline void t_verify(struct broker *b, int topic, int32_t part, uint32_t 
     assert_int_equal(next, hw);
 }
 
-// The log starts at `start` now: what was acknowledged below is forgotten.
-static inline void t_forget(struct broker *b, int topic, int32_t part, int64_t start)
+void t_forget(struct broker *b, int topic, int32_t part, int64_t start)
 {
     struct t_part *p = &b->topics[topic].parts[part];
     uint32_t gone = 0;
@@ -810,25 +652,22 @@ static inline void t_forget(struct broker *b, int topic, int32_t part, int64_t s
     p->start = start;
 }
 
-static inline void t_verify_all(struct broker *b, bool more)
+void t_verify_all(struct broker *b, bool more)
 {
     for (int i = 0; i < T_TOPICS; i++)
         for (uint32_t k = 0; k < b->topics[i].parts_n; k++)
             t_verify(b, i, (int32_t)k, 1 << 20, more);
 }
 
-static inline struct log *t_log(struct broker *b, int topic, int32_t part)
+struct log *t_log(struct broker *b, int topic, int32_t part)
 {
     return shard_find(b->s, &b->topics[topic].id, part)->log;
 }
 
-// Writes everything back and forgets all clean memory: what is read next comes from the file.
-static inline void t_cool(struct broker *b, int topic, int32_t part)
+void t_cool(struct broker *b, int topic, int32_t part)
 {
     struct log *l = t_log(b, topic, part);
     assert_int_equal(log_write_back(l, true), 0);
     log_env_reclaim(&b->s->env, UINT64_MAX);
     assert_int_equal(log_memory_bytes(l), 0);
 }
-
-#endif

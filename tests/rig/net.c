@@ -1,44 +1,12 @@
-// What the tests of the net service share: the real service over the simulator's sockets, shards that answer
-// by script, a metadata image made by hand, and clients.
-#ifndef SLUICE_TESTS_UNIT_NET_NET_TEST_H
-#define SLUICE_TESTS_UNIT_NET_NET_TEST_H
-
-#include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-#include "engine/base/bytes.h"
-#include "engine/base/rand.h"
-#include "engine/io/sim/sim.h"
-#include "engine/auth/sasl/realm.h"
-#include "net/login/failures.h"
-#include "net/net_private.h"
-#include "engine/batch/validate.h"
-#include "proto/gen/api_versions_request.h"
-#include "proto/gen/api_versions_response.h"
-#include "proto/gen/fetch_request.h"
-#include "proto/gen/fetch_response.h"
-#include "proto/gen/produce_request.h"
-#include "proto/gen/produce_response.h"
-#include "proto/gen/request_header.h"
-#include "proto/gen/response_header.h"
-
-#define MSEC  1000000ull
-#define SEC   1000000000ull
-#define PORT  19092
-#define PARTS 4
+// See net.h.
+#include "tests/rig/net.h"
 
 // ---- the image -----------------------------------------------------------------------------------------------------------
-enum { TOPICS = 3 };
 static const struct meta_partition image_parts[PARTS] = {{.leader = 1, .leader_epoch = 5},
                                                          {.leader = 1, .leader_epoch = 5},
                                                          {.leader = 1, .leader_epoch = 5},
                                                          {.leader = 2, .leader_epoch = 9}};
+
 static const struct meta_topic image_topics[TOPICS] = {
     {.id = {{0x10}},
      .name = "__consumer_offsets",
@@ -48,120 +16,44 @@ static const struct meta_topic image_topics[TOPICS] = {
      .partitions_n = PARTS},
     {.id = {{0x20}}, .name = "logs", .name_len = 4, .partitions = image_parts, .partitions_n = PARTS},
     {.id = {{0x30}}, .name = "words", .name_len = 5, .partitions = image_parts, .partitions_n = PARTS}};
+
 static const struct meta_topic *const image_list[TOPICS] = {&image_topics[0], &image_topics[1],
                                                             &image_topics[2]};
+
 static const struct meta_endpoint image_ends[2] = {
     {.listener = "PLAINTEXT", .host = "one.example", .port = 9092},
     {.listener = "PLAINTEXT", .host = "two.example", .port = 9093}};
+
 static const struct meta_broker image_brokers[2] = {
     {.id = 1, .endpoints = &image_ends[0], .endpoints_n = 1},
     {.id = 2, .endpoints = &image_ends[1], .endpoints_n = 1, .rack = "r2"}};
+
 static const struct meta_feature image_features[2] = {{.name = "group.version", .level = 1},
                                                       {.name = "metadata.version", .level = 30}};
-static struct meta_image image = {.version = 1,
-                                  .cluster_id = "test",
-                                  .node_id = 1,
-                                  .controller_id = 1,
-                                  .topics = image_list,
-                                  .topics_n = TOPICS,
-                                  .brokers = image_brokers,
-                                  .brokers_n = 2,
-                                  .features = image_features,
-                                  .features_n = 2,
-                                  .features_epoch = 77};
 
-// These stand in for the meta room's.
-const struct sl_uuid meta_topic_uuid = {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
-const struct meta_image *meta_image_get(struct reactor *r)
-{
-    return &image;
-}
-const struct meta_topic *meta_find_topic(const struct meta_image *img, const char *name, size_t len)
-{
-    for (uint32_t i = 0; i < img->topics_n; i++)
-        if (img->topics[i]->name_len == len && !memcmp(img->topics[i]->name, name, len))
-            return img->topics[i];
-    return NULL;
-}
-const struct meta_topic *meta_find_topic_id(const struct meta_image *img, const struct sl_uuid *id)
-{
-    for (uint32_t i = 0; i < img->topics_n; i++)
-        if (!memcmp(&img->topics[i]->id, id, sizeof(*id)))
-            return img->topics[i];
-    return NULL;
-}
-const struct meta_broker *meta_find_broker(const struct meta_image *img, int32_t id)
-{
-    for (uint32_t i = 0; i < img->brokers_n; i++)
-        if (img->brokers[i].id == id)
-            return &img->brokers[i];
-    return NULL;
-}
-
-// ---- shards ---------------------------------------------------------------------------------------------------------------
-struct rig;
-struct fake_shard {
-    struct service svc;
-    struct reactor *r;
-    struct rig *rig;
-    struct list_node pending; // struct pending
-};
-struct pending {
-    struct list_node node;
-    struct fake_shard *s;
-    struct timer timer;
-    struct spsc_msg m;
-    uint32_t from;
-};
+struct meta_image image = {.version = 1,
+                           .cluster_id = "test",
+                           .node_id = 1,
+                           .controller_id = 1,
+                           .topics = image_list,
+                           .topics_n = TOPICS,
+                           .brokers = image_brokers,
+                           .brokers_n = 2,
+                           .features = image_features,
+                           .features_n = 2,
+                           .features_epoch = 77};
 
 // ---- the rig --------------------------------------------------------------------------------------------------------------
-enum { REACTORS = 2, CLIENTS_MAX = 2048, FETCH_DATA = 1 << 20 };
-struct client;
-struct rig {
-    struct sim_world *w;
-    struct sim_process *sp, *cp;
-    struct io *ios[REACTORS], *cio;
-    struct reactor_group *g, *cg;
-    struct config *cfg;
-    struct placement pl;
-    struct net *nets[REACTORS];
-    struct net_limits *limits;
-    struct sasl_realm *realms;
-    struct login_failures *failures;
-    struct fake_shard shards[REACTORS];
-    struct service csvc;
-    struct metrics *metrics;
-    struct client *clients[CLIENTS_MAX];
-    uint32_t clients_n;
-    // the script
-    uint64_t delay_min, delay_max; // of a shard's answer
-    bool hold;                     // shards do not answer at all
-    int16_t append_error;
-    uint32_t appends, fetches, pins;                 // pins: given out and not yet back
-    uint32_t fetch_pieces;                           // pieces of FETCH_DATA bytes that a fetch brings
-    uint32_t last_seq[CLIENTS_MAX * TOPICS * PARTS]; // of the batches that a client sent to a partition
-    struct shard_append_part last_part;
-    struct shard_append last_append;
-    uint64_t stop_at;
-};
-static uint8_t fetch_data[FETCH_DATA];
+uint8_t fetch_data[FETCH_DATA];
 
-struct rig_opts {
-    uint64_t seed, pool;
-    uint32_t credits, recv_buffers, recv_size, sock_buffer;
-    struct sim_faults faults;
-    const char *const *cfg; // key=value, NULL at the end
-};
-
-// A test batch: client, sequence, length, then bytes that follow from them. The shard checks it.
-enum { BATCH_HEAD = 12 };
-static inline uint8_t batch_byte(uint32_t client, uint32_t seq, uint32_t i)
+static uint8_t batch_byte(uint32_t client, uint32_t seq, uint32_t i)
 {
     if (i == 16)
         return 0; // where a real batch has its magic
     return (uint8_t)(client * 31 + seq * 7 + i + (i >> 8));
 }
-static inline void batch_fill(uint8_t *b, uint32_t n, uint32_t client, uint32_t seq)
+
+void batch_fill(uint8_t *b, uint32_t n, uint32_t client, uint32_t seq)
 {
     assert_true(n >= BATCH_HEAD);
     be32_store(b, client);
@@ -171,7 +63,7 @@ static inline void batch_fill(uint8_t *b, uint32_t n, uint32_t client, uint32_t 
         b[i] = batch_byte(client, seq, i);
 }
 
-static inline uint32_t topic_index(const struct sl_uuid *id)
+static uint32_t topic_index(const struct sl_uuid *id)
 {
     for (uint32_t i = 0; i < TOPICS; i++)
         if (!memcmp(&image_topics[i].id, id, sizeof(*id)))
@@ -180,7 +72,7 @@ static inline uint32_t topic_index(const struct sl_uuid *id)
     return 0;
 }
 
-static inline void shard_take_append(struct fake_shard *s, struct shard_append *a)
+static void shard_take_append(struct fake_shard *s, struct shard_append *a)
 {
     struct rig *g = s->rig;
     g->appends++;
@@ -213,7 +105,7 @@ static inline void shard_take_append(struct fake_shard *s, struct shard_append *
     }
 }
 
-static inline void shard_take_fetch(struct fake_shard *s, struct shard_fetch *f)
+static void shard_take_fetch(struct fake_shard *s, struct shard_fetch *f)
 {
     struct rig *g = s->rig;
     g->fetches++;
@@ -239,7 +131,7 @@ static inline void shard_take_fetch(struct fake_shard *s, struct shard_fetch *f)
     }
 }
 
-static inline void shard_answer(struct pending *p)
+static void shard_answer(struct pending *p)
 {
     struct fake_shard *s = p->s;
     list_remove(&p->node);
@@ -248,12 +140,12 @@ static inline void shard_answer(struct pending *p)
     free(p);
 }
 
-static inline void shard_timer(struct timer *t)
+static void shard_timer(struct timer *t)
 {
     shard_answer(SL_CONTAINER_OF(t, struct pending, timer));
 }
 
-static inline void shard_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
+void shard_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
 {
     struct fake_shard *s = SL_CONTAINER_OF(svc, struct fake_shard, svc);
     struct rig *g = s->rig;
@@ -283,8 +175,7 @@ static inline void shard_on_msg(struct service *svc, uint32_t from, const struct
         timer_set(s->r, &p->timer, reactor_now(s->r) + delay);
 }
 
-// What was held back is answered from now on.
-static inline void rig_release(struct rig *g)
+void rig_release(struct rig *g)
 {
     g->hold = false;
     for (uint32_t i = 0; i < REACTORS; i++)
@@ -296,12 +187,12 @@ static inline void rig_release(struct rig *g)
         }
 }
 
-static inline void client_service_msg(struct service *s, uint32_t from, const struct spsc_msg *m)
+static void client_service_msg(struct service *s, uint32_t from, const struct spsc_msg *m)
 {
     fail_msg("nobody speaks to the clients' reactor");
 }
 
-static inline struct config *rig_config(const char *const *pairs)
+struct config *rig_config(const char *const *pairs)
 {
     char err[256] = "", listeners[128];
     struct config *c = config_new();
@@ -322,10 +213,11 @@ static inline struct config *rig_config(const char *const *pairs)
     return c;
 }
 
-static inline void rig_up(struct rig *g, const struct rig_opts *o)
+void rig_up(struct rig *g, const struct rig_opts *o)
 {
     struct sim_config sc;
     memset(g, 0, sizeof(*g));
+    rig_image = &image;
     sim_config_default(&sc, o->seed);
     if (o->recv_buffers)
         sc.recv_buffers = o->recv_buffers;
@@ -375,16 +267,13 @@ static inline void rig_up(struct rig *g, const struct rig_opts *o)
     sim_attach(g->cp, g->cg);
 }
 
-static inline bool rig_stopped(void *arg)
+bool rig_stopped(void *arg)
 {
     struct rig *g = arg;
     return reactor_group_stopped(g->g);
 }
 
-static inline void rig_free(struct rig *g);
-
-// An orderly stop, which must take less than a second, and leave nothing.
-static inline void rig_down(struct rig *g)
+void rig_down(struct rig *g)
 {
     g->stop_at = sim_now_ns(g->w);
     reactor_group_stop(g->g);
@@ -405,31 +294,7 @@ static inline void rig_down(struct rig *g)
 }
 
 // ---- clients --------------------------------------------------------------------------------------------------------------
-struct client_send {
-    struct list_node node;
-    struct io_op op;
-    struct client *c;
-    struct iovec v;
-    size_t left;
-    uint8_t buf[];
-};
-struct client {
-    struct rig *g;
-    uint32_t id;
-    io_sock s;
-    struct io_op connect_op, recv_op, close_op;
-    struct list_node sends;
-    bool connected, refused, reading, receiving, ended, closed;
-    uint8_t *in;
-    size_t in_n, in_cap, taken;
-    uint32_t frames; // whole ones received so far
-    size_t frames_at;
-    uint32_t seq, sent, next_corr;
-};
-
-static inline void client_read(struct client *c);
-
-static inline void client_got(struct io_op *op, int32_t res)
+static void client_got(struct io_op *op, int32_t res)
 {
     struct client *c = SL_CONTAINER_OF(op, struct client, recv_op);
     c->receiving = false;
@@ -445,7 +310,7 @@ static inline void client_got(struct io_op *op, int32_t res)
     client_read(c);
 }
 
-static inline void client_read(struct client *c)
+void client_read(struct client *c)
 {
     if (!c->reading || c->receiving || c->ended || c->closed)
         return;
@@ -458,7 +323,7 @@ static inline void client_read(struct client *c)
     io_recv(c->g->cio, &c->recv_op, c->s, c->in + c->in_n, 65536);
 }
 
-static inline void client_connected(struct io_op *op, int32_t res)
+static void client_connected(struct io_op *op, int32_t res)
 {
     struct client *c = SL_CONTAINER_OF(op, struct client, connect_op);
     c->connected = res >= 0;
@@ -468,7 +333,7 @@ static inline void client_connected(struct io_op *op, int32_t res)
         client_read(c);
 }
 
-static inline struct client *client_new_at(struct rig *g, uint16_t port)
+struct client *client_new_at(struct rig *g, uint16_t port)
 {
     struct client *c = calloc(1, sizeof(*c));
     assert_true(g->clients_n < CLIENTS_MAX);
@@ -482,18 +347,18 @@ static inline struct client *client_new_at(struct rig *g, uint16_t port)
     return c;
 }
 
-static inline struct client *client_new(struct rig *g)
+struct client *client_new(struct rig *g)
 {
     return client_new_at(g, PORT);
 }
 
-static inline bool client_is_up(void *arg)
+bool client_is_up(void *arg)
 {
     struct client *c = arg;
     return c->connected || c->refused;
 }
 
-static inline struct client *client_up(struct rig *g)
+struct client *client_up(struct rig *g)
 {
     struct client *c = client_new(g);
     assert_true(sim_run(g->w, SEC, client_is_up, c));
@@ -501,15 +366,16 @@ static inline struct client *client_up(struct rig *g)
     return c;
 }
 
-static inline void client_sent(struct io_op *op, int32_t res);
-static inline void client_send_next(struct client *c)
+static void client_sent(struct io_op *op, int32_t res);
+
+static void client_send_next(struct client *c)
 {
     struct client_send *s = list_entry(list_first(&c->sends), struct client_send, node);
     s->op = (struct io_op){.done = client_sent};
     io_send(c->g->cio, &s->op, c->s, &s->v, 1, 0);
 }
 
-static inline void client_sent(struct io_op *op, int32_t res)
+static void client_sent(struct io_op *op, int32_t res)
 {
     struct client_send *s = SL_CONTAINER_OF(op, struct client_send, op);
     struct client *c = s->c;
@@ -525,7 +391,7 @@ static inline void client_sent(struct io_op *op, int32_t res)
         client_send_next(c);
 }
 
-static inline void client_send(struct client *c, const void *b, size_t n)
+void client_send(struct client *c, const void *b, size_t n)
 {
     if (c->closed)
         return;
@@ -540,9 +406,7 @@ static inline void client_send(struct client *c, const void *b, size_t n)
         client_send_next(c);
 }
 
-static inline void client_closed(struct io_op *op, int32_t res) {}
-
-static inline void client_close(struct client *c)
+void client_close(struct client *c)
 {
     if (!c->connected || c->closed)
         return;
@@ -552,31 +416,29 @@ static inline void client_close(struct client *c)
     io_close_sock(c->g->cio, &c->close_op, c->s);
 }
 
-struct want_frames {
-    struct client *c;
-    uint32_t n;
-};
-static inline bool has_frames(void *arg)
+static bool has_frames(void *arg)
 {
     struct want_frames *w = arg;
     return w->c->frames >= w->n || w->c->ended;
 }
-static inline bool client_wait(struct client *c, uint32_t frames, uint64_t ns)
+
+bool client_wait(struct client *c, uint32_t frames, uint64_t ns)
 {
     struct want_frames w = {c, frames};
     return sim_run(c->g->w, ns, has_frames, &w) && c->frames >= frames;
 }
-static inline bool has_ended(void *arg)
+
+bool has_ended(void *arg)
 {
     return ((struct client *)arg)->ended;
 }
-static inline bool client_wait_end(struct client *c, uint64_t ns)
+
+bool client_wait_end(struct client *c, uint64_t ns)
 {
     return sim_run(c->g->w, ns, has_ended, c);
 }
 
-// The next answer that was not taken yet.
-static inline const uint8_t *client_take(struct client *c, uint32_t *n)
+const uint8_t *client_take(struct client *c, uint32_t *n)
 {
     assert_true(c->taken < c->frames_at);
     const uint8_t *p = c->in + c->taken + 4;
@@ -584,7 +446,8 @@ static inline const uint8_t *client_take(struct client *c, uint32_t *n)
     c->taken += 4 + *n;
     return p;
 }
-static inline int32_t client_take_corr(struct client *c)
+
+int32_t client_take_corr(struct client *c)
 {
     uint32_t n;
     const uint8_t *p = client_take(c, &n);
@@ -592,7 +455,7 @@ static inline int32_t client_take_corr(struct client *c)
     return (int32_t)be32_load(p);
 }
 
-static inline void rig_free(struct rig *g)
+void rig_free(struct rig *g)
 {
     sim_detach(g->sp);
     sim_detach(g->cp);
@@ -617,9 +480,8 @@ static inline void rig_free(struct rig *g)
 }
 
 // ---- requests -------------------------------------------------------------------------------------------------------------
-// A frame with its length. The caller frees it.
-static inline uint8_t *frame_of(int16_t key, int16_t version, int32_t corr, const char *client_id,
-                                const void *m, kp_size_fn size, kp_encode_fn encode, size_t *len)
+uint8_t *frame_of(int16_t key, int16_t version, int32_t corr, const char *client_id, const void *m,
+                  kp_size_fn size, kp_encode_fn encode, size_t *len)
 {
     struct kp_request_header h;
     kp_request_header_init(&h);
@@ -639,11 +501,8 @@ static inline uint8_t *frame_of(int16_t key, int16_t version, int32_t corr, cons
     *len = w.len + 4;
     return p;
 }
-#define FRAME_OF(key, version, corr, m, message, len)                                                        \
-    frame_of(key, version, corr, "tester", m, (kp_size_fn)kp_##message##_size,                               \
-             (kp_encode_fn)kp_##message##_encode, len)
 
-static inline uint8_t *frame_api_versions(int16_t version, int32_t corr, size_t *len)
+uint8_t *frame_api_versions(int16_t version, int32_t corr, size_t *len)
 {
     struct kp_api_versions_request m;
     kp_api_versions_request_init(&m);
@@ -652,8 +511,8 @@ static inline uint8_t *frame_api_versions(int16_t version, int32_t corr, size_t 
     return FRAME_OF(18, version, corr, &m, api_versions_request, len);
 }
 
-static inline uint8_t *frame_produce(int16_t version, int32_t corr, int16_t acks, const char *topic,
-                                     int32_t partition, const uint8_t *records, int32_t n, size_t *len)
+uint8_t *frame_produce(int16_t version, int32_t corr, int16_t acks, const char *topic, int32_t partition,
+                       const uint8_t *records, int32_t n, size_t *len)
 {
     struct kp_produce_request m;
     struct kp_produce_request_topic_produce_data t;
@@ -676,9 +535,7 @@ static inline uint8_t *frame_produce(int16_t version, int32_t corr, int16_t acks
     return FRAME_OF(0, version, corr, &m, produce_request, len);
 }
 
-// The client's next batch, of `bytes`, as a whole request.
-static inline uint8_t *client_batch(struct client *c, int16_t acks, int32_t partition, uint32_t bytes,
-                                    size_t *len)
+uint8_t *client_batch(struct client *c, int16_t acks, int32_t partition, uint32_t bytes, size_t *len)
 {
     uint8_t *b = malloc(bytes);
     batch_fill(b, bytes, c->id, ++c->seq);
@@ -686,7 +543,8 @@ static inline uint8_t *client_batch(struct client *c, int16_t acks, int32_t part
     free(b);
     return f;
 }
-static inline void client_produce(struct client *c, int16_t acks, int32_t partition, uint32_t bytes)
+
+void client_produce(struct client *c, int16_t acks, int32_t partition, uint32_t bytes)
 {
     size_t n;
     uint8_t *f = client_batch(c, acks, partition, bytes, &n);
@@ -694,7 +552,8 @@ static inline void client_produce(struct client *c, int16_t acks, int32_t partit
     free(f);
     c->sent += acks != 0;
 }
-static inline void client_ask_versions(struct client *c)
+
+void client_ask_versions(struct client *c)
 {
     size_t n;
     uint8_t *f = frame_api_versions(3, (int32_t)c->next_corr++, &n);
@@ -702,8 +561,8 @@ static inline void client_ask_versions(struct client *c)
     free(f);
     c->sent++;
 }
-// A fetch of one partition that is answered at once.
-static inline void client_fetch(struct client *c, int32_t partition)
+
+void client_fetch(struct client *c, int32_t partition)
 {
     struct kp_fetch_request m;
     struct kp_fetch_request_fetch_topic t;
@@ -728,11 +587,8 @@ static inline void client_fetch(struct client *c, int32_t partition)
     c->sent++;
 }
 
-// Answers so far are those of requests from, from + 1, ...
-static inline void client_check_order(struct client *c, uint32_t from)
+void client_check_order(struct client *c, uint32_t from)
 {
     while (c->taken < c->frames_at)
         assert_int_equal(client_take_corr(c), (int32_t)from++);
 }
-
-#endif
