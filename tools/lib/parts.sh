@@ -5,9 +5,9 @@
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
 PARTS=(lint unit tsan fuzz proto sim machine clients hostile kill9 cluster noring interop containers packages)
-# Those that talk to brokers, and so wait most of the time.
+# Those that talk to brokers, and so wait much of the time: two lanes of about one length.
 # shellcheck disable=SC2034
-TALKING=(machine clients hostile kill9 cluster noring interop containers packages)
+TALKING=("clients hostile noring packages" "machine kill9 cluster interop containers")
 
 long() { [ "${SLUICE_LONG:-0}" = 1 ]; }
 
@@ -172,15 +172,15 @@ part_containers() {
     counted tests/clients/containers "$BUILD"
 }
 
-# One directory, ours and upstream's in turn; the metadata log and the controller's answers beside upstream's.
-# The Debian package in a bare Debian, and the tarball.
+# The Debian package in a bare Debian; in the long form the tarball too, which is one more build of everything.
 part_packages() {
     need build
     [ "$(id -u)" != 0 ] || need packages # the test says that it is skipped
-    tools/package
+    if long; then tools/package; else tools/package deb; fi
     counted tests/packages/run "$BUILD"
 }
 
+# One directory, ours and upstream's in turn; the metadata log and the controller's answers beside upstream's.
 part_interop() {
     need build clients
     build release sluiced
