@@ -11,9 +11,9 @@ target_compile_options(sluice_flags INTERFACE
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   target_compile_options(sluice_flags INTERFACE -march=x86-64-v2)
 endif()
-# With sanitizers -O1 compiles in two thirds of the time, and the programs run nearly as fast.
+# With sanitizers -O1 compiles in two thirds of the time, and the programs run nearly as fast; their reports need no more than -g1.
 if(SLUICE_SANITIZE)
-  target_compile_options(sluice_flags INTERFACE -O1 -fsanitize=${SLUICE_SANITIZE} -fno-sanitize-recover=all)
+  target_compile_options(sluice_flags INTERFACE -O1 -g1 -fsanitize=${SLUICE_SANITIZE} -fno-sanitize-recover=all)
   target_link_options(sluice_flags INTERFACE -fsanitize=${SLUICE_SANITIZE})
   target_compile_definitions(sluice_flags INTERFACE SLUICE_SANITIZED=1)
 endif()
