@@ -9,7 +9,7 @@ import contextlib
 import json
 import signal
 
-from lib import batch, drivers, share, wire
+from lib import batch, drivers, rights, share, wire
 from lib.results import check, same
 from lib.spec import Apis
 from lib.wait import wait_until
@@ -17,6 +17,7 @@ from lib.wait import wait_until
 from cases.streams import Application
 
 STATE_TOPIC, LIMIT = "__share_group_state", 5
+TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION, SESSION_LIMIT_REACHED = 29, 35, 133
 CONFIG = {**share.CONFIG, "share.coordinator.state.topic.prune.interval.ms": 300, "log.cleaner.backoff.ms": 100}
 
 
@@ -49,6 +50,9 @@ def verdicts(apis, broker, name, driver):
 def java(ctx, apis, broker):
     with contextlib.closing(drivers.java(ctx.deps, ctx.tmp / "java.log", heap="192m")) as driver:
         verdicts(apis, broker, "java", driver)
+        args = ["--bootstrap-server", broker.bootstrap, "--describe", "--group", "java"]
+        shown = driver.call("tool", **{"class": "org.apache.kafka.tools.consumer.group.ShareGroupCommand", "args": args})["text"]
+        same(["0", "0"], [row.split()[-1] for row in shown.splitlines() if row.startswith("java")], f"lags in {shown}")
         for c in driver.call("share_checks", bootstrap=broker.bootstrap, timeout=400)["checks"]:
             ctx.results.run(f"share-groups/java/{c['name']}", lambda c=c: check(c["ok"], c.get("error")))
 
@@ -87,6 +91,35 @@ def compacted(apis, broker):
         seen += got
     check(seen[0] == 0 and len(seen) == len(set(seen)), f"offsets {seen}")
     same([0], member.lags(), "lag")
+
+
+def switched_on(apis, broker):
+    """As in a directory that was made without share.version."""
+    member = share.Member(apis, broker, "window")
+    for level, kind, error in ((0, 2, UNSUPPORTED_VERSION), (1, 1, wire.NONE)):
+        update = {"FeatureUpdates": [{"Feature": "share.version", "MaxVersionLevel": level, "UpgradeType": kind}]}
+        same(0, member.caller.call("UpdateFeatures", 2, update)["ErrorCode"], "error of UpdateFeatures")
+        wait_until(lambda error=error: member.caller.call("ShareFetch", 2, member.ids)["ErrorCode"] == error, 60, f"level {level}")
+
+
+def right_revoked(ctx):
+    """A session names its partitions once, and must not keep them open."""
+    guarded = rights.Guarded(ctx.broker({**CONFIG, "group.share.max.share.sessions": 1, "group.share.max.size": 1}, "guarded", start=False))
+    broker, acls = guarded.broker, [rights.acl(rights.GROUP, rights.READ), rights.acl(rights.TOPIC, rights.READ)]
+    broker.start()
+    share.prepare(broker, "secret", 1)
+    guarded.set_acls(acls)
+    bob = share.Member(guarded.apis, broker, "secret").join()
+    bob.caller = guarded.user("bob")
+    send(broker, "secret", [b"for bob"])
+    same({0: 1}, bob.take(), "records")
+    guarded.set_acls(acls[:1])
+    send(broker, "secret", [b"not for bob"])
+    got = bob.ask("ShareFetch", 0, Topics=[], MaxWaitMs=1000, MaxRecords=5)
+    same((TOPIC_AUTHORIZATION_FAILED, []), (got["ErrorCode"], got["AcquiredRecords"]), "a fetch")
+    same(TOPIC_AUTHORIZATION_FAILED, bob.ask("ShareAcknowledge", 0, [(0, 0, share.ACCEPT)])["ErrorCode"], "an acknowledgement")
+    same(SESSION_LIMIT_REACHED, guarded.admin.call("ShareFetch", 2, {**bob.ids, "MemberId": "next"})["ErrorCode"], "a second session")
+    broker.stop()
 
 
 def nothing_skipped(apis, broker):
@@ -184,6 +217,7 @@ def run(ctx):
     if drivers.have_franz(ctx):
         cases["franz-go"] = lambda: other_client(ctx, apis, broker, "franz-go", "franz-go")
     cases |= {"full-window": lambda: full_window(apis, broker), "compacted": lambda: compacted(apis, broker)}
+    cases |= {"switched-on": lambda: switched_on(apis, broker), "right-revoked": lambda: right_revoked(ctx)}
     cases["kills"] = lambda: kills(ctx, apis, broker)
     if not ctx.upstream:
         cases |= {"nothing-skipped": lambda: nothing_skipped(apis, broker), "state-is-cut": lambda: state_is_cut(apis, broker)}

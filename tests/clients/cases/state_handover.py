@@ -16,7 +16,8 @@ from cases import share_groups
 from cases.handover import pair
 from cases.transactions import no_errors
 
-CONFIG = {**share_groups.CONFIG, "transaction.state.log.num.partitions": 1}
+CONFIG = {**share_groups.CONFIG, "transaction.state.log.num.partitions": 1, "broker.session.timeout.ms": 6000}
+CONFIG |= {f"group.share.{k}session.timeout.ms": 900_000 for k in ("", "max.")}
 CONFIG |= {"group.streams.initial.rebalance.delay.ms": 0, "group.streams.assignment.interval.ms": 0}
 STATES = ("Empty", "Ongoing", "OngoingFenced", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort")
 COMMITTED = ("Empty", "Ongoing", "PrepareCommit", "CompleteCommit")  # in the end

@@ -10,6 +10,7 @@ from step import Step
 from cases import groups
 
 CONFIG = {**share.CONFIG, "group.share.max.size": 2, **{f"group.share.{k}session.timeout.ms": 900_000 for k in ("", "max.")}}
+CONFIG |= {"broker.session.timeout.ms": 60_000, **{f"group.share.{k}record.lock.duration.ms": 900_000 for k in ("", "max.")}}
 NO_TOPIC = "AAAAAAAAAAAAAAAAAAAABw"
 THEN = int(time.time()) * 1000
 NAMES = {1: "one", 2: "two"}  # topic and group, by the version of ShareFetch
