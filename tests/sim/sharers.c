@@ -64,6 +64,7 @@ struct sharers {
     struct member members[GROUPS * MEMBERS];
     uint32_t fibers;
     bool there, producing, drain, stop;
+    bool delivered, acknowledged; // since sharers_run_to_news began
 };
 
 static void nap(struct sharers *s, uint64_t lo_us, uint64_t hi_us)
@@ -187,6 +188,7 @@ static void delivered(struct member *m, int32_t p, int64_t offset, int16_t count
     m->team->first[p] = SL_MIN(m->team->first[p], offset);
     m->hand[p][m->hand_n[p]++].offset = offset;
     r->sum->shared++;
+    m->s->delivered = true;
 }
 
 static void take_records(struct member *m, const struct kp_share_fetch_response_partition_data *d,
@@ -214,6 +216,7 @@ static void acknowledged(struct member *m, int32_t p, int16_t error)
         if (f->done_ns)
             FAIL(m, p, h.offset, "is acknowledged twice");
         f->done_ns = sim_now_ns(m->s->r->w);
+        m->s->acknowledged = true;
     }
     m->hand_n[p] = kept;
 }
@@ -389,6 +392,17 @@ static void verify_fiber(void *arg)
     arena_free(&a);
     s->stop = true;
     s->fibers--;
+}
+
+static bool is_set(void *flag)
+{
+    return *(bool *)flag;
+}
+
+void sharers_run_to_news(struct sharers *s, bool delivered)
+{
+    s->delivered = s->acknowledged = false;
+    sim_run(s->r->w, LOCK_NS, is_set, delivered ? &s->delivered : &s->acknowledged);
 }
 
 void sharers_verify(struct sharers *s)

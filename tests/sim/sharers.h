@@ -18,6 +18,8 @@ enum { SHARERS_LOCK_MS = 1000, SHARERS_DELIVERIES = 5 };
 struct sharers;
 
 struct sharers *sharers_start(struct run *r);
+// Runs the world, a second at most, until a record is delivered or else acknowledged: the moments at which a crash hurts.
+void sharers_run_to_news(struct sharers *s, bool delivered);
 // The producer stops, the members work off what is left and go. Then, and after each further call, the groups are checked.
 void sharers_verify(struct sharers *s);
 bool sharers_verified(void *sharers);

@@ -204,6 +204,8 @@ static void one_life(struct run *r, struct people *p)
         heal(r, p);
     if ((r->groups || r->shares) && run_chance(r, 1, 6))
         sim_run(r->w, run_skewed(r, SEC, 4 * SEC), NULL, NULL); // long enough for time-outs
+    if (r->shares && run_chance(r, 1, 2))
+        sharers_run_to_news(r->sharers, r->life_no % 2);
     end_life(r, p, l);
     if (run_chance(r, 1, 4))
         sim_run(r->w, run_skewed(r, 1, SEC), NULL, NULL); // nobody serves for a while
@@ -287,6 +289,10 @@ static void calm_end(struct run *r, struct people *p)
 
 void story_broker(struct run *r)
 {
+    if (r->shares) { // the others' traffic is only its background
+        r->k.producers = r->k.consumers = 1;
+        r->k.pause_us = SL_MAX(r->k.pause_us, 100000u);
+    }
     struct people *p = people_create(r);
     people_start(p);
     if (r->groups) {
