@@ -114,7 +114,9 @@ static int16_t check_one(struct meta *m, struct meta_update_features *u, const s
             "Can't downgrade the version of this feature without setting the upgrade type to either safe or "
             "unsafe downgrade.");
     // What was written under a higher transaction.version is read under a lower one, and each client's own counts.
-    if (f->level < now && strcmp(f->name, "transaction.version") != 0)
+    // Without share.version share groups are refused, and their state is kept.
+    if (f->level < now && strcmp(f->name, "transaction.version") != 0 &&
+        strcmp(f->name, "share.version") != 0)
         return refuse(u, f, "This controller keeps feature levels; it cannot go back from %d.", now);
     if (f->level > now && f->type != UPGRADE)
         return refuse(u, f, "Can't downgrade to a newer version.");
