@@ -10,10 +10,16 @@
 #include "proto/gen/consumer_protocol_assignment.h"
 #include "proto/gen/describe_groups_request.h"
 #include "proto/gen/describe_groups_response.h"
+#include "proto/gen/describe_share_group_offsets_request.h"
+#include "proto/gen/describe_share_group_offsets_response.h"
 #include "proto/gen/list_groups_request.h"
 #include "proto/gen/list_groups_response.h"
 #include "proto/gen/offset_fetch_request.h"
 #include "proto/gen/offset_fetch_response.h"
+#include "proto/gen/share_group_describe_request.h"
+#include "proto/gen/share_group_describe_response.h"
+#include "proto/gen/streams_group_describe_request.h"
+#include "proto/gen/streams_group_describe_response.h"
 #include "engine/base/sort.h"
 
 static int by_name(const void *x, const void *y)
@@ -226,21 +232,130 @@ static bool load_ends(struct cli *c, struct group_state *g)
     return true;
 }
 
+// ---- share groups and streams groups ------------------------------------------------------------------------------
+// A broker that does not know the kind has no such group.
+static int16_t ask_kind(struct cli *c, const char *name, int16_t api, const void *req, void *resp)
+{
+    int rc = client_ask(c->client, (struct client_to){.route = CLIENT_GROUP, .key = name}, api, req, resp,
+                        &c->arena);
+    if (rc && rc != -EPROTONOSUPPORT)
+        cli_lost(c, rc);
+    return rc == -EPROTONOSUPPORT ? KERR_GROUP_ID_NOT_FOUND : rc ? -1 : 0;
+}
+
+static int16_t kind_error(int16_t error)
+{
+    return error == KERR_UNSUPPORTED_VERSION ? KERR_GROUP_ID_NOT_FOUND : error;
+}
+
+static int16_t load_starts(struct cli *c, struct group_state *g)
+{
+    struct kp_describe_share_group_offsets_request_describe_share_group_offsets_request_group all = {
+        .group_id = kp_str_of(g->name), .topics_n = -1};
+    struct kp_describe_share_group_offsets_request req = {.groups = &all, .groups_n = 1};
+    struct kp_describe_share_group_offsets_response resp;
+    int16_t error = ask_kind(c, g->name, KEY_DESCRIBE_SHARE_GROUP_OFFSETS, &req, &resp);
+    if (error || resp.groups_n != 1)
+        return error ? error : KERR_UNKNOWN_SERVER_ERROR;
+    for (int32_t i = 0; i < resp.groups->topics_n; i++) {
+        __auto_type t = &resp.groups->topics[i];
+        const char *topic = cli_text(c, t->topic_name);
+        for (int32_t k = 0; k < t->partitions_n; k++)
+            if (!t->partitions[k].error_code)
+                part_add(c, g, topic, t->partitions[k].partition_index)->committed =
+                    t->partitions[k].start_offset;
+    }
+    return resp.groups->error_code;
+}
+
+static int16_t load_share(struct cli *c, const char *name, struct group_state *g)
+{
+    struct kp_str id = kp_str_of(name);
+    struct kp_share_group_describe_request req = {.group_ids = &id, .group_ids_n = 1};
+    struct kp_share_group_describe_response resp;
+    int16_t error = ask_kind(c, name, KEY_SHARE_GROUP_DESCRIBE, &req, &resp);
+    error = error                ? error
+            : resp.groups_n == 1 ? kind_error(resp.groups->error_code)
+                                 : KERR_UNKNOWN_SERVER_ERROR;
+    if (error)
+        return error;
+    const struct kp_share_group_describe_response_described_group *d = resp.groups;
+    *g = (struct group_state){.name = name,
+                              .type = "share",
+                              .state = cli_text(c, d->group_state),
+                              .epoch = d->group_epoch,
+                              .assignment_epoch = d->assignment_epoch};
+    g->members = arena_zalloc(&c->arena, ((size_t)d->members_n + 1) * sizeof(*g->members));
+    for (; (int32_t)g->members_n < d->members_n; g->members_n++) {
+        const struct kp_share_group_describe_response_member *m = &d->members[g->members_n];
+        g->members[g->members_n] = (struct group_member){.id = cli_text(c, m->member_id),
+                                                         .client = cli_text(c, m->client_id),
+                                                         .host = cli_text(c, m->client_host),
+                                                         .epoch = m->member_epoch};
+        for (int32_t t = 0; t < m->assignment.topic_partitions_n; t++) {
+            const char *topic = cli_text(c, m->assignment.topic_partitions[t].topic_name);
+            for (int32_t k = 0; k < m->assignment.topic_partitions[t].partitions_n; k++)
+                part_owned(c, g, &g->members[g->members_n], topic,
+                           m->assignment.topic_partitions[t].partitions[k]);
+        }
+    }
+    return load_starts(c, g);
+}
+
+// Its members have tasks, which are counted and not traced to partitions.
+static int16_t load_streams(struct cli *c, const char *name, struct group_state *g)
+{
+    struct kp_str id = kp_str_of(name);
+    struct kp_streams_group_describe_request req = {.group_ids = &id, .group_ids_n = 1};
+    struct kp_streams_group_describe_response resp;
+    int16_t error = ask_kind(c, name, KEY_STREAMS_GROUP_DESCRIBE, &req, &resp);
+    error = error                ? error
+            : resp.groups_n == 1 ? kind_error(resp.groups->error_code)
+                                 : KERR_UNKNOWN_SERVER_ERROR;
+    if (error)
+        return error;
+    const struct kp_streams_group_describe_response_described_group *d = resp.groups;
+    *g = (struct group_state){.name = name,
+                              .type = "streams",
+                              .state = cli_text(c, d->group_state),
+                              .epoch = d->group_epoch,
+                              .assignment_epoch = d->assignment_epoch};
+    g->members = arena_zalloc(&c->arena, ((size_t)d->members_n + 1) * sizeof(*g->members));
+    for (; (int32_t)g->members_n < d->members_n; g->members_n++) {
+        const struct kp_streams_group_describe_response_member *m = &d->members[g->members_n];
+        g->members[g->members_n] = (struct group_member){.id = cli_text(c, m->member_id),
+                                                         .client = cli_text(c, m->client_id),
+                                                         .host = cli_text(c, m->client_host),
+                                                         .epoch = m->member_epoch};
+        for (int32_t t = 0; t < m->assignment.active_tasks_n; t++)
+            g->members[g->members_n].parts += (uint32_t)m->assignment.active_tasks[t].partitions_n;
+    }
+    return load_offsets(c, g);
+}
+
+// ---- a group ------------------------------------------------------------------------------------------------------
+static int16_t finish(struct cli *c, bool lag, struct group_state *g)
+{
+    sl_sort(g->parts, g->parts_n, sizeof(*g->parts), by_part);
+    return lag && !load_ends(c, g) ? -1 : 0;
+}
+
 int16_t group_find(struct cli *c, const char *name, bool lag, struct group_state *out)
 {
     int rc = load_modern(c, name, out);
     int16_t error = rc < 0 ? -1 : rc == 0 ? load_classic(c, name, out) : 0;
     error = error ? error : load_offsets(c, out);
-    if (error)
-        return error;
-    if (out->parts_n)
-        sl_sort(out->parts, out->parts_n, sizeof(*out->parts), by_part);
-    return lag && !load_ends(c, out) ? -1 : 0;
+    return error ? error : finish(c, lag, out);
 }
 
 bool group_load(struct cli *c, const char *name, bool lag, struct group_state *out)
 {
     int16_t error = group_find(c, name, lag, out);
+    if (error == KERR_GROUP_ID_NOT_FOUND) {
+        error = load_share(c, name, out);
+        error = error == KERR_GROUP_ID_NOT_FOUND ? load_streams(c, name, out) : error;
+        error = error ? error : finish(c, lag, out);
+    }
     if (error > 0)
         cli_refused(c, "group", name, error, KP_STR_NULL);
     return error == 0;

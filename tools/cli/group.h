@@ -39,9 +39,9 @@ struct group_name {
 // All groups of all brokers, sorted. False: told.
 bool group_names(struct cli *c, struct group_name **out, uint32_t *n);
 
-// False: told. `lag`: begin and end of each partition, too.
+// A group of any kind; of a share group `committed` is the start offset. False: told. `lag`: begin and end of each partition, too.
 bool group_load(struct cli *c, const char *name, bool lag, struct group_state *out);
-// The same, but an error that the broker answers is returned, and not told. Below 0: told.
+// The same for consumer groups only, and an error that the broker answers is returned, and not told. Below 0: told.
 int16_t group_find(struct cli *c, const char *name, bool lag, struct group_state *out);
 
 // Commits `offset` of each partition for a group without members; they are sorted by topic. 0, Kafka's error, or -errno with

@@ -146,6 +146,8 @@ int group_reset(struct cli *c)
         return cli_refused(c, "group", name, KERR_GROUP_ID_NOT_FOUND, KP_STR_NULL);
     if (at < names_n && !group_load(c, name, false, &g))
         return CLI_FAILED;
+    if (g.type && !strcmp(g.type, "share"))
+        return cli_error(c, "group %s is a share group: Kafka's kafka-share-groups resets its offsets", name);
     if (g.members_n)
         return cli_refused(c, "group", name, KERR_NON_EMPTY_GROUP, KP_STR_NULL);
     struct client_part *p = choose(c, &g, &n);

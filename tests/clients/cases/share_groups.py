@@ -8,6 +8,7 @@ import collections
 import contextlib
 import json
 import signal
+import subprocess
 
 from lib import batch, drivers, rights, share, wire
 from lib.results import check, same
@@ -91,6 +92,21 @@ def compacted(apis, broker):
         seen += got
     check(seen[0] == 0 and len(seen) == len(set(seen)), f"offsets {seen}")
     same([0], member.lags(), "lag")
+
+
+def command_line(ctx, apis, broker):
+    """The lag of all groups takes in share groups and streams groups."""
+    share.prepare(broker, "seen-topic", 1)
+    send(broker, "seen-topic", [b"x"] * 10)
+    member = share.Member(apis, broker, "seen-topic").join()
+    member.take()
+    member.acknowledge((0, 2, share.ACCEPT))
+    member.acknowledge((9, 9, share.RELEASE))  # upstream stores the start with the next write
+    beat = rights.heartbeats("seen", 0)["StreamsGroupHeartbeat"]
+    wait_until(lambda: not member.caller.call("StreamsGroupHeartbeat", 0, beat)["ErrorCode"], 60, "a streams group")
+    done = subprocess.run([ctx.build / "sluice", "group", "lag", "-b", broker.bootstrap], capture_output=True, text=True, check=False)
+    same((0, ""), (done.returncode, done.stderr), "status and errors")
+    check("seen-topic\tseen-topic\t1\t7\tStable\t1" in done.stdout.splitlines(), done.stdout)
 
 
 def switched_on(apis, broker):
@@ -218,6 +234,7 @@ def run(ctx):
         cases["franz-go"] = lambda: other_client(ctx, apis, broker, "franz-go", "franz-go")
     cases |= {"full-window": lambda: full_window(apis, broker), "compacted": lambda: compacted(apis, broker)}
     cases |= {"switched-on": lambda: switched_on(apis, broker), "right-revoked": lambda: right_revoked(ctx)}
+    cases["command-line"] = lambda: command_line(ctx, apis, broker)
     cases["kills"] = lambda: kills(ctx, apis, broker)
     if not ctx.upstream:
         cases |= {"nothing-skipped": lambda: nothing_skipped(apis, broker), "state-is-cut": lambda: state_is_cut(apis, broker)}
