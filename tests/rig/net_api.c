@@ -1,6 +1,8 @@
 // See net_api.h.
 #include "tests/rig/net_api.h"
 
+#include "engine/meta/control/control.h"
+
 static const int32_t rig_replicas[] = {RIG_NODE};
 
 static void rig_io_bell(struct io *from, struct io *to) {}
@@ -418,6 +420,9 @@ static void rig_meta_msg(struct service *svc, uint32_t from, const struct spsc_m
         t->altered += q->n;
     } else if (m->op == META_UPDATE_FEATURES) {
         ((struct meta_update_features *)ptr)->error = t->controller_error;
+    } else if (m->op == META_CONTROL) { // its rules have tests of their own
+        struct meta_control *q = ptr;
+        kp_message_find(KP_KIND_RESPONSE, q->api)->init(q->response);
     } else if (m->op == META_UNREGISTER) {
         ((struct meta_unregister *)ptr)->error = t->controller_error;
     } else {

@@ -257,6 +257,7 @@ static inline int16_t propose(int32_t index, struct ids isr)
     return propose_as(part(index)->leader, &p, 1);
 }
 
+static struct kp_str refusal; // the message of the last reassignment
 #define CANCEL ((struct ids){NULL, 0})
 static inline int16_t reassign(int32_t index, struct ids to)
 {
@@ -268,6 +269,7 @@ static inline int16_t reassign(int32_t index, struct ids to)
         .allow_replication_factor_change = true, .topics = &t, .topics_n = 1};
     struct kp_alter_partition_reassignments_response out;
     assert_int_equal(ask(KEY_ALTER_PARTITION_REASSIGNMENTS, &q, &out), 0);
+    refusal = out.responses[0].partitions[0].error_message;
     return out.responses[0].partitions[0].error_code;
 }
 

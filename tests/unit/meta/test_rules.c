@@ -183,6 +183,39 @@ static void test_reassignment(void **state)
     assert_true(part(0)->leader == 4 && !part(0)->adding_n && !part(0)->removing_n);
 }
 
+static void refused_move(int32_t index, struct ids to, int16_t error, const char *why)
+{
+    m->image->pub.clustered = false;
+    assert_int_equal(reassign(index, to), error);
+    assert_true(kp_str_eq(refusal, kp_str_of(why)));
+}
+
+static void test_a_lone_broker_moves_nothing(void **state)
+{
+    refused_move(0, CANCEL, KERR_NO_REASSIGNMENT_IN_PROGRESS, NULL);
+    refused_move(0, (struct ids){part(0)->replicas, 0}, KERR_INVALID_REPLICA_ASSIGNMENT,
+                 "The manual partition assignment includes an empty replica list.");
+    refused_move(0, LIST(1, 1), KERR_INVALID_REPLICA_ASSIGNMENT,
+                 "The manual partition assignment includes the broker 1 more than once.");
+    refused_move(0, LIST(9), KERR_INVALID_REPLICA_ASSIGNMENT,
+                 "The manual partition assignment includes broker 9, but no such broker is registered.");
+    refused_move(4, LIST(1), KERR_UNKNOWN_TOPIC_OR_PARTITION, "Unable to find partition t:4.");
+    refused_move(0, LIST(4), KERR_INVALID_REPLICA_ASSIGNMENT, "Replicas on other brokers are not moved.");
+    put_record(REC_REMOVE_TOPIC, 0, &(struct kp_remove_topic_record){.topic_id = image()->topics[0]->id});
+    refused_move(0, LIST(1), KERR_UNKNOWN_TOPIC_OR_PARTITION, "Unable to find a topic named t.");
+}
+
+static void test_elections_that_change_nothing(void **state)
+{
+    struct kp_elect_leaders_request all = {.topic_partitions_n = -1};
+    struct kp_elect_leaders_response out;
+    assert_int_equal(elect(5, false), KERR_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(ask(KEY_ELECT_LEADERS, &all, &out), 0);
+    assert_true(out.replica_election_results_n == 1 && !out.replica_election_results[0].partition_result_n);
+    all.election_type = 5;
+    assert_int_equal(ask(KEY_ELECT_LEADERS, &all, &out), KERR_INVALID_REQUEST);
+}
+
 static void test_directories_and_unregistering(void **state)
 {
     assert_int_equal(assign(0, 4, dir_of(4, 0)), KERR_NOT_LEADER_OR_FOLLOWER);
@@ -238,6 +271,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_sole_replica_leads_again, make, end),
         cmocka_unit_test_setup_teardown(test_preferred_leaders, make, end),
         cmocka_unit_test_setup_teardown(test_reassignment, make, end),
+        cmocka_unit_test_setup_teardown(test_a_lone_broker_moves_nothing, make, end),
+        cmocka_unit_test_setup_teardown(test_elections_that_change_nothing, make, end),
         cmocka_unit_test_setup_teardown(test_directories_and_unregistering, make, end),
         cmocka_unit_test_setup_teardown(test_cordoned_and_fenced_brokers_come_last, make, end),
         cmocka_unit_test_setup_teardown(test_producer_ids, make, end),

@@ -1,4 +1,4 @@
-// The APIs of administration that one node answers by itself: log directories, elections, reassignments, the quorum,
+// The APIs of administration that one node answers by itself: log directories, the quorum,
 // quotas, producers, security. Their errors and words are compared with upstream's by tests/clients/compare.
 #include <setjmp.h>
 #include <stdarg.h>
@@ -152,79 +152,6 @@ static void test_move(void **state)
         assert_int_equal(out.results[0].partitions[1].error_code, KERR_UNKNOWN_TOPIC_OR_PARTITION);
         assert_int_equal(out.results[0].partitions[2].error_code, KERR_LOG_DIR_NOT_FOUND);
     }
-    rig_free(t);
-}
-
-static void test_elections(void **state)
-{
-    struct rig *t = rig_new();
-    struct kp_elect_leaders_request m;
-    struct kp_elect_leaders_response out;
-    int32_t parts[] = {0, 1, 5};
-    struct kp_elect_leaders_request_topic_partitions topic = {KP_STR_LIT("a"), parts, 3};
-    rig_topic(t, "a", 2);
-    t->mparts[0][1].leader = -1;
-    for (int16_t v = 0; v <= 2; v++) {
-        kp_elect_leaders_request_init(&m);
-        m.topic_partitions = &topic;
-        m.topic_partitions_n = 1;
-        ASK(t, v, elect_leaders, &m, &out);
-        assert_int_equal(out.replica_election_results[0].partition_result[0].error_code,
-                         KERR_ELECTION_NOT_NEEDED);
-        assert_int_equal(out.replica_election_results[0].partition_result[1].error_code,
-                         KERR_PREFERRED_LEADER_NOT_AVAILABLE);
-        assert_int_equal(out.replica_election_results[0].partition_result[2].error_code,
-                         KERR_UNKNOWN_TOPIC_OR_PARTITION);
-        m.topic_partitions_n = -1;
-        m.topic_partitions = NULL;
-        ASK(t, v, elect_leaders, &m, &out);
-        assert_int_equal(out.replica_election_results_n, 1);
-        assert_int_equal(out.replica_election_results[0].partition_result_n, 0);
-    }
-    m.election_type = 5;
-    m.topic_partitions = &topic;
-    m.topic_partitions_n = 1;
-    ASK(t, 2, elect_leaders, &m, &out);
-    assert_int_equal(out.error_code, KERR_INVALID_REQUEST);
-    rig_free(t);
-}
-
-static int16_t reassign(struct rig *t, const char *topic, int32_t partition, int32_t *ids, int32_t n,
-                        const char *why)
-{
-    struct kp_alter_partition_reassignments_request m;
-    struct kp_alter_partition_reassignments_response out;
-    struct kp_alter_partition_reassignments_request_reassignable_partition p = {partition, ids, n};
-    struct kp_alter_partition_reassignments_request_reassignable_topic in = {kp_str_of(topic), &p, 1};
-    kp_alter_partition_reassignments_request_init(&m);
-    m.topics = &in;
-    m.topics_n = 1;
-    ASK(t, 1, alter_partition_reassignments, &m, &out);
-    assert_true(kp_str_eq(out.responses[0].partitions[0].error_message, kp_str_of(why)));
-    return out.responses[0].partitions[0].error_code;
-}
-
-static void test_reassignments(void **state)
-{
-    struct rig *t = rig_new();
-    int32_t self[] = {RIG_NODE, RIG_NODE}, other[] = {RIG_NODE + 1};
-    char text[128];
-    rig_topic(t, "a", 1);
-    assert_int_equal(reassign(t, "a", 0, NULL, -1, NULL), KERR_NO_REASSIGNMENT_IN_PROGRESS);
-    assert_int_equal(
-        reassign(t, "a", 0, self, 0, "The manual partition assignment includes an empty replica list."),
-        KERR_INVALID_REPLICA_ASSIGNMENT);
-    snprintf(text, sizeof(text), "The manual partition assignment includes the broker %d more than once.",
-             RIG_NODE);
-    assert_int_equal(reassign(t, "a", 0, self, 2, text), KERR_INVALID_REPLICA_ASSIGNMENT);
-    snprintf(text, sizeof(text),
-             "The manual partition assignment includes broker %d, but no such broker is registered.",
-             RIG_NODE + 1);
-    assert_int_equal(reassign(t, "a", 0, other, 1, text), KERR_INVALID_REPLICA_ASSIGNMENT);
-    assert_int_equal(reassign(t, "a", 4, self, 1, "Unable to find partition a:4."),
-                     KERR_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(reassign(t, "b", 0, self, 1, "Unable to find a topic named b."),
-                     KERR_UNKNOWN_TOPIC_OR_PARTITION);
     rig_free(t);
 }
 
@@ -486,8 +413,6 @@ int main(void)
         cmocka_unit_test(test_offline_partition),
         cmocka_unit_test(test_move_several),
         cmocka_unit_test(test_move),
-        cmocka_unit_test(test_elections),
-        cmocka_unit_test(test_reassignments),
         cmocka_unit_test(test_quorum),
         cmocka_unit_test(test_producers),
         cmocka_unit_test(test_quotas),
