@@ -127,6 +127,14 @@ static void add_record(struct decision *d, const struct meta_broker *b, const re
     recs_add(&d->rs, REC_REGISTER_BROKER, version_register_broker_at(d->level), &r);
 }
 
+// A life may end while its registration is under way. The next one knows nothing of that epoch, in which nothing was stored.
+static bool is_successor(struct decision *d, const struct meta_broker *old, const registration *in)
+{
+    int64_t came_from = session_of(d->sessions, old->id)->came_from;
+    return in->previous_broker_epoch == old->epoch ||
+           (came_from && in->previous_broker_epoch == came_from - 1);
+}
+
 int16_t rule_register_broker(struct decision *d, struct meta_control *c)
 {
     const registration *in = c->request;
@@ -135,7 +143,7 @@ int16_t rule_register_broker(struct decision *d, struct meta_control *c)
     if (error)
         return error;
     bool again = old && sl_uuid_eq(&old->incarnation, &in->incarnation_id);
-    bool whole = again || (old && in->previous_broker_epoch == old->epoch);
+    bool whole = again || (old && is_successor(d, old, in));
     struct meta_broker *b = broker_edit(d, in->broker_id);
     b->dirs = in->log_dirs;
     b->dirs_n = d->level >= MV_DIRECTORIES ? (uint32_t)in->log_dirs_n : 0;
@@ -143,7 +151,8 @@ int16_t rule_register_broker(struct decision *d, struct meta_control *c)
     if (!again) {
         b->epoch = d->offset + d->rs.n;
         b->shutting_down = false;
-        *session_of(d->sessions, b->id) = (struct session){.id = b->id, .applied = -1};
+        *session_of(d->sessions, b->id) = (struct session){
+            .id = b->id, .applied = -1, .came_from = whole ? in->previous_broker_epoch + 1 : 0};
     }
     add_record(d, b, in);
     ((struct kp_broker_registration_response *)c->response)->broker_epoch = b->epoch;

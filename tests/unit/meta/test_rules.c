@@ -131,6 +131,21 @@ static void test_a_lower_min_isr_keeps_who_could_lead(void **state)
     assert_true(part(0)->leader == 2 && !part(0)->recovering && !part(0)->elr_n);
 }
 
+// Two lives name the same epoch as their last. Only if the first one has run may it have had more.
+static void test_a_late_registration_loses_nothing(void **state)
+{
+    fence_all();
+    for (int32_t id = 2; id <= 3; id++) {
+        int64_t last = broker(id)->epoch;
+        assert_int_equal(enrol(registration(id, last)), 0);
+        if (id == 3)
+            beat(id, FENCE);
+        session_of(&sessions, id)->deadline = 0;
+        assert_int_equal(enrol(registration(id, last)), 0);
+    }
+    assert_ids(part(0), elr, 2);
+}
+
 static void test_the_last_leader_needs_an_unclean_election(void **state)
 {
     fence_all();
@@ -267,6 +282,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_controlled_shutdown_waits_for_the_others, make, end),
         cmocka_unit_test_setup_teardown(test_proposals, make, end),
         cmocka_unit_test_setup_teardown(test_a_lower_min_isr_keeps_who_could_lead, make, end),
+        cmocka_unit_test_setup_teardown(test_a_late_registration_loses_nothing, make, end),
         cmocka_unit_test_setup_teardown(test_the_last_leader_needs_an_unclean_election, make, end),
         cmocka_unit_test_setup_teardown(test_a_sole_replica_leads_again, make, end),
         cmocka_unit_test_setup_teardown(test_preferred_leaders, make, end),
