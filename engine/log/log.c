@@ -151,10 +151,15 @@ int64_t log_segment_end(const struct log *l, const struct segment *s)
     return next ? next->base_offset : -1;
 }
 
-struct segment *log_segment_next(const struct log *l, const struct segment *s, int64_t end)
+struct segment *log_segment_next(const struct log *l, struct segment *s, int64_t end)
 {
-    struct segment *at = log_segment_for(l, SL_MAX(end, s->base_offset), NULL);
-    return at && at != s ? at : log_segment_behind(l, SL_MAX(s->base_offset, end - 1));
+    int64_t base = s->base_offset;
+    uint64_t id = s->file_id;
+    segment_release(s); // first: it may suspend, and what follows may go meanwhile
+    struct segment *at = log_segment_for(l, SL_MAX(end, base), NULL);
+    return at && (at->file_id != id || at->base_offset != base)
+               ? at
+               : log_segment_behind(l, SL_MAX(base, end - 1));
 }
 
 // ---- what it is -----------------------------------------------------------------------------------------------------------

@@ -360,7 +360,6 @@ static int cold_read(struct log *l, struct log_read *rd)
         segment_hold(s);
         rc = cold_segment(l, s, rd);
         next = log_segment_next(l, s, end);
-        segment_release(s);
     }
     return rc;
 }

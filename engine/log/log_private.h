@@ -93,7 +93,7 @@ struct segment *log_segment_behind(const struct log *l, int64_t base);
 // on afterwards: the segment that holds `end` by then, which may be a larger one that compaction made of `s` and others, and
 // has to be looked through from its start. NULL: none.
 int64_t log_segment_end(const struct log *l, const struct segment *s);
-struct segment *log_segment_next(const struct log *l, const struct segment *s, int64_t end);
+struct segment *log_segment_next(const struct log *l, struct segment *s, int64_t end); // fiber; releases `s`
 int log_push_segment(struct log *l, struct segment *s);
 // The segment that holds `offset`: the last whose base is at or below it. NULL: none.
 struct segment *log_segment_for(const struct log *l, int64_t offset, uint32_t *index);

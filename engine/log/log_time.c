@@ -202,7 +202,6 @@ int log_offset_for_time(struct log *l, int64_t ts, int64_t limit, int64_t *offse
             rc = s->size == 0 || (s->sealed && s->max_timestamp < ts) ? -ENOENT
                                                                       : find_in_segment(s, ts, limit, &f);
         next = log_segment_next(l, s, end);
-        segment_release(s);
     }
     if (rc)
         return rc;
@@ -223,7 +222,6 @@ int log_offset_of_max_time(struct log *l, int64_t *offset, int64_t *timestamp, i
         if (!rc && s->size)
             best = SL_MAX(best, s->max_timestamp);
         next = log_segment_next(l, s, end);
-        segment_release(s);
         if (rc)
             return rc;
     }
@@ -242,7 +240,6 @@ int log_time_of(struct log *l, int64_t offset, int64_t *timestamp)
         segment_hold(s);
         rc = s->size ? log_find_batch(s, offset, &pos, &b) : -ENOENT;
         next = log_segment_next(l, s, end);
-        segment_release(s);
     }
     if (!rc)
         *timestamp = b.base_timestamp;

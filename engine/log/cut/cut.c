@@ -218,6 +218,17 @@ static int switch_files_surely(struct cut *c, uint32_t left)
 }
 
 // ---- all of it --------------------------------------------------------------------------------------------------------------
+// It may read a whole segment. A checkpoint that waited so long would leave the journal without room, for this log's entry too.
+static int plan(struct cut *c, int64_t offset)
+{
+    if (SL_CANARY(CUT_IN_FLIGHT))
+        return cut_plan(c, offset);
+    fiber_unlock(&c->l->io_lock);
+    int rc = cut_plan(c, offset);
+    fiber_lock(&c->l->io_lock);
+    return rc;
+}
+
 static int cut_taken(struct cut *c, int64_t offset, bool anew)
 {
     struct log *l = c->l;
@@ -227,7 +238,7 @@ static int cut_taken(struct cut *c, int64_t offset, bool anew)
     if (!rc)
         rc = recover_list(l, &c->dir);
     if (!rc && !anew)
-        rc = cut_plan(c, offset);
+        rc = plan(c, offset);
     if (!rc && c->keep)
         rc = drop_index_files(c);
     if (!rc && !SL_CANARY(CUT_UNFENCED))

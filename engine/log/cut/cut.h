@@ -7,7 +7,7 @@
 //   4. Memory follows. The last segment is made anew there, so that it knows nothing of what was written, synced or cached.
 //   5. The files follow, durably. A start after a crash does the same.
 //
-// No checkpoint passes the log from 1 to 5, and one that passed it before recycles no journal file as new as that of the entry.
+// No checkpoint passes the log from 3 to 5, and one that passed it before recycles no journal file as new as that of the entry.
 #ifndef SLUICE_ENGINE_LOG_CUT_CUT_H
 #define SLUICE_ENGINE_LOG_CUT_CUT_H
 
