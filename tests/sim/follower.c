@@ -162,6 +162,8 @@ static void leader(void *arg)
 // ---- lives ------------------------------------------------------------------------------------------------------------------
 static void ignore(struct replica_owner *o, struct part *p) {}
 
+static void ignore_proposal(struct replica_owner *o) {}
+
 static void find_part(void *arg, struct part *p)
 {
     struct copy *c = arg;
@@ -208,9 +210,10 @@ static void stop(struct run *r, struct life *l, struct copy *copies)
     (l->rc ? life_kill : life_free)(l);
 }
 
-static void one_life(struct run *r, struct copy *copies)
+static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
 {
-    static struct replica_owner owner = {.wants_role = ignore, .closing = ignore, .idle = ignore};
+    static struct replica_owner owner = {
+        .wants_role = ignore, .closing = ignore, .idle = ignore, .proposes = ignore_proposal};
     r->unread = true; // power cuts leave sectors that cannot be read
     struct life *l = life_start(r);
     sim_run(r->w, !r->calm && run_chance(r, 1, 6) ? run_skewed(r, 1000, 40 * MS) : 120 * SEC, life_booted, l);
@@ -222,7 +225,7 @@ static void one_life(struct run *r, struct copy *copies)
         c->stops = r->calm;
         c->stopped = c->verified = false;
         replica_each(replica_own(at, &owner), find_part, c);
-        SL_ASSERT(fiber_spawn(at, leader, c, 256 << 10));
+        SL_ASSERT(fiber_spawn(at, voice, c, 256 << 10));
     }
     bool serves = l->serving;
     if (serves) {
@@ -250,10 +253,15 @@ void story_follower(struct run *r)
     }
     for (uint32_t k = 0; k < r->k.lives; k++) {
         story_faults_on(r);
-        one_life(r, copies);
+        one_life(r, copies, leader);
     }
     story_faults_off(r);
-    one_life(r, copies);
-    one_life(r, copies); // from the files alone
+    one_life(r, copies, leader);
+    one_life(r, copies, leader); // from the files alone
+    if (r->seed % 16 == 1) {
+        copies[0] = (struct copy){.r = r, .of = model_topic_add(r->model, "led", 1)->parts};
+        copies[1].of = NULL;
+        one_life(r, copies, leader_races);
+    }
     free(copies);
 }

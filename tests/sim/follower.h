@@ -41,6 +41,9 @@ void copy_settle(struct copy *c, bool done);
 // Fiber. Bytes, times, epochs, producers and transactions are the copy's.
 void copy_verify(struct copy *c);
 
+// leader.c. Fiber: the log, which is empty, leads. Its followers may not lag at all.
+void leader_races(void *copy);
+
 void story_follower(struct run *r);
 
 #endif

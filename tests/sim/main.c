@@ -251,14 +251,19 @@ struct canary_story {
 static struct canary_story story_of_replicas(enum sl_canary c)
 {
     switch (c) {
+    case SL_CANARY_COUNT_DIVERGING:
+    case SL_CANARY_EXPAND_BELOW_EPOCH_START:
+    case SL_CANARY_PENDING_NOT_COUNTED:
+    case SL_CANARY_SHRINK_UNCOMMITTED:
+    case SL_CANARY_STALE_ROLE:
     case SL_CANARY_EPOCH_BY_FOLLOWER:
     case SL_CANARY_TAKE_NEWER_EPOCH:
     case SL_CANARY_BEGIN_AT_START:
     case SL_CANARY_REPORT_APPENDED:
         return (struct canary_story){.follower = true, .within = 200};
     default:
-        return c < SL_CANARY_REPORT_APPENDED ? (struct canary_story){.follower = true, .within = 2000}
-                                             : (struct canary_story){.cluster = true, .within = 400};
+        return c < SL_CANARY_REPORT_APPENDED ? (struct canary_story){.follower = true, .within = 400}
+                                             : (struct canary_story){.cluster = true, .within = 100};
     }
 }
 

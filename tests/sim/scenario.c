@@ -651,6 +651,8 @@ void scenario_run(struct run *r)
     world_config(&c, r->seed, (r->with & WITHOUT_DIRECT) != 0);
     c.verbose = r->trace;
     c.let_sleep = r->cluster;
+    if (r->cluster && cluster_has_rush(r->seed))
+        c.disk_write = c.disk_sync = (struct sim_latency){2 * MS, 3 * MS, 0, 0};
     c.on_fail = failed;
     c.on_fail_arg = r;
     r->w = sim_world_create(&c);

@@ -73,7 +73,8 @@ seeds() {
 60 --dirs
 40 --txns
 24 --shares
-90 --follower
+60 --follower
+18 --cluster
 END
 }
 

@@ -28,7 +28,7 @@ def opens(ctx, archive):
 def run(ctx):
     if ctx.upstream:
         return
-    archives = sorted(DIRS.glob("*.tar.xz"))
+    archives = sorted(a for a in DIRS.glob("*.tar.xz") if "-cluster" not in a.name)  # those: clustered/replicas.py
     check(archives, f"no archives in {DIRS}")
     for archive in archives:
         ctx.results.run(f"golden/{archive.name.split('.')[0]}", lambda a=archive: opens(ctx, a), ctx.logs)

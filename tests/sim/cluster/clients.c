@@ -18,7 +18,7 @@
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
-enum { TIMEOUT_MS = 2000, VALUE_MAX = 6000, OWN_PRODUCER_IDS = 1 << 30 };
+enum { TIMEOUT_MS = 2000, VALUE_MAX = 6000, RUSHERS = 6, OWN_PRODUCER_IDS = 1 << 30 };
 
 // ---- connections ------------------------------------------------------------------------------------------------------------
 void visitor_init(struct visitor *v, struct cluster *c)
@@ -91,7 +91,7 @@ int32_t visitor_fill(struct visitor *v, struct stamp stamp, const struct batch_o
     size_t size;
     batch_builder_reset(&v->batch);
     for (uint32_t n = 1 + run_below(r, 3); n; n--) {
-        size = run_skewed(r, 1, sizeof(value));
+        size = v->c->rush ? 1 : run_skewed(r, 1, sizeof(value));
         sl_rand_bytes(r->rng, value, size);
         SL_ASSERT(!batch_builder_append(&v->batch, sim_wall_ms(r->w),
                                         (struct record_bytes){(uint8_t *)&stamp, sizeof(stamp)},
@@ -175,6 +175,26 @@ static void careful_writer(void *arg)
 static void hasty_writer(void *arg)
 {
     write_on(arg, 1);
+}
+
+static void rusher(void *arg)
+{
+    struct cluster *c = arg;
+    struct visitor v;
+    visitor_init(&v, c);
+    for (v.node = c->parts->leader; c->rush; fiber_sleep(run_below(c->r, 3 * MS))) {
+        (void)visitor_fill(&v, (struct stamp){0}, &BATCH_OPTIONS_DEFAULT);
+        (void)visitor_produce(&v, c->parts, 1, NULL);
+    }
+    visitor_end(&v);
+    c->clients--;
+}
+
+void clients_rush(struct cluster *c)
+{
+    c->rush = true;
+    for (int i = 0; i < RUSHERS; i++)
+        clients_spawn(c, rusher, c);
 }
 
 // ---- readers ----------------------------------------------------------------------------------------------------------------

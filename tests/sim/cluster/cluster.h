@@ -76,6 +76,7 @@ struct cluster {
     struct run *r;
     uint32_t n, session_ms, lag_ms, pause_us;
     bool racks;
+    bool rush; // many small batches go to the first partition, without a pause
     struct machine nodes[CLUSTER_NODES];
     struct history parts[CLUSTER_TOPICS * CLUSTER_PARTS];
     int64_t metadata_offset;
@@ -90,6 +91,11 @@ struct cluster {
 #define cluster_each_node(m, c)   for (struct machine *m = (c)->nodes; m < (c)->nodes + (c)->n; m++)
 #define HISTORY_FAIL(h, fmt, ...) run_fail((h)->c->r, "%s-%d: " fmt, (h)->topic, (h)->partition, __VA_ARGS__)
 
+// These seeds begin with a rush on steady, slow disks, in which no follower may fall out of sync.
+static inline bool cluster_has_rush(uint64_t seed)
+{
+    return seed % 16 == 1;
+}
 void story_cluster(struct run *r);
 
 // nodes.c
@@ -112,6 +118,7 @@ struct visitor {
     struct batch_builder batch;
 };
 void clients_start(struct cluster *c);
+void clients_rush(struct cluster *c); // until `rush` is cleared
 void clients_spawn(struct cluster *c, fiber_fn fn, void *arg);
 struct client *clients_connect(struct cluster *c);
 void visitor_init(struct visitor *v, struct cluster *c);

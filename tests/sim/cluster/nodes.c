@@ -61,7 +61,7 @@ static struct config *config_make(struct cluster *c, const struct machine *m)
     set(cfg, "broker.session.timeout.ms", "%u", c->session_ms);
     set(cfg, "broker.heartbeat.interval.ms", "%u", c->session_ms / 5);
     set(cfg, "replica.lag.time.max.ms", "%u", c->lag_ms);
-    set(cfg, "replica.fetch.max.bytes", "%u", 1024u << run_below(r, 10));
+    set(cfg, "replica.fetch.max.bytes", "%u", 1024u << (cluster_has_rush(r->seed) ? 10 : run_below(r, 10)));
     set(cfg, "num.replica.fetchers", "%u", 1 + run_chance(r, 1, 4));
     set(cfg, "max.incremental.fetch.session.cache.slots", "%u", run_chance(r, 1, 6) ? 1 : 1000);
     set(cfg, "sluice.journal.slots", "%u", r->k.slots);

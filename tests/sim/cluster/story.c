@@ -153,6 +153,25 @@ static void calm(struct cluster *c)
     await(c, whole, "all replicas are in sync and take writes");
 }
 
+// The leader's appended end is ahead of its durable one at every fetch.
+static void rush(struct cluster *c)
+{
+    const struct history *h = c->parts;
+    c->hushed = true;
+    await(c, created, "the cluster has formed");
+    calm(c);
+    for (uint32_t to = 1; to <= c->n; to++)
+        sim_link_delay(c->r->w, (uint32_t)h->leader, to, 20 * MS);
+    clients_rush(c);
+    for (uint64_t ns = 0; ns < 2ull * c->lag_ms * MS; ns += TEND_NS) {
+        pass(c, TEND_NS, true);
+        if (h->isr != h->replicas)
+            HISTORY_FAIL(h, "only %#x are in sync, though all are well", h->isr);
+    }
+    c->rush = c->hushed = false;
+    heal(c);
+}
+
 // Of a broker that is no voter, while all others are well.
 static void lose_disk(struct cluster *c, struct machine *m)
 {
@@ -218,7 +237,7 @@ void story_cluster(struct run *r)
     c->r = r;
     c->n = CLUSTER_VOTERS + run_below(r, CLUSTER_NODES - CLUSTER_VOTERS + 1);
     c->session_ms = 500u << run_below(r, 2);
-    c->lag_ms = 200u << run_below(r, 4);
+    c->lag_ms = cluster_has_rush(r->seed) ? 400 : 200u << run_below(r, 4);
     c->pause_us = 50000u << run_below(r, 3);
     c->racks = run_chance(r, 1, 4);
     cluster_each_node(m, c)
@@ -235,12 +254,14 @@ void story_cluster(struct run *r)
                               .unclean = k >= CLUSTER_PARTS && r->seed % 5 == 0};
     }
     f->unreadable = 0; // such sectors need an operator
+    clients_start(c);
+    if (cluster_has_rush(r->seed))
+        rush(c);
     if (r->k.faults) {
         f->short_read = f->short_write = f->short_send = f->short_recv = 30000;
         f->stall = 500;
         f->reset = 200;
     }
-    clients_start(c);
     if (run_chance(r, 9, 10))
         await(c, created, "the cluster has formed");
     for (uint32_t n = 4 + run_below(r, 16); n; n--) {
