@@ -237,8 +237,10 @@ static int parse_header(struct req *r, const uint8_t *p, uint32_t n)
     r->version = (int16_t)be16_load(p + 2);
     r->correlation_id = (int32_t)be32_load(p + 4);
     r->api = api_find(r->key);
-    if (!r->api || !api_served(r->conn, r->key) || api_too_early(r->conn, r->key))
+    if (!r->api || !api_served(r->conn, r->key))
         return -EPROTONOSUPPORT;
+    if (api_too_early(r->conn, r->key))
+        return -EAGAIN;
     bool known = r->version >= r->api->min && r->version <= r->api->max;
     if (!known && r->key != KEY_API_VERSIONS)
         return -EPROTONOSUPPORT;
@@ -291,9 +293,11 @@ static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at,
     int rc = (c->logs_in && login_is_bare(c) ? take_bare : parse_header)(r, m->p + at + 4, size - 4);
     if (rc) {
         req_free(r);
-        conn_end(
-            c, rc == -EPROTONOSUPPORT ? "an API or version that is not served" : "a malformed request header",
-            false);
+        conn_end(c,
+                 rc == -EPROTONOSUPPORT ? "an API or version that is not served"
+                 : rc == -EAGAIN        ? "the broker is still starting"
+                                        : "a malformed request header",
+                 false);
         return false;
     }
     list_push_back(&c->backlog, &r->node);

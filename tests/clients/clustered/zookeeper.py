@@ -169,7 +169,7 @@ def golden(ctx):
     segment = node.data / "__cluster_metadata-0" / f"{0:020}.log"
     segment.write_bytes(segment.read_bytes()[:4096] + b"torn")
     node.start()
-    same({"orders", "later"}, set(c.metadata()[1]), "topics")
+    same({"orders", "later"}, set(c.until(c.metadata, "the broker")[1]), "topics")
     same(b"before", c.read("orders", 0), "the record")
     c.stop()
 
