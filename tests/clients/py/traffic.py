@@ -31,6 +31,7 @@ COMMON = {
 }
 READER = {**COMMON, "enable.auto.commit": False, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 100, "fetch.error.backoff.ms": 100}
 written, copied, read, committed = ([0 for _ in PARTITIONS] for _ in range(4))
+given_up = []  # producers: they stay, and try what they still have
 ending, all_written = threading.Event(), threading.Event()
 
 
@@ -83,36 +84,44 @@ def insist(call, *args):
             time.sleep(0.05)
 
 
+def new_copier():
+    """It fences the one before, whose open transaction is aborted."""
+    producer = Producer({**COMMON, "transactional.id": "copier", "transaction.timeout.ms": 300_000})
+    insist(producer.init_transactions)
+    return producer
+
+
 def copy_some(producer, consumer, messages, commit):
-    """Whether the transaction was committed."""
+    """Empties `messages` if they were committed. Returns the producer to go on with."""
     ends = list(copied)
     producer.begin_transaction()
     try:
         for m in messages:
             producer.produce(COPY, m.value()[:40], partition=m.partition())
             ends[m.partition()] = m.offset() + 1
-        insist(producer.send_offsets_to_transaction, places(ends), consumer.consumer_group_metadata())
+        # librdkafka may never send this while the group's coordinator that it remembers has gone.
+        producer.send_offsets_to_transaction(places(ends), consumer.consumer_group_metadata(), 4)
         producer.flush()
-        if commit:
-            insist(producer.commit_transaction)
-            copied[:] = ends
-            return True
+        insist(producer.commit_transaction if commit else producer.abort_transaction)
     except KafkaException as e:
-        need(e.args[0].txn_requires_abort() or e.args[0].code() == KafkaError._STATE, f"a transaction: {e}")
-    insist(producer.abort_transaction)
-    return False
+        need(not e.args[0].fatal(), f"a transaction: {e}")
+        print(f"a new copier after {e}", file=sys.stderr)
+        given_up.append(producer)
+        return new_copier()
+    if commit:
+        copied[:] = ends
+        messages.clear()
+    return producer
 
 
 def copy():
-    producer = Producer({**COMMON, "transactional.id": "copier", "transaction.timeout.ms": 300_000})
-    consumer = Consumer({**READER, "group.id": "copier"})
-    insist(producer.init_transactions)
+    producer, consumer = new_copier(), Consumer({**READER, "group.id": "copier"})
     consumer.assign(places(copied))
     messages, turns = [], itertools.count(1)
     while not all_written.is_set() or copied != written:
         messages += take(consumer)
-        if messages and copy_some(producer, consumer, messages, next(turns) % 4):
-            messages = []
+        if messages:
+            producer = copy_some(producer, consumer, messages, next(turns) % 4)
     kept = [p.offset for p in insist(consumer.committed, places(copied))]
     need(kept == copied, f"offsets of transactions are {kept}, not {copied}")
 
