@@ -221,13 +221,15 @@ static void topics(struct page *p)
 
 static void parts(struct page *p)
 {
+    // Dashboards add up what all brokers say: the rest is its leader's to tell.
+    bool of_replica = p->id == KAFKA_PART_SIZE || p->id == KAFKA_PART_DURABLE || p->id == KAFKA_PART_AT_RISK;
     // Only a shard knows ends and sizes: nothing is said of what is offline.
-    bool of_shard = p->id == KAFKA_PART_END || p->id == KAFKA_PART_BEGIN || p->id == KAFKA_PART_SIZE ||
-                    p->id == KAFKA_PART_DURABLE || p->id == KAFKA_PART_AT_RISK;
+    bool of_shard = of_replica || p->id == KAFKA_PART_END || p->id == KAFKA_PART_BEGIN;
     for (uint32_t i = 0; i < p->o->parts_n && p->parts; i++) {
         const struct overview_part *x = &p->o->parts[i];
         const struct overview_topic *t = &p->o->topics[x->topic];
-        if (!t->internal && (x->here || !of_shard))
+        bool others = x->leader >= 0 && x->leader != p->o->node_id;
+        if (!t->internal && (x->here || !of_shard) && (of_replica || !others))
             line(p, NULL, t->name, x->index, of_part(x, p->id));
     }
 }
@@ -261,7 +263,7 @@ static void group_parts(struct page *p)
         const struct overview_group *g = &o->groups[i];
         for (uint32_t k = g->first; k < g->first + g->n; k++) {
             const struct overview_part *x = &o->parts[o->offsets[k].part];
-            if (x->here)
+            if (p->id == KAFKA_GROUP_LAG_S ? x->here : x->end_known)
                 line(p, g->id, o->topics[x->topic].name, x->index, of_offset(o, &o->offsets[k], p->id));
         }
     }

@@ -124,7 +124,7 @@ static int by_name(const void *key, const void *topic)
     return c ? c : -(name[s->n] != 0);
 }
 
-static const struct overview_topic *topic_of(const struct overview *o, struct kp_str name)
+const struct overview_topic *overview_topic(const struct overview *o, struct kp_str name)
 {
     return bsearch(&name, o->topics, o->topics_n, sizeof(*o->topics), by_name);
 }
@@ -137,7 +137,7 @@ static int take_group(struct overview *o, const struct coord_group *g)
                                    .first = o->offsets_n};
     for (uint32_t i = 0; i < g->offsets_n; i++) {
         const struct coord_committed *c = &g->offsets[i];
-        const struct overview_topic *t = topic_of(o, c->topic);
+        const struct overview_topic *t = overview_topic(o, c->topic);
         if (t && !t->internal && c->partition >= 0 && (uint32_t)c->partition < t->n)
             o->offsets[o->offsets_n++] = (struct overview_offset){
                 .part = t->first + (uint32_t)c->partition, .offset = c->offset, .since_ms = -1};
@@ -173,7 +173,7 @@ static int take_groups(struct net *n, struct overview *o, const struct coord_req
 // Every partition of the groups' topic is asked; those of one reactor travel together.
 static int gather_groups(struct net *n, struct overview *o)
 {
-    const struct overview_topic *t = topic_of(o, KP_STR_LIT(COORD_GROUP_TOPIC));
+    const struct overview_topic *t = overview_topic(o, KP_STR_LIT(COORD_GROUP_TOPIC));
     uint32_t k = t ? t->n : 0;
     struct coord_req *q = calloc(k + 1, sizeof(*q)), *last[REACTOR_MAX] = {0}, *first[REACTOR_MAX] = {0};
     struct asked asked[REACTOR_MAX];
@@ -230,7 +230,7 @@ static void take_described(struct overview *o, const struct shard_ask *a)
         struct overview_part *p = &o->parts[a->at[i]];
         if (d->error)
             continue;
-        p->here = true;
+        p->here = p->end_known = true;
         p->log_start = d->ends.log_start;
         p->high_watermark = d->ends.high_watermark;
         p->size = d->size;
@@ -356,7 +356,7 @@ static int gather_lag(struct net *n, struct overview_times *known, struct overvi
     for (uint32_t i = 0; i < o->offsets_n; i++) {
         struct overview_offset *f = &o->offsets[i];
         const struct overview_part *p = &o->parts[f->part];
-        f->lag = p->here && f->offset >= 0 ? SL_MAX(p->high_watermark - f->offset, (int64_t)0) : 0;
+        f->lag = p->end_known && f->offset >= 0 ? SL_MAX(p->high_watermark - f->offset, (int64_t)0) : 0;
     }
     int rc = times_wanted(o, known, &t);
     rc = rc ? rc : times_ask(n, o, &t);
@@ -384,6 +384,8 @@ int overview_gather(struct net *n, struct overview_times *known, struct overview
         return rc;
     rc = rc ? rc : gather_groups(n, o);
     rc = rc ? rc : gather_parts(n, o);
+    if (!rc && cfg_clustered(n->cfg.cfg))
+        rc = overview_ends_elsewhere(n, o);
     return rc ? rc : gather_lag(n, known, o);
 }
 

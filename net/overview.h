@@ -19,6 +19,7 @@ struct overview_part {
     int32_t index, leader;
     uint32_t replicas, isr, min_isr;
     bool preferred, here; // here: a shard has told the rest
+    bool end_known;       // that, or its leader has told high_watermark
     int64_t log_start, high_watermark, durable_end;
     uint64_t size, at_risk;
     struct shard_use use;
@@ -67,5 +68,9 @@ struct overview_times {
 // Fiber. Fills *o, to be freed whatever the result. 0; -EAGAIN: the metadata is not there yet; -ENOMEM.
 int overview_gather(struct net *n, struct overview_times *known, struct overview *o);
 void overview_free(struct overview *o);
+const struct overview_topic *overview_topic(const struct overview *o,
+                                            struct kp_str name); // NULL: there is none
+// Fiber; a step of overview_gather in a cluster (cluster/ends.c). 0 or -ENOMEM.
+int overview_ends_elsewhere(struct net *n, struct overview *o);
 
 #endif

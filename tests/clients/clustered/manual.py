@@ -84,21 +84,36 @@ def changes(ctx):
         c.until(lambda: states(c)[1], "all to be up")
 
 
-def controller_alone(ctx):
-    """A node that is no broker has metrics, and names the controllers."""
-    c, address = Cluster(ctx), f"127.0.0.1:{free_port()}"
-    controller = c.add(CONTROLLER, config={"sluice.metrics.listener": address})
-    c.add(BROKER)
+def metrics(node):
+    with urllib.request.urlopen(f"http://{node.config['sluice.metrics.listener']}/metrics/kafka", timeout=LIMIT) as page:
+        return page.read().decode().splitlines()
+
+
+def watching(ctx):
+    """Over all nodes each figure is told once, also the lag behind another broker's partition. A controller names its kind."""
+    c = Cluster(ctx, {"offsets.topic.replication.factor": 1})
+    controller, a, b = (c.add(r, config={"sluice.metrics.listener": f"127.0.0.1:{free_port()}"}) for r in (CONTROLLER, BROKER, BROKER))
     c.start()
-    c.create("counted", 5, 1)
-    with urllib.request.urlopen(f"http://{address}/metrics/kafka", timeout=LIMIT) as page:
-        lines = page.read().decode().splitlines()
-    for line in ("activecontrollercount 1", "globalpartitioncount 5"):
+
+    def commits(node, topic):
+        with node.connect() as to:
+            to.wait_for_coordinator("late")
+            return to.commit("late", topic, 0, 1) == [0]
+
+    for topic, replicas in (("a", [a]), ("b", [b]), ("both", [a, b])):
+        c.create(topic, replicas=replicas)
+        end, labels = c.write(topic, b"unread") + 1, f'topic="{topic}",partition="0"'
+        c.until(lambda topic=topic: commits(a, topic) or commits(b, topic), "a commit")
+        for start in ('kafka_consumergroup_lag{consumergroup="late",', "kafka_topic_partition_current_offset{"):
+            line = f"{start}{labels}}} {end}"
+            c.until(lambda line=line: sum(metrics(n).count(line) for n in c.nodes) == 1, line)
+    lines = metrics(controller)
+    for line in ("activecontrollercount 1", "globalpartitioncount 6"):
         check(f"kafka_controller_kafkacontroller_{line}" in lines, f"no {line}")
     named = c.until(lambda: controller.call("DescribeCluster", 1, {"EndpointType": 2}, True)["Brokers"], "its registration")
     same([(1, controller.controller_port)], [(n["BrokerId"], n["Port"]) for n in named], "controllers")
-    same({1: CONTROLLER, 2: BROKER}, {node: r["roles"] for node, r in states(c)[0].items()}, "roles")
+    same({1: CONTROLLER, 2: BROKER, 3: BROKER}, {node: r["roles"] for node, r in states(c)[0].items()}, "roles")
     c.stop()
 
 
-CASES = [one_to_three, changes, controller_alone]
+CASES = [one_to_three, changes, watching]
