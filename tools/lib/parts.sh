@@ -183,10 +183,12 @@ part_packages() {
 
 # One directory, ours and upstream's in turn; the metadata log and the controller's answers beside upstream's.
 part_interop() {
+    local args=()
+    long && args+=(--long)
     need build clients
     build release sluiced
     counted tests/clients/metacheck/run "$BUILD"
     counted tests/clients/run "$BUILD" --only transactions
     counted tests/clients/run "$BUILD" --only dirs_handover --only state_handover
-    counted tests/clients/compare/run "$BUILD"
+    counted tests/clients/compare/run "$BUILD" "${args[@]}"
 }

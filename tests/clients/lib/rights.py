@@ -101,8 +101,19 @@ class Guarded:
         self.until_done("AddPartitionsToTxn", 3, {f"V3AndBelow{k}": v for k, v in add.items()})
         for api, body in heartbeats(prefix, 0).items():
             if api in self.served():
-                self.until_done(api, self.served()[api][-1], body)
+                self.join(api, body)
+        self.until_done("AlterShareGroupOffsets", 0, {"GroupId": f"{prefix}-idle", "Topics": [{"TopicName": topic, "Partitions": [{}]}]})
         return names
+
+    def join(self, api, body):
+        """Upstream assigns a share group's partitions only when their state is written, with a later heartbeat."""
+
+        def assigned():
+            got = self.until_done(api, self.served()[api][-1], body)
+            body["MemberEpoch"] = got["MemberEpoch"]
+            return api != "ShareGroupHeartbeat" or (got["Assignment"] or {}).get("TopicPartitions")
+
+        wait_until(assigned, 120, "an assignment")
 
 
 def ask(caller, api, version, body):
@@ -231,8 +242,8 @@ def of_shares(names):
     yield "DescribeShareGroupOffsets", "every topic", {"Groups": [{**group, "Topics": None}]}
     idle = {"GroupId": f"{names.prefix}-idle"}
     yield "AlterShareGroupOffsets", "", {**idle, "Topics": [{"TopicName": f"{names.prefix}-none", "Partitions": [{}]}]}
-    yield "DeleteShareGroupOffsets", "", {**idle, "Topics": [topic]}
-    state = {**group, "Topics": [{"TopicId": names.topic_id, "Partitions": [{"Partition": 5}]}]}
+    yield "DeleteShareGroupOffsets", "", {**idle, "Topics": [{"TopicName": f"{names.prefix}-none"}]}
+    state = {**group, "Topics": [{"TopicId": names.topic_id, "Partitions": [{"Partition": -1}]}]}
     for verb in ("Initialize", "Read", "Write", "Delete"):
         yield f"{verb}ShareGroupState", "", state
     yield "ReadShareGroupStateSummary", "", state

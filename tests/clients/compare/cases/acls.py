@@ -15,11 +15,14 @@ OPERATIONS = {
     r.CLUSTER: (r.CREATE, r.DELETE, r.ALTER, r.DESCRIBE, r.CLUSTER_ACTION, r.IDEMPOTENT_WRITE, *CONFIGS),
     r.TXN: (r.WRITE, r.DESCRIBE),
 }
+SHORT = {"nothing", "literal", "prefix", "super", f"deny {r.DESCRIBE} on {r.TOPIC}", f"deny {r.READ} on {r.TOPIC}"}  # without --long
+SHORT |= {f"allow {r.DESCRIBE} on {resource}" for resource in OPERATIONS}
 GUARDED = {}
 
 
-def configure(broker):
+def configure(broker, long):
     GUARDED[broker.kind] = r.Guarded(broker)
+    GUARDED[broker.kind].long = long
 
 
 def worlds():
@@ -93,6 +96,8 @@ def answers(side):
     g.furnish("two")
     g.topic("one-doomed-topic")
     for world, acls in worlds():
+        if world not in SHORT and not g.long:
+            continue
         g.set_acls(acls)
         for label, got in in_world(g, root if world == "super" else bob, names, served, world == "nothing"):
             yield f"{world}/{label}", without_texts(got)
