@@ -116,4 +116,5 @@ def watching(ctx):
     c.stop()
 
 
-CASES = [one_to_three, changes, watching]
+CASES = [one_to_three, watching]
+LONG = [changes]

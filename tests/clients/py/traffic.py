@@ -15,6 +15,7 @@ import sys
 import threading
 import time
 import traceback
+from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
@@ -91,6 +92,14 @@ def new_copier():
     return producer
 
 
+def send_offsets(producer, *args):
+    """librdkafka may neither send them nor heed a timeout, once the group's coordinator that it remembers has left the metadata."""
+    try:
+        ThreadPoolExecutor(1).submit(insist, producer.send_offsets_to_transaction, *args).result(4)
+    except TimeoutError:
+        raise KafkaException(KafkaError(KafkaError._TIMED_OUT)) from None
+
+
 def copy_some(producer, consumer, messages, commit):
     """Empties `messages` if they were committed. Returns the producer to go on with."""
     ends = list(copied)
@@ -99,8 +108,7 @@ def copy_some(producer, consumer, messages, commit):
         for m in messages:
             producer.produce(COPY, m.value()[:40], partition=m.partition())
             ends[m.partition()] = m.offset() + 1
-        # librdkafka may never send this while the group's coordinator that it remembers has gone.
-        producer.send_offsets_to_transaction(places(ends), consumer.consumer_group_metadata(), 4)
+        send_offsets(producer, places(ends), consumer.consumer_group_metadata())
         producer.flush()
         insist(producer.commit_transaction if commit else producer.abort_transaction)
     except KafkaException as e:
