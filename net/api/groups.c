@@ -2,6 +2,7 @@
 #include "net/api/groups.h"
 
 #include "net/cluster/cluster.h"
+#include "proto/gen/keys.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -144,12 +145,33 @@ static void enlisted(struct coord_req *q)
     chain_done(q->owner);
 }
 
+// Two bytes name a group once more, and its answer may have megabytes: only the first few mentions get one.
+static void refuse_repeats(struct req *r, struct group_asks *a)
+{
+    enum { MENTIONS_MAX = 4 };
+    struct api_set seen;
+    if (a->n <= MENTIONS_MAX ||
+        !(r->key == KEY_OFFSET_FETCH || r->key == KEY_DESCRIBE_GROUPS ||
+          r->key == KEY_DESCRIBE_TRANSACTIONS || r->key == KEY_CONSUMER_GROUP_DESCRIBE ||
+          r->key == KEY_SHARE_GROUP_DESCRIBE || r->key == KEY_STREAMS_GROUP_DESCRIBE))
+        return;
+    uint32_t *times = req_alloc_array(r, a->n, sizeof(*times));
+    api_set_init(r, &seen, a->n);
+    for (uint32_t i = 0; i < a->n; i++) {
+        struct coord_req *q = &a->v[i].q;
+        if (a->v[i].ready && !q->error &&
+            ++times[api_set_put(&seen, q->group.p, (size_t)q->group.n, i)] > MENTIONS_MAX)
+            q->error = KERR_INVALID_REQUEST;
+    }
+}
+
 void groups_send(struct req *r, void (*done)(struct req *r))
 {
     struct group_asks *a = r->state;
     struct group_ask *last[REACTOR_MAX] = {0}, *first[REACTOR_MAX] = {0};
     a->done = done;
     a->pending = 1;
+    refuse_repeats(r, a);
     for (uint32_t i = 0; i < a->n; i++) {
         struct group_ask *g = &a->v[i];
         if (!g->ready)

@@ -90,6 +90,18 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     return 0;
 }
 
+// Logins and ACLs guard nothing that every local user can read from the disk. An open broker's files follow the umask.
+static void close_files_to_others(const struct config *cfg)
+{
+    size_t n;
+    const struct cfg_listener *listeners = cfg_listeners(cfg, &n);
+    bool guarded = *cfg_str(cfg, CFG_AUTHORIZER_CLASS_NAME);
+    for (size_t i = 0; i < n; i++)
+        guarded |= listeners[i].protocol != CFG_PLAINTEXT;
+    if (guarded)
+        umask(umask(0) | S_IRWXO);
+}
+
 // ---- one io per reactor ------------------------------------------------------------------------------------------------
 static uint32_t reactor_count_wanted(const struct config *cfg, const struct machine *m)
 {
@@ -308,7 +320,7 @@ int main(int argc, char **argv)
     }
     sys_names_in_background();
     say_limits(&machine);
-    umask(umask(0) | S_IRWXO); // ACLs guard nothing that every local user can read from the disk
+    close_files_to_others(a.cfg);
     raise_limits();
     keep_secrets(a.cfg);
     struct io *ios[REACTOR_MAX] = {0};

@@ -7,6 +7,7 @@ import time
 
 from lib import batch, wire
 from lib.results import check, same
+from lib.spec import Apis, Caller
 
 TOPIC = "raw"
 MAX_BATCH = 20_000
@@ -222,6 +223,23 @@ def created_by_metadata(c):
     same(17, c.metadata(["bad/name"], create=True).topics["bad/name"][0], "error of Metadata for a bad name")
 
 
+def repeated_groups(ctx, broker, c):
+    """A small request cannot ask for the same large answer again and again."""
+    c.wait_for_coordinator("g")
+    caller = Caller(Apis(ctx.deps / "jars"), broker.host, broker.port)
+    asked = {f"{kind}GroupDescribe": (int(kind != "Streams"), {"GroupIds": ["g"] * 100}) for kind in ("Consumer", "Share", "Streams")}
+    asked |= {"DescribeGroups": (5, {"Groups": ["g"] * 100}), "OffsetFetch": (8, {"Groups": [{"GroupId": "g", "Topics": None}] * 100})}
+    for api, (version, body) in asked.items():
+        same(4, sum(g["ErrorCode"] != 42 for g in caller.call(api, version, body)["Groups"]), f"mentions that {api} answers")
+    caller.close()
+
+
+def file_modes(ctx, broker):
+    """Backups under another user read an open broker's files, if the umask lets them."""
+    (ctx.tmp / "by-umask").touch()
+    same((ctx.tmp / "by-umask").stat().st_mode & 0o004, broker.segments(TOPIC)[0].stat().st_mode & 0o004, "others may read")
+
+
 def run(ctx):
     broker = ctx.broker()
     with wire.Connection(broker.host, broker.port) as c:
@@ -237,6 +255,9 @@ def run(ctx):
             ("closing", lambda: closing(broker)),
             ("create-errors", lambda: create_errors(c)),
             ("created-by-metadata", lambda: created_by_metadata(c)),
+            ("file-modes", lambda: file_modes(ctx, broker)),
         ):
             ctx.results.run(f"raw/{name}", body, ctx.logs)
+        if not ctx.upstream:
+            ctx.results.run("raw/repeated-groups", lambda: repeated_groups(ctx, broker, c), ctx.logs)
     ctx.results.run("raw/clean-stop", broker.stop, ctx.logs)
