@@ -122,13 +122,6 @@ static void returned(struct call *c)
     f->error = t->ask.rc ? KERR_REQUEST_TIMED_OUT : KERR_NONE;
     if (!f->error && f->req)
         f->error = unwrap(t);
-    int64_t size = kp_envelope_request_size(&t->envelope, 0);
-    if (size < 0 || size + LINK_HEAD_MAX >
-                        f->net->frame_max) { // the controller would close the connection, again and again
-        f->error = KERR_MESSAGE_TOO_LARGE;
-        f->done(f);
-        return;
-    }
     if (f->error && t->ask.rc != -ECANCELED)
         SL_LOG_EVERY(5000, SL_WARN, "net", "%s could not be passed on to the controller: %s",
                      kp_api_find(f->api)->name, t->ask.rc ? strerror(-t->ask.rc) : kerr_name(f->error));
@@ -173,6 +166,13 @@ static void begin(struct forward *f, bool unread)
         return;
     }
     wrap(t);
+    // The controller would close the connection over it, again and again.
+    int64_t size = kp_envelope_request_size(&t->envelope, 0);
+    if (size < 0 || size + LINK_HEAD_MAX > f->net->frame_max) {
+        f->error = KERR_MESSAGE_TOO_LARGE;
+        f->done(f);
+        return;
+    }
     ask(t, KEY_ENVELOPE, &t->envelope, &t->returned, f->timeout_ms, returned);
 }
 

@@ -58,6 +58,9 @@ void decision_note(struct decision *d, const struct meta_topic *t, int32_t index
 void *control_array(struct arena *a, int64_t n, size_t size);
 __attribute__((format(printf, 2, 3))) struct kp_str control_text(struct arena *a, const char *fmt, ...);
 
+// Partitions that one ElectLeaders or AlterPartitionReassignments may name: each may be answered with a text.
+enum { NAMED_PARTITIONS_MAX = 100000 };
+
 static inline bool broker_serves(const struct meta_broker *b)
 {
     return b && !b->fenced && !b->shutting_down;

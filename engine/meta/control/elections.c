@@ -97,6 +97,11 @@ int16_t rule_elect_leaders(struct decision *d, struct meta_control *c)
     const struct kp_elect_leaders_request *in = c->request;
     struct kp_elect_leaders_response *out = c->response;
     bool all = in->topic_partitions_n < 0;
+    int64_t count = 0;
+    for (int32_t i = 0; i < in->topic_partitions_n; i++)
+        count += in->topic_partitions[i].partitions_n;
+    if (count > NAMED_PARTITIONS_MAX)
+        return KERR_POLICY_VIOLATION;
     if (in->election_type != PREFERRED && in->election_type != UNCLEAN)
         out->error_code = KERR_INVALID_REQUEST;
     if (all && out->error_code)

@@ -81,6 +81,11 @@ int16_t rule_reassign(struct decision *d, struct meta_control *c)
 {
     const request *in = c->request;
     struct kp_alter_partition_reassignments_response *out = c->response;
+    int64_t count = 0;
+    for (int32_t i = 0; i < in->topics_n; i++)
+        count += in->topics[i].partitions_n;
+    if (count > NAMED_PARTITIONS_MAX)
+        return KERR_POLICY_VIOLATION;
     out->allow_replication_factor_change = in->allow_replication_factor_change;
     out->error_message = in->topics_n > 0 ? KP_STR_NULL : KP_STR_LIT("");
     out->responses_n = in->topics_n;

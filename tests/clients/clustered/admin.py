@@ -1,6 +1,7 @@
 """The active controller's work, asked for through brokers: on the wire, and with upstream's tools."""
 
 import base64
+import contextlib
 import json
 import re
 import struct
@@ -8,6 +9,7 @@ import struct
 from lib import cluster, spec, wire
 from lib.results import check, same
 
+FRAME = 2 << 20
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
@@ -92,9 +94,19 @@ def envelope(c, node, api, request, user, **changes):
     return answer["ErrorCode"], answer["ResponseData"] and api.response.decode(version, base64.b64decode(answer["ResponseData"])[5:])
 
 
+def too_large(c, via, active):
+    """A request that fits a frame, but not with its envelope, never reaches the controller."""
+    api = c.apis["CreateTopics"]
+    with via.connect() as conn, contextlib.suppress(ConnectionError):
+        room = FRAME + 4 - len(conn.frame(api.key, 4, b""))
+        conn.call(api.key, 4, api.request.encode(4, creation("padded")).ljust(room, b"\0"))
+        check(False, "a request that cannot be passed on was answered")
+    check("socket.request.max.bytes" not in active.said(), "the controller closed the broker's connection")
+
+
 def envelopes(ctx):
     """The controller judges the client in the envelope, not the broker that brings it."""
-    c = cluster.three(ctx, {"authorizer.class.name": AUTHORIZER, "super.users": "User:ANONYMOUS"})
+    c = cluster.three(ctx, {"authorizer.class.name": AUTHORIZER, "super.users": "User:ANONYMOUS", "socket.request.max.bytes": FRAME})
     active, via = c.active(), standby(c)
     acl = {"ResourceType": 2, "ResourceName": "hers", "ResourcePatternType": 3, "Operation": 5, "PermissionType": 3}
     made = via.call("CreateAcls", 3, {"Creations": [{**acl, "Principal": "User:app", "Host": "127.0.0.9"}]})
@@ -114,6 +126,7 @@ def envelopes(ctx):
         check(False, "a client's listener takes heartbeats")
     except spec.Closed:
         pass
+    too_large(c, via, active)
     active.kill()
     same(0, create(via, "during-the-election", 1, 2), "error of CreateTopics")
     c.stop()

@@ -158,7 +158,9 @@ def outlive(c, victim):
     member = members.join()
     members.ask("OffsetCommit", 8, MemberId=member["MemberId"], GenerationIdOrMemberEpoch=member["GenerationId"], Topics=offsets(7))
     producers = [Producer(c, key_at(c, victim, TRANSACTION, f"open-{modern}"), modern) for modern in (False, True)]
-    written = [(p, topic, p.write(topic)) for p in producers for topic in (own, f"on-{bystander.id}", lonely)]
+    # Upstream's coordinator takes a partition without a leader for deleted, and never sends it its marker.
+    owed = [lonely] if all(n.kind == "sluice" for n in c.brokers if n is not victim) else []
+    written = [(p, topic, p.write(topic)) for p in producers for topic in (own, f"on-{bystander.id}", *owed)]
     producers[0].commit_offset(counted, 9)
     victim.kill()
     members.ask("Heartbeat", 2, **member)

@@ -231,6 +231,22 @@ static void test_elections_that_change_nothing(void **state)
     assert_int_equal(ask(KEY_ELECT_LEADERS, &all, &out), KERR_INVALID_REQUEST);
 }
 
+static void test_requests_name_only_so_many_partitions(void **state)
+{
+    struct kp_elect_leaders_request_topic_partitions e = {.topic = KP_STR_LIT("none"),
+                                                          .partitions_n = NAMED_PARTITIONS_MAX + 1};
+    struct kp_alter_partition_reassignments_request_reassignable_topic r = {.name = e.topic,
+                                                                            .partitions_n = e.partitions_n};
+    struct kp_elect_leaders_request elections = {.topic_partitions = &e, .topic_partitions_n = 1};
+    struct kp_alter_partition_reassignments_request moves = {.topics = &r, .topics_n = 1};
+    struct kp_elect_leaders_response elected;
+    struct kp_alter_partition_reassignments_response moved;
+    e.partitions = control_array(&answers, e.partitions_n, sizeof(*e.partitions));
+    r.partitions = control_array(&answers, r.partitions_n, sizeof(*r.partitions));
+    assert_int_equal(ask(KEY_ELECT_LEADERS, &elections, &elected), KERR_POLICY_VIOLATION);
+    assert_int_equal(ask(KEY_ALTER_PARTITION_REASSIGNMENTS, &moves, &moved), KERR_POLICY_VIOLATION);
+}
+
 static void test_directories_and_unregistering(void **state)
 {
     assert_int_equal(assign(0, 4, dir_of(4, 0)), KERR_NOT_LEADER_OR_FOLLOWER);
@@ -287,6 +303,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_sole_replica_leads_again, make, end),
         cmocka_unit_test_setup_teardown(test_preferred_leaders, make, end),
         cmocka_unit_test_setup_teardown(test_reassignment, make, end),
+        cmocka_unit_test_setup_teardown(test_requests_name_only_so_many_partitions, make, end),
         cmocka_unit_test_setup_teardown(test_a_lone_broker_moves_nothing, make, end),
         cmocka_unit_test_setup_teardown(test_elections_that_change_nothing, make, end),
         cmocka_unit_test_setup_teardown(test_directories_and_unregistering, make, end),
