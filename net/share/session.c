@@ -1,6 +1,10 @@
 // Share sessions, and what a job does when it reaches its home.
 #include "net/share/share_private.h"
 
+enum {
+    UNKNOWN_MAX = 16
+}; // partitions that a session may name though they do not exist: they take room from all groups
+
 // ---- links -----------------------------------------------------------------------------------------------------------
 static struct share_link *link_find(struct share_session *s, const struct api_part_key *key)
 {
@@ -15,6 +19,9 @@ static bool link_add(struct share_session *s, const struct api_part_key *key)
     struct share_home *h = s->group->net->share;
     if (link_find(s, key))
         return true;
+    const struct meta_topic *t = meta_find_topic_id(net_image(s->group->net), &key->id);
+    if ((!t || (uint32_t)key->partition >= t->partitions_n) && ++s->unknown > UNKNOWN_MAX)
+        return false;
     struct share_part *p =
         h->links_n < SHARE_LINKS_MAX ? share_part_find(s->group, key, h->parts_n < SHARE_PARTS_MAX) : NULL;
     if (!p)

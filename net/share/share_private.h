@@ -53,6 +53,7 @@ struct share_session {
     int32_t epoch;   // of its next request
     uint32_t from;   // the reactor and id of its connection
     uint64_t conn;
+    uint32_t unknown;                  // partitions that did not exist when it named them
     struct share_link *links, *cursor; // the cursor goes round, so that no partition starves
     struct share_job *job;             // that looks for records
     uint64_t round;

@@ -4,6 +4,7 @@
 #include "net/cluster/cluster.h"
 
 enum { PAUSE_FIRST_MS = 5, PAUSE_MAX_MS = 200, CALLS_AT_ONCE = 32 };
+enum { BATCHES_MAX = 250000 }; // that one request may read: it can name a large state any number of times
 
 // ---- the end of a try ------------------------------------------------------------------------------------------------
 static bool worth_another_try(int16_t error)
@@ -185,7 +186,8 @@ struct many {
     struct req *r;
     struct share_ask *v;
     uint32_t n, next, running;
-    bool give_up; // one has waited in vain: thousands more would take hours
+    size_t batches;
+    bool give_up; // the rest is told to come again: too much was read, or one has waited in vain
     void (*done)(struct req *r);
 };
 
@@ -208,7 +210,8 @@ static void one_done(struct share_call *c)
     struct many *m = c->owner;
     const struct share_batch *lent = c->ask->out.batches;
     SHARE_BATCHES_COPY(&m->r->arena, c->ask->out.batches, lent, c->ask->out.batches_n);
-    m->give_up |= c->ask->error == KERR_COORDINATOR_NOT_AVAILABLE;
+    m->batches += c->ask->out.batches_n;
+    m->give_up |= c->ask->error == KERR_COORDINATOR_NOT_AVAILABLE || m->batches > BATCHES_MAX;
     send_next(m, c);
     if (--m->running == 0)
         m->done(m->r);

@@ -153,6 +153,24 @@ def nothing_skipped(apis, broker):
     same([{1: 1}, {0: 1}], [member.take(p) for p in range(2)], "records")
 
 
+def bounded(apis, broker):
+    """Ours only. A small request takes neither the room of other groups nor memory without end."""
+    member = share.Member(apis, broker, "seen-topic", "greedy")
+
+    def ask(api, version, partitions):
+        return member.caller.call(api, version, {"GroupId": "large", "Topics": [{"TopicId": member.topic, "Partitions": partitions}]})
+
+    invented = [{"TopicId": member.topic, "Partitions": [{"PartitionIndex": p} for p in range(100)]}]
+    same(SESSION_LIMIT_REACHED, member.caller.call("ShareFetch", 2, {**member.ids, "Topics": invented})["ErrorCode"], "error")
+    wait_until(lambda: not rights.errors(ask("InitializeShareGroupState", 0, [{}])), 60, "the state")
+    rows = [{"FirstOffset": o, "LastOffset": o, "DeliveryCount": 1} for o in range(0, 4000, 2)]
+    same([], rights.errors(ask("WriteShareGroupState", 1, [{"StateBatches": rows}])), "errors of the write")
+    read = apis["ReadShareGroupState"]
+    body = read.request.encode(0, {"GroupId": "large", "Topics": [{"TopicId": member.topic, "Partitions": [{}] * 1000}]})
+    size = len(member.caller.raw(read, 0, body))
+    check(1 << 20 < size < 8 << 20, f"an answer of {size} bytes")
+
+
 def state_is_cut(apis, broker):
     """Ours only: upstream waits for 500 updates of every share partition, or five minutes."""
     asked = {"Resources": [{"ResourceType": 2, "ResourceName": STATE_TOPIC, "ConfigurationKeys": ["cleanup.policy", "retention.ms"]}]}
@@ -237,6 +255,7 @@ def run(ctx):
     cases["command-line"] = lambda: command_line(ctx, apis, broker)
     cases["kills"] = lambda: kills(ctx, apis, broker)
     if not ctx.upstream:
+        cases["bounded"] = lambda: bounded(apis, broker)
         cases |= {"nothing-skipped": lambda: nothing_skipped(apis, broker), "state-is-cut": lambda: state_is_cut(apis, broker)}
     for name, body in {**cases, "clean-stop": broker.stop}.items():
         ctx.results.run(f"share-groups/{name}", body, ctx.logs)

@@ -6,6 +6,7 @@ from lib import drivers
 
 NAME = "Admin"
 CONFIG = {"offsets.topic.num.partitions": "3"}
+CONFIG |= {f"share.coordinator.state.topic.{key}": 1 for key in ("replication.factor", "min.isr", "num.partitions")}
 
 
 def answers(side):
