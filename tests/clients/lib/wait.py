@@ -34,11 +34,11 @@ def wait_until(condition, seconds, what, step=0.005, max_step=0.1):
         step = min(max_step, step * 1.5)
 
 
-_given = set()
+_given = {}  # port: when it was handed out last
 
 
 def free_port():
-    """A port of 127.0.0.1 that nothing listens on and that this process has not handed out before.
+    """A port of 127.0.0.1 that nothing listens on and that this process has not handed out before, or longest ago.
 
     SLUICE_TEST_PORTS=LOW-HIGH restricts the choice. Without it the range lies below the kernel's
     ephemeral ports, so that an outgoing connection cannot take the port of a broker that is down.
@@ -46,16 +46,13 @@ def free_port():
     low, high = (int(x) for x in os.environ.get("SLUICE_TEST_PORTS", "19200-19299").split("-"))
     ports = list(range(low, high + 1))
     random.shuffle(ports)
-    for again in (False, True):
-        for port in ports:
-            if port in _given and not again:
+    for port in sorted(ports, key=lambda p: _given.get(p, 0)):
+        with socket.socket() as s:
+            s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            try:
+                s.bind(("127.0.0.1", port))
+            except OSError:
                 continue
-            with socket.socket() as s:
-                s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                try:
-                    s.bind(("127.0.0.1", port))
-                except OSError:
-                    continue
-            _given.add(port)
-            return port
+        _given[port] = time.monotonic()
+        return port
     raise OSError(f"no free port in {low}-{high}")
