@@ -29,7 +29,7 @@ static void asked_done(struct call *c)
 
 static void ask(struct net *n, struct asked *a, struct fiber_wait *wait, uint32_t to, uint16_t op, void *what)
 {
-    a->wait = wait;
+    *a = (struct asked){.wait = wait};
     fiber_wait_add(wait, 1);
     call_begin(&a->call, n, to, op, what, asked_done);
 }
