@@ -204,6 +204,7 @@ static void test_profiles(void **state)
     assert_string_equal(c.brokers, "here:1");
     assert_true(lstat(path, &st) == 0 && S_ISLNK(st.st_mode));
     assert_true(stat(real, &st) == 0 && st.st_size < 100); // the long line went whole
+    link_security_free(c.security);
     arena_free(&c.arena);
     free(a);
     unlink(real);

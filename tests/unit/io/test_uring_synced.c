@@ -140,9 +140,10 @@ static void test_choice(void **state)
     assert_int_equal(u->synced.hold_ms, 1000);
     // The time is over: one write by flag, and it is late.
     for (uint32_t hold = 2000; hold < 100000; hold *= 2) {
+        struct up_synced on_trial = {.late = 1, .hold_ms = u->synced.hold_ms};
         u->synced.until_us = 0;
         assert_int_equal(op_writev(io, f, &(struct iovec){"x", 1}, 1, 0), 1);
-        u->synced = (struct up_synced){.late = 1, .hold_ms = u->synced.hold_ms};
+        u->synced = on_trial; // however long the real one took
         took(u, 4000);
         assert_true(u->synced.linked);
         assert_int_equal(u->synced.hold_ms, SL_MIN(hold, 32000u));

@@ -21,6 +21,7 @@ static struct overview_part parts[] = {
      .isr = 1,
      .min_isr = 2,
      .here = true,
+     .end_known = true,
      .log_start = 5,
      .high_watermark = 105},
     {.topic = 1, .index = 1, .leader = -1, .replicas = 1, .min_isr = 1},

@@ -359,7 +359,7 @@ static void test_apis(void **state)
     assert_api(24, "AddPartitionsToTxn", 0, 5, 3, 'C');
     assert_api(47, "OffsetDelete", 0, 0, INT16_MAX, 'B');
     assert_api(81, "RemoveRaftVoter", 0, 0, 0, 'B');
-    assert_null(kp_api_find(17));
+    assert_null(kp_api_find(4));
     assert_null(kp_api_find(-1));
     assert_null(kp_api_find(INT16_MAX));
     uint32_t n;
@@ -378,7 +378,7 @@ static void test_messages(void **state)
     assert_ptr_equal(m, kp_message_named("PartitionChangeRecord"));
     assert_string_equal(kp_message_find(KP_KIND_GROUP_VALUE, 1)->name, "OffsetCommitValue");
     assert_string_equal(kp_message_find(KP_KIND_TXN_KEY, 0)->name, "TransactionLogKey");
-    assert_null(kp_message_find(KP_KIND_REQUEST, 17));
+    assert_null(kp_message_find(KP_KIND_REQUEST, 4));
     assert_null(kp_message_named("Nothing"));
 }
 
