@@ -257,10 +257,10 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
         return;
     }
     if (res->info.producer_id >= 0 && !(res->info.attributes & BATCH_ATTR_CONTROL)) {
-        struct producer_check c = {.origin =
-                                       ap->req->internal ? PRODUCER_FROM_COORDINATOR : PRODUCER_FROM_CLIENT,
-                                   .ticket = SL_CANARY(TXN_NO_TICKET) ? 0 : ap->txn_ticket,
-                                   .txn_v2 = ap->txn_version >= 2};
+        struct producer_check c = {
+            .origin = ap->req->internal ? PRODUCER_FROM_COORDINATOR : PRODUCER_FROM_CLIENT,
+            .ticket = SL_CANARY(TXN_NO_TICKET) ? 0 : ap->txn_ticket,
+            .txn_v2 = ap->txn_version >= 2 && (res->info.attributes & BATCH_ATTR_TRANSACTIONAL)};
         struct producer_duplicate dup;
         int16_t err = producer_state_check(log_producers(p->log), &res->info, &c, &dup);
         // A batch damaged in its producer fields is retriable, not out of order: the CRC speaks first.
