@@ -134,7 +134,7 @@ void op_alter_quotas(struct meta *m, struct meta_alter_quotas *a)
         e->error = KERR_NONE;
         e->message[0] = 0;
         if (!meta_active(m)) {
-            refuse(e, meta_inactive_why(m));
+            refuse(e, "%s", meta_inactive_why(m));
             e->error = KERR_NOT_CONTROLLER;
         } else {
             alter_one(m, a, e, &rs);

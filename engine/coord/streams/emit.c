@@ -70,7 +70,7 @@ static int32_t write_current(current_tasks **out, const struct tasks *set, enum 
                                     .partitions = runs[i].partitions,
                                     .partitions_n = runs[i].n,
                                     .assignment_epochs = runs[i].epochs,
-                                    .assignment_epochs_n = role == TASK_ACTIVE ? runs[i].n : -1};
+                                    .assignment_epochs_n = role == TASK_ACTIVE ? runs[i].n : 0};
     return n;
 }
 
