@@ -290,8 +290,9 @@ static struct canary_story story_of(enum sl_canary c)
     case SL_CANARY_FENCE_LATE:
     case SL_CANARY_REPLAY_WITHOUT_LIFE_ID:
         return (struct canary_story){.within = 1000};
-    case SL_CANARY_COMPACT_NEWEST_GOES:
     case SL_CANARY_COMPACT_TOMBSTONE_EARLY:
+        return (struct canary_story){.with = WITHOUT_KEYED, .within = 1000};
+    case SL_CANARY_COMPACT_NEWEST_GOES:
     case SL_CANARY_COMPACT_FORGETS_SEQUENCE:
     case SL_CANARY_CONVERT_IGNORED:
     case SL_CANARY_ABORTED_NOT_TOLD:

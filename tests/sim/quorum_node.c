@@ -231,7 +231,10 @@ static void work(struct qlife *l)
     const struct quorum *all = l->node->all;
     const struct raft_status *s = raft_status(l->raft);
     uint8_t state[RECORD_MAX] = {0};
-    while (raft_read(l->raft, &(struct raft_reader){on_reset, on_record, l}) >= 0) {
+    for (int64_t goal = s->high_watermark;
+         raft_read(l->raft, &(struct raft_reader){on_reset, on_record, l}) >= 0; goal = s->high_watermark) {
+        if (s->read_end < goal)
+            run_fail(all->run, "node %d has a high watermark within a batch", l->node->key.id);
         quorum_check_read(l, s->read_end, 0);
         be64_store(state, l->digest);
         if (raft_snapshot_due(l->raft))
