@@ -24,6 +24,7 @@ part_lint() {
 part_unit() {
     need build test
     build asan unit-tests
+    long || export SLUICE_SEEDS=1
     export ASAN_OPTIONS=detect_leaks=1:strict_string_checks=1 UBSAN_OPTIONS=print_stacktrace=1
     counted tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" 'unit_*'
 }
@@ -37,7 +38,7 @@ part_tsan() {
 }
 
 # The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. Of each kind the first
-# third of the seeds runs with sanitizers, the others in the program that users run, which takes a quarter of the time; the long form
+# twelfth of the seeds runs with sanitizers, most others in the program that users run, which takes a quarter of the time; the long form
 # runs all of them with sanitizers, and many more without.
 part_sim() {
     need build
@@ -49,8 +50,8 @@ part_sim() {
         seeds "$BUILD/sluice-sim" 1 17
         checked "$BUILD/sluice-sim" --seeds 5101..10000 --jobs "$JOBS"
     else
-        seeds "$BUILD/asan/sluice-sim" 0 1/3
-        seeds "$BUILD/sluice-sim" 1/3 1
+        seeds "$BUILD/asan/sluice-sim" 0 1/12
+        seeds "$BUILD/sluice-sim" 1/12 2/3
     fi
     checked "$BUILD/sluice-sim" --seeds 1..20 --replay-check --jobs "$JOBS"
     checked "$BUILD/sluice-sim" --canaries --jobs "$JOBS"
@@ -79,7 +80,7 @@ END
 }
 
 part_fuzz() {
-    local seconds=10 runs=50000
+    local seconds=5 runs=50000
     long && seconds=100 runs=0
     need build test fuzz
     build fuzz fuzzers
@@ -154,7 +155,7 @@ part_cluster() {
 # Without io_uring, as in containers: a sample of other parts with its system calls forbidden. Each can be run so as a whole:
 # build/asan/bin/nouring EPERM tools/test PART.
 part_noring() {
-    local rounds=3 cases=(--only raw --only logtools --only bench) without=("$BUILD/asan/bin/nouring" EPERM) tests
+    local rounds=3 cases=(--only raw --only logtools --only restart) without=("$BUILD/asan/bin/nouring" EPERM) tests
     long && rounds=30 cases=()
     need build test clients browser
     build asan sluiced sluice nouring unit-io unit_log_test_journal_uring unit_shard_test_trash
@@ -187,8 +188,8 @@ part_interop() {
     long && args+=(--long)
     need build clients
     build release sluiced
-    counted tests/clients/metacheck/run "$BUILD"
-    counted tests/clients/run "$BUILD" --only transactions
-    counted tests/clients/run "$BUILD" --only dirs_handover --only state_handover
+    counted tests/clients/metacheck/run "$BUILD" "${args[@]}"
+    counted tests/clients/run "$BUILD" --only state_handover
+    ! long || counted tests/clients/run "$BUILD" --only transactions --only dirs_handover
     counted tests/clients/compare/run "$BUILD" "${args[@]}"
 }

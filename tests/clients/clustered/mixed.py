@@ -92,5 +92,5 @@ def upstream_joins(ctx):
             back_to_preferred(c, load)
 
 
-CASES = [replacement, upstream_joins]
-LONG = [replacement_of_voters, tiered]
+CASES = [replacement]
+LONG = [upstream_joins, replacement_of_voters, tiered]

@@ -98,7 +98,7 @@ def delivery(v):
         return Step(api, label, {**body, **more}, [v], on=f"{who}/{v}")
 
     def fetch(*args, **more):
-        return ack(*args, api="ShareFetch", **{"MaxWaitMs": 10000, "MinBytes": 1, "MaxRecords": 3, "BatchSize": 5, **more})
+        return ack(*args, api="ShareFetch", **{"MaxWaitMs": 2000, "MinBytes": 1, "MaxRecords": 3, "BatchSize": 5, **more})
 
     yield fetch("no session", "a", 1)
     yield fetch("no group", "a", 0, GroupId=None)
@@ -106,8 +106,8 @@ def delivery(v):
     yield fetch("begins with acknowledgements", "a", 0, (0, 0, ACCEPT))
     yield ack("begins", "a", 0)
     yield ack("no session", "a", -1)
-    yield fetch("unknown topic", "x", 0, topic="none")
-    yield fetch("unknown partition", "y", 0, partition=7)
+    yield fetch("unknown topic", "x", 0, topic="none", MaxWaitMs=100)
+    yield fetch("unknown partition", "y", 0, partition=7, MaxWaitMs=100)
     yield fetch("a whole batch", "a", 0)
     yield fetch("wrong epoch", "a", 5)
     yield ack("wrong epoch", "a", 5)
