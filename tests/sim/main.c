@@ -332,6 +332,37 @@ static struct canary_story story_of(enum sl_canary c)
 }
 
 // True: some seed noticed the broken rule.
+// Seeds that are tried first, because they noticed it when this was written. One that no longer does only costs the search.
+static const uint16_t LIKELY_SEED[SL_CANARY_COUNT] = {
+    [SL_CANARY_LOCK_NOT_REGISTERED] = 130,
+    [SL_CANARY_UNREADABLE_IS_TORN] = 20,
+    [SL_CANARY_NO_PREFIX] = 59,
+    [SL_CANARY_NO_DIR_SYNC] = 51,
+    [SL_CANARY_NAME_NOT_SYNCED] = 57,
+    [SL_CANARY_FENCE_LATE] = 193,
+    [SL_CANARY_HELD_ON_FULL_DISK] = 15,
+    [SL_CANARY_SHORT_JOURNAL_FAILS] = 18,
+    [SL_CANARY_INDEX_BELIEVED] = 98,
+    [SL_CANARY_CLEAN_TOO_EARLY] = 38,
+    [SL_CANARY_CACHING_NOT_SUBMITTED] = 23,
+    [SL_CANARY_CUT_NO_PREFIX] = 73,
+    [SL_CANARY_CUT_KEEPS_SYNCED] = 14,
+    [SL_CANARY_COMPACT_NEWEST_GOES] = 14,
+    [SL_CANARY_COMPACT_FORGETS_SEQUENCE] = 21,
+    [SL_CANARY_COMPACT_SWAP_UNSYNCED] = 52,
+    [SL_CANARY_WIPED_VOTES] = 42,
+    [SL_CANARY_QUORUM_COUNTS_DIVERGING] = 27,
+    [SL_CANARY_QUORUM_NO_PREFIX] = 78,
+    [SL_CANARY_ZK_EPOCH_RESTARTS] = 119,
+    [SL_CANARY_ZK_EMPTY_WINS] = 27,
+    [SL_CANARY_TXN_NO_TICKET] = 14,
+    [SL_CANARY_TXN_CACHED] = 77,
+    [SL_CANARY_TXN_LISTED_LATE] = 21,
+    [SL_CANARY_TXN_OFFLINE_IS_DELETED] = 116,
+    [SL_CANARY_TXN_EPOCH_FIRST] = 10,
+    [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = 223,
+};
+
 static bool run_canary(const struct options *o, enum sl_canary c)
 {
     struct canary_story story = story_of(c);
@@ -349,11 +380,15 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     with.cluster |= story.cluster;
     with.with |= story.with;
     with.without |= story.without;
+    uint64_t bad = 0;
     if (!o->ranged) {
+        with.from = with.to = LIKELY_SEED[c];
+        bad = with.from ? play(&with, &sum, &ran) : 0;
         with.from = 1;
         with.to = story.within;
     }
-    uint64_t bad = play(&with, &sum, &ran);
+    if (!bad)
+        bad = play(&with, &sum, &ran);
     sl_canary_active = SL_CANARY_NONE;
     if (bad)
         printf("canary %-24s noticed: %" PRIu64 " of %" PRIu64 " seeds (seed %" PRIu64 ", %" PRIu64

@@ -112,7 +112,7 @@ static void one(struct rig *t, const uint8_t *p, size_t n)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct rig *t = rig();
-    rig_now = t;
+    rig_image = &t->img;
     next_id = 0;
     while (size >= 4) {
         size_t n = SL_MIN((size_t)be16_load(data), size - 2);
