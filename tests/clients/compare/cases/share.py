@@ -139,7 +139,7 @@ def offsets(label, group, topics=None):
 
 def administration():
     starts = [{"TopicName": t, "Partitions": [{"PartitionIndex": p, "StartOffset": 4} for p in (0, 7)]} for t in ("one", "none")]
-    named = [{"TopicName": t, "Partitions": [0, 7]} for t in ("one", "two", "none")]
+    named = [{"TopicName": t, "Partitions": [0]} for t in ("one", "two", "none")]
     yield offsets("no group", "new")
     for group in ("", "g", "plain", "new"):
         yield Step("AlterShareGroupOffsets", f"group '{group}'", {"GroupId": group, "Topics": starts})
