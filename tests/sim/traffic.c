@@ -647,9 +647,10 @@ static void delete_records(struct traffic *t)
     struct shard_trim trim = {.parts = &tp, .n = 1, .owner = &c};
     p->start_asked = offset < 0 ? INT64_MAX : SL_MAX(p->start_asked, offset);
     traffic_take_credit(t, here(), to, true);
+    bool calm = run->calm; // its time may be nearly over when the faults end
     traffic_ask(t, here(), to, SHARD_DELETE_RECORDS, &trim, &c);
     reactor_credit_give(here(), to, 1);
-    bool late = tp.error == KERR_REQUEST_TIMED_OUT && !run->calm && (run->k.faults || run->k.tight_disk);
+    bool late = tp.error == KERR_REQUEST_TIMED_OUT && !calm && (run->k.faults || run->k.tight_disk);
     if (tp.error && !late && !may_fail(t, p, tp.error))
         run_fail(run, "%s-%d: deleting records up to %lld failed: %s", p->topic->name, p->n,
                  (long long)offset, kerr_name(tp.error));
