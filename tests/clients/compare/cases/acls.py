@@ -18,6 +18,7 @@ OPERATIONS = {
 SHORT = {"nothing", "literal", "prefix", "super", f"deny {r.DESCRIBE} on {r.TOPIC}", f"deny {r.READ} on {r.TOPIC}"}  # without --long
 SHORT |= {f"allow {r.DESCRIBE} on {resource}" for resource in OPERATIONS}
 GUARDED = {}
+CONFIG = {"group.streams.initial.rebalance.delay.ms": 0, "group.streams.assignment.interval.ms": 0}  # or answers depend on the time
 
 
 def configure(broker, long):
