@@ -90,15 +90,20 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     return 0;
 }
 
-// Logins and ACLs guard nothing that every local user can read from the disk. An open broker's files follow the umask.
-static void close_files_to_others(const struct config *cfg)
+static bool has_secured_listener(const struct config *cfg)
 {
     size_t n;
     const struct cfg_listener *listeners = cfg_listeners(cfg, &n);
-    bool guarded = *cfg_str(cfg, CFG_AUTHORIZER_CLASS_NAME);
     for (size_t i = 0; i < n; i++)
-        guarded |= listeners[i].protocol != CFG_PLAINTEXT;
-    if (guarded)
+        if (listeners[i].protocol != CFG_PLAINTEXT)
+            return true;
+    return false;
+}
+
+// Logins and ACLs guard nothing that every local user can read from the disk. An open broker's files follow the umask.
+static void close_files_to_others(const struct config *cfg)
+{
+    if (*cfg_str(cfg, CFG_AUTHORIZER_CLASS_NAME) || has_secured_listener(cfg))
         umask(umask(0) | S_IRWXO);
 }
 
@@ -145,11 +150,7 @@ static void raise_limits(void)
 // traces the process at its end, and cannot once it is not dumpable.
 static void keep_secrets(const struct config *cfg)
 {
-    size_t n;
-    const struct cfg_listener *l = cfg_listeners(cfg, &n);
-    while (n && l[n - 1].protocol == CFG_PLAINTEXT)
-        n--;
-    if (!n || cfg_bool(cfg, CFG_SLUICE_CORE_DUMPS))
+    if (!has_secured_listener(cfg) || cfg_bool(cfg, CFG_SLUICE_CORE_DUMPS))
         return;
     setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
 #ifndef SLUICE_SANITIZED
