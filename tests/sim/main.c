@@ -202,8 +202,8 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
                s->quorum_leaders, s->quorum_snapshots, s->quorum_wipes);
     if (s->elections)
         printf("leaders elected %" PRIu64 ", partitions moved %" PRIu64 ", transactions committed %" PRIu64
-               "\n",
-               s->elections, s->moves, s->commits);
+               ", offsets %" PRIu64 "\n",
+               s->elections, s->moves, s->commits, s->offsets);
     if (s->cuts)
         printf("logs cut %" PRIu64 "\n", s->cuts);
     if (s->drives_broken)

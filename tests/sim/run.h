@@ -77,7 +77,8 @@ struct totals {
     uint64_t unstable_writes; // whose buffer changed while they were in flight
     uint64_t faults, events, virtual_ns, late_writes, garbage_sectors, lost_sectors;
     uint64_t cuts, elections, moves,
-        commits; // of logs; of leaders; of partitions to other brokers; of transactions
+        commits;      // of logs; of leaders; of partitions to other brokers; of transactions
+    uint64_t offsets; // that a cluster has committed for a group
     uint64_t hash;
 };
 

@@ -18,7 +18,7 @@
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
-enum { TIMEOUT_MS = 2000, VALUE_MAX = 6000, RUSHERS = 6, OWN_PRODUCER_IDS = 1 << 30 };
+enum { TIMEOUT_MS = 2000, VALUE_MAX = 6000, RUSHERS = 6, OWN_PRODUCER_IDS = 1 << 30, SLOWER = 6 };
 
 // ---- connections ------------------------------------------------------------------------------------------------------------
 void visitor_init(struct visitor *v, struct cluster *c)
@@ -27,7 +27,7 @@ void visitor_init(struct visitor *v, struct cluster *c)
     arena_init(&v->arena, 16 << 20);
 }
 
-static void move_to(struct visitor *v, int32_t node)
+void visitor_move_to(struct visitor *v, int32_t node)
 {
     if (v->link.r)
         link_end(&v->link);
@@ -35,20 +35,37 @@ static void move_to(struct visitor *v, int32_t node)
     v->node = node;
 }
 
-static void move_on(struct visitor *v)
+void visitor_move_on(struct visitor *v)
 {
-    move_to(v, v->node % (int32_t)v->c->n + 1);
-    fiber_sleep((1 + run_below(v->c->r, 40)) * MS);
+    visitor_move_to(v, v->node % (int32_t)v->c->n + 1);
+    v->failures++;
+    fiber_sleep((1 + run_below(v->c->r, v->failures > v->c->n && !v->c->restless ? 250 : 40)) * MS);
+}
+
+// Requests cost the most and say the least while all is well. So clients are busy before each trouble and after a failure of their
+// own, and slow otherwise.
+void visitor_pause(struct visitor *v)
+{
+    struct cluster *c = v->c;
+    uint64_t now = sim_now_ns(c->r->w), ns = run_below(c->r, c->pause_us) * 1000ull;
+    uint64_t until = now + ns * SLOWER;
+    if (c->restless || v->failures)
+        until = now + (run_chance(c->r, 1, 2) ? 0 : ns);
+    for (const uint64_t *at = c->troubles_at; *at && *at < until; at++)
+        if (*at > now && run_chance(c->r, 2, 3)) // a request is to be under way then, or just answered
+            until = *at - SL_MIN(run_skewed(c->r, 0, 64) * run_below(c->r, 400000), *at - now);
+    v->failures = SL_MIN(v->failures / 2, 2u);
+    fiber_sleep(until - now + 1);
 }
 
 void visitor_end(struct visitor *v)
 {
-    move_to(v, 0);
+    visitor_move_to(v, 0);
     arena_free(&v->arena);
     batch_builder_destroy(&v->batch);
 }
 
-static bool ask(struct visitor *v, int16_t api, int16_t version, const void *request, void *response)
+bool visitor_ask(struct visitor *v, int16_t api, int16_t version, const void *request, void *response)
 {
     struct ask a;
     if (!v->link.r) {
@@ -62,7 +79,7 @@ static bool ask(struct visitor *v, int16_t api, int16_t version, const void *req
     if (rc == -EBADMSG)
         run_fail(v->c->r, "node %d's answer to API %d cannot be read", v->node, api);
     if (rc)
-        move_on(v);
+        visitor_move_on(v);
     return !rc;
 }
 
@@ -113,18 +130,18 @@ int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, cons
     struct kp_produce_response m;
     int32_t epoch = h->leader_epoch;
     request.timeout_ms = run_chance(v->c->r, 1, 2) ? TIMEOUT_MS : 100;
-    if (!ask(v, KEY_PRODUCE, 12, &request, &m))
+    if (!visitor_ask(v, KEY_PRODUCE, 12, &request, &m))
         return KERR_NETWORK_EXCEPTION;
     const struct kp_produce_response_partition_produce_response *in = m.responses[0].partition_responses;
     if (in->error_code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
         (v->node != h->leader || epoch != h->leader_epoch)) {
-        move_on(v); // it does not know yet that it was deposed, nor of the batches since
+        visitor_move_on(v); // it does not know yet that it was deposed, nor of the batches since
         return KERR_NOT_LEADER_OR_FOLLOWER;
     }
     if (in->error_code && in->current_leader.leader_id > 0 && run_chance(v->c->r, 2, 3)) {
-        move_to(v, in->current_leader.leader_id);
+        visitor_move_to(v, in->current_leader.leader_id);
     } else if (in->error_code) {
-        move_on(v);
+        visitor_move_on(v);
     } else if (acks < 0) {
         history_tell(h, in->base_offset, batch_crc(v->batch.buf));
         h->acks++;
@@ -135,11 +152,11 @@ int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, cons
     return in->error_code;
 }
 
-static bool passes(int16_t error)
+static bool passes(const struct cluster *c, int16_t error)
 {
     return error == KERR_NETWORK_EXCEPTION || error == KERR_NOT_LEADER_OR_FOLLOWER ||
            error == KERR_REQUEST_TIMED_OUT || error == KERR_NOT_ENOUGH_REPLICAS ||
-           error == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+           error == KERR_UNKNOWN_TOPIC_OR_PARTITION || (error == KERR_KAFKA_STORAGE_ERROR && c->bad_disks);
 }
 
 static void write_on(struct history *h, int16_t acks)
@@ -157,10 +174,10 @@ static void write_on(struct history *h, int16_t acks)
         int32_t records = visitor_fill(&v, stamp, &o);
         int16_t error;
         while ((error = visitor_produce(&v, h, acks, NULL)) && !c->ending)
-            if (!passes(error))
+            if (!passes(c, error))
                 HISTORY_FAIL(h, "writer %u is told %s", stamp.writer, kerr_name(error));
         o.base_sequence += idempotent ? records : 0;
-        fiber_sleep(run_chance(c->r, 1, 2) ? 1 : run_below(c->r, c->pause_us) * 1000ull);
+        visitor_pause(&v);
     }
     visitor_end(&v);
     c->clients--;
@@ -215,7 +232,7 @@ static int64_t read_once(struct visitor *v, struct history *h, int64_t offset)
     request.topics_n = request.min_bytes = 1;
     request.max_wait_ms = 200;
     request.rack_id = KP_STR_LIT("r2");
-    if (!ask(v, KEY_FETCH, 12, &request, &m))
+    if (!visitor_ask(v, KEY_FETCH, 12, &request, &m))
         return offset;
     const struct kp_fetch_response_partition_data *in = m.responses[0].partitions;
     for (int32_t at = 0;
@@ -229,9 +246,9 @@ static int64_t read_once(struct visitor *v, struct history *h, int64_t offset)
         v->c->r->sum->batches_read++;
     }
     if (in->preferred_read_replica >= 0)
-        move_to(v, in->preferred_read_replica);
+        visitor_move_to(v, in->preferred_read_replica);
     else if (in->error_code || run_chance(v->c->r, 1, 20))
-        move_on(v);
+        visitor_move_on(v);
     return offset;
 }
 
@@ -245,8 +262,8 @@ static void ask_end(struct visitor *v, struct history *h)
         .name = kp_str_of(h->topic), .partitions = &part, .partitions_n = 1};
     struct kp_list_offsets_request request = {.replica_id = -1, .topics = &topic, .topics_n = 1};
     struct kp_list_offsets_response m;
-    if (ask(v, KEY_LIST_OFFSETS, 7, &request, &m) && !m.topics[0].partitions[0].error_code && !h->unclean &&
-        m.topics[0].partitions[0].offset < committed)
+    if (visitor_ask(v, KEY_LIST_OFFSETS, 7, &request, &m) && !m.topics[0].partitions[0].error_code &&
+        !h->unclean && m.topics[0].partitions[0].offset < committed)
         HISTORY_FAIL(h, "node %d says that it ends below %lld", v->node, (long long)committed);
 }
 
@@ -255,7 +272,7 @@ static void reader(void *arg)
     struct history *h = arg;
     struct visitor v;
     visitor_init(&v, h->c);
-    for (int64_t offset = 0; !h->c->ending; fiber_sleep(run_below(h->c->r, h->c->pause_us) * 1000ull)) {
+    for (int64_t offset = 0; !h->c->ending; visitor_pause(&v)) {
         offset -= run_chance(h->c->r, 1, 10) ? run_below(h->c->r, 100) : 0;
         offset = read_once(&v, h, SL_MAX(offset, h->deleted));
         if (run_chance(h->c->r, 1, 4))
@@ -282,9 +299,9 @@ static void create(struct visitor *v, const struct history *h)
     struct kp_create_topics_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = TIMEOUT_MS};
     struct kp_create_topics_response m;
     while (!h->replicas)
-        if (ask(v, KEY_CREATE_TOPICS, 7, &request, &m) && m.topics[0].error_code) {
+        if (visitor_ask(v, KEY_CREATE_TOPICS, 7, &request, &m) && m.topics[0].error_code) {
             run_say(r, "  %s is not created: %s", h->topic, kerr_name(m.topics[0].error_code));
-            move_on(v);
+            visitor_move_on(v);
         }
 }
 
@@ -302,7 +319,7 @@ static void reassign(struct visitor *v, const struct history *h)
         .timeout_ms = TIMEOUT_MS, .allow_replication_factor_change = true, .topics = &topic, .topics_n = 1};
     struct kp_alter_partition_reassignments_response m;
     run_say(c->r, "%s-%d is to move to %d nodes from %d on", h->topic, h->partition, part.replicas_n, to[0]);
-    (void)ask(v, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &m);
+    (void)visitor_ask(v, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &m);
 }
 
 static void delete_records(struct visitor *v, struct history *h)
@@ -315,9 +332,9 @@ static void delete_records(struct visitor *v, struct history *h)
     struct kp_delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = 500};
     struct kp_delete_records_response m;
     run_say(v->c->r, "%s-%d is to start at %lld", h->topic, h->partition, (long long)h->deleted);
-    move_to(v, h->leader);
+    visitor_move_to(v, h->leader);
     v->c->r->sum->trims +=
-        ask(v, KEY_DELETE_RECORDS, 2, &request, &m) && !m.topics[0].partitions[0].error_code;
+        visitor_ask(v, KEY_DELETE_RECORDS, 2, &request, &m) && !m.topics[0].partitions[0].error_code;
 }
 
 static void operate(void *arg)
@@ -335,6 +352,8 @@ static void operate(void *arg)
     }
     for (uint32_t n = run_below(r, 3); n; n--)
         clients_spawn(c, txns_writer, c);
+    if (run_chance(r, 1, 2))
+        clients_spawn(c, groups_client, c);
     c->created = true;
     for (bool moves = run_chance(r, 2, 3); !c->ending; fiber_sleep(run_below(r, 800) * MS)) {
         struct history *h = &c->parts[run_below(r, SL_ARRAY_LEN(c->parts))];

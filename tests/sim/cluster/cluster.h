@@ -1,8 +1,8 @@
 // Three to five whole nodes on machines of their own, beneath clients that write, read and move partitions all the time.
 //
 //   story.c    what happens to them: kills, power cuts of some and of all, stops, pauses, cut and slow links, lost disks
-//   nodes.c    their lives
-//   clients.c  writers, readers and an operator; txns.c: writers of transactions
+//   nodes.c    their lives; disks.c: their disks fill up and break
+//   clients.c  writers, readers and an operator; txns.c: writers of transactions; groups.c: a client of the group coordinator
 //   history.c  what clients were told, against each other and against every replica's files at the end
 //   inside.c   what has to be true within the nodes between any two turns: it fails long before a record is lost
 #ifndef SLUICE_TESTS_SIM_CLUSTER_CLUSTER_H
@@ -18,10 +18,12 @@ enum {
     CLUSTER_NODES = 5,
     CLUSTER_VOTERS = 3,
     CLUSTER_REACTORS = 2,
+    CLUSTER_DRIVES = 3,
     CLUSTER_TOPICS = 2,
     CLUSTER_PARTS = 2, // of a topic
     CLUSTER_PORT = 9092,
     CLUSTER_EPOCHS = 1024,
+    CLUSTER_TROUBLES = 20,
     CLUSTER_WRITERS = 32,
     CLUSTER_TXNS = 4096, // of a writer
 };
@@ -31,8 +33,10 @@ struct machine {
     int32_t id; // its node's, and its place: from 1
     struct sim_host *host;
     enum machine_state state;
-    uint64_t due; // when it starts, or has to have stopped
-    bool wiped;   // and not in sync again yet
+    uint64_t due;          // when it starts, or has to have stopped
+    bool wiped;            // and not in sync again yet
+    bool ails, ailed;      // a disk is full or broken: now; at some time in this life
+    uint32_t second_drive; // of its second log directory; 0: it has one only
     uint32_t life, reactors;
     struct sim_process *p;
     struct io *ios[CLUSTER_REACTORS];
@@ -75,15 +79,20 @@ struct txn_history {
 struct cluster {
     struct run *r;
     uint32_t n, session_ms, lag_ms, pause_us;
-    bool racks;
-    bool rush; // many small batches go to the first partition, without a pause
+    uint32_t min_isr; // of the groups' offsets
+    bool racks, bad_disks, compacts;
+    bool restless;                          // clients are busy all the time, not only around troubles
+    uint64_t troubles_at[CLUSTER_TROUBLES]; // when they come, in order; then 0
+    bool rush;                              // many small batches go to the first partition, without a pause
     struct machine nodes[CLUSTER_NODES];
     struct history parts[CLUSTER_TOPICS * CLUSTER_PARTS];
     int64_t metadata_offset;
     int32_t controller;
+    struct inside *inside;
     struct reactor *people; // all clients run there
     uint32_t clients, writers;
     bool created, hushed, ending; // the topics are there; the operator does nothing; clients go home
+    bool closing;                 // no node starts any more
     struct txn_history *txns[CLUSTER_WRITERS];
 };
 #define cluster_each_part(h, c)                                                                              \
@@ -97,13 +106,27 @@ static inline bool cluster_has_rush(uint64_t seed)
     return seed % 16 == 1;
 }
 void story_cluster(struct run *r);
+void cluster_pass(struct cluster *c, uint64_t ns);
+void cluster_await(struct cluster *c, bool (*done)(struct cluster *c), const char *what); // or fails
+void cluster_cut(struct cluster *c, uint32_t from, uint32_t to, bool both);
+void cluster_heal(struct cluster *c); // links and disks
+void cluster_calm(struct cluster *c); // heals, and waits until all replicas are in sync and take writes
 
 // nodes.c
+void machines_say_logs(struct cluster *c); // their lines become part of the story
+void machine_say_state(struct cluster *c, struct machine *m);
 void machine_new_disk(struct cluster *c, struct machine *m);
 // It starts again after `down_ns`. Nothing happens to one that is down, but for the power cut.
 void machine_crash(struct cluster *c, struct machine *m, bool power_cut, uint64_t down_ns);
 void machine_stop(struct cluster *c, struct machine *m);
 void machine_tend(struct cluster *c, struct machine *m, bool may_start); // between runs of the world
+
+// disks.c
+extern const char *const disks_paths[CLUSTER_DRIVES];
+void disks_mount(struct machine *m);
+void disks_trouble(struct cluster *c, struct machine *m);
+void disks_repair(struct cluster *c, struct machine *m);
+bool disks_need_restart(const struct machine *m); // it runs without a directory that is well again
 
 // clients.c. The key of a batch's records.
 struct stamp {
@@ -114,6 +137,7 @@ struct visitor {
     struct link link;
     int32_t
         node; // that it asks; it tries another one after each failure, and so finds leaders that were deposed too
+    uint32_t failures; // of late
     struct arena arena;
     struct batch_builder batch;
 };
@@ -123,12 +147,19 @@ void clients_spawn(struct cluster *c, fiber_fn fn, void *arg);
 struct client *clients_connect(struct cluster *c);
 void visitor_init(struct visitor *v, struct cluster *c);
 void visitor_end(struct visitor *v);
+void visitor_move_to(struct visitor *v, int32_t node);
+void visitor_move_on(struct visitor *v); // Fiber. After a failure
+void visitor_pause(struct visitor *v);   // Fiber. After a success
+// Fiber. False: no answer came, and it has moved on.
+bool visitor_ask(struct visitor *v, int16_t api, int16_t version, const void *request, void *response);
 // Makes the visitor's batch; returns its records.
 int32_t visitor_fill(struct visitor *v, struct stamp stamp, const struct batch_options *o);
 // Fiber. Sends it once. A Kafka error.
 int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, const char *txn_id);
 // txns.c
 void txns_writer(void *cluster);
+// groups.c
+void groups_client(void *cluster);
 
 // history.c
 void history_tell(struct history *h, int64_t offset, uint32_t crc);
@@ -136,6 +167,7 @@ void history_check_files(struct cluster *c); // when all have stopped cleanly
 
 // inside.c
 void inside_check(struct cluster *c);
+int64_t inside_metadata_offset(const struct machine *m); // that all its reactors have; -1: none
 bool inside_level(struct cluster *c); // every replica has all that any has, and knows that it is committed
 
 #endif

@@ -109,13 +109,16 @@ static void check_partition(struct history *h)
     bool first = true;
     for (int64_t i = h->deleted; i < h->told_n; i++)
         told += h->told[i].is;
-    snprintf(path, sizeof(path), "/data/%s-%d", h->topic, h->partition);
     cluster_each_node(m, h->c)
     {
         struct walk w = {.h = h, .m = m, .first = first, .next = -1};
         if (!(h->replicas & 1u << m->id))
             continue;
-        sim_disk_walk(m->host, path, see_file, &w);
+        for (uint32_t i = 0; i < CLUSTER_DRIVES; i++) {
+            snprintf(path, sizeof(path), "%s/%s-%d", disks_paths[i], h->topic, h->partition);
+            if (!i || i == m->second_drive)
+                sim_disk_walk(m->host, path, see_file, &w);
+        }
         if (w.found != told)
             HISTORY_FAIL(h, "node %d has %" PRId64 " of the %" PRId64 " batches that clients were told of",
                          m->id, w.found, told);

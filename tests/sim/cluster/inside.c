@@ -6,7 +6,9 @@
 #include "tests/sim/cluster/cluster.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
+#include "engine/base/hash.h"
 #include "engine/shard/replica.h"
 
 struct look {
@@ -20,6 +22,18 @@ struct look {
         struct log_ends ends;
     } v[CLUSTER_NODES * CLUSTER_TOPICS * CLUSTER_PARTS];
 };
+
+// Most rounds change nothing that is checked: a digest of each reactor's replicas tells.
+struct inside {
+    struct {
+        uint64_t turns, digest;
+    } of[CLUSTER_NODES][CLUSTER_REACTORS];
+};
+
+static bool runs(const struct machine *m)
+{
+    return (m->state == MACHINE_UP || m->state == MACHINE_STOPS) && *broker_booted(m->b);
+}
 
 static uint32_t set_of(const int32_t *ids, uint32_t n)
 {
@@ -85,9 +99,8 @@ static void look(struct cluster *c, struct look *k)
     k->n = 0;
     cluster_each_node(m, c)
     {
-        bool runs = (m->state == MACHINE_UP || m->state == MACHINE_STOPS) && *broker_booted(m->b);
         k->m = m;
-        for (uint32_t i = 0; runs && i < m->reactors; i++) {
+        for (uint32_t i = 0; runs(m) && i < m->reactors; i++) {
             struct reactor *r = reactor_group_get(broker_group(m->b), i);
             see_image(c, meta_image_get(r));
             if (shard_on(r))
@@ -135,9 +148,57 @@ static void check(const struct look *k, const struct seen *s)
                      s->m->id, s->ends.durable_end, epoch, h->committed, h->committed_epoch);
 }
 
+static void digest_replica(void *digest, struct part *p)
+{
+    uint64_t *d = digest;
+    struct log_ends e;
+    if (log_topic(replica_log(p))[0] != 't')
+        return;
+    log_get_ends(replica_log(p), &e);
+    *d = sl_hash_u64(*d + (uint64_t)(e.appended_end ^ e.durable_end << 16 ^ e.high_watermark << 32) +
+                     ((uint64_t)e.leader_epoch << 49) + ((uint64_t)replica_leads(p) << 48));
+}
+
+static bool changed(struct cluster *c)
+{
+    bool any = false;
+    cluster_each_node(m, c)
+    {
+        for (uint32_t i = 0, n = runs(m) ? m->reactors : 0; i < n; i++) {
+            typeof(c->inside->of[0][0]) *was = &c->inside->of[m->id - 1][i];
+            uint64_t turns = metric_get(metrics_at(m->metrics, i), METRIC_TURNS), digest = m->life;
+            if (turns == was->turns)
+                continue;
+            struct reactor *r = reactor_group_get(broker_group(m->b), i);
+            const struct meta_image *img = meta_image_get(r);
+            if (shard_on(r))
+                replica_each(shard_on(r), digest_replica, &digest);
+            any |= digest != was->digest || (img && img->offset > c->metadata_offset);
+            was->turns = turns;
+            was->digest = digest;
+        }
+    }
+    return any;
+}
+
+int64_t inside_metadata_offset(const struct machine *m)
+{
+    int64_t offset = runs(m) ? INT64_MAX : -1;
+    for (uint32_t i = 0; offset >= 0 && i < m->reactors; i++) {
+        const struct meta_image *img = meta_image_get(reactor_group_get(broker_group(m->b), i));
+        offset = img ? SL_MIN(offset, img->offset) : -1;
+    }
+    return offset;
+}
+
 void inside_check(struct cluster *c)
 {
     struct look k;
+    if (!c->inside)
+        c->inside = calloc(1, sizeof(*c->inside));
+    SL_ASSERT(c->inside);
+    if (!changed(c))
+        return;
     look(c, &k);
     for (uint32_t i = 0; i < k.n; i++)
         note(&k.v[i]);

@@ -1,8 +1,11 @@
 // The lives of a cluster's nodes; see cluster.h.
 #include "tests/sim/cluster/cluster.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
+
+#include "engine/base/log.h"
 
 __attribute__((format(printf, 3, 4))) static void set(struct config *cfg, const char *key, const char *fmt,
                                                       ...)
@@ -17,7 +20,6 @@ __attribute__((format(printf, 3, 4))) static void set(struct config *cfg, const 
 }
 
 static const char *const SETTINGS[][2] = {
-    {"log.dirs", "/data"},
     {"sluice.cluster.id", "c2x1aWNlLXNpbXVsYXRlZA"},
     {"controller.listener.names", "CONTROLLER"},
     {"controller.quorum.voters", "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093"},
@@ -35,6 +37,8 @@ static const char *const SETTINGS[][2] = {
     {"log.retention.check.interval.ms", "300"},
     {"log.segment.delete.delay.ms", "100"},
     {"message.max.bytes", "32768"},
+    {"log.cleaner.dedupe.buffer.size", "65536"},
+    {"group.consumer.assignment.interval.ms", "0"},
     {"offsets.topic.num.partitions", "1"},
     {"offsets.topic.replication.factor", "3"},
     {"transaction.state.log.num.partitions", "2"},
@@ -56,6 +60,8 @@ static struct config *config_make(struct cluster *c, const struct machine *m)
         set(cfg, SETTINGS[i][0], "%s", SETTINGS[i][1]);
     snprintf(controller, sizeof(controller), ",CONTROLLER://10.0.0.%d:9093", m->id);
     set(cfg, "node.id", "%d", m->id);
+    set(cfg, "log.dirs", m->second_drive ? "%s,%s" : "%s", disks_paths[0], disks_paths[m->second_drive]);
+    set(cfg, "min.insync.replicas", "%u", SL_MAX(c->min_isr, 1u));
     set(cfg, "process.roles", "broker%s", votes ? ",controller" : "");
     set(cfg, "listeners", "PLAINTEXT://10.0.0.%d:%d%s", m->id, CLUSTER_PORT, votes ? controller : "");
     set(cfg, "broker.session.timeout.ms", "%u", c->session_ms);
@@ -70,6 +76,10 @@ static struct config *config_make(struct cluster *c, const struct machine *m)
     if (c->racks) {
         set(cfg, "broker.rack", "r%d", m->id);
         set(cfg, "replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
+    }
+    if (c->compacts) { // the coordinators' logs
+        set(cfg, "log.roll.ms", "1000");
+        set(cfg, "log.cleaner.backoff.ms", "500");
     }
     if (r->seed % 2) { // nodes that were away need a snapshot
         set(cfg, "internal.metadata.log.segment.bytes", "4096");
@@ -99,6 +109,7 @@ void machine_new_disk(struct cluster *c, struct machine *m)
         SL_ASSERT(sim_disk_mkdir(m->host, DIRS[i]) == 0);
     SL_ASSERT(sim_disk_create(m->host, BOOT_ID) == 0);
     reboot(c, m);
+    disks_mount(m);
     sim_disk_settle(m->host);
     sim_host_place(m->host, (uint32_t)m->id);
     sim_host_clock(m->host, (int64_t)run_below(c->r, 1200000) - 600000,
@@ -109,6 +120,7 @@ static void start(struct cluster *c, struct machine *m)
 {
     struct run *r = c->r;
     m->state = MACHINE_UP;
+    m->ailed = m->ails;
     m->life = ++r->life_no;
     m->reactors = 1 + run_below(r, CLUSTER_REACTORS);
     m->cfg = config_make(c, m);
@@ -175,16 +187,22 @@ static void destroy(struct cluster *c, struct machine *m)
 void machine_tend(struct cluster *c, struct machine *m, bool may_start)
 {
     const char *text = "";
-    bool due = sim_now_ns(c->r->w) >= m->due;
     if (m->state == MACHINE_DOWN) {
-        if (due && may_start)
+        if (may_start && sim_now_ns(c->r->w) >= m->due)
             start(c, m);
         return;
     }
     int rc = broker_error(m->b, &text);
-    if (rc)
+    if (rc && !(m->ailed && (rc == -EIO || rc == -ENOSPC)))
         run_fail(c->r, "node %d failed: %d %s", m->id, rc, text);
-    if (m->state != MACHINE_UP && due)
+    if (rc && *text) {
+        run_say(c->r, "node %d does not start: %s", m->id, text);
+        machine_crash(c, m, false, run_below(c->r, 1000) * MS);
+        return;
+    }
+    if (rc || disks_need_restart(m))
+        machine_stop(c, m);
+    if (m->state != MACHINE_UP && sim_now_ns(c->r->w) >= m->due)
         run_fail(c->r, "the stop of node %d does not end", m->id);
     if (m->state == MACHINE_STOPS && reactor_group_stopped(broker_group(m->b))) {
         m->state = MACHINE_FINISHES;
@@ -192,4 +210,49 @@ void machine_tend(struct cluster *c, struct machine *m, bool may_start)
     } else if (m->state == MACHINE_FINISHES && *broker_finished(m->b)) {
         destroy(c, m);
     }
+}
+
+// ---- for whoever reads the story ----------------------------------------------------------------------------------------------
+static void say_line(void *cluster, enum sl_log_level level, const char *line, size_t len)
+{
+    struct cluster *c = cluster;
+    const char *text = memchr(line, ' ', len); // behind its time
+    int32_t id = 0;
+    (void)level;
+    cluster_each_node(m, c)
+    {
+        if (m->state != MACHINE_DOWN && reactor_current() &&
+            reactor_get_group(reactor_current()) == broker_group(m->b))
+            id = m->id;
+    }
+    if (text)
+        run_say(c->r, "    [%d]%.*s", id, (int)(line + len - text) - (line[len - 1] == '\n'), text);
+}
+
+static uint64_t wall_us(void *world)
+{
+    return (uint64_t)sim_wall_ms(world) * 1000;
+}
+
+void machines_say_logs(struct cluster *c)
+{
+    sl_log_set_sink(say_line, c);
+    sl_log_set_clock(wall_us, c->r->w);
+}
+
+void machine_say_state(struct cluster *c, struct machine *m)
+{
+    int64_t offset = inside_metadata_offset(m);
+    run_say(c->r, "node %d %s, with the metadata up to %lld of %lld", m->id,
+            offset >= 0 && broker_serving(m->b) ? "serves" : "does not serve", (long long)offset,
+            (long long)c->metadata_offset);
+    const struct meta_image *img =
+        offset < 0 ? NULL : meta_image_get(reactor_group_get(broker_group(m->b), 0));
+    for (uint32_t t = 0; img && t < img->topics_n; t++)
+        for (uint32_t i = 0; i < img->topics[t]->partitions_n; i++) {
+            const struct meta_partition *p = &img->topics[t]->partitions[i];
+            if (meta_role_of(p, m->id) != META_ABSENT && !meta_ids_have(p->isr, p->isr_n, m->id))
+                run_say(c->r, "  it is not in sync in %s-%u, whose leader is %d", img->topics[t]->name, i,
+                        p->leader);
+        }
 }

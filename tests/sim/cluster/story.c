@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-static const uint64_t TEND_NS = 5 * MS, PATIENCE_NS = 45 * SEC;
+static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
 
 static bool checked(void *arg)
 {
@@ -14,23 +14,33 @@ static bool checked(void *arg)
     return false;
 }
 
-static void pass(struct cluster *c, uint64_t ns, bool starts)
+void cluster_pass(struct cluster *c, uint64_t ns)
 {
     for (uint64_t step; ns; ns -= step) {
         step = SL_MIN(ns, TEND_NS);
+        cluster_each_node(m, c)
+        {
+            if (m->state == MACHINE_DOWN && m->due > sim_now_ns(c->r->w))
+                step = SL_MIN(step, m->due - sim_now_ns(c->r->w));
+        }
         sim_run(c->r->w, step, checked, c);
         cluster_each_node(m, c)
         {
-            machine_tend(c, m, starts);
+            machine_tend(c, m, !c->closing);
         }
     }
 }
 
-static void await(struct cluster *c, bool (*done)(struct cluster *c), const char *what)
+void cluster_await(struct cluster *c, bool (*done)(struct cluster *c), const char *what)
 {
-    for (uint64_t until = sim_now_ns(c->r->w) + PATIENCE_NS; !done(c); pass(c, TEND_NS, !c->ending))
-        if (sim_now_ns(c->r->w) > until)
+    for (uint64_t until = sim_now_ns(c->r->w) + PATIENCE_NS; !done(c); cluster_pass(c, TEND_NS))
+        if (sim_now_ns(c->r->w) > until) {
+            cluster_each_node(m, c)
+            {
+                machine_say_state(c, m);
+            }
             run_fail(c->r, "waited in vain until %s", what);
+        }
 }
 
 // ---- troubles ---------------------------------------------------------------------------------------------------------------
@@ -48,9 +58,13 @@ static uint64_t a_while(struct cluster *c)
     return MS * run_below(c->r, run_chance(c->r, 1, 2) ? 100 : 2 * c->session_ms) + run_below(c->r, MS);
 }
 
-static void heal(struct cluster *c)
+void cluster_heal(struct cluster *c)
 {
     run_say(c->r, "the network heals");
+    cluster_each_node(m, c)
+    {
+        disks_repair(c, m);
+    }
     for (uint32_t a = 1; a <= c->n; a++)
         for (uint32_t b = 1; b <= c->n; b++) {
             sim_link_cut(c->r->w, a, b, false);
@@ -58,7 +72,7 @@ static void heal(struct cluster *c)
         }
 }
 
-static void cut_link(struct cluster *c, uint32_t a, uint32_t b, bool both)
+void cluster_cut(struct cluster *c, uint32_t a, uint32_t b, bool both)
 {
     if (a == b)
         return;
@@ -73,11 +87,11 @@ static void network_trouble(struct cluster *c)
     struct run *r = c->r;
     uint32_t a = (uint32_t)victim(c)->id, b = (a + run_below(r, c->n - 1)) % c->n + 1, what = run_below(r, 8);
     if (what < 2) {
-        heal(c);
+        cluster_heal(c);
         for (b = 1; b <= c->n; b++)
-            cut_link(c, a, b, true);
+            cluster_cut(c, a, b, true);
     } else if (what < 5) {
-        cut_link(c, a, b, what > 2);
+        cluster_cut(c, a, b, what > 2);
     } else if (what < 7) {
         run_say(r, "the link from node %u to node %u is slow", b, a);
         sim_link_delay(r->w, b, a, run_below(r, 150) * MS);
@@ -100,8 +114,10 @@ static void trouble(struct cluster *c)
 {
     struct run *r = c->r;
     struct machine *m = victim(c);
-    uint32_t what = run_below(r, 20);
-    if (what < 5) {
+    uint32_t what = run_below(r, c->bad_disks ? 28 : 20);
+    if (what >= 20) {
+        disks_trouble(c, m);
+    } else if (what < 5) {
         machine_crash(c, m, what < 2, a_while(c));
     } else if (what < 6) {
         power_cut(c, run_chance(r, 1, 2));
@@ -113,7 +129,25 @@ static void trouble(struct cluster *c)
     } else if (what < 16) {
         network_trouble(c);
     } else {
-        heal(c);
+        cluster_heal(c);
+    }
+}
+
+static void blackout(struct cluster *c)
+{
+    power_cut(c, true);
+}
+
+// The clients know the times beforehand.
+static void troubles(struct cluster *c, uint32_t n, void (*happen)(struct cluster *c))
+{
+    uint64_t at = sim_now_ns(c->r->w);
+    for (uint32_t i = 0; i < n; i++)
+        c->troubles_at[i] = at += a_while(c) + 1;
+    c->troubles_at[n] = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        cluster_pass(c, c->troubles_at[i] - SL_MIN(c->troubles_at[i], sim_now_ns(c->r->w)));
+        happen(c);
     }
 }
 
@@ -137,20 +171,20 @@ static bool whole(struct cluster *c)
     }
     cluster_each_part(h, c)
     {
-        if (h->acks < 3)
+        if (h->acks < 2)
             return false;
     }
     return true;
 }
 
-static void calm(struct cluster *c)
+void cluster_calm(struct cluster *c)
 {
-    heal(c);
+    cluster_heal(c);
     cluster_each_part(h, c)
     {
         h->acks = 0;
     }
-    await(c, whole, "all replicas are in sync and take writes");
+    cluster_await(c, whole, "all replicas are in sync and take writes");
 }
 
 // The leader's appended end is ahead of its durable one at every fetch.
@@ -158,30 +192,33 @@ static void rush(struct cluster *c)
 {
     const struct history *h = c->parts;
     c->hushed = true;
-    await(c, created, "the cluster has formed");
-    calm(c);
+    cluster_await(c, created, "the cluster has formed");
+    cluster_calm(c);
     for (uint32_t to = 1; to <= c->n; to++)
         sim_link_delay(c->r->w, (uint32_t)h->leader, to, 20 * MS);
     clients_rush(c);
     for (uint64_t ns = 0; ns < 2ull * c->lag_ms * MS; ns += TEND_NS) {
-        pass(c, TEND_NS, true);
+        cluster_pass(c, TEND_NS);
         if (h->isr != h->replicas)
             HISTORY_FAIL(h, "only %#x are in sync, though all are well", h->isr);
     }
     c->rush = c->hushed = false;
-    heal(c);
+    cluster_heal(c);
 }
 
-// Of a broker that is no voter, while all others are well.
+// While all others are well: the second drive of any node, or the only one of a broker that is no voter.
 static void lose_disk(struct cluster *c, struct machine *m)
 {
-    pass(c, 2ull * c->session_ms * MS, true);
-    calm(c);
+    cluster_pass(c, 2ull * c->session_ms * MS);
+    cluster_calm(c);
     run_say(c->r, "node %d loses its disk", m->id);
     machine_crash(c, m, true, a_while(c));
-    machine_new_disk(c, m);
+    if (m->second_drive)
+        m->second_drive++;
+    else
+        machine_new_disk(c, m);
     m->wiped = true;
-    calm(c);
+    cluster_calm(c);
     m->wiped = false;
 }
 
@@ -210,22 +247,24 @@ static void end(struct cluster *c)
     struct sim_faults *f = sim_world_faults(c->r->w);
     f->stall = f->reset = 0;
     c->hushed = true;
-    calm(c);
-    if (c->n > CLUSTER_VOTERS && run_chance(c->r, 1, 4))
-        lose_disk(c, &c->nodes[c->n - 1]);
+    cluster_calm(c);
+    struct machine *last = &c->nodes[c->n - 1];
+    if ((c->n > CLUSTER_VOTERS || last->second_drive) && run_chance(c->r, 1, 4))
+        lose_disk(c, last);
     if (run_chance(c->r, 1, 2)) {
-        power_cut(c, true);
-        calm(c);
+        troubles(c, 1, blackout);
+        cluster_calm(c);
     }
     run_say(c->r, "the clients go");
     c->ending = true;
-    await(c, deserted, "the clients are through");
-    await(c, level, "the replicas are level and no transaction is open");
+    cluster_await(c, deserted, "the clients are through");
+    cluster_await(c, level, "the replicas are level and no transaction is open");
+    c->closing = true;
     cluster_each_node(m, c)
     {
         machine_stop(c, m);
     }
-    await(c, all_down, "all have stopped");
+    cluster_await(c, all_down, "all have stopped");
     history_check_files(c);
 }
 
@@ -239,10 +278,16 @@ void story_cluster(struct run *r)
     c->session_ms = 500u << run_below(r, 2);
     c->lag_ms = cluster_has_rush(r->seed) ? 400 : 200u << run_below(r, 4);
     c->pause_us = 50000u << run_below(r, 3);
+    c->min_isr = 1 + run_chance(r, 1, 3);
+    c->restless = run_chance(r, 1, 16);
+    c->compacts = run_chance(r, 1, 4);
+    c->bad_disks = run_chance(r, 1, 4) || r->with & WITHOUT_TIGHT_DISK;
+    c->bad_disks &= !(r->without & WITHOUT_TIGHT_DISK);
     c->racks = run_chance(r, 1, 4);
     cluster_each_node(m, c)
     {
         m->id = (int32_t)(m - c->nodes) + 1;
+        m->second_drive = c->bad_disks && run_chance(r, 1, 2);
         machine_new_disk(c, m);
     }
     cluster_each_part(h, c)
@@ -254,6 +299,8 @@ void story_cluster(struct run *r)
                               .unclean = k >= CLUSTER_PARTS && r->seed % 5 == 0};
     }
     f->unreadable = 0; // such sectors need an operator
+    if (r->verbose)
+        machines_say_logs(c);
     clients_start(c);
     if (cluster_has_rush(r->seed))
         rush(c);
@@ -263,11 +310,8 @@ void story_cluster(struct run *r)
         f->reset = 200;
     }
     if (run_chance(r, 9, 10))
-        await(c, created, "the cluster has formed");
-    for (uint32_t n = 4 + run_below(r, 16); n; n--) {
-        pass(c, a_while(c), true);
-        trouble(c);
-    }
-    pass(c, a_while(c), true);
+        cluster_await(c, created, "the cluster has formed");
+    troubles(c, 4 + run_below(r, CLUSTER_TROUBLES - 4), trouble);
+    cluster_pass(c, a_while(c));
     end(c);
 }

@@ -132,7 +132,7 @@ void txns_writer(void *cluster)
     while (!c->ending && ++w.stamp.number < CLUSTER_TXNS) {
         if (!write_batches(&w) || !write_offset(&w) || !finish(&w, run_chance(c->r, 3, 4)))
             begin_anew(&w);
-        fiber_sleep(run_below(c->r, c->pause_us) * 1000ull);
+        visitor_pause(&w.at[0]);
     }
     w.history->offset = read_offset(&w);
     for (uint32_t i = 0; i < CLUSTER_PARTS; i++)

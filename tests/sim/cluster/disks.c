@@ -1,0 +1,51 @@
+// Disks of a cluster's nodes that fill up or break, and their operator; see cluster.h.
+//
+// A node may end when the directory of its metadata log is full or broken. It is started again and again, as a service manager would.
+// One whose second directory broke goes on without it, until it is restarted after the repair.
+#include "tests/sim/cluster/cluster.h"
+
+const char *const disks_paths[CLUSTER_DRIVES] = {"/data", "/data2", "/spare"};
+
+void disks_mount(struct machine *m)
+{
+    for (uint32_t i = 0; i < CLUSTER_DRIVES; i++)
+        SL_ASSERT(sim_disk_mount(m->host, disks_paths[i]) == i + 1);
+}
+
+void disks_trouble(struct cluster *c, struct machine *m)
+{
+    struct run *r = c->r;
+    m->ails = m->ailed = true;
+    if (run_chance(r, 1, 2)) {
+        bool cow = run_chance(r, 1, 3);
+        run_say(r, "the disk of node %d fills up%s", m->id, cow ? ", and copies on write" : "");
+        sim_disk_set_cow(m->host, cow);
+        sim_disk_set_capacity(m->host, sim_disk_used(m->host) + 4096 * run_skewed(r, 0, 16));
+        r->sum->heals++;
+    } else {
+        uint32_t drive = run_chance(r, 1, 4) ? 0 : m->second_drive;
+        run_say(r, "%s of node %d breaks", disks_paths[drive], m->id);
+        sim_disk_break_drive(m->host, drive + 1, true);
+        r->sum->drives_broken++;
+    }
+}
+
+void disks_repair(struct cluster *c, struct machine *m)
+{
+    if (!m->ails)
+        return;
+    run_say(c->r, "the disks of node %d are well again", m->id);
+    m->ails = false;
+    sim_disk_set_capacity(m->host, 0);
+    for (uint32_t i = 0; i < CLUSTER_DRIVES; i++)
+        sim_disk_break_drive(m->host, i + 1, false);
+}
+
+bool disks_need_restart(const struct machine *m)
+{
+    if (m->ails || !m->ailed || m->state != MACHINE_UP || !broker_serving(m->b))
+        return false;
+    const struct meta_image *img = meta_image_get(reactor_group_get(broker_group(m->b), 0));
+    const struct meta_broker *self = meta_find_broker(img, m->id);
+    return m->second_drive && self && self->dirs_n < 2;
+}
