@@ -75,6 +75,8 @@ static int32_t open_now(struct th_dir *d, const struct th_op *o)
         close(fd);
         return -ENFILE;
     }
+    (void)atomic_load(
+        &f->jobs); // pairs with close_now, by which another thread may just have freed the number
     f->dir = d;
     f->direct = o->flags & O_DIRECT;
     f->commits = o->off & IO_COMMITS;

@@ -228,6 +228,26 @@ static void test_a_cancel_lets_a_close_go(void **state)
     test_io_end(io);
 }
 
+// One thread closes a file, another opens the next under its number, and only the kernel is between them: for ThreadSanitizer.
+static void test_a_number_changes_hands(void **state)
+{
+    struct io *io = io_new();
+    struct test_op closing, opening;
+    int a = dir_new(io, "number");
+    io_file f = test_open(io, in_dir("number", "f"), IO_RDWR | IO_CREATE);
+    test_op_init(&closing);
+    io_close(io, &closing.op, f);
+    while (fcntl(f, F_GETFD) >= 0)
+        usleep(1000);
+    test_op_init(&opening);
+    io_open(io, &opening.op, path, 0, 0);
+    assert_int_equal(test_wait(io, &opening), f);
+    assert_int_equal(test_wait(io, &closing), 0);
+    test_close(io, f);
+    io_unlock(io, a);
+    test_io_end(io);
+}
+
 static int setup(void **state)
 {
     test_dir(dir);
@@ -277,6 +297,7 @@ int main(void)
         cmocka_unit_test(test_no_space_is_none),
         cmocka_unit_test(test_a_close_comes_last),
         cmocka_unit_test(test_a_cancel_lets_a_close_go),
+        cmocka_unit_test(test_a_number_changes_hands),
         cmocka_unit_test(test_fibers_are_abandoned_amid_writes),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
