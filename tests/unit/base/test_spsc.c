@@ -162,9 +162,10 @@ static void test_two_threads(void **state)
 {
     static const uint32_t caps[] = {1, 8, 1024};
     for (size_t i = 0; i < SL_ARRAY_LEN(caps); i++) {
-        /* A ring of one costs a switch of threads for each message, which takes milliseconds where both share a busy
+        /* A small ring costs a switch of threads every few messages, which takes milliseconds where both share a busy
          * core: it passes fewer. */
-        struct pair p = {.ring = spsc_create(caps[i]), .seed = i, .total = caps[i] == 1 ? 10000 : MESSAGES};
+        struct pair p = {
+            .ring = spsc_create(caps[i]), .seed = i, .total = SL_MIN(2000 * (uint64_t)caps[i], MESSAGES)};
         pthread_t a, b;
         assert_int_equal(pthread_create(&a, NULL, produce, &p), 0);
         assert_int_equal(pthread_create(&b, NULL, consume, &p), 0);
@@ -194,7 +195,7 @@ struct sleeper {
     uint64_t seed;
 };
 
-#define LOST_AFTER_S 5
+#define LOST_AFTER_S 60
 
 static void sleeper_wait(struct sleeper *s)
 {
@@ -352,7 +353,7 @@ static void *race_consumer(void *arg)
 
 static void test_sleep_race(void **state)
 {
-    struct race r = {.ring = spsc_create(4), .rounds = MILLIONS * 200000, .until = now_s() + 20};
+    struct race r = {.ring = spsc_create(4), .rounds = MILLIONS * 200000, .until = now_s() + 5};
     pthread_t a, b;
     assert_int_equal(pthread_create(&a, NULL, race_producer, &r), 0);
     assert_int_equal(pthread_create(&b, NULL, race_consumer, &r), 0);

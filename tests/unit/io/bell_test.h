@@ -14,7 +14,7 @@ struct sleeper {
 static inline void *sleeper_main(void *arg)
 {
     struct sleeper *s = arg;
-    io_poll(s->io, 10 * TEST_SECOND);
+    io_poll(s->io, TEST_PATIENCE);
     s->woke = io_now_ns(s->io);
     return NULL;
 }
@@ -39,7 +39,7 @@ static inline void bell_case(struct io *(*make)(void), bool from_io, bool early)
         io_poll(a, 0);
     }
     pthread_join(t, NULL);
-    assert_true(s.woke - t0 < 5 * TEST_SECOND);
+    assert_true(s.woke - t0 < TEST_PATIENCE);
     assert_int_equal(io_counter(a, IO_CTR_DOORBELLS), from_io);
     test_io_end(s.io);
     test_io_end(a);

@@ -22,6 +22,8 @@
 #include "engine/io/uring/uring.h"
 
 #define TEST_SECOND 1000000000ull
+// For what is bound to happen. On a busy machine one syncfs writes what all other programs have left.
+#define TEST_PATIENCE (120 * TEST_SECOND)
 
 // An op whose completions are kept.
 struct test_op {
@@ -95,10 +97,10 @@ static inline void test_io_end(struct io *io)
     io_destroy(io);
 }
 
-// Polls until *flag, at most ten seconds.
+// Polls until *flag.
 static inline void test_until(struct io *io, const bool *flag)
 {
-    uint64_t deadline = io_now_ns(io) + 10 * TEST_SECOND;
+    uint64_t deadline = io_now_ns(io) + TEST_PATIENCE;
     while (!*flag) {
         assert_true(io_now_ns(io) < deadline);
         assert_true(io_poll(io, TEST_SECOND / 10) >= 0);

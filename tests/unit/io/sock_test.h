@@ -56,7 +56,7 @@ static inline void sock_close(struct io *io, io_sock s)
 static inline void acceptor_stop(struct acceptor *a)
 {
     io_cancel(a->io, &a->op);
-    uint64_t deadline = io_now_ns(a->io) + 5 * TEST_SECOND;
+    uint64_t deadline = io_now_ns(a->io) + TEST_PATIENCE;
     while (a->err != -ECANCELED) {
         assert_true(io_now_ns(a->io) < deadline);
         io_poll(a->io, TEST_SECOND / 100);

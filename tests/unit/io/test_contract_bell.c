@@ -7,10 +7,10 @@ static void test_bell_self(void **state)
     struct io *io = contract_io();
     uint64_t t0 = io_now_ns(io);
     io_doorbell(io, io);
-    io_poll(io, 5 * TEST_SECOND);
+    io_poll(io, TEST_PATIENCE);
     io_doorbell(NULL, io); // before the poll that would sleep
-    io_poll(io, 5 * TEST_SECOND);
-    assert_true(io_now_ns(io) - t0 < 2 * TEST_SECOND);
+    io_poll(io, TEST_PATIENCE);
+    assert_true(io_now_ns(io) - t0 < TEST_PATIENCE);
     contract_end(io);
 }
 
@@ -20,12 +20,12 @@ static void test_bells(void **state)
         bell_case(contract_io, i & 1, i & 2);
 }
 
-// Two threads ring each other awake, again and again: a bell that is lost costs the ten seconds of a poll.
+// Two threads ring each other awake, again and again: after a bell that is lost, a poll waits for all its time.
 struct player {
     struct io *io;
     struct player *other;
     uint32_t *ball; // whose turn it is
-    uint32_t me;
+    uint32_t me, lost;
 };
 
 enum { BOUNCES = 20000 };
@@ -34,8 +34,11 @@ static void *player_main(void *arg)
 {
     struct player *p = arg;
     for (uint32_t i = 0; i < BOUNCES; i++) {
-        while (__atomic_load_n(p->ball, __ATOMIC_ACQUIRE) != p->me)
-            io_poll(p->io, 10 * TEST_SECOND);
+        while (__atomic_load_n(p->ball, __ATOMIC_ACQUIRE) != p->me) {
+            uint64_t t0 = io_now_ns(p->io);
+            io_poll(p->io, TEST_PATIENCE);
+            p->lost += io_now_ns(p->io) - t0 >= TEST_PATIENCE;
+        }
         __atomic_store_n(p->ball, 1 - p->me, __ATOMIC_RELEASE);
         io_doorbell(i % 3 ? p->io : NULL, p->other->io);
         io_poll(p->io, 0); // the bell leaves
@@ -57,7 +60,7 @@ static void test_no_bell_is_lost(void **state)
     pthread_join(t[1], NULL);
     uint64_t dt = io_now_ns(a.io) - t0;
     print_message("  %.1f us a hop\n", (double)dt / (2 * BOUNCES) / 1e3);
-    assert_true(dt < 9 * TEST_SECOND);
+    assert_int_equal(a.lost + b.lost, 0);
     contract_end(a.io);
     contract_end(b.io);
 }

@@ -231,7 +231,7 @@ static void test_enobufs(void **state)
     stream_start(&st, io, s[1], 16);
     memset(data, 3, sizeof(data));
     sock_send_all(io, s[0], data, sizeof(data));
-    uint64_t deadline = io_now_ns(io) + 5 * TEST_SECOND;
+    uint64_t deadline = io_now_ns(io) + TEST_PATIENCE;
     while (st.enobufs == 0) {
         assert_true(io_now_ns(io) < deadline);
         io_poll(io, TEST_SECOND / 100);
@@ -289,7 +289,7 @@ static void test_starved_behind_idle(void **state)
         stream_start(&quiet[i], io, idle[i][1], 1);
     stream_start(&behind, io, last[1], 1);
     assert_int_equal(sock_send(io, last[0], data, 64), 64);
-    uint64_t deadline = io_now_ns(io) + 5 * TEST_SECOND;
+    uint64_t deadline = io_now_ns(io) + TEST_PATIENCE;
     stream_release(&st);
     while (behind.bytes < 64) {
         assert_true(io_now_ns(io) < deadline);

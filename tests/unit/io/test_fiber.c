@@ -1,5 +1,5 @@
 // Fibers over the kernel's io: scheduling, wait groups, mutexes, whole transfers, stacks, abandoned fibers.
-#include "io_test.h"
+#include "stepped.h"
 
 #include <sys/resource.h>
 
@@ -15,7 +15,7 @@ static struct reactor *r;
 
 static int rig_make(void **state)
 {
-    io = test_io();
+    io = stepped_io();
     g = reactor_group_create(1, &io, 4, NULL);
     r = reactor_group_get(g, 0);
     return 0;

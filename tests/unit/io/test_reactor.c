@@ -1,7 +1,5 @@
 // Reactors stepped by hand on one thread: timers, ready work, messages, credits, the order of stopping, stalls.
-#include "io_test.h"
-
-#include <time.h>
+#include "stepped.h"
 
 #include "engine/base/rand.h"
 #include "engine/io/reactor_private.h"
@@ -18,7 +16,7 @@ struct rig {
 static void rig_make(struct rig *t, uint32_t credits)
 {
     for (int i = 0; i < N; i++)
-        t->ios[i] = test_io();
+        t->ios[i] = stepped_io();
     t->m = metrics_create(N);
     t->g = reactor_group_create(N, t->ios, credits, t->m);
     assert_non_null(t->g);
@@ -147,9 +145,8 @@ static int slow_order[8];
 static int slow_n;
 static void slow_run(struct ready *w)
 {
-    struct timespec nap = {.tv_nsec = REACTOR_TURN_NS};
     slow_order[slow_n++] = SL_CONTAINER_OF(w, struct job, w)->again;
-    nanosleep(&nap, NULL);
+    stepped_ns += REACTOR_TURN_NS + 1;
 }
 
 static void test_turn_bound(void **state)
@@ -589,6 +586,7 @@ static void test_stop_order(void **state)
     for (int i = 0; !reactor_group_stopped(rig.g); i++) {
         assert_true(i < 1000000);
         reactor_turn(rig.r[i % N], 0);
+        stepped_ns += 10000;
     }
     assert_int_equal(stop_n, N * 5 - 1);
     for (int i = 1; i < stop_n; i++)
@@ -602,8 +600,7 @@ static void test_stop_order(void **state)
 
 static void nap_msg(struct service *s, uint32_t from, const struct spsc_msg *m)
 {
-    struct timespec nap = {.tv_nsec = 25000000};
-    nanosleep(&nap, NULL);
+    stepped_ns += 25000000;
 }
 
 static bool nap_flush(struct service *s)
@@ -645,6 +642,7 @@ static void busy_msg(struct service *s, uint32_t from, const struct spsc_msg *m)
     uint64_t until = io_cpu_ns(io) + 10 * 1000 * 1000;
     while (io_cpu_ns(io) < until)
         ;
+    stepped_ns += 10 * 1000 * 1000;
 }
 
 static void test_busy_stalls(void **state)
