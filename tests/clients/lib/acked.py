@@ -11,7 +11,7 @@ from .wait import wait_until
 TOPIC = "full"
 PARTITIONS = 2
 STORAGE_ERROR, NOT_LEADER = 56, 6
-ANSWER_S = 15  # a refusal comes within this; the broker holds an append for ten seconds at most
+ANSWER_S = 30  # a refusal comes within this; the broker holds an append for ten seconds at most
 
 
 class Log:

@@ -218,11 +218,35 @@ static void test_full_disk(void **state)
     rig_end(&r);
 }
 
+static void script_full_cow(struct rig *r, void *arg)
+{
+    sim_disk_set_cow(r->h, true);
+    sim_disk_set_capacity(r->h, sim_disk_used(r->h));
+    assert_int_equal(rig_create(r, "late", 4, NULL), KERR_NONE);
+    all_open(r);
+}
+
+// Where the journal's write finds no space, the records are in the log already and cannot be refused any more.
+static void test_full_disk_that_copies(void **state)
+{
+    struct rig r;
+    rig_new(&r, 8);
+    assert_int_equal(rig_start(&r), 0);
+    sim_run(r.w, 5 * RIG_SEC, NULL, NULL);
+    rig_launch(&r, script_full_cow, NULL);
+    assert_false(sim_run(r.w, 60 * RIG_SEC, rig_is, &r.script_done));
+    sim_disk_set_capacity(r.h, 0);
+    assert_true(sim_run(r.w, 5 * RIG_SEC, rig_is, &r.script_done));
+    rig_stop(&r);
+    rig_end(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_topics),
         cmocka_unit_test(test_full_disk),
+        cmocka_unit_test(test_full_disk_that_copies),
         cmocka_unit_test(test_lives),
         cmocka_unit_test(test_many),
     };
