@@ -40,15 +40,6 @@ const struct kp_message *kp_message_all(uint32_t *n)
     return kp_messages;
 }
 
-const struct kp_message *kp_message_find(enum kp_kind kind, int16_t key)
-{
-    for (uint32_t i = 0; i < kp_messages_n; i++) {
-        if (kp_messages[i].kind == kind && kp_messages[i].key == key)
-            return &kp_messages[i];
-    }
-    return NULL;
-}
-
 const struct kp_message *kp_message_named(const char *name)
 {
     for (uint32_t i = 0; i < kp_messages_n; i++) {

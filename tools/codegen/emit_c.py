@@ -806,7 +806,11 @@ def table_file(msgs):
         kind = "KP_KIND_" + m.kind.upper().replace("-", "_")
         out.append(f'    {{"{m.name}", "{m.c_name}", sizeof(struct {t}), {m.lo}, {m.hi}, {flex}, {m.key}, {kind}, '
                    f"init_{t}, dec_{t}, sz_{t}, enc_{t}}},")
-    return "\n".join(out + ["};", f"const uint32_t kp_messages_n = {len(msgs)};", ""])
+    out += ["};", "const struct kp_message *kp_message_find(enum kp_kind kind, int16_t key)", "{",
+            "    switch ((uint32_t)kind << 16 | (uint16_t)key) {"]
+    places = {("KP_KIND_" + m.kind.upper().replace("-", "_"), m.key): i for i, m in reversed(list(enumerate(msgs)))}
+    out += [f"    case {kind} << 16 | (uint16_t){key}: return &kp_messages[{i}];" for (kind, key), i in places.items()]
+    return "\n".join(out + ["    default: return NULL;", "    }", "}", f"const uint32_t kp_messages_n = {len(msgs)};", ""])
 
 
 def reflect_file(msgs):
