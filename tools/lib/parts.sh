@@ -5,9 +5,9 @@
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
 PARTS=(lint unit tsan fuzz proto sim machine clients hostile kill9 cluster noring interop containers packages)
-# Those that talk to brokers, and so wait much of the time, by lane. The last one mostly waits for downloads.
+# Those that talk to brokers, and so wait much of the time, by lane.
 # shellcheck disable=SC2034
-TALKING=("clients hostile noring" "machine kill9 cluster interop containers" "packages")
+TALKING=("clients" "machine kill9 cluster interop" "packages containers hostile noring")
 
 long() { [ "${SLUICE_LONG:-0}" = 1 ]; }
 

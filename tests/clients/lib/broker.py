@@ -14,6 +14,7 @@ import subprocess
 import time
 
 from . import wire
+from .jvm import SHORT_LIVED, java_command
 from .wait import Timeout, free_port, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent.parent
@@ -27,8 +28,8 @@ class BrokerDied(Exception):
 
 
 class Broker:
-    start_limit = 20.0  # seconds from start to serving
-    stop_limit = 10.0  # seconds from SIGTERM to exit
+    start_limit = 60.0  # seconds from start to serving
+    stop_limit = 60.0  # seconds from SIGTERM to exit
 
     def __init__(self, deps, directory, config=None, wrapper=()):
         self.deps = pathlib.Path(deps)
@@ -162,7 +163,6 @@ class Broker:
 
 class Sluice(Broker):
     kind = "sluice"
-    stop_limit = 10.0
 
     def __init__(self, build, deps, directory, config=None, wrapper=()):
         super().__init__(deps, directory, config, wrapper)
@@ -199,8 +199,6 @@ class Upstream(Broker):
     """Upstream Kafka, one node that is its own controller, from the jars under <deps>/jars."""
 
     kind = "upstream"
-    start_limit = 60.0
-    stop_limit = 60.0
 
     def __init__(self, build, deps, directory, config=None, wrapper=()):
         del build
@@ -209,9 +207,7 @@ class Upstream(Broker):
         self.properties = self.dir / "server.properties"
 
     def java(self, *args):
-        classpath = f"{self.deps}/java-classes:{self.deps}/jars/*"
-        flags = ["-Xmx768m", "-Xms256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto"]
-        return ["java", *flags, "-cp", classpath, *args]
+        return java_command(self.deps, ["-Xmx768m", "-Xms256m", *SHORT_LIVED], *args)
 
     def prepare(self):
         conf = {

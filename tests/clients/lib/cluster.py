@@ -17,13 +17,14 @@ import subprocess
 from collections import namedtuple
 
 from . import batch, broker, spec, wire
+from .jvm import SHORT_LIVED, java_command
 from .results import Failure, check, same
 from .wait import Timeout, free_port, wait_until
 
 BROKER, CONTROLLER, BOTH = "broker", "controller", "broker,controller"
 CLUSTER_ID = "c2x1aWNlLXRlc3RzLTAwMQ"
 LIMIT = int(os.environ.get("SLUICE_TEST_PATIENCE", "120"))  # seconds, for whatever is bound to happen
-SMALL_JVM = ["-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto"]
+SMALL_JVM = ["-Xmx256m", *SHORT_LIVED]
 QUICK = {
     "broker.session.timeout.ms": 3000,
     "broker.heartbeat.interval.ms": 300,
@@ -269,7 +270,7 @@ class Cluster:
             check(len(found) == count and len(set(found.values())) == 1, f"replicas of {name} differ: {found}")
 
     def java(self, flags, *args):
-        return ["java", *flags, "-cp", f"{self.ctx.deps}/java-classes:{self.ctx.deps}/jars/*", *args]
+        return java_command(self.ctx.deps, flags, *args)
 
     def tool(self, name, *args):
         """What one of upstream's tools prints."""

@@ -5,6 +5,8 @@ import pathlib
 import subprocess
 import threading
 
+from .jvm import SHORT_LIVED, java_command
+
 HERE = pathlib.Path(__file__).resolve().parent.parent
 
 
@@ -60,9 +62,7 @@ class Driver:
 
 def tool(deps, name, *args, heap="192m"):
     """The command line of one of upstream's tools, or of a class of ours."""
-    classpath = f"{deps}/java-classes:{deps}/jars/*"
-    flags = [f"-Xmx{heap}", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dsluice.log.level=ERROR"]
-    return ["java", *flags, "-cp", classpath, name, *args]
+    return java_command(deps, [f"-Xmx{heap}", *SHORT_LIVED, "-Dsluice.log.level=ERROR"], name, *args)
 
 
 def java(deps, log_path, name="java", heap="512m"):

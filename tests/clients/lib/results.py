@@ -60,7 +60,7 @@ class Results:
         try:
             body()
         except Exception as e:  # pylint: disable=broad-except
-            detail = str(e) if isinstance(e, Failure) else traceback.format_exc()
+            detail = str(e) if isinstance(e, Failure) else f"{e!r}\n{traceback.format_exc()}"
             if logs is not None:
                 detail += "\n" + logs()
             self.fail(name, detail)
