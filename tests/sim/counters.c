@@ -601,8 +601,16 @@ static void instance_fiber(void *arg)
 {
     struct instance *me = arg;
     struct counters *c = me->cs;
+    uint64_t life = 0, since = 0;
     while (!c->stop) {
+        if (life != c->r->life_no) {
+            life = c->r->life_no;
+            since = sim_now_ns(c->r->w);
+        }
         nap(c, 10, 10 * 1000);
+        // A life that lasts mostly waits for its disk to heal: thousands of transactions would say no more there than dozens.
+        if (sim_now_ns(c->r->w) - since > 1500 * 1000000ull)
+            nap(c, 50 * 1000, 500 * 1000);
         if (c->there && connected(me))
             step(me);
     }

@@ -3,6 +3,11 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "engine/io/fiber.h"
+
+// At most. Without it, refused connections are most of what happens in a seed; with a dozen clients one still meets each start at once.
+enum { BACKOFF_NS = 10 * 1000 * 1000 };
+
 static void on_broken(struct link *l)
 {
     if (l->why == -EBADMSG)
@@ -19,8 +24,10 @@ struct link *dial(struct run *run, struct reactor *r, uint16_t port, struct link
     link_open(*l, r, "sim", "127.0.0.1", port);
     (*l)->owner = run;
     (*l)->on_broken = on_broken;
-    if (link_wait(*l))
+    if (link_wait(*l)) {
         dial_end(l);
+        fiber_sleep(run_below(run, BACKOFF_NS));
+    }
     return *l;
 }
 

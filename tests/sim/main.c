@@ -24,6 +24,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -65,6 +66,8 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
     // Of the processor: how busy the machine is says nothing of the seed.
     struct rlimit cpu = {.rlim_cur = SEED_SECONDS, .rlim_max = SEED_SECONDS + 5};
     (void)setrlimit(RLIMIT_CPU, &cpu);
+    (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0,
+                0); // a short life touches little of each huge page, and clearing one is dear
     if (!o->verbose)
         sl_log_set_sink(silent, NULL);
     if (o->canary != SL_CANARY_NONE && !o->verbose && !freopen("/dev/null", "w", stderr))

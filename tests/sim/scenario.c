@@ -650,7 +650,7 @@ void scenario_run(struct run *r)
     struct sim_config c;
     world_config(&c, r->seed, (r->with & WITHOUT_DIRECT) != 0);
     c.verbose = r->trace;
-    c.let_sleep = r->cluster;
+    c.let_sleep = r->cluster || r->broker;
     if (r->cluster && cluster_has_rush(r->seed))
         c.disk_write = c.disk_sync = (struct sim_latency){2 * MS, 3 * MS, 0, 0};
     c.on_fail = failed;

@@ -293,6 +293,8 @@ void story_broker(struct run *r)
         r->k.producers = r->k.consumers = 1;
         r->k.pause_us = SL_MAX(r->k.pause_us, 100000u);
     }
+    if (r->txns && r->seed % 8) // likewise, but for some in which transactions compete with it
+        r->k.pause_us = SL_MAX(r->k.pause_us, 20000u);
     struct people *p = people_create(r);
     people_start(p);
     if (r->groups) {

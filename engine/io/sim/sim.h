@@ -77,7 +77,7 @@ struct sim_config {
     // changed sector lands as it was at the start, as it is at the end, or as a mixture. Otherwise it is a failure.
     bool unstable_buffers;
     // Within one sim_run, a reactor that sleeps gets no turn until something wakes it: much faster with many. Who gives it work
-    // from sim_at, or from another reactor, must ring its doorbell.
+    // from sim_at, or from a reactor of another group, must ring its doorbell.
     bool let_sleep;
     // Called by sim_fail; NULL: prints the trace's tail and aborts.
     void (*on_fail)(void *arg, const char *what);

@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 
+#include "engine/base/crc32c.h"
 #include "engine/base/hash.h"
 #include "engine/base/vec.h"
 #include "engine/io/file_error.h"
@@ -219,10 +220,10 @@ void sim_file_close(struct io *io, struct io_op *op, io_file f)
 // ---- reading and writing -------------------------------------------------------------------------------------------------
 uint64_t sim_iov_hash(const struct iovec *iov, uint32_t n, uint64_t limit)
 {
-    uint64_t h = 0;
+    uint32_t h = 0;
     for (uint32_t k = 0; k < n && limit; k++) {
         size_t len = SL_MIN((uint64_t)iov[k].iov_len, limit);
-        h = sl_hash64(iov[k].iov_base, len, h);
+        h = crc32c(h, iov[k].iov_base, len);
         limit -= len;
     }
     return h;

@@ -367,6 +367,7 @@ void sim_process_free(struct sim_process *p)
     p->dead = true;
     sim_process_drop(p);
     SL_ASSERT(list_empty(&p->socks));
+    sim_detach(p);
     list_remove(&p->node);
     free(p->handles);
     free(p->socktab);

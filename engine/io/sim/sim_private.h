@@ -266,6 +266,7 @@ struct sim_world {
     uint32_t next_proc, next_sock;
     uint16_t next_port;
     bool scheduled; // inside sim_run
+    bool regrouped; // a group of reactors came or went
     bool failed;
     bool closing;         // being destroyed
     uint8_t **free_pages; // recycled page buffers
