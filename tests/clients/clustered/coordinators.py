@@ -120,7 +120,7 @@ class Producer:
 
 def prepare(ctx, kinds=("sluice",) * 3, controller="sluice"):
     """Three brokers, each the leader of a topic, and a controller apart."""
-    c = cluster.Cluster(ctx, {"broker.session.timeout.ms": 9000})
+    c = cluster.Cluster(ctx)
     nodes = [c.add(cluster.BROKER, kind) for kind in kinds]
     c.add(cluster.CONTROLLER, controller)
     c.start()
@@ -172,8 +172,7 @@ def outlive(c, victim):
     c.start()
     for p, topic, offset in written:
         p.ended(topic, offset, True)
-    c.running[0].call("ElectLeaders", 2, {"TopicPartitions": None})
-    c.until(lambda: all(p.leader == p.replicas[0] for t in c.metadata()[1].values() for p in t), "preferred leaders")
+    c.prefer()
     return members, member
 
 
@@ -220,7 +219,7 @@ def under_upstream(ctx):
 
 def clients(ctx):
     """Java's producer (transaction.version 2) and librdkafka's (1) count in transactions while their coordinators are killed."""
-    c, kinds, upto, found, kills = cluster.three(ctx), ("java", "confluent"), 1000, {}, 0
+    c, kinds, upto, found, kills = cluster.three(ctx, cluster.QUICK), ("java", "confluent"), 1000, {}, 0
     for kind in kinds:
         c.create(exactly_once.topic_of(kind), exactly_once.PARTS)
     threads = [threading.Thread(target=exactly_once.counted, args=(ctx, c, kind, upto, found)) for kind in kinds]

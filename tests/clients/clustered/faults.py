@@ -5,13 +5,13 @@ import signal
 import time
 
 from lib import network
-from lib.cluster import BOTH, Cluster, three
+from lib.cluster import BOTH, QUICK, Cluster, three
 from lib.traffic import under_load
 
 
 def kills(ctx):
     """The active controller stays away, a node comes back at once, one stops cleanly, and all are killed together."""
-    c = three(ctx)
+    c = three(ctx, QUICK)
     with under_load(c) as load:
         c.active().kill()
         c.whole()
@@ -28,7 +28,7 @@ def kills(ctx):
 
 def random_kills(ctx):
     """kill -9 of a random node every ten seconds, for ten minutes."""
-    c, rand = three(ctx), random.Random(1)
+    c, rand = three(ctx, QUICK), random.Random(1)
     with under_load(c) as load:
         for _ in range(60):
             until = time.monotonic() + 10
@@ -41,7 +41,7 @@ def random_kills(ctx):
 
 def pauses(ctx):
     """A node sleeps through its session, and wakes up believing that it leads."""
-    c = three(ctx)
+    c = three(ctx, QUICK)
     with under_load(c) as load:
         for n in (c.active(), *c.nodes):
             n.proc.send_signal(signal.SIGSTOP)
@@ -70,7 +70,7 @@ def fenced(c, node):
 
 def cuts(ctx):
     """Two nodes do not reach each other; then the active controller reaches nobody, while clients still reach it."""
-    c = Cluster(ctx)
+    c = Cluster(ctx, QUICK)
     nodes = [c.add(BOTH) for _ in range(3)]
     with network.routed(nodes):
         c.start()

@@ -3,7 +3,7 @@
 import re
 import shutil
 
-from lib.cluster import BROKER, CONTROLLER, Cluster, Node
+from lib.cluster import BROKER, CONTROLLER, QUICK, Cluster, Node
 from lib.results import check, same
 
 LOST = "may have lost records"
@@ -64,7 +64,7 @@ def strangers(ctx, controller="sluice"):
 
 def lost_log(ctx, controller="sluice"):
     """A broker that has lost a partition gives up its claim to lead it, though it was the last leader."""
-    c, a, b = small(ctx, {"min.insync.replicas": 2}, controller)
+    c, a, b = small(ctx, {**QUICK, "min.insync.replicas": 2}, controller)
     c.start()
     for topic, end in (("killed", a.kill), ("stopped", a.stop)):
         c.create(topic, replicas=[a, b])
@@ -116,12 +116,13 @@ def while_away(ctx):
 
 def directories(ctx, controller="sluice"):
     """Two disks: the controller learns where replicas lie, those of a dead disk are offline, and a new disk is filled again."""
-    c, a, b = small(ctx, controller=controller)
+    c, a, b = small(ctx, QUICK, controller)
     second = a.dir / "second"
     a.config = {"log.dirs": f"{a.data},{second}", "metadata.log.dir": a.dir / "metadata"}
     c.start()
     c.create("spread", 4, [a, b])
     offsets = [c.write("spread", b"kept", p) for p in range(4)]
+    c.whole()
     there = sorted(int(d.name[-1]) for d in second.glob("spread-?"))
     same(2, len(there), "partitions on the second disk")
     c.until(lambda: "has the directories" in a.said(), "the controller to know the directories")

@@ -41,9 +41,9 @@ def one_to_three(ctx):
         n.spawn()
     run(["bash", "-ec", f"cd '{ctx.tmp}'; {last} -b {nodes[0].bootstrap}"])
 
-    c.until(lambda: len(c.quorum()["CurrentVoters"]) == 3, "three voters")
+    c.settled_voters(3)
     c.whole()
-    rows = [json.loads(line) for line in c.sluice("cluster", "--json").splitlines()]
+    rows = c.until(lambda: (told := states(c))[1] and told[0], "all to be up").values()
     same([(n.id, BOTH, 3, 3) for n in nodes], [(r["node"], r["roles"], r["replicas"], r["in_sync"]) for r in rows], "sluice cluster")
     nodes[0].kill()
     c.whole()

@@ -3,15 +3,14 @@
 import json
 import re
 
-from lib.cluster import BOTH, BROKER, CONTROLLER, Cluster, three
+from lib.cluster import BOTH, BROKER, CONTROLLER, QUICK, Cluster, three
 from lib.results import check, same
 from lib.traffic import under_load
 
 
 def back_to_preferred(c, load):
     """Each broker leads again, and has served as leader."""
-    c.whole()
-    c.running[0].call("ElectLeaders", 2, {"TopicPartitions": None})
+    c.prefer()
     load.flows()
 
 
@@ -20,7 +19,7 @@ def replacement(ctx):
 
     The short form has one controller, and two brokers that are ours all along.
     """
-    c = Cluster(ctx, {"metadata.log.max.record.bytes.between.snapshots": 4096})
+    c = Cluster(ctx, {**QUICK, "metadata.log.max.record.bytes.between.snapshots": 4096})
     controllers = [c.add(CONTROLLER, "upstream") for _ in range(3 if ctx.long else 1)]
     theirs = [c.add(BROKER, "upstream") for _ in controllers]
     while len(c.brokers) < 3:
@@ -35,7 +34,7 @@ def replacement(ctx):
             if ctx.long:
                 c.active().kill()
             c.start()
-            check("not let in" not in n.said(), "a restart waited for the session of the last life")
+            check("session is not over" not in n.said(), "a restart waited for the session of the last life")
             back_to_preferred(c, load)
         for n in theirs:
             n.replace("upstream")
@@ -44,7 +43,7 @@ def replacement(ctx):
 
 def replacement_of_voters(ctx):
     """Three of upstream's nodes with both roles become ours in place, and upstream's again."""
-    c = Cluster(ctx, {"metadata.log.max.record.bytes.between.snapshots": 4096})
+    c = Cluster(ctx, {**QUICK, "metadata.log.max.record.bytes.between.snapshots": 4096})
     for _ in range(3):
         c.add(BOTH, "upstream")
     c.start()

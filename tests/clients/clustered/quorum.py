@@ -64,14 +64,15 @@ def initial_controllers(ctx):
 
 def wiped_voter(ctx):
     """The voter that formed the cluster comes back empty, gets a snapshot, and becomes a voter that the others can count on."""
-    c = three(ctx, TRIMMED)
+    c = three(ctx, {**TRIMMED, "controller.quorum.fetch.timeout.ms": 2000})
     fill(c)
+    c.until(lambda: not any((n.data / "__cluster_metadata-0" / f"{0:020}.log").exists() for n in c.nodes), "the logs to be trimmed")
     c.node(1).kill()
     shutil.rmtree(c.node(1).data)
     c.node(1).spawn()
     c.until(lambda: any("now voters=2,3,1" in n.said() for n in c.nodes), "node 1 to be a voter again")
     check("fetched a snapshot" in c.node(1).said() and "forming" not in c.node(1).said(), "it did not begin with a snapshot")
-    check(not (c.node(2).data / "__cluster_metadata-0" / f"{0:020}.log").exists(), "the log was not trimmed")
+    c.settled_voters(3)
     c.until(c.node(1).serving, "node 1 to serve")
     c.active().kill()
     c.create("later", 1, 1)

@@ -4,7 +4,7 @@ import contextlib
 
 from cases import share_groups
 from lib import batch, drivers, share
-from lib.cluster import BOTH, BROKER, Cluster, three
+from lib.cluster import BOTH, BROKER, QUICK, Cluster, three
 from lib.results import same
 
 PARTS = 6
@@ -57,7 +57,7 @@ def across_brokers(ctx):
 
 def brokers_die(ctx):
     """Each in turn, under upstream's VerifiableShareConsumer."""
-    c = three(ctx, CONFIG)
+    c = three(ctx, {**QUICK, **CONFIG})
     prepare(c, "jobs")
 
     def more():

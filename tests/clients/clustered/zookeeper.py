@@ -3,7 +3,7 @@
 import pathlib
 import shutil
 
-from lib.cluster import BROKER, Cluster
+from lib.cluster import BROKER, QUICK, Cluster
 from lib.results import check, same
 from lib.traffic import under_load
 from lib.zookeeper_server import Server
@@ -13,7 +13,8 @@ ALONE = {"min.insync.replicas": 1}
 
 
 def brokers(ctx, connect, count, config=None):
-    c = Cluster(ctx, {**dict.fromkeys(KRAFT_KEYS), "zookeeper.connect": connect, "zookeeper.session.timeout.ms": 3000, **(config or {})})
+    keys = {**dict.fromkeys(KRAFT_KEYS), "zookeeper.connect": connect, "zookeeper.session.timeout.ms": 3000}
+    c = Cluster(ctx, {**QUICK, **keys, **(config or {})})
     for i in range(count):
         c.add(BROKER, config={"broker.id": i + 1})
     return c
@@ -126,7 +127,7 @@ def all_at_once(ctx):
         zk.wipe()
         c.start()
         same(b"kept", c.read("orders", offset), "the record, without ZooKeeper")
-        c.until(lambda: len(c.quorum()["CurrentVoters"]) == 3, "three voters")
+        c.settled_voters(3)
         lost = c.active()
         lost.kill()
         shutil.rmtree(lost.data)

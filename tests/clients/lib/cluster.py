@@ -6,7 +6,8 @@
     c.create("orders", 6)
     two.kill()
 
-It runs with quick timers (QUICK) unless other settings are given.
+Its timers are so long that a crowded machine moves no leader. A test that waits for one to run out passes QUICK, and then has
+to bear a change of leaders at any time.
 """
 
 import contextlib
@@ -27,8 +28,12 @@ LIMIT = int(os.environ.get("SLUICE_TEST_PATIENCE", "120"))  # seconds, for whate
 SMALL_JVM = ["-Xmx256m", *SHORT_LIVED]
 QUICK = {
     "broker.session.timeout.ms": 3000,
-    "broker.heartbeat.interval.ms": 300,
     "replica.lag.time.max.ms": 4000,
+    "controller.quorum.fetch.timeout.ms": 2000,
+}
+BASE = {
+    **dict.fromkeys(QUICK, 20_000),
+    "broker.heartbeat.interval.ms": 300,
     "replica.fetch.backoff.ms": 100,
     "min.insync.replicas": 2,
     "offsets.topic.num.partitions": 3,
@@ -130,7 +135,7 @@ def run(command):
 
 
 class Cluster:
-    def __init__(self, ctx, config=None, base=QUICK, jvm=SMALL_JVM):
+    def __init__(self, ctx, config=None, base=BASE, jvm=SMALL_JVM):
         self.ctx, self.config, self.jvm = ctx, {**base, **(config or {})}, jvm
         self.nodes = []
 
@@ -254,6 +259,22 @@ class Cluster:
             return topics and not topics[0]["Partitions"][0]["ErrorCode"] and topics[0]["Partitions"][0]
 
         return self.until(attempt, "an active controller")
+
+    def settled_voters(self, count):
+        """Waits until there are so many, and each has the record that says so. Until then the quorum may need its leader."""
+        voters = self.until(lambda: len(found := self.quorum()["CurrentVoters"]) == count and found, f"{count} voters")
+        end = max(v["LogEndOffset"] for v in voters)
+        self.until(lambda: all(v["LogEndOffset"] >= end for v in self.quorum()["CurrentVoters"]), "the voters to catch up")
+
+    def prefer(self):
+        """Each partition is led by its first replica again."""
+
+        def elected():
+            self.running[0].call("ElectLeaders", 2, {"TopicPartitions": None})
+            return all(p.leader == p.replicas[0] for n in self.running for t in self.metadata(n)[1].values() for p in t)
+
+        self.whole()
+        self.until(elected, "preferred leaders")
 
     def active(self):
         return self.node(self.quorum()["LeaderId"])

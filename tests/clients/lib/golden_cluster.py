@@ -3,7 +3,7 @@
 import shutil
 
 from . import golden
-from .cluster import BROKER, CONTROLLER, Cluster, run
+from .cluster import BROKER, CONTROLLER, QUICK, Cluster, run
 from .results import same
 
 CONFIG = {
@@ -50,7 +50,7 @@ def make(ctx, archive):
 
 
 def opens(ctx, archive):
-    c = Cluster(ctx, CONFIG)
+    c = Cluster(ctx, {**QUICK, **CONFIG})
     golden.unpack(archive, ctx.tmp / "golden")
     for n in (c.add(CONTROLLER), c.add(BROKER)):
         shutil.copytree(ctx.tmp / "golden" / n.roles, n.data, dirs_exist_ok=True)

@@ -31,9 +31,12 @@ COMMON = {
     "socket.connection.setup.timeout.ms": 3000,
 }
 READER = {**COMMON, "enable.auto.commit": False, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 100, "fetch.error.backoff.ms": 100}
+# librdkafka marks errors as retriable only for transactions. A reader learns of its new coordinator by one of these.
+MOVED = (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS, KafkaError._TIMED_OUT)
 written, copied, read, committed = ([0 for _ in PARTITIONS] for _ in range(4))
 given_up = []  # producers: they stay, and try what they still have
 ending, all_written = threading.Event(), threading.Event()
+counting = threading.Lock()
 
 
 def need(ok, why):
@@ -75,12 +78,12 @@ def write():
     all_written.set()
 
 
-def insist(call, *args):
+def insist(call, *args, despite=()):
     while True:
         try:
             return call(*args)
         except KafkaException as e:
-            if not e.args[0].retriable():
+            if not e.args[0].retriable() and e.args[0].code() not in despite:
                 raise
             time.sleep(0.05)
 
@@ -130,25 +133,35 @@ def copy():
         messages += take(consumer)
         if messages:
             producer = copy_some(producer, consumer, messages, next(turns) % 4)
-    kept = [p.offset for p in insist(consumer.committed, places(copied))]
-    need(kept == copied, f"offsets of transactions are {kept}, not {copied}")
+    while True:  # the last commit's marker may be on its way
+        kept = insist(consumer.committed, places(copied), despite=MOVED)
+        if not any(p.error and p.error.code() == KafkaError.UNSTABLE_OFFSET_COMMIT for p in kept):
+            break
+        time.sleep(0.05)
+    need([p.offset for p in kept] == copied, f"offsets of transactions are {kept}, not {copied}")
 
 
 def member():
+    """One whose session has ended reads on until it is told so. It answers for commits before its assignment, and for its own."""
     consumer = Consumer({**READER, "group.id": "readers", "session.timeout.ms": 10_000, "heartbeat.interval.ms": 300})
-    consumer.subscribe([SOURCE])
+    least, ends = {}, {}
+    consumer.subscribe([SOURCE], on_assign=lambda *_: least.update(enumerate(committed)), on_revoke=lambda *_: ends.clear())
     while not all_written.is_set() or read != written:
-        ends = {}
-        for m in take(consumer):
+        time.sleep(0.1)
+        while (m := consumer.poll(0)) is not None:  # a batch could span a rebalance
+            if m.error():
+                continue
             p = m.partition()
             need(number(m) == m.offset(), f"read {where(m)}")
-            need(committed[p] <= m.offset() <= read[p], f"read {where(m)}, after {read[p]} were read and {committed[p]} committed")
+            need(least[p] <= m.offset() <= read[p], f"read {where(m)}, after {read[p]} were read and {least[p]} committed")
             ends[p] = m.offset() + 1
-            read[p] = max(read[p], ends[p])
+            with counting:
+                read[p] = max(read[p], ends[p])
         with contextlib.suppress(KafkaException):  # not committed, then
             for p in ends and consumer.commit(offsets=[TopicPartition(SOURCE, *x) for x in ends.items()], asynchronous=False):
                 if not p.error:
-                    committed[p.partition] = p.offset
+                    least[p.partition] = committed[p.partition] = p.offset
+        ends.clear()
 
 
 def verify(topic):
