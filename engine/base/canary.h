@@ -40,6 +40,8 @@
     X(CUT_NOT_SYNCED, "S14: what stays of a log that is cut is not synced before its entries are void")      \
     X(CUT_IN_FLIGHT, "S14: a cut does not wait for what is under way")                                       \
     X(CUT_NO_PREFIX, "S14: the first append after a cut does not log the head of its block")                 \
+    X(SWAP_AFTER_CUT, "S14: a segment that was compacted before a cut takes its place after it")             \
+    X(CUT_KEEPS_FLUSHED, "S14: what is appended where bytes were cut off counts as written back")            \
     X(CUT_KEEPS_SYNCED, "S14: what is written where bytes were cut off counts as synced")                    \
     X(CUT_KEEPS_TXNINDEX, "S14: aborted transactions that were cut off stay in their file")                  \
     X(CUT_KEEPS_PRODUCERS, "S14: producers keep the sequences of batches that were cut off")                 \
@@ -58,6 +60,24 @@
     X(BEGIN_AT_START, "replication: an empty follower refuses a batch that begins below the log start")      \
     X(LAG_BY_APPENDED, "replication: a follower has caught up only at the leader's appended end")            \
     X(STALE_ROLE, "replication: appends that wait when the lead goes wait on")                               \
+    X(SHRINK_BY_ANSWER, "replication: a replica counts as out of sync when the controller answers so")       \
+    X(ONE_STOPS_ALL, "replication: a partition that cannot be stored holds up all of its fetcher")           \
+    X(SAME_EPOCH_NEW_LIFE, "node: a new life goes on leading in the epochs of the last one")                 \
+    X(CLONE_REGISTERS, "node: a cloned machine keeps the incarnation of its original")                       \
+    X(MISSING_IS_WHOLE, "node: a broker that lacks a log registers as one that has lost nothing")            \
+    X(OLD_DISK_TRUSTED, "node: a broker stays eligible though its leader has committed more than it has")    \
+    X(OLD_DISK_BY_OLD_IMAGE, "node: an image that is out of date proves that a disk went back")              \
+    X(VOID_BY_OLD_IMAGE, "node: a start gives up the logs that its own copy of the metadata lacks")          \
+    X(DELETE_BY_ABSENCE, "node: a log is deleted because the metadata does not know it")                     \
+    X(LATE_LIFE_UNKNOWN, "controller: the late registration of a dead life counts as a stranger's")          \
+    X(PROPOSAL_NOT_JOURNALED, "controller: a proposal is taken that its leader's new life does not know")    \
+    X(FENCE_ALL_ON_FLAP, "controller: a broker is fenced 500 ms after its connection broke")                 \
+    X(FENCE_AFTER_PAUSE, "controller: time in which it stood still counts against sessions")                 \
+    X(ELR_KEEPS_REMOVED, "controller: a replica that was moved away stays eligible")                         \
+    X(CLEAR_ELR_LEADERLESS, "controller: a new min.insync.replicas makes it forget who may lead again")      \
+    X(DECIDE_TWICE, "controller: the next decision does not wait until a new topic is committed")            \
+    X(COORD_LOADS_TO_HW, "a new coordinator loads only what lies below its high watermark")                  \
+    X(COORD_NEEDS_MIN_ISR, "a new coordinator of groups serves nobody while too few replicas are in sync")   \
     X(COMPACT_NEWEST_GOES, "compaction: the newest record of a key goes when an older one does")             \
     X(COMPACT_TOMBSTONE_EARLY, "compaction: a tombstone goes before its time is over")                       \
     X(COMPACT_FORGETS_SEQUENCE, "compaction: the batch with a producer's last sequence goes")                \
@@ -73,6 +93,7 @@
     X(QUORUM_NO_PREFIX, "quorum: a start does not restore the log's last block")                             \
     X(ZK_EPOCH_RESTARTS, "quorum: the epoch in ZooKeeper does not go on from the log's")                     \
     X(ZK_LOSS_DECIDES, "quorum: a write to ZooKeeper whose answer was lost counts as done")                  \
+    X(ZK_LOSS_IS_NO, "quorum: a write to ZooKeeper whose answer was lost counts as not done")                \
     X(ZK_EMPTY_WINS, "quorum: any voter may take the lead in an empty ZooKeeper")                            \
     X(META_CUT_EARLY, "the metadata log is cut before the snapshot that takes its place is durable")         \
     X(COORD_ANSWERS_EARLY, "coordinators answer before their records are durable")                           \

@@ -77,6 +77,18 @@ static void on_written(struct raft *q, bool done)
         raft_append_voters(q, &q->ruling.next);
 }
 
+// The fault of a canary: it goes on with the members that it last saw.
+static void take_back(struct raft *q, const struct raft_view *view)
+{
+    const struct voter_set *s = voters_now(q);
+    struct voter_set *next = &q->ruling.next;
+    next->n = 0;
+    for (const struct voter *v = s->v; v < s->v + s->n; v++)
+        if (!view->exists || v->key.id == q->self.key.id || is_member(&view->ruling, &v->key))
+            next->v[next->n++] = *v;
+    on_written(q, !q->ruling.taking);
+}
+
 static bool absence_proven(struct raft *q, int64_t version)
 {
     if (q->ruling.proof_term != q->term || q->ruling.absence != version) {
@@ -115,6 +127,8 @@ void raft_arbiter_step(struct raft *q)
     const struct raft_arbiter *a = q->o.arbiter;
     if (!a)
         return;
+    if (SL_CANARY(ZK_LOSS_IS_NO) && q->ruling.writing && a->result == -ECONNRESET)
+        take_back(q, &a->view);
     if (q->ruling.writing && a->result != -EINPROGRESS)
         on_written(q, !a->result || (SL_CANARY(ZK_LOSS_DECIDES) && a->result == -ECONNRESET));
     struct raft_view view = a->view; // it changes while the disk is waited for

@@ -63,7 +63,8 @@ static void add(void *arg, struct part *p, struct leader_proposal *q)
 static void refused(struct alter *a, const struct sl_uuid *topic_id, int32_t partition, int16_t error)
 {
     reactor_count(a->x->r, METRIC_ISR_REFUSED, 1);
-    if (error != KERR_INELIGIBLE_REPLICA && error != KERR_OPERATION_NOT_ATTEMPTED)
+    if (error != KERR_INELIGIBLE_REPLICA && error != KERR_OPERATION_NOT_ATTEMPTED &&
+        !SL_CANARY(SHRINK_BY_ANSWER))
         return;
     for (uint32_t i = 0; i < a->n; i++)
         if (a->sent[i].partition == partition && sl_uuid_eq(&a->sent[i].topic_id, topic_id))
@@ -88,7 +89,7 @@ static void ask(struct alter *a)
     }
     for (int32_t t = 0; t < m.topics_n; t++)
         for (int32_t i = 0; i < m.topics[t].partitions_n; i++)
-            if (m.topics[t].partitions[i].error_code)
+            if (m.topics[t].partitions[i].error_code || SL_CANARY(SHRINK_BY_ANSWER))
                 refused(a, &m.topics[t].topic_id, m.topics[t].partitions[i].partition_index,
                         m.topics[t].partitions[i].error_code);
 }

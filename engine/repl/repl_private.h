@@ -3,8 +3,10 @@
 #define SLUICE_ENGINE_REPL_REPL_PRIVATE_H
 
 #include "client/peer.h"
+#include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/table.h"
+#include "engine/meta/node/node.h"
 #include "engine/repl/repl.h"
 #include "engine/shard/replica.h"
 
@@ -26,6 +28,8 @@ struct replicator {
     struct throttle follower_throttle;
     struct list_node fetchers;
     struct timer lag, watermarks, hand_over, alter;
+    struct node_doubt doubt;
+    bool doubting; // a fiber asks the node about that
     bool altering; // a fiber asks the controller
     bool leaving;  // the broker was asked to stop
     bool stopping; // and so was this service
@@ -51,8 +55,9 @@ struct followed {
     struct list_node node;
     struct fetcher *f;
     struct part *part; // NULL: it has left
-    int32_t epoch;
+    int32_t epoch, partition_epoch;
     bool throttled, in_sync;
+    bool electable;  // in sync, or among the eligible replicas
     bool in_session; // with what was sent last:
     struct follower_position sent;
     int32_t sent_epoch;

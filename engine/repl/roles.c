@@ -83,6 +83,8 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
     replica_follow(p, mp->leader_epoch);
     struct followed *f = fetcher_add(x, p, mp->leader, mp->leader_epoch);
     f->in_sync = meta_ids_have(mp->isr, mp->isr_n, self);
+    f->electable = f->in_sync || meta_ids_have(mp->elr, mp->elr_n, self);
+    f->partition_epoch = mp->partition_epoch;
     f->throttled = x->follower_throttle.rate &&
                    is_throttled(t, "follower.replication.throttled.replicas", partition, self);
 }

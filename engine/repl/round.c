@@ -48,6 +48,8 @@ static uint64_t due_at(struct followed *t, uint64_t now, struct follower_positio
     if (!rc || rc == -EBUSY)
         return rc ? now + BUSY_LOOK_MS * REPL_MS : due;
     set_back(t, rc == -EBADMSG ? "a batch is damaged, or does not continue the log" : strerror(-rc));
+    for (struct followed *o = t->f->by_key; SL_CANARY(ONE_STOPS_ALL) && o; o = o->hh.next)
+        o->not_before = t->not_before + (o == t ? 0 : fetcher_backoff(t->f, t->failures));
     return t->not_before;
 }
 
@@ -123,6 +125,30 @@ uint32_t round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
 }
 
 // ---- the answer -------------------------------------------------------------------------------------------------------------
+static void doubt_fiber(void *arg)
+{
+    struct replicator *x = arg;
+    node_doubt_wait(x->r, &x->doubt);
+    x->doubting = false;
+    repl_fiber_ends(x);
+}
+
+// One that could be elected has all that is committed. If not, it takes nothing until the metadata changes: by catching up it would
+// hide that the disk went back, which concerns the broker's other partitions too.
+static bool in_doubt(struct followed *t, int64_t committed)
+{
+    struct replicator *x = t->f->x;
+    if (!t->electable || committed <= t->sent.offset || SL_CANARY(OLD_DISK_TRUSTED))
+        return false;
+    set_back(t, "it lacks committed records, and waits for the controller's word");
+    if (!x->doubting) {
+        x->doubting = true;
+        x->doubt = (struct node_doubt){t->key.topic_id, t->key.partition, t->partition_epoch};
+        repl_spawn(x, doubt_fiber, x);
+    }
+    return true;
+}
+
 static void take_records(struct followed *t, const in_part *in)
 {
     struct fetcher *f = t->f;
@@ -151,7 +177,7 @@ static void take_part(struct followed *t, const in_part *in)
         set_back(t, kerr_name(in->error_code));
     else if (in->diverging_epoch.end_offset >= 0)
         follower_diverged(t->part, in->diverging_epoch.epoch, in->diverging_epoch.end_offset);
-    else
+    else if (!in_doubt(t, in->high_watermark))
         take_records(t, in);
 }
 
@@ -211,7 +237,7 @@ int round_find_ranges(struct fetcher *f)
         rc = list_offset(t, OFFSET_LATEST, &end);
         if (!rc)
             rc = list_offset(t, OFFSET_EARLIEST, &start);
-        if (!rc && t->asked)
+        if (!rc && t->asked && !in_doubt(t, start))
             follower_out_of_range(t->part, start, end);
     }
     return rc;

@@ -158,6 +158,8 @@ void leader_withdraw(struct shard *front, const struct leader_proposal *q)
         p->replica->lead.partition_epoch != q->partition_epoch)
         return;
     list_remove(&p->replica->proposing);
+    for (uint32_t i = 0; SL_CANARY(SHRINK_BY_ANSWER) && i < q->peers_n; i++)
+        p->replica->lead.peers[i].is.in_sync = p->replica->lead.peers[i].proposed;
     p->replica->lead.quiet_until = reactor_now(front->r) + QUIET_NS;
     advance(p);
 }

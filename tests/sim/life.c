@@ -37,6 +37,7 @@ void life_log_config(const struct run *r, const struct mtopic *t, struct log_con
         keyed_log_config(t, c);
     else if (t->keyed) {
         c->compacted = true;
+        c->segment_ms = 100; // no key comes twice: only small segments give the cleaner something to swap
         c->max_compaction_lag_ms = INT64_MAX;
     }
 }

@@ -10,6 +10,7 @@
 //   sluice-sim --quorum ...                       the metadata quorum alone, on several machines
 //   sluice-sim --follower ...                     storage alone, as a replica whose leader has it cut its logs
 //   sluice-sim --cluster ...                      three to five whole nodes, whose links break and whose power goes
+//   sluice-sim --plots ...                        a cluster's rare histories, step by step: the seed picks one
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
 //   sluice-sim --canary NAME ...                  with one rule broken: exit 0 if a seed notices, 1 if none does
 //   sluice-sim --canaries [--seeds A..B]          every canary in turn, each with those seeds at most, or with as many as it
@@ -31,6 +32,7 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
+#include "tests/sim/cluster/plots/plots.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/run.h"
 
@@ -42,7 +44,7 @@ struct options {
     bool broker, groups, shares, txns, several, verbose, trace, replay_check, canaries, keep_going;
     bool follower, cluster;
     bool ranged; // seeds were given
-    bool quorum;
+    bool quorum, plots;
     enum sl_canary canary;
     uint32_t without, with;
 };
@@ -87,6 +89,8 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .sum = sum};
     if (o->quorum)
         story_quorum(&r);
+    else if (o->plots)
+        story_plot(&r);
     else
         scenario_run(&r);
     _exit(0);
@@ -374,6 +378,7 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     uint64_t ran;
     with.canary = sl_canary_active = c;
     with.quorum = !strncmp(sl_canary_text(c), "quorum:", 7);
+    with.plots = plot_seed_of(c) != 0;
     with.broker |= story.broker;
     with.groups |= story.groups;
     with.shares |= story.shares;
@@ -385,7 +390,7 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     with.without |= story.without;
     uint64_t bad = 0;
     if (!o->ranged) {
-        with.from = with.to = LIKELY_SEED[c];
+        with.from = with.to = with.plots ? plot_seed_of(c) : LIKELY_SEED[c];
         bad = with.from ? play(&with, &sum, &ran) : 0;
         with.from = 1;
         with.to = story.within;
@@ -435,7 +440,7 @@ static int usage(void)
     fprintf(stderr,
             "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
             "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
-            "                  [--cluster]\n"
+            "                  [--cluster] [--plots]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
             "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
@@ -499,6 +504,8 @@ static bool parse(struct options *o, int argc, char **argv)
             o->keep_going = true;
         else if (strcmp(a, "--quorum") == 0)
             o->quorum = true;
+        else if (strcmp(a, "--plots") == 0)
+            o->plots = true;
         else if (strcmp(a, "--canaries") == 0)
             o->canaries = true;
         else if (!v)

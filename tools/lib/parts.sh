@@ -74,6 +74,7 @@ seeds() {
 60 --dirs
 40 --txns
 24 --shares
+27 --plots
 60 --follower
 18 --cluster
 END

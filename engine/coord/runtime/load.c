@@ -3,6 +3,7 @@
 // turn does a bounded part of it.
 #include "engine/coord/runtime/runtime_private.h"
 
+#include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/batch/legacy.h"
 
@@ -36,7 +37,7 @@ static void load_ask(struct crt_part *p)
                                     .n = 1,
                                     .max_bytes = SLICE_BYTES,
                                     .min_one = true,
-                                    .to_end = p->leader_epoch >= 0,
+                                    .to_end = p->leader_epoch >= 0 && !SL_CANARY(COORD_LOADS_TO_HW),
                                     .owner = p};
     crt_ref(p);
     reactor_request(rt->r, p->to, SHARD_FETCH, SVC_COORD)->u[0] = (uint64_t)(uintptr_t)&p->fetch;
@@ -163,7 +164,8 @@ static void load_later(struct crt_part *p)
 static bool may_serve(const struct crt_part *p)
 {
     const struct shard_fetch_part *fp = &p->fetch_part;
-    return fp->high_watermark >= p->load_end || (fp->under_min_isr && p->ops->serves_uncommitted);
+    return fp->high_watermark >= p->load_end ||
+           (fp->under_min_isr && p->ops->serves_uncommitted && !SL_CANARY(COORD_NEEDS_MIN_ISR));
 }
 
 // The shard hears of a new leadership by itself, a moment before or after the coordinator.

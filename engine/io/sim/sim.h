@@ -169,7 +169,8 @@ int64_t sim_disk_id(struct sim_host *h, const char *path);   // the file's numbe
 int sim_disk_poke(struct sim_host *h, const char *path, uint64_t pos, const void *buf, size_t len);
 // Makes an empty file, which a power cut may take back. 0, or -errno.
 int sim_disk_create(struct sim_host *h, const char *path);
-int sim_disk_mkdir(struct sim_host *h, const char *path); // the same of a directory
+int sim_disk_mkdir(struct sim_host *h, const char *path);                  // the same of a directory
+int sim_disk_rename(struct sim_host *h, const char *from, const char *to); // and of a new name
 // Makes a sector unreadable.
 int sim_disk_break(struct sim_host *h, const char *path, uint64_t pos);
 // Makes a directory in the root, durably, as the mount point of a drive of its own; returns the drive's number (1 to 31).

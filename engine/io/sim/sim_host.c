@@ -176,6 +176,11 @@ int sim_disk_mkdir(struct sim_host *h, const char *path)
     return make_name(h, path, true);
 }
 
+int sim_disk_rename(struct sim_host *h, const char *from, const char *to)
+{
+    return sim_dir_rename(&h->disk, from, to);
+}
+
 int sim_disk_break(struct sim_host *h, const char *path, uint64_t pos)
 {
     int err = 0;

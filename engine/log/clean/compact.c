@@ -254,7 +254,8 @@ struct round {
 
 static bool stops(const struct round *r)
 {
-    return r->l->gate.closed || r->l->cutting || r->l->env->stopping || r->l->env->failed;
+    return r->l->gate.closed || (r->l->cutting && !SL_CANARY(SWAP_AFTER_CUT)) || r->l->env->stopping ||
+           r->l->env->failed;
 }
 
 static int map_records(struct round *r, const uint8_t *batch, const struct batch_info *b)

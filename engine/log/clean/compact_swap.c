@@ -269,6 +269,10 @@ int compact_swap(struct compact_out *o)
         compact_out_drop(o);
         return rc;
     }
+    if (SL_CANARY(SWAP_AFTER_CUT) && l->cutting && !rename_cleaned(o)) { // the next start does the rest
+        compact_out_drop(o);
+        return -ECANCELED;
+    }
     fiber_lock(&l->io_lock);
     rc = l->env->failed;
     if (rc)

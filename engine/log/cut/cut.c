@@ -124,6 +124,8 @@ static void take_over(struct segment *s, struct segment *old, int64_t end)
     s->allocated = old->allocated;
     s->jitter_ms = old->jitter_ms;
     s->first_timestamp = s->size ? old->first_timestamp : -1;
+    if (SL_CANARY(CUT_KEEPS_FLUSHED))
+        s->wb_end = old->flushed;
     if (SL_CANARY(CUT_KEEPS_SYNCED))
         s->synced = old->synced;
 }

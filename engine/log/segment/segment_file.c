@@ -313,10 +313,11 @@ int segment_write(struct segment *s, uint32_t upto)
             pad_in_place(s, upto, SL_MIN(s->size, whole + IO_BLOCK));
     }
     files_used(s);
+    bool skips = SL_CANARY(CUT_KEEPS_FLUSHED) && s->wb_end > SL_ALIGN_UP(upto, (uint32_t)IO_BLOCK);
     s->writing = true;
     s->wb_end = SL_MAX(s->wb_end, SL_ALIGN_UP(upto, (uint32_t)IO_BLOCK));
     SL_ASSERT(!s->cov_n || s->wb_end <= s->cov[0].from);
-    rc = write_range(s, from, whole, last);
+    rc = skips ? 0 : write_range(s, from, whole, last);
     s->writing = false;
     free(last);
     if (!rc)

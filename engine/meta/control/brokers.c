@@ -185,7 +185,6 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
     out->is_fenced = b->fenced;
     struct session *s = session_of(d->sessions, b->id);
     s->applied = in->current_metadata_offset;
-    s->came_from = 0;
     s->deadline = out->should_shut_down ? 0 : d->now + d->sessions->term; // its successor need not wait
     return KERR_NONE;
 }

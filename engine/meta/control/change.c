@@ -109,11 +109,13 @@ static void complete_reassignment(struct change *c)
 
 static struct ids eligible(const struct change *c)
 {
-    if (!c->d->elr || c->went_unclean || c->isr.n >= c->replicas.n ||
+    struct ids replicas =
+        SL_CANARY(ELR_KEEPS_REMOVED) ? ids_join(c->d, c->replicas, IDS(c->was, elr)) : c->replicas;
+    if (!c->d->elr || c->went_unclean || c->isr.n >= replicas.n ||
         c->isr.n >= c->topic->config->min_insync_replicas)
         return NOBODY;
     struct ids whole = ids_join(c->d, IDS(c->was, elr), IDS(c->was, isr));
-    struct ids out = ids_join(c->d, ids_without(c->d, whole, c->replicas), (struct ids){&c->lost, 1});
+    struct ids out = ids_join(c->d, ids_without(c->d, whole, replicas), (struct ids){&c->lost, 1});
     return ids_without(c->d, whole, ids_join(c->d, out, c->isr));
 }
 
@@ -245,7 +247,7 @@ void control_clear_elr(const struct meta_topic *t, struct recs *rs)
 {
     for (uint32_t i = 0; i < t->partitions_n; i++) {
         struct kp_partition_change_record r;
-        if (!t->partitions[i].elr_n || !t->partitions[i].isr_n)
+        if (!t->partitions[i].elr_n || (!t->partitions[i].isr_n && !SL_CANARY(CLEAR_ELR_LEADERLESS)))
             continue;
         kp_partition_change_record_init(&r);
         r.topic_id = t->id;

@@ -157,8 +157,11 @@ static void on_tick(struct timer *t)
 
 void control_broker_left(struct meta *m, int32_t broker)
 {
-    if (m->control && meta_active(m))
-        probes_suspect(m->control->probes, broker);
+    if (!m->control || !meta_active(m))
+        return;
+    probes_suspect(m->control->probes, broker);
+    if (SL_CANARY(FENCE_ALL_ON_FLAP))
+        session_of(&m->control->sessions, broker)->deadline = reactor_now(m->r) + 500 * MS;
 }
 
 void control_reconfigured(struct meta *m)

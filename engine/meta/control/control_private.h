@@ -3,6 +3,7 @@
 #ifndef SLUICE_ENGINE_META_CONTROL_CONTROL_PRIVATE_H
 #define SLUICE_ENGINE_META_CONTROL_CONTROL_PRIVATE_H
 
+#include "engine/base/canary.h"
 #include "engine/meta/control/control.h"
 #include "engine/meta/meta_private.h"
 
@@ -12,8 +13,6 @@ struct session {
     uint64_t deadline; // ns; 0: it has no session
     int64_t applied;   // the metadata offset of its last heartbeat
     int64_t moved_at;  // in a controlled shutdown: an offset by which it led nothing; 0: not yet
-    // Until its first heartbeat: the epoch whose disks its registration came from, plus one; 0: none.
-    int64_t came_from;
 };
 struct sessions {
     struct session *v;

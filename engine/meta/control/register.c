@@ -1,6 +1,7 @@
 // Who is let into the cluster. A refused broker gets an error code and no text, so the reason goes to the controller's log.
 #include "engine/meta/control/control_private.h"
 
+#include "engine/meta/node/incarnation.h"
 #include "proto/gen/broker_registration_request.h"
 #include "proto/gen/broker_registration_response.h"
 #include "proto/gen/controller_registration_request.h"
@@ -61,13 +62,19 @@ static bool well_formed(const registration *in)
     return ok;
 }
 
+// Whether it has all that `old` had. It cannot name the epoch of a life that ended while its registration was under way.
+static bool is_successor(const struct meta_broker *old, const registration *in)
+{
+    return in->previous_broker_epoch == old->epoch ||
+           (in->previous_broker_epoch >= 0 && incarnation_descends(&in->incarnation_id, &old->incarnation));
+}
+
 // A successor need not wait out the session of a broker that has given all away, if it comes from that broker's disks.
 static bool id_in_use(struct decision *d, const struct meta_broker *old, const registration *in)
 {
     if (!old || sl_uuid_eq(&old->incarnation, &in->incarnation_id))
         return false;
-    return !old->fenced ||
-           (session_of(d->sessions, old->id)->deadline > d->now && in->previous_broker_epoch != old->epoch);
+    return !old->fenced || (session_of(d->sessions, old->id)->deadline > d->now && !is_successor(old, in));
 }
 
 static int16_t check(struct decision *d, const struct meta_broker *old, const registration *in)
@@ -77,6 +84,8 @@ static int16_t check(struct decision *d, const struct meta_broker *old, const re
         return refuse(in, KERR_INCONSISTENT_CLUSTER_ID, "its cluster id is not ", d->img->cluster_id);
     if (!well_formed(in))
         return refuse(in, KERR_INVALID_REGISTRATION, "its id, listeners or lists are out of range", "");
+    if (old && incarnation_descends(&old->incarnation, &in->incarnation_id))
+        return refuse(in, KERR_DUPLICATE_BROKER_REGISTRATION, "a later life of it has registered", "");
     if (id_in_use(d, old, in))
         return refuse(in, KERR_DUPLICATE_BROKER_REGISTRATION,
                       "another process with its node.id has a session", "");
@@ -127,14 +136,6 @@ static void add_record(struct decision *d, const struct meta_broker *b, const re
     recs_add(&d->rs, REC_REGISTER_BROKER, version_register_broker_at(d->level), &r);
 }
 
-// A life may end while its registration is under way. The next one knows nothing of that epoch, in which nothing was stored.
-static bool is_successor(struct decision *d, const struct meta_broker *old, const registration *in)
-{
-    int64_t came_from = session_of(d->sessions, old->id)->came_from;
-    return in->previous_broker_epoch == old->epoch ||
-           (came_from && in->previous_broker_epoch == came_from - 1);
-}
-
 int16_t rule_register_broker(struct decision *d, struct meta_control *c)
 {
     const registration *in = c->request;
@@ -143,7 +144,7 @@ int16_t rule_register_broker(struct decision *d, struct meta_control *c)
     if (error)
         return error;
     bool again = old && sl_uuid_eq(&old->incarnation, &in->incarnation_id);
-    bool whole = again || (old && is_successor(d, old, in));
+    bool whole = again || (old && is_successor(old, in));
     struct meta_broker *b = broker_edit(d, in->broker_id);
     b->dirs = in->log_dirs;
     b->dirs_n = d->level >= MV_DIRECTORIES ? (uint32_t)in->log_dirs_n : 0;
@@ -151,8 +152,7 @@ int16_t rule_register_broker(struct decision *d, struct meta_control *c)
     if (!again) {
         b->epoch = d->offset + d->rs.n;
         b->shutting_down = false;
-        *session_of(d->sessions, b->id) = (struct session){
-            .id = b->id, .applied = -1, .came_from = whole ? in->previous_broker_epoch + 1 : 0};
+        *session_of(d->sessions, b->id) = (struct session){.id = b->id, .applied = -1};
     }
     add_record(d, b, in);
     ((struct kp_broker_registration_response *)c->response)->broker_epoch = b->epoch;

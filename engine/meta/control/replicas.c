@@ -16,6 +16,8 @@ static int16_t check_epochs(const struct meta_partition *p, int32_t sender, cons
         return KERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (in->leader_epoch > p->leader_epoch || in->partition_epoch > p->partition_epoch)
         return KERR_NOT_CONTROLLER; // the sender has them from a newer one
+    if (SL_CANARY(PROPOSAL_NOT_JOURNALED) && sender == p->leader)
+        return KERR_NONE;
     if (in->leader_epoch < p->leader_epoch)
         return KERR_FENCED_LEADER_EPOCH;
     if (sender != p->leader)

@@ -43,7 +43,8 @@ int32_t sessions_expired(struct sessions *s, const struct meta_image *img, uint6
 {
     uint64_t first = now;
     int32_t id = -1;
-    excuse_pause(s, now);
+    if (!SL_CANARY(FENCE_AFTER_PAUSE))
+        excuse_pause(s, now);
     for (uint32_t i = 0; i < img->brokers_n; i++) {
         const struct session *x = session_of(s, img->brokers[i].id);
         if (!img->brokers[i].fenced && x->deadline < first) {

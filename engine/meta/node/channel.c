@@ -111,6 +111,8 @@ int channel_ask(struct node *n, int16_t api, const void *request, void *response
 }
 
 // ---- for other services -----------------------------------------------------------------------------------
+enum { META_DOUBT = MSG_OP(SVC_META, 101) }; // struct meta_ask *, whose request is a struct node_doubt
+
 struct errand {
     struct node *n;
     uint32_t from;
@@ -125,6 +127,8 @@ static void errand_fiber(void *arg)
     free(arg);
     if (e.op == META_ASK)
         ((struct meta_ask *)e.req)->rc = ask(e.n, e.req);
+    else if (e.op == META_DOUBT)
+        doubt_settle(e.n, ((struct meta_ask *)e.req)->request);
     else
         tell_alloc_pids(e.n, e.req);
     reactor_reply(e.n->m->r, e.from, e.op, e.kind)->u[0] = (uint64_t)(uintptr_t)e.req;
@@ -134,7 +138,7 @@ static void errand_fiber(void *arg)
 bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg)
 {
     void *req = (void *)(uintptr_t)msg->u[0]; // NOLINT(performance-no-int-to-ptr): messages carry pointers
-    if (msg->op != META_ASK && msg->op != META_ALLOC_PIDS)
+    if (msg->op != META_ASK && msg->op != META_DOUBT && msg->op != META_ALLOC_PIDS)
         return false;
     if (msg->flags & MSG_REPLY) {
         reactor_credit_give(a->r, from, 1);
@@ -149,14 +153,24 @@ bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg
     return true;
 }
 
-int meta_ask_wait(struct reactor *r, struct meta_ask *a)
+static void errand_wait(struct reactor *r, uint16_t op, struct meta_ask *a)
 {
     const struct meta *m = SL_CONTAINER_OF(reactor_service(r, SVC_META), struct meta_agent, svc)->m;
     struct meta_wait w = {.pending = 1, .fiber = fiber_current()};
     call_credit_from(r, m->controller);
     a->owner = &w;
-    reactor_request(r, m->controller, META_ASK, SVC_META)->u[0] = (uint64_t)(uintptr_t)a;
+    reactor_request(r, m->controller, op, SVC_META)->u[0] = (uint64_t)(uintptr_t)a;
     call_wait(&w, 0);
     a->owner = NULL;
+}
+
+int meta_ask_wait(struct reactor *r, struct meta_ask *a)
+{
+    errand_wait(r, META_ASK, a);
     return a->rc;
+}
+
+void node_doubt_wait(struct reactor *r, const struct node_doubt *d)
+{
+    errand_wait(r, META_DOUBT, &(struct meta_ask){.request = d});
 }

@@ -114,6 +114,7 @@ static void count_logs(const struct node *n, struct placing *pl)
 static void remove_of_topic(struct node *n, struct meta_drop *run, struct held *h, const struct meta_topic *t)
 {
     uint32_t shards = n->m->placement.shards;
+    bool stray = t ? h->parts_n > t->partitions_n : !h->removed;
     int32_t *ids = must(calloc(h->parts_n + 1, sizeof(*ids)));
     for (uint32_t first = 0; first < shards; first++) {
         uint32_t count = 0;
@@ -124,8 +125,7 @@ static void remove_of_topic(struct node *n, struct meta_drop *run, struct held *
             ids[count++] = (int32_t)i;
         }
         if (count)
-            meta_drop_parts(run, &h->id, ids, count, t ? h->parts_n > t->partitions_n : !h->removed,
-                            &h->error);
+            meta_drop_parts(run, &h->id, ids, count, stray && !SL_CANARY(DELETE_BY_ABSENCE), &h->error);
     }
     free(ids);
 }
@@ -212,6 +212,17 @@ static void settle(struct node *n)
     }
 }
 
+// Images pass unseen while the broker is not admitted: the first one after that is compared with every log.
+static void unsettle(struct node *n)
+{
+    for (struct held *h = n->held; h; h = h->hh.next) {
+        h->unsettled = true;
+        for (uint32_t i = 0; i < h->parts_n; i++)
+            if (h->parts[i].state == HELD_OPEN)
+                h->parts[i].state = HELD_FOUND;
+    }
+}
+
 void node_delta(struct node *n)
 {
     struct meta *m = n->m;
@@ -219,8 +230,10 @@ void node_delta(struct node *n)
     struct meta_open run = {.m = m};
     struct placing pl = {0};
     m->reconfigured_n = 0;
-    if (is->broker_epoch < 0)
+    if (is->broker_epoch < 0 && !SL_CANARY(VOID_BY_OLD_IMAGE))
         return;
+    if (was->broker_epoch < 0)
+        unsettle(n);
     remove_logs(n, was, is);
     count_logs(n, &pl);
     for (uint32_t i = 0; i < is->topics_n; i++) {

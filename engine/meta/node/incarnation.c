@@ -1,5 +1,6 @@
 #include "engine/meta/node/incarnation.h"
 
+#include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/io/fiber.h"
 
@@ -11,7 +12,7 @@
 
 #define FILE_NAME       "sluice.incarnation"
 #define BOOT_ID_LETTERS "0123456789abcdef-"
-enum { PATH_BYTES = 1100 };
+enum { PATH_BYTES = 1100, OWN_BYTES = 4 };
 
 size_t incarnation_print(const struct incarnation *x, char out[INCARNATION_TEXT_MAX])
 {
@@ -43,13 +44,32 @@ int incarnation_parse(const char *text, struct incarnation *out)
     return strcmp(text, again) == 0 ? 0 : -EBADMSG;
 }
 
+// A copy may have been taken at any time: only a clean stop speaks for it.
+static bool has_all_of(const struct incarnation *last, const struct incarnation_place *here)
+{
+    return last->whole && !sl_uuid_is_zero(&last->id) && last->place.inode == here->inode;
+}
+
+void incarnation_inherit(struct incarnation *next, const struct incarnation *last)
+{
+    if (has_all_of(last, &next->place))
+        memcpy(next->id.b + OWN_BYTES, last->id.b, sizeof(last->id.b) - OWN_BYTES);
+}
+
+bool incarnation_descends(const struct sl_uuid *id, const struct sl_uuid *from)
+{
+    for (size_t at = OWN_BYTES; at < sizeof(id->b) && !SL_CANARY(LATE_LIFE_UNKNOWN); at += OWN_BYTES)
+        if (!memcmp(id->b + at, from->b, sizeof(id->b) - at))
+            return !sl_uuid_eq(id, from);
+    return false;
+}
+
 struct incarnation incarnation_next(const struct incarnation *last, const struct incarnation_place *here,
                                     const struct meta_broker *registered, int64_t clean_epoch)
 {
     struct incarnation next = {
         .previous_epoch = last->whole ? clean_epoch : -1, .whole = true, .place = *here};
-    // A copy may have been taken at any time: only a clean stop speaks for it.
-    if (!last->whole || sl_uuid_is_zero(&last->id) || last->place.inode != here->inode)
+    if (!has_all_of(last, here))
         return next;
     if (!registered || !sl_uuid_eq(&registered->incarnation, &last->id)) {
         next.previous_epoch = SL_MAX(clean_epoch, last->previous_epoch);
@@ -57,8 +77,8 @@ struct incarnation incarnation_next(const struct incarnation *last, const struct
     }
     next.previous_epoch = registered->epoch;
     // On the same kernel the directory's lock shows that the last life is over. A cloned machine cannot know that.
-    if (last->place.device == here->device && !strcmp(last->place.boot, here->boot) &&
-        !registered->shutting_down)
+    bool same_kernel = last->place.device == here->device && !strcmp(last->place.boot, here->boot);
+    if ((same_kernel || SL_CANARY(CLONE_REGISTERS)) && !registered->shutting_down)
         next.id = last->id;
     return next;
 }

@@ -32,6 +32,12 @@ int incarnation_parse(const char *text, struct incarnation *out);
 struct incarnation incarnation_next(const struct incarnation *last, const struct incarnation_place *here,
                                     const struct meta_broker *registered, int64_t clean_epoch);
 
+// Pure. A life may end while its registration is under way, so the next one cannot name that epoch. Its id tells instead: four
+// random bytes, then the first twelve of the last id, if it has all that that one had. The metadata keeps ids, so every controller
+// can tell an incarnation's three predecessors. `next` comes with a random id.
+void incarnation_inherit(struct incarnation *next, const struct incarnation *last);
+bool incarnation_descends(const struct sl_uuid *id, const struct sl_uuid *from);
+
 // Fibers; 0 or -errno. Without a file *last has no id and is whole; a damaged one is not whole.
 int incarnation_load(const char *dir, struct incarnation *last, struct incarnation_place *here);
 int incarnation_store(const char *dir, const struct incarnation *x);

@@ -18,6 +18,7 @@ enum {
     ASK_MS = 4000,   // for an answer, before another connection is tried
     AGAIN_MS = 100,  // between two tries while the broker does not serve
     WARN_MS = 10000, // between two lines that say what it waits for
+    DOUBT_MS = 500,  // for the first answers of leaders, before it is elected by its disk's word
     LEAVE_MS = 3000, // that a stop waits for the controller
     LINGER_MS = 100, // in which clients are still told who leads now
 };
@@ -65,7 +66,7 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
     struct kp_broker_heartbeat_request r = {.broker_id = m->id.node_id,
                                             .broker_epoch = epoch,
                                             .current_metadata_offset = n->published,
-                                            .want_fence = want_fence,
+                                            .want_fence = want_fence && !SL_CANARY(SAME_EPOCH_NEW_LIFE),
                                             .offline_log_dirs = offline,
                                             .cordoned_log_dirs = cordoned};
     for (uint32_t i = 0; i < m->id.dirs_n && level >= MV_DIRECTORIES; i++) {
@@ -80,6 +81,13 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
     n->beat_due = false;
     int rc = channel_ask(n, KEY_BROKER_HEARTBEAT, &r, out, n->leaving ? LEAVE_MS : ASK_MS);
     return rc ? rc : out->error_code;
+}
+
+// The registration of a predecessor may have arrived since this life began. Upstream's controllers go by the epoch alone.
+static int64_t previous_epoch(const struct node *n)
+{
+    const struct meta_broker *b = registration(n);
+    return b && incarnation_descends(&n->self.id, &b->incarnation) ? b->epoch : n->self.previous_epoch;
 }
 
 static int send_registration(struct node *n)
@@ -101,7 +109,7 @@ static int send_registration(struct node *n)
                                                .rack = kp_str_of(cfg_str(m->cfg, CFG_BROKER_RACK)),
                                                .log_dirs = dirs,
                                                .log_dirs_n = (int32_t)dirs_online(m, dirs),
-                                               .previous_broker_epoch = n->self.previous_epoch};
+                                               .previous_broker_epoch = previous_epoch(n)};
     for (size_t i = 0; i < count; i++)
         listeners[i] =
             (struct kp_broker_registration_request_listener){.name = kp_str_of(l[i].name),
@@ -175,21 +183,28 @@ static bool fence_last_life(struct node *n)
     return true;
 }
 
+static void store_incarnation(struct node *n)
+{
+    int rc = incarnation_store(n->m->dir, &n->self);
+    if (rc)
+        node_fail(n, rc, "%s/sluice.incarnation: %s", n->m->dir, strerror(-rc));
+}
+
 static void choose_incarnation(struct node *n)
 {
     struct meta *m = n->m;
     n->self.whole &= !delta_lost_any(n);
-    n->self = incarnation_next(&n->self, &n->here, registration(n), n->clean_epoch);
+    const struct incarnation last = n->self;
+    n->self = incarnation_next(&last, &n->here, registration(n), n->clean_epoch);
     m->broker_epoch = n->self.previous_epoch;
     if (registration(n) && registration(n)->epoch != n->self.previous_epoch)
         sl_log(SL_WARN, "node",
                "this broker may have lost records: its replicas count again when they have caught up");
-    if (!sl_uuid_is_zero(&n->self.id) && fence_last_life(n))
+    if (!sl_uuid_is_zero(&n->self.id) && (SL_CANARY(SAME_EPOCH_NEW_LIFE) || fence_last_life(n)))
         return;
     meta_random_id(m, &n->self.id);
-    int rc = incarnation_store(m->dir, &n->self);
-    if (rc)
-        node_fail(n, rc, "%s/sluice.incarnation: %s", m->dir, strerror(-rc));
+    incarnation_inherit(&n->self, &last);
+    store_incarnation(n);
 }
 
 static const char *refusal(int error)
@@ -235,7 +250,8 @@ static void catch_up(struct node *n)
     while (goes_on(n)) {
         int64_t told = n->published;
         int rc = beat(n, n->m->broker_epoch, true, &out);
-        if (!rc && out.is_caught_up && in_image(n) && registration(n)->fenced) {
+        if (!rc && out.is_caught_up && in_image(n) &&
+            (registration(n)->fenced || SL_CANARY(SAME_EPOCH_NEW_LIFE))) {
             n->admitted = true;
             stream_republish(n);
             return;
@@ -293,12 +309,14 @@ static void serve(struct node *n)
     struct kp_broker_heartbeat_response out;
     const struct meta *m = n->m;
     bool ready = false;
-    for (uint64_t next = node_in(n, AGAIN_MS); goes_on(n); look_at_image(n)) {
-        if (!node_past(n, next) && !n->beat_due && (ready || !logs_open(n))) {
+    uint64_t trusted_at = doubt_is_worth_waiting(n) ? node_in(n, DOUBT_MS) : 0;
+    for (uint64_t next = node_in(n, AGAIN_MS); goes_on(n) && !n->went_back; look_at_image(n)) {
+        bool may_lead = logs_open(n) && node_past(n, trusted_at) && !n->doubts;
+        if (!node_past(n, next) && !n->beat_due && (ready || !may_lead)) {
             node_nap(n, next);
             continue;
         }
-        ready |= logs_open(n);
+        ready |= may_lead;
         // A registration from before metadata.version knew directories is made anew, with them.
         if (in_image(n) && !registration(n)->dirs_n && version_partition(m) >= 1)
             (void)send_registration(n);
@@ -313,6 +331,17 @@ static void serve(struct node *n)
 }
 
 // ---- leaving ----------------------------------------------------------------------------------------------
+// Of an incarnation whose disk went back. The loss is written down first: a start would not find it.
+static void disown(struct node *n)
+{
+    n->admitted = n->went_back = n->self.whole = false;
+    n->self.previous_epoch = n->m->broker_epoch;
+    n->m->broker_epoch = -1;
+    stream_republish(n);
+    store_incarnation(n);
+    (void)fence_last_life(n);
+}
+
 static void hand_over(struct node *n)
 {
     struct kp_broker_heartbeat_response out;
@@ -330,11 +359,16 @@ static void hand_over(struct node *n)
 
 void life_fiber(void *node)
 {
-    static void (*const steps[])(struct node *) = {await_metadata, check_metadata, choose_incarnation,
-                                                   enter,          catch_up,       serve};
+    static void (*const steps[])(struct node *) = {choose_incarnation, enter, catch_up, serve};
     struct node *n = node;
-    for (size_t i = 0; i < SL_ARRAY_LEN(steps) && goes_on(n); i++)
-        steps[i](n);
+    await_metadata(n);
+    if (goes_on(n))
+        check_metadata(n);
+    for (size_t i = 0; goes_on(n); i++) {
+        steps[i % SL_ARRAY_LEN(steps)](n);
+        if (n->went_back)
+            disown(n);
+    }
     if (n->admitted && cfg_bool(n->m->cfg, CFG_CONTROLLED_SHUTDOWN_ENABLE))
         hand_over(n);
     n->admitted = n->registered = false; // nothing leads any more, so no request waits for followers

@@ -176,6 +176,7 @@ int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, s
 {
     struct node *n = m->node;
     int rc = incarnation_load(m->dir, &n->self, &n->here);
+    whole |= SL_CANARY(MISSING_IS_WHOLE);
     n->self.whole &= whole;
     m->broker_epoch = n->clean_epoch = n->self.whole ? clean_epoch : -1;
     if (!rc && !whole)

@@ -30,4 +30,13 @@ void node_log_config(const struct meta *m, struct log_config *out);
 // in, or -1. 0, or -errno with a sentence.
 int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, size_t cap);
 
+// A replica that the image counts among those that may lead lacks records which its leader has committed. Either that image is out
+// of date, or the disk went back in time.
+struct node_doubt {
+    struct sl_uuid topic_id;
+    int32_t partition, partition_epoch; // of that image
+};
+// Fiber, on any reactor. Returns when the node has found out which, or could not. If it is the disk, the broker registers anew.
+void node_doubt_wait(struct reactor *r, const struct node_doubt *d);
+
 #endif

@@ -4,12 +4,14 @@
 //   stream.c    committed records into the state, and this node's own into the quorum
 //   delta.c     makes and removes logs as a new image says
 //   life.c      a broker's registration and heartbeats
+//   doubt.c     whether its disk went back in time
 //   tell.c      what else the active controller is told or asked
 //   channel.c   requests to the active controller
 #ifndef SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
 #define SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
 
 #include "client/peer.h"
+#include "engine/base/canary.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/node/incarnation.h"
 #include "engine/meta/node/node.h"
@@ -67,6 +69,9 @@ struct node {
     bool admitted; // the state has this life's registration, and no leadership of an earlier one
     bool serving, beat_due;
     uint64_t dir_failed_at; // ns: since when the controller has not heard of it; 0: it knows all
+    // doubt.c
+    uint32_t doubts; // being looked into
+    bool went_back;
     // channel.c
     struct peer lanes[LANES];
 };
@@ -110,6 +115,11 @@ void tell_fiber(void *node);
     } while (0)
 enum { NODE_FEATURES_MAX = 16 };
 void tell_alloc_pids(struct node *n, struct meta_pids *p); // Fiber
+
+// ---- doubt.c
+void doubt_settle(struct node *n, const struct node_doubt *d); // Fiber
+// Whether the broker, once unfenced, would lead by its disk's word alone, while another partition's leader can test that word.
+bool doubt_is_worth_waiting(const struct node *n);
 
 // ---- channel.c
 void channel_init(struct node *n);

@@ -79,6 +79,8 @@ int node_append(struct node *n, const struct rec *v, uint32_t count)
     struct raft_record *records = raft_records(v, count);
     int64_t end = records ? raft_append(n->raft, m->epoch, -1, records, count) : -ENOMEM;
     free(records);
+    if (SL_CANARY(DECIDE_TWICE) && end >= 0 && v->p[1] == REC_TOPIC)
+        return 0;
     int rc = end < 0 ? (int)end : raft_wait(n->raft, m->epoch, end);
     n->due = true;
     if (rc)

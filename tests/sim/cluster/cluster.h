@@ -38,6 +38,7 @@ struct machine {
     bool ails, ailed;      // a disk is full or broken: now; at some time in this life
     uint32_t second_drive; // of its second log directory; 0: it has one only
     uint32_t life, reactors;
+    int64_t broker_epoch; // of this life; 0: none yet
     struct sim_process *p;
     struct io *ios[CLUSTER_REACTORS];
     struct config *cfg;
@@ -89,6 +90,8 @@ struct cluster {
     int64_t metadata_offset;
     int32_t controller;
     struct inside *inside;
+    // Has the last word on the settings of each life; may be NULL.
+    void (*configure)(struct cluster *c, struct machine *m, struct config *cfg);
     struct reactor *people; // all clients run there
     uint32_t clients, writers;
     bool created, hushed, ending; // the topics are there; the operator does nothing; clients go home

@@ -93,6 +93,15 @@ static void see_replica(void *arg, struct part *p)
     log_get_ends(l, &s->ends);
 }
 
+static void see_registration(struct cluster *c, struct machine *m, const struct meta_image *img)
+{
+    if (!img || img->broker_epoch < 0)
+        return;
+    if (m->broker_epoch && m->broker_epoch != img->broker_epoch)
+        run_fail(c->r, "node %d registers anew, though its disk did not go back", m->id);
+    m->broker_epoch = img->broker_epoch;
+}
+
 static void look(struct cluster *c, struct look *k)
 {
     k->c = c;
@@ -103,6 +112,7 @@ static void look(struct cluster *c, struct look *k)
         for (uint32_t i = 0; runs(m) && i < m->reactors; i++) {
             struct reactor *r = reactor_group_get(broker_group(m->b), i);
             see_image(c, meta_image_get(r));
+            see_registration(c, m, meta_image_get(r));
             if (shard_on(r))
                 replica_each(shard_on(r), see_replica, k);
         }

@@ -50,7 +50,7 @@ static const char *const SETTINGS[][2] = {
     {"sluice.commit.max.bytes", "65536"},
 };
 
-static struct config *config_make(struct cluster *c, const struct machine *m)
+static struct config *config_make(struct cluster *c, struct machine *m)
 {
     struct run *r = c->r;
     struct config *cfg = config_new();
@@ -86,6 +86,8 @@ static struct config *config_make(struct cluster *c, const struct machine *m)
         set(cfg, "metadata.log.max.record.bytes.between.snapshots", "2000");
         set(cfg, "metadata.max.retention.bytes", "1");
     }
+    if (c->configure)
+        c->configure(c, m, cfg);
     if (config_finish(cfg, err, sizeof(err)))
         sl_panic("sim: %s", err);
     return cfg;
@@ -122,6 +124,7 @@ static void start(struct cluster *c, struct machine *m)
     m->state = MACHINE_UP;
     m->ailed = m->ails;
     m->life = ++r->life_no;
+    m->broker_epoch = 0;
     m->reactors = 1 + run_below(r, CLUSTER_REACTORS);
     m->cfg = config_make(c, m);
     m->p = sim_process_create(r->w, m->host);

@@ -123,7 +123,8 @@ static inline struct kp_broker_registration_request registration(int32_t id, int
 {
     struct kp_broker_registration_request q = {.broker_id = id,
                                                .cluster_id = KP_STR_LIT("ours"),
-                                               .incarnation_id = sl_uuid_make(1, ++incarnations),
+                                               .incarnation_id =
+                                                   sl_uuid_make(sl_splitmix64(&incarnations), 1),
                                                .rack = KP_STR_NULL,
                                                .previous_broker_epoch = previous,
                                                .features_n = 2,

@@ -67,6 +67,32 @@ static void test_another_registered(void **state)
     EXPECT(incarnation_next(&none, &LAST.place, NULL, -1), false, -1);
 }
 
+static struct incarnation child_of(const struct incarnation *last, uint8_t random)
+{
+    struct incarnation next = LAST;
+    memset(next.id.b, random, sizeof(next.id.b));
+    incarnation_inherit(&next, last);
+    return next;
+}
+
+static void test_descent(void **state)
+{
+    struct incarnation line[4] = {LAST}, lost = LAST, copied = LAST;
+    lost.whole = false;
+    copied.place.inode++;
+    for (uint8_t i = 1; i < 4; i++)
+        line[i] = child_of(&line[i - 1], 10 + i);
+    const struct incarnation clone = child_of(&LAST, 20);
+    for (int i = 0; i < 4; i++) {
+        for (int k = 0; k < 4; k++)
+            assert_int_equal(incarnation_descends(&line[i].id, &line[k].id), i > k);
+        assert_int_equal(incarnation_descends(&clone.id, &line[i].id), i == 0);
+    }
+    lost = child_of(&lost, 21);
+    copied = child_of(&copied, 22);
+    assert_false(incarnation_descends(&lost.id, &LAST.id) || incarnation_descends(&copied.id, &LAST.id));
+}
+
 static void test_file(void **state)
 {
     char text[INCARNATION_TEXT_MAX];
@@ -83,8 +109,9 @@ static void test_file(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_restart), cmocka_unit_test(test_elsewhere),
-                                       cmocka_unit_test(test_loss), cmocka_unit_test(test_another_registered),
-                                       cmocka_unit_test(test_file)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_restart), cmocka_unit_test(test_elsewhere),
+        cmocka_unit_test(test_loss),    cmocka_unit_test(test_another_registered),
+        cmocka_unit_test(test_descent), cmocka_unit_test(test_file)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

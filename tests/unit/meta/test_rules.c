@@ -1,6 +1,8 @@
 // The controller's rules, case by case: four brokers, and a partition on 1, 2, 3 with min.insync.replicas=2.
 #include "tests/unit/meta/rules_rig.h"
 
+#include "engine/meta/node/incarnation.h"
+
 static int make(void **state)
 {
     cluster_begin(MV_LATEST, true);
@@ -131,17 +133,21 @@ static void test_a_lower_min_isr_keeps_who_could_lead(void **state)
     assert_true(part(0)->leader == 2 && !part(0)->recovering && !part(0)->elr_n);
 }
 
-// Two lives name the same epoch as their last. Only if the first one has run may it have had more.
+// Two lives name the same epoch as their last, each to another controller. Broker 3's second one is not from the first one's disk.
 static void test_a_late_registration_loses_nothing(void **state)
 {
     fence_all();
     for (int32_t id = 2; id <= 3; id++) {
-        int64_t last = broker(id)->epoch;
-        assert_int_equal(enrol(registration(id, last)), 0);
-        if (id == 3)
-            beat(id, FENCE);
-        session_of(&sessions, id)->deadline = 0;
-        assert_int_equal(enrol(registration(id, last)), 0);
+        struct kp_broker_registration_request dead = registration(id, broker(id)->epoch);
+        struct kp_broker_registration_request living = registration(id, broker(id)->epoch);
+        struct incarnation next = {.id = living.incarnation_id};
+        incarnation_inherit(&next, &(struct incarnation){.id = dead.incarnation_id, .whole = id == 2});
+        living.incarnation_id = next.id;
+        assert_int_equal(enrol(dead), 0);
+        sessions_begin(&sessions, image(), 9 * SECOND, now);
+        assert_int_equal(enrol(living), 0);
+        if (id == 2)
+            assert_int_equal(enrol(dead), KERR_DUPLICATE_BROKER_REGISTRATION);
     }
     assert_ids(part(0), elr, 2);
 }

@@ -1,0 +1,47 @@
+#include "tests/sim/cluster/plots/plots.h"
+
+#include "tests/sim/cluster/plots/stage.h"
+
+static const struct plot {
+    void (*play)(struct stage *s);
+    enum sl_canary canary;
+} PLOTS[] = {
+    {plot_quick_restart, SL_CANARY_SAME_EPOCH_NEW_LIFE},
+    {plot_clone, SL_CANARY_CLONE_REGISTERS},
+    {plot_missing_log, SL_CANARY_MISSING_IS_WHOLE},
+    {plot_old_disk, SL_CANARY_OLD_DISK_TRUSTED},
+    {plot_old_image, SL_CANARY_OLD_DISK_BY_OLD_IMAGE},
+    {plot_young_topic, SL_CANARY_VOID_BY_OLD_IMAGE},
+    {plot_lost_metadata, SL_CANARY_DELETE_BY_ABSENCE},
+    {plot_late_registration, SL_CANARY_LATE_LIFE_UNKNOWN},
+    {plot_late_proposal, SL_CANARY_PROPOSAL_NOT_JOURNALED},
+    {plot_flap, SL_CANARY_FENCE_ALL_ON_FLAP},
+    {plot_pause, SL_CANARY_FENCE_AFTER_PAUSE},
+    {plot_moved_and_back, SL_CANARY_ELR_KEEPS_REMOVED},
+    {plot_min_isr_lowered, SL_CANARY_CLEAR_ELR_LEADERLESS},
+    {plot_created_twice, SL_CANARY_DECIDE_TWICE},
+    {plot_answer_before_image, SL_CANARY_SHRINK_BY_ANSWER},
+    {plot_damaged_batch, SL_CANARY_ONE_STOPS_ALL},
+    {plot_next_coordinator, SL_CANARY_COORD_LOADS_TO_HW},
+    {plot_last_coordinator, SL_CANARY_COORD_NEEDS_MIN_ISR},
+};
+
+uint64_t plot_seed_of(enum sl_canary c)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(PLOTS); i++)
+        if (PLOTS[i].canary == c)
+            return i + 1;
+    return 0;
+}
+
+void story_plot(struct run *r)
+{
+    static struct stage s;
+    const struct plot *p = &PLOTS[(r->seed - 1) % SL_ARRAY_LEN(PLOTS)];
+    stage_init(&s, r);
+    run_say(r, "the plot against %s", sl_canary_name(p->canary));
+    p->play(&s);
+    r->sum->events = sim_world_stats(r->w)->events;
+    r->sum->virtual_ns = sim_now_ns(r->w);
+    r->sum->hash = sim_trace_hash(r->w);
+}

@@ -1,0 +1,243 @@
+// The clients and the operator of a plot; see stage.h.
+#include "tests/sim/cluster/plots/stage.h"
+
+#include <stdio.h>
+
+#include "proto/gen/alter_partition_reassignments_request.h"
+#include "proto/gen/alter_partition_reassignments_response.h"
+#include "proto/gen/create_topics_request.h"
+#include "proto/gen/create_topics_response.h"
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
+#include "proto/gen/incremental_alter_configs_request.h"
+#include "proto/gen/incremental_alter_configs_response.h"
+#include "proto/gen/produce_request.h"
+#include "proto/gen/produce_response.h"
+
+enum { ANSWER_MS = 3000, PRODUCE_MS = 100 };
+
+// One request on a connection of its own.
+struct call {
+    struct stage *s;
+    int32_t node;
+    int16_t api, version;
+    const void *request;
+    void *response;
+    int rc;
+    bool over;
+};
+
+static void call_fiber(void *arg)
+{
+    struct call *c = arg;
+    struct link link;
+    struct ask a;
+    char host[32];
+    snprintf(host, sizeof(host), "10.0.0.%d", c->node);
+    link_open(&link, c->s->c.people, "plot", host, CLUSTER_PORT);
+    c->rc = ask_into(&link, &a, c->api, c->version, c->request, c->response, &c->s->arena, ANSWER_MS);
+    run_say(c->s->r, "  node %d, API %d: %s", c->node, c->api, c->rc ? strerror(-c->rc) : "answered");
+    ask_free(&a);
+    link_end(&link);
+    c->over = true;
+}
+
+static void call_begin(struct call *c)
+{
+    SL_ASSERT(fiber_spawn(c->s->c.people, call_fiber, c, 0));
+    io_doorbell(NULL, reactor_io(c->s->c.people));
+}
+
+static bool call_is_over(void *arg)
+{
+    return ((struct call *)arg)->over;
+}
+
+static bool call_wait(struct call *c)
+{
+    SL_ASSERT(sim_run(c->s->r->w, 2 * MS * ANSWER_MS, call_is_over, c));
+    return !c->rc;
+}
+
+bool stage_ask(struct stage *s, int32_t node, int16_t api, int16_t version, const void *request,
+               void *response)
+{
+    struct call c = {
+        .s = s, .node = node, .api = api, .version = version, .request = request, .response = response};
+    if (node < 0)
+        return false;
+    call_begin(&c);
+    return call_wait(&c);
+}
+
+// ---- the operator -----------------------------------------------------------------------------------------------------------
+static int32_t parse_ids(const char *digits, int32_t out[CLUSTER_NODES])
+{
+    int32_t n = 0;
+    for (; digits[n]; n++)
+        out[n] = digits[n] - '0';
+    return n;
+}
+
+uint32_t stage_create_at(struct stage *s, const char *nodes, const char *topic, const char *replicas,
+                         const char *min_isr)
+{
+    int32_t ids[CLUSTER_NODES];
+    struct kp_create_topics_request_creatable_replica_assignment on = {
+        .broker_ids = ids, .broker_ids_n = parse_ids(replicas, ids)};
+    struct kp_create_topics_request_creatable_topic_config config = {KP_STR_LIT("min.insync.replicas"),
+                                                                     kp_str_of(min_isr)};
+    struct kp_create_topics_request_creatable_topic t = {.name = kp_str_of(topic),
+                                                         .num_partitions = -1,
+                                                         .replication_factor = -1,
+                                                         .assignments = &on,
+                                                         .assignments_n = 1,
+                                                         .configs = &config,
+                                                         .configs_n = 1};
+    struct kp_create_topics_request request = {.topics = &t, .topics_n = 1, .timeout_ms = ANSWER_MS};
+    struct kp_create_topics_response m[CLUSTER_NODES];
+    struct call calls[CLUSTER_NODES];
+    uint32_t n = 0, created = 0;
+    for (; nodes[n]; n++) {
+        calls[n] = (struct call){.s = s,
+                                 .node = nodes[n] - '0',
+                                 .api = KEY_CREATE_TOPICS,
+                                 .version = 7,
+                                 .request = &request,
+                                 .response = &m[n]};
+        call_begin(&calls[n]);
+    }
+    while (n--)
+        created += call_wait(&calls[n]) && !m[n].topics[0].error_code;
+    return created;
+}
+
+void stage_create(struct stage *s, const char *topic, const char *replicas, const char *min_isr)
+{
+    if (!stage_create_at(s, "1", topic, replicas, min_isr))
+        run_fail(s->r, "%s is not created", topic);
+    stage_write(s, topic);
+}
+
+void stage_set_min_isr(struct stage *s, const char *topic, const char *min_isr)
+{
+    struct kp_incremental_alter_configs_request_alterable_config config = {
+        .name = KP_STR_LIT("min.insync.replicas"), .value = kp_str_of(min_isr)};
+    struct kp_incremental_alter_configs_request_alter_configs_resource of = {.resource_type = META_RES_TOPIC,
+                                                                             .resource_name =
+                                                                                 kp_str_of(topic),
+                                                                             .configs = &config,
+                                                                             .configs_n = 1};
+    struct kp_incremental_alter_configs_request request = {.resources = &of, .resources_n = 1};
+    struct kp_incremental_alter_configs_response m;
+    run_say(s->r, "%s gets min.insync.replicas=%s", topic, min_isr);
+    if (!stage_ask(s, STAGE_CONTROLLER, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &request, &m) ||
+        m.responses[0].error_code)
+        run_fail(s->r, "%s is not altered", topic);
+}
+
+void stage_move(struct stage *s, const char *topic, const char *replicas)
+{
+    int32_t ids[CLUSTER_NODES];
+    struct kp_alter_partition_reassignments_request_reassignable_partition part = {
+        .replicas = ids, .replicas_n = parse_ids(replicas, ids)};
+    struct kp_alter_partition_reassignments_request_reassignable_topic t = {
+        .name = kp_str_of(topic), .partitions = &part, .partitions_n = 1};
+    struct kp_alter_partition_reassignments_request request = {
+        .timeout_ms = ANSWER_MS, .allow_replication_factor_change = true, .topics = &t, .topics_n = 1};
+    struct kp_alter_partition_reassignments_response m;
+    run_say(s->r, "%s is to move to {%s}", topic, replicas);
+    if (!stage_ask(s, STAGE_CONTROLLER, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &m) || m.error_code ||
+        m.responses[0].partitions[0].error_code)
+        run_fail(s->r, "%s is not moved", topic);
+}
+
+// ---- records ----------------------------------------------------------------------------------------------------------------
+int32_t stage_leader(struct stage *s, const char *topic)
+{
+    int32_t id = stage_partition(s, topic)->leader;
+    const struct meta_broker *b = meta_find_broker(stage_image(s), id);
+    return b ? strrchr(b->endpoints->host, '.')[1] - '0' : -1;
+}
+
+bool stage_try_write(struct stage *s, const char *topic, int16_t acks)
+{
+    struct batch_builder b = {0};
+    const uint8_t *batch = NULL;
+    size_t size = 0;
+    uint64_t value = sl_rand_u64(s->r->rng);
+    SL_ASSERT(!batch_builder_append(&b, sim_wall_ms(s->r->w), RECORD_NULL,
+                                    record_bytes_make(&value, sizeof(value)), NULL, 0));
+    SL_ASSERT(!batch_builder_finish(&b, &BATCH_OPTIONS_DEFAULT, NULL, &batch, &size));
+    struct kp_produce_request_partition_produce_data part = {.records = {.p = b.buf, .n = (int32_t)size}};
+    struct kp_produce_request_topic_produce_data t = {
+        .name = kp_str_of(topic), .partition_data = &part, .partition_data_n = 1};
+    struct kp_produce_request request = {.transactional_id = KP_STR_NULL,
+                                         .acks = acks,
+                                         .timeout_ms = PRODUCE_MS,
+                                         .topic_data = &t,
+                                         .topic_data_n = 1};
+    struct kp_produce_response m;
+    bool done = stage_ask(s, stage_leader(s, topic), KEY_PRODUCE, 12, &request, &m) &&
+                !m.responses[0].partition_responses[0].error_code;
+    if (done && acks < 0) {
+        SL_ASSERT(s->acks_n < STAGE_ACKS);
+        s->acks[s->acks_n++] =
+            (struct stage_ack){topic, m.responses[0].partition_responses[0].base_offset, batch_crc(batch)};
+        s->r->sum->batches_acked++;
+        s->r->sum->records_acked++;
+    }
+    batch_builder_destroy(&b);
+    return done;
+}
+
+void stage_write(struct stage *s, const char *topic)
+{
+    STAGE_AWAIT(s, stage_try_write(s, topic, -1), "%s takes no writes; its leader is %d", topic,
+                stage_leader(s, topic));
+}
+
+void stage_outrun(struct stage *s, const char *topic)
+{
+    stage_cut(s, 1, "2", true);
+    STAGE_AWAIT(s, stage_try_write(s, topic, 1), "%s takes no writes with acks=1", topic);
+}
+
+static bool is_served(struct stage *s, const struct stage_ack *a)
+{
+    struct kp_fetch_request_fetch_partition part;
+    struct kp_fetch_request_fetch_topic t = {
+        .topic = kp_str_of(a->topic), .partitions = &part, .partitions_n = 1};
+    struct kp_fetch_request request;
+    struct kp_fetch_response m;
+    struct batch_info b;
+    kp_fetch_request_init(&request);
+    kp_fetch_request_fetch_partition_init(&part);
+    part.fetch_offset = a->offset;
+    part.partition_max_bytes = request.topics_n = request.min_bytes = 1;
+    request.max_wait_ms = PRODUCE_MS;
+    request.topics = &t;
+    if (!stage_ask(s, stage_leader(s, a->topic), KEY_FETCH, 12, &request, &m))
+        return false;
+    const struct kp_fetch_response_partition_data *in = m.responses[0].partitions;
+    s->r->sum->batches_read++;
+    return in->records.n > 0 && !batch_parse(in->records.p, (size_t)in->records.n, &b) && b.crc == a->crc;
+}
+
+void stage_verify(struct stage *s, const char *topic)
+{
+    stage_write(s, topic);
+    for (const struct stage_ack *a = s->acks; a < s->acks + s->acks_n; a++)
+        if (!strcmp(a->topic, topic) && !is_served(s, a))
+            run_fail(s->r, "%s has lost the record that was acknowledged at offset %lld", topic,
+                     (long long)a->offset);
+}
+
+void stage_fail_over(struct stage *s, const char *topic)
+{
+    stage_kill(s, 1);
+    STAGE_AWAIT(s, stage_leader(s, topic) != 1, "a dead node goes on leading %s", topic);
+    stage_cut(s, 1, "24", false);
+    stage_up(s, "1");
+    stage_verify(s, topic);
+}

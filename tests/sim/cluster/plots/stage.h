@@ -1,0 +1,111 @@
+// What plots are played with. Nodes 1 to 3 are brokers and node 4 is the controller, so any broker may be away. Topics have one
+// partition. Sets of nodes are strings of digits.
+//
+// A plot runs outside of the world, which moves on while a call here waits. A wait in vain fails the seed.
+#ifndef SLUICE_TESTS_SIM_CLUSTER_PLOTS_STAGE_H
+#define SLUICE_TESTS_SIM_CLUSTER_PLOTS_STAGE_H
+
+#include "client/ask.h"
+#include "proto/gen/keys.h"
+#include "tests/sim/cluster/cluster.h"
+
+enum {
+    STAGE_CONTROLLER = 4,
+    STAGE_SPARE = 5, // a second voter, or else a clone of node 1
+    STAGE_SESSION_MS = 2000,
+    STAGE_LAG_MS = 400,
+    STAGE_ACKS = 64,
+};
+
+struct stage {
+    struct cluster c;
+    struct run *r;
+    struct arena arena; // of all answers
+    bool two_voters;
+    bool one_reactor;
+    uint32_t acks_n;
+    struct stage_ack {
+        const char *topic;
+        int64_t offset;
+        uint32_t crc;
+    } acks[STAGE_ACKS];
+};
+
+// ---- stage.c: time, machines and links
+void stage_init(struct stage *s, struct run *r);
+void stage_pass(struct stage *s, uint64_t ns);
+// Lets a moment pass. False: the wait that began at `since` has lasted too long.
+bool stage_waits(struct stage *s, uint64_t since);
+#define STAGE_AWAIT(s, condition, ...)                                                                       \
+    for (uint64_t since_ = sim_now_ns((s)->r->w); !(condition);)                                             \
+        if (!stage_waits(s, since_))                                                                         \
+    run_fail((s)->r, __VA_ARGS__)
+
+static inline struct machine *stage_node(struct stage *s, int32_t id)
+{
+    return &s->c.nodes[id - 1];
+}
+void stage_start(struct stage *s, int32_t id);
+void stage_up(struct stage *s, const char *ids); // starts those that are down, and waits until all serve
+void stage_kill(struct stage *s, int32_t id);
+void stage_power_cut(struct stage *s, int32_t id);
+void stage_stop(struct stage *s, int32_t id);
+void stage_cut(struct stage *s, int32_t id, const char *others, bool cut); // both ways
+void stage_slow_commits(struct stage *s);                                  // of two voters
+struct sim_host *stage_snapshot(struct stage *s, int32_t id);
+void stage_restore(struct stage *s, int32_t id, struct sim_host *snapshot); // on a machine that is down
+void stage_remove(struct stage *s, int32_t id, const char *directory);      // the same
+
+// The controller's metadata; valid until time passes.
+const struct meta_image *stage_image(struct stage *s);
+const struct meta_topic *stage_topic(struct stage *s, const char *topic); // NULL: there is none
+const struct meta_partition *stage_partition(struct stage *s, const char *topic);
+// Waits until these are in sync and these eligible.
+void stage_await_sets(struct stage *s, const char *topic, const char *isr, const char *elr);
+
+// ---- requests.c: clients and the operator
+// False: no answer came.
+bool stage_ask(struct stage *s, int32_t node, int16_t api, int16_t version, const void *request,
+               void *response);
+// The machine that the metadata sends clients to; -1: none.
+int32_t stage_leader(struct stage *s, const char *topic);
+// Asks all `nodes` at once. Returns how many say that they have created it.
+uint32_t stage_create_at(struct stage *s, const char *nodes, const char *topic, const char *replicas,
+                         const char *min_isr);
+// The first replica leads, and it gets a first record.
+void stage_create(struct stage *s, const char *topic, const char *replicas, const char *min_isr);
+void stage_set_min_isr(struct stage *s, const char *topic, const char *min_isr);
+void stage_move(struct stage *s, const char *topic, const char *replicas);
+bool stage_try_write(struct stage *s, const char *topic, int16_t acks);
+void stage_write(struct stage *s, const char *topic); // until it is acknowledged, with acks=all
+// Cuts nodes 1 and 2 apart, and gives 1, which leads, a record that 2 lags by.
+void stage_outrun(struct stage *s, const char *topic);
+// The topic takes writes, and its leader serves all that was ever acknowledged.
+void stage_verify(struct stage *s, const char *topic);
+// The same after node 1 has died, has lost the lead, and is back with sound links.
+void stage_fail_over(struct stage *s, const char *topic);
+
+// ---- the plots
+// lives.c
+void plot_quick_restart(struct stage *s);
+void plot_clone(struct stage *s);
+void plot_missing_log(struct stage *s);
+void plot_old_disk(struct stage *s);
+void plot_old_image(struct stage *s);
+void plot_young_topic(struct stage *s);
+void plot_lost_metadata(struct stage *s);
+void plot_late_registration(struct stage *s);
+// controller.c
+void plot_late_proposal(struct stage *s);
+void plot_flap(struct stage *s);
+void plot_pause(struct stage *s);
+void plot_moved_and_back(struct stage *s);
+void plot_min_isr_lowered(struct stage *s);
+void plot_created_twice(struct stage *s);
+// leaders.c
+void plot_answer_before_image(struct stage *s);
+void plot_damaged_batch(struct stage *s);
+void plot_next_coordinator(struct stage *s);
+void plot_last_coordinator(struct stage *s);
+
+#endif
