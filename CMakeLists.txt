@@ -13,6 +13,7 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 
 set(SLUICE_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them: address,undefined or thread")
+set(SLUICE_SANITIZE_LEVEL 1 CACHE STRING "Optimisation with sanitizers, as -O takes it")
 option(SLUICE_FUZZ "Build the libFuzzer targets (clang)" OFF)
 option(SLUICE_JEMALLOC "Link jemalloc" ON)
 option(SLUICE_STATIC "Link everything but the C library into the programs, for other distributions" OFF)

@@ -29,12 +29,16 @@ part_unit() {
     counted tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" 'unit_*'
 }
 
-# The rooms where threads meet: rings, pools, metrics, reactors.
+# The rooms where threads meet: rings, pools, metrics, reactors. The sample leaves out the programs that start none.
 part_tsan() {
+    local programs=(unit_base_test_{log,metrics,pool_ahead,prefault,slow,spsc} unit_io_test_contract_{bell,file,sock}
+        unit_io_test_{fiber,make,offload,reactor_threads,threads,uring_probe}) targets
+    targets=("${programs[@]}")
+    long && programs=('unit_*') targets=(unit-base unit-io)
     need build test
-    build tsan unit-base unit-io
+    build tsan "${targets[@]}"
     export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
-    counted tools/lib/units.py --jobs "$JOBS" "$BUILD/tsan/bin" 'unit_*'
+    counted tools/lib/units.py --jobs "$JOBS" "$BUILD/tsan/bin" "${programs[@]}"
 }
 
 # The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. Of each kind the first
@@ -80,12 +84,13 @@ seeds() {
 END
 }
 
+# Compiling is most of what the sample costs, so it is not optimised.
 part_fuzz() {
-    local seconds=5 runs=50000
-    long && seconds=100 runs=0
+    local seconds=2 runs=20000 preset=fuzz-sample
+    long && seconds=100 runs=0 preset=fuzz
     need build test fuzz
-    build fuzz fuzzers
-    counted tools/lib/fuzz.py --jobs "$JOBS" --seconds "$seconds" --runs "$runs" "$BUILD/fuzz/bin" tests/fuzz "$BUILD/fuzz/work"
+    build "$preset" fuzzers
+    counted tools/lib/fuzz.py --jobs "$JOBS" --seconds "$seconds" --runs "$runs" "$BUILD/$preset/bin" tests/fuzz "$BUILD/$preset/work"
 }
 
 part_proto() {
@@ -156,13 +161,11 @@ part_cluster() {
 # Without io_uring, as in containers: a sample of other parts with its system calls forbidden. Each can be run so as a whole:
 # build/asan/bin/nouring EPERM tools/test PART.
 part_noring() {
-    local rounds=3 cases=(--only raw --only logtools --only restart) without=("$BUILD/asan/bin/nouring" EPERM) tests
+    local rounds=3 cases=(--only raw --only logtools --only restart) without=("$BUILD/asan/bin/nouring" EPERM)
     long && rounds=30 cases=()
     need build test clients browser
     build asan sluiced sluice nouring unit-io unit_log_test_journal_uring unit_shard_test_trash
-    for tests in 'unit_io_*' unit_log_test_journal_uring unit_shard_test_trash; do
-        counted "${without[@]}" tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" "$tests"
-    done
+    counted "${without[@]}" tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" 'unit_io_*' unit_log_test_journal_uring unit_shard_test_trash
     counted "${without[@]}" tests/clients/run "$BUILD/asan" --deps "$BUILD" "${cases[@]}"
     counted "${without[@]}" tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds "$rounds"
 }

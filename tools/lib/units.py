@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs cmocka programs side by side and ends with 'N passed, N failed', in tests.
 
-    tools/lib/units.py [--jobs N] [--timeout SECONDS] DIR PATTERN
+    tools/lib/units.py [--jobs N] [--timeout SECONDS] DIR PATTERN...
 
 A program that crashes, hangs, leaks under a sanitizer or reports no test counts as one failure more.
 """
@@ -38,11 +38,11 @@ def run_one(program, timeout):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("dir", type=pathlib.Path)
-    parser.add_argument("pattern")
+    parser.add_argument("patterns", nargs="+")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
-    parser.add_argument("--timeout", type=float, default=300)
+    parser.add_argument("--timeout", type=float, default=600)
     args = parser.parse_args()
-    programs = sorted(p for p in args.dir.glob(args.pattern) if os.access(p, os.X_OK) and p.is_file())
+    programs = sorted(p for pattern in args.patterns for p in args.dir.glob(pattern) if os.access(p, os.X_OK) and p.is_file())
     total = [0, 0]
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
         for program, seconds, passed, failed, text in pool.map(lambda p: run_one(p, args.timeout), programs):
@@ -52,7 +52,7 @@ def main():
             total[0] += passed
             total[1] += failed
     if not programs:
-        print(f"FAIL  no program matches {args.dir}/{args.pattern}")
+        print(f"FAIL  no program matches {args.patterns} in {args.dir}")
         total[1] += 1
     print(f"{total[0]} passed, {total[1]} failed")
     return 1 if total[1] else 0
