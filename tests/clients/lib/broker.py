@@ -20,6 +20,7 @@ from .wait import Timeout, free_port, wait_until
 HERE = pathlib.Path(__file__).resolve().parent.parent
 
 
+ASAN_OPTIONS = "abort_on_error=0:exitcode=99:detect_leaks=1"
 FINDINGS = re.compile(r"ERROR: \w+Sanitizer|runtime error:|WARNING: ThreadSanitizer|assertion .*failed|panic:", re.I)
 
 
@@ -185,7 +186,7 @@ class Sluice(Broker):
     def environment(self):
         env = super().environment()
         # A sanitizer's finding ends the process with a code that no clean stop has.
-        env.setdefault("ASAN_OPTIONS", "abort_on_error=0:exitcode=99:detect_leaks=1")
+        env.setdefault("ASAN_OPTIONS", ASAN_OPTIONS)
         env.setdefault("UBSAN_OPTIONS", "halt_on_error=1:print_stacktrace=1:exitcode=99")
         return env
 
