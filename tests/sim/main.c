@@ -292,6 +292,7 @@ static struct canary_story story_of(enum sl_canary c)
     case SL_CANARY_DIRECT_UNNAMED:
         return (struct canary_story){.with = WITHOUT_DIRECT, .within = 200};
     case SL_CANARY_WIPED_VOTES:
+    case SL_CANARY_ZK_EPOCH_RESTARTS:
     case SL_CANARY_QUORUM_COUNTS_DIVERGING:
     case SL_CANARY_LOCK_NOT_REGISTERED:
     case SL_CANARY_FENCE_LATE:

@@ -81,6 +81,27 @@ def lost_log(ctx, controller="sluice"):
     c.same_replicas("killed", 2)
 
 
+def restored(ctx, controller="sluice"):
+    """An eligible replica returns from a snapshot. It learns that from its leader, registers anew and catches up."""
+    c, a, b = small(ctx, {**QUICK, "min.insync.replicas": 2}, controller)
+    c.start()
+    c.create("t", replicas=[a, b])
+    b.stop()
+    snapshot = shutil.copytree(b.data, b.dir / "snapshot")
+    c.start()
+    at = c.write("t", b"kept")
+    b.stop()
+    for entry in list(b.data.iterdir()):  # the directory itself stays: another one would count as a copy
+        entry.rename(b.dir / f"newer-{entry.name}")
+    shutil.copytree(snapshot, b.data, dirs_exist_ok=True)
+    b.start()
+    c.until(lambda: "the disk went back" in b.said() and LOST in b.said(), "the loss to be noticed")
+    c.write("t", b"on both")
+    a.stop()
+    same(b"kept", c.read("t", at), "the record")
+    c.stop()
+
+
 def while_away(ctx):
     """Topics are deleted and made again. A record of that removes the log; a snapshot that lacks the topic only sets it aside."""
     c, a, b = small(ctx)
@@ -154,9 +175,9 @@ def cordon(ctx, controller="sluice"):
 
 def under_upstream(ctx):
     """The same under upstream's controller."""
-    for case in (bounce, strangers, lost_log, directories, cordon):
+    for case in (bounce, strangers, lost_log, restored, directories, cordon):
         case(ctx, "upstream")
 
 
 CASES = [bounce, strangers, lost_log, while_away, directories, cordon]
-LONG = [under_upstream]
+LONG = [restored, under_upstream]

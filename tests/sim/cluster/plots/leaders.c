@@ -79,7 +79,7 @@ static void verify_offset(struct stage *s, int64_t offset)
                  (long long)m.topics[0].partitions[0].committed_offset);
 }
 
-// The coordinator dies right after a commit, before its followers hear of that high watermark. Returns its successor, and the third.
+// The coordinator dies right after a commit, before its followers hear of that high watermark. `others`: its successor first.
 static void lose_coordinator(struct stage *s, int64_t offset, int32_t others[2])
 {
     struct kp_find_coordinator_request find = {.key = KP_STR_LIT("g")};
