@@ -4,12 +4,6 @@
 #include <stdio.h>
 
 #include "client/ask.h"
-#include "proto/gen/alter_partition_reassignments_request.h"
-#include "proto/gen/alter_partition_reassignments_response.h"
-#include "proto/gen/create_topics_request.h"
-#include "proto/gen/create_topics_response.h"
-#include "proto/gen/delete_records_request.h"
-#include "proto/gen/delete_records_response.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
@@ -18,7 +12,7 @@
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
-enum { TIMEOUT_MS = 2000, VALUE_MAX = 6000, RUSHERS = 6, OWN_PRODUCER_IDS = 1 << 30, SLOWER = 6 };
+enum { VALUE_MAX = 6000, RUSHERS = 6, OWN_PRODUCER_IDS = 1 << 30, SLOWER = 6 };
 
 // ---- connections ------------------------------------------------------------------------------------------------------------
 void visitor_init(struct visitor *v, struct cluster *c)
@@ -74,7 +68,7 @@ bool visitor_ask(struct visitor *v, int16_t api, int16_t version, const void *re
         link_open(&v->link, v->c->people, "sim", host, CLUSTER_PORT);
     }
     arena_reset(&v->arena);
-    int rc = ask_into(&v->link, &a, api, version, request, response, &v->arena, TIMEOUT_MS + 500);
+    int rc = ask_into(&v->link, &a, api, version, request, response, &v->arena, CLUSTER_TIMEOUT_MS + 500);
     ask_free(&a);
     if (rc == -EBADMSG)
         run_fail(v->c->r, "node %d's answer to API %d cannot be read", v->node, api);
@@ -87,7 +81,7 @@ struct client *clients_connect(struct cluster *c)
 {
     char err[200];
     struct client_config cfg = {
-        .brokers = "10.0.0.1,10.0.0.2,10.0.0.3", .id = "sim", .timeout_ms = TIMEOUT_MS};
+        .brokers = "10.0.0.1,10.0.0.2,10.0.0.3", .id = "sim", .timeout_ms = CLUSTER_TIMEOUT_MS};
     struct client *client = client_create(c->people, &cfg, err, sizeof(err));
     SL_ASSERT(client);
     return client;
@@ -129,7 +123,7 @@ int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, cons
         .transactional_id = kp_str_of(txn_id), .acks = acks, .topic_data = &topic, .topic_data_n = 1};
     struct kp_produce_response m;
     int32_t epoch = h->leader_epoch;
-    request.timeout_ms = run_chance(v->c->r, 1, 2) ? TIMEOUT_MS : 100;
+    request.timeout_ms = run_chance(v->c->r, 1, 2) ? CLUSTER_TIMEOUT_MS : 100;
     if (!visitor_ask(v, KEY_PRODUCE, 12, &request, &m))
         return KERR_NETWORK_EXCEPTION;
     const struct kp_produce_response_partition_produce_response *in = m.responses[0].partition_responses;
@@ -282,88 +276,12 @@ static void reader(void *arg)
     h->c->clients--;
 }
 
-// ---- the operator -------------------------------------------------------------------------------------------------------------
-static void create(struct visitor *v, const struct history *h)
+// ---- all of them ------------------------------------------------------------------------------------------------------------
+void clients_attend(struct history *h)
 {
-    struct run *r = v->c->r;
-    struct kp_create_topics_request_creatable_topic_config configs[] = {
-        {KP_STR_LIT("min.insync.replicas"), kp_str_of(run_chance(r, 1, 2) ? "1" : "2")},
-        {KP_STR_LIT("internal.segment.bytes"), KP_STR_LIT("32768")},
-        {KP_STR_LIT("unclean.leader.election.enable"), kp_str_of(h->unclean ? "true" : "false")}};
-    struct kp_create_topics_request_creatable_topic topic = {.name = kp_str_of(h->topic),
-                                                             .num_partitions = CLUSTER_PARTS,
-                                                             .replication_factor =
-                                                                 run_chance(r, 1, 4) ? 2 : 3,
-                                                             .configs = configs,
-                                                             .configs_n = SL_ARRAY_LEN(configs)};
-    struct kp_create_topics_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = TIMEOUT_MS};
-    struct kp_create_topics_response m;
-    while (!h->replicas)
-        if (visitor_ask(v, KEY_CREATE_TOPICS, 7, &request, &m) && m.topics[0].error_code) {
-            run_say(r, "  %s is not created: %s", h->topic, kerr_name(m.topics[0].error_code));
-            visitor_move_on(v);
-        }
-}
-
-static void reassign(struct visitor *v, const struct history *h)
-{
-    struct cluster *c = v->c;
-    int32_t to[3], first = (int32_t)run_below(c->r, c->n);
-    for (int32_t i = 0; i < 3; i++)
-        to[i] = (first + i) % (int32_t)c->n + 1;
-    struct kp_alter_partition_reassignments_request_reassignable_partition part = {
-        .partition_index = h->partition, .replicas = to, .replicas_n = run_chance(c->r, 1, 3) ? 2 : 3};
-    struct kp_alter_partition_reassignments_request_reassignable_topic topic = {
-        .name = kp_str_of(h->topic), .partitions = &part, .partitions_n = 1};
-    struct kp_alter_partition_reassignments_request request = {
-        .timeout_ms = TIMEOUT_MS, .allow_replication_factor_change = true, .topics = &topic, .topics_n = 1};
-    struct kp_alter_partition_reassignments_response m;
-    run_say(c->r, "%s-%d is to move to %d nodes from %d on", h->topic, h->partition, part.replicas_n, to[0]);
-    (void)visitor_ask(v, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &m);
-}
-
-static void delete_records(struct visitor *v, struct history *h)
-{
-    h->deleted = SL_MAX(h->deleted, h->committed - (int64_t)run_skewed(v->c->r, 0, 200));
-    struct kp_delete_records_request_delete_records_partition part = {.partition_index = h->partition,
-                                                                      .offset = h->deleted};
-    struct kp_delete_records_request_delete_records_topic topic = {
-        .name = kp_str_of(h->topic), .partitions = &part, .partitions_n = 1};
-    struct kp_delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = 500};
-    struct kp_delete_records_response m;
-    run_say(v->c->r, "%s-%d is to start at %lld", h->topic, h->partition, (long long)h->deleted);
-    visitor_move_to(v, h->leader);
-    v->c->r->sum->trims +=
-        visitor_ask(v, KEY_DELETE_RECORDS, 2, &request, &m) && !m.topics[0].partitions[0].error_code;
-}
-
-static void operate(void *arg)
-{
-    struct cluster *c = arg;
-    struct run *r = c->r;
-    struct visitor v;
-    visitor_init(&v, c);
-    cluster_each_part(h, c)
-    {
-        create(&v, h);
-        clients_spawn(c, careful_writer, h);
-        clients_spawn(c, run_chance(r, 1, 3) ? careful_writer : hasty_writer, h);
-        clients_spawn(c, reader, h);
-    }
-    for (uint32_t n = run_below(r, 3); n; n--)
-        clients_spawn(c, txns_writer, c);
-    if (run_chance(r, 1, 2))
-        clients_spawn(c, groups_client, c);
-    c->created = true;
-    for (bool moves = run_chance(r, 2, 3); !c->ending; fiber_sleep(run_below(r, 800) * MS)) {
-        struct history *h = &c->parts[run_below(r, SL_ARRAY_LEN(c->parts))];
-        if (!c->hushed && moves && run_chance(r, 1, 2))
-            reassign(&v, h);
-        else if (!c->hushed && h >= c->parts + CLUSTER_PARTS && !h->unclean && h->leader > 0)
-            delete_records(&v, h);
-    }
-    visitor_end(&v);
-    c->clients--;
+    clients_spawn(h->c, careful_writer, h);
+    clients_spawn(h->c, run_chance(h->c->r, 1, 3) ? careful_writer : hasty_writer, h);
+    clients_spawn(h->c, reader, h);
 }
 
 void clients_start(struct cluster *c)
@@ -374,5 +292,5 @@ void clients_start(struct cluster *c)
     SL_ASSERT(g);
     sim_attach(p, g);
     c->people = reactor_group_get(g, 0);
-    clients_spawn(c, operate, c);
+    clients_spawn(c, operator_work, c);
 }

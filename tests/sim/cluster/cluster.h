@@ -2,7 +2,8 @@
 //
 //   story.c    what happens to them: kills, power cuts of some and of all, stops, pauses, cut and slow links, lost disks
 //   nodes.c    their lives; disks.c: their disks fill up and break
-//   clients.c  writers, readers and an operator; txns.c: writers of transactions; groups.c: a client of the group coordinator
+//   clients.c  writers and readers; txns.c: writers of transactions; groups.c: a client of the group coordinator
+//   operator.c makes topics, moves partitions, changes settings, deletes records
 //   history.c  what clients were told, against each other and against every replica's files at the end
 //   inside.c   what has to be true within the nodes between any two turns: it fails long before a record is lost
 #ifndef SLUICE_TESTS_SIM_CLUSTER_CLUSTER_H
@@ -22,6 +23,7 @@ enum {
     CLUSTER_TOPICS = 2,
     CLUSTER_PARTS = 2, // of a topic
     CLUSTER_PORT = 9092,
+    CLUSTER_TIMEOUT_MS = 2000, // of requests
     CLUSTER_EPOCHS = 1024,
     CLUSTER_TROUBLES = 20,
     CLUSTER_WRITERS = 32,
@@ -36,6 +38,7 @@ struct machine {
     uint64_t due;          // when it starts, or has to have stopped
     bool wiped;            // and not in sync again yet
     bool ails, ailed;      // a disk is full or broken: now; at some time in this life
+    uint64_t capacity;     // of its disk; 0: no limit
     uint32_t second_drive; // of its second log directory; 0: it has one only
     uint32_t life, reactors;
     int64_t broker_epoch; // of this life; 0: none yet
@@ -81,7 +84,7 @@ struct cluster {
     struct run *r;
     uint32_t n, session_ms, lag_ms, pause_us;
     uint32_t min_isr; // of the groups' offsets
-    bool racks, bad_disks, compacts;
+    bool racks, bad_disks, compacts, remakes;
     bool restless;                          // clients are busy all the time, not only around troubles
     uint64_t troubles_at[CLUSTER_TROUBLES]; // when they come, in order; then 0
     bool rush;                              // many small batches go to the first partition, without a pause
@@ -145,7 +148,8 @@ struct visitor {
     struct batch_builder batch;
 };
 void clients_start(struct cluster *c);
-void clients_rush(struct cluster *c); // until `rush` is cleared
+void clients_attend(struct history *h); // its writers and its reader
+void clients_rush(struct cluster *c);   // until `rush` is cleared
 void clients_spawn(struct cluster *c, fiber_fn fn, void *arg);
 struct client *clients_connect(struct cluster *c);
 void visitor_init(struct visitor *v, struct cluster *c);
@@ -161,6 +165,8 @@ int32_t visitor_fill(struct visitor *v, struct stamp stamp, const struct batch_o
 int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, const char *txn_id);
 // txns.c
 void txns_writer(void *cluster);
+// operator.c
+void operator_work(void *arg); // the cluster
 // groups.c
 void groups_client(void *cluster);
 

@@ -20,7 +20,8 @@ void disks_trouble(struct cluster *c, struct machine *m)
         bool cow = run_chance(r, 1, 3);
         run_say(r, "the disk of node %d fills up%s", m->id, cow ? ", and copies on write" : "");
         sim_disk_set_cow(m->host, cow);
-        sim_disk_set_capacity(m->host, sim_disk_used(m->host) + 4096 * run_skewed(r, 0, 16));
+        m->capacity = sim_disk_used(m->host) + 4096 * run_skewed(r, 0, 16);
+        sim_disk_set_capacity(m->host, m->capacity);
         r->sum->heals++;
     } else {
         uint32_t drive = run_chance(r, 1, 4) ? 0 : m->second_drive;
@@ -36,6 +37,7 @@ void disks_repair(struct cluster *c, struct machine *m)
         return;
     run_say(c->r, "the disks of node %d are well again", m->id);
     m->ails = false;
+    m->capacity = 0;
     sim_disk_set_capacity(m->host, 0);
     for (uint32_t i = 0; i < CLUSTER_DRIVES; i++)
         sim_disk_break_drive(m->host, i + 1, false);

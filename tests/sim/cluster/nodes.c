@@ -100,7 +100,9 @@ static void reboot(struct cluster *c, struct machine *m)
 {
     char id[16];
     int n = snprintf(id, sizeof(id), "%08x\n", sl_rand_u32(c->r->rng));
+    sim_disk_set_capacity(m->host, 0); // a real /proc needs no space
     SL_ASSERT(sim_disk_poke(m->host, BOOT_ID, 0, id, (size_t)n) == 0);
+    sim_disk_set_capacity(m->host, m->capacity);
 }
 
 void machine_new_disk(struct cluster *c, struct machine *m)

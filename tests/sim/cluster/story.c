@@ -280,6 +280,7 @@ void story_cluster(struct run *r)
     c->pause_us = 50000u << run_below(r, 3);
     c->min_isr = 1 + run_chance(r, 1, 3);
     c->restless = run_chance(r, 1, 16);
+    c->remakes = run_chance(r, 1, 5);
     c->compacts = run_chance(r, 1, 4);
     c->bad_disks = run_chance(r, 1, 4) || r->with & WITHOUT_TIGHT_DISK;
     c->bad_disks &= !(r->without & WITHOUT_TIGHT_DISK);
