@@ -207,7 +207,9 @@ int log_delete(struct log *l, bool stray)
     int rc = log_fence_all(l);
     log_aside_path(l, &l->topic_id, stray ? "stray" : "delete", gone, sizeof(gone));
     if (stray)
-        sl_log(SL_WARN, "log", "%s is of no topic that the cluster knows: kept as %s", l->dir, gone);
+        sl_log(SL_WARN, "log",
+               "%s is of no topic that the cluster knows, or the older of two copies: kept as %s", l->dir,
+               gone);
     if (!rc)
         rc = stray ? aside_move(l->dir, gone) : aside_delete(l->dir, gone);
     if (!rc)

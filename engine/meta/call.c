@@ -303,8 +303,12 @@ void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int3
     if (!q)
         sl_panic("meta: out of memory for deleting partitions");
     memcpy(q->ids, ids, n * sizeof(*ids));
-    q->d = (struct shard_delete){
-        .topic_id = *id, .partitions = q->ids, .n = n, .stray = stray, .owner = &run->w};
+    q->d = (struct shard_delete){.topic_id = *id,
+                                 .partitions = q->ids,
+                                 .n = n,
+                                 .spared = run->spared,
+                                 .stray = stray,
+                                 .owner = &run->w};
     q->error = error;
     q->next = run->all;
     run->all = q;

@@ -398,6 +398,7 @@ struct meta_drop {
     struct meta *m;
     struct meta_wait w;
     struct drop_req *all;
+    uint32_t spared; // as in struct shard_delete
 };
 void meta_drop_topic(struct meta_drop *run, const struct sl_uuid *id, uint32_t n, int16_t *error);
 // One request: for partitions of one shard. `stray`: as in struct shard_delete.

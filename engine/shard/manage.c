@@ -194,12 +194,29 @@ struct delete_all {
     struct fiber_wait wait;
 };
 
+// A node of a cluster may have found a partition in two directories.
+static int delete_copies(struct shard *front, const struct shard_delete *d, int32_t partition)
+{
+    struct part_key key = {.topic_id = d->topic_id, .partition = partition};
+    int rc = 0;
+    for (uint32_t i = 0; i < front->row_n; i++) {
+        struct part *p = NULL;
+        HASH_FIND(hh, front->row[i]->parts, &key, sizeof(key), p);
+        if (!p || p->closing || d->spared >> p->s->cfg.dir_no & 1) // one that is closing was named twice
+            continue;
+        int e = delete_one(p, d->stray);
+        if (e == -EIO && !front->row[i]->env.failed)
+            background_fail(front->row[i], "deleting partitions", e);
+        rc = rc ? rc : e;
+    }
+    return rc;
+}
+
 static void deleter(void *arg)
 {
     struct delete_all *w = arg;
     while (w->next < w->d->n) {
-        struct part *p = shard_find(w->s, &w->d->topic_id, w->d->partitions[w->next++]);
-        int rc = p && !p->closing ? delete_one(p, w->d->stray) : 0; // one that is closing was named twice
+        int rc = delete_copies(w->s->front, w->d, w->d->partitions[w->next++]);
         w->rc = w->rc ? w->rc : rc;
     }
     fiber_wait_done(&w->wait);
@@ -220,8 +237,6 @@ static void delete_fiber(void *arg)
     fiber_wait(&w.wait);
     fiber_unlock(&s->front->manage);
     int rc = w.rc;
-    if (rc == -EIO && !s->env.failed)
-        background_fail(s, "deleting partitions", rc);
     if (rc)
         sl_log(SL_ERROR, "shard", "deleting partitions failed: %s", strerror(-rc));
     d->error = error_of(rc);

@@ -256,7 +256,8 @@ struct shard_delete {
     struct sl_uuid topic_id;
     const int32_t *partitions;
     uint32_t n;
-    bool stray; // their files are kept, under another name
+    uint32_t spared; // bits: log directories in which they stay
+    bool stray;      // their files are kept, under another name
     int16_t error;
     void *owner;
     struct asker from;

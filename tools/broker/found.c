@@ -90,12 +90,12 @@ static int by_name_and_id(const void *a, const void *b)
     return c ? c : by_id(a, b);
 }
 
-// Which of two copies holds what was acknowledged is not ours to guess.
+// No broker makes a copy under another name.
 static int check_single(struct broker *b, struct found *f)
 {
     qsort(f->v, f->n, sizeof(*f->v), by_id);
     for (const struct found_log *x = f->v, *y = x + 1; y < f->v + f->n; x++, y++)
-        if (!by_id(x, y) && !sl_uuid_is_zero(&x->topic.id) && x->dirs && y->dirs)
+        if (!by_id(x, y) && !sl_uuid_is_zero(&x->topic.id) && by_name(x, y))
             return boot_fail(
                 b, -EUCLEAN,
                 "%s/%s-%d and %s/%s-%d are the same partition: delete the one that is out of date",
@@ -114,6 +114,11 @@ int found_list(struct broker *b, struct found *f)
         return rc;
     rc = check_single(b, f);
     qsort(f->v, f->n, sizeof(*f->v), by_name_and_id);
+    for (struct found_log *x = f->v; x < f->v + f->n; x++)
+        for (struct found_log *y = x; y < f->v + f->n && !by_name_and_id(x, y); y++) {
+            x->copies |= y->dirs;
+            y->copies |= x->dirs;
+        }
     return rc;
 }
 
@@ -124,7 +129,49 @@ void found_free(struct found *f)
     free(f->v);
 }
 
+// ---- two copies -----------------------------------------------------------------------------------------------------------
+// A replica that is given to a broker again while its old directory is offline gets a second log. As in a Raft election, the one
+// with the later epoch, or else the longer one, has every committed record that the other has.
+static bool is_ahead(struct log *x, struct log *y)
+{
+    struct log_ends a, b;
+    log_get_ends(x, &a);
+    log_get_ends(y, &b);
+    int32_t epoch_x = epoch_cache_latest(log_epochs(x)), epoch_y = epoch_cache_latest(log_epochs(y));
+    if (epoch_x >= 0 && epoch_y >= 0 && epoch_x != epoch_y) // one that has just begun anew has none
+        return epoch_x > epoch_y;
+    return a.appended_end > b.appended_end;
+}
+
+void found_choose(struct broker *b, const struct found *f)
+{
+    const struct found_log *best = NULL;
+    for (const struct found_log *l = f->v; l < f->v + f->n; l++) {
+        if (l->copies == l->dirs || !l->log)
+            continue;
+        if (best && !by_id(best, l) && !is_ahead(l->log, best->log))
+            continue;
+        best = l;
+        meta_found(b->meta, &l->topic, l->partition, (uint32_t)__builtin_ctz(l->dirs));
+    }
+}
+
 // ---- is it all? -----------------------------------------------------------------------------------------------------------
+// The highest end of those with its name.
+static int64_t longest(const struct found *f, const struct found_log *l)
+{
+    int64_t end = 0;
+    while (l && l > f->v && !by_name(l - 1, l))
+        l--;
+    for (const struct found_log *x = l; x && x < f->v + f->n && !by_name(x, l); x++) {
+        struct log_ends e = {0};
+        if (x->log)
+            log_get_ends(x->log, &e);
+        end = SL_MAX(end, e.appended_end);
+    }
+    return end;
+}
+
 static bool has_all_points(const struct bdir *d, const struct found *f)
 {
     struct points p;
@@ -132,7 +179,7 @@ static bool has_all_points(const struct bdir *d, const struct found *f)
     for (uint32_t i = 0; i < p.n; i++) {
         const struct found_log key = {.topic.name = p.v[i].topic, .partition = p.v[i].partition};
         const struct found_log *l = f->n ? bsearch(&key, f->v, f->n, sizeof(key), by_name) : NULL;
-        if ((l ? l->end : 0) >= p.v[i].offset)
+        if (longest(f, l) >= p.v[i].offset)
             continue;
         whole = false;
         SL_LOG_EVERY(1000, SL_WARN, "broker", "%s/%s-%d is missing, or shorter than it was", d->path,

@@ -15,10 +15,10 @@ enum { NAME_BYTES = 255, WORKERS = 16, PROGRESS_NS = 1000 * 1000 * 1000 };
 struct job {
     const struct meta_topic *topic;
     int32_t partition;
-    bool here;       // one of its replicas is ours
-    uint32_t found;  // bits: directories where something of its name lies
-    uint32_t linked; // and where that is a symbolic link
-    int64_t *end;    // in a cluster: where its end is noted
+    bool here;            // one of its replicas is ours
+    uint32_t found;       // bits: directories where something of its name lies
+    uint32_t linked;      // and where that is a symbolic link
+    struct found_log *of; // in a cluster
 };
 struct run_dir {
     struct start_points points;
@@ -142,7 +142,7 @@ static int locate(struct run *run, const struct job *j, int *dir)
 static int check_journals(struct broker *b, const struct job *j, uint32_t dir)
 {
     for (uint32_t i = 0; i < b->dirs_n; i++) {
-        if (i == dir || !dir_up(&b->dirs[i]))
+        if (i == dir || (j->of && j->of->copies >> i & 1) || !dir_up(&b->dirs[i]))
             continue;
         const struct store_log *sl = store_find_log(b->dirs[i].store, &j->topic->id, j->partition);
         if (sl && sl->entries_n && !sl->deleted)
@@ -198,11 +198,8 @@ static int recover_in(struct run *run, const struct job *j, uint32_t dir, const 
         return rc;
     if (rc)
         return fail_one(run, j, dir, rc, err);
-    if (j->end) {
-        struct log_ends ends;
-        log_get_ends(l, &ends);
-        *j->end = ends.appended_end;
-    }
+    if (j->of)
+        j->of->log = l;
     run->dirs[dir].written += left.kind == STORE_OURS;
     meta_found(b->meta, t, j->partition, dir);
     return shard_adopt(s, l);
@@ -301,7 +298,7 @@ static int jobs_list(struct run *run, const struct meta_image *img)
                                          .here = true,
                                          .found = l->dirs,
                                          .linked = l->linked,
-                                         .end = &l->end};
+                                         .of = l};
     }
     for (uint32_t i = 0; i < img->topics_n; i++) {
         run->first[i] = run->n;
@@ -371,8 +368,10 @@ int recover_partitions(struct broker *b)
         recover_all(&run);
         rc = run.rc;
     }
-    if (!rc && clustered)
+    if (!rc && clustered) {
+        found_choose(b, &run.found);
         rc = node_recovered(b->meta, found_whole(b, &run.found), b->clean_epoch, b->text, sizeof(b->text));
+    }
     found_free(&run.found);
     uint64_t t1 = io_now_ns(reactor_io(reactor_group_get(b->group, 0)));
     sl_log(SL_INFO, "broker", "recovered partitions=%u ms=%llu", run.here - run.offline,

@@ -55,10 +55,11 @@ const struct held_part *delta_find(const struct node *n, const struct sl_uuid *t
                                                                                  : NULL;
 }
 
+// Of several copies, the one that was named last counts.
 void node_found(struct node *n, const struct sl_uuid *topic, int32_t partition, uint32_t dir)
 {
-    held_get(n, topic, (uint32_t)partition + 1)->parts[partition] =
-        (struct held_part){HELD_FOUND, (uint8_t)dir};
+    struct held_part *x = &held_get(n, topic, (uint32_t)partition + 1)->parts[partition];
+    *x = (struct held_part){.state = HELD_FOUND, .dir = (uint8_t)dir, .doubled = x->state != HELD_NONE};
 }
 
 void node_topic_removed(struct node *n, const struct sl_uuid *topic)
@@ -87,6 +88,14 @@ static int place(const struct meta *m, const struct meta_partition *p, struct pl
     return named >= 0 || (is_placed(p) && dirs_missing(m)) ? named : dirs_choose(m, pl);
 }
 
+static bool is_lost(const struct meta *m, const struct meta_partition *p, const struct held_part *found)
+{
+    bool dir_gone = is_placed(p) && dirs_of(m, p) < 0;
+    if (found) // in another directory: that may be an older copy
+        return dir_gone && dirs_missing(m) && m->id.dirs[found->dir].online;
+    return dirs_missing(m) ? !is_placed(p) : dir_gone;
+}
+
 bool delta_lost_any(const struct node *n)
 {
     const struct meta *m = n->m;
@@ -95,9 +104,7 @@ bool delta_lost_any(const struct node *n)
         for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++) {
             const struct meta_topic *t = img->topics[i];
             const struct meta_partition *p = &t->partitions[k];
-            if (!is_ours(n, t, k) || delta_find(n, &t->id, k))
-                continue;
-            if (dirs_missing(m) ? !is_placed(p) : is_placed(p) && dirs_of(m, p) < 0)
+            if (is_ours(n, t, k) && is_lost(m, p, delta_find(n, &t->id, k)))
                 return true;
         }
     return false;
@@ -130,14 +137,28 @@ static void remove_of_topic(struct node *n, struct meta_drop *run, struct held *
     free(ids);
 }
 
+static void remove_doubles(struct node *n, struct held *h)
+{
+    for (int32_t i = 0; i < (int32_t)h->parts_n; i++) {
+        if (!h->parts[i].doubled)
+            continue;
+        struct meta_drop run = {.m = n->m, .spared = 1u << h->parts[i].dir};
+        h->parts[i].doubled = false;
+        meta_drop_parts(&run, &h->id, &i, 1, true, &h->error);
+        meta_drop_wait(&run);
+    }
+}
+
 static void remove_logs(struct node *n, const struct meta_image *was, const struct meta_image *is)
 {
     struct meta_drop run = {.m = n->m};
     for (struct held *h = n->held; h; h = h->hh.next) {
         const struct meta_topic *t = meta_find_topic_id(is, &h->id);
         h->unsettled |= t != meta_find_topic_id(was, &h->id);
-        if (h->unsettled)
-            remove_of_topic(n, &run, h, t);
+        if (!h->unsettled)
+            continue;
+        remove_doubles(n, h);
+        remove_of_topic(n, &run, h, t);
     }
     meta_drop_wait(&run);
     for (struct held *h = n->held, *next; h; h = next) {
@@ -182,7 +203,7 @@ static void open_of_topic(struct node *n, struct meta_open *run, struct held *h,
         struct held_part *x = &h->parts[i];
         int dir = x->state == HELD_NONE && is_ours(n, t, i) ? place(m, &t->partitions[i], pl) : -1;
         if (dir >= 0)
-            *x = (struct held_part){HELD_MAKING, (uint8_t)dir};
+            *x = (struct held_part){.state = HELD_MAKING, .dir = (uint8_t)dir};
         if (x->state == HELD_NONE)
             continue;
         wanted[i] = m->id.dirs[x->dir].online && (x->state != HELD_OPEN || needs_settings(was, t, i));

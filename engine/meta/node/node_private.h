@@ -30,6 +30,7 @@ enum held_state {
 };
 struct held_part {
     uint8_t state, dir;
+    bool doubled; // another directory has a copy that is out of date
 };
 // The logs of a topic on this broker's disks.
 struct held {

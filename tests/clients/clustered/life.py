@@ -163,6 +163,31 @@ def directories(ctx, controller="sluice"):
     c.stop()
 
 
+def two_copies(ctx):
+    """Of two copies of a partition the newer one is served, in whichever directory, and the other is kept aside."""
+    c, a, _ = small(ctx)
+    second = a.dir / "second"
+    a.config = {"log.dirs": f"{a.data},{second}"}
+    c.start()
+    c.create("twice", 2, [a])
+    for p in range(2):
+        c.write("twice", b"old", p)
+    a.stop()
+    homes = [*a.data.glob("twice-?"), *second.glob("twice-?")]
+    same([a.data, second], [home.parent for home in homes], "the directories")
+    for home in homes:
+        shutil.copytree(home, a.dir / home.name)
+    c.start()
+    offsets = [c.write("twice", b"new", p) for p in range(2)]
+    a.kill()
+    for home, other in zip(homes, (second, a.data), strict=True):
+        (a.dir / home.name).rename(other / home.name)
+    c.start()
+    same([b"new"] * 2, [c.read("twice", at, p) for p, at in enumerate(offsets)], "the records")
+    same([1, 1], [len(list(d.glob("twice-*-stray"))) for d in (a.data, second)], "copies kept aside")
+    c.stop()
+
+
 def cordon(ctx, controller="sluice"):
     """A cordoned broker gets no partition unless it is named."""
     c, a, b = small(ctx, controller=controller)
@@ -180,4 +205,4 @@ def under_upstream(ctx):
 
 
 CASES = [bounce, strangers, lost_log, while_away, directories, cordon]
-LONG = [restored, under_upstream]
+LONG = [two_copies, restored, under_upstream]
