@@ -12,10 +12,8 @@
 #include <stdlib.h>
 
 enum {
-    DISK_WAIT_MS = 50,  // then the others go on
-    BRIEF_WAIT_MS = 20, // of a request at the leader,
-    UNSETTLED_MS =
-        2000, // for so long after a partition came: more may, and the leader may not know of it yet
+    DISK_WAIT_MS = 50,    // then the others go on
+    BRIEF_WAIT_MS = 20,   // of a request at the leader
     BACKOFF_FIRST_MS = 2, // most failures are images that have not arrived on one side
     CONNECT_MS = 5000,
     IDS_SINCE = 13,
@@ -116,7 +114,8 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
     const struct meta_image *img = meta_image_get(f->x->r);
     uint64_t now = reactor_now(f->x->r),
              wait = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_FETCH_WAIT_MAX_MS), 0);
-    if (now < f->added_at + UNSETTLED_MS * REPL_MS)
+    // After a partition came more may, and the leader may not know of it yet.
+    if (now < f->added_at + 2 * fetcher_backoff(f, UINT32_MAX))
         wait = SL_MIN(wait, (uint64_t)BRIEF_WAIT_MS);
     m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
     m->min_bytes = setting(f, CFG_REPLICA_FETCH_MIN_BYTES);

@@ -12,7 +12,7 @@
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
-enum { VALUE_MAX = 6000, RUSHERS = 6, OWN_PRODUCER_IDS = 1 << 30, SLOWER = 6 };
+enum { VALUE_MAX = 5000, RUSHERS = 6, OWN_PRODUCER_IDS = 1 << 30, SLOWER = 16 };
 
 // ---- connections ------------------------------------------------------------------------------------------------------------
 void visitor_init(struct visitor *v, struct cluster *c)
@@ -46,10 +46,12 @@ void visitor_pause(struct visitor *v)
     if (c->restless || v->failures)
         until = now + (run_chance(c->r, 1, 2) ? 0 : ns);
     for (const uint64_t *at = c->troubles_at; *at && *at < until; at++)
-        if (*at > now && run_chance(c->r, 2, 3)) // a request is to be under way then, or just answered
+        if (*at > now && run_chance(c->r, 1, 2)) // a request is to be under way then, or just answered
             until = *at - SL_MIN(run_skewed(c->r, 0, 64) * run_below(c->r, 400000), *at - now);
     v->failures = SL_MIN(v->failures / 2, 2u);
-    fiber_sleep(until - now + 1);
+    for (uint32_t calms = c->calms; now <= until && calms == c->calms && !c->ending;
+         now = sim_now_ns(c->r->w))
+        fiber_sleep(SL_MIN(until - now + 1, 150 * MS));
 }
 
 void visitor_end(struct visitor *v)
@@ -171,7 +173,8 @@ static void write_on(struct history *h, int16_t acks)
             if (!passes(c, error))
                 HISTORY_FAIL(h, "writer %u is told %s", stamp.writer, kerr_name(error));
         o.base_sequence += idempotent ? records : 0;
-        visitor_pause(&v);
+        if (acks > 0 || h->acks >= CLUSTER_CALM_ACKS)
+            visitor_pause(&v);
     }
     visitor_end(&v);
     c->clients--;

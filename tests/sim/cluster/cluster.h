@@ -26,6 +26,7 @@ enum {
     CLUSTER_TIMEOUT_MS = 2000, // of requests
     CLUSTER_EPOCHS = 1024,
     CLUSTER_TROUBLES = 20,
+    CLUSTER_CALM_ACKS = 2, // that show a partition to take writes
     CLUSTER_WRITERS = 32,
     CLUSTER_TXNS = 4096, // of a writer
 };
@@ -96,6 +97,7 @@ struct cluster {
     // Has the last word on the settings of each life; may be NULL.
     void (*configure)(struct cluster *c, struct machine *m, struct config *cfg);
     struct reactor *people; // all clients run there
+    uint32_t calms;         // so far; each wakes the clients
     uint32_t clients, writers;
     bool created, hushed, ending; // the topics are there; the operator does nothing; clients go home
     bool closing;                 // no node starts any more
@@ -109,7 +111,7 @@ struct cluster {
 // These seeds begin with a rush on steady, slow disks, in which no follower may fall out of sync.
 static inline bool cluster_has_rush(uint64_t seed)
 {
-    return seed % 16 == 1;
+    return seed % 64 == 1;
 }
 void story_cluster(struct run *r);
 void cluster_pass(struct cluster *c, uint64_t ns);

@@ -27,10 +27,10 @@ static const char *const SETTINGS[][2] = {
     {"controller.quorum.election.backoff.max.ms", "200"},
     {"controller.quorum.fetch.timeout.ms", "600"},
     {"controller.quorum.request.timeout.ms", "600"},
+    {"controller.quorum.retry.backoff.ms", "40"},
     {"leader.imbalance.check.interval.seconds", "2"},
     {"unclean.leader.election.interval.ms", "500"},
     {"replica.fetch.backoff.ms", "100"},
-    {"replica.fetch.wait.max.ms", "100"},
     {"replica.socket.timeout.ms", "1000"},
     {"replica.high.watermark.checkpoint.interval.ms", "300"},
     {"auto.create.topics.enable", "false"},
@@ -45,7 +45,7 @@ static const char *const SETTINGS[][2] = {
     {"transaction.state.log.replication.factor", "3"},
     {"transaction.state.log.min.isr", "2"},
     {"sluice.pool.bytes", "16777216"},
-    {"sluice.journal.file.bytes", "262144"},
+    {"sluice.journal.file.bytes", "131072"},
     {"sluice.journal.files", "3"},
     {"sluice.commit.max.bytes", "65536"},
 };
@@ -66,6 +66,7 @@ static struct config *config_make(struct cluster *c, struct machine *m)
     set(cfg, "listeners", "PLAINTEXT://10.0.0.%d:%d%s", m->id, CLUSTER_PORT, votes ? controller : "");
     set(cfg, "broker.session.timeout.ms", "%u", c->session_ms);
     set(cfg, "broker.heartbeat.interval.ms", "%u", c->session_ms / 5);
+    set(cfg, "replica.fetch.wait.max.ms", "%u", SL_MIN(c->lag_ms / 2, 500u));
     set(cfg, "replica.lag.time.max.ms", "%u", c->lag_ms);
     set(cfg, "replica.fetch.max.bytes", "%u", 1024u << (cluster_has_rush(r->seed) ? 10 : run_below(r, 10)));
     set(cfg, "num.replica.fetchers", "%u", 1 + run_chance(r, 1, 4));

@@ -18,7 +18,7 @@ static void create(struct visitor *v, const struct history *h)
     struct run *r = v->c->r;
     struct kp_create_topics_request_creatable_topic_config configs[] = {
         {KP_STR_LIT("min.insync.replicas"), kp_str_of(run_chance(r, 1, 2) ? "1" : "2")},
-        {KP_STR_LIT("internal.segment.bytes"), KP_STR_LIT("32768")},
+        {KP_STR_LIT("internal.segment.bytes"), KP_STR_LIT("16384")},
         {KP_STR_LIT("unclean.leader.election.enable"), kp_str_of(h->unclean ? "true" : "false")}};
     struct kp_create_topics_request_creatable_topic topic = {.name = kp_str_of(h->topic),
                                                              .num_partitions = CLUSTER_PARTS,

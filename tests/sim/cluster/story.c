@@ -171,7 +171,7 @@ static bool whole(struct cluster *c)
     }
     cluster_each_part(h, c)
     {
-        if (h->acks < 2)
+        if (h->acks < CLUSTER_CALM_ACKS)
             return false;
     }
     return true;
@@ -184,6 +184,7 @@ void cluster_calm(struct cluster *c)
     {
         h->acks = 0;
     }
+    c->calms++;
     cluster_await(c, whole, "all replicas are in sync and take writes");
 }
 
@@ -260,8 +261,12 @@ static void end(struct cluster *c)
     cluster_await(c, deserted, "the clients are through");
     cluster_await(c, level, "the replicas are level and no transaction is open");
     c->closing = true;
+    bool apart =
+        run_chance(c->r, 7, 8); // else they ask each other for a controller all the while, which is dear
     cluster_each_node(m, c)
     {
+        for (uint32_t to = 1; apart && to <= c->n; to++)
+            sim_link_cut(c->r->w, (uint32_t)m->id, to, true);
         machine_stop(c, m);
     }
     cluster_await(c, all_down, "all have stopped");
@@ -279,7 +284,7 @@ void story_cluster(struct run *r)
     c->lag_ms = cluster_has_rush(r->seed) ? 400 : 200u << run_below(r, 4);
     c->pause_us = 50000u << run_below(r, 3);
     c->min_isr = 1 + run_chance(r, 1, 3);
-    c->restless = run_chance(r, 1, 16);
+    c->restless = run_chance(r, 1, 32);
     c->remakes = run_chance(r, 1, 5);
     c->compacts = run_chance(r, 1, 4);
     c->bad_disks = run_chance(r, 1, 4) || r->with & WITHOUT_TIGHT_DISK;
