@@ -1,4 +1,4 @@
-// The offset checkpoint files that upstream reads after a clean stop.
+// The end of a clean stop, with the offset checkpoint files that upstream reads after it.
 #include "engine/shard/shard.h"
 
 #include <stdio.h>
@@ -51,7 +51,7 @@ static int write_file(struct shard *const *shards, uint32_t n, const struct sl_u
     return rc;
 }
 
-int shard_write_points(struct shard *const *shards, uint32_t n, const struct sl_uuid *skip, const char *dir)
+static int write_points(struct shard *const *shards, uint32_t n, const struct sl_uuid *skip, const char *dir)
 {
     int rc = write_file(shards, n, skip, dir, "recovery-point-offset-checkpoint", ENDS);
     if (!rc)
@@ -59,4 +59,15 @@ int shard_write_points(struct shard *const *shards, uint32_t n, const struct sl_
     if (!rc)
         rc = write_file(shards, n, skip, dir, "log-start-offset-checkpoint", LOG_STARTS);
     return rc ? rc : write_file(shards, n, skip, dir, "cleaner-offset-checkpoint", FIRST_DIRTY);
+}
+
+int shards_end_life(struct store *store, struct shard *const *shards, uint32_t n, const struct sl_uuid *skip,
+                    int64_t broker_epoch)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < n && !rc; i++)
+        rc = shard_stop_error(shards[i]);
+    if (!rc)
+        rc = write_points(shards, n, skip, store_dir(store));
+    return rc ? rc : store_end_clean(store, broker_epoch);
 }

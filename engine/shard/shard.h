@@ -360,10 +360,10 @@ struct log_env *shard_env(struct shard *s);
 int shard_adopt(struct shard *s, struct log *l);
 // After the clean stop: 0 if every log was closed cleanly.
 int shard_stop_error(const struct shard *s);
-// Fiber, after every shard was stopped cleanly. Writes upstream's recovery-point-, replication-,
-// log-start- and cleaner-offset-checkpoint of a directory, with all logs but those of topic `skip` (the metadata log keeps none; NULL:
-// none is left out). 0 or -errno.
-int shard_write_points(struct shard *const *shards, uint32_t n, const struct sl_uuid *skip, const char *dir);
+// Fiber, after a directory's shards have stopped. If all did so cleanly: writes upstream's offset checkpoint files, with all logs but
+// those of topic `skip` (the metadata log keeps none; may be NULL), and marks the directory clean (store_end_clean). 0 or -errno.
+int shards_end_life(struct store *store, struct shard *const *shards, uint32_t n, const struct sl_uuid *skip,
+                    int64_t broker_epoch);
 // Calls fn for every log; stops at its first non-zero and returns it. The shard's thread, or after the threads ended.
 int shard_each_log(struct shard *s, int (*fn)(void *arg, struct log *l), void *arg);
 // Frees memory; no I/O. Watches that are still linked are dropped.

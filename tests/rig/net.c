@@ -2,46 +2,21 @@
 #include "tests/rig/net.h"
 
 // ---- the image -----------------------------------------------------------------------------------------------------------
-static const struct meta_partition image_parts[PARTS] = {{.leader = 1, .leader_epoch = 5},
-                                                         {.leader = 1, .leader_epoch = 5},
-                                                         {.leader = 1, .leader_epoch = 5},
-                                                         {.leader = 2, .leader_epoch = 9}};
+struct meta_image image = {
+    .version = 1, .cluster_id = "test", .node_id = 1, .controller_id = 1, .features_epoch = 77};
 
-static const struct meta_topic image_topics[TOPICS] = {
-    {.id = {{0x10}},
-     .name = "__consumer_offsets",
-     .name_len = 18,
-     .internal = true,
-     .partitions = image_parts,
-     .partitions_n = PARTS},
-    {.id = {{0x20}}, .name = "logs", .name_len = 4, .partitions = image_parts, .partitions_n = PARTS},
-    {.id = {{0x30}}, .name = "words", .name_len = 5, .partitions = image_parts, .partitions_n = PARTS}};
-
-static const struct meta_topic *const image_list[TOPICS] = {&image_topics[0], &image_topics[1],
-                                                            &image_topics[2]};
-
-static const struct meta_endpoint image_ends[2] = {
-    {.listener = "PLAINTEXT", .host = "one.example", .port = 9092},
-    {.listener = "PLAINTEXT", .host = "two.example", .port = 9093}};
-
-static const struct meta_broker image_brokers[2] = {
-    {.id = 1, .endpoints = &image_ends[0], .endpoints_n = 1},
-    {.id = 2, .endpoints = &image_ends[1], .endpoints_n = 1, .rack = "r2"}};
-
-static const struct meta_feature image_features[2] = {{.name = "group.version", .level = 1},
-                                                      {.name = "metadata.version", .level = 30}};
-
-struct meta_image image = {.version = 1,
-                           .cluster_id = "test",
-                           .node_id = 1,
-                           .controller_id = 1,
-                           .topics = image_list,
-                           .topics_n = TOPICS,
-                           .brokers = image_brokers,
-                           .brokers_n = 2,
-                           .features = image_features,
-                           .features_n = 2,
-                           .features_epoch = 77};
+static void image_make(struct rig *g)
+{
+    static const struct rig_leader leaders[PARTS] = {{1, 5}, {1, 5}, {1, 5}, {2, 9}};
+    g->meta = rig_meta_new(g->g, g->cfg, &image, NULL, NULL);
+    rig_meta_feature(g->meta, "metadata.version", 30);
+    rig_meta_feature(g->meta, "group.version", 1);
+    rig_meta_broker(g->meta, 1, "one.example", 9092, NULL);
+    rig_meta_broker(g->meta, 2, "two.example", 9093, "r2");
+    rig_meta_topic(g->meta, "__consumer_offsets", (struct sl_uuid){{0x10}}, leaders, PARTS);
+    rig_meta_topic(g->meta, "logs", (struct sl_uuid){{0x20}}, leaders, PARTS);
+    rig_meta_topic(g->meta, "words", (struct sl_uuid){{0x30}}, leaders, PARTS);
+}
 
 // ---- the rig --------------------------------------------------------------------------------------------------------------
 uint8_t fetch_data[FETCH_DATA];
@@ -66,7 +41,7 @@ void batch_fill(uint8_t *b, uint32_t n, uint32_t client, uint32_t seq)
 static uint32_t topic_index(const struct sl_uuid *id)
 {
     for (uint32_t i = 0; i < TOPICS; i++)
-        if (!memcmp(&image_topics[i].id, id, sizeof(*id)))
+        if (!memcmp(&image.topics[i]->id, id, sizeof(*id)))
             return i;
     fail_msg("a shard was asked for an unknown topic");
     return 0;
@@ -217,7 +192,6 @@ void rig_up(struct rig *g, const struct rig_opts *o)
 {
     struct sim_config sc;
     memset(g, 0, sizeof(*g));
-    rig_image = &image;
     sim_config_default(&sc, o->seed);
     if (o->recv_buffers)
         sc.recv_buffers = o->recv_buffers;
@@ -236,6 +210,7 @@ void rig_up(struct rig *g, const struct rig_opts *o)
     g->g = reactor_group_create(REACTORS, g->ios, o->credits ? o->credits : 64, g->metrics);
     g->cg = reactor_group_create(1, &g->cio, 4, NULL);
     g->cfg = rig_config(o->cfg);
+    image_make(g);
     placement_make(&g->pl, REACTORS, false);
     char err[256] = "";
     g->limits = net_limits_create(g->cfg, err, sizeof(err));
@@ -476,6 +451,7 @@ void rig_free(struct rig *g)
         free(c->in);
         free(c);
     }
+    rig_meta_free(g->meta);
     config_free(g->cfg);
 }
 

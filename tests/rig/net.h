@@ -1,5 +1,5 @@
 // What the tests of the net service share: the real service over the simulator's sockets, shards that answer
-// by script, a metadata image made by hand, and clients.
+// by script, a metadata image made of records, and clients.
 #ifndef SLUICE_TESTS_RIG_NET_H
 #define SLUICE_TESTS_RIG_NET_H
 
@@ -27,7 +27,7 @@
 #include "proto/gen/produce_response.h"
 #include "proto/gen/request_header.h"
 #include "proto/gen/response_header.h"
-#include "tests/rig/net_image.h"
+#include "tests/rig/meta_image.h"
 
 #define MSEC  1000000ull
 #define SEC   1000000000ull
@@ -58,6 +58,7 @@ struct pending {
 enum { REACTORS = 2, CLIENTS_MAX = 2048, FETCH_DATA = 1 << 20 };
 struct client;
 struct rig {
+    struct rig_meta *meta;
     struct sim_world *w;
     struct sim_process *sp, *cp;
     struct io *ios[REACTORS], *cio;

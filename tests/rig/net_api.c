@@ -3,8 +3,6 @@
 
 #include "engine/meta/control/control.h"
 
-static const int32_t rig_replicas[] = {RIG_NODE};
-
 static void rig_io_bell(struct io *from, struct io *to) {}
 
 static void rig_io_shutdown(struct io *io, io_sock s) {}
@@ -12,36 +10,34 @@ static void rig_io_shutdown(struct io *io, io_sock s) {}
 static void rig_conn_go(struct ready *w) {}
 
 // ---- the image ----------------------------------------------------------------------------------------------------
-int rig_by_name(const void *a, const void *b)
-{
-    return strcmp((*(const struct meta_topic *const *)a)->name, (*(const struct meta_topic *const *)b)->name);
-}
-
 struct meta_topic *rig_topic(struct rig *t, const char *name, uint32_t parts)
 {
     uint32_t k = t->img.topics_n;
     SL_ASSERT(k < RIG_TOPICS && parts <= RIG_PARTS);
-    struct meta_topic *mt = &t->topics[k];
-    *mt = (struct meta_topic){.id = sl_uuid_make(0x1000 + k, 7),
-                              .name = name,
-                              .name_len = (uint16_t)strlen(name),
-                              .partitions = t->mparts[k],
-                              .partitions_n = parts};
-    for (uint32_t i = 0; i < parts; i++) {
-        t->mparts[k][i] = (struct meta_partition){.leader = RIG_NODE,
-                                                  .leader_epoch = 3,
-                                                  .replicas = rig_replicas,
-                                                  .isr = rig_replicas,
-                                                  .replicas_n = 1,
-                                                  .isr_n = 1};
+    struct rig_leader leaders[RIG_PARTS];
+    for (uint32_t i = 0; i < RIG_PARTS; i++)
+        leaders[i] = (struct rig_leader){RIG_NODE, 3};
+    struct meta_topic *mt = rig_meta_topic(t->meta, name, sl_uuid_make(0x1000 + k, 7), leaders, parts);
+    t->topics[k] = mt;
+    t->mparts[k] = (struct meta_partition *)mt->partitions;
+    for (uint32_t i = 0; i < parts; i++)
         t->parts[t->parts_n++] =
             (struct rig_part){.t = mt, .partition = (int32_t)i, .batch_bytes = 100, .epoch = 3};
-    }
-    t->sorted[k] = mt;
-    t->img.topics_n++;
-    t->img.topics = t->sorted;
-    qsort(t->sorted, t->img.topics_n, sizeof(t->sorted[0]), rig_by_name);
     return mt;
+}
+
+void rig_remove_topics(struct rig *t, uint32_t keep)
+{
+    while (t->img.topics_n > keep) {
+        const struct meta_topic *mt = t->topics[t->img.topics_n - 1];
+        t->parts_n -= mt->partitions_n;
+        rig_meta_remove(t->meta, mt->id);
+    }
+}
+
+struct meta_broker *rig_broker(struct rig *t)
+{
+    return (struct meta_broker *)meta_find_broker(&t->img, RIG_NODE);
 }
 
 struct rig_part *rig_part(struct rig *t, const struct sl_uuid *id, int32_t partition)
@@ -370,14 +366,14 @@ void rig_create(struct rig *t, struct meta_create *q)
         c->out_replication = 1;
         for (uint32_t k = 0; k < SL_ARRAY_LEN(names) && !c->error && t->img.topics_n < RIG_TOPICS; k++)
             if ((size_t)c->name_len == strlen(names[k]) && !memcmp(names[k], c->name, (size_t)c->name_len) &&
-                !q->validate_only)
+                !q->validate_only && !meta_find_topic(&t->img, c->name, (size_t)c->name_len))
                 c->id = rig_topic(t, names[k], 1)->id;
     }
 }
 
-static void rig_meta_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
+static void rig_meta_msg(void *arg, uint32_t from, const struct spsc_msg *m)
 {
-    struct rig *t = SL_CONTAINER_OF(svc, struct rig, meta);
+    struct rig *t = arg;
     void *ptr = (void *)(uintptr_t)m->u[0];
     uint32_t at = net_controller_reactor(&t->n);
     if (m->op == META_CREATE_TOPICS) {
@@ -455,15 +451,10 @@ void rig_conn(struct rig *t, struct conn *c)
 
 static void rig_make_image(struct rig *t)
 {
-    t->endpoint = (struct meta_endpoint){.listener = "PLAINTEXT", .host = "127.0.0.1", .port = 9092};
-    t->broker =
-        (struct meta_broker){.id = RIG_NODE, .rack = "r1", .endpoints = &t->endpoint, .endpoints_n = 1};
-    t->img = (struct meta_image){.version = 1,
-                                 .cluster_id = "rig-cluster",
-                                 .node_id = RIG_NODE,
-                                 .controller_id = RIG_NODE,
-                                 .brokers = &t->broker,
-                                 .brokers_n = 1};
+    t->img = (struct meta_image){
+        .version = 1, .cluster_id = "rig-cluster", .node_id = RIG_NODE, .controller_id = RIG_NODE};
+    t->meta = rig_meta_new(t->g, t->cfg, &t->img, rig_meta_msg, t);
+    rig_meta_broker(t->meta, RIG_NODE, "127.0.0.1", 9092, "r1");
     const struct cfg_list *dirs = cfg_list(t->cfg, CFG_LOG_DIRS);
     for (size_t i = 0; i < dirs->count; i++) {
         SL_ASSERT(i < SL_ARRAY_LEN(t->dirs));
@@ -479,7 +470,6 @@ struct rig *rig_new_with(uint32_t credits, const char *const *pairs)
     char err[512];
     struct io *ios[RIG_SHARDS];
     struct rig *t = calloc(1, sizeof(*t));
-    rig_image = &t->img;
     t->now = 1000000000;
     t->bytes = malloc(RIG_BYTES);
     memset(t->bytes, 0x5a, RIG_BYTES);
@@ -516,8 +506,6 @@ struct rig *rig_new_with(uint32_t credits, const char *const *pairs)
                                .index = i};
         reactor_add_service(t->shards[i].r, &t->shards[i].svc);
     }
-    t->meta = (struct service){.kind = SVC_META, .name = "meta", .on_msg = rig_meta_msg};
-    reactor_add_service(reactor_group_get(t->g, net_controller_reactor(&t->n)), &t->meta);
     for (uint32_t i = 0; i < RIG_CONNS; i++)
         rig_conn(t, &t->conns[i]);
     rig_make_image(t);
@@ -578,6 +566,7 @@ void rig_free(struct rig *t)
     obj_pool_destroy(&t->n.reqs);
     reactor_group_destroy(t->g);
     metrics_destroy(t->m);
+    rig_meta_free(t->meta);
     config_free(t->cfg);
     arena_free(&t->arena);
     for (uint32_t i = 0; i < t->bodies_n; i++)

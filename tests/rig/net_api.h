@@ -1,5 +1,5 @@
 // What the handlers' tests share: a net service without sockets on a hand-wound clock, shards and a controller that are
-// played here, and an image made by hand. A request goes into its handler, and the answer is taken from the connection's
+// played here, and an image made of records. A request goes into its handler, and the answer is taken from the connection's
 // output, decoded.
 #ifndef SLUICE_TESTS_RIG_NET_API_H
 #define SLUICE_TESTS_RIG_NET_API_H
@@ -15,7 +15,7 @@
 #include "net/api/common.h"
 #include "net/net_private.h"
 #include "proto/gen/all.h"
-#include "tests/rig/net_image.h"
+#include "tests/rig/meta_image.h"
 
 enum { RIG_SHARDS = 2, RIG_TOPICS = 4, RIG_PARTS = 8, RIG_CONNS = 64, RIG_BYTES = 1 << 20, RIG_NODE = 1 };
 
@@ -73,16 +73,13 @@ struct rig {
     struct net n;
     struct cfg_listener listener;
     struct rig_shard shards[RIG_SHARDS];
-    struct service meta;
+    struct rig_meta *meta;
     struct meta_image img;
     struct meta_dir dirs[4];
     uint32_t altered; // resources that the controller was last asked to alter
     bool altered_incremental;
-    struct meta_broker broker;
-    struct meta_endpoint endpoint;
-    struct meta_topic topics[RIG_TOPICS];
-    const struct meta_topic *sorted[RIG_TOPICS];
-    struct meta_partition mparts[RIG_TOPICS][RIG_PARTS];
+    struct meta_topic *topics[RIG_TOPICS]; // in the order of their making
+    struct meta_partition *mparts[RIG_TOPICS];
     struct rig_part parts[RIG_TOPICS * RIG_PARTS];
     uint32_t parts_n;
     struct conn conns[RIG_CONNS];
@@ -98,9 +95,12 @@ struct rig {
 };
 
 // ---- the image ----------------------------------------------------------------------------------------------------
-int rig_by_name(const void *a, const void *b);
-// Adds a topic to the image and its partitions to the shards. `name` is static.
+// Adds a topic to the image and its partitions to the shards.
 struct meta_topic *rig_topic(struct rig *t, const char *name, uint32_t parts);
+// Removes all but the first `keep` again.
+void rig_remove_topics(struct rig *t, uint32_t keep);
+// This one, to be changed; until a topic comes or goes.
+struct meta_broker *rig_broker(struct rig *t);
 struct rig_part *rig_part(struct rig *t, const struct sl_uuid *id, int32_t partition);
 
 // ---- io ------------------------------------------------------------------------------------------------------------------

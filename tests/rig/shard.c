@@ -1,6 +1,8 @@
 // See shard.h.
 #include "tests/rig/shard.h"
 
+#include "engine/shard/start.h"
+
 int __lsan_is_turned_off(void)
 {
     return 1;
@@ -183,45 +185,28 @@ static void t_ready(void *arg, int err)
 
 static int t_recover_topics(struct broker *b)
 {
-    struct points starts = {0};
-    struct bulk bulk;
-    int rc = b->kind == STORE_CLEAN ? points_load(&starts, b->dir, "log-start-offset-checkpoint") : 0;
-    bulk_begin(&bulk, b->dir, 1, b->cfg.bulk_logs);
-    for (int i = 0; i < T_TOPICS && !rc; i++) {
-        struct t_topic *t = &b->topics[i];
-        for (uint32_t k = 0; k < t->parts_n && !rc; k++) {
-            struct log *l = NULL;
-            const struct log_left left = {.kind = b->kind,
-                                          .sl = store_find_log(b->store, &t->id, (int32_t)k),
-                                          .recovery_point = b->recovery_point,
-                                          .clustered = b->cfg.clustered,
-                                          .bulk = bulk.on};
-            rc = log_recover(shard_env(b->s), b->dir, t->name, &t->id, (int32_t)k, &left, &t->config, &l,
-                             b->err, sizeof(b->err));
-            if (!rc)
-                rc = log_start_at(l, points_find(&starts, t->name, (int32_t)k));
-            if (!rc)
-                shard_adopt(b->s, l);
-        }
+    struct start st;
+    int rc = 0;
+    start_begin(&st, b->store, 1, b->cfg.bulk_logs);
+    for (struct t_topic *t = b->topics; t < b->topics + T_TOPICS; t++) {
+        struct start_log x = {.shard = b->s, .topic = t->name, .topic_id = &t->id, .config = &t->config};
+        for (; x.partition < (int32_t)t->parts_n && !rc; x.partition++)
+            rc = start_recover(&st, &x, NULL, b->err, sizeof(b->err));
     }
-    points_free(&starts);
-    if (rc)
-        bulk_drop(&bulk);
-    return rc ? rc : bulk_end(&bulk);
+    int ended = start_end(&st, rc != 0);
+    return rc ? rc : ended;
 }
 
 void t_boot_fiber(struct broker *b)
 {
-    int rc = 0;
-    b->store = store_open(b->r, b->dir, 10000, b->err, sizeof(b->err), &rc);
+    int rc = start_open(b->dir, false, &b->store, b->err, sizeof(b->err));
     if (!b->store)
         fail_msg("store_open: %s %s", strerror(-rc), b->err);
     b->kind = store_kind(b->store);
     struct store_identity id = {.node_id = 1, .cluster_id = "AAAAAAAAAAAAAAAAAAAAAA"};
-    if (b->kind == STORE_EMPTY)
-        rc = store_write_identity(b->store, &id);
-    rc = rc ? rc : store_read_journals(b->store, b->err, sizeof(b->err));
     rc = rc ? rc : store_mark_dirty(b->store);
+    if (!rc && b->kind == STORE_EMPTY)
+        rc = store_write_identity(b->store, &id);
     snprintf(b->cfg.dir, sizeof(b->cfg.dir), "%s", b->dir);
     snprintf(b->cfg.journal.dir, sizeof(b->cfg.journal.dir), "%s/sluice.journal.d", b->dir);
     b->s = shard_create(b->r, b->store, &b->cfg, t_ready, b);
@@ -312,11 +297,7 @@ bool t_stopped(void *arg)
 
 static void t_end_clean(struct broker *b)
 {
-    b->rc = shard_stop_error(b->s);
-    if (!b->rc)
-        b->rc = shard_write_points(&b->s, 1, NULL, b->dir);
-    if (!b->rc)
-        b->rc = store_end_clean(b->store, 1);
+    b->rc = shards_end_life(b->store, &b->s, 1, NULL, 1);
     store_close(b->store);
 }
 
@@ -343,7 +324,11 @@ int t_stop(struct broker *b)
 // ---- between lives ----------------------------------------------------------------------------------------------------------
 void t_unlink_clean(struct broker *b)
 {
-    char path[600];
+    char path[600], text[400];
+    int n =
+        snprintf(text, sizeof(text), "0\n1\n%s 0 %lld\n", b->topics[0].name, (long long)b->recovery_point);
+    snprintf(path, sizeof(path), "%s/recovery-point-offset-checkpoint", b->dir);
+    assert_int_equal(fio_write_file(path, text, (size_t)n), 0);
     snprintf(path, sizeof(path), "%s/.kafka_cleanshutdown", b->dir);
     assert_int_equal(fio_unlink(path, false), 0);
     assert_int_equal(fio_sync_dir(b->dir), 0);

@@ -86,7 +86,7 @@ struct broker {
     struct metrics *metrics;
     struct store *store;
     enum store_kind kind;
-    int64_t recovery_point; // of every log, where upstream had the directory last
+    int64_t recovery_point; // that t_unlink_clean leaves for partition 0 of the first topic
     struct shard *s;
     struct service net;
     bool ready;

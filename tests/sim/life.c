@@ -6,9 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/log/segment/aside.h"
-#include "engine/log/journal/bulk.h"
-#include "engine/log/recover/points.h"
+#include "engine/shard/start.h"
 #include "tests/sim/keyed.h"
 #include "tests/sim/traffic.h"
 
@@ -126,91 +124,53 @@ static int make_shards(struct life *l)
 
 static int open_store(struct life *l)
 {
-    int rc = 0;
-    l->store = store_open(reactor_group_get(l->g, 0), LIFE_DIR, 10000, l->err, sizeof(l->err), &rc);
+    int rc = start_open(LIFE_DIR, l->torn, &l->store, l->err, sizeof(l->err));
     if (!l->store)
         return fail(l, rc, "store_open");
-    if (l->torn)
-        store_take_unreadable(l->store);
     l->kind = store_kind(l->store);
     run_say(l->r, "  directory found %s",
             l->kind == STORE_EMPTY   ? "empty"
             : l->kind == STORE_CLEAN ? "clean"
             : l->kind == STORE_OURS  ? "dirty"
                                      : "as upstream leaves it");
-    if (l->kind == STORE_EMPTY) {
-        struct store_identity id = {.node_id = 1, .cluster_id = "AAAAAAAAAAAAAAAAAAAAAA"};
-        memset(id.directory_id.b, 7, sizeof(id.directory_id.b));
-        rc = store_write_identity(l->store, &id);
-        if (rc)
-            return fail(l, rc, "store_write_identity");
-    }
-    rc = store_read_journals(l->store, l->err, sizeof(l->err));
     if (rc)
         return fail(l, rc, "store_read_journals");
     rc = store_mark_dirty(l->store);
-    return rc ? fail(l, rc, "store_mark_dirty") : 0;
+    if (rc)
+        return fail(l, rc, "store_mark_dirty");
+    struct store_identity id = {.node_id = 1, .cluster_id = "AAAAAAAAAAAAAAAAAAAAAA"};
+    memset(id.directory_id.b, 7, sizeof(id.directory_id.b));
+    rc = l->kind == STORE_EMPTY ? store_write_identity(l->store, &id) : 0;
+    return rc ? fail(l, rc, "store_write_identity") : 0;
 }
 
-static int set_stray_aside(const char *name, int32_t n, uint32_t life)
-{
-    char from[256], to[256];
-    snprintf(from, sizeof(from), "%s/%s-%d", LIFE_DIR, name, n);
-    snprintf(to, sizeof(to), "%s/%s-%d.%u-stray", LIFE_DIR, name, n, life);
-    int rc = aside_move(from, to);
-    return rc ? rc : fio_sync_dir(LIFE_DIR);
-}
-
-static int recover_part(struct life *l, struct mtopic *t, int32_t n, const struct start_points *points,
-                        bool bulk)
+static int recover_part(struct life *l, struct start *st, struct mtopic *t, int32_t n)
 {
     struct log_config c;
-    struct log *log = NULL;
-    uint32_t s = shard_of(&t->id, n, l->shards_n);
-    struct log_env *env = shard_env(l->shards[s]);
+    struct start_log x = {.shard = l->shards[shard_of(&t->id, n, l->shards_n)],
+                          .topic = t->name,
+                          .topic_id = &t->id,
+                          .partition = n,
+                          .config = &c};
     life_log_config(l->r, t, &c);
-    const struct log_left left = {.kind = l->kind,
-                                  .sl = store_find_log(l->store, &t->id, n),
-                                  .recovery_point = start_points_recovery(points, t->name, n),
-                                  .clustered = l->r->follower,
-                                  .bulk = bulk};
-    int rc = log_recover(env, LIFE_DIR, t->name, &t->id, n, &left, &c, &log, l->err, sizeof(l->err));
-    if (!rc)
-        rc = start_points_apply(points, log);
-    if (rc == -ESTALE)
-        rc = set_stray_aside(t->name, n, l->no) ? -EIO : -ENOENT;
-    if (rc == -ENOENT) {
-        if (t->parts[n].claimed_end && l->kind != STORE_EMPTY) {
-            snprintf(l->err, sizeof(l->err), "%s-%d has acknowledged records and no directory", t->name, n);
-            return fail(l, rc, "log_recover");
-        }
-        rc = 0;
-        log = log_create(env, LIFE_DIR, t->name, &t->id, n, l->r->follower ? -1 : t->leader_epoch, &c, false,
-                         &rc);
-        if (log)
-            rc = fio_sync_dir(LIFE_DIR);
-    }
-    if (rc)
-        return fail(l, rc, "log_recover");
-    return shard_adopt(l->shards[s], log);
+    int rc = start_recover(st, &x, NULL, l->err, sizeof(l->err));
+    if (rc == -ENOENT && t->parts[n].claimed_end && l->kind != STORE_EMPTY)
+        snprintf(l->err, sizeof(l->err), "%s-%d has acknowledged records and no directory", t->name, n);
+    else if (rc == -ENOENT)
+        rc = start_create(st, &x, l->r->follower ? -1 : t->leader_epoch);
+    return rc ? fail(l, rc, "log_recover") : 0;
 }
 
 static int recover_topics(struct life *l)
 {
-    struct start_points points;
-    struct bulk bulk;
+    struct start st;
     int rc = 0;
-    bulk_begin(&bulk, LIFE_DIR, 1, l->r->k.bulk);
-    start_points_load(&points, LIFE_DIR, l->kind);
+    start_begin(&st, l->store, 1, l->r->k.bulk);
     for (struct mtopic *t = l->r->model->topics; t; t = t->next)
         for (uint32_t n = 0; t->state != TOPIC_DELETED && n < t->parts_n && !rc; n++)
-            rc = recover_part(l, t, (int32_t)n, &points, bulk.on);
-    start_points_free(&points);
-    if (rc)
-        bulk_drop(&bulk);
-    else if ((rc = bulk_end(&bulk)) != 0)
-        return fail(l, rc, "bulk_end");
-    return rc;
+            rc = recover_part(l, &st, t, (int32_t)n);
+    int ended = start_end(&st, rc != 0);
+    return ended ? fail(l, ended, "bulk_end") : rc;
 }
 
 static int begin_life(struct life *l)
@@ -340,13 +300,7 @@ bool life_stopped(void *life)
 static void finish_fiber(void *arg)
 {
     struct life *l = arg;
-    int rc = 0;
-    for (uint32_t i = 0; i < l->shards_n && !rc; i++)
-        rc = shard_stop_error(l->shards[i]);
-    if (!rc)
-        rc = shard_write_points(l->shards, l->shards_n, NULL, LIFE_DIR);
-    if (!rc)
-        rc = store_end_clean(l->store, 1);
+    int rc = shards_end_life(l->store, l->shards, l->shards_n, NULL, 1);
     if (rc && !l->over)
         l->rc = fail(l, rc, "clean stop");
     l->finished = true;

@@ -3,6 +3,7 @@
 #include "tools/broker/broker_private.h"
 
 #include "engine/log/format/textfiles.h"
+#include "engine/shard/start.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LOCK_WAIT_MS = 10000, RESERVED_IDS = 100 };
+enum { RESERVED_IDS = 100 };
 
 bool dir_up(const struct bdir *d)
 {
@@ -108,12 +109,8 @@ struct opening {
 static void open_fiber(void *arg)
 {
     struct opening *o = arg;
-    o->d->store = store_open(reactor_group_get(o->b->group, 0), o->d->path, LOCK_WAIT_MS, o->err,
-                             sizeof(o->err), &o->rc);
-    if (o->d->store && cfg_bool(o->b->cfg, CFG_SLUICE_UNREADABLE_IS_TORN))
-        store_take_unreadable(o->d->store);
-    if (o->d->store)
-        o->rc = store_read_journals(o->d->store, o->err, sizeof(o->err));
+    o->rc = start_open(o->d->path, cfg_bool(o->b->cfg, CFG_SLUICE_UNREADABLE_IS_TORN), &o->d->store, o->err,
+                       sizeof(o->err));
     fiber_wait_done(o->wait);
 }
 
@@ -440,12 +437,11 @@ int dirs_begin_life(struct broker *b, const struct journal_config *jc)
 
 static int end_one(struct broker *b, struct bdir *d)
 {
-    int rc = 0;
-    for (uint32_t i = 0; i < d->shards_n && !rc; i++)
-        rc = shard_stop_error(d->shards[i]);
-    if (!rc && d->data)
-        rc = shard_write_points(d->shards, d->shards_n, &meta_topic_uuid, d->path);
-    return rc ? rc : store_end_clean(d->store, d->data ? meta_broker_epoch(b->meta) : -1);
+    if (d->data)
+        return shards_end_life(d->store, d->shards, d->shards_n, &meta_topic_uuid,
+                               meta_broker_epoch(b->meta));
+    int rc = shard_stop_error(d->shards[0]); // the metadata log alone, which has no checkpoint files
+    return rc ? rc : store_end_clean(d->store, -1);
 }
 
 int dirs_end(struct broker *b)

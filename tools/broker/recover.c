@@ -1,16 +1,14 @@
 // Recovery of the partitions that the metadata image places here, or in a cluster of all that are found; several at a time.
 #include "tools/broker/found.h"
 
-#include "engine/log/segment/aside.h"
-#include "engine/log/journal/bulk.h"
-#include "engine/log/recover/points.h"
 #include "engine/meta/node/node.h"
+#include "engine/shard/start.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { NAME_BYTES = 255, WORKERS = 16, PROGRESS_NS = 1000 * 1000 * 1000 };
+enum { WORKERS = 16, PROGRESS_NS = 1000 * 1000 * 1000 };
 
 struct job {
     const struct meta_topic *topic;
@@ -20,17 +18,12 @@ struct job {
     uint32_t linked;      // and where that is a symbolic link
     struct found_log *of; // in a cluster
 };
-struct run_dir {
-    struct start_points points;
-    struct bulk bulk; // what is laid, and creations that a crash cut short
-    uint32_t written; // logs that may be
-};
 struct run {
     struct broker *b;
     struct job *jobs; // of each topic of the image in turn, every partition
     uint32_t n, next;
     uint32_t *first; // of each topic: its first job
-    struct run_dir *dirs;
+    struct start *dirs;
     struct found found;
     uint32_t here, offline, done;
     uint64_t said_ns; // when progress was last told
@@ -88,23 +81,6 @@ static int survey_dirs(struct run *run)
     return rc;
 }
 
-// A directory of that name that belongs to another topic id is kept aside, as upstream does, under a name of its own: there
-// may be an earlier one.
-static int set_stray_aside(struct broker *b, uint32_t dir, const char *topic, int32_t partition)
-{
-    const char *at = b->dirs[dir].path;
-    char from[1400], to[1500], tail[64], unique[SL_UUID_TEXT_LEN + 1];
-    struct sl_uuid id;
-    io_random(reactor_io(reactor_group_get(b->group, 0)), id.b, sizeof(id.b));
-    sl_uuid_to_text(&id, unique);
-    int n = snprintf(tail, sizeof(tail), "-%d.%s-stray", partition, unique);
-    snprintf(from, sizeof(from), "%s/%s-%d", at, topic, partition);
-    snprintf(to, sizeof(to), "%s/%.*s%s", at, NAME_BYTES - n, topic, tail);
-    sl_log(SL_WARN, "broker", "%s belongs to another topic id: kept as %s", from, to);
-    int rc = aside_move(from, to);
-    return rc ? rc : fio_sync_dir(at);
-}
-
 static bool is_its_own(struct broker *b, uint32_t dir, const struct job *j)
 {
     struct sl_uuid id;
@@ -132,7 +108,7 @@ static int locate(struct run *run, const struct job *j, int *dir)
     }
     for (uint32_t i = 0; i < b->dirs_n && several && !rc; i++)
         if (j->found >> i & 1 && (int)i != *dir && dir_up(&b->dirs[i])) {
-            rc = set_stray_aside(b, i, j->topic->name, j->partition);
+            rc = start_set_aside(b->dirs[i].path, j->topic->name, j->partition);
             rc = rc ? dir_give_up(b, i, rc, strerror(-rc)) : 0;
         }
     return rc;
@@ -167,32 +143,25 @@ static int fail_one(struct run *run, const struct job *j, uint32_t dir, int rc, 
     return dir_give_up(run->b, dir, rc, why);
 }
 
+static struct start_log log_in(const struct run *run, const struct job *j, uint32_t dir,
+                               const struct log_config *lc)
+{
+    return (struct start_log){.shard = dir_shard(run->b, dir, &j->topic->id, j->partition),
+                              .topic = j->topic->name,
+                              .topic_id = &j->topic->id,
+                              .partition = j->partition,
+                              .config = lc,
+                              .linked = j->linked >> dir & 1};
+}
+
 // -ENOENT: there is nothing of it after all.
 static int recover_in(struct run *run, const struct job *j, uint32_t dir, const struct log_config *lc)
 {
-    struct broker *b = run->b;
-    const struct meta_topic *t = j->topic;
-    const struct start_points *points = &run->dirs[dir].points;
-    struct store *store = b->dirs[dir].store;
-    struct shard *s = dir_shard(b, dir, &t->id, j->partition);
+    struct start_log x = log_in(run, j, dir, lc);
     struct log *l = NULL;
     char err[700] = "";
-    bool linked = j->linked >> dir & 1;
-    const struct log_left left = {.kind = store_kind(store),
-                                  .sl = store_find_log(store, &t->id, j->partition),
-                                  .recovery_point = start_points_recovery(points, t->name, j->partition),
-                                  .bulk = run->dirs[dir].bulk.on && !linked,
-                                  .linked = linked,
-                                  .clustered = cfg_clustered(b->cfg)};
-    int rc = log_recover(shard_env(s), b->dirs[dir].path, t->name, &t->id, j->partition, &left, lc, &l, err,
-                         sizeof(err));
-    if (!rc)
-        rc = start_points_apply(points, l);
-    if (rc == -ESTALE) {
-        rc = set_stray_aside(b, dir, t->name, j->partition);
-        rc = rc ? rc : -ENOENT;
-    }
-    if (rc == -ENOENT && linked) // a disk that is not mounted: it is not made anew
+    int rc = start_recover(&run->dirs[dir], &x, &l, err, sizeof(err));
+    if (rc == -ENOENT && x.linked) // a disk that is not mounted: it is not made anew
         return fail_one(run, j, dir, -ENOTDIR, "its directory is a link that leads nowhere");
     if (rc == -ENOENT)
         return rc;
@@ -200,28 +169,19 @@ static int recover_in(struct run *run, const struct job *j, uint32_t dir, const 
         return fail_one(run, j, dir, rc, err);
     if (j->of)
         j->of->log = l;
-    run->dirs[dir].written += left.kind == STORE_OURS;
-    meta_found(b->meta, t, j->partition, dir);
-    return shard_adopt(s, l);
+    meta_found(run->b->meta, j->topic, j->partition, dir);
+    return 0;
 }
 
 // Its record is durable, its directory is not: a crash came between.
 static int create_in(struct run *run, const struct job *j, uint32_t dir, const struct log_config *lc)
 {
-    struct broker *b = run->b;
-    const struct meta_topic *t = j->topic;
-    struct run_dir *d = &run->dirs[dir];
-    struct shard *s = dir_shard(b, dir, &t->id, j->partition);
-    int rc = 0;
-    struct log *l = log_create(shard_env(s), b->dirs[dir].path, t->name, &t->id, j->partition,
-                               t->partitions[j->partition].leader_epoch, lc, d->bulk.on, &rc);
-    d->written++;
-    if (l && !d->bulk.on)
-        rc = fio_sync_dir(b->dirs[dir].path);
+    struct start_log x = log_in(run, j, dir, lc);
+    int rc = start_create(&run->dirs[dir], &x, j->topic->partitions[j->partition].leader_epoch);
     if (rc)
         return fail_one(run, j, dir, rc, "");
-    meta_found(b->meta, t, j->partition, dir);
-    return shard_adopt(s, l);
+    meta_found(run->b->meta, j->topic, j->partition, dir);
+    return 0;
 }
 
 static int recover_one(struct run *run, const struct job *j)
@@ -289,8 +249,6 @@ static int jobs_list(struct run *run, const struct meta_image *img)
     run->dirs = calloc(run->b->dirs_n, sizeof(*run->dirs));
     if (!run->jobs || !run->first || !run->dirs)
         return -ENOMEM;
-    for (uint32_t i = 0; i < run->b->dirs_n; i++)
-        run->dirs[i].bulk.dir = -1;
     for (; run->n < run->found.n; run->n++, run->here++) {
         struct found_log *l = &run->found.v[run->n];
         run->jobs[run->n] = (struct job){.topic = &l->topic,
@@ -315,12 +273,9 @@ static int jobs_list(struct run *run, const struct meta_image *img)
 static void dirs_begin(struct run *run)
 {
     struct broker *b = run->b;
-    for (uint32_t i = 0; i < b->dirs_n; i++) {
-        if (!b->dirs[i].data || !dir_up(&b->dirs[i]))
-            continue;
-        start_points_load(&run->dirs[i].points, b->dirs[i].path, store_kind(b->dirs[i].store));
-        bulk_begin(&run->dirs[i].bulk, b->dirs[i].path, run->here, BROKER_BULK_LOGS);
-    }
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        if (b->dirs[i].data && dir_up(&b->dirs[i]))
+            start_begin(&run->dirs[i], b->dirs[i].store, run->here, BROKER_BULK_LOGS);
 }
 
 static int dirs_finish(struct run *run)
@@ -328,15 +283,9 @@ static int dirs_finish(struct run *run)
     struct broker *b = run->b;
     int rc = run->rc;
     for (uint32_t i = 0; i < b->dirs_n; i++) {
-        struct run_dir *d = &run->dirs[i];
-        int e = 0;
-        if (rc || !d->written || !dir_up(&b->dirs[i]))
-            bulk_drop(&d->bulk);
-        else
-            e = bulk_end(&d->bulk);
+        int e = start_end(&run->dirs[i], rc || !dir_up(&b->dirs[i]));
         if (e)
             rc = dir_give_up(b, i, e, "what was recovered cannot be made durable");
-        start_points_free(&d->points);
     }
     return rc;
 }

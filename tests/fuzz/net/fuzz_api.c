@@ -66,7 +66,7 @@ static struct rig *rig(void)
     rig_topic(t, "a", 4);
     rig_topic(t, "b", 2);
     for (int32_t i = 0; i < 4; i++)
-        rig_append(t, &t->topics[0], i, i * 3);
+        rig_append(t, t->topics[0], i, i * 3);
     sl_log_set_level(SL_ERROR);
     vt = rig_vt;
     vt.random = counted;
@@ -92,7 +92,7 @@ static void one(struct rig *t, const uint8_t *p, size_t n)
     t->controller_error = what == 7 ? KERR_INVALID_REQUEST : KERR_NONE;
     rig_start(t, c, api, version, p + 2, n - 2);
     if (what == 1)
-        rig_append(t, &t->topics[0], p[0] & 3, 1);
+        rig_append(t, t->topics[0], p[0] & 3, 1);
     if (what == 2)
         conn_close(c, NULL);
     rig_turns(t);
@@ -112,7 +112,6 @@ static void one(struct rig *t, const uint8_t *p, size_t n)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct rig *t = rig();
-    rig_image = &t->img;
     next_id = 0;
     while (size >= 4) {
         size_t n = SL_MIN((size_t)be16_load(data), size - 2);
@@ -124,10 +123,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         size -= n;
     }
     fetch_sessions_destroy(&t->n);
-    t->img.topics_n = 2; /* what was created goes again */
-    t->parts_n = 6;
-    t->img.topics = t->sorted;
-    t->sorted[0] = &t->topics[0];
-    t->sorted[1] = &t->topics[1];
+    rig_remove_topics(t, 2); /* what was created goes again */
     return 0;
 }

@@ -603,7 +603,7 @@ static void test_describe_cluster(void **state)
         struct kp_describe_cluster_request m;
         struct kp_describe_cluster_response out;
         kp_describe_cluster_request_init(&m);
-        t->broker.fenced = v == 2;
+        rig_broker(t)->fenced = v == 2;
         m.include_fenced_brokers = v == 2;
         m.include_cluster_authorized_operations = v > 0;
         RIG_SEND(t, &t->conns[0], &api_describe_cluster, v, &m, describe_cluster_request);

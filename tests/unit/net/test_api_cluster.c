@@ -30,7 +30,7 @@ static void test_log_dirs(void **state)
         {.topic = KP_STR_LIT("no"), .partitions = parts, .partitions_n = 1}};
     rig_topic(t, "a", 3);
     rig_topic(t, "b", 1);
-    rig_append(t, &t->topics[0], 2, 5);
+    rig_append(t, t->topics[0], 2, 5);
     for (int16_t v = 1; v <= 5; v++) {
         kp_describe_log_dirs_request_init(&m);
         m.topics = NULL;
@@ -49,7 +49,7 @@ static void test_log_dirs(void **state)
         assert_int_equal(out.results[0].topics[0].partitions_n, 2); // once each
         assert_int_equal(out.results[0].topics[0].partitions[0].partition_index, 2);
         assert_int_equal(out.results[0].topics[0].partitions[0].partition_size,
-                         (int64_t)rig_part(t, &t->topics[0].id, 2)->end * 10);
+                         (int64_t)rig_part(t, &t->topics[0]->id, 2)->end * 10);
     }
     rig_quiet(t, 64);
     rig_free(t);
@@ -63,7 +63,7 @@ static void test_log_dirs_several(void **state)
     struct kp_describe_log_dirs_request m;
     struct kp_describe_log_dirs_response out;
     rig_topic(t, "a", 3);
-    rig_part(t, &t->topics[0].id, 1)->dir = 1;
+    rig_part(t, &t->topics[0]->id, 1)->dir = 1;
     t->dirs[2].online = false;
     kp_describe_log_dirs_request_init(&m);
     m.topics_n = -1;
@@ -91,8 +91,8 @@ static void test_offline_partition(void **state)
     struct kp_metadata_request m;
     struct kp_metadata_response out;
     rig_topic(t, "a", 2);
-    t->broker.dirs = &t->dirs[0].id;
-    t->broker.dirs_n = 1;
+    rig_broker(t)->dirs = &t->dirs[0].id;
+    rig_broker(t)->dirs_n = 1;
     t->mparts[0][0].directory = t->dirs[0].id;
     t->mparts[0][1].directory = t->dirs[1].id;
     t->mparts[0][1].leader = -1;

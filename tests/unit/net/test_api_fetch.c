@@ -799,7 +799,7 @@ static void test_session_by_name_and_deletion(void **state)
     assert_true(a.m.session_id > 0);
     rig_drop(t, c);
     a.m.topics_n = 0;
-    t->img.topics_n = 0;
+    rig_remove_topics(t, 0);
     for (int32_t e = 1; e < 4; e++) {
         a.m.session_epoch = e;
         ask_send(t, c, &a, 11);

@@ -1,0 +1,48 @@
+// How a start brings one log directory's logs to its shards. The order, whose reasons stand in engine/log/journal/store.h:
+//
+//   start_open, store_mark_dirty, shard_create for each shard,
+//   start_begin, start_recover or start_create for each log, start_end,
+//   shards_begin_life, shard_start for each shard; and after a clean stop shards_end_life.
+//
+// The caller knows which logs there are. Fibers, before the shards' first turn; several logs may be under way at a time.
+#ifndef SLUICE_ENGINE_SHARD_START_H
+#define SLUICE_ENGINE_SHARD_START_H
+
+#include "engine/log/journal/bulk.h"
+#include "engine/log/recover/points.h"
+#include "engine/shard/shard.h"
+
+// Locks the directory and reads the journals of its last life. 0, or -errno with a text. *out is the caller's to close, also
+// after an error; NULL: it could not be opened.
+int start_open(const char *dir, bool unreadable_is_torn, struct store **out, char *err, size_t cap);
+
+struct start {
+    struct store *store; // NULL: not begun
+    struct start_points points;
+    struct bulk bulk; // what is laid, and creations that a crash cut short
+    uint32_t written; // logs that may be
+};
+
+struct start_log {
+    struct shard *shard; // that gets it
+    const char *topic;
+    const struct sl_uuid *topic_id;
+    int32_t partition;
+    const struct log_config *config;
+    bool linked; // its directory is a symbolic link
+};
+
+// `logs`: how many are expected. From `bulk_logs` on (0: never) they are made durable together, by start_end.
+void start_begin(struct start *st, struct store *store, uint32_t logs, uint32_t bulk_logs);
+// 0, and the log, now its shard's, in *out (may be NULL). -ENOENT: it is not here; what had its name under another topic id was
+// set aside. Another -errno; `err` may be empty.
+int start_recover(struct start *st, const struct start_log *x, struct log **out, char *err, size_t cap);
+// An empty log. 0 or -errno.
+int start_create(struct start *st, const struct start_log *x, int32_t leader_epoch);
+// Makes all of it durable, unless the start has `failed`. 0 or -errno.
+int start_end(struct start *st, bool failed);
+
+// Keeps a partition's directory that belongs to another topic id aside, as upstream does. 0 or -errno.
+int start_set_aside(const char *dir, const char *topic, int32_t partition);
+
+#endif
