@@ -16,12 +16,10 @@ bool groups_protocol(const struct req *r, const char *name, const char *feature)
 {
     const struct cfg_list *l = cfg_list(r->net->cfg.cfg, CFG_GROUP_COORDINATOR_REBALANCE_PROTOCOLS);
     const struct meta_image *img = meta_image_get(r->net->r);
-    bool configured = false, finalized = false;
+    bool configured = false;
     for (size_t i = 0; i < l->count; i++)
         configured = configured || !strcmp(l->items[i], name);
-    for (uint32_t i = 0; img && i < img->features_n; i++)
-        finalized = finalized || (!strcmp(img->features[i].name, feature) && img->features[i].level > 0);
-    return configured && finalized;
+    return configured && img && meta_feature_level(img, feature) > 0;
 }
 
 static void refuse(struct req *r, int16_t error, const char *message)

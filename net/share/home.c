@@ -10,10 +10,7 @@
 bool share_served(const struct net *n)
 {
     const struct meta_image *img = net_image(n);
-    for (uint32_t i = 0; img && i < img->features_n; i++)
-        if (!strcmp(img->features[i].name, "share.version"))
-            return img->features[i].level > 0;
-    return false;
+    return img && meta_feature_level(img, "share.version") > 0;
 }
 
 struct share_home *share_home(struct net *n)

@@ -76,10 +76,7 @@ static bool writable(struct reactor *r, const struct sl_uuid *id, int32_t partit
 static int16_t feature(struct reactor *r, const char *name)
 {
     const struct meta_image *img = meta_image_get(r);
-    for (uint32_t i = 0; img && i < img->features_n; i++)
-        if (!strcmp(img->features[i].name, name))
-            return img->features[i].level;
-    return 0;
+    return (int16_t)(img ? meta_feature_level(img, name) : 0);
 }
 
 static const char *group_config(struct reactor *r, const char *group, const char *key)

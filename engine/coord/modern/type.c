@@ -2,6 +2,7 @@
 #include "engine/coord/modern/modern_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/coord/groups/member_epoch.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -85,27 +86,17 @@ static enum group_expiry expiry(const struct group *g, int64_t *since)
     return GROUP_EXPIRY_COMMIT;
 }
 
-static int16_t wrong_epoch(const struct cg_member *m)
+static struct member_epoch epoch_of(const struct cg_member *m)
 {
-    return m->meta.classic ? KERR_ILLEGAL_GENERATION : KERR_STALE_MEMBER_EPOCH;
+    return m ? (struct member_epoch){.known = true, .classic = m->meta.classic, .epoch = m->at.epoch}
+             : (struct member_epoch){0};
 }
-
-// From this version on, OffsetCommit knows member epochs.
-enum { COMMIT_EPOCHS_SINCE = 9 };
 
 static int16_t check_commit(struct groups *gs, struct group *g, const struct group_claim *c)
 {
-    const struct cg *cg = cg_of(g);
-    if ((c->epoch < 0 && !cg->joined_n) || SL_CANARY(COORD_NO_EPOCH_FENCE))
+    if (SL_CANARY(COORD_NO_EPOCH_FENCE))
         return KERR_NONE;
-    if (c->transactional && c->epoch == -1 && c->member_id.n <= 0 && c->instance_id.n < 0)
-        return KERR_NONE;
-    const struct cg_member *m = cg_find(cg, c->member_id);
-    if (!m)
-        return KERR_UNKNOWN_MEMBER_ID;
-    if (!c->transactional && !m->meta.classic && c->version < COMMIT_EPOCHS_SINCE)
-        return KERR_UNSUPPORTED_VERSION;
-    return c->epoch > m->at.epoch ? wrong_epoch(m) : KERR_NONE;
+    return member_epoch_check_commit(epoch_of(cg_find(cg_of(g), c->member_id)), is_empty(g), c);
 }
 
 static int16_t check_commit_part(struct groups *gs, struct group *g, const struct group_claim *c,
@@ -121,17 +112,12 @@ static int16_t check_commit_part(struct groups *gs, struct group *g, const struc
     const struct cg_part *p = cg_parts_find(&m->at.assigned, &id, partition);
     if (!p)
         p = cg_parts_find(&m->at.revoking, &id, partition);
-    return p && c->epoch >= p->epoch ? KERR_NONE : wrong_epoch(m);
+    return p && c->epoch >= p->epoch ? KERR_NONE : member_epoch_wrong(epoch_of(m));
 }
 
 static int16_t check_fetch(struct groups *gs, struct group *g, const struct group_claim *c)
 {
-    if (c->member_id.n < 0 && c->epoch < 0)
-        return KERR_NONE;
-    const struct cg_member *m = cg_find(cg_of(g), c->member_id);
-    if (!m)
-        return KERR_UNKNOWN_MEMBER_ID;
-    return c->epoch == m->at.epoch ? KERR_NONE : wrong_epoch(m);
+    return member_epoch_check_fetch(epoch_of(cg_find(cg_of(g), c->member_id)), c);
 }
 
 static int16_t check_offset_delete(const struct group *g)

@@ -1,7 +1,7 @@
 // Streams groups as a kind of group (group.h): what commits, listings and sweeps ask of it.
 #include "engine/coord/streams/streams_private.h"
 
-enum { COMMIT_EPOCHS_SINCE = 9 }; // the first OffsetCommit that knows member epochs
+#include "engine/coord/groups/member_epoch.h"
 
 static const char *state_name(const struct group *g)
 {
@@ -50,15 +50,14 @@ static enum group_expiry expiry(const struct group *g, int64_t *since)
     return GROUP_EXPIRY_COMMIT;
 }
 
+static struct member_epoch epoch_of(const struct streams_member *m)
+{
+    return (struct member_epoch){.known = m != NULL, .epoch = m ? m->at.epoch : 0};
+}
+
 static int16_t check_commit(struct groups *gs, struct group *g, const struct group_claim *c)
 {
-    const struct streams_member *m = streams_find(g->state, c->member_id);
-    bool anonymous = c->transactional && c->epoch == -1 && c->member_id.n <= 0 && c->instance_id.n < 0;
-    if (!m)
-        return anonymous || (c->epoch < 0 && is_empty(g)) ? KERR_NONE : KERR_UNKNOWN_MEMBER_ID;
-    if (!c->transactional && c->version < COMMIT_EPOCHS_SINCE)
-        return KERR_UNSUPPORTED_VERSION;
-    return c->epoch > m->at.epoch ? KERR_STALE_MEMBER_EPOCH : KERR_NONE;
+    return member_epoch_check_commit(epoch_of(streams_find(g->state, c->member_id)), is_empty(g), c);
 }
 
 // An older epoch is good for a task that the member has had ever since.
@@ -78,10 +77,7 @@ static int16_t check_commit_part(struct groups *gs, struct group *g, const struc
 
 static int16_t check_fetch(struct groups *gs, struct group *g, const struct group_claim *c)
 {
-    const struct streams_member *m = streams_find(g->state, c->member_id);
-    if (!m)
-        return c->member_id.n < 0 && c->epoch < 0 ? KERR_NONE : KERR_UNKNOWN_MEMBER_ID;
-    return c->epoch == m->at.epoch ? KERR_NONE : KERR_STALE_MEMBER_EPOCH;
+    return member_epoch_check_fetch(epoch_of(streams_find(g->state, c->member_id)), c);
 }
 
 static int16_t check_offset_delete(const struct group *g)
