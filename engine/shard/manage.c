@@ -177,6 +177,8 @@ static int delete_one(struct part *p, bool stray)
     while (p->refs > 1) // the table's own, and every append, read and query in flight
         fiber_sleep(1000000);
     int rc = p->s->journal ? log_delete(p->log, stray) : 0;
+    if (rc == -EIO && !p->s->env.failed)
+        background_fail(p->s, "deleting partitions", rc);
     upkeep_trash_later(p->s);
     if (p->s->env.failed) // what is left of it belongs to no topic when its directory is back
         rc = 0;

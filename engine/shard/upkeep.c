@@ -20,8 +20,9 @@ const char *upkeep_why(int rc)
 }
 
 // ---- retention ------------------------------------------------------------------------------------------------------------
-static void retain(struct shard *s, struct part *p)
+static void retain(struct part *p)
 {
+    struct shard *s = p->s;
     struct log_ends was, is;
     log_get_ends(p->log, &was);
     int rc = log_retain(p->log);
@@ -41,7 +42,7 @@ static void retain(struct shard *s, struct part *p)
 static int retain_one(struct sweep *w, struct part *p)
 {
     if (!w->s->stopping)
-        retain(w->s, p);
+        retain(p);
     return 0;
 }
 
@@ -183,7 +184,7 @@ static void trim_end(struct shard *s, struct shard_trim_part *tp, bool remove, u
         tp->low_watermark = e.log_start;
         watch_fire_part(tp->part);
         if (remove)
-            retain(s, tp->part);
+            retain(tp->part);
     }
     tp->part->readers--;
     shard_part_unref(tp->part);
