@@ -152,6 +152,8 @@ static int rebuild(const struct check_segment *s, const char *index_path, const 
         if (stored_parse(s->data + at, s->len - at, &b) != 0)
             sl_panic("stored_parse failed");
         int64_t last = batch_info_last_offset(&b);
+        if (!offset_index_can_hold(&x, last))
+            break;
         if (b.max_timestamp > newest) {
             newest = b.max_timestamp;
             newest_at = last;

@@ -177,6 +177,24 @@ def damaged_journal(ctx, broker):
     check_sound(ctx, broker, 240 * PARTS)
 
 
+def wide_gap(ctx):
+    """As a follower stores a log in which compaction has removed more than 2^31 offsets in a row."""
+    far, broker = 5 << 30, ctx.broker(name="gap")
+    with wire.Connection(broker.host, broker.port) as c:
+        same(0, c.create_topic(TOPIC, 1, {}), "error of CreateTopics")
+        c.wait_for_leaders(TOPIC, 1)
+    broker.stop()
+    first = broker.data / f"{TOPIC}-0" / f"{0:020}.log"
+    first.write_bytes(batch.encode([bytes(5000)], timestamp=1) + batch.encode([b"far"], base_offset=far))
+    first.with_suffix(".index").write_bytes(bytes([255] * 16))
+    first.with_name(f"{far + 1:020}.log").write_bytes(batch.encode([b"next"], base_offset=far + 1))
+    for args in (["check", "--repair"], ["check"]):
+        status, text = sluice(ctx, *args, broker.data)
+        same(0, status, f"exit status of {args}; {text}")
+    first.write_bytes(batch.encode([b"damaged offset"], base_offset=2 * far))
+    check("begins below the end" in sluice(ctx, "check", broker.data)[1], "an offset beyond the next segment's passes")
+
+
 def refused(broker, why):
     """The start fails, and the log says why."""
     try:
@@ -192,6 +210,7 @@ def refused(broker, why):
 def run(ctx):
     if ctx.upstream:
         return
+    ctx.results.run("logtools/wide-gap", lambda: wide_gap(ctx), ctx.logs)
     broker = ctx.broker(start=False)
     for name in ("running", "killed", "stopped", "dumped", "damaged_index", "damaged_batch", "still_good", "damaged_journal"):
         if not ctx.results.run(f"logtools/{name.replace('_', '-')}", lambda: globals()[name](ctx, broker), ctx.logs):

@@ -351,6 +351,51 @@ static void across_lives(struct broker *b)
 }
 T_SIM(across_lives, 2)
 
+// Compaction at the leader may leave gaps that are wider than a segment's index can say.
+static const int64_t FAR_APART[] = {0, 5LL << 30, (5LL << 30) + 1, 11LL << 30};
+
+static void reads_over_gaps(struct broker *b)
+{
+    struct shard_fetch_part fp;
+    (void)replica_own(b->r, &owner);
+    role.leader_epoch++;
+    in_sync(b, false, false);
+    for (size_t i = 0; i < SL_ARRAY_LEN(FAR_APART); i++) {
+        uint8_t *got = t_fetch(b, 0, 0, i ? FAR_APART[i - 1] + 1 : 0, 1 << 20, 0, &fp);
+        assert_true(fp.bytes > 0);
+        assert_int_equal(batch_base_offset(got), FAR_APART[i]);
+        free(got);
+    }
+}
+
+static void follows_over_gaps(struct broker *b)
+{
+    struct follower_position at = {0};
+    uint32_t n;
+    replica_follow(part_of(b), 5);
+    for (size_t i = 0; i < SL_ARRAY_LEN(FAR_APART); i++) {
+        uint8_t *batch = t_batch(b, &(struct t_spec){.records = 1, .value = 5000, .timestamp = 1}, &n);
+        batch_set_base_offset(batch, FAR_APART[i]);
+        batch_set_leader_epoch(batch, 5);
+        assert_int_equal(feed(b, batch, n, &at), 0);
+        assert_int_equal(at.offset, FAR_APART[i] + 1);
+        free(batch);
+    }
+    reads_over_gaps(b);
+}
+
+static void wide_gaps(struct broker *b)
+{
+    live(b, follows_over_gaps);
+    t_crash(b, true);
+    for (int i = 0; i < 2; i++) { // from the journal, then from the files
+        t_boot_ok(b);
+        t_run(b, reads_over_gaps);
+        assert_int_equal(t_stop(b), 0);
+    }
+}
+T_SIM(wide_gaps, 3)
+
 #define ONE_LIFE(fn)                                                                                         \
     ((struct CMUnitTest){.name = #fn, .test_func = one_life, .initial_state = (void *)(uintptr_t)(fn)})
 
@@ -365,6 +410,7 @@ int main(void)
         ONE_LIFE(deletes_on_all_that_live),
         ONE_LIFE(survives_any_bytes),
         T_SIM_ENTRY(across_lives),
+        T_SIM_ENTRY(wide_gaps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
