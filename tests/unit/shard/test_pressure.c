@@ -102,6 +102,8 @@ static void bombs(struct broker *b)
     struct t_append x[6];
     assert_int_equal(t_open(b, 0, "bombs", 2, &c), 0);
     assert_int_equal(t_open(b, 1, "small", 1, &c), 0);
+    assert_int_equal(t_produce(b, 1, 0, &(struct t_spec){.records = 1, .timestamp = 1}, NULL),
+                     0); // its segment
     assert_int_equal(storm(b, 6, 30 << 20, true, BATCH_CODEC_ZSTD, 0), 0);
     t_verify_all(b, false);
     for (int i = 0; i < 6; i++) {
