@@ -109,13 +109,15 @@ static int set_listener(struct config *c, const char *listener, bool controller,
 
 int config_env_logins(struct config *c, char *err, size_t err_len)
 {
-    const struct cfg_list *controllers = &c->values[CFG_CONTROLLER_LISTENER_NAMES].list;
     int rc = 0;
-    for (size_t i = 0; i < c->listener_count && rc == 0; i++)
-        if (cfg_protocol_sasl(c->listeners[i].protocol) && !c->listeners[i].controller)
-            rc = set_listener(c, c->listeners[i].name, false, err, err_len);
-    for (size_t i = 0; i < controllers->count && rc == 0;
-         i++) /* a broker alone has no such listener, and logs in there */
-        rc = set_listener(c, controllers->items[i], true, err, err_len);
+    bool own = false; /* a broker alone has no controller listener, and logs in at the controllers' */
+    for (size_t i = 0; i < c->listener_count && rc == 0; i++) {
+        const struct cfg_listener *l = &c->listeners[i];
+        own |= strcmp(l->name, c->controller.name) == 0;
+        if (cfg_protocol_sasl(l->protocol))
+            rc = set_listener(c, l->name, l->controller, err, err_len);
+    }
+    if (rc == 0 && !own && cfg_protocol_sasl(c->controller.protocol))
+        rc = set_listener(c, c->controller.name, true, err, err_len);
     return rc;
 }

@@ -107,6 +107,18 @@ static void test_unsafe_names(void **state)
     expect_refused(ENV("KAFKA_NUM_PARTITIONS=many"), "KAFKA_NUM_PARTITIONS: num.partitions=many: must be");
 }
 
+// Compose files for Bitnami's image often set one of the two, and leave the other to its default.
+static void test_half_a_controller_login(void **state)
+{
+    const char *listeners = "KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093";
+    const char *names = "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER";
+    config_free(take(ENV(listeners, names, "KAFKA_CONTROLLER_USER=node"), NULL));
+    config_free(take(ENV(listeners, names, "KAFKA_CONTROLLER_PASSWORD=x"), NULL));
+    expect_refused(ENV(listeners, names, "KAFKA_CONTROLLER_USER=node",
+                       "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT"),
+                   "a password for each name");
+}
+
 static void test_no_keys(void **state)
 {
     bool warning;
@@ -214,10 +226,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names),        cmocka_unit_test(test_underscores),
-        cmocka_unit_test(test_unsafe_names), cmocka_unit_test(test_no_keys),
-        cmocka_unit_test(test_secrets),      cmocka_unit_test(test_kubernetes),
-        cmocka_unit_test(test_cluster_id),   cmocka_unit_test(test_data),
-        cmocka_unit_test(test_listeners),    cmocka_unit_test(test_advertised),
+        cmocka_unit_test(test_unsafe_names), cmocka_unit_test(test_half_a_controller_login),
+        cmocka_unit_test(test_no_keys),      cmocka_unit_test(test_secrets),
+        cmocka_unit_test(test_kubernetes),   cmocka_unit_test(test_cluster_id),
+        cmocka_unit_test(test_data),         cmocka_unit_test(test_listeners),
+        cmocka_unit_test(test_advertised),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
