@@ -66,6 +66,9 @@ static const char *check_claims(const struct json *claims, const struct jwt_rule
         return "it must say when it was issued and when it ends (iat, exp)";
     if (*expires_ms + rules->skew_ms <= now_ms)
         return "it has expired: get a new one, or compare the clocks";
+    const struct json *begins = json_member(claims, "nbf");
+    if (begins && begins->type != JSON_NUMBER && begins->type != JSON_NULL)
+        return "the time from which it is valid (nbf) is no number";
     if (time_ms(claims, "nbf") - rules->skew_ms > now_ms)
         return "it is not valid yet (nbf): compare the clocks";
     if (!is_for(json_member(claims, "aud"), rules->audiences))

@@ -38,6 +38,7 @@ def bad_tokens(b, p):
         (p.token("alice", exp=now - 31), "expired"),
         (p.token("alice", exp=None), "(iat, exp)"),
         (p.token("alice", nbf=now + 900), "not valid yet"),
+        (p.token("alice", nbf=str(now + 900)), "no number"),
         (p.token("alice", aud="kafk"), "expected.audience"),
         (p.token("alice", aud=None), "expected.audience"),
         (p.token("alice", iss="https://other.example"), "expected.issuer"),
