@@ -4,6 +4,8 @@ For Sluice only."""
 import base64
 import json
 import os
+import pathlib
+import shutil
 import subprocess
 
 from lib.logins import (
@@ -26,6 +28,7 @@ from lib.logins import (
 from lib.provider import Provider
 from lib.results import check, same
 
+GOLDEN = pathlib.Path(__file__).resolve().parents[2] / "golden" / "users"
 JAAS = "listener.name.sasl.plain.sasl.jaas.config"
 NO_TEXTS = {f"listener.name.sasl.{m}.sasl.jaas.config".lower(): None for m in ("PLAIN", SHA256, SHA512)}
 BEARER = {"sasl.enabled.mechanisms": "OAUTHBEARER"}
@@ -138,6 +141,14 @@ def first_users(ctx):
     b.stop()
 
 
+def golden_users(ctx):
+    b = secured(ctx, {"SASL": "SASL_PLAINTEXT"}, name="golden", start=False)
+    shutil.copytree(GOLDEN / "v1", b.data, dirs_exist_ok=True)
+    b.start()
+    same([0, 0], [Session(b, "SASL").scram(u, m)["ErrorCode"] for u, m in (("a", SHA256), ("b", SHA512))], "logins")
+    b.stop()
+
+
 def login_of(user, mechanism="PLAIN", protocol="SASL_PLAINTEXT"):
     return {"security.protocol": protocol, "sasl.mechanism": mechanism, "sasl.username": user, "sasl.password": password_of(user)}
 
@@ -234,6 +245,7 @@ def run(ctx):
         ctx.results.run(f"login_setup/start/{name}", lambda h=how: refused_start(never, *h))
     ctx.results.run("login_setup/jaas-files", lambda: jaas_files(ctx), ctx.logs)
     ctx.results.run("login_setup/first-users", lambda: first_users(ctx), ctx.logs)
+    ctx.results.run("login_setup/golden-users", lambda: golden_users(ctx), ctx.logs)
     ctx.results.run("login_setup/images", lambda: images(ctx), ctx.logs)
     d = certificates(ctx.tmp / "certificates")
     with Provider(ctx) as provider:
