@@ -26,7 +26,6 @@ struct meta_user_change {
 struct meta_alter_users {
     struct meta_user_change *changes; // each user once
     uint32_t n;
-    const char *by; // a user's name, for the log
 };
 
 enum meta_token_op { META_TOKEN_CREATE, META_TOKEN_RENEW, META_TOKEN_EXPIRE };
@@ -39,8 +38,8 @@ struct meta_alter_token {
     struct delegation_token token;
     // out
     int16_t error;
-    char id[SL_UUID_TEXT_LEN + 1]; // of a new one
-    uint8_t new_hmac[TOKEN_HMAC];
+    char id[SL_UUID_TEXT_LEN + 1];
+    uint8_t new_hmac[TOKEN_HMAC]; // of a new one
 };
 
 // Beside meta.properties, in the format of a snapshot: users that are appended with the first records of a new metadata log.

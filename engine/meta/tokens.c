@@ -119,13 +119,10 @@ static int16_t decide(struct meta *m, struct meta_alter_token *a, struct recs *r
 
 void op_alter_token(struct meta *m, struct meta_alter_token *a)
 {
-    static const char *const done[] = {"created", "renewed", "expired"};
     struct recs rs;
     recs_init(&rs);
     a->error = decide(m, a, &rs);
     int16_t error = logins_commit(m, &rs);
     if (error)
         a->error = error;
-    if (!a->error)
-        sl_log(SL_INFO, "audit", "delegation token %s principal=%s id=%s", done[a->op], a->by, a->id);
 }

@@ -90,8 +90,4 @@ void op_alter_users(struct meta *m, struct meta_alter_users *a)
     for (struct meta_user_change *c = a->changes; c < a->changes + a->n; c++)
         if (!c->error && error)
             refuse(c, error, "The metadata log could not be written.");
-        else if (!c->error)
-            sl_log(SL_INFO, "audit", "password %s principal=User:%s mechanism=%s user=%s",
-                   c->remove ? "removed" : "set", a->by, sasl_name((enum sasl_mechanism)c->mechanism),
-                   c->name.p);
 }

@@ -2,7 +2,7 @@
 #include "net/api/common.h"
 
 #include "engine/meta/logins.h"
-#include "net/auth/auth.h"
+#include "net/auth/audit.h"
 #include "proto/gen/alter_user_scram_credentials_request.h"
 #include "proto/gen/alter_user_scram_credentials_response.h"
 
@@ -11,6 +11,12 @@ struct state {
     struct meta_alter_users ask;
     struct api_set seen;
 };
+
+static void audit_user(struct req *r, const struct meta_user_change *c)
+{
+    const char *mechanism = sasl_name((enum sasl_mechanism)c->mechanism);
+    audit_credential(r, "user", c->name, api_text(r, "%s %s", mechanism, c->remove ? "removed" : "set").p);
+}
 
 static void altered(struct call *c)
 {
@@ -21,6 +27,8 @@ static void altered(struct call *c)
         out.results[i].user = a->changes[i].name;
         out.results[i].error_code = a->changes[i].error;
         out.results[i].error_message = kp_str_of(a->changes[i].message);
+        if (!a->changes[i].error)
+            audit_user(c->req, &a->changes[i]);
     }
     REQ_RESPOND(c->req, &out, alter_user_scram_credentials_response);
 }
@@ -42,7 +50,6 @@ static void start(struct req *r)
         return;
     struct state *st = req_alloc(r, sizeof(*st));
     uint32_t n = (uint32_t)(m.deletions_n + m.upsertions_n);
-    st->ask.by = api_copy(r, auth_who(r).user).p;
     st->ask.changes = req_alloc_array(r, n, sizeof(*st->ask.changes));
     api_set_init(r, &st->seen, n);
     for (int32_t i = 0; i < m.deletions_n; i++)

@@ -1,5 +1,6 @@
 #include "net/api/tokens.h"
 
+#include "net/auth/audit.h"
 #include "net/auth/auth.h"
 #include "net/cluster/cluster.h"
 
@@ -39,6 +40,9 @@ void tokens_split(const char *principal, struct kp_str *type, struct kp_str *nam
 static void answered(struct call *c)
 {
     struct state *st = SL_CONTAINER_OF(c, struct state, call);
+    static const char *const done[] = {"created", "renewed", "expired"};
+    if (!st->ask.error)
+        audit_credential(c->req, "token", kp_str_of(st->ask.id), done[st->ask.op]);
     st->respond(c->req, &st->ask);
 }
 

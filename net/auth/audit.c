@@ -183,9 +183,13 @@ void audit_finish(struct req *r)
 // ---- changes ---------------------------------------------------------------------------------------------------------
 void audit_change(struct req *r, const char *what, struct kp_str name, const char *how)
 {
+    if (auth_enabled(r->net))
+        audit_credential(r, what, name, how);
+}
+
+void audit_credential(struct req *r, const char *what, struct kp_str name, const char *how)
+{
     struct line l;
-    if (!auth_enabled(r->net))
-        return;
     begin(&l, r, "changed");
     put_field(&l, what, NULL, name);
     put_word(&l, "how", how);

@@ -32,6 +32,8 @@ void audit_finish(struct req *r);
 
 // "changed ... WHAT=NAME how=HOW", if there is an authorizer. Neither text may be a secret.
 void audit_change(struct req *r, const char *what, struct kp_str name, const char *how);
+// The same of a user or token, also without an authorizer.
+void audit_credential(struct req *r, const char *what, struct kp_str name, const char *how);
 void audit_acl(struct req *r, const struct acl *a, const char *how);
 
 #endif

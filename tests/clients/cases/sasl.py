@@ -9,7 +9,7 @@ import time
 import urllib.request
 
 from lib import wire
-from lib.logins import FAILED, HASHES, PLAIN, SECRET, SHA256, SHA512, Session, password_of, secured, upsertion
+from lib.logins import FAILED, HASHES, PLAIN, SECRET, SHA256, SHA512, Session, logged, password_of, secured, upsertion
 from lib.results import check, same
 from lib.spec import Closed
 from lib.wait import free_port, wait_until
@@ -249,6 +249,15 @@ def no_request_outlives_its_session(b):
     check(answers_until_closed(brief) <= 1, "more than the waiting fetch was answered")
 
 
+def audit(b):
+    Session(b).alter_users([upsertion("x host=elsewhere", SHA256)])
+    token = new_token(logged_in(b, "alice"))
+    for who, what in (("ANONYMOUS", f'user="x host=elsewhere" how="{SHA256} set"'), ("alice", f"token={token['TokenId']} how=created")):
+        logged(b, what)
+        line = next(x for x in b.log_path.read_text().splitlines() if what in x)
+        check(f"audit changed principal=User:{who} host=127.0.0.1 " in line, line)
+
+
 def no_secrets(b):
     s, resource = Session(b), {"ResourceType": 4, "ResourceName": "1"}
     Session(b, "SASL").plain(password_of("alice"), "alice")
@@ -271,7 +280,7 @@ def no_secrets(b):
 
 
 BOTH = [order, plain, bare_messages, scram, users, tokens, tokens_for_others, sessions, restart]
-OURS = [old_librdkafka, unknown_users_look_known, names, first_user, no_request_outlives_its_session, no_secrets]
+OURS = [old_librdkafka, unknown_users_look_known, names, first_user, audit, no_request_outlives_its_session, no_secrets]
 
 
 def run(ctx):
