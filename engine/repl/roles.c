@@ -89,6 +89,14 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
                    is_throttled(t, "follower.replication.throttled.replicas", partition, self);
 }
 
+// A replica takes no records before the metadata names its directory (KIP-858). So a broker that starts without one of its disks
+// knows which replicas were there.
+static bool awaits_directory(const struct meta_partition *mp)
+{
+    const struct sl_uuid unassigned = sl_uuid_make(0, 1);
+    return sl_uuid_eq(&mp->directory, &unassigned);
+}
+
 void roles_assign(struct replicator *x, struct part *p)
 {
     const struct meta_image *img = meta_image_get(x->r);
@@ -98,7 +106,7 @@ void roles_assign(struct replicator *x, struct part *p)
     int32_t partition = log_partition(l);
     const struct meta_partition *mp =
         t && (uint32_t)partition < t->partitions_n ? &t->partitions[partition] : NULL;
-    bool rests = !mp || mp->leader < 0 || (x->leaving && mp->replicas_n > 1);
+    bool rests = !mp || mp->leader < 0 || awaits_directory(mp) || (x->leaving && mp->replicas_n > 1);
     enum meta_role role = rests ? META_ABSENT : meta_role_of(mp, img->node_id);
     if (role == META_FOLLOWER) {
         follow(x, p, t, partition);

@@ -93,7 +93,8 @@ static bool is_lost(const struct meta *m, const struct meta_partition *p, const 
     bool dir_gone = is_placed(p) && dirs_of(m, p) < 0;
     if (found) // in another directory: that may be an older copy
         return dir_gone && dirs_missing(m) && m->id.dirs[found->dir].online;
-    return dirs_missing(m) ? !is_placed(p) : dir_gone;
+    // One that is UNASSIGNED has never led or followed.
+    return dirs_missing(m) ? dir_is(&p->directory, DIR_MIGRATING) : dir_gone;
 }
 
 bool delta_lost_any(const struct node *n)

@@ -115,13 +115,15 @@ void tell_fiber(void *node)
     int pause = PAUSE_MIN_MS;
     meta_random_id(n->m, &n->m->incarnation);
     while (!n->leaving) {
+        int64_t published = n->published;
         bool told = tell_controller(n);
         told |= tell_directories(n);
         if (told)
             node_pause(n, pause);
         else
             node_nap(n, node_in(n, IDLE_MS));
-        pause = told ? SL_MIN(pause * 2, (int)PAUSE_MAX_MS) : PAUSE_MIN_MS;
+        // New replicas wait for this: it slows down only while nothing comes of it.
+        pause = told && published == n->published ? SL_MIN(pause * 2, (int)PAUSE_MAX_MS) : PAUSE_MIN_MS;
     }
     fiber_wait_done(&n->fibers);
 }

@@ -150,7 +150,9 @@ def directories(ctx, controller="sluice"):
     a.kill()
     shutil.rmtree(second)
     second.write_text("not a directory")
+    c.create("meanwhile", 1, [b, a])
     a.start()
+    check(LOST not in a.said(), "a replica that never had a directory counts as lost with the disk")
     parts = a.call("Metadata", 9, {"Topics": [{"Name": "spread"}]})["Topics"][0]["Partitions"]
     same(there, [p["PartitionIndex"] for p in parts if a.id in p["OfflineReplicas"]], "offline replicas")
     same(2, len(list(a.data.glob("spread-?"))), "partitions on the first disk")
