@@ -184,6 +184,7 @@ part_packages() {
     [ "$(id -u)" != 0 ] || need packages # the test says that it is skipped
     if long; then tools/package; else tools/package deb; fi
     counted tests/packages/run "$BUILD"
+    checked tests/packages/install
 }
 
 # One directory, ours and upstream's in turn; the metadata log and the controller's answers beside upstream's.
