@@ -11,12 +11,14 @@ void sl_rand_seed(struct sl_rand *r, uint64_t seed)
 void sl_rand_bytes(struct sl_rand *r, void *p, size_t n)
 {
     uint8_t *out = p;
-    while (n > 0) {
-        uint64_t v = sl_rand_u64(r);
-        size_t k = SL_MIN(n, sizeof(v));
-        memcpy(out, &v, k);
-        out += k;
-        n -= k;
+    uint64_t v;
+    for (; n >= sizeof(v); out += sizeof(v), n -= sizeof(v)) {
+        v = sl_rand_u64(r);
+        memcpy(out, &v, sizeof(v));
+    }
+    if (n) {
+        v = sl_rand_u64(r);
+        memcpy(out, &v, n);
     }
 }
 

@@ -1,5 +1,6 @@
 // See shard.h.
 #include "tests/rig/shard.h"
+#include "tests/rig/io_lockstep.h"
 
 #include "engine/shard/start.h"
 
@@ -238,6 +239,8 @@ int t_boot(struct broker *b)
     }
     if (!b->io)
         fail_msg("no io: %s", made.err);
+    if (!b->w)
+        lockstep_attach(b->io);
     b->metrics = metrics_create(1);
     b->g = reactor_group_create(1, &b->io, 64, b->metrics);
     b->r = reactor_group_get(b->g, 0);

@@ -492,9 +492,15 @@ void sim_sock_buf_return(struct io *io, uint32_t buf_id)
 }
 
 // ---- send -----------------------------------------------------------------------------------------------------------------------
+// No send takes more than a socket's buffer holds. Hashing all that is offered would make a long message cost its length squared.
+static uint64_t send_hash(const struct sim_op *o)
+{
+    return sim_iov_hash(o->iov, o->iov_n, SL_MIN(o->len, (uint64_t)o->w->cfg.sock_buffer));
+}
+
 static void check_sent(struct sim_op *o)
 {
-    if (sim_iov_hash(o->iov, o->iov_n, o->len) != o->hash)
+    if (send_hash(o) != o->hash)
         sim_fail(o->w, "a send's bytes changed while it was in flight: %llu bytes",
                  (unsigned long long)o->len);
 }
@@ -509,11 +515,11 @@ static bool unacknowledged(const struct sim_sock *s)
 static void land_notif(struct sim_event *e)
 {
     struct sim_op *o = SL_CONTAINER_OF(e, struct sim_op, ev);
-    check_sent(o);
     if (unacknowledged(o->sock)) {
         sim_event_at(o->w, &o->ev, o->w->now + 1000000, land_notif);
         return;
     }
+    check_sent(o);
     finish(o, 0, IO_OP_NOTIF | (sl_rand_chance(&o->w->rng, 1, 2) ? IO_OP_ZC_COPIED : 0));
 }
 
@@ -522,7 +528,7 @@ static void notify_later(struct sim_op *o, int32_t res)
     sim_complete(o, res, IO_OP_MORE, false);
     o->kind = SIM_ZC_NOTIF;
     o->len = (uint64_t)SL_MAX(res, 0); // the rest is the sender's again
-    o->hash = sim_iov_hash(o->iov, o->iov_n, o->len);
+    o->hash = send_hash(o);
     uint64_t lag = sim_latency(o->w, &o->w->cfg.net) * sl_rand_range(&o->w->rng, 1, 8);
     sim_event_at(o->w, &o->ev, o->w->now + lag, land_notif);
 }
@@ -615,7 +621,7 @@ void sim_sock_send(struct io *io, struct io_op *op, io_sock f, const struct iove
     o->iov_n = n;
     for (uint32_t k = 0; k < n; k++)
         o->len += iov[k].iov_len;
-    o->hash = sim_iov_hash(o->iov, o->iov_n, o->len);
+    o->hash = send_hash(o);
     o->w->stats.sends++;
     if (o->sock->listener) {
         finish(o, -ENOTCONN, 0);

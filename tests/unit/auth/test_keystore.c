@@ -14,6 +14,7 @@
 #include "engine/base/rand.h"
 #include "engine/auth/keystore.h"
 #include "jks_seal.h"
+#include "tests/unit/base/sample.h"
 
 #define AT(name) SLUICE_GOLDEN_DIR "/keystores/" name
 
@@ -112,7 +113,7 @@ static void test_damaged(void **state)
     uint8_t *whole = slurp(AT("store.jks"), &n);
     n -= JKS_SEAL;
     sl_rand_seed(&r, 5);
-    for (int i = 0; i < 4000; i++) {
+    for (unsigned i = 0; i < sample_of(200, 4000); i++) {
         size_t len = 12 + (size_t)sl_rand_below(&r, i % 2 ? n - 11 : 1) + (i % 2 ? 0 : n - 12);
         uint8_t *p = malloc(len + JKS_SEAL);
         EVP_PKEY *key = NULL;

@@ -263,6 +263,8 @@ static void random_work(struct prefault *f, uint64_t seed)
     for (int step = 0; step < 4000; step++) {
         /* It fills and empties by turns, so that slabs come and go. */
         bool fill = step / 200 % 2 == 0;
+        if (step < 200) /* at first the thread keeps up, however crowded the machine */
+            prefault_drain(f);
         struct live *l = &live[sl_rand_below(&rnd, N)];
         if (l->p && (!fill || sl_rand_below(&rnd, 4) == 0)) {
             assert_true(marked(l));

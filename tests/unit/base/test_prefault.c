@@ -11,6 +11,7 @@
 #include <dirent.h>
 #include <pthread.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "engine/base/prefault.h"
 #include "engine/base/rand.h"
@@ -111,10 +112,22 @@ static void thread_status(const char *name, const char *key, char *out, size_t c
     closedir(d);
 }
 
+/* A thread is still listed for a moment after it was joined. */
+static void wait_for_no_thread(void)
+{
+    char line[200] = "?";
+    for (int ms = 0; *line && ms < 120 * 1000; ms++) {
+        usleep(1000);
+        thread_status("prefault", "SigBlk:", line, sizeof(line));
+    }
+    assert_string_equal(line, "");
+}
+
 static void test_thread(void **state)
 {
     char line[200];
     unsigned long long blocked = 0;
+    wait_for_no_thread();
     struct prefault *f = prefault_create();
     assert_int_equal(prefault_start(f), 0);
     prefault_drain(f); /* it has its name by now */
@@ -122,8 +135,7 @@ static void test_thread(void **state)
     assert_int_equal(sscanf(line, "SigBlk: %llx", &blocked), 1);
     assert_int_equal(blocked & 0x7fff, 0x7fff & ~((1ull << 8))); /* all that can be: SIGKILL not */
     prefault_destroy(f);
-    thread_status("prefault", "SigBlk:", line, sizeof(line));
-    assert_string_equal(line, "");
+    wait_for_no_thread();
 }
 
 /* Threads that push, cancel and take as their dice fall, and write to what is theirs. */
@@ -156,7 +168,7 @@ static void *owner_run(void *arg)
     sl_rand_seed(&rnd, o->seed);
     for (int i = 0; i < JOBS; i++)
         jobs[i] = job_map();
-    for (int round = 0; round < ROUNDS; round++) {
+    for (int round = 0; round < ROUNDS || (!o->cancelled && round < 100 * ROUNDS); round++) {
         uint32_t i = (uint32_t)sl_rand_below(&rnd, JOBS);
         if (mine[i] && prefault_take(&jobs[i])) {
             own(o, &jobs[i], true);

@@ -45,9 +45,9 @@ static inline void contract_end(struct io *io)
 // Lets `ms` pass while the io works; returns the completions that ran.
 static inline int contract_pass(struct io *io, uint32_t ms)
 {
-    uint64_t until = io_now_ns(io) + ms * 1000000ull;
+    uint64_t now = io_now_ns(io), until = now + ms * 1000000ull;
     int n = 0;
-    for (uint64_t now; (now = io_now_ns(io)) < until;) {
+    for (; now < until; now = io_now_ns(io)) {
         int rc = io_poll(io, until - now);
         assert_true(rc >= 0);
         n += rc;

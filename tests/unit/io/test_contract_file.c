@@ -1,6 +1,8 @@
 // Files, names, locks and clocks, as io.h promises them.
 #include "contract.h"
 
+#include <time.h>
+
 static int32_t op_read(struct io *io, io_file f, void *buf, uint32_t len, uint64_t pos)
 {
     struct test_op t;
@@ -124,7 +126,7 @@ static void test_ftruncate(void **state)
     struct io *io = contract_io();
     struct io_stat st;
     struct test_op t;
-    int64_t begun = io_wall_ms(io);
+    int64_t begun = on->kernel ? time(NULL) * 1000 : io_wall_ms(io); // files go by the tick, as time(2) does
     io_file f = test_open(io, in_dir("cut"), IO_RDWR | IO_CREATE);
     io_file g = test_open(io, in_dir("cut"), IO_RDONLY);
     for (int len = 10000; len >= 0; len -= 5000) {
@@ -134,7 +136,7 @@ static void test_ftruncate(void **state)
         assert_int_equal(test_wait(io, &t), 0);
         assert_int_equal(op_stat(io, in_dir("cut"), &st), 0);
         assert_int_equal(st.size, len);
-        assert_in_range(st.modified_ms, begun - 20, io_wall_ms(io)); // kernels keep it by the tick
+        assert_in_range(st.modified_ms, begun, io_wall_ms(io));
     }
     test_op_init(&t);
     io_ftruncate(io, &t.op, g, 1);
@@ -282,9 +284,12 @@ static void test_clock_random(void **state)
     struct io *io = contract_io();
     uint8_t a[32] = {0}, b[32] = {0};
     uint64_t t0 = io_now_ns(io);
-    assert_int_equal(io_poll(io, 20000000), 0); // nothing to come: the time passes
-    uint64_t dt = io_now_ns(io) - t0;
-    assert_true(dt >= 19000000 && dt < 5 * TEST_SECOND);
+    // Nothing to come: the time passes. The kernel cuts a wait short for each earlier ring that it takes down meanwhile.
+    for (int polls = 0; io_now_ns(io) - t0 < 19000000; polls++) {
+        assert_true(polls < (on->kernel ? 32 : 1));
+        assert_int_equal(io_poll(io, 20000000), 0);
+    }
+    assert_true(io_now_ns(io) - t0 < TEST_PATIENCE);
     assert_true(io_wall_ms(io) > 1600000000000);
     io_random(io, a, sizeof(a));
     io_random(io, b, sizeof(b));

@@ -11,8 +11,9 @@
 #include <time.h>
 
 #include "engine/base/rand.h"
+#include "tests/unit/base/sample.h"
 
-enum { CHUNK = 256 << 10, CHUNKS = 64, FLIGHT = 32, ROUNDS = 12 };
+enum { CHUNK = 256 << 10, CHUNKS = 64, FLIGHT = 32, PATIENCE_MS = TEST_PATIENCE / 1000000 };
 
 static void path_of(char *p, size_t cap, const char *name)
 {
@@ -52,7 +53,7 @@ static void child_main(int ready_fd, bool registered)
     struct io *io = contract_io();
     static struct shot shots[FLIGHT];
     path_of(p, sizeof(p), "lock");
-    int lock = io_lock_file(io, p, false, 10000);
+    int lock = io_lock_file(io, p, false, PATIENCE_MS);
     if (lock < 0 || (registered && io_lock_register(io, lock) != 0))
         _exit(8);
     path_of(p, sizeof(p), "data");
@@ -123,7 +124,7 @@ static uint32_t round_run(struct io *io, struct sl_rand *rand, bool registered, 
     uint64_t t0 = io_now_ns(io);
     assert_int_equal(kill(pid, SIGKILL), 0);
     path_of(p, sizeof(p), "lock");
-    int lock = io_lock_file(io, p, false, 30000);
+    int lock = io_lock_file(io, p, false, PATIENCE_MS);
     assert_true(lock >= 0);
     *wait_ms = (double)(io_now_ns(io) - t0) / 1e6;
     file_read(before);
@@ -146,9 +147,10 @@ static void test_registered_lock(void **state)
     struct sl_rand rand;
     double worst = 0;
     uint32_t plain = 0;
+    const int rounds = (int)sample_of(4, 12);
     sl_rand_seed(&rand, 1);
     file_make();
-    for (int i = 0; i < ROUNDS; i++) {
+    for (int i = 0; i < rounds; i++) {
         double ms;
         assert_int_equal(round_run(io, &rand, true, &ms), 0);
         worst = SL_MAX(worst, ms);
@@ -160,7 +162,7 @@ static void test_registered_lock(void **state)
     printf("  registered: 0 of %d blocks changed in %d rounds, the lock came after at most %.1f ms; plain "
            "flock: %u "
            "blocks changed in 3 rounds\n",
-           CHUNKS * CHUNK / 4096, ROUNDS, worst, plain);
+           CHUNKS * CHUNK / 4096, rounds, worst, plain);
     contract_end(io);
 }
 

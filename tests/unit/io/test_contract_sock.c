@@ -68,10 +68,11 @@ static void test_send_recv(void **state)
     }
     sock_close(io, s[0]);
     assert_int_equal(sock_recv(io, s[1], buf, 1), 0); // the peer closed
-    int32_t res = sock_send(io, s[1], "x", 1);
-    assert_true(res == 1 || res == -EPIPE);
-    contract_pass(io, 20);
-    assert_int_equal(sock_send(io, s[1], "x", 1), -EPIPE); // and no signal
+    uint64_t deadline = io_now_ns(io) + TEST_PATIENCE;
+    int32_t res;
+    while ((res = sock_send(io, s[1], "x", 1)) == 1 && io_now_ns(io) < deadline) // until its reset is here
+        contract_pass(io, 20);
+    assert_int_equal(res, -EPIPE); // and no signal
     sock_close(io, s[1]);
     contract_end(io);
 }
@@ -109,8 +110,9 @@ static void test_names(void **state)
         sock_close(io, a.socks[0]);
         acceptor_stop(&a);
     }
-    assert_int_equal(io_listen(io, "no-such-host.invalid", 0, 1), -EADDRNOTAVAIL);
-    assert_true(sock_connect(io, "no-such-host.invalid", 1) < 0);
+    // With an empty label in it, no name server is asked, which might be slow or away.
+    assert_int_equal(io_listen(io, "no..such.invalid", 0, 1), -EADDRNOTAVAIL);
+    assert_true(sock_connect(io, "no..such.invalid", 1) < 0);
     contract_end(io);
 }
 

@@ -65,6 +65,15 @@ static void hang_start(struct hang *h, struct io *io, const char *sub, int n, ui
     }
 }
 
+static bool has_begun(struct io_op *op)
+{
+    struct th_lane *l = (struct th_lane *)(void *)op->buf;
+    pthread_mutex_lock(&l->lock);
+    bool begun = th_of(op)->state == TS_RUNNING;
+    pthread_mutex_unlock(&l->lock);
+    return begun;
+}
+
 static void hang_end(struct hang *h, struct io *io)
 {
     int fd = open(h->pipe, O_RDWR | O_NONBLOCK);
@@ -97,7 +106,7 @@ static void test_directories_are_apart(void **state)
     test_op_init(&t);
     snprintf(kept, sizeof(kept), "%s", in_dir("bad", "journal"));
     io_stat(io, &t.op, kept, &st);
-    for (int i = 0; i < 5; i++)
+    for (int i = 0; i < 5 || !has_begun(&reads.ops[0].op); i++)
         io_poll(io, TEST_SECOND / 100);
     assert_false(t.done);
     io_file f = test_open(io, in_dir("good", "file"), IO_RDWR | IO_CREATE);

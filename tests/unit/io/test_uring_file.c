@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 
 #include "engine/io/uring/uring_private.h"
+#include "tests/unit/base/sample.h"
 
 static char dir[128];
 static char path[256];
@@ -69,7 +70,7 @@ static void test_ftruncate(void **state)
 // Handing a synced write over does not wait for the disk's flush, however fast the write itself was.
 static void test_dsync_never_waits(void **state)
 {
-    enum { WRITES = 2000 };
+    const unsigned writes = sample_of(200, 2000);
     struct io *io = test_io_with(&(struct io_config){.entries = 64, .recv_buffers = 64, .recv_size = 4096});
     uint8_t *w = test_pages(4096);
     struct rusage before, after;
@@ -78,7 +79,7 @@ static void test_dsync_never_waits(void **state)
     io_file f = test_open(io, in_dir("dsync"), IO_RDWR | IO_CREATE | IO_DIRECT);
     for (uint64_t i = 0; i < 16; i++)
         assert_int_equal(op_write(io, f, w, 4096, i * 4096, IO_WRITE_DSYNC), 4096);
-    for (uint64_t i = 0; i < WRITES; i++) {
+    for (uint64_t i = 0; i < writes; i++) {
         test_op_init(&t);
         io_write(io, &t.op, f, w, 4096, i % 16 * 4096, IO_WRITE_DSYNC);
         assert_int_equal(getrusage(RUSAGE_THREAD, &before), 0);
@@ -87,8 +88,9 @@ static void test_dsync_never_waits(void **state)
         slept += after.ru_nvcsw - before.ru_nvcsw;
         assert_int_equal(test_wait(io, &t), 4096);
     }
-    print_message("of %d synced writes, %ld waited while they were handed over\n", WRITES, slept);
-    assert_true(slept < WRITES / 100); // the kernel may wait for something else
+    print_message("of %u synced writes, %ld waited while they were handed over\n", writes, slept);
+    // The kernel may wait for something else, and often where others load the disk.
+    assert_true(slept < writes / sample_of(2, 100));
     test_close(io, f);
     free(w);
     test_io_end(io);

@@ -9,9 +9,19 @@
 static char dir[128];
 static char path[256];
 
+// No real write is late by this clock, and no while is over, unless the test says so.
+static uint64_t standing_clock(struct io *io)
+{
+    return TEST_SECOND;
+}
+
 static struct io *begin(io_file *f, uint32_t flags, bool linked)
 {
     struct io *io = test_io_with(&(struct io_config){.entries = 64});
+    static struct io_vtable vt;
+    vt = *io->vt;
+    vt.now_ns = standing_clock;
+    io->vt = &vt;
     snprintf(path, sizeof(path), "%s/file", dir);
     *f = test_open(io, path, IO_RDWR | IO_CREATE | IO_TRUNC | flags);
     up_ring(io)->synced = (struct up_synced){.linked = linked, .until_us = linked ? UINT64_MAX : 0};

@@ -8,6 +8,7 @@
 
 #include "engine/io/make.h"
 #include "engine/log/journal/store.h"
+#include "tests/rig/io_lockstep.h"
 
 enum { ENTRIES = 3000 };
 
@@ -68,6 +69,7 @@ static void bench_start(struct bench *b)
     struct io_made made;
     if (io_make(&(struct io_config){.entries = 64}, &b->io, 1, &made))
         fail_msg("%s", made.err);
+    lockstep_attach(b->io);
     b->metrics = metrics_create(1);
     b->g = reactor_group_create(1, &b->io, 16, b->metrics);
     b->r = reactor_group_get(b->g, 0);

@@ -3,6 +3,7 @@
 #include "tests/rig/log_journal.h"
 
 #include "engine/log/log_private.h"
+#include "tests/unit/base/sample.h"
 
 enum { LIMIT = 3 << 20 };
 
@@ -116,7 +117,7 @@ static void check_file(struct rig *x)
     uint8_t *got = malloc(LIMIT);
     uint32_t end = SL_MIN(SL_ALIGN_UP(x->s->flushed, 4096u), x->s->allocated);
     assert_int_equal(sim_disk_read(x->host, "/d/t-0/00000000000000000000.log", 0, got, end), end);
-    assert_memory_equal(got, x->flat, x->s->flushed);
+    assert_int_equal(memcmp(got, x->flat, x->s->flushed), 0); // cmocka compares byte by byte
     for (uint32_t i = x->s->flushed; i < end; i++)
         assert_int_equal(got[i], 0); // nothing beyond what was given up for writing
     free(got);
@@ -168,7 +169,7 @@ static void turns(void *arg)
 
 static void test_turns(void **state)
 {
-    for (uint64_t seed = 1; seed < 5; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(2, 4); seed++) {
         struct rig x;
         rig_up(&x, seed);
         if (seed % 2 == 0)

@@ -2,6 +2,7 @@
 #include "tests/rig/meta.h"
 
 #include "engine/base/rand.h"
+#include "tests/unit/base/sample.h"
 
 // What a killed life's fibers held is lost with them.
 const char *__asan_default_options(void);
@@ -104,7 +105,7 @@ static void script_busy(struct rig *r, void *arg)
 static void test_deaths(void **state)
 {
     uint64_t answers = 0;
-    for (uint64_t seed = 1; seed <= 12; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(2, 12); seed++) {
         struct rig r;
         struct model m = {0};
         rig_new(&r, seed);
@@ -118,7 +119,7 @@ static void test_deaths(void **state)
         answers += m.answers;
         rig_end(&r);
     }
-    assert_true(answers > 500); // the story is not empty
+    assert_true(answers > sample_of(50, 500)); // the story is not empty
 }
 
 static void script_first(struct rig *r, void *arg)
@@ -129,7 +130,7 @@ static void script_first(struct rig *r, void *arg)
 // ---- deaths while starting --------------------------------------------------------------------------------
 static void test_deaths_at_start(void **state)
 {
-    for (uint64_t seed = 1; seed <= 40; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(5, 40); seed++) {
         struct rig r;
         rig_new(&r, seed);
         for (uint32_t life = 0; life < 3; life++) { // cut short, before anything was answered

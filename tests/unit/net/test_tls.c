@@ -15,6 +15,7 @@
 #include "engine/base/rand.h"
 #include "net/tls/tls_private.h"
 #include "net/wire.h"
+#include "tests/unit/base/sample.h"
 
 #include <errno.h>
 #include <openssl/ssl.h>
@@ -214,7 +215,7 @@ static void test_pieces(void **state)
     struct config *cfg;
     struct tls_listeners *all = listeners_new(&cfg);
     uint8_t *data = malloc(STREAM), out[8];
-    for (uint64_t seed = 1; seed <= 12; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(2, 12); seed++) {
         SSL_CTX *client = SSL_CTX_new(TLS_client_method());
         if (seed % 2)
             SSL_CTX_set_max_proto_version(client, TLS1_2_VERSION);

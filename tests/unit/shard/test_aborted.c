@@ -3,6 +3,7 @@
 #include "engine/log/aborted.h"
 #include "engine/log/clean/compact.h"
 #include "tests/rig/shard.h"
+#include "tests/unit/base/sample.h"
 
 enum { PIDS = 6, OFFSETS = 20000 };
 
@@ -161,10 +162,10 @@ static int64_t fetch(struct broker *b, int64_t from, uint32_t max, uint8_t *seen
                                   .last_fetched_epoch = -1};
     struct shard_fetch f = {
         .parts = &fp, .n = 1, .max_bytes = max, .min_one = true, .read_committed = true, .owner = &call};
-    uint8_t *bytes = malloc(1 << 20);
     uint32_t n = 0;
     t_ask(b, SHARD_FETCH, &f, &call);
     assert_int_equal(fp.error, 0);
+    uint8_t *bytes = malloc(fp.bytes + 1);
     for (uint32_t i = 0; i < fp.pieces_n; i++) {
         memcpy(bytes + n, fp.pieces[i].p, fp.pieces[i].len);
         n += fp.pieces[i].len;
@@ -213,7 +214,7 @@ static void read_everywhere(struct broker *b, bool compacted)
     struct log_ends e;
     log_get_ends(t_log(b, 0, 0), &e);
     read_from(b, e.log_start, 1 << 20, compacted);
-    for (int i = 0; i < 8; i++) {
+    for (unsigned i = 0; i < sample_of(3, 8); i++) {
         int64_t from =
             e.log_start + (int64_t)sl_rand_below(&b->rand, (uint64_t)(e.last_stable - e.log_start + 1));
         read_from(b, from, 300u << sl_rand_below(&b->rand, 6), compacted);

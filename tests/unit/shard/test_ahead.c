@@ -3,6 +3,7 @@
 #include "tests/rig/shard.h"
 
 #include "engine/log/ahead.h"
+#include "tests/unit/base/sample.h"
 
 enum { SEGMENT = 64 << 10, LARGE = 20 * 1000 };
 #define SPARE "/data/t-0/00000000000000000000.spare.deleted"
@@ -273,7 +274,7 @@ static void test_killed(void **state)
 
 static void test_power_cut(void **state)
 {
-    for (uint64_t seed = 8; seed < 14; seed++)
+    for (uint64_t seed = 8; seed < 8 + sample_of(2, 6); seed++)
         crash_unnamed(seed, true);
 }
 

@@ -1,20 +1,23 @@
 // Append and read: random sizes, batches above an extent, rolls, cold reads, errors, duplicates, write caching.
 #include "tests/rig/shard.h"
+#include "tests/unit/base/sample.h"
 
 // ---- round trips --------------------------------------------------------------------------------------------------------
 static void many_sizes(struct broker *b)
 {
     struct log_config c = t_log_config();
-    c.segment_bytes = 3 << 20; // several rolls
+    c.segment_bytes = sample_of(1, 3) << 20; // several rolls
     assert_int_equal(t_open(b, 0, "sizes", 3, &c), 0);
-    for (int i = 0; i < 90; i++) {
+    for (int i = 0; i < (int)sample_of(30, 90); i++) {
         struct t_append x[8];
         uint32_t n = 1 + (uint32_t)sl_rand_below(&b->rand, 8);
         int32_t part = (int32_t)sl_rand_below(&b->rand, 3);
         for (uint32_t k = 0; k < n; k++) {
             uint32_t shape = (uint32_t)sl_rand_below(&b->rand, 10), bytes;
             struct t_spec s = {.records = 1 + (uint32_t)sl_rand_below(&b->rand, 4), .timestamp = 1000 + i};
-            s.value = (uint32_t)sl_rand_below(&b->rand, shape < 5 ? 200 : shape < 8 ? 9000 : 700000);
+            s.value = (uint32_t)sl_rand_below(&b->rand, shape < 5   ? 200
+                                                        : shape < 8 ? 9000
+                                                                    : sample_of(240000, 700000));
             uint8_t *batch = t_batch(b, &s, &bytes);
             t_append_start(b, &x[k], 0, part, batch, bytes, s.records,
                            sl_rand_chance(&b->rand, 1, 2) ? -1 : 1);
@@ -80,8 +83,8 @@ static void larger_batches(struct broker *b)
     struct log_config c = t_log_config();
     c.max_message_bytes = INT32_MAX;
     assert_int_equal(t_open(b, 0, "larger", 2, &c), 0);
-    for (int i = 0; i < 8; i++) {
-        struct t_spec big = {.records = 1, .value = (9u << 20) + 1100000u * (uint32_t)i, .timestamp = 1};
+    for (unsigned i = 0; i < sample_of(4, 8); i++) {
+        struct t_spec big = {.records = 1, .value = (9u << 20) + 1100000u * i, .timestamp = 1};
         struct t_spec small = {.records = 3, .value = 700, .timestamp = 1};
         assert_int_equal(t_produce(b, 0, 1, &small, NULL), 0);
         assert_int_equal(t_produce(b, 0, 0, i % 2 ? &big : &small, NULL), 0);

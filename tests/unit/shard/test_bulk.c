@@ -1,7 +1,6 @@
 // Many logs made, and closed, under one sync of their file system (engine/log/journal/bulk.h).
 #include "tests/rig/shard.h"
-
-enum { SEEDS = 20 };
+#include "tests/unit/base/sample.h"
 
 static uint64_t syncs(struct broker *b)
 {
@@ -70,7 +69,7 @@ static void fill_part(struct broker *b)
 // The power goes as soon as the topic was made, or the stop was clean: both hold.
 static void power_goes_behind(void **state)
 {
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(4, 20); seed++) {
         struct broker *b = malloc(sizeof(*b));
         t_sim(b, seed);
         b->cfg.bulk_logs = 1;

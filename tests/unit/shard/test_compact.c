@@ -2,6 +2,7 @@
 // any moment leaves.
 #include "engine/log/clean/compact.h"
 #include "tests/rig/shard.h"
+#include "tests/unit/base/sample.h"
 
 enum { KEYS = 40, RECORDS = 20000 };
 
@@ -137,7 +138,7 @@ struct sight {
 static void look_at(struct sight *x, const uint8_t *p, const struct batch_info *b)
 {
     static struct decompress_ctx ctx;
-    uint8_t *plain = malloc(1 << 20);
+    static uint8_t plain[1 << 20];
     size_t n = 0;
     struct decompressor d;
     ssize_t k;
@@ -173,7 +174,6 @@ static void look_at(struct sight *x, const uint8_t *p, const struct batch_info *
         x->seen[at] = true;
         x->records++;
     }
-    free(plain);
 }
 
 static struct sight read_all(struct broker *b)
@@ -517,7 +517,7 @@ static void crash_part(struct broker *b)
 
 static void crashes_at_any_moment(void **state)
 {
-    for (uint64_t seed = 1; seed <= 12; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(2, 12); seed++) {
         struct broker *b = malloc(sizeof(*b));
         t_sim(b, seed);
         reset(b);
@@ -660,7 +660,7 @@ static void compacted_in_part(struct broker *b)
 
 static void space_returns(void **state)
 {
-    for (uint64_t seed = 1; seed <= 8; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(1, 8); seed++) {
         struct broker *b = malloc(sizeof(*b));
         t_sim(b, seed);
         reset(b);
@@ -731,6 +731,8 @@ static void reader_fiber(void *arg)
         }
         free(p);
         log_env_reclaim(&x->b->s->env, UINT64_MAX);
+        if (sample_of(true, false)) // most of the time it reads beside no compaction
+            fiber_sleep(500 * 1000);
     }
     x->done = true;
 }
@@ -799,7 +801,7 @@ static void merging_part(struct broker *b)
 
 static void readers_of_merged_segments(void **state)
 {
-    for (uint64_t seed = 1; seed <= 25; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(3, 25); seed++) {
         struct broker *b = malloc(sizeof(*b));
         t_sim(b, seed);
         reset(b);

@@ -3,6 +3,7 @@
 #include "tests/rig/shard.h"
 
 #include "engine/base/kerr.h"
+#include "tests/unit/base/sample.h"
 
 enum { MANY = 40 };
 
@@ -32,7 +33,7 @@ static void storm_in_little_memory(struct broker *b)
 {
     struct log_config c = t_log_config();
     assert_int_equal(t_open(b, 0, "memory", 8, &c), 0);
-    for (int i = 0; i < 4; i++) {
+    for (unsigned i = 0; i < sample_of(2, 4); i++) {
         assert_int_equal(storm(b, 60, 90000, false, 0, 0), 0);
         assert_int_equal(storm(b, 60, 700, false, 0, 0), 0);
         assert_int_equal(storm(b, 3, 900000, false, 0, 0), 0);
@@ -368,7 +369,7 @@ static void space_returns(struct broker *b)
 
 static void start_on_full_disk(void **state)
 {
-    for (uint64_t seed = 0; seed < 6; seed++) {
+    for (uint64_t seed = 0; seed < sample_of(2, 6); seed++) {
         struct broker *b = malloc(sizeof(*b));
         t_sim(b, 80 + seed);
         b->cfg.journal.file_bytes = b->cfg.journal.first_file_bytes = 256 << 10;
@@ -561,7 +562,7 @@ T_SIM(broken_elsewhere, 78)
 
 static void broken_disk(void **state)
 {
-    for (uint64_t seed = 1; seed < 8; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(2, 7); seed++) {
         struct broker *b = malloc(sizeof(*b));
         t_sim(b, 70 + seed);
         t_boot_ok(b);

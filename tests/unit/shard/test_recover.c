@@ -3,6 +3,7 @@
 #include "tests/rig/shard.h"
 
 #include "engine/log/recover/recover.h"
+#include "tests/unit/base/sample.h"
 
 static void small_world(struct broker *b)
 {
@@ -130,7 +131,7 @@ static void start_alone(struct broker *b)
 // The same crash, and then ends in the middle of the start again and again: what is recovered in the end is the same.
 static void crashed_starts(void **state)
 {
-    for (uint64_t seed = 1; seed <= 12; seed++) {
+    for (uint64_t seed = 1; seed <= sample_of(2, 12); seed++) {
         struct broker *b = malloc(sizeof(*b));
         t_sim(b, seed);
         small_world(b);
