@@ -156,7 +156,7 @@ def certificates_and_oauth(ctx):
 
 def beside_upstream(ctx, nodes):
     c = cluster(ctx, nodes, {"sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN"})
-    c.config["connections.max.reauth.ms"] = 10_000
+    c.config |= {"connections.max.reauth.ms": 10_000, "sluice.cluster.enable": "true"}
     c.start()
     users_rights_and_tokens(c)
     for partition in range(3):

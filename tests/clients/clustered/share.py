@@ -79,7 +79,7 @@ def brokers_die(ctx):
 def beside_upstream(ctx):
     """One broker of three is upstream's. The groups have a partition of __consumer_offsets each."""
     c = Cluster(ctx, CONFIG)
-    c.add(BOTH)
+    c.add(BOTH, config={"sluice.cluster.enable": "true"})
     c.add(BROKER)
     c.add(BROKER, "upstream")
     c.start()

@@ -34,6 +34,7 @@ QUICK = {
 BASE = {
     **dict.fromkeys(QUICK, 20_000),
     "broker.heartbeat.interval.ms": 300,
+    "initial.broker.registration.timeout.ms": LIMIT * 1000,
     "replica.fetch.backoff.ms": 100,
     "min.insync.replicas": 2,
     "offsets.topic.num.partitions": 3,
