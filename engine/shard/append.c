@@ -272,6 +272,10 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
             refusals_forbid(&p->refusals, res->info.producer_id, res->info.producer_epoch,
                             res->info.base_sequence))
             err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+        if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && p->replica && leader_awaits_resends(p)) {
+            append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, "an earlier batch has to be sent again first");
+            return;
+        }
         if (err == KERR_DUPLICATE_SEQUENCE_NUMBER) {
             ap->base_offset = dup.base_offset;
             ap->log_append_time = dup.timestamp;

@@ -26,7 +26,8 @@ struct leading {
     struct progress *peers;
     uint32_t peers_n, peers_in_sync;
     struct leader_proposal proposal;
-    uint64_t quiet_until; // no proposal before: the last one was refused
+    uint64_t quiet_until;   // no proposal before: the last one was refused
+    uint64_t resends_until; // leader_awaits_resends
 };
 
 struct following {
@@ -59,6 +60,9 @@ void replica_on_durable(struct part *p, uint64_t bytes);
 
 // leader.c
 void leader_update(struct part *p, const struct replica_lead *lead, bool begins);
+// Whether it refused all batches until a moment ago. A gap in a producer's sequences is then most likely one of those, which
+// comes again. librdkafka, told of the gap, takes a new epoch, and so doubles what the last leader stored and did not acknowledge.
+bool leader_awaits_resends(const struct part *p);
 void leader_end(struct part *p);
 // 0, or the error for a fetch of this follower.
 int16_t leader_check_follower(const struct part *p, const struct shard_reader *who);

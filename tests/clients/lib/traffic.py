@@ -13,10 +13,11 @@ TOPICS, PARTITIONS = ("source", "copy"), 6
 
 
 class Traffic:
-    def __init__(self, cluster):
+    def __init__(self, cluster, in_step):
         self.cluster = cluster
         self.log = cluster.ctx.tmp / "traffic.log"
         command = [cluster.ctx.deps / "venv/bin/python", PROGRAM, cluster.bootstrap, *TOPICS, str(PARTITIONS)]
+        command += ["--in-step"] if in_step else []
         with open(self.log, "wb") as log:
             self.proc = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0)
 
@@ -49,11 +50,11 @@ class Traffic:
 
 
 @contextlib.contextmanager
-def under_load(cluster):
+def under_load(cluster, in_step=False):
     """At the end the cluster is stopped, and its replicas are compared."""
     for topic in TOPICS:
         cluster.create(topic, PARTITIONS, config={"segment.bytes": 1 << 20})
-    load = Traffic(cluster)
+    load = Traffic(cluster, in_step)
     try:
         load.flows()
         yield load

@@ -1,8 +1,11 @@
-"""Three kinds of clients at once, which check what they get: traffic.py BOOTSTRAP SOURCE COPY PARTITIONS (lib/traffic.py).
+"""Three kinds of clients at once, which check what they get: traffic.py BOOTSTRAP SOURCE COPY PARTITIONS [--in-step].
 
 - An idempotent producer numbers the records of each partition of SOURCE: each must be acknowledged at the offset of its number.
 - A transactional one copies SOURCE to COPY with its offsets in the transaction, and aborts every fourth.
 - Two members of a group read SOURCE and commit: they never skip a record, and never get one again that they have committed.
+
+With --in-step the first has one batch of a partition in flight. That is for upstream's brokers: one that becomes leader between two
+batches calls the second out of order, and librdkafka then sends the first in a new epoch, though the last leader may have stored it.
 
 A line of input is answered with the counts so far. At the end of input all finish their work, and both topics are read whole: each
 number must be there once, in order. Whatever does not hold ends the program with 1.
@@ -72,7 +75,7 @@ def write():
         for p in PARTITIONS:
             producer.produce(SOURCE, b"%012d" % n + b"x" * (100_000 if n % 300 == 7 * p + 1 else n % 500), partition=p)
         producer.poll(0)
-        if n == 0:  # until a partition knows its producer, upstream takes any sequence for the first
+        if n == 0 or "--in-step" in sys.argv:  # until a partition knows its producer, upstream takes any sequence for the first
             producer.flush()
     producer.flush()
     all_written.set()

@@ -142,6 +142,38 @@ static void waits_for_all_in_sync(struct broker *b)
     assert_int_equal(fetch_as(b, follower(2), 1, 5).error, KERR_FENCED_LEADER_EPOCH);
 }
 
+static int16_t produce_sequence(struct broker *b, int32_t sequence)
+{
+    struct t_spec s = {.records = 1, .value = 10, .timestamp = 1, .pid = 77, .sequence = sequence};
+    return t_produce(b, 0, 0, &s, NULL);
+}
+
+// Of two batches in flight the first was refused.
+static void second_comes_again(struct broker *b, int32_t first)
+{
+    role.min_in_sync = 1;
+    in_sync(b, false, false);
+    assert_int_equal(produce_sequence(b, first + 1), KERR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(produce_sequence(b, first), 0);
+    assert_int_equal(produce_sequence(b, first + 1), 0);
+    fiber_sleep(10000ull * MS);
+    assert_int_equal(produce_sequence(b, first + 3), KERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+}
+
+static void tells_no_gap_of_its_own_making(struct broker *b)
+{
+    in_sync(b, false, false);
+    assert_int_equal(produce_sequence(b, 0), 0);
+    replica_follow(part_of(b), 6);
+    assert_int_equal(produce_sequence(b, 1), KERR_NOT_LEADER_OR_FOLLOWER);
+    role.leader_epoch = 7;
+    second_comes_again(b, 1);
+    role.min_in_sync = 2;
+    in_sync(b, false, false);
+    assert_int_equal(produce_sequence(b, 3), KERR_NOT_ENOUGH_REPLICAS);
+    second_comes_again(b, 3);
+}
+
 static void shrinks_by_the_metadata(struct broker *b)
 {
     struct t_append x;
@@ -403,6 +435,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ONE_LIFE(waits_for_all_in_sync),
+        ONE_LIFE(tells_no_gap_of_its_own_making),
         ONE_LIFE(shrinks_by_the_metadata),
         ONE_LIFE(joins_with_all_that_was_acknowledged),
         ONE_LIFE(throttles_those_out_of_sync),
