@@ -317,12 +317,23 @@ static int append_start(struct meta *m)
     return rc;
 }
 
+static void warn_of_others(const struct meta *m)
+{
+    for (uint32_t i = 0; i < m->brokers_n; i++)
+        if (m->brokers[i].b.id != m->id.node_id)
+            sl_log(SL_WARN, "meta",
+                   "broker %d is registered here, and a lone broker is nobody's controller: set "
+                   "sluice.cluster.enable=true if it is still in use",
+                   m->brokers[i].b.id);
+}
+
 static int begin(struct meta *m, char *err, size_t cap)
 {
     bool fresh = m->next_offset == 0;
     meta_random_id(m, &m->incarnation);
     if (m->kraft_version < 0)
         m->kraft_version = fresh && !m->has_bootstrap;
+    warn_of_others(m);
     int rc = write_quorum_state(m);
     if (!rc)
         rc = append_control(m);

@@ -25,7 +25,7 @@ def replacement(ctx):
     while len(c.brokers) < 3:
         c.add(BROKER)
     c.start()
-    with under_load(c) as load:
+    with under_load(c, in_step=True) as load:
         for n in theirs:
             n.replace("sluice")
             back_to_preferred(c, load)
@@ -47,11 +47,29 @@ def replacement_of_voters(ctx):
     for _ in range(3):
         c.add(BOTH, "upstream")
     c.start()
-    with under_load(c) as load:
+    with under_load(c, in_step=True) as load:
         for kind in ("sluice", "upstream"):
             for n in c.nodes:
                 n.replace(kind)
                 back_to_preferred(c, load)
+
+
+def sole_voter(ctx):
+    """Upstream's only controller, a broker too, becomes ours. It names the key that the other broker needs it to have."""
+    c = Cluster(ctx, QUICK)
+    voter, other = c.add(BOTH, "upstream"), c.add(BROKER)
+    c.start()
+    c.create("kept", replicas=[other, voter])
+    at = c.write("kept", b"before")
+    voter.replace("sluice")
+    check("set sluice.cluster.enable=true" in voter.said(), "it has left the other broker without a word")
+    voter.stop()
+    voter.config["sluice.cluster.enable"] = "true"
+    c.start()
+    c.write("kept", b"after")
+    same(b"before", c.read("kept", at), "the record")
+    c.stop()
+    c.same_replicas("kept", 2)
 
 
 def tiered(ctx):
@@ -73,7 +91,7 @@ def upstream_joins(ctx):
     moves = [{"topic": t, "partition": p, "replicas": r} for t in ("source", "copy") for p, r in enumerate(([4, 1, 2], [2, 3, 4]))]
     moves += [{"topic": t, "partition": p, "replicas": [4, 2, 3]} for t in ("__transaction_state",) for p in range(3)]
     plan.write_text(json.dumps({"version": 1, "partitions": moves}))
-    with under_load(c) as load:
+    with under_load(c, in_step=True) as load:
         guest = c.add(BROKER, "upstream")
         c.start()
         c.tool("reassign.ReassignPartitionsCommand", "--reassignment-json-file", plan, "--execute")
@@ -92,4 +110,4 @@ def upstream_joins(ctx):
 
 
 CASES = [replacement]
-LONG = [upstream_joins, replacement_of_voters, tiered]
+LONG = [upstream_joins, replacement_of_voters, sole_voter, tiered]
