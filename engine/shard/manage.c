@@ -207,8 +207,6 @@ static int delete_copies(struct shard *front, const struct shard_delete *d, int3
         if (!p || p->closing || d->spared >> p->s->cfg.dir_no & 1) // one that is closing was named twice
             continue;
         int e = delete_one(p, d->stray);
-        if (e == -EIO && !front->row[i]->env.failed)
-            background_fail(front->row[i], "deleting partitions", e);
         rc = rc ? rc : e;
     }
     return rc;
