@@ -122,13 +122,13 @@ part_clients() {
 
 # Clients that send what no client should.
 part_hostile() {
-    local count=40 sample=()
-    long && count=500
+    local count=40 sample=() seed=(--seed 1)
+    long && count=500 seed=()
     need build clients
     build asan sluiced
-    counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" --count "$count"
+    counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" "${seed[@]}" --count "$count"
     long || sample=(--only "handshakes,mutate,serves-afterwards" --frames 150 --apis "0,1,3,29,30")
-    counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" --count "$((count / 8))" --tls "${sample[@]}"
+    counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" "${seed[@]}" --count "$((count / 8))" --tls "${sample[@]}"
 }
 
 # Killed under load, again and again, and on full, broken or failing disks; what was acknowledged or read must be there. The

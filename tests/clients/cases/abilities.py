@@ -31,7 +31,7 @@ def seek(m, start_ms):
     m.read = {}
     m.ask("seek", time_ms=start_ms + STEP_MS * SOUGHT)
     want = {p: list(range(SOUGHT, RECORDS)) for p in range(PARTS)}
-    wait_until(lambda: m.look() and all(RECORDS - 1 in m.read.get(p, []) for p in range(PARTS)), 30, "reading on from a time")
+    wait_until(lambda: m.look() and all(RECORDS - 1 in m.read.get(p, []) for p in range(PARTS)), 60, "reading on from a time")
     same(want, {p: sorted(set(m.read[p])) for p in range(PARTS)}, "records after the seek")
 
 
@@ -43,12 +43,12 @@ def pause(broker, topic, m):
     with connect(broker) as c:
         produce(c, topic, 10, "paused")
     end = RECORDS + 10
-    wait_until(lambda: m.look() and all(end - 1 in m.read.get(p, []) for p in (0, 2)), 30, "partitions that are not paused")
+    wait_until(lambda: m.look() and all(end - 1 in m.read.get(p, []) for p in (0, 2)), 60, "partitions that are not paused")
     time.sleep(0.5)
     m.look()
     same([0, 2], sorted(m.read), "partitions read while two are paused")
     m.ask("resume", partitions=[1, 3])
-    wait_until(lambda: m.look() and all(end - 1 in m.read.get(p, []) for p in (1, 3)), 30, "partitions that were resumed")
+    wait_until(lambda: m.look() and all(end - 1 in m.read.get(p, []) for p in (1, 3)), 60, "partitions that were resumed")
     for p in range(PARTS):
         same(list(range(RECORDS, end)), sorted(set(m.read[p])), f"records of partition {p} around the pause")
 

@@ -19,7 +19,7 @@ def now_ms():
 
 def until(c, topic, error, make):
     """Upstream's altered settings are in force a little after the answer: produces until that error comes."""
-    wait_until(lambda: c.produce(topic, 0, make()).error == error, 10, f"error {error} from {topic}", step=0.02)
+    wait_until(lambda: c.produce(topic, 0, make()).error == error, 60, f"error {error} from {topic}", step=0.02)
 
 
 def until_stored(c, topic, make, want):
@@ -30,7 +30,7 @@ def until_stored(c, topic, make, want):
         same(0, got.error, f"error from {topic}")
         return want(got, stored(c, topic, got.base_offset)[0])
 
-    wait_until(stored_so, 10, f"altered settings of {topic}", step=0.02)
+    wait_until(stored_so, 60, f"altered settings of {topic}", step=0.02)
 
 
 def stored(c, topic, offset):
@@ -51,6 +51,7 @@ def append_time(c):
     b, raw = stored(c, topic, 0)
     check(batch.check_crc(raw), "CRC")
     same((TIME_BIT, 1000, got.log_append_time), (b.attributes, b.base_ts, b.max_ts), "attributes, base and max timestamp")
+    time.sleep(0.02)  # the next batch gets a later time
     got = c.produce(topic, 0, batch.encode([b"far"], timestamp=now_ms() + 99 * HOUR))
     same(0, got.error, "a record of the future, with LogAppendTime")
     same(2, c.list_offset(topic, 0, got.log_append_time)[2], "offset for the append time")
@@ -179,7 +180,7 @@ def dump(ctx, broker):
 
 def run(ctx):
     broker = ctx.broker()
-    with wire.Connection(broker.host, broker.port, timeout=30.0) as c:
+    with wire.Connection(broker.host, broker.port, timeout=60) as c:
         ctx.results.run("appends/append-time", lambda: append_time(c), ctx.logs)
         ctx.results.run("appends/bounds", lambda: bounds(c), ctx.logs)
         ctx.results.run("appends/sizes", lambda: sizes(c), ctx.logs)

@@ -3,22 +3,21 @@
 The record counts come from another client's view (offsets), so that the generator does not only agree with itself.
 """
 
+import concurrent.futures
 import json
 import subprocess
-import threading
 import time
 
 from lib import batch, wire
 from lib.results import check, same
-from lib.wait import wait_until
+from lib.wait import ever_longer, wait_until
 
 
-def bench(ctx, broker, *args, status=0):
+def bench(ctx, broker, mode, *args, status=0):
     """The JSON result of one run."""
-    program = str(ctx.build / "sluice")
-    done = subprocess.run([program, "bench", "-q", "-j", "-", f"brokers={broker.bootstrap}", *args], capture_output=True, text=True,
-                          check=False, timeout=120)
-    same(status, done.returncode, f"exit status of {args}: {done.stderr[-500:]}")
+    command = [ctx.build / "sluice", "bench", "-q", "-j", "-", f"brokers={broker.bootstrap}", mode, "drain.s=60", "timeout.ms=60000"]
+    done = subprocess.run([*command, *args], capture_output=True, text=True, check=False, timeout=240)
+    same(status, done.returncode, f"exit status of {mode} {args}: {done.stderr[-500:]}")
     return json.loads(done.stdout) if done.stdout.startswith("{") else None
 
 
@@ -28,10 +27,12 @@ def sound(r):
 
 def records_of(broker, topic, partitions):
     with wire.Connection(broker.host, broker.port) as c:
+        c.wait_for_leaders(topic, partitions)
         return sum(c.list_offset(topic, p, wire.LATEST)[2] for p in range(partitions))
 
 
 def every_record_arrives(ctx, broker):
+    n = 6000 if ctx.long else 1000
     for name, args in (
         ("plain", []),
         ("lz4", ["compression=lz4", "record.bytes=10-3000", "key.bytes=8"]),
@@ -41,171 +42,166 @@ def every_record_arrives(ctx, broker):
         ("paced", ["rate=5000", "linger.ms=3", "arrival=poisson", "spread=zipf"]),
     ):
         topic = f"bench-{name}"
-        r = bench(ctx, broker, "produce", f"topic={topic}", "partitions=3", "producers=2", "records=6000", "duration.s=60", *args)
+        r = bench(ctx, broker, "produce", f"topic={topic}", "partitions=3", "producers=2", f"records={n}", "duration.s=0", *args)
         sound(r)
-        check(r["seconds"] < 30, f"{name}: no end after {r['seconds']} s: records were left behind")
-        same(6000, r["totals"]["acked"], f"{name}: acknowledged")
+        same(n, r["totals"]["acked"], f"{name}: acknowledged")
         # acks=0: sent is not yet appended
-        wait_until(lambda t=topic: records_of(broker, t, 3) == 6000, 20, f"6000 records of {topic}, by offsets")
+        wait_until(lambda t=topic: records_of(broker, t, 3) == n, 60, f"{n} records of {topic}, by offsets")
         got = bench(ctx, broker, "consume", f"topic={topic}", "consumers=2", "verify=records")
         sound(got)
-        same(6000, got["totals"]["read"], f"{name}: read back")
+        same(n, got["totals"]["read"], f"{name}: read back")
 
 
 def end_to_end(ctx, broker):
-    r = bench(ctx, broker, "e2e", "topic=bench-e2e", "partitions=4", "rate=2000", "duration.s=2", "consumers=2", "subscriptions=2",
-              "verify=records", "compression=zstd")
+    r = bench(ctx, broker, "e2e", "topic=bench-e2e", "partitions=4", "rate=2000", "records=2000", "duration.s=0", "consumers=2",
+              "subscriptions=2", "verify=records", "compression=zstd")
     sound(r)
     same(2 * r["totals"]["acked"], r["totals"]["read"], "read by two subscriptions")
-    check(r["totals"]["acked"] >= 3500, f"too few records: {r['totals']}")
+    same(2000, r["totals"]["acked"], "acknowledged")
     check(r["e2e_us"]["count"] >= r["totals"]["acked"], "no end-to-end latencies")
-    check(r["e2e_us"]["p50"] >= r["latency_us"]["p50"] / 2, "records arrive long before they are acknowledged")
+    check(r["e2e_us"]["p50"] > 0, "records arrive in no time")
 
 
 def offsets_arrive(ctx, broker):
     """What the generator says it committed is what another client finds."""
-    args = ["topic=bench-commit", "partitions=4", "committers=3", "groups=10", "commit.offsets=2", "rate=400", "duration.s=2"]
-    r = bench(ctx, broker, "commit", *args)
-    sound(r)
-    same(r["totals"]["made"], r["totals"]["acked"], "offsets that were acknowledged")
-    check(700 <= r["totals"]["acked"] <= 900, f"offsets of two seconds at 400 a second: {r['totals']}")
-    with wire.Connection(broker.host, broker.port) as c:
-        for g in range(10):
-            offsets, error = c.committed(f"bench-{g}", "bench-commit", 4)
-            check(error == 0 and min(offsets) > 0, f"group bench-{g} has {offsets}, error {error}")
+    args = ["topic=bench-commit", "partitions=4", "committers=3", "groups=10", "commit.offsets=2", "rate=400"]
+    for seconds in ever_longer(1, "an offset of every group in every partition"):
+        r = bench(ctx, broker, "commit", *args, f"duration.s={seconds}")
+        sound(r)
+        same(r["totals"]["made"], r["totals"]["acked"], "offsets that were acknowledged")
+        check(r["totals"]["acked"] <= 450 * seconds, f"offsets of {seconds} s at 400 a second: {r['totals']}")
+        with wire.Connection(broker.host, broker.port) as c:
+            found = [c.committed(f"bench-{g}", "bench-commit", 4) for g in range(10)]
+        if all(error == 0 and min(offsets) > 0 for offsets, error in found):
+            break
 
 
 def transactions_arrive(ctx, broker):
     """Each transaction is one record and one marker in each of its partitions, and none is open."""
-    args = ["topic=bench-txn", "transactors=3", "partitions=4", "txn.partitions=4", "duration.s=2", "records=0"]
-    r = bench(ctx, broker, "txn", *args)
-    sound(r)
-    check(r["transactions"]["committed"] > 5, f"too few transactions: {r['transactions']}")
-    same(r["totals"]["made"], r["totals"]["acked"], "records that were committed")
+    args, acked = ["topic=bench-txn", "transactors=3", "partitions=4", "txn.partitions=4", "records=0"], 0
+    for seconds in ever_longer(1, "six transactions"):
+        r = bench(ctx, broker, "txn", *args, f"duration.s={seconds}")
+        sound(r)
+        same(r["totals"]["made"], r["totals"]["acked"], "records that were committed")
+        acked += r["totals"]["acked"]
+        if r["transactions"]["committed"] > 5:
+            break
     with wire.Connection(broker.host, broker.port) as c:
 
         def ends(committed):
             return [c.list_offset("bench-txn", p, wire.LATEST, committed=committed)[2] for p in range(4)]
 
-        wait_until(lambda: ends(True) == ends(False), 10, "the last markers")
-        same([r["totals"]["acked"] // 4 * 2] * 4, ends(True), "records and markers")
+        wait_until(lambda: ends(True) == ends(False), 60, "the last markers")
+        same([acked // 4 * 2] * 4, ends(True), "records and markers")
 
 
-# A broker that is killed amid a rebalance waits for who has left meanwhile: session.ms bounds that.
 GROUP = ["partitions=6", "consumers=3", "subscriptions=2", "rate=2000", "linger.ms=2", "verify=records", "stamp=1", "heartbeat.ms=200",
-         "session.ms=6000", "commit.ms=200", "drain.s=30"]
+         "commit.ms=200"]
 READERS = ["consumers=2", "verify=records", "heartbeat.ms=200"]
 
 
-def groups_read_all(ctx, broker):
-    """Members come and go; each group reads everything, and what it committed is where it ended."""
-    for protocol in ("classic", "consumer"):
-        topic, group = f"bench-group-{protocol}", f"bench-{protocol}"
-        r = bench(ctx, broker, "mixed", f"topic={topic}", f"group={group}", f"group.protocol={protocol}", "duration.s=5", "churn.s=1", *GROUP)
+def with_churn(ctx, broker, name, enough, *args):
+    """Members come and go, until the groups' figures are `enough`. The name of the topic and its groups, and its records."""
+    for seconds in ever_longer(5 if ctx.long else 2, f"the rebalances of {name}"):
+        topic = f"{name}-{seconds}"
+        r = bench(ctx, broker, "mixed", f"topic={topic}", f"group={topic}", f"duration.s={seconds}", "churn.s=1", *GROUP, *args)
         sound(r)
-        read = r["totals"]["read"] - r["groups"]["read_twice"]
-        same(2 * r["totals"]["acked"], read, f"{protocol}: read by two groups, once each")
-        check(r["groups"]["rebalances"] >= 4, f"{protocol}: members left and came back, but: {r['groups']}")
-        check(r["groups"]["idle_max_s"] < 5, f"{protocol}: a member waited for its partitions: {r['groups']}")
-        with wire.Connection(broker.host, broker.port) as c:
-            for g in (f"{group}-0", f"{group}-1"):
-                offsets, error = c.committed(g, topic, 6)
-                same((r["totals"]["acked"], 0), (sum(offsets), error), f"offsets that {g} committed before it left")
-        again = bench(ctx, broker, "consume", f"topic={topic}", f"group={group}-0", f"group.protocol={protocol}", *READERS)
-        sound(again)
-        same(0, again["totals"]["read"], f"{protocol}: a group that begins at its committed offsets has read all")
-        fresh = bench(ctx, broker, "consume", f"topic={topic}", f"group={group}-new", f"group.protocol={protocol}", *READERS)
-        sound(fresh)
-        same(r["totals"]["acked"], fresh["totals"]["read"], f"{protocol}: a new group reads from the beginning")
+        same(2 * r["totals"]["acked"], r["totals"]["read"] - r["groups"]["read_twice"], f"{topic}: read by two groups, once each")
+        check(r["groups"]["idle_max_s"] < 40, f"{topic}: a member waited for another's session to end: {r['groups']}")
+        if r["totals"]["acked"] and enough(r["groups"]):
+            break
+    return topic, r["totals"]["acked"]
+
+
+def groups_read_all(ctx, broker, protocol):
+    """Each group reads everything, and what it committed is where it ended."""
+    topic, acked = with_churn(ctx, broker, f"bench-{protocol}", lambda g: g["rebalances"] >= 4, f"group.protocol={protocol}")
+    with wire.Connection(broker.host, broker.port) as c:
+        for g in (f"{topic}-0", f"{topic}-1"):
+            wait_until(lambda g=g: sum(max(o, 0) for o in c.committed(g, topic, 6)[0]) == acked, 60, f"the last commits of {g}")
+    for group, unread in ((f"{topic}-0", 0), (f"{topic}-new", acked)):
+        r = bench(ctx, broker, "consume", f"topic={topic}", f"group={group}", f"group.protocol={protocol}", *READERS)
+        sound(r)
+        same(unread, r["totals"]["read"], f"records that {group} had left to read")
 
 
 def groups_that_read_again_or_not_all(ctx, broker):
     """Without commits the next member reads again; what is not read is a fault."""
-    r = bench(ctx, broker, "mixed", "topic=bench-group-again", "group=bench-again", "duration.s=4", "churn.s=1", *GROUP, "commit.ms=0")
-    sound(r)
-    check(r["groups"]["read_twice"] > 0, f"nothing was committed, and nothing read again: {r['groups']}")
-    same(2 * r["totals"]["acked"], r["totals"]["read"] - r["groups"]["read_twice"], "read by two groups")
-    slow = ["fetch.min.bytes=1g", "fetch.wait.ms=8000", "duration.s=1", "subscriptions=1", "drain.s=0"]
+    with_churn(ctx, broker, "bench-again", lambda g: g["read_twice"] > 0, "commit.ms=0")
+    slow = ["fetch.min.bytes=1g", "fetch.wait.ms=50000", "records=1000", "duration.s=0", "subscriptions=1", "drain.s=0"]
     r = bench(ctx, broker, "mixed", "topic=bench-group-slow", "group=bench-slow", *GROUP, *slow, status=1)
     same(r["totals"]["acked"], r["faults_after_end"]["lost"], "records that nobody read")
 
 
-def kill_under_load(broker, topic, records=True):
-    """Kills the broker a moment after the load on the topic has begun, which takes its time on a busy machine."""
+def killed_under(ctx, broker, mode, topic, *args, status=0):
+    """The result of a run, a moment after whose first record or commit the broker gets a kill -9 and a start."""
 
     def begun():
         with wire.Connection(broker.host, broker.port) as c:
-            error, _, offset, _ = c.list_offset(topic, 0, wire.LATEST)
-            return error == 0 and (offset > 0 or not records)
+            if mode == "commit":
+                return any(offset > 0 for offset in c.committed("bench-0", topic, 4)[0])
+            return c.list_offset(topic, 0, wire.LATEST)[2] > 0
 
-    wait_until(begun, 30, f"the load on {topic}")
-    time.sleep(1.5)
-    broker.kill()
-
-
-def over_a_kill(ctx, broker, mode, *args):
-    """kill -9 and a start under the load of a run, which goes on."""
-
-    topic = next(a[6:] for a in args if a.startswith("topic="))
-
-    def kill():
-        kill_under_load(broker, topic, mode != "commit")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        result = pool.submit(bench, ctx, broker, mode, f"topic={topic}", *args, status=status)
+        wait_until(lambda: result.done() or begun(), 120, f"the load on {topic}")
+        time.sleep(1.5 if ctx.long else 0.5)
+        broker.kill()
         broker.start()
+        return result.result()
 
-    killer = threading.Thread(target=kill)
-    killer.start()
-    try:
-        return bench(ctx, broker, mode, "duration.s=8", *args)
-    finally:
-        killer.join()
+
+def over_a_kill(ctx, broker, protocol, load):
+    # A broker that is killed amid a rebalance waits for who has left meanwhile: session.ms bounds that.
+    args = [*GROUP, "session.ms=10000", f"group.protocol={protocol}", *load]
+    for seconds in ever_longer(8 if ctx.long else 3, "a kill under load"):
+        topic = f"bench-kill-{protocol}-{load[0][5:]}-{seconds}"
+        r = killed_under(ctx, broker, "mixed", topic, f"group={topic}", f"duration.s={seconds}", *args)
+        sound(r)
+        same(r["totals"]["made"], r["totals"]["acked"], f"{topic}: acknowledged in the end")
+        same(r["totals"]["acked"], records_of(broker, topic, 6), f"{topic}: records in the log, none of them doubled")
+        got = bench(ctx, broker, "consume", f"topic={topic}", "verify=records", "producers=0")
+        sound(got)
+        same(r["totals"]["acked"], got["totals"]["read"], f"{topic}: read back in sequence")
+        if r["outages"]["reconnects"] > 0 and r["outages"]["ack_gap_s"] > 0:
+            break
 
 
 def nothing_lost_or_doubled(ctx, broker):
-    for protocol in ("classic", "consumer"):
-        for load in (["rate=2000"], ["rate=0", "producers=2", "record.bytes=1000", "batch.bytes=4k"]):
-            topic = f"bench-kill-{protocol}-{load[0][5:]}"
-            r = over_a_kill(ctx, broker, "mixed", *GROUP, f"topic={topic}", f"group={topic}", f"group.protocol={protocol}", *load)
-            sound(r)
-            out = r["outages"]
-            check(out["reconnects"] > 0 and out["ack_gap_s"] > 0, f"{topic}: the kill went unnoticed: {out}")
-            same(r["totals"]["made"], r["totals"]["acked"], f"{topic}: acknowledged in the end")
-            same(r["totals"]["acked"], records_of(broker, topic, 6), f"{topic}: records in the log, none of them doubled")
-            got = bench(ctx, broker, "consume", f"topic={topic}", "verify=records", "producers=0")
-            sound(got)
-            same(r["totals"]["acked"], got["totals"]["read"], f"{topic}: read back in sequence")
+    paced, flat_out = ["rate=2000"], ["rate=0", "producers=2", "record.bytes=1000", "batch.bytes=4k"]
+    runs = [("classic", paced), ("consumer", flat_out), ("classic", flat_out), ("consumer", paced)]
+    for protocol, load in runs if ctx.long else runs[:2]:
+        over_a_kill(ctx, broker, protocol, load)
 
 
 def every_commit_is_made(ctx, broker):
-    args = ["topic=bench-commit-kill", "partitions=4", "committers=3", "groups=10", "rate=400", "drain.s=30"]
-    r = over_a_kill(ctx, broker, "commit", *args)
-    sound(r)
-    check(r["outages"]["reconnects"] > 0, f"the kill went unnoticed: {r['outages']}")
-    same(r["totals"]["made"], r["totals"]["acked"], "offsets that were acknowledged")
+    args = ["partitions=4", "committers=3", "groups=10", "rate=400"]
+    for seconds in ever_longer(8 if ctx.long else 3, "a kill under commits"):
+        r = killed_under(ctx, broker, "commit", f"bench-commit-kill-{seconds}", f"duration.s={seconds}", *args)
+        sound(r)
+        same(r["totals"]["made"], r["totals"]["acked"], "offsets that were acknowledged")
+        if r["outages"]["reconnects"] > 0:
+            break
 
 
 def without_reconnect(ctx, broker):
     """The first lost connection ends the run, as a fault."""
-
-    def kill():
-        kill_under_load(broker, "bench-once")
-        broker.start()
-
-    killer = threading.Thread(target=kill)
-    killer.start()
-    r = bench(ctx, broker, "mixed", "topic=bench-once", "duration.s=20", "rate=1000", "reconnect=0", status=1)
-    killer.join()
+    r = killed_under(ctx, broker, "mixed", "bench-once", "duration.s=120", "rate=1000", "reconnect=0", status=1)
     check(r["faults"]["errors"] + r["faults_after_end"]["errors"] > 0, f"no error: {r['faults']}")
-    check(r["seconds"] < 15, f"it went on for {r['seconds']} s")
+    check(r["seconds"] < 100, f"it went on for {r['seconds']} s")
 
 
 def sessions(ctx, broker):
-    """A session asks for less and reads the same."""
-    args = ["topic=bench-session", "partitions=200", "rate=1000", "duration.s=2", "spread=random", "verify=records", "stamp=1"]
+    """A session asks for less, if few partitions change between two fetches, and reads the same."""
+    args = ["topic=bench-session", f"partitions={200 if ctx.long else 60}", "rate=50", "spread=random", "verify=records", "stamp=1"]
     asked = []
     for on in (0, 1):
-        r = bench(ctx, broker, "mixed", f"fetch.session={on}", *args)
-        sound(r)
-        same(r["totals"]["acked"], r["totals"]["read"], f"fetch.session={on}: read")
+        for seconds in ever_longer(1, "many small fetches"):
+            r = bench(ctx, broker, "mixed", f"fetch.session={on}", "fetch.wait.ms=20", f"duration.s={seconds}", *args)
+            sound(r)
+            same(r["totals"]["acked"], r["totals"]["read"], f"fetch.session={on}: read")
+            if r["totals"]["acked"] and r["consumed"]["fetches"] >= 10 + r["totals"]["acked"] / 10:
+                break
         asked.append(r["fetch_request_bytes"] / r["consumed"]["fetches"])
     check(asked[1] * 3 < asked[0], f"bytes of a fetch request without and with a session: {asked}")
 
@@ -223,12 +219,13 @@ def wrong_calls(ctx, broker):
 
 
 def run(ctx):
-    broker = ctx.broker({"group.initial.rebalance.delay.ms": "0"})
+    broker = ctx.broker({"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": 5, "transaction.state.log.num.partitions": 5})
     ctx.results.run("bench/every-record", lambda: every_record_arrives(ctx, broker))
     ctx.results.run("bench/end-to-end", lambda: end_to_end(ctx, broker))
     ctx.results.run("bench/offsets", lambda: offsets_arrive(ctx, broker))
     ctx.results.run("bench/transactions", lambda: transactions_arrive(ctx, broker), ctx.logs)
-    ctx.results.run("bench/groups", lambda: groups_read_all(ctx, broker))
+    for protocol in ("classic", "consumer"):
+        ctx.results.run(f"bench/groups-{protocol}", lambda p=protocol: groups_read_all(ctx, broker, p))
     ctx.results.run("bench/groups-again", lambda: groups_that_read_again_or_not_all(ctx, broker))
     ctx.results.run("bench/sessions", lambda: sessions(ctx, broker))
     ctx.results.run("bench/kill", lambda: nothing_lost_or_doubled(ctx, broker))

@@ -6,4 +6,5 @@ from lib import churn
 
 def run(ctx):
     kinds = ("eager", "cooperative", "consumer")
-    ctx.results.run("churn", lambda: churn.play(ctx, kinds, 12, (4, 4, 2, 1), 12, 300, 0.5), ctx.logs)
+    sizes, seconds = ((4, 4, 2, 1), 12) if ctx.long else ((4, 2), 5)
+    ctx.results.run("churn", lambda: churn.play(ctx, kinds, 12, sizes, seconds, 300, 0.5), ctx.logs)

@@ -10,7 +10,7 @@ import time
 
 from lib import drivers
 from lib.results import check, same
-from lib.wait import free_port, wait_until
+from lib.wait import Deadline, free_port, wait_until
 
 
 class Cli:
@@ -61,7 +61,7 @@ def topics(cli):
     check("--yes" in cli.error("topic", "delete", "c_d"), "a topic goes without a question")
     check("there is orders" in cli.error("topic", "delete", "order"), "no word about the topic that was meant")
     cli.run("topic", "delete", "c_d", "a.b", "-y")
-    wait_until(lambda: cli.text("topic", "list", "-q") == "orders\n", 10, "the topics to go")
+    wait_until(lambda: cli.text("topic", "list", "-q") == "orders\n", 60, "the topics to go")
 
 
 def records(cli):
@@ -127,16 +127,16 @@ def groups(cli, program):
     two = [subprocess.Popen([program, "consume", "r", "-g", "readers", "--from", "end"], env=cli.env, stdout=subprocess.PIPE)
            for _ in range(2)]
     try:
-        wait_until(lambda: len({r["member"] for r in cli.rows("group", "describe", "readers")} - {None}) == 2, 40,
+        wait_until(lambda: len({r["member"] for r in cli.rows("group", "describe", "readers")} - {None}) == 2, 60,
                    "two members to share the partitions")
         check("NON_EMPTY_GROUP" in cli.error("group", "reset", "readers", "--to", "start", "-y"), "offsets of a group at work")
         for p in range(4):
             cli.run("produce", "r", "-p", p, data=b"new%d\n" % p)
-        wait_until(lambda: sum(r["lag"] for r in cli.rows("group", "lag", "readers")) == 0, 20, "the members to read on")
+        wait_until(lambda: sum(r["lag"] for r in cli.rows("group", "lag", "readers")) == 0, 60, "the members to read on")
     finally:
         for one in two:
             one.terminate()
-    out = b"".join(one.communicate(timeout=20)[0] for one in two)
+    out = b"".join(one.communicate(timeout=60)[0] for one in two)
     same([b"new0", b"new1", b"new2", b"new3"], sorted(out.split()), "what two members read")
     same([0, 0], [one.returncode for one in two], "exit status of members")
     moved = cli.rows("group", "reset", "readers", "r", "--to", "-1", "-y")
@@ -150,7 +150,7 @@ def groups(cli, program):
 
 def settings(cli):
     cli.run("config", "set", "broker", "default", "log.retention.ms=777777000")
-    wait_until(lambda: cli.text("config", "get", "broker", 1, "log.retention.ms", "-q") == "777777000\n", 10, "the setting")
+    wait_until(lambda: cli.text("config", "get", "broker", 1, "log.retention.ms", "-q") == "777777000\n", 60, "the setting")
     diff = {r["key"]: r for r in cli.rows("config", "diff", "broker", 1)}
     same("cluster", diff["log.retention.ms"]["source"], "where the setting comes from")
     cli.run("config", "set", "broker", "default", "-u", "log.retention.ms")
@@ -161,7 +161,7 @@ def settings(cli):
 def cluster(cli, broker):
     status = cli.rows("status")[0]
     same((1, 1, 0, 0), tuple(status[k] for k in ("brokers", "controller", "offline", "under_replicated")), "status")
-    cli.run("ready")
+    cli.run("ready", "--timeout", "30s")
     same({"ok"}, {r["result"] for r in cli.rows("doctor")}, "findings")
     same(status["cluster"], cli.rows("api", "DescribeCluster")[0]["clusterId"], "an answer in JSON")
     got = cli.rows("api", "metadata", '{"topics":[{"name":"r"}]}')[0]
@@ -173,12 +173,13 @@ def cluster(cli, broker):
     same(1004, len(cli.rows("consume", "r3", "--to", "end")), "copied records")
     check("--append" in cli.error("copy", "r", "--as", "r3"), "a second copy into the same topic")
     same("topic\n", cli.text("__complete", "to").splitlines(True)[0].split("\t")[0] + "\n", "a completed command")
-    same(["r", "r2", "r3"], [x.split("\t")[0] for x in cli.text("__complete", "consume", "r").splitlines()], "completed topics")
+    offered = wait_until(lambda: cli.text("__complete", "consume", "r"), 60, "an offer")  # it does not wait for a slow broker
+    same(["r", "r2", "r3"], [x.split("\t")[0] for x in offered.splitlines()], "completed topics")
     begin = time.monotonic()
     cli.env["SLUICE_BROKERS"] = f"127.0.0.1:{free_port()}"
     check("start the broker" in cli.error("topic", "list"), "nobody listens")
     cli.error("ready", "--wait", "1s")
-    check(1 <= time.monotonic() - begin < 10, "ready waits as long as it is told")
+    check(1 <= time.monotonic() - begin < 30, "ready waits as long as it is told")
     cli.env["SLUICE_BROKERS"] = broker.bootstrap
 
 
@@ -205,7 +206,11 @@ def completions(cli):
             ("produce inventory --nothing-like-it", []),
         ):
             command = [shell, "-c", script, shell, "sluice", *line.split(" ")]
-            done = subprocess.run(command, input=source, capture_output=True, env=env, check=True, timeout=20)
+            deadline = Deadline(60 if "invoices" in want else 0)  # completion does not wait for a slow broker
+            while True:
+                done = subprocess.run(command, input=source, capture_output=True, env=env, check=True, timeout=60)
+                if done.stdout.strip() or deadline.passed():
+                    break
             same(want, sorted(done.stdout.decode().split()), f"what {shell} is offered behind `sluice {line}`: {done.stderr.decode()}")
 
 
@@ -265,7 +270,7 @@ def restart(cli, broker, program):
     cli.run("topic", "create", "over")
     with subprocess.Popen([program, "produce", "over"], env=cli.env, stdin=subprocess.PIPE, bufsize=0) as p:
         p.stdin.write(b"before\n")
-        wait_until(lambda: cli.text("consume", "over", "--to", "end") == "before\n", 10, "the first line")
+        wait_until(lambda: cli.text("consume", "over", "--to", "end") == "before\n", 60, "the first line")
         broker.kill()
         p.stdin.write(b"while\n")
         broker.start()

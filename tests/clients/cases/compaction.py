@@ -5,6 +5,7 @@ broker under test. Then the segment files are compared: every record (offset, ti
 batch says of its producer and its offsets.
 """
 
+import contextlib
 import random
 import shutil
 
@@ -39,13 +40,11 @@ def fill(c, rnd):
             more.update(pid=p[0], epoch=p[1], sequence=p[2])
             p[2] += len(records)
         raw = batch.encode(records, **more)
-        same(0, c.produce(TOPIC, 0, raw).error, "error of Produce")
+        c.send(wire.PRODUCE, 7, c.produce_body(TOPIC, 0, raw))
         written += len(raw)
+        if i % 50 == 49:  # many share a sync
+            same([0] * 50, [c.produce_answer(c.receive()).error for _ in range(50)], "errors of Produce")
     check(written > 4 * SEGMENT, f"only {written} bytes were written")
-
-
-def closed_size(b):
-    return sum(f.stat().st_size for f in b.segments(TOPIC)[:-1])
 
 
 def read_files(b):
@@ -60,17 +59,22 @@ def read_files(b):
     return records, frames
 
 
-def compact(b):
-    before = closed_size(b)
+def cleaned(b, left):
+    """Upstream notes how far its cleaner is as it goes; ours is done when it has no more records than upstream `left`."""
+    with contextlib.suppress(FileNotFoundError):  # the cleaner is replacing it
+        *closed, active = b.segments(TOPIC)
+        if b.kind == "upstream":
+            return f"{TOPIC} 0 {int(active.stem)}\n" in (b.data / "cleaner-offset-checkpoint").read_text()
+        return sum(h.count for f in closed for h, _ in batch.batches(f.read_bytes())) == left
+    return False
+
+
+def compact(ctx, name, kind, data, left=None):
+    b = brokers.KINDS[kind](ctx.build, ctx.deps, ctx.tmp / name, CLEAN)
+    ctx.brokers.append(b)
+    shutil.copytree(data, b.data)
     b.start()
-    wait_until(lambda: closed_size(b) < before * 0.7, 60, f"{b.kind} to compact {before} bytes", step=0.2)
-    last = [0]
-
-    def still():
-        size, last[0] = last[0], closed_size(b)
-        return size == last[0]
-
-    wait_until(still, 30, "compaction to end", step=1.5)
+    wait_until(lambda: cleaned(b, left), 120, f"{kind} to compact all closed segments", step=0.1)
     b.stop()
     return read_files(b)
 
@@ -86,13 +90,8 @@ def compare(ctx):
         fill(c, rnd)
     writer.stop()
     whole, _ = read_files(writer)
-    results = {}
-    for name, kind in (("ours", ctx.kind), ("theirs", "upstream")):
-        b = brokers.KINDS[kind](ctx.build, ctx.deps, ctx.tmp / name, CLEAN)
-        ctx.brokers.append(b)
-        shutil.copytree(writer.data, b.data)
-        results[name] = compact(b)
-    ours, theirs = results["ours"], results["theirs"]
+    theirs = compact(ctx, "theirs", "upstream", writer.data)
+    ours = compact(ctx, "ours", ctx.kind, writer.data, len(theirs[0]))
     check(len(theirs[0]) < len(whole) * 0.7, "upstream did not compact")
     same([], sorted(set(ours[0]) ^ set(theirs[0]), key=lambda r: r[0])[:5], "records that only one of them kept")
     same(len(theirs[0]), len(ours[0]), "records")

@@ -17,7 +17,7 @@ ALL = [{"partition": 0, "at": 0, "until": 1}]
 
 def creation(name):
     topic = {"name": name, "numPartitions": 1, "replicationFactor": 1}
-    return {"api": "CreateTopics", "request": {"topics": [topic], "timeoutMs": 6000}}
+    return {"api": "CreateTopics", "request": {"topics": [topic], "timeoutMs": 30000}}
 
 
 def token_of(broker):

@@ -1,5 +1,5 @@
-"""Every page of the console in Chromium, used as a person does, over names and values that try to be markup. Screenshots stay in
-BUILD/screenshots."""
+"""Every page of the console in Chromium, used as a person does, over names and values that try to be markup. With --long,
+screenshots stay in BUILD/screenshots."""
 
 import json
 import subprocess
@@ -52,7 +52,8 @@ class Tour:
 
     def look(self, name, *texts):
         self.b.sees(*texts)
-        self.b.screenshot(self.ctx.build / "screenshots" / f"{name}.png")
+        if self.ctx.long:
+            self.b.screenshot(self.ctx.build / "screenshots" / f"{name}.png")
         check(not self.b.run("Boolean(window.owned || document.querySelector('main img, dialog img'))"), f"{name}: text became markup")
         check(self.b.run("document.documentElement.scrollWidth <= innerWidth"), f"{name} is wider than the window")
         same([], self.b.complaints, f"complaints of the browser at {name}")

@@ -57,7 +57,7 @@ def share(ctx, broker, kind):
     balance([a], [4], "the one that stays to hold all")
     a.stop()
     with connect(broker) as c:
-        wait_until(lambda: committed(c, group, topic, 30), 10, "commits of what was read")
+        wait_until(lambda: committed(c, group, topic, 30), 60, "commits of what was read")
 
 
 def static(ctx, broker, kind):
@@ -71,7 +71,7 @@ def static(ctx, broker, kind):
     had, others = a.assigned, b.assigned
     a.stop()
     again.begin()
-    wait_until(lambda: again.look() == had, 20, "the static member to be back")
+    wait_until(lambda: again.look() == had, 60, "the static member to be back")
     same(others, b.look(), "what the other one holds")
     for m in (again, b):
         m.stop()
@@ -83,7 +83,7 @@ def patterns(ctx, broker, kind):
     pattern = f"pattern-{kind}-.*" if kind == "java" else f"^pattern-{kind}-.*"
     make_topic(broker, topic, 5)
     a = member(ctx, broker, kind, group, topic, 7, pattern=pattern)
-    wait_until(lambda: a.look() == list(range(PARTS)), 30, "the pattern to be found")
+    wait_until(lambda: a.look() == list(range(PARTS)), 60, "the pattern to be found")
     wait_read([a], 5, "all records to be read")
     make_topic(broker, f"pattern-{kind}-2", 9)
     wait_read([a], 9, "records of the new topic")  # by partition: the longer topic shows
@@ -125,7 +125,7 @@ def after_kill(broker, topic, members):
     for m in members:
         m.stop()
     with connect(broker) as c:
-        wait_until(lambda: committed(c, topic, topic, 20), 20, "commits after the restart")
+        wait_until(lambda: committed(c, topic, topic, 20), 60, "commits after the restart")
 
 
 def run(ctx):

@@ -5,6 +5,7 @@ import re
 import subprocess
 
 from lib.results import check, same
+from lib.wait import ever_longer
 
 # At its third start it serves the directory as it was at its second: what was acknowledged in between is gone.
 FORGETFUL = """#!/bin/sh
@@ -19,23 +20,29 @@ exec {sluiced} "$@"
 """
 
 
-def crash_check(ctx, name, *args):
+def crash_check(ctx, name, *args, seconds=0.6):
     """Exit status and report."""
-    directory = ctx.tmp / name
+    directory = ctx.tmp / f"{name}-{seconds}"
     directory.mkdir()
+    args += () if ctx.long else ("--set", "sluice.journal.file.bytes=4194304")
     env = dict(os.environ, ASAN_OPTIONS="abort_on_error=0:exitcode=99:detect_leaks=1")
     done = subprocess.run(
-        [str(ctx.build / "sluice"), "crash-check", str(directory), "--seconds", "0.6", "--partitions", "4", *args],
+        [str(ctx.build / "sluice"), "crash-check", str(directory), "--seconds", str(seconds), "--partitions", "4", *args],
         capture_output=True, text=True, check=False, env=env, timeout=300)
     return done.returncode, done.stdout + done.stderr
 
 
+def acknowledged(text):
+    return int(re.search(r"acknowledged  (\d+) batches", text)[1])
+
+
 def sound(ctx):
-    status, text = crash_check(ctx, "sound", "--rounds", "5", "--set", "log.segment.bytes=1048576", "--seed", "7")
-    same(0, status, f"exit status; {text}")
-    check("kills         5 of 5" in text and "lost 0, changed 0, doubled 0, unreadable 0" in text, text)
-    acked = re.search(r"acknowledged  (\d+) batches", text)
-    check(acked and int(acked[1]) > 20, text)
+    for seconds in ever_longer(0.6, "twenty batches"):
+        status, text = crash_check(ctx, "sound", "--rounds", "5", "--set", "log.segment.bytes=1048576", "--seed", "7", seconds=seconds)
+        same(0, status, f"exit status; {text}")
+        check("kills         5 of 5" in text and "lost 0, changed 0, doubled 0, unreadable 0" in text, text)
+        if acknowledged(text) > 20:
+            break
 
 
 def several(ctx):
@@ -45,10 +52,14 @@ def several(ctx):
 
 
 def forgetful(ctx):
-    wrapper = ctx.tmp / "forgetful"
-    wrapper.write_text(FORGETFUL.replace("{sluiced}", str(ctx.build / "sluiced")))
-    wrapper.chmod(0o755)
-    status, text = crash_check(ctx, "lost", "--rounds", "3", "--sluiced", str(wrapper), "--seed", "8")
+    for seconds in ever_longer(0.6, "a batch in the life that is forgotten"):
+        wrapper = ctx.tmp / f"forgetful-{seconds}" / "sluiced"
+        wrapper.parent.mkdir()
+        wrapper.write_text(FORGETFUL.replace("{sluiced}", str(ctx.build / "sluiced")))
+        wrapper.chmod(0o755)
+        status, text = crash_check(ctx, "lost", "--rounds", "3", "--sluiced", str(wrapper), "--seed", "8", seconds=seconds)
+        if status:
+            break
     same(1, status, f"exit status; {text}")
     check("WRONG: partition" in text and "NOT EVERYTHING" in text, text)
 

@@ -31,7 +31,7 @@ def use(broker, root, names, **more):
 
 
 def connect(broker):
-    return wire.Connection(broker.host, broker.port, 30)
+    return wire.Connection(broker.host, broker.port, 60)
 
 
 def places(dirs, topic=TOPIC):
@@ -51,7 +51,7 @@ def make(c, topic, partitions):
     c.wait_for_leaders(topic, partitions)
 
 
-def fill(c, parts, tag, rounds=10):
+def fill(c, parts, tag, rounds=3):
     for p in parts:
         for i in range(rounds):
             same(0, c.produce(TOPIC, p, batch.encode([f"{tag}-{p}-{i}".encode() * 20])).error, f"error of Produce to {p}")
@@ -125,7 +125,7 @@ def leaders(c):
 def without(c, where, lost, before):
     """What is not in directory `lost` serves; the rest has no leader and refuses."""
     here = [p for p, i in where.items() if i != lost]
-    wait_until(lambda: all(leaders(c)[p] == 1 for p in here), 20, "leaders in the other directories")
+    wait_until(lambda: all(leaders(c)[p] == 1 for p in here), 60, "leaders in the other directories")
     same({p: -1 for p in where if p not in here}, {p: n for p, n in leaders(c).items() if p not in here}, "leaders of lost partitions")
     same({p: before[p] for p in here}, read(c, here), "records in the other directories")
     fill(c, here, "meanwhile", 2)
@@ -279,17 +279,18 @@ def linked(broker):
         c.wait_for_leaders(TOPIC, 2)
         same(before, read(c, range(2)), "records")
         same(0, c.delete_topic(TOPIC), "error of DeleteTopics")
-        wait_until(lambda: not list(data.glob(f"{TOPIC}-*")) and not list(elsewhere.iterdir()), 20, "the files to go")
+        wait_until(lambda: not list(data.glob(f"{TOPIC}-*")) and not list(elsewhere.iterdir()), 60, "the files to go")
     broker.stop()
 
 
 def run(ctx):
+    config = {} if ctx.long else {"sluice.journal.file.bytes": 2 << 20}  # each directory gets several, written in full
     if not ctx.upstream:
-        broker = ctx.broker(name="offline_tools", start=False)
+        broker = ctx.broker(config, name="offline_tools", start=False)
         ctx.results.run("dirs/offline_tools", lambda: offline_tools(ctx, broker), ctx.logs)
         broker.kill()
     tests = [spread, apart] if ctx.upstream else [spread, unreadable, removed, refused, apart, linked]
     for test in tests:
-        broker = ctx.broker(name=test.__name__, start=False)
+        broker = ctx.broker(config, name=test.__name__, start=False)
         ctx.results.run(f"dirs/{test.__name__}", lambda t=test, b=broker: t(b), ctx.logs)
         broker.kill()

@@ -9,7 +9,7 @@ import threading
 import time
 
 from lib import batch, drivers, wire
-from lib.results import check, same
+from lib.results import same
 from lib.wait import wait_until
 
 PARTS = 3
@@ -33,8 +33,8 @@ def counted(ctx, broker, kind, upto, found):
             name=f"id-{kind}",
             partitions=PARTS,
             upto=upto,
-            seconds=120 if ctx.upstream else 60,
-            timeout=160 if ctx.upstream else 90,
+            seconds=240,
+            timeout=300,
             **({"source": SOURCE} if kind == "franz-go" else {}),
         )["restarts"]
     except Exception as e:  # pylint: disable=broad-except
@@ -48,9 +48,15 @@ def verify(ctx, broker, kind, upto, restarts):
         raise restarts
     topic = topic_of(kind)
     reader = drivers.python(ctx.deps, "transactions", ctx.tmp / "reader.log")
+
+    def to_the_last(p):
+        """A commit is answered before its markers are written."""
+        seen = reader.call("numbers", bootstrap=broker.bootstrap, topic=topic, partition=p)["numbers"]
+        return upto - 1 in seen and seen
+
     try:
         for p in range(PARTS):
-            seen = reader.call("numbers", bootstrap=broker.bootstrap, topic=topic, partition=p)["numbers"]
+            seen = wait_until(lambda p=p: to_the_last(p), 60, f"the last number in {topic}-{p}")
             same(list(range(upto)), seen, f"committed records of {topic}-{p}")
         counted_in = SOURCE if kind == "franz-go" else topic
         offsets = reader.call("offsets", bootstrap=broker.bootstrap, topic=counted_in, group=f"group-{kind}", partitions=PARTS)
@@ -89,7 +95,7 @@ def run(ctx):
         with wire.Connection(broker.host, broker.port) as c:
             return sum(c.list_offset(f"counts-{k}", 0, wire.LATEST)[2] > upto // 8 for k in kinds) >= len(kinds) - 1
 
-    wait_until(begun, 40, "clients to count", step=0.05)
+    wait_until(begun, 180, "clients to count", step=0.05)
     broker.kill()
     broker.start()
     time.sleep(1.5)
@@ -104,7 +110,7 @@ def run(ctx):
     with wire.Connection(broker.host, broker.port) as c:
         ctx.results.run(
             "exactly-once/all-decided",
-            lambda: check(all(decided(c, k) for k in kinds), "an open transaction is left"),
+            lambda: wait_until(lambda: all(decided(c, k) for k in kinds), 60, "the last markers"),
             ctx.logs,
         )
     ctx.results.run("exactly-once/clean-stop", broker.stop, ctx.logs)

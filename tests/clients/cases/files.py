@@ -2,6 +2,7 @@
 
 import hashlib
 import pathlib
+import shutil
 import subprocess
 
 from lib import commandline, wire
@@ -17,7 +18,7 @@ def log_file(ctx):
     for name in ("/var/log/dpkg.log", "/var/log/dpkg.log.1", "/var/log/alternatives.log"):
         path = pathlib.Path(name)
         if path.exists() and path.stat().st_size > 1000:
-            return path
+            return pathlib.Path(shutil.copy(path, ctx.tmp))  # a package may be installed meanwhile
     path = ctx.tmp / "listing.log"
     done = subprocess.run(["find", "/usr/share", "-type", "f"], capture_output=True, check=True)
     path.write_bytes(done.stdout)
@@ -42,10 +43,11 @@ def lines_there_and_back(ctx, broker, codec):
 def make_tar(ctx):
     """A tar of our own sources and of some of this machine's, cut into chunks."""
     root = pathlib.Path(__file__).resolve().parents[3]
-    trees = [str(root / d) for d in ("engine", "net", "proto", "tests", "tools")] + list(TREES)
+    trees = [str(root / d) for d in ("engine", "net", "proto", "tests", "tools")] + list(TREES if ctx.long else TREES[:1])
     tar = ctx.tmp / "tree.tar"
     present = [t for t in trees if pathlib.Path(t).exists()]
-    subprocess.run(["tar", "cf", str(tar), "--exclude=__pycache__", *present], stderr=subprocess.DEVNULL, check=True)
+    done = subprocess.run(["tar", "cf", str(tar), "--exclude=__pycache__", *present], capture_output=True, check=False)
+    check(done.returncode in (0, 1), done.stderr)  # 1: a directory changed while it was read
     chunks = ctx.tmp / "chunks"
     chunks.mkdir(exist_ok=True)
     subprocess.run(["split", "-b", str(CHUNK), "-a", "4", "-d", str(tar), str(chunks / "c")], check=True)

@@ -29,7 +29,7 @@ def shared(members, counts):
 
 
 def balance(members, counts, what):
-    wait_until(lambda: shared(members, counts), 60, what, step=0.05, max_step=0.2)
+    wait_until(lambda: shared(members, counts), 120, what, step=0.05, max_step=0.2)
 
 
 def produce(c, topic, n, tag):
@@ -53,6 +53,10 @@ def committed(c, group, topic, offset):
     return c.committed(group, topic, PARTS) == ([offset] * PARTS, 0)
 
 
+def wait_committed(c, group, topic, offset):
+    wait_until(lambda: committed(c, group, topic, offset), 60, f"{group} to have committed {offset}")
+
+
 def story(ctx, broker, kind):
     """Before the broker's restart; returns what has to hold after it."""
     group, topic = f"group-{kind}", f"topic-{kind}"
@@ -62,6 +66,7 @@ def story(ctx, broker, kind):
         produce(c, topic, 20, "first")
         a = new_member(ctx, broker, kind, group, topic, 1)
         balance([a], [4], "one member to hold all")
+        wait_committed(c, group, topic, 20)  # a rebalance would refuse a commit that is under way
         b = new_member(ctx, broker, kind, group, topic, 2)
         balance([a, b], [2, 2], "two members to share")
         wait_read([a, b], 20, "all records to be read")
@@ -71,16 +76,17 @@ def story(ctx, broker, kind):
         for m in (a, b):  # while nothing changes, each partition is read by its owner alone
             grown = {p for p in range(PARTS) if len(m.read.get(p, [])) > before[id(m)][p]}
             same(set(m.assigned), grown, "partitions read by a member")
-        b.kill()
+        wait_committed(c, group, topic, 50)
+        b.stop()
+        balance([a], [4], "the one that stays to hold all")
+        d = new_member(ctx, broker, kind, group, topic, 3, session_ms=3000)
+        balance([a, d], [2, 2], "a new member to get its share")
+        d.kill()
         balance([a], [4], "the survivor to hold all")
         produce(c, topic, 10, "third")
         wait_read([a, b], 60, "the survivor to read on")
-        d = new_member(ctx, broker, kind, group, topic, 3)
-        balance([a, d], [2, 2], "a new member to get its share")
-        d.stop()
-        balance([a], [4], "the one that stays to hold all")
         a.stop()
-        wait_until(lambda: committed(c, group, topic, 60), 10, "commits of what was read")
+        wait_committed(c, group, topic, 60)
     return group, topic
 
 
@@ -88,7 +94,7 @@ def resume(ctx, broker, kind, group, topic):
     """After the restart a member reads what was not committed, and nothing before it."""
     with connect(broker) as c:
         c.wait_for_leaders(topic, PARTS)
-        wait_until(lambda: committed(c, group, topic, 60), 20, "commits after the restart")
+        wait_committed(c, group, topic, 60)
         produce(c, topic, 5, "fourth")
         m = new_member(ctx, broker, kind, group, topic, 4)
         balance([m], [4], "one member to hold all after the restart")
@@ -96,7 +102,7 @@ def resume(ctx, broker, kind, group, topic):
         for p in range(PARTS):
             same(list(range(60, 65)), sorted(set(m.read[p])), f"records of partition {p} after the restart")
         m.stop()
-        wait_until(lambda: committed(c, group, topic, 65), 10, "the last commits")
+        wait_committed(c, group, topic, 65)
 
 
 def survivor(ctx, broker, kind):

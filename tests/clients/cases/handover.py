@@ -33,7 +33,7 @@ def offsets(broker, expected, new):
     """The group's offsets are what the broker before committed; then others are."""
     with wire.Connection(broker.host, broker.port) as c:
         c.wait_for_coordinator("handover")
-        wait_until(lambda: c.committed("handover", TOPIC, restart.PARTS)[1] == 0, 30, "the group's coordinator")
+        wait_until(lambda: c.committed("handover", TOPIC, restart.PARTS)[1] == 0, 60, "the group's coordinator")
         same([expected] * restart.PARTS, c.committed("handover", TOPIC, restart.PARTS)[0], "committed offsets")
         same([0] * restart.PARTS, c.commit("handover", TOPIC, new, restart.PARTS), "errors of OffsetCommit")
         same([new] * restart.PARTS, c.committed("handover", TOPIC, restart.PARTS)[0], "offsets just committed")

@@ -4,6 +4,7 @@ Upstream's classes wrote them (tests/golden/records/Legacy.java). One directory 
 the broker under test and of upstream, each over a copy.
 """
 
+import contextlib
 import pathlib
 import shutil
 import struct
@@ -82,7 +83,8 @@ def compact(b):
     """Until what is left in closed segments is in record batches."""
 
     def all_new():
-        return all(h.magic == 2 for f in b.segments(COMPACTED)[:-1] for h, _ in batch.batches(f.read_bytes()))
+        with contextlib.suppress(FileNotFoundError):  # the cleaner is replacing it
+            return all(h.magic == 2 for f in b.segments(COMPACTED)[:-1] for h, _ in batch.batches(f.read_bytes()))
 
     wait_until(all_new, 60, f"{b.kind} to compact", step=0.2)
 
@@ -98,7 +100,7 @@ def compare(ctx):
         plant(writer.data, topic)
     looks, records = {}, {}
     for name, kind in (("ours", ctx.kind), ("theirs", "upstream")):
-        b = brokers.KINDS[kind](ctx.build, ctx.deps, ctx.tmp / name, compaction.CLEAN)
+        b = brokers.KINDS[kind](ctx.build, ctx.deps, ctx.tmp / name, compaction.CLEAN | ({} if ctx.upstream else brokers.LONG_SESSION))
         ctx.brokers.append(b)
         shutil.copytree(writer.data, b.data)
         b.start()

@@ -109,7 +109,7 @@ def images(ctx):
     same(0, Session(b, "SASL").scram("two", SHA512, 'q"\\')["ErrorCode"], "a login by SCRAM")
     alone = {**os.environ, "KAFKA_LISTENERS": f"SASL_PLAINTEXT://{b.host}:{b.ports['SASL']}"}
     ready = [ctx.build / "sluice", "ready", "--from-env"]
-    works(subprocess.run(ready, env=alone, capture_output=True, text=True, timeout=60, check=False))
+    works(subprocess.run([*ready, "--wait", "30s"], env=alone, capture_output=True, text=True, timeout=60, check=False))
     b.stop()
     says(subprocess.run(ready, env=alone, capture_output=True, text=True, timeout=60, check=False), "refused")
 
@@ -230,7 +230,7 @@ def profiles(ctx, b):
 def bench(ctx, b, d):
     """Large batches both ways; with --long for longer than a session."""
     keys = ["e2e", "warmup.s=0", "rate=20", "record.bytes=300k", "batch.bytes=700k", "partitions=2", "verify=crc", "-q"]
-    keys.append(f"duration.s={12 if ctx.long else 1}")
+    keys += [f"records={240 if ctx.long else 20}", "duration.s=0", "drain.s=60"]
     settings = {**login_of("half", SHA512, "SASL_SSL"), **stores(d)}
     out = works(sluice(ctx, f"{b.host}:{b.ports['BOTH']}", settings, "bench", *keys, "--json", "-"))
     totals = json.loads(out)["totals"]
@@ -252,7 +252,7 @@ def run(ctx):
         config = {**provider.settings(), **stores(d, "broker"), "listener.name.mutual.ssl.client.auth": "required"}
         config |= {"sasl.enabled.mechanisms": f"PLAIN,{SHA256}", "listener.name.both.sasl.enabled.mechanisms": f"{SHA512},OAUTHBEARER"}
         config["listener.name.elsewhere.ssl.keystore.location"] = str(d / "client.pem")
-        config["listener.name.both.connections.max.reauth.ms"] = 10_000
+        config["listener.name.both.connections.max.reauth.ms"] = 10_000 if ctx.long else 600_000
         b = secured(ctx, {"SASL": "SASL_PLAINTEXT", "BOTH": "SASL_SSL", "MUTUAL": "SSL", "ELSEWHERE": "SSL"}, config)
         ctx.results.run("login_setup/users", lambda: users(ctx, b), b.log_tail)
         for name, how in client_mistakes(d, provider).items():

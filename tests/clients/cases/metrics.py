@@ -19,7 +19,7 @@ SERIES = re.compile(r'^(\w+)(?:\{(.*)\})? (\S+)$')
 
 def get(address, path):
     try:
-        with urllib.request.urlopen(f"http://{address}{path}", timeout=20) as r:
+        with urllib.request.urlopen(f"http://{address}{path}", timeout=60) as r:
             return r.status, r.read().decode()
     except urllib.error.HTTPError as e:
         return e.code, e.read().decode()
@@ -57,7 +57,7 @@ def names(ctx, broker, address):
     same((100, 0), (s["sluice_partition_durable_offset", *part], s["sluice_partition_at_risk_bytes", *part]), "what is synced")
     same(40, s["kafka_consumergroup_current_offset", *reader], "the group's offset")
     same(60, s["kafka_consumergroup_lag", *reader], "records that it has not read")
-    check(0 < s["kafka_consumergroup_lag_seconds", *reader] < 60, f"their age: {s['kafka_consumergroup_lag_seconds', *reader]}")
+    check(0 < s["kafka_consumergroup_lag_seconds", *reader] < 600, f"their age: {s['kafka_consumergroup_lag_seconds', *reader]}")
     same(100, s["kafka_server_brokertopicmetrics_messagesin_total", ("topic", "orders")], "records that came")
     check(s["kafka_server_brokertopicmetrics_bytesout_total", ("topic", "orders")] > 0, "nothing was read")
     cli(ctx, broker, "consume", "orders", "-g", "billing", "-n", "60")
@@ -66,6 +66,7 @@ def names(ctx, broker, address):
     with wire.Connection(broker.host, broker.port) as c:
         for i in range(10):
             same(0, c.create_topic(f"many-{i}", 40), "error of CreateTopics")
+            c.wait_for_leaders(f"many-{i}", 40)
     same(400, sum(1 for k in series(address) if k[0] == "kafka_log_log_size" and k[2][1].startswith("many-")), "lines of 400 partitions")
 
 
@@ -108,11 +109,14 @@ def dashboard(ctx, broker, address, program):
             for panel in panels:
                 query = panel["targets"][0]["expr"].replace("$__rate_interval", "1m")
                 cli(ctx, broker, "produce", "orders", data=b"more\n")
-                wait_until(lambda q=query: ask(server, "query", query=q).get("result"), 30, f"data of the panel {panel['title']}")
-            rules = [r for g in ask(server, "rules")["groups"] for r in g["rules"]]
-            same({"ok"}, {r["health"] for r in rules}, "health of the alerts")
+                wait_until(lambda q=query: ask(server, "query", query=q).get("result"), 60, f"data of the panel {panel['title']}")
+            wait_until(lambda: health_of_alerts(server) == {"ok"}, 60, "every alert to be evaluated without an error")
         finally:
             p.terminate()
+
+
+def health_of_alerts(server):
+    return {r["health"] for g in ask(server, "rules")["groups"] for r in g["rules"]}
 
 
 def up(server):

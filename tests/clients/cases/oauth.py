@@ -13,6 +13,7 @@ CURVES = {"ES256": "P-256", "ES384": "P-384", "ES512": "P-521", "EdDSA": "Ed2551
 
 
 def algorithms(b, p):
+    wait_until(lambda: Session(b, "SASL").bearer(p.token("alice"))["ErrorCode"] == 0, 60, "the broker to have the keys")
     for alg in ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", *CURVES]:
         s, token = Session(b, "SASL"), p.signed(claims(f"jörg-{alg}", aud=["x", AUDIENCE]), CURVES.get(alg, "first"), alg)
         check(0 < s.bearer(token)["SessionLifetimeMs"] <= 3600_000, f"{alg}: no session that ends with the token")

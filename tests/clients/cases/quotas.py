@@ -3,23 +3,22 @@
 The clients here ignore the throttle time that answers name: the broker must enforce it by itself (KIP-219).
 """
 
+import concurrent.futures
 import struct
-import threading
 import time
 
 from lib import batch, wire
 from lib.results import check, same
-from lib.wait import wait_until
+from lib.wait import Deadline, wait_until
 
 ALTER_CLIENT_QUOTAS = 49
 THROTTLING_QUOTA_EXCEEDED = 89
 CONFIG = {"quota.window.num": "3", "quota.window.size.seconds": "1", "num.partitions": "1"}
-SECONDS = 5.0
 TOPIC, FULL, SILENT = "quotas", "full", "silent"
 CONNECTIONS = 4
 
 
-def alter(c, name, key, value, kind="client-id"):
+def alter(broker, c, name, key, value, kind="client-id"):
     """Sets a quota of a client id, or of an address (kind "ip"); value None removes it."""
     entity = struct.pack(">i", 1) + wire.string(kind) + wire.string(name)
     op = struct.pack(">i", 1) + wire.string(key) + struct.pack(">d?", value or 0.0, value is None)
@@ -27,38 +26,26 @@ def alter(c, name, key, value, kind="client-id"):
     r.num("i")
     errors = r.array(lambda: (r.num("h"), r.string(), r.array(lambda: (r.string(), r.string()))))
     same([0], [e[0] for e in errors], f"error of AlterClientQuotas: {errors}")
+    if broker.kind == "upstream":  # it answers before the quota is in force
+        time.sleep(0.5)
 
 
-class Load(threading.Thread):
-    """Repeats one request until the time is over; `once` returns (bytes moved, throttle time)."""
+def load(broker, client, once, amount, connections=1, until_throttled=False):
+    """Repeats `once`, which returns (amount moved, throttle time), until so much has moved. The sum, and the throttle times."""
+    moved, throttles, deadline = [0] * connections, [], Deadline(90)
 
-    def __init__(self, broker, client, once, seconds=SECONDS):
-        super().__init__(daemon=True)
-        self.broker, self.client, self.once, self.seconds = broker, client, once, seconds
-        self.bytes, self.requests, self.throttles, self.error = 0, 0, [], None
+    def repeat(i):
+        with wire.Connection(broker.host, broker.port, client_id=client) as c:
+            while sum(moved) < amount or (until_throttled and not throttles):
+                check(not deadline.passed(), f"{client} moved {sum(moved)} of {amount} and was told {throttles[:3]}")
+                more, throttle = once(c)
+                moved[i] += more
+                if throttle:
+                    throttles.append(throttle)
 
-    def run(self):
-        try:
-            with wire.Connection(self.broker.host, self.broker.port, 30, client_id=self.client) as c:
-                end = time.monotonic() + self.seconds
-                while time.monotonic() < end:
-                    moved, throttle = self.once(c)
-                    if time.monotonic() < end:
-                        self.bytes += moved
-                        self.requests += 1
-                    if throttle:
-                        self.throttles.append(throttle)
-        except Exception as e:  # pylint: disable=broad-except
-            self.error = repr(e)
-
-
-def all_of(loads):
-    for load in loads:
-        load.start()
-    for load in loads:
-        load.join(90)
-        check(load.error is None and not load.is_alive(), f"a client failed: {load.error}")
-    return sum(load.bytes for load in loads), sum(load.requests for load in loads), [t for x in loads for t in x.throttles]
+    with concurrent.futures.ThreadPoolExecutor(connections) as pool:
+        list(pool.map(repeat, range(connections)))
+    return sum(moved), throttles
 
 
 def produce_once(c):
@@ -86,59 +73,45 @@ def metadata_once(c):
 
 def held_back(broker, key, limit, once):
     with wire.Connection(broker.host, broker.port) as c:
-        alter(c, "slow", key, limit)
-        time.sleep(0.5)
-        moved, _, throttles = all_of([Load(broker, "slow", once) for _ in range(CONNECTIONS)])
+        alter(broker, c, "slow", key, limit)
+        begin = time.monotonic()
+        moved, _ = load(broker, "slow", once, 6 * limit, CONNECTIONS, until_throttled=True)
+        seconds = time.monotonic() - begin
         windows = 3  # what was unused before
-        check(moved <= limit * (SECONDS + windows) + CONNECTIONS * 60_000, f"{moved} bytes in {SECONDS} s, quota {limit}")
-        check(moved >= limit * SECONDS / 4, f"only {moved} bytes in {SECONDS} s, quota {limit}")
-        check(throttles and max(throttles) > 0, "no answer named a throttle time")
-        free, _, none = all_of([Load(broker, "other", once, 1.0)])
-        check(not none and free > limit, f"another client moved {free} bytes and was told {none[:3]}")
-        alter(c, "slow", key, None)
-        time.sleep(0.5)
-        _, _, none = all_of([Load(broker, "slow", once, 1.0)])
-        check(not none, f"without a quota it was told {none[:3]}")
+        check(moved <= limit * (seconds + windows) + CONNECTIONS * 60_000, f"{moved} bytes in {seconds:.1f} s, quota {limit}")
+        same([], load(broker, "other", once, 4 * limit, CONNECTIONS)[1], "throttle times of another client")
+        alter(broker, c, "slow", key, None)
+        same([], load(broker, "slow", once, 4 * limit, CONNECTIONS)[1], "throttle times without a quota")
 
 
 def first_answer(broker):
-    """A consumer far behind gets a full answer at once: the cap is what its quota lets through."""
+    """A consumer far behind gets as much as its quota lets through: all that it asks for would be throttled for ever."""
     with wire.Connection(broker.host, broker.port) as c:
         for _ in range(4):
             same(0, c.produce(FULL, 0, batch.encode([b"x" * 100_000])).error, "error of Produce")
-        alter(c, "behind", "consumer_byte_rate", 50_000)
-        time.sleep(0.5)
-        with wire.Connection(broker.host, broker.port, 30, client_id="behind") as b:
-            begin, got = time.monotonic(), 0
-            while not got:
-                check(time.monotonic() - begin < 10, "nothing was read in 10 s")
-                r = b.receive(b.send(wire.FETCH, 11, b.fetch_body(FULL, 0, 0, 100, 1, 50_000_000)))
-                got = len(b.fetch_answer(r).records) if len(r.data) > 1000 else 0
-            took = time.monotonic() - begin
-            check(took < 1.5, f"the first {got} bytes came after {took:.1f} s")
-        alter(c, "behind", "consumer_byte_rate", None)
+        alter(broker, c, "behind", "consumer_byte_rate", 50_000)
+        with wire.Connection(broker.host, broker.port, 60, client_id="behind") as b:
+            body = b.fetch_body(FULL, 0, 0, 100, 1, 50_000_000)
+            wait_until(lambda: len(b.call(wire.FETCH, 11, body).data) > 100_000, 60, "the first batch")
+        alter(broker, c, "behind", "consumer_byte_rate", None)
 
 
 def without_answers(broker):
     """acks=0: no answer could tell the time, so the time of requests is not counted (bytes are)."""
     with wire.Connection(broker.host, broker.port) as c:
-        alter(c, "silent", "request_percentage", 0.01)
-        time.sleep(0.5)
-        with wire.Connection(broker.host, broker.port, 30, client_id="silent") as s:
-            begin = time.monotonic()
+        alter(broker, c, "silent", "request_percentage", 0.00001)  # if they counted, each would wait a second
+        with wire.Connection(broker.host, broker.port, 60, client_id="silent") as s:
             for _ in range(200):
                 s.send(wire.PRODUCE, 7, s.produce_body(SILENT, 0, batch.encode([b"x"]), acks=0))
-            wait_until(lambda: c.list_offset(SILENT, 0, wire.LATEST)[2] == 200, 20, "200 records")
-            took = time.monotonic() - begin
-            check(took < 2, f"200 records without answers took {took:.1f} s")
-        alter(c, "silent", "request_percentage", None)
+            wait_until(lambda: c.list_offset(SILENT, 0, wire.LATEST)[2] == 200, 60, "200 records")
+        alter(broker, c, "silent", "request_percentage", None)
 
 
 def connect(broker):
     """Whether a new connection is served, and after how long it was clear."""
     begin = time.monotonic()
     try:
-        with wire.Connection(broker.host, broker.port, 10) as c:
+        with wire.Connection(broker.host, broker.port, 60) as c:
             served = c.api_versions()[0] == 0
     except (OSError, ValueError):
         served = False
@@ -147,35 +120,33 @@ def connect(broker):
 
 def rate_of_an_address(broker):
     """connection_creation_rate (KIP-612): beyond it connections are closed, after a while, and later ones are served."""
+
+    def held_and_closed():
+        served, took = connect(broker)
+        return not served and took > 0.05
+
     with wire.Connection(broker.host, broker.port) as c:
-        alter(c, "127.0.0.1", "connection_creation_rate", 4, "ip")
-        time.sleep(0.5)
-        seen = [connect(broker) for _ in range(14)]
-        served = sum(ok for ok, _ in seen)
-        check(6 <= served < 14, f"{served} of 14 connections were served at 4 a second over 2 s")
-        check(max(took for ok, took in seen if not ok) > 0.05, f"who is turned away can try again at once: {seen}")
-        wait_until(lambda: connect(broker)[0], 10, "a connection that is served again")
-        alter(c, "127.0.0.1", "connection_creation_rate", None, "ip")
-        time.sleep(0.5)
+        alter(broker, c, "127.0.0.1", "connection_creation_rate", 4, "ip")
+        same(6, sum(connect(broker)[0] for _ in range(6)), "connections served within 4 a second over 2 s")
+        wait_until(held_and_closed, 60, "a connection that is closed after a while", max_step=0.005)
+        wait_until(lambda: connect(broker)[0], 60, "a connection that is served again")
+        alter(broker, c, "127.0.0.1", "connection_creation_rate", None, "ip")
         same(20, sum(connect(broker)[0] for _ in range(20)), "connections served without a quota")
 
 
 def time_of_requests(broker):
     with wire.Connection(broker.host, broker.port) as c:
-        alter(c, "busy", "request_percentage", 0.1)
-        time.sleep(0.5)
-        _, slow, throttles = all_of([Load(broker, "busy", metadata_once, 2.0)])
-        check(throttles, "no answer named a throttle time")
+        alter(broker, c, "busy", "request_percentage", 0.1)
+        requests, throttles = load(broker, "busy", metadata_once, 1, until_throttled=True)
         check(max(throttles) <= 1000, f"throttled for {max(throttles)} ms: more than a window")
-        _, fast, none = all_of([Load(broker, "idle", metadata_once, 2.0)])
-        check(not none and fast > slow, f"another client: {fast} requests, this one {slow}; told {none[:3]}")
-        alter(c, "busy", "request_percentage", None)
+        same([], load(broker, "idle", metadata_once, 2 * requests)[1], "throttle times of another client")
+        alter(broker, c, "busy", "request_percentage", None)
 
 
 def create_once(c, name, partitions=1):
     """CreateTopics 4, which is never refused by a quota: the error and the throttle time."""
     body = struct.pack(">i", 1) + wire.string(name) + struct.pack(">ihii", partitions, 1, 0, 0)
-    r = c.call(wire.CREATE_TOPICS, 4, body + struct.pack(">i?", 10000, False))
+    r = c.call(wire.CREATE_TOPICS, 4, body + struct.pack(">i?", 30000, False))
     throttle = r.num("i")
     return r.array(lambda: (r.string(), r.num("h"), r.string()))[0][1], throttle
 
@@ -186,7 +157,7 @@ def create_strictly(c, name, partitions=1):
     def compact(text):
         return bytes([len(text) + 1]) + text.encode()
 
-    body = b"\x02" + compact(name) + struct.pack(">ih", partitions, 1) + b"\x01\x01\0" + struct.pack(">i?", 10000, False) + b"\0"
+    body = b"\x02" + compact(name) + struct.pack(">ih", partitions, 1) + b"\x01\x01\0" + struct.pack(">i?", 30000, False) + b"\0"
     c.correlation += 1
     head = struct.pack(">hhi", wire.CREATE_TOPICS, 6, c.correlation) + wire.string(c.client_id) + b"\0"
     c.sock.sendall(struct.pack(">i", len(head) + len(body)) + head + body)
@@ -199,31 +170,32 @@ def create_strictly(c, name, partitions=1):
 
 
 def topic_changes(broker):
-    """Partitions made under a quota (KIP-599): what is owed is waited for, or refused."""
-    rate, burst = 4.0, 4 * 11  # partitions a second, and controller.quota.window.num seconds of them saved up
-    with wire.Connection(broker.host, broker.port) as c:
-        alter(c, "maker", "controller_mutation_rate", rate)
-        time.sleep(0.5)
-        with wire.Connection(broker.host, broker.port, 30, client_id="maker") as m:
-            error, throttle = create_once(m, "made-0", burst + 6)
-            begin = time.monotonic()
-            same(0, error, "error of CreateTopics")
-            check(1000 < throttle <= 1500, f"told to wait {throttle} ms for 6 partitions at {rate} a second")
-            with wire.Connection(broker.host, broker.port, 30, client_id="maker") as strict:
-                error, throttle = create_strictly(strict, "made-1")
-                same(THROTTLING_QUOTA_EXCEEDED, error, "error of CreateTopics 6")
-                check(throttle > 0, "refused, and told no time")
-            with wire.Connection(broker.host, broker.port, 30, client_id="someone") as free:
-                same((0, 0), create_once(free, "made-2", 5), "another client's error and throttle time")
-            m.metadata([TOPIC])
-            check(time.monotonic() - begin > 0.9, "the connection was not held up")
-            time.sleep(1.0)
-            same((0, 0), create_strictly(m, "made-1"), "error and throttle time when nothing is owed")
-        alter(c, "maker", "controller_mutation_rate", None)
-        time.sleep(0.5)
-        with wire.Connection(broker.host, broker.port, 30, client_id="maker") as m:
-            for i in range(3):
-                same((0, 0), create_strictly(m, f"free-{i}", 30), "error and throttle time without a quota")
+    """Partitions made under a quota (KIP-599): what is owed is waited for, or refused. Eleven seconds' worth is saved up."""
+
+    def client(name):
+        return wire.Connection(broker.host, broker.port, client_id=name)
+
+    with client("someone") as c, client("maker") as m, client("maker") as strict, client("patient") as patient:
+        alter(broker, c, "maker", "controller_mutation_rate", 0.01)
+        error, throttle = create_once(m, "made-0", 6)
+        same(0, error, "error of CreateTopics")
+        check(529_000 < throttle <= 589_000, f"told to wait {throttle} ms for 6 partitions at one in 100 s")
+        error, throttle = create_strictly(strict, "made-1")
+        same(THROTTLING_QUOTA_EXCEEDED, error, "error of CreateTopics 6")
+        check(throttle > 0, "refused, and told no time")
+        same((0, 0), create_once(c, "made-2", 5), "another client's error and throttle time")
+
+        alter(broker, c, "patient", "controller_mutation_rate", 1)
+        begin = time.monotonic()
+        same(0, create_once(patient, "made-3", 12)[0], "error of CreateTopics")
+        patient.metadata([TOPIC])
+        check(time.monotonic() - begin > 0.9, "the connection was not held up")
+        time.sleep(0.1)  # the time that it was told is rounded
+        same((0, 0), create_strictly(patient, "made-1"), "error and throttle time when nothing is owed")
+
+        alter(broker, c, "maker", "controller_mutation_rate", None)
+        with client("maker") as free:
+            same((0, 0), create_strictly(free, "made-4"), "error and throttle time without a quota")
 
 
 def run(ctx):

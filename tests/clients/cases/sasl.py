@@ -96,7 +96,7 @@ def users(b):
         "absent": (91, "Attempt to delete a user credential that does not exist"),
     }
     same({**want, "good": (0, None), "gone": (0, None)}, got, "results")
-    wait_until(lambda: "good" in s.users(), 30, "the new user")
+    wait_until(lambda: "good" in s.users(), 60, "the new user")
     same({"good": {2: 8192}, "gone": {2: 4096}, "twice": 91, "dora": 92}, s.users("good", "gone", "twice", "dora", "dora"), "users")
     same([FAILED, 0], [Session(b, "SASL").scram("gone", m)["ErrorCode"] for m in HASHES], "logins after one credential was removed")
 
@@ -108,7 +108,7 @@ def tokens_of(s, owners=None, version=3):
 def new_token(s, **fields):
     token = s.new_token(**fields)
     same(0, token["ErrorCode"], "error of CreateDelegationToken")
-    wait_until(lambda: token["TokenId"] in tokens_of(s), 30, "the new token")
+    wait_until(lambda: token["TokenId"] in tokens_of(s), 60, "the new token")
     return token
 
 
@@ -138,10 +138,10 @@ def tokens(b):
     same([(0, end), (63, 0), (64, -1)], [renew(s, token) for s in (bob, carol, Session(b))], "renewals")
     same(67, alice.new_token(Renewers=principals("g", kind="Group"))["ErrorCode"], "a renewer that is no user")
     same([63, 0, 62], [expire(carol, token), expire(alice, token), expire(alice, {"Hmac": b"x"})], "errors of ExpireDelegationToken")
-    wait_until(lambda: token["TokenId"] not in tokens_of(alice), 30, "the token's removal")
+    wait_until(lambda: token["TokenId"] not in tokens_of(alice), 60, "the token's removal")
     same(FAILED, Session(b, "SASL").by_token(token)["ErrorCode"], "a login with a token that was removed")
     short = new_token(alice, MaxLifetimeMs=1)
-    wait_until(lambda: renew(alice, short)[0] == 66, 30, "the token's end")
+    wait_until(lambda: renew(alice, short)[0] == 66, 60, "the token's end")
 
 
 def allow(b, user, operation, owner):
@@ -156,7 +156,7 @@ def tokens_for_others(b):
     same(65, bob.new_token(**erin)["ErrorCode"], "without the right")
     allow(b, "carol", 14, "erin")
     allow(b, "bob", 13, "erin")
-    wait_until(lambda: bob.new_token(**erin)["ErrorCode"] == 0, 30, "the right to create tokens")
+    wait_until(lambda: bob.new_token(**erin)["ErrorCode"] == 0, 60, "the right to create tokens")
     token, s = new_token(bob, **erin), Session(b, "SASL")
     same((0, "erin"), (s.by_token(token)["ErrorCode"], s.principal()), "error and principal")
     same(b"" if b.kind == "sluice" else token["Hmac"], tokens_of(carol)[token["TokenId"]]["Hmac"], "the HMAC for a right to describe")
@@ -267,7 +267,7 @@ def no_secrets(b):
         check(answer["Responses"][0]["ErrorCode"] and SECRET not in str(answer), f"{key} is taken without effect, or repeated: {answer}")
     shown = str(s.call("DescribeConfigs", 4, {"Resources": [{**resource, "ConfigurationKeys": None}], "IncludeSynonyms": True}))
     for page in ("metrics", "metrics/kafka", "slow"):
-        with urllib.request.urlopen(f"http://{b.config['sluice.metrics.listener']}/{page}", timeout=30) as answer:
+        with urllib.request.urlopen(f"http://{b.config['sluice.metrics.listener']}/{page}", timeout=60) as answer:
             shown += answer.read().decode()
     check(re.search(r"Max core file size +0 +0 ", pathlib.Path(f"/proc/{b.pid}/limits").read_text()), "it may dump core")
     b.stop()

@@ -70,7 +70,7 @@ def cleaner_settings(ctx):
             for _ in range(6):
                 same(0, c.produce(topic, 0, batch.encode([(b"k", b"x")])).error, "error of Produce")
                 time.sleep(0.15)
-            wait_until(lambda: batches(c, topic) < 6, 15, f"{topic} to be compacted")
+            wait_until(lambda: batches(c, topic) < 6, 60, f"{topic} to be compacted")
 
     with wire.Connection(broker.host, broker.port) as c:
         same(0, c.alter_config("", {"log.cleaner.backoff.ms": "100"}, kind=4), "error of IncrementalAlterConfigs")
@@ -104,11 +104,11 @@ def while_serving(command_line, log, port, env, look):
     with open(log, "wb") as out:
         proc = subprocess.Popen(command_line, stdin=subprocess.DEVNULL, stdout=out, stderr=out, env=env)
     try:
-        wait_until(lambda: proc.poll() is not None or wire.answers_api_versions("127.0.0.1", port), 20, "the broker to serve")
+        wait_until(lambda: proc.poll() is not None or wire.answers_api_versions("127.0.0.1", port), 60, "the broker to serve")
         check(proc.poll() is None, f"the broker ended: {log.read_text()}")
         look()
         proc.terminate()
-        same(0, proc.wait(20), f"exit status of {log.read_text()}")
+        same(0, proc.wait(60), f"exit status of {log.read_text()}")
     finally:
         if proc.poll() is None:
             proc.kill()

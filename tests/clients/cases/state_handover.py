@@ -8,6 +8,7 @@ directory: the one that its broker wrote last, with the other state. Under --bro
 import time
 
 from lib import batch, share, wire
+from lib.broker import LONG_SESSION
 from lib.results import same
 from lib.spec import Apis, Caller
 from lib.wait import wait_until
@@ -17,7 +18,7 @@ from cases.handover import pair
 from cases.transactions import no_errors
 
 CONFIG = {**share_groups.CONFIG, "transaction.state.log.num.partitions": 1, "broker.session.timeout.ms": 6000}
-CONFIG |= {f"group.share.{k}session.timeout.ms": 900_000 for k in ("", "max.")}
+CONFIG |= {f"group.{kind}.{k}session.timeout.ms": 900_000 for kind in ("share", "streams") for k in ("", "max.")}
 CONFIG |= {"group.streams.initial.rebalance.delay.ms": 0, "group.streams.assignment.interval.ms": 0}
 STATES = ("Empty", "Ongoing", "OngoingFenced", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort")
 COMMITTED = ("Empty", "Ongoing", "PrepareCommit", "CompleteCommit")  # in the end
@@ -198,4 +199,6 @@ def in_turn(apis, brokers):
 
 def run(ctx):
     upstream, ours = pair(ctx, "states", ("upstream", ctx.kind), CONFIG)
+    if not ctx.upstream:
+        upstream.config |= LONG_SESSION
     ctx.results.run("state-handover/there-and-back", lambda: in_turn(Apis(ctx.deps / "jars"), (upstream, ours, upstream)), ctx.logs)

@@ -73,7 +73,7 @@ def trouble(broker, apps, topic, rounds, more=lambda: None, done=lambda: False, 
     for i in range(rounds):
         before = end_of(broker, topic, 2)
         more()
-        wait_until(lambda before=before: done() or end_of(broker, topic, 2) > before, 90, "progress", pause / 5, pause / 5)
+        wait_until(lambda before=before: done() or end_of(broker, topic, 2) > before, 180, "progress", pause / 5, pause / 5)
         if done():
             return i
         time.sleep(rnd.random() * pause)

@@ -24,7 +24,7 @@ const { Kafka, logLevel } = require(process.argv[1] + '/node_modules/kafkajs');
 const [bootstrap, topic, ca] = process.argv.slice(2);
 (async () => {
     const ssl = { ca: [require('fs').readFileSync(ca, 'utf-8')] };
-    const kafka = new Kafka({ brokers: [bootstrap], ssl, logLevel: logLevel.ERROR });
+    const kafka = new Kafka({ brokers: [bootstrap], ssl, connectionTimeout: 30000, logLevel: logLevel.NOTHING });
     const p = kafka.producer();
     await p.connect();
     const value = require('crypto').randomBytes(300000).toString('hex');
@@ -119,7 +119,7 @@ def versions(port, ca):
         context.set_ciphers("ALL:@SECLEVEL=0")
         context.minimum_version = context.maximum_version = version
         try:
-            with socket.create_connection(("127.0.0.1", port), 10) as s, context.wrap_socket(s, server_hostname="localhost"):
+            with socket.create_connection(("127.0.0.1", port), 60) as s, context.wrap_socket(s, server_hostname="localhost"):
                 got = True
         except ssl.SSLError:
             got = False
@@ -129,7 +129,7 @@ def versions(port, ca):
 def plaintext_client(port):
     """It is sent nothing that it could take for an answer."""
     body = struct.pack(">hhih", 18, 0, 1, -1)
-    with socket.create_connection(("127.0.0.1", port), 10) as s:
+    with socket.create_connection(("127.0.0.1", port), 60) as s:
         s.sendall(struct.pack(">i", len(body)) + body)
         same(b"", s.recv(100), "bytes on a TLS port for a plaintext client")
 
@@ -142,6 +142,7 @@ def run(ctx):
     broker.config = settings(ctx.tmp / "stores", {**ports, "PLAINTEXT": broker.port}, key, cert)
     if ctx.upstream:
         broker.config["listeners"] += f",CONTROLLER://127.0.0.1:{broker.controller_port}"
+    broker.config |= {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1}
     broker.start()
     topics = {"JKS": "confluent", "PKCS12": "kafka-python", "OLD": "aiokafka", "PEM": "java", "TEXT": "kafkajs"}
     with wire.Connection(broker.host, broker.port) as c:

@@ -78,7 +78,7 @@ def administered(tools):
         producer = tools.row("describe-producers", "--topic", TOPIC, "--partition", "0")
         check(str(at) in tools.ask(TRANSACTIONS, "describe-producers", "--topic", TOPIC, "--partition", "0"), str(producer))
         end(str(at))
-        wait_until(lambda: held_at(broker) is None, 10, f"{name}: readers to go on")
+        wait_until(lambda: held_at(broker) is None, 60, f"{name}: readers to go on")
 
 
 def run(ctx):

@@ -48,14 +48,14 @@ def take_over(ctx, data, nodes=None):
     port = free_port()
     command = [str(ctx.build / "sluice"), "import-zookeeper", str(data)]
     if nodes is None:
-        return subprocess.run([*command, "--without-zookeeper"], capture_output=True, text=True, check=False, timeout=30)
+        return subprocess.run([*command, "--without-zookeeper"], capture_output=True, text=True, check=False, timeout=60)
     with ZooKeeper(port, nodes):
-        return subprocess.run([*command, "--zookeeper", f"127.0.0.1:{port}"], capture_output=True, text=True, check=False, timeout=30)
+        return subprocess.run([*command, "--zookeeper", f"127.0.0.1:{port}"], capture_output=True, text=True, check=False, timeout=60)
 
 
 def settings(ctx, broker):
     command = [str(ctx.build / "sluice"), "config", "get", "topic", "orders", "-b", broker.bootstrap]
-    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=30).stdout
+    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout
 
 
 def whole(ctx, data, *words, kind=Sluice):
@@ -79,7 +79,7 @@ def whole(ctx, data, *words, kind=Sluice):
 def taken(ctx):
     data = unpack(ctx, "taken")
     done = subprocess.run([str(ctx.build / "sluiced"), "--set", f"log.dirs={data}", "--set", f"listeners=PLAINTEXT://127.0.0.1:{free_port()}"],
-                          capture_output=True, text=True, check=False, timeout=30)  # fmt: skip
+                          capture_output=True, text=True, check=False, timeout=60)  # fmt: skip
     check(done.returncode == 1 and "sluice import-zookeeper" in done.stderr, f"a start does not name the command: {done.stderr}")
     done = take_over(ctx, data, nodes_of(data))
     same(0, done.returncode, f"exit status of {done.stderr}")
@@ -110,10 +110,10 @@ def first_start(ctx):
         "would be lost": {"/config/brokers/<default>": {"config": {"log.retention.ms": "-1"}}},
     }.items():
         with ZooKeeper(port, {**nodes, **more}):
-            done = subprocess.run(broker.command(), capture_output=True, text=True, check=False, timeout=30)
+            done = subprocess.run(broker.command(), capture_output=True, text=True, check=False, timeout=60)
         check(done.returncode == 1 and why in done.stderr and files(data) == before, f"want '{why}' and no change: {done.stderr}")
     broker.spawn()
-    wait_until(lambda: "ZooKeeper does not answer" in broker.log_tail(), 30, "the broker to wait")
+    wait_until(lambda: "ZooKeeper does not answer" in broker.log_tail(), 60, "the broker to wait")
     with ZooKeeper(port, nodes):
         broker.wait_serving()
     broker.stop()

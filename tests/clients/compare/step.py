@@ -1,7 +1,14 @@
 """One request of a comparison, and one broker's side of it."""
 
-from lib.spec import Caller, Closed
+import time
 
+from lib.spec import Caller, Closed
+from lib.wait import wait_until
+
+SETTLE = 0.1  # seconds, at least, after a change
+GREETING = {"ClientSoftwareName": "compare", "ClientSoftwareVersion": "1"}
+# Members that send no heartbeats stay, however long a comparison takes.
+LONG_SESSIONS = {f"group.{kind}.{k}session.timeout.ms": 900_000 for kind in ("consumer", "share", "streams") for k in ("", "max.")}
 QUIET = ("Describe", "List", "ApiVersions", "Metadata", "Find", "Fetch", "JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup")
 QUIET += ("Offset", "ConsumerGroup", "StreamsGroup", "Produce", "InitProducerId", "DeleteRecords", "Share", "ReadShare", "WriteShare")
 
@@ -28,8 +35,7 @@ class Side:
             c.close()
 
     def learn(self):
-        body = {"ClientSoftwareName": "compare", "ClientSoftwareVersion": "1"}
-        for a in self.caller.call("ApiVersions", 4, body)["ApiKeys"]:
+        for a in self.caller.call("ApiVersions", 4, GREETING)["ApiKeys"]:
             self.apis[a["ApiKey"]] = (a["MinVersion"], a["MaxVersion"])
         self.cluster = self.caller.call("DescribeCluster", 0, {})["ClusterId"]
 
@@ -38,6 +44,22 @@ class Side:
         b = self.broker
         out = [(str(b.data), "<data>"), (b.bootstrap, "<address>"), (str(b.port), "<port>")] + [(self.cluster, "<cluster>")] * bool(self.cluster)
         return out + [(v, "<member>") for k, v in self.seen.items() if k.endswith("-id") and len(v) > 20]
+
+
+def settle(upstream, new_logs):
+    """Upstream answers a change before its broker has taken it over. ApiVersions tells the offset of the broker's image, which
+    is set before logs are made or reconfigured: that is over when the next image has come, of a record written when idle."""
+
+    def applied():
+        return upstream.caller.call("ApiVersions", 4, GREETING)["FinalizedFeaturesEpoch"]
+
+    time.sleep(SETTLE)
+    asked = {"Topics": [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]}
+    for topic in upstream.caller.call("DescribeQuorum", 0, asked)["Topics"]:
+        wait_until(lambda topic=topic: applied() >= topic["Partitions"][0]["HighWatermark"] - 1, 60, "upstream's image")
+    if new_logs:
+        seen = applied()
+        wait_until(lambda: applied() > seen, 60, "upstream's new logs")
 
 
 class Restart:

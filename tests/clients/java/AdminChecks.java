@@ -63,8 +63,7 @@ final class AdminChecks extends Checks {
 
     static void run(JsonNode cmd, ObjectNode reply) {
         String bootstrap = cmd.get("bootstrap").asText();
-        Map<String, Object> conf = Map.of("bootstrap.servers", bootstrap, "default.api.timeout.ms", "15000",
-            "request.timeout.ms", "5000");
+        Map<String, Object> conf = Map.of("bootstrap.servers", bootstrap);
         try (Admin admin = Admin.create(conf)) {
             AdminChecks c = new AdminChecks(admin, bootstrap, cmd.get("prefix").asText(), reply.putArray("checks"));
             c.check("describe-cluster", c::describeCluster);
@@ -98,7 +97,7 @@ final class AdminChecks extends Checks {
 
     // A topic's creation is answered before every broker thread need have seen it: wait for it.
     private TopicDescription describeWhen(String topic, int partitions) throws Exception {
-        long end = System.nanoTime() + 10_000_000_000L;
+        long end = System.nanoTime() + 60_000_000_000L;
         while (true) {
             try {
                 TopicDescription d = describe(topic);
@@ -115,7 +114,7 @@ final class AdminChecks extends Checks {
     }
 
     private void gone(String topic) throws Exception {
-        long end = System.nanoTime() + 10_000_000_000L;
+        long end = System.nanoTime() + 60_000_000_000L;
         while (admin.listTopics().names().get().contains(topic)) {
             that(System.nanoTime() < end, "topic %s is still listed", topic);
             Thread.sleep(20);
@@ -125,7 +124,6 @@ final class AdminChecks extends Checks {
     private KafkaProducer<byte[], byte[]> producer(String... kv) {
         Properties p = new Properties();
         p.put("bootstrap.servers", bootstrap);
-        p.put("max.block.ms", "10000");
         for (int i = 0; i < kv.length; i += 2) {
             p.put(kv[i], kv[i + 1]);
         }
@@ -146,7 +144,7 @@ final class AdminChecks extends Checks {
             c.assign(List.of(tp));
             c.seekToBeginning(List.of(tp));
             long end = c.endOffsets(List.of(tp)).get(tp);
-            long stop = System.nanoTime() + 20_000_000_000L;
+            long stop = System.nanoTime() + 60_000_000_000L;
             while (c.position(tp) < end) {
                 that(System.nanoTime() < stop, "timed out reading %s at %d of %d", tp, c.position(tp), end);
                 c.poll(Duration.ofMillis(200)).forEach(all::add);
@@ -377,7 +375,7 @@ final class AdminChecks extends Checks {
         try (KafkaProducer<byte[], byte[]> p = producer("acks", "0", "enable.idempotence", "false")) {
             same(-1L, p.send(new ProducerRecord<>(tp.topic(), 0, null, utf8("two"))).get().offset(), "acks=0");
         }
-        long end = System.nanoTime() + 10_000_000_000L;
+        long end = System.nanoTime() + 60_000_000_000L;
         while (offset(tp, OffsetSpec.latest()).offset() < 2) {
             that(System.nanoTime() < end, "the record sent with acks=0 never came");
             Thread.sleep(20);

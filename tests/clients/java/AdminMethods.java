@@ -44,8 +44,9 @@ final class AdminMethods {
     private static final ConfigResource NO_TOPIC = new ConfigResource(ConfigResource.Type.TOPIC, "nowhere");
     private static final ConfigResource BROKER = new ConfigResource(ConfigResource.Type.BROKER, "1");
     private static final ConfigResource GROUP = new ConfigResource(ConfigResource.Type.GROUP, "g");
-    private static final long SETTLE_MS = 150; // upstream answers a change before its broker has taken it over
+    private static final int HOPELESS_MS = 1000; // for calls that are tried again until their time is over
 
+    private boolean upstream;
     private final Admin a;
     private final String bootstrap;
     private final ArrayNode out;
@@ -59,13 +60,9 @@ final class AdminMethods {
     static void run(JsonNode cmd, ObjectNode reply) throws Exception {
         String bootstrap = cmd.get("bootstrap").asText();
         ArrayNode answers = reply.putArray("answers");
-        try (Admin patient = Admin.create(Map.of("bootstrap.servers", bootstrap))) {
-            patient.createTopics(List.of(topic("first", 1))).all().get(); // a broker that has just started takes its time
-        }
-        // Some calls are tried again until their time is over: a topic that is nowhere, a coordinator that never comes.
-        try (Admin admin = Admin.create(Map.of("bootstrap.servers", bootstrap, "default.api.timeout.ms", "4000",
-                "request.timeout.ms", "3500"))) {
+        try (Admin admin = Admin.create(Map.of("bootstrap.servers", bootstrap))) {
             AdminMethods m = new AdminMethods(admin, bootstrap, answers);
+            m.upstream = cmd.get("upstream").asBoolean();
             m.topics();
             m.configs();
             m.logs();
@@ -79,7 +76,7 @@ final class AdminMethods {
         }
     }
 
-    private void ask(String name, Callable<Object> call) throws InterruptedException {
+    private void ask(String name, Callable<Object> call) throws Exception {
         JsonNode answer;
         try {
             answer = Shown.of(call.call());
@@ -87,17 +84,26 @@ final class AdminMethods {
             answer = Shown.failure(e);
         }
         out.addObject().put("name", name).set("answer", answer);
-        if (name.matches("(create|alter|incremental|delete|update|elect).*")) {
-            Thread.sleep(SETTLE_MS);
+        if (upstream && name.matches("(create|alter|incremental|delete|update|elect).*")) {
+            settle();
         }
+    }
+
+    // Upstream answers a change before its broker has taken it over. The features' epoch is the offset of the broker's image.
+    private void settle() throws Exception {
+        long last = a.describeMetadataQuorum().quorumInfo().get().highWatermark() - 1;
+        do {
+            Thread.sleep(100);
+        } while (a.describeFeatures().featureMetadata().get().finalizedFeaturesEpoch().orElseThrow() < last);
     }
 
     private static NewTopic topic(String name, int partitions) {
         return new NewTopic(name, partitions, (short) 1);
     }
 
+    // Its records are of 1970: with any usual retention.ms they would go at some moment of the run.
     private void topics() throws Exception {
-        ask("createTopics", () -> a.createTopics(List.of(topic(T, 2).configs(Map.of("retention.ms", "123456")))));
+        ask("createTopics", () -> a.createTopics(List.of(topic(T, 2).configs(Map.of("retention.ms", "123456000000000")))));
         ask("createTopics again", () -> a.createTopics(List.of(topic(T, 2))));
         ask("createTopics bad", () -> a.createTopics(List.of(topic("a/b", 1), topic("zero", 0), topic("good", 1),
             new NewTopic("two", 1, (short) 2), topic("conf", 1).configs(Map.of("no.such", "1")),
@@ -130,7 +136,8 @@ final class AdminMethods {
         ask("listOffsets unknown", () -> a.listOffsets(Map.of(NOWHERE, OffsetSpec.latest())).all());
         ask("deleteRecords", () -> a.deleteRecords(Map.of(P0, RecordsToDelete.beforeOffset(3))));
         ask("deleteRecords beyond", () -> a.deleteRecords(Map.of(P0, RecordsToDelete.beforeOffset(99))));
-        ask("deleteRecords unknown", () -> a.deleteRecords(Map.of(NOWHERE, RecordsToDelete.beforeOffset(1))));
+        ask("deleteRecords unknown", () -> a.deleteRecords(Map.of(NOWHERE, RecordsToDelete.beforeOffset(1)),
+            new DeleteRecordsOptions().timeoutMs(HOPELESS_MS)));
         ask("listOffsets earliest", () -> a.listOffsets(Map.of(P0, OffsetSpec.earliest())).all());
     }
 
@@ -145,9 +152,10 @@ final class AdminMethods {
     private void configs() throws Exception {
         ask("describeConfigs topic", () -> a.describeConfigs(List.of(TOPIC), new DescribeConfigsOptions().includeSynonyms(true)));
         ask("describeConfigs unknown", () -> a.describeConfigs(List.of(NO_TOPIC)));
-        ask("describeConfigs other broker", () -> a.describeConfigs(List.of(new ConfigResource(ConfigResource.Type.BROKER, "7"))));
+        ask("describeConfigs other broker", () -> a.describeConfigs(List.of(new ConfigResource(ConfigResource.Type.BROKER, "7")),
+            new DescribeConfigsOptions().timeoutMs(HOPELESS_MS)));
         ask("describeConfigs no broker", () -> a.describeConfigs(List.of(new ConfigResource(ConfigResource.Type.BROKER, "x"))));
-        alter("set", TOPIC, op("retention.ms", "654321", AlterConfigOp.OpType.SET),
+        alter("set", TOPIC, op("retention.ms", "654321000000000", AlterConfigOp.OpType.SET),
             op("cleanup.policy", "compact", AlterConfigOp.OpType.APPEND));
         alter("subtract", TOPIC, op("cleanup.policy", "delete", AlterConfigOp.OpType.SUBTRACT));
         alter("bad value", TOPIC, op("retention.ms", "soon", AlterConfigOp.OpType.SET));
@@ -173,12 +181,14 @@ final class AdminMethods {
     private void logs() throws Exception {
         ask("describeLogDirs", () -> a.describeLogDirs(List.of(1)).allDescriptions().get().get(1).values().stream()
             .map(d -> Map.of("error", String.valueOf(d.error()), "replicas", Shown.of(d.replicaInfos()))).toList());
-        ask("describeLogDirs other", () -> a.describeLogDirs(List.of(7)));
+        ask("describeLogDirs other", () -> a.describeLogDirs(List.of(7),
+            new DescribeLogDirsOptions().timeoutMs(HOPELESS_MS)));
         ask("describeReplicaLogDirs", () -> a.describeReplicaLogDirs(List.of(new TopicPartitionReplica(T, 0, 1),
             new TopicPartitionReplica("nowhere", 0, 1))));
         ask("alterReplicaLogDirs", () -> a.alterReplicaLogDirs(Map.of(new TopicPartitionReplica(T, 0, 1), "/nowhere")));
         ask("alterReplicaLogDirs unknown", () -> a.alterReplicaLogDirs(Map.of(new TopicPartitionReplica("nowhere", 0, 1), "/nowhere")));
-        ask("describeProducers", () -> a.describeProducers(List.of(new TopicPartition(T, 1), P9)));
+        ask("describeProducers", () -> a.describeProducers(List.of(new TopicPartition(T, 1), P9),
+            new DescribeProducersOptions().timeoutMs(HOPELESS_MS)));
         ask("describeProducers elsewhere", () -> a.describeProducers(List.of(P0), new DescribeProducersOptions().brokerId(7)));
         ask("electLeaders", () -> a.electLeaders(ElectionType.PREFERRED, Set.of(P0, P9, NOWHERE)));
         ask("electLeaders unclean", () -> a.electLeaders(ElectionType.UNCLEAN, Set.of(P0)));
@@ -248,7 +258,7 @@ final class AdminMethods {
         ask("addRaftVoter", () -> a.addRaftVoter(2, new Uuid(1, 2), Set.of(new RaftVoterEndpoint("CONTROLLER", "localhost", 9093))));
         ask("removeRaftVoter", () -> a.removeRaftVoter(2, new Uuid(1, 2)));
         ask("unregisterBroker", () -> a.unregisterBroker(7));
-        ask("clientInstanceId", () -> a.clientInstanceId(Duration.ofSeconds(2)));
+        ask("clientInstanceId", () -> a.clientInstanceId(Duration.ofSeconds(30)));
         ask("metrics", () -> !a.metrics().isEmpty());
     }
 

@@ -34,8 +34,7 @@ final class LifeChecks extends Checks {
 
     static void run(JsonNode cmd, ObjectNode reply) {
         String bootstrap = cmd.get("bootstrap").asText();
-        Map<String, Object> conf = Map.of("bootstrap.servers", bootstrap, "default.api.timeout.ms", "15000",
-            "request.timeout.ms", "5000");
+        Map<String, Object> conf = Map.of("bootstrap.servers", bootstrap);
         try (Admin admin = Admin.create(conf)) {
             LifeChecks c = new LifeChecks(admin, bootstrap, reply.putArray("checks"));
             c.check("delete-records", c::deleteRecords);
@@ -88,7 +87,7 @@ final class LifeChecks extends Checks {
 
     private List<ConsumerRecord<byte[], byte[]>> read(KafkaConsumer<byte[], byte[]> c, int n) {
         List<ConsumerRecord<byte[], byte[]>> got = new ArrayList<>();
-        long end = System.nanoTime() + 15_000_000_000L;
+        long end = System.nanoTime() + 60_000_000_000L;
         while (got.size() < n && System.nanoTime() < end) {
             c.poll(Duration.ofMillis(200)).forEach(got::add);
         }
@@ -113,7 +112,7 @@ final class LifeChecks extends Checks {
             c.assign(List.of(tp));
             c.seek(tp, 2);
             boolean refused = false;
-            for (int i = 0; i < 50 && !refused; i++) {
+            for (int i = 0; i < 300 && !refused; i++) {
                 try {
                     c.poll(Duration.ofMillis(200));
                 } catch (OffsetOutOfRangeException e) {
@@ -146,7 +145,7 @@ final class LifeChecks extends Checks {
     }
 
     private long waitForStart(TopicPartition tp, long atLeast) throws Exception {
-        long end = System.nanoTime() + 45_000_000_000L;
+        long end = System.nanoTime() + 60_000_000_000L;
         long got = -1;
         while (System.nanoTime() < end) {
             got = offset(tp, OffsetSpec.earliest());
@@ -160,7 +159,7 @@ final class LifeChecks extends Checks {
 
     // Everything is old: the active segment goes as well.
     private void retentionByTime() throws Exception {
-        TopicPartition tp = create("life-time", Map.of("retention.ms", "60000"));
+        TopicPartition tp = create("life-time", Map.of("retention.ms", "600000"));
         send(tp, 5, 10, System.currentTimeMillis() - 3_600_000);
         same(5L, waitForStart(tp, 5), "log start");
         send(tp, 2, 10, null);

@@ -185,7 +185,7 @@ final class ShareChecks extends Checks {
         send("a");
         try (var slow = consumer("share.acquire.mode", "record_limit")) {
             expect(slow, 1, "a");
-            try (var other = consumer()) {
+            try (var other = consumer("share.acquire.mode", "record_limit")) {
                 expect(other, 2, "a");
                 var error = slow.commitSync().values().iterator().next();
                 that(error.orElse(null) instanceof InvalidRecordStateException, "a late commit gives %s", error);

@@ -27,7 +27,7 @@ import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
 
 final class Shown {
-    private static final int LIMIT_S = 30;
+    private static final int LIMIT_S = 90;
     private static final Set<String> SKIPPED = Set.of("hashCode", "toString", "getClass", "notify", "notifyAll", "wait",
         "documentation", "clone", "describeConstable", "getDeclaringClass");
 

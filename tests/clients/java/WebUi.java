@@ -184,10 +184,10 @@ final class WebUi extends Checks {
     private void topicSettings() throws Exception {
         ConfigResource r = new ConfigResource(ConfigResource.Type.TOPIC, TOPIC);
         same(ConfigEntry.ConfigSource.DYNAMIC_TOPIC_CONFIG, config(r.type(), TOPIC).get("retention.ms").source());
-        admin.incrementalAlterConfigs(Map.of(r, List.of(new AlterConfigOp(new ConfigEntry("retention.ms", "9876543210"),
+        admin.incrementalAlterConfigs(Map.of(r, List.of(new AlterConfigOp(new ConfigEntry("retention.ms", "9876543210000"),
             AlterConfigOp.OpType.SET)))).all().get();
-        long end = System.nanoTime() + 10_000_000_000L;
-        while (!config(r.type(), TOPIC).get("retention.ms").value().equals("9876543210")) {
+        long end = System.nanoTime() + 60_000_000_000L;
+        while (!config(r.type(), TOPIC).get("retention.ms").value().equals("9876543210000")) {
             same(true, System.nanoTime() < end);
             Thread.sleep(50);
         }
@@ -199,7 +199,7 @@ final class WebUi extends Checks {
         try (KafkaConsumer<String, String> c = consumer(Map.of())) {
             c.assign(parts());
             c.beginningOffsets(parts()).forEach((tp, o) -> c.seek(tp, from.getOrDefault(tp, o)));
-            long end = System.nanoTime() + 20_000_000_000L;
+            long end = System.nanoTime() + 60_000_000_000L;
             while (out.size() < want && System.nanoTime() < end) {
                 c.poll(Duration.ofMillis(500)).forEach(out::add);
             }
@@ -243,7 +243,7 @@ final class WebUi extends Checks {
             same(0, c.poll(Duration.ofMillis(200)).count());
             send(EACH, 4);
             Set<String> got = new HashSet<>();
-            long end = System.nanoTime() + 20_000_000_000L;
+            long end = System.nanoTime() + 60_000_000_000L;
             while (got.size() < PARTS * 4 && System.nanoTime() < end) {
                 c.poll(Duration.ofMillis(200)).forEach(r -> got.add(r.partition() + " " + r.value()));
             }
@@ -300,7 +300,7 @@ final class WebUi extends Checks {
     private void delete() throws Exception {
         admin.deleteConsumerGroups(List.of("ui-group")).all().get();
         admin.deleteTopics(List.of(TOPIC)).all().get();
-        long end = System.nanoTime() + 10_000_000_000L;
+        long end = System.nanoTime() + 60_000_000_000L;
         while (admin.listTopics().names().get().contains(TOPIC)) {
             same(true, System.nanoTime() < end);
             Thread.sleep(50);

@@ -11,7 +11,7 @@ from .wait import wait_until
 TOPIC = "full"
 PARTITIONS = 2
 STORAGE_ERROR, NOT_LEADER = 56, 6
-ANSWER_S = 30  # a refusal comes within this; the broker holds an append for ten seconds at most
+ANSWER_S = 50  # a refusal comes within this; the broker holds an append for ten seconds at most
 
 
 class Log:
@@ -55,7 +55,7 @@ class Log:
             check(error in (0, STORAGE_ERROR), f"error {error}")
             return error == 0
 
-        wait_until(taken, 20, "produce to go on once there is space", step=0.05)
+        wait_until(taken, 60, "produce to go on once there is space", step=0.05)
 
     def verify(self, c, partitions=None):
         total = 0

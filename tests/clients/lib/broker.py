@@ -200,6 +200,7 @@ class Upstream(Broker):
     """Upstream Kafka, one node that is its own controller, from the jars under <deps>/jars."""
 
     kind = "upstream"
+    start_limit = 180.0
 
     def __init__(self, build, deps, directory, config=None, wrapper=()):
         del build
@@ -211,6 +212,7 @@ class Upstream(Broker):
         return java_command(self.deps, ["-Xmx768m", "-Xms256m", *SHORT_LIVED], *args)
 
     def prepare(self):
+        formatted = (self.data / "meta.properties").exists()
         conf = {
             "process.roles": "broker,controller",
             "node.id": "1",
@@ -224,14 +226,14 @@ class Upstream(Broker):
             "transaction.state.log.replication.factor": "1",
             "transaction.state.log.min.isr": "1",
             "group.initial.rebalance.delay.ms": "0",
-            # After a kill the controller would keep the broker fenced until its old session ends.
-            "broker.session.timeout.ms": "1500",
+            # A stall longer than a session fences the broker; but a restart waits until the old session has ended.
+            "broker.session.timeout.ms": "1500" if formatted else "60000",
             "broker.heartbeat.interval.ms": "300",
             "controlled.shutdown.enable": "false",
         }
         conf.update(self.config)
         self.properties.write_text("".join(f"{k}={v}\n" for k, v in conf.items()))
-        if not (self.data / "meta.properties").exists():
+        if not formatted:
             cmd = self.java(
                 "kafka.tools.StorageTool", "format", "-t", "AAAAAAAAAAAAAAAAAAAAAQ", "-c", str(self.properties)
             )
@@ -253,4 +255,6 @@ class Upstream(Broker):
         return None
 
 
+# For upstream over a directory that ours stopped cleanly, where there is no old session to wait for.
+LONG_SESSION = {"broker.session.timeout.ms": 600_000}
 KINDS = {"sluice": Sluice, "upstream": Upstream}

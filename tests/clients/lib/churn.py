@@ -303,7 +303,7 @@ def rounds(groups, seconds, broker, pause, say):
     """Trouble for so long; at a third of it the broker stops and starts, at two thirds it is killed."""
     begin = time.monotonic()
     restarts = [(seconds / 3, "stopped", broker.stop), (seconds * 2 / 3, "killed", broker.kill)]
-    while time.monotonic() - begin < seconds:
+    while restarts or time.monotonic() - begin < seconds:
         if restarts and time.monotonic() - begin >= restarts[0][0]:
             _, what, how = restarts.pop(0)
             how()

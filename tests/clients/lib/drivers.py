@@ -74,7 +74,7 @@ def java_checks(ctx, name, op, config=None, **fields):
     broker = ctx.broker(config)
     driver = java(ctx.deps, ctx.tmp / "java.log")
     try:
-        checks = driver.call(op, bootstrap=broker.bootstrap, timeout=150, **fields)["checks"]
+        checks = driver.call(op, bootstrap=broker.bootstrap, timeout=400, **fields)["checks"]
     finally:
         driver.close()
     for c in checks:

@@ -66,7 +66,7 @@ def stores(d, name=None):
 
 
 def logged(broker, text):
-    wait_until(lambda: text in broker.log_path.read_text(errors="replace"), 30, f"'{text}' in the broker's log")
+    wait_until(lambda: text in broker.log_path.read_text(errors="replace"), 60, f"'{text}' in the broker's log")
 
 
 def sluice(ctx, address, settings, *args, text=""):
@@ -167,4 +167,4 @@ class Session(Caller):
     def add_user(self, user):
         for mechanism in HASHES:
             same({user: (0, None)}, self.alter_users([upsertion(user, mechanism)]), "results of AlterUserScramCredentials")
-        wait_until(lambda: self.users().get(user) == {1: 4096, 2: 4096}, 30, f"user {user}")
+        wait_until(lambda: self.users().get(user) == {1: 4096, 2: 4096}, 60, f"user {user}")

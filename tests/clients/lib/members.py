@@ -11,7 +11,7 @@ import threading
 
 from . import drivers
 
-SESSION_MS = 3000
+SESSION_MS = 20_000  # outlasts a stall, and a slow commit that heartbeats queue behind
 
 
 class Member:
@@ -61,7 +61,8 @@ class ToolMember:
     end_signal = signal.SIGTERM
     clean_exits = (0,)
 
-    def __init__(self, ctx, broker, kind, group, topic, n):
+    def __init__(self, ctx, broker, kind, group, topic, n, session_ms=SESSION_MS):
+        self.session_ms = session_ms
         self.assigned, self.read, self.lock = [], {}, threading.Lock()
         self.log = ctx.tmp / f"{kind}-{n}.log"
         with open(self.log, "ab") as log:
@@ -87,7 +88,7 @@ class ToolMember:
     def stop(self):
         self.proc.send_signal(self.end_signal)
         try:
-            code = self.proc.wait(30)
+            code = self.proc.wait(60)
         finally:
             self.kill()
         if code not in self.clean_exits:
@@ -96,7 +97,7 @@ class ToolMember:
     def kill(self):
         self.proc.kill()
         self.proc.wait()
-        self.thread.join(10)
+        self.thread.join(60)
         self.proc.stdout.close()
 
 
@@ -108,7 +109,7 @@ class KcatMember(ToolMember):
         cmd = ["kcat", "-b", broker.bootstrap, "-G", group, "-u", "-f", "%p %o\n"]
         for key, value in (
             ("auto.offset.reset", "earliest"),
-            ("session.timeout.ms", SESSION_MS),
+            ("session.timeout.ms", self.session_ms),
             ("heartbeat.interval.ms", 300),
             ("auto.commit.interval.ms", 100),
             ("fetch.wait.max.ms", 100),
@@ -136,7 +137,7 @@ class VerifiableMember(ToolMember):
     def command(self, ctx, broker, group, topic):
         conf = ctx.tmp / "verifiable.properties"
         conf.write_text("heartbeat.interval.ms=300\nfetch.max.wait.ms=100\n")
-        args = ["--bootstrap-server", broker.bootstrap, "--topic", topic, "--group-id", group, "--session-timeout", str(SESSION_MS)]
+        args = ["--bootstrap-server", broker.bootstrap, "--topic", topic, "--group-id", group, "--session-timeout", str(self.session_ms)]
         return drivers.tool(ctx.deps, "org.apache.kafka.tools.VerifiableConsumer", *args, "--command-config", str(conf))
 
     def take(self, line):

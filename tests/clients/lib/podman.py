@@ -104,7 +104,7 @@ class Podman:
             "CONTAINERS_STORAGE_CONF": str(self.root / "storage.conf"),
         }
 
-    def run(self, *args, program="podman", ok=True, timeout=60):
+    def run(self, *args, program="podman", ok=True, timeout=180):
         """Both outputs and the exit status, which must be 0 if `ok`."""
         done = subprocess.run(
             [program, *map(str, args)], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, env=self.env, timeout=timeout

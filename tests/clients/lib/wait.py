@@ -34,6 +34,15 @@ def wait_until(condition, seconds, what, step=0.005, max_step=0.1):
         step = min(max_step, step * 1.5)
 
 
+def ever_longer(seconds, what):
+    """Durations for a load that ends by the clock, and so may do next to nothing on a busy machine. The caller checks
+    every run, and leaves the loop after the first that did enough to show `what`."""
+    while seconds < 60:
+        yield seconds
+        seconds *= 2
+    raise Timeout(f"no run was long enough for {what}")
+
+
 _given = {}  # port: when it was handed out last
 
 

@@ -71,7 +71,7 @@ class Reader:
 class Connection:
     """One connection. Every call sends one request and reads its answer (unless acks=0)."""
 
-    def __init__(self, host, port, timeout=10.0, client_id="sluice-test", tls=None):
+    def __init__(self, host, port, timeout=60.0, client_id="sluice-test", tls=None):
         self.sock = socket.create_connection((host, port), timeout)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
@@ -140,7 +140,7 @@ class Connection:
         r.done()
         return Metadata(brokers, controller, {t[1]: (t[0], t[3]) for t in found})
 
-    def create_topic(self, name, partitions, configs=None, timeout_ms=10000):
+    def create_topic(self, name, partitions, configs=None, timeout_ms=30000):
         body = struct.pack(">i", 1) + string(name) + struct.pack(">ihi", partitions, 1, 0)
         body += struct.pack(">i", len(configs or {}))
         body += b"".join(string(k) + string(str(v)) for k, v in (configs or {}).items())
@@ -164,9 +164,9 @@ class Connection:
                 return False
             return all(self.list_offset(topic, p, LATEST)[0] == NONE for p in range(partitions))
 
-        wait_until(ready, 20, f"leaders of {topic}")
+        wait_until(ready, 60, f"leaders of {topic}")
 
-    def delete_topic(self, name, timeout_ms=10000):
+    def delete_topic(self, name, timeout_ms=30000):
         r = self.call(DELETE_TOPICS, 1, struct.pack(">i", 1) + string(name) + struct.pack(">i", timeout_ms))
         r.num("i")
         answers = r.array(lambda: (r.string(), r.num("h")))
@@ -195,7 +195,7 @@ class Connection:
                 raise ValueError(f"InitProducerId answered with error {error}")
             return pid, epoch
 
-        return wait_until(attempt, 10, "a producer id")
+        return wait_until(attempt, 60, "a producer id")
 
     def init_producer_id(self, transactional_id=None, timeout_ms=60000):
         r = self.call(INIT_PRODUCER_ID, 1, string(transactional_id) + struct.pack(">i", timeout_ms))
@@ -267,13 +267,13 @@ class Connection:
         return error, ts, offset, epoch
 
     def wait_for_coordinator(self, group):
-        """Has the groups' topic created, if need be."""
+        """Has the groups' topic created, if need be, and waits while this broker loads the group."""
 
         def found():
             r = self.call(FIND_COORDINATOR, 0, string(group))
-            return r.num("h") == NONE
+            return r.num("h") == NONE and self.committed(group, "any", 1)[1] != COORDINATOR_LOAD_IN_PROGRESS
 
-        wait_until(found, 30, f"the coordinator of {group}")
+        wait_until(found, 60, f"the coordinator of {group}")
 
     def commit(self, group, topic, offset, partitions):
         """Commits from outside of the group, the same offset everywhere; returns the partitions' errors."""

@@ -76,7 +76,7 @@ final class Probe {
     }
 
     private void create(String what, boolean validate, CreatableTopic... topics) throws Exception {
-        CreateTopicsRequestData d = new CreateTopicsRequestData().setTimeoutMs(10000).setValidateOnly(validate);
+        CreateTopicsRequestData d = new CreateTopicsRequestData().setTimeoutMs(60000).setValidateOnly(validate);
         for (CreatableTopic t : topics)
             d.topics().mustAdd(t);
         CreateTopicsResponse r = (CreateTopicsResponse) ask(new CreateTopicsRequest(d, (short) 7));
@@ -90,7 +90,7 @@ final class Probe {
     }
 
     private void delete(String what, DeleteTopicState... topics) throws Exception {
-        DeleteTopicsRequestData d = new DeleteTopicsRequestData().setTimeoutMs(10000);
+        DeleteTopicsRequestData d = new DeleteTopicsRequestData().setTimeoutMs(60000);
         for (DeleteTopicState t : topics)
             d.topics().add(t);
         DeleteTopicsResponse r = (DeleteTopicsResponse) ask(new DeleteTopicsRequest.Builder(d).build((short) 6));
@@ -112,7 +112,7 @@ final class Probe {
                 t.assignments().add(new CreatePartitionsAssignment().setBrokerIds(ids));
             }
         }
-        CreatePartitionsRequestData d = new CreatePartitionsRequestData().setTimeoutMs(10000);
+        CreatePartitionsRequestData d = new CreatePartitionsRequestData().setTimeoutMs(60000);
         d.topics().mustAdd(t);
         CreatePartitionsResponse r =
             (CreatePartitionsResponse) ask(new CreatePartitionsRequest.Builder(d).build((short) 3));
@@ -168,7 +168,7 @@ final class Probe {
     }
 
     private void deletions() throws Exception {
-        CreateTopicsRequestData d = new CreateTopicsRequestData().setTimeoutMs(10000);
+        CreateTopicsRequestData d = new CreateTopicsRequestData().setTimeoutMs(60000);
         d.topics().mustAdd(topic("gone", 2, 1));
         CreateTopicsResponse r = (CreateTopicsResponse) ask(new CreateTopicsRequest(d, (short) 7));
         Uuid id = r.data().topics().find("gone").topicId();
@@ -186,7 +186,7 @@ final class Probe {
 
     public static void main(String[] args) throws Exception {
         try (Socket s = new Socket(args[0], Integer.parseInt(args[1]))) {
-            s.setSoTimeout(20000);
+            s.setSoTimeout(90000);
             Probe p = new Probe(s);
             p.creations();
             p.assignments();

@@ -3,8 +3,10 @@
 
 const assert = require('assert');
 
+const timeout = 30000; // ms; the clients' own is 5000
+
 async function eventually(what, body) {
-    const end = Date.now() + 10000;
+    const end = Date.now() + timeout;
     while (!(await body())) {
         if (Date.now() > end) throw new Error(`timed out: ${what}`);
         await new Promise((r) => setTimeout(r, 50));
@@ -13,8 +15,8 @@ async function eventually(what, body) {
 
 async function topics(a, cmd) {
     const entry = { topic: cmd.name, numPartitions: 2, configEntries: [{ name: 'retention.ms', value: '123456' }] };
-    assert.strictEqual(await a.createTopics({ topics: [entry] }), true);
-    assert.strictEqual(await a.createTopics({ topics: [entry] }), false);
+    assert.strictEqual(await a.createTopics({ topics: [entry], timeout }), true);
+    assert.strictEqual(await a.createTopics({ topics: [entry], timeout }), false);
     await eventually('the topic listed', async () => (await a.listTopics()).includes(cmd.name));
     const described = await a.fetchTopicMetadata({ topics: [cmd.name] });
     const found = (described.topics || described)[0];
@@ -45,7 +47,7 @@ async function kafkajsOnly(a, lib, cmd) {
     offsets = await a.fetchOffsets({ groupId: other, topics: [cmd.topic] });
     assert.notStrictEqual(offsets[0].partitions.find((p) => p.partition === 0).offset, '7');
     await a.deleteGroups([other]);
-    await a.createPartitions({ topicPartitions: [{ topic: cmd.name, count: 4 }] });
+    await a.createPartitions({ topicPartitions: [{ topic: cmd.name, count: 4 }], timeout });
     await eventually('four partitions', async () => (await a.fetchTopicMetadata({ topics: [cmd.name] })).topics[0].partitions
         .length === 4);
     assert.strictEqual((await a.describeCluster()).brokers.length, 1);
@@ -76,10 +78,10 @@ async function run(kafka, lib, cmd) {
     try {
         let done = `${await topics(a, cmd)} ${await groups(a, cmd)}`;
         done += ` ${lib.ConfigResourceTypes ? await kafkajsOnly(a, lib, cmd) : await confluentOnly(a, cmd)}`;
-        await a.deleteTopicRecords({ topic: cmd.topic, partitions: [{ partition: 0, offset: '1' }] });
+        await a.deleteTopicRecords({ topic: cmd.topic, partitions: [{ partition: 0, offset: '1' }], timeout });
         await eventually('records deleted', async () => (await a.fetchTopicOffsets(cmd.topic))
             .find((o) => o.partition === 0).low === '1');
-        await a.deleteTopics({ topics: [cmd.name] });
+        await a.deleteTopics({ topics: [cmd.name], timeout });
         await eventually('the topic deleted', async () => !(await a.listTopics()).includes(cmd.name));
         done += ' deleteGroups deleteTopicRecords deleteTopics';
         return { done: done.split(/\s+/).filter((w) => w !== '') };

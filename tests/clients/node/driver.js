@@ -26,10 +26,11 @@ function installCodecs(zstd, streaming) {
     });
 }
 
+const CLIENT = { clientId: 'kafkajs', connectionTimeout: 30000 };
 const CODECS = { none: 'None', gzip: 'GZIP', snappy: 'Snappy', lz4: 'LZ4', zstd: 'ZSTD' };
 
 async function produce(cmd) {
-    const kafka = new Kafka({ clientId: 'kafkajs', brokers: [cmd.bootstrap], logLevel: logLevel.ERROR,
+    const kafka = new Kafka({ ...CLIENT, brokers: [cmd.bootstrap], logLevel: logLevel.ERROR,
         retry: { retries: 2 } });
     const producer = kafka.producer({ allowAutoTopicCreation: false, idempotent: !!cmd.idempotent });
     const messages = common.readMessages(cmd.file);
@@ -47,7 +48,7 @@ async function produce(cmd) {
 
 // As that of py/transactions.py.
 async function count(cmd) {
-    const kafka = new Kafka({ clientId: 'kafkajs', brokers: [cmd.bootstrap], logLevel: logLevel.NOTHING,
+    const kafka = new Kafka({ ...CLIENT, brokers: [cmd.bootstrap], logLevel: logLevel.NOTHING,
         retry: { retries: 4, initialRetryTime: 50 } });
     const end = Date.now() + cmd.seconds * 1000;
     for (let restarts = 0; ; restarts += 1) {
@@ -92,9 +93,9 @@ async function countOn(cmd, admin, producer) {
 
 // Several topics at once, by group: reads until every partition's end has been seen.
 async function consumeAll(cmd) {
-    const kafka = new Kafka({ clientId: 'kafkajs', brokers: [cmd.bootstrap], logLevel: logLevel.ERROR });
+    const kafka = new Kafka({ ...CLIENT, brokers: [cmd.bootstrap], logLevel: logLevel.ERROR });
     const reader = await common.expectAll(kafka.admin(), cmd.topics);
-    const consumer = kafka.consumer({ groupId: 'read-by-kafkajs', maxWaitTimeInMs: 20, rebalanceTimeout: 10000 });
+    const consumer = kafka.consumer({ groupId: 'read-by-kafkajs', maxWaitTimeInMs: 20, rebalanceTimeout: 25000 });
     await consumer.connect();
     try {
         await consumer.subscribe({ topics: cmd.topics.map((t) => t.topic), fromBeginning: true });
@@ -114,8 +115,8 @@ const member = { consumer: null, assigned: [], rounds: 0, seen: [] };
 async function memberStart(cmd) {
     member.topic = cmd.topic;
     member.bootstrap = cmd.bootstrap;
-    const kafka = new Kafka({ clientId: 'kafkajs', brokers: [cmd.bootstrap], logLevel: logLevel.ERROR });
-    const consumer = kafka.consumer({ groupId: cmd.group, sessionTimeout: cmd.session_ms, rebalanceTimeout: 10000,
+    const kafka = new Kafka({ ...CLIENT, brokers: [cmd.bootstrap], logLevel: logLevel.ERROR });
+    const consumer = kafka.consumer({ groupId: cmd.group, sessionTimeout: cmd.session_ms, rebalanceTimeout: 25000,
         heartbeatInterval: 300, maxWaitTimeInMs: 200, metadataMaxAge: 5000 });
     consumer.on(consumer.events.GROUP_JOIN, (e) => {
         member.assigned = (e.payload.memberAssignment[cmd.topic] || []).slice();
@@ -138,7 +139,7 @@ async function memberStop() {
 }
 
 async function memberSeek(cmd) {
-    const kafka = new Kafka({ clientId: 'kafkajs', brokers: [member.bootstrap], logLevel: logLevel.ERROR });
+    const kafka = new Kafka({ ...CLIENT, brokers: [member.bootstrap], logLevel: logLevel.ERROR });
     const admin = kafka.admin();
     await admin.connect();
     const found = await admin.fetchTopicOffsetsByTimestamp(member.topic, cmd.time_ms);
@@ -153,7 +154,7 @@ const OPS = {
     produce,
     count,
     consume_all: consumeAll,
-    admin: (cmd) => require('./admin').run(new Kafka({ clientId: 'kafkajs', brokers: [cmd.bootstrap],
+    admin: (cmd) => require('./admin').run(new Kafka({ ...CLIENT, brokers: [cmd.bootstrap],
         logLevel: logLevel.NOTHING }), load('kafkajs'), cmd),
     member_start: memberStart,
     member_state: async () => ({ assigned: member.assigned, rounds: member.rounds, seen: member.seen.splice(0) }),

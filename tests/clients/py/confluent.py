@@ -2,9 +2,10 @@
 
 import time
 
+from churn_members import HARMLESS
 from client import serve  # which lets the others find lib/
 import confluent_admin
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from lib import records
 from member import Member
 
@@ -81,13 +82,21 @@ def member_start(bootstrap, group, topic, session_ms, protocol="classic", patter
     if protocol == "classic":  # the others are told by the broker
         config.update({"session.timeout.ms": session_ms, "heartbeat.interval.ms": 300})
     c = Consumer(config)
+    got = []  # read, and not yet committed
 
     def poll():
-        got = [m for m in c.consume(100, 0.1) if m.error() is None]
+        got.extend([m for m in c.consume(100, 0.1) if m.error() is None])
         if got:  # by hand: a seek forgets what the client has stored to be committed
             ends = {(m.topic(), m.partition()): m.offset() + 1 for m in got}
-            c.commit(offsets=[TopicPartition(t, p, o) for (t, p), o in ends.items()], asynchronous=False)
-        return [(m.partition(), m.offset()) for m in got]
+            try:
+                c.commit(offsets=[TopicPartition(t, p, o) for (t, p), o in ends.items()], asynchronous=False)
+            except KafkaException as e:
+                if e.args[0].code() not in HARMLESS:
+                    raise
+                return []
+        read = [(m.partition(), m.offset()) for m in got]
+        got.clear()
+        return read
 
     def on_assign(consumer, parts):
         if protocol == "consumer":
@@ -97,6 +106,7 @@ def member_start(bootstrap, group, topic, session_ms, protocol="classic", patter
             MEMBER.on_assign([p.partition for p in parts])
 
     def on_revoke(consumer, parts):
+        got[:] = [m for m in got if TopicPartition(m.topic(), m.partition()) not in parts]  # the next owner reads them again
         if protocol == "consumer":
             consumer.incremental_unassign(parts)
             gone = [p.partition for p in parts]
@@ -123,7 +133,7 @@ def member_resume(partitions):
 
 def member_seek(time_ms):
     def seek():
-        for tp in MEMBER.consumer.offsets_for_times([TopicPartition(MEMBER.topic, p, time_ms) for p in MEMBER.assigned], 10):
+        for tp in MEMBER.consumer.offsets_for_times([TopicPartition(MEMBER.topic, p, time_ms) for p in MEMBER.assigned], 60):
             MEMBER.consumer.seek(tp)
 
     return MEMBER.ask(seek)

@@ -6,7 +6,7 @@ from confluent_kafka.admin import ConfigResource, NewPartitions, NewTopic, Offse
 from lib.results import check, same
 from lib.wait import wait_until
 
-LIMIT = 20
+LIMIT = 60
 
 
 def one(futures):
@@ -25,8 +25,8 @@ def topics(a, name):
     one(a.create_topics([NewTopic(name, 2, 1, config={"retention.ms": "123456"})]))
     fails(KafkaError.TOPIC_ALREADY_EXISTS, lambda: one(a.create_topics([NewTopic(name, 2, 1)])))
     one(a.create_partitions([NewPartitions(name, 4)]))
-    wait_until(lambda: name in a.list_topics(timeout=LIMIT).topics, 10, "the created topic to be listed")
-    wait_until(lambda: len(one(a.describe_topics(TopicCollection([name]))).partitions) == 4, 10, "four partitions")
+    wait_until(lambda: name in a.list_topics(timeout=LIMIT).topics, 60, "the created topic to be listed")
+    wait_until(lambda: len(one(a.describe_topics(TopicCollection([name]))).partitions) == 4, 60, "four partitions")
 
 
 def configs(a, name):
@@ -35,9 +35,9 @@ def configs(a, name):
     change = ConfigEntry("retention.ms", "654321", incremental_operation=AlterConfigOpType.SET)
     one(a.incremental_alter_configs([ConfigResource(ConfigResource.Type.TOPIC, name, incremental_configs=[change])]))
     value = lambda key: one(a.describe_configs([resource]))[key].value  # noqa: E731
-    wait_until(lambda: value("retention.ms") == "654321", 10, "the altered retention.ms")
+    wait_until(lambda: value("retention.ms") == "654321", 60, "the altered retention.ms")
     one(a.alter_configs([ConfigResource(ConfigResource.Type.TOPIC, name, set_config={"segment.bytes": "2097152"})]))
-    wait_until(lambda: value("segment.bytes") == "2097152", 10, "the altered segment.bytes")
+    wait_until(lambda: value("segment.bytes") == "2097152", 60, "the altered segment.bytes")
 
 
 def groups(a, group, topic):

@@ -1,12 +1,13 @@
 """kafka-python (pure Python) as producer, as consumer by assignment, and as a member of a group."""
 
 import random
+import signal
 import time
 
 from client import serve  # which lets the others find lib/
 import kafkapython_admin
 from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
-from kafka.errors import KafkaError
+from kafka.errors import KafkaError, KafkaTimeoutError
 from lib import records
 from member import Member
 
@@ -32,10 +33,16 @@ def produce(bootstrap, topic, codec, file, props=None):
     return {"count": len(sent)}
 
 
+def give_up(*_):
+    """kafka-python 3.0.12 drops a transaction's request if its coordinator refuses the connection, and waits for the answer for ever."""
+    raise KafkaTimeoutError("the transaction does not end")
+
+
 def count(bootstrap, topic, group, name, partitions, upto, seconds):
     """As that of transactions.py."""
     end, rnd, restarts, at = time.monotonic() + seconds, random.Random(name), -1, {}
     parts = [TopicPartition(topic, k) for k in range(partitions)]
+    signal.signal(signal.SIGALRM, give_up)
     while not at or min(at.values()) < upto:
         restarts += 1
         p = c = None
@@ -46,6 +53,7 @@ def count(bootstrap, topic, group, name, partitions, upto, seconds):
             at = {tp.partition: c.committed(tp) or 0 for tp in parts}
             while min(at.values()) < upto:
                 next_at = {k: min(n + rnd.randrange(1, 8), upto) for k, n in at.items()}
+                signal.alarm(15)
                 p.begin_transaction()
                 sent = [p.send(topic, str(i).encode(), partition=k) for k, n in at.items() for i in range(n, next_at[k])]
                 offsets = {tp: OffsetAndMetadata(next_at[tp.partition], "", -1) for tp in parts}
@@ -61,6 +69,7 @@ def count(bootstrap, topic, group, name, partitions, upto, seconds):
             if time.monotonic() > end:
                 raise
         finally:
+            signal.alarm(0)
             if c:
                 c.close()
             if p:

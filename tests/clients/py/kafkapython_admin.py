@@ -21,8 +21,8 @@ def topics(a, name):
     a.create_topics([NewTopic(name, 2, 1, topic_configs={"retention.ms": "123456"})], wait_for_metadata=True)
     fails(TopicAlreadyExistsError, lambda: a.create_topics([NewTopic(name, 2, 1)]))
     a.create_partitions({name: NewPartitions(4)})
-    wait_until(lambda: name in a.list_topics(), 10, "the created topic to be listed")
-    wait_until(lambda: len(a.describe_topics([name])[0]["partitions"]) == 4, 10, "four partitions")
+    wait_until(lambda: name in a.list_topics(), 60, "the created topic to be listed")
+    wait_until(lambda: len(a.describe_topics([name])[0]["partitions"]) == 4, 60, "four partitions")
     found = a.describe_topic_partitions([name])
     check(name in str(found), f"describe_topic_partitions: {found}")
 
@@ -34,9 +34,9 @@ def retention(a, name):
 def configs(a, name):
     check("123456" in retention(a, name), "retention.ms")
     a.alter_configs([ConfigResource(ConfigResourceType.TOPIC, name, {"retention.ms": "654321"})])
-    wait_until(lambda: "654321" in retention(a, name), 10, "the altered retention.ms")
+    wait_until(lambda: "654321" in retention(a, name), 60, "the altered retention.ms")
     a.reset_configs([ConfigResource(ConfigResourceType.TOPIC, name, {"retention.ms": None})])
-    wait_until(lambda: "654321" not in retention(a, name), 10, "reset_configs")
+    wait_until(lambda: "654321" not in retention(a, name), 60, "reset_configs")
     a.list_config_resources()
 
 

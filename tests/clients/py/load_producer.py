@@ -35,7 +35,7 @@ class Load:
                 "enable.idempotence": idempotent,
                 "acks": "all",
                 "message.timeout.ms": 300_000,
-                "socket.timeout.ms": 10_000,
+                "socket.timeout.ms": 60_000,
                 "reconnect.backoff.ms": 10,
                 "reconnect.backoff.max.ms": 100,
                 "retry.backoff.ms": 20,

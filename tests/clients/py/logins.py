@@ -45,13 +45,21 @@ def settings(door, provider):
 
 def kafka_python(door):
     from kafka import KafkaConsumer, KafkaProducer, TopicPartition
+    from kafka.errors import KafkaError
     from kafka.net.sasl.oauth import AbstractTokenProvider
 
     class Token(AbstractTokenProvider):
         def token(self):
             return door["token"]
 
-    p = KafkaProducer(**settings(door, Token()), bootstrap_timeout_ms=3000 if door["password"] == "wrong" else 60_000)
+    # Refused, it goes on trying until its time is over: so it gets little, and more only if it has heard nothing by then.
+    for patience_ms in (1000, 5000, 60_000) if door["password"] == "wrong" else (60_000,):
+        try:
+            p = KafkaProducer(**settings(door, Token()), bootstrap_timeout_ms=patience_ms)
+            break
+        except KafkaError as e:
+            if patience_ms == 60_000 or "Authentication failed" in f"{e!r} {e.__cause__!r} {HEARD}":
+                raise
     for value in door["values"]:
         p.send(door["topic"], value.encode()).get(60)
         time.sleep(door["pause_ms"] / 1000)

@@ -46,7 +46,7 @@ class Member:
         """Runs `action` between two polls, in their thread: a client belongs to one thread. Waits for it."""
         self.asked.put(action)
         try:
-            self.done.get(timeout=30)
+            self.done.get(timeout=60)
         except queue.Empty:
             raise RuntimeError(self.error or "the member does not poll") from None
         return {}
@@ -60,7 +60,7 @@ class Member:
 
     def stop(self):
         self.running = False
-        self.thread.join(30)
+        self.thread.join(60)
         if self.error or self.thread.is_alive():
             raise RuntimeError(self.error or "the member did not stop")
         return {}

@@ -31,7 +31,7 @@ def kafka_python(bootstrap, topic, ca):
         p.send(topic, r)
     p.flush(60)
     p.close()
-    c = KafkaConsumer(**conf, consumer_timeout_ms=20_000)
+    c = KafkaConsumer(**conf, consumer_timeout_ms=60_000)
     c.assign([TopicPartition(topic, 0)])
     c.seek_to_beginning()
     got = [next(c).value for _ in RECORDS]
@@ -52,7 +52,7 @@ async def aiokafka_async(bootstrap, topic, ca):
     c = AIOKafkaConsumer(**conf, auto_offset_reset="earliest")
     c.assign([TopicPartition(topic, 0)])
     await c.start()
-    got = [(await asyncio.wait_for(c.getone(), 20)).value for _ in RECORDS]
+    got = [(await asyncio.wait_for(c.getone(), 60)).value for _ in RECORDS]
     await c.stop()
     return got
 

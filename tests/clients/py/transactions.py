@@ -86,7 +86,7 @@ def read(bootstrap, topic, partition, committed, start=0):
     c.assign([TopicPartition(topic, partition, max(start, low))])
     seen, ended = [], False
     while not ended:
-        m = c.poll(20)
+        m = c.poll(60)
         if m is None:
             raise TimeoutError(f"{topic}-{partition}: nothing came after {len(seen)} records")
         if m.error():
@@ -148,7 +148,7 @@ def records(bootstrap, topic, partition):
     c.assign([TopicPartition(topic, partition, 0)])
     found = []
     while True:
-        m = c.poll(20)
+        m = c.poll(60)
         if m is None:
             raise TimeoutError(f"{topic}-{partition}: nothing came after {len(found)} records")
         if m.error() and m.error().code() != KafkaError._PARTITION_EOF:

@@ -6,6 +6,7 @@ user. Of an error's text only whether there is one counts: upstream's repeat the
 
 from lib import rights as r
 from lib.wait import wait_until
+from step import LONG_SESSIONS
 
 NAME = "acls"
 CONFIGS = (r.DESCRIBE_CONFIGS, r.ALTER_CONFIGS)
@@ -19,6 +20,7 @@ SHORT = {"nothing", "literal", "prefix", "super", f"deny {r.DESCRIBE} on {r.TOPI
 SHORT |= {f"allow {r.DESCRIBE} on {resource}" for resource in OPERATIONS}
 GUARDED = {}
 CONFIG = {"group.streams.initial.rebalance.delay.ms": 0, "group.streams.assignment.interval.ms": 0}  # or answers depend on the time
+CONFIG |= LONG_SESSIONS
 
 
 def configure(broker, long):

@@ -30,17 +30,17 @@ def log_dirs():
 def elections():
     for kind in (0, 1):
         parts = [{"Topic": TOPIC, "Partitions": [0, 1]}]
-        yield Step("ElectLeaders", f"one {kind}", {"ElectionType": kind, "TopicPartitions": parts, "TimeoutMs": 5000})
-        yield Step("ElectLeaders", f"all {kind}", {"ElectionType": kind, "TopicPartitions": None, "TimeoutMs": 5000})
+        yield Step("ElectLeaders", f"one {kind}", {"ElectionType": kind, "TopicPartitions": parts, "TimeoutMs": 30000})
+        yield Step("ElectLeaders", f"all {kind}", {"ElectionType": kind, "TopicPartitions": None, "TimeoutMs": 30000})
         parts = [{"Topic": TOPIC, "Partitions": [9]}, {"Topic": "nowhere", "Partitions": [0]}]
-        yield Step("ElectLeaders", f"unknown {kind}", {"ElectionType": kind, "TopicPartitions": parts, "TimeoutMs": 5000})
-        yield Step("ElectLeaders", f"none {kind}", {"ElectionType": kind, "TopicPartitions": [], "TimeoutMs": 5000})
-    yield Step("ElectLeaders", "type", {"ElectionType": 5, "TopicPartitions": [{"Topic": TOPIC, "Partitions": [0]}], "TimeoutMs": 5000}, [1, 2])
+        yield Step("ElectLeaders", f"unknown {kind}", {"ElectionType": kind, "TopicPartitions": parts, "TimeoutMs": 30000})
+        yield Step("ElectLeaders", f"none {kind}", {"ElectionType": kind, "TopicPartitions": [], "TimeoutMs": 30000})
+    yield Step("ElectLeaders", "type", {"ElectionType": 5, "TopicPartitions": [{"Topic": TOPIC, "Partitions": [0]}], "TimeoutMs": 30000}, [1, 2])
 
 
 def reassignments():
     def step(label, name, parts, **more):
-        body = {"Topics": [{"Name": name, "Partitions": parts}], "TimeoutMs": 5000, **more}
+        body = {"Topics": [{"Name": name, "Partitions": parts}], "TimeoutMs": 30000, **more}
         return Step("AlterPartitionReassignments", label, body)
 
     yield step("same", TOPIC, [{"PartitionIndex": 0, "Replicas": [1]}])
@@ -54,11 +54,11 @@ def reassignments():
     yield step("unknown topic", "nowhere", [{"PartitionIndex": 0, "Replicas": [1]}])
     yield step("cancel unknown", "nowhere", [{"PartitionIndex": 0, "Replicas": None}])
     yield step("mixed", TOPIC, [{"PartitionIndex": 0, "Replicas": [1]}, {"PartitionIndex": 1, "Replicas": [7]}])
-    yield Step("AlterPartitionReassignments", "nothing", {"Topics": [], "TimeoutMs": 5000})
-    yield Step("ListPartitionReassignments", "all", {"Topics": None, "TimeoutMs": 5000})
-    yield Step("ListPartitionReassignments", "none", {"Topics": [], "TimeoutMs": 5000})
+    yield Step("AlterPartitionReassignments", "nothing", {"Topics": [], "TimeoutMs": 30000})
+    yield Step("ListPartitionReassignments", "all", {"Topics": None, "TimeoutMs": 30000})
+    yield Step("ListPartitionReassignments", "none", {"Topics": [], "TimeoutMs": 30000})
     topics = [{"Name": TOPIC, "PartitionIndexes": [0, 9]}, {"Name": "nowhere", "PartitionIndexes": [0]}]
-    yield Step("ListPartitionReassignments", "some", {"Topics": topics, "TimeoutMs": 5000})
+    yield Step("ListPartitionReassignments", "some", {"Topics": topics, "TimeoutMs": 30000})
 
 
 def quorum():
@@ -72,9 +72,9 @@ def quorum():
     yield Step("DescribeQuorum", "nothing", {"Topics": []})
     yield Step("DescribeQuorum", "two", {"Topics": [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}, {"PartitionIndex": 0}]}]})
     zero = {"VoterId": 1, "VoterDirectoryId": NO_ID, "Listeners": [{"Name": "CONTROLLER", "Host": "localhost", "Port": 9093}]}
-    yield Step("AddRaftVoter", "self", {"ClusterId": None, "TimeoutMs": 1000, **zero})
-    yield Step("AddRaftVoter", "other", {"ClusterId": None, "TimeoutMs": 1000, **zero, "VoterId": 2})
-    yield Step("AddRaftVoter", "cluster", {"ClusterId": "nonsense", "TimeoutMs": 1000, **zero})
+    yield Step("AddRaftVoter", "self", {"ClusterId": None, "TimeoutMs": 30000, **zero})
+    yield Step("AddRaftVoter", "other", {"ClusterId": None, "TimeoutMs": 30000, **zero, "VoterId": 2})
+    yield Step("AddRaftVoter", "cluster", {"ClusterId": "nonsense", "TimeoutMs": 30000, **zero})
     yield Step("RemoveRaftVoter", "other", {"ClusterId": None, "VoterId": 2, "VoterDirectoryId": NO_ID})
     yield Step("RemoveRaftVoter", "cluster", {"ClusterId": "nonsense", "VoterId": 2, "VoterDirectoryId": NO_ID})
     yield Step("UnregisterBroker", "other", {"BrokerId": 7})
@@ -84,7 +84,7 @@ def quorum():
 def features():
     def step(label, feature, level, kind=1, validate=False, at=None):
         update = {"Feature": feature, "MaxVersionLevel": level, "UpgradeType": kind, "AllowDowngrade": False}
-        return Step("UpdateFeatures", label, {"timeoutMs": 5000, "FeatureUpdates": [update], "ValidateOnly": validate}, at)
+        return Step("UpdateFeatures", label, {"timeoutMs": 30000, "FeatureUpdates": [update], "ValidateOnly": validate}, at)
 
     for v in (1, 2):
         yield step("unknown", "no.such.feature", 1, at=[v])
@@ -97,9 +97,9 @@ def features():
         yield step("kind", "metadata.version", 30, 7, at=[v])
         yield step("kraft", "kraft.version", 1, at=[v])
         yield step("empty name", "", 1, at=[v])
-    yield Step("UpdateFeatures", "nothing", {"timeoutMs": 5000, "FeatureUpdates": []})
+    yield Step("UpdateFeatures", "nothing", {"timeoutMs": 30000, "FeatureUpdates": []})
     two = [{"Feature": "metadata.version", "MaxVersionLevel": 30, "UpgradeType": 1}] * 2
-    yield Step("UpdateFeatures", "twice", {"timeoutMs": 5000, "FeatureUpdates": two}, [1, 2])
+    yield Step("UpdateFeatures", "twice", {"timeoutMs": 30000, "FeatureUpdates": two}, [1, 2])
 
 
 def producers():
@@ -195,12 +195,12 @@ def quotas():
 
 
 def mutations():
-    """Changes of partitions under a quota that one large change exceeds for seconds (KIP-599). Every request comes on a
+    """Changes of partitions under a quota that one large change exceeds for minutes (KIP-599). Every request comes on a
     connection of its own, since those that are throttled are not read on; the clients are told apart by their ids."""
 
     def step(api, label, version, client, body):
         step.n += 1
-        return Step(api, f"{label}, quota", {"timeoutMs" if api == "CreateTopics" else "TimeoutMs": 5000, **body}, [version], on=f"{client}-{version}/{step.n}")
+        return Step(api, f"{label}, quota", {"timeoutMs" if api == "CreateTopics" else "TimeoutMs": 30000, **body}, [version], on=f"{client}-{version}/{step.n}")
 
     def create(label, version, *topics, validate=False):
         asked = [{"Name": n, "NumPartitions": p, "ReplicationFactor": 1} for n, p in topics]
@@ -215,7 +215,7 @@ def mutations():
         return step("DeleteTopics", label, version, "drop", body)
 
     step.n = 0
-    yield alter_quota("mutations", [("client-id", None)], [("controller_mutation_rate", 0.5)])
+    yield alter_quota("mutations", [("client-id", None)], [("controller_mutation_rate", 0.05)])
     for v in (2, 5, 6, 7):
         yield create("spends", v, (f"large-{v}", 12))
         yield create("owes", v, (f"small-{v}", 1))

@@ -14,7 +14,7 @@ def batches(topic, partitions):
     """Each partition gets BATCHES batches."""
     for n in range(BATCHES):
         raw = encode([b"%d-%d" % (n, i) for i in range(3)], timestamp=TIME + n * 1000)
-        body = {"Acks": -1, "TimeoutMs": 5000, "TopicData": [at_topic(topic, *(at(p, raw) for p in partitions))]}
+        body = {"Acks": -1, "TimeoutMs": 30000, "TopicData": [at_topic(topic, *(at(p, raw) for p in partitions))]}
         yield Step("Produce", f"{topic} {n}", body, [7])
 
 
@@ -32,8 +32,8 @@ def topics():
     yield from batches("trimmed", range(2))
     keyed = encode([(b"k", b"a"), (b"l", b"b")])
     for name in ("compacted", "both"):
-        yield Step("Produce", name, {"Acks": -1, "TopicData": [at_topic(name, at(0, keyed))], "TimeoutMs": 5000}, [7])
-    trim = {"Topics": [{"Name": "trimmed", "Partitions": [{"PartitionIndex": 0, "Offset": 4}]}], "TimeoutMs": 5000}
+        yield Step("Produce", name, {"Acks": -1, "TopicData": [at_topic(name, at(0, keyed))], "TimeoutMs": 30000}, [7])
+    trim = {"Topics": [{"Name": "trimmed", "Partitions": [{"PartitionIndex": 0, "Offset": 4}]}], "TimeoutMs": 30000}
     yield Step("DeleteRecords", "trimmed", trim, [2])
 
 
@@ -266,7 +266,7 @@ def leader_epochs():
 def delete(label, name, *parts, more=()):
     """`parts`: partition, offset."""
     asked = [{"PartitionIndex": p, "Offset": o} for p, o in parts]
-    return Step("DeleteRecords", label, {"Topics": [{"Name": name, "Partitions": asked}, *more], "TimeoutMs": 5000})
+    return Step("DeleteRecords", label, {"Topics": [{"Name": name, "Partitions": asked}, *more], "TimeoutMs": 30000})
 
 
 def deletions():
@@ -295,7 +295,7 @@ def deletions():
     yield delete("metadata topic", "__cluster_metadata", (0, 1))
     yield delete("no partitions", "f")
     yield delete("topic twice", "empty", (0, 0), more=[{"Name": "empty", "Partitions": [{"PartitionIndex": 0, "Offset": -1}]}])
-    yield Step("DeleteRecords", "nothing", {"Topics": [], "TimeoutMs": 5000})
+    yield Step("DeleteRecords", "nothing", {"Topics": [], "TimeoutMs": 30000})
     yield Step("DeleteRecords", "no time", {"Topics": [{"Name": "f", "Partitions": [{"PartitionIndex": 3, "Offset": 1}]}], "TimeoutMs": 0})
     yield ends("of deleted", "cut-0", range(2))
     yield listed("earliest of deleted", "cut-0", -2)
@@ -322,7 +322,7 @@ def learn_epochs(side):
         ends = side.caller.call("ListOffsets", 4, {"ReplicaId": -1, "IsolationLevel": 0, "Topics": asked})["Topics"]
         return all(p["ErrorCode"] == 0 for t in ends for p in t["Partitions"]) and parts[0]["LeaderEpoch"]
 
-    side.seen["epoch"] = wait_until(led, 30, "leaders after a restart")
+    side.seen["epoch"] = wait_until(led, 60, "leaders after a restart")
     for field in ("LeaderEpoch", "Epoch"):
         side.named[field, side.seen["epoch"]] = "<the leader's epoch>"
 
@@ -334,7 +334,7 @@ def epoch(off=0):
 def restarted():
     yield Restart(learn_epochs)
     raw = encode([b"x", b"y", b"z"])
-    yield Step("Produce", "after a restart", {"Acks": -1, "TimeoutMs": 5000, "TopicData": [at_topic("f", at(0, raw))]}, [7])
+    yield Step("Produce", "after a restart", {"Acks": -1, "TimeoutMs": 30000, "TopicData": [at_topic("f", at(0, raw))]}, [7])
     for label, current in (("leader's epoch", 0), ("epoch before", -1), ("epoch after", 1)):
         asked = [{"PartitionIndex": 0, "Timestamp": -1, "CurrentLeaderEpoch": epoch(current)}]
         yield Step("ListOffsets", label, {"ReplicaId": -1, "Topics": [{"Name": "f", "Partitions": asked}]}, range(4, 12))

@@ -33,7 +33,7 @@ def prepare(side):
 
     side.caller.call("FindCoordinator", 1, {"Key": "g"})
     for group in ("a", "b", "c", "d", "e", "f", "g"):
-        wait_until(lambda group=group: ready(group), 30, "the groups' coordinators")
+        wait_until(lambda group=group: ready(group), 60, "the groups' coordinators")
 
 
 def member(name):
@@ -52,8 +52,8 @@ def keep(name, field="MemberId"):
 def join(label, group, who, at=None, instance=None, remember=None, **more):
     body = {
         "GroupId": group,
-        "SessionTimeoutMs": 45000,
-        "RebalanceTimeoutMs": 60000,
+        "SessionTimeoutMs": 900_000,
+        "RebalanceTimeoutMs": 900_000,
         "MemberId": who,
         "GroupInstanceId": instance,
         "ProtocolType": "consumer",

@@ -3,9 +3,9 @@
 import json
 import pathlib
 import re
-import time
 
 from lib import drivers
+from step import settle
 
 NAME = "tools"
 CONFIG = {"offsets.topic.num.partitions": "3"}
@@ -27,8 +27,6 @@ CLASSES = {
     "kafka-client-metrics": "org.apache.kafka.tools.ClientMetricsCommand",
     "kafka-acls": "org.apache.kafka.tools.AclCommand",
 }
-# Upstream answers before its broker has taken a change over; what is set at a broker is asked for many commands later.
-SETTLE_S = 0.3
 # What a run of a command says of its own: times, ids, rates, and the log's own lines.
 OWN = [
     (re.compile(r"\[?20\d\d-\d\d-\d\d[ T]\d\d:\d\d:\d\d\S*"), "<time>"),
@@ -165,8 +163,8 @@ def answers(side):
             first = command in ("kafka-features", "kafka-metadata-quorum")
             argv = [*address, *words] if first or not words or words[0].startswith("--") else [words[0], *address, *words[1:]]
             got = java.call("tool", **{"class": CLASSES[command], "args": argv})
-            if broker.kind == "upstream" and {"--alter", "--create"} & set(words):
-                time.sleep(SETTLE_S)
+            if broker.kind == "upstream" and {"--alter", "--create", "--delete", "--execute"} & set(words):
+                settle(side, command == "kafka-topics")
             out.append((f"{command} {text}".strip(), {"status": got["status"], "lines": lines(got["text"], side.own())}))
     finally:
         java.close()

@@ -2,7 +2,7 @@
 
 from cases import streams
 from cases.groups import commit, fetch, heartbeat, join, keep, leave, member, prepare, sync  # noqa: F401
-from step import Step
+from step import LONG_SESSIONS, Step
 
 CONFIG = {
     "group.max.size": "1",
@@ -10,6 +10,7 @@ CONFIG = {
     "group.consumer.assignment.interval.ms": "0",
     "offsets.topic.num.partitions": "3",
     **streams.CONFIG,
+    **LONG_SESSIONS,
 }
 TOPIC = "q"
 LATEST = 1
@@ -23,7 +24,7 @@ def beat(label, group, who, epoch, at=None, remember=None, **more):
 
 
 def enter(label, group, who, at=None, remember=None, **more):
-    body = {"RebalanceTimeoutMs": 5000, "SubscribedTopicNames": [TOPIC], "TopicPartitions": []}
+    body = {"RebalanceTimeoutMs": 900_000, "SubscribedTopicNames": [TOPIC], "TopicPartitions": []}
     return beat(label, group, who, 0, at, remember, **{**body, **more})
 
 

@@ -40,12 +40,12 @@ def topics():
         ("metadata topic", "__cluster_metadata", 5),
     ):
         yield grow(label, name, count)
-    yield Step("CreatePartitions", "nothing", {"Topics": [], "TimeoutMs": 5000})
+    yield Step("CreatePartitions", "nothing", {"Topics": [], "TimeoutMs": 30000})
     yield grow("thrice", "odd", 4, more=[{"Name": "odd", "Count": 5, "Assignments": None}] * 2)
     for label, name in (("very long", LONG), ("bad", "a/b"), ("empty", ""), ("metadata", "__cluster_metadata")):
-        yield Step("DeleteTopics", label, {"TopicNames": [name], "TimeoutMs": 5000}, range(1, 6))
-        yield Step("DeleteTopics", label, {"Topics": [{"Name": name}], "TimeoutMs": 5000}, [6])
-    yield Step("DeleteTopics", "many", {"TopicNames": [f"nowhere-{i}" for i in range(300)], "TimeoutMs": 5000}, range(1, 6))
+        yield Step("DeleteTopics", label, {"TopicNames": [name], "TimeoutMs": 30000}, range(1, 6))
+        yield Step("DeleteTopics", label, {"Topics": [{"Name": name}], "TimeoutMs": 30000}, [6])
+    yield Step("DeleteTopics", "many", {"TopicNames": [f"nowhere-{i}" for i in range(300)], "TimeoutMs": 30000}, range(1, 6))
 
 
 def configs():
@@ -85,13 +85,13 @@ def others():
     yield Step("DescribeGroups", "long", {"Groups": [LONG]})
     yield Step("ConsumerGroupDescribe", "long", {"GroupIds": [LONG]})
     yield Step("OffsetDelete", "long", {"GroupId": LONG, "Topics": [{"Name": LONG, "Partitions": [{"PartitionIndex": -1}]}]})
-    yield Step("UpdateFeatures", "long", {"FeatureUpdates": [{"Feature": LONG, "MaxVersionLevel": 1}], "timeoutMs": 1000})
+    yield Step("UpdateFeatures", "long", {"FeatureUpdates": [{"Feature": LONG, "MaxVersionLevel": 1}], "timeoutMs": 30000})
     far = [{"Topic": "odd", "Partitions": [-1, MOST]}, {"Topic": LONG, "Partitions": [0]}]
-    yield Step("ElectLeaders", "odd", {"ElectionType": 0, "TopicPartitions": far, "TimeoutMs": 1000})
-    yield Step("ElectLeaders", "odd type", {"ElectionType": -1, "TopicPartitions": far, "TimeoutMs": 1000}, [1, 2])
+    yield Step("ElectLeaders", "odd", {"ElectionType": 0, "TopicPartitions": far, "TimeoutMs": 30000})
+    yield Step("ElectLeaders", "odd type", {"ElectionType": -1, "TopicPartitions": far, "TimeoutMs": 30000}, [1, 2])
     moved = [{"Name": "odd", "Partitions": [{"PartitionIndex": -1, "Replicas": [MOST]}]}]
-    yield Step("AlterPartitionReassignments", "odd", {"Topics": moved, "TimeoutMs": 1000})
-    yield Step("ListPartitionReassignments", "odd", {"Topics": [{"Name": LONG, "PartitionIndexes": [-1]}], "TimeoutMs": 1000})
+    yield Step("AlterPartitionReassignments", "odd", {"Topics": moved, "TimeoutMs": 30000})
+    yield Step("ListPartitionReassignments", "odd", {"Topics": [{"Name": LONG, "PartitionIndexes": [-1]}], "TimeoutMs": 30000})
     yield Step("DescribeLogDirs", "odd", {"Topics": [{"Topic": LONG, "Partitions": [-1]}]})
     yield Step("AlterReplicaLogDirs", "odd", {"Dirs": [{"Path": "/" + LONG, "Topics": [{"Name": "odd", "Partitions": [-1]}]}]})
     yield Step("DescribeProducers", "odd", {"Topics": [{"Name": LONG, "PartitionIndexes": [-1]}]})

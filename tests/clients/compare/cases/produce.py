@@ -25,7 +25,7 @@ def prepare(side):
         return side.caller.call("InitProducerId", 0, {"TransactionalId": None})["ErrorCode"] == 0
 
     prepare_groups(side)
-    wait_until(given, 30, "producer ids")
+    wait_until(given, 60, "producer ids")
 
 
 def encode(records, **more):
@@ -61,7 +61,7 @@ def at(partition, records):
     return {"Index": partition, "Records": records}
 
 
-def produce(label, topics, versions=ALL, acks=-1, transactional=None, timeout=5000, **more):
+def produce(label, topics, versions=ALL, acks=-1, transactional=None, timeout=30000, **more):
     for v in versions:
         body = {"TransactionalId": transactional, "Acks": acks, "TimeoutMs": timeout, "TopicData": topics(v)}
         yield Step("Produce", label, body, [v], **more)
@@ -97,7 +97,7 @@ def remember_ids(side, _, answer):
 def create(name, partitions=1, **configs):
     made = [{"Name": k.replace("_", "."), "Value": v} for k, v in configs.items()]
     topic = {"Name": name, "NumPartitions": partitions, "ReplicationFactor": 1, "Configs": made}
-    return Step("CreateTopics", name, {"Topics": [topic], "timeoutMs": 5000}, [7], remember_ids)
+    return Step("CreateTopics", name, {"Topics": [topic], "timeoutMs": 30000}, [7], remember_ids)
 
 
 def topics():

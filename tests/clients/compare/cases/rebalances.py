@@ -6,7 +6,7 @@ from lib.wait import wait_until
 from step import CALL, SEND, TAKE, Step
 
 TRACKS = (2, 4, 5, 7, 9)  # versions of JoinGroup; the other requests' follow
-PATIENCE = 60_000  # ms; no member is dropped for being slow
+PATIENCE = 900_000  # ms; no member is dropped for being slow
 
 
 def named(track, who):
@@ -64,7 +64,7 @@ class Group:
             def there():
                 return side.caller.call("DescribeGroups", 0, {"Groups": [self.name]})["Groups"][0]["GroupState"] == state
 
-            wait_until(there, 20, f"{self.name} to be {state}")
+            wait_until(there, 60, f"{self.name} to be {state}")
             return self.name
 
         return Step("DescribeGroups", f"{label} {self.v}", {"Groups": [reached]}, pick(self.v, 0, 6))

@@ -10,7 +10,7 @@ from step import Step
 from cases import groups
 
 CONFIG = {**share.CONFIG, "group.share.max.size": 2, **{f"group.share.{k}session.timeout.ms": 900_000 for k in ("", "max.")}}
-CONFIG |= {"broker.session.timeout.ms": 60_000, **{f"group.share.{k}record.lock.duration.ms": 900_000 for k in ("", "max.")}}
+CONFIG |= {f"group.share.{k}record.lock.duration.ms": 900_000 for k in ("", "max.")}
 NO_TOPIC = "AAAAAAAAAAAAAAAAAAAABw"
 THEN = int(time.time()) * 1000
 NAMES = {1: "one", 2: "two"}  # topic and group, by the version of ShareFetch
@@ -32,7 +32,7 @@ def prepare(side):
         ready = {"GroupId": group, "Topics": [{"TopicId": side.seen["one"], "Partitions": [{"Partition": 0}]}]}
         wait_until(
             lambda ready=ready: not side.caller.call("ReadShareGroupStateSummary", 1, ready)["Results"][0]["Partitions"][0]["ErrorCode"],
-            30,
+            60,
             "the share coordinators",
         )
 

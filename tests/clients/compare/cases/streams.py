@@ -47,7 +47,7 @@ def refused():
 
 def topics():
     def made(side, *_):
-        wait_until(lambda: not beat("", "s-counts", "a", 2).ask(side, 0)["Status"], 30, "internal topics")
+        wait_until(lambda: not beat("", "s-counts", "a", 2).ask(side, 0)["Status"], 60, "internal topics")
 
     yield enter("no sources", "s-missing", parts=[READS | {"SourceTopics": ["v", "w", "x", "y", "z"]}])
     joined = {"SourceTopics": ["one", "q"], "CopartitionGroups": [{"SourceTopics": [0, 1]}]}

@@ -6,7 +6,7 @@ ID = "AAAAAAAAAAAAAAAAAAAAAA"
 
 
 def create(label, *topics, at=None, validate=False):
-    body = {"Topics": [dict({"NumPartitions": 1, "ReplicationFactor": 1}, **t) for t in topics], "timeoutMs": 5000}
+    body = {"Topics": [dict({"NumPartitions": 1, "ReplicationFactor": 1}, **t) for t in topics], "timeoutMs": 30000}
     body["validateOnly"] = validate
     return Step("CreateTopics", label, body, at)
 
@@ -61,7 +61,7 @@ def creations():
 def grow(label, name, count, lists=None, validate=False, more=()):
     parts = None if lists is None else [{"BrokerIds": ids} for ids in lists]
     topics = [{"Name": name, "Count": count, "Assignments": parts}, *more]
-    return Step("CreatePartitions", label, {"Topics": topics, "TimeoutMs": 5000, "ValidateOnly": validate})
+    return Step("CreatePartitions", label, {"Topics": topics, "TimeoutMs": 30000, "ValidateOnly": validate})
 
 
 def growth():
@@ -83,17 +83,17 @@ def growth():
 
 def deletions():
     by_name = range(1, 6)
-    yield Step("DeleteTopics", "name", {"TopicNames": ["plain-2", "nowhere"], "TimeoutMs": 5000}, [1])
-    yield Step("DeleteTopics", "unknown", {"TopicNames": ["nowhere"], "TimeoutMs": 5000}, by_name)
-    yield Step("DeleteTopics", "twice", {"TopicNames": ["plain-3", "plain-3"], "TimeoutMs": 5000}, by_name)
-    yield Step("DeleteTopics", "nothing", {"TopicNames": [], "TimeoutMs": 5000}, by_name)
-    yield Step("DeleteTopics", "by name", {"Topics": [{"Name": "plain-3"}, {"Name": "nowhere"}], "TimeoutMs": 5000}, [6])
+    yield Step("DeleteTopics", "name", {"TopicNames": ["plain-2", "nowhere"], "TimeoutMs": 30000}, [1])
+    yield Step("DeleteTopics", "unknown", {"TopicNames": ["nowhere"], "TimeoutMs": 30000}, by_name)
+    yield Step("DeleteTopics", "twice", {"TopicNames": ["plain-3", "plain-3"], "TimeoutMs": 30000}, by_name)
+    yield Step("DeleteTopics", "nothing", {"TopicNames": [], "TimeoutMs": 30000}, by_name)
+    yield Step("DeleteTopics", "by name", {"Topics": [{"Name": "plain-3"}, {"Name": "nowhere"}], "TimeoutMs": 30000}, [6])
     unknown = {"Name": None, "TopicId": "AAAAAAAAAAAAAAAAAAAAJw"}
-    yield Step("DeleteTopics", "by id", {"Topics": [unknown], "TimeoutMs": 5000}, [6])
+    yield Step("DeleteTopics", "by id", {"Topics": [unknown], "TimeoutMs": 30000}, [6])
     both = {"Name": "plain-4", "TopicId": "AAAAAAAAAAAAAAAAAAAAJw"}
-    yield Step("DeleteTopics", "both", {"Topics": [both], "TimeoutMs": 5000}, [6])
-    yield Step("DeleteTopics", "neither", {"Topics": [{"Name": None, "TopicId": ID}], "TimeoutMs": 5000}, [6])
-    yield Step("DeleteTopics", "name twice", {"Topics": [{"Name": "plain-4"}, {"Name": "plain-4"}], "TimeoutMs": 5000}, [6])
+    yield Step("DeleteTopics", "both", {"Topics": [both], "TimeoutMs": 30000}, [6])
+    yield Step("DeleteTopics", "neither", {"Topics": [{"Name": None, "TopicId": ID}], "TimeoutMs": 30000}, [6])
+    yield Step("DeleteTopics", "name twice", {"Topics": [{"Name": "plain-4"}, {"Name": "plain-4"}], "TimeoutMs": 30000}, [6])
     yield Step("Metadata", "left", {"Topics": [{"Name": "plain-2"}, {"Name": "plain-4"}], "AllowAutoTopicCreation": False}, range(4, 13))
 
 

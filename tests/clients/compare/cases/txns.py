@@ -10,6 +10,7 @@ from step import Step
 CONFIG = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3"}
 TOPIC = "txn"
 CONCURRENT, LOADING, NOT_THERE = 51, 14, 15
+UNSTABLE_OFFSET_COMMIT = 88
 AGAIN = (CONCURRENT, LOADING, NOT_THERE, 16, 19)
 
 
@@ -21,7 +22,7 @@ def prepare(side):
         return not found and not listed and not side.caller.call("InitProducerId", 1, body)["ErrorCode"]
 
     prepare_groups(side)
-    wait_until(there, 30, "the transactions' coordinators")
+    wait_until(there, 60, "the transactions' coordinators")
 
 
 def codes(value):
@@ -34,14 +35,21 @@ class Settled(Step):
     """Asks until the transaction before it has ended: one of the two answers at once where the other one waits."""
 
     changes = False
+    again = AGAIN
 
     def ask(self, side, version):
-        end = time.monotonic() + 15
+        end = time.monotonic() + 60
         got = super().ask(side, version)
-        while any(c in AGAIN for c in codes(got)) and time.monotonic() < end:
+        while any(c in self.again for c in codes(got)) and time.monotonic() < end:
             time.sleep(0.02)
             got = super().ask(side, version)
         return got
+
+
+class Stable(Settled):
+    """Also until the marker has reached the group."""
+
+    again = (*AGAIN, UNSTABLE_OFFSET_COMMIT)
 
 
 def who(name, epoch=0, pid=None):
@@ -89,7 +97,7 @@ def records(name, sequence, epoch=0):
 
 def produce(name, label, v, sequence=0, partition=0, **more):
     data = [at_topic(TOPIC, at(partition, records(name, sequence, **more)))]
-    return Settled("Produce", label, {"TransactionalId": name, "Acks": -1, "TimeoutMs": 5000, "TopicData": data}, [v])
+    return Settled("Produce", label, {"TransactionalId": name, "Acks": -1, "TimeoutMs": 30000, "TopicData": data}, [v])
 
 
 def inits():
@@ -169,9 +177,9 @@ def commits():
         body = {**member, **who(name), "GroupId": name, "Topics": [{"Name": topic, "Partitions": parts}], **more}
         return Settled("TxnOffsetCommit", label, body, [v])
 
-    def offset(name, label):
+    def offset(name, label, kind=Settled):
         group = {"GroupId": name, "Topics": [{"Name": TOPIC, "PartitionIndexes": [0]}]}
-        return Settled("OffsetFetch", label, {"Groups": [group], "RequireStable": True}, [8])
+        return kind("OffsetFetch", label, {"Groups": [group], "RequireStable": True}, [8])
 
     for v in range(6):
         name = f"commit{v}"
@@ -185,8 +193,7 @@ def commits():
             yield step(name, "no such member", v, GenerationId=3, MemberId="nobody")
         yield offset(name, f"pending {v}")
         yield end(name, True, f"of offsets {v}", 5 if v == 5 else 4)
-        yield Step("FindCoordinator", f"pause {v}", {"Key": name}, [2], lambda *_: time.sleep(0.3))
-        yield offset(name, f"committed {v}")
+        yield offset(name, f"committed {v}", Stable)
 
 
 def markers():
