@@ -148,7 +148,8 @@ static int frame_wait(struct conn *c, enum frame_class kind)
     SL_ASSERT(!list_linked(&c->mem_wait) && kind < FRAME_CLASSES);
     list_push_back(&c->net->mem_waiters[kind], &c->mem_wait);
     c->mem_since = reactor_now(c->net->r);
-    waiters_wake(c->net); // the grant may be free
+    if (!c->net->mem_serving) // or it would be tried again in every turn
+        waiters_wake(c->net); // the grant may be free
     return -ENOMEM;
 }
 

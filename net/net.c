@@ -113,6 +113,8 @@ static void net_tick(struct timer *t)
         if (c->eof && !c->closing && c->on_close) // it waits although its peer has gone
             c->on_close(c);
     }
+    if (pressed) // the first in line may have left, or the kernel may have memory again
+        ready_push(n->r, &n->mem_go);
     timer_set(n->r, t, now + (pressed ? TICK_PRESSED_NS : TICK_NS));
 }
 

@@ -195,7 +195,13 @@ static void half_frames_do_not_keep_the_pool(void **state)
     for (int i = 0; i < 30; i++)
         client_send(client_up(&g), half, 1000000);
     free(half);
-    sim_run(g.w, SEC, NULL, NULL);
+    sim_run(g.w, 500 * MSEC, NULL, NULL);
+    struct metrics before, after;
+    metrics_snapshot(g.metrics, REACTORS, &before);
+    sim_run(g.w, 500 * MSEC, NULL, NULL);
+    metrics_snapshot(g.metrics, REACTORS, &after);
+    // Waiting for memory is no work.
+    assert_in_range(metrics_value(&after, METRIC_TURNS) - metrics_value(&before, METRIC_TURNS), 1, 10000);
     struct client *c = client_up(&g);
     for (int k = 0; k < 10; k++)
         client_produce(c, -1, 0, 1500000);
