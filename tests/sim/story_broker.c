@@ -31,6 +31,9 @@ static void wait_or_fail(struct run *r, struct people *p, bool (*done)(void *), 
 static bool boot(struct run *r, struct people *p, struct blife *l)
 {
     const char *text = "";
+    // Where the journal's own blocks need space, the registration waits for it, and must go on once there is some.
+    if (r->k.tight_disk && sim_disk_cow(r->host) && !sim_run(r->w, STORY_HELD, blife_up, l))
+        sim_disk_set_capacity(r->host, 0);
     wait_or_fail(r, p, blife_up, l, "the start");
     int rc = blife_error(l, &text);
     if (!rc)
