@@ -111,6 +111,14 @@ static int by_first(const void *a, const void *b)
     return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
 }
 
+int64_t log_aborted_first_unreplicated(const struct log *l)
+{
+    int64_t first = INT64_MAX;
+    for (uint32_t i = lower(&l->aborted, l->visible.offset); i < l->aborted.n; i++)
+        first = SL_MIN(first, l->aborted.v[i].first_offset);
+    return first;
+}
+
 int log_aborted_begun(const struct log *l, int64_t end, struct aborted_txn **out, uint32_t *n)
 {
     const struct aborted_list *x = &l->aborted;

@@ -32,6 +32,9 @@ void log_aborted_cut_end(struct log *l, int64_t end);
 // Of the markers in [base, next) only `n` are left, at `offsets` (ascending): compaction removed the others.
 void log_aborted_keep(struct log *l, int64_t base, int64_t next, const int64_t *offsets, uint32_t n);
 
+// Where the first one begins whose marker is not below the high watermark; INT64_MAX: there is none. After a start or a cut the
+// last stable offset may lie beyond it: the producers' state has no transactions that have ended.
+int64_t log_aborted_first_unreplicated(const struct log *l);
 // A copy of those that began below `end` and whose marker lies below the high watermark, by first offset; *out is malloc'd. 0 or -ENOMEM.
 int log_aborted_begun(const struct log *l, int64_t end, struct aborted_txn **out, uint32_t *n);
 

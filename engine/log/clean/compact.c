@@ -190,6 +190,7 @@ static int first_untouchable(struct log *l, int64_t first_dirty, uint32_t *out)
 {
     int64_t young = reactor_wall_ms(l->env->r) - l->cfg.min_compaction_lag_ms;
     int64_t stable = producer_state_last_stable(&l->producers, l->visible.offset, l->log_start);
+    stable = SL_MIN(stable, log_aborted_first_unreplicated(l));
     uint32_t i = 0;
     for (; i < l->finished_n && i + 1 < l->segments_n && l->segments[i + 1]->base_offset <= stable; i++) {
         struct segment *s = l->segments[i];

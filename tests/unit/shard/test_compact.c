@@ -491,6 +491,40 @@ static void transactions_and_producers(struct broker *b)
 }
 T_SIM(transactions_and_producers, 34)
 
+enum { ABORTED_FIRST = 600, ABORTED_MARKER = 1210 };
+
+static void aborts_late(struct broker *b)
+{
+    struct log_config c = config();
+    assert_int_equal(t_open(b, 0, "late", 1, &c), 0);
+    while (sent_end < ABORTED_MARKER)
+        produce(b, &(struct spec){
+                       .records = 10, .pid = sent_end == ABORTED_FIRST ? 60 : 0, .transactional = true});
+    end_txn(b, 60, false);
+}
+
+static void stops_before_it(struct broker *b)
+{
+    struct compactable w;
+    log_restore_high_watermark(t_log(b, 0, 0), ABORTED_MARKER);
+    assert_int_equal(log_compactable(t_log(b, 0, 0), &w), 0);
+    assert_in_range(w.end, 1, ABORTED_FIRST);
+}
+
+// A replica starts with its high watermark between a transaction's records and their abort. They must not replace committed ones.
+static void abort_above_the_high_watermark(struct broker *b)
+{
+    reset(b);
+    t_boot_ok(b);
+    t_run(b, aborts_late);
+    assert_int_equal(t_stop(b), 0);
+    b->cfg.clustered = b->cfg.journal.clustered = true;
+    t_boot_ok(b);
+    t_run(b, stops_before_it);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(abort_above_the_high_watermark, 39)
+
 // ---- crashes --------------------------------------------------------------------------------------------------------------------------
 static void compaction_fiber(void *arg)
 {
@@ -889,6 +923,7 @@ int main(void)
         T_SIM_ENTRY(lag_rolls),
         T_SIM_ENTRY(emptied_segments_wait),
         T_SIM_ENTRY(transactions_and_producers),
+        T_SIM_ENTRY(abort_above_the_high_watermark),
         cmocka_unit_test(crashes_at_any_moment),
         cmocka_unit_test(space_returns),
         T_SIM_ENTRY(stop_in_a_shortage),
