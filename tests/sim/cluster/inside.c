@@ -20,7 +20,7 @@ struct look {
         const struct machine *m;
         struct part *p;
         struct log_ends ends;
-    } v[CLUSTER_NODES * CLUSTER_TOPICS * CLUSTER_PARTS];
+    } v[CLUSTER_NODES * CLUSTER_DRIVES * CLUSTER_TOPICS * CLUSTER_PARTS];
 };
 
 // Most rounds change nothing that is checked: a digest of each reactor's replicas tells.
@@ -140,6 +140,15 @@ static void note(const struct seen *s)
     h->led_by[epoch] = s->m->life;
 }
 
+// A node that finds two copies keeps one before it serves. That one is checked then.
+static bool is_one_of_two(const struct look *k, const struct seen *s)
+{
+    for (const struct seen *o = k->v; o < k->v + k->n; o++)
+        if (o != s && o->h == s->h && o->m == s->m)
+            return !broker_serving(s->m->b);
+    return false;
+}
+
 static void check(const struct look *k, const struct seen *s)
 {
     const struct history *h = s->h;
@@ -213,7 +222,8 @@ void inside_check(struct cluster *c)
     for (uint32_t i = 0; i < k.n; i++)
         note(&k.v[i]);
     for (uint32_t i = 0; i < k.n; i++)
-        check(&k, &k.v[i]);
+        if (!is_one_of_two(&k, &k.v[i]))
+            check(&k, &k.v[i]);
 }
 
 bool inside_level(struct cluster *c)
