@@ -166,6 +166,28 @@ static void take_records(struct followed *t, const in_part *in)
     list_push_back(&f->parts, &t->node);
 }
 
+static bool can_be_elected(const struct followed *t)
+{
+    const struct meta_image *img = meta_image_get(t->f->x->r);
+    const struct meta_topic *topic = meta_find_topic_id(img, &t->key.topic_id);
+    if (t->in_sync || !topic || (uint32_t)t->key.partition >= topic->partitions_n)
+        return true;
+    const struct meta_partition *p = &topic->partitions[t->key.partition];
+    return meta_ids_have(p->elr, p->elr_n, img->node_id);
+}
+
+// A leader knows no epochs below its log start, so the logs may part earlier than it says. A replica that can be elected has
+// the committed records there. Any other keeps only what it knows to be committed, and then begins anew at the leader's start.
+static void take_divergence(struct followed *t, const in_part *in)
+{
+    int64_t end = in->diverging_epoch.end_offset;
+    struct log_ends e;
+    log_get_ends(replica_log(t->part), &e);
+    if (end <= in->log_start_offset && !can_be_elected(t))
+        end = SL_MIN(end, e.high_watermark);
+    follower_diverged(t->part, in->diverging_epoch.epoch, end);
+}
+
 static void take_part(struct followed *t, const in_part *in)
 {
     t->out_of_range = in->error_code == KERR_OFFSET_OUT_OF_RANGE;
@@ -176,7 +198,7 @@ static void take_part(struct followed *t, const in_part *in)
     if (in->error_code)
         set_back(t, kerr_name(in->error_code));
     else if (in->diverging_epoch.end_offset >= 0)
-        follower_diverged(t->part, in->diverging_epoch.epoch, in->diverging_epoch.end_offset);
+        take_divergence(t, in);
     else if (!in_doubt(t, in->high_watermark))
         take_records(t, in);
 }
