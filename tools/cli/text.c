@@ -5,7 +5,7 @@
 bool text_is_utf8(const void *p, size_t n)
 {
     uint32_t code, len;
-    for (const uint8_t *at = p, *end = at + n; at < end; at += len) {
+    for (const uint8_t *at = p, *end = n ? at + n : at; at < end; at += len) {
         len = sl_utf8_checked(at, (size_t)(end - at), &code);
         if (!len)
             return false;
@@ -35,7 +35,7 @@ static uint32_t width_of(uint32_t c)
 
 void text_show(struct sbuf *out, const void *p, size_t n, uint32_t *width)
 {
-    const uint8_t *at = p, *end = at + n;
+    const uint8_t *at = p, *end = n ? at + n : at; // an empty text may be NULL
     uint32_t columns = 0;
     while (at < end) {
         uint32_t c = *at, len = sl_utf8_checked(at, (size_t)(end - at), &c);
@@ -59,7 +59,7 @@ void text_show(struct sbuf *out, const void *p, size_t n, uint32_t *width)
 
 void text_json(struct sbuf *out, const void *p, size_t n)
 {
-    const uint8_t *at = p, *end = at + n;
+    const uint8_t *at = p, *end = n ? at + n : at; // an empty text may be NULL
     sbuf_putc(out, '"');
     while (at < end) {
         uint32_t c = *at, len = sl_utf8_checked(at, (size_t)(end - at), &c);
