@@ -25,7 +25,7 @@ def run_one(source, args):
     (work / "corpus").mkdir(parents=True, exist_ok=True)
     kept = source.parent / "corpus" / stem.removeprefix("fuzz_")
     # With a number of runs the seed is fixed: the short form tries the same inputs every time.
-    fixed = ["-seed=1", f"-runs={args.runs}"] if args.runs else []
+    fixed = ["-seed=1", f"-runs={args.runs}", "-print_funcs=0"] if args.runs else []
     command = [str(program), *fixed, f"-max_total_time={args.seconds}", "-rss_limit_mb=2048", "-timeout=20",
                f"-artifact_prefix={work}/", "-print_final_stats=1", str(work / "corpus")]
     if kept.is_dir():

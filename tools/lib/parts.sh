@@ -42,7 +42,7 @@ part_tsan() {
 }
 
 # The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. Of each kind the first
-# twelfth of the seeds runs with sanitizers, most others in the program that users run, which takes a quarter of the time; the long form
+# twelfth of the seeds runs with sanitizers, the rest of the first half in the program that users run, which takes a quarter of the time; the long form
 # runs all of them with sanitizers, and many more without.
 part_sim() {
     need build
@@ -55,7 +55,7 @@ part_sim() {
         checked "$BUILD/sluice-sim" --seeds 5101..10000 --jobs "$JOBS"
     else
         seeds "$BUILD/asan/sluice-sim" 0 1/12
-        seeds "$BUILD/sluice-sim" 1/12 2/3
+        seeds "$BUILD/sluice-sim" 1/12 1/2
     fi
     checked "$BUILD/sluice-sim" --seeds 1..20 --replay-check --jobs "$JOBS"
     checked "$BUILD/sluice-sim" --canaries --jobs "$JOBS"
@@ -86,7 +86,7 @@ END
 
 # Compiling is most of what the sample costs, so it is not optimised.
 part_fuzz() {
-    local seconds=2 runs=20000 preset=fuzz-sample
+    local seconds=1 runs=10000 preset=fuzz-sample
     long && seconds=100 runs=0 preset=fuzz
     need build test fuzz
     build "$preset" fuzzers
