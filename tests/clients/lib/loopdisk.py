@@ -76,6 +76,7 @@ class Disk:
 
     def cut(self):
         """Everything behind the first blocks is gone: I/O there fails."""
-        with open(self.image, "r+b") as f:
-            f.truncate(1 << 20)
-        command("losetup", "--set-capacity", self.loop)
+        # A write between the two steps makes the image long again, and the device would read zeros where it should fail.
+        while int(command("blockdev", "--getsize64", self.loop)) > 1 << 20:
+            os.truncate(self.image, 1 << 20)
+            command("losetup", "--set-capacity", self.loop)
