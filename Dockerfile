@@ -8,7 +8,7 @@ FROM ${BASE} AS build
 WORKDIR /src
 COPY . .
 # A base that has /out already brings the programs along, as that of the tests does.
-RUN [ -d /out ] || { bash -c '. tools/lib/common.sh && need build && build release sluiced sluice' && tools/image/tree build /out; }
+RUN [ -d /out ] || { bash -c '. tools/lib/common.sh && need build && build release sluiced sluice' && packaging/image/tree build /out; }
 
 FROM ${SLIM}
 COPY --from=build /out/ /

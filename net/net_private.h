@@ -402,7 +402,7 @@ struct net {
     struct renew_state renew;
     struct auth *auth;         // auth/auth.h; NULL: there is no authorizer
     struct peers *peers;       // net_peers; NULL: never needed
-    struct enlisted *enlisted; // net/cluster/enlist.c
+    struct enlisted *enlisted; // net/cluster/txn_verify.c
     struct fetch_sessions *sessions;
     struct share_home *share; // NULL: no share group was ever met
     struct quotas *quotas;    // quota.c; NULL: none was ever met

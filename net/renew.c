@@ -1,8 +1,8 @@
 // See renew.h.
 #include "net/renew.h"
 
-#include "client/peer.h"
-#include "client/security.h"
+#include "engine/client/peer.h"
+#include "engine/client/security.h"
 #include "engine/base/hash.h"
 
 #include <stdio.h>

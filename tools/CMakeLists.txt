@@ -17,13 +17,14 @@ function(sluice_program name dir)
 endfunction()
 sluice_room(broker ${CMAKE_CURRENT_SOURCE_DIR}/broker sluice_net sluice_repl)
 sluice_room(zookeeper ${CMAKE_CURRENT_SOURCE_DIR}/zookeeper sluice_meta ${ZOOKEEPER_LIB} m)
-sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_zookeeper sluice_cli)
+sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_zookeeper sluice_console)
 # The commands over a cluster.
-sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_auth sluice_client sluice_log PkgConfig::SSL)
-file(GLOB web CONFIGURE_DEPENDS cli/console/web/*.html cli/console/web/*.css cli/console/web/*.js cli/console/web/*.svg)
+sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_console sluice_zookeeper)
+sluice_room(console ${CMAKE_CURRENT_SOURCE_DIR}/console sluice_client PkgConfig::SSL)
+file(GLOB web CONFIGURE_DEPENDS console/web/*.html console/web/*.css console/web/*.js console/web/*.svg)
 add_custom_command(OUTPUT web_files.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/codegen/embed.py web_files.c ${web}
                    DEPENDS codegen/embed.py ${web} VERBATIM)
-target_sources(sluice_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
+target_sources(sluice_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
 # Grows with its subcommands; what it links, the lint part of tools/test waits for.
 sluice_program(sluice  ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raft sluice_cli)
 # The simulator compiles the files that have canaries a second time, with them: nowhere else can a rule be broken. Its own objects
@@ -32,7 +33,7 @@ sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_cli
 if(TARGET sluice-sim)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/engine/base/canary.h)
   # log_hit_holds has its canary in a header.
-  execute_process(COMMAND grep -rlE --include=*.c "SL_CANARY|log_hit_holds" engine net client tools/broker
+  execute_process(COMMAND grep -rlE --include=*.c "SL_CANARY|log_hit_holds" engine net tools/broker
                   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE srcs OUTPUT_STRIP_TRAILING_WHITESPACE)
   string(REPLACE "\n" ";" srcs "${srcs}")
   list(SORT srcs)

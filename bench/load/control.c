@@ -1,6 +1,6 @@
 // Everything before the load: versions, topics, leaders, offsets, producer ids. A fiber, one request at a time.
 #include "bench/load/run.h"
-#include "client/parts.h"
+#include "engine/client/parts.h"
 
 #include <errno.h>
 #include <stdarg.h>

@@ -8,7 +8,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
-#include "client/security.h"
+#include "engine/client/security.h"
 #include "engine/io/fiber.h"
 #include "engine/io/make.h"
 

@@ -9,7 +9,7 @@
 //
 // The coordinator is asked for again whenever it is not the one or its connection breaks. A member keeps its partitions
 // meanwhile: fetching does not need the coordinator.
-#include "client/assign.h"
+#include "engine/client/assign.h"
 #include "bench/load/run.h"
 
 #include <stdatomic.h>

@@ -3,7 +3,7 @@
 #ifndef SLUICE_BENCH_LOAD_REDIAL_H
 #define SLUICE_BENCH_LOAD_REDIAL_H
 
-#include "client/link.h"
+#include "engine/client/link.h"
 
 struct worker;
 

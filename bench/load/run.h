@@ -8,7 +8,7 @@
 #define SLUICE_BENCH_LOAD_RUN_H
 
 #include "bench/load/cover.h"
-#include "client/link.h"
+#include "engine/client/link.h"
 #include "bench/load/pace.h"
 #include "bench/load/plan.h"
 #include "bench/load/prep.h"

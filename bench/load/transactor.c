@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/client.h"
+#include "engine/client/client.h"
 #include "engine/base/kerr.h"
 #include "engine/io/fiber.h"
 #include "proto/gen/end_txn_request.h"

@@ -1,7 +1,7 @@
 // Looking things up in an image that do not belong to a topic, and what of the controller a configuration says.
 #include "engine/meta/meta_private.h"
 
-#include "client/peers.h"
+#include "engine/client/peers.h"
 
 #include <stdlib.h>
 

@@ -163,7 +163,7 @@ const struct meta_topic *meta_find_topic_id(const struct meta_image *img, const 
 const struct meta_broker *meta_find_broker(const struct meta_image *img, int32_t id);
 // A node's endpoint by the name of its listener; NULL: it has none, or `b` is NULL.
 const struct meta_endpoint *meta_find_endpoint(const struct meta_broker *b, const char *listener);
-// Where brokers reach a broker, by this reactor's image: a peers_locate_fn (client/peers.h).
+// Where brokers reach a broker, by this reactor's image: a peers_locate_fn (engine/client/peers.h).
 struct peer_address;
 bool meta_locate(struct reactor *r, int32_t broker, struct peer_address *out);
 int16_t meta_feature_level(const struct meta_image *img, const char *name); // 0: not finalized

@@ -1,7 +1,7 @@
 // Connections to other controllers. Each begins with ApiVersions, and then carries one request at a time.
 #include "engine/raft/raft_private.h"
 
-#include "client/peer.h"
+#include "engine/client/peer.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
 

@@ -4,7 +4,7 @@
 #ifndef SLUICE_ENGINE_RAFT_RAFT_PRIVATE_H
 #define SLUICE_ENGINE_RAFT_RAFT_PRIVATE_H
 
-#include "client/link.h"
+#include "engine/client/link.h"
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
 #include "engine/base/log.h"

@@ -2,7 +2,7 @@
 #ifndef SLUICE_ENGINE_REPL_REPL_PRIVATE_H
 #define SLUICE_ENGINE_REPL_REPL_PRIVATE_H
 
-#include "client/peer.h"
+#include "engine/client/peer.h"
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/table.h"

@@ -3,7 +3,7 @@
 #ifndef SLUICE_NET_CLUSTER_CLUSTER_H
 #define SLUICE_NET_CLUSTER_CLUSTER_H
 
-#include "client/peers.h"
+#include "engine/client/peers.h"
 #include "net/net_private.h"
 
 // ---- scope.c: which listener serves which API ---------------------------------------------------------------------------

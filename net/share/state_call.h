@@ -2,7 +2,7 @@
 #ifndef SLUICE_NET_SHARE_STATE_CALL_H
 #define SLUICE_NET_SHARE_STATE_CALL_H
 
-#include "client/peers.h"
+#include "engine/client/peers.h"
 #include "engine/coord/share/share.h"
 #include "engine/coord/share/state.h"
 #include "net/net_private.h"

@@ -1,8 +1,8 @@
-// Connections of simulated clients: links (client/link.h) whose every answer must be readable.
+// Connections of simulated clients: links (engine/client/link.h) whose every answer must be readable.
 #ifndef SLUICE_TESTS_SIM_DIAL_H
 #define SLUICE_TESTS_SIM_DIAL_H
 
-#include "client/ask.h"
+#include "engine/client/ask.h"
 #include "engine/io/fiber.h"
 #include "tests/sim/run.h"
 

@@ -2,7 +2,7 @@
 #ifndef SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 #define SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 
-#include "client/peer.h"
+#include "engine/client/peer.h"
 #include "engine/auth/sasl/realm.h"
 #include "engine/base/log.h"
 #include "engine/coord/runtime/coord.h"

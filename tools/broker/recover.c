@@ -1,5 +1,5 @@
 // Recovery of the partitions that the metadata image places here, or in a cluster of all that are found; several at a time.
-#include "tools/broker/found.h"
+#include "tools/broker/log_scan.h"
 
 #include "engine/meta/node/node.h"
 #include "engine/shard/start.h"

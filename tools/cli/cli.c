@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/program.h"
+#include "engine/client/program.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/profile.h"
 #include "tools/cli/progress.h"
-#include "tools/cli/text.h"
+#include "engine/base/text.h"
 #include "tools/cli/when.h"
 
 #define CLIENT_ID "sluice"

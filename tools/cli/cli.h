@@ -2,8 +2,8 @@
 #ifndef SLUICE_TOOLS_CLI_CLI_H
 #define SLUICE_TOOLS_CLI_CLI_H
 
-#include "client/client.h"
-#include "client/security.h"
+#include "engine/client/client.h"
+#include "engine/client/security.h"
 #include "engine/base/kerr.h"
 #include "engine/io/fiber.h"
 #include "tools/cli/args.h"

@@ -3,12 +3,12 @@
 
 #include <string.h>
 
-#include "tools/cli/acl.h"
+#include "tools/cli/commands/acl.h"
 #include "tools/cli/command.h"
-#include "tools/cli/group.h"
+#include "tools/cli/commands/group.h"
 #include "tools/cli/profile.h"
-#include "tools/cli/topic.h"
-#include "tools/cli/user.h"
+#include "tools/cli/commands/topic.h"
+#include "tools/cli/commands/user.h"
 
 #define END                                                                                                  \
     {                                                                                                        \

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "tools/cli/commands.h"
-#include "tools/cli/group.h"
+#include "tools/cli/commands/group.h"
 #include "tools/cli/profile.h"
-#include "tools/cli/topic.h"
+#include "tools/cli/commands/topic.h"
 
 static const char BASH[] = "_sluice() {\n"
                            "    mapfile -t COMPREPLY < <(sluice __complete \"${COMP_WORDS[@]:1:COMP_CWORD}\" "

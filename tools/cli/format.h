@@ -6,7 +6,7 @@
 #define SLUICE_TOOLS_CLI_FORMAT_H
 
 #include "engine/base/sbuf.h"
-#include "tools/cli/reader.h"
+#include "engine/client/reader.h"
 
 struct format {
     const char *text; // with its escapes still in it; NULL: JSON

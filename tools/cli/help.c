@@ -4,7 +4,7 @@
 
 #include "engine/base/err.h"
 #include "tools/cli/command.h"
-#include "tools/cli/names.h"
+#include "tools/cli/compat/compat.h"
 
 enum { WIDTH = 100 };
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/assign.h"
-#include "client/parts.h"
+#include "engine/client/assign.h"
+#include "engine/client/parts.h"
 #include "proto/gen/heartbeat_request.h"
 #include "proto/gen/heartbeat_response.h"
 #include "proto/gen/join_group_request.h"

@@ -4,7 +4,7 @@
 #define SLUICE_TOOLS_CLI_MEMBER_H
 
 #include "tools/cli/cli.h"
-#include "tools/cli/reader.h"
+#include "engine/client/reader.h"
 
 // Reads the command's topics as a member of `group`, through r->take, until that has enough or SIGINT or SIGTERM comes. Partitions
 // without a committed offset begin at their first record, or `late` at their end. 0 or -errno with client_error.

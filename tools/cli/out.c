@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "tools/cli/text.h"
+#include "engine/base/text.h"
 
 void out_begin(struct out *o, const char *columns)
 {

@@ -1,7 +1,7 @@
 // Clusters by name: ~/.config/sluice/config, a properties file ($XDG_CONFIG_HOME counts).
 //
 //   staging.bootstrap.servers=10.0.0.1:9092,10.0.0.2:9092
-//   staging.security.protocol=SASL_SSL     and the other settings of client/security.h
+//   staging.security.protocol=SASL_SSL     and the other settings of engine/client/security.h
 //   profile=staging            the one in use
 #ifndef SLUICE_TOOLS_CLI_PROFILE_H
 #define SLUICE_TOOLS_CLI_PROFILE_H

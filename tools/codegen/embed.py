@@ -26,7 +26,7 @@ def table(paths: list[pathlib.Path]) -> str:
             name, data = "", index(data.decode(), tag, paths).encode()
         arrays.append(f"static const unsigned char file{number}[] = {{{','.join(map(str, data))}}};")
         rows.append(f'{{"/{name}", "{TYPES[path.suffix]}; charset=utf-8", "\\"{tag}\\"", file{number}, {len(data)}}},')
-    head = '#include "tools/cli/console/console_private.h"'
+    head = '#include "tools/console/console_private.h"'
     return "\n".join([head, *arrays, "const struct web_file web_files[] = {", *rows, "{0}};", ""])
 
 

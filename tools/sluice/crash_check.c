@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/program.h"
+#include "engine/client/program.h"
 #include "tools/sluice/command.h"
 #include "tools/sluice/crash_check.h"
 

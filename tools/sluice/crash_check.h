@@ -8,7 +8,7 @@
 #ifndef SLUICE_TOOLS_SLUICE_CRASH_CHECK_H
 #define SLUICE_TOOLS_SLUICE_CRASH_CHECK_H
 
-#include "client/ask.h"
+#include "engine/client/ask.h"
 #include "engine/base/rand.h"
 #include "engine/io/fiber.h"
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "client/program.h"
+#include "engine/client/program.h"
 #include "engine/io/fiber.h"
 #include "engine/log/journal/store.h"
 #include "engine/meta/logins.h"

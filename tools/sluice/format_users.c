@@ -5,7 +5,7 @@
 #include "engine/auth/principal.h"
 #include "engine/auth/sasl/base64.h"
 #include "proto/gen/user_scram_credential_record.h"
-#include "tools/cli/user.h"
+#include "tools/cli/commands/user.h"
 
 enum part_key { NAME, PASSWORD, ITERATIONS, SALT, SALTED, PARTS };
 static const char *const KEYS[PARTS] = {"name", "password", "iterations", "salt", "saltedpassword"};

@@ -1,4 +1,4 @@
-#include "tools/cli/import/import.h"
+#include "tools/zookeeper/import/import.h"
 
 #include <argp.h>
 #include <stdio.h>

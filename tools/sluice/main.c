@@ -5,7 +5,7 @@
 
 #include "engine/base/err.h"
 #include "tools/cli/command.h"
-#include "tools/cli/names.h"
+#include "tools/cli/compat/compat.h"
 #include "tools/sluice/command.h"
 
 const struct cli_program command_programs[] = {

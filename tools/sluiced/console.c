@@ -11,8 +11,8 @@
 #include "engine/io/fiber.h"
 #include "engine/io/make.h"
 #include "net/census.h"
-#include "tools/cli/console/console.h"
-#include "tools/cli/console/token.h"
+#include "tools/console/console.h"
+#include "tools/console/token.h"
 
 enum { NICE = 10 };
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
-#include "tools/cli/import/import.h"
+#include "tools/zookeeper/import/import.h"
 
 enum { PATIENCE_S = 60 };
 

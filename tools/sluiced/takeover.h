@@ -1,4 +1,4 @@
-// The first start on a directory that a lone broker left in ZooKeeper mode (tools/cli/import/import.h).
+// The first start on a directory that a lone broker left in ZooKeeper mode (tools/zookeeper/import/import.h).
 #ifndef SLUICE_TOOLS_SLUICED_TAKEOVER_H
 #define SLUICE_TOOLS_SLUICED_TAKEOVER_H
 

@@ -4,7 +4,7 @@
 #define SLUICE_ENGINE_COORD_RUNTIME_TOPICS_H
 
 #include "engine/auth/acl.h"
-#include "client/peers.h"
+#include "engine/client/peers.h"
 #include "engine/base/config.h"
 #include "engine/base/uuid.h"
 #include "engine/io/reactor.h"

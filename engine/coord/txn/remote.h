@@ -2,7 +2,7 @@
 #ifndef SLUICE_ENGINE_COORD_TXN_REMOTE_H
 #define SLUICE_ENGINE_COORD_TXN_REMOTE_H
 
-#include "client/peers.h"
+#include "engine/client/peers.h"
 #include "engine/coord/runtime/ctx.h"
 #include "proto/gen/write_txn_markers_request.h"
 #include "proto/gen/write_txn_markers_response.h"

@@ -1,7 +1,7 @@
 // See probe.h.
 #include "engine/meta/control/probe.h"
 
-#include "client/link.h"
+#include "engine/client/link.h"
 #include "engine/base/log.h"
 
 #include <stdlib.h>

@@ -10,7 +10,7 @@
 #ifndef SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
 #define SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
 
-#include "client/peer.h"
+#include "engine/client/peer.h"
 #include "engine/base/canary.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/node/incarnation.h"

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "engine/base/sbuf.h"
-#include "tools/cli/console/http.h"
-#include "tools/cli/console/token.h"
+#include "tools/console/http.h"
+#include "tools/console/token.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

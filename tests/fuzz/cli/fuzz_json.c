@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tools/cli/format.h"
-#include "tools/cli/message.h"
+#include "proto/message_json.h"
 #include "tools/cli/when.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,5 +1,5 @@
 // An answer of ZooKeeper's: the first byte says what was asked for, the rest is the message.
-#include "tools/cli/zookeeper.h"
+#include "tools/zookeeper/import/wire.h"
 
 #include <stdint.h>
 #include <string.h>

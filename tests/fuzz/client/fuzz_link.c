@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/ask.h"
+#include "engine/client/ask.h"
 #include "engine/io/fiber.h"
 #include "proto/gen/all.h"
 #include "proto/gen/keys.h"

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "client/ask.h"
+#include "engine/client/ask.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"

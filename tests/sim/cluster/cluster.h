@@ -9,7 +9,7 @@
 #ifndef SLUICE_TESTS_SIM_CLUSTER_CLUSTER_H
 #define SLUICE_TESTS_SIM_CLUSTER_CLUSTER_H
 
-#include "client/client.h"
+#include "engine/client/client.h"
 #include "engine/batch/record.h"
 #include "engine/meta/meta.h"
 #include "tests/sim/story.h"

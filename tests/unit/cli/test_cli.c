@@ -13,10 +13,10 @@
 #include "tools/cli/format.h"
 #include "engine/base/json.h"
 #include "tools/cli/lines.h"
-#include "tools/cli/message.h"
-#include "tools/cli/text.h"
+#include "proto/message_json.h"
+#include "engine/base/text.h"
 #include "tools/cli/when.h"
-#include "tools/cli/writer.h"
+#include "engine/client/writer.h"
 
 // ---- text ---------------------------------------------------------------------------------------------------------
 static void test_show(void **state)

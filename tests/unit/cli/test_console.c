@@ -9,9 +9,9 @@
 
 #include <cmocka.h>
 
-#include "tools/cli/console/http.h"
-#include "tools/cli/console/series.h"
-#include "tools/cli/console/token.h"
+#include "tools/console/http.h"
+#include "tools/console/series.h"
+#include "tools/console/token.h"
 
 #define TOKEN "0123456789abcdef0123456789abcdef"
 

@@ -7,8 +7,8 @@
 #include "tools/cli/command.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/profile.h"
-#include "tools/cli/reader.h"
-#include "tools/cli/topic.h"
+#include "engine/client/reader.h"
+#include "tools/cli/commands/topic.h"
 
 enum { FETCH = 1, LIST_OFFSETS = 2, METADATA = 3, ALTER = 44 };
 enum { BAD = 2, MANY = 300 }; // BAD: the partition of topic t

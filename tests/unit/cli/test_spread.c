@@ -9,7 +9,7 @@
 
 #include "engine/base/err.h"
 #include "engine/base/rand.h"
-#include "tools/cli/spread_plan.h"
+#include "tools/cli/commands/spread_plan.h"
 
 enum { BROKERS = 8, PARTS = 60, FIRST_ID = 100 };
 

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "client/client.h"
+#include "engine/client/client.h"
 #include "engine/base/bytes.h"
 #include "engine/base/kerr.h"
 #include "engine/base/rand.h"

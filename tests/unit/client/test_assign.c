@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/assign.h"
+#include "engine/client/assign.h"
 #include "engine/base/rand.h"
 
 static struct arena arena;

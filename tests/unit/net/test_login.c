@@ -2,8 +2,8 @@
 #include "tests/rig/net.h"
 #include "login_test.h"
 
-#include "client/ask.h"
-#include "client/security.h"
+#include "engine/client/ask.h"
+#include "engine/client/security.h"
 
 static struct rig rig;
 

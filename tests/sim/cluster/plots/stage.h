@@ -5,7 +5,7 @@
 #ifndef SLUICE_TESTS_SIM_CLUSTER_PLOTS_STAGE_H
 #define SLUICE_TESTS_SIM_CLUSTER_PLOTS_STAGE_H
 
-#include "client/ask.h"
+#include "engine/client/ask.h"
 #include "proto/gen/keys.h"
 #include "tests/sim/cluster/cluster.h"
 

@@ -1,0 +1,65 @@
+// The parts of a client: its brokers with their connections (node.c), topics and leaders (topics.c), routes (client.c).
+#ifndef SLUICE_ENGINE_CLIENT_CLIENT_PRIVATE_H
+#define SLUICE_ENGINE_CLIENT_CLIENT_PRIVATE_H
+
+#include "engine/client/client.h"
+#include "engine/io/fiber.h"
+#include "proto/gen/keys.h"
+
+enum { CLIENT_KEYS = 128, CLIENT_PORT = 9092 };
+
+// A broker. Lives as long as the client.
+struct client_node {
+    struct client *c;
+    struct client_address at;
+    struct link link; // link.r NULL: never opened
+    bool greeted;
+    struct fiber_mutex lock; // of who opens it
+    int16_t min[CLIENT_KEYS], max[CLIENT_KEYS];
+};
+
+struct client_known; // a topic, in topics.c
+
+struct client {
+    struct reactor *r;
+    const char *id;
+    struct link_security *security;
+    uint32_t timeout_ms;
+    client_resolve_fn resolve;
+    struct client_node **nodes; // those of `brokers` first
+    uint32_t nodes_n, last;     // last: the one that served CLIENT_ANY
+    bool worked;                // some broker answered: from now on failures pass
+    bool served;                // ...with more than ApiVersions
+    uint32_t shut_out;          // until then: connections that were closed right behind it
+    bool learnt;                // the nodes are the cluster's
+    bool given_up;
+    const struct client_address *home;
+    int32_t controller;
+    struct { // the coordinator that was asked for last
+        enum client_route route;
+        char *key; // NULL: none
+        int32_t node;
+    } coordinator;
+    struct client_known *topics;
+    char error[768];
+};
+
+// ---- node.c ----------------------------------------------------------------------------------------------------------
+// Adds the addresses of a list. 0, or -EINVAL with the error set.
+int client_nodes_parse(struct client *c, const char *brokers);
+struct client_node *client_node_add(struct client *c, int32_t id, const char *host, size_t host_n,
+                                    uint16_t port);
+struct client_node *client_node_find(struct client *c, int32_t id);
+// Fiber. A connection that was greeted. 0 or -errno with the error set.
+int client_node_open(struct client_node *n, uint64_t deadline);
+// The version for an API, or -EPROTONOSUPPORT with the error set.
+int client_node_version(struct client_node *n, int16_t api, int16_t below);
+// Fiber. One try on an open connection. 0 or -errno with the error set.
+int client_node_ask(struct client_node *n, int16_t api, int16_t version, const void *req, void *resp,
+                    struct arena *a, uint64_t deadline);
+void client_node_free(struct client_node *n); // Fiber
+
+// ---- topics.c --------------------------------------------------------------------------------------------------------
+void client_topics_free(struct client *c);
+
+#endif

@@ -1,0 +1,272 @@
+// One broker: its address, the connection, and the versions that it serves.
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "engine/client/client_private.h"
+#include "engine/client/security.h"
+#include "engine/base/kerr.h"
+#include "proto/gen/api_versions_request.h"
+#include "proto/gen/api_versions_response.h"
+#include "proto/gen/metadata_response.h"
+
+// ---- addresses ----------------------------------------------------------------------------------------------------
+struct client_node *client_node_add(struct client *c, int32_t id, const char *host, size_t host_n,
+                                    uint16_t port)
+{
+    struct client_node **grown = realloc(c->nodes, (c->nodes_n + 1) * sizeof(struct client_node *));
+    struct client_node *n = calloc(1, sizeof(*n));
+    SL_ASSERT(grown && n);
+    c->nodes = grown;
+    c->nodes[c->nodes_n++] = n;
+    n->c = c;
+    n->at.id = id;
+    n->at.port = port;
+    snprintf(n->at.host, sizeof(n->at.host), "%.*s", (int)host_n, host);
+    fiber_mutex_init(&n->lock);
+    return n;
+}
+
+// One of a list's addresses: [protocol://]host[:port]. The protocol is there when somebody took it from `listeners`.
+static int parse_one(struct client *c, const char *one)
+{
+    const char *sep = strstr(one, "://"), *host = sep ? sep + 3 : one;
+    if (sep && link_security_protocol(c->security) == CFG_PLAINTEXT &&
+        (strncasecmp(one, "SSL", 3) == 0 || strncasecmp(one, "SASL", 4) == 0))
+        return client_fail(
+            c, -EINVAL, "%s: the client's settings (-X FILE) need a security.protocol other than PLAINTEXT",
+            one);
+    const char *end = host + strlen(host), *colon = strrchr(host, ':');
+    long port = CLIENT_PORT;
+    if (*host == '[') {
+        const char *close = strchr(host, ']');
+        colon = close && close[1] == ':' ? close + 1 : NULL;
+        if (!close || (close[1] && !colon))
+            return client_fail(c, -EINVAL, "%s: must be host:port or [address]:port", one);
+        host++;
+        end = close;
+    } else if (colon && strchr(host, ':') == colon) {
+        end = colon;
+    } else if (colon) {
+        colon = NULL; // an IPv6 address without brackets
+    }
+    if (colon) {
+        char *rest;
+        port = strtol(colon + 1, &rest, 10);
+        if (!isdigit((unsigned char)colon[1]) || *rest || port < 1 || port > 65535)
+            return client_fail(c, -EINVAL, "%s: the port must be between 1 and 65535", one);
+    }
+    if (end == host || end - host > 255)
+        return client_fail(c, -EINVAL, "%s: must be host:port", *one ? one : "an empty address");
+    client_node_add(c, -1, host, (size_t)(end - host), (uint16_t)port);
+    return 0;
+}
+
+int client_nodes_parse(struct client *c, const char *brokers)
+{
+    char *copy = strdup(brokers), *save = NULL;
+    int rc = 0;
+    SL_ASSERT(copy);
+    for (char *one = strtok_r(copy, ", \t\r\n", &save); one && !rc; one = strtok_r(NULL, ", \t\r\n", &save))
+        rc = parse_one(c, one);
+    if (!rc && !c->nodes_n)
+        rc = client_fail(c, -EINVAL, "no broker is named: must be host:port,...");
+    free(copy);
+    return rc;
+}
+
+struct client_node *client_node_find(struct client *c, int32_t id)
+{
+    for (uint32_t i = 0; i < c->nodes_n; i++)
+        if (c->nodes[i]->at.id == id)
+            return c->nodes[i];
+    return NULL;
+}
+
+// The bootstrap address that this broker has, so that its connection goes on being used.
+static struct client_node *find_nameless(struct client *c, struct kp_str host, int32_t port)
+{
+    for (uint32_t i = 0; i < c->nodes_n; i++) {
+        struct client_address *at = &c->nodes[i]->at;
+        if (at->id < 0 && at->port == port && kp_str_eq(kp_str_of(at->host), host))
+            return c->nodes[i];
+    }
+    return NULL;
+}
+
+void client_nodes_take(struct client *c, const struct kp_metadata_response *m)
+{
+    for (int32_t i = 0; i < m->brokers_n; i++) {
+        struct kp_metadata_response_metadata_response_broker told = m->brokers[i], *b = &told;
+        if (c->home && c->home->id == b->node_id) {
+            b->host = kp_str_of(c->home->host);
+            b->port = c->home->port;
+        }
+        struct client_node *n = client_node_find(c, b->node_id);
+        if (b->host.n <= 0 || b->host.n > 255 || b->port < 1 || b->port > 65535 || b->node_id < 0)
+            continue;
+        if (!n)
+            n = find_nameless(c, b->host, b->port);
+        if (!n)
+            n = client_node_add(c, b->node_id, b->host.p, (size_t)b->host.n, (uint16_t)b->port);
+        n->at.id = b->node_id;
+        if (n->at.port == b->port && kp_str_eq(kp_str_of(n->at.host), b->host))
+            continue;
+        snprintf(n->at.host, sizeof(n->at.host), "%.*s", b->host.n, b->host.p);
+        n->at.port = (uint16_t)b->port;
+        if (n->link.r && !n->link.broken)
+            link_close(&n->link);
+    }
+    c->controller = m->controller_id;
+    c->learnt = m->brokers_n > 0;
+}
+
+// ---- connecting ---------------------------------------------------------------------------------------------------
+static uint32_t left_ms(const struct client *c, uint64_t deadline)
+{
+    uint64_t now = io_now_ns(reactor_io(c->r));
+    return deadline > now ? (uint32_t)((deadline - now) / 1000000) + 1 : 1;
+}
+
+// A broker says nothing to a client of the wrong protocol: how far the connection came tells which one is missing.
+static const char *why_closed(const struct client_node *n)
+{
+    enum cfg_protocol ours = link_security_protocol(n->c->security);
+    if (n->c->served)
+        return "the connection was closed";
+    if (n->greeted && !cfg_protocol_sasl(ours))
+        return "the connection was closed; if this listener wants a login, the client's settings (-X FILE) "
+               "need security.protocol=SASL_PLAINTEXT or SASL_SSL";
+    if (n->link.bytes_in)
+        return "the connection was closed";
+    if (ours == CFG_SSL || ours == CFG_SASL_SSL)
+        return "the connection was closed; if this listener has no TLS, security.protocol must be PLAINTEXT "
+               "or SASL_PLAINTEXT";
+    return "the connection was closed; if this listener speaks TLS, the client's settings (-X FILE) need "
+           "security.protocol=SSL or SASL_SSL";
+}
+
+static int why(struct client_node *n, int rc)
+{
+    const char *said = n->link.said[0]     ? n->link.said
+                       : rc == -ECONNRESET ? why_closed(n)
+                       : rc == -ETIMEDOUT  ? "no answer in time"
+                       : rc == -EBADMSG
+                           ? "what answers there does not speak Kafka's protocol, or TLS is needed"
+                       : rc == -EADDRNOTAVAIL || rc == -ENOENT ? "the name cannot be resolved"
+                                                               : strerror(-rc);
+    return client_fail(n->c, rc, "%s:%u: %s", n->at.host, n->at.port, said);
+}
+
+static void versions_take(struct client_node *n, const struct kp_api_versions_response *m)
+{
+    memset(n->max, 0xff, sizeof(n->max));
+    for (int32_t i = 0; i < m->api_keys_n; i++) {
+        int16_t k = m->api_keys[i].api_key;
+        if (k < 0 || k >= CLIENT_KEYS)
+            continue;
+        n->min[k] = m->api_keys[i].min_version;
+        n->max[k] = m->api_keys[i].max_version;
+    }
+}
+
+// The first words on a connection. A broker that does not know our version of ApiVersions names its own.
+static int greet(struct client_node *n, uint64_t deadline)
+{
+    struct kp_api_versions_request req = {.client_software_name = KP_STR_LIT("sluice"),
+                                          .client_software_version = KP_STR_LIT(SLUICE_VERSION)};
+    int16_t version = kp_api_find(KEY_API_VERSIONS)->max;
+    int rc = 0;
+    for (int tries = 0; tries < 2; tries++) {
+        struct kp_api_versions_response resp;
+        struct ask a;
+        rc = ask_wait(&n->link, &a, KEY_API_VERSIONS, version, &req, &resp, left_ms(n->c, deadline));
+        int16_t error = rc ? 0 : resp.error_code;
+        if (!rc)
+            versions_take(n, &resp);
+        ask_free(&a);
+        if (rc || !error)
+            return rc ? why(n, rc) : 0;
+        if (error != KERR_UNSUPPORTED_VERSION)
+            return client_fail(n->c, -EPROTO, "%s:%u: ApiVersions: %s", n->at.host, n->at.port,
+                               kerr_name(error));
+        version = SL_MAX(SL_MIN(n->max[KEY_API_VERSIONS], version), (int16_t)0);
+    }
+    return client_fail(n->c, -EPROTO, "%s:%u: no version of ApiVersions is served", n->at.host, n->at.port);
+}
+
+// Tries the addresses that the name has, one after the other.
+static int dial(struct client_node *n, uint64_t deadline)
+{
+    char hosts[CLIENT_ADDRESSES][CLIENT_HOST_MAX];
+    int count = n->c->resolve ? n->c->resolve(n->at.host, hosts) : 1, rc = -EHOSTUNREACH;
+    if (!n->c->resolve)
+        snprintf(hosts[0], sizeof(hosts[0]), "%s", n->at.host);
+    if (count <= 0)
+        return client_fail(n->c, -EHOSTUNREACH, "%s:%u: this machine cannot resolve the name", n->at.host,
+                           n->at.port);
+    for (int i = 0; i < count && rc; i++) {
+        if (n->link.r)
+            link_end(&n->link);
+        link_open(&n->link, n->c->r, n->c->id, hosts[i], n->at.port);
+        link_secure(&n->link, n->c->security, n->at.host);
+        rc = greet(n, deadline);
+        if (rc == -ETIMEDOUT || rc == -ECONNRESET || n->link.said[0]) // somebody is there
+            break;
+    }
+    return rc;
+}
+
+int client_node_open(struct client_node *n, uint64_t deadline)
+{
+    int rc = 0;
+    fiber_lock(&n->lock);
+    if (!n->link.r || n->link.broken || !n->greeted) {
+        n->greeted = false;
+        rc = n->c->given_up ? why(n, -ECANCELED) : dial(n, deadline);
+        n->greeted = !rc;
+        n->c->worked |= !rc;
+    }
+    fiber_unlock(&n->lock);
+    return rc;
+}
+
+void client_node_free(struct client_node *n)
+{
+    if (n->link.r)
+        link_end(&n->link);
+    free(n);
+}
+
+// ---- asking -------------------------------------------------------------------------------------------------------
+int client_node_version(struct client_node *n, int16_t api, int16_t below)
+{
+    const struct kp_api *ours = kp_api_find(api);
+    SL_ASSERT(ours && api < CLIENT_KEYS);
+    int16_t v = SL_MIN(ours->max, n->max[api]);
+    if (below)
+        v = SL_MIN(v, (int16_t)(below - 1));
+    if (v >= ours->min && v >= n->min[api])
+        return v;
+    if (n->max[api] < 0)
+        return client_fail(n->c, -EPROTONOSUPPORT, "%s:%u does not serve %s", n->at.host, n->at.port,
+                           ours->name);
+    return client_fail(n->c, -EPROTONOSUPPORT, "%s:%u serves %s in versions %d to %d, of which we know none",
+                       n->at.host, n->at.port, ours->name, n->min[api], n->max[api]);
+}
+
+int client_node_ask(struct client_node *n, int16_t api, int16_t version, const void *req, void *resp,
+                    struct arena *a, uint64_t deadline)
+{
+    struct ask k;
+    if (kp_message_find(KP_KIND_REQUEST, api)->size(req, version) < 0)
+        return client_fail(n->c, -EINVAL, "%s:%u: its version %d of %s cannot carry this request", n->at.host,
+                           n->at.port, version, kp_api_find(api)->name);
+    int rc = ask_into(&n->link, &k, api, version, req, resp, a, left_ms(n->c, deadline));
+    ask_free(&k);
+    n->c->served |= !rc;
+    n->c->shut_out += rc == -ECONNRESET && !n->c->served;
+    return rc ? why(n, rc) : 0;
+}

@@ -1,0 +1,27 @@
+// Requests about partitions, which go to their leaders: each gets one request for all that are there, and what moved meanwhile
+// is asked for again. Fibers; see client.h.
+#ifndef SLUICE_ENGINE_CLIENT_PARTS_H
+#define SLUICE_ENGINE_CLIENT_PARTS_H
+
+#include "engine/client/client.h"
+
+enum { CLIENT_LATEST = -1, CLIENT_EARLIEST = -2 }; // times with a meaning of their own
+
+struct client_part {
+    const char *topic;
+    int32_t partition;
+    int16_t error;  // out: 0 or Kafka's
+    int32_t leader; // out: below 0: there is none
+    int64_t time;   // ms of the epoch
+    int64_t offset;
+    bool over; // parts.c's
+};
+
+// In `time`: a moment, CLIENT_LATEST or CLIENT_EARLIEST. Out: the offset of the first record that is not older, and its time; -1:
+// there is none. `committed`: CLIENT_LATEST is the last stable offset. 0, with each partition's own error inside, or -errno.
+int client_list_offsets(struct client *c, struct client_part *parts, uint32_t n, bool committed);
+
+// Deletes the records below `offset` (-1: all). Out: where the log begins now. As above.
+int client_delete_records(struct client *c, struct client_part *parts, uint32_t n);
+
+#endif

@@ -1,0 +1,316 @@
+#include "engine/client/reader.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/client/parts.h"
+#include "engine/base/kerr.h"
+#include "engine/batch/compress.h"
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
+#include "proto/gen/keys.h"
+
+enum { WAIT_MS = 500, FETCH_BYTES = 16 << 20, PART_BYTES = 1 << 20, PLAIN_MAX = 1 << 30, STEP = 1 << 16 };
+
+typedef struct kp_fetch_response_partition_data answer;
+
+// The partitions that one broker leads.
+struct lane {
+    struct reader *r;
+    int32_t node;
+    struct decompress_ctx unpack;
+    uint8_t *plain; // a batch's records, unpacked
+    size_t plain_cap;
+};
+
+static bool is_over(const struct reader_part *p)
+{
+    return p->at >= p->until;
+}
+
+// ---- batches --------------------------------------------------------------------------------------------------------
+// The records of a batch: from `*p` on, `*n` bytes, valid until the next call. 0 or -errno.
+static int unpack(struct lane *l, const uint8_t *batch, const struct batch_info *b, const uint8_t **p,
+                  size_t *n)
+{
+    struct decompressor d;
+    unsigned codec = batch_attr_codec(b->attributes);
+    ssize_t got = 0;
+    *p = batch + BATCH_RECORDS;
+    *n = b->size - BATCH_HEADER_SIZE;
+    if (codec == BATCH_CODEC_NONE)
+        return 0;
+    int rc = decompressor_init(&d, &l->unpack, codec, *p, *n, l->r->plain_max ? l->r->plain_max : PLAIN_MAX);
+    if (rc)
+        return rc;
+    *n = 0;
+    do {
+        if (l->plain_cap - *n < STEP) {
+            l->plain_cap = l->plain_cap * 2 + STEP;
+            l->plain = realloc(l->plain, l->plain_cap);
+            SL_ASSERT(l->plain);
+        }
+        got = decompressor_next(&d, l->plain + *n, l->plain_cap - *n);
+        *n += got > 0 ? (size_t)got : 0;
+    } while (got > 0);
+    decompressor_destroy(&d);
+    *p = l->plain;
+    return got < 0 ? (int)got : 0;
+}
+
+static int take_records(struct lane *l, struct reader_part *p, const uint8_t *batch,
+                        const struct batch_info *b)
+{
+    struct reader *r = l->r;
+    struct reader_record out = {.part = p, .appended = b->attributes & BATCH_ATTR_LOG_APPEND_TIME};
+    struct record_iter it;
+    const uint8_t *plain;
+    size_t n;
+    int rc = unpack(l, batch, b, &plain, &n);
+    if (rc)
+        return rc;
+    record_iter_init(&it, plain, n, b->record_count);
+    while (!r->stop && (rc = record_iter_next(&it, &out.r)) == 1) {
+        out.offset = b->base_offset + out.r.offset_delta;
+        out.timestamp = b->attributes & BATCH_ATTR_LOG_APPEND_TIME
+                            ? b->max_timestamp
+                            : b->base_timestamp + out.r.timestamp_delta;
+        if (out.offset < p->at || out.offset >= p->until)
+            continue;
+        if (!r->take(r->arg, &out))
+            r->stop = true;
+        p->at = out.offset + 1;
+    }
+    return rc < 0 ? rc : 0;
+}
+
+// Whether a batch belongs to an aborted transaction. The list is in the order of offsets; what a marker ended is struck out.
+static bool is_aborted(answer *a, const struct batch_info *b)
+{
+    for (int32_t i = 0; i < a->aborted_transactions_n; i++) {
+        struct kp_fetch_response_aborted_transaction *t = &a->aborted_transactions[i];
+        if (t->producer_id != b->producer_id || t->first_offset > b->base_offset)
+            continue;
+        if (batch_info_is_control(b))
+            t->producer_id = -1;
+        return true;
+    }
+    return false;
+}
+
+static int take_batches(struct lane *l, struct reader_part *p, answer *a)
+{
+    struct reader *r = l->r;
+    for (int32_t at = 0; at < a->records.n && !r->stop && !is_over(p);) {
+        struct batch_info b;
+        const uint8_t *batch = a->records.p + at;
+        int rc = batch_parse(batch, (size_t)(a->records.n - at), &b);
+        if (rc == -EAGAIN)
+            break; // the answer's end cuts it
+        if (rc)
+            return client_fail(r->client, -EBADMSG,
+                               "%s-%d: offset %lld is not in the record format that this program reads (v2)",
+                               p->topic, p->partition, (long long)p->at);
+        bool hidden = r->committed && batch_info_is_transactional(&b) && is_aborted(a, &b);
+        if (!hidden && !batch_info_is_control(&b))
+            rc = take_records(l, p, batch, &b);
+        if (rc == -EFBIG)
+            return client_fail(r->client, rc, "%s-%d: the batch at offset %lld unpacks to more than %u MiB",
+                               p->topic, p->partition, (long long)b.base_offset,
+                               (r->plain_max ? r->plain_max : PLAIN_MAX) >> 20);
+        if (rc)
+            return client_fail(r->client, rc, "%s-%d: the batch at offset %lld cannot be read", p->topic,
+                               p->partition, (long long)b.base_offset);
+        if (!r->stop)
+            p->at = SL_MAX(p->at, batch_info_last_offset(&b) + 1);
+        at += (int32_t)b.size;
+    }
+    return 0;
+}
+
+// ---- one leader -------------------------------------------------------------------------------------------------------
+// Answers come in the order of the parts: each is near the one before.
+static struct reader_part *find(struct reader *r, struct kp_str topic, int32_t partition)
+{
+    for (uint32_t i = 0; i < r->parts_n; i++) {
+        struct reader_part *p = &r->parts[(r->found + i) % r->parts_n];
+        if (p->partition == partition && kp_str_eq(kp_str_of(p->topic), topic)) {
+            r->found = (uint32_t)(p - r->parts);
+            return p;
+        }
+    }
+    return NULL;
+}
+
+// The offset is not there any more, or not yet: on from where the log begins, or ends.
+static int out_of_range(struct reader *r, struct reader_part *p)
+{
+    struct client_part ends[2] = {{.topic = p->topic, .partition = p->partition, .time = CLIENT_EARLIEST},
+                                  {.topic = p->topic, .partition = p->partition, .time = CLIENT_LATEST}};
+    int rc = client_list_offsets(r->client, &ends[0], 1, false);
+    rc = rc ? rc : client_list_offsets(r->client, &ends[1], 1, r->committed);
+    int16_t error = rc ? 0 : ends[0].error ? ends[0].error : ends[1].error;
+    if (error)
+        return client_fail(r->client, -EPROTO, "%s-%d: %s: %s", p->topic, p->partition, kerr_name(error),
+                           kerr_text(error));
+    if (!rc)
+        p->at = p->at < ends[0].offset ? ends[0].offset : SL_MIN(p->at, ends[1].offset);
+    return rc;
+}
+
+static int take_answer(struct lane *l, struct kp_fetch_response *m)
+{
+    struct reader *r = l->r;
+    for (int32_t t = 0; t < m->responses_n; t++) {
+        for (int32_t i = 0; i < m->responses[t].partitions_n && !r->stop; i++) {
+            answer *a = &m->responses[t].partitions[i];
+            struct reader_part *p = find(r, m->responses[t].topic, a->partition_index);
+            int rc = 0;
+            if (!p)
+                continue;
+            if (a->error_code == KERR_OFFSET_OUT_OF_RANGE)
+                rc = out_of_range(r, p);
+            else if (a->error_code && a->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION &&
+                     kerr_retriable(a->error_code))
+                r->moved = true;
+            else if (a->error_code)
+                rc = client_fail(r->client, -EPROTO, "%s-%d: %s: %s", p->topic, p->partition,
+                                 kerr_name(a->error_code), kerr_text(a->error_code));
+            else
+                rc = take_batches(l, p, a);
+            if (rc)
+                return rc;
+        }
+    }
+    if (r->pause)
+        r->pause(r->arg);
+    return 0;
+}
+
+// What is left to read at a leader, as a request. Its number of partitions.
+static int32_t ask_for(struct lane *l, struct kp_fetch_request *q, struct arena *a)
+{
+    struct reader *r = l->r;
+    int32_t n = 0;
+    kp_fetch_request_init(q);
+    q->max_wait_ms = WAIT_MS;
+    q->min_bytes = 1;
+    q->max_bytes = r->fetch_bytes ? r->fetch_bytes : FETCH_BYTES;
+    q->isolation_level = r->committed;
+    q->topics = arena_zalloc(a, (r->parts_n + 1) * sizeof(*q->topics));
+    struct kp_fetch_request_fetch_partition *parts = arena_array(a, r->parts_n + 1, sizeof(*parts));
+    SL_ASSERT(q->topics && parts);
+    for (uint32_t i = 0; i < r->parts_n; i++) {
+        const struct reader_part *p = &r->parts[i];
+        if (p->leader != l->node || is_over(p))
+            continue;
+        if (!q->topics_n || !kp_str_eq(q->topics[q->topics_n - 1].topic, kp_str_of(p->topic))) {
+            q->topics[q->topics_n].topic = kp_str_of(p->topic);
+            q->topics[q->topics_n++].partitions = &parts[n];
+        }
+        q->topics[q->topics_n - 1].partitions_n++;
+        kp_fetch_request_fetch_partition_init(&parts[n]);
+        parts[n].partition = p->partition;
+        parts[n].fetch_offset = p->at;
+        parts[n++].partition_max_bytes = PART_BYTES;
+    }
+    return n;
+}
+
+static void lane_fiber(void *arg)
+{
+    struct lane *l = arg;
+    struct reader *r = l->r;
+    struct arena a;
+    arena_init(&a, 0);
+    while (!r->stop && !r->moved && !r->rc) {
+        struct kp_fetch_request q;
+        struct kp_fetch_response m;
+        struct client_to to = {.route = CLIENT_NODE, .node = l->node, .below = 13}; // topics by name
+        arena_reset(&a);
+        if (!ask_for(l, &q, &a))
+            break;
+        int rc = client_ask(r->client, to, KEY_FETCH, &q, &m, &a);
+        rc = rc ? rc : take_answer(l, &m);
+        if (rc && !r->rc)
+            r->rc = rc;
+    }
+    arena_free(&a);
+    decompress_ctx_destroy(&l->unpack);
+    free(l->plain);
+    free(l);
+    fiber_wait_done(&r->running);
+}
+
+// ---- all of them --------------------------------------------------------------------------------------------------------
+// Learns who leads. Partitions without a leader wait for another round.
+static int find_leaders(struct reader *r, bool *missing)
+{
+    const char **names = calloc(r->parts_n + 1, sizeof(*names));
+    uint32_t n = 0;
+    SL_ASSERT(names);
+    for (uint32_t i = 0; i < r->parts_n; i++)
+        if (!n || strcmp(names[n - 1], r->parts[i].topic) != 0)
+            names[n++] = r->parts[i].topic;
+    int rc = client_learn_topics(r->client, names, n);
+    free(names);
+    *missing = false;
+    for (uint32_t i = 0; i < r->parts_n && !rc; i++) {
+        struct reader_part *p = &r->parts[i];
+        const struct client_topic *t = client_topic(r->client, p->topic);
+        int16_t error = t ? t->error : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+        if (error == KERR_UNKNOWN_TOPIC_OR_PARTITION || (!error && p->partition >= t->parts_n))
+            return client_fail(r->client, -ENOENT, "%s-%d does not exist any more", p->topic, p->partition);
+        if (error && !kerr_retriable(error))
+            return client_fail(r->client, -EPROTO, "%s: %s: %s", p->topic, kerr_name(error),
+                               kerr_text(error));
+        p->leader = error ? -1 : t->leaders[p->partition];
+        *missing |= p->leader < 0 && !is_over(p);
+    }
+    return rc;
+}
+
+static void spawn_lanes(struct reader *r)
+{
+    for (uint32_t i = 0; i < r->parts_n; i++) {
+        bool first = r->parts[i].leader >= 0;
+        for (uint32_t k = 0; k < i && first; k++)
+            first = r->parts[k].leader != r->parts[i].leader;
+        if (!first)
+            continue;
+        struct lane *l = malloc(sizeof(*l));
+        SL_ASSERT(l);
+        *l = (struct lane){.r = r, .node = r->parts[i].leader};
+        fiber_wait_add(&r->running, 1);
+        SL_ASSERT(fiber_spawn(reactor_current(), lane_fiber, l, 256 << 10));
+    }
+}
+
+static bool all_over(const struct reader *r)
+{
+    for (uint32_t i = 0; i < r->parts_n; i++)
+        if (!is_over(&r->parts[i]))
+            return false;
+    return true;
+}
+
+int reader_run(struct reader *r)
+{
+    uint64_t deadline = client_deadline(r->client);
+    r->rc = 0;
+    for (uint32_t tries = 0; !r->stop && !r->rc && !all_over(r); tries++) {
+        bool missing;
+        r->moved = false;
+        r->rc = find_leaders(r, &missing);
+        if (r->rc)
+            break;
+        spawn_lanes(r);
+        fiber_wait(&r->running);
+        if (!missing)
+            deadline = client_deadline(r->client);
+        if ((r->moved || missing) && !r->rc && !client_pause(r->client, tries, deadline))
+            r->rc = client_fail(r->client, -ETIMEDOUT, "a partition has no leader");
+    }
+    return r->rc;
+}

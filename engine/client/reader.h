@@ -1,0 +1,46 @@
+// Reads partitions, each leader's on a fiber of its own, and hands out their records. Fibers.
+#ifndef SLUICE_ENGINE_CLIENT_READER_H
+#define SLUICE_ENGINE_CLIENT_READER_H
+
+#include "engine/client/client.h"
+#include "engine/io/fiber.h"
+#include "engine/batch/record.h"
+
+struct reader_part {
+    const char *topic;
+    int32_t partition;
+    int64_t at;     // the next offset to read
+    int64_t until;  // the end, exclusive; INT64_MAX: none
+    int32_t leader; // reader.c's
+};
+
+struct reader_record {
+    const struct reader_part *part;
+    int64_t offset, timestamp; // ms of the epoch
+    bool appended;             // it is the broker's time, not the producer's
+    struct record r;
+};
+
+struct reader {
+    struct client *client;
+    struct reader_part *parts;
+    uint32_t parts_n;
+    bool committed;      // leaves out what belongs to open and aborted transactions
+    int32_t fetch_bytes; // of an answer; 0: 16 MiB
+    uint32_t plain_max;  // bytes of a batch once unpacked; 0: 1 GiB
+    // Each record, in order within its partition. May wait; then another leader's may come meanwhile. False: enough.
+    bool (*take)(void *arg, const struct reader_record *r);
+    void (*pause)(void *arg); // after each answer's records, may wait; NULL: none
+    void *arg;
+    bool stop; // may be set at any time: the reader ends within half a second
+    bool done; // beside stop: a member of a group leaves it, too
+    int rc;    // reader.c's
+    bool moved;
+    uint32_t found;
+    struct fiber_wait running;
+};
+
+// Reads until each partition is at its end, `take` had enough, or `stop`. 0, or -errno with client_error.
+int reader_run(struct reader *r);
+
+#endif

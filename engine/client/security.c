@@ -1,0 +1,268 @@
+#include "engine/client/security_private.h"
+
+#include "engine/auth/sasl/realm.h"
+#include "engine/base/hash.h"
+#include "engine/base/log.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <string.h>
+#include <strings.h>
+
+static const char *const PROTOCOLS[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
+
+struct link_security *link_security_new(void)
+{
+    struct link_security *s = malloc(sizeof(*s));
+    SL_ASSERT(s);
+    *s = (struct link_security){.lock = PTHREAD_MUTEX_INITIALIZER, .renewing = PTHREAD_MUTEX_INITIALIZER};
+    arena_init(&s->arena, 0);
+    return s;
+}
+
+void link_security_set(struct link_security *s, const char *key, const char *value)
+{
+    struct jaas_option *o = arena_alloc(&s->arena, sizeof(*o));
+    SL_ASSERT(o && !s->finished);
+    *o = (struct jaas_option){s->settings, arena_strndup(&s->arena, key, strlen(key)),
+                              arena_strndup(&s->arena, value, strlen(value))};
+    SL_ASSERT(o->key && o->value);
+    s->settings = o;
+}
+
+// Java cuts blanks off the end of a value, and editors leave them there.
+static int take(void *arg, char *key, char *text, unsigned line)
+{
+    (void)line;
+    for (size_t n = strlen(text); n && isspace((unsigned char)text[n - 1]);)
+        text[--n] = 0;
+    link_security_set(arg, key, text);
+    return 0;
+}
+
+int link_security_load(struct link_security *s, const char *path, char *err, size_t cap)
+{
+    return config_each_pair(path, take, s, err, cap);
+}
+
+void link_security_free(struct link_security *s)
+{
+    if (!s)
+        return;
+    bearer_stop(s->bearer);
+    SSL_CTX_free(s->ctx);
+    arena_free(&s->arena);
+    free(s);
+}
+
+// ---- settings ----------------------------------------------------------------------------------------------------------
+static const char *value(const struct link_security *s, const char *key)
+{
+    const char *v = jaas_find(s->settings, "", key);
+    return v && *v ? v : NULL;
+}
+
+const char *link_security_get(const struct link_security *s, const char *key)
+{
+    return value(s, key);
+}
+
+static const char *either(const char *a, const char *b)
+{
+    return a ? a : b;
+}
+
+// -1: none that there is.
+static int protocol_of(const struct link_security *s)
+{
+    const char *name = either(value(s, "security.protocol"), PROTOCOLS[CFG_PLAINTEXT]);
+    for (int i = 0; i < (int)SL_ARRAY_LEN(PROTOCOLS); i++)
+        if (!strcasecmp(name, PROTOCOLS[i]))
+            return i;
+    return -1;
+}
+
+enum cfg_protocol link_security_protocol(const struct link_security *s)
+{
+    return s ? (enum cfg_protocol)SL_MAX(protocol_of(s), 0) : CFG_PLAINTEXT;
+}
+
+static int find_mechanism(const char *key, const char *name, enum sasl_mechanism *out, char *err, size_t cap)
+{
+    for (*out = SASL_PLAIN; name && *out < SASL_MECHANISMS; (*out)++)
+        if (!strcasecmp(name, sasl_name(*out)))
+            return 0;
+    return sasl_refuse(
+        err, cap, "%s: must be one of " SASL_SERVED "; its default, GSSAPI (Kerberos), is not served", key);
+}
+
+static int read_options(struct link_security *s, char *err, size_t cap)
+{
+    static const char *const sections[] = {"KafkaClient", "KafkaClient"};
+    const char *text = value(s, "sasl.jaas.config"), *path = value(s, "sluice.jaas.file");
+    int rc = find_mechanism("sasl.mechanism", either(value(s, "sasl.mechanism"), value(s, "sasl.mechanisms")),
+                            &s->who.mechanism, err, cap);
+    if (!rc && text)
+        return sasl_text_options("sasl.jaas.config", text, s->who.mechanism, &s->arena, &s->who.options, err,
+                                 cap);
+    if (!rc && path && !value(s, "sasl.username"))
+        return sasl_file_options(path, sections, s->who.mechanism, &s->arena, &s->who.options, err, cap);
+    return rc;
+}
+
+static int start_bearer(struct link_security *s, char *err, size_t cap)
+{
+    const struct jaas_option *o = s->who.options;
+    struct bearer_config cfg = {
+        .url = value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL)),
+        .id = either(value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_ID)),
+                     either(value(s, "sasl.oauthbearer.client.id"), jaas_find(o, "", "clientId"))),
+        .secret =
+            either(value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_SECRET)),
+                   either(value(s, "sasl.oauthbearer.client.secret"), jaas_find(o, "", "clientSecret"))),
+        .scope = either(value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_SCOPE)), jaas_find(o, "", "scope")),
+        .tls = o};
+    s->bearer = bearer_start(&cfg, err, cap);
+    return s->bearer ? 0 : -EINVAL;
+}
+
+static int read_identity(struct link_security *s, char *err, size_t cap)
+{
+    char key[SASL_JAAS_KEY_MAX] = "sasl.username and sasl.password, or sasl.jaas.config";
+    int rc = s->listener ? 0 : read_options(s, err, cap);
+    if (rc)
+        return rc;
+    if (s->who.mechanism == SASL_OAUTHBEARER)
+        return start_bearer(s, err, cap);
+    s->who.user = either(value(s, "sasl.username"), jaas_find(s->who.options, "", "username"));
+    s->who.password = either(value(s, "sasl.password"), jaas_find(s->who.options, "", "password"));
+    if (s->who.user && s->who.password)
+        return 0;
+    if (s->listener)
+        sasl_jaas_key(s->listener, s->who.mechanism, key);
+    return sasl_refuse(err, cap,
+                       "a login by %s needs %s=%s required username=\"NAME\" password=\"PASSWORD\";",
+                       sasl_name(s->who.mechanism), key, sasl_module(s->who.mechanism));
+}
+
+int link_security_finish(struct link_security *s, char *err, size_t cap)
+{
+    int protocol = protocol_of(s);
+    if (s->finished)
+        return 0;
+    if (protocol < 0)
+        return sasl_refuse(err, cap, "security.protocol: must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
+    s->tls = protocol == CFG_SSL || protocol == CFG_SASL_SSL;
+    s->sasl = cfg_protocol_sasl((enum cfg_protocol)protocol);
+    if (s->tls && !s->ctx && !(s->ctx = tls_client_make(s->settings, err, cap)))
+        return -EINVAL;
+    int rc = s->sasl ? read_identity(s, err, cap) : 0;
+    s->finished = !rc;
+    return rc;
+}
+
+struct link_security *link_security_as(const struct link_security *base, const char *mechanism,
+                                       const char *user, const char *password, char *err, size_t cap)
+{
+    struct link_security *s = link_security_new();
+    for (const struct jaas_option *o = base->settings; o; o = o->next)
+        if (!strstr(o->key, ".jaas.") && !strstr(o->key, ".oauthbearer.") &&
+            !jaas_find(s->settings, "", o->key))
+            link_security_set(s, o->key, o->value);
+    if (mechanism)
+        link_security_set(s, "sasl.mechanism", mechanism);
+    link_security_set(s, "sasl.username", user);
+    link_security_set(s, "sasl.password", password);
+    if (!base->listener && base->ctx && SSL_CTX_up_ref(base->ctx))
+        s->ctx = base->ctx;
+    int rc = cfg_protocol_sasl(link_security_protocol(s))
+                 ? link_security_finish(s, err, cap)
+                 : sasl_refuse(err, cap, "security.protocol has no SASL: nobody would check the password");
+    if (rc)
+        link_security_free(s);
+    return rc ? NULL : s;
+}
+
+// ---- nodes -------------------------------------------------------------------------------------------------------------
+static void use_stores(struct link_security *s, const struct jaas_option *settings)
+{
+    char why[512];
+    SSL_CTX *fresh = tls_client_make(settings, why, sizeof(why));
+    if (!fresh) {
+        sl_log(SL_ERROR, "login", "towards listener %s of other nodes the stores from before stay in use: %s",
+               s->listener, why);
+        return;
+    }
+    pthread_mutex_lock(&s->lock);
+    SSL_CTX *old = s->ctx;
+    s->ctx = fresh;
+    pthread_mutex_unlock(&s->lock);
+    SSL_CTX_free(old);
+    sl_log(SL_INFO, "login", "towards listener %s of other nodes the renewed stores are in use", s->listener);
+}
+
+void link_security_renew(struct link_security *s, const struct cfg_pair *dynamic, size_t n)
+{
+    if (!s || !s->tls)
+        return;
+    struct jaas_option *more = calloc(n + 1, sizeof(*more));
+    const struct jaas_option *settings = s->settings;
+    uint64_t stamp = 0;
+    SL_ASSERT(more);
+    for (size_t i = 0; i < n; i++) {
+        const char *key = config_key_of_listener(dynamic[i].key, s->listener);
+        if (!key || !config_is_store_key(key))
+            continue;
+        more[i] = (struct jaas_option){settings, key, dynamic[i].value};
+        settings = &more[i];
+        stamp = sl_hash64(dynamic[i].value, strlen(dynamic[i].value), stamp);
+    }
+    stamp ^= tls_client_files_stamp(settings);
+    pthread_mutex_lock(&s->renewing);
+    if (stamp != s->files_stamp)
+        use_stores(s, settings);
+    s->files_stamp = stamp;
+    pthread_mutex_unlock(&s->renewing);
+    free(more);
+}
+
+static void take_listener_keys(struct link_security *s, const struct config *cfg)
+{
+    for (enum cfg_key key = 0; key < CFG_KEY_COUNT; key++) {
+        const char *name = cfg_key_name(key);
+        if (strncmp(name, "ssl.", strlen("ssl.")) != 0 && !strstr(name, ".oauthbearer."))
+            continue;
+        const char *v = either(cfg_mechanism_str(cfg, s->listener, sasl_name(s->who.mechanism), key),
+                               cfg_listener_str(cfg, s->listener, key));
+        if (v)
+            link_security_set(s, name, v);
+    }
+}
+
+static int read_node(struct link_security *s, const struct config *cfg, const struct cfg_listener *l,
+                     char *err, size_t cap)
+{
+    enum cfg_key key =
+        l->controller ? CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL : CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL;
+    s->listener = l->name;
+    if (cfg_protocol_sasl(l->protocol) &&
+        (find_mechanism(cfg_key_name(key), cfg_str(cfg, key), &s->who.mechanism, err, cap) ||
+         sasl_listener_options(cfg, l->name, s->who.mechanism, &s->arena, &s->who.options, err, cap)))
+        return -EINVAL;
+    link_security_set(s, "security.protocol", PROTOCOLS[l->protocol]);
+    take_listener_keys(s, cfg);
+    s->files_stamp = tls_client_files_stamp(s->settings);
+    return link_security_finish(s, err, cap);
+}
+
+int link_security_of_node(const struct config *cfg, const struct cfg_listener *listener,
+                          struct link_security **out, char *err, size_t cap)
+{
+    char why[700];
+    *out = listener->protocol == CFG_PLAINTEXT ? NULL : link_security_new();
+    if (!*out || !read_node(*out, cfg, listener, why, sizeof(why)))
+        return 0;
+    link_security_free(*out);
+    *out = NULL;
+    return sasl_refuse(err, cap, "towards listener %s of other nodes: %s", listener->name, why);
+}

@@ -1,0 +1,27 @@
+// What a link needs of its security: security.h.
+#ifndef SLUICE_ENGINE_CLIENT_SECURITY_PRIVATE_H
+#define SLUICE_ENGINE_CLIENT_SECURITY_PRIVATE_H
+
+#include "engine/client/security.h"
+#include "engine/auth/sasl/bearer.h"
+#include "engine/auth/sasl/client.h"
+#include "engine/auth/tls_client.h"
+
+#include <pthread.h>
+
+struct link_security {
+    struct arena arena;
+    const struct jaas_option *settings;
+    bool finished, tls, sasl;
+    const char *listener; // of a node; NULL: a program's
+    struct sasl_identity who;
+    struct bearer *bearer;
+    pthread_mutex_t renewing; // of files_stamp
+    uint64_t files_stamp;
+    pthread_mutex_t lock; // of what follows
+    SSL_CTX *ctx;
+    uint8_t salted_id[32],
+        salted[SCRAM_KEY_MAX]; // the last salting, which all brokers of a cluster ask for alike
+};
+
+#endif

@@ -1,0 +1,266 @@
+#include "engine/client/writer.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "engine/base/kerr.h"
+#include "proto/gen/init_producer_id_request.h"
+#include "proto/gen/init_producer_id_response.h"
+#include "proto/gen/keys.h"
+#include "proto/gen/produce_request.h"
+#include "proto/gen/produce_response.h"
+
+enum { BATCH_BYTES = 512 << 10, WAITING_BYTES = 8 << 20 };
+
+struct writer_part {
+    struct batch_builder b;
+    int32_t sequence;
+    int16_t error; // of the last try
+    bool sent;
+};
+
+int32_t writer_partition(const uint8_t *key, size_t len, int32_t n)
+{
+    const uint32_t m = 0x5bd1e995;
+    uint32_t h = 0x9747b28c ^ (uint32_t)len;
+    size_t at = 0;
+    for (; len - at >= 4; at += 4) {
+        uint32_t k = le32_load(key + at) * m;
+        h = (h * m) ^ ((k ^ (k >> 24)) * m);
+    }
+    if (len - at >= 3)
+        h ^= (uint32_t)key[at + 2] << 16;
+    if (len - at >= 2)
+        h ^= (uint32_t)key[at + 1] << 8;
+    if (len - at >= 1)
+        h = (h ^ key[at]) * m;
+    h = (h ^ (h >> 13)) * m;
+    return (int32_t)((h ^ (h >> 15)) & INT32_MAX) % n;
+}
+
+// ---- beginning --------------------------------------------------------------------------------------------------------
+static int init_producer(struct writer *w)
+{
+    struct kp_init_producer_id_request q;
+    struct kp_init_producer_id_response r;
+    struct arena a;
+    w->producer_id = BATCH_NO_PRODUCER_ID;
+    w->epoch = BATCH_NO_PRODUCER_EPOCH;
+    if (w->acks != -1)
+        return 0;
+    kp_init_producer_id_request_init(&q);
+    q.transactional_id = KP_STR_NULL;
+    arena_init(&a, 0);
+    int rc = client_ask(w->client, (struct client_to){0}, KEY_INIT_PRODUCER_ID, &q, &r, &a);
+    arena_free(&a);
+    if (rc == -EPROTONOSUPPORT)
+        return 0;
+    if (!rc && !r.error_code) { // refused: without idempotence, as Java's clients cannot
+        w->producer_id = r.producer_id;
+        w->epoch = r.producer_epoch;
+    }
+    return rc;
+}
+
+int writer_open(struct writer *w, struct client *c, const char *topic, unsigned codec, int16_t acks)
+{
+    uint64_t deadline = client_deadline(c);
+    *w = (struct writer){.client = c, .topic = topic, .codec = codec, .acks = acks};
+    for (uint32_t tries = 0;; tries++) {
+        int rc = client_learn_topics(c, &topic, 1);
+        const struct client_topic *t = rc ? NULL : client_topic(c, topic);
+        if (rc)
+            return rc;
+        if (t && !t->error && t->parts_n) {
+            w->parts_n = t->parts_n;
+            break;
+        }
+        int16_t error = t ? t->error : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+        if (error == KERR_UNKNOWN_TOPIC_OR_PARTITION || !kerr_retriable(error) ||
+            !client_pause(c, tries, deadline))
+            return client_fail(c, -ENOENT, "topic %s: %s", topic, kerr_name(error));
+    }
+    w->parts = calloc((size_t)w->parts_n, sizeof(*w->parts));
+    SL_ASSERT(w->parts);
+    return init_producer(w);
+}
+
+void writer_close(struct writer *w)
+{
+    for (int32_t i = 0; w->parts && i < w->parts_n; i++)
+        batch_builder_destroy(&w->parts[i].b);
+    free(w->parts);
+    compress_ctx_destroy(&w->pack);
+    w->parts = NULL;
+}
+
+// ---- sending ----------------------------------------------------------------------------------------------------------
+static int finish(struct writer *w, struct writer_part *p, struct kp_records *out)
+{
+    struct batch_options o = BATCH_OPTIONS_DEFAULT;
+    const uint8_t *bytes;
+    size_t n;
+    o.codec = (uint8_t)w->codec;
+    o.producer_id = w->producer_id;
+    o.producer_epoch = w->epoch;
+    o.base_sequence = w->producer_id < 0 ? BATCH_NO_SEQUENCE : p->sequence;
+    int rc = batch_builder_finish(&p->b, &o, &w->pack, &bytes, &n);
+    *out = (struct kp_records){.p = bytes, .n = (int32_t)n};
+    return rc;
+}
+
+// One request to one leader with what waits for it. Sets each partition's error.
+static int send_to(struct writer *w, int32_t leader, const int32_t *leaders)
+{
+    struct kp_produce_request_topic_produce_data t = {.name = kp_str_of(w->topic)};
+    struct kp_produce_request q = {.transactional_id = KP_STR_NULL,
+                                   .acks = w->acks,
+                                   .timeout_ms = 30000,
+                                   .topic_data = &t,
+                                   .topic_data_n = 1};
+    struct kp_produce_response r;
+    struct arena a;
+    int rc = 0;
+    arena_init(&a, 0);
+    t.partition_data = arena_array(&a, (size_t)w->parts_n, sizeof(*t.partition_data));
+    for (int32_t i = 0; i < w->parts_n && !rc; i++) {
+        if (!w->parts[i].b.count || leaders[i] != leader)
+            continue;
+        struct kp_produce_request_partition_produce_data *d = &t.partition_data[t.partition_data_n++];
+        d->index = i;
+        rc = finish(w, &w->parts[i], &d->records);
+        w->parts[i].sent = true;
+        w->parts[i].error = KERR_REQUEST_TIMED_OUT; // unless the answer names it
+    }
+    struct client_to to = {.route = CLIENT_NODE, .node = leader, .below = 13, .once = w->producer_id < 0};
+    rc = rc ? rc : client_ask(w->client, to, KEY_PRODUCE, &q, &r, &a);
+    for (int32_t i = 0; !rc && r.responses_n == 1 && i < r.responses[0].partition_responses_n; i++) {
+        const struct kp_produce_response_partition_produce_response *p =
+            &r.responses[0].partition_responses[i];
+        if (p->index >= 0 && p->index < w->parts_n)
+            w->parts[p->index].error = p->error_code == KERR_DUPLICATE_SEQUENCE_NUMBER ? 0 : p->error_code;
+    }
+    arena_free(&a);
+    return rc;
+}
+
+static void acknowledged(struct writer *w, struct writer_part *p)
+{
+    w->records += (uint64_t)p->b.count;
+    p->sequence = batch_sequence_add(p->sequence, p->b.count);
+    batch_builder_reset(&p->b);
+    p->sent = false;
+}
+
+static int send_all(struct writer *w);
+
+// A batch that the topic does not take: its first half, then the rest. One record alone is too large.
+static int halve(struct writer *w, int32_t partition)
+{
+    struct writer_part *p = &w->parts[partition];
+    struct batch_builder whole = p->b;
+    int32_t n = whole.count, done = 0;
+    int rc = 0;
+    if (n == 1)
+        return client_fail(w->client, -EMSGSIZE,
+                           "a record of %zu bytes is more than topic %s takes: raise its max.message.bytes",
+                           batch_builder_size(&whole) - BATCH_HEADER_SIZE, w->topic);
+    p->b = (struct batch_builder){0};
+    p->sent = false;
+    struct record_iter it;
+    struct record r;
+    record_iter_init(&it, whole.buf + BATCH_HEADER_SIZE, whole.len - BATCH_HEADER_SIZE, n);
+    while (!rc && record_iter_next(&it, &r) == 1) {
+        struct record_header *h = calloc((size_t)r.header_count + 1, sizeof(*h));
+        const uint8_t *at = r.headers;
+        size_t k = 0;
+        SL_ASSERT(h);
+        while (record_header_next(&r, &at, &h[k]))
+            k++;
+        rc = batch_builder_append(&p->b, whole.base_timestamp + r.timestamp_delta, r.key, r.value, h, k);
+        free(h);
+        if (!rc && (++done == n / 2 || done == n))
+            rc = send_all(w);
+    }
+    batch_builder_destroy(&whole);
+    return rc;
+}
+
+// Sends everything once, and again what has moved. 0: all of it is acknowledged.
+static int send_all(struct writer *w)
+{
+    uint64_t deadline = client_deadline(w->client);
+    int32_t *leaders = calloc((size_t)w->parts_n, sizeof(*leaders));
+    bool learn = false;
+    int rc = 0;
+    SL_ASSERT(leaders);
+    for (uint32_t tries = 0;; tries++) {
+        bool left = false;
+        if (learn)
+            rc = client_learn_topics(w->client, &w->topic, 1);
+        const struct client_topic *t = client_topic(w->client, w->topic);
+        for (int32_t i = 0; i < w->parts_n; i++)
+            leaders[i] = t && i < t->parts_n ? t->leaders[i] : -1;
+        for (int32_t i = 0; i < w->parts_n; i++)
+            w->parts[i].sent = false;
+        for (int32_t i = 0; i < w->parts_n && !rc; i++)
+            if (w->parts[i].b.count && leaders[i] >= 0 && !w->parts[i].sent)
+                rc = send_to(w, leaders[i], leaders);
+        for (int32_t i = 0; i < w->parts_n && !rc; i++)
+            if (w->parts[i].b.count && w->parts[i].sent && !w->parts[i].error)
+                acknowledged(w, &w->parts[i]);
+        for (int32_t i = 0; i < w->parts_n && !rc; i++) {
+            struct writer_part *p = &w->parts[i];
+            if (p->b.count && p->sent &&
+                (p->error == KERR_MESSAGE_TOO_LARGE || p->error == KERR_RECORD_LIST_TOO_LARGE))
+                rc = halve(w, i);
+            else if (p->b.count && p->sent && !kerr_retriable(p->error))
+                rc = client_fail(w->client, -EPROTO, "%s-%d: %s: %s", w->topic, i, kerr_name(p->error),
+                                 kerr_text(p->error));
+            left |= p->b.count > 0;
+        }
+        if (rc || !left)
+            break;
+        learn = true;
+        if (!client_pause(w->client, tries, deadline)) {
+            rc = client_fail(w->client, -ETIMEDOUT, "topic %s: not everything was acknowledged in time",
+                             w->topic);
+            break;
+        }
+    }
+    free(leaders);
+    return rc;
+}
+
+int writer_flush(struct writer *w)
+{
+    int rc = w->waiting ? send_all(w) : 0;
+    w->waiting = 0;
+    w->sticky = (w->sticky + 1) % SL_MAX(w->parts_n, 1);
+    return rc;
+}
+
+int writer_add(struct writer *w, int32_t partition, int64_t timestamp, struct record_bytes key,
+               struct record_bytes value, const struct record_header *headers, size_t headers_n)
+{
+    if (partition >= w->parts_n)
+        return client_fail(w->client, -ENOENT, "topic %s has no partition %d, only %d", w->topic, partition,
+                           w->parts_n);
+    if (partition < 0)
+        partition = key.len >= 0 ? writer_partition(key.p, (size_t)key.len, w->parts_n) : w->sticky;
+    struct writer_part *p = &w->parts[partition];
+    size_t before = p->b.count ? batch_builder_size(&p->b) : 0;
+    size_t more = (size_t)SL_MAX(key.len, 0) + (size_t)SL_MAX(value.len, 0);
+    int rc = 0;
+    if (before && before + more > BATCH_BYTES) {
+        rc = writer_flush(w);
+        before = 0;
+    }
+    rc = rc ? rc : batch_builder_append(&p->b, timestamp, key, value, headers, headers_n);
+    if (rc)
+        return rc == -EFBIG || rc == -ENOMEM
+                   ? client_fail(w->client, rc, "a record of %zu bytes is too large", more)
+                   : rc;
+    w->waiting += batch_builder_size(&p->b) - before;
+    return w->waiting > WAITING_BYTES ? writer_flush(w) : 0;
+}

@@ -1,0 +1,206 @@
+#include "tools/broker/log_scan.h"
+
+#include "engine/base/vec.h"
+#include "engine/log/format/textfiles.h"
+#include "engine/log/recover/points.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { PARTITIONS_MAX = 1 << 20 };
+
+int32_t found_parse_name(const struct io_dirent *e, size_t *topic_len)
+{
+    const char *dash = strrchr(e->name, '-');
+    char *end;
+    if ((!e->is_dir && !e->is_link) || !dash || !isdigit((unsigned char)dash[1]) ||
+        (dash[1] == '0' && dash[2]))
+        return -1;
+    long n = strtol(dash + 1, &end, 10);
+    *topic_len = (size_t)(dash - e->name);
+    return *end || n >= PARTITIONS_MAX || !topic_name_ok(e->name, *topic_len) ? -1 : (int32_t)n;
+}
+
+int found_read_id(const struct bdir *d, const char *topic, int32_t partition, struct sl_uuid *id)
+{
+    char path[1400];
+    uint8_t *text = NULL;
+    size_t n = 0;
+    snprintf(path, sizeof(path), "%s/%s-%d/partition.metadata", d->path, topic, partition);
+    int rc = fio_read_file(path, 4096, &text, &n);
+    if (!rc)
+        rc = partition_metadata_parse((const char *)text, n, id);
+    free(text);
+    return rc;
+}
+
+// ---- listing --------------------------------------------------------------------------------------------------------------
+static int on_dirent(void *arg, const struct io_dirent *e)
+{
+    struct found *f = arg;
+    size_t len;
+    int32_t partition = found_parse_name(e, &len);
+    if (partition < 0 || !strcmp(e->name, META_TOPIC_NAME "-0"))
+        return 0;
+    if (!VEC_ROOM(f->v, f->n, f->cap))
+        return -ENOMEM;
+    char *name = strndup(e->name, len);
+    if (name)
+        f->v[f->n++] = (struct found_log){
+            .topic = {.name = name, .name_len = (uint16_t)len}, .partition = partition, .linked = e->is_link};
+    return name ? 0 : -ENOMEM;
+}
+
+static int list_dir(struct broker *b, uint32_t dir, struct found *f)
+{
+    uint32_t first = f->n;
+    int rc = io_listdir(reactor_io(reactor_group_get(b->group, 0)), b->dirs[dir].path, on_dirent, f);
+    for (uint32_t i = first; i < f->n && !rc; i++) {
+        struct found_log *l = &f->v[i];
+        l->dirs = 1u << dir;
+        l->linked <<= dir;
+        rc = found_read_id(&b->dirs[dir], l->topic.name, l->partition, &l->topic.id);
+        if (rc == -ENOENT || rc == -EBADMSG) {
+            l->topic.id = (struct sl_uuid){0};
+            rc = 0;
+        }
+    }
+    return rc ? dir_give_up(b, dir, rc, strerror(-rc)) : 0;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct found_log *x = a, *y = b;
+    int c = strcmp(x->topic.name, y->topic.name);
+    return c ? c : x->partition - y->partition;
+}
+
+static int by_id(const void *a, const void *b)
+{
+    const struct found_log *x = a, *y = b;
+    int c = sl_uuid_cmp(&x->topic.id, &y->topic.id);
+    return c ? c : x->partition - y->partition;
+}
+
+static int by_name_and_id(const void *a, const void *b)
+{
+    int c = by_name(a, b);
+    return c ? c : by_id(a, b);
+}
+
+// No broker makes a copy under another name.
+static int check_single(struct broker *b, struct found *f)
+{
+    qsort(f->v, f->n, sizeof(*f->v), by_id);
+    for (const struct found_log *x = f->v, *y = x + 1; y < f->v + f->n; x++, y++)
+        if (!by_id(x, y) && !sl_uuid_is_zero(&x->topic.id) && by_name(x, y))
+            return boot_fail(
+                b, -EUCLEAN,
+                "%s/%s-%d and %s/%s-%d are the same partition: delete the one that is out of date",
+                b->dirs[__builtin_ctz(x->dirs)].path, x->topic.name, x->partition,
+                b->dirs[__builtin_ctz(y->dirs)].path, y->topic.name, y->partition);
+    return 0;
+}
+
+int found_list(struct broker *b, struct found *f)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
+        if (b->dirs[i].data && dir_up(&b->dirs[i]))
+            rc = list_dir(b, i, f);
+    if (rc || !f->n)
+        return rc;
+    rc = check_single(b, f);
+    qsort(f->v, f->n, sizeof(*f->v), by_name_and_id);
+    for (struct found_log *x = f->v; x < f->v + f->n; x++)
+        for (struct found_log *y = x; y < f->v + f->n && !by_name_and_id(x, y); y++) {
+            x->copies |= y->dirs;
+            y->copies |= x->dirs;
+        }
+    return rc;
+}
+
+void found_free(struct found *f)
+{
+    for (uint32_t i = 0; i < f->n; i++)
+        free((char *)f->v[i].topic.name);
+    free(f->v);
+}
+
+// ---- two copies -----------------------------------------------------------------------------------------------------------
+// A replica that is given to a broker again while its old directory is offline gets a second log. As in a Raft election, the one
+// with the later epoch, or else the longer one, has every committed record that the other has.
+static bool is_ahead(struct log *x, struct log *y)
+{
+    struct log_ends a, b;
+    log_get_ends(x, &a);
+    log_get_ends(y, &b);
+    int32_t epoch_x = epoch_cache_latest(log_epochs(x)), epoch_y = epoch_cache_latest(log_epochs(y));
+    if (epoch_x >= 0 && epoch_y >= 0 && epoch_x != epoch_y) // one that has just begun anew has none
+        return epoch_x > epoch_y;
+    return a.appended_end > b.appended_end;
+}
+
+void found_choose(struct broker *b, const struct found *f)
+{
+    const struct found_log *best = NULL;
+    for (const struct found_log *l = f->v; l < f->v + f->n; l++) {
+        if (l->copies == l->dirs || !l->log)
+            continue;
+        if (best && !by_id(best, l) && !is_ahead(l->log, best->log))
+            continue;
+        best = l;
+        meta_found(b->meta, &l->topic, l->partition, (uint32_t)__builtin_ctz(l->dirs));
+    }
+}
+
+// ---- is it all? -----------------------------------------------------------------------------------------------------------
+// The highest end of those with its name.
+static int64_t longest(const struct found *f, const struct found_log *l)
+{
+    int64_t end = 0;
+    while (l && l > f->v && !by_name(l - 1, l))
+        l--;
+    for (const struct found_log *x = l; x && x < f->v + f->n && !by_name(x, l); x++) {
+        struct log_ends e = {0};
+        if (x->log)
+            log_get_ends(x->log, &e);
+        end = SL_MAX(end, e.appended_end);
+    }
+    return end;
+}
+
+static bool has_all_points(const struct bdir *d, const struct found *f)
+{
+    struct points p;
+    bool whole = points_load(&p, d->path, "recovery-point-offset-checkpoint") == 0;
+    for (uint32_t i = 0; i < p.n; i++) {
+        const struct found_log key = {.topic.name = p.v[i].topic, .partition = p.v[i].partition};
+        const struct found_log *l = f->n ? bsearch(&key, f->v, f->n, sizeof(key), by_name) : NULL;
+        if (longest(f, l) >= p.v[i].offset)
+            continue;
+        whole = false;
+        SL_LOG_EVERY(1000, SL_WARN, "broker", "%s/%s-%d is missing, or shorter than it was", d->path,
+                     key.topic.name, key.partition);
+    }
+    points_free(&p);
+    return whole;
+}
+
+bool found_whole(const struct broker *b, const struct found *f)
+{
+    bool whole = !cfg_bool(b->cfg, CFG_SLUICE_UNREADABLE_IS_TORN);
+    for (uint32_t i = 0; i < b->dirs_n; i++) {
+        const struct bdir *d = &b->dirs[i];
+        if (!d->data || !dir_up(d))
+            continue;
+        uint32_t missing = store_logs_unused(d->store);
+        if (missing)
+            sl_log(SL_WARN, "broker", "partitions=%u that the journal of %s knows are missing", missing,
+                   d->path);
+        whole &= store_kind(d->store) == STORE_OURS ? !missing : has_all_points(d, f);
+    }
+    return whole;
+}

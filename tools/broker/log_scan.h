@@ -1,0 +1,33 @@
+// The logs that lie on a broker's disks, by their own word. A node of a cluster recovers these: its copy of the metadata may be
+// older than records that it has acknowledged.
+#ifndef SLUICE_TOOLS_BROKER_LOG_SCAN_H
+#define SLUICE_TOOLS_BROKER_LOG_SCAN_H
+
+#include "tools/broker/broker_private.h"
+
+struct found_log {
+    struct meta_topic topic; // name and id alone; the id is zero where partition.metadata tells none
+    int32_t partition;
+    uint32_t dirs, linked; // bits: directories where it lies, and where as a symbolic link
+    uint32_t copies;       // the same, with those of its other entries
+    struct log *log;       // once it was recovered
+};
+struct found {
+    struct found_log *v; // sorted by name and partition
+    uint32_t n, cap;
+};
+
+// The partition of a directory entry TOPIC-N, and the length of TOPIC; -1: it is something else.
+int32_t found_parse_name(const struct io_dirent *e, size_t *topic_len);
+// Fiber. What the log's partition.metadata says. 0; -ENOENT or -EBADMSG: nothing; -errno.
+int found_read_id(const struct bdir *d, const char *topic, int32_t partition, struct sl_uuid *id);
+
+// Fiber. 0, or an error with its text; found_free in any case.
+int found_list(struct broker *b, struct found *f);
+// After they were recovered: tells the metadata which copy counts, of a partition that has several.
+void found_choose(struct broker *b, const struct found *f);
+// Fiber, after they were recovered. Whether all is there that the last life has left.
+bool found_whole(const struct broker *b, const struct found *f);
+void found_free(struct found *f);
+
+#endif

@@ -1,0 +1,40 @@
+// ACLs of a cluster, for `sluice acl` (acl_command.c) and kafka-acls (names_acls.c). All memory is the command's arena.
+#ifndef SLUICE_TOOLS_CLI_COMMANDS_ACL_H
+#define SLUICE_TOOLS_CLI_COMMANDS_ACL_H
+
+#include "engine/auth/acl.h"
+#include "tools/cli/cli.h"
+
+struct acl_list {
+    struct acl *v;
+    uint32_t n, cap;
+};
+void acl_list_add(struct cli *c, struct acl_list *l, const struct acl *a);
+void acl_list_sort(struct acl_list *l); // by acl_cmp, each once
+extern const struct acl acl_filter_all;
+
+// The operations, as bits, that a producer and a consumer need on a type of resource.
+uint32_t acl_producer_needs(int8_t resource);
+uint32_t acl_consumer_needs(int8_t resource);
+
+// The first error of an answer. False with an `error` of 0: the cluster did not answer, which was told.
+struct acl_fault {
+    int16_t error;
+    struct kp_str message;
+};
+// Both add what matched to `out`, and sort it.
+bool acl_describe(struct cli *c, const struct acl *filters, uint32_t n, struct acl_list *out,
+                  struct acl_fault *f);
+bool acl_delete(struct cli *c, const struct acl *filters, uint32_t n, struct acl_list *out,
+                struct acl_fault *f);
+bool acl_create(struct cli *c, const struct acl *acls, uint32_t n, struct acl_fault *f);
+
+// The commands.
+extern const struct cli_option acl_options[], acl_remove_options[];
+int acl_show(struct cli *c);
+int acl_allow(struct cli *c);
+int acl_deny(struct cli *c);
+int acl_remove(struct cli *c);
+int acl_check(struct cli *c);
+
+#endif

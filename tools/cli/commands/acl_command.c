@@ -1,0 +1,263 @@
+// sluice acl list, allow, deny, remove and check. Each takes USER and OPERATION..., and resources by options.
+#include "tools/cli/commands/acl.h"
+
+#include <arpa/inet.h>
+#include <strings.h>
+
+// clang-format off
+#define RESOURCE_OPTIONS \
+    {"topic", 't', "NAME", "A topic; NAME* is a prefix, * all (repeatable, as are the others)", CLI_TOPIC}, \
+    {"group", 'g', "NAME", "A group", CLI_GROUP}, \
+    {"transactional-id", 0, "NAME", "A transactional id", CLI_WORD}, \
+    {"cluster", 0, NULL, "The cluster", CLI_WORD}, \
+    {"delegation-token", 0, "ID", "A delegation token", CLI_WORD}, \
+    {"user", 0, "PRINCIPAL", "The owner of delegation tokens, as User:NAME", CLI_WORD}, \
+    {"host", 0, "ADDRESS", "From this IP address only", CLI_WORD}
+// clang-format on
+const struct cli_option acl_options[] = {RESOURCE_OPTIONS, {0}};
+const struct cli_option acl_remove_options[] = {
+    RESOURCE_OPTIONS, {"yes", 'y', NULL, "Do not ask", CLI_WORD}, {0}};
+
+// ---- what the command line names -------------------------------------------------------------------------------------
+static struct acl_text principal_of(struct cli *c, const char *user)
+{
+    if (!user || strncmp(user, "User:", 5) == 0)
+        return acl_text_of(user);
+    size_t cap = strlen(user) + sizeof("User:");
+    char *p = arena_alloc(&c->arena, cap);
+    SL_ASSERT(p);
+    snprintf(p, cap, "User:%s", user);
+    return acl_text_of(p);
+}
+
+// The options are called as the types of resources are.
+static void read_resources(struct cli *c, const struct acl *base, struct acl_list *out)
+{
+    for (uint32_t i = 0; i < c->args->given_n; i++) {
+        struct acl a = *base;
+        a.resource = acl_word_find(ACL_KIND_RESOURCE, c->args->given[i].option->name);
+        a.name = acl_text_of(a.resource == ACL_CLUSTER ? ACL_CLUSTER_NAME : c->args->given[i].value);
+        a.pattern = a.name.n > 1 && a.name.p[a.name.n - 1] == '*' ? ACL_PREFIXED : ACL_LITERAL;
+        a.name.n -= a.pattern == ACL_PREFIXED;
+        if (a.resource)
+            acl_list_add(c, out, &a);
+    }
+}
+
+// What a word means for a type of resource, as bits; 0: nothing.
+static uint32_t operations_of(const char *word, int8_t resource)
+{
+    int8_t op = acl_word_find(ACL_KIND_OPERATION, word);
+    if (strcasecmp(word, "produce") == 0)
+        return acl_producer_needs(resource) & ~(1u << ACL_CREATE);
+    if (strcasecmp(word, "consume") == 0)
+        return acl_consumer_needs(resource);
+    uint32_t has =
+        resource == ACL_ANY ? UINT32_MAX : acl_operations_of((enum acl_resource)resource) | 1u << ACL_ALL;
+    return op >= ACL_ALL ? has & 1u << op : 0;
+}
+
+static int by_operations(struct cli *c, const struct acl_list *in, struct acl_list *out)
+{
+    for (uint32_t w = 1; w < c->args->rest_n; w++) {
+        uint32_t any = 0;
+        for (uint32_t i = 0; i < in->n; i++)
+            any |= operations_of(c->args->rest[w], in->v[i].resource);
+        if (!any)
+            return cli_wrong(c, "%s is no operation of these resources", c->args->rest[w]);
+    }
+    for (uint32_t i = 0; i < in->n; i++) {
+        struct acl a = in->v[i];
+        uint32_t bits = c->args->rest_n > 1 ? 0 : 1u << ACL_ANY;
+        for (uint32_t w = 1; w < c->args->rest_n; w++)
+            bits |= operations_of(c->args->rest[w], a.resource);
+        if (!bits)
+            return cli_wrong(c, "a %s has none of these operations", acl_word(ACL_KIND_RESOURCE, a.resource));
+        for (a.operation = ACL_ANY; a.operation < ACL_OPERATIONS; a.operation++)
+            if (bits & 1u << a.operation)
+                acl_list_add(c, out, &a);
+    }
+    return CLI_OK;
+}
+
+// A name or a network would be stored and never match. A filter may have one, to find such ACLs.
+static int by_host(struct cli *c, const char *host, bool filter, const struct acl_list *in,
+                   struct acl_list *out)
+{
+    struct in6_addr room;
+    char *java = arena_alloc(&c->arena, ACL_HOST_MAX);
+    bool address = inet_pton(AF_INET, host, &room) == 1 || inet_pton(AF_INET6, host, &room) == 1;
+    SL_ASSERT(java);
+    if (!address && !filter && strcmp(host, "*") != 0)
+        return cli_wrong(c, "--host %s: an ACL takes one IP address, not a name or a network", host);
+    acl_host(host, java);
+    for (uint32_t i = 0; i < in->n; i++) {
+        acl_list_add(c, out, &in->v[i]);
+        out->v[out->n - 1].host = acl_text_of(address ? java : host);
+    }
+    return CLI_OK;
+}
+
+// ACLs of that permission; with ACL_ANY filters, in which what was left out matches anything.
+static int read_all(struct cli *c, int8_t permission, struct acl_list *out)
+{
+    struct acl base = acl_filter_all;
+    struct acl_list resources = {0}, operations = {0};
+    bool filter = permission == ACL_ANY;
+    const char *host;
+    base.permission = permission;
+    base.principal = principal_of(c, c->args->rest_n ? c->args->rest[0] : NULL);
+    base.host = filter ? base.host : ACL_WILDCARD;
+    read_resources(c, &base, &resources);
+    if (!resources.n && !filter)
+        return cli_wrong(c, "name a resource: --topic, --group, --transactional-id or --cluster");
+    if (!resources.n)
+        acl_list_add(c, &resources, &base);
+    int rc = by_operations(c, &resources, cli_option(c, "host") ? &operations : out);
+    for (uint32_t at = 0; !rc && (host = args_next(c->args, "host", &at));)
+        rc = by_host(c, host, filter, &operations, out);
+    acl_list_sort(out);
+    return rc;
+}
+
+// ---- telling ---------------------------------------------------------------------------------------------------------
+static int failed(struct cli *c, const struct acl_fault *f)
+{
+    if (f->error == KERR_SECURITY_DISABLED)
+        return cli_error(c, "the cluster has no authorizer: its brokers need "
+                            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    return f->error ? cli_refused(c, "the", "ACLs", f->error, f->message) : CLI_FAILED;
+}
+
+static void print(struct cli *c, const struct acl_list *l)
+{
+    out_begin(&c->out, "permission principal host operation resource pattern name");
+    for (uint32_t i = 0; i < l->n; i++) {
+        const struct acl *a = &l->v[i];
+        out_text(&c->out, acl_word(ACL_KIND_PERMISSION, a->permission));
+        out_bytes(&c->out, a->principal.p, a->principal.n);
+        out_bytes(&c->out, a->host.p, a->host.n);
+        out_text(&c->out, acl_word(ACL_KIND_OPERATION, a->operation));
+        out_text(&c->out, acl_word(ACL_KIND_RESOURCE, a->resource));
+        out_text(&c->out, acl_word(ACL_KIND_PATTERN, a->pattern));
+        out_bytes(&c->out, a->name.p, a->name.n);
+    }
+    out_end(&c->out);
+}
+
+// ---- the commands ----------------------------------------------------------------------------------------------------
+int acl_show(struct cli *c)
+{
+    struct acl_list filters = {0}, found = {0};
+    struct acl_fault f;
+    if (read_all(c, ACL_ANY, &filters))
+        return CLI_WRONG;
+    for (uint32_t i = 0; i < filters.n; i++)
+        if (filters.v[i].pattern == ACL_LITERAL)
+            filters.v[i].pattern = ACL_MATCH;
+    if (!acl_describe(c, filters.v, filters.n, &found, &f))
+        return failed(c, &f);
+    print(c, &found);
+    if (!found.n)
+        out_say(&c->out, "there are no such ACLs\n");
+    return CLI_OK;
+}
+
+static int create(struct cli *c, int8_t permission)
+{
+    struct acl_list acls = {0};
+    struct acl_fault f;
+    if (read_all(c, permission, &acls))
+        return CLI_WRONG;
+    if (!acl_create(c, acls.v, acls.n, &f))
+        return failed(c, &f);
+    if (!c->quiet)
+        print(c, &acls);
+    return CLI_OK;
+}
+
+int acl_allow(struct cli *c)
+{
+    return create(c, ACL_ALLOW);
+}
+
+int acl_deny(struct cli *c)
+{
+    for (uint32_t w = 1; w < c->args->rest_n; w++)
+        if (strcasecmp(c->args->rest[w], "produce") == 0 || strcasecmp(c->args->rest[w], "consume") == 0)
+            return cli_wrong(c, "%s would deny describe too, which every client needs: name write or read",
+                             c->args->rest[w]);
+    return create(c, ACL_DENY);
+}
+
+int acl_remove(struct cli *c)
+{
+    struct acl_list filters = {0}, found = {0}, gone = {0};
+    struct acl_fault f;
+    uint32_t denials = 0;
+    if (read_all(c, ACL_ANY, &filters))
+        return CLI_WRONG;
+    if (!acl_describe(c, filters.v, filters.n, &found, &f))
+        return failed(c, &f);
+    if (!found.n)
+        return cli_error(c, "there is no such ACL; `sluice acl list` shows those that there are");
+    for (uint32_t i = 0; i < found.n; i++)
+        denials += found.v[i].permission == ACL_DENY;
+    if (!cli_sure(c, "ACLs of %s will be gone: %u that allow, %u that deny", c->args->rest[0],
+                  found.n - denials, denials))
+        return CLI_FAILED;
+    if (!acl_delete(c, found.v, found.n, &gone, &f))
+        return failed(c, &f);
+    if (!c->quiet)
+        print(c, &gone);
+    return CLI_OK;
+}
+
+static bool check_one(struct cli *c, const struct acl_set *set, const struct acl *q)
+{
+    struct acl_who who = {.user = q->principal.p + strlen("User:"), .host = q->host.p};
+    const struct acl *by;
+    char why[1024];
+    bool may =
+        acl_may(set, &who, (enum acl_operation)q->operation, (enum acl_resource)q->resource, q->name, &by);
+    if (by)
+        snprintf(why, sizeof(why), "%s %s from %s %s on %s%s", acl_word(ACL_KIND_PERMISSION, by->permission),
+                 by->principal.p, by->host.p, acl_word(ACL_KIND_OPERATION, by->operation), by->name.p,
+                 by->pattern == ACL_PREFIXED ? "*" : "");
+    else
+        snprintf(why, sizeof(why), "%s",
+                 may ? "the resource has no ACL: allow.everyone.if.no.acl.found decides"
+                     : "no ACL allows it");
+    out_text(&c->out, acl_word(ACL_KIND_OPERATION, q->operation));
+    out_text(&c->out, acl_word(ACL_KIND_RESOURCE, q->resource));
+    out_bytes(&c->out, q->name.p, q->name.n);
+    out_bool(&c->out, may && by);
+    out_text(&c->out, why);
+    return may && by;
+}
+
+int acl_check(struct cli *c)
+{
+    struct acl_list questions = {0}, all = {0}, known = {0};
+    struct acl_fault f;
+    bool may = true;
+    if (read_all(c, ACL_ALLOW, &questions))
+        return CLI_WRONG;
+    for (uint32_t i = 0; i < questions.n; i++)
+        if (questions.v[i].pattern == ACL_PREFIXED || questions.v[i].operation == ACL_ALL)
+            return cli_wrong(c, "a check takes whole names and single operations, not a prefix or all");
+    if (!acl_describe(c, &acl_filter_all, 1, &all, &f))
+        return failed(c, &f);
+    for (uint32_t i = 0; i < all.n; i++)
+        if (acl_concrete(&all.v[i]))
+            acl_list_add(c, &known, &all.v[i]);
+    struct acl_set *set = acl_set_make(known.v, known.n, &(struct acl_policy){.allow_if_none = true});
+    if (!set)
+        return cli_error(c, "out of memory for %u ACLs", known.n);
+    out_begin(&c->out, "operation resource name allowed because");
+    for (uint32_t i = 0; i < questions.n; i++)
+        may &= check_one(c, set, &questions.v[i]);
+    out_end(&c->out);
+    acl_set_free(set);
+    return may ? CLI_OK : CLI_FAILED;
+}

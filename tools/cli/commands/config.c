@@ -1,0 +1,154 @@
+// sluice config: the settings of topics, brokers, groups and client metrics.
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/gen/describe_configs_request.h"
+#include "proto/gen/describe_configs_response.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/commands/topic.h"
+#include "engine/base/sort.h"
+
+typedef struct kp_describe_configs_response_describe_configs_resource_result setting;
+
+enum { SOURCE_DEFAULT = 5 };
+
+static const struct {
+    const char *name;
+    int8_t type;
+} KINDS[] = {{"topic", RESOURCE_TOPIC},
+             {"broker", RESOURCE_BROKER},
+             {"group", RESOURCE_GROUP},
+             {"metrics", RESOURCE_CLIENT_METRICS}};
+
+static const char *source_name(int8_t source)
+{
+    static const char *const names[] = {"unknown", "topic",  "broker",  "cluster", "file",
+                                        "default", "logger", "metrics", "group"};
+    return source >= 0 && (size_t)source < SL_ARRAY_LEN(names) ? names[source] : "unknown";
+}
+
+// The first two arguments: a kind and a name. `broker` without a name, or "default", is the whole cluster's.
+static bool resource(struct cli *c, int8_t *type, const char **name)
+{
+    const char *kind = c->args->rest[0];
+    *type = 0;
+    for (size_t i = 0; i < SL_ARRAY_LEN(KINDS); i++)
+        if (strcmp(KINDS[i].name, kind) == 0)
+            *type = KINDS[i].type;
+    *name = c->args->rest_n > 1 ? c->args->rest[1] : "";
+    if (!*type) {
+        cli_wrong(c, "%s: must be topic, broker, group or metrics", kind);
+        return false;
+    }
+    if (*type == RESOURCE_BROKER && strcmp(*name, "default") == 0)
+        *name = "";
+    if (*type != RESOURCE_BROKER && !**name) {
+        cli_wrong(c, "which %s? Its name is missing", kind);
+        return false;
+    }
+    if (*type == RESOURCE_BROKER && (*name)[strspn(*name, "0123456789")]) {
+        cli_wrong(c, "broker %s: must be its number, or default for all brokers", *name);
+        return false;
+    }
+    return true;
+}
+
+static bool load(struct cli *c, int8_t type, const char *name, struct kp_describe_configs_response *resp)
+{
+    struct kp_describe_configs_request_describe_configs_resource r = {
+        .resource_type = type, .resource_name = kp_str_of(name), .configuration_keys_n = -1};
+    struct kp_describe_configs_request req = {.resources = &r, .resources_n = 1};
+    struct client_to to = {0};
+    if (type == RESOURCE_BROKER && *name)
+        to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)strtol(name, NULL, 10)};
+    if (!cli_ask(c, to, KEY_DESCRIBE_CONFIGS, &req, resp))
+        return false;
+    if (resp->results_n != 1 || resp->results[0].error_code) {
+        int16_t error = resp->results_n == 1 ? resp->results[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
+        if (error == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+            topic_missing(c, name);
+        else
+            cli_refused(c, "", name, error,
+                        resp->results_n == 1 ? resp->results[0].error_message : KP_STR_NULL);
+        return false;
+    }
+    return true;
+}
+
+static int by_name(const void *x, const void *y)
+{
+    const setting *a = x, *b = y;
+    int c = memcmp(a->name.p, b->name.p, (size_t)SL_MIN(a->name.n, b->name.n));
+    return c ? c : (a->name.n > b->name.n) - (a->name.n < b->name.n);
+}
+
+static bool wanted(const struct cli *c, const setting *s)
+{
+    for (uint32_t i = 2; i < c->args->rest_n; i++)
+        if (kp_str_eq(kp_str_of(c->args->rest[i]), s->name))
+            return true;
+    return c->args->rest_n <= 2;
+}
+
+static int show(struct cli *c, bool changed_only)
+{
+    struct kp_describe_configs_response resp;
+    const char *name;
+    int8_t type;
+    uint32_t shown = 0;
+    if (!resource(c, &type, &name))
+        return CLI_WRONG;
+    if (!load(c, type, name, &resp))
+        return CLI_FAILED;
+    sl_sort(resp.results[0].configs, (size_t)resp.results[0].configs_n, sizeof(setting), by_name);
+    out_begin(&c->out, c->quiet ? "value" : "key value source");
+    for (int32_t i = 0; i < resp.results[0].configs_n; i++) {
+        const setting *s = &resp.results[0].configs[i];
+        if (!wanted(c, s) || (changed_only && s->config_source == SOURCE_DEFAULT))
+            continue;
+        shown++;
+        if (!c->quiet)
+            out_bytes(&c->out, s->name.p, s->name.n);
+        if (s->is_sensitive && s->value.n < 0 && c->out.form == OUT_TABLE)
+            out_text(&c->out, "(secret)");
+        else
+            out_bytes(&c->out, s->value.p, s->value.n);
+        if (!c->quiet)
+            out_text(&c->out, source_name(s->config_source));
+    }
+    out_end(&c->out);
+    if (!shown && c->args->rest_n > 2)
+        return cli_error(c, "%s has no such key: `sluice config get %s %s` lists them", c->args->rest[2],
+                         c->args->rest[0], name);
+    if (!shown)
+        out_say(&c->out, "everything is at its default\n");
+    return cli_status(c);
+}
+
+int settings_get(struct cli *c)
+{
+    return show(c, false);
+}
+
+int settings_diff(struct cli *c)
+{
+    return show(c, true);
+}
+
+int settings_set(struct cli *c)
+{
+    uint32_t n;
+    int8_t type;
+    const char *name;
+    if (!resource(c, &type, &name))
+        return CLI_WRONG;
+    const struct topic_change *changes = topic_changes(c, 2, &n);
+    if (!changes)
+        return CLI_WRONG;
+    if (!n)
+        return cli_wrong(c, "nothing to change: name KEY=VALUE or --unset KEY");
+    if (!topic_configure(c, type, name, changes, n))
+        return CLI_FAILED;
+    cli_done(c, c->args->rest[0], *name ? name : "default", "changed");
+    return CLI_OK;
+}

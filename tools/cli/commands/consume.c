@@ -1,0 +1,205 @@
+// sluice consume: records of a topic to standard output.
+#include <errno.h>
+#include <regex.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/cli/commands.h"
+#include "tools/cli/format.h"
+#include "tools/cli/member.h"
+#include "tools/cli/commands/topic.h"
+#include "tools/cli/when.h"
+
+enum { FLUSH_BYTES = 1 << 18, JOIN_MS = 300000 }; // a group forms when its slowest member is back
+
+struct consuming {
+    struct cli *c;
+    struct format format;
+    struct sbuf buf;
+    int64_t left; // records still to print; below 0: without end
+    regex_t grep;
+    bool grepping;
+};
+
+// ---- printing -------------------------------------------------------------------------------------------------------
+static bool matches(struct consuming *x, struct record_bytes b)
+{
+    regmatch_t m = {.rm_so = 0, .rm_eo = b.len};
+    return b.len >= 0 && regexec(&x->grep, b.len ? (const char *)b.p : "", 1, &m, REG_STARTEND) == 0;
+}
+
+static void flush(void *arg)
+{
+    struct consuming *x = arg;
+    fwrite(sbuf_cstr(&x->buf), 1, x->buf.len, stdout);
+    sbuf_reset(&x->buf);
+    if (fflush(stdout))
+        exit(CLI_FAILED); // nobody reads any more
+}
+
+static bool take(void *arg, const struct reader_record *r)
+{
+    struct consuming *x = arg;
+    if (x->grepping && !matches(x, r->r.value) && !matches(x, r->r.key))
+        return true;
+    format_record(&x->buf, &x->format, r);
+    if (x->buf.len > FLUSH_BYTES)
+        flush(x);
+    x->left -= x->left > 0;
+    return x->left != 0;
+}
+
+// ---- from where to where --------------------------------------------------------------------------------------------
+// The offsets of a place. False: told.
+static bool resolve(struct cli *c, const struct when *w, struct client_part *p, uint32_t n, bool committed)
+{
+    for (uint32_t i = 0; i < n; i++)
+        p[i].time = w->kind == WHEN_TIME ? w->n : w->kind == WHEN_START ? CLIENT_EARLIEST : CLIENT_LATEST;
+    int rc = w->kind == WHEN_OFFSET ? 0 : client_list_offsets(c->client, p, n, committed);
+    if (rc) {
+        cli_lost(c, rc);
+        return false;
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        if (p[i].error) {
+            cli_refused(c, "topic", p[i].topic, p[i].error, KP_STR_NULL);
+            return false;
+        }
+        if (w->kind == WHEN_OFFSET)
+            p[i].offset = w->n;
+        if (w->kind == WHEN_BACK)
+            p[i].offset = SL_MAX(p[i].offset - w->n, 0);
+    }
+    return true;
+}
+
+// Nothing is that new: what comes from now on is.
+static bool fill_late(struct cli *c, struct client_part *p, uint32_t n)
+{
+    struct when end = {.kind = WHEN_END};
+    struct client_part *last = arena_array(&c->arena, n + 1, sizeof(*last));
+    memcpy(last, p, n * sizeof(*p));
+    if (!resolve(c, &end, last, n, false))
+        return false;
+    for (uint32_t i = 0; i < n; i++)
+        if (p[i].offset < 0)
+            p[i].offset = last[i].offset;
+    return true;
+}
+
+static bool option_place(struct cli *c, const char *name, const char *none, struct when *out)
+{
+    const char *text = cli_option(c, name);
+    if (when_place(text ? text : none, reactor_wall_ms(reactor_current()), false, out))
+        return true;
+    cli_wrong(c, "--%s %s: must be start, end, an offset, -N or a time (2h ago: 2h; 2026-01-31T10:00)", name,
+              text);
+    return false;
+}
+
+static uint32_t only_partition(struct client_part *p, uint32_t n, int64_t partition)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < n; i++)
+        if (partition < 0 || p[i].partition == partition)
+            p[kept++] = p[i];
+    return kept;
+}
+
+// The partitions to read, with both ends set. False: told.
+static bool plan(struct cli *c, struct reader *r)
+{
+    struct kp_metadata_response m;
+    struct when from, to = {0};
+    int64_t partition;
+    uint32_t n;
+    bool ends = cli_flag(c, "to");
+    if (!option_place(c, "from", "start", &from) || (ends && !option_place(c, "to", "end", &to)) ||
+        !cli_number(c, "partition", 0, INT32_MAX, -1, &partition))
+        return false;
+    if (!topic_existing(c, c->args->rest, c->args->rest_n, &m) || c->failures)
+        return false;
+    struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
+    only_partition(end, n, partition);
+    n = only_partition(begin, n, partition);
+    if (!n) {
+        cli_error(c, "topic %s has no partition %lld", c->args->rest[0], (long long)partition);
+        return false;
+    }
+    if (!resolve(c, &from, begin, n, false) || !fill_late(c, begin, n))
+        return false;
+    if (ends && (!resolve(c, &to, end, n, r->committed) || !fill_late(c, end, n)))
+        return false;
+    r->parts = arena_zalloc(&c->arena, n * sizeof(*r->parts));
+    r->parts_n = n;
+    for (uint32_t i = 0; i < n; i++)
+        r->parts[i] = (struct reader_part){.topic = begin[i].topic,
+                                           .partition = begin[i].partition,
+                                           .at = begin[i].offset,
+                                           .until = ends ? end[i].offset : INT64_MAX};
+    return true;
+}
+
+// ---- the command ------------------------------------------------------------------------------------------------------
+static bool prepare(struct consuming *x)
+{
+    struct cli *c = x->c;
+    char err[256];
+    const char *format = cli_option(c, "format"), *grep = cli_option(c, "grep");
+    if (!cli_number(c, "number", 1, INT64_MAX, -1, &x->left))
+        return false;
+    if (format && !format_check(format, err, sizeof(err))) {
+        cli_wrong(c, "--format: %s", err);
+        return false;
+    }
+    x->format.text = format ? format : c->out.form == OUT_JSON ? NULL : "%v\\n";
+    x->format.safe = c->out.form == OUT_TABLE;
+    int rc = grep ? regcomp(&x->grep, grep, REG_EXTENDED) : 0;
+    if (rc) {
+        regerror(rc, &x->grep, err, sizeof(err));
+        cli_wrong(c, "--grep %s: %s", grep, err);
+        return false;
+    }
+    x->grepping = grep != NULL;
+    return true;
+}
+
+int consume(struct cli *c)
+{
+    struct consuming x = {.c = c};
+    const char *group = cli_option(c, "group");
+    struct reader r = {.take = take, .pause = flush, .arg = &x, .committed = cli_flag(c, "committed")};
+    int rc = 0;
+    if (!prepare(&x))
+        return CLI_WRONG;
+    if (group && (cli_flag(c, "to") || cli_flag(c, "partition")))
+        return cli_wrong(
+            c, "--to and --partition do not go together with --group, which shares the partitions out");
+    if (group && !c->timeout_ms)
+        c->timeout_ms = JOIN_MS;
+    if (!cli_connect(c))
+        return CLI_FAILED;
+    r.client = c->client;
+    if (group) {
+        struct when from;
+        if (!option_place(c, "from", "start", &from) || (from.kind != WHEN_START && from.kind != WHEN_END))
+            return cli_wrong(c,
+                             "--from %s: must be start or end with --group, where it is for partitions "
+                             "without a committed "
+                             "offset",
+                             cli_option(c, "from"));
+        rc = member_run(c, group, from.kind == WHEN_END, &r);
+    } else if (!plan(c, &r)) {
+        return c->failures ? CLI_FAILED : CLI_WRONG;
+    } else {
+        rc = reader_run(&r);
+    }
+    flush(&x);
+    if (rc)
+        cli_lost(c, rc);
+    sbuf_free(&x.buf);
+    if (x.grepping)
+        regfree(&x.grep);
+    return cli_status(c);
+}

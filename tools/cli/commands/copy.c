@@ -1,0 +1,201 @@
+// sluice copy: the records of a topic, into another cluster or under another name.
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/gen/create_topics_request.h"
+#include "proto/gen/create_topics_response.h"
+#include "proto/gen/describe_configs_request.h"
+#include "proto/gen/describe_configs_response.h"
+#include "tools/cli/commands.h"
+#include "engine/client/reader.h"
+#include "tools/cli/progress.h"
+#include "tools/cli/commands/topic.h"
+#include "engine/client/writer.h"
+
+enum { OWN_SETTING = 1, HEADERS_MAX = 1024 };
+
+struct copying {
+    struct cli *c;
+    struct client *to;
+    struct writer w;
+    struct fiber_mutex lock; // of the writer: several leaders may bring records
+    uint64_t total;
+    bool same_parts;
+    int rc;
+};
+
+static bool take(void *arg, const struct reader_record *r)
+{
+    struct copying *x = arg;
+    struct record_header *h = calloc((size_t)r->r.header_count + 1, sizeof(*h));
+    const uint8_t *at = r->r.headers;
+    size_t n = 0;
+    SL_ASSERT(h);
+    while (record_header_next(&r->r, &at, &h[n]))
+        n++;
+    fiber_lock(&x->lock);
+    if (!x->rc)
+        x->rc = writer_add(&x->w, x->same_parts ? r->part->partition : -1, r->timestamp, r->r.key, r->r.value,
+                           h, n);
+    fiber_unlock(&x->lock);
+    free(h);
+    progress_show(x->c, x->w.records, x->total);
+    return x->rc == 0;
+}
+
+// Makes the topic on the other side with the settings that this one has of its own. False: told.
+static bool create(struct copying *x, const struct kp_metadata_response_metadata_response_topic *t,
+                   const char *name)
+{
+    struct cli *c = x->c;
+    struct kp_describe_configs_request_describe_configs_resource r = {
+        .resource_type = RESOURCE_TOPIC, .resource_name = t->name, .configuration_keys_n = -1};
+    struct kp_describe_configs_request q = {.resources = &r, .resources_n = 1};
+    struct kp_describe_configs_response d;
+    struct kp_create_topics_request_creatable_topic made = {
+        .name = kp_str_of(name), .num_partitions = t->partitions_n, .replication_factor = -1};
+    struct kp_create_topics_request req = {.topics = &made, .topics_n = 1, .timeout_ms = 30000};
+    struct kp_create_topics_response resp;
+    if (!cli_ask(c, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &q, &d))
+        return false;
+    int32_t n = d.results_n == 1 ? SL_MAX(d.results[0].configs_n, 0) : 0;
+    made.configs = arena_array(&c->arena, (size_t)n + 1, sizeof(*made.configs));
+    for (int32_t i = 0; i < n; i++)
+        if (d.results[0].configs[i].config_source == OWN_SETTING)
+            made.configs[made.configs_n++] = (struct kp_create_topics_request_creatable_topic_config){
+                d.results[0].configs[i].name, d.results[0].configs[i].value};
+    int rc = client_ask(x->to, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &req, &resp,
+                        &c->arena);
+    if (rc)
+        return !cli_error(c, "%s", client_error(x->to));
+    if (resp.topics_n != 1 || resp.topics[0].error_code)
+        return !cli_refused(c, "topic", name,
+                            resp.topics_n == 1 ? resp.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR,
+                            resp.topics_n == 1 ? resp.topics[0].error_message : KP_STR_NULL);
+    return true;
+}
+
+// Refuses to add to records that are there, unless it was asked for. False: told.
+static bool check_empty(struct copying *x, const char *name)
+{
+    const struct client_topic *t = client_topic(x->to, name);
+    int64_t records = 0;
+    uint32_t n = (uint32_t)t->parts_n;
+    struct client_part *begin = arena_zalloc(&x->c->arena, n * sizeof(*begin)), *end;
+    for (uint32_t i = 0; i < n; i++)
+        begin[i] = (struct client_part){.topic = name, .partition = (int32_t)i};
+    end = arena_array(&x->c->arena, n, sizeof(*end));
+    memcpy(end, begin, n * sizeof(*end));
+    if (topic_ends(x->to, begin, end, n))
+        return !cli_error(x->c, "%s", client_error(x->to));
+    if (!topic_known(x->c, begin, n) || !topic_known(x->c, end, n))
+        return false;
+    for (uint32_t i = 0; i < n; i++)
+        records += end[i].offset - begin[i].offset;
+    if (records && !cli_flag(x->c, "append"))
+        return !cli_error(
+            x->c,
+            "topic %s there has %lld records: say --append to add to them, or --as NAME for another topic",
+            name, (long long)records);
+    return true;
+}
+
+// The other side's topic, ready to be written to. False: told.
+static bool open_target(struct copying *x, const struct kp_metadata_response_metadata_response_topic *t,
+                        const char *name)
+{
+    int rc = client_learn_topics(x->to, &name, 1);
+    const struct client_topic *there = rc ? NULL : client_topic(x->to, name);
+    if (rc)
+        return !cli_error(x->c, "%s", client_error(x->to));
+    if ((!there || there->error == KERR_UNKNOWN_TOPIC_OR_PARTITION) && !create(x, t, name))
+        return false;
+    uint64_t deadline = client_deadline(x->to);
+    for (uint32_t tries = 0; !there || there->error || !there->parts_n; tries++) {
+        if (client_learn_topics(x->to, &name, 1) || !client_pause(x->to, tries, deadline))
+            return !cli_error(x->c, "topic %s was made there, and has no leader yet", name);
+        there = client_topic(x->to, name);
+    }
+    x->same_parts = there->parts_n == t->partitions_n;
+    if (!check_empty(x, name))
+        return false;
+    rc = writer_open(&x->w, x->to, name, BATCH_CODEC_ZSTD, -1);
+    return !rc || !cli_error(x->c, "%s", client_error(x->to));
+}
+
+static int copy_all(struct copying *x, const char *name)
+{
+    struct cli *c = x->c;
+    struct kp_metadata_response m;
+    uint32_t n;
+    if (!topic_existing(c, c->args->rest, 1, &m) || !open_target(x, &m.topics[0], name))
+        return CLI_FAILED;
+    struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
+    int rc = topic_ends(c->client, begin, end, n);
+    rc = rc ? rc : client_list_offsets(c->client, end, n, true);
+    if (!rc && (!topic_known(c, begin, n) || !topic_known(c, end, n)))
+        return CLI_FAILED;
+    struct reader r = {.client = c->client, .parts_n = n, .committed = true, .take = take, .arg = x};
+    r.parts = arena_zalloc(&c->arena, n * sizeof(*r.parts));
+    for (uint32_t i = 0; i < n; i++)
+        r.parts[i] = (struct reader_part){.topic = begin[i].topic,
+                                          .partition = begin[i].partition,
+                                          .at = begin[i].offset,
+                                          .until = end[i].offset};
+    for (uint32_t i = 0; i < n; i++)
+        x->total += (uint64_t)(end[i].offset - begin[i].offset);
+    rc = rc ? rc : reader_run(&r);
+    progress_end();
+    if (rc)
+        cli_lost(c, rc);
+    if (!x->rc)
+        x->rc = writer_flush(&x->w);
+    if (x->rc)
+        cli_error(c, "%s", client_error(x->to));
+    if (c->failures)
+        return cli_error(c, "%llu records were copied before that", (unsigned long long)x->w.records);
+    out_begin(&c->out, "topic copied_to #records");
+    out_text(&c->out, c->args->rest[0]);
+    out_text(&c->out, name);
+    out_int(&c->out, (int64_t)x->w.records);
+    out_end(&c->out);
+    return CLI_OK;
+}
+
+// `theirs`: for the other cluster, which never gets this one's password.
+static int copy_with(struct cli *c, struct link_security *theirs)
+{
+    const char *to = cli_option(c, "to"), *name = cli_option(c, "as");
+    struct copying x = {.c = c};
+    char err[512];
+    if (!to && !name)
+        return cli_wrong(c, "where to? --to HOST:PORT or a profile, --as NAME, or both");
+    if (!cli_connect(c))
+        return CLI_FAILED;
+    const char *brokers = to ? cli_brokers_of(c, to, theirs) : c->brokers;
+    if (!brokers)
+        return CLI_FAILED;
+    struct client_config cfg = {.brokers = brokers,
+                                .id = "sluice",
+                                .timeout_ms = c->timeout_ms,
+                                .resolve = client_resolve,
+                                .security = to ? theirs : c->security};
+    fiber_mutex_init(&x.lock);
+    if (!link_security_finish(theirs, err, sizeof(err)))
+        x.to = client_create(reactor_current(), &cfg, err, sizeof(err));
+    if (!x.to)
+        return cli_error(c, "--to %s: %s", to, err);
+    int status = copy_all(&x, name ? name : c->args->rest[0]);
+    writer_close(&x.w);
+    client_destroy(x.to);
+    return status;
+}
+
+int copy(struct cli *c)
+{
+    struct link_security *theirs = link_security_new();
+    int status = copy_with(c, theirs);
+    link_security_free(theirs);
+    return status;
+}

@@ -1,0 +1,147 @@
+// sluice doctor: why a client cannot work with a cluster, asked from where the client is. The usual reason: the address that a
+// broker tells its clients (advertised.listeners) is not one that this machine reaches, or it leads to another cluster.
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/gen/metadata_request.h"
+#include "proto/gen/metadata_response.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/commands/topic.h"
+
+enum { LOOK_MS = 5000 };
+
+struct look {
+    bool answers;
+    double ms;
+    struct kp_metadata_response m;
+    char error[512], resolved[CLIENT_HOST_MAX];
+};
+
+// What is said at host:port, by a client that knows nothing else.
+static void look_at(struct cli *c, const char *host, uint16_t port, struct look *out)
+{
+    char at[CLIENT_HOST_MAX + 16], hosts[CLIENT_ADDRESSES][CLIENT_HOST_MAX];
+    struct client_config cfg = {.brokers = at,
+                                .id = "sluice",
+                                .timeout_ms = LOOK_MS,
+                                .resolve = client_resolve,
+                                .security = c->security};
+    struct kp_metadata_request req;
+    *out = (struct look){0};
+    snprintf(at, sizeof(at), strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
+    if (client_resolve(host, hosts) > 0)
+        snprintf(out->resolved, sizeof(out->resolved), "%s", hosts[0]);
+    struct client *k = client_create(reactor_current(), &cfg, out->error, sizeof(out->error));
+    if (!k)
+        return;
+    struct io *io = reactor_io(reactor_current());
+    uint64_t begin = io_now_ns(io);
+    kp_metadata_request_init(&req);
+    req.topics_n = -1;
+    out->answers = client_ask(k, (struct client_to){0}, KEY_METADATA, &req, &out->m, &c->arena) == 0;
+    out->ms = (double)(io_now_ns(io) - begin) / 1e6;
+    if (!out->answers)
+        snprintf(out->error, sizeof(out->error), "%s", client_error(k));
+    client_destroy(k);
+}
+
+static void finding(struct cli *c, const char *check, const char *where, bool ok, const char *said)
+{
+    out_text(&c->out, check);
+    out_text(&c->out, where);
+    out_text(&c->out, ok ? "ok" : "problem");
+    out_text(&c->out, said);
+    c->failures += !ok;
+}
+
+// What to do about an advertised address that does not work, while the one of the command line does.
+static void advise(struct sbuf *b, const struct look *there, const struct client_address *first)
+{
+    if (!there->resolved[0])
+        sbuf_puts(b, "this machine cannot resolve the name");
+    else
+        sbuf_puts(b, there->error);
+    sbuf_printf(b,
+                ". The broker sends its clients there: set advertised.listeners to an address that they "
+                "reach (you came by "
+                "%s:%u), or use a listener made for this side",
+                first->host, first->port);
+}
+
+static void check_broker(struct cli *c, const struct kp_metadata_response *m, int32_t i,
+                         const struct client_address *first)
+{
+    const struct kp_metadata_response_metadata_response_broker *b = &m->brokers[i];
+    const char *host = cli_text(c, b->host);
+    char where[CLIENT_HOST_MAX + 64];
+    struct look there;
+    struct sbuf said;
+    sbuf_init(&said);
+    snprintf(where, sizeof(where), "%s:%d", host, b->port);
+    look_at(c, host, (uint16_t)b->port, &there);
+    bool same = there.answers && kp_str_eq(there.m.cluster_id, m->cluster_id);
+    if (!there.answers)
+        advise(&said, &there, first);
+    else if (!same)
+        sbuf_puts(
+            &said,
+            "another cluster answers there: records would go into it. Set advertised.listeners to an address "
+            "that leads here from every client");
+    else
+        sbuf_printf(&said, "broker %d answers in %.1f ms", b->node_id, there.ms);
+    finding(c, "advertised address", where, same, sbuf_cstr(&said));
+    sbuf_free(&said);
+}
+
+static void check_partitions(struct cli *c, const struct kp_metadata_response *m)
+{
+    int32_t all = 0, offline = 0, lagging = 0;
+    char said[128];
+    for (int32_t t = 0; t < m->topics_n; t++) {
+        for (int32_t i = 0; i < m->topics[t].partitions_n; i++, all++) {
+            offline += m->topics[t].partitions[i].leader_id < 0;
+            lagging += m->topics[t].partitions[i].isr_nodes_n < m->topics[t].partitions[i].replica_nodes_n;
+        }
+    }
+    snprintf(said, sizeof(said), "%d in %d topics: %d without a leader, %d with replicas that are behind",
+             all, m->topics_n, offline, lagging);
+    finding(c, "partitions", "cluster", !offline && !lagging, said);
+}
+
+int doctor(struct cli *c)
+{
+    struct look first = {0};
+    const struct client_address *at = NULL;
+    if (!cli_connect(c))
+        return CLI_FAILED;
+    out_begin(&c->out, "check where result finding");
+    uint32_t n = client_nodes_n(c->client);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct client_address *a = client_node(c->client, i);
+        char where[CLIENT_HOST_MAX + 16];
+        struct look l;
+        struct sbuf said;
+        sbuf_init(&said);
+        snprintf(where, sizeof(where), "%s:%u", a->host, a->port);
+        look_at(c, a->host, a->port, &l);
+        if (l.answers)
+            sbuf_printf(&said, "answers in %.1f ms", l.ms);
+        else
+            sbuf_printf(&said,
+                        "%s. Is the broker running there, and does a firewall or a container's port mapping "
+                        "let you in?",
+                        l.resolved[0] ? l.error : "this machine cannot resolve the name");
+        finding(c, "bootstrap address", where, l.answers, sbuf_cstr(&said));
+        sbuf_free(&said);
+        if (l.answers && !at) {
+            first = l;
+            at = a;
+        }
+    }
+    for (int32_t i = 0; at && i < first.m.brokers_n; i++)
+        check_broker(c, &first.m, i, at);
+    if (at)
+        check_partitions(c, &first.m);
+    out_end(&c->out);
+    return cli_status(c);
+}

@@ -1,0 +1,57 @@
+// What the commands over consumer groups share.
+#ifndef SLUICE_TOOLS_CLI_COMMANDS_GROUP_H
+#define SLUICE_TOOLS_CLI_COMMANDS_GROUP_H
+
+#include "engine/client/parts.h"
+#include "proto/gen/keys.h"
+#include "tools/cli/cli.h"
+
+// A partition that a group has committed an offset for, or reads.
+struct group_part {
+    const char *topic;
+    int32_t partition;
+    int64_t committed; // -1: none
+    int32_t epoch;     // of the leader, with the offset; -1: none
+    int64_t begin, end;
+    const char *member, *client, *host; // who reads it; NULL: nobody
+};
+
+struct group_member {
+    const char *id, *instance, *client, *host;
+    uint32_t parts;
+    int32_t epoch; // KIP-848; -1: classic
+};
+
+// A group of either protocol, in the arena.
+struct group_state {
+    const char *name, *state, *type, *assignor;
+    int32_t epoch, assignment_epoch; // KIP-848; -1: classic
+    struct group_member *members;
+    uint32_t members_n;
+    struct group_part *parts; // sorted by topic and partition
+    uint32_t parts_n;
+};
+
+struct group_name {
+    const char *name, *state, *type; // NULL: an older broker does not tell
+    const char *protocol;            // "consumer", or what Connect and others call theirs
+};
+// All groups of all brokers, sorted. False: told.
+bool group_names(struct cli *c, struct group_name **out, uint32_t *n);
+
+// A group of any kind; of a share group `committed` is the start offset. False: told. `lag`: begin and end of each partition, too.
+bool group_load(struct cli *c, const char *name, bool lag, struct group_state *out);
+// The same for consumer groups only, and an error that the broker answers is returned, and not told. Below 0: told.
+int16_t group_find(struct cli *c, const char *name, bool lag, struct group_state *out);
+
+// Commits `offset` of each partition for a group without members; they are sorted by topic. 0, Kafka's error, or -errno with
+// client_error.
+int group_commit(struct cli *c, const char *group, const struct client_part *p, uint32_t n);
+
+int group_list(struct cli *c);
+int group_describe(struct cli *c);
+int group_lag(struct cli *c);
+int group_reset(struct cli *c);
+int group_delete(struct cli *c);
+
+#endif

@@ -1,0 +1,159 @@
+// sluice group: list, describe, lag, delete.
+#include <errno.h>
+#include <string.h>
+
+#include "proto/gen/delete_groups_request.h"
+#include "proto/gen/delete_groups_response.h"
+#include "tools/cli/commands/group.h"
+
+#define WATCH_NS 2000000000ull
+
+int group_list(struct cli *c)
+{
+    struct group_name *g;
+    uint32_t n;
+    if (!group_names(c, &g, &n))
+        return CLI_FAILED;
+    out_begin(&c->out, c->quiet ? "group" : "group state type");
+    for (uint32_t i = 0; i < n; i++) {
+        out_text(&c->out, g[i].name);
+        if (c->quiet)
+            continue;
+        out_text(&c->out, g[i].state);
+        out_text(&c->out, g[i].type);
+    }
+    out_end(&c->out);
+    if (!n)
+        out_say(&c->out, "there are no groups\n");
+    return cli_status(c);
+}
+
+// Records between the committed offset and the end; -1: it cannot be told.
+static int64_t lag_of(const struct group_part *p)
+{
+    if (p->end < 0 || p->committed < 0)
+        return -1;
+    return SL_MAX(p->end - SL_MAX(p->committed, p->begin), 0);
+}
+
+static void put_known(struct out *o, int64_t v)
+{
+    if (v < 0)
+        out_text(o, NULL);
+    else
+        out_int(o, v);
+}
+
+static void print_parts(struct cli *c, const struct group_state *g)
+{
+    out_begin(&c->out, "group topic #partition #committed #end #lag member client host");
+    for (uint32_t i = 0; i < g->parts_n; i++) {
+        const struct group_part *p = &g->parts[i];
+        out_text(&c->out, g->name);
+        out_text(&c->out, p->topic);
+        out_int(&c->out, p->partition);
+        put_known(&c->out, p->committed);
+        put_known(&c->out, p->end);
+        put_known(&c->out, lag_of(p));
+        out_text(&c->out, p->member);
+        out_text(&c->out, p->client);
+        out_text(&c->out, p->host);
+    }
+    out_end(&c->out);
+}
+
+int group_describe(struct cli *c)
+{
+    for (uint32_t i = 0; i < c->args->rest_n; i++) {
+        struct group_state g;
+        if (!group_load(c, c->args->rest[i], true, &g))
+            continue;
+        out_say(&c->out, "%s%s: %s, %u member%s, %s protocol%s%s\n", i ? "\n" : "", g.name, g.state,
+                g.members_n, g.members_n == 1 ? "" : "s", g.type,
+                g.assignor && *g.assignor ? ", assignor " : "", g.assignor ? g.assignor : "");
+        print_parts(c, &g);
+        uint32_t idle = 0;
+        for (uint32_t k = 0; k < g.members_n; k++)
+            idle += !g.members[k].parts;
+        if (idle)
+            out_say(&c->out, "%u of the members have no partition\n", idle);
+    }
+    return cli_status(c);
+}
+
+// ---- lag --------------------------------------------------------------------------------------------------------------
+static bool print_lag(struct cli *c, const char *const *names, uint32_t n)
+{
+    out_begin(&c->out, "group topic #partitions #lag state #members");
+    for (uint32_t i = 0; i < n; i++) {
+        struct group_state g;
+        if (!group_load(c, names[i], true, &g))
+            continue;
+        for (uint32_t k = 0; k < g.parts_n;) {
+            uint32_t first = k;
+            int64_t sum = 0;
+            for (; k < g.parts_n && strcmp(g.parts[k].topic, g.parts[first].topic) == 0; k++)
+                sum += SL_MAX(lag_of(&g.parts[k]), 0);
+            out_text(&c->out, g.name);
+            out_text(&c->out, g.parts[first].topic);
+            out_int(&c->out, k - first);
+            out_int(&c->out, sum);
+            out_text(&c->out, g.state);
+            out_int(&c->out, g.members_n);
+        }
+    }
+    out_end(&c->out);
+    return true;
+}
+
+int group_lag(struct cli *c)
+{
+    const char *const *names = c->args->rest;
+    uint32_t n = c->args->rest_n;
+    bool every = cli_flag(c, "watch");
+    for (bool first = true; first || every; first = false) {
+        struct arena kept = c->arena;
+        if (!first)
+            fiber_sleep(WATCH_NS);
+        arena_init(&c->arena, 0); // of this look
+        if (!c->args->rest_n) {
+            struct group_name *all;
+            if (!group_names(c, &all, &n))
+                n = 0;
+            const char **list = arena_array(&c->arena, n, sizeof(*list));
+            for (uint32_t i = 0; i < n; i++)
+                list[i] = all[i].name;
+            names = list;
+        }
+        if (every)
+            out_say(&c->out, "\x1b[H\x1b[J");
+        print_lag(c, names, n);
+        arena_free(&c->arena);
+        c->arena = kept;
+        if (c->failures)
+            break;
+    }
+    return cli_status(c);
+}
+
+// ---- delete -------------------------------------------------------------------------------------------------------------
+int group_delete(struct cli *c)
+{
+    uint32_t n = c->args->rest_n;
+    if (!cli_sure(c, "%s%s and the offsets that were committed will be gone",
+                  n == 1 ? "group " : "the groups", n == 1 ? c->args->rest[0] : ""))
+        return CLI_FAILED;
+    for (uint32_t i = 0; i < n; i++) {
+        struct kp_str name = kp_str_of(c->args->rest[i]);
+        struct kp_delete_groups_request req = {.groups_names = &name, .groups_names_n = 1};
+        struct kp_delete_groups_response resp;
+        struct client_to to = {.route = CLIENT_GROUP, .key = c->args->rest[i]};
+        if (!cli_ask(c, to, KEY_DELETE_GROUPS, &req, &resp))
+            return CLI_FAILED;
+        if (resp.results_n == 1 && resp.results[0].error_code)
+            cli_refused(c, "group", c->args->rest[i], resp.results[0].error_code, KP_STR_NULL);
+        else
+            cli_done(c, "group", c->args->rest[i], "deleted");
+    }
+    return cli_status(c);
+}

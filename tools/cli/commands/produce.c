@@ -1,0 +1,243 @@
+// sluice produce: lines, JSON or a whole file become records.
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/cli/commands.h"
+#include "engine/base/json.h"
+#include "tools/cli/lines.h"
+#include "proto/message_json.h"
+#include "tools/cli/progress.h"
+#include "tools/cli/commands/topic.h"
+#include "engine/client/writer.h"
+
+enum { HEADERS_MAX = 256 };
+
+struct producing {
+    struct cli *c;
+    struct writer w;
+    struct lines in;
+    const char *file, *separator;
+    struct record_bytes key;
+    struct record_header headers[HEADERS_MAX];
+    size_t headers_n;
+    int64_t partition;
+    bool null; // an empty value is none
+    uint64_t line;
+    struct arena arena; // of a line
+};
+
+static int64_t now(void)
+{
+    return reactor_wall_ms(reactor_current());
+}
+
+// ---- one line -----------------------------------------------------------------------------------------------------------
+static int add_text(struct producing *p, const char *s, size_t n)
+{
+    struct record_bytes key = p->key, value;
+    const char *cut = p->separator ? memmem(s, n, p->separator, strlen(p->separator)) : NULL;
+    if (p->separator && !cut) {
+        cli_error(p->c, "%s: line %llu has no \"%s\" between key and value", p->file,
+                  (unsigned long long)p->line, p->separator);
+        return -EINVAL;
+    }
+    if (cut) {
+        key = record_bytes_make(s, (size_t)(cut - s));
+        n -= (size_t)(cut - s) + strlen(p->separator);
+        s = cut + strlen(p->separator);
+    }
+    value = p->null && !n ? RECORD_NULL : record_bytes_make(s, n);
+    return writer_add(&p->w, (int32_t)p->partition, now(), key, value, p->headers, p->headers_n);
+}
+
+// A member's text, or its bytes from NAME_base64; null without either. False: it is of another type.
+static bool json_bytes(struct producing *p, const struct json *j, const char *name, struct record_bytes *out)
+{
+    char base64[32];
+    const struct json *m = json_member(j, name);
+    *out = RECORD_NULL;
+    if (m && m->type == JSON_STRING) {
+        *out = record_bytes_make(m->text, m->text_n);
+        return true;
+    }
+    if (m && m->type != JSON_NULL)
+        return false;
+    snprintf(base64, sizeof(base64), "%s_base64", name);
+    m = json_member(j, base64);
+    return !m || m->type == JSON_NULL || message_read_base64(m, &p->arena, &out->p, &out->len);
+}
+
+static int wrong_json(struct producing *p, const char *what)
+{
+    cli_error(p->c, "%s: line %llu: %s", p->file, (unsigned long long)p->line, what);
+    return -EINVAL;
+}
+
+static int json_headers(struct producing *p, const struct json *j, struct record_header *h, size_t *n)
+{
+    const struct json *list = json_member(j, "headers");
+    *n = 0;
+    if (!list || list->type == JSON_NULL)
+        return 0;
+    if (list->type != JSON_ARRAY && list->type != JSON_OBJECT)
+        return wrong_json(p, "headers must be an array of {\"key\":..,\"value\":..}, or an object");
+    if (list->items_n > HEADERS_MAX)
+        return wrong_json(p, "a record has at most 256 headers here");
+    for (uint32_t i = 0; i < list->items_n; i++) {
+        const struct json *one = &list->items[i];
+        bool ok = true;
+        if (list->type == JSON_OBJECT) {
+            h[*n].key = record_bytes_make(one->name, one->name_n);
+            h[*n].value = one->type == JSON_STRING ? record_bytes_make(one->text, one->text_n) : RECORD_NULL;
+            ok = one->type == JSON_STRING || one->type == JSON_NULL;
+        } else {
+            ok = one->type == JSON_OBJECT && json_bytes(p, one, "key", &h[*n].key) &&
+                 json_bytes(p, one, "value", &h[*n].value) && h[*n].key.len >= 0;
+        }
+        if (!ok)
+            return wrong_json(p, "a header must have a key, and text or null as its value");
+        ++*n;
+    }
+    return 0;
+}
+
+// As `sluice consume --json` prints them; the offset is not kept.
+static int add_json(struct producing *p, const char *s, size_t n)
+{
+    char err[256];
+    struct record_header headers[HEADERS_MAX];
+    struct record_bytes key, value;
+    size_t headers_n;
+    int64_t partition = p->partition, time = now();
+    arena_reset(&p->arena);
+    const struct json *j = json_parse(s, n, &p->arena, err, sizeof(err)), *m;
+    if (!j || j->type != JSON_OBJECT)
+        return wrong_json(
+            p, j ? "must be an object with value, and if wanted key, headers, partition, timestamp" : err);
+    if (!json_bytes(p, j, "key", &key) || !json_bytes(p, j, "value", &value))
+        return wrong_json(p,
+                          "key and value must be strings or null; bytes go into key_base64 and value_base64");
+    if ((m = json_member(j, "partition")) && m->type != JSON_NULL && p->partition < 0 &&
+        !json_int(m, 0, INT32_MAX, &partition))
+        return wrong_json(p, "partition must be a number");
+    if ((m = json_member(j, "timestamp")) && m->type != JSON_NULL && !json_int(m, 0, INT64_MAX, &time))
+        return wrong_json(p, "timestamp must be a number, in ms of the epoch");
+    int rc = json_headers(p, j, headers, &headers_n);
+    return rc ? rc
+              : writer_add(&p->w, (int32_t)partition, time, key.len < 0 ? p->key : key, value, headers,
+                           headers_n);
+}
+
+// ---- all of it ------------------------------------------------------------------------------------------------------------
+static int add_lines(struct producing *p)
+{
+    bool json = cli_flag(p->c, "jsonl"), typed = p->c->args->rest_n < 2 && isatty(STDIN_FILENO);
+    const char *s;
+    size_t n;
+    int rc = 0;
+    for (;;) {
+        if (!typed)
+            progress_show(p->c, p->w.records, 0);
+        if (p->w.waiting && lines_waits(&p->in))
+            rc = writer_flush(&p->w); // what was typed is there before more is
+        if (rc || !lines_next(&p->in, &s, &n))
+            return rc;
+        p->line++;
+        if (json && !n)
+            continue;
+        rc = json ? add_json(p, s, n) : add_text(p, s, n);
+        if (rc)
+            return rc;
+    }
+}
+
+static int add_whole(struct producing *p)
+{
+    const char *s;
+    size_t n;
+    if (!lines_all(&p->in, &s, &n))
+        return 0;
+    return writer_add(&p->w, (int32_t)p->partition, now(), p->key, record_bytes_make(s, n), p->headers,
+                      p->headers_n);
+}
+
+static bool prepare(struct producing *p, unsigned *codec, int16_t *acks)
+{
+    struct cli *c = p->c;
+    const char *text = cli_option(c, "compress"), *h;
+    uint32_t at = 0;
+    int found = text ? batch_codec_from_name(text, strlen(text)) : BATCH_CODEC_NONE;
+    p->separator = cli_option(c, "key-separator");
+    p->null = cli_flag(c, "null");
+    p->key = cli_option(c, "key") ? record_bytes_text(cli_option(c, "key")) : RECORD_NULL;
+    *codec = (unsigned)found;
+    *acks = -1;
+    if (found < 0)
+        return !cli_wrong(c, "--compress %s: must be none, gzip, snappy, lz4 or zstd", text);
+    text = cli_option(c, "acks");
+    if (text && strcmp(text, "all") != 0 && strcmp(text, "1") != 0)
+        return !cli_wrong(c, "--acks %s: must be all or 1", text);
+    if (text && *text == '1')
+        *acks = 1;
+    if (p->separator && !*p->separator)
+        return !cli_wrong(c, "--key-separator is empty");
+    if (!cli_number(c, "partition", 0, INT32_MAX, -1, &p->partition))
+        return false;
+    while ((h = args_next(c->args, "header", &at))) {
+        struct kp_str key, value;
+        if (p->headers_n == HEADERS_MAX)
+            return !cli_wrong(c, "--header %s: a record has at most %d headers here", h, HEADERS_MAX);
+        if (!cli_pair(c, h, &key, &value))
+            return !cli_wrong(c, "--header %s: must be KEY=VALUE", h);
+        p->headers[p->headers_n++] = (struct record_header){record_bytes_make(key.p, (size_t)key.n),
+                                                            record_bytes_make(value.p, (size_t)value.n)};
+    }
+    return true;
+}
+
+static void finish(struct producing *p, int rc)
+{
+    struct cli *c = p->c;
+    progress_end();
+    // What stands before a line that cannot be read is written.
+    if (!rc || c->failures)
+        rc = writer_flush(&p->w);
+    if (p->in.error)
+        cli_error(c, "%s: %s", p->file, p->in.error);
+    else if (rc)
+        cli_error(c, "%s", client_error(c->client));
+    if (c->failures && p->w.records)
+        cli_error(c, "%llu record%s before that %s in the topic", (unsigned long long)p->w.records,
+                  p->w.records == 1 ? "" : "s", p->w.records == 1 ? "is" : "are");
+    if (!c->failures && !c->quiet)
+        out_say(&c->out, "%llu record%s written to %s\n", (unsigned long long)p->w.records,
+                p->w.records == 1 ? "" : "s", p->w.topic);
+}
+
+int produce(struct cli *c)
+{
+    struct producing p = {.c = c, .file = c->args->rest_n > 1 ? c->args->rest[1] : "standard input"};
+    const char *topic = c->args->rest[0];
+    unsigned codec;
+    int16_t acks;
+    if (!prepare(&p, &codec, &acks))
+        return CLI_WRONG;
+    int rc = lines_open(&p.in, c->args->rest[1], cli_flag(c, "exact") || cli_flag(c, "whole"));
+    if (rc)
+        return cli_error(c, "%s: %s", p.file, strerror(-rc));
+    arena_init(&p.arena, 0);
+    if (cli_connect(c)) {
+        rc = writer_open(&p.w, c->client, topic, codec, acks);
+        if (rc == -ENOENT)
+            topic_missing(c, topic);
+        else if (rc)
+            cli_lost(c, rc);
+        else
+            finish(&p, cli_flag(c, "whole") ? add_whole(&p) : add_lines(&p));
+        writer_close(&p.w);
+    }
+    lines_close(&p.in);
+    arena_free(&p.arena);
+    return cli_status(c);
+}

@@ -1,0 +1,277 @@
+// sluice status, ready and top: the cluster as a whole.
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "engine/base/config_env.h"
+#include "engine/base/sort.h"
+#include "proto/gen/api_versions_request.h"
+#include "proto/gen/api_versions_response.h"
+#include "tools/cli/commands.h"
+#include "engine/base/text.h"
+#include "tools/cli/commands/topic.h"
+#include "tools/cli/when.h"
+
+enum { TOP_ROWS = 30 };
+
+// ---- status -----------------------------------------------------------------------------------------------------------
+struct health {
+    int32_t topics, partitions, offline, lagging; // lagging: with fewer replicas in sync than there are
+};
+
+static struct health health_of(const struct kp_metadata_response *m)
+{
+    struct health h = {.topics = m->topics_n};
+    for (int32_t t = 0; t < m->topics_n; t++) {
+        h.partitions += m->topics[t].partitions_n;
+        for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
+            h.offline += m->topics[t].partitions[i].leader_id < 0;
+            h.lagging += m->topics[t].partitions[i].isr_nodes_n < m->topics[t].partitions[i].replica_nodes_n;
+        }
+    }
+    return h;
+}
+
+static void print_brokers(struct cli *c, const struct kp_metadata_response *m)
+{
+    out_begin(&c->out, "broker address #leads #replicas controller");
+    for (int32_t b = 0; b < m->brokers_n; b++) {
+        int64_t leads = 0, replicas = 0;
+        struct sbuf at;
+        for (int32_t t = 0; t < m->topics_n; t++) {
+            for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
+                const struct kp_metadata_response_metadata_response_partition *p =
+                    &m->topics[t].partitions[i];
+                leads += p->leader_id == m->brokers[b].node_id;
+                for (int32_t k = 0; k < p->replica_nodes_n; k++)
+                    replicas += p->replica_nodes[k] == m->brokers[b].node_id;
+            }
+        }
+        sbuf_init(&at);
+        sbuf_append(&at, m->brokers[b].host.p, (size_t)SL_MAX(m->brokers[b].host.n, 0));
+        sbuf_printf(&at, ":%d", m->brokers[b].port);
+        out_int(&c->out, m->brokers[b].node_id);
+        out_text(&c->out, sbuf_cstr(&at));
+        out_int(&c->out, leads);
+        out_int(&c->out, replicas);
+        out_bool(&c->out, m->brokers[b].node_id == m->controller_id);
+        sbuf_free(&at);
+    }
+    out_end(&c->out);
+}
+
+int cluster_status(struct cli *c)
+{
+    struct kp_metadata_response m;
+    if (!topic_metadata(c, NULL, 0, &m))
+        return CLI_FAILED;
+    struct health h = health_of(&m);
+    const char *id = cli_text(c, m.cluster_id);
+    if (c->out.form == OUT_TABLE) {
+        out_say(&c->out, "cluster %s: %s\n%d topic%s, %d partition%s", id ? id : "-",
+                h.offline   ? "some partitions are offline"
+                : h.lagging ? "some replicas are behind"
+                            : "healthy",
+                h.topics, h.topics == 1 ? "" : "s", h.partitions, h.partitions == 1 ? "" : "s");
+        if (h.offline || h.lagging)
+            out_say(&c->out, ": %d offline, %d with replicas that are behind", h.offline, h.lagging);
+        out_say(&c->out, "\n\n");
+        print_brokers(c, &m);
+    } else {
+        out_begin(&c->out, "cluster #brokers #controller #topics #partitions #offline #under_replicated");
+        out_text(&c->out, id);
+        out_int(&c->out, m.brokers_n);
+        out_int(&c->out, m.controller_id);
+        out_int(&c->out, h.topics);
+        out_int(&c->out, h.partitions);
+        out_int(&c->out, h.offline);
+        out_int(&c->out, h.lagging);
+        out_end(&c->out);
+    }
+    return h.offline || c->failures ? CLI_FAILED : CLI_OK;
+}
+
+// ---- ready --------------------------------------------------------------------------------------------------------------
+// It serves when it answers ApiVersions and knows of a broker.
+static bool serves(struct cli *c)
+{
+    return client_version(c->client, (struct client_to){0}, KEY_METADATA) >= 0 &&
+           !client_learn_nodes(c->client) && client_nodes_n(c->client) > 0;
+}
+
+// A broker's listeners open when it serves: that has to do where we cannot log in.
+static bool listens(struct cli *c, const struct cfg_listener *l)
+{
+    struct link link;
+    const char *host =
+        !l->host[0] || !strcmp(l->host, "0.0.0.0") || !strcmp(l->host, "::") ? "127.0.0.1" : l->host;
+    link_open(&link, reactor_current(), "sluice", host, l->port);
+    int rc = link_wait(&link);
+    link_end(&link);
+    return !rc || !client_fail(c->client, rc, "%s:%u: %s", host, l->port, strerror(-rc));
+}
+
+// Where this machine reaches a listener. False: out of memory.
+static bool go_to(struct cli *c, const struct cfg_listener *l)
+{
+    char address[300];
+    bool any = !l->host[0] || !strcmp(l->host, "0.0.0.0") || !strcmp(l->host, "::");
+    snprintf(address, sizeof(address), strchr(l->host, ':') && !any ? "[%s]:%u" : "%s:%u",
+             any ? "127.0.0.1" : l->host, l->port);
+    c->brokers = arena_strndup(&c->arena, address, strlen(address));
+    return c->brokers || !cli_error(c, "out of memory");
+}
+
+static int listener_rank(const struct cfg_listener *l)
+{
+    return l->controller ? 0 : l->protocol == CFG_PLAINTEXT ? 2 : 1;
+}
+
+// The first listener that speaks PLAINTEXT with clients, else another one, as the broker beside this program reads them from the same
+// variables.
+static bool find_beside(struct cli *c, struct cfg_listener *out)
+{
+    struct config *cfg = config_new();
+    char err[1024];
+    bool ok = !config_load_container(cfg, (const char *const *)environ, err, sizeof(err)) &&
+              !config_finish(cfg, err, sizeof(err));
+    if (ok) {
+        size_t n;
+        const struct cfg_listener *l = cfg_listeners(cfg, &n);
+        *out = l[0];
+        for (size_t i = 1; i < n; i++)
+            if (listener_rank(&l[i]) > listener_rank(out))
+                *out = l[i];
+        ok = go_to(c, out);
+    } else {
+        cli_error(c, "%s", err);
+    }
+    config_free(cfg);
+    return ok;
+}
+
+int cluster_ready(struct cli *c)
+{
+    const char *text = cli_option(c, "wait");
+    int64_t ms = 0;
+    if (text && !when_duration(text, &ms))
+        return cli_wrong(c, "--wait %s: must be a time like 30s", text);
+    if (!cli_option(c, "timeout"))
+        c->timeout_ms = 3000;
+    uint64_t until = reactor_now(reactor_current()) + (uint64_t)ms * 1000000;
+    struct cfg_listener beside = {0};
+    if ((cli_option(c, "from-env") && !find_beside(c, &beside)) || !cli_connect(c))
+        return CLI_FAILED;
+    while (!(beside.controller || beside.protocol != CFG_PLAINTEXT ? listens(c, &beside) : serves(c))) {
+        if (reactor_now(reactor_current()) >= until) {
+            if (c->quiet)
+                return CLI_FAILED;
+            return cli_error(c, "%s", client_error(c->client));
+        }
+        fiber_sleep(50000000);
+    }
+    if (!c->quiet)
+        out_say(&c->out, "ready\n");
+    return CLI_OK;
+}
+
+// ---- top ----------------------------------------------------------------------------------------------------------------
+struct flow {
+    const char *topic;
+    int64_t end; // sum of its partitions' ends
+    double rate;
+};
+
+static int by_rate(const void *x, const void *y)
+{
+    const struct flow *a = x, *b = y;
+    if (a->rate != b->rate)
+        return a->rate < b->rate ? 1 : -1;
+    return strcmp(a->topic, b->topic);
+}
+
+// The sum of each topic's ends, in the order of the metadata. NULL: told.
+static struct flow *look(struct cli *c, uint32_t *n)
+{
+    struct kp_metadata_response m;
+    uint32_t parts_n, at = 0;
+    if (!topic_existing(c, c->args->rest, c->args->rest_n, &m))
+        return NULL;
+    struct client_part *p = topic_parts(c, &m, &parts_n);
+    for (uint32_t i = 0; i < parts_n; i++)
+        p[i].time = CLIENT_LATEST;
+    int rc = client_list_offsets(c->client, p, parts_n, false);
+    if (rc) {
+        cli_lost(c, rc);
+        return NULL;
+    }
+    struct flow *f = calloc((size_t)m.topics_n + 1, sizeof(*f));
+    SL_ASSERT(f);
+    *n = (uint32_t)m.topics_n;
+    for (uint32_t t = 0; t < *n; t++) {
+        f[t].topic = strdup(cli_text(c, m.topics[t].name));
+        for (int32_t i = 0; i < m.topics[t].partitions_n; i++, at++)
+            f[t].end += p[at].error ? 0 : p[at].offset;
+    }
+    return f;
+}
+
+static void forget(struct flow *f, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        free((char *)(uintptr_t)f[i].topic);
+    free(f);
+}
+
+static void print_top(struct cli *c, struct flow *now, uint32_t n, const struct flow *last, uint32_t last_n,
+                      double seconds)
+{
+    double sum = 0;
+    for (uint32_t i = 0, k = 0; i < n; i++) { // both are sorted by name
+        while (k < last_n && strcmp(last[k].topic, now[i].topic) < 0)
+            k++;
+        bool known = k < last_n && strcmp(last[k].topic, now[i].topic) == 0;
+        now[i].rate = known ? (double)SL_MAX(now[i].end - last[k].end, 0) / seconds : 0;
+        sum += now[i].rate;
+    }
+    struct flow *sorted = arena_array(&c->arena, n + 1, sizeof(*sorted));
+    memcpy(sorted, now, n * sizeof(*now));
+    sl_sort(sorted, n, sizeof(*sorted), by_rate);
+    out_say(&c->out, "\x1b[H\x1b[J%.0f records/s into %u topics\n\n", sum, n);
+    out_begin(&c->out, "topic #records_per_second #end");
+    for (uint32_t i = 0; i < n && (i < TOP_ROWS || c->out.form != OUT_TABLE); i++) {
+        out_text(&c->out, sorted[i].topic);
+        out_int(&c->out, (int64_t)(sorted[i].rate + 0.5));
+        out_int(&c->out, sorted[i].end);
+    }
+    out_end(&c->out);
+}
+
+int cluster_top(struct cli *c)
+{
+    int64_t rounds, ms = 2000;
+    const char *every = cli_option(c, "interval");
+    if (!cli_number(c, "rounds", 1, INT32_MAX, c->out.form == OUT_TABLE ? INT32_MAX : 1, &rounds))
+        return CLI_WRONG;
+    if (every && (!when_duration(every, &ms) || ms < 100))
+        return cli_wrong(c, "--interval %s: must be a time of at least 100ms", every);
+    uint32_t last_n = 0;
+    struct flow *last = look(c, &last_n);
+    uint64_t at = reactor_now(reactor_current());
+    while (last && rounds-- > 0) {
+        uint32_t n = 0;
+        arena_reset(&c->arena);
+        fiber_sleep((uint64_t)ms * 1000000);
+        struct flow *now = look(c, &n);
+        uint64_t t = reactor_now(reactor_current());
+        if (now)
+            print_top(c, now, n, last, last_n, (double)(t - at) / 1e9);
+        forget(last, last_n);
+        last = now;
+        last_n = n;
+        at = t;
+    }
+    if (last)
+        forget(last, last_n);
+    return cli_status(c);
+}

@@ -1,0 +1,315 @@
+// sluice topic: list, describe, size.
+#include "tools/cli/commands/topic.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/gen/describe_configs_request.h"
+#include "proto/gen/describe_configs_response.h"
+#include "proto/gen/describe_log_dirs_request.h"
+#include "proto/gen/describe_log_dirs_response.h"
+#include "proto/gen/metadata_request.h"
+#include "engine/base/text.h"
+#include "engine/base/sort.h"
+
+typedef struct kp_metadata_response_metadata_response_topic topic;
+typedef struct kp_metadata_response_metadata_response_partition partition;
+
+static int by_name(const void *x, const void *y)
+{
+    const topic *a = x, *b = y;
+    int c = memcmp(a->name.p, b->name.p, (size_t)SL_MAX(SL_MIN(a->name.n, b->name.n), 0));
+    return c ? c : (a->name.n > b->name.n) - (a->name.n < b->name.n);
+}
+
+static int by_index(const void *x, const void *y)
+{
+    const partition *a = x, *b = y;
+    return (a->partition_index > b->partition_index) - (a->partition_index < b->partition_index);
+}
+
+bool topic_metadata(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out)
+{
+    struct kp_metadata_request req;
+    kp_metadata_request_init(&req);
+    req.allow_auto_topic_creation = false;
+    req.topics_n = n ? (int32_t)n : -1;
+    req.topics = arena_array(&c->arena, n, sizeof(*req.topics));
+    for (uint32_t i = 0; i < n; i++)
+        req.topics[i] = (struct kp_metadata_request_metadata_request_topic){.name = kp_str_of(names[i])};
+    if (!cli_ask(c, (struct client_to){0}, KEY_METADATA, &req, out))
+        return false;
+    sl_sort(out->topics, (size_t)out->topics_n, sizeof(*out->topics), by_name);
+    for (int32_t i = 0; i < out->topics_n; i++)
+        sl_sort(out->topics[i].partitions, (size_t)SL_MAX(out->topics[i].partitions_n, 0), sizeof(partition),
+                by_index);
+    return true;
+}
+
+int topic_missing(struct cli *c, const char *name)
+{
+    struct kp_metadata_response all;
+    const char *near = NULL;
+    uint32_t best = 3;
+    if (!topic_metadata(c, NULL, 0, &all))
+        return CLI_FAILED;
+    for (int32_t i = 0; i < all.topics_n; i++) {
+        const char *one = cli_text(c, all.topics[i].name);
+        uint32_t d = one ? text_distance(name, one, best) : best;
+        if (d < best) {
+            best = d;
+            near = one;
+        }
+    }
+    if (near)
+        return cli_error(c, "topic %s does not exist; there is %s", name, near);
+    return cli_error(c, "topic %s does not exist: `sluice topic list` shows those that do", name);
+}
+
+bool topic_existing(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out)
+{
+    int32_t kept = 0;
+    if (!topic_metadata(c, names, n, out))
+        return false;
+    for (int32_t i = 0; i < out->topics_n; i++) {
+        const topic *t = &out->topics[i];
+        const char *name = cli_text(c, t->name);
+        if (t->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+            topic_missing(c, name);
+        else if (t->error_code && t->error_code != KERR_LEADER_NOT_AVAILABLE)
+            cli_refused(c, "topic", name ? name : "", t->error_code, KP_STR_NULL);
+        else
+            out->topics[kept++] = *t;
+    }
+    out->topics_n = kept;
+    return kept > 0 || n == 0;
+}
+
+struct client_part *topic_parts(struct cli *c, const struct kp_metadata_response *m, uint32_t *n)
+{
+    size_t count = 0;
+    for (int32_t i = 0; i < m->topics_n; i++)
+        count += (size_t)SL_MAX(m->topics[i].partitions_n, 0);
+    struct client_part *parts = arena_zalloc(&c->arena, (count + 1) * sizeof(*parts));
+    SL_ASSERT(parts);
+    *n = 0;
+    for (int32_t i = 0; i < m->topics_n; i++) {
+        const char *name = cli_text(c, m->topics[i].name);
+        for (int32_t k = 0; k < m->topics[i].partitions_n; k++)
+            parts[(*n)++] =
+                (struct client_part){.topic = name, .partition = m->topics[i].partitions[k].partition_index};
+    }
+    return parts;
+}
+
+int topic_ends(struct client *k, struct client_part *begin, struct client_part *end, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        begin[i].time = CLIENT_EARLIEST;
+        end[i].time = CLIENT_LATEST;
+    }
+    int rc = client_list_offsets(k, begin, n, false);
+    return rc ? rc : client_list_offsets(k, end, n, false);
+}
+
+bool topic_known(struct cli *c, const struct client_part *p, uint32_t n)
+{
+    bool all = true;
+    for (uint32_t i = 0; i < n; i++) {
+        if (!p[i].error)
+            continue;
+        all = false;
+        cli_error(c, "%s-%d: its offsets cannot be told now: %s: %s", p[i].topic, p[i].partition,
+                  kerr_name(p[i].error), kerr_text(p[i].error));
+    }
+    return all;
+}
+
+// ---- list -----------------------------------------------------------------------------------------------------------
+int topic_list(struct cli *c)
+{
+    struct kp_metadata_response m;
+    int32_t hidden = 0;
+    if (!topic_metadata(c, NULL, 0, &m))
+        return CLI_FAILED;
+    out_begin(&c->out, c->quiet ? "topic" : "topic #partitions #replicas");
+    for (int32_t i = 0; i < m.topics_n; i++) {
+        const topic *t = &m.topics[i];
+        if (t->is_internal && !cli_flag(c, "internal")) {
+            hidden++;
+            continue;
+        }
+        out_bytes(&c->out, t->name.p, t->name.n);
+        if (c->quiet)
+            continue;
+        out_int(&c->out, t->partitions_n);
+        out_int(&c->out, t->partitions_n > 0 ? t->partitions[0].replica_nodes_n : 0);
+    }
+    out_end(&c->out);
+    if (m.topics_n == hidden)
+        out_say(&c->out, "there are no topics: `sluice topic create NAME` makes one\n");
+    return cli_status(c);
+}
+
+// ---- describe -------------------------------------------------------------------------------------------------------
+// Settings that are the topic's own, in a line for people.
+static void describe_settings(struct cli *c, const topic *t)
+{
+    struct kp_describe_configs_request_describe_configs_resource r = {
+        .resource_type = RESOURCE_TOPIC, .resource_name = t->name, .configuration_keys_n = -1};
+    struct kp_describe_configs_request req = {.resources = &r, .resources_n = 1};
+    struct kp_describe_configs_response resp;
+    if (c->out.form != OUT_TABLE || !cli_ask(c, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &req, &resp))
+        return;
+    for (int32_t i = 0; resp.results_n == 1 && i < resp.results[0].configs_n; i++) {
+        const struct kp_describe_configs_response_describe_configs_resource_result *k =
+            &resp.results[0].configs[i];
+        struct sbuf b;
+        if (k->config_source != 1) // a topic's own
+            continue;
+        sbuf_init(&b);
+        text_show(&b, k->name.p, (size_t)SL_MAX(k->name.n, 0), NULL);
+        sbuf_putc(&b, '=');
+        text_show(&b, k->value.p, (size_t)SL_MAX(k->value.n, 0), NULL);
+        out_say(&c->out, "  %s\n", sbuf_cstr(&b));
+        sbuf_free(&b);
+    }
+}
+
+static void describe_head(struct cli *c, const topic *t)
+{
+    char id[SL_UUID_TEXT_LEN + 1];
+    struct sbuf b;
+    sbuf_init(&b);
+    text_show(&b, t->name.p, (size_t)t->name.n, NULL);
+    sl_uuid_to_text(&t->topic_id, id);
+    out_say(&c->out, "%s  (id %s, %d partition%s, %d replica%s each)\n", sbuf_cstr(&b), id, t->partitions_n,
+            t->partitions_n == 1 ? "" : "s", t->partitions_n > 0 ? t->partitions[0].replica_nodes_n : 0,
+            t->partitions_n > 0 && t->partitions[0].replica_nodes_n == 1 ? "" : "s");
+    sbuf_free(&b);
+    describe_settings(c, t);
+}
+
+static void describe_rows(struct cli *c, const topic *t, const struct client_part *begin,
+                          const struct client_part *end)
+{
+    out_begin(&c->out, "topic #partition #leader replicas in_sync #start #end #records");
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        const partition *p = &t->partitions[i];
+        bool known = !begin[i].error && !end[i].error;
+        out_bytes(&c->out, t->name.p, t->name.n);
+        out_int(&c->out, p->partition_index);
+        if (p->leader_id < 0)
+            out_text(&c->out, NULL);
+        else
+            out_int(&c->out, p->leader_id);
+        out_ints(&c->out, p->replica_nodes, p->replica_nodes_n);
+        out_ints(&c->out, p->isr_nodes, p->isr_nodes_n);
+        for (int k = 0; k < 3; k++) {
+            if (!known)
+                out_text(&c->out, NULL);
+            else
+                out_int(&c->out, k == 0   ? begin[i].offset
+                                 : k == 1 ? end[i].offset
+                                          : end[i].offset - begin[i].offset);
+        }
+    }
+    out_end(&c->out);
+}
+
+int topic_describe(struct cli *c)
+{
+    struct kp_metadata_response m;
+    uint32_t n;
+    if (!topic_existing(c, c->args->rest, c->args->rest_n, &m))
+        return CLI_FAILED;
+    struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
+    int rc = topic_ends(c->client, begin, end, n);
+    if (rc) {
+        cli_lost(c, rc);
+        return CLI_FAILED;
+    }
+    for (int32_t i = 0; i < m.topics_n; i++) {
+        if (i)
+            out_say(&c->out, "\n");
+        if (!c->quiet)
+            describe_head(c, &m.topics[i]);
+        describe_rows(c, &m.topics[i], begin, end);
+        begin += m.topics[i].partitions_n;
+        end += m.topics[i].partitions_n;
+    }
+    return cli_status(c);
+}
+
+// ---- size -------------------------------------------------------------------------------------------------------------
+struct sized {
+    const char *name;
+    int32_t partitions;
+    int64_t bytes, largest;
+};
+
+static int by_text(const void *x, const void *y)
+{
+    return strcmp(((const struct sized *)x)->name, ((const struct sized *)y)->name);
+}
+
+static int by_bytes(const void *x, const void *y)
+{
+    const struct sized *a = x, *b = y;
+    return a->bytes != b->bytes ? (a->bytes < b->bytes) - (a->bytes > b->bytes) : by_text(x, y);
+}
+
+// Adds what one broker has on its disks.
+static bool size_of_node(struct cli *c, int32_t node, struct sized *all, uint32_t n)
+{
+    struct kp_describe_log_dirs_request req = {.topics_n = -1};
+    struct kp_describe_log_dirs_response resp;
+    struct client_to to = {.route = CLIENT_NODE, .node = node};
+    if (!cli_ask(c, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp))
+        return false;
+    for (int32_t d = 0; d < resp.results_n; d++) {
+        if (resp.results[d].error_code)
+            cli_refused(c, "log directory", cli_text(c, resp.results[d].log_dir), resp.results[d].error_code,
+                        KP_STR_NULL);
+        for (int32_t t = 0; t < resp.results[d].topics_n; t++) {
+            const struct kp_describe_log_dirs_response_describe_log_dirs_topic *x =
+                &resp.results[d].topics[t];
+            struct sized key = {.name = cli_text(c, x->name)};
+            struct sized *s = key.name ? bsearch(&key, all, n, sizeof(*all), by_text) : NULL;
+            for (int32_t i = 0; s && i < x->partitions_n; i++) {
+                s->bytes += x->partitions[i].partition_size;
+                s->largest = SL_MAX(s->largest, x->partitions[i].partition_size);
+            }
+        }
+    }
+    return true;
+}
+
+int topic_size(struct cli *c)
+{
+    struct kp_metadata_response m;
+    int64_t sum = 0;
+    if (!topic_existing(c, c->args->rest, c->args->rest_n, &m))
+        return CLI_FAILED;
+    uint32_t n = (uint32_t)m.topics_n;
+    struct sized *all = arena_zalloc(&c->arena, (n + 1) * sizeof(*all));
+    for (uint32_t i = 0; i < n; i++)
+        all[i] =
+            (struct sized){.name = cli_text(c, m.topics[i].name), .partitions = m.topics[i].partitions_n};
+    for (int32_t i = 0; i < m.brokers_n; i++)
+        if (!size_of_node(c, m.brokers[i].node_id, all, n))
+            return CLI_FAILED;
+    sl_sort(all, n, sizeof(*all), by_bytes);
+    out_begin(&c->out, "topic #partitions #size #largest_partition");
+    for (uint32_t i = 0; i < n; i++) {
+        out_text(&c->out, all[i].name);
+        out_int(&c->out, all[i].partitions);
+        out_size(&c->out, all[i].bytes);
+        out_size(&c->out, all[i].largest);
+        sum += all[i].bytes;
+    }
+    out_end(&c->out);
+    if (n > 1 && !c->quiet)
+        out_say(&c->out, "%.1f MiB in all\n", (double)sum / (1 << 20));
+    return cli_status(c);
+}

@@ -1,0 +1,45 @@
+// What the commands over topics share.
+#ifndef SLUICE_TOOLS_CLI_COMMANDS_TOPIC_H
+#define SLUICE_TOOLS_CLI_COMMANDS_TOPIC_H
+
+#include "engine/client/parts.h"
+#include "proto/gen/keys.h"
+#include "proto/gen/metadata_response.h"
+#include "tools/cli/cli.h"
+
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_CLIENT_METRICS = 16, RESOURCE_GROUP = 32 };
+
+// Metadata of the named topics, or of all when n is 0, sorted by name. False: told.
+bool topic_metadata(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out);
+// The same, but topics that do not exist are told, with the name that may have been meant, and left out.
+bool topic_existing(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out);
+// Says that there is no such topic, and which one may have been meant.
+int topic_missing(struct cli *c, const char *name);
+
+// All partitions of these topics, for parts.h, in the arena.
+struct client_part *topic_parts(struct cli *c, const struct kp_metadata_response *m, uint32_t *n);
+
+// Where each partition begins and ends: `begin` and `end` name the same ones. 0, with each one's own error inside, or -errno with
+// client_error.
+int topic_ends(struct client *k, struct client_part *begin, struct client_part *end, uint32_t n);
+// For who goes by these offsets: whether all could be told. False: told which not.
+bool topic_known(struct cli *c, const struct client_part *p, uint32_t n);
+
+struct topic_change {
+    const char *key, *value; // value NULL: the default is in force again
+};
+// What the arguments from `first` on (KEY=VALUE) and --unset KEY ask for, in the arena. NULL: told.
+struct topic_change *topic_changes(struct cli *c, uint32_t first, uint32_t *n);
+// Sets and removes settings. False: told.
+bool topic_configure(struct cli *c, int8_t type, const char *name, const struct topic_change *changes,
+                     uint32_t n);
+
+int topic_list(struct cli *c);
+int topic_describe(struct cli *c);
+int topic_create(struct cli *c);
+int topic_alter(struct cli *c);
+int topic_delete(struct cli *c);
+int topic_trim(struct cli *c);
+int topic_size(struct cli *c);
+
+#endif

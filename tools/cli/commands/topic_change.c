@@ -1,0 +1,296 @@
+// sluice topic: create, alter, delete, trim.
+#include "tools/cli/commands/topic.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/gen/create_partitions_request.h"
+#include "proto/gen/create_partitions_response.h"
+#include "proto/gen/create_topics_request.h"
+#include "proto/gen/create_topics_response.h"
+#include "proto/gen/delete_topics_request.h"
+#include "proto/gen/delete_topics_response.h"
+#include "proto/gen/incremental_alter_configs_request.h"
+#include "proto/gen/incremental_alter_configs_response.h"
+#include "tools/cli/when.h"
+
+enum { SET = 0, DELETE = 1 };
+
+static const struct client_to CONTROLLER = {.route = CLIENT_CONTROLLER};
+
+// ---- create -----------------------------------------------------------------------------------------------------------
+// Waits until a topic that was just made has a leader everywhere, so that the next command of a script finds it.
+static void await_leaders(struct cli *c, const char *name)
+{
+    uint64_t deadline = client_deadline(c->client);
+    for (uint32_t tries = 0;; tries++) {
+        if (client_learn_topics(c->client, &name, 1))
+            return;
+        const struct client_topic *t = client_topic(c->client, name);
+        bool all = t && !t->error;
+        for (int32_t i = 0; all && i < t->parts_n; i++)
+            all = t->leaders[i] >= 0;
+        if (all || !client_pause(c->client, tries, deadline))
+            return;
+    }
+}
+
+static bool create_settings(struct cli *c, struct kp_create_topics_request_creatable_topic *t)
+{
+    uint32_t at = 0;
+    const char *pair;
+    t->configs = arena_array(&c->arena, c->args->given_n, sizeof(*t->configs));
+    while ((pair = args_next(c->args, "config", &at))) {
+        struct kp_create_topics_request_creatable_topic_config *k = &t->configs[t->configs_n];
+        if (!cli_pair(c, pair, &k->name, &k->value)) {
+            cli_wrong(c, "--config %s: must be KEY=VALUE, as retention.ms=86400000", pair);
+            return false;
+        }
+        t->configs_n++;
+    }
+    return true;
+}
+
+int topic_create(struct cli *c)
+{
+    int64_t partitions, replicas;
+    struct kp_create_topics_request_creatable_topic first = {0};
+    struct kp_create_topics_response resp;
+    if (!cli_number(c, "partitions", 1, 1000000, -1, &partitions) ||
+        !cli_number(c, "replicas", 1, INT16_MAX, -1, &replicas) || !create_settings(c, &first))
+        return CLI_WRONG;
+    uint32_t n = c->args->rest_n;
+    struct kp_create_topics_request req = {.topics_n = (int32_t)n, .timeout_ms = 30000};
+    req.topics = arena_array(&c->arena, n, sizeof(*req.topics));
+    for (uint32_t i = 0; i < n; i++) {
+        req.topics[i] = first;
+        req.topics[i].name = kp_str_of(c->args->rest[i]);
+        req.topics[i].num_partitions = (int32_t)partitions;
+        req.topics[i].replication_factor = (int16_t)replicas;
+    }
+    if (!cli_ask(c, CONTROLLER, KEY_CREATE_TOPICS, &req, &resp))
+        return CLI_FAILED;
+    for (int32_t i = 0; i < resp.topics_n; i++) {
+        const char *name = cli_text(c, resp.topics[i].name);
+        int16_t error = resp.topics[i].error_code;
+        if (error == KERR_TOPIC_ALREADY_EXISTS && cli_flag(c, "if-missing"))
+            continue;
+        if (error) {
+            cli_refused(c, "topic", name, error, resp.topics[i].error_message);
+            continue;
+        }
+        await_leaders(c, name);
+        cli_done(c, "topic", name, "created");
+    }
+    return cli_status(c);
+}
+
+// ---- alter ------------------------------------------------------------------------------------------------------------
+struct topic_change *topic_changes(struct cli *c, uint32_t first, uint32_t *n)
+{
+    const struct args *a = c->args;
+    struct topic_change *out = arena_array(&c->arena, (size_t)a->rest_n + a->given_n, sizeof(*out));
+    const char *gone;
+    uint32_t at = 0;
+    *n = 0;
+    for (uint32_t i = first; i < a->rest_n; i++) {
+        struct kp_str key, value;
+        if (!cli_pair(c, a->rest[i], &key, &value)) {
+            cli_wrong(c, "%s: must be KEY=VALUE, as retention.ms=86400000", a->rest[i]);
+            return NULL;
+        }
+        out[(*n)++] = (struct topic_change){key.p, value.p};
+    }
+    while ((gone = args_next(a, "unset", &at)))
+        out[(*n)++] = (struct topic_change){gone, NULL};
+    return out;
+}
+
+bool topic_configure(struct cli *c, int8_t type, const char *name, const struct topic_change *changes,
+                     uint32_t n)
+{
+    struct kp_incremental_alter_configs_request_alter_configs_resource r = {
+        .resource_type = type, .resource_name = kp_str_of(name), .configs_n = (int32_t)n};
+    struct kp_incremental_alter_configs_request req = {.resources = &r, .resources_n = 1};
+    struct kp_incremental_alter_configs_response resp;
+    // A broker's own settings are set where it is.
+    struct client_to to = CONTROLLER;
+    if (type == RESOURCE_BROKER && *name)
+        to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)strtol(name, NULL, 10)};
+    r.configs = arena_array(&c->arena, n, sizeof(*r.configs));
+    for (uint32_t i = 0; i < n; i++)
+        r.configs[i] = (struct kp_incremental_alter_configs_request_alterable_config){
+            .name = kp_str_of(changes[i].key),
+            .config_operation = changes[i].value ? SET : DELETE,
+            .value = kp_str_of(changes[i].value)};
+    if (!cli_ask(c, to, KEY_INCREMENTAL_ALTER_CONFIGS, &req, &resp))
+        return false;
+    if (resp.responses_n == 1 && resp.responses[0].error_code) {
+        cli_refused(c, "", name, resp.responses[0].error_code, resp.responses[0].error_message);
+        return false;
+    }
+    return true;
+}
+
+static bool add_partitions(struct cli *c, const char *name, int32_t count)
+{
+    struct kp_create_partitions_request_create_partitions_topic t = {
+        .name = kp_str_of(name), .count = count, .assignments_n = -1};
+    struct kp_create_partitions_request req = {.topics = &t, .topics_n = 1, .timeout_ms = 30000};
+    struct kp_create_partitions_response resp;
+    if (!cli_ask(c, CONTROLLER, KEY_CREATE_PARTITIONS, &req, &resp))
+        return false;
+    if (resp.results_n == 1 && resp.results[0].error_code) {
+        cli_refused(c, "topic", name, resp.results[0].error_code, resp.results[0].error_message);
+        return false;
+    }
+    await_leaders(c, name);
+    return true;
+}
+
+int topic_alter(struct cli *c)
+{
+    uint32_t n;
+    int64_t partitions;
+    const char *name = c->args->rest[0];
+    if (!cli_number(c, "partitions", 1, 1000000, 0, &partitions))
+        return CLI_WRONG;
+    const struct topic_change *changes = topic_changes(c, 1, &n);
+    if (!changes)
+        return CLI_WRONG;
+    if (!n && !partitions)
+        return cli_wrong(c, "nothing to change: name KEY=VALUE, --unset KEY or --partitions N");
+    if (partitions && !add_partitions(c, name, (int32_t)partitions))
+        return CLI_FAILED;
+    if (n && !topic_configure(c, RESOURCE_TOPIC, name, changes, n))
+        return CLI_FAILED;
+    cli_done(c, "topic", name, "changed");
+    return CLI_OK;
+}
+
+// ---- delete -----------------------------------------------------------------------------------------------------------
+// How many records each topic holds, for the preview. False: told.
+static bool preview(struct cli *c, const struct kp_metadata_response *m)
+{
+    uint32_t n;
+    struct client_part *begin = topic_parts(c, m, &n), *end = topic_parts(c, m, &n);
+    int rc = topic_ends(c->client, begin, end, n);
+    if (rc)
+        cli_lost(c, rc);
+    for (int32_t i = 0; !rc && i < m->topics_n; i++) {
+        int64_t records = 0;
+        for (int32_t k = 0; k < m->topics[i].partitions_n; k++, begin++, end++)
+            records += end->offset - begin->offset;
+        fprintf(stderr, "  %s: %d partitions, %lld records\n", cli_text(c, m->topics[i].name),
+                m->topics[i].partitions_n, (long long)records);
+    }
+    return rc == 0;
+}
+
+int topic_delete(struct cli *c)
+{
+    struct kp_metadata_response m;
+    struct kp_delete_topics_response resp;
+    if (!topic_existing(c, c->args->rest, c->args->rest_n, &m) || c->failures)
+        return CLI_FAILED;
+    if (!cli_flag(c, "yes") && !preview(c, &m))
+        return CLI_FAILED;
+    if (!cli_sure(c, "%s and all records will be gone", m.topics_n == 1 ? "the topic" : "the topics"))
+        return CLI_FAILED;
+    // By name, which every version knows.
+    struct kp_delete_topics_request req = {.timeout_ms = 30000, .topic_names_n = m.topics_n};
+    req.topic_names = arena_array(&c->arena, (size_t)m.topics_n, sizeof(*req.topic_names));
+    for (int32_t i = 0; i < m.topics_n; i++)
+        req.topic_names[i] = m.topics[i].name;
+    struct client_to to = {.route = CLIENT_CONTROLLER, .below = 6};
+    if (!cli_ask(c, to, KEY_DELETE_TOPICS, &req, &resp))
+        return CLI_FAILED;
+    for (int32_t i = 0; i < resp.responses_n; i++) {
+        const char *name = cli_text(c, resp.responses[i].name);
+        if (resp.responses[i].error_code)
+            cli_refused(c, "topic", name, resp.responses[i].error_code, resp.responses[i].error_message);
+        else
+            cli_done(c, "topic", name, "deleted");
+    }
+    return cli_status(c);
+}
+
+// ---- trim -------------------------------------------------------------------------------------------------------------
+// Where each partition will begin. False: told.
+static bool trim_to(struct cli *c, const struct when *to, struct client_part *p,
+                    const struct client_part *end, uint32_t n)
+{
+    if (to->kind == WHEN_TIME) {
+        for (uint32_t i = 0; i < n; i++)
+            p[i].time = to->n;
+        int rc = client_list_offsets(c->client, p, n, false);
+        if (rc)
+            cli_lost(c, rc);
+        if (rc || !topic_known(c, p, n))
+            return false;
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        if (to->kind == WHEN_OFFSET)
+            p[i].offset = SL_MIN(to->n, end[i].offset);
+        else if (to->kind == WHEN_BACK)
+            p[i].offset = SL_MAX(end[i].offset - to->n, 0);
+        else if (to->kind == WHEN_END || p[i].offset < 0) // all are older
+            p[i].offset = end[i].offset;
+    }
+    return true;
+}
+
+int topic_trim(struct cli *c)
+{
+    struct kp_metadata_response m;
+    struct when to;
+    uint32_t n;
+    int64_t gone = 0;
+    const char *before = cli_option(c, "before");
+    if (!before || !when_place(before, reactor_wall_ms(reactor_current()), false, &to) ||
+        to.kind == WHEN_START)
+        return cli_wrong(c,
+                         "--before %s: must be an offset, a time (2h ago: 2h; 2026-01-31T10:00), -N or end",
+                         before ? before : "is missing");
+    if (!topic_existing(c, c->args->rest, 1, &m))
+        return CLI_FAILED;
+    struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n),
+                       *p = topic_parts(c, &m, &n);
+    int rc = topic_ends(c->client, begin, end, n);
+    if (rc)
+        cli_lost(c, rc);
+    if (rc || !topic_known(c, begin, n) || !topic_known(c, end, n))
+        return CLI_FAILED;
+    if (!trim_to(c, &to, p, end, n))
+        return CLI_FAILED;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        if (p[i].offset <= begin[i].offset)
+            continue;
+        gone += p[i].offset - begin[i].offset;
+        p[kept++] = p[i];
+    }
+    if (!kept) {
+        out_say(&c->out, "there is nothing before that\n");
+        return CLI_OK;
+    }
+    if (!cli_sure(c, "%lld records in %u partitions of %s will be gone", (long long)gone, kept,
+                  c->args->rest[0]))
+        return CLI_FAILED;
+    rc = client_delete_records(c->client, p, kept);
+    if (rc)
+        cli_lost(c, rc);
+    out_begin(&c->out, "topic #partition #start");
+    for (uint32_t i = 0; !rc && i < kept; i++) {
+        if (p[i].error) {
+            cli_refused(c, "topic", p[i].topic, p[i].error, KP_STR_NULL);
+            continue;
+        }
+        out_text(&c->out, p[i].topic);
+        out_int(&c->out, p[i].partition);
+        out_int(&c->out, p[i].offset);
+    }
+    out_end(&c->out);
+    return cli_status(c);
+}

@@ -1,0 +1,163 @@
+#include "tools/cli/commands/user.h"
+
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "proto/gen/alter_user_scram_credentials_request.h"
+#include "proto/gen/alter_user_scram_credentials_response.h"
+#include "proto/gen/describe_user_scram_credentials_request.h"
+#include "proto/gen/keys.h"
+
+enum { PASSWORD_MAX = 1024 };
+
+void user_salt(struct user_credential *u, const char *password)
+{
+    if (!u->salt_n)
+        u->salt_n = scram_word(NULL, (char *)u->salt);
+    scram_salt(u->mechanism, password, u->salt, u->salt_n, u->iterations, u->salted);
+}
+
+bool user_read_config(const char *text, struct user_credential *u)
+{
+    static const char iterations[] = "iterations=", password[] = "password=";
+    long n = SCRAM_ITERATIONS_MIN;
+    if (!strncmp(text, iterations, strlen(iterations))) {
+        char *end;
+        n = strtol(text + strlen(iterations), &end, 10);
+        text = *end == ',' ? end + 1 : "";
+    }
+    if (n < SCRAM_ITERATIONS_MIN || n > SCRAM_ITERATIONS_MAX ||
+        strncmp(text, password, strlen(password)) != 0 || !text[strlen(password)])
+        return false;
+    u->iterations = (int32_t)n;
+    user_salt(u, text + strlen(password));
+    return true;
+}
+
+const char *user_mechanism_name(int8_t mechanism)
+{
+    return sasl_is_scram(mechanism) ? sasl_name((enum sasl_mechanism)mechanism) : "UNKNOWN";
+}
+
+// A request may name a user once, so each mechanism takes its own.
+int user_alter(struct cli *c, const struct user_credential *u, struct kp_str *message)
+{
+    struct kp_alter_user_scram_credentials_request_scram_credential_deletion gone = {kp_str_of(u->name),
+                                                                                     (int8_t)u->mechanism};
+    struct kp_alter_user_scram_credentials_request_scram_credential_upsertion set = {
+        .name = gone.name,
+        .mechanism = gone.mechanism,
+        .iterations = u->iterations,
+        .salt = {u->salt, (int32_t)u->salt_n},
+        .salted_password = {u->salted, (int32_t)scram_size(u->mechanism)}};
+    struct kp_alter_user_scram_credentials_request q = {.deletions = &gone,
+                                                        .deletions_n = !u->iterations,
+                                                        .upsertions = &set,
+                                                        .upsertions_n = u->iterations > 0};
+    struct kp_alter_user_scram_credentials_response m;
+    if (!cli_connect(c) || !cli_ask(c, (struct client_to){0}, KEY_ALTER_USER_SCRAM_CREDENTIALS, &q, &m))
+        return -1;
+    *message = m.results_n ? m.results[0].error_message : KP_STR_NULL;
+    if (m.results_n && m.results[0].error_code >= 0)
+        return m.results[0].error_code;
+    cli_refused(c, "user", u->name, KERR_UNKNOWN_SERVER_ERROR, *message);
+    return -1;
+}
+
+bool user_describe(struct cli *c, const char *name, struct kp_describe_user_scram_credentials_response *out)
+{
+    struct kp_describe_user_scram_credentials_request_user_name one = {kp_str_of(name)};
+    struct kp_describe_user_scram_credentials_request q = {.users = &one, .users_n = name ? 1 : -1};
+    return cli_connect(c) &&
+           cli_ask(c, (struct client_to){0}, KEY_DESCRIBE_USER_SCRAM_CREDENTIALS, &q, out) &&
+           (!out->error_code ||
+            !cli_refused(c, "user", name ? name : "list", out->error_code, out->error_message));
+}
+
+// ---- commands ----------------------------------------------------------------------------------------------------------
+const struct cli_option user_set_options[] = {
+    {"mechanism", 'm', "NAME", "SCRAM-SHA-256 or SCRAM-SHA-512 alone (both)", CLI_WORD},
+    {"iterations", 0, "N", "Of the salting, 4096 to 16384 (4096)", CLI_WORD},
+    {0}};
+
+int user_list(struct cli *c)
+{
+    struct kp_describe_user_scram_credentials_response m;
+    if (!user_describe(c, NULL, &m))
+        return CLI_FAILED;
+    out_begin(&c->out, "user mechanism #iterations");
+    for (int32_t i = 0; i < m.results_n; i++)
+        for (int32_t k = 0; k < m.results[i].credential_infos_n; k++) {
+            out_bytes(&c->out, m.results[i].user.p, m.results[i].user.n);
+            out_text(&c->out, user_mechanism_name(m.results[i].credential_infos[k].mechanism));
+            out_int(&c->out, m.results[i].credential_infos[k].iterations);
+        }
+    out_end(&c->out);
+    return CLI_OK;
+}
+
+// Never from the command line, which everybody on the machine can read. NULL: there is none, or it is too long or has a NUL.
+static const char *read_password(char line[PASSWORD_MAX + 2])
+{
+    size_t n = 0;
+    if (isatty(STDIN_FILENO))
+        return EVP_read_pw_string_min(line, 1, PASSWORD_MAX, "Password: ", 1) ? NULL : line;
+    for (int one; (one = getchar()) != EOF && one != '\n' && one != '\r'; line[n++] = (char)one)
+        if (!one || n == PASSWORD_MAX)
+            return NULL;
+    line[n] = 0;
+    line += strncmp(line, "\xef\xbb\xbf", 3) ? 0 : 3;
+    return *line ? line : NULL;
+}
+
+int user_set(struct cli *c)
+{
+    const char *name = c->args->rest[0], *only = cli_option(c, "mechanism");
+    char line[PASSWORD_MAX + 2];
+    int64_t iterations;
+    if (!cli_number(c, "iterations", SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN,
+                    &iterations))
+        return CLI_WRONG;
+    if (only && strcasecmp(only, sasl_name(SASL_SCRAM_256)) != 0 &&
+        strcasecmp(only, sasl_name(SASL_SCRAM_512)) != 0)
+        return cli_wrong(c, "--mechanism %s: must be SCRAM-SHA-256 or SCRAM-SHA-512", only);
+    const char *password = read_password(line);
+    if (!password)
+        return cli_error(c,
+                         "no password: it must be 1 to %d bytes of UTF-8, typed twice or on standard input",
+                         PASSWORD_MAX);
+    for (enum sasl_mechanism m = SASL_SCRAM_256; m <= SASL_SCRAM_512; m++) {
+        struct user_credential u = {.name = name, .mechanism = m, .iterations = (int32_t)iterations};
+        struct kp_str message;
+        if (only && strcasecmp(only, sasl_name(m)) != 0)
+            continue;
+        user_salt(&u, password);
+        int error = user_alter(c, &u, &message);
+        if (error)
+            return error < 0 ? CLI_FAILED : cli_refused(c, "user", name, (int16_t)error, message);
+    }
+    cli_done(c, "user", name, "set");
+    return CLI_OK;
+}
+
+int user_delete(struct cli *c)
+{
+    const char *name = c->args->rest[0];
+    bool found = false;
+    if (!cli_sure(c, "user %s will be gone", name))
+        return CLI_FAILED;
+    for (enum sasl_mechanism m = SASL_SCRAM_256; m <= SASL_SCRAM_512; m++) {
+        struct kp_str message;
+        int error = user_alter(c, &(struct user_credential){.name = name, .mechanism = m}, &message);
+        if (error && error != KERR_RESOURCE_NOT_FOUND)
+            return error < 0 ? CLI_FAILED : cli_refused(c, "user", name, (int16_t)error, message);
+        found |= !error;
+    }
+    if (!found)
+        return cli_error(c, "there is no user %s in the metadata log: `sluice user list` shows them", name);
+    cli_done(c, "user", name, "deleted");
+    return CLI_OK;
+}

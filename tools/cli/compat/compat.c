@@ -1,0 +1,272 @@
+#include "tools/cli/compat/compat.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/client/program.h"
+#include "tools/cli/profile.h"
+#include "engine/base/text.h"
+
+#define UPSTREAM "4.3.1" // whose output it is
+
+static const struct cli_option COMMON[] = {{"help", 0, NULL, "Print usage information.", CLI_WORD},
+                                           {"version", 0, NULL, "Display Kafka version.", CLI_WORD},
+                                           {0}};
+
+static const struct name NAMES[] = {
+    {"kafka-topics", "This tool helps to create, delete, describe, or change a topic.", names_topics_options,
+     names_topics, false},
+    {"kafka-configs",
+     "This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, "
+     "client-metrics or group",
+     names_configs_options, names_configs, false},
+    {"kafka-consumer-groups",
+     "This tool helps to list all consumer groups, describe a consumer group, delete consumer group info, or "
+     "reset consumer group "
+     "offsets.",
+     names_groups_options, names_groups, false},
+    {"kafka-acls", "Adds, removes and lists ACLs.", names_acls_options, names_acls, false},
+    {"kafka-get-offsets", "An interactive shell for getting topic-partition offsets.", names_offsets_options,
+     names_offsets, false},
+    {"kafka-log-dirs", "This tool helps to query log directory usage on the specified brokers.",
+     names_dirs_options, names_dirs, false},
+    {"kafka-broker-api-versions", "This tool helps to retrieve broker version information.",
+     names_versions_options, names_versions, false},
+    {"kafka-console-producer", "This tool helps to read data from standard input and publish it to Kafka.",
+     names_producer_options, names_producer, false},
+    {"kafka-console-consumer",
+     "This tool helps to read data from Kafka topics and outputs it to standard output.",
+     names_consumer_options, names_consumer, false},
+    {"kafka-storage", "random-uuid, and format, which is `sluice format`.", NULL, names_storage, true},
+};
+
+// ---- words ------------------------------------------------------------------------------------------------------------
+const char *names_safe(struct cli *c, const char *text)
+{
+    struct sbuf b;
+    sbuf_init(&b);
+    text_show(&b, text, strlen(text), NULL);
+    const char *copy = arena_strndup(&c->arena, sbuf_cstr(&b), b.len);
+    sbuf_free(&b);
+    return copy;
+}
+
+const char *names_str(struct cli *c, struct kp_str s)
+{
+    return s.n < 0 ? "null" : names_safe(c, cli_text(c, s));
+}
+
+static void print_options(const struct cli_option *o)
+{
+    for (; o && o->name; o++)
+        fprintf(stderr, "--%s%s%s%s  %s\n", o->name, o->arg ? " <" : "", o->arg ? o->arg : "",
+                o->arg ? ">" : "", o->doc);
+}
+
+int names_usage(struct cli *c, const char *fmt, ...)
+{
+    char text[2048];
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    fflush(stdout);
+    fprintf(stderr, "%s\n", names_safe(c, text));
+    print_options(c->args->own);
+    print_options(COMMON);
+    return 1;
+}
+
+bool names_number(struct cli *c, const char *option, int64_t none, int64_t *out)
+{
+    const char *text = cli_option(c, option);
+    char *end;
+    *out = none;
+    if (!text)
+        return true;
+    errno = 0;
+    *out = strtoll(text, &end, 10);
+    if (!errno && *text && !isspace((unsigned char)*text) && !*end)
+        return true;
+    fprintf(stderr, "Cannot parse argument '%s' of option %s\n", names_safe(c, text), option);
+    return false;
+}
+
+// ---- errors -----------------------------------------------------------------------------------------------------------
+static const struct {
+    int16_t error;
+    const char *class, *text; // class NULL: as the error's name says
+} ERRORS[] = {
+    {KERR_UNKNOWN_TOPIC_OR_PARTITION, NULL, "This server does not host this topic-partition."},
+    {KERR_GROUP_ID_NOT_FOUND, NULL, "The group id does not exist."},
+    {KERR_NON_EMPTY_GROUP, "GroupNotEmptyException", "The group is not empty."},
+    {KERR_CLUSTER_AUTHORIZATION_FAILED, "ClusterAuthorizationException", "Cluster authorization failed."},
+    {KERR_TOPIC_AUTHORIZATION_FAILED, "TopicAuthorizationException", "Topic authorization failed."},
+    {KERR_GROUP_AUTHORIZATION_FAILED, "GroupAuthorizationException", "Group authorization failed."},
+    {KERR_INVALID_GROUP_ID, NULL, "The group id is invalid."},
+    {KERR_INVALID_CONFIG, "InvalidConfigurationException", "Configuration is invalid."},
+    {KERR_INVALID_TOPIC_EXCEPTION, "InvalidTopicException",
+     "The request attempted to perform an operation on an invalid topic."},
+    {KERR_TOPIC_ALREADY_EXISTS, "TopicExistsException", "Topic with this name already exists."},
+    {KERR_GROUP_SUBSCRIBED_TO_TOPIC, "GroupSubscribedToTopicException",
+     "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it."},
+};
+
+const char *names_class(struct cli *c, int16_t error)
+{
+    char text[128] = "org.apache.kafka.common.errors.";
+    size_t n = strlen(text);
+    for (size_t i = 0; i < SL_ARRAY_LEN(ERRORS); i++)
+        if (ERRORS[i].error == error && ERRORS[i].class) {
+            snprintf(text + n, sizeof(text) - n, "%s", ERRORS[i].class);
+            return arena_strndup(&c->arena, text, strlen(text));
+        }
+    bool large = true;
+    for (const char *p = kerr_name(error); *p && n + 16 < sizeof(text); p++) {
+        if (*p != '_')
+            text[n++] = large ? *p : (char)tolower((unsigned char)*p);
+        large = *p == '_';
+    }
+    snprintf(text + n, sizeof(text) - n, "Exception");
+    return arena_strndup(&c->arena, text, strlen(text));
+}
+
+const char *names_text(struct cli *c, int16_t error, struct kp_str message)
+{
+    if (message.n > 0)
+        return names_str(c, message);
+    for (size_t i = 0; i < SL_ARRAY_LEN(ERRORS); i++)
+        if (ERRORS[i].error == error)
+            return ERRORS[i].text;
+    return kerr_text(error);
+}
+
+bool names_ask(struct cli *c, struct client_to to, int16_t api, const void *req, void *resp)
+{
+    int rc = client_ask(c->client, to, api, req, resp, &c->arena);
+    if (rc)
+        cli_lost(c, rc);
+    return rc == 0;
+}
+
+// ---- filters ------------------------------------------------------------------------------------------------------------
+// Java's pattern as POSIX has it: \d is the one that people use and POSIX lacks.
+bool names_filter_make(struct cli *c, struct names_filter *f, const char *text)
+{
+    struct sbuf b;
+    f->all = !text;
+    if (f->all)
+        return true;
+    sbuf_init(&b);
+    sbuf_puts(&b, "^(");
+    for (const char *p = text; *p; p++) {
+        if (p[0] == '\\' && p[1] == 'd') {
+            sbuf_puts(&b, "[0-9]");
+            p++;
+        } else if (*p == ',') {
+            sbuf_putc(&b, '|');
+        } else if (!strchr(" \"'", *p)) {
+            sbuf_putc(&b, *p);
+        }
+    }
+    sbuf_puts(&b, ")$");
+    int rc = regcomp(&f->re, sbuf_cstr(&b), REG_EXTENDED | REG_NOSUB);
+    sbuf_free(&b);
+    if (rc)
+        fprintf(stderr, "%s is an invalid regex.\n", names_safe(c, text));
+    return rc == 0;
+}
+
+bool names_filter_fits(const struct names_filter *f, const char *topic)
+{
+    return f->all || regexec(&f->re, topic, 0, NULL, 0) == 0;
+}
+
+void names_filter_free(struct names_filter *f)
+{
+    if (!f->all)
+        regfree(&f->re);
+}
+
+void names_list(FILE *to)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(NAMES); i++)
+        fprintf(to, "`%s`%s", NAMES[i].name,
+                i + 1 == SL_ARRAY_LEN(NAMES) ? " (random-uuid, format).\n"
+                : i % 4 == 3                 ? ",\n"
+                                             : ", ");
+}
+
+// ---- the program ----------------------------------------------------------------------------------------------------------
+struct named {
+    struct cli c;
+    const struct name *name;
+};
+
+static int run(void *arg)
+{
+    struct named *n = arg;
+    if (!n->name->offline && !cli_connect(&n->c))
+        return 1;
+    int status = n->name->run(&n->c);
+    if (n->c.client)
+        client_destroy(n->c.client);
+    return status;
+}
+
+static int run_named(struct named *n, int argc, char **argv)
+{
+    struct cli *c = &n->c;
+    char err[512];
+    c->argc = argc;
+    c->argv = argv;
+    if (!args_read(c->args, argc, argv)) {
+        if (c->args->unknown)
+            fprintf(stderr, "%s is not a recognized option\n", names_safe(c, c->args->unknown));
+        else
+            fprintf(stderr, "%s\n", names_safe(c, c->args->err));
+        return 1;
+    }
+    if (cli_flag(c, "version")) {
+        puts(UPSTREAM);
+        return 0;
+    }
+    if (cli_flag(c, "help") || argc == 0)
+        return names_usage(c, "%s", n->name->doc);
+    if (!n->name->offline && !cli_option(c, "bootstrap-server"))
+        return cli_flag(c, "zookeeper") ? names_usage(c, "zookeeper is not a recognized option")
+                                        : names_usage(c, "Missing required argument \"[bootstrap-server]\"");
+    int status = n->name->offline || profile_brokers(c) ? client_program(run, n, err, sizeof(err)) : 1;
+    link_security_free(c->security);
+    if (status < 0)
+        fprintf(stderr, "%s\n", err);
+    return status < 0 || fflush(stdout) ? 1 : status;
+}
+
+int names_main(int argc, char **argv)
+{
+    const char *slash = strrchr(argv[0], '/'), *called = slash ? slash + 1 : argv[0];
+    size_t n = strlen(called);
+    if (n > 3 && strcmp(called + n - 3, ".sh") == 0)
+        n -= 3;
+    for (size_t i = 0; i < SL_ARRAY_LEN(NAMES); i++) {
+        if (strlen(NAMES[i].name) != n || strncmp(NAMES[i].name, called, n) != 0)
+            continue;
+        struct args *a = calloc(1, sizeof(*a));
+        struct named x = {.c = {.args = a}, .name = &NAMES[i]};
+        SL_ASSERT(a);
+        a->own = NAMES[i].options;
+        a->common = COMMON;
+        a->exact = true;
+        x.c.out = (struct out){.form = OUT_TABS, .to = stdout};
+        arena_init(&x.c.arena, 0);
+        int status = run_named(&x, argc - 1, argv + 1);
+        arena_free(&x.c.arena);
+        free(a);
+        return status;
+    }
+    return -1;
+}

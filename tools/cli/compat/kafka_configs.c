@@ -1,0 +1,565 @@
+// kafka-configs: settings of topics, brokers, groups and client metrics, quotas of users, clients and addresses, SCRAM credentials.
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/gen/alter_client_quotas_request.h"
+#include "proto/gen/alter_client_quotas_response.h"
+#include "proto/gen/describe_client_quotas_request.h"
+#include "proto/gen/describe_client_quotas_response.h"
+#include "proto/gen/describe_configs_request.h"
+#include "proto/gen/describe_configs_response.h"
+#include "proto/gen/incremental_alter_configs_request.h"
+#include "proto/gen/incremental_alter_configs_response.h"
+#include "proto/gen/list_config_resources_request.h"
+#include "proto/gen/list_config_resources_response.h"
+#include "engine/base/config.h"
+#include "engine/base/sort.h"
+#include "tools/cli/commands/group.h"
+#include "tools/cli/compat/compat.h"
+#include "tools/cli/commands/topic.h"
+#include "tools/cli/commands/user.h"
+
+enum { LOGGER = 8 };
+enum { ENTITIES_MAX = 2, CHANGES_MAX = 256 };
+
+const struct cli_option names_configs_options[] = {
+    {"bootstrap-server", 0, "server to connect to", "The Kafka servers to connect to.", CLI_WORD},
+    {"command-config", 0, "file", "A client's properties file.", CLI_FILE},
+    {"alter", 0, NULL, "Alter the configuration for the entity.", CLI_WORD},
+    {"describe", 0, NULL, "List configs for the given entity.", CLI_WORD},
+    {"all", 0, NULL, "List all configs, not only those that were set.", CLI_WORD},
+    {"entity-type", 0, "type", "topics/clients/users/brokers/broker-loggers/ips/client-metrics/groups",
+     CLI_WORD},
+    {"entity-name", 0, "name", "Name of the entity.", CLI_WORD},
+    {"entity-default", 0, NULL, "The defaults of clients/users/brokers/ips.", CLI_WORD},
+    {"add-config", 0, "k1=v1,k2=[v1,v2]", "What to set; brackets keep commas together.", CLI_WORD},
+    {"add-config-file", 0, "file", "A properties file with what to set.", CLI_FILE},
+    {"delete-config", 0, "k1,k2", "What to remove.", CLI_WORD},
+    {"topic", 0, "name", "The topic's name.", CLI_TOPIC},
+    {"client", 0, "id", "The client's ID.", CLI_WORD},
+    {"client-defaults", 0, NULL, "The config defaults for all clients.", CLI_WORD},
+    {"user", 0, "name", "The user's principal name.", CLI_WORD},
+    {"user-defaults", 0, NULL, "The config defaults for all users.", CLI_WORD},
+    {"broker", 0, "id", "The broker's ID.", CLI_WORD},
+    {"broker-defaults", 0, NULL, "The config defaults for all brokers.", CLI_WORD},
+    {"broker-logger", 0, "id", "The broker's ID for its logger config.", CLI_WORD},
+    {"ip", 0, "address", "The IP address.", CLI_WORD},
+    {"ip-defaults", 0, NULL, "The config defaults for all IPs.", CLI_WORD},
+    {"group", 0, "id", "The group's ID.", CLI_GROUP},
+    {"client-metrics", 0, "name", "The client metrics config resource name.", CLI_WORD},
+    {0}};
+
+static const struct {
+    const char *type, *one;
+    const char *option, *defaults; // that stand for the type; NULL: none
+    int8_t resource;               // 0: a quota
+    const char *quota;
+} TYPES[] = {{"topics", "topic", "topic", NULL, RESOURCE_TOPIC, NULL},
+             {"brokers", "broker", "broker", "broker-defaults", RESOURCE_BROKER, NULL},
+             {"broker-loggers", "broker-logger", "broker-logger", NULL, LOGGER, NULL},
+             {"client-metrics", "client-metric", "client-metrics", NULL, RESOURCE_CLIENT_METRICS, NULL},
+             {"groups", "group", "group", NULL, RESOURCE_GROUP, NULL},
+             {"users", "user", "user", "user-defaults", 0, "user"},
+             {"clients", "client", "client", "client-defaults", 0, "client-id"},
+             {"ips", "ip", "ip", "ip-defaults", 0, "ip"}};
+
+struct entity {
+    size_t type;      // place in TYPES
+    const char *name; // "": the defaults; NULL: all
+};
+
+struct configs {
+    struct cli *c;
+    struct entity all[ENTITIES_MAX];
+    uint32_t n;
+};
+
+static int wrong(struct cli *c, const char *text, const char *value)
+{
+    fprintf(stderr, "%s%s\n", text, value ? names_safe(c, value) : "");
+    return 1;
+}
+
+// ---- whose ----------------------------------------------------------------------------------------------------------------
+static bool add(struct configs *x, size_t type, const char *name)
+{
+    if (x->n == ENTITIES_MAX || (x->n && (TYPES[type].resource || TYPES[x->all[0].type].resource)))
+        return !wrong(x->c, "Only 'users' and 'clients' entity types may be specified together", NULL);
+    x->all[x->n++] = (struct entity){type, name};
+    return true;
+}
+
+// From --entity-type with the names in the order of the command line, and from the options that name a type. False: told.
+static bool read_entities(struct configs *x)
+{
+    const struct args *a = x->c->args;
+    uint32_t named = 0;
+    for (uint32_t i = 0; i < a->given_n; i++) {
+        const char *option = a->given[i].option->name, *value = a->given[i].value;
+        for (size_t t = 0; t < SL_ARRAY_LEN(TYPES); t++) {
+            bool is_type = strcmp(option, "entity-type") == 0 && strcmp(value, TYPES[t].type) == 0;
+            bool is_default = TYPES[t].defaults && strcmp(option, TYPES[t].defaults) == 0;
+            if ((is_type || is_default || strcmp(option, TYPES[t].option) == 0) && !add(x, t,
+                                                                                        is_type      ? NULL
+                                                                                        : is_default ? ""
+                                                                                                     : value))
+                return false;
+        }
+    }
+    for (uint32_t i = 0; i < a->given_n; i++) {
+        bool name = strcmp(a->given[i].option->name, "entity-name") == 0;
+        if ((name || strcmp(a->given[i].option->name, "entity-default") == 0) && named < x->n)
+            x->all[named++].name = name ? a->given[i].value : "";
+    }
+    if (x->n)
+        return true;
+    if (cli_flag(x->c, "entity-type"))
+        return !wrong(x->c, "Invalid entity type ", cli_option(x->c, "entity-type"));
+    return !wrong(x->c, "At least one entity type must be specified", NULL);
+}
+
+// ---- settings ---------------------------------------------------------------------------------------------------------------
+static const char *const SOURCES[] = {"UNKNOWN",
+                                      "DYNAMIC_TOPIC_CONFIG",
+                                      "DYNAMIC_BROKER_CONFIG",
+                                      "DYNAMIC_DEFAULT_BROKER_CONFIG",
+                                      "STATIC_BROKER_CONFIG",
+                                      "DEFAULT_CONFIG",
+                                      "DYNAMIC_BROKER_LOGGER_CONFIG",
+                                      "DYNAMIC_CLIENT_METRICS_CONFIG",
+                                      "DYNAMIC_GROUP_CONFIG"};
+
+static const char *source_name(int8_t source)
+{
+    return source >= 0 && (size_t)source < SL_ARRAY_LEN(SOURCES) ? SOURCES[source] : SOURCES[0];
+}
+
+typedef struct kp_describe_configs_response_describe_configs_resource_result setting;
+
+static int by_name(const void *x, const void *y)
+{
+    const setting *a = x, *b = y;
+    int c = memcmp(a->name.p, b->name.p, (size_t)SL_MIN(a->name.n, b->name.n));
+    return c ? c : (a->name.n > b->name.n) - (a->name.n < b->name.n);
+}
+
+// The source of what was set for this very thing.
+static int8_t own_source(int8_t resource, const char *name)
+{
+    return resource == RESOURCE_TOPIC            ? 1
+           : resource == RESOURCE_BROKER         ? (*name ? 2 : 3)
+           : resource == RESOURCE_CLIENT_METRICS ? 7
+           : resource == RESOURCE_GROUP          ? 8
+                                                 : -1;
+}
+
+static bool print_settings(struct cli *c, int8_t resource, const char *name)
+{
+    struct kp_describe_configs_request_describe_configs_resource r = {
+        .resource_type = resource, .resource_name = kp_str_of(name), .configuration_keys_n = -1};
+    struct kp_describe_configs_request req = {.resources = &r, .resources_n = 1, .include_synonyms = true};
+    struct kp_describe_configs_response resp;
+    struct client_to to = {0};
+    int8_t own = own_source(resource, name);
+    if ((resource == RESOURCE_BROKER || resource == LOGGER) && *name)
+        to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)strtol(name, NULL, 10)};
+    if (!names_ask(c, to, KEY_DESCRIBE_CONFIGS, &req, &resp))
+        return false;
+    if (resp.results_n != 1 || resp.results[0].error_code)
+        return !wrong(c,
+                      resp.results_n == 1
+                          ? names_text(c, resp.results[0].error_code, resp.results[0].error_message)
+                          : "no answer",
+                      NULL);
+    sl_sort(resp.results[0].configs, (size_t)resp.results[0].configs_n, sizeof(setting), by_name);
+    for (int32_t i = 0; i < resp.results[0].configs_n; i++) {
+        const setting *s = &resp.results[0].configs[i];
+        if (!cli_flag(c, "all") && own >= 0 && s->config_source != own)
+            continue;
+        printf("  %s=%s sensitive=%s synonyms={", names_str(c, s->name), names_str(c, s->value),
+               s->is_sensitive ? "true" : "false");
+        for (int32_t k = 0; k < s->synonyms_n; k++)
+            printf("%s%s:%s=%s", k ? ", " : "", source_name(s->synonyms[k].source),
+                   names_str(c, s->synonyms[k].name), names_str(c, s->synonyms[k].value));
+        puts("}");
+    }
+    return true;
+}
+
+static bool describe_one(struct cli *c, const struct entity *e, const char *name)
+{
+    if (*name)
+        printf("%s configs for %s %s are:\n", cli_flag(c, "all") ? "All" : "Dynamic", TYPES[e->type].one,
+               names_safe(c, name));
+    else
+        printf("Default configs for %s in the cluster are:\n", TYPES[e->type].type);
+    return print_settings(c, TYPES[e->type].resource, name);
+}
+
+// All names that there are of a kind. False: told.
+static bool all_names(struct cli *c, int8_t resource, const char ***out, uint32_t *n)
+{
+    struct kp_metadata_response m;
+    *n = 0;
+    if (resource == RESOURCE_TOPIC || resource == RESOURCE_BROKER || resource == LOGGER) {
+        if (!topic_metadata(c, NULL, 0, &m))
+            return false;
+        *out = arena_array(&c->arena, (size_t)m.topics_n + (size_t)m.brokers_n + 1, sizeof(**out));
+        for (int32_t i = 0; resource == RESOURCE_TOPIC && i < m.topics_n; i++)
+            (*out)[(*n)++] = cli_text(c, m.topics[i].name);
+        for (int32_t i = 0; resource != RESOURCE_TOPIC && i < m.brokers_n; i++) {
+            char id[16];
+            int len = snprintf(id, sizeof(id), "%d", m.brokers[i].node_id);
+            (*out)[(*n)++] = arena_strndup(&c->arena, id, (size_t)len);
+        }
+        return true;
+    }
+    int8_t type = resource;
+    struct kp_list_config_resources_request req = {.resource_types = &type, .resource_types_n = 1};
+    struct kp_list_config_resources_response resp;
+    struct group_name *g = NULL;
+    uint32_t groups = 0;
+    if (!names_ask(c, (struct client_to){0}, KEY_LIST_CONFIG_RESOURCES, &req, &resp) ||
+        (resource == RESOURCE_GROUP && !group_names(c, &g, &groups)))
+        return false;
+    *out = arena_array(&c->arena, (size_t)SL_MAX(resp.config_resources_n, 0) + groups + 1, sizeof(**out));
+    for (uint32_t i = 0; i < groups; i++)
+        (*out)[(*n)++] = g[i].name;
+    for (int32_t i = 0; i < resp.config_resources_n; i++) {
+        const char *name = cli_text(c, resp.config_resources[i].resource_name);
+        bool known = false;
+        for (uint32_t k = 0; k < *n; k++)
+            known |= strcmp((*out)[k], name) == 0;
+        if (!known)
+            (*out)[(*n)++] = name;
+    }
+    return true;
+}
+
+static int describe_settings(struct cli *c, const struct entity *e)
+{
+    const char **names;
+    uint32_t n;
+    int8_t resource = TYPES[e->type].resource;
+    if (!all_names(c, resource, &names, &n))
+        return 1;
+    bool known = !e->name || !*e->name || cli_flag(c, "all");
+    for (uint32_t i = 0; i < n && !known; i++)
+        known = strcmp(names[i], e->name) == 0;
+    if (!known) {
+        printf("The %s '%s' doesn't exist and doesn't have dynamic config.\n", TYPES[e->type].one,
+               names_safe(c, e->name));
+        return 0;
+    }
+    if (e->name)
+        return !describe_one(c, e, e->name);
+    for (uint32_t i = 0; i < n; i++)
+        if (!describe_one(c, e, names[i]))
+            return 1;
+    return resource == RESOURCE_BROKER ? !describe_one(c, e, "") : 0;
+}
+
+// ---- what to change -----------------------------------------------------------------------------------------------------------
+struct change {
+    const char *key, *value; // NULL: removed
+};
+struct changes {
+    struct cli *c;
+    struct change all[CHANGES_MAX];
+    uint32_t n;
+};
+
+// "k1=v1,k2=[v1,v2]". False: told.
+static bool read_added(struct changes *x, const char *text)
+{
+    while (text && *text && x->n < CHANGES_MAX) {
+        size_t depth = 0, n = 0;
+        for (; text[n] && (text[n] != ',' || depth); n++)
+            depth = text[n] == '[' ? 1 : text[n] == ']' ? 0 : depth;
+        char *pair = arena_strndup(&x->c->arena, text, n), *eq = strchr(pair, '=');
+        if (!eq)
+            return !wrong(x->c,
+                          "requirement failed: Invalid entity config: all configs to be added must be in the "
+                          "format \"key=val\" or  "
+                          "\"key=[val1,val2]\" to group values which contain commas.",
+                          NULL);
+        *eq = 0;
+        char *value = eq + 1 + strspn(eq + 1, " ");
+        size_t len = strlen(value);
+        if (len > 1 && value[0] == '[' && value[len - 1] == ']') {
+            value[len - 1] = 0;
+            value++;
+        }
+        pair += strspn(pair, " ");
+        pair[strcspn(pair, " ")] = 0;
+        x->all[x->n++] = (struct change){pair, value};
+        text += n + (text[n] == ',');
+    }
+    return true;
+}
+
+static int take_pair(void *arg, char *key, char *value, unsigned line)
+{
+    struct changes *x = arg;
+    (void)line;
+    if (x->n < CHANGES_MAX)
+        x->all[x->n++] = (struct change){arena_strndup(&x->c->arena, key, strlen(key)),
+                                         arena_strndup(&x->c->arena, value, strlen(value))};
+    return 0;
+}
+
+static bool read_changes(struct changes *x)
+{
+    struct cli *c = x->c;
+    const char *file = cli_option(c, "add-config-file"), *gone;
+    uint32_t at = 0;
+    char err[1024];
+    if (!file && !cli_flag(c, "add-config") && !cli_flag(c, "delete-config"))
+        return !wrong(c,
+                      "At least one of --add-config, --add-config-file, or --delete-config must be specified "
+                      "with --alter",
+                      NULL);
+    if (file && config_each_pair(file, take_pair, x, err, sizeof(err)))
+        return !wrong(c, err, NULL);
+    while ((gone = args_next(c->args, "delete-config", &at)))
+        for (const char *p = gone; *p && x->n < CHANGES_MAX;) {
+            size_t n = strcspn(p, ",");
+            x->all[x->n++] = (struct change){arena_strndup(&c->arena, p, n), NULL};
+            p += n + (p[n] == ',');
+        }
+    if (!read_added(x, cli_option(c, "add-config")))
+        return false;
+    return x->n < CHANGES_MAX || !wrong(c, "Too many configs at once.", NULL);
+}
+
+static int refused(struct cli *c, int16_t error, struct kp_str message)
+{
+    fputs("Error while executing config command with args '", stderr);
+    for (int i = 0; i < c->argc; i++)
+        fprintf(stderr, "%s%s", i ? " " : "",
+                strstr(c->argv[i], "password") ? "[hidden]" : names_safe(c, c->argv[i]));
+    fprintf(stderr, "'\njava.util.concurrent.ExecutionException: %s: %s\n", names_class(c, error),
+            names_text(c, error, message));
+    return 1;
+}
+
+static int alter_settings(struct cli *c, const struct entity *e, const struct changes *x)
+{
+    int8_t resource = TYPES[e->type].resource;
+    struct kp_incremental_alter_configs_request_alter_configs_resource r = {
+        .resource_type = resource, .resource_name = kp_str_of(e->name), .configs_n = (int32_t)x->n};
+    struct kp_incremental_alter_configs_request req = {.resources = &r, .resources_n = 1};
+    struct kp_incremental_alter_configs_response resp;
+    struct client_to to = {.route = CLIENT_CONTROLLER};
+    if ((resource == RESOURCE_BROKER || resource == LOGGER) && *e->name)
+        to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)strtol(e->name, NULL, 10)};
+    r.configs = arena_zalloc(&c->arena, x->n * sizeof(*r.configs));
+    for (uint32_t i = 0; i < x->n; i++)
+        r.configs[i] = (struct kp_incremental_alter_configs_request_alterable_config){
+            .name = kp_str_of(x->all[i].key),
+            .config_operation = !x->all[i].value,
+            .value = kp_str_of(x->all[i].value)};
+    if (!names_ask(c, to, KEY_INCREMENTAL_ALTER_CONFIGS, &req, &resp))
+        return 1;
+    return resp.responses_n == 1 && resp.responses[0].error_code
+               ? refused(c, resp.responses[0].error_code, resp.responses[0].error_message)
+               : 0;
+}
+
+// ---- quotas ---------------------------------------------------------------------------------------------------------------------
+static int alter_quotas(struct configs *x, const struct changes *ch)
+{
+    struct cli *c = x->c;
+    struct kp_alter_client_quotas_request_entity_data who[ENTITIES_MAX];
+    struct kp_alter_client_quotas_request_entry_data entry = {
+        .entity = who, .entity_n = (int32_t)x->n, .ops_n = (int32_t)ch->n};
+    struct kp_alter_client_quotas_request req = {.entries = &entry, .entries_n = 1};
+    struct kp_alter_client_quotas_response resp;
+    for (uint32_t i = 0; i < x->n; i++)
+        who[i] = (struct kp_alter_client_quotas_request_entity_data){
+            .entity_type = kp_str_of(TYPES[x->all[i].type].quota),
+            .entity_name = *x->all[i].name ? kp_str_of(x->all[i].name) : KP_STR_NULL};
+    entry.ops = arena_zalloc(&c->arena, ch->n * sizeof(*entry.ops));
+    for (uint32_t i = 0; i < ch->n; i++) {
+        char *end = NULL;
+        entry.ops[i].key = kp_str_of(ch->all[i].key);
+        entry.ops[i].remove = !ch->all[i].value;
+        entry.ops[i].value = ch->all[i].value ? strtod(ch->all[i].value, &end) : 0;
+        if (ch->all[i].value && (*end || end == ch->all[i].value))
+            return wrong(c, "Cannot parse quota configuration value for ", ch->all[i].key);
+    }
+    if (!names_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_ALTER_CLIENT_QUOTAS, &req, &resp))
+        return 1;
+    return resp.entries_n == 1 && resp.entries[0].error_code
+               ? refused(c, resp.entries[0].error_code, resp.entries[0].error_message)
+               : 0;
+}
+
+// A double as Java prints it: 1000.0, 0.25, 1.0E7.
+static void print_double(double v)
+{
+    char text[64], *e;
+    int digits = 0;
+    do
+        snprintf(text, sizeof(text), "%.*e", ++digits, v); // the shortest that is this number
+    while (digits < 17 && strtod(text, NULL) != v);
+    e = strchr(text, 'e');
+    int exponent = (int)strtol(e + 1, NULL, 10);
+    *e = 0;
+    if (v != 0 && (v < 1e-3 || v >= 1e7))
+        printf("%sE%d", text, exponent);
+    else
+        printf("%.*f", SL_MAX(digits - (text[strlen(text) - 1] == '0') - exponent, 1), v);
+}
+
+static int by_key(const void *x, const void *y)
+{
+    const struct kp_describe_client_quotas_response_value_data *a = x, *b = y;
+    int c = memcmp(a->key.p, b->key.p, (size_t)SL_MIN(a->key.n, b->key.n));
+    return c ? c : (a->key.n > b->key.n) - (a->key.n < b->key.n);
+}
+
+static int describe_quotas(struct configs *x)
+{
+    struct cli *c = x->c;
+    struct kp_describe_client_quotas_request_component_data who[ENTITIES_MAX];
+    struct kp_describe_client_quotas_request req = {
+        .components = who, .components_n = (int32_t)x->n, .strict = true};
+    struct kp_describe_client_quotas_response resp;
+    for (uint32_t i = 0; i < x->n; i++) {
+        const char *name = x->all[i].name;
+        who[i] = (struct kp_describe_client_quotas_request_component_data){
+            .entity_type = kp_str_of(TYPES[x->all[i].type].quota),
+            .match_type = !name   ? 2
+                          : *name ? 0
+                                  : 1, // any, this one, the default
+            .match = name && *name ? kp_str_of(name) : KP_STR_NULL};
+    }
+    if (!names_ask(c, (struct client_to){0}, KEY_DESCRIBE_CLIENT_QUOTAS, &req, &resp))
+        return 1;
+    if (resp.error_code)
+        return refused(c, resp.error_code, resp.error_message);
+    for (int32_t i = 0; i < resp.entries_n; i++) {
+        fputs("Quota configs for ", stdout);
+        for (int32_t k = 0; k < resp.entries[i].entity_n; k++) {
+            const struct kp_describe_client_quotas_response_entity_data *e = &resp.entries[i].entity[k];
+            const char *type = kp_str_eq(e->entity_type, KP_STR_LIT("user")) ? "user-principal"
+                                                                             : names_str(c, e->entity_type);
+            printf(e->entity_name.n < 0 ? "%sthe default %s" : "%s%s '%s'", k ? ", " : "", type,
+                   names_str(c, e->entity_name));
+        }
+        fputs(" are ", stdout);
+        sl_sort(resp.entries[i].values, (size_t)SL_MAX(resp.entries[i].values_n, 0),
+                sizeof(*resp.entries[i].values), by_key);
+        for (int32_t k = 0; k < resp.entries[i].values_n; k++) {
+            printf("%s%s=", k ? ", " : "", names_str(c, resp.entries[i].values[k].key));
+            print_double(resp.entries[i].values[k].value);
+        }
+        putchar('\n');
+    }
+    return 0;
+}
+
+// ---- credentials ----------------------------------------------------------------------------------------------------------------
+static int mechanism_of(const struct change *one)
+{
+    return sasl_find(one->key, strlen(one->key));
+}
+
+static int alter_credentials(struct configs *x, const struct changes *ch)
+{
+    struct cli *c = x->c;
+    if (x->n != 1 || strcmp(TYPES[x->all[0].type].type, "users") != 0 || !*x->all[0].name)
+        return wrong(
+            c, "SCRAM credentials can be altered for one user only, with --entity-type users and a name",
+            NULL);
+    struct user_credential *all = arena_zalloc(&c->arena, ch->n * sizeof(*all));
+    for (uint32_t i = 0; i < ch->n; i++) {
+        if (!sasl_is_scram(mechanism_of(&ch->all[i])))
+            return wrong(c,
+                         "Cannot alter both quota and SCRAM credential configs simultaneously for 'users' "
+                         "using --bootstrap-server.",
+                         NULL);
+        all[i] = (struct user_credential){.name = x->all[0].name,
+                                          .mechanism = (enum sasl_mechanism)mechanism_of(&ch->all[i])};
+        if (ch->all[i].value && !user_read_config(ch->all[i].value, &all[i]))
+            return wrong(
+                c, "Invalid credential property, which must be [iterations=4096..16384,password=PASSWORD]: ",
+                ch->all[i].key);
+    }
+    for (uint32_t i = 0; i < ch->n; i++) {
+        struct kp_str message;
+        int error = user_alter(c, &all[i], &message);
+        if (error)
+            return error < 0 ? 1 : refused(c, (int16_t)error, message);
+    }
+    return 0;
+}
+
+static bool has_credentials(const struct changes *ch)
+{
+    for (uint32_t i = 0; i < ch->n; i++)
+        if (sasl_is_scram(mechanism_of(&ch->all[i])))
+            return true;
+    return false;
+}
+
+static int describe_credentials(struct configs *x)
+{
+    struct kp_describe_user_scram_credentials_response m;
+    const char *name = x->all[0].name;
+    if (x->n != 1 || strcmp(TYPES[x->all[0].type].type, "users") != 0 || (name && !*name))
+        return 0;
+    if (!user_describe(x->c, name, &m))
+        return 1;
+    for (int32_t i = 0; i < m.results_n; i++) {
+        int32_t n = m.results[i].credential_infos_n;
+        if (n > 0)
+            printf("SCRAM credential configs for user-principal '%s' are ",
+                   names_str(x->c, m.results[i].user));
+        for (int32_t k = 0; k < n; k++)
+            printf("%s=iterations=%d%s", user_mechanism_name(m.results[i].credential_infos[k].mechanism),
+                   m.results[i].credential_infos[k].iterations, k + 1 < n ? ", " : "\n");
+    }
+    return 0;
+}
+
+// ---- the command ------------------------------------------------------------------------------------------------------------------
+static int alter(struct configs *x)
+{
+    struct cli *c = x->c;
+    static const struct changes none;
+    struct changes *ch = arena_alloc(&c->arena, sizeof(*ch));
+    *ch = none;
+    ch->c = c;
+    const struct entity *e = &x->all[0];
+    for (uint32_t i = 0; i < x->n; i++)
+        if (!x->all[i].name)
+            return wrong(c, "An entity name must be specified with --alter of ", TYPES[x->all[i].type].type);
+    if (!read_changes(ch))
+        return 1;
+    int status = TYPES[e->type].resource ? alter_settings(c, e, ch)
+                 : has_credentials(ch)   ? alter_credentials(x, ch)
+                                         : alter_quotas(x, ch);
+    if (status)
+        return status;
+    if (*e->name)
+        printf("Completed updating config for %s %s.\n", TYPES[e->type].one, names_safe(c, e->name));
+    else
+        printf("Completed updating default config for %s in the cluster.\n", TYPES[e->type].type);
+    return 0;
+}
+
+int names_configs(struct cli *c)
+{
+    struct configs x = {.c = c};
+    if (cli_flag(c, "alter") + cli_flag(c, "describe") != 1)
+        return names_usage(c, "Command must include exactly one action: --describe, --alter");
+    if (!read_entities(&x))
+        return 1;
+    if (cli_flag(c, "alter"))
+        return alter(&x);
+    return TYPES[x.all[0].type].resource ? describe_settings(c, &x.all[0])
+                                         : describe_quotas(&x) || describe_credentials(&x);
+}

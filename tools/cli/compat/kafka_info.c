@@ -1,0 +1,443 @@
+// kafka-get-offsets, kafka-log-dirs, kafka-broker-api-versions and kafka-storage random-uuid.
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "proto/gen/api_versions_request.h"
+#include "proto/gen/api_versions_response.h"
+#include "proto/gen/describe_log_dirs_request.h"
+#include "proto/gen/describe_log_dirs_response.h"
+#include "tools/cli/compat/compat.h"
+#include "engine/base/text.h"
+#include "tools/cli/commands/topic.h"
+#include "engine/base/sort.h"
+
+// ---- kafka-get-offsets --------------------------------------------------------------------------------------------------
+const struct cli_option names_offsets_options[] = {
+    {"bootstrap-server", 0, "HOST1:PORT1,...", "REQUIRED. The server(s) to connect to.", CLI_WORD},
+    {"topic", 0, "topic", "The topic, or a regular expression; without it all are asked for.", CLI_TOPIC},
+    {"partitions", 0, "partition ids", "Comma separated list of partition ids.", CLI_WORD},
+    {"topic-partitions", 0, "topic1:1,topic2:0-3,...",
+     "Comma separated list of topics with partitions or ranges of them.", CLI_WORD},
+    {"time", 0, "timestamp",
+     "<timestamp> / -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or "
+     "latest-tiered",
+     CLI_WORD},
+    {"command-config", 0, "file", "A client's properties file.", CLI_FILE},
+    {"exclude-internal-topics", 0, NULL, "Leave out internal topics.", CLI_WORD},
+    {0}};
+
+static int stop(const char *what)
+{
+    fprintf(stderr, "Error occurred: %s\n", what);
+    return 1;
+}
+
+static int malformed(struct cli *c, const char *time)
+{
+    fprintf(stderr,
+            "Error occurred: Malformed time argument %s. Please use -1 or latest / -2 or earliest / -3 or "
+            "max-timestamp / -4 or "
+            "earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long "
+            "format timestamp\n",
+            names_safe(c, time));
+    return 1;
+}
+
+static bool read_time(const char *text, int64_t *out)
+{
+    static const char *const words[] = {"latest",         "earliest",      "max-timestamp",
+                                        "earliest-local", "latest-tiered", "earliest-pending-upload"};
+    char *end;
+    for (size_t i = 0; i < SL_ARRAY_LEN(words); i++) {
+        if (strcmp(words[i], text) == 0) {
+            *out = -1 - (int64_t)i;
+            return true;
+        }
+    }
+    errno = 0;
+    *out = strtoll(text, &end, 10);
+    return *text && !*end && !errno;
+}
+
+// Whether a partition is in "1,2,5"; NULL or "" has all.
+static bool in_list(const char *list, int32_t partition)
+{
+    if (!list || !*list)
+        return true;
+    for (const char *p = list; *p;) {
+        char *end;
+        if (strtol(p, &end, 10) == partition && end != p)
+            return true;
+        p = strchr(p, ',') ? strchr(p, ',') + 1 : "";
+    }
+    return false;
+}
+
+// A rule of --topic-partitions: TOPIC, TOPIC:N, TOPIC:N-M (M exclusive), TOPIC:N-, TOPIC:-M, or the same without TOPIC.
+static bool fits_rule(struct cli *c, const char *rule, size_t n, const char *topic, int32_t partition)
+{
+    struct names_filter f;
+    const char *colon = memchr(rule, ':', n);
+    size_t name_n = colon ? (size_t)(colon - rule) : n;
+    if (!names_filter_make(c, &f, name_n ? arena_strndup(&c->arena, rule, name_n) : NULL))
+        return false;
+    bool fits = names_filter_fits(&f, topic);
+    names_filter_free(&f);
+    if (!fits || !colon || colon + 1 == rule + n)
+        return fits;
+    char *end;
+    const char *range = arena_strndup(&c->arena, colon + 1, n - name_n - 1), *dash = strchr(range, '-');
+    long low = dash == range ? 0 : strtol(range, &end, 10),
+         high = dash && dash[1] ? strtol(dash + 1, &end, 10) : INT32_MAX;
+    return dash ? partition >= low && partition < high : partition == low;
+}
+
+static bool is_chosen(struct cli *c, const char *topic, int32_t partition)
+{
+    const char *rules = cli_option(c, "topic-partitions");
+    if (!rules)
+        return in_list(cli_option(c, "partitions"), partition);
+    for (const char *p = rules;; p++) {
+        size_t n = strcspn(p, ",");
+        if (fits_rule(c, p, n, topic, partition))
+            return true;
+        p += n;
+        if (!*p)
+            return false;
+    }
+}
+
+// As Java sorts "topic-partition": t-10 before t-2.
+static int by_text(const void *x, const void *y)
+{
+    const struct client_part *a = x, *b = y;
+    char s[300], t[300];
+    snprintf(s, sizeof(s), "%s-%d", a->topic, a->partition);
+    snprintf(t, sizeof(t), "%s-%d", b->topic, b->partition);
+    return strcmp(s, t);
+}
+
+int names_offsets(struct cli *c)
+{
+    struct kp_metadata_response m;
+    struct names_filter f;
+    int64_t time = CLIENT_LATEST;
+    uint32_t n, kept = 0;
+    const char *when = cli_option(c, "time");
+    if (cli_flag(c, "topic-partitions") && (cli_flag(c, "topic") || cli_flag(c, "partitions")))
+        return stop("--topic-partitions cannot be used with --topic or --partitions");
+    if (when && !read_time(when, &time))
+        return malformed(c, when);
+    if (!names_filter_make(c, &f, cli_option(c, "topic")) || !topic_metadata(c, NULL, 0, &m))
+        return 1;
+    struct client_part *p = topic_parts(c, &m, &n);
+    for (uint32_t i = 0; i < n; i++) {
+        bool hidden = cli_flag(c, "exclude-internal-topics") && strncmp(p[i].topic, "__", 2) == 0;
+        if (!hidden && names_filter_fits(&f, p[i].topic) && is_chosen(c, p[i].topic, p[i].partition)) {
+            p[kept] = p[i];
+            p[kept++].time = time;
+        }
+    }
+    names_filter_free(&f);
+    if (!kept)
+        return stop("Could not match any topic-partitions with the specified filters");
+    int rc = client_list_offsets(c->client, p, kept, false);
+    if (rc) {
+        cli_lost(c, rc);
+        return 1;
+    }
+    sl_sort(p, kept, sizeof(*p), by_text);
+    for (uint32_t i = 0; i < kept; i++) {
+        if (p[i].error)
+            fprintf(stderr, "Skip getting offsets for topic-partition %s-%d due to error: %s\n",
+                    names_safe(c, p[i].topic), p[i].partition, names_text(c, p[i].error, KP_STR_NULL));
+        else if (p[i].offset >= 0)
+            printf("%s:%d:%lld\n", names_safe(c, p[i].topic), p[i].partition, (long long)p[i].offset);
+    }
+    return 0;
+}
+
+// ---- kafka-log-dirs -----------------------------------------------------------------------------------------------------
+const struct cli_option names_dirs_options[] = {
+    {"bootstrap-server", 0, "server", "REQUIRED: the server(s) to use for bootstrapping", CLI_WORD},
+    {"command-config", 0, "file", "A client's properties file.", CLI_FILE},
+    {"describe", 0, NULL, "Describe the specified log directories on the specified brokers.", CLI_WORD},
+    {"topic-list", 0, "Topic list", "topic1,topic2,...; without it all topics", CLI_WORD},
+    {"broker-list", 0, "Broker list", "0,1,...; without it all brokers", CLI_WORD},
+    {0}};
+
+static bool names_topic(const char *list, struct kp_str topic)
+{
+    for (const char *p = list ? list : ""; *p;) {
+        size_t n = strcspn(p, ",");
+        if (kp_str_eq((struct kp_str){p, (int32_t)n}, topic))
+            return true;
+        p += n + (p[n] == ',');
+    }
+    return !list || !*list;
+}
+
+static void print_dir(struct cli *c, struct sbuf *b,
+                      const struct kp_describe_log_dirs_response_describe_log_dirs_result *d)
+{
+    bool first = true;
+    sbuf_puts(b, "{\"partitions\":[");
+    for (int32_t t = 0; t < d->topics_n; t++) {
+        if (!names_topic(cli_option(c, "topic-list"), d->topics[t].name))
+            continue;
+        for (int32_t i = 0; i < d->topics[t].partitions_n; i++) {
+            const struct kp_describe_log_dirs_response_describe_log_dirs_partition *p =
+                &d->topics[t].partitions[i];
+            sbuf_printf(b, "%s{\"partition\":\"%s-%d\",\"size\":%lld,\"offsetLag\":%lld,\"isFuture\":%s}",
+                        first ? "" : ",", names_str(c, d->topics[t].name), p->partition_index,
+                        (long long)p->partition_size, (long long)p->offset_lag,
+                        p->is_future_key ? "true" : "false");
+            first = false;
+        }
+    }
+    sbuf_puts(b, "],\"error\":");
+    if (d->error_code)
+        sbuf_printf(b, "\"%s\"", names_class(c, d->error_code));
+    else
+        sbuf_puts(b, "null");
+    sbuf_puts(b, ",\"logDir\":");
+    text_json(b, d->log_dir.p, (size_t)SL_MAX(d->log_dir.n, 0));
+    sbuf_putc(b, '}');
+}
+
+static bool print_broker(struct cli *c, struct sbuf *b, int32_t id, bool first)
+{
+    struct kp_describe_log_dirs_request req = {.topics_n = -1};
+    struct kp_describe_log_dirs_response resp;
+    struct client_to to = {.route = CLIENT_NODE, .node = id};
+    if (!names_ask(c, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp))
+        return false;
+    sbuf_printf(b, "%s{\"broker\":%d,\"logDirs\":[", first ? "" : ",", id);
+    for (int32_t i = 0; i < resp.results_n; i++) {
+        if (i)
+            sbuf_putc(b, ',');
+        print_dir(c, b, &resp.results[i]);
+    }
+    sbuf_puts(b, "]}");
+    return true;
+}
+
+// "1,2" of the brokers that are asked for, or of those that there are not.
+static void broker_ids(struct cli *c, struct sbuf *out, bool missing)
+{
+    const char *list = cli_option(c, "broker-list");
+    for (const char *p = list ? list : ""; missing && *p;) {
+        int32_t id = (int32_t)strtol(p, NULL, 10);
+        bool there = false;
+        for (uint32_t i = 0; i < client_nodes_n(c->client); i++)
+            there |= client_node(c->client, i)->id == id;
+        if (!there)
+            sbuf_printf(out, "%s%d", out->len ? "," : "", id);
+        p = strchr(p, ',') ? strchr(p, ',') + 1 : "";
+    }
+    for (uint32_t i = 0; !missing && i < client_nodes_n(c->client); i++)
+        if (in_list(list, client_node(c->client, i)->id))
+            sbuf_printf(out, "%s%d", out->len ? "," : "", client_node(c->client, i)->id);
+}
+
+int names_dirs(struct cli *c)
+{
+    struct sbuf missing, ids, b;
+    if (!cli_flag(c, "describe"))
+        return names_usage(c, "Missing required argument \"[describe]\"");
+    int rc = client_learn_nodes(c->client);
+    if (rc) {
+        cli_lost(c, rc);
+        return 1;
+    }
+    sbuf_init(&missing);
+    sbuf_init(&ids);
+    sbuf_init(&b);
+    broker_ids(c, &missing, true);
+    broker_ids(c, &ids, false);
+    if (missing.len) {
+        sbuf_reset(&ids);
+        for (uint32_t i = 0; i < client_nodes_n(c->client); i++)
+            sbuf_printf(&ids, "%s%d", i ? "," : "", client_node(c->client, i)->id);
+        fprintf(
+            stderr,
+            "ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s\n",
+            missing.data, sbuf_cstr(&ids));
+        rc = 1;
+    } else {
+        bool first = true;
+        puts("Querying brokers for log directories information");
+        sbuf_puts(&b, "{\"brokers\":[");
+        for (uint32_t i = 0; !rc && i < client_nodes_n(c->client); i++) {
+            int32_t id = client_node(c->client, i)->id;
+            if (!in_list(cli_option(c, "broker-list"), id))
+                continue;
+            rc = !print_broker(c, &b, id, first);
+            first = false;
+        }
+        if (!rc)
+            printf("Received log directory information from brokers %s\n%s],\"version\":1}\n",
+                   sbuf_cstr(&ids), sbuf_cstr(&b));
+    }
+    sbuf_free(&missing);
+    sbuf_free(&ids);
+    sbuf_free(&b);
+    return rc;
+}
+
+// ---- kafka-broker-api-versions --------------------------------------------------------------------------------------------
+const struct cli_option names_versions_options[] = {
+    {"bootstrap-server", 0, "server(s) to use for bootstrapping", "REQUIRED: The server to connect to.",
+     CLI_WORD},
+    {"command-config", 0, "file", "A client's properties file.", CLI_FILE},
+    {0}};
+
+// What upstream's clients can ask for, and in which versions.
+static const struct {
+    int16_t key, oldest, latest;
+    const char *name;
+} APIS[] = {
+    {0, 3, 13, "Produce"},
+    {1, 4, 18, "Fetch"},
+    {2, 1, 11, "ListOffsets"},
+    {3, 0, 13, "Metadata"},
+    {8, 2, 10, "OffsetCommit"},
+    {9, 1, 10, "OffsetFetch"},
+    {10, 0, 6, "FindCoordinator"},
+    {11, 0, 9, "JoinGroup"},
+    {12, 0, 4, "Heartbeat"},
+    {13, 0, 5, "LeaveGroup"},
+    {14, 0, 5, "SyncGroup"},
+    {15, 0, 6, "DescribeGroups"},
+    {16, 0, 5, "ListGroups"},
+    {17, 0, 1, "SaslHandshake"},
+    {18, 0, 4, "ApiVersions"},
+    {19, 2, 7, "CreateTopics"},
+    {20, 1, 6, "DeleteTopics"},
+    {21, 0, 2, "DeleteRecords"},
+    {22, 0, 6, "InitProducerId"},
+    {23, 2, 4, "OffsetForLeaderEpoch"},
+    {24, 0, 5, "AddPartitionsToTxn"},
+    {25, 0, 4, "AddOffsetsToTxn"},
+    {26, 0, 5, "EndTxn"},
+    {27, 1, 2, "WriteTxnMarkers"},
+    {28, 0, 5, "TxnOffsetCommit"},
+    {29, 1, 3, "DescribeAcls"},
+    {30, 1, 3, "CreateAcls"},
+    {31, 1, 3, "DeleteAcls"},
+    {32, 1, 4, "DescribeConfigs"},
+    {33, 0, 2, "AlterConfigs"},
+    {34, 1, 2, "AlterReplicaLogDirs"},
+    {35, 1, 5, "DescribeLogDirs"},
+    {36, 0, 2, "SaslAuthenticate"},
+    {37, 0, 3, "CreatePartitions"},
+    {38, 1, 3, "CreateDelegationToken"},
+    {39, 1, 2, "RenewDelegationToken"},
+    {40, 1, 2, "ExpireDelegationToken"},
+    {41, 1, 3, "DescribeDelegationToken"},
+    {42, 0, 2, "DeleteGroups"},
+    {43, 0, 2, "ElectLeaders"},
+    {44, 0, 1, "IncrementalAlterConfigs"},
+    {45, 0, 1, "AlterPartitionReassignments"},
+    {46, 0, 0, "ListPartitionReassignments"},
+    {47, 0, 0, "OffsetDelete"},
+    {48, 0, 1, "DescribeClientQuotas"},
+    {49, 0, 1, "AlterClientQuotas"},
+    {50, 0, 0, "DescribeUserScramCredentials"},
+    {51, 0, 0, "AlterUserScramCredentials"},
+    {55, 0, 2, "DescribeQuorum"},
+    {57, 0, 2, "UpdateFeatures"},
+    {60, 0, 2, "DescribeCluster"},
+    {61, 0, 0, "DescribeProducers"},
+    {64, 0, 0, "UnregisterBroker"},
+    {65, 0, 0, "DescribeTransactions"},
+    {66, 0, 2, "ListTransactions"},
+    {68, 0, 1, "ConsumerGroupHeartbeat"},
+    {69, 0, 1, "ConsumerGroupDescribe"},
+    {71, 0, 0, "GetTelemetrySubscriptions"},
+    {72, 0, 0, "PushTelemetry"},
+    {74, 0, 1, "ListConfigResources"},
+    {75, 0, 0, "DescribeTopicPartitions"},
+    {76, 1, 1, "ShareGroupHeartbeat"},
+    {77, 1, 1, "ShareGroupDescribe"},
+    {78, 1, 2, "ShareFetch"},
+    {79, 1, 2, "ShareAcknowledge"},
+    {80, 0, 1, "AddRaftVoter"},
+    {81, 0, 0, "RemoveRaftVoter"},
+    {83, 0, 0, "InitializeShareGroupState"},
+    {84, 0, 0, "ReadShareGroupState"},
+    {85, 0, 1, "WriteShareGroupState"},
+    {86, 0, 0, "DeleteShareGroupState"},
+    {87, 0, 1, "ReadShareGroupStateSummary"},
+    {88, 0, 0, "StreamsGroupHeartbeat"},
+    {89, 0, 0, "StreamsGroupDescribe"},
+    {90, 0, 1, "DescribeShareGroupOffsets"},
+    {91, 0, 0, "AlterShareGroupOffsets"},
+    {92, 0, 0, "DeleteShareGroupOffsets"},
+};
+
+static void print_api(const struct kp_api_versions_response *r, size_t i, bool last)
+{
+    const struct kp_api_versions_response_api_version *v = NULL;
+    for (int32_t k = 0; k < r->api_keys_n; k++)
+        if (r->api_keys[k].api_key == APIS[i].key)
+            v = &r->api_keys[k];
+    printf("\t%s(%d): ", APIS[i].name, APIS[i].key);
+    if (!v) {
+        fputs("UNSUPPORTED", stdout);
+    } else {
+        printf(v->min_version == v->max_version ? "%d" : "%d to %d", v->min_version, v->max_version);
+        if (APIS[i].latest < v->min_version)
+            fputs(" [unusable: node too new]", stdout);
+        else if (v->max_version < APIS[i].oldest)
+            fputs(" [unusable: node too old]", stdout);
+        else
+            printf(" [usable: %d]", SL_MIN(APIS[i].latest, v->max_version));
+    }
+    puts(last ? "" : ",");
+}
+
+int names_versions(struct cli *c)
+{
+    struct kp_metadata_response m;
+    if (!topic_metadata(c, NULL, 0, &m))
+        return 1;
+    for (int32_t b = 0; b < m.brokers_n; b++) {
+        struct kp_api_versions_request req = {.client_software_name = KP_STR_LIT("sluice"),
+                                              .client_software_version = KP_STR_LIT(SLUICE_VERSION)};
+        struct kp_api_versions_response resp;
+        struct client_to to = {.route = CLIENT_NODE, .node = m.brokers[b].node_id};
+        printf("%s:%d (id: %d rack: %s isFenced: false) -> ", names_str(c, m.brokers[b].host),
+               m.brokers[b].port, m.brokers[b].node_id, names_str(c, m.brokers[b].rack));
+        int rc = client_ask(c->client, to, KEY_API_VERSIONS, &req, &resp, &c->arena);
+        if (rc) {
+            printf("ERROR: %s\n", client_error(c->client));
+            continue;
+        }
+        puts("(");
+        for (size_t i = 0; i < SL_ARRAY_LEN(APIS); i++)
+            print_api(&resp, i, i + 1 == SL_ARRAY_LEN(APIS));
+        puts(")");
+    }
+    return 0;
+}
+
+// ---- kafka-storage --------------------------------------------------------------------------------------------------------
+int names_storage(struct cli *c)
+{
+    struct sl_uuid id;
+    char text[SL_UUID_TEXT_LEN + 1];
+    if (c->args->rest_n != 1 || strcmp(c->args->rest[0], "random-uuid") != 0)
+        return names_usage(c, "only random-uuid and format are here");
+    do {
+        if (getrandom(id.b, sizeof(id.b), 0) != sizeof(id.b))
+            return 1;
+        id.b[6] = (uint8_t)((id.b[6] & 0x0f) | 0x40); // version 4, RFC 4122
+        id.b[8] = (uint8_t)((id.b[8] & 0x3f) | 0x80);
+        sl_uuid_to_text(&id, text);
+    } while (text[0] == '-'); // would be taken for an option
+    puts(text);
+    return 0;
+}

@@ -1,0 +1,177 @@
+// Who a request is from. It says so in Authorization, never in a cookie: browsers give cookies to every port of a host, and send them
+// along with requests that other sites make.
+#include "tools/console/console_private.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "engine/base/log.h"
+
+#define SESSION_NS (SECOND * 12 * 3600)
+#define OPERATOR   "(token)"
+
+enum { SESSIONS_OF_USER = 8, LOGINS_MAX = 8 };
+
+static const char *const MECHANISMS[] = {"SCRAM-SHA-512", "SCRAM-SHA-256",
+                                         "PLAIN"}; // those that check a password
+const char *const console_rights[] = {"none", "read", "write"};
+
+static const char *bearer(const struct exchange *x)
+{
+    const char *said = x->head.authorization;
+    return said && !strncasecmp(said, "Bearer ", 7) ? said + 7 : "";
+}
+
+static struct console_session *session_of(const struct exchange *x)
+{
+    for (struct console_session *s = x->k->sessions; s < x->k->sessions + CONSOLE_SESSIONS; s++)
+        if (console_secret_is(s->id, bearer(x)))
+            return s;
+    return NULL;
+}
+
+void access_identify(struct exchange *x)
+{
+    const struct console_session *s = session_of(x);
+    struct console_view *v = s ? s->view : x->k->own;
+    if (!v)
+        return;
+    bool known = s || console_secret_is(x->k->token, bearer(x));
+    x->right = known ? CONSOLE_WRITE : x->k->anonymous;
+    x->view = x->right ? view_hold(v) : NULL;
+    snprintf(x->user, sizeof(x->user), "%s", s ? s->user : known ? OPERATOR : "");
+}
+
+static void session_end(struct console_session *s)
+{
+    view_release(s->view);
+    *s = (struct console_session){0};
+}
+
+void access_expire(struct console *k, uint64_t now)
+{
+    for (struct console_session *s = k->sessions; s < k->sessions + CONSOLE_SESSIONS; s++)
+        if (s->view && s->until <= now)
+            session_end(s);
+}
+
+// A free place, else the oldest session's. One user cannot push all others out.
+static struct console_session *place_for(struct console *k, const char *user)
+{
+    struct console_session *oldest = k->sessions, *own = NULL;
+    int owned = 0;
+    for (struct console_session *s = k->sessions; s < k->sessions + CONSOLE_SESSIONS; s++) {
+        if (s->until < oldest->until)
+            oldest = s;
+        if (!strcmp(s->user, user) && (!owned++ || s->until < own->until))
+            own = s;
+    }
+    return owned >= SESSIONS_OF_USER ? own : oldest;
+}
+
+// Takes the reference to `v`.
+static void session_begin(struct exchange *x, struct console_view *v, const char *user)
+{
+    struct console_session *s = place_for(x->k, user);
+    session_end(s);
+    console_secret_new(s->id);
+    snprintf(s->user, sizeof(s->user), "%s", user);
+    s->until = reactor_now(x->k->r) + SESSION_NS;
+    s->view = v;
+    put_text(&x->out, "session", kp_str_of(s->id));
+    sl_log(SL_INFO, "console", "signed in: from=%s by=%s", x->peer, user);
+}
+
+static bool offered(const struct console *k, const char *mechanism)
+{
+    const char *list =
+        k->cfg.mechanisms ? k->cfg.mechanisms : link_security_get(k->cfg.security, "sasl.mechanism");
+    return cfg_protocol_sasl(link_security_protocol(k->cfg.security)) &&
+           (!list || strcasestr(list, mechanism));
+}
+
+void serve_session(struct exchange *x)
+{
+    put_text(&x->out, "right", kp_str_of(console_rights[x->right]));
+    put_text(&x->out, "user", kp_str_of(x->user));
+    put_flag(&x->out, "inside", x->k->inside);
+    put_flag(&x->out, "token", x->k->own);
+    bool password = false;
+    for (size_t i = 0; i < SL_ARRAY_LEN(MECHANISMS); i++)
+        password |= offered(x->k, MECHANISMS[i]);
+    put_flag(&x->out, "password", password);
+}
+
+static void login_by_token(struct exchange *x, const char *given)
+{
+    struct console *k = x->k;
+    if (k->own && (console_secret_is(k->token, given) ||
+                   console_link_spend(k->token, given, reactor_wall_ms(k->r), &k->last_link_ms)))
+        session_begin(x, view_hold(k->own), OPERATOR);
+    else
+        x_refuse(x, 403, "This is not the token, or the link was used or is older than ten minutes.");
+}
+
+// The cluster checks the password, and the connection that it let in is the session's. False: it said no.
+static bool try_mechanism(struct exchange *x, const char *mechanism, const char *user, const char *password)
+{
+    char err[1024];
+    struct link_security *login =
+        link_security_as(x->k->cfg.security, mechanism, user, password, err, sizeof(err));
+    struct console_view *v = login ? view_open(x->k, login, err, sizeof(err)) : NULL;
+    int rc = v ? client_learn_nodes(v->client) : -EINVAL;
+    if (!rc) {
+        struct sbuf name = {0};
+        text_show(&name, user, strlen(user), NULL);
+        session_begin(x, view_hold(v), sbuf_cstr(&name));
+        sbuf_free(&name);
+    } else if (rc != -EACCES) {
+        SL_LOG_EVERY(1000, SL_WARN, "console", "a password cannot be checked: %s",
+                     v ? client_error(v->client) : err);
+        x_refuse(x, 502, "The console cannot ask the cluster; its log says why.");
+    }
+    view_release(v);
+    return rc != -EACCES;
+}
+
+// One at a time, and a pause after a wrong one: brokers see all guesses come from the console's address, and would slow that down.
+static void login_by_password(struct exchange *x, const char *user, const char *password)
+{
+    struct console *k = x->k;
+    bool over = false;
+    if (k->logins == LOGINS_MAX) {
+        x_refuse(x, 429, "Too many are signing in. Try again in a moment.");
+        return;
+    }
+    k->logins++;
+    fiber_lock(&k->logging_in);
+    for (size_t i = 0; i < SL_ARRAY_LEN(MECHANISMS) && !over && !k->stopping; i++)
+        over = *user && password && *password && offered(k, MECHANISMS[i]) &&
+               try_mechanism(x, MECHANISMS[i], user, password);
+    if (!over)
+        x_refuse(x, 403, "The cluster does not know this user with this password.");
+    if (!over && !k->stopping)
+        fiber_sleep(400 * MS);
+    fiber_unlock(&k->logging_in);
+    k->logins--;
+}
+
+void serve_login(struct exchange *x)
+{
+    const char *token = x_text(x, "token"), *user = x_text(x, "user");
+    if (user)
+        login_by_password(x, user, x_text(x, "password"));
+    else
+        login_by_token(x, token ? token : "");
+    if (x->status != 200)
+        SL_LOG_EVERY(1000, SL_WARN, "console", "sign-in refused: from=%s", x->peer);
+}
+
+void serve_logout(struct exchange *x)
+{
+    struct console_session *s = session_of(x);
+    if (s)
+        session_end(s);
+}

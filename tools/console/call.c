@@ -1,0 +1,126 @@
+// /api/call: a request of Kafka's protocol in JSON, as `sluice api` takes it. Only those that the pages need: none that logs in, hands out
+// secrets, speaks for somebody else, or waits.
+#include "tools/console/console_private.h"
+
+#include <string.h>
+
+#include "engine/base/kerr.h"
+#include "proto/gen/keys.h"
+#include "proto/gen/metadata_request.h"
+
+static const struct allowed {
+    const char *name;
+    enum console_right needs;
+    enum client_route route; // unless a node is named
+    int16_t below;           // later versions name topics by id
+} ALLOWED[] = {
+    {"Metadata", CONSOLE_READ, CLIENT_ANY, 0},
+    {"DescribeConfigs", CONSOLE_READ, CLIENT_ANY, 0},
+    {"DescribeQuorum", CONSOLE_READ, CLIENT_ANY, 0},
+    {"DescribeClientQuotas", CONSOLE_READ, CLIENT_ANY, 0},
+    {"DescribeAcls", CONSOLE_READ, CLIENT_ANY, 0},
+    {"DescribeGroups", CONSOLE_READ, CLIENT_ANY, 0},
+    {"ConsumerGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0},
+    {"ShareGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0},
+    {"StreamsGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0},
+    {"DescribeShareGroupOffsets", CONSOLE_READ, CLIENT_ANY, 0},
+    {"CreateTopics", CONSOLE_WRITE, CLIENT_CONTROLLER, 0},
+    {"CreatePartitions", CONSOLE_WRITE, CLIENT_CONTROLLER, 0},
+    {"DeleteTopics", CONSOLE_WRITE, CLIENT_CONTROLLER, 6},
+    {"DeleteRecords", CONSOLE_WRITE, CLIENT_ANY, 0},
+    {"IncrementalAlterConfigs", CONSOLE_WRITE, CLIENT_ANY, 0},
+    {"OffsetCommit", CONSOLE_WRITE, CLIENT_ANY, 10},
+    {"DeleteGroups", CONSOLE_WRITE, CLIENT_ANY, 0},
+};
+
+static const struct allowed *find(const char *name, int16_t *key)
+{
+    uint32_t n;
+    const struct kp_api *all = kp_api_all(&n);
+    for (size_t i = 0; name && i < SL_ARRAY_LEN(ALLOWED); i++) {
+        for (uint32_t j = 0; j < n && !strcmp(ALLOWED[i].name, name); j++) {
+            *key = all[j].key;
+            if (!strcmp(all[j].name, name))
+                return &ALLOWED[i];
+        }
+    }
+    return NULL;
+}
+
+// The first ErrorCode anywhere in an answer, with the ErrorMessage beside it; 0: there is none.
+static int16_t first_error(const struct kp_struct_info *info, const uint8_t *s, struct kp_str *message)
+{
+    int16_t error = 0;
+    *message = KP_STR_NULL;
+    for (const struct kp_field_info *f = info->fields; f < info->fields + info->fields_n; f++) {
+        if (f->type == KP_TYPE_INT16 && !strcmp(f->name, "ErrorCode"))
+            memcpy(&error, s + f->offset, sizeof(error));
+        if (f->type == KP_TYPE_STRING && !strcmp(f->name, "ErrorMessage"))
+            memcpy(message, s + f->offset, sizeof(*message));
+    }
+    for (const struct kp_field_info *f = info->fields; f < info->fields + info->fields_n; f++) {
+        int32_t n;
+        const uint8_t *items;
+        if (f->type != KP_TYPE_STRUCT || !f->array)
+            continue;
+        memcpy(&n, s + f->offset_n, sizeof(n));
+        memcpy(&items, s + f->offset, sizeof(items));
+        for (int32_t i = 0; i < n && !error; i++)
+            error = first_error(f->sub, items + (size_t)i * f->sub->size, message);
+    }
+    return error;
+}
+
+static void put_answer(struct sbuf *out, const struct kp_struct_info *info, const void *resp, int16_t version)
+{
+    struct kp_str message;
+    int16_t error = first_error(info, resp, &message);
+    if (error) {
+        put_text(out, "refused", kp_str_of(kerr_name(error)));
+        put_text(out, "why", message.n > 0 ? message : kp_str_of(kerr_text(error)));
+    }
+    put_name(out, "answer");
+    message_print(out, info, resp, version);
+}
+
+void serve_call(struct exchange *x)
+{
+    char err[512];
+    int16_t key = 0;
+    const struct allowed *api = find(x_text(x, "api"), &key);
+    const struct json *request = json_member(x->in, "request");
+    if (!api) {
+        x_refuse(x, 403, "The console does not pass this request on; `sluice api` sends any.");
+        return;
+    }
+    if (!x_may(x, api->needs))
+        return;
+    int32_t node = (int32_t)x_number(x->in, "node", 0, INT32_MAX, -1);
+    bool changes = api->needs == CONSOLE_WRITE;
+    struct client_to to = {
+        .route = node < 0 ? api->route : CLIENT_NODE, .node = node, .below = api->below, .once = changes};
+    int version = client_version(x->view->client, to, key);
+    if (version < 0) {
+        x_lost(x);
+        return;
+    }
+    const struct kp_message *q = kp_message_find(KP_KIND_REQUEST, key),
+                            *r = kp_message_find(KP_KIND_RESPONSE, key);
+    void *req = arena_zalloc(&x->arena, q->struct_size), *resp = arena_zalloc(&x->arena, r->struct_size);
+    SL_ASSERT(req && resp);
+    q->init(req);
+    if (request &&
+        !message_read(request, kp_message_reflect(q), req, (int16_t)version, &x->arena, err, sizeof(err))) {
+        x_refuse(x, 400, "%s: %s", api->name, err);
+        return;
+    }
+    if (key == KEY_METADATA) // else who may only read makes topics
+        ((struct kp_metadata_request *)req)->allow_auto_topic_creation = false;
+    to.below = (int16_t)(version + 1);
+    if (client_ask(x->view->client, to, key, req, resp, &x->arena))
+        x_lost(x);
+    else
+        put_answer(&x->out, kp_message_reflect(r), resp, (int16_t)version);
+    if (changes)
+        x_changed(x, api->name);
+}

@@ -1,0 +1,164 @@
+// The parts of the console. A connection is a fiber (server.c). Its requests find out who asks (access.c) and go to a handler
+// (routes.c), which answers from that principal's view of the cluster (view.c, pages.c) or asks the cluster in its name (call.c,
+// records.c).
+#ifndef SLUICE_TOOLS_CONSOLE_CONSOLE_PRIVATE_H
+#define SLUICE_TOOLS_CONSOLE_CONSOLE_PRIVATE_H
+
+#include "engine/base/table.h"
+#include "engine/io/fiber.h"
+#include "tools/console/console.h"
+#include "tools/console/http.h"
+#include "tools/console/series.h"
+#include "tools/console/survey.h"
+#include "tools/console/token.h"
+#include "proto/message_json.h"
+#include "engine/base/text.h"
+
+#define MS     UINT64_C(1000000)
+#define SECOND (1000 * MS)
+enum { CONSOLE_STACK = 256 << 10, CONSOLE_SESSIONS = 32, CONSOLE_USER_MAX = 256 };
+
+struct group_past {
+    UT_hash_handle hh;
+    struct series lag[SPANS];
+    uint64_t seen; // by the survey of that time
+    char id[];
+};
+
+// What one principal knows of the cluster. Nothing passes from one view to another.
+struct console_view {
+    struct list_node node;
+    struct console *k;
+    struct client *client;
+    struct link_security *login; // of a user who signed in; NULL: the console's own
+    uint32_t refs;
+    struct survey *survey; // the last one, valid until the fiber waits; NULL: none yet
+    char error[768];       // why the last try failed, or ""
+    bool surveying;
+    uint64_t began, took; // ns, of the last try that ended
+    uint64_t changed;     // when the console last changed the cluster
+    struct series totals[SPANS];
+    struct group_past *groups;
+};
+
+struct console_session {
+    char id[CONSOLE_SECRET]; // "": the place is free
+    char user[CONSOLE_USER_MAX];
+    uint64_t until;
+    struct console_view *view;
+};
+
+struct console {
+    struct reactor *r;
+    struct console_config cfg;
+    enum console_right anonymous;
+    char token[CONSOLE_SECRET];
+    int64_t last_link_ms;
+    struct console_session sessions[CONSOLE_SESSIONS];
+    struct list_node views;
+    // of visitors and of who has the token; NULL: the cluster wants everybody to log in
+    struct console_view *own;
+    struct inside *inside;
+    struct fiber_mutex reading, logging_in;
+    uint32_t logins; // that hold or wait for it
+    // server.c
+    io_sock door;
+    struct io_op accept;
+    bool accepting, stopping;
+    struct list_node peers; // who has been silent for longest is first
+    uint32_t peers_n, working;
+    struct timer tick;
+    struct fiber_wait running;
+};
+
+// A request and its answer.
+struct exchange {
+    struct console *k;
+    struct web_head head;
+    const char *peer;
+    enum console_right right;
+    char user[CONSOLE_USER_MAX];
+    struct console_view *view; // held; NULL without any right
+    struct arena arena;
+    const struct json *in;
+    int status;
+    const char *type, *tag;
+    struct sbuf out;
+};
+
+// A file of web/; tools/codegen/embed.py makes the table, which a NULL path ends.
+struct web_file {
+    const char *path, *type, *tag;
+    const unsigned char *bytes;
+    size_t n;
+};
+extern const struct web_file web_files[];
+
+// server.c: a fiber that console_close waits for. It ends with fiber_wait_done(&k->running).
+bool console_spawn(struct console *k, fiber_fn fn, void *arg);
+
+// routes.c
+struct route {
+    const char *path;
+    enum console_right needs;
+    void (*serve)(struct exchange *x);
+};
+// From the head alone. NULL: it is answered.
+const struct route *route_find(struct exchange *x);
+void route_serve(struct exchange *x, const struct route *to, const char *body);
+// Answers with {"error":TEXT}.
+__attribute__((format(printf, 3, 4))) void x_refuse(struct exchange *x, int status, const char *fmt, ...);
+void x_lost(struct exchange *x);                         // with what the client says
+bool x_may(struct exchange *x, enum console_right need); // false: refused
+void x_changed(struct exchange *x, const char *what);    // the cluster was asked to change
+// Members of the request. A string is NULL if there is none or it has a NUL in it.
+const char *x_text(const struct exchange *x, const char *name);
+struct kp_str x_string(const struct json *object, const char *name);
+int64_t x_number(const struct json *object, const char *name, int64_t lo, int64_t hi, int64_t none);
+enum series_span x_span(const struct exchange *x);
+// The answer's JSON. Each puts a comma where one is due; `name` is NULL in an array. Numbers below 0 are not known: null.
+void put_name(struct sbuf *out, const char *name);
+void put_open(struct sbuf *out, const char *name, char bracket);
+void put_text(struct sbuf *out, const char *name, struct kp_str text);
+void put_count(struct sbuf *out, const char *name, int64_t v);
+void put_real(struct sbuf *out, const char *name, double v);
+void put_flag(struct sbuf *out, const char *name, bool v);
+
+// access.c
+extern const char *const console_rights[];
+void access_identify(struct exchange *x);
+void access_expire(struct console *k, uint64_t now);
+void serve_session(struct exchange *x);
+void serve_login(struct exchange *x);
+void serve_logout(struct exchange *x);
+
+// view.c
+// Takes `login`, also when it fails.
+struct console_view *view_open(struct console *k, struct link_security *login, char *err, size_t cap);
+struct console_view *view_hold(struct console_view *v);
+void view_release(struct console_view *v); // NULL is none
+void view_tick(struct console_view *v);
+// Fiber. A survey that is as new as can be had without a long wait. NULL: refused.
+const struct survey *view_survey(struct exchange *x);
+void view_print_totals(struct exchange *x);
+void view_print_lag(struct exchange *x, struct kp_str group);
+
+// pages.c, call.c, records.c
+void serve_cluster(struct exchange *x);
+void serve_topics(struct exchange *x);
+void serve_topic(struct exchange *x);
+void serve_groups(struct exchange *x);
+void serve_group(struct exchange *x);
+void serve_call(struct exchange *x);
+void serve_offsets(struct exchange *x);
+void serve_records(struct exchange *x);
+void serve_produce(struct exchange *x);
+
+// inside.c: the broker that the console runs in
+struct inside *inside_create(void);
+void inside_destroy(struct inside *in);
+void inside_tick(struct console *k);
+void serve_broker(struct exchange *x);
+void serve_clients(struct exchange *x);
+
+#endif

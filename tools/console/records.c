@@ -1,0 +1,257 @@
+// Records of a topic: where they begin and end, reading and searching them, writing one. A read does a bounded piece of work and tells
+// where it got to; the page asks for the next piece. So a search can be stopped, and a live tail goes on where it was after any break.
+#include "tools/console/console_private.h"
+
+#include <string.h>
+
+#include "engine/client/parts.h"
+#include "engine/base/kerr.h"
+#include "engine/client/reader.h"
+#include "engine/client/writer.h"
+
+enum {
+    RECORDS_MAX = 5000,
+    HEADERS_MAX = 100,
+    SHOWN = 1024, // bytes of a key, value or header, unless the request says otherwise
+    SHOWN_MAX = 1 << 20,
+    ANSWER_BYTES = 1 << 20, // no further record beyond it
+    SCAN_BYTES = 32 << 20,
+    FETCH_BYTES = 1 << 20,
+    PLAIN_MAX = 16 << 20,
+};
+
+// NULL: refused.
+static const char *topic_named(struct exchange *x)
+{
+    const char *name = x_text(x, "topic");
+    if (name && *name && strlen(name) < 256)
+        return name;
+    x_refuse(x, 400, "topic: must be the name of a topic.");
+    return NULL;
+}
+
+// The same, and it exists. Valid until the fiber waits.
+static const struct client_topic *topic_found(struct exchange *x)
+{
+    const char *name = topic_named(x);
+    if (!name)
+        return NULL;
+    if (client_learn_topics(x->view->client, &name, 1)) {
+        x_lost(x);
+        return NULL;
+    }
+    const struct client_topic *t = client_topic(x->view->client, name);
+    int16_t error = t ? t->error : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (!error)
+        return t;
+    client_forget_topic(x->view->client, name); // invented names must not add up
+    x_refuse(x, error == KERR_TOPIC_AUTHORIZATION_FAILED ? 403 : 404, "%s: %s", kerr_name(error),
+             kerr_text(error));
+    return NULL;
+}
+
+void serve_offsets(struct exchange *x)
+{
+    const struct client_topic *t = topic_found(x);
+    if (!t)
+        return;
+    int64_t time = x_number(x->in, "time", CLIENT_EARLIEST, INT64_MAX, CLIENT_LATEST);
+    int32_t all = t->parts_n;
+    uint32_t n = 0, at = 0;
+    struct client_part *parts = arena_array(&x->arena, (size_t)all + 1, sizeof(*parts));
+    SL_ASSERT(parts);
+    for (int32_t i = 0; i < all; i++)
+        if (t->leaders[i] >= 0)
+            parts[n++] = (struct client_part){.topic = x_text(x, "topic"), .partition = i, .time = time};
+    if (client_list_offsets(x->view->client, parts, n, x_number(x->in, "committed", 0, 1, 0))) {
+        x_lost(x);
+        return;
+    }
+    put_open(&x->out, "offsets", '[');
+    for (int32_t i = 0; i < all; i++) {
+        const struct client_part *p = at < n && parts[at].partition == i ? &parts[at++] : NULL;
+        put_count(&x->out, NULL, p && !p->error ? p->offset : -1);
+    }
+    sbuf_putc(&x->out, ']');
+}
+
+// ---- reading ------------------------------------------------------------------------------------------------------------
+struct reading {
+    struct exchange *x;
+    struct reader reader;
+    struct kp_str search;
+    int64_t left, shown, scanned, bytes;
+    uint64_t until;
+};
+
+static bool holds(struct record_bytes b, struct kp_str text)
+{
+    return b.len >= text.n && memmem(b.p, (size_t)b.len, text.p, (size_t)text.n);
+}
+
+static bool matches(const struct record *r, struct kp_str text)
+{
+    struct record_header h;
+    if (text.n <= 0 || holds(r->key, text) || holds(r->value, text))
+        return true;
+    for (const uint8_t *at = r->headers; record_header_next(r, &at, &h);)
+        if (holds(h.key, text) || holds(h.value, text))
+            return true;
+    return false;
+}
+
+// null, or its size and at most `most` bytes of it.
+static void put_bytes(struct sbuf *out, const char *name, struct record_bytes b, int64_t most)
+{
+    put_name(out, name);
+    if (b.len < 0) {
+        sbuf_puts(out, "null");
+        return;
+    }
+    sbuf_printf(out, "{\"size\":%d,\"base64\":\"", b.len);
+    text_base64(out, b.p, (size_t)SL_MIN((int64_t)b.len, most));
+    sbuf_puts(out, "\"}");
+}
+
+static void put_record(struct sbuf *out, const struct reader_record *r, int64_t shown)
+{
+    struct record_header h;
+    const uint8_t *at = r->r.headers;
+    int64_t most = SL_MIN(shown, (int64_t)SHOWN_MAX / HEADERS_MAX);
+    put_open(out, NULL, '{');
+    put_count(out, "partition", r->part->partition);
+    put_count(out, "offset", r->offset);
+    put_count(out, "time", r->timestamp);
+    put_bytes(out, "key", r->r.key, shown);
+    put_bytes(out, "value", r->r.value, shown);
+    put_count(out, "headerCount", r->r.header_count);
+    put_open(out, "headers", '[');
+    for (int i = 0; i < HEADERS_MAX && record_header_next(&r->r, &at, &h); i++) {
+        put_open(out, NULL, '{');
+        put_bytes(out, "key", h.key, most);
+        put_bytes(out, "value", h.value, most);
+        sbuf_putc(out, '}');
+    }
+    sbuf_puts(out, "]}");
+}
+
+static bool take(void *arg, const struct reader_record *r)
+{
+    struct reading *g = arg;
+    g->scanned++;
+    g->bytes += r->r.size;
+    if (matches(&r->r, g->search)) {
+        put_record(&g->x->out, r, g->shown);
+        g->left--;
+    }
+    return g->left > 0 && g->bytes < SCAN_BYTES && g->x->out.len < ANSWER_BYTES;
+}
+
+static void after_answer(void *arg)
+{
+    struct reading *g = arg;
+    g->reader.stop |= reactor_now(g->x->k->r) >= g->until;
+}
+
+static bool take_parts(struct exchange *x, struct reader *r, int32_t partitions)
+{
+    const struct json *list = json_member(x->in, "parts");
+    if (!list || list->type != JSON_ARRAY)
+        return false;
+    bool *named = arena_zalloc(&x->arena, (size_t)partitions + 1);
+    r->parts = arena_array(&x->arena, (size_t)partitions + 1, sizeof(*r->parts));
+    SL_ASSERT(named && r->parts);
+    for (uint32_t i = 0; i < list->items_n; i++) {
+        struct reader_part p = {.topic = x_text(x, "topic"),
+                                .partition =
+                                    (int32_t)x_number(&list->items[i], "partition", 0, partitions - 1, -1),
+                                .at = x_number(&list->items[i], "at", 0, INT64_MAX, -1),
+                                .until = x_number(&list->items[i], "until", 0, INT64_MAX, -1)};
+        if (p.partition < 0 || p.at < 0 || p.until < 0 || named[p.partition])
+            return false;
+        named[p.partition] = true;
+        r->parts[r->parts_n++] = p;
+    }
+    return true;
+}
+
+void serve_records(struct exchange *x)
+{
+    struct reading g = {.x = x,
+                        .search = x_string(x->in, "search"),
+                        .left = x_number(x->in, "limit", 1, RECORDS_MAX, RECORDS_MAX),
+                        .shown = x_number(x->in, "bytes", 0, SHOWN_MAX, SHOWN)};
+    g.reader = (struct reader){
+        .client = x->view->client,
+        .committed = x_number(x->in, "committed", 0, 1, 0),
+        .take = take,
+        .pause = after_answer,
+        .arg = &g,
+        .plain_max = PLAIN_MAX,
+        .fetch_bytes = g.left == 1 && g.search.n <= 0 ? 1 : FETCH_BYTES}; // a first batch comes whole
+    const struct client_topic *t = topic_found(x);
+    if (!t)
+        return;
+    if (!take_parts(x, &g.reader, t->parts_n)) {
+        x_refuse(
+            x, 400,
+            "parts: must be a list of {partition, at, until}, each partition of the topic at most once.");
+        return;
+    }
+    put_open(&x->out, "records", '[');
+    fiber_lock(&x->k->reading); // one at a time holds unpacked batches
+    g.until = reactor_now(x->k->r) + 400 * MS;
+    int rc = reader_run(&g.reader);
+    fiber_unlock(&x->k->reading);
+    if (rc) {
+        x_lost(x);
+        return;
+    }
+    sbuf_putc(&x->out, ']');
+    put_count(&x->out, "scanned", g.scanned);
+    put_count(&x->out, "bytes", g.bytes);
+    put_open(&x->out, "next", '[');
+    for (uint32_t i = 0; i < g.reader.parts_n; i++)
+        put_count(&x->out, NULL, g.reader.parts[i].at);
+    sbuf_putc(&x->out, ']');
+}
+
+// ---- writing ------------------------------------------------------------------------------------------------------------
+// False: it is neither text nor null. Taken for null, a value would delete its key.
+static bool bytes_of(const struct json *object, const char *name, struct record_bytes *out)
+{
+    const struct json *j = json_member(object, name);
+    *out = j && j->type == JSON_STRING ? record_bytes_make(j->text, j->text_n) : RECORD_NULL;
+    return !j || j->type == JSON_STRING || j->type == JSON_NULL;
+}
+
+void serve_produce(struct exchange *x)
+{
+    struct record_header headers[HEADERS_MAX];
+    struct record_bytes key, value;
+    struct writer w;
+    const struct client_topic *t = topic_found(x);
+    if (!t)
+        return;
+    const struct json *list = json_member(x->in, "headers");
+    int32_t partition = (int32_t)x_number(x->in, "partition", 0, t->parts_n - 1, -1);
+    uint32_t n = list ? list->items_n : 0;
+    bool ok = bytes_of(x->in, "key", &key) && bytes_of(x->in, "value", &value) && n <= HEADERS_MAX &&
+              (!list || list->type == JSON_ARRAY) && (partition >= 0 || !json_member(x->in, "partition"));
+    for (uint32_t i = 0; i < n && ok; i++)
+        ok = bytes_of(&list->items[i], "key", &headers[i].key) && headers[i].key.len >= 0 &&
+             bytes_of(&list->items[i], "value", &headers[i].value);
+    if (!ok) {
+        x_refuse(x, 400,
+                 "A record has key and value (text or null), up to %d headers {key, value}, and may name a "
+                 "partition below %d.",
+                 HEADERS_MAX, t->parts_n);
+        return;
+    }
+    int rc = writer_open(&w, x->view->client, x_text(x, "topic"), BATCH_CODEC_NONE, -1);
+    rc = rc ? rc : writer_add(&w, partition, reactor_wall_ms(x->k->r), key, value, headers, n);
+    if (rc || writer_flush(&w))
+        x_lost(x);
+    writer_close(&w);
+    x_changed(x, "Produce");
+}

@@ -1,0 +1,194 @@
+// Which handler a request goes to, and who may send it there. Files are GET and open to all: they hold nothing of a cluster. The rest is
+// POST with JSON, which no foreign page can send without a preflight, and none is ever granted.
+#include "tools/console/console_private.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "engine/base/log.h"
+
+enum { OPEN_BODY_MAX = 4096 }; // bytes that anybody may send
+
+static const struct route ROUTES[] = {
+    {"/api/session", CONSOLE_NONE, serve_session}, {"/api/login", CONSOLE_NONE, serve_login},
+    {"/api/logout", CONSOLE_NONE, serve_logout},   {"/api/cluster", CONSOLE_READ, serve_cluster},
+    {"/api/topics", CONSOLE_READ, serve_topics},   {"/api/topic", CONSOLE_READ, serve_topic},
+    {"/api/groups", CONSOLE_READ, serve_groups},   {"/api/group", CONSOLE_READ, serve_group},
+    {"/api/offsets", CONSOLE_READ, serve_offsets}, {"/api/records", CONSOLE_READ, serve_records},
+    {"/api/broker", CONSOLE_READ, serve_broker},   {"/api/clients", CONSOLE_READ, serve_clients},
+    {"/api/call", CONSOLE_READ, serve_call},       {"/api/produce", CONSOLE_WRITE, serve_produce},
+};
+
+static void serve_file(struct exchange *x)
+{
+    const struct web_file *f = web_files;
+    while (f->path && strcmp(f->path, x->head.path))
+        f++;
+    if (!f->path) {
+        x_refuse(x, 404, "There is no such page.");
+    } else if (strcmp(x->head.method, "GET") && strcmp(x->head.method, "HEAD")) {
+        x_refuse(x, 405, "Files are asked for with GET.");
+    } else {
+        x->status = x->head.tag && !strcmp(x->head.tag, f->tag) ? 304 : 200;
+        x->type = f->type;
+        x->tag = f->tag;
+        sbuf_append(&x->out, f->bytes, f->n);
+    }
+}
+
+static bool is_json(const char *type)
+{
+    static const char json[] = "application/json";
+    return type && !strncasecmp(type, json, strlen(json)) && strcspn(type, "; ") == strlen(json);
+}
+
+const struct route *route_find(struct exchange *x)
+{
+    const struct route *to = NULL;
+    for (size_t i = 0; i < SL_ARRAY_LEN(ROUTES); i++)
+        if (!strcmp(ROUTES[i].path, x->head.path))
+            to = &ROUTES[i];
+    access_identify(x);
+    if (!web_host_fits(x->head.host, x->k->cfg.hosts))
+        x_refuse(x, 421, "The console does not go by this name. Use its address, or add the name to %s.",
+                 x->k->inside ? "sluice.console.hosts" : "--hosts");
+    else if (!web_origin_fits(&x->head))
+        x_refuse(x, 403,
+                 "The request comes from a page of another site. A proxy has to pass Host on as it is.");
+    else if (!to)
+        serve_file(x);
+    else if (strcmp(x->head.method, "POST"))
+        x_refuse(x, 405, "The API is asked with POST.");
+    else if (!is_json(x->head.type))
+        x_refuse(x, 415, "The API takes Content-Type: application/json.");
+    else if (to->needs == CONSOLE_NONE && x->head.length > OPEN_BODY_MAX)
+        x_refuse(x, 413, "This request may have a body of %d bytes.", OPEN_BODY_MAX);
+    else if (x_may(x, to->needs))
+        return to;
+    return NULL;
+}
+
+void route_serve(struct exchange *x, const struct route *to, const char *body)
+{
+    char err[256] = "it is another kind of value";
+    size_t n = x->head.length;
+    x->in = json_parse(n ? body : "{}", n ? n : 2, &x->arena, err, sizeof(err));
+    if (!x->in || x->in->type != JSON_OBJECT) {
+        x_refuse(x, 400, "The body must be a JSON object: %s", err);
+        return;
+    }
+    sbuf_putc(&x->out, '{');
+    to->serve(x);
+    if (x->status == 200)
+        sbuf_puts(&x->out, "}\n");
+}
+
+// ---- for handlers -------------------------------------------------------------------------------------------------------
+void x_refuse(struct exchange *x, int status, const char *fmt, ...)
+{
+    char text[1024];
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    x->status = status;
+    sbuf_reset(&x->out);
+    sbuf_putc(&x->out, '{');
+    put_text(&x->out, "error", kp_str_of(text));
+    sbuf_puts(&x->out, "}\n");
+}
+
+void x_lost(struct exchange *x)
+{
+    x_refuse(x, 502, "%s", client_error(x->view->client));
+}
+
+bool x_may(struct exchange *x, enum console_right need)
+{
+    if (x->right < need)
+        x_refuse(x, 401, "Sign in to %s.", need == CONSOLE_WRITE ? "make changes" : "see this");
+    return x->right >= need;
+}
+
+void x_changed(struct exchange *x, const char *what)
+{
+    x->view->changed = io_now_ns(reactor_io(x->k->r));
+    sl_log(SL_INFO, "console", "change asked for: request=%s from=%s by=%s", what, x->peer,
+           *x->user ? x->user : "a visitor");
+}
+
+struct kp_str x_string(const struct json *object, const char *name)
+{
+    const struct json *j = json_member(object, name);
+    return j && j->type == JSON_STRING ? (struct kp_str){.p = j->text, .n = (int32_t)j->text_n} : KP_STR_NULL;
+}
+
+const char *x_text(const struct exchange *x, const char *name)
+{
+    struct kp_str s = x_string(x->in, name);
+    return s.n >= 0 && strlen(s.p) == (size_t)s.n ? s.p : NULL;
+}
+
+int64_t x_number(const struct json *object, const char *name, int64_t lo, int64_t hi, int64_t none)
+{
+    const struct json *j = json_member(object, name);
+    int64_t v;
+    return j && json_int(j, lo, hi, &v) ? v : none;
+}
+
+enum series_span x_span(const struct exchange *x)
+{
+    return kp_str_eq(x_string(x->in, "span"), KP_STR_LIT("day")) ? SPAN_DAY : SPAN_RECENT;
+}
+
+void put_name(struct sbuf *out, const char *name)
+{
+    if (out->len && !strchr("{[", out->data[out->len - 1]))
+        sbuf_putc(out, ',');
+    if (!name)
+        return;
+    sbuf_putc(out, '"');
+    sbuf_puts(out, name);
+    sbuf_puts(out, "\":");
+}
+
+void put_open(struct sbuf *out, const char *name, char bracket)
+{
+    put_name(out, name);
+    sbuf_putc(out, bracket);
+}
+
+void put_text(struct sbuf *out, const char *name, struct kp_str text)
+{
+    put_name(out, name);
+    if (text.n < 0)
+        sbuf_puts(out, "null");
+    else
+        text_json(out, text.p, (size_t)text.n);
+}
+
+void put_count(struct sbuf *out, const char *name, int64_t v)
+{
+    put_name(out, name);
+    if (v < 0)
+        sbuf_puts(out, "null");
+    else
+        sbuf_printf(out, "%lld", (long long)v);
+}
+
+void put_real(struct sbuf *out, const char *name, double v)
+{
+    put_name(out, name);
+    if (v < 0)
+        sbuf_puts(out, "null");
+    else
+        sbuf_printf(out, "%.6g", v);
+}
+
+void put_flag(struct sbuf *out, const char *name, bool v)
+{
+    put_name(out, name);
+    sbuf_puts(out, v ? "true" : "false");
+}

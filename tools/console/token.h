@@ -1,0 +1,25 @@
+// The console's token, and the codes of links that are made of it. Any thread.
+//
+// The file is one line: 32 to 128 visible ASCII characters. A code is TIME.MAC: ms of the epoch, and the HMAC-SHA-256 of these digits under
+// the token, in hex. So who can read the file makes a link without asking the console, and the link does not give the token away.
+#ifndef SLUICE_TOOLS_CONSOLE_TOKEN_H
+#define SLUICE_TOOLS_CONSOLE_TOKEN_H
+
+#include "engine/base/err.h"
+
+#define CONSOLE_TOKEN_FILE "sluice.token" // in a broker's first log directory
+enum { CONSOLE_SECRET = 132, CONSOLE_LINK_MS = 600000 };
+
+// 256 random bits in hex.
+void console_secret_new(char out[CONSOLE_SECRET]);
+// In a time that does not tell where they differ. Nothing equals an empty secret.
+bool console_secret_is(const char *secret, const char *given);
+
+// Reads the token; `make`: a missing file is made, for its owner alone. Blocks. False: `err` says why, and `out` is empty.
+bool console_token_load(const char *path, bool make, char out[CONSOLE_SECRET], char *err, size_t cap);
+
+void console_link_code(const char *token, int64_t now_ms, char out[CONSOLE_SECRET]);
+// Whether a code is the token's, at most CONSOLE_LINK_MS old, and made after *last_ms, which then becomes its time: it works once.
+bool console_link_spend(const char *token, const char *code, int64_t now_ms, int64_t *last_ms);
+
+#endif
