@@ -31,7 +31,7 @@ sluice_program(sluice  ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raf
 # take the place of those in the rooms' archives.
 sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_client)
 if(TARGET sluice-sim)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/engine/base/canary.h)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/engine/base/canary_table.h)
   # log_hit_holds has its canary in a header.
   execute_process(COMMAND grep -rlE --include=*.c "SL_CANARY|log_hit_holds" engine net tools/broker
                   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE srcs OUTPUT_STRIP_TRAILING_WHITESPACE)

@@ -1,5 +1,5 @@
 // Names of the canaries. See canary.h.
-#include "engine/base/canary.h"
+#include "engine/base/canary_table.h"
 
 #include <ctype.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 // Files of the simulated io: each operation takes effect at one moment between its start and its completion.
 #include "engine/io/sim/sim_private.h"
 
-#include "engine/base/canary.h"
+#include "engine/base/canary_table.h"
 
 #include "engine/base/crc32c.h"
 #include "engine/base/hash.h"

@@ -1,7 +1,7 @@
 // One reactor's io in the simulated world, and the processes that own them. See sim.h.
 #include "engine/io/sim/sim_private.h"
 
-#include "engine/base/canary.h"
+#include "engine/base/canary_table.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,0 +1,147 @@
+/* The list of canaries (canary.h). Only the simulator's build includes it, so a new canary recompiles nothing else. */
+#ifndef SLUICE_ENGINE_BASE_CANARY_TABLE_H
+#define SLUICE_ENGINE_BASE_CANARY_TABLE_H
+
+#include "engine/base/err.h"
+
+/* X(name, text): the rule that the switch breaks. */
+#define SL_CANARY_TABLE(X)                                                                                   \
+    X(ANSWER_BEFORE_DURABLE, "S6: the durable end moves when a group is written, not when it is durable")    \
+    X(REPLAY_WITHOUT_LIFE_ID, "S4: replay takes groups of any life, and does not seed their CRC with it")    \
+    X(ZERO_PADDED_REPLAY, "S5: replay writes a batch's block with zeros behind it, not over what is there")  \
+    X(LOCK_NOT_REGISTERED, "S1: the directory lock is not registered in the rings that write")               \
+    X(UNREADABLE_IS_TORN, "S5: a start takes what the disk cannot read now for a write that was torn")       \
+    X(NO_PREFIX, "S5: the first touch of a block after a checkpoint does not log its prefix")                \
+    X(NO_SYNC_ON_RECOVERY, "S4: recovery does not sync the files that it accepted")                          \
+    X(NO_DIR_SYNC, "S9: new segments' directory entries are not synced")                                     \
+    X(DIRECT_UNNAMED, "S9: a direct write goes to a segment whose name is not durable")                      \
+    X(NAME_NOT_SYNCED, "S9: a checkpoint counts on the name of a segment that began in a spare file")        \
+    X(RECYCLE_EARLY, "S5: a journal file is recycled before its logs' segments are synced")                  \
+    X(DIRECT_NOT_AWAITED, "S7: the durable end does not wait for the segment's own bytes")                   \
+    X(DIRECT_OVER_BLOCK, "S5: a direct write goes over a block that write-back wrote before")                \
+    X(CONFIRM_EARLY, "S2: direct bytes are confirmed before they are synced")                                \
+    X(FENCE_LATE, "S3: files are deleted before the fence is durable")                                       \
+    X(CRC_NOT_CHECKED, "S2: replay takes a group of this life without looking at its CRCs")                  \
+    X(OUT_OF_SEQUENCE, "S7: a group that is written counts as durable before those in front of it")          \
+    X(HELD_ON_FULL_DISK, "S8: what is held for space on a full disk is not answered")                        \
+    X(SHORT_JOURNAL_FAILS, "S8: a journal block that finds no space to be written again is the end")         \
+    X(ONLY_EIO_IS_BROKEN, "S8: a broken disk counts as one only if the kernel says EIO")                     \
+    X(SYNC_TRIED_AGAIN, "S8: a segment's sync that failed is tried again")                                   \
+    X(INDEX_BELIEVED, "S10: an index entry is not verified at the batch that it points to")                  \
+    X(CLEAN_TOO_EARLY, "S11: .kafka_cleanshutdown is written while the journals are still in force")         \
+    X(BULK_NOT_SYNCED, "S11: a clean stop of many logs does not sync the files that it wrote")               \
+    X(CACHING_NOT_SUBMITTED, "S12: groups wait for seconds before they are submitted")                       \
+    X(PUBLISHED_CHANGES, "S13: write-back pads the last block in the extent, over what was published")       \
+    X(CUT_UNFENCED, "S14: a log is cut without an entry in the journal")                                     \
+    X(CUT_NOT_SYNCED, "S14: what stays of a log that is cut is not synced before its entries are void")      \
+    X(CUT_IN_FLIGHT, "S14: a cut does not wait for what is under way")                                       \
+    X(CUT_NO_PREFIX, "S14: the first append after a cut does not log the head of its block")                 \
+    X(SWAP_AFTER_CUT, "S14: a segment that was compacted before a cut takes its place after it")             \
+    X(CUT_KEEPS_FLUSHED, "S14: what is appended where bytes were cut off counts as written back")            \
+    X(CUT_KEEPS_SYNCED, "S14: what is written where bytes were cut off counts as synced")                    \
+    X(CUT_KEEPS_TXNINDEX, "S14: aborted transactions that were cut off stay in their file")                  \
+    X(CUT_KEEPS_PRODUCERS, "S14: producers keep the sequences of batches that were cut off")                 \
+    X(CUT_KEEPS_EPOCHS, "S14: leader epochs that were cut off stay")                                         \
+    X(REPORT_APPENDED, "replication: a follower reports what it has in memory, not on its disk")             \
+    X(SERVE_ABOVE_DURABLE, "replication: followers get what the leader's disk does not have yet")            \
+    X(PENDING_NOT_COUNTED, "replication: the high watermark passes a replica that is being added")           \
+    X(EXPAND_BELOW_EPOCH_START, "replication: a replica joins that lacks records of earlier epochs")         \
+    X(GROW_BEFORE_H, "replication: a replica joins that has not reached the high watermark")                 \
+    X(MOVE_BELOW_MIN_ISR, "replication: the high watermark moves while too few are in sync")                 \
+    X(SHRINK_UNCOMMITTED, "replication: a replica counts as out of sync before the metadata says so")        \
+    X(EPOCH_BY_FOLLOWER, "replication: a follower begins the leader's epoch at its own end")                 \
+    X(CUT_TO_HW, "replication: a follower cuts its log to its high watermark")                               \
+    X(COUNT_DIVERGING, "replication: the offset of a fetch counts that is told to cut")                      \
+    X(TAKE_NEWER_EPOCH, "replication: a follower takes batches of a later epoch than it asked in")           \
+    X(BEGIN_AT_START, "replication: an empty follower refuses a batch that begins below the log start")      \
+    X(LAG_BY_APPENDED, "replication: a follower has caught up only at the leader's appended end")            \
+    X(STALE_ROLE, "replication: appends that wait when the lead goes wait on")                               \
+    X(SHRINK_BY_ANSWER, "replication: a replica counts as out of sync when the controller answers so")       \
+    X(ONE_STOPS_ALL, "replication: a partition that cannot be stored holds up all of its fetcher")           \
+    X(SAME_EPOCH_NEW_LIFE, "node: a new life goes on leading in the epochs of the last one")                 \
+    X(CLONE_REGISTERS, "node: a cloned machine keeps the incarnation of its original")                       \
+    X(MISSING_IS_WHOLE, "node: a broker that lacks a log registers as one that has lost nothing")            \
+    X(OLD_DISK_TRUSTED, "node: a broker stays eligible though its leader has committed more than it has")    \
+    X(OLD_DISK_BY_OLD_IMAGE, "node: an image that is out of date proves that a disk went back")              \
+    X(VOID_BY_OLD_IMAGE, "node: a start gives up the logs that its own copy of the metadata lacks")          \
+    X(DELETE_BY_ABSENCE, "node: a log is deleted because the metadata does not know it")                     \
+    X(LATE_LIFE_UNKNOWN, "controller: the late registration of a dead life counts as a stranger's")          \
+    X(PROPOSAL_NOT_JOURNALED, "controller: a proposal is taken that its leader's new life does not know")    \
+    X(FENCE_ALL_ON_FLAP, "controller: a broker is fenced 500 ms after its connection broke")                 \
+    X(FENCE_AFTER_PAUSE, "controller: time in which it stood still counts against sessions")                 \
+    X(ELR_KEEPS_REMOVED, "controller: a replica that was moved away stays eligible")                         \
+    X(CLEAR_ELR_LEADERLESS, "controller: a new min.insync.replicas makes it forget who may lead again")      \
+    X(DECIDE_TWICE, "controller: the next decision does not wait until a new topic is committed")            \
+    X(COORD_LOADS_TO_HW, "a new coordinator loads only what lies below its high watermark")                  \
+    X(COORD_NEEDS_MIN_ISR, "a new coordinator of groups serves nobody while too few replicas are in sync")   \
+    X(COMPACT_NEWEST_GOES, "compaction: the newest record of a key goes when an older one does")             \
+    X(COMPACT_TOMBSTONE_EARLY, "compaction: a tombstone goes before its time is over")                       \
+    X(COMPACT_FORGETS_SEQUENCE, "compaction: the batch with a producer's last sequence goes")                \
+    X(COMPACT_SWAP_UNSYNCED, "compaction: old files go before the new one is durable")                       \
+    X(CONVERT_IGNORED, "compression.type: batches are stored as they were sent")                             \
+    X(ABORTED_NOT_TOLD, "readers of committed records are not told of aborted transactions")                 \
+    X(VOTE_NOT_SYNCED, "quorum: a vote is given without being stored")                                       \
+    X(COMMIT_OLD_EPOCH, "quorum: a leader commits earlier epochs' records by counting copies")               \
+    X(APPLY_UNCOMMITTED, "quorum: records are read before they are committed")                               \
+    X(FORM_BY_MAJORITY, "quorum: a majority of empty voters forms a cluster")                                \
+    X(WIPED_VOTES, "quorum: a node with a new disk counts as the voter that it was")                         \
+    X(QUORUM_COUNTS_DIVERGING, "quorum: a fetch that is told to cut counts for the commit")                  \
+    X(QUORUM_NO_PREFIX, "quorum: a start does not restore the log's last block")                             \
+    X(ZK_EPOCH_RESTARTS, "quorum: the epoch in ZooKeeper does not go on from the log's")                     \
+    X(ZK_LOSS_DECIDES, "quorum: a write to ZooKeeper whose answer was lost counts as done")                  \
+    X(ZK_LOSS_IS_NO, "quorum: a write to ZooKeeper whose answer was lost counts as not done")                \
+    X(ZK_EMPTY_WINS, "quorum: any voter may take the lead in an empty ZooKeeper")                            \
+    X(META_CUT_EARLY, "the metadata log is cut before the snapshot that takes its place is durable")         \
+    X(COORD_ANSWERS_EARLY, "coordinators answer before their records are durable")                           \
+    X(COORD_NO_FENCE, "commits are taken from members that were thrown out")                                 \
+    X(COORD_FORGETS, "a generation's assignment is given out without being written")                         \
+    X(COORD_TWO_OWNERS, "a partition of a consumer group is given out while another member holds it")        \
+    X(COORD_NO_EPOCH_FENCE, "a consumer group takes commits of any member epoch, and of no member")          \
+    X(SHARE_COMPACTED, "of the updates of a share partition only the last counts, as if compacted")          \
+    X(SHARE_START_NOT_WRITTEN, "a share group gives records out before its start offset is durable")         \
+    X(SHARE_CUT_EARLY, "the log of share state is cut before the snapshots behind the cut are durable")      \
+    X(SHARE_ACK_EARLY, "acknowledgements of share groups are answered before they are durable")              \
+    X(SHARE_ANY_HOLDER, "a member of a share group may acknowledge records that it does not hold")           \
+    X(TXN_MARKER_EARLY, "markers are sent before the decision of their transaction is durable")              \
+    X(TXN_NEXT_EARLY, "a transaction begins before all partitions have the marker of the one before")        \
+    X(TXN_NO_TICKET, "a log takes records whose transaction has ended there while they were under way")      \
+    X(TXN_CACHED, "records of transactions are answered before they are durable, with write caching")        \
+    X(TXN_LISTED_LATE, "partitions are written to before the record that adds them is durable")              \
+    X(TXN_OFFLINE_IS_DELETED, "a partition whose drive is broken counts as deleted, and needs no marker")    \
+    X(TXN_EPOCH_FIRST, "ids and epochs of requests are judged while a transaction is still ending")          \
+    X(TXN_MARKER_UNCHECKED, "a log takes markers of any epoch")                                              \
+    X(TXN_REFUSAL_UNLOADS, "a group coordinator loads again when a marker is refused")                       \
+    X(TXN_MEMBER_CHECKED_EARLY, "offsets that waited for their transaction are taken from any member")       \
+    X(TXN_HELD_OUTLIVES, "a held request is served after its client has gone")                               \
+    X(TXN_BATCHES_OVERTAKE, "batches that waited for their coordinator reach the log in another order")      \
+    X(TXN_REFUSAL_FORGOTTEN, "a log takes the batch behind one that its coordinator has refused")            \
+    X(COORD_EPOCH_KEPT, "markers have the same coordinator epoch in every life")                             \
+    X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")
+
+enum sl_canary {
+    SL_CANARY_NONE,
+#define SL_CANARY_ENUM_(name, text) SL_CANARY_##name,
+    SL_CANARY_TABLE(SL_CANARY_ENUM_)
+#undef SL_CANARY_ENUM_
+        SL_CANARY_COUNT,
+};
+
+SL_EXTERN_C_BEGIN
+
+/* The rule that is broken in this process, at most one. Written before the simulation starts. */
+extern enum sl_canary sl_canary_active;
+
+/* The first epoch of new transactional ids. A producer's epochs end after 32,767 transactions, which no simulation lives to
+ * see: it begins close to them. Written before the simulation starts. */
+extern int16_t sl_canary_first_epoch;
+
+/* Name as in the table, in lower case with '-' for '_'; NULL out of range. Static storage. */
+const char *sl_canary_name(enum sl_canary c);
+const char *sl_canary_text(enum sl_canary c);
+
+/* By name, or SL_CANARY_NONE. */
+enum sl_canary sl_canary_find(const char *name);
+
+SL_EXTERN_C_END
+
+#endif
