@@ -50,24 +50,25 @@
       AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, 0, \
       "Smallest time between two assignments of a consumer group.") \
     X(GROUP_CONSUMER_ASSIGNORS, "group.consumer.assignors", LIST, "uniform,range", SOME, MEDIUM, \
-      READ_ONLY, USED, 0, "Assignors of the consumer protocol; the first is the default.") \
+      READ_ONLY, USED, 0, \
+      "Assignors of the consumer protocol, uniform and range; the first is the default. Class names are ignored.") \
     X(GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS, "group.consumer.heartbeat.interval.ms", INT, "5000", \
       AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Heartbeat interval told to members of consumer groups.") \
     X(GROUP_CONSUMER_MAX_ASSIGNMENT_INTERVAL_MS, "group.consumer.max.assignment.interval.ms", INT, \
-      "15000", AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "15000", AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, \
       "Upper bound of a group's own assignment interval.") \
     X(GROUP_CONSUMER_MIN_ASSIGNMENT_INTERVAL_MS, "group.consumer.min.assignment.interval.ms", INT, \
-      "0", AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "0", AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, \
       "Lower bound of a group's own assignment interval.") \
     X(GROUP_CONSUMER_MAX_HEARTBEAT_INTERVAL_MS, "group.consumer.max.heartbeat.interval.ms", INT, \
-      "15000", AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "15000", AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, \
       "Upper bound of a group's own heartbeat interval.") \
     X(GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS, "group.consumer.min.heartbeat.interval.ms", INT, \
-      "5000", AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a group's own heartbeat interval.") \
+      "5000", AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Lower bound of a group's own heartbeat interval.") \
     X(GROUP_CONSUMER_MAX_SESSION_TIMEOUT_MS, "group.consumer.max.session.timeout.ms", INT, "60000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Upper bound of a group's own session timeout.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Upper bound of a group's own session timeout.") \
     X(GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS, "group.consumer.min.session.timeout.ms", INT, "45000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a group's own session timeout.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Lower bound of a group's own session timeout.") \
     X(GROUP_CONSUMER_SESSION_TIMEOUT_MS, "group.consumer.session.timeout.ms", INT, "45000", \
       AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Session timeout of members of consumer groups.") \
     X(GROUP_CONSUMER_MAX_SIZE, "group.consumer.max.size", INT, "2147483647", AT_LEAST(1), MEDIUM, \
@@ -91,38 +92,38 @@
       "30000", AT_LEAST(1), LOW, READ_ONLY, USED, INTERNAL, \
       "Pause before share state is initialised again.") \
     X(GROUP_SHARE_MAX_ASSIGNMENT_INTERVAL_MS, "group.share.max.assignment.interval.ms", INT, \
-      "15000", AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "15000", AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, \
       "Upper bound of a share group's assignment interval.") \
     X(GROUP_SHARE_MAX_DELIVERY_COUNT_LIMIT, "group.share.max.delivery.count.limit", INT, "10", \
-      RANGE(5, 25), MEDIUM, READ_ONLY, ACCEPTED, 0, "Upper bound of a share group's delivery limit.") \
+      RANGE(5, 25), MEDIUM, READ_ONLY, USED, 0, "Upper bound of a share group's delivery limit.") \
     X(GROUP_SHARE_MAX_HEARTBEAT_INTERVAL_MS, "group.share.max.heartbeat.interval.ms", INT, "15000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Upper bound of a share group's heartbeat interval.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Upper bound of a share group's heartbeat interval.") \
     X(GROUP_SHARE_MAX_PARTITION_MAX_RECORD_LOCKS, "group.share.max.partition.max.record.locks", INT, \
-      "4000", RANGE(2000, 10000), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "4000", RANGE(2000, 10000), MEDIUM, READ_ONLY, USED, 0, \
       "Upper bound of a share group's record locks per partition.") \
     X(GROUP_SHARE_MAX_RECORD_LOCK_DURATION_MS, "group.share.max.record.lock.duration.ms", INT, \
-      "60000", RANGE(30000, 3600000), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "60000", RANGE(30000, 3600000), MEDIUM, READ_ONLY, USED, 0, \
       "Upper bound of a share group's lock duration.") \
     X(GROUP_SHARE_MAX_SESSION_TIMEOUT_MS, "group.share.max.session.timeout.ms", INT, "60000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Upper bound of a share group's session timeout.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Upper bound of a share group's session timeout.") \
     X(GROUP_SHARE_MAX_SHARE_SESSIONS, "group.share.max.share.sessions", INT, "2000", AT_LEAST(1), \
       MEDIUM, READ_ONLY, USED, 0, "Most share sessions of the groups that one core serves.") \
     X(GROUP_SHARE_MAX_SIZE, "group.share.max.size", INT, "200", RANGE(1, 1000), MEDIUM, READ_ONLY, \
       USED, 0, "Most members of a share group.") \
     X(GROUP_SHARE_MIN_ASSIGNMENT_INTERVAL_MS, "group.share.min.assignment.interval.ms", INT, "0", \
-      AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a share group's assignment interval.") \
+      AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, "Lower bound of a share group's assignment interval.") \
     X(GROUP_SHARE_MIN_DELIVERY_COUNT_LIMIT, "group.share.min.delivery.count.limit", INT, "2", \
-      RANGE(2, 5), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a share group's delivery limit.") \
+      RANGE(2, 5), MEDIUM, READ_ONLY, USED, 0, "Lower bound of a share group's delivery limit.") \
     X(GROUP_SHARE_MIN_HEARTBEAT_INTERVAL_MS, "group.share.min.heartbeat.interval.ms", INT, "5000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a share group's heartbeat interval.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Lower bound of a share group's heartbeat interval.") \
     X(GROUP_SHARE_MIN_PARTITION_MAX_RECORD_LOCKS, "group.share.min.partition.max.record.locks", INT, \
-      "100", RANGE(100, 2000), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "100", RANGE(100, 2000), MEDIUM, READ_ONLY, USED, 0, \
       "Lower bound of a share group's record locks per partition.") \
     X(GROUP_SHARE_MIN_RECORD_LOCK_DURATION_MS, "group.share.min.record.lock.duration.ms", INT, \
-      "15000", RANGE(1000, 30000), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "15000", RANGE(1000, 30000), MEDIUM, READ_ONLY, USED, 0, \
       "Lower bound of a share group's lock duration.") \
     X(GROUP_SHARE_MIN_SESSION_TIMEOUT_MS, "group.share.min.session.timeout.ms", INT, "45000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a share group's session timeout.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Lower bound of a share group's session timeout.") \
     X(GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS, "group.share.partition.max.record.locks", INT, "2000", \
       RANGE(100, 10000), MEDIUM, READ_ONLY, USED, 0, "Records locked at a time per share partition.") \
     X(GROUP_SHARE_PERSISTER_CLASS_NAME, "group.share.persister.class.name", STRING, \
@@ -141,25 +142,25 @@
       "3000", AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, \
       "How long a new streams group waits for more members.") \
     X(GROUP_STREAMS_MAX_ASSIGNMENT_INTERVAL_MS, "group.streams.max.assignment.interval.ms", INT, \
-      "15000", AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "15000", AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, \
       "Upper bound of a streams group's assignment interval.") \
     X(GROUP_STREAMS_MAX_HEARTBEAT_INTERVAL_MS, "group.streams.max.heartbeat.interval.ms", INT, \
-      "15000", AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "15000", AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, \
       "Upper bound of a streams group's heartbeat interval.") \
     X(GROUP_STREAMS_MAX_SESSION_TIMEOUT_MS, "group.streams.max.session.timeout.ms", INT, "60000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Upper bound of a streams group's session timeout.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Upper bound of a streams group's session timeout.") \
     X(GROUP_STREAMS_MAX_SIZE, "group.streams.max.size", INT, "2147483647", AT_LEAST(1), MEDIUM, \
       READ_ONLY, USED, 0, "Most members of a streams group.") \
     X(GROUP_STREAMS_MAX_STANDBY_REPLICAS, "group.streams.max.standby.replicas", INT, "2", \
-      AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, "Upper bound of a streams group's standby tasks.") \
+      AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, "Upper bound of a streams group's standby tasks.") \
     X(GROUP_STREAMS_MIN_ASSIGNMENT_INTERVAL_MS, "group.streams.min.assignment.interval.ms", INT, \
-      "0", AT_LEAST(0), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "0", AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, \
       "Lower bound of a streams group's assignment interval.") \
     X(GROUP_STREAMS_MIN_HEARTBEAT_INTERVAL_MS, "group.streams.min.heartbeat.interval.ms", INT, \
-      "5000", AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      "5000", AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, \
       "Lower bound of a streams group's heartbeat interval.") \
     X(GROUP_STREAMS_MIN_SESSION_TIMEOUT_MS, "group.streams.min.session.timeout.ms", INT, "45000", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Lower bound of a streams group's session timeout.") \
+      AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Lower bound of a streams group's session timeout.") \
     X(GROUP_STREAMS_NUM_STANDBY_REPLICAS, "group.streams.num.standby.replicas", INT, "0", \
       AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, "Standby tasks of a streams group.") \
     X(GROUP_STREAMS_SESSION_TIMEOUT_MS, "group.streams.session.timeout.ms", INT, "45000", \
@@ -223,7 +224,7 @@
       LOW, READ_ONLY, ACCEPTED, 0, "Upstream looks that often for transactional ids that are to be forgotten.") \
     X(TRANSACTION_PARTITION_VERIFICATION_ENABLE, "transaction.partition.verification.enable", \
       BOOLEAN, "true", ANY, LOW, CLUSTER_WIDE, ACCEPTED, 0, \
-      "Whether a produce of a transaction is checked against the coordinator first.") \
+      "Whether Kafka verifies a transactional produce with the coordinator first. Here it is always verified.") \
     X(TRANSACTION_TWO_PHASE_COMMIT_ENABLE, "transaction.two.phase.commit.enable", BOOLEAN, "false", \
       ANY, LOW, READ_ONLY, ACCEPTED, 0, "Whether transactions may be prepared by an outer coordinator.") \
     X(TRANSACTIONAL_ID_EXPIRATION_MS, "transactional.id.expiration.ms", INT, "604800000", \

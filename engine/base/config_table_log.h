@@ -6,7 +6,8 @@
 /* Topics and replication. */
 #define CFG_TABLE_TOPICS(X) \
     X(AUTO_CREATE_TOPICS_ENABLE, "auto.create.topics.enable", BOOLEAN, "true", ANY, HIGH, READ_ONLY, \
-      USED, 0, "Whether a metadata or produce request creates a missing topic.") \
+      USED, 0, \
+      "Whether a Metadata request creates a missing topic.") \
     X(DELETE_TOPIC_ENABLE, "delete.topic.enable", BOOLEAN, "true", ANY, HIGH, READ_ONLY, USED, 0, \
       "Whether topics can be deleted.") \
     X(NUM_PARTITIONS, "num.partitions", INT, "1", AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, \
@@ -39,7 +40,9 @@
     X(COMPRESSION_ZSTD_LEVEL, "compression.zstd.level", INT, "3", RANGE(-131072, 22), MEDIUM, \
       CLUSTER_WIDE, USED, 0, "Level when compression.type is zstd.") \
     X(MESSAGE_MAX_BYTES, "message.max.bytes", INT, "1048588", AT_LEAST(0), HIGH, CLUSTER_WIDE, USED, \
-      0, "Largest batch accepted, after compression; topics override it as max.message.bytes.") \
+      0, \
+      "Largest batch accepted, after compression; topics override it as max.message.bytes. Startup fails above " \
+      "134213120. Group and transaction coordinators use the value that the broker started with.") \
     X(REPLICA_LAG_TIME_MAX_MS, "replica.lag.time.max.ms", LONG, "30000", ANY, HIGH, READ_ONLY, \
       USED, 0, "How long a follower may lag and stay in sync.") \
     X(REPLICA_FETCH_BACKOFF_MS, "replica.fetch.backoff.ms", INT, "1000", AT_LEAST(0), MEDIUM, \
@@ -89,7 +92,8 @@
     X(METADATA_LOG_DIR, "metadata.log.dir", STRING, NULL, ANY, HIGH, READ_ONLY, USED, 0, \
       "Directory of the metadata log, one of log.dirs or another. Null: the first of log.dirs.") \
     X(CORDONED_LOG_DIRS, "cordoned.log.dirs", LIST, "", ANY, MEDIUM, PER_BROKER, USED, 0, \
-      "Directories that take no new partitions.") \
+      "In a cluster, a broker with all of its log directories cordoned (*) gets no new partitions. Cordoning only " \
+      "some has no effect, and a standalone broker ignores the key.") \
     X(LOG_DIR_FAILURE_TIMEOUT_MS, "log.dir.failure.timeout.ms", LONG, "30000", AT_LEAST(1), LOW, \
       READ_ONLY, USED, 0, "How long a failed directory may stay unreported before the broker stops.") \
     X(LOG_SEGMENT_BYTES, "log.segment.bytes", INT, "1073741824", AT_LEAST(1048576), HIGH, \
@@ -153,9 +157,12 @@
       "Age at which a record must be compacted.") \
     X(LOG_FLUSH_INTERVAL_MESSAGES, "log.flush.interval.messages", LONG, "9223372036854775807", \
       AT_LEAST(1), HIGH, CLUSTER_WIDE, ACCEPTED, 0, \
-      "Upstream syncs after so many records. Here every record is synced before it is acknowledged.") \
+      "Kafka calls fsync after this many records. Here records are synced before they are acknowledged, or just " \
+      "after it with write.caching.") \
     X(LOG_FLUSH_INTERVAL_MS, "log.flush.interval.ms", LONG, NULL, ANY, HIGH, CLUSTER_WIDE, ACCEPTED, \
-      0, "Upstream syncs after this time. Here every record is synced before it is acknowledged.") \
+      0, \
+      "Kafka calls fsync after this time. Here records are synced before they are acknowledged, or just after it " \
+      "with write.caching.") \
     X(LOG_FLUSH_SCHEDULER_INTERVAL_MS, "log.flush.scheduler.interval.ms", LONG, \
       "9223372036854775807", ANY, HIGH, READ_ONLY, ACCEPTED, 0, "Interval of upstream's flush check.") \
     X(LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS, "log.flush.offset.checkpoint.interval.ms", INT, \
@@ -182,9 +189,11 @@
       CLUSTER_WIDE, ACCEPTED, 0, "Local time kept when a topic is tiered; there is no tiered storage.") \
     X(NUM_RECOVERY_THREADS_PER_DATA_DIR, "num.recovery.threads.per.data.dir", INT, "2", AT_LEAST(1), \
       HIGH, CLUSTER_WIDE, ACCEPTED, 0, \
-      "Upstream's recovery threads. Every reactor recovers its own logs here.") \
+      "Kafka's recovery threads. Here the first reactor recovers all logs.") \
     X(PRODUCER_ID_EXPIRATION_MS, "producer.id.expiration.ms", INT, "86400000", AT_LEAST(1), LOW, \
-      CLUSTER_WIDE, USED, 0, "How long an idle producer's state is kept.") \
+      CLUSTER_WIDE, USED, 0, \
+      "How long an idle producer's state is kept. A change at runtime applies to existing topics only after a " \
+      "restart.") \
     X(PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS, "producer.id.expiration.check.interval.ms", INT, \
       "600000", AT_LEAST(1), LOW, READ_ONLY, USED, INTERNAL, \
       "Interval at which expired producers are looked for.")

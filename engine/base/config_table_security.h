@@ -185,8 +185,7 @@
 #define CFG_TABLE_REMOTE(X) \
     X(REMOTE_LOG_STORAGE_SYSTEM_ENABLE, "remote.log.storage.system.enable", BOOLEAN, "false", ANY, \
       MEDIUM, READ_ONLY, ACCEPTED, 0, \
-      "Whether tiered storage runs; it is not served, and the other keys of this section have no " \
-      "effect.") \
+      "Tiered storage is not supported: the broker starts without it, and no key of this section has an effect.") \
     X(REMOTE_FETCH_MAX_WAIT_MS, "remote.fetch.max.wait.ms", INT, "500", AT_LEAST(1), MEDIUM, \
       CLUSTER_WIDE, ACCEPTED, 0, "How long a fetch waits for remote data.") \
     X(REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS, "remote.list.offsets.request.timeout.ms", LONG, \

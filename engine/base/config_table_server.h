@@ -7,7 +7,7 @@
 #define CFG_TABLE_SERVER(X) \
     X(PROCESS_ROLES, "process.roles", LIST, "broker,controller", SOME_ITEMS("broker|controller"), \
       HIGH, READ_ONLY, USED, 0, \
-      "Roles of this process. With both, and no other node in its quorum, it is a lone broker.") \
+      "Roles of this process. With both, and no other node in its quorum, it is a standalone broker.") \
     X(NODE_ID, "node.id", INT, "1", AT_LEAST(0), HIGH, READ_ONLY, USED, 0, \
       "Id of this node in the cluster. Taken from broker.id when only that is set.") \
     X(BROKER_ID, "broker.id", INT, "-1", ANY, HIGH, READ_ONLY, USED, 0, \
@@ -15,8 +15,8 @@
     X(BROKER_RACK, "broker.rack", STRING, NULL, ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Rack of this broker, told to clients in metadata.") \
     X(LISTENERS, "listeners", LIST, "PLAINTEXT://127.0.0.1:9092", SOME, HIGH, PER_BROKER, USED, 0, \
-      "Addresses to listen on, as NAME://host:port. An empty host listens on every address, port 0 " \
-      "lets the kernel choose. Only PLAINTEXT listeners are served.") \
+      "Addresses to listen on, as NAME://host:port. An empty host listens on every address, port 0 lets the kernel " \
+      "choose. The protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL.") \
     X(ADVERTISED_LISTENERS, "advertised.listeners", LIST, NULL, SOME, HIGH, READ_ONLY, USED, 0, \
       "Addresses told to clients. Null: those of listeners, with the machine's host name for an " \
       "empty host.") \
@@ -25,14 +25,13 @@
       PER_BROKER, USED, 0, "Security protocol of each listener name, as NAME:PROTOCOL.") \
     X(CONTROLLER_LISTENER_NAMES, "controller.listener.names", LIST, "", ANY, HIGH, READ_ONLY, USED, \
       0, \
-      "Names of the listeners meant for controllers. May be empty: the embedded controller needs " \
-      "none.") \
+      "Names of the controller listeners. Every node of a KRaft cluster needs one; a standalone broker does not.") \
     X(INTER_BROKER_LISTENER_NAME, "inter.broker.listener.name", STRING, NULL, ANY, MEDIUM, \
       READ_ONLY, USED, 0, \
       "Listener that brokers use among themselves. Null: chosen by security.inter.broker.protocol.") \
     X(SECURITY_INTER_BROKER_PROTOCOL, "security.inter.broker.protocol", STRING, "PLAINTEXT", \
       ONE_OF("PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL"), MEDIUM, READ_ONLY, USED, 0, \
-      "Protocol among brokers when inter.broker.listener.name is not set. Only PLAINTEXT is served.") \
+      "Security protocol between brokers when inter.broker.listener.name is not set.") \
     X(EARLY_START_LISTENERS, "early.start.listeners", LIST, NULL, ANY, HIGH, READ_ONLY, ACCEPTED, 0, \
       "Listeners that open before the authorizer is ready; there is no such phase here.") \
     X(NUM_NETWORK_THREADS, "num.network.threads", INT, "3", AT_LEAST(1), HIGH, CLUSTER_WIDE, \
@@ -51,14 +50,16 @@
     X(SOCKET_REQUEST_MAX_BYTES, "socket.request.max.bytes", INT, "104857600", AT_LEAST(1), HIGH, \
       READ_ONLY, USED, 0, "Largest request that is accepted; a longer one closes its connection.") \
     X(SOCKET_SEND_BUFFER_BYTES, "socket.send.buffer.bytes", INT, "102400", ANY, HIGH, READ_ONLY, \
-      ACCEPTED, 0, "SO_SNDBUF of client connections; -1 leaves the system's default.") \
+      ACCEPTED, 0, \
+      "Kafka's SO_SNDBUF for client connections. Here the kernel sizes the buffer (net.ipv4.tcp_wmem).") \
     X(SOCKET_RECEIVE_BUFFER_BYTES, "socket.receive.buffer.bytes", INT, "102400", ANY, HIGH, \
-      READ_ONLY, ACCEPTED, 0, "SO_RCVBUF of client connections; -1 leaves the system's default.") \
+      READ_ONLY, ACCEPTED, 0, \
+      "Kafka's SO_RCVBUF for client connections. Here the kernel sizes the buffer (net.ipv4.tcp_rmem).") \
     X(SOCKET_LISTEN_BACKLOG_SIZE, "socket.listen.backlog.size", INT, "50", AT_LEAST(1), MEDIUM, \
       READ_ONLY, ACCEPTED, 0, "Connections that may wait to be accepted.") \
     X(SOCKET_CONNECTION_SETUP_TIMEOUT_MS, "socket.connection.setup.timeout.ms", LONG, "10000", ANY, \
       MEDIUM, READ_ONLY, ACCEPTED, 0, \
-      "How long a connection to another node may take to open; no such connections are made yet.") \
+      "Kafka's timeout for opening a connection to another node.") \
     X(SOCKET_CONNECTION_SETUP_TIMEOUT_MAX_MS, "socket.connection.setup.timeout.max.ms", LONG, \
       "30000", ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, \
       "Upper bound of the growing setup timeout to other nodes.") \

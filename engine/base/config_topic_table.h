@@ -32,10 +32,12 @@
       "Time between a segment's removal from the log and its unlink.") \
     X(FLUSH_MESSAGES, "flush.messages", LONG, "9223372036854775807", AT_LEAST(1), ACCEPTED, 0, \
       NUMBER(flush_messages), SYNONYM(LOG_FLUSH_INTERVAL_MESSAGES), \
-      "Upstream syncs after so many records. Here every record is synced before it is acknowledged.") \
+      "Kafka calls fsync after this many records. Here records are synced before they are acknowledged, or just " \
+      "after it with write.caching.") \
     X(FLUSH_MS, "flush.ms", LONG, "9223372036854775807", AT_LEAST(0), ACCEPTED, 0, NUMBER(flush_ms), \
       SYNONYMS({CFG_LOG_FLUSH_INTERVAL_MS, 1}, {CFG_LOG_FLUSH_SCHEDULER_INTERVAL_MS, 1}), \
-      "Upstream syncs after this time. Here every record is synced before it is acknowledged.") \
+      "Kafka calls fsync after this time. Here records are synced before they are acknowledged, or just after it " \
+      "with write.caching.") \
     X(FOLLOWER_REPLICATION_THROTTLED_REPLICAS, "follower.replication.throttled.replicas", LIST, "", \
       THROTTLED, USED, 0, NONE, NO_SYNONYM, \
       "Follower replicas whose replication is throttled.") \
