@@ -148,6 +148,13 @@ void sim_host_clock(struct sim_host *h, int64_t wall_ms, int32_t rate_ppm);
 // One direction between two places. While it is cut, bytes, closes and connects wait, as with TCP; they arrive when it heals.
 void sim_link_cut(struct sim_world *w, uint32_t from, uint32_t to, bool cut);
 void sim_link_delay(struct sim_world *w, uint32_t from, uint32_t to, uint64_t ns); // on top of sim_config.net
+// The same, in both directions, for the connections that `from` makes to one port of `to`. One port a link; 0: none.
+void sim_link_block_port(struct sim_world *w, uint32_t from, uint32_t to, uint16_t port);
+// As a proxy that hangs: the next Kafka request with this API key from one place to another is held, with all that follows it on its
+// connection, until sim_release_requests. It arrives then even if its sender has closed the connection. SIM_PLACES: any place.
+void sim_hold_request(struct sim_world *w, uint32_t from, uint32_t to, int16_t api_key);
+bool sim_hold_pending(const struct sim_world *w); // no such request has been sent yet
+void sim_release_requests(struct sim_world *w);
 // Breaks the connections that there are between two places.
 void sim_link_reset(struct sim_world *w, uint32_t a, uint32_t b);
 // Its reactors are not run for that long, as under SIGSTOP.
@@ -177,6 +184,12 @@ int sim_disk_break(struct sim_host *h, const char *path, uint64_t pos);
 uint32_t sim_disk_mount(struct sim_host *h, const char *path);
 // While a drive is broken each write, sync, allocation and change of a name on it fails with EIO; reads go on.
 void sim_disk_break_drive(struct sim_host *h, uint32_t drive, bool broken);
+// As fsfreeze(8): each write, sync, allocation and change of a name on the drive waits for the thaw; reads go on. Drive 0 is the root's.
+void sim_disk_freeze_drive(struct sim_host *h, uint32_t drive, bool frozen);
+// Each of those operations takes `ns` longer.
+void sim_disk_slow_drive(struct sim_host *h, uint32_t drive, uint64_t ns);
+// Another program takes all but `free_bytes` of the drive; what is deleted on it becomes free. UINT64_MAX: no limit again.
+void sim_disk_fill_drive(struct sim_host *h, uint32_t drive, uint64_t free_bytes);
 // Calls fn for every file below `path`, in name order.
 void sim_disk_walk(struct sim_host *h, const char *path,
                    void (*fn)(void *arg, const char *file, uint64_t size), void *arg);

@@ -76,6 +76,12 @@ static void page_settle(struct sim_disk *d, struct sim_inode *i, struct sim_page
         page_free(d, i, p);
 }
 
+static void charge(struct sim_disk *d, const struct sim_inode *i, uint64_t pages)
+{
+    d->used += pages;
+    d->drive[i->drive].used += pages;
+}
+
 static void page_set_alloc(struct sim_disk *d, struct sim_inode *i, struct sim_page *p, bool on)
 {
     if (p->alloc == on)
@@ -84,7 +90,7 @@ static void page_set_alloc(struct sim_disk *d, struct sim_inode *i, struct sim_p
     p->alloc_seq = d->seq;
     i->pages_alloc += on ? 1u : -1u;
     if (i->charged)
-        d->used += on ? 1u : -1ull;
+        charge(d, i, on ? 1u : -1ull);
     page_mark(i, p);
 }
 
@@ -158,9 +164,11 @@ static void sector_lose(struct sim_disk *d, struct sim_page *p, unsigned s)
     p->written = (uint8_t)((p->written & ~bit) | (p->dur_written & bit));
 }
 
-static bool disk_full(const struct sim_disk *d, uint64_t pages)
+static bool disk_full(const struct sim_disk *d, const struct sim_inode *i, uint64_t pages)
 {
-    return d->capacity && d->used + pages > d->capacity;
+    const struct sim_drive *drive = &d->drive[i->drive];
+    return (d->capacity && d->used + pages > d->capacity) ||
+           (drive->limited && drive->used + pages > drive->capacity);
 }
 
 static uint64_t holes(const struct sim_inode *i, uint64_t pos, uint64_t len)
@@ -200,7 +208,7 @@ static void set_size(struct sim_disk *d, struct sim_inode *i, uint64_t size)
 
 int sim_inode_allocate(struct sim_disk *d, struct sim_inode *i, uint64_t pos, uint64_t len)
 {
-    if (disk_full(d, holes(i, pos, len)))
+    if (disk_full(d, i, holes(i, pos, len)))
         return -ENOSPC;
     d->seq++;
     for (uint64_t k = pos / SIM_PAGE; len && k <= (pos + len - 1) / SIM_PAGE; k++)
@@ -231,7 +239,7 @@ int sim_inode_read(struct sim_inode *i, uint64_t pos, uint8_t *buf, uint64_t len
 
 int sim_inode_write(struct sim_disk *d, struct sim_inode *i, uint64_t pos, const uint8_t *buf, uint64_t len)
 {
-    if (disk_full(d, takes(d, i, pos, len)))
+    if (disk_full(d, i, takes(d, i, pos, len)))
         return -ENOSPC;
     for (uint64_t done = 0; done < len;) {
         uint64_t at = pos + done;
@@ -329,7 +337,7 @@ void sim_inode_clear(struct sim_disk *d, struct sim_inode *i)
     i->pages = NULL;
     i->pages_cap = 0;
     if (i->charged)
-        d->used -= i->pages_alloc;
+        charge(d, i, -(uint64_t)i->pages_alloc);
     i->pages_alloc = 0;
 }
 
@@ -338,7 +346,7 @@ void sim_inode_uncharge(struct sim_disk *d, struct sim_inode *i)
     if (!i->charged || i->links || i->opens)
         return;
     i->charged = false;
-    d->used -= i->pages_alloc;
+    charge(d, i, -(uint64_t)i->pages_alloc);
 }
 
 void sim_inode_unref(struct sim_disk *d, struct sim_inode *i)

@@ -71,14 +71,47 @@ static struct sim_op *start(struct io *io, struct io_op *op, enum sim_kind kind)
     return o;
 }
 
-static void launch(struct sim_op *o, const struct sim_latency *l, void (*fire)(struct sim_event *))
-{
-    sim_event_at(o->w, &o->ev, o->w->now + sim_latency(o->w, l), fire);
-}
-
 static struct sim_op *op_of(struct sim_event *e)
 {
     return SL_CONTAINER_OF(e, struct sim_op, ev);
+}
+
+static const struct sim_drive *drive_changed_by(const struct sim_op *o)
+{
+    const char *name;
+    int err = 0;
+    if (o->kind == SIM_READ || o->kind == SIM_STAT || o->kind == SIM_CLOSE ||
+        (o->kind == SIM_OPEN && !(o->flags & (IO_CREATE | IO_TRUNC))))
+        return NULL;
+    const struct sim_inode *i = o->ino ? o->ino : sim_lookup_parent(o->disk, o->path, &name, &err);
+    return i ? &o->disk->drive[i->drive] : NULL;
+}
+
+static void land_unless_frozen(struct sim_event *e)
+{
+    struct sim_op *o = op_of(e);
+    o->frozen = o->changes && o->changes->frozen;
+    if (!o->frozen)
+        o->land(e);
+}
+
+static void launch(struct sim_op *o, const struct sim_latency *l, void (*land)(struct sim_event *))
+{
+    o->land = land;
+    o->changes = drive_changed_by(o);
+    uint64_t ns = sim_latency(o->w, l) + (o->changes ? o->changes->slow_ns : 0);
+    sim_event_at(o->w, &o->ev, o->w->now + ns, land_unless_frozen);
+}
+
+void sim_file_thaw(struct sim_disk *d)
+{
+    list_foreach(n, &d->ops)
+    {
+        struct sim_op *o = list_entry(n, struct sim_op, disk_node);
+        if (o->frozen && !o->ev.armed)
+            sim_event_at(d->w, &o->ev, d->w->now + sim_latency(d->w, &d->w->cfg.disk_write),
+                         land_unless_frozen);
+    }
 }
 
 static enum io_file_call call_of(enum sim_kind kind)
@@ -442,7 +475,7 @@ static void do_write(struct io *io, struct io_op *op, io_file f, const struct io
         uint64_t at = o->ev.node.key + sim_latency(o->w, &o->w->cfg.disk_sync) / 2;
         at = SL_MAX(at, o->w->cfg.faults.writes_wait_until);
         sim_event_cancel(o->w, &o->ev);
-        sim_event_at(o->w, &o->ev, at, land_write);
+        sim_event_at(o->w, &o->ev, at, land_unless_frozen);
     }
 }
 
@@ -889,13 +922,13 @@ void sim_file_orphan(struct sim_op *o)
         return;
     }
     sim_event_cancel(w, &o->ev);
-    bool happened = o->kind != SIM_READ && o->kind != SIM_STAT && sl_rand_chance(&w->rng, 1, 2);
+    bool happened = o->kind != SIM_READ && o->kind != SIM_STAT && !o->frozen && sl_rand_chance(&w->rng, 1, 2);
     if (o->kind == SIM_FSYNC && !happened && --o->ino->syncs == 0)
         o->ino->sync_upto = 0;
     if (o->kind == SIM_SYNCFS && !happened)
         uncover(o);
     if (happened)
-        o->ev.fire(&o->ev);
+        o->land(&o->ev);
     else
         finish(o, -ECANCELED);
 }

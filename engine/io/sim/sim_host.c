@@ -278,6 +278,31 @@ void sim_disk_break_drive(struct sim_host *h, uint32_t drive, bool broken)
     sim_trace(h->w, "drive", drive, broken, 0);
 }
 
+void sim_disk_freeze_drive(struct sim_host *h, uint32_t drive, bool frozen)
+{
+    SL_ASSERT(drive < SIM_DRIVES);
+    if (h->disk.drive[drive].frozen == frozen)
+        return;
+    h->disk.drive[drive].frozen = frozen;
+    sim_trace(h->w, "freeze", drive, frozen, 0);
+    if (!frozen)
+        sim_file_thaw(&h->disk);
+}
+
+void sim_disk_slow_drive(struct sim_host *h, uint32_t drive, uint64_t ns)
+{
+    SL_ASSERT(drive < SIM_DRIVES);
+    h->disk.drive[drive].slow_ns = ns;
+}
+
+void sim_disk_fill_drive(struct sim_host *h, uint32_t drive, uint64_t free_bytes)
+{
+    SL_ASSERT(drive < SIM_DRIVES);
+    struct sim_drive *d = &h->disk.drive[drive];
+    d->limited = free_bytes != UINT64_MAX;
+    d->capacity = d->used + free_bytes / SIM_PAGE;
+}
+
 struct sim_host *sim_host_clone(struct sim_host *h)
 {
     SL_ASSERT(!sim_disk_busy(h));

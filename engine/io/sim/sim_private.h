@@ -67,6 +67,13 @@ struct sim_dirop {
     struct sim_inode *ia;
 };
 
+enum { SIM_DRIVES = 32 };
+struct sim_drive {
+    bool frozen, limited;
+    uint64_t slow_ns;
+    uint64_t capacity, used; // pages; the capacity counts if it is limited
+};
+
 struct sim_disk {
     struct sim_world *w;
     uint32_t seq; // of changes; a sync covers what is <= its submission's
@@ -75,6 +82,7 @@ struct sim_disk {
     uint64_t next_inode;
     uint32_t drives, broken_drives; // how many were mounted; bits
     uint64_t capacity, used;        // pages; capacity 0: no limit
+    struct sim_drive drive[SIM_DRIVES];
     bool cow;
     struct sim_inode *root;
     struct list_node inodes;
@@ -215,6 +223,9 @@ struct sim_op {
     bool broke;     // by a fault of the disk
     uint32_t flags; // of open, write, send
     // files
+    void (*land)(struct sim_event *e);
+    const struct sim_drive *changes; // NULL: it only reads
+    bool frozen;                     // it waits for a thaw
     struct sim_inode *ino;
     struct sim_grave *grave; // of a late write
     uint64_t pos, len;
@@ -247,6 +258,7 @@ struct sim_record {
 
 struct sim_link {
     bool cut;
+    uint16_t blocked_port;
     uint64_t delay_ns;
 };
 
@@ -259,6 +271,11 @@ struct sim_world {
     struct list_node hosts, procs, listeners;
     struct list_node all_socks; // also those that are closed and still have bytes under way
     struct sim_link links[SIM_PLACES][SIM_PLACES]; // from, to
+    struct {
+        bool pending;
+        uint32_t from, to;
+        int16_t api_key;
+    } hold; // sim_hold_request
     struct sim_stats stats;
     uint64_t hash;
     struct sim_record *trace;
@@ -352,6 +369,7 @@ bool sim_dir_empty(const struct sim_inode *dir);
 // ---- sim_file.c: the file half of the vtable
 extern const struct io_vtable sim_vtable;
 void sim_file_orphan(struct sim_op *o); // its process was killed
+void sim_file_thaw(struct sim_disk *d); // operations go on whose drive is not frozen any more
 void sim_file_open(struct io *, struct io_op *, const char *, uint32_t, uint32_t);
 void sim_file_close(struct io *, struct io_op *, io_file);
 void sim_file_read(struct io *, struct io_op *, io_file, void *, uint32_t, uint64_t);

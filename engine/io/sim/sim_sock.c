@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SYN_AGAIN_NS = 500000000 };
+enum { SYN_AGAIN_NS = 500000000, HELD_CLOSE_NS = 200000000 };
 
 struct sim_sock {
     struct list_node node;      // the process's
@@ -25,7 +25,7 @@ struct sim_sock {
     uint64_t id;
     uint16_t port, peer_port;
     uint32_t place, peer_place;
-    bool listener, bound;
+    bool listener, accepted;
     uint32_t backlog;
     struct list_node waiting; // connections not accepted yet, by their accept_node
     struct list_node accept_node;
@@ -36,9 +36,11 @@ struct sim_sock {
     uint32_t head, len; // visible bytes
     uint32_t coming;    // sent, not yet visible
     uint64_t last_arrival;
-    bool fin, reset;       // visible after the bytes
-    uint32_t arrivals;     // events under way to this end
-    struct list_node held; // of them, those that wait at a link that is cut
+    bool fin, reset;           // visible after the bytes
+    uint32_t arrivals;         // events under way to this end
+    struct list_node held;     // of them, those that wait at a link that is cut
+    struct list_node detained; // and those behind a request that is held (sim_hold_request)
+    bool detains;
     // this end
     bool shut, fin_sent, closing, closed;
     bool broken;                                  // a reset is under way: nothing may follow it
@@ -51,7 +53,7 @@ struct arrival {
     struct list_node node;
     struct sim_sock *to;
     uint32_t bytes;
-    bool fin, reset;
+    bool fin, reset, detained;
 };
 
 static void serve_readers(struct sim_sock *s);
@@ -70,6 +72,7 @@ static struct sim_sock *sock_new(struct sim_world *w)
     list_init(&s->accept_node);
     list_init(&s->waiting);
     list_init(&s->held);
+    list_init(&s->detained);
     list_init(&s->readers);
     list_init(&s->senders);
     list_init(&s->acceptors);
@@ -92,6 +95,7 @@ static void sock_free(struct sim_sock *s)
     list_remove(&s->all_node);
     list_remove(&s->port_node);
     list_remove(&s->accept_node);
+    list_splice_back(&s->held, &s->detained);
     list_foreach_safe(n, &s->held) free(list_entry(n, struct arrival, node));
     free(s->buf);
     free(s);
@@ -151,12 +155,21 @@ static void deliver(struct arrival *a)
     sock_release(s);
 }
 
+static bool is_cut_off(const struct sim_sock *s)
+{
+    const struct sim_link *in = &s->w->links[s->peer_place][s->place],
+                          *out = &s->w->links[s->place][s->peer_place];
+    return in->cut || (s->accepted ? in->blocked_port == s->port : out->blocked_port == s->peer_port);
+}
+
 static void arrive(struct sim_event *e)
 {
     struct arrival *a = SL_CONTAINER_OF(e, struct arrival, ev);
     struct sim_sock *s = a->to;
     list_init(&a->node);
-    if (s->w->links[s->peer_place][s->place].cut)
+    if (a->detained && s->detains)
+        list_push_back(&s->detained, &a->node);
+    else if (is_cut_off(s))
         list_push_back(&s->held, &a->node);
     else
         deliver(a);
@@ -170,6 +183,7 @@ static void send_arrival(struct sim_sock *to, uint32_t bytes, bool fin, bool res
     a->bytes = bytes;
     a->fin = fin;
     a->reset = reset;
+    a->detained = to->detains;
     to->arrivals++;
     to->coming += bytes;
     uint64_t way = sim_latency(w, &w->cfg.net) + w->links[to->peer_place][to->place].delay_ns;
@@ -204,6 +218,20 @@ static uint32_t place_of(const struct sim_process *p)
     return p->host ? p->host->place : 0;
 }
 
+static void deliver_held(struct sim_world *w)
+{
+    struct list_node due, *next;
+    list_init(&due);
+    list_foreach(n, &w->all_socks)
+    {
+        struct sim_sock *s = list_entry(n, struct sim_sock, all_node);
+        if (!is_cut_off(s))
+            list_splice_back(&due, &s->held);
+    }
+    while ((next = list_pop_front(&due)))
+        deliver(list_entry(next, struct arrival, node));
+}
+
 void sim_link_cut(struct sim_world *w, uint32_t from, uint32_t to, bool cut)
 {
     SL_ASSERT(from < SIM_PLACES && to < SIM_PLACES);
@@ -211,16 +239,61 @@ void sim_link_cut(struct sim_world *w, uint32_t from, uint32_t to, bool cut)
         return;
     sim_trace(w, "link-cut", from, to, cut);
     w->links[from][to].cut = cut;
-    struct list_node due, *next;
-    list_init(&due);
+    deliver_held(w);
+}
+
+void sim_link_block_port(struct sim_world *w, uint32_t from, uint32_t to, uint16_t port)
+{
+    SL_ASSERT(from < SIM_PLACES && to < SIM_PLACES);
+    if (w->links[from][to].blocked_port == port)
+        return;
+    sim_trace(w, "port-blocked", from, to, port);
+    w->links[from][to].blocked_port = port;
+    deliver_held(w);
+}
+
+void sim_hold_request(struct sim_world *w, uint32_t from, uint32_t to, int16_t api_key)
+{
+    w->hold = (typeof(w->hold)){.pending = true, .from = from, .to = to, .api_key = api_key};
+}
+
+bool sim_hold_pending(const struct sim_world *w)
+{
+    return w->hold.pending;
+}
+
+// A request is known by the start of a send: its size in four bytes, then its API key.
+static void hold_if_wanted(struct sim_sock *to, const struct sim_op *o)
+{
+    struct sim_world *w = to->w;
+    const uint8_t *head = o->iov[0].iov_base;
+    if (!w->hold.pending || !to->accepted || to->detains || o->iov[0].iov_len < 6 ||
+        (w->hold.from != SIM_PLACES && w->hold.from != to->peer_place) ||
+        (w->hold.to != SIM_PLACES && w->hold.to != to->place) || (head[4] << 8 | head[5]) != w->hold.api_key)
+        return;
+    sim_trace(w, "request-held", to->id, (uint64_t)w->hold.api_key, 0);
+    w->hold.pending = false;
+    to->detains = true;
+}
+
+void sim_release_requests(struct sim_world *w)
+{
+    w->hold.pending = false;
     list_foreach(n, &w->all_socks)
     {
         struct sim_sock *s = list_entry(n, struct sim_sock, all_node);
-        if (s->peer_place == from && s->place == to)
-            list_splice_back(&due, &s->held);
+        s->detains = false;
+        for (struct list_node *next; (next = list_pop_front(&s->detained));) {
+            struct arrival *a = list_entry(next, struct arrival, node);
+            a->detained = false;
+            if (a->fin || a->reset) // not before the receiver has had time to read the request
+                sim_event_at(w, &a->ev, s->last_arrival = SL_MAX(s->last_arrival + 1, w->now + HELD_CLOSE_NS),
+                             arrive);
+            else
+                list_push_back(&s->held, next);
+        }
     }
-    while ((next = list_pop_front(&due)))
-        deliver(list_entry(next, struct arrival, node));
+    deliver_held(w);
 }
 
 void sim_link_delay(struct sim_world *w, uint32_t from, uint32_t to, uint64_t ns)
@@ -346,7 +419,8 @@ static void land_connect(struct sim_event *e)
     struct sim_op *o = SL_CONTAINER_OF(e, struct sim_op, ev);
     struct sim_world *w = o->w;
     uint32_t from = place_of(o->io->p);
-    if (w->links[from][o->place].cut || w->links[o->place][from].cut) {
+    if (w->links[from][o->place].cut || w->links[o->place][from].cut ||
+        (o->port && w->links[from][o->place].blocked_port == o->port)) {
         sim_event_at(w, e, w->now + SYN_AGAIN_NS, land_connect);
         return;
     }
@@ -358,6 +432,7 @@ static void land_connect(struct sim_event *e)
     struct sim_sock *a = sock_new(w), *b = sock_new(w);
     a->peer = b;
     b->peer = a;
+    b->accepted = true;
     a->place = b->peer_place = from;
     b->place = a->peer_place = o->place;
     w->next_port += !w->next_port;
@@ -581,6 +656,7 @@ static void serve_senders(struct sim_sock *s)
         uint32_t n = (uint32_t)SL_MIN(o->len, (uint64_t)space);
         if (n > 1 && sim_chance(w, w->cfg.faults.short_send))
             n = (uint32_t)sl_rand_range(&w->rng, 1, n - 1);
+        hold_if_wanted(to, o);
         push_bytes(to, o, n);
         // It may arrive in two pieces.
         uint32_t first =

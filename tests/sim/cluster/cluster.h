@@ -23,6 +23,7 @@ enum {
     CLUSTER_TOPICS = 2,
     CLUSTER_PARTS = 2, // of a topic
     CLUSTER_PORT = 9092,
+    CLUSTER_CONTROLLER_PORT = 9093,
     CLUSTER_TIMEOUT_MS = 2000, // of requests
     CLUSTER_EPOCHS = 1024,
     CLUSTER_TROUBLES = 20,
@@ -41,6 +42,7 @@ struct machine {
     bool ails, ailed;      // a disk is full or broken: now; at some time in this life
     uint64_t capacity;     // of its disk; 0: no limit
     uint32_t second_drive; // of its second log directory; 0: it has one only
+    bool metadata_drive;   // metadata.log.dir is on a drive of its own; set before its first start
     uint32_t life, reactors;
     int64_t broker_epoch; // of this life; 0: none yet
     struct sim_process *p;
@@ -132,6 +134,14 @@ void machine_tend(struct cluster *c, struct machine *m, bool may_start); // betw
 // disks.c
 extern const char *const disks_paths[CLUSTER_DRIVES];
 void disks_mount(struct machine *m);
+// Sets of a machine's drives. The metadata log is on DISK_DATA, unless the machine has a `metadata_drive`.
+enum { DISK_DATA = 1, DISK_SECOND = 2 | 4, DISK_METADATA = 8, DISK_ALL = 15 };
+#define DISKS_METADATA_PATH "/metadata"
+void disks_freeze(struct cluster *c, struct machine *m, uint32_t drives, bool frozen);
+void disks_slow(struct cluster *c, struct machine *m, uint32_t drives,
+                uint64_t ns); // for each write and sync; 0: fast again
+// No block is free, but for those of files that are deleted. From then on the node may end with ENOSPC.
+void disks_fill(struct cluster *c, struct machine *m, uint32_t drives, bool full);
 void disks_trouble(struct cluster *c, struct machine *m);
 void disks_repair(struct cluster *c, struct machine *m);
 bool disks_need_restart(const struct machine *m); // it runs without a directory that is well again

@@ -10,6 +10,31 @@ void disks_mount(struct machine *m)
 {
     for (uint32_t i = 0; i < CLUSTER_DRIVES; i++)
         SL_ASSERT(sim_disk_mount(m->host, disks_paths[i]) == i + 1);
+    SL_ASSERT(sim_disk_mount(m->host, DISKS_METADATA_PATH) == CLUSTER_DRIVES + 1);
+}
+
+#define each_drive(d, set)                                                                                   \
+    for (uint32_t d = 1; d <= CLUSTER_DRIVES + 1; d++)                                                       \
+        if ((set) >> (d - 1) & 1)
+
+void disks_freeze(struct cluster *c, struct machine *m, uint32_t drives, bool frozen)
+{
+    run_say(c->r, "drives %#x of node %d %s", drives, m->id, frozen ? "freeze" : "thaw");
+    each_drive(d, drives) sim_disk_freeze_drive(m->host, d, frozen);
+}
+
+void disks_slow(struct cluster *c, struct machine *m, uint32_t drives, uint64_t ns)
+{
+    run_say(c->r, "drives %#x of node %d take %u ms more for each write", drives, m->id, (uint32_t)(ns / MS));
+    each_drive(d, drives) sim_disk_slow_drive(m->host, d, ns);
+}
+
+void disks_fill(struct cluster *c, struct machine *m, uint32_t drives, bool full)
+{
+    run_say(c->r, "drives %#x of node %d %s", drives, m->id, full ? "are full" : "have free space again");
+    m->ails = full;
+    m->ailed |= full;
+    each_drive(d, drives) sim_disk_fill_drive(m->host, d, full ? 0 : UINT64_MAX);
 }
 
 void disks_trouble(struct cluster *c, struct machine *m)

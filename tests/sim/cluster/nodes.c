@@ -58,9 +58,11 @@ static struct config *config_make(struct cluster *c, struct machine *m)
     char err[512], controller[64];
     for (size_t i = 0; i < SL_ARRAY_LEN(SETTINGS); i++)
         set(cfg, SETTINGS[i][0], "%s", SETTINGS[i][1]);
-    snprintf(controller, sizeof(controller), ",CONTROLLER://10.0.0.%d:9093", m->id);
+    snprintf(controller, sizeof(controller), ",CONTROLLER://10.0.0.%d:%d", m->id, CLUSTER_CONTROLLER_PORT);
     set(cfg, "node.id", "%d", m->id);
     set(cfg, "log.dirs", m->second_drive ? "%s,%s" : "%s", disks_paths[0], disks_paths[m->second_drive]);
+    if (m->metadata_drive)
+        set(cfg, "metadata.log.dir", DISKS_METADATA_PATH);
     set(cfg, "min.insync.replicas", "%u", SL_MAX(c->min_isr, 1u));
     set(cfg, "process.roles", "broker%s", votes ? ",controller" : "");
     set(cfg, "listeners", "PLAINTEXT://10.0.0.%d:%d%s", m->id, CLUSTER_PORT, votes ? controller : "");
