@@ -1,8 +1,7 @@
 # Sluice: a Kafka-protocol broker on io_uring.
-# Rooms and who may link whom: base <- {io, batch} <- log <- shard <- {meta, coord} <- net <- tools; base <- proto <- {meta, coord, net},
-# {io, proto} <- client <- {tools, bench}.
+# docs/ARCHITECTURE.md lists the modules and which may depend on which.
 cmake_minimum_required(VERSION 3.25)
-project(sluice VERSION 0.1.0 LANGUAGES C CXX)
+project(sluice VERSION 0.2.0 LANGUAGES C CXX)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS ON)
@@ -18,6 +17,7 @@ option(SLUICE_FUZZ "Build the libFuzzer targets (clang)" OFF)
 option(SLUICE_JEMALLOC "Link jemalloc" ON)
 option(SLUICE_STATIC "Link everything but the C library into the programs, for other distributions" OFF)
 option(SLUICE_BENCH "Build bench/micro (google-benchmark)" ON)
+set(SLUICE_REQUIRE "" CACHE STRING "Optional libraries without which configuring fails: cmocka, benchmark")
 
 include(tools/cmake/flags.cmake)
 include(tools/cmake/deps.cmake)

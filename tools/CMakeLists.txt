@@ -15,9 +15,14 @@ function(sluice_program name dir)
     target_link_libraries(${name} PRIVATE PkgConfig::JEMALLOC)
   endif()
 endfunction()
+# A library of its own, so that a new commit relinks two programs and not every test.
+add_custom_target(read-commit BYPRODUCTS commit.c VERBATIM COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR}
+                  -DOUT=${CMAKE_CURRENT_BINARY_DIR}/commit.c -P ${CMAKE_CURRENT_SOURCE_DIR}/cmake/commit.cmake)
+add_library(sluice_commit STATIC ${CMAKE_CURRENT_BINARY_DIR}/commit.c)
+target_link_libraries(sluice_commit PRIVATE sluice_flags)
 sluice_room(broker ${CMAKE_CURRENT_SOURCE_DIR}/broker sluice_net sluice_repl)
 sluice_room(zookeeper ${CMAKE_CURRENT_SOURCE_DIR}/zookeeper sluice_meta ${ZOOKEEPER_LIB} m)
-sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_zookeeper sluice_console)
+sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_zookeeper sluice_console sluice_commit)
 # The commands over a cluster.
 sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_console sluice_zookeeper)
 sluice_room(console ${CMAKE_CURRENT_SOURCE_DIR}/console sluice_client PkgConfig::SSL)
@@ -26,7 +31,7 @@ add_custom_command(OUTPUT web_files.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURR
                    DEPENDS codegen/embed.py ${web} VERBATIM)
 target_sources(sluice_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
 # Grows with its subcommands; what it links, the lint part of tools/test waits for.
-sluice_program(sluice  ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raft sluice_cli)
+sluice_program(sluice  ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raft sluice_cli sluice_commit)
 # The simulator compiles the files that have canaries a second time, with them: nowhere else can a rule be broken. Its own objects
 # take the place of those in the rooms' archives.
 sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_client)

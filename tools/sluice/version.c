@@ -1,6 +1,7 @@
 /* sluice version: what to quote in a report. */
 #include <stdio.h>
 
+#include "engine/base/version.h"
 #include "tools/sluice/command.h"
 
 int command_version(int argc, char **argv)
@@ -9,7 +10,7 @@ int command_version(int argc, char **argv)
         fprintf(stderr, "usage: %s\n", argv[0]);
         return 2;
     }
-    printf("sluice %s\nprotocol: Kafka 4.3\ncompiler: %s\n", SLUICE_VERSION, __VERSION__);
+    printf("sluice %s\nprotocol: Kafka 4.3\ncompiler: %s\ncommit: %s\n", SLUICE_VERSION, __VERSION__, sl_commit);
 #ifdef SLUICE_SANITIZED
     printf("sanitizers: on\n");
 #endif

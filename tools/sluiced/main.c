@@ -3,6 +3,7 @@
 #include "engine/base/config_env.h"
 #include "engine/base/log.h"
 #include "engine/base/machine.h"
+#include "engine/base/version.h"
 #include "engine/io/make.h"
 #include "engine/io/sys/names.h"
 #include "tools/broker/broker.h"
@@ -319,6 +320,7 @@ int main(int argc, char **argv)
         config_free(a.cfg);
         return 0;
     }
+    sl_log(SL_INFO, "broker", "starting version=%s commit=%s", SLUICE_VERSION, sl_commit);
     sys_names_in_background();
     say_limits(&machine);
     close_files_to_others(a.cfg);
