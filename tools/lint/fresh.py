@@ -1,6 +1,6 @@
 """Checks of files that are newer than the list beside this module (old-files): clang-tidy, ruff, mypy, tsc.
 
-Old files are left as they are, and so is one that was moved and kept its name. Results are kept below build/lint by the
+Old files are left as they are, and so is one that was moved and kept its name. Clean results are kept below build/lint by the
 content of everything that they depend on, so that only what changed is checked again.
 """
 
@@ -23,7 +23,7 @@ def find_tool(name):
     """The program, from PATH or where tools/lib/packages.sh put it; None, said aloud, where it is not installed."""
     found = shutil.which(name) or shutil.which(name, path=str(HERE.parents[1] / "build" / "lint" / "bin"))
     if not found:
-        print(f"      {name} is not installed; new files were not checked with it")
+        print(f"skip  {name}: it is not installed")
     return found
 
 
@@ -40,17 +40,17 @@ def python_files(tree):
 
 
 def remembered(tree, key, run):
-    """What run() returns (a list), or returned for the same key before."""
-    name = hashlib.sha256("\0".join(key).encode()).hexdigest()
-    path = tree.root / "build" / "lint" / "cache" / name
-    try:
-        return json.loads(path.read_text())
-    except (OSError, ValueError):
-        found = run()
-    path.parent.mkdir(parents=True, exist_ok=True)
-    half = path.with_suffix(f".{os.getpid()}")
-    half.write_text(json.dumps(found))
-    half.replace(path)
+    """The findings of run(), which is left out if it found nothing for the same key before.
+
+    Findings are never kept: they may come from a header or a tool that is missing, which the key does not cover.
+    """
+    path = tree.root / "build" / "lint" / "clean" / hashlib.sha256("\0".join(key).encode()).hexdigest()
+    if path.exists():
+        return []
+    found = run()
+    if not found:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch()
     return found
 
 
@@ -109,7 +109,7 @@ def tidy(tree, selection):
         texts: dict[str, str | None] = {}
         closure(tree, path, texts)
         if any(text is None and name.startswith("proto/gen/") for name, text in texts.items()):
-            print(f"      {path} is checked when proto/gen has been built")
+            print(f"skip  clang-tidy of {path}: proto/gen has not been built")
             return []
         command = [program, "--quiet", f"--config-file={config}", path, "--", "-xc", "-w", *own]
         key = [config.read_text(), *own, *(f"{name}\n{texts[name]}" for name in sorted(texts))]
