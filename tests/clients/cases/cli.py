@@ -196,6 +196,7 @@ def completions(cli):
     env = dict(cli.env, PATH=f"{pathlib.Path(cli.program).parent}:{os.environ['PATH']}")
     for shell, script in COMPLETE.items():
         if not shutil.which(shell):
+            print(f"skip  completions of {shell}: it is not installed")
             continue
         source = cli.run("completion", shell)[0]
         for line, want in (

@@ -172,7 +172,7 @@ def kinds_here(ctx):
     """The clients that could be installed."""
     missing = drivers.native_missing(ctx.deps)
     if missing:
-        ctx.results.say(f"      kafka-javascript is left out: {missing}")
+        ctx.results.skip("kafka-javascript", missing)
     return [k for k in KINDS if not (missing and k == "kafka-javascript")]
 
 

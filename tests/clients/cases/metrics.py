@@ -140,5 +140,5 @@ def run(ctx):
         ctx.results.run("metrics/alerts", lambda: alerts(promtool, ctx.tmp))
         ctx.results.run("metrics/dashboard", lambda: dashboard(ctx, broker, address, program), ctx.logs)
     else:
-        ctx.results.say("      skipped: metrics in Prometheus: Debian's package prometheus cannot be had")
+        ctx.results.skip("metrics in Prometheus", "Debian's package prometheus cannot be downloaded")
     broker.stop()

@@ -102,4 +102,6 @@ def run(ctx):
     ctx.results.run("telemetry/librdkafka", lambda: real(address, "real-c", python), ctx.logs)
     if promtool := debian.program("promtool", "prometheus", ctx.deps):
         ctx.results.run("telemetry/promtool", lambda: page_is_sound(promtool, address, PAGE))
+    else:
+        ctx.results.skip("telemetry/promtool", "Debian's package prometheus cannot be downloaded")
     broker.stop()

@@ -35,8 +35,8 @@ import org.apache.kafka.coordinator.group.modern.consumer.CurrentAssignmentBuild
 
 /** Compares the cases that group-cases writes (see there for the lines) with upstream's own classes. */
 public final class GroupCheck {
-    private static int passed;
-    private static int failed;
+    /** Of each property, the samples that held and those that did not. */
+    private static final Map<String, int[]> SAMPLES = new java.util.TreeMap<>();
     private static String current = "";
 
     /** Topics as the coordinator sees them, by number and by name. */
@@ -66,13 +66,10 @@ public final class GroupCheck {
         @Override public boolean isEmpty() { return byId.isEmpty(); }
     }
 
-    private static void check(boolean ok, String what) {
-        if (ok) {
-            passed++;
-        } else {
-            failed++;
-            if (failed <= 10) System.out.println("FAIL " + what + "\n" + current);
-        }
+    private static void check(String property, boolean ok, String what) {
+        int[] counts = SAMPLES.computeIfAbsent(property, k -> new int[2]);
+        counts[ok ? 0 : 1]++;
+        if (!ok && counts[1] <= 3) System.out.println("FAIL " + what + "\n" + current);
     }
 
     private static Uuid id(String number) {
@@ -168,10 +165,10 @@ public final class GroupCheck {
         }
         Collections.sort(sizesOurs);
         Collections.sort(sizesTheirs);
-        check(valid(world, topicsOf, ours), "a partition without an owner, or with two");
-        check(sizesOurs.equals(sizesTheirs), "balanced otherwise: " + sizesOurs + " against " + sizesTheirs);
-        check(keptOurs == keptTheirs, "moves more or less: keeps " + keptOurs + " against " + keptTheirs);
-        check(same, "not the same assignment: " + theirs.members());
+        check("one owner", valid(world, topicsOf, ours), "a partition without an owner, or with two");
+        check("balance", sizesOurs.equals(sizesTheirs), "balanced otherwise: " + sizesOurs + " against " + sizesTheirs);
+        check("stickiness", keptOurs == keptTheirs, "moves more or less: keeps " + keptOurs + " against " + keptTheirs);
+        check("same assignment", same, "not the same assignment: " + theirs.members());
     }
 
     // ---- reconciliation ----------------------------------------------------------------------------------------------
@@ -210,11 +207,11 @@ public final class GroupCheck {
             theirs = "fenced";
         }
         if (r[1].equals("fenced") || out == null) {
-            check(theirs.equals(r[1]), "upstream says " + theirs);
+            check("reconciliation", theirs.equals(r[1]), "upstream says " + theirs);
             return;
         }
         ConsumerGroupMember ours = member(Integer.parseInt(r[1]), Integer.parseInt(r[2]), Integer.parseInt(r[3]), r[4], r[5], names);
-        check(ours.equals(out), "upstream says " + theirs);
+        check("reconciliation", ours.equals(out), "upstream says " + theirs);
     }
 
     // ---- hashes ------------------------------------------------------------------------------------------------------
@@ -224,7 +221,7 @@ public final class GroupCheck {
         List<List<String>> racks = new ArrayList<>();
         for (String p : f[4].split(";", -1)) racks.add(p.isEmpty() ? List.of() : Arrays.asList(p.split("\\+")));
         world.add(new Uuid(number * 0x9e3779b97f4a7c15L, number), f[1], Integer.parseInt(f[3]), racks);
-        check(Utils.computeTopicHash(f[1], world) == Long.parseUnsignedLong(f[5], 16), "hash of a topic");
+        check("topic hash", Utils.computeTopicHash(f[1], world) == Long.parseUnsignedLong(f[5], 16), "hash of a topic");
     }
 
     private static void groupHash(String[] f) {
@@ -233,7 +230,7 @@ public final class GroupCheck {
             int i = 0;
             for (String h : f[1].split(",")) hashes.put(String.format("t%05d", i++), Long.parseUnsignedLong(h, 16));
         }
-        check(Utils.computeGroupHash(hashes) == Long.parseUnsignedLong(f[2], 16), "hash of a group");
+        check("group hash", Utils.computeGroupHash(hashes) == Long.parseUnsignedLong(f[2], 16), "hash of a group");
     }
 
     public static void main(String[] args) throws Exception {
@@ -257,7 +254,10 @@ public final class GroupCheck {
                 default -> { }
             }
         }
-        System.out.println(passed + " passed, " + failed + " failed");
+        SAMPLES.forEach((property, n) ->
+                System.out.println((n[1] == 0 ? "ok    " : "FAIL  ") + property + " (" + (n[0] + n[1]) + " samples)"));
+        long failed = SAMPLES.values().stream().filter(n -> n[1] > 0).count();
+        System.out.println(SAMPLES.size() - failed + " passed, " + failed + " failed");
         System.exit(failed == 0 ? 0 : 1);
     }
 }

@@ -113,7 +113,7 @@ def have_franz(ctx):
     install(ctx.deps, "franz")
     note = ctx.deps / "franz" / "missing"
     if note.exists():
-        ctx.results.say(f"      franz-go is skipped: {note.read_text().strip()}")
+        ctx.results.skip("franz-go", note.read_text().strip())
     return not note.exists()
 
 

@@ -26,6 +26,7 @@ class Results:
         self.lock = threading.Lock()
         self.passed = 0
         self.failed = []
+        self.skipped = 0
         self.names = []  # of what passed
         self.notes = {}
 
@@ -39,6 +40,12 @@ class Results:
             self.names.append(name.split(" ")[0])
             if not quiet:
                 print(f"ok    {name}", file=self.out, flush=True)
+
+    def skip(self, name, why):
+        """A test that cannot run on this machine neither passes nor fails. tools/test lists these lines."""
+        with self.lock:
+            self.skipped += 1
+            print(f"skip  {name}: {why}", file=self.out, flush=True)
 
     def note(self, what, text):
         """Something that the report of a run is to tell beside what passed."""
@@ -72,4 +79,4 @@ class Results:
         if self.failed:
             self.say("failed: " + " ".join(self.failed))
         self.say(f"{self.passed} passed, {len(self.failed)} failed")
-        return 1 if self.failed or self.passed == 0 else 0
+        return 1 if self.failed or self.passed + self.skipped == 0 else 0
