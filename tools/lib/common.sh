@@ -39,6 +39,25 @@ build_locked() {
         cmake --preset "$preset" >"$BUILD/configure-$preset.log" 2>&1 ||
             { cat "$BUILD/configure-$preset.log" >&2; die "cmake --preset $preset failed"; }
     fi
-    ninja -C "$dir" --quiet -j "$JOBS" "$@" >&2
+    if [ "${SHOW_PROGRESS:-0}" = 0 ]; then
+        ninja -C "$dir" --quiet -j "$JOBS" "$@" >&2
+    else
+        NINJA_STATUS='step %f %t ' ninja -C "$dir" -j "$JOBS" "$@" | tenths >&2
+    fi
+}
+
+# Passes on ninja's output, with one line for each tenth of a long build in place of one for each file.
+tenths() {
+    local line shown=0
+    while IFS= read -r line; do
+        if [[ $line =~ ^step\ ([0-9]+)\ ([0-9]+)\  ]]; then
+            local finished=${BASH_REMATCH[1]} total=${BASH_REMATCH[2]}
+            ((total >= 20 && finished * 10 / total > shown)) || continue
+            shown=$((finished * 10 / total))
+            echo "compiling: $((shown * 10)) % ($finished of $total)"
+        elif [[ $line != "ninja: Entering"* && $line != "ninja: no work"* ]]; then
+            printf '%s\n' "$line"
+        fi
+    done
 }
 mkdir -p "$BUILD"
