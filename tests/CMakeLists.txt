@@ -7,6 +7,9 @@ add_custom_target(fuzzers)
 foreach(room ${ROOMS})
   add_custom_target(unit-${room})
   add_dependencies(unit-tests unit-${room})
+  if(NOT CMOCKA_FOUND)
+    add_dependencies(unit-${room} missing-cmocka)
+  endif()
 endforeach()
 
 # tests/rig/NAME.c is compiled once, and linked with the programs that include its header.

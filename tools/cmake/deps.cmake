@@ -13,9 +13,33 @@ pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET openssl>=3.0)
 pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
-pkg_check_modules(CMOCKA IMPORTED_TARGET cmocka)
 find_library(SNAPPY_LIB snappy REQUIRED)
 find_library(ZOOKEEPER_LIB zookeeper_st REQUIRED)
 if(SLUICE_JEMALLOC AND NOT SLUICE_SANITIZE)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+endif()
+
+# Libraries that only tests and benchmarks need.
+# sluice_optional(NAME FOUND HEADER PACKAGE): without the library, configuring fails if SLUICE_REQUIRE names it. Otherwise the
+# target missing-NAME fails and names the package: targets that cannot be built depend on it, so that none succeeds by doing nothing.
+function(sluice_optional name found header package)
+  # Ninja repeats this glob before each build, and configures again when the library has been installed or removed.
+  list(TRANSFORM CMAKE_C_IMPLICIT_INCLUDE_DIRECTORIES APPEND /${header} OUTPUT_VARIABLE places)
+  file(GLOB watched CONFIGURE_DEPENDS ${places})
+  if(found)
+    return()
+  endif()
+  set(text "${name} was not found: install the package ${package}")
+  if(name IN_LIST SLUICE_REQUIRE)
+    message(FATAL_ERROR ${text})
+  endif()
+  add_custom_target(missing-${name} COMMAND ${CMAKE_COMMAND} -E echo ${text} COMMAND ${CMAKE_COMMAND} -E false VERBATIM)
+endfunction()
+
+unset(CMOCKA_FOUND CACHE) # pkg_check_modules would not notice that it was removed
+pkg_check_modules(CMOCKA IMPORTED_TARGET cmocka)
+sluice_optional(cmocka "${CMOCKA_FOUND}" cmocka.h libcmocka-dev)
+if(SLUICE_BENCH)
+  find_package(benchmark QUIET)
+  sluice_optional(benchmark "${benchmark_FOUND}" benchmark/benchmark.h libbenchmark-dev)
 endif()

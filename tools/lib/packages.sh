@@ -51,6 +51,7 @@ mypy have mypy
 nodejs have node
 node-typescript have tsc
 shellcheck have shellcheck
+git have git
 END
     test) echo "libcmocka-dev module cmocka" ;;
     fuzz) cat <<'END' ;;
@@ -68,6 +69,9 @@ python3-venv venv
 kcat have kcat
 strace have strace
 zsh have zsh
+fish have fish
+openssl have openssl
+git have git
 iproute2 have ip
 END
     containers) cat <<'END' ;;
@@ -82,6 +86,7 @@ END
     packages) printf '%s\n' 'debootstrap have debootstrap' 'dpkg-dev have dpkg-shlibdeps' 'iproute2 have ip' ;;
     browser) printf '%s\n' 'chromium have chromium' 'fonts-liberation test -d /usr/share/fonts/truetype/liberation' ;;
     zookeeper) echo "libzookeeper-java test -f /usr/share/java/zookeeper.jar" ;;
+    disks) printf '%s\n' 'e2fsprogs have mkfs.ext4' 'xfsprogs have mkfs.xfs' 'btrfs-progs have mkfs.btrfs' 'mount have losetup' ;;
     faults) echo "libfuse3-dev module fuse3" ;;
     micro) echo "libbenchmark-dev test -f /usr/include/benchmark/benchmark.h" ;;
     *) die "no package group $1" ;;
@@ -103,15 +108,14 @@ need() {
     (flock 9 && need_locked "$@" 9>&-) 9>"$BUILD/.lock-packages"
 }
 need_locked() {
-    local group package probe missing=()
-    for group in "$@"; do
-        while read -r package probe; do
-            $probe || missing+=("$package")
-        done < <(packages_of "$group")
-    done
+    local group lines package probe missing=()
+    lines=$(for group in "$@"; do packages_of "$group"; done)
+    while read -r package probe; do
+        $probe </dev/null || missing+=("$package")
+    done < <(sort -u <<<"$lines")
     [ ${#missing[@]} -gt 0 ] || return 0
     say "installing: ${missing[*]}"
-    [ "$(id -u)" = 0 ] || die "not root; install these packages first: ${missing[*]}"
+    [ "$(id -u)" = 0 ] || die "not root; run this first: sudo apt-get install --no-install-recommends ${missing[*]}"
     export DEBIAN_FRONTEND=noninteractive
     local apt=(apt-get install -y -q --no-install-recommends)
     # Package lists may be absent or old: refresh them only when the first try fails.

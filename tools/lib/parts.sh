@@ -4,29 +4,62 @@
 
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
-PARTS=(lint unit tsan fuzz proto sim machine clients hostile kill9 cluster noring interop containers packages)
+PARTS=(lint unit micro tsan fuzz proto sim machine clients hostile kill9 cluster noring interop containers packages bare)
+# Those of --quick.
+# shellcheck disable=SC2034
+QUICK=(lint unit)
 # Those that talk to brokers, and so wait much of the time, by lane.
 # shellcheck disable=SC2034
 TALKING=("clients" "machine kill9 cluster interop" "packages containers hostile noring")
 
+# The package groups (packages.sh) that each part needs besides `build`. All are installed before any part starts: a build that is
+# configured while another part installs would lack what comes later.
+declare -A NEEDS=(
+    [lint]="lint test faults" [unit]="test" [micro]="micro" [tsan]="test" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
+    [machine]="clients" [clients]="test clients browser zookeeper" [hostile]="test clients" [kill9]="test clients"
+    [cluster]="test clients zookeeper" [noring]="test clients browser zookeeper" [interop]="clients" [containers]="clients"
+    [packages]="" [bare]="clients"
+)
+# Those of tests that only root can run. Other users see these tests listed as skipped.
+declare -A NEEDS_AS_ROOT=(
+    [kill9]="disks faults" [cluster]="disks network" [containers]="containers" [packages]="packages" [bare]="packages"
+)
+
+# install_for PART...
+install_for() {
+    local part groups=build
+    for part in "$@"; do
+        groups+=" ${NEEDS[$part]}"
+        [ "$(id -u)" != 0 ] || groups+=" ${NEEDS_AS_ROOT[$part]:-}"
+    done
+    # shellcheck disable=SC2086
+    need $groups
+    [[ " $* " != *" lint "* ]] || need_ruff
+}
+
 long() { [ "${SLUICE_LONG:-0}" = 1 ]; }
 
 part_lint() {
-    need build lint
-    need_ruff
     build release sluice
     counted tools/lint/lint --sluice "$BUILD/sluice"
     counted tests/lint/run
     checked tests/lint/protocol_md
     checked tests/clients/compatibility --check
+    counted tests/lint/optional_libraries
 }
 
 part_unit() {
-    need build test
     build asan unit-tests
     long || export SLUICE_SEEDS=1
     export ASAN_OPTIONS=detect_leaks=1:strict_string_checks=1 UBSAN_OPTIONS=print_stacktrace=1
     counted tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" 'unit_*'
+    checked tests/unit/proto/test_kpdef.py
+}
+
+# Every micro-benchmark runs, briefly. Their figures are not judged.
+part_micro() {
+    build release sluice-micro
+    counted tools/lib/micro.py "$BUILD/sluice-micro"
 }
 
 # The rooms where threads meet: rings, pools, metrics, reactors. The sample leaves out the programs that start none.
@@ -35,7 +68,6 @@ part_tsan() {
         unit_io_test_{fiber,make,offload,reactor_threads,threads,uring_probe}) targets
     targets=("${programs[@]}")
     long && programs=('unit_*') targets=(unit-base unit-io)
-    need build test
     build tsan "${targets[@]}"
     export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
     counted tools/lib/units.py --jobs "$JOBS" "$BUILD/tsan/bin" "${programs[@]}"
@@ -45,7 +77,6 @@ part_tsan() {
 # twelfth of the seeds runs with sanitizers, the rest of the first half in the program that users run, which takes a quarter of the time; the long form
 # runs all of them with sanitizers, and many more without.
 part_sim() {
-    need build
     build asan sluice-sim
     build release sluice-sim
     if long; then
@@ -88,13 +119,11 @@ END
 part_fuzz() {
     local seconds=1 runs=10000 preset=fuzz-sample
     long && seconds=100 runs=0 preset=fuzz
-    need build test fuzz
     build "$preset" fuzzers
     counted tools/lib/fuzz.py --jobs "$JOBS" --seconds "$seconds" --runs "$runs" "$BUILD/$preset/bin" tests/fuzz "$BUILD/$preset/work"
 }
 
 part_proto() {
-    need build clients
     build release proto-roundtrip group-cases auth-check
     counted tests/clients/protocheck/run "$BUILD"
     counted tests/clients/groupcheck/run "$BUILD"
@@ -105,7 +134,6 @@ part_proto() {
 
 # The broker as an ordinary user with little locked memory has it, and where the machine refuses it something.
 part_machine() {
-    need build clients
     build release sluiced
     counted tests/clients/machine "$BUILD"
 }
@@ -114,7 +142,6 @@ part_machine() {
 part_clients() {
     local args=()
     long && args+=(--long)
-    need build clients browser
     build asan sluiced sluice
     counted tests/clients/run "$BUILD/asan" --deps "$BUILD" "${args[@]}"
     counted tests/clients/manual "$BUILD/asan" "$BUILD"
@@ -124,7 +151,6 @@ part_clients() {
 part_hostile() {
     local count=40 sample=() seed=(--seed 1)
     long && count=500 seed=()
-    need build clients
     build asan sluiced
     counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" "${seed[@]}" --count "$count"
     long || sample=(--only "handshakes,mutate,serves-afterwards" --frames 150 --apis "0,1,3,29,30")
@@ -136,7 +162,6 @@ part_hostile() {
 part_kill9() {
     local rounds=10
     long && rounds=60
-    need build clients faults
     build asan sluiced
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds "$rounds"
     counted tests/clients/diskfull "$BUILD/asan"
@@ -153,7 +178,6 @@ part_kill9() {
 part_cluster() {
     local args=()
     long && args+=(--long)
-    need build clients network zookeeper
     build asan sluiced sluice
     counted tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
 }
@@ -163,7 +187,6 @@ part_cluster() {
 part_noring() {
     local rounds=3 cases=(--only raw --only logtools --only restart) without=("$BUILD/asan/bin/nouring" EPERM)
     long && rounds=30 cases=()
-    need build test clients browser
     build asan sluiced sluice nouring unit-io unit_log_test_journal_uring unit_shard_test_trash
     counted "${without[@]}" tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" 'unit_io_*' unit_log_test_journal_uring unit_shard_test_trash
     counted "${without[@]}" tests/clients/run "$BUILD/asan" --deps "$BUILD" "${cases[@]}"
@@ -172,7 +195,6 @@ part_noring() {
 
 # The image in real containers, in a network of their own.
 part_containers() {
-    need build clients containers
     build release sluiced sluice
     tests/clients/setup "$BUILD" node jars java
     counted tests/clients/containers "$BUILD"
@@ -180,8 +202,6 @@ part_containers() {
 
 # The Debian package in a bare Debian; in the long form the tarball too, which is one more build of everything.
 part_packages() {
-    need build
-    [ "$(id -u)" != 0 ] || need packages # the test says that it is skipped
     if long; then tools/package; else tools/package deb; fi
     counted tests/packages/run "$BUILD"
     checked tests/packages/install
@@ -191,10 +211,14 @@ part_packages() {
 part_interop() {
     local args=()
     long && args+=(--long)
-    need build clients
     build release sluiced
     counted tests/clients/metacheck/run "$BUILD" "${args[@]}"
     counted tests/clients/run "$BUILD" --only state_handover
     ! long || counted tests/clients/run "$BUILD" --only transactions --only dirs_handover
     counted tests/clients/compare/run "$BUILD" "${args[@]}"
+}
+
+# The README's two commands on a clone of HEAD in a newly installed Debian 12.
+part_bare() {
+    counted tests/packages/bare "$BUILD"
 }
