@@ -87,6 +87,9 @@
     X(WIPED_VOTES, "quorum: a node with a new disk counts as the voter that it was")                         \
     X(QUORUM_COUNTS_DIVERGING, "quorum: a fetch that is told to cut counts for the commit")                  \
     X(QUORUM_NO_PREFIX, "quorum: a start does not restore the log's last block")                             \
+    X(QUORUM_STALL_UNNOTICED, "quorum: a node whose disk hangs goes on as if it were only slow")             \
+    X(QUORUM_SLOW_IS_SILENT, "quorum: a node that waits for a slow disk neither responds nor fetches")       \
+    X(ZK_DROPS_MAJORITY, "quorum: a leader that is cut off drops the running majority at once")              \
     X(ZK_EPOCH_RESTARTS, "quorum: the epoch in ZooKeeper does not go on from the log's")                     \
     X(ZK_LOSS_DECIDES, "quorum: a write to ZooKeeper whose answer was lost counts as done")                  \
     X(ZK_LOSS_IS_NO, "quorum: a write to ZooKeeper whose answer was lost counts as not done")                \

@@ -12,6 +12,7 @@
 
 #include "engine/base/asan.h"
 #include "engine/io/fiber_ctx.h"
+#include "engine/io/fiber_watch.h"
 #include "engine/io/reactor_private.h"
 
 #ifdef SL_ASAN
@@ -37,6 +38,7 @@ struct fiber {
     uint8_t *map; // guard page, then the stack
     size_t map_len;
     struct fiber_ctx ctx;
+    uint64_t io_since;
     bool parked;
     bool woken; // a wake came while it was not parked
     bool done;
@@ -252,6 +254,19 @@ void fiber_park(void)
     }
     f->parked = true;
     switch_to_scheduler(f);
+}
+
+void fiber_park_for_io(const bool *done)
+{
+    struct fiber *f = fiber_current();
+    f->io_since = SL_MAX(reactor_now(f->r), (uint64_t)1);
+    fiber_park_until(done);
+    f->io_since = 0;
+}
+
+uint64_t fiber_io_since(const struct fiber *f)
+{
+    return f->io_since;
 }
 
 void fiber_wake(struct fiber *f)

@@ -1,6 +1,7 @@
 // I/O that suspends the running fiber: one operation, or as many as it takes.
 
 #include "engine/io/fiber.h"
+#include "engine/io/fiber_watch.h"
 
 #include "engine/base/log.h"
 #include "engine/base/sbuf.h"
@@ -44,7 +45,7 @@ static struct fio fio_begin(void)
 
 static int32_t fio_end(struct fio *x)
 {
-    fiber_park_until(&x->done);
+    fiber_park_for_io(&x->done);
     return x->res;
 }
 

@@ -101,7 +101,7 @@ static void send_begin(struct raft *q, struct raft_peer *p, const struct raft_ke
                                               .topics_n = 1,
                                               .leader_endpoints = &own,
                                               .leader_endpoints_n = 1};
-    raft_peer_send(p, RAFT_BEGIN_EPOCH, &m, on_begun);
+    raft_peer_send(p, KEY_BEGIN_QUORUM_EPOCH, &m, on_begun);
 }
 
 static void on_ended(struct raft *q, struct raft_peer *p, const void *response)
@@ -146,7 +146,7 @@ static void send_end(struct raft *q, struct raft_peer *p)
                                             .topics_n = 1,
                                             .leader_endpoints = &own,
                                             .leader_endpoints_n = 1};
-    raft_peer_send(p, RAFT_END_EPOCH, &m, on_ended);
+    raft_peer_send(p, KEY_END_QUORUM_EPOCH, &m, on_ended);
 }
 
 bool raft_announced(const struct raft *q)

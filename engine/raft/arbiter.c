@@ -24,7 +24,7 @@ static void write_ruling(struct raft *q, struct raft_ruling *r, int64_t version)
     if (SL_CANARY(ZK_EPOCH_RESTARTS))
         r->epoch = 0;
     q->ruling.writing = true;
-    q->ruling.term = q->term;
+    q->ruling.role_generation = q->role_generation;
     q->o.arbiter->result = -EINPROGRESS;
     q->o.arbiter->write(q->o.arbiter, r, version);
 }
@@ -67,7 +67,7 @@ static void on_written(struct raft *q, bool done)
 {
     q->ruling.writing = false;
     q->ruling.retry_at = raft_now(q) + q->backoff_ns * (done ? 1 : 5);
-    if (q->ruling.term != q->term)
+    if (q->ruling.role_generation != q->role_generation)
         return;
     if (q->ruling.taking && done)
         raft_lead(q, &q->ruling.next);
@@ -91,13 +91,36 @@ static void take_back(struct raft *q, const struct raft_view *view)
 
 static bool absence_proven(struct raft *q, int64_t version)
 {
-    if (q->ruling.proof_term != q->term || q->ruling.absence != version) {
-        q->ruling.proof_term = q->term;
+    if (q->ruling.proof_generation != q->role_generation || q->ruling.absence != version) {
+        q->ruling.proof_generation = q->role_generation;
         q->ruling.absence = version;
         raft_append_voters(q, voters_now(q));
         q->ruling.proof_end = q->log.end;
     }
     return raft_established(q) && q->log.committed >= q->ruling.proof_end;
+}
+
+static bool is_running(const struct raft *q, uint32_t voter)
+{
+    const struct raft_arbiter *a = q->o.arbiter;
+    const struct raft_peer *p = &q->peers[voter];
+    for (uint32_t i = 0; i < a->nodes_n; i++)
+        if (a->nodes[i].id == voters_now(q)->v[voter].key.id)
+            return p->busy || p->rc != -ECONNREFUSED; // the session of a killed process lives on
+    return false;
+}
+
+// How long a voter may be silent. If a majority is, and still runs, then this node is more likely the one that is cut off: they get
+// the time for two rounds of pre-votes, and take over. Voters fall silent up to one long poll apart, so half the timeout counts.
+static uint64_t patience(const struct raft *q, const struct raft_view *view)
+{
+    const struct voter_set *s = voters_now(q);
+    uint32_t silent = 0;
+    for (uint32_t i = 0; i < s->n; i++)
+        silent += raft_now(q) >= raft_heard_at(q, &s->v[i].key) + q->fetch_ns / 2 && is_running(q, i) &&
+                  view->exists && is_member(&view->ruling, &s->v[i].key);
+    return silent > s->n / 2 && !SL_CANARY(ZK_DROPS_MAJORITY) ? 2 * q->fetch_ns + 6 * q->election_ns
+                                                              : q->fetch_ns;
 }
 
 static void keep_ruling(struct raft *q, const struct raft_view *view)
@@ -107,10 +130,11 @@ static void keep_ruling(struct raft *q, const struct raft_view *view)
     struct raft_ruling r = {.epoch = q->epoch, .leader = q->self.key.id};
     bool all_whole = raft_established(q) && voters_committed(q);
     bool same = view->exists && view->ruling.epoch == r.epoch && view->seated == r.leader;
+    uint64_t allowed = patience(q, view);
     next->n = 0;
     for (const struct voter *v = s->v; v < s->v + s->n; v++) {
         bool member = view->exists && is_member(&view->ruling, &v->key);
-        if (raft_due(q, raft_heard_at(q, &v->key) + q->fetch_ns))
+        if (raft_due(q, raft_heard_at(q, &v->key) + allowed))
             continue;
         next->v[next->n++] = *v;
         if (member || all_whole || v->key.id == r.leader) {
@@ -136,7 +160,7 @@ void raft_arbiter_step(struct raft *q)
         return;
     if (view.exists && view.ruling.epoch > q->epoch)
         (void)raft_observe(q, view.ruling.epoch, view.ruling.leader, NULL);
-    if (q->role == ROLE_LEADER && !q->leaving && raft_due(q, q->ruling.retry_at) &&
+    if (raft_leader(q) == q->self.key.id && !q->leaving && raft_due(q, q->ruling.retry_at) &&
         (view.exists || absence_proven(q, view.version)))
         keep_ruling(q, &view);
 }

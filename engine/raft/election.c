@@ -14,23 +14,40 @@ int16_t raft_voter_refusal(const struct raft *q, int32_t sender, int32_t epoch, 
     return voter.id < 0 || raft_key_fits(&voter, &q->self.key) ? 0 : KERR_INVALID_VOTER_KEY;
 }
 
-static bool grant(struct raft *q, const struct kp_vote_request_partition_data *p)
+// Why it is refused; NULL: it is granted.
+static const char *vote(struct raft *q, const struct kp_vote_request_partition_data *p)
 {
     struct raft_key candidate = {p->replica_id, p->replica_directory_id};
     struct rlog_point ours = rlog_end(&q->log);
     (void)raft_observe(q, p->replica_epoch, -1, NULL);
-    // A request that names no directory may be meant for the disk that this node had before.
-    if (!q->controller || (sl_uuid_is_zero(&p->voter_directory_id) && !q->is_static))
-        return false;
+    if (!q->controller)
+        return "this node is no controller";
+    // It may be meant for the disk that this node had before.
+    if (sl_uuid_is_zero(&p->voter_directory_id) && !q->is_static)
+        return "the request names no directory id";
     if (p->last_offset_epoch != ours.epoch ? p->last_offset_epoch < ours.epoch : p->last_offset < ours.end)
-        return false;
+        return "the candidate's log is behind";
     if (p->pre_vote)
-        return q->role != ROLE_LEADER && !q->heard;
+        return q->role == ROLE_LEADER || q->heard ? "the leader is alive" : NULL;
+    if (raft_key_fits(&q->voted, &candidate))
+        return NULL;
     if (q->voted.id >= 0 || q->leader_id >= 0)
-        return raft_key_fits(&q->voted, &candidate);
-    q->voted = candidate;
-    raft_become(q, ROLE_UNATTACHED, q->epoch, -1);
-    return true;
+        return q->leader_id >= 0 ? "the epoch has a leader" : "already voted for another candidate";
+    raft_vote_for(q, candidate);
+    return NULL;
+}
+
+static void log_refusal(const struct raft *q, const struct kp_vote_request_partition_data *p, const char *why)
+{
+#define REFUSAL                                                                                              \
+    "%s refused candidate=%d candidate.epoch=%d candidate.log.end=%lld epoch=%d log.end=%lld reason=\"%s\""
+    if (p->pre_vote) // they repeat for as long as the candidate is cut off from the leader
+        SL_LOG_EVERY(5000, SL_INFO, "quorum", REFUSAL, "pre-vote", p->replica_id, p->replica_epoch,
+                     (long long)p->last_offset, q->epoch, (long long)q->log.end, why);
+    else
+        sl_log(SL_INFO, "quorum", REFUSAL, "vote", p->replica_id, p->replica_epoch, (long long)p->last_offset,
+               q->epoch, (long long)q->log.end, why);
+#undef REFUSAL
 }
 
 void raft_on_vote(struct raft *q, struct raft_inbound *in)
@@ -51,7 +68,10 @@ void raft_on_vote(struct raft *q, struct raft_inbound *in)
     else
         part.error_code = raft_voter_refusal(q, p->replica_id, p->replica_epoch,
                                              (struct raft_key){m->voter_id, p->voter_directory_id});
-    part.vote_granted = !part.error_code && grant(q, p);
+    const char *refused = part.error_code ? kerr_name(part.error_code) : vote(q, p);
+    if (refused)
+        log_refusal(q, p, refused);
+    part.vote_granted = !refused;
     part.leader_id = raft_leader(q);
     part.leader_epoch = q->epoch;
     struct kp_vote_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q)};
@@ -67,7 +87,7 @@ static void on_ballot(struct raft *q, struct raft_peer *p, const void *response)
     const struct kp_vote_response *m = response;
     enum ballot *ballot = &q->ballots[p - q->peers];
     if (!m) { // one that knows no pre-vote is asked for its vote
-        *ballot = p->rc == -EPROTONOSUPPORT && q->role == ROLE_PROSPECTIVE && p->versions[RAFT_VOTE] >= 0
+        *ballot = p->rc == -EPROTONOSUPPORT && q->role == ROLE_PROSPECTIVE && p->versions[KEY_VOTE] >= 0
                       ? BALLOT_YES
                       : BALLOT_SILENT;
         return;
@@ -101,7 +121,7 @@ static void ask(struct raft *q, struct raft_peer *p, const struct raft_key *vote
     struct kp_vote_request_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
     struct kp_vote_request m = {
         .cluster_id = kp_str_of(q->cluster_id), .voter_id = voter->id, .topics = &topic, .topics_n = 1};
-    raft_peer_send(p, RAFT_VOTE, &m, on_ballot);
+    raft_peer_send(p, KEY_VOTE, &m, on_ballot);
 }
 
 static void give_up(struct raft *q)

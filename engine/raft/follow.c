@@ -71,6 +71,7 @@ static bool from_leader(struct raft *q, struct raft_peer *p, int16_t error, int3
 static void heard(struct raft *q)
 {
     q->heard = true;
+    q->idle_changes = 0;
     q->leader_gone = false;
     q->led_at = raft_now(q);
     q->deadline = q->led_at + q->fetch_ns + turn_to_stand(q);
@@ -152,7 +153,7 @@ static void fetch_piece(struct raft *q)
         .max_bytes = (int32_t)cfg_int(q->o.cfg, CFG_CONTROLLER_QUORUM_FETCH_SNAPSHOT_MAX_BYTES),
         .topics = &topic,
         .topics_n = 1};
-    raft_peer_send(&q->fetcher, RAFT_FETCH_SNAPSHOT, &m, on_piece);
+    raft_peer_send(&q->fetcher, KEY_FETCH_SNAPSHOT, &m, on_piece);
 }
 
 // ---- the log --------------------------------------------------------------------------------------------------------------
@@ -231,16 +232,15 @@ static void fetch(struct raft *q)
     struct kp_fetch_request m;
     kp_fetch_request_init(&m);
     m.cluster_id = kp_str_of(q->cluster_id);
-    *(q->fetcher.versions[RAFT_FETCH] >= 15 ? &m.replica_state.replica_id : &m.replica_id) = q->self.key.id;
+    *(q->fetcher.versions[KEY_FETCH] >= 15 ? &m.replica_state.replica_id : &m.replica_id) = q->self.key.id;
     m.max_wait_ms = q->heard ? (int32_t)wait_ms : 0;
     m.max_bytes = most;
     m.topics = &topic;
     m.topics_n = 1;
-    raft_peer_send(&q->fetcher, RAFT_FETCH, &m, on_fetched);
+    raft_peer_send(&q->fetcher, KEY_FETCH, &m, on_fetched);
 }
 
-// Whom to ask for the leader: in turn those of the configuration, of the log and of the arbiter.
-static struct raft_address seed(struct raft *q)
+struct raft_address raft_seed(struct raft *q)
 {
     const struct voter_set *s = voters_now(q);
     uint32_t listed = q->named.n + s->n, n = listed + (q->o.arbiter ? q->o.arbiter->nodes_n : 0);
@@ -274,7 +274,7 @@ void raft_follow_step(struct raft *q)
     warn_if_leaderless(q);
     if (q->stopping || (q->role != ROLE_FOLLOWER && q->role != ROLE_UNATTACHED))
         return;
-    struct raft_address to = q->role == ROLE_FOLLOWER ? q->leader_address : seed(q);
+    struct raft_address to = q->role == ROLE_FOLLOWER ? q->leader_address : raft_seed(q);
     if (!raft_peer_ready(q, &q->fetcher, &to, on_silence))
         return;
     if (q->wanted.end)

@@ -6,15 +6,15 @@
 enum { DECODED_MAX = 256 << 10 };
 
 static raft_handler *const handlers[RAFT_APIS] = {
-    [RAFT_FETCH] = raft_on_fetch,
-    [RAFT_VOTE] = raft_on_vote,
-    [RAFT_BEGIN_EPOCH] = raft_on_begin_epoch,
-    [RAFT_END_EPOCH] = raft_on_end_epoch,
-    [RAFT_DESCRIBE] = raft_on_describe,
-    [RAFT_FETCH_SNAPSHOT] = raft_on_fetch_snapshot,
-    [RAFT_ADD_VOTER] = raft_on_add_voter,
-    [RAFT_REMOVE_VOTER] = raft_on_remove_voter,
-    [RAFT_UPDATE_VOTER] = raft_on_update_voter,
+    [KEY_FETCH] = raft_on_fetch,
+    [KEY_VOTE] = raft_on_vote,
+    [KEY_BEGIN_QUORUM_EPOCH] = raft_on_begin_epoch,
+    [KEY_END_QUORUM_EPOCH] = raft_on_end_epoch,
+    [KEY_DESCRIBE_QUORUM] = raft_on_describe,
+    [KEY_FETCH_SNAPSHOT] = raft_on_fetch_snapshot,
+    [KEY_ADD_RAFT_VOTER] = raft_on_add_voter,
+    [KEY_REMOVE_RAFT_VOTER] = raft_on_remove_voter,
+    [KEY_UPDATE_RAFT_VOTER] = raft_on_update_voter,
 };
 
 void raft_inbound_free(struct raft_inbound *in)
@@ -38,9 +38,9 @@ static int encode(struct raft_call *c, const void *response)
 void raft_reply(struct raft *q, struct raft_inbound *in, const void *response)
 {
     // After a failure an answer may rest on something that did not reach the disk.
-    in->call->rc = q->closed || q->status.failed ? -ESHUTDOWN
-                   : response                    ? encode(in->call, response)
-                                                 : -EBADMSG;
+    in->call->rc = q->closed || q->status.failed || (q->status.stalled && !response) ? -ESHUTDOWN
+                   : response ? encode(in->call, response)
+                              : -EBADMSG;
     reactor_reply(q->r, in->from, RAFT_CALL, in->asker)->u[0] = (uint64_t)(uintptr_t)in->call;
     raft_inbound_free(in);
 }
@@ -71,10 +71,10 @@ void raft_on_call(struct service *s, uint32_t from, const struct spsc_msg *m)
 void raft_serve(struct raft *q)
 {
     // Those that come while a handler waits for the disk are the next step's.
-    struct list_node *last = list_last(&q->inbound), *n = list_first(&q->inbound);
-    while (n) {
-        struct raft_inbound *in = list_entry(n, struct raft_inbound, node);
-        n = n == last ? NULL : n->next;
+    list_splice_back(&q->unserved, &q->inbound);
+    for (struct list_node *n; (n = list_pop_front(&q->unserved)); q->in_hand = NULL) {
+        struct raft_inbound *in = q->in_hand = list_entry(n, struct raft_inbound, node);
+        list_push_back(&q->inbound, n);
         if (q->closed || q->status.failed)
             raft_reply(q, in, NULL);
         else

@@ -54,7 +54,7 @@ void raft_form_step(struct raft *q)
 // The log shows what came of a request.
 static void on_asked(struct raft *q, struct raft_peer *p, const void *response)
 {
-    const struct kp_add_raft_voter_response *m = p->call.api == RAFT_ADD_VOTER ? response : NULL;
+    const struct kp_add_raft_voter_response *m = p->call.api == KEY_ADD_RAFT_VOTER ? response : NULL;
     q->join_at = raft_now(q) + q->election_ns / 4;
     if (m && m->error_code && m->error_code != KERR_REQUEST_TIMED_OUT &&
         m->error_code != KERR_NOT_LEADER_OR_FOLLOWER)
@@ -88,9 +88,9 @@ static void replace(struct raft *q, const struct raft_key *old)
     struct kp_remove_raft_voter_request m = {
         .cluster_id = kp_str_of(q->cluster_id), .voter_id = old->id, .voter_directory_id = old->dir};
     if (q->predecessor_silent)
-        raft_peer_send(&q->joiner, RAFT_REMOVE_VOTER, &m, on_asked);
+        raft_peer_send(&q->joiner, KEY_REMOVE_RAFT_VOTER, &m, on_asked);
     else if (raft_due(q, q->role_since + q->fetch_ns / 2)) // a new leader has heard nobody yet
-        raft_peer_send(&q->joiner, RAFT_DESCRIBE, &(struct kp_describe_quorum_request){&topic, 1},
+        raft_peer_send(&q->joiner, KEY_DESCRIBE_QUORUM, &(struct kp_describe_quorum_request){&topic, 1},
                        on_described);
     q->predecessor_silent = false;
 }
@@ -106,7 +106,7 @@ static void ask_to_add(struct raft *q)
                                           .listeners = &own,
                                           .listeners_n = 1,
                                           .ack_when_committed = true};
-    raft_peer_send(&q->joiner, RAFT_ADD_VOTER, &m, on_asked);
+    raft_peer_send(&q->joiner, KEY_ADD_RAFT_VOTER, &m, on_asked);
 }
 
 static void ask_to_update(struct raft *q)
@@ -120,7 +120,7 @@ static void ask_to_update(struct raft *q)
                                              .listeners = &own,
                                              .listeners_n = 1,
                                              .kraft_version_feature.max_supported_version = 1};
-    raft_peer_send(&q->joiner, RAFT_UPDATE_VOTER, &m, on_asked);
+    raft_peer_send(&q->joiner, KEY_UPDATE_RAFT_VOTER, &m, on_asked);
 }
 
 // Once in a life: a voter that an operator removes stays out until it starts again.

@@ -64,6 +64,7 @@ static void commit(struct raft *q)
             holders += ends[k] >= ends[i];
         if (holders >= voters_needed(q) && ends[i] > q->log.committed &&
             (ends[i] > q->epoch_start || SL_CANARY(COMMIT_OLD_EPOCH))) {
+            SL_ASSERT(ends[i] <= q->log.end);
             q->log.committed = ends[i];
             raft_wake(q);
         }
@@ -91,6 +92,7 @@ static int append_built(struct raft *q, int rc, bool control)
     o.leader_epoch = q->epoch;
     o.control = control;
     rc = rc ? rc : q->status.failed;
+    SL_ASSERT(rc || q->role == ROLE_LEADER);
     rc = rc ? rc : batch_builder_finish(&q->builder, &o, NULL, &batch, &n);
     if (!rc || control)
         rc = raft_check_disk(q, rc ? rc : rlog_append(&q->log, batch, n));
@@ -111,7 +113,7 @@ void raft_append_voters(struct raft *q, const struct voter_set *s)
 int64_t raft_append(struct raft *q, int32_t epoch, int64_t at, const struct raft_record *v, uint32_t n)
 {
     SL_ASSERT(n > 0);
-    fiber_lock(&q->lock);
+    raft_lock(q);
     int rc = q->role != ROLE_LEADER || q->epoch != epoch ? -EPERM : at >= 0 && at != q->log.end ? -EAGAIN : 0;
     q->builder.limit = RAFT_BATCH_MAX;
     for (uint32_t i = 0; i < n && !rc; i++)
@@ -119,7 +121,7 @@ int64_t raft_append(struct raft *q, int32_t epoch, int64_t at, const struct raft
                                   record_bytes_make(v[i].p, v[i].n), NULL, 0);
     rc = append_built(q, rc, false);
     int64_t end = q->log.end;
-    fiber_unlock(&q->lock);
+    raft_unlock(q);
     return !rc ? end : q->status.failed ? -EPERM : rc;
 }
 
@@ -205,6 +207,12 @@ static const char *reason_to_resign(struct raft *q)
     return q->o.arbiter || fetching >= voters_needed(q) ? NULL : "most voters do not fetch";
 }
 
+void raft_step_down(struct raft *q, const char *why)
+{
+    sl_log(SL_INFO, "quorum", "this node resigns as leader of the metadata log: %s epoch=%d", why, q->epoch);
+    raft_become(q, ROLE_RESIGNED, q->epoch, q->leader_id);
+}
+
 void raft_lead_step(struct raft *q)
 {
     for (uint32_t i = q->replicas_n; i--;)
@@ -212,8 +220,6 @@ void raft_lead_step(struct raft *q)
             !voters_have(voters_now(q), &q->replicas[i].key))
             q->replicas[i] = q->replicas[--q->replicas_n];
     const char *why = q->role == ROLE_LEADER ? reason_to_resign(q) : NULL;
-    if (!why)
-        return;
-    sl_log(SL_INFO, "quorum", "this node resigns as leader of the metadata log: %s epoch=%d", why, q->epoch);
-    raft_become(q, ROLE_RESIGNED, q->epoch, q->leader_id);
+    if (why)
+        raft_step_down(q, why);
 }

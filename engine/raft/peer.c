@@ -7,11 +7,11 @@
 
 #include <stdlib.h>
 
-enum { PEERS = RAFT_VOTERS_MAX + 2, KEEP_BYTES = 64 << 10 };
+enum { PEERS = RAFT_VOTERS_MAX + 3, KEEP_BYTES = 64 << 10 };
 
 static struct raft_peer *peer_at(struct raft *q, uint32_t i)
 {
-    return i == 0 ? &q->fetcher : i == 1 ? &q->joiner : &q->peers[i - 2];
+    return i == 0 ? &q->fetcher : i == 1 ? &q->joiner : i == 2 ? &q->stall.prober : &q->peers[i - 3];
 }
 
 static void on_done(struct link_call *c, int rc, const uint8_t *body, uint32_t n)
@@ -23,20 +23,20 @@ static void on_done(struct link_call *c, int rc, const uint8_t *body, uint32_t n
     raft_wake(p->q);
 }
 
-void raft_peer_send(struct raft_peer *p, enum raft_api api, const void *request, raft_answer_fn *fn)
+void raft_peer_send(struct raft_peer *p, int16_t api, const void *request, raft_answer_fn *fn)
 {
     struct raft *q = p->q;
-    int16_t version = (int16_t)(api == RAFT_API_VERSIONS ? 0 : p->versions[api]);
+    int16_t version = (int16_t)(api == KEY_API_VERSIONS ? 0 : p->versions[api]);
     p->busy = true;
     p->on_answer = fn;
-    p->term = q->term;
+    p->role_generation = q->role_generation;
     p->deadline = raft_now(q) + q->request_ns;
     (void)raft_due(q, p->deadline);
-    if (kp_message_find(KP_KIND_REQUEST, (int16_t)api)->size(request, version) < 0) {
+    if (kp_message_find(KP_KIND_REQUEST, api)->size(request, version) < 0) {
         on_done(&p->call, -EPROTONOSUPPORT, NULL, 0);
         return;
     }
-    link_encode(&p->link, &p->call, &p->request, (int16_t)api, version, request);
+    link_encode(&p->link, &p->call, &p->request, api, version, request);
     p->call.done = on_done;
     link_send(&p->link, &p->call);
 }
@@ -50,7 +50,7 @@ static void dial(struct raft *q, struct raft_peer *p, raft_answer_fn *failed)
     p->greeted = false;
     link_open(&p->link, q->r, "sluice-quorum", p->address.host, p->address.port);
     peer_secure(&p->link, PEER_CONTROLLER);
-    raft_peer_send(p, RAFT_API_VERSIONS, &m, failed);
+    raft_peer_send(p, KEY_API_VERSIONS, &m, failed);
 }
 
 bool raft_peer_ready(struct raft *q, struct raft_peer *p, const struct raft_address *to,
@@ -92,22 +92,22 @@ static void greet(struct raft_peer *p, const struct kp_api_versions_response *m)
     p->greeted = true;
 }
 
-static const void *decode(struct raft *q, struct raft_peer *p)
+static const void *decode(struct raft_peer *p, struct arena *a)
 {
     const struct kp_message *k = kp_message_find(KP_KIND_RESPONSE, p->call.api);
-    arena_reset(&q->arena);
-    void *m = arena_alloc(&q->arena, k->struct_size);
-    if (m && k->decode(m, (const uint8_t *)p->answer.data, p->answer.len, p->call.version, &q->arena) >= 0)
+    arena_reset(a);
+    void *m = arena_alloc(a, k->struct_size);
+    if (m && k->decode(m, (const uint8_t *)p->answer.data, p->answer.len, p->call.version, a) >= 0)
         return m;
     p->rc = -EBADMSG;
     link_close(&p->link);
     return NULL;
 }
 
-static void take_answer(struct raft *q, struct raft_peer *p)
+static void take_answer(struct raft *q, struct raft_peer *p, struct arena *a)
 {
-    const void *m = p->rc ? NULL : decode(q, p);
-    bool wanted = p->on_answer && p->term == q->term && !q->status.failed;
+    const void *m = p->rc ? NULL : decode(p, a);
+    bool wanted = p->on_answer && p->role_generation == q->role_generation && !q->status.failed;
     p->busy = p->answered = false;
     if (!m && wanted)
         raft_peer_rest(p);
@@ -119,15 +119,18 @@ static void take_answer(struct raft *q, struct raft_peer *p)
         sbuf_free(&p->answer);
 }
 
+void raft_peer_step(struct raft *q, struct raft_peer *p, struct arena *a)
+{
+    if (p->answered)
+        take_answer(q, p, a);
+    else if (p->busy && raft_due(q, p->deadline))
+        link_fail(&p->link, -ETIMEDOUT);
+}
+
 void raft_peers_step(struct raft *q)
 {
-    for (uint32_t i = 0; i < PEERS; i++) {
-        struct raft_peer *p = peer_at(q, i);
-        if (p->answered)
-            take_answer(q, p);
-        else if (p->busy && raft_due(q, p->deadline))
-            link_fail(&p->link, -ETIMEDOUT);
-    }
+    for (uint32_t i = 0; i < PEERS; i++)
+        raft_peer_step(q, peer_at(q, i), &q->arena);
 }
 
 void raft_peers_end(struct raft *q)

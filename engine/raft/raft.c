@@ -32,7 +32,7 @@ bool raft_due(struct raft *q, uint64_t at)
     return false;
 }
 
-static void tell(struct raft *q)
+void raft_notify(struct raft *q)
 {
     if (q->fiber && !q->stopping && q->o.changed)
         q->o.changed(q->o.arg);
@@ -44,7 +44,12 @@ void raft_publish(struct raft *q)
     s->epoch = q->epoch;
     s->leader_id = raft_leader(q);
     s->leader = s->leader_id < 0 ? (struct raft_address){.port = 0} : q->leader_address;
-    s->leading = raft_established(q) && s->read_end > q->epoch_start;
+    if (q->stall.epoch > q->epoch || (s->stalled && q->stall.epoch && q->stall.epoch == q->epoch)) {
+        s->epoch = q->stall.epoch;
+        s->leader_id = q->stall.leader.id;
+        s->leader = q->stall.leader.address;
+    }
+    s->leading = s->leader_id == q->self.key.id && raft_established(q) && s->read_end > q->epoch_start;
     s->caught_up |= s->leading || (q->catch_up_to >= 0 && s->read_end >= q->catch_up_to);
     s->high_watermark = SL_CANARY(APPLY_UNCOMMITTED) ? q->log.end : q->log.committed;
     const struct voter_set *agreed = voters_before(q, q->log.committed);
@@ -56,7 +61,7 @@ void raft_publish(struct raft *q)
     if (s->epoch != was.epoch || s->leader_id != was.leader_id || s->leading != was.leading ||
         s->caught_up != was.caught_up || s->high_watermark != was.high_watermark ||
         !raft_address_eq(&s->leader, &was.leader))
-        tell(q);
+        raft_notify(q);
 }
 
 const struct raft_status *raft_status(const struct raft *q)
@@ -74,10 +79,10 @@ void raft_fail(struct raft *q, int rc, const char *fmt, ...)
     va_end(ap);
     q->status.failed = rc;
     q->role = ROLE_UNATTACHED;
-    q->term++;
+    q->role_generation++;
     sl_log(SL_ERROR, "quorum", "%s", q->why);
     raft_publish(q);
-    tell(q);
+    raft_notify(q);
     raft_wake(q);
 }
 
@@ -96,10 +101,12 @@ static void step(struct raft *q)
                                                    raft_election_step, raft_announce_step, raft_follow_step,
                                                    raft_join_step};
     q->wake_at = raft_now(q) + q->fetch_ns / 4;
+    raft_stall_step(q);
     raft_peers_step(q);
     raft_serve(q);
     for (size_t i = 0; i < SL_ARRAY_LEN(parts) && !q->status.failed; i++)
         parts[i](q);
+    SL_ASSERT(q->status.failed || (q->log.committed <= q->log.end && rlog_end(&q->log).epoch <= q->epoch));
     raft_publish(q);
 }
 
@@ -125,7 +132,7 @@ static void end(struct raft *q)
 static void run(void *arg)
 {
     struct raft *q = arg;
-    fiber_lock(&q->lock);
+    raft_lock(q);
     q->led_at = q->snapshot_at = raft_now(q);
     // Whoever led in the last life never leads in that epoch again.
     q->leader_address = voters_address(q, q->leader_id, NULL);
@@ -140,13 +147,13 @@ static void run(void *arg)
         if (last && may_end(q))
             break;
         timer_set(q->r, &q->timer, q->wake_at);
-        fiber_unlock(&q->lock);
+        raft_unlock(q);
         while (!q->woken)
             fiber_park();
-        fiber_lock(&q->lock);
+        raft_lock(q);
     }
     end(q);
-    fiber_unlock(&q->lock);
+    raft_unlock(q);
     reactor_service_stopped(q->r, &q->svc);
 }
 
@@ -249,6 +256,8 @@ int raft_open(const struct raft_options *o, struct raft **out, char *err, size_t
     q->catch_up_to = -1;
     fiber_mutex_init(&q->lock);
     list_init(&q->inbound);
+    list_init(&q->unserved);
+    raft_stall_init(q);
     list_init(&q->waiters);
     arena_init(&q->arena, 1 << 20);
     configure(q, o);
@@ -272,6 +281,7 @@ void raft_destroy(struct raft *q)
 {
     if (!q)
         return;
+    list_splice_back(&q->inbound, &q->unserved);
     list_foreach_safe(n, &q->inbound) raft_inbound_free(list_entry(n, struct raft_inbound, node));
     raft_peers_destroy(q);
     rlog_destroy(&q->log);

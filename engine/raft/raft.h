@@ -57,8 +57,13 @@ struct raft_status {
     int64_t high_watermark; // the offset behind what is committed
     int64_t end;            // the offset of the next record that is appended
     int16_t kraft_version;
-    int failed;      // not 0: -errno, for good (a broken disk, another cluster); the node has to stop
-    const char *why; // then: a sentence
+    // A disk operation on the log has been outstanding for 1.5 fetch timeouts. Nothing new is read meanwhile, and this node does
+    // not lead unless it is the only voter. epoch, leader_id and leader go on following the other nodes.
+    bool stalled;
+    uint64_t
+        disk_wait_since; // reactor_now at which a slow operation began; 0: none. No call of `changed` reports it
+    int failed;          // not 0: -errno, for good (a broken disk, another cluster); the node has to stop
+    const char *why;     // then: a sentence
 };
 // The log's own memory, always up to date.
 const struct raft_status *raft_status(const struct raft *q);

@@ -1,6 +1,6 @@
 // The insides of the quorum. One fiber (raft.c) takes requests, answers and deadlines in turn, and waits for the disk in the middle
 // of them: so nothing leaves this node before what it rests on is durable. It holds `lock` meanwhile, as do the fibers that read
-// and append. Callbacks only note what happened and wake it.
+// and append. Callbacks only note what happened and wake it. The exception is stall.c, which acts while the disk is slow.
 #ifndef SLUICE_ENGINE_RAFT_RAFT_PRIVATE_H
 #define SLUICE_ENGINE_RAFT_RAFT_PRIVATE_H
 
@@ -10,22 +10,11 @@
 #include "engine/base/log.h"
 #include "engine/raft/arbiter.h"
 #include "engine/raft/log_private.h"
+#include "proto/gen/keys.h"
 
 #define RAFT_MS ((uint64_t)1000000)
 
-enum raft_api {
-    RAFT_FETCH = 1,
-    RAFT_API_VERSIONS = 18,
-    RAFT_VOTE = 52,
-    RAFT_BEGIN_EPOCH = 53,
-    RAFT_END_EPOCH = 54,
-    RAFT_DESCRIBE = 55,
-    RAFT_FETCH_SNAPSHOT = 59,
-    RAFT_ADD_VOTER = 80,
-    RAFT_REMOVE_VOTER = 81,
-    RAFT_UPDATE_VOTER = 82,
-    RAFT_APIS
-};
+enum { RAFT_APIS = KEY_UPDATE_RAFT_VOTER + 1 };
 
 // Whether a message has one topic with one partition, as all of the quorum's have.
 #define RAFT_SINGLE(m) ((m)->topics_n == 1 && (m)->topics->partitions_n == 1)
@@ -67,7 +56,7 @@ struct raft_peer {
     int rc; // of the last request
     struct sbuf answer;
     raft_answer_fn *on_answer;
-    uint64_t term; // in which the request left
+    uint64_t role_generation; // in which the request left
     uint64_t deadline, rest_until;
     uint32_t failures; // in a row
     int16_t versions[RAFT_APIS];
@@ -118,10 +107,25 @@ struct raft {
     struct timer timer;
     uint64_t wake_at;
     bool woken, resign_asked, leaving, stopping, closed;
-    struct list_node inbound, waiters;
+    struct list_node waiters;
     struct arena arena; // of the answer in hand
     struct sbuf bytes;
     struct batch_builder builder;
+
+    // inbound.c
+    struct list_node inbound, unserved; // the second: those that the running step has yet to handle
+    struct raft_inbound *in_hand;
+
+    // stall.c
+    struct {
+        struct fiber *holder; // of the lock
+        uint64_t abdicated;   // the role_generation in which it gave up the lead
+        struct timer timer;
+        struct raft_peer prober;
+        uint64_t probe_at;
+        int32_t epoch; // in which the prober has found `leader`; 0: none
+        struct raft_node leader;
+    } stall;
 
     // voters.c
     struct voter_set named; // by the configuration; bootstrap servers have the id -1
@@ -133,7 +137,8 @@ struct raft {
 
     // state.c
     enum raft_role role;
-    uint64_t term; // counts changes of role or epoch
+    uint64_t role_generation; // counts changes of role or epoch
+    uint32_t idle_changes;    // role changes since the leader was heard or the epoch changed
     uint64_t role_since, deadline;
     int32_t epoch, leader_id;
     struct raft_key voted;
@@ -168,10 +173,10 @@ struct raft {
     // arbiter.c
     struct {
         bool writing, taking;
-        uint64_t term, retry_at;
+        uint64_t role_generation, retry_at;
         struct voter_set next; // the voters once the write has succeeded
         int64_t absence, proof_end;
-        uint64_t proof_term;
+        uint64_t proof_generation;
     } ruling;
 
     // read.c
@@ -188,8 +193,16 @@ void raft_wake(struct raft *q);
 // Whether the time has come. If not, there will be a step when it has.
 bool raft_due(struct raft *q, uint64_t at);
 void raft_publish(struct raft *q); // brings the status up to date
+void raft_notify(struct raft *q);  // calls raft_options.changed
 void raft_fail(struct raft *q, int rc, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 int raft_check_disk(struct raft *q, int rc); // returns rc, and fails if it is an error
+
+// ---- stall.c
+void raft_stall_init(struct raft *q);
+// The lock, and a watch on the disk operations of the fiber that holds it.
+void raft_lock(struct raft *q);
+void raft_unlock(struct raft *q);
+void raft_stall_step(struct raft *q);
 
 // ---- inbound.c
 void raft_on_call(struct service *s, uint32_t from, const struct spsc_msg *m);
@@ -204,9 +217,10 @@ int16_t raft_refusal(const struct raft *q, struct kp_str cluster_id, bool sound)
 // Whether a request can be sent now; else it sees to the connection. `failed` is called without a response if that fails.
 bool raft_peer_ready(struct raft *q, struct raft_peer *p, const struct raft_address *to,
                      raft_answer_fn *failed);
-// The response is NULL if there is none: p->rc says why. Nothing is called when the term has changed meanwhile.
-void raft_peer_send(struct raft_peer *p, enum raft_api api, const void *request, raft_answer_fn *fn);
+// The response is NULL if there is none: p->rc says why. Nothing is called when the role has changed meanwhile.
+void raft_peer_send(struct raft_peer *p, int16_t api, const void *request, raft_answer_fn *fn);
 void raft_peer_rest(struct raft_peer *p); // before the next request; longer each time
+void raft_peer_step(struct raft *q, struct raft_peer *p, struct arena *a); // `a` is for the response
 void raft_peers_step(struct raft *q);
 void raft_peers_end(struct raft *q);
 void raft_peers_destroy(struct raft *q);
@@ -243,6 +257,7 @@ void raft_state_store(struct raft *q);
 void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id);
 // Another node says who leads (-1: nobody) in an epoch, and where (may be NULL). True: role or epoch have changed.
 bool raft_observe(struct raft *q, int32_t epoch, int32_t leader_id, const struct raft_address *hint);
+void raft_vote_for(struct raft *q, struct raft_key candidate); // durably, once in an epoch
 bool raft_may_stand(const struct raft *q);
 int32_t raft_leader(const struct raft *q); // the one to tell others of, or -1
 
@@ -264,12 +279,15 @@ raft_handler raft_on_vote, raft_on_begin_epoch, raft_on_end_epoch;
 
 // ---- follow.c
 void raft_follow_step(struct raft *q);
+// Whom to ask for the leader: in turn those of the configuration, of the log and of the arbiter.
+struct raft_address raft_seed(struct raft *q);
 // The leader is known to be gone: look for the next after `delay`, not after the fetch timeout.
 void raft_leader_gone(struct raft *q, uint64_t delay);
 
 // ---- lead.c
 void raft_lead(struct raft *q, const struct voter_set *with); // NULL: the voters stay
 void raft_lead_step(struct raft *q);
+void raft_step_down(struct raft *q, const char *why);
 bool raft_established(const struct raft *q); // it leads, and a record of its epoch is committed
 struct raft_replica *raft_replica_find(const struct raft *q, const struct raft_key *voter);
 struct raft_replica *raft_replica_heard(struct raft *q,
@@ -282,6 +300,8 @@ void raft_release_waiters(struct raft *q);
 // ---- serve.c, describe.c, change.c, join.c
 raft_handler raft_on_fetch, raft_on_fetch_snapshot, raft_on_describe, raft_on_add_voter, raft_on_remove_voter,
     raft_on_update_voter;
+// A leader's response that does not touch the log: no records, and no high watermark.
+void raft_on_fetch_without_log(struct raft *q, struct raft_inbound *in);
 void raft_form_step(struct raft *q);
 void raft_join_step(struct raft *q);
 bool raft_unformed(const struct raft *q); // a named voter with an empty log

@@ -60,7 +60,7 @@ static int give_log(struct raft *q, const struct raft_reader *to, int64_t commit
 static int read_some(struct raft *q, const struct raft_reader *to)
 {
     struct voter_set voters;
-    fiber_lock(&q->lock);
+    raft_lock(q);
     struct rlog_point id = rlog_newest_snapshot(&q->log);
     int64_t from = q->status.read_end, committed = q->status.high_watermark;
     int rc = q->closed ? -ESHUTDOWN : q->status.failed;
@@ -68,7 +68,7 @@ static int read_some(struct raft *q, const struct raft_reader *to)
         rc = raft_check_disk(q, SL_MIN(raft_snapshot_load(q, id, &q->reading, &voters), 0));
     else if (!rc && from < committed)
         rc = raft_check_disk(q, rlog_read(&q->log, from, READ_BYTES, &q->reading));
-    fiber_unlock(&q->lock);
+    raft_unlock(q);
     if (!rc && from < committed)
         rc = from < id.end ? give_snapshot(q, to, id) : give_log(q, to, committed);
     sbuf_free(&q->reading);

@@ -15,7 +15,7 @@ static int16_t leader_refusal(const struct raft *q, int32_t epoch)
 {
     if (epoch != q->epoch)
         return epoch < q->epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
-    return q->role == ROLE_LEADER ? 0 : KERR_NOT_LEADER_OR_FOLLOWER;
+    return raft_leader(q) == q->self.key.id ? 0 : KERR_NOT_LEADER_OR_FOLLOWER;
 }
 
 static size_t bounded(int32_t max_bytes)
@@ -33,9 +33,8 @@ static int16_t give_bytes(struct raft *q, int rc, struct kp_records *out)
     return rc ? KERR_UNKNOWN_SERVER_ERROR : 0;
 }
 
-static void reply(struct raft *q, struct raft_inbound *in, const void *response)
+static void release_bytes(struct raft *q)
 {
-    raft_reply(q, in, response);
     if (q->bytes.cap > KEEP_BYTES)
         sbuf_free(&q->bytes);
 }
@@ -87,12 +86,18 @@ static bool fetch_from_leader(struct raft *q, struct raft_inbound *in, const str
     return true;
 }
 
+static struct raft_key fetcher_of(const struct raft_inbound *in)
+{
+    const struct kp_fetch_request *m = in->request;
+    return (struct raft_key){in->call->version >= 15 ? m->replica_state.replica_id : m->replica_id,
+                             m->topics->partitions->replica_directory_id};
+}
+
 static bool fetch_partition(struct raft *q, struct raft_inbound *in, fetch_out *out)
 {
     const struct kp_fetch_request *m = in->request;
     const fetch_in *p = m->topics->partitions;
-    struct raft_key who = {in->call->version >= 15 ? m->replica_state.replica_id : m->replica_id,
-                           p->replica_directory_id};
+    struct raft_key who = fetcher_of(in);
     if (m->max_wait_ms < 0 || p->fetch_offset < 0 || p->last_fetched_epoch < 0 ||
         p->last_fetched_epoch > p->current_leader_epoch) {
         out->error_code = KERR_INVALID_REQUEST;
@@ -118,7 +123,21 @@ static bool names_log(const struct kp_fetch_request *m, int16_t version)
                          : sl_uuid_eq(&m->topics->topic_id, &id);
 }
 
-void raft_on_fetch(struct raft *q, struct raft_inbound *in)
+// The fetch offset is not checked against the log, so it counts for no commit.
+static bool fetch_nothing(struct raft *q, struct raft_inbound *in, fetch_out *out)
+{
+    const struct kp_fetch_request *m = in->request;
+    struct raft_key who = fetcher_of(in);
+    struct raft_replica *r = raft_replica_find(q, &who); // a new entry would move those that a handler holds
+    out->error_code = leader_refusal(q, m->topics->partitions->current_leader_epoch);
+    if (r && !out->error_code)
+        r->fetched_at = raft_now(q);
+    return true;
+}
+
+// True: the response has left.
+static bool respond(struct raft *q, struct raft_inbound *in,
+                    bool (*fill)(struct raft *q, struct raft_inbound *in, fetch_out *out))
 {
     const struct kp_fetch_request *m = in->request;
     fetch_out part;
@@ -126,8 +145,8 @@ void raft_on_fetch(struct raft *q, struct raft_inbound *in)
     part.high_watermark = -1;
     part.records = (struct kp_records){.p = (const uint8_t *)""};
     int16_t refusal = raft_refusal(q, m->cluster_id, names_log(m, in->call->version));
-    if (!refusal && !fetch_partition(q, in, &part))
-        return;
+    if (!refusal && !fill(q, in, &part))
+        return false;
     part.current_leader.leader_id = raft_leader(q);
     part.current_leader.leader_epoch = q->epoch;
     struct kp_fetch_response_fetchable_topic_response topic = {.topic = KP_STR_LIT(RAFT_TOPIC),
@@ -141,7 +160,19 @@ void raft_on_fetch(struct raft *q, struct raft_inbound *in)
                                     .node_endpoints = &leader,
                                     .node_endpoints_n =
                                         !refusal && in->call->version >= 17 && raft_leader(q) >= 0};
-    reply(q, in, &out);
+    raft_reply(q, in, &out);
+    return true;
+}
+
+void raft_on_fetch(struct raft *q, struct raft_inbound *in)
+{
+    if (respond(q, in, fetch_partition))
+        release_bytes(q);
+}
+
+void raft_on_fetch_without_log(struct raft *q, struct raft_inbound *in)
+{
+    (void)respond(q, in, fetch_nothing);
 }
 
 // ---- FetchSnapshot --------------------------------------------------------------------------------------------------------
@@ -188,5 +219,6 @@ void raft_on_fetch_snapshot(struct raft *q, struct raft_inbound *in)
         out.topics_n = 1;
         out.node_endpoints_n = in->call->version >= 1 && raft_leader(q) >= 0;
     }
-    reply(q, in, &out);
+    raft_reply(q, in, &out);
+    release_bytes(q);
 }

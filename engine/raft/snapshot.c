@@ -111,13 +111,13 @@ static int write_snapshot(struct raft *q, struct rlog_point id, const struct raf
 
 int raft_snapshot(struct raft *q, const struct raft_record *v, uint32_t n)
 {
-    fiber_lock(&q->lock);
+    raft_lock(q);
     struct rlog_point id = {q->status.read_end, q->read_epoch};
     int rc = q->closed ? -ESHUTDOWN : q->status.failed;
     q->snapshot_bytes = 0;
     q->snapshot_at = raft_now(q);
     if (!rc && id.end > rlog_newest_snapshot(&q->log).end)
         rc = write_snapshot(q, id, v, n);
-    fiber_unlock(&q->lock);
+    raft_unlock(q);
     return rc;
 }

@@ -73,13 +73,51 @@ void raft_state_store(struct raft *q)
     (void)raft_check_disk(q, rc ? rc : fio_write_file(path, q->stored.data, q->stored.len));
 }
 
+static bool change_is_legal(const struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)
+{
+    bool later = epoch > q->epoch, own = leader_id == q->self.key.id;
+    if (epoch < q->epoch || (!later && q->leader_id >= 0 && leader_id != q->leader_id))
+        return false;
+    switch (role) {
+    case ROLE_UNATTACHED:
+        return later || q->role != ROLE_LEADER;
+    case ROLE_FOLLOWER:
+        return leader_id >= 0 && !own;
+    case ROLE_PROSPECTIVE:
+        return !later && q->role != ROLE_LEADER && q->role != ROLE_CANDIDATE;
+    case ROLE_CANDIDATE:
+        return later && q->role == ROLE_PROSPECTIVE && leader_id < 0;
+    case ROLE_LEADER:
+        return !later && q->role == ROLE_CANDIDATE && own && q->voted.id == leader_id;
+    case ROLE_RESIGNED:
+        return !later && q->role == ROLE_LEADER;
+    }
+    return false;
+}
+
+// Without a leader, rounds of pre-votes repeat several times a second: only the first is logged at INFO.
+static void log_change(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)
+{
+    static const char *const names[] = {
+        [ROLE_UNATTACHED] = "unattached", [ROLE_FOLLOWER] = "follower", [ROLE_PROSPECTIVE] = "prospective",
+        [ROLE_CANDIDATE] = "candidate",   [ROLE_LEADER] = "leader",     [ROLE_RESIGNED] = "resigned"};
+    bool news = epoch != q->epoch || leader_id != q->leader_id;
+    if (!news && role == q->role)
+        return;
+    q->idle_changes = news ? 0 : q->idle_changes + 1;
+    sl_log(q->idle_changes <= 2 ? SL_INFO : SL_DEBUG, "quorum",
+           "role changed role=%s->%s epoch=%d->%d leader=%d->%d", names[q->role], names[role], q->epoch,
+           epoch, q->leader_id, leader_id);
+    if (news && leader_id >= 0)
+        sl_log(SL_INFO, "quorum", "node %d leads the metadata log epoch=%d", leader_id, epoch);
+}
+
 void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)
 {
     if (q->status.failed)
         return;
-    SL_ASSERT(epoch >= q->epoch);
-    if (leader_id >= 0 && (epoch != q->epoch || leader_id != q->leader_id))
-        sl_log(SL_INFO, "quorum", "node %d leads the metadata log epoch=%d", leader_id, epoch);
+    SL_ASSERT(change_is_legal(q, role, epoch, leader_id));
+    log_change(q, role, epoch, leader_id);
     if (epoch > q->epoch) {
         q->voted = role == ROLE_CANDIDATE ? q->self.key : (struct raft_key){.id = -1};
         q->leader_gone = false;
@@ -88,7 +126,7 @@ void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t lea
     q->role = role;
     q->epoch = epoch;
     q->leader_id = leader_id;
-    q->term++;
+    q->role_generation++;
     q->heard = q->resign_asked = q->predecessor_silent = q->ruling.taking = false;
     q->leader_committed = -1;
     q->wanted.end = 0;
@@ -123,6 +161,14 @@ bool raft_observe(struct raft *q, int32_t epoch, int32_t leader_id, const struct
     return true;
 }
 
+void raft_vote_for(struct raft *q, struct raft_key candidate)
+{
+    SL_ASSERT(q->voted.id < 0 && q->leader_id < 0);
+    sl_log(SL_INFO, "quorum", "vote granted candidate=%d epoch=%d", candidate.id, q->epoch);
+    q->voted = candidate;
+    raft_become(q, ROLE_UNATTACHED, q->epoch, -1);
+}
+
 bool raft_may_stand(const struct raft *q)
 {
     if (!q->controller || q->leaving || q->epoch == INT32_MAX)
@@ -135,5 +181,7 @@ bool raft_may_stand(const struct raft *q)
 
 int32_t raft_leader(const struct raft *q)
 {
-    return q->role == ROLE_LEADER || (q->role == ROLE_FOLLOWER && !q->leader_gone) ? q->leader_id : -1;
+    if (q->role == ROLE_LEADER)
+        return q->stall.abdicated == q->role_generation ? -1 : q->leader_id;
+    return q->role == ROLE_FOLLOWER && !q->leader_gone ? q->leader_id : -1;
 }

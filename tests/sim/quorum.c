@@ -57,6 +57,21 @@ static void new_disk(struct qnode *n)
 }
 
 // ---- faults ---------------------------------------------------------------------------------------------------------------
+static void heal_disk(const struct qnode *n)
+{
+    sim_disk_freeze_drive(n->host, 0, false);
+    sim_disk_slow_drive(n->host, 0, 0);
+}
+
+static void hinder_disk(const struct qnode *n)
+{
+    struct run *r = n->all->run;
+    uint64_t ms = run_chance(r, 1, 2) ? run_skewed(r, 50, 4000) : 0;
+    run_say(r, "node %d: its disk %s", n->key.id, ms ? "is slow" : "hangs");
+    sim_disk_freeze_drive(n->host, 0, !ms);
+    sim_disk_slow_drive(n->host, 0, ms * MS);
+}
+
 static void crash(struct qnode *n, bool power)
 {
     struct run *r = n->all->run;
@@ -84,6 +99,7 @@ static void stop(struct qnode *n)
 {
     if (!n->life || !n->life->raft)
         return;
+    heal_disk(n);
     n->life->stopping = true;
     reactor_group_stop(n->life->group);
     if (!sim_run(n->all->run->w, 30 * SEC, stopped, n->life->group))
@@ -101,12 +117,14 @@ static void start_all(struct quorum *all)
 
 static void heal(struct quorum *all)
 {
-    run_say(all->run, "the links heal");
-    for (uint32_t a = 1; a <= all->n; a++)
+    run_say(all->run, "the links and disks heal");
+    for (uint32_t a = 1; a <= all->n; a++) {
+        heal_disk(&all->nodes[a - 1]);
         for (uint32_t b = 1; b <= all->n; b++) {
             sim_link_cut(all->run->w, a, b, false);
             sim_link_delay(all->run->w, a, b, 0);
         }
+    }
 }
 
 // Off all others or off some, in both directions or in one.
@@ -192,7 +210,7 @@ static void fault(struct quorum *all)
 {
     struct run *r = all->run;
     struct qnode *n = victim(all);
-    uint32_t id = (uint32_t)n->key.id, dice = run_below(r, 20);
+    uint32_t id = (uint32_t)n->key.id, dice = run_below(r, 22);
     if (dice < 5) {
         crash(n, dice < 3);
     } else if (dice < 6) {
@@ -212,6 +230,8 @@ static void fault(struct quorum *all)
         n->no_arbiter_until = sim_now_ns(r->w) + run_below(r, 10000) * MS;
     } else if (dice < 16) {
         lose_something(n);
+    } else if (dice < 18) {
+        hinder_disk(n);
     } else {
         heal(all);
     }
@@ -314,6 +334,7 @@ void story_quorum(struct run *r)
     for (int i = 0; i < FAULTS; i++)
         fault(&all);
     calm_down(&all);
+    quorum_drill(&all);
     r->sum->events = sim_world_stats(r->w)->events;
     r->sum->garbage_sectors = sim_world_stats(r->w)->garbage_sectors;
     r->sum->virtual_ns = sim_now_ns(r->w);

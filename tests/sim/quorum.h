@@ -68,6 +68,8 @@ struct quorum {
 
 // quorum.c
 void story_quorum(struct run *r);
+// quorum_drills.c: the last act of a run, as it may leave faults in place.
+void quorum_drill(struct quorum *all);
 // quorum_node.c
 void qnode_start(struct qnode *n);
 void qnode_remove_voter(struct qlife *leader);

@@ -30,30 +30,31 @@ static void one(struct rig *g, const uint8_t step[STEP])
         const void *request;
     } all[] =
         {
-            {RAFT_FETCH,
+            {KEY_FETCH,
              &(struct kp_fetch_request){
                  c,
                  -1,
                  {2, -1},
                  .topics = &(struct kp_fetch_request_fetch_topic){topic, sl_uuid_make(0, 1), &at, 1},
                  .topics_n = 1}},
-            {RAFT_FETCH_SNAPSHOT,
+            {KEY_FETCH_SNAPSHOT,
              &(struct kp_fetch_snapshot_request){
                  c, 2, 9, &(struct kp_fetch_snapshot_request_topic_snapshot){topic, &piece, 1}, 1}},
-            {RAFT_VOTE,
+            {KEY_VOTE,
              &(struct kp_vote_request){c, 1, TOPIC(vote, 0, epoch, 2, dir, g->q->self.key.dir, 1, 9, false)}},
-            {RAFT_BEGIN_EPOCH,
+            {KEY_BEGIN_QUORUM_EPOCH,
              &(struct kp_begin_quorum_epoch_request){
                  c, 1, TOPIC(begin_quorum_epoch, 0, dir, 2, epoch),
                  &(struct kp_begin_quorum_epoch_request_leader_endpoint){name, name, 2}, 1}},
-            {RAFT_END_EPOCH, &(struct kp_end_quorum_epoch_request){c, TOPIC(end_quorum_epoch, .leader_id = 2,
-                                                                            .leader_epoch = epoch)}},
-            {RAFT_DESCRIBE, &(struct kp_describe_quorum_request){TOPIC(describe_quorum, 0)}},
-            {RAFT_ADD_VOTER,
+            {KEY_END_QUORUM_EPOCH,
+             &(struct kp_end_quorum_epoch_request){
+                 c, TOPIC(end_quorum_epoch, .leader_id = 2, .leader_epoch = epoch)}},
+            {KEY_DESCRIBE_QUORUM, &(struct kp_describe_quorum_request){TOPIC(describe_quorum, 0)}},
+            {KEY_ADD_RAFT_VOTER,
              &(struct kp_add_raft_voter_request){
                  c, 0, 2, dir, &(struct kp_add_raft_voter_request_listener){name, name, 2}, 1, true}},
-            {RAFT_REMOVE_VOTER, &(struct kp_remove_raft_voter_request){c, 2, dir}},
-            {RAFT_UPDATE_VOTER,
+            {KEY_REMOVE_RAFT_VOTER, &(struct kp_remove_raft_voter_request){c, 2, dir}},
+            {KEY_UPDATE_RAFT_VOTER,
              &(struct kp_update_raft_voter_request){
                  c,
                  epoch,

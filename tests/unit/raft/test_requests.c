@@ -33,7 +33,7 @@ static const struct kp_fetch_response_partition_data *fetch(struct rig *g, int16
     *(version < 15 ? &m.replica_id : &m.replica_state.replica_id) = 2;
     m.topics = &t;
     m.topics_n = 1;
-    return ((const struct kp_fetch_response *)rig_ask(g, RAFT_FETCH, version, &m))->responses->partitions;
+    return ((const struct kp_fetch_response *)rig_ask(g, KEY_FETCH, version, &m))->responses->partitions;
 }
 
 static int16_t fetch_snapshot(struct rig *g, int16_t version, int64_t end, int64_t position)
@@ -42,7 +42,7 @@ static int16_t fetch_snapshot(struct rig *g, int16_t version, int64_t end, int64
         .current_leader_epoch = 1, .snapshot_id = {end, 1}, .position = position};
     struct kp_fetch_snapshot_request_topic_snapshot t = {KP_STR_LIT(RAFT_TOPIC), &p, 1};
     const struct kp_fetch_snapshot_response *m = rig_ask(
-        g, RAFT_FETCH_SNAPSHOT, version, &(struct kp_fetch_snapshot_request){KP_STR_NULL, 2, 100, &t, 1});
+        g, KEY_FETCH_SNAPSHOT, version, &(struct kp_fetch_snapshot_request){KP_STR_NULL, 2, 100, &t, 1});
     return m->topics->partitions->error_code;
 }
 
@@ -72,13 +72,14 @@ static int16_t add(struct rig *g, const char *cluster, const char *listener)
 {
     struct kp_add_raft_voter_request_listener l = {kp_str_of(listener), KP_STR_LIT("h"), 2};
     struct kp_add_raft_voter_request m = {kp_str_of(cluster), 10, 2, sl_uuid_make(2, 1), &l, 1, false};
-    return ((const struct kp_add_raft_voter_response *)rig_ask(g, RAFT_ADD_VOTER, 1, &m))->error_code;
+    return ((const struct kp_add_raft_voter_response *)rig_ask(g, KEY_ADD_RAFT_VOTER, 1, &m))->error_code;
 }
 
 static int16_t take_out(struct rig *g, int32_t id, uint64_t disk)
 {
     struct kp_remove_raft_voter_request m = {KP_STR_NULL, id, sl_uuid_make((uint64_t)id, disk)};
-    return ((const struct kp_remove_raft_voter_response *)rig_ask(g, RAFT_REMOVE_VOTER, 0, &m))->error_code;
+    return ((const struct kp_remove_raft_voter_response *)rig_ask(g, KEY_REMOVE_RAFT_VOTER, 0, &m))
+        ->error_code;
 }
 
 static void changes(struct rig *g)
@@ -111,7 +112,7 @@ static int vote(struct rig *g, int16_t version, int32_t candidate, int32_t epoch
                                                .pre_vote = pre};
     struct kp_vote_request_topic_data t = {KP_STR_LIT(RAFT_TOPIC), &p, 1};
     const struct kp_vote_response *m =
-        rig_ask(g, RAFT_VOTE, version, &(struct kp_vote_request){KP_STR_LIT("c"), 1, &t, 1});
+        rig_ask(g, KEY_VOTE, version, &(struct kp_vote_request){KP_STR_LIT("c"), 1, &t, 1});
     return m->topics->partitions->vote_granted - m->topics->partitions->error_code;
 }
 

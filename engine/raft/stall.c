@@ -1,0 +1,145 @@
+// A slow or hanging disk. The fiber that holds the lock waits for the disk with it, so the quorum takes no steps. A timer stands in:
+//
+//   slow     Operations complete. A leader sends empty fetch responses and a voter keeps in touch with its leader, so that there
+//            is no election: another leader would have to write to slow disks too.
+//   stalled  One operation has been outstanding for 1.5 fetch timeouts. A leader tells its followers that it leads no more. Other
+//            requests get no response, as a vote could not be stored. The node asks around for the leader, so that its broker can
+//            still reach the active controller.
+//
+// The timer runs in the middle of any change to the log or the role. It reads no records and changes neither.
+#include "engine/raft/raft_private.h"
+
+#include "engine/io/fiber_watch.h"
+#include "proto/gen/fetch_snapshot_request.h"
+#include "proto/gen/fetch_snapshot_response.h"
+
+static uint64_t tick_ns(const struct raft *q)
+{
+    return SL_MIN(q->fetch_ns, q->request_ns) / 16;
+}
+
+static void set_stalled(struct raft *q, bool stalled)
+{
+    if (stalled == q->status.stalled)
+        return;
+    q->status.stalled = stalled;
+    if (stalled)
+        sl_log(SL_WARN, "quorum", "metadata log disk stalled dir=%s waited.ms=%llu", q->log.dir,
+               (unsigned long long)((raft_now(q) - q->status.disk_wait_since) / RAFT_MS));
+    else
+        sl_log(SL_INFO, "quorum", "metadata log disk responds again dir=%s", q->log.dir);
+    raft_notify(q);
+}
+
+static void serve_meanwhile(struct raft *q, struct list_node *requests)
+{
+    bool unable = q->status.stalled && !voters_only_self(q);
+    list_foreach_safe(n, requests)
+    {
+        struct raft_inbound *in = list_entry(n, struct raft_inbound, node);
+        if (in == q->in_hand)
+            continue;
+        if (in->call->api != KEY_FETCH ||
+            q->role != ROLE_LEADER) { // another role's epoch may not be stored yet
+            if (unable)
+                raft_reply(q, in, NULL);
+        } else if (unable || raft_now(q) >= in->since + 4 * tick_ns(q)) {
+            raft_on_fetch_without_log(q, in);
+        }
+    }
+}
+
+static void on_probed(struct raft *q, struct raft_peer *p, const void *response)
+{
+    const struct kp_fetch_snapshot_response *m = response;
+    (void)p;
+    if (!q->status.stalled)
+        return;
+    q->next_seed++;
+    if (!m || m->error_code || !RAFT_SINGLE(m))
+        return;
+    int32_t id = m->topics->partitions->current_leader.leader_id,
+            epoch = m->topics->partitions->current_leader.leader_epoch;
+    struct raft_address hint = RAFT_HINT(m, id), address = voters_address(q, id, &hint);
+    if (id < 0 || id == q->self.key.id || !address.port || epoch < SL_MAX(q->epoch, q->stall.epoch))
+        return;
+    q->stall.epoch = epoch;
+    q->stall.leader = (struct raft_node){id, address};
+}
+
+// A request for a snapshot that does not exist claims no offset. Its response names the leader, who counts a sender with an id as
+// alive. With an arbiter a slow voter is better dropped: every commit waits for it.
+static void probe(struct raft *q)
+{
+    bool stalled = q->status.stalled;
+    struct raft_peer *p = &q->stall.prober;
+    struct arena arena;
+    arena_init(&arena, 64 << 10);
+    raft_peer_step(q, p, &arena);
+    arena_free(&arena);
+    if (p->busy || raft_now(q) < q->stall.probe_at ||
+        (!stalled && (q->role != ROLE_FOLLOWER || !q->status.voter || q->o.arbiter)))
+        return;
+    struct raft_address to = stalled ? raft_seed(q) : q->leader_address;
+    if (!raft_peer_ready(q, p, &to, on_probed))
+        return;
+    struct kp_fetch_snapshot_request_partition_snapshot part = {.current_leader_epoch = q->epoch,
+                                                                .replica_directory_id = q->self.key.dir};
+    struct kp_fetch_snapshot_request_topic_snapshot topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
+    struct kp_fetch_snapshot_request m = {.cluster_id = kp_str_of(q->cluster_id),
+                                          .replica_id = stalled ? -1 : q->self.key.id,
+                                          .max_bytes = 1,
+                                          .topics = &topic,
+                                          .topics_n = 1};
+    q->stall.probe_at = raft_now(q) + 2 * tick_ns(q);
+    raft_peer_send(p, KEY_FETCH_SNAPSHOT, &m, on_probed);
+}
+
+static void on_tick(struct timer *t)
+{
+    struct raft *q = SL_CONTAINER_OF(t, struct raft, stall.timer);
+    uint64_t since = fiber_io_since(q->stall.holder);
+    if (q->closed || q->status.failed || SL_CANARY(QUORUM_SLOW_IS_SILENT))
+        return;
+    timer_set(q->r, t, raft_now(q) + tick_ns(q));
+    q->status.disk_wait_since = since;
+    set_stalled(q, since && raft_now(q) >= since + q->fetch_ns * 3 / 2 && !SL_CANARY(QUORUM_STALL_UNNOTICED));
+    if (q->status.stalled && q->role == ROLE_LEADER && !voters_only_self(q))
+        q->stall.abdicated = q->role_generation;
+    serve_meanwhile(q, &q->unserved);
+    serve_meanwhile(q, &q->inbound);
+    probe(q);
+    if (q->status.stalled)
+        raft_publish(q);
+}
+
+void raft_stall_init(struct raft *q)
+{
+    timer_init(&q->stall.timer, on_tick);
+}
+
+void raft_lock(struct raft *q)
+{
+    fiber_lock(&q->lock);
+    q->stall.holder = fiber_current();
+    timer_set(q->r, &q->stall.timer, raft_now(q) + tick_ns(q));
+}
+
+void raft_unlock(struct raft *q)
+{
+    timer_cancel(q->r, &q->stall.timer);
+    q->stall.holder = NULL;
+    q->status.disk_wait_since = 0;
+    set_stalled(q, false);
+    fiber_unlock(&q->lock);
+}
+
+void raft_stall_step(struct raft *q)
+{
+    if (q->role == ROLE_LEADER && q->stall.abdicated == q->role_generation)
+        raft_step_down(q, "its disk has stalled");
+    if (q->stall.epoch > q->epoch) {
+        struct raft_node leader = q->stall.leader; // the prober may go on while this is stored
+        (void)raft_observe(q, q->stall.epoch, leader.id, &leader.address);
+    }
+}

@@ -1,0 +1,126 @@
+// Drills for a quorum that is whole: one fault each, with a bound on how long commits may pause and on whether the leader changes.
+#include "tests/sim/quorum.h"
+
+#include "engine/io/fiber.h"
+
+struct drill {
+    struct quorum *all;
+    struct qnode *leader, *follower;
+    int32_t epoch;
+};
+
+static const struct raft_status *status_of(const struct qnode *n)
+{
+    return raft_status(n->life->raft);
+}
+
+static void find_leader(struct drill *d)
+{
+    d->epoch = 0;
+    for (struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->controllers; n++)
+        if (status_of(n)->leading && status_of(n)->epoch > d->epoch) {
+            d->leader = n;
+            d->epoch = status_of(n)->epoch;
+        }
+    if (!d->epoch)
+        run_fail(d->all->run, "the quorum has no leader");
+    d->follower = &d->all->nodes[(uint32_t)d->leader->key.id % d->all->controllers];
+}
+
+static bool replaced(void *arg)
+{
+    const struct drill *d = arg;
+    for (const struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->controllers; n++)
+        if (n != d->leader && status_of(n)->leading)
+            return true;
+    return false;
+}
+
+// For `seconds` records are committed, and the leader stays.
+static void holds(struct drill *d, uint64_t seconds, const char *when)
+{
+    struct run *r = d->all->run;
+    int64_t before = status_of(d->leader)->high_watermark;
+    sim_run(r->w, seconds * SEC, NULL, NULL);
+    if (!status_of(d->leader)->leading || status_of(d->leader)->epoch != d->epoch)
+        run_fail(r, "node %d has lost the lead %s", d->leader->key.id, when);
+    if (status_of(d->leader)->high_watermark == before)
+        run_fail(r, "nothing is committed %s", when);
+}
+
+static void await_successor(struct drill *d, uint64_t seconds, const char *fault)
+{
+    if (!sim_run(d->all->run->w, seconds * SEC, replaced, d))
+        run_fail(d->all->run, "no other voter leads %d s after %s", (int)seconds, fault);
+    find_leader(d);
+}
+
+static void leader_hangs(struct drill *d)
+{
+    struct qnode *old = d->leader;
+    sim_disk_freeze_drive(old->host, 0, true);
+    await_successor(d, 7, "the leader's disk froze");
+    holds(d, 3, "while the old leader's disk hangs");
+    const struct raft_status *s = status_of(old);
+    if (!s->stalled || s->leading || s->leader_id != d->leader->key.id)
+        run_fail(d->all->run, "node %d, whose disk hangs, takes node %d for the leader", old->key.id,
+                 s->leader_id);
+    sim_disk_freeze_drive(old->host, 0, false);
+    holds(d, 4, "after the old leader's disk thawed");
+}
+
+static void follower_hangs(struct drill *d)
+{
+    sim_disk_freeze_drive(d->follower->host, 0, true);
+    holds(d, 8, "while a follower's disk hangs");
+    sim_disk_freeze_drive(d->follower->host, 0, false);
+    holds(d, 4, "after a follower's disk thawed");
+}
+
+// An append takes longer than the fetch timeout, on the leader or everywhere.
+static void disks_are_slow(struct drill *d)
+{
+    bool everywhere = d->all->kind != QUORUM_ARBITER && run_chance(d->all->run, 1, 2);
+    for (struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->n; n++)
+        sim_disk_slow_drive(n->host, 0, everywhere || n == d->leader ? 1200 * MS : 0);
+    sim_run(d->all->run->w, 20 * SEC, NULL, NULL);
+    for (struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->n; n++)
+        sim_disk_slow_drive(n->host, 0, 0);
+    holds(d, 4, "over slow disks");
+}
+
+// Nothing reaches the leader, nothing leaves it, or its port is blocked. With an arbiter a tie of two goes to the leader.
+static void leader_is_cut_off(struct drill *d)
+{
+    struct run *r = d->all->run;
+    uint32_t id = (uint32_t)d->leader->key.id, way = run_below(r, 3);
+    run_say(r, "node %u is cut off, way %u", id, way);
+    for (uint32_t other = 1; other <= d->all->n; other++) {
+        if (other == id)
+            continue;
+        sim_link_cut(r->w, other, id, way == 0);
+        sim_link_cut(r->w, id, other, way == 1);
+        sim_link_block_port(r->w, other, id, way == 2 ? QUORUM_PORT : 0);
+    }
+    if (d->all->controllers > 2)
+        await_successor(d, 10, "the leader was cut off");
+    holds(d, 8, "while a node is cut off");
+}
+
+void quorum_drill(struct quorum *all)
+{
+    static void (*const drills[])(struct drill *) = {leader_hangs, follower_hangs, disks_are_slow,
+                                                     leader_is_cut_off};
+    struct drill d = {.all = all};
+    uint32_t which = (uint32_t)(all->run->seed / QUORUM_KINDS % SL_ARRAY_LEN(drills));
+    run_say(all->run, "drill %u", which);
+    all->quiet = false;
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++) {
+        n->no_arbiter_until = 0;
+        fiber_wake(n->life->worker);
+        io_doorbell(NULL, reactor_io(n->life->r));
+    }
+    sim_run(all->run->w, 3 * SEC, NULL, NULL);
+    find_leader(&d);
+    drills[which](&d);
+}
