@@ -78,6 +78,7 @@
     X(COMPACT_TOMBSTONE_EARLY, "compaction: a tombstone goes before its time is over")                       \
     X(COMPACT_FORGETS_SEQUENCE, "compaction: the batch with a producer's last sequence goes")                \
     X(COMPACT_SWAP_UNSYNCED, "compaction: old files go before the new one is durable")                       \
+    X(RESEND_NOT_SEARCHED, "producers: a resent batch that a snapshot left out counts as out of sequence")   \
     X(CONVERT_IGNORED, "compression.type: batches are stored as they were sent")                             \
     X(ABORTED_NOT_TOLD, "readers of committed records are not told of aborted transactions")                 \
     X(VOTE_NOT_SYNCED, "quorum: a vote is given without being stored")                                       \

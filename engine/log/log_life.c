@@ -31,6 +31,20 @@ static int put_snapshot(struct log *l, const uint8_t *image, size_t n, bool sync
     return fio_put_file(path, image, n, sync);
 }
 
+int log_read_snapshot(const struct log *l, int64_t offset, struct producer_state *out)
+{
+    enum { SNAPSHOT_MAX = 1 << 30 };
+    char path[1500];
+    uint8_t *p = NULL;
+    size_t n = 0;
+    text_segment_path(path, sizeof(path), l->dir, offset, "snapshot");
+    int rc = fio_read_file(path, SNAPSHOT_MAX, &p, &n);
+    if (!rc)
+        rc = producer_state_snapshot_load(out, p, n, offset, 0, INT64_MAX);
+    free(p);
+    return rc;
+}
+
 static int write_partition_metadata(struct log *l, bool bulk)
 {
     struct sbuf b;

@@ -145,6 +145,8 @@ int log_encode_state(const struct log *l, const struct log_state *st,
 int log_write_small(struct log *l, const char *name, const struct sbuf *b);
 // Writes the producer snapshot of `offset` from an encoded image.
 int log_write_snapshot(struct log *l, int64_t offset, const uint8_t *image, size_t n);
+// Fiber. Replaces `out` by the producer snapshot of `offset`, expired producers included. 0, -ENOENT, -EBADMSG or another -errno.
+int log_read_snapshot(const struct log *l, int64_t offset, struct producer_state *out);
 int log_encode_snapshot(const struct log *l, uint8_t **image, size_t *n);
 // Starts a fiber that reads from the file: rd->done will run. -EINPROGRESS, or 0 with rd->err.
 int log_read_cold(struct log *l, struct log_read *rd);

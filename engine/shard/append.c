@@ -180,6 +180,13 @@ static void answer_later(struct part *p, struct shard_append_part *ap, int64_t o
     acks_wait(p, ap, offset, cached);
 }
 
+void append_duplicate(struct part *p, struct shard_append_part *ap, const struct producer_duplicate *original)
+{
+    ap->base_offset = original->base_offset;
+    ap->log_append_time = original->timestamp;
+    answer_later(p, ap, original->last_offset + 1);
+}
+
 // Appends a validated batch. The CRC is verified in the copying pass, unless the header had to change.
 static void append_store(struct part *p, struct shard_append_part *ap, struct validate_result *res)
 {
@@ -272,14 +279,14 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
             refusals_forbid(&p->refusals, res->info.producer_id, res->info.producer_epoch,
                             res->info.base_sequence))
             err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+        if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && resends_take(p, ap, &res->info))
+            return;
         if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && p->replica && leader_awaits_resends(p)) {
             append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, "an earlier batch has to be sent again first");
             return;
         }
         if (err == KERR_DUPLICATE_SEQUENCE_NUMBER) {
-            ap->base_offset = dup.base_offset;
-            ap->log_append_time = dup.timestamp;
-            answer_later(p, ap, dup.last_offset + 1);
+            append_duplicate(p, ap, &dup);
             return;
         }
         if (err) {

@@ -271,6 +271,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     list_init(&s->journal_waiters);
     list_init(&s->room_waiters);
     list_init(&s->slicing);
+    list_init(&s->resends);
     list_init(&s->proposals);
     fiber_mutex_init(&s->manage);
     s->slice_work.run = append_run_slices;

@@ -132,6 +132,8 @@ struct shard {
     struct list_node room_waiters; // parts that make room in their log
     struct list_node slicing;      // parts
     struct ready slice_work;
+    struct list_node resends; // batches whose originals are to be searched for (resends.c)
+    uint32_t searchers;       // fibers that do so
     uint64_t converted_bytes; // in memory
     struct watch *watches;    // hash
     uint32_t watches_n;
@@ -175,10 +177,16 @@ void append_fail_all(struct part *p, int16_t error);
 void append_finish(struct shard *s, struct shard_append_part *ap, int16_t error, const char *why);
 // It was appended, and may or may not stay: its sender asks again.
 void append_unsure(struct shard *s, struct shard_append_part *ap, int16_t error);
+// It is in the log already: the response waits until the original is where its acks want it.
+void append_duplicate(struct part *p, struct shard_append_part *ap,
+                      const struct producer_duplicate *original);
 // False: the partition is held, until append_resume or append_fail_all.
 bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp);
 void append_on_room(void *ctx);
 void append_run_slices(struct ready *w);
+// resends.c
+// Of a batch that is out of sequence. True: it lies behind the batches that the producer state lists, and gets its response there.
+bool resends_take(struct part *p, struct shard_append_part *ap, const struct batch_info *b);
 // acks.c
 void acks_init(struct shard *s);
 void acks_stop(struct shard *s);

@@ -191,11 +191,11 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
            seeds, took, (double)s->virtual_ns / 3600e9, s->lives, s->clean_stops, s->kills, s->power_cuts,
            s->boots_broken);
     printf("batches acknowledged %" PRIu64 " (%" PRIu64 " records, %" PRIu64 " MiB), read %" PRIu64
-           ", duplicates %" PRIu64 " (forgotten %" PRIu64 "); topics created %" PRIu64 ", deleted %" PRIu64
-           "; records deleted %" PRIu64 " times, log starts moved %" PRIu64
+           ", duplicates %" PRIu64 " (without offset %" PRIu64 "); topics created %" PRIu64
+           ", deleted %" PRIu64 "; records deleted %" PRIu64 " times, log starts moved %" PRIu64
            "; records seen to be gone by compaction %" PRIu64 "\n",
            s->batches_acked, s->records_acked, s->bytes_acked >> 20, s->batches_read, s->duplicates,
-           s->forgotten, s->creates, s->deletes, s->trims, s->starts, s->compacted);
+           s->unplaced, s->creates, s->deletes, s->trims, s->starts, s->compacted);
     printf("full disks that healed %" PRIu64 ", files of earlier lives that came back %" PRIu64
            ", rot refused %" PRIu64 ", spare files left by crashes %" PRIu64 "; faults %" PRIu64
            ", late writes %" PRIu64 ", sectors lost %" PRIu64 ", torn %" PRIu64
@@ -363,6 +363,7 @@ static const uint16_t LIKELY_SEED[SL_CANARY_COUNT] = {
     [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = 91,
     [SL_CANARY_COMPACT_FORGETS_SEQUENCE] = 21,
     [SL_CANARY_COMPACT_SWAP_UNSYNCED] = 52,
+    [SL_CANARY_RESEND_NOT_SEARCHED] = 50,
     [SL_CANARY_WIPED_VOTES] = 84,
     [SL_CANARY_QUORUM_NO_PREFIX] = 31,
     [SL_CANARY_ZK_EPOCH_RESTARTS] = 155,

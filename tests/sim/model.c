@@ -199,6 +199,13 @@ void model_acked(struct model *m, struct attempt *a, int64_t offset)
     a->copy = NULL;
 }
 
+void model_acked_unplaced(struct model *m, struct attempt *a)
+{
+    a->must_be_there = !model_weak(m, a->part->topic);
+    a->state = ATTEMPT_UNKNOWN;
+    m->r->sum->unplaced++;
+}
+
 void model_saw_hw(struct model *m, struct mpart *p, int64_t known, int64_t hw)
 {
     if (model_weak(m, p->topic))
@@ -339,7 +346,7 @@ static void check_acked(struct model *m, const struct verify *v)
         if (a->offset >= 0 ? a->offset + (int64_t)a->records <= v->start : v->start > 0)
             continue; // deleted, or perhaps
         if (a->state != ATTEMPT_ACKED)
-            run_fail(m->r, "%s-%d: batch %u was refused as out of sequence and is not in the log",
+            run_fail(m->r, "%s-%d: batch %u was acknowledged as a duplicate and is not in the log",
                      p->topic->name, p->n, a->id);
         run_fail(m->r, "%s-%d: batch %u, acknowledged at offset %lld, is not in the log", p->topic->name,
                  p->n, a->id, (long long)a->offset);

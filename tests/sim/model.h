@@ -56,7 +56,7 @@ struct attempt {
     int64_t offset;       // where it was acknowledged or seen; -1
     uint64_t last_seen;   // verification that saw it
     bool resent;          // after a restart or an error
-    bool must_be_there;   // the broker took it for an old one
+    bool must_be_there;   // model_acked_unplaced
     uint8_t *copy;        // idempotent, not acknowledged yet: to send again
     int64_t pid;          // -1: plain
     struct mrecord *recs; // of a topic with keys
@@ -156,6 +156,8 @@ struct attempt *model_sent(struct model *m, struct mpart *p, struct mproducer *p
                            uint32_t bytes, uint32_t records, int32_t sequence);
 // It was acknowledged at `offset`.
 void model_acked(struct model *m, struct attempt *a, int64_t offset);
+// DUPLICATE_SEQUENCE_NUMBER: it was stored, at an offset that the broker no longer knows.
+void model_acked_unplaced(struct model *m, struct attempt *a);
 
 // Reads of a partition, in one go: bytes of whole batches from the fetch, in order. `from`: the offset asked for, `asked`: when.
 // Returns the offset after the last batch.

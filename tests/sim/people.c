@@ -144,11 +144,9 @@ static void refused(struct shot *s, int16_t error, struct kp_str why)
         return;
     }
     a->state = ATTEMPT_UNKNOWN;
-    if (idem && error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && a->resent) { // see traffic.c
-        a->must_be_there = true;
+    if (idem && error == KERR_DUPLICATE_SEQUENCE_NUMBER && a->resent) {
+        model_acked_unplaced(r->model, a);
         q_remove(l, a);
-        l->resend = l->q_n != 0;
-        r->sum->forgotten++;
         return;
     }
     bool gone = p->topic->state != TOPIC_SERVING &&

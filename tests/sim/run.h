@@ -66,7 +66,7 @@ struct totals {
     uint64_t heals;   // of a full disk within a life
     uint64_t strays;  // files of earlier lives that came back
     uint64_t refused; // starts, after a bit rotted
-    uint64_t batches_acked, batches_read, records_acked, bytes_acked, deletes, creates, duplicates, forgotten;
+    uint64_t batches_acked, batches_read, records_acked, bytes_acked, deletes, creates, duplicates, unplaced;
     uint64_t drives_broken;           // while a broker ran
     uint64_t trims, starts;           // DeleteRecords answered; log starts seen to move
     uint64_t compacted;               // records that readers saw to be gone

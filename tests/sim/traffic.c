@@ -108,14 +108,9 @@ static void append_answered(struct traffic *t, struct flight *f)
         pp->resend = true;
         return;
     }
-    if (again && error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && a->resent) {
-        // As upstream: a snapshot keeps a producer's last batch only, so after two starts an earlier one that comes
-        // again is no longer known as a duplicate. But then it must be in the log.
-        a->must_be_there = true;
-        a->state = ATTEMPT_UNKNOWN;
+    if (again && error == KERR_DUPLICATE_SEQUENCE_NUMBER && a->resent) {
+        model_acked_unplaced(r->model, a);
         q_remove(pp, a);
-        pp->resend = pp->q_n != 0;
-        r->sum->forgotten++;
         return;
     }
     if (!may_fail(t, p, error))

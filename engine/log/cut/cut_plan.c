@@ -2,10 +2,7 @@
 #include "engine/log/cut/cut_private.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
-
-enum { SNAPSHOT_MAX = 1 << 30 };
 
 // Non-zero ends the walk: negative with that error.
 typedef int (*batch_fn)(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b);
@@ -114,17 +111,10 @@ static int load_snapshot(struct cut *c, int64_t *at)
 {
     int64_t first = c->l->segments[0]->base_offset;
     for (uint32_t i = c->dir.snapshots.n; i-- > 0;) {
-        char path[1500];
-        uint8_t *p = NULL;
-        size_t n = 0;
         *at = c->dir.snapshots.v[i];
         if (*at > c->end || *at < first)
             continue;
-        snprintf(path, sizeof(path), "%s/%020lld.snapshot", c->l->dir, (long long)*at);
-        int rc = fio_read_file(path, SNAPSHOT_MAX, &p, &n);
-        if (!rc)
-            rc = producer_state_snapshot_load(&c->producers, p, n, *at, 0, INT64_MAX);
-        free(p);
+        int rc = log_read_snapshot(c->l, *at, &c->producers);
         if (rc != -EBADMSG)
             return rc;
     }

@@ -184,6 +184,24 @@ static void set_epoch(struct producer_entry *e, int16_t epoch)
     e->batch_count = e->batch_first = 0;
 }
 
+static struct producer_duplicate place_of(const struct producer_batch *k)
+{
+    return (struct producer_duplicate){.base_offset = k->last_offset - k->offset_delta,
+                                       .last_offset = k->last_offset,
+                                       .timestamp = k->timestamp};
+}
+
+bool producer_entry_oldest(const struct producer_entry *e, struct producer_duplicate *batch,
+                           int32_t *sequence)
+{
+    if (!e->batch_count)
+        return false;
+    const struct producer_batch *k = batch_at(e, 0);
+    *batch = place_of(k);
+    *sequence = batch_sequence_sub(k->last_sequence, k->offset_delta);
+    return true;
+}
+
 static bool find_duplicate(const struct producer_entry *e, const struct batch_info *b,
                            struct producer_duplicate *dup)
 {
@@ -194,9 +212,7 @@ static bool find_duplicate(const struct producer_entry *e, const struct batch_in
         if (k->last_sequence != batch_info_last_sequence(b) ||
             batch_sequence_sub(k->last_sequence, k->offset_delta) != b->base_sequence)
             continue;
-        *dup = (struct producer_duplicate){.base_offset = k->last_offset - k->offset_delta,
-                                           .last_offset = k->last_offset,
-                                           .timestamp = k->timestamp};
+        *dup = place_of(k);
         return true;
     }
     return false;

@@ -15,7 +15,7 @@
 //   6  4  number of entries, each 46 bytes:
 //         8 producer id, 2 epoch, 4 last sequence, 8 last offset, 4 offset delta of the last batch,
 //         8 timestamp, 4 coordinator epoch, 8 first offset of the open transaction (-1: none)
-// Only the last batch of each producer survives a snapshot.
+// Only the last batch of each producer survives a snapshot; engine/log/resend.h finds the others in the log.
 //
 // Memory: 160 bytes a producer in one array, and from 9 producers on a hash table of 4 bytes a slot; nothing
 // for a log without producers. One owner thread.
@@ -123,6 +123,10 @@ void producer_state_clear(struct producer_state *s, int64_t end_offset);
 
 /* The producer's entry, or NULL. Valid until the next apply, load or expiry. */
 const struct producer_entry *producer_state_find(const struct producer_state *s, int64_t producer_id);
+
+/* The oldest batch that the entry lists, and its first sequence. False: it lists none. */
+bool producer_entry_oldest(const struct producer_entry *e, struct producer_duplicate *batch,
+                           int32_t *sequence);
 
 /* Checks a data batch (no control batch) that has a producer id. Returns KERR_NONE; DUPLICATE_SEQUENCE_NUMBER
  * with *dup filled: not an error, answer as if appended; OUT_OF_ORDER_SEQUENCE_NUMBER;

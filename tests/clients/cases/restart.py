@@ -130,8 +130,8 @@ def restart_and_check(ctx, broker, how):
         same_records(before, snapshot(c, topic))
         for p in range(PARTS):
             same(0, read_all(c, f"{topic}-empty", p)[1], "end of an empty partition")
-        # Upstream's snapshot at a clean stop holds each producer's last batch only.
-        producer.check_detection(c, 1)
+        # Upstream knows only each producer's last batch after a clean stop.
+        producer.check_detection(c, 5 if ctx.kind == "sluice" else 1)
         check(c.new_producer_id()[0] > producer.pid, "a producer id was given twice")
         fill(c, topic, 10, "two")
         after = snapshot(c, topic)

@@ -34,8 +34,6 @@ class Load:
                 **load.security(),
                 "enable.idempotence": idempotent,
                 "acks": "all",
-                # After a clean stop only a producer's last batch is known again (OPERATIONS). The case bench/kill has five over a kill.
-                **({"max.in.flight": 1} if idempotent else {}),
                 "message.timeout.ms": 300_000,
                 "socket.timeout.ms": 60_000,
                 "reconnect.backoff.ms": 10,

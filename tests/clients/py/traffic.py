@@ -99,11 +99,12 @@ def new_copier():
 
 
 def send_offsets(producer, *args):
-    """librdkafka may neither send them nor heed a timeout, once the group's coordinator that it remembers has left the metadata."""
+    """False: librdkafka may neither send them nor heed a timeout, once the group's coordinator that it remembers has left the metadata."""
     try:
         ThreadPoolExecutor(1).submit(insist, producer.send_offsets_to_transaction, *args).result(4)
     except TimeoutError:
-        raise KafkaException(KafkaError(KafkaError._TIMED_OUT)) from None
+        return False
+    return True
 
 
 def copy_some(producer, consumer, messages, commit):
@@ -114,17 +115,19 @@ def copy_some(producer, consumer, messages, commit):
         for m in messages:
             producer.produce(COPY, m.value()[:40], partition=m.partition())
             ends[m.partition()] = m.offset() + 1
-        send_offsets(producer, places(ends), consumer.consumer_group_metadata())
+        if not send_offsets(producer, places(ends), consumer.consumer_group_metadata()):
+            print("a new copier, because the last one does not send its offsets", file=sys.stderr)
+            given_up.append(producer)
+            return new_copier()
         producer.flush()
-        insist(producer.commit_transaction if commit else producer.abort_transaction)
+        if commit:
+            insist(producer.commit_transaction)
+            copied[:] = ends
+            messages.clear()
+            return producer
     except KafkaException as e:
-        need(not e.args[0].fatal(), f"a transaction: {e}")
-        print(f"a new copier after {e}", file=sys.stderr)
-        given_up.append(producer)
-        return new_copier()
-    if commit:
-        copied[:] = ends
-        messages.clear()
+        need(e.args[0].txn_requires_abort() or e.args[0].code() == KafkaError._STATE, f"a transaction: {e}")
+    insist(producer.abort_transaction)
     return producer
 
 

@@ -1,0 +1,116 @@
+// Batches whose sequence lies behind the one that the log expects, and that the producer state does not list: the log is searched
+// for the original (engine/log/resend.h). OUT_OF_ORDER_SEQUENCE_NUMBER would make the producer take a new epoch and store it again.
+//
+// Such a batch is never appended, so the partition's other appends do not wait for the search.
+#include "engine/log/resend.h"
+#include "engine/shard/shard_private.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { SEARCHERS_MAX = 4 }; // fibers of a shard
+
+struct resend {
+    struct list_node node; // on shard->resends
+    struct part *part;
+    struct shard_append_part *ap;
+    struct batch_info batch;
+    int64_t before;
+};
+
+static int16_t refusal(const struct resend *x)
+{
+    const struct part *p = x->part;
+    if (p->s->env.failed)
+        return KERR_KAFKA_STORAGE_ERROR;
+    if (p->closing || p->s->stopping)
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+    return p->replica ? replica_check_append(p, x->ap->req) : (int16_t)KERR_NONE;
+}
+
+// Java and librdkafka take DUPLICATE_SEQUENCE_NUMBER for a success without an offset: so only below the high watermark.
+static int16_t error_of(struct part *p, int result, const struct producer_duplicate *original)
+{
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    switch (result) {
+    case RESEND_FOUND:
+        return KERR_NONE;
+    case RESEND_NOT_STORED:
+        return KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    case RESEND_UNPLACED:
+        return original->last_offset < e.high_watermark ? KERR_DUPLICATE_SEQUENCE_NUMBER
+                                                        : KERR_REQUEST_TIMED_OUT;
+    default:
+        SL_LOG_EVERY(10000, SL_WARN, "shard", "search for a resent batch failed partition=%s-%d error=%s",
+                     log_topic(p->log), p->key.partition, strerror(-result));
+        return KERR_KAFKA_STORAGE_ERROR;
+    }
+}
+
+static void search(const struct resend *x)
+{
+    struct part *p = x->part;
+    struct producer_duplicate original = {0};
+    int result = refusal(x) ? -ECANCELED : log_find_resent(p->log, &x->batch, x->before, &original);
+    int16_t error = refusal(x);
+    if (!error)
+        error = error_of(p, result, &original);
+    if (!error)
+        append_duplicate(p, x->ap, &original);
+    else if (error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER)
+        append_finish(p->s, x->ap, error, NULL);
+    else
+        append_unsure(p->s, x->ap, error);
+}
+
+static void searcher(void *arg)
+{
+    struct shard *s = arg;
+    for (struct list_node *n; (n = list_pop_front(&s->resends));) {
+        struct resend *x = list_entry(n, struct resend, node);
+        search(x);
+        x->part->readers--;
+        shard_part_unref(x->part);
+        free(x);
+    }
+    s->searchers--;
+    s->fibers--;
+}
+
+static void enqueue(const struct resend *resend)
+{
+    struct shard *s = resend->part->s;
+    struct resend *x = malloc(sizeof(*x));
+    if (!x)
+        sl_panic("shard %u: out of memory for a resent batch", s->cfg.shard);
+    *x = *resend;
+    x->part->refs++;
+    x->part->readers++;
+    list_push_back(&s->resends, &x->node);
+    if (s->searchers < SEARCHERS_MAX) {
+        s->searchers++;
+        shard_spawn(s, searcher, s);
+    }
+}
+
+bool resends_take(struct part *p, struct shard_append_part *ap, const struct batch_info *b)
+{
+    const struct producer_entry *e = producer_state_find(log_producers(p->log), b->producer_id);
+    struct producer_duplicate oldest;
+    int32_t first;
+    if (!e || e->epoch != b->producer_epoch || b->base_sequence < 0 ||
+        !producer_entry_oldest(e, &oldest, &first))
+        return false;
+    // Each sequence takes an offset: what is further behind than the log is long is a sequence ahead, wrapped.
+    int32_t behind = batch_sequence_sub(first, b->base_sequence);
+    if (behind <= b->last_offset_delta || behind > INT32_MAX / 2 || behind > oldest.base_offset)
+        return false;
+    // After a change of leader a producer has batches in flight to two brokers, so more than five may come again.
+    if ((e->batch_count == PRODUCER_BATCHES_KEPT && !p->replica) || SL_CANARY(RESEND_NOT_SEARCHED))
+        append_finish(p->s, ap, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER, NULL);
+    else
+        enqueue(&(struct resend){.part = p, .ap = ap, .batch = *b, .before = oldest.base_offset});
+    return true;
+}
