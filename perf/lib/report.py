@@ -291,11 +291,13 @@ def draw(data):
 def readme_table(data):
     """The few lines that the README shows."""
     r = Results({**data, "steps": [s for s in data["steps"] if s["subject"] != "sluice-before"]})
+    names = {"sluice": "Sluice", "upstream": "Kafka", "upstream-synced": "Kafka"}
+    rows = per_subject(r, lambda s: [
+        " / ".join(show(r.median(s, f"produce-{n}", "mb_per_s")) for n in (1, 8, 100)), gb(r, s, "produce-8"),
+        " / ".join(show(r.median(s, "paced-1", "latency", p), 2, 1e-3) for p in ("p50", "p99")),
+        show(r.median(s, "consume-1", "read_mb_per_s")),
+        show(statistics.median([x["rss_idle"] for x in data["starts"] if x["subject"] == s]), 0, 2**-20),
+        show(statistics.median([x["start_s"] for x in data["starts"] if x["subject"] == s]), 2)])
     return table(
-        ["broker", "durability", "produce MB/s (8 partitions)", "CPU s/GB", "10,000/s p50 / p99 / p99.9 ms", "read MB/s", "RSS idle MiB", "start s"],
-        per_subject(r, lambda s: [
-            show(r.median(s, "produce-8", "mb_per_s")), gb(r, s, "produce-8"),
-            " / ".join(show(r.median(s, "paced-1", "latency", p), 2, 1e-3) for p in ("p50", "p99", "p99.9")),
-            show(r.median(s, "consume-1", "read_mb_per_s")),
-            show(statistics.median([x["rss_idle"] for x in data["starts"] if x["subject"] == s]), 0, 2**-20),
-            show(statistics.median([x["start_s"] for x in data["starts"] if x["subject"] == s]), 2)])) + "\n" + bare(r)
+        ["Broker", "Produce MB/s, 1 / 8 / 100 partitions", "CPU s/GB", "p50 / p99 ms at 10,000 records/s", "Consume MB/s", "Idle RSS MiB",
+         "Startup s"], [[f"{names.get(s, s)}, {durability}", *cells] for s, durability, *cells in rows])
