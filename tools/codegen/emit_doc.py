@@ -53,9 +53,9 @@ def notes(msgs):
 
 def markdown(msgs):
     out = ["# Protocol", "",
-           "Printed by `tools/codegen/protogen.py proto/defs --markdown` from `proto/defs`; do not edit.",
-           "Versions are those for which an encoder and a decoder exist. Which of them a broker serves and advertises is",
-           "told by ApiVersions.", "", "## APIs", "",
+           "Generated from `proto/defs` by `tools/codegen/protogen.py proto/defs --markdown`; do not edit.",
+           "The tables list the versions that Sluice can encode and decode. `sluice api` lists those that a running broker",
+           "supports. *Flexible* is the first version with compact fields and tagged fields (KIP-482).", "", "## APIs", "",
            "Class: " + "; ".join(f"{c}, {t}" for c, t in CLASSES.items() if any(m.cls == c for m in msgs)) + ".", ""]
     reqs = [m for m in msgs if m.kind == "request"]
     out += table(["Key", "API", "Versions", "Flexible", "Class"],
