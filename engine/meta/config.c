@@ -5,17 +5,36 @@
 
 #include <string.h>
 
+// If the stored value of such a key is not understood, the default in its place could delete records that were to be kept.
+static bool limits_deletion(const char *key)
+{
+    static const char *const keys[] = {"cleanup.policy", "retention.ms", "retention.bytes",
+                                       "delete.retention.ms", "min.compaction.lag.ms"};
+    for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++)
+        if (strcmp(keys[i], key) == 0)
+            return true;
+    return false;
+}
+
 void meta_resolve_config(const struct meta *m, const struct meta_config_entry *own, uint32_t n,
                          const char *topic, struct topic_config *out)
 {
     char err[256];
+    bool unknown_retention = false;
     *out = m->base;
     for (uint32_t i = 0; i < n; i++) {
         struct topic_config probe = *out;
-        if (topic_config_set(&probe, own[i].key, own[i].value, err, sizeof(err)))
-            sl_log(SL_WARN, "meta", "a setting of topic %s has no effect here: %s", topic, err);
-        else
+        if (!topic_config_set(&probe, own[i].key, own[i].value, err, sizeof(err))) {
             *out = probe;
+            continue;
+        }
+        sl_log(SL_WARN, "meta", "a setting of topic %s has no effect here: %s", topic, err);
+        unknown_retention |= limits_deletion(own[i].key);
+    }
+    if (unknown_retention) {
+        sl_log(SL_WARN, "meta",
+               "retention and compaction are suspended until that setting is corrected topic=%s", topic);
+        out->cleanup_policy = 0;
     }
 }
 

@@ -168,7 +168,7 @@ static int newest_snapshot(struct meta *m, const struct log_ends *e, struct snap
                            size_t cap)
 {
     struct snapshots s;
-    int rc = snapshots_list(m, &s);
+    int rc = snapshots_list(m->dir, &s);
     *id = s.n ? s.v[s.n - 1] : (struct snapshot_id){.offset = -1};
     snapshots_free(&s);
     if (rc)
@@ -191,7 +191,7 @@ static int load_snapshot(struct meta *m, const struct log_ends *e, int64_t *from
     *from = 0;
     if (rc || id.offset < 0)
         return rc;
-    snapshot_path(m, &id, path, sizeof(path));
+    snapshot_path(m->dir, &id, path, sizeof(path));
     m->epoch = SL_MAX(m->epoch, id.epoch);
     *from = id.offset;
     return replay_snapshot(m, path, NULL, err, cap);

@@ -432,9 +432,9 @@ struct snapshots {
     uint32_t n, cap;
 };
 // Fiber. The snapshots of the metadata log's directory; snapshots_free in any case. 0 or -errno.
-int snapshots_list(struct meta *m, struct snapshots *out);
+int snapshots_list(const char *log_dir, struct snapshots *out);
 void snapshots_free(struct snapshots *s);
-void snapshot_path(const struct meta *m, const struct snapshot_id *id, char *out, size_t cap);
+void snapshot_path(const char *log_dir, const struct snapshot_id *id, char *out, size_t cap);
 // ---- dirs.c: log directories ---------------------------------------------------------------------------------
 // With several directories in log.dirs upstream's controller leaves the choice to the broker (UNASSIGNED), which tells it
 // afterwards. We are both: the records are the same, and appended together.
@@ -499,6 +499,10 @@ int meta_load_bootstrap(struct meta *m, char *err, size_t cap);
 int replay_log(struct meta *m, int64_t from, int64_t end, char *err, size_t cap);
 // Applies a snapshot file, or collects its records (`into` not NULL).
 int replay_snapshot(struct meta *m, const char *path, struct recs *into, char *err, size_t cap);
+// Passes each record of the newest snapshot and of the log after it to `visit`, without recovering or writing anything. Stops
+// at the first damage or error of `visit`. 0 or -errno.
+int replay_peek(const char *log_dir, int (*visit)(void *arg, const uint8_t *p, size_t n), void *arg);
+int64_t replay_segment_base(const struct io_dirent *e); // -1: not a segment's .log file
 
 // ---- operations: fibers, one at a time --------------------------------------------------------------------
 // ---- mutations.c --------------------------------------------------------------------------------------------

@@ -85,7 +85,9 @@ static int reader_close(struct reader *rd, int rc)
 // ---- records of a batch -----------------------------------------------------------------------------------
 struct sink {
     struct meta *m;
-    struct recs *into; // collect instead of applying
+    struct recs *into;                                   // collect instead of applying
+    int (*visit)(void *arg, const uint8_t *p, size_t n); // or only look; then `m` is NULL
+    void *arg;
     char *err;
     size_t cap;
 };
@@ -137,7 +139,9 @@ static int on_batch(struct sink *s, const uint8_t *p, const struct batch_info *b
         if (offset < from)
             continue;
         if (batch_info_is_control(b))
-            rc = on_control(s, &r);
+            rc = s->visit ? 0 : on_control(s, &r);
+        else if (s->visit)
+            rc = s->visit(s->arg, r.value.p, (size_t)SL_MAX(r.value.len, 0));
         else if (s->into)
             rc = recs_add_raw(s->into, r.value.p, (size_t)SL_MAX(r.value.len, 0));
         else
@@ -150,24 +154,28 @@ static int on_batch(struct sink *s, const uint8_t *p, const struct batch_info *b
                           : rc;
 }
 
-int replay_snapshot(struct meta *m, const char *path, struct recs *into, char *err, size_t cap)
+static int replay_file(struct sink *s, const char *path, int64_t from)
 {
-    struct sink s = {.m = m, .into = into, .err = err, .cap = cap};
     struct reader rd;
     struct batch_info b;
     int rc = reader_open(&rd, path);
     if (rc)
-        return meta_fail(err, cap, rc, "%s: %s", path, strerror(-rc));
+        return meta_fail(s->err, s->cap, rc, "%s: %s", path, strerror(-rc));
     while ((rc = reader_batch(&rd, &b)) == 1) {
-        rc = on_batch(&s, rd.buf, &b, INT64_MIN);
+        rc = on_batch(s, rd.buf, &b, from);
         if (rc)
             break;
         reader_next(&rd, &b);
     }
     if (rc == -EBADMSG)
-        rc = meta_fail(err, cap, -EUCLEAN, "%s: no sound batch at position %llu", path,
+        rc = meta_fail(s->err, s->cap, -EUCLEAN, "%s: no sound batch at position %llu", path,
                        (unsigned long long)rd.pos);
     return reader_close(&rd, rc);
+}
+
+int replay_snapshot(struct meta *m, const char *path, struct recs *into, char *err, size_t cap)
+{
+    return replay_file(&(struct sink){.m = m, .into = into, .err = err, .cap = cap}, path, INT64_MIN);
 }
 
 // ---- the log's segments -----------------------------------------------------------------------------------
@@ -176,12 +184,18 @@ struct bases {
     uint32_t n, cap;
 };
 
+int64_t replay_segment_base(const struct io_dirent *e)
+{
+    char *end;
+    long long base = strtoll(e->name, &end, 10);
+    return e->is_dir || end - e->name != 20 || strcmp(end, ".log") != 0 ? -1 : base;
+}
+
 static int add_base(void *arg, const struct io_dirent *e)
 {
     struct bases *b = arg;
-    char *end;
-    long long base = strtoll(e->name, &end, 10);
-    if (e->is_dir || end - e->name != 20 || strcmp(end, ".log") != 0)
+    int64_t base = replay_segment_base(e);
+    if (base < 0)
         return 0;
     if (!VEC_ROOM(b->v, b->n, b->cap))
         return -ENOMEM;
@@ -193,6 +207,14 @@ static int base_cmp(const void *a, const void *b)
 {
     int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
     return x < y ? -1 : x > y;
+}
+
+static int list_bases(const char *dir, struct bases *b)
+{
+    int rc = io_listdir(reactor_io(fiber_reactor(fiber_current())), dir, add_base, b);
+    if (b->n)
+        qsort(b->v, b->n, sizeof(*b->v), base_cmp);
+    return rc;
 }
 
 // Applies what segment `base` holds in [from, end). *next: the offset that must follow.
@@ -229,9 +251,7 @@ int replay_log(struct meta *m, int64_t from, int64_t end, char *err, size_t cap)
     struct bases b = {0};
     char dir[1100], path[1200];
     snprintf(dir, sizeof(dir), "%s/%s-0", m->dir, META_TOPIC_NAME);
-    int rc = io_listdir(reactor_io(fiber_reactor(fiber_current())), dir, add_base, &b);
-    if (b.n)
-        qsort(b.v, b.n, sizeof(*b.v), base_cmp);
+    int rc = list_bases(dir, &b);
     int64_t next = from;
     for (uint32_t i = 0; i < b.n && !rc && next < end; i++) {
         if (i + 1 < b.n && b.v[i + 1] <= from)
@@ -248,6 +268,32 @@ int replay_log(struct meta *m, int64_t from, int64_t end, char *err, size_t cap)
     if (!rc && next < end)
         rc = meta_fail(err, cap, -EUCLEAN, "%s: offsets %lld to %lld are missing", dir, (long long)next,
                        (long long)end - 1);
+    free(b.v);
+    return rc;
+}
+
+int replay_peek(const char *log_dir, int (*visit)(void *arg, const uint8_t *p, size_t n), void *arg)
+{
+    char dir[1100], path[1200], err[128];
+    struct sink s = {.visit = visit, .arg = arg, .err = err, .cap = sizeof(err)};
+    struct snapshots all;
+    struct bases b = {0};
+    int64_t from = 0;
+    int rc = snapshots_list(log_dir, &all);
+    if (!rc && all.n) {
+        from = all.v[all.n - 1].offset;
+        snapshot_path(log_dir, &all.v[all.n - 1], path, sizeof(path));
+        rc = replay_file(&s, path, INT64_MIN);
+    }
+    snapshots_free(&all);
+    snprintf(dir, sizeof(dir), "%s/%s-0", log_dir, META_TOPIC_NAME);
+    if (!rc)
+        rc = list_bases(dir, &b);
+    for (uint32_t i = 0; i < b.n && !rc; i++) {
+        text_segment_path(path, sizeof(path), dir, b.v[i], "log");
+        if (i + 1 == b.n || b.v[i + 1] > from)
+            rc = replay_file(&s, path, from);
+    }
     free(b.v);
     return rc;
 }

@@ -259,7 +259,7 @@ int snapshot_write(struct meta *m)
         return 0;
     recs_init(&rs);
     sbuf_init(&f.bytes);
-    snapshot_path(m, &id, path, sizeof(path));
+    snapshot_path(m->dir, &id, path, sizeof(path));
     snapshot_records(m, &rs);
     int rc = put_header(&f, now);
     rc = rc ? rc : put_records(&f, &rs, now);

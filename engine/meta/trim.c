@@ -53,11 +53,11 @@ static int id_cmp(const void *a, const void *b)
     return x->epoch < y->epoch ? -1 : x->epoch > y->epoch;
 }
 
-int snapshots_list(struct meta *m, struct snapshots *out)
+int snapshots_list(const char *log_dir, struct snapshots *out)
 {
     char dir[1100];
     *out = (struct snapshots){0};
-    snprintf(dir, sizeof(dir), "%s/%s-0", m->dir, META_TOPIC_NAME);
+    snprintf(dir, sizeof(dir), "%s/%s-0", log_dir, META_TOPIC_NAME);
     int rc = io_listdir(reactor_io(fiber_reactor(fiber_current())), dir, add_one, out);
     if (out->n)
         qsort(out->v, out->n, sizeof(*out->v), id_cmp);
@@ -70,9 +70,9 @@ void snapshots_free(struct snapshots *s)
     *s = (struct snapshots){0};
 }
 
-void snapshot_path(const struct meta *m, const struct snapshot_id *id, char *out, size_t cap)
+void snapshot_path(const char *log_dir, const struct snapshot_id *id, char *out, size_t cap)
 {
-    snprintf(out, cap, "%s/%s-0/%020lld-%010d.checkpoint", m->dir, META_TOPIC_NAME, (long long)id->offset,
+    snprintf(out, cap, "%s/%s-0/%020lld-%010d.checkpoint", log_dir, META_TOPIC_NAME, (long long)id->offset,
              id->epoch);
 }
 
@@ -83,7 +83,7 @@ static uint64_t bytes_of(const struct meta *m, const struct snapshots *s)
     uint64_t sum = 0;
     for (uint32_t i = 0; i < s->n; i++) {
         struct io_stat st;
-        snapshot_path(m, &s->v[i], path, sizeof(path));
+        snapshot_path(m->dir, &s->v[i], path, sizeof(path));
         if (fio_stat(path, &st) == 0)
             sum += st.size;
     }
@@ -99,7 +99,7 @@ static int64_t time_of(struct meta *m, const struct snapshot_id *id)
     struct record_iter it;
     struct record r;
     struct kp_snapshot_header_record h = {.last_contained_log_timestamp = -1};
-    snapshot_path(m, id, path, sizeof(path));
+    snapshot_path(m->dir, id, path, sizeof(path));
     io_file f = fio_open(path, IO_RDONLY, 0);
     int n = f < 0 ? f : fio_read(f, head, sizeof(head), 0);
     if (f >= 0)
@@ -150,7 +150,7 @@ int meta_start_log_at(struct meta *m, int64_t offset)
 static int make_durable(struct meta *m, const struct snapshot_id *id)
 {
     char path[1200], dir[1100];
-    snapshot_path(m, id, path, sizeof(path));
+    snapshot_path(m->dir, id, path, sizeof(path));
     snprintf(dir, sizeof(dir), "%s/%s-0", m->dir, META_TOPIC_NAME);
     io_file f = fio_open(path, IO_RDONLY, 0);
     int rc = f < 0 ? f : fio_fsync(f, false);
@@ -178,7 +178,7 @@ static int trim_once(struct meta *m)
     char path[1200];
     struct snapshots s;
     struct shard_describe_part log;
-    int rc = snapshots_list(m, &s);
+    int rc = snapshots_list(m->dir, &s);
     if (!rc && s.n >= 2) {
         rc = describe(m, &log);
         bool stale = !rc && s.v[0].offset < log.ends.log_start;
@@ -186,7 +186,7 @@ static int trim_once(struct meta *m)
         if (goes && !stale)
             rc = advance(m, &s.v[1]);
         if (goes && !rc) {
-            snapshot_path(m, &s.v[0], path, sizeof(path));
+            snapshot_path(m->dir, &s.v[0], path, sizeof(path));
             rc = fio_unlink(path, false);
             rc = rc ? rc : 1;
         }

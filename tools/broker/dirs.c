@@ -3,6 +3,7 @@
 #include "tools/broker/broker_private.h"
 
 #include "engine/log/format/textfiles.h"
+#include "engine/meta/tiered.h"
 #include "engine/shard/start.h"
 
 #include <errno.h>
@@ -238,6 +239,20 @@ static int check_all(struct broker *b)
     return 0;
 }
 
+// Apache Kafka cannot have run on a directory since our journal was put there.
+static int check_not_tiered(struct broker *b)
+{
+    const char *paths[SHARD_DIRS_MAX];
+    size_t n = 0;
+    for (uint32_t i = 0; i < b->dirs_n; i++) {
+        const struct bdir *d = &b->dirs[i];
+        if (dir_up(d) && d->data && d->shards_n &&
+            (store_kind(d->store) == STORE_CLEAN || store_kind(d->store) == STORE_UPSTREAM))
+            paths[n++] = d->path;
+    }
+    return tiered_check(b->dirs[b->meta_dir].path, paths, n, b->text, sizeof(b->text));
+}
+
 // ---- identities -----------------------------------------------------------------------------------------------------------
 static void look_at_cluster_id(const struct broker *b, const char *stored)
 {
@@ -321,6 +336,8 @@ int dirs_open(struct broker *b, struct meta_identity *id)
         rc = open_all(b);
     if (!rc)
         rc = check_all(b);
+    if (!rc)
+        rc = check_not_tiered(b);
     if (!rc && cfg_clustered(b->cfg))
         b->clean_epoch = clean_epoch(b);
     if (!rc)

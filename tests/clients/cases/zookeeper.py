@@ -138,6 +138,7 @@ def refused(ctx):
         "orders-1 is not in": {"/brokers/topics/orders": {**topic, "partitions": {"0": [1], "1": [1]}}},
         "topic payments is not in": {"/brokers/topics/payments": {**topic, "topic_id": "AAAAAAAAQAAAAAAAAAAAAQ"}},
         "has no settings": {"/config/topics/orders": {"version": 1}},
+        "topic orders is tiered": {"/config/topics/orders": {"version": 1, "config": {"remote.storage.enable": "true"}}},
         "access control lists": {"/kafka-acl/Topic/orders": {}},
         "access control lists (/kafka-acl-extended/prefixed/Topic/o": {"/kafka-acl-extended/prefixed/Topic/o": {}},
         "settings of users": {"/config/users/alice": {"version": 1, "config": {"SCRAM-SHA-256": "salt="}}},

@@ -394,6 +394,23 @@ static void test_dynamic_configs(void **state)
         "5");
 }
 
+// The default in place of a retention that is not understood would delete records after seven days.
+static void test_unknown_retention(void **state)
+{
+    struct log_config lc;
+    add_topic("t", 1);
+    assert_int_equal(add_part(1, 0, 1), 0);
+    assert_int_equal(topic_setting("t", "cleanup.policy", "archive"), 0);
+    publish();
+    meta_log_config(cfg, find("t"), 0, &lc);
+    assert_false(lc.deletes || lc.compacted);
+    assert_int_equal(topic_setting("t", "cleanup.policy", "delete"), 0);
+    assert_int_equal(topic_setting("t", "segment.bytes", "100"), 0);
+    publish();
+    meta_log_config(cfg, find("t"), 0, &lc);
+    assert_true(lc.deletes);
+}
+
 // A partition never waits for more replicas than it has, whatever the key says.
 static void test_min_insync_replicas(void **state)
 {
@@ -481,6 +498,7 @@ int main(void)
         T(test_dynamic_configs),
         T(test_names),
         T(test_min_insync_replicas),
+        T(test_unknown_retention),
         T(test_internal_topics_are_synced),
     };
     sl_log_set_level(SL_ERROR);

@@ -1,0 +1,137 @@
+// See tiered.h.
+#include "engine/meta/tiered.h"
+
+#include "engine/base/vec.h"
+#include "engine/log/recover/points.h"
+#include "engine/meta/meta_private.h"
+#include "proto/gen/config_record.h"
+#include "proto/gen/topic_record.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+// ---- topics with remote.storage.enable=true ---------------------------------------------------------------------------------
+struct topics {
+    struct {
+        char name[TEXT_TOPIC_MAX + 1];
+    } * v;
+    uint32_t n, cap;
+    struct arena decode;
+};
+
+static uint32_t find(const struct topics *t, struct kp_str name)
+{
+    uint32_t i = 0;
+    while (i < t->n && !kp_str_eq(kp_str_of(t->v[i].name), name))
+        i++;
+    return i;
+}
+
+static int mark(struct topics *t, struct kp_str name, bool tiered)
+{
+    uint32_t i = find(t, name);
+    if (!tiered && i < t->n)
+        t->v[i] = t->v[--t->n];
+    if (!tiered || i < t->n || name.n <= 0)
+        return 0;
+    if (!VEC_ROOM(t->v, t->n, t->cap))
+        return -ENOMEM;
+    snprintf(t->v[t->n++].name, sizeof(t->v[0].name), "%.*s", name.n, name.p);
+    return 0;
+}
+
+// A record begins with its frame version, type and version, one byte each for these types.
+static int on_record(void *arg, const uint8_t *p, size_t n)
+{
+    struct topics *t = arg;
+    struct kp_topic_record topic;
+    struct kp_config_record c;
+    if (n <= 3)
+        return 0;
+    arena_reset(&t->decode);
+    if (p[1] == REC_TOPIC && kp_topic_record_decode(&topic, p + 3, n - 3, p[2], &t->decode) >= 0)
+        return mark(t, topic.name, false); // a recreated topic does not inherit settings
+    if (p[1] != REC_CONFIG || kp_config_record_decode(&c, p + 3, n - 3, p[2], &t->decode) < 0 ||
+        c.resource_type != META_RES_TOPIC || !kp_str_eq(c.name, KP_STR_LIT("remote.storage.enable")))
+        return 0;
+    // Kafka accepts only true and false, in any case and with blanks around them.
+    bool on = c.value.n > 0 &&
+              (memchr(c.value.p, 't', (size_t)c.value.n) || memchr(c.value.p, 'T', (size_t)c.value.n));
+    return mark(t, c.resource_name, on);
+}
+
+// ---- their partitions -------------------------------------------------------------------------------------------------------
+struct scan {
+    const struct topics *topics;
+    struct offset_checkpoint *v; // partitions of these topics in `dir`
+    uint32_t n, cap;
+};
+
+static int on_partition(void *arg, const struct io_dirent *e)
+{
+    struct scan *s = arg;
+    const char *dash = strrchr(e->name, '-');
+    char *end;
+    long partition = dash ? strtol(dash + 1, &end, 10) : -1;
+    if (partition < 0 || partition > INT32_MAX || *end || end == dash + 1)
+        return 0;
+    uint32_t i = find(s->topics, (struct kp_str){.p = e->name, .n = (int32_t)(dash - e->name)});
+    if (i == s->topics->n)
+        return 0;
+    if (!VEC_ROOM(s->v, s->n, s->cap))
+        return -ENOMEM;
+    s->v[s->n] = (struct offset_checkpoint){.partition = (int32_t)partition, .offset = -1};
+    memcpy(s->v[s->n++].topic, s->topics->v[i].name, sizeof(s->v[0].topic));
+    return 0;
+}
+
+static int on_segment(void *arg, const struct io_dirent *e)
+{
+    int64_t *first = arg, base = replay_segment_base(e);
+    if (base >= 0 && (*first < 0 || base < *first))
+        *first = base;
+    return 0;
+}
+
+// Kafka checkpoints the log start offset of every tiered partition, and takes 0 where it has not yet.
+static int check_dir(const struct topics *topics, const char *dir, char *err, size_t cap)
+{
+    struct io *io = reactor_io(fiber_reactor(fiber_current()));
+    struct scan s = {.topics = topics};
+    struct points starts = {0};
+    char path[1400];
+    int rc = io_listdir(io, dir, on_partition, &s) == -ENOMEM ? -ENOMEM : 0;
+    (void)points_load(&starts, dir, "log-start-offset-checkpoint");
+    for (uint32_t i = 0; i < s.n && !rc; i++) {
+        struct offset_checkpoint *p = &s.v[i];
+        int64_t start = SL_MAX(points_find(&starts, p->topic, p->partition), (int64_t)0);
+        snprintf(path, sizeof(path), "%s/%s-%d", dir, p->topic, p->partition);
+        (void)io_listdir(io, path, on_segment, &p->offset);
+        if (p->offset > start)
+            rc = meta_fail(
+                err, cap, -EINVAL,
+                "topic %s is tiered: offsets %lld to %lld of partition %d exist only in remote storage, "
+                "which is not supported. Nothing was changed. Start Apache Kafka on this directory, save the "
+                "records that you need (`sluice copy`), then delete the topic or set "
+                "remote.storage.enable=false and remote.log.delete.on.disable=true on it, which deletes its "
+                "remote segments. dir=%s",
+                p->topic, (long long)start, (long long)p->offset - 1, p->partition, dir);
+    }
+    points_free(&starts);
+    free(s.v);
+    return rc;
+}
+
+int tiered_check(const char *meta_dir, const char *const *dirs, size_t dirs_n, char *err, size_t cap)
+{
+    struct topics t = {0};
+    arena_init(&t.decode, 0);
+    int rc = dirs_n && replay_peek(meta_dir, on_record, &t) == -ENOMEM ? -ENOMEM : 0;
+    for (size_t i = 0; i < dirs_n && t.n && !rc; i++)
+        rc = check_dir(&t, dirs[i], err, cap);
+    arena_free(&t.decode);
+    free(t.v);
+    return rc == -ENOMEM ? meta_fail(err, cap, rc, "out of memory for metadata") : rc;
+}

@@ -1,0 +1,58 @@
+"""Log directories in which Apache Kafka had tiered storage enabled (tests/golden/tiered/make describes them)."""
+
+import pathlib
+import tarfile
+
+from lib.results import check, same
+from lib.wait import free_port
+
+from cases.cli import Cli
+
+GOLDEN = pathlib.Path(__file__).resolve().parents[2] / "golden/tiered/kafka.tar.xz"
+
+
+def contents(directory):
+    return {p: p.read_bytes() for p in directory.rglob("*") if p.is_file() and not p.name.endswith(".lock")}
+
+
+def broker_on(ctx, state, name, config=None):
+    broker = ctx.broker({"remote.log.storage.system.enable": "true", **(config or {})}, name=name, start=False)
+    with tarfile.open(GOLDEN) as tar:
+        tar.extractall(broker.dir, filter="data")
+    broker.data = broker.dir / state
+    return broker
+
+
+def refused(ctx, state, clustered):
+    """Startup fails with the cure, and no file has changed."""
+    config = {"sluice.cluster.enable": "true", "process.roles": "broker", "node.id": "1", "controller.listener.names": "CONTROLLER",
+              "controller.quorum.voters": f"2@127.0.0.1:{free_port()}"} if clustered else {}
+    broker = broker_on(ctx, state, f"{state}-{clustered}", config)
+    before = contents(broker.data)
+    broker.spawn()
+    check(broker.proc.wait(60) != 0, "exit status 0")
+    log = broker.log_path.read_text()
+    check("topic orders is tiered: offsets 0 to " in log and "remote.log.delete.on.disable=true" in log, log)
+    check(before == contents(broker.data), "the directory was changed")
+
+
+def served(ctx, state):
+    """No record is in remote storage alone: a warning is enough, also after a restart."""
+    broker = broker_on(ctx, state, state)
+    for _ in range(2):
+        broker.start()
+        got = Cli(ctx, broker.bootstrap).text("consume", "orders", "--to", "end", "-f", "%o\\n").split()
+        same("3999", got[-1], "last offset")
+        same(state == "local", got[0] == "0", "whether the log starts at 0")
+        broker.stop()
+    check(any("WARN" in line.upper() and "tiered storage is not supported" in line for line in broker.log_path.read_text().splitlines()),
+          "no warning")
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    for state, clustered in (("tiered", False), ("killed", False), ("tiered", True)):
+        ctx.results.run(f"tiered_dirs/refused-{state}{'-node' * clustered}", lambda s=state, c=clustered: refused(ctx, s, c), ctx.logs)
+    for state in ("local", "cured"):
+        ctx.results.run(f"tiered_dirs/served-{state}", lambda s=state: served(ctx, s), ctx.logs)
