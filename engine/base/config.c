@@ -151,7 +151,7 @@ int config_finish(struct config *c, char *err, size_t err_len)
     SL_ASSERT(!c->finished);
     int rc = config_resolve(c, err, err_len);
     if (rc == 0)
-        config_env_defaults(c);
+        rc = config_env_defaults(c, err, err_len);
     if (rc == 0)
         rc = finish_identity(c, err, err_len);
     if (rc == 0)

@@ -119,8 +119,12 @@ static int check_selector(const struct config *c, char *err, size_t err_len)
                        name, BY_RACK);
 }
 
-int config_finish_checks(const struct config *c, char *err, size_t err_len)
+int config_finish_checks(struct config *c, char *err, size_t err_len)
 {
+    if (c->values[CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE].number)
+        config_note(c, true,
+                    "remote.log.storage.system.enable=true: tiered storage is not supported; all records "
+                    "stay on local disks");
     int rc = check_authorizer(c, err, err_len);
     if (rc == 0)
         rc = check_cluster_id(c, err, err_len);

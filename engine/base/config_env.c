@@ -5,7 +5,6 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 static const char prefix[] = "KAFKA_", bitnami_prefix[] = "KAFKA_CFG_";
 
@@ -41,6 +40,9 @@ static const struct {
     {"SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location", false},
     {"SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password", true},
 };
+
+static const char *const of_bitnami[] = {"ALLOW_PLAINTEXT_LISTENER", "BITNAMI_DEBUG", "KAFKA_CLIENT_USERS",
+                                         "KAFKA_ENABLE_KRAFT", "KAFKA_KRAFT_CLUSTER_ID"};
 
 static const char *const cluster_ids[] = {"CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"};
 
@@ -170,6 +172,7 @@ static bool take_secret(struct config *c, const char *variable, const char *name
 static void take_variable(struct config *c, const char *variable, const char *value, bool bitnami)
 {
     bool is_bitnami = strncmp(variable, bitnami_prefix, sizeof(bitnami_prefix) - 1) == 0;
+    c->env.bitnami_hint |= is_in(of_bitnami, SL_ARRAY_LEN(of_bitnami), variable);
     if (is_bitnami != bitnami || config_env_take_login(c, variable, value))
         return;
     if (is_in(cluster_ids, SL_ARRAY_LEN(cluster_ids), variable)) {
@@ -200,14 +203,11 @@ void config_load_env(struct config *c, const char *const *env)
         }
 }
 
-int config_load_container(struct config *c, const char *const *env, char *err, size_t err_len)
+int config_load_container(struct config *c, const char *root, const char *const *env, char *err,
+                          size_t err_len)
 {
-    static const char *const mounted[] = {"/mnt/shared/config/server.properties",
-                                          "/bitnami/kafka/config/server.properties"};
-    int rc = 0;
-    for (size_t i = 0; i < SL_ARRAY_LEN(mounted) && !rc; i++)
-        if (access(mounted[i], F_OK) == 0)
-            rc = config_load_file(c, mounted[i], err, err_len);
+    c->env.root = root;
+    int rc = config_env_load_mounted(c, err, err_len);
     config_load_env(c, env);
     return rc;
 }
@@ -252,13 +252,9 @@ static void listen_as_advertised(struct config *c)
     free(text);
 }
 
-void config_env_defaults(struct config *c)
+static void default_listeners(struct config *c)
 {
-    if (!c->env.read)
-        return;
     bool told = is_set(c, CFG_ADVERTISED_LISTENERS) && c->values[CFG_ADVERTISED_LISTENERS].text;
-    if (!is_set(c, CFG_LOG_DIRS) && !is_set(c, CFG_LOG_DIR))
-        derive(c, CFG_LOG_DIRS, c->env.bitnami ? "/bitnami/kafka/data" : "/var/lib/kafka/data");
     if (is_set(c, CFG_LISTENERS))
         return;
     if (told) {
@@ -268,4 +264,18 @@ void config_env_defaults(struct config *c)
     derive(c, CFG_LISTENERS, "PLAINTEXT://0.0.0.0:9092");
     if (c->env.keys == 0)
         derive(c, CFG_ADVERTISED_LISTENERS, "PLAINTEXT://localhost:9092");
+}
+
+int config_env_defaults(struct config *c, char *err, size_t err_len)
+{
+    const char *dir;
+    if (!c->env.read)
+        return 0;
+    default_listeners(c);
+    if (is_set(c, CFG_LOG_DIRS) || is_set(c, CFG_LOG_DIR))
+        return 0;
+    int rc = config_env_data_dir(c, &dir, err, err_len);
+    if (rc == 0)
+        derive(c, CFG_LOG_DIRS, dir);
+    return rc;
 }

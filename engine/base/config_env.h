@@ -19,8 +19,11 @@ SL_EXTERN_C_BEGIN
 void config_load_env(struct config *c, const char *const *env);
 
 /* The same, and before it a server.properties that was mounted where the images of Apache and Bitnami look for one:
- * /mnt/shared/config, /bitnami/kafka/config. Variables win over it. 0, or -errno with a message in err. */
-int config_load_container(struct config *c, const char *const *env, char *err, size_t err_len);
+ * /mnt/shared/config, /bitnami/kafka/config, /opt/bitnami/kafka/config. Variables win over it. The default of log.dirs is then the
+ * image's data directory that holds a meta.properties (config_finish fails if two do), else the one that is mounted.
+ * `root` is put before every path that is examined, and must outlive c; "" outside tests. 0, or -errno with a message in err. */
+int config_load_container(struct config *c, const char *root, const char *const *env, char *err,
+                          size_t err_len);
 
 /* The file of -Djava.security.auth.login.config among Java's options, such as KAFKA_OPTS; the caller frees it. NULL: none. */
 char *config_jaas_file_of(const char *options);

@@ -107,6 +107,25 @@ static int set_listener(struct config *c, const char *listener, bool controller,
     return rc;
 }
 
+/* An operator who sets up users believes that clients have to authenticate. */
+static void warn_of_unused_users(struct config *c)
+{
+    const char *users = c->values[CFG_SLUICE_USERS].text;
+    const char *given = c->env.logins[CLIENTS] ? variables[CLIENTS] : users && *users ? "sluice.users" : NULL;
+    bool serves_clients = false;
+    for (size_t i = 0; i < c->listener_count; i++) {
+        if (!c->listeners[i].controller && cfg_protocol_sasl(c->listeners[i].protocol))
+            return;
+        serves_clients |= !c->listeners[i].controller;
+    }
+    if (given && serves_clients)
+        config_note(c, true,
+                    "%s is set, but no client listener uses SASL, so clients connect without a password: map "
+                    "a listener to "
+                    "SASL_PLAINTEXT or SASL_SSL in listener.security.protocol.map",
+                    given);
+}
+
 int config_env_logins(struct config *c, char *err, size_t err_len)
 {
     int rc = 0;
@@ -117,6 +136,7 @@ int config_env_logins(struct config *c, char *err, size_t err_len)
         if (cfg_protocol_sasl(l->protocol))
             rc = set_listener(c, l->name, l->controller, err, err_len);
     }
+    warn_of_unused_users(c);
     if (rc == 0 && !own && cfg_protocol_sasl(c->controller.protocol))
         rc = set_listener(c, c->controller.name, true, err, err_len);
     return rc;

@@ -132,6 +132,8 @@ struct config {
     size_t notice_count;
     struct {
         bool read, bitnami;           /* there was config_load_env, with variables of Bitnami's */
+        bool bitnami_hint;            /* one of its variables that do not begin with KAFKA_CFG_ */
+        const char *root;             /* of config_load_container; NULL: no file is looked at */
         size_t keys;                  /* variables that set a key */
         char *logins[CFG_ENV_LOGINS]; /* names and passwords of Bitnami's: config_env_logins.c */
     } env;
@@ -226,8 +228,11 @@ const char *config_allowed(const struct cfg_spec *s, char *buf, size_t len);
 bool config_word_in(const char *words, const char *word, bool nocase, size_t *index);
 
 /* Parts of config_finish: config_env.c, config_checks.c, config_listeners.c. */
-void config_env_defaults(struct config *c);
-int config_finish_checks(const struct config *c, char *err, size_t err_len);
+int config_env_defaults(struct config *c, char *err, size_t err_len);
+/* config_env_volumes.c: the default of log.dirs, a static string; and the settings files. 0, or -errno with a message. */
+int config_env_data_dir(struct config *c, const char **dir, char *err, size_t err_len);
+int config_env_load_mounted(struct config *c, char *err, size_t err_len);
+int config_finish_checks(struct config *c, char *err, size_t err_len);
 int config_finish_listeners(struct config *c, char *err, size_t err_len);
 int config_finish_quorum(struct config *c, char *err, size_t err_len);
 

@@ -2,14 +2,59 @@
 #include "tools/cli/out.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "engine/base/text.h"
 
+// ---- standard output ------------------------------------------------------------------------------------------------
+static int failure;
+
+int out_error(void)
+{
+    return failure ? failure : ferror(stdout) ? EIO : 0;
+}
+
+static void flush(FILE *to)
+{
+    if (fflush(to) && to == stdout && !failure)
+        failure = errno;
+}
+
+bool out_write(struct sbuf *text)
+{
+    if (!out_error() && text->len && fwrite(text->data, 1, text->len, stdout) != text->len)
+        failure = errno;
+    sbuf_reset(text);
+    flush(stdout);
+    return !out_error();
+}
+
+void out_probe(void)
+{
+    struct pollfd p = {.fd = STDOUT_FILENO};
+    if (!failure && poll(&p, 1, 0) == 1 && (p.revents & POLLERR))
+        failure = EPIPE;
+}
+
+void out_check_at_exit(void)
+{
+    flush(stdout);
+    if (!out_error())
+        return;
+    if (failure != EPIPE) // `| head` is no reason to complain
+        fprintf(stderr, "sluice: cannot write to standard output%s%s\n", failure ? ": " : "",
+                failure ? strerror(failure) : "");
+    _exit(1);
+}
+
+// ---- rows -----------------------------------------------------------------------------------------------------------
 void out_begin(struct out *o, const char *columns)
 {
     o->columns_n = o->at = 0;
@@ -165,7 +210,7 @@ void out_end(struct out *o)
     free(o->widths);
     o->widths = NULL;
     o->cells_cap = 0;
-    fflush(o->to);
+    flush(o->to);
 }
 
 void out_say(struct out *o, const char *fmt, ...)

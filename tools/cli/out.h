@@ -41,4 +41,14 @@ void out_end(struct out *o);
 // A line for people only: left out of pipes and JSON.
 __attribute__((format(printf, 2, 3))) void out_say(struct out *o, const char *fmt, ...);
 
+// Standard output can fail (a full disk, a closed pipe). A failure is permanent: nothing more is written after it.
+// Writes and empties `text`, and flushes. False: this or earlier output was not written completely.
+bool out_write(struct sbuf *text);
+// 0, or the errno of the failure; EIO if that is unknown.
+int out_error(void);
+// Fails the output with EPIPE if it is a pipe that its reader has closed, for commands that have nothing to write.
+void out_probe(void);
+// For atexit: if output was lost, reports that and exits with status 1.
+void out_check_at_exit(void);
+
 #endif

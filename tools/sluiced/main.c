@@ -68,7 +68,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         rc = config_set_pair(a->cfg, arg, CFG_FROM_COMMAND_LINE, a->err, sizeof(a->err));
         break;
     case KEY_ENV:
-        rc = config_load_container(a->cfg, (const char *const *)environ, a->err, sizeof(a->err));
+        rc = config_load_container(a->cfg, "", (const char *const *)environ, a->err, sizeof(a->err));
         break;
     case KEY_PRINT:
         a->print = true;

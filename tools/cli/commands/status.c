@@ -133,7 +133,7 @@ static bool find_beside(struct cli *c, struct cfg_listener *out)
 {
     struct config *cfg = config_new();
     char err[1024];
-    bool ok = !config_load_container(cfg, (const char *const *)environ, err, sizeof(err)) &&
+    bool ok = !config_load_container(cfg, "", (const char *const *)environ, err, sizeof(err)) &&
               !config_finish(cfg, err, sizeof(err));
     if (ok) {
         size_t n;
@@ -258,7 +258,7 @@ int cluster_top(struct cli *c)
     uint32_t last_n = 0;
     struct flow *last = look(c, &last_n);
     uint64_t at = reactor_now(reactor_current());
-    while (last && rounds-- > 0) {
+    while (last && rounds-- > 0 && !out_error()) {
         uint32_t n = 0;
         arena_reset(&c->arena);
         fiber_sleep((uint64_t)ms * 1000000);
