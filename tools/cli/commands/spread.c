@@ -88,7 +88,7 @@ static void take_brokers(struct spread *s)
     }
 }
 
-static bool take_part(struct spread *s, const char *topic, const known_part *p)
+static bool take_part(struct spread *s, uint32_t topic_no, const char *topic, const known_part *p)
 {
     uint32_t n = (uint32_t)p->replica_nodes_n, wanted = s->factor ? (uint32_t)s->factor : n;
     for (int32_t i = 0; i < p->offline_replicas_n; i++)
@@ -102,7 +102,8 @@ static bool take_part(struct spread *s, const char *topic, const known_part *p)
         return !cli_error(s->c, "topic %s: %u replicas need as many brokers, and there are %u", topic, wanted,
                           s->brokers_n);
     int32_t *ids = array(s->c, SL_MAX(n, wanted), sizeof(*ids));
-    s->parts[s->parts_n++] = (struct spread_part){memcpy(ids, p->replica_nodes, n * sizeof(*ids)), n, wanted};
+    s->parts[s->parts_n++] =
+        (struct spread_part){memcpy(ids, p->replica_nodes, n * sizeof(*ids)), n, wanted, topic_no};
     return true;
 }
 
@@ -116,7 +117,7 @@ static bool plan(struct spread *s)
     for (int32_t t = 0; t < s->m.topics_n; t++) {
         const char *name = cli_text(s->c, s->m.topics[t].name);
         for (int32_t i = 0; i < s->m.topics[t].partitions_n; i++)
-            if (!take_part(s, name, &s->m.topics[t].partitions[i]))
+            if (!take_part(s, (uint32_t)t, name, &s->m.topics[t].partitions[i]))
                 return false;
     }
     spread_plan(s->brokers, s->brokers_n, s->parts, s->parts_n);
