@@ -242,7 +242,9 @@ static bool value(struct reader *r, struct json *out)
     if (++r->depth > DEPTH)
         return wrong(r, "nested too deeply");
     out->type = *r->p == '{' ? JSON_OBJECT : JSON_ARRAY;
+    out->source = r->p;
     bool ok = items(r, out, *r->p == '{' ? '}' : ']');
+    out->source_n = (size_t)(r->p - out->source);
     r->depth--;
     return ok;
 }

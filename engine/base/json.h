@@ -14,6 +14,8 @@ struct json {
     uint32_t items_n;
     const char *name; // of an object's member, with a NUL behind it
     size_t name_n;
+    const char *source; // of an array or an object: as it was written, within the text that was parsed
+    size_t source_n;
 };
 
 // Reads one value that takes all n bytes, white space apart. NULL: `err` has what is wrong, and where. Nested 64 deep at most.

@@ -82,6 +82,14 @@ int cli_error(struct cli *c, const char *fmt, ...)
     return CLI_FAILED;
 }
 
+void cli_warn(const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    say("sluice: warning: ", fmt, ap);
+    va_end(ap);
+}
+
 int cli_wrong(struct cli *c, const char *fmt, ...)
 {
     va_list ap;
@@ -249,8 +257,6 @@ static int run_command(struct cli *c)
     int status = client_program(run, c, err, sizeof(err));
     if (status < 0)
         return cli_error(c, "%s", err);
-    if (fflush(stdout) || ferror(stdout))
-        return CLI_FAILED;
     return status;
 }
 

@@ -52,6 +52,8 @@ const char *cli_brokers_of(struct cli *c, const char *text, struct link_security
 // ---- words ------------------------------------------------------------------------------------------------------------
 // A failure: "sluice: ..." on standard error. Returns CLI_FAILED. Text of users in `fmt`'s arguments is made safe.
 __attribute__((format(printf, 2, 3))) int cli_error(struct cli *c, const char *fmt, ...);
+// "sluice: warning: ..." on standard error; the command continues.
+__attribute__((format(printf, 1, 2))) void cli_warn(const char *fmt, ...);
 // An error that the cluster answered for something: its name, its text or `message`, and what to do.
 int cli_refused(struct cli *c, const char *kind, const char *name, int16_t error, struct kp_str message);
 // The command was called wrongly; returns CLI_WRONG.

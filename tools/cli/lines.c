@@ -69,15 +69,15 @@ static void begin(struct lines *l)
     l->begun = true;
     if (l->exact)
         return;
-    while (l->len - l->at < 3 && more(l))
+    while (l->len - l->at < 3 && !(l->len && l->buf[l->len - 1] == '\n') && more(l))
         continue;
     const uint8_t *p = (const uint8_t *)l->buf + l->at;
     size_t n = l->len - l->at;
     if (n >= 3 && memcmp(p, "\xef\xbb\xbf", 3) == 0)
         l->at += 3;
     else if (n >= 2 && ((p[0] == 0xff && p[1] == 0xfe) || (p[0] == 0xfe && p[1] == 0xff)))
-        l->error = "is in UTF-16: save it as UTF-8 (iconv -f UTF-16 -t UTF-8), or say --exact to send its "
-                   "bytes as they are";
+        l->error = "is encoded in UTF-16: convert it to UTF-8 (iconv -f UTF-16 -t UTF-8); `sluice produce "
+                   "--exact` sends the bytes unchanged";
 }
 
 bool lines_next(struct lines *l, const char **line, size_t *n)

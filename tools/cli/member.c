@@ -29,7 +29,8 @@ struct member {
     const char *group;
     char id[256]; // "": none yet
     int32_t generation;
-    bool late, joining, ended, over; // ended: the person, or `take`, had enough
+    unsigned flags;
+    bool joining, ended, over; // ended: the person, or `take`, had enough
     struct reader *r;
     bool (*take)(void *arg, const struct reader_record *r);
     void (*pause)(void *arg);
@@ -205,7 +206,7 @@ static int load_committed(struct member *m, struct reader *r)
     for (uint32_t k = 0; k < r->parts_n; k++)
         p[k] = (struct client_part){.topic = r->parts[k].topic,
                                     .partition = r->parts[k].partition,
-                                    .time = m->late ? CLIENT_LATEST : CLIENT_EARLIEST};
+                                    .time = m->flags & MEMBER_FROM_END ? CLIENT_LATEST : CLIENT_EARLIEST};
     rc = client_list_offsets(m->c->client, p, r->parts_n, false);
     for (uint32_t k = 0; k < r->parts_n && !rc; k++) {
         if (r->parts[k].at < 0 && p[k].error)
@@ -244,7 +245,7 @@ static void commit(struct member *m)
     struct arena a;
     struct kp_offset_commit_request q;
     struct kp_offset_commit_response s;
-    if (!r->parts_n)
+    if (!r->parts_n || out_error() || (m->flags & MEMBER_NO_COMMIT))
         return;
     arena_init(&a, 0);
     kp_offset_commit_request_init(&q);
@@ -377,10 +378,10 @@ static int one_generation(struct member *m)
     return rc;
 }
 
-int member_run(struct cli *c, const char *group, bool late, struct reader *r)
+int member_run(struct cli *c, const char *group, unsigned flags, struct reader *r)
 {
     struct member m = {
-        .c = c, .group = group, .late = late, .r = r, .take = r->take, .pause = r->pause, .arg = r->arg};
+        .c = c, .group = group, .flags = flags, .r = r, .take = r->take, .pause = r->pause, .arg = r->arg};
     struct sigaction end = {.sa_handler = on_signal,
                             .sa_flags = (int)SA_RESETHAND}; // a second one ends at once
     struct kp_leave_group_response left;
@@ -392,10 +393,12 @@ int member_run(struct cli *c, const char *group, bool late, struct reader *r)
     r->arg = &m;
     sigaction(SIGINT, &end, NULL);
     sigaction(SIGTERM, &end, NULL);
+    // Killed by a closed pipe, this member would block the group until its session timeout.
+    sighandler_t on_pipe = signal(SIGPIPE, SIG_IGN);
     arena_init(&m.arena, 0);
     fiber_wait_add(&m.watching, 1);
     SL_ASSERT(fiber_spawn(reactor_current(), watch_fiber, &m, 0));
-    while (!rc && !m.ended && !asked_to_end) {
+    while (!rc && !m.ended && !asked_to_end && !out_error()) {
         arena_reset(&m.arena);
         rc = one_generation(&m);
     }
@@ -405,5 +408,6 @@ int member_run(struct cli *c, const char *group, bool late, struct reader *r)
     m.over = true;
     fiber_wait(&m.watching);
     arena_free(&m.arena);
+    (void)signal(SIGPIPE, on_pipe);
     return rc;
 }

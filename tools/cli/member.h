@@ -6,8 +6,15 @@
 #include "tools/cli/cli.h"
 #include "engine/client/reader.h"
 
-// Reads the command's topics as a member of `group`, through r->take, until that has enough or SIGINT or SIGTERM comes. Partitions
-// without a committed offset begin at their first record, or `late` at their end. 0 or -errno with client_error.
-int member_run(struct cli *c, const char *group, bool late, struct reader *r);
+enum {
+    MEMBER_FROM_END =
+        1, // partitions without a committed offset start at their end, not at their first record
+    MEMBER_NO_COMMIT = 2, // enable.auto.commit=false
+};
+
+// Reads the command's topics as a member of `group`, through r->take, until that returns false, SIGINT or SIGTERM arrives, or
+// standard output fails. r->pause must write all records that were taken; after a failed write (out_error) nothing more is
+// committed. 0 or -errno with client_error.
+int member_run(struct cli *c, const char *group, unsigned flags, struct reader *r);
 
 #endif

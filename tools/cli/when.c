@@ -109,8 +109,11 @@ bool when_moment(const char *text, int64_t now_ms, int64_t *ms)
         char *end;
         errno = 0;
         long long v = strtoll(text + 1, &end, 10);
+        // Microseconds or nanoseconds would pass for a time after every record.
+        if (!isdigit((unsigned char)text[1]) || *end || errno || v >= 100000000000000)
+            return false;
         *ms = v < 100000000000 ? v * 1000 : v; // seconds until the year 5138, milliseconds from 1973 on
-        return isdigit((unsigned char)text[1]) && !*end && !errno;
+        return true;
     }
     if (strlen(text) && isalpha((unsigned char)text[strlen(text) - 1]) && when_duration(text, &ago)) {
         *ms = SL_MAX(now_ms - ago, 0);

@@ -1,11 +1,13 @@
 /* sluice: the command line beside the daemon. Commands over a cluster are in tools/cli; those over files and this machine have
  * their own arguments and a row here. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/err.h"
 #include "tools/cli/command.h"
 #include "tools/cli/compat/compat.h"
+#include "tools/cli/out.h"
 #include "tools/sluice/command.h"
 
 const struct cli_program command_programs[] = {
@@ -25,6 +27,7 @@ const size_t command_programs_n = SL_ARRAY_LEN(command_programs);
 int main(int argc, char **argv)
 {
     char name[64];
+    SL_ASSERT(atexit(out_check_at_exit) == 0);
     if (argc > 1 && strstr(basename(argv[0]), "kafka-storage") && strcmp(argv[1], "format") == 0)
         return command_format(argc - 1, argv + 1);
     int status = names_main(argc, argv);

@@ -182,6 +182,11 @@ class Tour:
     def groups(self):
         self.open("group", name="billing")
         self.b.click("Move offsets")
+        self.b.enter("Reset to", "An offset")
+        self.b.enter("Time or offset", "1767225600000")
+        self.b.click("Preview")
+        self.look("move-beyond", "is beyond the end of every partition of orders")
+        self.b.enter("Reset to", "The start")
         self.b.click("Preview")
         self.look("move", "120 records will be read again, and 0 skipped")
         self.submit("Move")

@@ -17,6 +17,7 @@ struct consuming {
     struct cli *c;
     struct format format;
     struct sbuf buf;
+    struct reader *r;
     int64_t left; // records still to print; below 0: without end
     regex_t grep;
     bool grepping;
@@ -32,10 +33,10 @@ static bool matches(struct consuming *x, struct record_bytes b)
 static void flush(void *arg)
 {
     struct consuming *x = arg;
-    fwrite(sbuf_cstr(&x->buf), 1, x->buf.len, stdout);
-    sbuf_reset(&x->buf);
-    if (fflush(stdout))
-        exit(CLI_FAILED); // nobody reads any more
+    if (!x->buf.len && !x->r->stop)
+        out_probe();
+    if (!out_write(&x->buf))
+        x->r->stop = x->r->done = true;
 }
 
 static bool take(void *arg, const struct reader_record *r)
@@ -127,6 +128,9 @@ static bool plan(struct cli *c, struct reader *r)
         cli_error(c, "topic %s has no partition %lld", c->args->rest[0], (long long)partition);
         return false;
     }
+    if (from.kind == WHEN_OFFSET && (!resolve(c, &(struct when){.kind = WHEN_END}, begin, n, false) ||
+                                     !topic_has_offset(c, "from", from.n, begin, n)))
+        return false;
     if (!resolve(c, &from, begin, n, false) || !fill_late(c, begin, n))
         return false;
     if (ends && (!resolve(c, &to, end, n, r->committed) || !fill_late(c, end, n)))
@@ -171,6 +175,7 @@ int consume(struct cli *c)
     const char *group = cli_option(c, "group");
     struct reader r = {.take = take, .pause = flush, .arg = &x, .committed = cli_flag(c, "committed")};
     int rc = 0;
+    x.r = &r;
     if (!prepare(&x))
         return CLI_WRONG;
     if (group && (cli_flag(c, "to") || cli_flag(c, "partition")))
@@ -189,13 +194,15 @@ int consume(struct cli *c)
                              "without a committed "
                              "offset",
                              cli_option(c, "from"));
-        rc = member_run(c, group, from.kind == WHEN_END, &r);
+        rc = member_run(c, group, from.kind == WHEN_END ? MEMBER_FROM_END : 0, &r);
     } else if (!plan(c, &r)) {
         return c->failures ? CLI_FAILED : CLI_WRONG;
     } else {
         rc = reader_run(&r);
     }
-    flush(&x);
+    (void)out_write(&x.buf);
+    if (out_error() == EPIPE)
+        (void)raise(SIGPIPE); // as any filter ends, now that the group was left
     if (rc)
         cli_lost(c, rc);
     sbuf_free(&x.buf);

@@ -44,6 +44,18 @@ static bool take(void *arg, const struct reader_record *r)
     return x->rc == 0;
 }
 
+// False: the topic is not tiered.
+static bool drop_tiering(struct kp_create_topics_request_creatable_topic *t)
+{
+    for (int32_t i = 0; i < t->configs_n; i++) {
+        if (kp_str_eq(t->configs[i].name, KP_STR_LIT("remote.storage.enable"))) {
+            t->configs[i] = t->configs[--t->configs_n];
+            return true;
+        }
+    }
+    return false;
+}
+
 // Makes the topic on the other side with the settings that this one has of its own. False: told.
 static bool create(struct copying *x, const struct kp_metadata_response_metadata_response_topic *t,
                    const char *name)
@@ -59,6 +71,10 @@ static bool create(struct copying *x, const struct kp_metadata_response_metadata
     struct kp_create_topics_response resp;
     if (!cli_ask(c, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &q, &d))
         return false;
+    if (d.results_n == 1 && d.results[0].error_code)
+        cli_warn("cannot read the configuration of the source topic (%s): the copy gets the default "
+                 "retention and cleanup policy",
+                 kerr_name(d.results[0].error_code));
     int32_t n = d.results_n == 1 ? SL_MAX(d.results[0].configs_n, 0) : 0;
     made.configs = arena_array(&c->arena, (size_t)n + 1, sizeof(*made.configs));
     for (int32_t i = 0; i < n; i++)
@@ -67,6 +83,12 @@ static bool create(struct copying *x, const struct kp_metadata_response_metadata
                 d.results[0].configs[i].name, d.results[0].configs[i].value};
     int rc = client_ask(x->to, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &req, &resp,
                         &c->arena);
+    if (!rc && resp.topics_n == 1 && resp.topics[0].error_code == KERR_INVALID_CONFIG &&
+        drop_tiering(&made)) {
+        cli_warn("the target cluster rejects the topic's configuration: retrying without tiered storage");
+        rc = client_ask(x->to, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &req, &resp,
+                        &c->arena);
+    }
     if (rc)
         return !cli_error(c, "%s", client_error(x->to));
     if (resp.topics_n != 1 || resp.topics[0].error_code)

@@ -130,7 +130,7 @@ int group_lag(struct cli *c)
         print_lag(c, names, n);
         arena_free(&c->arena);
         c->arena = kept;
-        if (c->failures)
+        if (c->failures || out_error())
             break;
     }
     return cli_status(c);

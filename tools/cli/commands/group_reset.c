@@ -55,16 +55,19 @@ static bool place(struct cli *c, const struct group_state *g, const struct when 
     memcpy(end, p, n * sizeof(*p));
     if (!ask(c, begin, n, CLIENT_EARLIEST) || !ask(c, end, n, CLIENT_LATEST))
         return false;
+    if (to->kind == WHEN_OFFSET && !topic_has_offset(c, "to", to->n, end, n))
+        return false;
     if (to->kind == WHEN_TIME && !ask(c, p, n, to->n))
         return false;
     for (uint32_t i = 0; i < n; i++) {
         const struct group_part *was = before(g, &p[i]);
-        int64_t at = to->kind == WHEN_START    ? begin[i].offset
-                     : to->kind == WHEN_OFFSET ? to->n
-                     : to->kind == WHEN_SHIFT
-                         ? (was && was->committed >= 0 ? was->committed : end[i].offset) + to->n
-                     : to->kind == WHEN_TIME && p[i].offset >= 0 ? p[i].offset
-                                                                 : end[i].offset;
+        int64_t at =
+            to->kind == WHEN_START    ? begin[i].offset
+            : to->kind == WHEN_OFFSET ? to->n
+            : to->kind == WHEN_SHIFT
+                ? (was && was->committed >= 0 ? was->committed : end[i].offset) + SL_MIN(to->n, end[i].offset)
+            : to->kind == WHEN_TIME && p[i].offset >= 0 ? p[i].offset
+                                                        : end[i].offset;
         p[i].offset = SL_MIN(SL_MAX(at, begin[i].offset), end[i].offset);
     }
     return true;
@@ -152,7 +155,7 @@ int group_reset(struct cli *c)
         return cli_refused(c, "group", name, KERR_NON_EMPTY_GROUP, KP_STR_NULL);
     struct client_part *p = choose(c, &g, &n);
     if (!p || !place(c, &g, &to, p, n))
-        return CLI_FAILED;
+        return p && !c->failures ? CLI_WRONG : CLI_FAILED;
     if (!n)
         return cli_error(c, "group %s has no offsets: name the topics that it is to read", name);
     if (cli_flag(c, "dry-run")) {

@@ -22,7 +22,8 @@ struct producing {
     struct record_header headers[HEADERS_MAX];
     size_t headers_n;
     int64_t partition;
-    bool null; // an empty value is none
+    bool null;   // an empty value is none
+    bool warned; // of a field that is ignored
     uint64_t line;
     struct arena arena; // of a line
 };
@@ -51,7 +52,7 @@ static int add_text(struct producing *p, const char *s, size_t n)
     return writer_add(&p->w, (int32_t)p->partition, now(), key, value, p->headers, p->headers_n);
 }
 
-// A member's text, or its bytes from NAME_base64; null without either. False: it is of another type.
+// A member's text, an object or array as it is written, or its bytes from NAME_base64; null without either. False: it is of another type.
 static bool json_bytes(struct producing *p, const struct json *j, const char *name, struct record_bytes *out)
 {
     char base64[32];
@@ -59,6 +60,10 @@ static bool json_bytes(struct producing *p, const struct json *j, const char *na
     *out = RECORD_NULL;
     if (m && m->type == JSON_STRING) {
         *out = record_bytes_make(m->text, m->text_n);
+        return true;
+    }
+    if (m && (m->type == JSON_OBJECT || m->type == JSON_ARRAY)) {
+        *out = record_bytes_make(m->source, m->source_n);
         return true;
     }
     if (m && m->type != JSON_NULL)
@@ -77,12 +82,13 @@ static int wrong_json(struct producing *p, const char *what)
 static int json_headers(struct producing *p, const struct json *j, struct record_header *h, size_t *n)
 {
     const struct json *list = json_member(j, "headers");
-    *n = 0;
+    memcpy(h, p->headers, p->headers_n * sizeof(*h));
+    *n = p->headers_n;
     if (!list || list->type == JSON_NULL)
         return 0;
     if (list->type != JSON_ARRAY && list->type != JSON_OBJECT)
         return wrong_json(p, "headers must be an array of {\"key\":..,\"value\":..}, or an object");
-    if (list->items_n > HEADERS_MAX)
+    if (*n + list->items_n > HEADERS_MAX)
         return wrong_json(p, "a record has at most 256 headers here");
     for (uint32_t i = 0; i < list->items_n; i++) {
         const struct json *one = &list->items[i];
@@ -102,6 +108,43 @@ static int json_headers(struct producing *p, const struct json *j, struct record
     return 0;
 }
 
+// The first field that `sluice consume --json` does not print; NULL: none.
+static const char *unknown_field(const struct json *j)
+{
+    static const char *const known[] = {"topic",      "partition", "offset",       "timestamp", "key",
+                                        "key_base64", "value",     "value_base64", "headers"};
+    for (uint32_t i = 0; i < j->items_n; i++) {
+        size_t k = 0;
+        while (k < SL_ARRAY_LEN(known) && strcmp(known[k], j->items[i].name) != 0)
+            k++;
+        if (k == SL_ARRAY_LEN(known))
+            return j->items[i].name;
+    }
+    return NULL;
+}
+
+// Other JSON has no value, and would become a tombstone.
+static int check_fields(struct producing *p, const struct json *j)
+{
+    char text[400];
+    const char *unknown = unknown_field(j);
+    if (!unknown)
+        return 0;
+    if (json_member(j, "value") || json_member(j, "value_base64")) {
+        if (!p->warned)
+            cli_warn("%s: line %llu: unknown fields such as \"%s\" are ignored; without --jsonl each line is "
+                     "sent unchanged",
+                     p->file, (unsigned long long)p->line, unknown);
+        p->warned = true;
+        return 0;
+    }
+    snprintf(text, sizeof(text), "has no \"value\", and the unknown field \"%.60s\": %s", unknown,
+             json_member(j, "payload")
+                 ? "convert kcat's output with jq -c '{key, value: .payload, timestamp: .ts}'"
+                 : "omit --jsonl to send each line unchanged as a value");
+    return wrong_json(p, text);
+}
+
 // As `sluice consume --json` prints them; the offset is not kept.
 static int add_json(struct producing *p, const char *s, size_t n)
 {
@@ -114,10 +157,13 @@ static int add_json(struct producing *p, const char *s, size_t n)
     const struct json *j = json_parse(s, n, &p->arena, err, sizeof(err)), *m;
     if (!j || j->type != JSON_OBJECT)
         return wrong_json(
-            p, j ? "must be an object with value, and if wanted key, headers, partition, timestamp" : err);
+            p,
+            j ? "must be an object with value, and optionally key, headers, partition and timestamp" : err);
+    if (check_fields(p, j))
+        return -EINVAL;
     if (!json_bytes(p, j, "key", &key) || !json_bytes(p, j, "value", &value))
-        return wrong_json(p,
-                          "key and value must be strings or null; bytes go into key_base64 and value_base64");
+        return wrong_json(p, "key and value must be strings, objects, arrays or null; use key_base64 and "
+                             "value_base64 for bytes");
     if ((m = json_member(j, "partition")) && m->type != JSON_NULL && p->partition < 0 &&
         !json_int(m, 0, INT32_MAX, &partition))
         return wrong_json(p, "partition must be a number");
@@ -130,6 +176,13 @@ static int add_json(struct producing *p, const char *s, size_t n)
 }
 
 // ---- all of it ------------------------------------------------------------------------------------------------------------
+static bool is_blank(const char *s, size_t n)
+{
+    while (n && (s[n - 1] == ' ' || s[n - 1] == '\t' || s[n - 1] == '\r'))
+        n--;
+    return n == 0;
+}
+
 static int add_lines(struct producing *p)
 {
     bool json = cli_flag(p->c, "jsonl"), typed = p->c->args->rest_n < 2 && isatty(STDIN_FILENO);
@@ -144,7 +197,7 @@ static int add_lines(struct producing *p)
         if (rc || !lines_next(&p->in, &s, &n))
             return rc;
         p->line++;
-        if (json && !n)
+        if (json && is_blank(s, n))
             continue;
         rc = json ? add_json(p, s, n) : add_text(p, s, n);
         if (rc)
@@ -160,6 +213,18 @@ static int add_whole(struct producing *p)
         return 0;
     return writer_add(&p->w, (int32_t)p->partition, now(), p->key, record_bytes_make(s, n), p->headers,
                       p->headers_n);
+}
+
+static void warn_of_unused_options(const struct cli *c)
+{
+    static const char *const pairs[][2] = {{"whole", "jsonl"},
+                                           {"whole", "key-separator"},
+                                           {"whole", "null"},
+                                           {"jsonl", "key-separator"},
+                                           {"jsonl", "null"}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(pairs); i++)
+        if (cli_flag(c, pairs[i][0]) && cli_flag(c, pairs[i][1]))
+            cli_warn("--%s has no effect with --%s", pairs[i][1], pairs[i][0]);
 }
 
 static bool prepare(struct producing *p, unsigned *codec, int16_t *acks)
@@ -223,6 +288,7 @@ int produce(struct cli *c)
     int16_t acks;
     if (!prepare(&p, &codec, &acks))
         return CLI_WRONG;
+    warn_of_unused_options(c);
     int rc = lines_open(&p.in, c->args->rest[1], cli_flag(c, "exact") || cli_flag(c, "whole"));
     if (rc)
         return cli_error(c, "%s: %s", p.file, strerror(-rc));

@@ -112,6 +112,21 @@ int topic_ends(struct client *k, struct client_part *begin, struct client_part *
     return rc ? rc : client_list_offsets(k, end, n, false);
 }
 
+bool topic_has_offset(struct cli *c, const char *option, int64_t offset, const struct client_part *end,
+                      uint32_t n)
+{
+    long long highest = 0, given = offset;
+    for (uint32_t i = 0; i < n; i++)
+        highest = SL_MAX(highest, (long long)end[i].offset);
+    if (given <= highest || !n)
+        return true;
+    cli_wrong(c,
+              "--%s %lld: this offset is beyond the end of every partition (the highest end offset is %lld); "
+              "write @%lld for a timestamp, or `end`",
+              option, given, highest, given);
+    return false;
+}
+
 bool topic_known(struct cli *c, const struct client_part *p, uint32_t n)
 {
     bool all = true;

@@ -24,6 +24,10 @@ struct client_part *topic_parts(struct cli *c, const struct kp_metadata_response
 int topic_ends(struct client *k, struct client_part *begin, struct client_part *end, uint32_t n);
 // For who goes by these offsets: whether all could be told. False: told which not.
 bool topic_known(struct cli *c, const struct client_part *p, uint32_t n);
+// Whether `offset`, the value of --`option`, is at or before the end of at least one partition. False: reported with cli_wrong.
+// Such a number is usually a timestamp, and must not be taken to mean the end.
+bool topic_has_offset(struct cli *c, const char *option, int64_t offset, const struct client_part *end,
+                      uint32_t n);
 
 struct topic_change {
     const char *key, *value; // value NULL: the default is in force again

@@ -275,6 +275,8 @@ int topic_trim(struct cli *c)
         out_say(&c->out, "there is nothing before that\n");
         return CLI_OK;
     }
+    if (to.kind == WHEN_OFFSET && !topic_has_offset(c, "before", to.n, end, n))
+        return CLI_WRONG;
     if (!cli_sure(c, "%lld records in %u partitions of %s will be gone", (long long)gone, kept,
                   c->args->rest[0]))
         return CLI_FAILED;

@@ -243,7 +243,7 @@ static int run_named(struct named *n, int argc, char **argv)
     link_security_free(c->security);
     if (status < 0)
         fprintf(stderr, "%s\n", err);
-    return status < 0 || fflush(stdout) ? 1 : status;
+    return status < 0 ? 1 : status;
 }
 
 int names_main(int argc, char **argv)

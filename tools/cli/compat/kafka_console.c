@@ -264,9 +264,12 @@ int names_producer(struct cli *c)
     int sent = rc && rc != -EINVAL ? rc : writer_flush(&r->w);
     if (sent)
         fprintf(stderr, "%s\n", client_error(c->client));
+    if (in.error)
+        fprintf(stderr, "standard input: %s\n", in.error);
+    bool failed = rc || sent || in.error;
     writer_close(&r->w);
     lines_close(&in);
-    return rc || sent ? 1 : 0;
+    return failed;
 }
 
 // ---- the consumer ---------------------------------------------------------------------------------------------------------
@@ -392,12 +395,16 @@ static bool print(void *arg, const struct reader_record *r)
 static void flush(void *arg)
 {
     struct printing *x = arg;
-    fwrite(sbuf_cstr(&x->out), 1, x->out.len, stdout);
-    sbuf_reset(&x->out);
-    if (fflush(stdout)) {
-        fputs("Unable to write to standard out, closing consumer.\n", stderr);
-        exit(1);
-    }
+    if (!x->out.len && !x->r.stop)
+        out_probe();
+    if (!out_write(&x->out))
+        x->r.stop = x->r.done = true;
+}
+
+static bool starts_at_beginning(const struct printing *x)
+{
+    return cli_flag(x->c, "from-beginning") ||
+           strcmp(property(&x->p, "auto.offset.reset", ""), "earliest") == 0;
 }
 
 // Ends it when nothing came for --timeout-ms, or somebody says so.
@@ -422,8 +429,7 @@ static bool plan(struct printing *x)
     const char *topic = cli_option(c, "topic"), *offset = cli_option(c, "offset");
     int64_t partition, at = -1;
     uint32_t n, kept = 0;
-    bool begin = cli_flag(c, "from-beginning") || (offset && strcasecmp(offset, "earliest") == 0) ||
-                 strcmp(property(&x->p, "auto.offset.reset", ""), "earliest") == 0;
+    bool begin = starts_at_beginning(x) || (offset && strcasecmp(offset, "earliest") == 0);
     if (!names_number(c, "partition", -1, &partition))
         return false;
     if (offset && strcasecmp(offset, "earliest") != 0 && strcasecmp(offset, "latest") != 0 &&
@@ -488,7 +494,10 @@ static int consume(struct printing *x, const char *group)
     if (group) {
         c->args->rest[0] = cli_option(c, "topic");
         c->args->rest_n = 1;
-        rc = member_run(c, group, !cli_flag(c, "from-beginning"), &x->r);
+        rc = member_run(c, group,
+                        (starts_at_beginning(x) ? 0u : MEMBER_FROM_END) |
+                            (is_true(&x->p, "enable.auto.commit", true) ? 0u : MEMBER_NO_COMMIT),
+                        &x->r);
     } else {
         struct sigaction end = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
         sigaction(SIGINT, &end, NULL);
@@ -497,7 +506,8 @@ static int consume(struct printing *x, const char *group)
     }
     x->over = true;
     fiber_wait(&x->watching);
-    flush(x);
+    if (!out_write(&x->out))
+        fputs("Unable to write to standard out, closing consumer.\n", stderr);
     return rc;
 }
 

@@ -80,6 +80,16 @@ static bool read_place(struct cli *c, struct when *to)
     return true;
 }
 
+// A whole field, with or without quotes. A spreadsheet's 1.2E+06 must not become offset 1.
+static bool csv_number(const char *text, int64_t *out)
+{
+    char *end;
+    text += strspn(text, " \t\"");
+    errno = 0;
+    *out = strtoll(text, &end, 10);
+    return !errno && end != text && !end[strspn(end, " \t\"")];
+}
+
 // "topic,partition,offset" a line, as --export prints it; a group may stand in front. NULL: told.
 static struct client_part *read_file(struct cli *c, uint32_t *n)
 {
@@ -90,7 +100,7 @@ static struct client_part *read_file(struct cli *c, uint32_t *n)
     int rc = lines_open(&in, path, false);
     *n = 0;
     while (!rc && lines_next(&in, &s, &len)) {
-        char *line = arena_strndup(&c->arena, s, len), *last = strrchr(line, ','), *end;
+        char *line = arena_strndup(&c->arena, s, len), *last = strrchr(line, ',');
         if (!len)
             continue;
         char *middle = NULL, *first;
@@ -98,7 +108,9 @@ static struct client_part *read_file(struct cli *c, uint32_t *n)
             *last = 0;
             middle = strrchr(line, ',');
         }
-        if (!middle) {
+        int64_t partition, offset;
+        if (!middle || !csv_number(middle + 1, &partition) || !csv_number(last + 1, &offset) ||
+            partition != (int32_t)partition) {
             rc = -EINVAL;
             break;
         }
@@ -110,14 +122,12 @@ static struct client_part *read_file(struct cli *c, uint32_t *n)
             p = grown;
             cap = cap * 2 + 16;
         }
-        p[(*n)++] = (struct client_part){.topic = first,
-                                         .partition = (int32_t)strtol(middle + 1, &end, 10),
-                                         .offset = strtoll(last + 1, NULL, 10)};
+        p[(*n)++] = (struct client_part){.topic = first, .partition = (int32_t)partition, .offset = offset};
     }
     lines_close(&in);
     if (rc || !*n) {
         fprintf(stderr, "%s: %s\n", names_safe(c, path),
-                rc == -EINVAL || !rc ? "has no lines of topic,partition,offset" : strerror(-rc));
+                rc == -EINVAL || !rc ? "each line must be topic,partition,offset" : strerror(-rc));
         return NULL;
     }
     sl_sort(p, *n, sizeof(*p), by_part);
@@ -154,10 +164,16 @@ static bool place(struct cli *c, const struct group_state *g, const struct when 
         else if (to->kind == WHEN_OFFSET)
             at = to->n;
         else if (to->kind == WHEN_SHIFT && was >= 0)
-            at = was + to->n;
+            at = was + SL_MIN(to->n, INT64_MAX - was);
         else
             at = to->kind == WHEN_TIME && p[i].offset >= 0 ? p[i].offset : end[i].offset;
         p[i].offset = SL_MIN(SL_MAX(at, begin[i].offset), end[i].offset);
+        if (at != p[i].offset) // Kafka's tool adjusts it too, and logs this
+            fprintf(
+                stderr,
+                "WARN New offset (%lld) is %s offset for topic partition %s-%d. Value will be set to %lld\n",
+                (long long)at, at > p[i].offset ? "higher than latest" : "lower than earliest",
+                names_safe(c, p[i].topic), p[i].partition, (long long)p[i].offset);
     }
     return true;
 }

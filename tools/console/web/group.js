@@ -53,6 +53,9 @@ async function shareOffsets({ id, node }) {
 async function plan(committed, how, place) {
     const { topic } = committed[0], begins = await offsets(topic, EARLIEST), ends = await offsets(topic, LATEST);
     const wanted = how === 'A time' ? await offsets(topic, place) : how === 'The start' ? begins : ends;
+    if (how === 'An offset' && ends.every(end => end != null && end < place)) {
+        throw new Error(`Offset ${place} is beyond the end of every partition of ${topic}. For a timestamp, choose "A time".`);
+    }
     return committed.map(o => {
         const begin = begins[o.partition], end = ends[o.partition];
         if (begin == null || end == null) throw new Error(`Partition ${o.partition} of ${topic} is not served now.`);
@@ -79,8 +82,8 @@ function move({ group, offsets: committed }) {
     if (group.state !== 'Empty') throw new Error('The group has members. Stop them first: they would commit their own offsets again.');
     if (!committed.length) throw new Error('The group has no committed offsets.');
     const names = [...new Set(committed.map(o => o.topic))], topic = select('Topic', ['All topics', ...names]);
-    const how = select('To', ['The start', 'The end', 'A time', 'An offset']), place = placeInput(how);
-    dialog(`Move offsets of ${group.id}`, [field('Topic', topic), field('To', how), place.input], 'Preview', async () => {
+    const how = select('Reset to', ['The start', 'The end', 'A time', 'An offset']), place = placeInput(how);
+    dialog(`Move offsets of ${group.id}`, [field('Topic', topic), field('Reset to', how), place.input], 'Preview', async () => {
         const chosen = topic.selectedIndex ? [topic.value] : names;
         confirmMoves(group, await Promise.all(chosen.map(name => plan(committed.filter(o => o.topic === name), how.value, place.read()))));
     });
