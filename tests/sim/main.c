@@ -10,6 +10,7 @@
 //   sluice-sim --quorum ...                       the metadata quorum alone, on several machines
 //   sluice-sim --follower ...                     storage alone, as a replica whose leader has it cut its logs
 //   sluice-sim --cluster ...                      three to five whole nodes, whose links break and whose power goes
+//   sluice-sim --cluster --origin NAME ...        every cluster has that origin (cluster/origins.c)
 //   sluice-sim --plots ...                        a cluster's rare histories, step by step: the seed picks one
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
 //   sluice-sim --canary NAME ...                  with one rule broken: exit 0 if a seed notices, 1 if none does
@@ -17,6 +18,7 @@
 //                                                 is held to
 //   sluice-sim --without LIST ...                 leaves parts out: deletes,faults,tight-disk,imitation,kills,cuts,caching,front,keyed
 //   sluice-sim --with LIST ...                    every seed has them: faults,tight-disk,imitation,caching,direct,keyed,stops
+//                                                 README.md lists those of --cluster
 //   sluice-sim --replay-check ...                 runs every seed twice and compares the hashes of all events
 //
 // Each seed runs in a process of its own: a crash is that seed's failure, and what a killed life leaves in memory goes.
@@ -46,7 +48,7 @@ struct options {
     bool ranged; // seeds were given
     bool quorum, plots;
     enum sl_canary canary;
-    uint32_t without, with;
+    uint32_t without, with, origin;
 };
 
 struct job {
@@ -86,6 +88,7 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .cluster = o->cluster,
                     .without = o->without,
                     .with = o->with,
+                    .origin = o->origin,
                     .sum = sum};
     if (o->quorum)
         story_quorum(&r);
@@ -184,6 +187,16 @@ static uint64_t play(const struct options *o, struct totals *sum, uint64_t *ran)
     return bad;
 }
 
+static void summary_of_clusters(const struct totals *s)
+{
+    printf("origins:");
+    for (int i = 0; i < ORIGINS; i++)
+        printf(" %s %" PRIu64 "%s", origin_names[i], s->origins[i], i + 1 < ORIGINS ? "," : "\n");
+    printf("disks lost while all nodes were down %" PRIu64 ", progress checks %" PRIu64
+           ", requests held %" PRIu64 "\n",
+           s->outage_wipes, s->progress_checks, s->requests_held);
+}
+
 static void summary(const struct totals *s, uint64_t seeds, double took)
 {
     printf("seeds %" PRIu64 ", %.1f s; simulated %.2f h; lives %" PRIu64 ": clean stops %" PRIu64
@@ -230,6 +243,8 @@ static int run_seeds(const struct options *o)
     double t0 = seconds();
     uint64_t bad = play(o, &sum, &ran);
     summary(&sum, ran, seconds() - t0);
+    if (o->cluster)
+        summary_of_clusters(&sum);
     if (bad)
         return 1;
     if (!o->replay_check)
@@ -450,7 +465,7 @@ static int usage(void)
     fprintf(stderr,
             "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
             "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
-            "                  [--cluster] [--plots]\n"
+            "                  [--cluster [--origin NAME]] [--plots]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
             "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
@@ -472,8 +487,11 @@ static bool parse_range(const char *s, struct options *o)
 
 static bool parse_parts(const char *s, uint32_t *parts)
 {
-    static const char *const names[] = {"deletes", "faults",  "tight-disk", "imitation", "kills", "cuts",
-                                        "direct",  "caching", "front",      "keyed",     "stops"};
+    static const char *const names[] = {
+        "deletes",       "faults",      "tight-disk",      "imitation",      "kills",
+        "cuts",          "direct",      "caching",         "front",          "keyed",
+        "stops",         "wipes",       "pipelining",      "held-requests",  "full-leader",
+        "frozen-leader", "slow-leader", "isolated-leader", "blocked-leader", "default-timeouts"};
     while (*s) {
         size_t n = strcspn(s, ","), k = 0;
         while (k < SL_ARRAY_LEN(names) && (strlen(names[k]) != n || strncmp(names[k], s, n) != 0))
@@ -484,6 +502,14 @@ static bool parse_parts(const char *s, uint32_t *parts)
         s += n + (s[n] == ',');
     }
     return true;
+}
+
+static bool parse_origin(const char *name, struct options *o)
+{
+    for (uint32_t i = 0; i < ORIGINS; i++)
+        if (strcmp(name, origin_names[i]) == 0)
+            o->origin = i + 1;
+    return o->origin != 0;
 }
 
 static bool parse(struct options *o, int argc, char **argv)
@@ -531,6 +557,9 @@ static bool parse(struct options *o, int argc, char **argv)
                 return false;
         } else if (strcmp(a, "--with") == 0 && ++k) {
             if (!parse_parts(v, &o->with))
+                return false;
+        } else if (strcmp(a, "--origin") == 0 && ++k) {
+            if (!parse_origin(v, o))
                 return false;
         } else if (strcmp(a, "--jobs") == 0 && ++k)
             o->jobs = (uint32_t)strtoul(v, NULL, 10);

@@ -57,7 +57,32 @@ enum {
     WITHOUT_KEYED = 1u << 9,
     // With them every life that serves ends by a clean stop, half of which are cut short.
     WITHOUT_STOPS = 1u << 10,
+    // Of a cluster: a disk is lost while all nodes are down; producers have several batches in flight; requests are held;
+    WITHOUT_WIPES = 1u << 11,
+    WITHOUT_PIPELINING = 1u << 12,
+    WITHOUT_HELD_REQUESTS = 1u << 13,
+    // and the faults under which writes have to go on (cluster/progress.c).
+    WITHOUT_FULL_LEADER = 1u << 14,
+    WITHOUT_FROZEN_LEADER = 1u << 15,
+    WITHOUT_SLOW_LEADER = 1u << 16,
+    WITHOUT_ISOLATED_LEADER = 1u << 17,
+    WITHOUT_BLOCKED_LEADER = 1u << 18,
+    WITHOUT_PROGRESS = 31u << 14,
+    WITHOUT_DEFAULT_TIMEOUTS = 1u << 19,
 };
+
+// How a cluster came to be (cluster/origins.c).
+enum origin {
+    ORIGIN_FORMED, // from controller.quorum.voters
+    ORIGIN_FORMATTED,
+    ORIGIN_GROWN, // from a standalone broker with records
+    ORIGIN_GROWN_WITHOUT_ELR,
+    ORIGIN_ZOOKEEPER,
+    ORIGIN_ZOOKEEPER_GROWN,
+    ORIGIN_KAFKA,
+    ORIGINS
+};
+extern const char *const origin_names[ORIGINS];
 
 // Sums over seeds; a child writes it for its parent.
 struct totals {
@@ -79,6 +104,7 @@ struct totals {
     uint64_t cuts, elections, moves,
         commits;      // of logs; of leaders; of partitions to other brokers; of transactions
     uint64_t offsets; // that a cluster has committed for a group
+    uint64_t origins[ORIGINS], outage_wipes, progress_checks, requests_held; // of clusters
     uint64_t hash;
 };
 
@@ -94,6 +120,7 @@ struct run {
     bool several;     // log directories, on drives of their own that may break
     uint32_t without; // WITHOUT_*
     uint32_t with;    // the same, for parts that every seed is to have
+    uint32_t origin;  // of the cluster, plus one; 0: the seed chooses
     struct sim_world *w;
     struct sim_host *host;
     struct sl_rand *rng;

@@ -12,7 +12,7 @@
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
-enum { VALUE_MAX = 5000, RUSHERS = 6, OWN_PRODUCER_IDS = 1 << 30, SLOWER = 16 };
+enum { VALUE_MAX = 5000, RUSHERS = 6, SLOWER = 16 };
 
 // ---- connections ------------------------------------------------------------------------------------------------------------
 void visitor_init(struct visitor *v, struct cluster *c)
@@ -61,15 +61,20 @@ void visitor_end(struct visitor *v)
     batch_builder_destroy(&v->batch);
 }
 
+static void visitor_connect(struct visitor *v)
+{
+    char host[32];
+    arena_reset(&v->arena);
+    if (v->link.r)
+        return;
+    snprintf(host, sizeof(host), "10.0.0.%d", v->node);
+    link_open(&v->link, v->c->people, "sim", host, CLUSTER_PORT);
+}
+
 bool visitor_ask(struct visitor *v, int16_t api, int16_t version, const void *request, void *response)
 {
     struct ask a;
-    if (!v->link.r) {
-        char host[32];
-        snprintf(host, sizeof(host), "10.0.0.%d", v->node);
-        link_open(&v->link, v->c->people, "sim", host, CLUSTER_PORT);
-    }
-    arena_reset(&v->arena);
+    visitor_connect(v);
     int rc = ask_into(&v->link, &a, api, version, request, response, &v->arena, CLUSTER_TIMEOUT_MS + 500);
     ask_free(&a);
     if (rc == -EBADMSG)
@@ -114,45 +119,103 @@ int32_t visitor_fill(struct visitor *v, struct stamp stamp, const struct batch_o
     return v->batch.count;
 }
 
-int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, const char *txn_id)
+struct produce_call {
+    struct ask ask;
+    struct kp_produce_response response;
+};
+
+static void ignore(struct ask *a)
 {
-    struct totals *sum = v->c->r->sum;
-    struct kp_produce_request_partition_produce_data part = {
-        .index = h->partition, .records = {.p = v->batch.buf, .n = (int32_t)v->batch.len}};
-    struct kp_produce_request_topic_produce_data topic = {
-        .name = kp_str_of(h->topic), .partition_data = &part, .partition_data_n = 1};
-    struct kp_produce_request request = {
-        .transactional_id = kp_str_of(txn_id), .acks = acks, .topic_data = &topic, .topic_data_n = 1};
-    struct kp_produce_response m;
-    int32_t epoch = h->leader_epoch;
-    request.timeout_ms = run_chance(v->c->r, 1, 2) ? CLUSTER_TIMEOUT_MS : 100;
-    if (!visitor_ask(v, KEY_PRODUCE, 12, &request, &m))
-        return KERR_NETWORK_EXCEPTION;
-    const struct kp_produce_response_partition_produce_response *in = m.responses[0].partition_responses;
-    if (in->error_code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
-        (v->node != h->leader || epoch != h->leader_epoch)) {
-        visitor_move_on(v); // it does not know yet that it was deposed, nor of the batches since
-        return KERR_NOT_LEADER_OR_FOLLOWER;
-    }
-    if (in->error_code && in->current_leader.leader_id > 0 && run_chance(v->c->r, 2, 3)) {
-        visitor_move_to(v, in->current_leader.leader_id);
-    } else if (in->error_code) {
-        visitor_move_on(v);
-    } else if (acks < 0) {
-        history_tell(h, in->base_offset, batch_crc(v->batch.buf));
-        h->acks++;
-        sum->batches_acked++;
-        sum->records_acked += (uint64_t)v->batch.count;
-        sum->bytes_acked += v->batch.len;
-    }
-    return in->error_code;
+    (void)a;
 }
 
-static bool passes(const struct cluster *c, int16_t error)
+// Responses come in order, so it waits for the last one only.
+static void send_batches(struct visitor *v, const struct history *h, struct kp_produce_request request,
+                         const struct produced *batches, struct produce_call *calls, uint32_t n)
+{
+    struct kp_produce_request_partition_produce_data part = {.index = h->partition};
+    struct kp_produce_request_topic_produce_data topic = {
+        .name = kp_str_of(h->topic), .partition_data = &part, .partition_data_n = 1};
+    uint32_t patience_ms = v->timeout_ms ? 2 * (uint32_t)v->timeout_ms : CLUSTER_TIMEOUT_MS + 500;
+    request.topic_data = &topic;
+    request.topic_data_n = 1;
+    visitor_connect(v);
+    for (uint32_t i = 0; i < n; i++) {
+        struct produce_call *call = &calls[i];
+        part.records.p = batches[i].batch->buf;
+        part.records.n = (int32_t)batches[i].batch->len;
+        if (i + 1 == n) {
+            (void)ask_into(&v->link, &call->ask, KEY_PRODUCE, 12, &request, &call->response, &v->arena,
+                           patience_ms);
+            break;
+        }
+        call->ask = (struct ask){
+            .done = ignore, .resp = &call->response, .api = KEY_PRODUCE, .version = 12, .into = &v->arena};
+        ask_send(&v->link, &call->ask, &request);
+        fiber_sleep(run_skewed(v->c->r, 0, 5000) * 1000);
+    }
+    if (calls[n - 1].ask.err)
+        visitor_move_to(v, v->node); // ends the other calls
+}
+
+static void acknowledged(struct history *h, const struct produced *p)
+{
+    struct totals *sum = h->c->r->sum;
+    history_tell(h, p->offset, batch_crc(p->batch->buf));
+    h->acks++;
+    sum->batches_acked++;
+    sum->records_acked += (uint64_t)p->batch->count;
+    sum->bytes_acked += p->batch->len;
+}
+
+void visitor_produce_all(struct visitor *v, struct history *h, int16_t acks, const char *txn_id,
+                         struct produced *batches, uint32_t n)
+{
+    struct kp_produce_request request = {.transactional_id = kp_str_of(txn_id), .acks = acks};
+    struct produce_call calls[CLUSTER_IN_FLIGHT];
+    int32_t epoch = h->leader_epoch, named_leader = 0;
+    bool failed = false;
+    request.timeout_ms = v->timeout_ms ? v->timeout_ms : run_chance(v->c->r, 1, 2) ? CLUSTER_TIMEOUT_MS : 100;
+    send_batches(v, h, request, batches, calls, n);
+    for (uint32_t i = 0; i < n; i++) {
+        struct produced *p = &batches[i];
+        if (calls[i].ask.err == -EBADMSG)
+            run_fail(v->c->r, "node %d's response to a Produce cannot be read", v->node);
+        p->error = KERR_NETWORK_EXCEPTION;
+        if (!calls[i].ask.err) {
+            const struct kp_produce_response_partition_produce_response *in =
+                calls[i].response.responses[0].partition_responses;
+            p->error = in->error_code;
+            p->offset = in->base_offset;
+            named_leader = in->current_leader.leader_id;
+        }
+        // It does not know yet that it was deposed, nor of the batches since.
+        if (p->error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+            (v->node != h->leader || epoch != h->leader_epoch))
+            p->error = KERR_NOT_LEADER_OR_FOLLOWER;
+        if (!p->error && acks < 0)
+            acknowledged(h, p);
+        failed |= p->error != 0;
+        ask_free(&calls[i].ask);
+    }
+    if (failed && named_leader > 0 && run_chance(v->c->r, 2, 3))
+        visitor_move_to(v, named_leader);
+    else if (failed)
+        visitor_move_on(v);
+}
+
+int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, const char *txn_id)
+{
+    struct produced p = {.batch = &v->batch};
+    visitor_produce_all(v, h, acks, txn_id, &p, 1);
+    return p.error;
+}
+
+bool clients_may_retry(const struct cluster *c, int16_t error)
 {
     return error == KERR_NETWORK_EXCEPTION || error == KERR_NOT_LEADER_OR_FOLLOWER ||
            error == KERR_REQUEST_TIMED_OUT || error == KERR_NOT_ENOUGH_REPLICAS ||
-           error == KERR_UNKNOWN_TOPIC_OR_PARTITION || (error == KERR_KAFKA_STORAGE_ERROR && c->bad_disks);
+           error == KERR_UNKNOWN_TOPIC_OR_PARTITION || (error == KERR_KAFKA_STORAGE_ERROR && c->disks_failed);
 }
 
 static void write_on(struct history *h, int16_t acks)
@@ -163,14 +226,14 @@ static void write_on(struct history *h, int16_t acks)
     struct visitor v;
     bool idempotent = acks < 0 && !h->unclean;
     if (idempotent)
-        o = (struct batch_options){.producer_id = OWN_PRODUCER_IDS + stamp.writer, .leader_epoch = -1};
+        o = (struct batch_options){.producer_id = CLUSTER_PRODUCER_IDS + stamp.writer, .leader_epoch = -1};
     visitor_init(&v, c);
     while (!c->ending) {
         stamp.number++;
         int32_t records = visitor_fill(&v, stamp, &o);
         int16_t error;
         while ((error = visitor_produce(&v, h, acks, NULL)) && !c->ending)
-            if (!passes(c, error))
+            if (!clients_may_retry(c, error))
                 HISTORY_FAIL(h, "writer %u is told %s", stamp.writer, kerr_name(error));
         o.base_sequence += idempotent ? records : 0;
         if (acks > 0 || h->acks >= CLUSTER_CALM_ACKS)
@@ -282,7 +345,8 @@ static void reader(void *arg)
 // ---- all of them ------------------------------------------------------------------------------------------------------------
 void clients_attend(struct history *h)
 {
-    clients_spawn(h->c, careful_writer, h);
+    bool pipelines = !h->unclean && cluster_has(h->c, WITHOUT_PIPELINING) && run_chance(h->c->r, 3, 4);
+    clients_spawn(h->c, pipelines ? producer_work : careful_writer, h);
     clients_spawn(h->c, run_chance(h->c->r, 1, 3) ? careful_writer : hasty_writer, h);
     clients_spawn(h->c, reader, h);
 }

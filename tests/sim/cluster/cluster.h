@@ -1,8 +1,11 @@
-// Three to five whole nodes on machines of their own, beneath clients that write, read and move partitions all the time.
+// Two to five whole nodes on machines of their own, beneath clients that write, read and move partitions all the time.
 //
 //   story.c    what happens to them: kills, power cuts of some and of all, stops, pauses, cut and slow links, lost disks
+//   origins.c  how the cluster came to be; zookeeper.c: a model of its arbiter
+//   outages.c  all nodes go down, and one may come back empty
+//   progress.c writes have to go on while one node has a lasting fault
 //   nodes.c    their lives; disks.c: their disks fill up and break
-//   clients.c  writers and readers; txns.c: writers of transactions; groups.c: a client of the group coordinator
+//   clients.c  writers and readers; producer.c: with five batches in flight; txns.c: of transactions; groups.c: of the group coordinator
 //   operator.c makes topics, moves partitions, changes settings, deletes records
 //   history.c  what clients were told, against each other and against every replica's files at the end
 //   inside.c   what has to be true within the nodes between any two turns: it fails long before a record is lost
@@ -30,7 +33,10 @@ enum {
     CLUSTER_CALM_ACKS = 2, // that show a partition to take writes
     CLUSTER_WRITERS = 32,
     CLUSTER_TXNS = 4096, // of a writer
+    CLUSTER_IN_FLIGHT = 5,
+    CLUSTER_PRODUCER_IDS = 1 << 30, // from here on the cluster hands out none
 };
+#define CLUSTER_ID "c2x1aWNlLXNpbXVsYXRlZA"
 
 enum machine_state { MACHINE_DOWN, MACHINE_UP, MACHINE_STOPS, MACHINE_FINISHES };
 struct machine {
@@ -50,6 +56,8 @@ struct machine {
     struct config *cfg;
     struct metrics *metrics;
     struct broker *b;
+    struct zookeeper_client *zookeeper; // of its last run
+    bool without_zookeeper;             // it cannot reach it
 };
 
 // A batch that some client was told of.
@@ -66,7 +74,8 @@ struct history {
     bool unclean;      // its elections may lose anything: its replicas have to be equal, no more
     struct told *told; // by base offset
     int64_t told_n;
-    int64_t deleted; // DeleteRecords was asked up to here
+    int64_t deleted;  // DeleteRecords was asked up to here
+    int64_t retained; // and never beyond here: a producer may still send the batches behind it again
     uint64_t acks;
     // As the newest metadata anywhere has it:
     int32_t leader, leader_epoch;
@@ -87,7 +96,13 @@ struct cluster {
     struct run *r;
     uint32_t n, session_ms, lag_ms, pause_us;
     uint32_t min_isr; // of the groups' offsets
+    enum origin origin;
+    bool
+        kafka_3_9; // its metadata.version is of before ELR, and of before the new protocols of groups and transactions
+    bool standalone;       // node 1 is not part of a cluster yet
+    bool default_timeouts; // else they are short, and a story takes seconds
     bool racks, bad_disks, compacts, remakes;
+    bool disks_failed;                      // at some time one was full, broken or frozen
     bool restless;                          // clients are busy all the time, not only around troubles
     uint64_t troubles_at[CLUSTER_TROUBLES]; // when they come, in order; then 0
     bool rush;                              // many small batches go to the first partition, without a pause
@@ -96,13 +111,17 @@ struct cluster {
     int64_t metadata_offset;
     int32_t controller;
     struct inside *inside;
+    struct zookeeper *zookeeper;
     // Has the last word on the settings of each life; may be NULL.
     void (*configure)(struct cluster *c, struct machine *m, struct config *cfg);
     struct reactor *people; // all clients run there
     uint32_t calms;         // so far; each wakes the clients
+    uint32_t holds;         // requests that are held, or are to be
     uint32_t clients, writers;
     bool created, hushed, ending; // the topics are there; the operator does nothing; clients go home
     bool closing;                 // no node starts any more
+    // What the operator does even while hushed: until all controllers vote; for every topic; where a lost disk leaves no leader.
+    bool awaits_voters, raises_min_isr, elects_unclean;
     struct txn_history *txns[CLUSTER_WRITERS];
 };
 #define cluster_each_part(h, c)                                                                              \
@@ -115,14 +134,52 @@ static inline bool cluster_has_rush(uint64_t seed)
 {
     return seed % 64 == 1;
 }
+static inline bool cluster_has_zookeeper(const struct cluster *c)
+{
+    return c->origin == ORIGIN_ZOOKEEPER || c->origin == ORIGIN_ZOOKEEPER_GROWN;
+}
+// A time that is stated for default timeouts, under this story's: the quorum's fetch timeout is the one that is shortened least.
+static inline uint32_t cluster_scale_ms(const struct cluster *c, uint32_t ms)
+{
+    return c->default_timeouts ? ms : ms * 3 / 10;
+}
 void story_cluster(struct run *r);
+bool cluster_has(const struct cluster *c, uint32_t part); // WITHOUT_*: this part of the story may occur
+struct machine *cluster_victim(struct cluster *c);        // mostly a leader or the controller
+uint64_t cluster_a_while(struct cluster *c);              // ns
+uint16_t cluster_any_port(struct cluster *c);
+bool cluster_is_down(struct cluster *c);
+void cluster_block_port(struct cluster *c, uint32_t from, uint32_t to, uint16_t port);
 void cluster_pass(struct cluster *c, uint64_t ns);
 void cluster_await(struct cluster *c, bool (*done)(struct cluster *c), const char *what); // or fails
 void cluster_cut(struct cluster *c, uint32_t from, uint32_t to, bool both);
 void cluster_heal(struct cluster *c); // links and disks
 void cluster_calm(struct cluster *c); // heals, and waits until all replicas are in sync and take writes
+void cluster_calm_with_voters(struct cluster *c); // and until every controller votes
+
+// origins.c
+void origin_choose(struct cluster *c); // may change the number of nodes
+void origin_configure(const struct cluster *c, const struct machine *m, struct config *cfg);
+void origin_begin(
+    struct cluster
+        *c); // on new disks: all that comes before the nodes' first start as a cluster. Starts the clients
+
+// zookeeper.c
+void zookeeper_attach(struct cluster *c, struct machine *m); // before the boot
+void zookeeper_detach(struct machine *m);                    // after a clean stop
+uint32_t
+zookeeper_members(const struct cluster *c); // the nodes that have all committed metadata; 0 without ZooKeeper
+
+// outages.c
+void outage_of_all(struct cluster *c);
+void outage_lose_disk(struct cluster *c); // and waits until all is in sync again
+
+// progress.c
+void progress_check(struct cluster *c); // once in a story, while the operator is hushed
 
 // nodes.c
+__attribute__((format(printf, 3, 4))) void machine_set(struct config *cfg, const char *key, const char *fmt,
+                                                       ...);
 void machines_say_logs(struct cluster *c); // their lines become part of the story
 void machine_say_state(struct cluster *c, struct machine *m);
 void machine_new_disk(struct cluster *c, struct machine *m);
@@ -142,6 +199,7 @@ void disks_slow(struct cluster *c, struct machine *m, uint32_t drives,
                 uint64_t ns); // for each write and sync; 0: fast again
 // No block is free, but for those of files that are deleted. From then on the node may end with ENOSPC.
 void disks_fill(struct cluster *c, struct machine *m, uint32_t drives, bool full);
+uint32_t disks_choose(struct cluster *c, const struct machine *m); // all its drives, or one that it uses
 void disks_trouble(struct cluster *c, struct machine *m);
 void disks_repair(struct cluster *c, struct machine *m);
 bool disks_need_restart(const struct machine *m); // it runs without a directory that is well again
@@ -155,7 +213,8 @@ struct visitor {
     struct link link;
     int32_t
         node; // that it asks; it tries another one after each failure, and so finds leaders that were deposed too
-    uint32_t failures; // of late
+    uint32_t failures;  // of late
+    int32_t timeout_ms; // of its requests; 0: the usual ones
     struct arena arena;
     struct batch_builder batch;
 };
@@ -175,6 +234,17 @@ bool visitor_ask(struct visitor *v, int16_t api, int16_t version, const void *re
 int32_t visitor_fill(struct visitor *v, struct stamp stamp, const struct batch_options *o);
 // Fiber. Sends it once. A Kafka error.
 int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, const char *txn_id);
+struct produced {
+    const struct batch_builder *batch;
+    int16_t error;
+    int64_t offset;
+};
+// Fiber. The same for up to CLUSTER_IN_FLIGHT batches, a request each, without waiting for the responses in between.
+void visitor_produce_all(struct visitor *v, struct history *h, int16_t acks, const char *txn_id,
+                         struct produced *batches, uint32_t n);
+bool clients_may_retry(const struct cluster *c, int16_t error); // of a Produce
+// producer.c
+void producer_work(void *history);
 // txns.c
 void txns_writer(void *cluster);
 // operator.c
@@ -188,6 +258,8 @@ void history_check_files(struct cluster *c); // when all have stopped cleanly
 
 // inside.c
 void inside_check(struct cluster *c);
+const struct meta_image *
+cluster_image(struct cluster *c); // the newest of any running node, until time passes; NULL: none
 int64_t inside_metadata_offset(const struct machine *m); // that all its reactors have; -1: none
 bool inside_level(struct cluster *c); // every replica has all that any has, and knows that it is committed
 

@@ -20,6 +20,7 @@ void disks_mount(struct machine *m)
 void disks_freeze(struct cluster *c, struct machine *m, uint32_t drives, bool frozen)
 {
     run_say(c->r, "drives %#x of node %d %s", drives, m->id, frozen ? "freeze" : "thaw");
+    c->disks_failed = true;
     each_drive(d, drives) sim_disk_freeze_drive(m->host, d, frozen);
 }
 
@@ -33,15 +34,28 @@ void disks_fill(struct cluster *c, struct machine *m, uint32_t drives, bool full
 {
     run_say(c->r, "drives %#x of node %d %s", drives, m->id, full ? "are full" : "have free space again");
     m->ails = full;
+    c->disks_failed = true;
     m->ailed |= full;
     each_drive(d, drives) sim_disk_fill_drive(m->host, d, full ? 0 : UINT64_MAX);
+}
+
+uint32_t disks_choose(struct cluster *c, const struct machine *m)
+{
+    uint32_t which = run_below(c->r, 4);
+    if (which == 0 && m->metadata_drive)
+        return DISK_METADATA;
+    if (which == 1 && m->second_drive)
+        return DISK_SECOND;
+    return which == 3 ? DISK_ALL : DISK_DATA;
 }
 
 void disks_trouble(struct cluster *c, struct machine *m)
 {
     struct run *r = c->r;
-    m->ails = m->ailed = true;
-    if (run_chance(r, 1, 2)) {
+    m->ails = m->ailed = c->disks_failed = true;
+    if (run_chance(r, 1, 5)) {
+        disks_fill(c, m, disks_choose(c, m), true);
+    } else if (run_chance(r, 1, 2)) {
         bool cow = run_chance(r, 1, 3);
         run_say(r, "the disk of node %d fills up%s", m->id, cow ? ", and copies on write" : "");
         sim_disk_set_cow(m->host, cow);
@@ -58,6 +72,12 @@ void disks_trouble(struct cluster *c, struct machine *m)
 
 void disks_repair(struct cluster *c, struct machine *m)
 {
+    each_drive(d, DISK_ALL)
+    {
+        sim_disk_freeze_drive(m->host, d, false);
+        sim_disk_slow_drive(m->host, d, 0);
+        sim_disk_fill_drive(m->host, d, UINT64_MAX);
+    }
     if (!m->ails)
         return;
     run_say(c->r, "the disks of node %d are well again", m->id);

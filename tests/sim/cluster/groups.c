@@ -146,7 +146,8 @@ void groups_client(void *cluster)
     visitor_init(&k.v, c);
     for (bool last = false; !last;) {
         last = c->ending;
-        if (!check_offsets(&k) || !(c->min_isr == 1 && run_chance(c->r, 1, 4) ? heartbeat(&k) : commit(&k)))
+        if (!check_offsets(&k) ||
+            !(c->min_isr == 1 && !c->kafka_3_9 && run_chance(c->r, 1, 4) ? heartbeat(&k) : commit(&k)))
             last = false;
         else
             visitor_pause(&k.v);

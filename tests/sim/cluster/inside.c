@@ -113,7 +113,7 @@ static void look(struct cluster *c, struct look *k)
             struct reactor *r = reactor_group_get(broker_group(m->b), i);
             see_image(c, meta_image_get(r));
             see_registration(c, m, meta_image_get(r));
-            if (shard_on(r))
+            if (shard_on(r) && !c->standalone)
                 replica_each(shard_on(r), see_replica, k);
         }
     }
@@ -156,7 +156,7 @@ static void check(const struct look *k, const struct seen *s)
         if (o->h == h && o != s && o->ends.durable_end < s->ends.appended_end && replica_leads(o->p) &&
             epoch_below(s, s->ends.appended_end) == o->ends.leader_epoch)
             HISTORY_FAIL(h, "node %d has more than the disk of its leader, node %d", s->m->id, o->m->id);
-    if (h->unclean || s->m->wiped || !((h->isr | h->elr) & 1u << s->m->id))
+    if (h->unclean || (s->m->wiped && !replica_leads(s->p)) || !((h->isr | h->elr) & 1u << s->m->id))
         return;
     int32_t epoch = epoch_below(s, h->committed);
     if (s->ends.durable_end < h->committed ||
@@ -190,7 +190,7 @@ static bool changed(struct cluster *c)
                 continue;
             struct reactor *r = reactor_group_get(broker_group(m->b), i);
             const struct meta_image *img = meta_image_get(r);
-            if (shard_on(r))
+            if (shard_on(r) && !c->standalone)
                 replica_each(shard_on(r), digest_replica, &digest);
             any |= digest != was->digest || (img && img->offset > c->metadata_offset);
             was->turns = turns;
@@ -198,6 +198,19 @@ static bool changed(struct cluster *c)
         }
     }
     return any;
+}
+
+const struct meta_image *cluster_image(struct cluster *c)
+{
+    const struct meta_image *newest = NULL;
+    cluster_each_node(m, c)
+    {
+        const struct meta_image *img =
+            runs(m) ? meta_image_get(reactor_group_get(broker_group(m->b), 0)) : NULL;
+        if (img && (!newest || img->offset > newest->offset))
+            newest = img;
+    }
+    return newest;
 }
 
 int64_t inside_metadata_offset(const struct machine *m)

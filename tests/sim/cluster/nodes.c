@@ -7,8 +7,7 @@
 
 #include "engine/base/log.h"
 
-__attribute__((format(printf, 3, 4))) static void set(struct config *cfg, const char *key, const char *fmt,
-                                                      ...)
+void machine_set(struct config *cfg, const char *key, const char *fmt, ...)
 {
     char text[256], err[512];
     va_list ap;
@@ -20,18 +19,9 @@ __attribute__((format(printf, 3, 4))) static void set(struct config *cfg, const 
 }
 
 static const char *const SETTINGS[][2] = {
-    {"sluice.cluster.id", "c2x1aWNlLXNpbXVsYXRlZA"},
-    {"controller.listener.names", "CONTROLLER"},
-    {"controller.quorum.voters", "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093"},
-    {"controller.quorum.election.timeout.ms", "200"},
-    {"controller.quorum.election.backoff.max.ms", "200"},
-    {"controller.quorum.fetch.timeout.ms", "600"},
-    {"controller.quorum.request.timeout.ms", "600"},
-    {"controller.quorum.retry.backoff.ms", "40"},
+    {"sluice.cluster.id", CLUSTER_ID},
     {"leader.imbalance.check.interval.seconds", "2"},
     {"unclean.leader.election.interval.ms", "500"},
-    {"replica.fetch.backoff.ms", "100"},
-    {"replica.socket.timeout.ms", "1000"},
     {"replica.high.watermark.checkpoint.interval.ms", "300"},
     {"auto.create.topics.enable", "false"},
     {"log.retention.check.interval.ms", "300"},
@@ -40,9 +30,7 @@ static const char *const SETTINGS[][2] = {
     {"log.cleaner.dedupe.buffer.size", "65536"},
     {"group.consumer.assignment.interval.ms", "0"},
     {"offsets.topic.num.partitions", "1"},
-    {"offsets.topic.replication.factor", "3"},
     {"transaction.state.log.num.partitions", "2"},
-    {"transaction.state.log.replication.factor", "3"},
     {"transaction.state.log.min.isr", "2"},
     {"sluice.pool.bytes", "16777216"},
     {"sluice.journal.file.bytes", "131072"},
@@ -50,48 +38,75 @@ static const char *const SETTINGS[][2] = {
     {"sluice.commit.max.bytes", "65536"},
 };
 
+static const char *const SHORT_TIMEOUTS[][2] = {
+    {"controller.quorum.election.timeout.ms", "200"},
+    {"controller.quorum.election.backoff.max.ms", "200"},
+    {"controller.quorum.fetch.timeout.ms", "600"},
+    {"controller.quorum.request.timeout.ms", "600"},
+    {"controller.quorum.retry.backoff.ms", "40"},
+    {"replica.fetch.backoff.ms", "100"},
+    {"replica.socket.timeout.ms", "1000"},
+};
+
+static void shorten_timeouts(const struct cluster *c, struct config *cfg)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(SHORT_TIMEOUTS); i++)
+        machine_set(cfg, SHORT_TIMEOUTS[i][0], "%s", SHORT_TIMEOUTS[i][1]);
+    machine_set(cfg, "broker.session.timeout.ms", "%u", c->session_ms);
+    machine_set(cfg, "broker.heartbeat.interval.ms", "%u", c->session_ms / 5);
+    machine_set(cfg, "replica.fetch.wait.max.ms", "%u", SL_MIN(c->lag_ms / 2, 500u));
+    machine_set(cfg, "replica.lag.time.max.ms", "%u", c->lag_ms);
+}
+
+static bool joins_zookeeper(const struct cluster *c)
+{
+    return cluster_has_zookeeper(c) && !c->standalone;
+}
+
 static struct config *config_make(struct cluster *c, struct machine *m)
 {
     struct run *r = c->r;
     struct config *cfg = config_new();
-    bool votes = m->id <= CLUSTER_VOTERS;
-    char err[512], controller[64];
+    char err[512];
     for (size_t i = 0; i < SL_ARRAY_LEN(SETTINGS); i++)
-        set(cfg, SETTINGS[i][0], "%s", SETTINGS[i][1]);
-    snprintf(controller, sizeof(controller), ",CONTROLLER://10.0.0.%d:%d", m->id, CLUSTER_CONTROLLER_PORT);
-    set(cfg, "node.id", "%d", m->id);
-    set(cfg, "log.dirs", m->second_drive ? "%s,%s" : "%s", disks_paths[0], disks_paths[m->second_drive]);
+        machine_set(cfg, SETTINGS[i][0], "%s", SETTINGS[i][1]);
+    if (!c->default_timeouts)
+        shorten_timeouts(c, cfg);
+    origin_configure(c, m, cfg);
+    machine_set(cfg, "node.id", "%d", m->id);
+    machine_set(cfg, "log.dirs", m->second_drive ? "%s,%s" : "%s", disks_paths[0],
+                disks_paths[m->second_drive]);
     if (m->metadata_drive)
-        set(cfg, "metadata.log.dir", DISKS_METADATA_PATH);
-    set(cfg, "min.insync.replicas", "%u", SL_MAX(c->min_isr, 1u));
-    set(cfg, "process.roles", "broker%s", votes ? ",controller" : "");
-    set(cfg, "listeners", "PLAINTEXT://10.0.0.%d:%d%s", m->id, CLUSTER_PORT, votes ? controller : "");
-    set(cfg, "broker.session.timeout.ms", "%u", c->session_ms);
-    set(cfg, "broker.heartbeat.interval.ms", "%u", c->session_ms / 5);
-    set(cfg, "replica.fetch.wait.max.ms", "%u", SL_MIN(c->lag_ms / 2, 500u));
-    set(cfg, "replica.lag.time.max.ms", "%u", c->lag_ms);
-    set(cfg, "replica.fetch.max.bytes", "%u", 1024u << (cluster_has_rush(r->seed) ? 10 : run_below(r, 10)));
-    set(cfg, "num.replica.fetchers", "%u", 1 + run_chance(r, 1, 4));
-    set(cfg, "max.incremental.fetch.session.cache.slots", "%u", run_chance(r, 1, 6) ? 1 : 1000);
-    set(cfg, "sluice.journal.slots", "%u", r->k.slots);
-    set(cfg, "sluice.writeback.age.ms", "%u", r->k.writeback_ms);
-    set(cfg, "sluice.placement", "%s", run_chance(r, 1, 4) ? "split" : "fused");
+        machine_set(cfg, "metadata.log.dir", DISKS_METADATA_PATH);
+    if (!c->standalone)
+        machine_set(cfg, "min.insync.replicas", "%u", SL_MAX(c->min_isr, 1u));
+    machine_set(cfg, "offsets.topic.replication.factor", "%u", SL_MIN(c->n, 3u));
+    machine_set(cfg, "transaction.state.log.replication.factor", "%u", SL_MIN(c->n, 3u));
+    machine_set(cfg, "replica.fetch.max.bytes", "%u",
+                1024u << (cluster_has_rush(r->seed) ? 10 : run_below(r, 10)));
+    machine_set(cfg, "num.replica.fetchers", "%u", 1 + run_chance(r, 1, 4));
+    machine_set(cfg, "max.incremental.fetch.session.cache.slots", "%u", run_chance(r, 1, 6) ? 1 : 1000);
+    machine_set(cfg, "sluice.journal.slots", "%u", r->k.slots);
+    machine_set(cfg, "sluice.writeback.age.ms", "%u", r->k.writeback_ms);
+    machine_set(cfg, "sluice.placement", "%s", run_chance(r, 1, 4) ? "split" : "fused");
     if (c->racks) {
-        set(cfg, "broker.rack", "r%d", m->id);
-        set(cfg, "replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
+        machine_set(cfg, "broker.rack", "r%d", m->id);
+        machine_set(cfg, "replica.selector.class",
+                    "org.apache.kafka.common.replica.RackAwareReplicaSelector");
     }
     if (c->compacts) { // the coordinators' logs
-        set(cfg, "log.roll.ms", "1000");
-        set(cfg, "log.cleaner.backoff.ms", "500");
+        machine_set(cfg, "log.roll.ms", "1000");
+        machine_set(cfg, "log.cleaner.backoff.ms", "500");
     }
     if (r->seed % 2) { // nodes that were away need a snapshot
-        set(cfg, "internal.metadata.log.segment.bytes", "4096");
-        set(cfg, "metadata.log.max.record.bytes.between.snapshots", "2000");
-        set(cfg, "metadata.max.retention.bytes", "1");
+        machine_set(cfg, "internal.metadata.log.segment.bytes", "4096");
+        machine_set(cfg, "metadata.log.max.record.bytes.between.snapshots", "2000");
+        machine_set(cfg, "metadata.max.retention.bytes", "1");
     }
     if (c->configure)
         c->configure(c, m, cfg);
-    if (config_finish(cfg, err, sizeof(err)))
+    if (config_finish(cfg, err, sizeof(err)) ||
+        (joins_zookeeper(c) && config_join_zookeeper(cfg, CLUSTER_ID, err, sizeof(err))))
         sl_panic("sim: %s", err);
     return cfg;
 }
@@ -141,6 +156,8 @@ static void start(struct cluster *c, struct machine *m)
     run_say(r, "node %d starts with %u reactors", m->id, m->reactors);
     r->sum->lives++;
     sim_attach(m->p, broker_group(m->b));
+    if (joins_zookeeper(c))
+        zookeeper_attach(c, m);
     SL_ASSERT(broker_boot(m->b) == 0);
 }
 
@@ -184,6 +201,7 @@ static void destroy(struct cluster *c, struct machine *m)
     run_say(c->r, "node %d has stopped", m->id);
     c->r->sum->clean_stops++;
     ended(c, m, run_below(c->r, 300) * MS);
+    zookeeper_detach(m);
     broker_destroy(m->b);
     for (uint32_t k = 0; k < m->reactors; k++)
         io_destroy(m->ios[k]);

@@ -1,6 +1,8 @@
 // The operator of a simulated cluster, who goes on whatever its troubles are; see cluster.h.
 #include "tests/sim/cluster/cluster.h"
 
+#include <stdio.h>
+
 #include "proto/gen/alter_partition_reassignments_request.h"
 #include "proto/gen/alter_partition_reassignments_response.h"
 #include "proto/gen/create_topics_request.h"
@@ -9,6 +11,10 @@
 #include "proto/gen/delete_records_response.h"
 #include "proto/gen/delete_topics_request.h"
 #include "proto/gen/delete_topics_response.h"
+#include "proto/gen/describe_quorum_request.h"
+#include "proto/gen/describe_quorum_response.h"
+#include "proto/gen/elect_leaders_request.h"
+#include "proto/gen/elect_leaders_response.h"
 #include "proto/gen/incremental_alter_configs_request.h"
 #include "proto/gen/incremental_alter_configs_response.h"
 #include "proto/gen/keys.h"
@@ -20,12 +26,12 @@ static void create(struct visitor *v, const struct history *h)
         {KP_STR_LIT("min.insync.replicas"), kp_str_of(run_chance(r, 1, 2) ? "1" : "2")},
         {KP_STR_LIT("internal.segment.bytes"), KP_STR_LIT("16384")},
         {KP_STR_LIT("unclean.leader.election.enable"), kp_str_of(h->unclean ? "true" : "false")}};
-    struct kp_create_topics_request_creatable_topic topic = {.name = kp_str_of(h->topic),
-                                                             .num_partitions = CLUSTER_PARTS,
-                                                             .replication_factor =
-                                                                 run_chance(r, 1, 4) ? 2 : 3,
-                                                             .configs = configs,
-                                                             .configs_n = SL_ARRAY_LEN(configs)};
+    struct kp_create_topics_request_creatable_topic topic = {
+        .name = kp_str_of(h->topic),
+        .num_partitions = CLUSTER_PARTS,
+        .replication_factor = (int16_t)SL_MIN(run_chance(r, 1, 4) ? 2u : 3u, v->c->n),
+        .configs = configs,
+        .configs_n = SL_ARRAY_LEN(configs)};
     struct kp_create_topics_request request = {
         .topics = &topic, .topics_n = 1, .timeout_ms = CLUSTER_TIMEOUT_MS};
     struct kp_create_topics_response m;
@@ -42,7 +48,9 @@ static void reassign(struct visitor *v, const char *name, int32_t partition)
     for (int32_t i = 0; i < 3; i++)
         to[i] = (first + i) % (int32_t)c->n + 1;
     struct kp_alter_partition_reassignments_request_reassignable_partition part = {
-        .partition_index = partition, .replicas = to, .replicas_n = run_chance(c->r, 1, 3) ? 2 : 3};
+        .partition_index = partition,
+        .replicas = to,
+        .replicas_n = c->n < 3 || run_chance(c->r, 1, 3) ? 2 : 3};
     struct kp_alter_partition_reassignments_request_reassignable_topic topic = {
         .name = kp_str_of(name), .partitions = &part, .partitions_n = 1};
     struct kp_alter_partition_reassignments_request request = {.timeout_ms = CLUSTER_TIMEOUT_MS,
@@ -61,7 +69,7 @@ static void reassign(struct visitor *v, const char *name, int32_t partition)
 
 static void delete_records(struct visitor *v, struct history *h)
 {
-    h->deleted = SL_MAX(h->deleted, h->committed - (int64_t)run_skewed(v->c->r, 0, 200));
+    h->deleted = SL_MAX(h->deleted, SL_MIN(h->committed - (int64_t)run_skewed(v->c->r, 0, 200), h->retained));
     struct kp_delete_records_request_delete_records_partition part = {.partition_index = h->partition,
                                                                       .offset = h->deleted};
     struct kp_delete_records_request_delete_records_topic topic = {
@@ -74,19 +82,18 @@ static void delete_records(struct visitor *v, struct history *h)
         visitor_ask(v, KEY_DELETE_RECORDS, 2, &request, &m) && !m.topics[0].partitions[0].error_code;
 }
 
-static void change_min_isr(struct visitor *v, const struct history *h)
+static void change_min_isr(struct visitor *v, const char *topic, const char *to)
 {
-    const char *to = run_chance(v->c->r, 1, 2) ? "1" : "2";
     struct kp_incremental_alter_configs_request_alterable_config config = {
         .name = KP_STR_LIT("min.insync.replicas"), .value = kp_str_of(to)};
     struct kp_incremental_alter_configs_request_alter_configs_resource resource = {
         .resource_type = META_RES_TOPIC,
-        .resource_name = kp_str_of(h->topic),
+        .resource_name = kp_str_of(topic),
         .configs = &config,
         .configs_n = 1};
     struct kp_incremental_alter_configs_request request = {.resources = &resource, .resources_n = 1};
     struct kp_incremental_alter_configs_response m;
-    run_say(v->c->r, "%s is to have min.insync.replicas=%s", h->topic, to);
+    run_say(v->c->r, "%s is to have min.insync.replicas=%s", topic, to);
     (void)visitor_ask(v, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &request, &m);
 }
 
@@ -116,11 +123,93 @@ static void act(struct visitor *v, bool moves)
     else if (what == 5 && moves)
         reassign(v, h->partition ? "__consumer_offsets" : "__transaction_state", 0);
     else if (what == 6)
-        change_min_isr(v, h);
+        change_min_isr(v, h->topic, run_chance(c->r, 1, 2) ? "1" : "2");
     else if (what > 8 && c->remakes)
         make_anew(v);
     else if (h >= c->parts + CLUSTER_PARTS && !h->unclean && h->leader > 0)
         delete_records(v, h);
+}
+
+// ---- what the story waits for -----------------------------------------------------------------------------------------------
+static void elect_unclean(struct visitor *v, const char *name, int32_t partition)
+{
+    struct kp_elect_leaders_request_topic_partitions topic = {kp_str_of(name), &partition, 1};
+    struct kp_elect_leaders_request request = {.election_type = 1,
+                                               .topic_partitions = &topic,
+                                               .topic_partitions_n = 1,
+                                               .timeout_ms = CLUSTER_TIMEOUT_MS};
+    struct kp_elect_leaders_response m;
+    run_say(v->c->r, "%s-%d is to have an unclean election", name, partition);
+    (void)visitor_ask(v, KEY_ELECT_LEADERS, 2, &request, &m);
+}
+
+// The runbook's step for a partition whose only eligible replica has lost its disk. It must not lose what another replica has. With ELR
+// and min.insync.replicas=2 there is always another eligible one.
+static bool needs_unclean_election(struct cluster *c, const struct meta_image *img,
+                                   const struct meta_topic *t, uint32_t i)
+{
+    cluster_each_node(m, c)
+    {
+        if (m->state != MACHINE_UP || !broker_serving(m->b))
+            return false;
+    }
+    return t->partitions[i].leader < 0 && (t->config->min_insync_replicas < 2 ||
+                                           !meta_feature_level(img, "eligible.leader.replicas.version"));
+}
+
+// Sends one request, if a partition needs any. One of a standalone broker gets more replicas, as by `sluice spread`.
+static bool tend_partitions(struct visitor *v)
+{
+    struct cluster *c = v->c;
+    const struct meta_image *img = c->standalone ? NULL : cluster_image(c);
+    char name[32];
+    for (uint32_t k = 0; img && k < img->topics_n; k++) {
+        const struct meta_topic *t = img->topics[k];
+        snprintf(name, sizeof(name), "%s", t->name);
+        for (uint32_t i = 0; i < t->partitions_n; i++) {
+            if (t->partitions[i].replicas_n == 1)
+                reassign(v, name, (int32_t)i);
+            else if (c->raises_min_isr && t->config->min_insync_replicas < 2)
+                change_min_isr(v, name, "2");
+            else if (c->elects_unclean && needs_unclean_election(c, img, t, i))
+                elect_unclean(v, name, (int32_t)i);
+            else
+                continue;
+            return true;
+        }
+    }
+    return false;
+}
+
+// Each with the disk that it has now.
+static bool all_controllers_vote(struct visitor *v)
+{
+    struct kp_describe_quorum_request_partition_data part = {0};
+    struct kp_describe_quorum_request_topic_data topic = {KP_STR_LIT(META_TOPIC_NAME), &part, 1};
+    struct kp_describe_quorum_response m;
+    if (!visitor_ask(v, KEY_DESCRIBE_QUORUM, 2, &(struct kp_describe_quorum_request){&topic, 1}, &m) ||
+        m.error_code || m.topics->partitions->error_code)
+        return false;
+    const struct kp_describe_quorum_response_partition_data *quorum = m.topics->partitions;
+    for (int32_t i = 0; i < quorum->current_voters_n; i++) {
+        const struct kp_describe_quorum_response_replica_state *voter = &quorum->current_voters[i];
+        const struct machine *node = &v->c->nodes[voter->replica_id - 1];
+        if (inside_metadata_offset(node) < 0 || voter->log_end_offset < quorum->high_watermark)
+            return false;
+        const struct meta_image *img = meta_image_get(reactor_group_get(broker_group(node->b), 0));
+        if (!sl_uuid_is_zero(&voter->replica_directory_id) &&
+            !sl_uuid_eq(&voter->replica_directory_id, &img->directory_id))
+            return false;
+    }
+    return (uint32_t)quorum->current_voters_n == (cluster_has_zookeeper(v->c) ? v->c->n : CLUSTER_VOTERS);
+}
+
+static void tend(struct visitor *v)
+{
+    while (!v->c->ending && tend_partitions(v))
+        fiber_sleep(run_below(v->c->r, 100) * MS);
+    if (v->c->awaits_voters && all_controllers_vote(v))
+        v->c->awaits_voters = false;
 }
 
 void operator_work(void *arg)
@@ -135,14 +224,17 @@ void operator_work(void *arg)
             create(&v, h);
         clients_attend(h);
     }
-    for (uint32_t n = run_below(r, 3); n; n--)
+    for (uint32_t n = c->kafka_3_9 ? 0 : run_below(r, 3); n; n--)
         clients_spawn(c, txns_writer, c);
     if (run_chance(r, 1, 2))
         clients_spawn(c, groups_client, c);
     c->created = true;
-    for (bool moves = run_chance(r, 2, 3); !c->ending; fiber_sleep(run_below(r, 600) * MS))
+    for (bool moves = run_chance(r, 2, 3); !c->ending;
+         fiber_sleep(run_below(r, c->hushed ? 200 : 600) * MS)) {
+        tend(&v);
         if (!c->hushed)
             act(&v, moves);
+    }
     visitor_end(&v);
     c->clients--;
 }

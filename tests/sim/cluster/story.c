@@ -1,12 +1,29 @@
 // What happens to a simulated cluster; see cluster.h.
 //
-//   it forms - troubles, one upon the other - calm: every replica comes back in sync, every partition takes writes -
-//   perhaps a disk is lost, or all lose power - calm - the clients go - all stop - the files are read
+//   its origin - troubles, one upon the other - calm: every replica comes back in sync, every partition takes writes -
+//   perhaps a lasting fault of one node, a lost disk, or all lose power - calm - the clients go - all stop - the files are read
 #include "tests/sim/cluster/cluster.h"
 
 #include <stdlib.h>
 
+#include "proto/gen/keys.h"
+
 static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
+
+// These occur only when --with names them.
+static const uint32_t ON_REQUEST = WITHOUT_WIPES | WITHOUT_PIPELINING | WITHOUT_FULL_LEADER |
+                                   WITHOUT_FROZEN_LEADER | WITHOUT_ISOLATED_LEADER | WITHOUT_BLOCKED_LEADER;
+
+bool cluster_has(const struct cluster *c, uint32_t part)
+{
+    return c->r->with & part || !((c->r->without | ON_REQUEST) & part);
+}
+
+// In one of so many seeds, or as --with and --without say.
+static bool sometimes(struct cluster *c, uint32_t part, uint32_t one_in)
+{
+    return (run_chance(c->r, 1, one_in) && !(c->r->without & part)) || c->r->with & part;
+}
 
 static bool checked(void *arg)
 {
@@ -44,7 +61,7 @@ void cluster_await(struct cluster *c, bool (*done)(struct cluster *c), const cha
 }
 
 // ---- troubles ---------------------------------------------------------------------------------------------------------------
-static struct machine *victim(struct cluster *c)
+struct machine *cluster_victim(struct cluster *c)
 {
     uint32_t who = run_below(c->r, 6);
     int32_t id = who < 3    ? c->parts[run_below(c->r, SL_ARRAY_LEN(c->parts))].leader
@@ -53,7 +70,7 @@ static struct machine *victim(struct cluster *c)
     return &c->nodes[id > 0 ? (uint32_t)id - 1 : run_below(c->r, c->n)];
 }
 
-static uint64_t a_while(struct cluster *c)
+uint64_t cluster_a_while(struct cluster *c)
 {
     return MS * run_below(c->r, run_chance(c->r, 1, 2) ? 100 : 2 * c->session_ms) + run_below(c->r, MS);
 }
@@ -64,10 +81,12 @@ void cluster_heal(struct cluster *c)
     cluster_each_node(m, c)
     {
         disks_repair(c, m);
+        m->without_zookeeper = false;
     }
     for (uint32_t a = 1; a <= c->n; a++)
         for (uint32_t b = 1; b <= c->n; b++) {
             sim_link_cut(c->r->w, a, b, false);
+            sim_link_block_port(c->r->w, a, b, 0);
             sim_link_delay(c->r->w, a, b, 0);
         }
 }
@@ -82,10 +101,68 @@ void cluster_cut(struct cluster *c, uint32_t a, uint32_t b, bool both)
         sim_link_cut(c->r->w, b, a, true);
 }
 
+uint16_t cluster_any_port(struct cluster *c)
+{
+    return cluster_has_zookeeper(c) || run_chance(c->r, 1, 2) ? CLUSTER_PORT : CLUSTER_CONTROLLER_PORT;
+}
+
+void cluster_block_port(struct cluster *c, uint32_t from, uint32_t to, uint16_t port)
+{
+    if (from == to)
+        return;
+    run_say(c->r, "node %u does not reach port %u of node %u", from, port, to);
+    sim_link_block_port(c->r->w, from, to, port);
+}
+
+// Cuts that leave a node half connected: one direction of all its links, one port, or its way to ZooKeeper.
+static void partial_cut(struct cluster *c)
+{
+    struct machine *m = cluster_victim(c);
+    uint32_t id = (uint32_t)m->id, what = run_below(c->r, cluster_has_zookeeper(c) ? 4 : 3);
+    uint16_t port = cluster_any_port(c);
+    bool inbound = run_chance(c->r, 1, 2), all = run_chance(c->r, 2, 3);
+    if (what == 3) {
+        run_say(c->r, "node %u does not reach ZooKeeper", id);
+        m->without_zookeeper = true;
+    }
+    for (uint32_t other = 1; what < 3 && other <= c->n; other++) {
+        uint32_t from = inbound ? other : id, to = inbound ? id : other;
+        if (what == 0)
+            cluster_cut(c, from, to, false);
+        else if (all || run_chance(c->r, 1, 2))
+            cluster_block_port(c, from, to, port);
+    }
+}
+
+static void release_requests(struct cluster *c)
+{
+    if (c->holds)
+        run_say(c->r, "held requests arrive");
+    c->r->sum->requests_held += c->holds - sim_hold_pending(c->r->w);
+    c->holds = 0;
+    sim_release_requests(c->r->w);
+}
+
+// A request stays held over several troubles, and over the healing of links.
+static void hold_request(struct cluster *c)
+{
+    static const int16_t KEYS[] = {KEY_ALTER_PARTITION, KEY_ALTER_PARTITION, KEY_BROKER_HEARTBEAT,
+                                   KEY_PRODUCE};
+    int16_t key = KEYS[run_below(c->r, SL_ARRAY_LEN(KEYS))];
+    if (c->holds && run_chance(c->r, 1, 2)) {
+        release_requests(c);
+        return;
+    }
+    run_say(c->r, "the next request of API %d is held", key);
+    c->holds += !sim_hold_pending(c->r->w);
+    sim_hold_request(c->r->w, SIM_PLACES, SIM_PLACES, key);
+}
+
 static void network_trouble(struct cluster *c)
 {
     struct run *r = c->r;
-    uint32_t a = (uint32_t)victim(c)->id, b = (a + run_below(r, c->n - 1)) % c->n + 1, what = run_below(r, 8);
+    uint32_t a = (uint32_t)cluster_victim(c)->id, b = (a + run_below(r, c->n - 1)) % c->n + 1,
+             what = run_below(r, 8);
     if (what < 2) {
         cluster_heal(c);
         for (b = 1; b <= c->n; b++)
@@ -106,26 +183,36 @@ static void power_cut(struct cluster *c, bool all)
     cluster_each_node(m, c)
     {
         if (all || run_chance(c->r, 1, 2))
-            machine_crash(c, m, true, a_while(c));
+            machine_crash(c, m, true, cluster_a_while(c));
     }
 }
 
 static void trouble(struct cluster *c)
 {
     struct run *r = c->r;
-    struct machine *m = victim(c);
-    uint32_t what = run_below(r, c->bad_disks ? 28 : 20);
-    if (what >= 20) {
+    struct machine *m = cluster_victim(c);
+    uint32_t what = run_below(r, c->bad_disks ? 36 : 27);
+    if (what >= 27) {
         disks_trouble(c, m);
+    } else if (what == 26) {
+        disks_freeze(c, m, disks_choose(c, m), true);
+    } else if (what == 25) {
+        disks_slow(c, m, disks_choose(c, m), run_skewed(r, 1, 300) * MS);
+    } else if (what >= 23) {
+        partial_cut(c);
+    } else if (what >= 21 && cluster_has(c, WITHOUT_HELD_REQUESTS)) {
+        hold_request(c);
+    } else if (what == 20) {
+        outage_of_all(c);
     } else if (what < 5) {
-        machine_crash(c, m, what < 2, a_while(c));
+        machine_crash(c, m, what < 2, cluster_a_while(c));
     } else if (what < 6) {
         power_cut(c, run_chance(r, 1, 2));
     } else if (what < 8) {
         machine_stop(c, m);
     } else if (what < 10 && m->state != MACHINE_DOWN) {
         run_say(r, "node %d sleeps", m->id);
-        sim_process_pause(m->p, a_while(c));
+        sim_process_pause(m->p, cluster_a_while(c));
     } else if (what < 16) {
         network_trouble(c);
     } else {
@@ -143,7 +230,7 @@ static void troubles(struct cluster *c, uint32_t n, void (*happen)(struct cluste
 {
     uint64_t at = sim_now_ns(c->r->w);
     for (uint32_t i = 0; i < n; i++)
-        c->troubles_at[i] = at += a_while(c) + 1;
+        c->troubles_at[i] = at += cluster_a_while(c) + 1;
     c->troubles_at[n] = 0;
     for (uint32_t i = 0; i < n; i++) {
         cluster_pass(c, c->troubles_at[i] - SL_MIN(c->troubles_at[i], sim_now_ns(c->r->w)));
@@ -166,7 +253,8 @@ static bool whole(struct cluster *c)
         const struct meta_image *img = meta_image_get(reactor_group_get(broker_group(m->b), 0));
         for (uint32_t t = 0; t < img->topics_n; t++)
             for (uint32_t i = 0; i < img->topics[t]->partitions_n; i++)
-                if (img->topics[t]->partitions[i].isr_n < img->topics[t]->partitions[i].replicas_n)
+                if (img->topics[t]->partitions[i].isr_n <
+                    SL_MAX(img->topics[t]->partitions[i].replicas_n, 2u))
                     return false;
     }
     cluster_each_part(h, c)
@@ -179,6 +267,7 @@ static bool whole(struct cluster *c)
 
 void cluster_calm(struct cluster *c)
 {
+    release_requests(c);
     cluster_heal(c);
     cluster_each_part(h, c)
     {
@@ -186,6 +275,19 @@ void cluster_calm(struct cluster *c)
     }
     c->calms++;
     cluster_await(c, whole, "all replicas are in sync and take writes");
+}
+
+static bool whole_with_voters(struct cluster *c)
+{
+    return whole(c) && !c->awaits_voters &&
+           (!cluster_has_zookeeper(c) || zookeeper_members(c) == (2u << c->n) - 2);
+}
+
+void cluster_calm_with_voters(struct cluster *c)
+{
+    cluster_calm(c);
+    c->awaits_voters = true;
+    cluster_await(c, whole_with_voters, "every controller votes");
 }
 
 // The leader's appended end is ahead of its durable one at every fetch.
@@ -207,22 +309,6 @@ static void rush(struct cluster *c)
     cluster_heal(c);
 }
 
-// While all others are well: the second drive of any node, or the only one of a broker that is no voter.
-static void lose_disk(struct cluster *c, struct machine *m)
-{
-    cluster_pass(c, 2ull * c->session_ms * MS);
-    cluster_calm(c);
-    run_say(c->r, "node %d loses its disk", m->id);
-    machine_crash(c, m, true, a_while(c));
-    if (m->second_drive)
-        m->second_drive++;
-    else
-        machine_new_disk(c, m);
-    m->wiped = true;
-    cluster_calm(c);
-    m->wiped = false;
-}
-
 static bool deserted(struct cluster *c)
 {
     return !c->clients;
@@ -233,7 +319,7 @@ static bool level(struct cluster *c)
     return whole(c) && inside_level(c);
 }
 
-static bool all_down(struct cluster *c)
+bool cluster_is_down(struct cluster *c)
 {
     cluster_each_node(m, c)
     {
@@ -249,10 +335,11 @@ static void end(struct cluster *c)
     f->stall = f->reset = 0;
     c->hushed = true;
     cluster_calm(c);
-    struct machine *last = &c->nodes[c->n - 1];
-    if ((c->n > CLUSTER_VOTERS || last->second_drive) && run_chance(c->r, 1, 4))
-        lose_disk(c, last);
-    if (run_chance(c->r, 1, 2)) {
+    if (sometimes(c, c->r->with & WITHOUT_PROGRESS, c->default_timeouts ? 1 : 4))
+        progress_check(c);
+    if (sometimes(c, c->r->with & WITHOUT_WIPES, 3) && !c->default_timeouts)
+        outage_lose_disk(c);
+    if (run_chance(c->r, 1, 3) && !c->default_timeouts) {
         troubles(c, 1, blackout);
         cluster_calm(c);
     }
@@ -269,16 +356,13 @@ static void end(struct cluster *c)
             sim_link_cut(c->r->w, (uint32_t)m->id, to, true);
         machine_stop(c, m);
     }
-    cluster_await(c, all_down, "all have stopped");
+    cluster_await(c, cluster_is_down, "all have stopped");
     history_check_files(c);
 }
 
-void story_cluster(struct run *r)
+static void choose_settings(struct cluster *c)
 {
-    struct cluster *c = calloc(1, sizeof(*c));
-    struct sim_faults *f = sim_world_faults(r->w);
-    SL_ASSERT(c);
-    c->r = r;
+    struct run *r = c->r;
     c->n = CLUSTER_VOTERS + run_below(r, CLUSTER_NODES - CLUSTER_VOTERS + 1);
     c->session_ms = 500u << run_below(r, 2);
     c->lag_ms = cluster_has_rush(r->seed) ? 400 : 200u << run_below(r, 4);
@@ -290,10 +374,28 @@ void story_cluster(struct run *r)
     c->bad_disks = run_chance(r, 1, 4) || r->with & WITHOUT_TIGHT_DISK;
     c->bad_disks &= !(r->without & WITHOUT_TIGHT_DISK);
     c->racks = run_chance(r, 1, 4);
+    c->default_timeouts = sometimes(c, WITHOUT_DEFAULT_TIMEOUTS, 40) && !cluster_has_rush(r->seed);
+    if (c->default_timeouts) {
+        c->session_ms = 9000;
+        c->lag_ms = 30000;
+        c->pause_us = 400000;
+        c->restless = false;
+    }
+    origin_choose(c);
+}
+
+void story_cluster(struct run *r)
+{
+    struct cluster *c = calloc(1, sizeof(*c));
+    struct sim_faults *f = sim_world_faults(r->w);
+    SL_ASSERT(c);
+    c->r = r;
+    choose_settings(c);
     cluster_each_node(m, c)
     {
         m->id = (int32_t)(m - c->nodes) + 1;
         m->second_drive = c->bad_disks && run_chance(r, 1, 2);
+        m->metadata_drive = run_chance(r, 1, 4);
         machine_new_disk(c, m);
     }
     cluster_each_part(h, c)
@@ -302,12 +404,13 @@ void story_cluster(struct run *r)
         *h = (struct history){.c = c,
                               .topic = {'t', (char)('0' + k / CLUSTER_PARTS)},
                               .partition = k % CLUSTER_PARTS,
+                              .retained = INT64_MAX,
                               .unclean = k >= CLUSTER_PARTS && r->seed % 5 == 0};
     }
     f->unreadable = 0; // such sectors need an operator
     if (r->verbose)
         machines_say_logs(c);
-    clients_start(c);
+    origin_begin(c);
     if (cluster_has_rush(r->seed))
         rush(c);
     if (r->k.faults) {
@@ -317,7 +420,9 @@ void story_cluster(struct run *r)
     }
     if (run_chance(r, 9, 10))
         cluster_await(c, created, "the cluster has formed");
-    troubles(c, 4 + run_below(r, CLUSTER_TROUBLES - 4), trouble);
-    cluster_pass(c, a_while(c));
+    if (!c->default_timeouts) { // with those it would take minutes: such a story is for the progress oracle
+        troubles(c, 4 + run_below(r, CLUSTER_TROUBLES - 4), trouble);
+        cluster_pass(c, cluster_a_while(c));
+    }
     end(c);
 }

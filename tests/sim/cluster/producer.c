@@ -1,0 +1,73 @@
+// An idempotent producer that behaves as Java's does with its defaults; see cluster.h.
+//
+// Up to five batches are in flight on one connection. Those that fail are sent again one at a time, in order, with their sequences.
+// OUT_OF_ORDER_SEQUENCE_NUMBER for the oldest one would make Java's take a new epoch and write records twice: here it fails the seed.
+#include "tests/sim/cluster/cluster.h"
+
+struct producer {
+    struct visitor v;
+    struct history *h;
+    struct stamp stamp;
+    struct batch_options options;
+    struct batch_builder batches[CLUSTER_IN_FLIGHT];
+    struct produced sent[CLUSTER_IN_FLIGHT];
+};
+
+static void fill(struct producer *p, uint32_t i)
+{
+    struct batch_builder spare = p->batches[i];
+    p->stamp.number++;
+    p->options.base_sequence += visitor_fill(&p->v, p->stamp, &p->options);
+    p->batches[i] = p->v.batch;
+    p->v.batch = spare;
+    p->sent[i] = (struct produced){.batch = &p->batches[i]};
+}
+
+static void check(const struct producer *p, int16_t error, bool is_oldest)
+{
+    if (error && !clients_may_retry(p->v.c, error) &&
+        (is_oldest || error != KERR_OUT_OF_ORDER_SEQUENCE_NUMBER))
+        HISTORY_FAIL(p->h, "producer %u gets %s for its oldest batch in flight", p->stamp.writer,
+                     kerr_name(error));
+}
+
+static void write_burst(struct producer *p, uint32_t n)
+{
+    struct cluster *c = p->v.c;
+    bool is_oldest = true;
+    for (uint32_t i = 0; i < n; i++)
+        fill(p, i);
+    visitor_produce_all(&p->v, p->h, -1, NULL, p->sent, n);
+    for (struct produced *b = p->sent; b < p->sent + n; b++) {
+        check(p, b->error, is_oldest);
+        is_oldest &= !b->error;
+    }
+    for (struct produced *b = p->sent; b < p->sent + n; b++) {
+        while (b->error && !c->ending) {
+            visitor_produce_all(&p->v, p->h, -1, NULL, b, 1);
+            check(p, b->error, true);
+        }
+        if (!b->error)
+            p->h->retained = b->offset;
+    }
+}
+
+void producer_work(void *history)
+{
+    struct history *h = history;
+    struct cluster *c = h->c;
+    struct producer p = {.h = h, .stamp.writer = c->writers++};
+    p.options =
+        (struct batch_options){.producer_id = CLUSTER_PRODUCER_IDS + p.stamp.writer, .leader_epoch = -1};
+    visitor_init(&p.v, c);
+    h->retained = 0;
+    while (!c->ending) {
+        write_burst(&p, run_chance(c->r, 1, 2) ? 1 : 1 + run_below(c->r, CLUSTER_IN_FLIGHT));
+        if (h->acks >= CLUSTER_CALM_ACKS)
+            visitor_pause(&p.v);
+    }
+    for (uint32_t i = 0; i < CLUSTER_IN_FLIGHT; i++)
+        batch_builder_destroy(&p.batches[i]);
+    visitor_end(&p.v);
+    c->clients--;
+}
