@@ -122,40 +122,56 @@ int32_t visitor_fill(struct visitor *v, struct stamp stamp, const struct batch_o
 struct produce_call {
     struct ask ask;
     struct kp_produce_response response;
+    struct fiber *waiter;
+    bool over;
 };
 
-static void ignore(struct ask *a)
+static void on_response(struct ask *a)
 {
-    (void)a;
+    struct produce_call *call = SL_CONTAINER_OF(a, struct produce_call, ask);
+    call->over = true;
+    if (call->waiter)
+        fiber_wake(call->waiter);
 }
 
-// Responses come in order, so it waits for the last one only.
-static void send_batches(struct visitor *v, const struct history *h, struct kp_produce_request request,
-                         const struct produced *batches, struct produce_call *calls, uint32_t n)
+static void on_timeout(struct timer *t)
+{
+    link_fail(&SL_CONTAINER_OF(t, struct visitor, timer)->link, -ETIMEDOUT);
+}
+
+// Returns how many it has sent, when all of them have ended.
+static uint32_t send_batches(struct visitor *v, const struct history *h, struct kp_produce_request request,
+                             const struct produced *batches, struct produce_call *calls, uint32_t n)
 {
     struct kp_produce_request_partition_produce_data part = {.index = h->partition};
     struct kp_produce_request_topic_produce_data topic = {
         .name = kp_str_of(h->topic), .partition_data = &part, .partition_data_n = 1};
-    uint32_t patience_ms = v->timeout_ms ? 2 * (uint32_t)v->timeout_ms : CLUSTER_TIMEOUT_MS + 500;
+    uint64_t patience_ms = v->timeout_ms ? 2ull * (uint32_t)v->timeout_ms : CLUSTER_TIMEOUT_MS + 500;
+    uint32_t sent = 0;
     request.topic_data = &topic;
     request.topic_data_n = 1;
     visitor_connect(v);
-    for (uint32_t i = 0; i < n; i++) {
-        struct produce_call *call = &calls[i];
-        part.records.p = batches[i].batch->buf;
-        part.records.n = (int32_t)batches[i].batch->len;
-        if (i + 1 == n) {
-            (void)ask_into(&v->link, &call->ask, KEY_PRODUCE, 12, &request, &call->response, &v->arena,
-                           patience_ms);
-            break;
-        }
-        call->ask = (struct ask){
-            .done = ignore, .resp = &call->response, .api = KEY_PRODUCE, .version = 12, .into = &v->arena};
+    timer_init(&v->timer, on_timeout);
+    timer_set(v->c->people, &v->timer, reactor_now(v->c->people) + patience_ms * MS);
+    do {
+        struct produce_call *call = &calls[sent];
+        part.records.p = batches[sent].batch->buf;
+        part.records.n = (int32_t)batches[sent].batch->len;
+        *call = (struct produce_call){.ask = {.done = on_response,
+                                              .resp = &call->response,
+                                              .api = KEY_PRODUCE,
+                                              .version = 12,
+                                              .into = &v->arena}};
         ask_send(&v->link, &call->ask, &request);
-        fiber_sleep(run_skewed(v->c->r, 0, 5000) * 1000);
+        if (++sent < n)
+            fiber_sleep(run_skewed(v->c->r, 0, 30000) * 1000);
+    } while (sent < n && !calls[sent - 1].over);
+    for (struct produce_call *call = calls; call < calls + sent; call++) {
+        call->waiter = fiber_current();
+        fiber_park_until(&call->over);
     }
-    if (calls[n - 1].ask.err)
-        visitor_move_to(v, v->node); // ends the other calls
+    timer_cancel(v->c->people, &v->timer);
+    return sent;
 }
 
 static void acknowledged(struct history *h, const struct produced *p)
@@ -168,15 +184,15 @@ static void acknowledged(struct history *h, const struct produced *p)
     sum->bytes_acked += p->batch->len;
 }
 
-void visitor_produce_all(struct visitor *v, struct history *h, int16_t acks, const char *txn_id,
-                         struct produced *batches, uint32_t n)
+uint32_t visitor_produce_all(struct visitor *v, struct history *h, int16_t acks, const char *txn_id,
+                             struct produced *batches, uint32_t n)
 {
     struct kp_produce_request request = {.transactional_id = kp_str_of(txn_id), .acks = acks};
     struct produce_call calls[CLUSTER_IN_FLIGHT];
     int32_t epoch = h->leader_epoch, named_leader = 0;
     bool failed = false;
     request.timeout_ms = v->timeout_ms ? v->timeout_ms : run_chance(v->c->r, 1, 2) ? CLUSTER_TIMEOUT_MS : 100;
-    send_batches(v, h, request, batches, calls, n);
+    n = send_batches(v, h, request, batches, calls, n);
     for (uint32_t i = 0; i < n; i++) {
         struct produced *p = &batches[i];
         if (calls[i].ask.err == -EBADMSG)
@@ -202,12 +218,13 @@ void visitor_produce_all(struct visitor *v, struct history *h, int16_t acks, con
         visitor_move_to(v, named_leader);
     else if (failed)
         visitor_move_on(v);
+    return n;
 }
 
 int16_t visitor_produce(struct visitor *v, struct history *h, int16_t acks, const char *txn_id)
 {
     struct produced p = {.batch = &v->batch};
-    visitor_produce_all(v, h, acks, txn_id, &p, 1);
+    (void)visitor_produce_all(v, h, acks, txn_id, &p, 1);
     return p.error;
 }
 

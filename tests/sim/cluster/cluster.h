@@ -211,6 +211,7 @@ struct stamp {
 struct visitor {
     struct cluster *c;
     struct link link;
+    struct timer timer;
     int32_t
         node; // that it asks; it tries another one after each failure, and so finds leaders that were deposed too
     uint32_t failures;  // of late
@@ -239,9 +240,10 @@ struct produced {
     int16_t error;
     int64_t offset;
 };
-// Fiber. The same for up to CLUSTER_IN_FLIGHT batches, a request each, without waiting for the responses in between.
-void visitor_produce_all(struct visitor *v, struct history *h, int16_t acks, const char *txn_id,
-                         struct produced *batches, uint32_t n);
+// Fiber. The same for up to CLUSTER_IN_FLIGHT batches, a request each. It sends the next one only while the last has no response, so all
+// are in flight when the partition stalls. Returns how many it has sent.
+uint32_t visitor_produce_all(struct visitor *v, struct history *h, int16_t acks, const char *txn_id,
+                             struct produced *batches, uint32_t n);
 bool clients_may_retry(const struct cluster *c, int16_t error); // of a Produce
 // producer.c
 void producer_work(void *history);

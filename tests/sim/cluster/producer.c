@@ -10,17 +10,16 @@ struct producer {
     struct stamp stamp;
     struct batch_options options;
     struct batch_builder batches[CLUSTER_IN_FLIGHT];
-    struct produced sent[CLUSTER_IN_FLIGHT];
+    struct produced queue[CLUSTER_IN_FLIGHT]; // oldest first
 };
 
-static void fill(struct producer *p, uint32_t i)
+static void fill(struct producer *p, struct produced *b)
 {
-    struct batch_builder spare = p->batches[i];
+    struct batch_builder *own = &p->batches[b->batch - p->batches], spare = *own;
     p->stamp.number++;
     p->options.base_sequence += visitor_fill(&p->v, p->stamp, &p->options);
-    p->batches[i] = p->v.batch;
+    *own = p->v.batch;
     p->v.batch = spare;
-    p->sent[i] = (struct produced){.batch = &p->batches[i]};
 }
 
 static void check(const struct producer *p, int16_t error, bool is_oldest)
@@ -31,24 +30,28 @@ static void check(const struct producer *p, int16_t error, bool is_oldest)
                      kerr_name(error));
 }
 
-static void write_burst(struct producer *p, uint32_t n)
+static void write_burst(struct producer *p)
 {
     struct cluster *c = p->v.c;
     bool is_oldest = true;
-    for (uint32_t i = 0; i < n; i++)
-        fill(p, i);
-    visitor_produce_all(&p->v, p->h, -1, NULL, p->sent, n);
-    for (struct produced *b = p->sent; b < p->sent + n; b++) {
+    uint32_t n = visitor_produce_all(&p->v, p->h, -1, NULL, p->queue, CLUSTER_IN_FLIGHT);
+    for (struct produced *b = p->queue; b < p->queue + n; b++) {
         check(p, b->error, is_oldest);
         is_oldest &= !b->error;
     }
-    for (struct produced *b = p->sent; b < p->sent + n; b++) {
+    for (struct produced *b = p->queue; b < p->queue + n; b++) {
         while (b->error && !c->ending) {
-            visitor_produce_all(&p->v, p->h, -1, NULL, b, 1);
+            (void)visitor_produce_all(&p->v, p->h, -1, NULL, b, 1);
             check(p, b->error, true);
         }
         if (!b->error)
             p->h->retained = b->offset;
+    }
+    for (; n; n--) {
+        struct produced done = p->queue[0];
+        memmove(p->queue, p->queue + 1, sizeof(p->queue) - sizeof(done));
+        p->queue[CLUSTER_IN_FLIGHT - 1] = done;
+        fill(p, &done);
     }
 }
 
@@ -60,9 +63,13 @@ void producer_work(void *history)
     p.options =
         (struct batch_options){.producer_id = CLUSTER_PRODUCER_IDS + p.stamp.writer, .leader_epoch = -1};
     visitor_init(&p.v, c);
+    for (uint32_t i = 0; i < CLUSTER_IN_FLIGHT; i++) {
+        p.queue[i].batch = &p.batches[i];
+        fill(&p, &p.queue[i]);
+    }
     h->retained = 0;
     while (!c->ending) {
-        write_burst(&p, run_chance(c->r, 1, 2) ? 1 : 1 + run_below(c->r, CLUSTER_IN_FLIGHT));
+        write_burst(&p);
         if (h->acks >= CLUSTER_CALM_ACKS)
             visitor_pause(&p.v);
     }

@@ -11,8 +11,8 @@
 static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
 
 // These occur only when --with names them.
-static const uint32_t ON_REQUEST = WITHOUT_WIPES | WITHOUT_PIPELINING | WITHOUT_FULL_LEADER |
-                                   WITHOUT_FROZEN_LEADER | WITHOUT_ISOLATED_LEADER | WITHOUT_BLOCKED_LEADER;
+static const uint32_t ON_REQUEST = WITHOUT_WIPES | WITHOUT_FULL_LEADER | WITHOUT_FROZEN_LEADER |
+                                   WITHOUT_ISOLATED_LEADER | WITHOUT_BLOCKED_LEADER;
 
 bool cluster_has(const struct cluster *c, uint32_t part)
 {
