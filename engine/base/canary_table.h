@@ -71,6 +71,12 @@
     X(FENCE_AFTER_PAUSE, "controller: time in which it stood still counts against sessions")                 \
     X(ELR_KEEPS_REMOVED, "controller: a replica that was moved away stays eligible")                         \
     X(CLEAR_ELR_LEADERLESS, "controller: a new min.insync.replicas makes it forget who may lead again")      \
+    X(GROWN_WITHOUT_ELR, "controller: a cluster that began as a standalone broker has no eligible replicas") \
+    X(LOST_STAYS_IN_ISR, "controller: without ELR the last replica in sync leads again though it is empty")  \
+    X(SILENT_SOLE_HEIR, "controller: a broker that may be dead becomes the only replica that may lead")      \
+    X(UNCLEAN_TAKES_ANY, "controller: an unclean election does not compare the replicas' logs")              \
+    X(UNCLEAN_TAKES_EMPTY, "controller: an unclean election takes an empty replica that is back first")      \
+    X(PREFERRED_WAITS, "controller: after a restart of all, preferred leaders wait for the periodic check")  \
     X(DECIDE_TWICE, "controller: the next decision does not wait until a new topic is committed")            \
     X(COORD_LOADS_TO_HW, "a new coordinator loads only what lies below its high watermark")                  \
     X(COORD_NEEDS_MIN_ISR, "a new coordinator of groups serves nobody while too few replicas are in sync")   \

@@ -62,6 +62,8 @@ void meta_publish_begin(struct meta *m)
     m->next_image = meta_freeze(m);
     if (!m->next_image) // records are durable that no image shows: only a new start can go on
         sl_panic("meta: out of memory for an image");
+    meta_log_changes(m);
+    features_check_min_isr(m);
     if (m->node)
         node_delta(m->node);
     else if (m->reconfigured_n)
@@ -130,7 +132,9 @@ static void run_job(struct meta *m, struct meta_job *j)
         op_unregister_broker(m, j->req);
         break;
     case META_CONTROL:
-        op_control(m, j->req);
+        if (control_defers(m, j))
+            return;
+        op_control(m, j);
         break;
     case META_APPLIED:
         *(int64_t *)j->req = m->next_offset;

@@ -255,7 +255,10 @@ static bool may_lead(const struct meta *m, const struct meta_partition *p)
     enum meta_role role = meta_role_of(p, self);
     if (role != META_FOLLOWER)
         return role == META_LEADER;
-    return p->leader == NO_LEADER && (meta_ids_have(p->isr, p->isr_n, self) || p->replicas_n == 1);
+    bool led_last =
+        meta_ids_have(p->elr, p->elr_n, self) && meta_ids_have(p->last_known_elr, p->last_known_elr_n, self);
+    return p->leader == NO_LEADER &&
+           (meta_ids_have(p->isr, p->isr_n, self) || led_last || p->replicas_n == 1);
 }
 
 static void add_lead(struct meta *m, struct recs *rs, const struct meta_topic *t, uint32_t i)

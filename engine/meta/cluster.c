@@ -2,12 +2,16 @@
 // ClusterControlManager.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/canary.h"
 #include "proto/gen/config_record.h"
 #include "proto/gen/feature_level_record.h"
 #include "proto/gen/unregister_broker_record.h"
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
+
+#define MIN_ISR "min.insync.replicas"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 
@@ -52,7 +56,7 @@ static const struct meta_broker *first_unable(const struct broker_state *v, uint
 
 static bool turns_elr_on(const struct meta *m, const struct meta_feature_update *f)
 {
-    return !strcmp(f->name, "eligible.leader.replicas.version") && f->level > state_feature(m, f->name);
+    return !strcmp(f->name, FEATURE_ELR) && f->level > state_feature(m, f->name);
 }
 
 static int16_t check_cluster(struct meta *m, struct meta_update_features *u,
@@ -75,7 +79,7 @@ static int16_t check_cluster(struct meta *m, struct meta_update_features *u,
 // Eligible leader replicas are sound only if leaders and controller count with the same min.insync.replicas: the cluster's.
 static void pin_min_isr(struct meta *m, struct recs *rs)
 {
-    static const char key[] = "min.insync.replicas";
+    static const char key[] = MIN_ISR;
     const struct meta_image *img = &m->image->pub;
     char value[24];
     snprintf(value, sizeof(value), "%lld", (long long)m->base.min_insync_replicas);
@@ -148,6 +152,80 @@ void op_update_features(struct meta *m, struct meta_update_features *u)
     recs_free(&rs);
 }
 
+// ---- eligible leader replicas in a cluster that began as a standalone broker --------------------------------------------
+static const struct meta_feature_update ELR_ON = {.name = FEATURE_ELR, .level = 1, .type = UPGRADE};
+
+static const char *cluster_min_isr(const struct meta_image *img)
+{
+    return meta_resource_config(meta_find_resource(img, META_RES_BROKER, ""), MIN_ISR);
+}
+
+// Why only an operator may enable the feature; NULL: nothing speaks against it. Enabling it makes one min.insync.replicas that of
+// all brokers, which must not lower anybody's unasked.
+static const char *elr_obstacle(const struct meta *m)
+{
+    const struct meta_image *img = &m->image->pub;
+    if (m->elr_declined)
+        return "the feature was disabled";
+    if (m->has_bootstrap)
+        return "the cluster was formatted without the feature";
+    if (state_feature(m, "metadata.version") < MV_ELR)
+        return "it needs metadata.version 4.0-IV1";
+    for (const struct meta_resource *r = img->resources; r < img->resources + img->resources_n; r++)
+        if (r->type == META_RES_BROKER && r->name[0] && meta_resource_config(r, MIN_ISR))
+            return "a broker has a dynamic " MIN_ISR " of its own";
+    if (!cluster_min_isr(img) && !cfg_is_broker(m->cfg) &&
+        cfg_value_from(m->cfg, CFG_MIN_INSYNC_REPLICAS) == CFG_FROM_DEFAULT)
+        return "this controller does not know the brokers' " MIN_ISR ", so set that cluster-wide first";
+    return NULL;
+}
+
+// The registrations that a standalone broker left lack the feature: it is due when they have been replaced.
+bool features_elr_is_due(const struct meta *m)
+{
+    return !state_feature(m, FEATURE_ELR) && !SL_CANARY(GROWN_WITHOUT_ELR) && !elr_obstacle(m) &&
+           !first_unable(m->brokers, m->brokers_n, &ELR_ON) &&
+           !first_unable(m->controllers, m->controllers_n, &ELR_ON);
+}
+
+void features_enable_elr(struct meta *m)
+{
+    struct meta_update_features u = {.updates = &ELR_ON, .n = 1};
+    op_update_features(m, &u);
+    if (!u.error)
+        sl_log(SL_INFO, "controller", "enabled eligible leader replicas (ELR) cluster-wide " MIN_ISR "=%s",
+               cluster_min_isr(&m->image->pub));
+}
+
+void features_check_elr(const struct meta *m)
+{
+    const char *why = state_feature(m, FEATURE_ELR) ? NULL : elr_obstacle(m);
+    if (why)
+        sl_log(SL_WARN, "controller",
+               "eligible leader replicas (ELR) are off: %s. Without them a partition may need all its "
+               "replicas back "
+               "after a disk is lost. To enable them: kafka-features.sh upgrade --feature " FEATURE_ELR "=1",
+               why);
+}
+
+void features_check_min_isr(struct meta *m)
+{
+    const struct meta_image *img = &m->next_image->pub;
+    const char *text = img->acls ? cluster_min_isr(img) : NULL; // without ACLs the image is not current yet
+    int64_t cluster = text ? strtoll(text, NULL, 10) : 0, own = cfg_int(m->cfg, CFG_MIN_INSYNC_REPLICAS);
+    if (cluster == m->checked_min_isr)
+        return;
+    m->checked_min_isr = cluster;
+    if (text && cluster != own && cfg_value_from(m->cfg, CFG_MIN_INSYNC_REPLICAS) != CFG_FROM_DEFAULT)
+        sl_log(
+            SL_WARN, "meta",
+            MIN_ISR
+            "=%lld in this node's configuration has no effect: the cluster-wide value %lld overrides it. To "
+            "change that: sluice config set broker default " MIN_ISR "=%lld",
+            (long long)own, (long long)cluster, (long long)own);
+}
+
+// ---- registrations ------------------------------------------------------------------------------------------------------
 void op_unregister_broker(struct meta *m, struct meta_unregister *u)
 {
     struct broker_state *b = state_broker(m, u->id);

@@ -201,7 +201,9 @@ struct meta {
     uint32_t brokers_n, controllers_n;
     struct named_level *features;
     uint32_t features_n;
-    struct frozen_acls *acls;       // NULL: never frozen
+    bool elr_declined;        // a record has set eligible.leader.replicas.version to 0
+    int64_t checked_min_isr;  // the cluster-wide value that was last compared with the configuration file
+    struct frozen_acls *acls; // NULL: never frozen
     struct acl_change *acl_changes; // since then
     struct resource_state *resources;
     struct quota_state *quotas;
@@ -518,10 +520,20 @@ void op_alter_configs(struct meta *m, struct meta_alter *a);             // alte
 void op_alter_quotas(struct meta *m, struct meta_alter_quotas *a);       // quotas.c
 void op_update_features(struct meta *m, struct meta_update_features *u); // cluster.c
 void op_unregister_broker(struct meta *m, struct meta_unregister *u);
+// A standalone broker runs without eligible leader replicas. The active controller enables them once it has become a cluster.
+#define FEATURE_ELR "eligible.leader.replicas.version"
+bool features_elr_is_due(const struct meta *m);
+void features_enable_elr(struct meta *m);
+void features_check_elr(const struct meta *m); // warns if they are off and will stay off
+void features_check_min_isr(
+    struct meta *m); // warns if m->next_image overrides the file's min.insync.replicas
+// change_log.c: logs how m->next_image differs from m->image, on the node that decided it.
+void meta_log_changes(const struct meta *m);
 
 // ---- control/: the duties of a cluster's controller ---------------------------------------------------------
-struct meta_control;
-void op_control(struct meta *m, struct meta_control *c);
+// True: the job, a META_CONTROL, has to wait for brokers' responses, and is queued again then.
+bool control_defers(struct meta *m, struct meta_job *job);
+void op_control(struct meta *m, struct meta_job *job);
 void control_start(struct meta *m);    // on a node with that role, once it has an image
 void control_activate(struct meta *m); // it may decide from now on, and the image is current
 void control_work(struct meta *m);     // the worker's, when control_due

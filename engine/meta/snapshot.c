@@ -39,6 +39,8 @@ static void add_features(const struct meta *m, struct recs *rs)
     for (uint32_t i = 0; i < m->features_n; i++)
         if (strcmp(m->features[i].name, "metadata.version") != 0)
             add_feature(rs, m->features[i].name, m->features[i].level);
+    if (m->elr_declined)
+        add_feature(rs, FEATURE_ELR, 0);
 }
 
 // Registrations as they were appended, but for what happened to them since.

@@ -154,6 +154,8 @@ int state_set_feature(struct meta *m, struct kp_str name, int16_t level)
     if (name.n <= 0 || (size_t)name.n >= sizeof(f.name))
         return -EPROTONOSUPPORT;
     memcpy(f.name, name.p, (size_t)name.n);
+    if (!strcmp(f.name, FEATURE_ELR))
+        m->elr_declined = !level;
     uint32_t i = 0;
     while (i < m->features_n && strcmp(m->features[i].name, f.name) < 0)
         i++;
@@ -195,7 +197,7 @@ void state_clear(struct meta *m)
     acls_clear(m);
     recs_free(&m->txn_recs);
     m->features_n = 0;
-    m->in_txn = m->beyond_snapshots = false;
+    m->in_txn = m->beyond_snapshots = m->elr_declined = false;
 }
 
 void state_destroy(struct meta *m)

@@ -32,6 +32,20 @@ static bool end_unknown(const struct part *p, const struct shard_offsets *q, con
            e->high_watermark < p->replica->lead.epoch_start;
 }
 
+// The controller compares the replicas of a partition that has no leader (meta/control/log_survey.h).
+static bool is_surveyed(const struct part *p, const struct shard_offsets *q)
+{
+    return p && p->replica && p->replica->role == REPLICA_RESTS && q->who.any_replica;
+}
+
+static int16_t check_offsets(const struct shard *s, const struct part *p, const struct shard_offset_part *o,
+                             const struct shard_offsets *q)
+{
+    if (is_surveyed(p, q) && !p->replica->cutting)
+        return KERR_NONE;
+    return shard_check_serves(s, p, o->current_leader_epoch, q->who.any_replica);
+}
+
 // True when the answer needs no look into the log.
 static bool offset_at_once(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q)
 {
@@ -45,7 +59,8 @@ static bool offset_at_once(struct part *p, struct shard_offset_part *o, const st
         if (end_unknown(p, q, &e))
             o->error = KERR_OFFSET_NOT_AVAILABLE;
         o->offset = offsets_limit(q, &e);
-        o->leader_epoch = e.leader_epoch;
+        o->leader_epoch =
+            is_surveyed(p, q) ? epoch_cache_for_offset(log_epochs(p->log), o->offset - 1) : e.leader_epoch;
         return true;
     case TS_EARLIEST:
     case TS_EARLIEST_LOCAL:
@@ -94,7 +109,7 @@ static void offsets_fiber(void *arg)
         struct shard_offset_part *o = &run->q->parts[i];
         struct part *p = shard_find(s, &o->topic_id, o->partition);
         if (!o->error)
-            o->error = shard_check_serves(s, p, o->current_leader_epoch, run->q->who.any_replica);
+            o->error = check_offsets(s, p, o, run->q);
         if (!p || o->error || offset_at_once(p, o, run->q))
             continue;
         p->refs++;
@@ -117,7 +132,7 @@ void query_offsets(struct shard *s, struct asker from, struct shard_offsets *q)
         struct part *p = shard_find(s, &o->topic_id, o->partition);
         o->offset = o->found_timestamp = -1;
         o->leader_epoch = -1;
-        o->error = shard_check_serves(s, p, o->current_leader_epoch, q->who.any_replica);
+        o->error = check_offsets(s, p, o, q);
         if (!o->error)
             all &= offset_at_once(p, o, q);
     }

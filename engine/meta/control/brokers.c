@@ -80,6 +80,7 @@ static void unfence(struct decision *d, struct meta_broker *b)
     registration_change r = change_of(b);
     b->fenced = false;
     r.fenced = -1;
+    session_of(d->sessions, b->id)->serving_since = d->now;
     recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_FENCED, &r);
     broker_review(d, false);
 }
@@ -115,16 +116,16 @@ static bool others_applied(struct decision *d, int64_t offset)
 // True when it may go: no broker sends clients to it any more.
 static bool shut_down(struct decision *d, struct meta_broker *b)
 {
-    struct session *s = session_of(d->sessions, b->id);
     registration_change r = change_of(b);
     if (leads_any(d->img, b->id)) {
         b->shutting_down = true;
         r.in_controlled_shutdown = 1;
         recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_SHUTDOWN, &r);
         broker_review(d, false);
-        s->moved_at = d->offset + d->rs.n - 1;
+        session_of(d->sessions, b->id)->moved_at = d->offset + d->rs.n - 1;
         return false;
     }
+    struct session *s = session_of(d->sessions, b->id);
     if (b->shutting_down && !s->moved_at) // it began under another controller
         s->moved_at = d->img->offset;
     return !b->shutting_down || others_applied(d, s->moved_at);
@@ -174,6 +175,8 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
     if (!decision_knows(d, in->broker_id, in->broker_epoch))
         return KERR_STALE_BROKER_EPOCH;
     struct meta_broker *b = broker_edit(d, in->broker_id);
+    bool was_silent = session_of(d->sessions, b->id)->silent;
+    session_of(d->sessions, b->id)->silent = false;
     bool fence = !take_offline_dirs(d, b, in) || in->want_fence;
     take_cordons(d, b, in);
     out->is_caught_up = in->current_metadata_offset >= b->registered_at;
@@ -182,6 +185,8 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
         rule_fence(d, b->id);
     else if (b->fenced && out->is_caught_up)
         unfence(d, b);
+    else if (!b->fenced && was_silent) // partitions may have waited for this sign of life
+        broker_review(d, false);
     out->is_fenced = b->fenced;
     struct session *s = session_of(d->sessions, b->id);
     s->applied = in->current_metadata_offset;

@@ -127,20 +127,50 @@ static int32_t first_usable(const struct change *c, struct ids among)
     return NO_LEADER;
 }
 
+static bool is_silent(const struct change *c, int32_t broker)
+{
+    return c->d->sessions && session_of(c->d->sessions, broker)->silent;
+}
+
+static struct ids heard_of(const struct change *c, struct ids all)
+{
+    struct ids heard = all;
+    for (uint32_t i = 0; i < all.n; i++)
+        if (is_silent(c, all.v[i]))
+            heard = ids_without(c->d, heard, (struct ids){&all.v[i], 1});
+    return heard;
+}
+
 static int32_t elect_clean(const struct change *c)
 {
     if (c->preferred && ids_have(c->isr, c->replicas.v[0]))
         return c->replicas.v[0];
     if (ids_have(c->isr, c->was->leader))
         return c->was->leader;
-    return first_usable(c, c->isr.n ? c->isr : eligible(c));
+    struct ids among = c->isr.n ? c->isr : eligible(c);
+    int32_t heard = c->was->leader == NO_LEADER ? first_usable(c, heard_of(c, among)) : NO_LEADER;
+    return heard != NO_LEADER ? heard : first_usable(c, among);
 }
 
-// The last leader is likely to have the most.
-static int32_t elect_unclean(const struct change *c)
+// Whether the leader would become the only replica known to have all records, though it may be dead. When all brokers fail
+// at once they are fenced one by one, and the last one's disk alone would decide whether the partition comes back.
+static bool is_unproven_heir(const struct change *c, struct ids whole)
 {
-    int32_t last = first_usable(c, IDS(c->was, last_known_elr));
-    return last != NO_LEADER ? last : first_usable(c, c->replicas);
+    if (c->leader == NO_LEADER || c->isr.n > 1 || !is_silent(c, c->leader) || SL_CANARY(SILENT_SOLE_HEIR))
+        return false;
+    if (c->d->elr && c->topic->config->min_insync_replicas > 1) // the others stay eligible
+        return false;
+    whole = ids_join(c->d, whole, IDS(c->was, elr));
+    for (uint32_t i = 0; i < whole.n; i++)
+        if (whole.v[i] != c->leader && whole.v[i] != c->lost && ids_have(c->replicas, whole.v[i]))
+            return true;
+    return false;
+}
+
+// Without the ELR nothing else would tell who may lead again.
+static struct ids last_isr(const struct change *c, struct ids asked)
+{
+    return SL_CANARY(LOST_STAYS_IN_ISR) ? asked : ids_without(c->d, asked, (struct ids){&c->lost, 1});
 }
 
 void change_settle(struct change *c)
@@ -148,18 +178,21 @@ void change_settle(struct change *c)
     struct ids asked = c->isr;
     drop_unusable(c);
     complete_reassignment(c);
+    asked = ids_without(c->d, asked, ids_without(c->d, asked, c->replicas));
     c->leader = elect_clean(c);
-    // A sole replica has all that is left of its partition, whatever it has lost.
-    if (c->leader == NO_LEADER && (c->unclean || c->was->replicas_n == 1)) {
-        bool sole = !c->unclean;
-        c->leader = sole ? first_usable(c, IDS(c->was, replicas)) : elect_unclean(c);
+    if (is_unproven_heir(c, asked)) { // until one of them sends a heartbeat
+        c->leader = NO_LEADER;
+        c->isr = NOBODY;
+    } else if (c->leader == NO_LEADER) {
+        // A sole replica has all that is left of its partition, whatever it has lost.
+        c->leader = c->was->replicas_n == 1 ? first_usable(c, IDS(c->was, replicas)) : recovery_elect(c);
         c->went_unclean = c->leader != NO_LEADER;
         c->recovering |= c->went_unclean;
     }
     if (!c->isr.n && c->leader != NO_LEADER)
         c->isr = only(c->d, c->leader);
-    else if (!c->isr.n && !c->d->elr) // nothing else would tell who may lead again
-        c->isr = asked;
+    else if (!c->isr.n && !c->d->elr)
+        c->isr = last_isr(c, asked);
     c->elr = eligible(c);
 }
 
@@ -207,6 +240,20 @@ static bool needs_epoch(const struct change *c)
            (c->d->level < MV_QUIET_SHRINK && !ids_within(IDS(c->was, isr), c->isr));
 }
 
+// Only what change_settle establishes by itself: the partition before it may be the work of Kafka's controller.
+static void assert_sound(const struct change *c, const struct meta_partition *p)
+{
+    const struct meta_partition *was = c->was;
+    SL_ASSERT(p->leader == NO_LEADER || ids_have(IDS(p, isr), p->leader));
+    SL_ASSERT(p->leader == NO_LEADER || change_usable(c, p->leader));
+    SL_ASSERT(ids_within(IDS(p, isr), IDS(p, replicas)) || !ids_within(IDS(was, isr), IDS(was, replicas)));
+    SL_ASSERT(ids_within(IDS(p, elr), IDS(p, replicas)) || SL_CANARY(ELR_KEEPS_REMOVED));
+    for (uint32_t i = 0; i < p->elr_n; i++)
+        SL_ASSERT(!ids_have(IDS(p, isr), p->elr[i]) && p->elr[i] != c->lost);
+    SL_ASSERT(p->leader_epoch >= was->leader_epoch + (p->leader != was->leader));
+    SL_ASSERT(p->partition_epoch > was->partition_epoch);
+}
+
 bool change_record(struct change *c)
 {
     struct decision *d = c->d;
@@ -235,6 +282,8 @@ bool change_record(struct change *c)
     if (!any)
         return false;
     p.partition_epoch++;
+    assert_sound(c, &p);
+    balance_note(c);
     d->elections += c->leader != c->was->leader && c->leader != NO_LEADER;
     d->unclean_elections += c->went_unclean && c->replicas.n > 1;
     recs_add(&d->rs, REC_PARTITION_CHANGE, version_partition_at(d->level), &r);

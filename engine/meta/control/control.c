@@ -1,23 +1,29 @@
 // Runs the controller's rules in the metadata's worker: for requests, and for what time brings.
 #include "engine/meta/control/control_private.h"
 
+#include "engine/meta/control/log_survey.h"
 #include "engine/meta/control/probe.h"
 #include "proto/gen/broker_heartbeat_request.h"
+#include "proto/gen/elect_leaders_request.h"
 #include "proto/gen/keys.h"
 
 #include <stdlib.h>
 
 #define MS 1000000ull
-enum { TICK_MS = 125 };
+enum { TICK_MS = 125, RECHECK_MS = 1000, UNCLEAN_ELECTION = 1 };
 
 struct control {
     struct meta *m;
     struct timer tick;
     struct probes *probes;
+    struct surveys *surveys; // each for an ElectLeaders request, or for `periodic`
+    struct survey *periodic; // of the partitions without a leader; NULL: none
+    bool stopped;
     // while active
     struct sessions sessions;
     uint64_t balance_at, leaderless_at; // the next periodic elections
     uint64_t hasty_at;                  // from when on a broker may be fenced before its session ends
+    int64_t restored_at;                // the metadata offset at which displaced partitions were last checked
 };
 
 // ---- decisions ----------------------------------------------------------------------------------------------------------
@@ -26,39 +32,49 @@ static void begin(struct meta *m, struct decision *d)
     decision_begin(d, m, m->control ? &m->control->sessions : NULL, reactor_now(m->r));
 }
 
-// What a decision does to a broker, for the log; NULL: nothing.
-static const char *broker_news(const struct decision *d)
-{
-    const struct meta_broker *b = d->broker, *was = b ? meta_find_broker(d->img, b->id) : NULL;
-    if (!b)
-        return NULL;
-    if (!was || was->epoch != b->epoch)
-        return "has registered";
-    if (was->fenced != b->fenced)
-        return b->fenced ? "is fenced" : "serves";
-    return was->shutting_down != b->shutting_down ? "shuts down" : NULL;
-}
-
 // Appends the records, publishes the image and ends the decision. A Kafka error.
 static int16_t commit(struct meta *m, struct decision *d)
 {
-    const char *news = broker_news(d);
     bool any = d->rs.n || d->rs.rc;
     int rc = any ? meta_append(m, &d->rs, true) : 0;
-    if (!rc && news)
-        sl_log(SL_INFO, "controller", "broker %d %s: epoch=%lld new_leaders=%u", d->broker->id, news,
-               (long long)d->broker->epoch, d->elections);
     if (!rc && d->unclean_elections)
-        sl_log(SL_WARN, "controller",
-               "%u partition(s) got a leader that was not in sync: records may be lost",
+        sl_log(SL_WARN, "controller", "unclean leader election, records may be lost partitions=%u",
                d->unclean_elections);
+    if (d->wanted && m->control)
+        m->control->leaderless_at = 0;
     decision_end(d);
     if (any && !rc)
         meta_publish(m);
     return meta_error_of(rc);
 }
 
-void op_control(struct meta *m, struct meta_control *c)
+static void resume_job(struct meta *m, void *job)
+{
+    list_push_back(&m->jobs, &((struct meta_job *)job)->node);
+    meta_work(m);
+}
+
+// The worker must not wait for brokers: it would hear no heartbeats. So the request is decided on trial, to see which logs
+// matter, and is queued again when their replicas have responded.
+bool control_defers(struct meta *m, struct meta_job *job)
+{
+    struct meta_control *ask = job->req;
+    struct control *c = m->control;
+    struct decision d;
+    if (ask->api != KEY_ELECT_LEADERS || !c || c->stopped || !meta_active(m) ||
+        surveys_find(c->surveys, job) ||
+        ((const struct kp_elect_leaders_request *)ask->request)->election_type != UNCLEAN_ELECTION)
+        return false;
+    begin(m, &d);
+    d.trial = true;
+    bool defers = !decision_make(&d, ask) && d.wanted;
+    if (defers)
+        survey_start(c->surveys, &d, resume_job, job);
+    decision_end(&d);
+    return defers;
+}
+
+static void decide(struct meta *m, struct meta_control *c, const struct log_queries *logs)
 {
     struct decision d;
     if (!meta_active(m)) {
@@ -66,6 +82,7 @@ void op_control(struct meta *m, struct meta_control *c)
         return;
     }
     begin(m, &d);
+    d.logs = logs;
     int16_t error = decision_make(&d, c);
     if (!error && c->api == KEY_BROKER_HEARTBEAT)
         probes_heard(m->control->probes, ((const struct kp_broker_heartbeat_request *)c->request)->broker_id);
@@ -75,6 +92,13 @@ void op_control(struct meta *m, struct meta_control *c)
         error = commit(m, &d);
     if (error)
         decision_refuse(c, error);
+}
+
+void op_control(struct meta *m, struct meta_job *job)
+{
+    struct survey *s = m->control ? surveys_find(m->control->surveys, job) : NULL;
+    decide(m, job->req, survey_results(s));
+    survey_free(s);
 }
 
 int16_t control_unregister(struct meta *m, int32_t broker)
@@ -92,7 +116,7 @@ static void fence(struct meta *m, int32_t broker, const char *why)
     const struct meta_broker *b = meta_find_broker(&m->image->pub, broker);
     if (!b || b->fenced)
         return;
-    sl_log(SL_WARN, "controller", "broker %d %s", broker, why);
+    sl_log(SL_WARN, "controller", "fencing broker %d: it %s", broker, why);
     session_of(&m->control->sessions, broker)->deadline = 0;
     begin(m, &d);
     rule_fence(&d, broker);
@@ -112,12 +136,45 @@ static uint64_t leaderless_interval(const struct meta *m)
            MS;
 }
 
-static void elect(struct meta *m, bool (*rule)(struct decision *d), uint64_t *at, uint64_t interval)
+static void balance(struct meta *m)
 {
     struct decision d;
     begin(m, &d);
-    if (!rule(&d))
-        *at = d.now + interval;
+    if (!rule_balance(&d))
+        m->control->balance_at = d.now + balance_interval(m);
+    commit(m, &d);
+}
+
+static void restore_preferred(struct meta *m)
+{
+    struct decision d;
+    m->control->restored_at = m->next_offset;
+    begin(m, &d);
+    rule_restore_preferred(&d);
+    commit(m, &d);
+}
+
+static void resume_periodic(struct meta *m, void *control)
+{
+    ((struct control *)control)->leaderless_at = 0;
+    m->control_due = true;
+    meta_work(m);
+}
+
+static void elect_leaderless(struct meta *m)
+{
+    struct control *c = m->control;
+    struct survey *used = c->periodic;
+    struct decision d;
+    begin(m, &d);
+    d.logs = survey_results(used);
+    bool more = rule_leaderless(&d);
+    if (d.wanted || !more) {
+        survey_free(used);
+        c->periodic = d.wanted ? survey_start(c->surveys, &d, resume_periodic, c) : NULL;
+    }
+    if (!more)
+        c->leaderless_at = d.now + (d.recheck ? RECHECK_MS * MS : leaderless_interval(m));
     commit(m, &d);
 }
 
@@ -126,7 +183,7 @@ void control_work(struct meta *m)
 {
     struct control *c = m->control;
     m->control_due = false;
-    if (!c || !meta_active(m))
+    if (!c || c->stopped || !meta_active(m))
         return;
     uint64_t now = reactor_now(m->r);
     int32_t silent = sessions_expired(&c->sessions, &m->image->pub, now);
@@ -136,10 +193,14 @@ void control_work(struct meta *m)
         fence(m, gone, "refuses connections");
     } else if (silent >= 0) {
         fence(m, silent, "sent no heartbeat within broker.session.timeout.ms");
-    } else if (now >= c->leaderless_at) {
-        elect(m, rule_leaderless, &c->leaderless_at, leaderless_interval(m));
+    } else if (features_elr_is_due(m)) {
+        features_enable_elr(m);
+    } else if (now >= c->leaderless_at && (!c->periodic || survey_results(c->periodic))) {
+        elect_leaderless(m);
+    } else if (c->sessions.displaced_n && c->restored_at != m->next_offset) {
+        restore_preferred(m);
     } else if (now >= c->balance_at && cfg_bool(m->cfg, CFG_AUTO_LEADER_REBALANCE_ENABLE)) {
-        elect(m, rule_balance, &c->balance_at, balance_interval(m));
+        balance(m);
     }
 }
 
@@ -160,6 +221,8 @@ void control_broker_left(struct meta *m, int32_t broker)
     if (!m->control || !meta_active(m))
         return;
     probes_suspect(m->control->probes, broker);
+    if (meta_find_broker(&m->image->pub, broker))
+        session_of(&m->control->sessions, broker)->silent = true;
     if (SL_CANARY(FENCE_ALL_ON_FLAP))
         session_of(&m->control->sessions, broker)->deadline = reactor_now(m->r) + 500 * MS;
 }
@@ -180,6 +243,7 @@ void control_start(struct meta *m)
         sl_panic("controller: out of memory");
     c->m = m;
     c->probes = probes_create(m->r);
+    c->surveys = surveys_create(m);
     timer_init(&c->tick, on_tick);
     timer_set(m->r, &c->tick, reactor_now(m->r) + TICK_MS * MS);
 }
@@ -192,7 +256,10 @@ void control_activate(struct meta *m)
     uint64_t now = reactor_now(m->r);
     int64_t term = SL_MAX(cfg_int(m->cfg, CFG_BROKER_SESSION_TIMEOUT_MS), (int64_t)TICK_MS);
     sessions_begin(&c->sessions, img, (uint64_t)term * MS, now);
+    c->sessions.balance_interval =
+        cfg_bool(m->cfg, CFG_AUTO_LEADER_REBALANCE_ENABLE) ? balance_interval(m) : 0;
     c->leaderless_at = now;
+    features_check_elr(m);
     c->balance_at = now + balance_interval(m);
     for (uint32_t i = 0; i < img->brokers_n; i++) // the last controller may have been a broker, too
         probes_suspect(c->probes, img->brokers[i].id);
@@ -203,6 +270,8 @@ void control_stop(struct meta *m)
     if (!m->control)
         return;
     timer_cancel(m->r, &m->control->tick);
+    m->control->stopped = true;
+    surveys_end(m->control->surveys);
     probes_end(m->control->probes);
 }
 
@@ -211,7 +280,8 @@ void control_destroy(struct meta *m)
     if (!m->control)
         return;
     probes_destroy(m->control->probes);
-    free(m->control->sessions.v);
+    surveys_destroy(m->control->surveys);
+    sessions_free(&m->control->sessions);
     free(m->control);
     m->control = NULL;
 }

@@ -13,15 +13,32 @@ struct session {
     uint64_t deadline; // ns; 0: it has no session
     int64_t applied;   // the metadata offset of its last heartbeat
     int64_t moved_at;  // in a controlled shutdown: an offset by which it led nothing; 0: not yet
+    // It may be dead: no heartbeat since this controller took over or its connection ended, or for half a session.
+    bool silent;
+    uint64_t serving_since; // when it was unfenced, or this controller took over
+    // balance.c: how often it has left ISRs of late while it served, when last, and from when on it gets leaderships back
+    uint32_t strikes;
+    uint64_t struck_at, trusted_at;
+};
+// A partition that came back from having no leader, under a replica that is not its preferred one.
+struct displaced {
+    struct sl_uuid topic;
+    int32_t index;
+    uint64_t until; // from then on it is left to the periodic election
 };
 struct sessions {
     struct session *v;
     uint32_t n;
     uint64_t term;   // broker.session.timeout.ms, in ns
     uint64_t looked; // when sessions_expired last ran
+    uint64_t
+        balance_interval; // leader.imbalance.check.interval.seconds, in ns; 0: no automatic preferred elections
+    struct displaced *displaced;
+    uint32_t displaced_n, displaced_cap;
 };
 // Forgets all, and gives each unfenced broker a whole term.
 void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t term, uint64_t now);
+void sessions_free(struct sessions *s);
 struct session *session_of(struct sessions *s, int32_t id); // made if need be; valid until another is
 // The unfenced broker whose session ran out first; -1: none. To be called several times a second.
 int32_t sessions_expired(struct sessions *s, const struct meta_image *img, uint64_t now);
@@ -40,6 +57,11 @@ struct decision {
     struct meta_broker *broker; // the one registration that it changes, or NULL
     struct changed *changed;    // partitions
     uint32_t elections, unclean_elections;
+    // recovery.c
+    const struct log_queries *logs; // what replicas have reported; may be NULL
+    struct log_wanted *wanted;      // partitions whose election needs such reports, last first
+    bool trial;                     // its records will be dropped
+    bool recheck;                   // an election was put off, and is to be tried again soon
 };
 void decision_begin(struct decision *d, const struct meta *m, struct sessions *s, uint64_t now);
 void decision_end(struct decision *d);
@@ -91,6 +113,7 @@ struct change {
     bool recovering;
     bool preferred; // the first replica takes over from a sound leader
     bool unclean;   // a replica that may lack records may lead; from the topic's configuration
+    bool forced;    // an operator asks for that: it waits for no replica that is down
     int32_t lost;   // a broker that may have lost records; -1: none
     int32_t moved;  // a broker whose replica is in `dir` now; -1: none
     struct sl_uuid dir;
@@ -98,6 +121,7 @@ struct change {
     int32_t leader;
     struct ids elr;
     bool went_unclean;
+    bool recovery_due; // no leader now, but an unclean election follows
 };
 void change_begin(struct change *c, struct decision *d, const struct meta_topic *t, int32_t index);
 // Whether a replica may lead or be in sync: its broker serves, and its directory is online.
@@ -106,6 +130,53 @@ bool change_usable(const struct change *c, int32_t broker);
 void change_settle(struct change *c);
 // Adds the record of a settled change. False: nothing changes.
 bool change_record(struct change *c);
+
+// ---- recovery.c: elections among replicas that may all lack records -----------------------------------------------------
+// Ways to compare logs, the best first. Each kind of broker supports some; see log_survey.h.
+enum log_measure {
+    BY_LAST_EPOCH,      // leader epoch of the last record, then log end offset
+    BY_TIMESTAMP_EPOCH, // leader epoch of the record with the largest timestamp, then log end offset
+    BY_SIZE,            // bytes on disk
+    LOG_MEASURES
+};
+struct log_position {
+    bool known;
+    int32_t epoch; // -1: none
+    int64_t end;
+};
+struct log_report {
+    int32_t broker;
+    int64_t broker_epoch;
+    int32_t leader_epoch; // the partition's, when it was queried
+    bool has_end;         // by[BY_LAST_EPOCH].end is valid, even if its epoch is not
+    struct log_position by[LOG_MEASURES];
+};
+struct log_query { // of one partition
+    UT_hash_handle hh;
+    struct sl_uuid topic_id;
+    const char *topic;
+    int32_t index, leader_epoch;
+    struct log_report *reports; // one for each replica that could lead
+    uint32_t reports_n;
+};
+struct log_queries {
+    struct arena arena;
+    struct log_query *all; // those of a topic are adjacent
+};
+// The queries that a decision wants, without results. They do not point into it.
+void log_queries_init(struct log_queries *q, const struct decision *d);
+void log_queries_free(struct log_queries *q);
+// NULL: that replica is not queried.
+struct log_report *log_queries_report(const struct log_queries *q, struct kp_str topic, int32_t index,
+                                      int32_t broker);
+// The leader for a partition that has no clean candidate, or NO_LEADER. May add to the decision's `wanted`.
+int32_t recovery_elect(struct change *c);
+
+// ---- balance.c: when preferred leaders are elected automatically --------------------------------------------------------
+void balance_note(const struct change *c); // a change that is recorded
+bool balance_trusts(const struct decision *d, int32_t broker);
+// Elects the preferred leaders of displaced partitions that are in sync by now.
+void rule_restore_preferred(struct decision *d);
 
 // ---- the rules ----------------------------------------------------------------------------------------------------------
 // brokers.c

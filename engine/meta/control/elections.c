@@ -7,18 +7,20 @@
 typedef struct kp_elect_leaders_response_replica_election_result out_topic;
 typedef struct kp_elect_leaders_response_partition_result out_part;
 
-enum election { PREFERRED = 0, UNCLEAN = 1, AS_CONFIGURED };
+enum election { PREFERRED = 0, UNCLEAN = 1, AS_CONFIGURED, PREFERRED_IF_TRUSTED };
 enum { ELECTIONS_AT_ONCE = 1000 };
 
 static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t index, enum election type)
 {
     struct change c;
     change_begin(&c, d, t, index);
-    c.preferred = type == PREFERRED && d->img->clustered && c.replicas.n;
+    c.preferred = (type == PREFERRED || type == PREFERRED_IF_TRUSTED) && d->img->clustered && c.replicas.n;
     if (c.preferred ? c.was->leader == c.replicas.v[0] : c.was->leader != NO_LEADER)
         return KERR_ELECTION_NOT_NEEDED;
+    if (type == PREFERRED_IF_TRUSTED && c.preferred && !balance_trusts(d, c.replicas.v[0]))
+        return KERR_PREFERRED_LEADER_NOT_AVAILABLE;
     if (type != AS_CONFIGURED)
-        c.unclean = type == UNCLEAN;
+        c.unclean = c.forced = type == UNCLEAN;
     change_settle(&c);
     if (d->img->clustered && c.leader != c.was->leader && change_record(&c))
         return KERR_NONE;
@@ -38,7 +40,7 @@ static bool elect_some(struct decision *d, enum election type)
 
 bool rule_balance(struct decision *d)
 {
-    return elect_some(d, PREFERRED);
+    return elect_some(d, PREFERRED_IF_TRUSTED);
 }
 
 bool rule_leaderless(struct decision *d)

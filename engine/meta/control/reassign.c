@@ -19,7 +19,7 @@ static int16_t cancel(struct change *c, char *why, size_t cap)
     c->isr = ids_without(c->d, c->isr, c->adding);
     c->adding.n = c->removing.n = 0;
     change_settle(c);
-    if (!c->isr.n && (!c->elr.n || c->was->leader != NO_LEADER)) {
+    if (!c->isr.n && !c->recovery_due && (!c->elr.n || c->was->leader != NO_LEADER)) {
         snprintf(why, cap,
                  "Unable to revert partition assignment for %s:%d because it would require an unclean leader "
                  "election.",

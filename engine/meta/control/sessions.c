@@ -20,12 +20,24 @@ struct session *session_of(struct sessions *s, int32_t id)
 
 void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t term, uint64_t now)
 {
-    s->n = 0;
+    s->n = s->displaced_n = 0;
     s->term = term;
     s->looked = now;
-    for (uint32_t i = 0; i < img->brokers_n; i++)
-        if (!img->brokers[i].fenced)
-            session_of(s, img->brokers[i].id)->deadline = now + term;
+    for (uint32_t i = 0; i < img->brokers_n; i++) {
+        if (img->brokers[i].fenced)
+            continue;
+        struct session *x = session_of(s, img->brokers[i].id);
+        x->deadline = now + term;
+        x->serving_since = now;
+        x->silent = true;
+    }
+}
+
+void sessions_free(struct sessions *s)
+{
+    free(s->v);
+    free(s->displaced);
+    *s = (struct sessions){0};
 }
 
 // Time in which the controller stood still counts against nobody: it heard no heartbeat because it did not listen. A whole
@@ -46,7 +58,8 @@ int32_t sessions_expired(struct sessions *s, const struct meta_image *img, uint6
     if (!SL_CANARY(FENCE_AFTER_PAUSE))
         excuse_pause(s, now);
     for (uint32_t i = 0; i < img->brokers_n; i++) {
-        const struct session *x = session_of(s, img->brokers[i].id);
+        struct session *x = session_of(s, img->brokers[i].id);
+        x->silent |= x->deadline < now + s->term / 2;
         if (!img->brokers[i].fenced && x->deadline < first) {
             first = x->deadline;
             id = x->id;

@@ -13,6 +13,10 @@ void stream_changed(void *node)
     if (!n->m->begun)
         return;
     channel_follow_leader(n);
+    // A new controller leaves no partition to a broker alone before it has heard from it.
+    n->beat_due |= n->status->leader_id >= 0 && n->status->epoch != n->controller_epoch;
+    if (n->status->leader_id >= 0)
+        n->controller_epoch = n->status->epoch;
     node_wake(n);
     meta_work(n->m);
 }

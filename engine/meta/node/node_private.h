@@ -69,7 +69,8 @@ struct node {
     bool registered;
     bool admitted; // the state has this life's registration, and no leadership of an earlier one
     bool serving, beat_due;
-    uint64_t dir_failed_at; // ns: since when the controller has not heard of it; 0: it knows all
+    int32_t controller_epoch; // of the last active controller that was known
+    uint64_t dir_failed_at;   // ns: since when the controller has not heard of it; 0: it knows all
     // doubt.c
     uint32_t doubts; // being looked into
     bool went_back;

@@ -76,6 +76,30 @@ static inline void put_record(enum meta_record type, int16_t version, const void
         decision_end(&d);                                                                                    \
     } while (0)
 
+// What a replica reports of its log. NULL: none responds.
+static void (*log_of)(int32_t index, struct log_report *r);
+
+// As control.c does: a trial shows which logs the rule wants, and it decides with the reports.
+#define DECIDE_WITH_LOGS(rule)                                                                               \
+    do {                                                                                                     \
+        struct log_queries queries_;                                                                         \
+        struct decision d;                                                                                   \
+        decision_begin(&d, m, &sessions, now);                                                               \
+        d.trial = true;                                                                                      \
+        rule;                                                                                                \
+        log_queries_init(&queries_, &d);                                                                     \
+        decision_end(&d);                                                                                    \
+        for (const struct log_query *x = queries_.all; x && log_of; x = x->hh.next)                          \
+            for (uint32_t k_ = 0; k_ < x->reports_n; k_++)                                                   \
+                log_of(x->index, &x->reports[k_]);                                                           \
+        decision_begin(&d, m, &sessions, now);                                                               \
+        d.logs = &queries_;                                                                                  \
+        rule;                                                                                                \
+        apply(&d.rs);                                                                                        \
+        decision_end(&d);                                                                                    \
+        log_queries_free(&queries_);                                                                         \
+    } while (0)
+
 // Sees each request before it is decided.
 static void (*overhear)(int16_t api, const void *request);
 
@@ -85,7 +109,10 @@ static inline int16_t ask(int16_t api, const void *request, void *response)
     int16_t error;
     if (overhear)
         overhear(api, request);
-    DECIDE(error = decision_make(&d, &c));
+    if (api == KEY_ELECT_LEADERS)
+        DECIDE_WITH_LOGS(error = decision_make(&d, &c));
+    else
+        DECIDE(error = decision_make(&d, &c));
     return error;
 }
 
@@ -113,8 +140,8 @@ static inline void cluster_end(void)
     meta_destroy(m);
     config_free(cfg);
     arena_free(&answers);
-    free(sessions.v);
-    sessions = (struct sessions){0};
+    sessions_free(&sessions);
+    log_of = NULL;
 }
 
 // ---- brokers ------------------------------------------------------------------------------------------------------------

@@ -163,9 +163,9 @@ static void test_the_last_leader_needs_an_unclean_election(void **state)
     DECIDE(rule_leaderless(&d));
     assert_int_equal(elect(0, false), KERR_PREFERRED_LEADER_NOT_AVAILABLE);
     configure("unclean.leader.election.enable", "true");
-    DECIDE(rule_leaderless(&d));
-    assert_true(part(0)->leader == 3 && part(0)->recovering);
-    assert_int_equal(propose(0, LIST(3)), 0);
+    DECIDE_WITH_LOGS(rule_leaderless(&d));
+    assert_true(part(0)->leader == 1 && part(0)->recovering);
+    assert_int_equal(propose(0, LIST(1)), 0);
     assert_false(part(0)->recovering);
 }
 

@@ -57,6 +57,14 @@ static uint32_t usable(const struct meta_partition *p)
     return all;
 }
 
+static uint32_t silent(void)
+{
+    uint32_t all = 0;
+    for (int32_t id = 0; id < BROKERS; id++)
+        all |= (uint32_t)session_of(&sessions, id)->silent << id;
+    return all;
+}
+
 // Checks a partition after a step; then its leader acknowledges a record, if it may.
 static void check(int32_t index, bool unclean_asked)
 {
@@ -72,7 +80,8 @@ static void check(int32_t index, bool unclean_asked)
     CHECK(!((isr | elr) & ~x->whole) && !(isr & elr));
     CHECK(disks_fail || (isr | elr));
     CHECK(ids_within(IDS(p, adding), IDS(p, replicas)) && ids_within(IDS(p, removing), IDS(p, replicas)));
-    CHECK(p->leader < 0 ? !((isr | elr) & usable(p)) : (isr & 1u << p->leader) && !(isr & ~usable(p)));
+    CHECK(p->leader < 0 ? !((isr | elr) & usable(p) & ~silent())
+                        : (isr & 1u << p->leader) && !(isr & ~usable(p)));
     CHECK(p->leader_epoch >= x->epoch + (p->leader != x->leader));
     x->leader = p->leader;
     x->epoch = p->leader_epoch;
@@ -123,6 +132,8 @@ static void step(void)
         set_min_isr((const char *[]){"1", "2", "3"}[below(3)]);
     else if (what == 6)
         assign(index, id, dir_of(id, (uint64_t)below(2)));
+    else if (what == 7) // another controller takes over
+        sessions_begin(&sessions, image(), 9 * SECOND, now);
     else if (what < 15)
         broker_step(id);
     else
@@ -153,7 +164,7 @@ static void decide_damaged(int16_t api, const void *request)
         }
         decision_end(&d);
     }
-    free(apart.v);
+    sessions_free(&apart);
 }
 
 static void test_no_history_loses_a_record(void **state)
@@ -163,7 +174,7 @@ static void test_no_history_loses_a_record(void **state)
     for (seed = 0; seed < seeds; seed++) {
         sl_rand_seed(&dice, seed);
         bool elr = seed % 4 != 0;
-        disks_fail = seed % 4 == 1;
+        disks_fail = seed % 4 == 1 || seed % 8 == 4;
         overhear = seed % 25 == 0 ? decide_damaged : NULL;
         cluster_begin((int16_t)(elr ? MV_LATEST : MV_MIN + below(MV_LATEST - MV_MIN)), elr);
         for (int32_t id = 0; id < BROKERS; id++)

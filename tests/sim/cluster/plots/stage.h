@@ -102,6 +102,13 @@ void plot_pause(struct stage *s);
 void plot_moved_and_back(struct stage *s);
 void plot_min_isr_lowered(struct stage *s);
 void plot_created_twice(struct stage *s);
+// elections.c
+void plot_grown_and_wiped(struct stage *s);
+void plot_wiped_without_elr(struct stage *s);
+void plot_all_killed_one_wiped(struct stage *s);
+void plot_unclean_election(struct stage *s);
+void plot_empty_returns_first(struct stage *s);
+void plot_cold_start(struct stage *s);
 // leaders.c
 void plot_answer_before_image(struct stage *s);
 void plot_damaged_batch(struct stage *s);

@@ -1,0 +1,74 @@
+// When preferred leaders are elected automatically (auto.leader.rebalance.enable).
+//
+// After an outage the first broker to return leads everything. Those partitions do not wait for the periodic election: each goes
+// back to its preferred leader when that is in sync, once. A broker that gives up leaderships or keeps falling out of sync while it
+// serves is passed over for a while, so that leaders do not flap.
+#include "engine/meta/control/control_private.h"
+
+#include "engine/base/must.h"
+
+enum { DOUBLINGS_MAX = 4 };
+
+// All partitions that one incident hits count once. A follower is forgiven the first.
+static void strike(const struct decision *d, int32_t broker, bool led)
+{
+    struct session *s = session_of(d->sessions, broker);
+    uint64_t interval = d->sessions->balance_interval;
+    if (d->now > SL_MAX(s->trusted_at, s->struck_at) + 2 * interval)
+        s->strikes = 0;
+    if (!s->strikes || d->now >= s->struck_at + d->sessions->term) {
+        s->strikes++;
+        s->struck_at = d->now;
+    }
+    if (led || s->strikes > 1)
+        s->trusted_at = d->now + (interval << SL_MIN(s->strikes - 1, (uint32_t)DOUBLINGS_MAX));
+}
+
+void balance_note(const struct change *c)
+{
+    struct sessions *s = c->d->sessions;
+    const struct meta_partition *was = c->was;
+    if (!s || !s->balance_interval || c->leader == NO_LEADER || c->d->trial)
+        return;
+    for (uint32_t i = 0; i < was->isr_n; i++)
+        if (!ids_have(c->isr, was->isr[i]) && ids_have(c->replicas, was->isr[i]) &&
+            change_usable(c, was->isr[i]))
+            strike(c->d, was->isr[i], was->isr[i] == was->leader);
+    if (was->leader != NO_LEADER || c->leader == c->replicas.v[0] || SL_CANARY(PREFERRED_WAITS))
+        return;
+    s->displaced = must_grow(s->displaced, s->displaced_n, &s->displaced_cap, sizeof(*s->displaced));
+    s->displaced[s->displaced_n++] =
+        (struct displaced){c->topic->id, c->index, c->d->now + s->balance_interval};
+}
+
+bool balance_trusts(const struct decision *d, int32_t broker)
+{
+    return d->now >= session_of(d->sessions, broker)->trusted_at;
+}
+
+// True when nothing more is to be done for it.
+static bool restore(struct decision *d, struct displaced x)
+{
+    const struct meta_topic *t = meta_find_topic_id(d->img, &x.topic);
+    const struct meta_partition *p = decision_partition(d, t, x.index);
+    struct change c;
+    if (!p || p->leader == NO_LEADER || !p->replicas_n || p->leader == p->replicas[0] || d->now >= x.until)
+        return true;
+    if (!ids_have(IDS(p, isr), p->replicas[0]) || !balance_trusts(d, p->replicas[0]))
+        return false;
+    change_begin(&c, d, t, x.index);
+    c.preferred = true;
+    change_settle(&c);
+    change_record(&c);
+    return true;
+}
+
+void rule_restore_preferred(struct decision *d)
+{
+    struct sessions *s = d->sessions;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < s->displaced_n; i++)
+        if (!restore(d, s->displaced[i]))
+            s->displaced[kept++] = s->displaced[i];
+    s->displaced_n = kept;
+}

@@ -1,0 +1,292 @@
+// See log_survey.h. Each broker of a survey has a fiber and a connection.
+#include "engine/meta/control/log_survey.h"
+
+#include "engine/base/must.h"
+#include "engine/client/peer.h"
+#include "proto/gen/describe_log_dirs_request.h"
+#include "proto/gen/describe_log_dirs_response.h"
+#include "proto/gen/keys.h"
+#include "proto/gen/list_offsets_request.h"
+#include "proto/gen/list_offsets_response.h"
+
+#define MS 1000000ull
+enum { RETRY_MS = 100, ANY_REPLICA = -2, LATEST = -1, MAX_TIMESTAMP = -3 };
+
+struct visit {
+    struct visit *next;
+    struct survey *of;
+    int32_t broker;
+    struct peer peer;
+    struct arena arena; // of one attempt's requests and responses
+};
+struct survey {
+    struct list_node node;
+    struct surveys *all;
+    struct log_queries queries;
+    struct visit *visits;
+    uint32_t running;
+    uint64_t deadline;
+    void (*done)(struct meta *m, void *owner);
+    void *owner;
+};
+struct surveys {
+    struct meta *m;
+    struct list_node list;
+    struct fiber_wait fibers;
+};
+
+// ---- requests -----------------------------------------------------------------------------------------------------------
+static uint32_t ms_left(const struct survey *s)
+{
+    uint64_t now = reactor_now(s->all->m->r);
+    return s->deadline > now ? (uint32_t)((s->deadline - now) / MS) : 0;
+}
+
+static int ask(struct visit *v, int16_t api, const void *request, void *response)
+{
+    return ms_left(v->of) ? peer_ask(&v->peer, api, request, response, &v->arena, ms_left(v->of))
+                          : -ETIMEDOUT;
+}
+
+static struct log_report *report_of(const struct visit *v, struct kp_str topic, int32_t index)
+{
+    return log_queries_report(&v->of->queries, topic, index, v->broker);
+}
+
+static struct kp_list_offsets_request offsets_request(struct visit *v, int64_t timestamp)
+{
+    const struct log_query *all = v->of->queries.all;
+    struct kp_list_offsets_request q = {.replica_id = ANY_REPLICA, .timeout_ms = SURVEY_MS};
+    struct kp_list_offsets_request_list_offsets_partition *p =
+        must_array(&v->arena, HASH_COUNT(all), sizeof(*p));
+    q.topics = must_array(&v->arena, HASH_COUNT(all), sizeof(*q.topics));
+    for (const struct log_query *x = all; x; x = x->hh.next) {
+        struct kp_str name = kp_str_of(x->topic);
+        if (!report_of(v, name, x->index))
+            continue;
+        if (!q.topics_n || !kp_str_eq(q.topics[q.topics_n - 1].name, name))
+            q.topics[q.topics_n++] =
+                (struct kp_list_offsets_request_list_offsets_topic){.name = name, .partitions = p};
+        *p++ = (struct kp_list_offsets_request_list_offsets_partition){
+            .partition_index = x->index, .current_leader_epoch = x->leader_epoch, .timestamp = timestamp};
+        q.topics[q.topics_n - 1].partitions_n++;
+    }
+    return q;
+}
+
+// No record has the epoch of a partition without a leader: a broker that reports that one has not looked at its log.
+static void take_offset(struct log_report *r, int64_t timestamp,
+                        const struct kp_list_offsets_response_list_offsets_partition_response *in)
+{
+    if (timestamp == MAX_TIMESTAMP) {
+        r->by[BY_TIMESTAMP_EPOCH] =
+            (struct log_position){r->has_end, in->leader_epoch, r->by[BY_LAST_EPOCH].end};
+    } else if (in->offset >= 0) {
+        r->has_end = true;
+        r->by[BY_LAST_EPOCH] =
+            (struct log_position){in->leader_epoch < r->leader_epoch, in->leader_epoch, in->offset};
+    }
+}
+
+// -EAGAIN: the broker's metadata is behind.
+static int query_offsets(struct visit *v, int64_t timestamp)
+{
+    struct kp_list_offsets_request q = offsets_request(v, timestamp);
+    struct kp_list_offsets_response in;
+    bool behind = false;
+    int rc = ask(v, KEY_LIST_OFFSETS, &q, &in);
+    for (int32_t i = 0; !rc && i < in.topics_n; i++)
+        for (int32_t k = 0; k < in.topics[i].partitions_n; k++) {
+            const struct kp_list_offsets_response_list_offsets_partition_response *p =
+                &in.topics[i].partitions[k];
+            struct log_report *r = report_of(v, in.topics[i].name, p->partition_index);
+            behind |= p->error_code == KERR_UNKNOWN_LEADER_EPOCH;
+            if (r && !p->error_code)
+                take_offset(r, timestamp, p);
+        }
+    return !rc && behind ? -EAGAIN : rc;
+}
+
+static void take_sizes(struct visit *v,
+                       const struct kp_describe_log_dirs_response_describe_log_dirs_topic *in)
+{
+    for (int32_t i = 0; i < in->partitions_n; i++) {
+        struct log_report *r = report_of(v, in->name, in->partitions[i].partition_index);
+        if (r && !in->partitions[i].is_future_key && in->partitions[i].partition_size >= 0)
+            r->by[BY_SIZE] = (struct log_position){true, -1, in->partitions[i].partition_size};
+    }
+}
+
+static int query_sizes(struct visit *v)
+{
+    struct kp_list_offsets_request like = offsets_request(v, LATEST);
+    struct kp_describe_log_dirs_request q = {.topics_n = like.topics_n};
+    struct kp_describe_log_dirs_response in;
+    q.topics = must_array(&v->arena, (size_t)q.topics_n, sizeof(*q.topics));
+    for (int32_t i = 0; i < q.topics_n; i++) {
+        q.topics[i].topic = like.topics[i].name;
+        q.topics[i].partitions_n = like.topics[i].partitions_n;
+        q.topics[i].partitions = must_array(&v->arena, (size_t)q.topics[i].partitions_n, sizeof(int32_t));
+        for (int32_t k = 0; k < q.topics[i].partitions_n; k++)
+            q.topics[i].partitions[k] = like.topics[i].partitions[k].partition_index;
+    }
+    int rc = ask(v, KEY_DESCRIBE_LOG_DIRS, &q, &in);
+    for (int32_t i = 0; !rc && i < in.results_n; i++)
+        for (int32_t k = 0; k < in.results[i].topics_n; k++)
+            take_sizes(v, &in.results[i].topics[k]);
+    return rc;
+}
+
+// ---- one broker ---------------------------------------------------------------------------------------------------------
+static const struct meta_endpoint *endpoint_with(const struct meta_broker *b, int16_t protocol)
+{
+    for (uint32_t i = 0; i < b->endpoints_n; i++)
+        if (b->endpoints[i].security_protocol == protocol)
+            return &b->endpoints[i];
+    return NULL;
+}
+
+// A node that is only a controller has no inter-broker listener. It tries what it uses towards other controllers, else plaintext.
+static int open_connection(struct visit *v)
+{
+    const struct meta *m = v->of->all->m;
+    const struct meta_broker *b = meta_find_broker(&m->image->pub, v->broker);
+    const struct cfg_listener *among = cfg_inter_broker(m->cfg);
+    if (!b || b->fenced)
+        return -ENOENT;
+    const struct meta_endpoint *ep = among ? meta_find_endpoint(b, among->name)
+                                           : endpoint_with(b, (int16_t)cfg_controller(m->cfg)->protocol);
+    v->peer.kind = ep && !among ? PEER_CONTROLLER : PEER_BROKER;
+    if (!ep && !among)
+        ep = endpoint_with(b, CFG_PLAINTEXT);
+    return ep ? peer_open(&v->peer, ep->host, ep->port, ms_left(v->of) + 1) : -ENOPROTOOPT;
+}
+
+static int attempt(struct visit *v)
+{
+    arena_reset(&v->arena);
+    int rc = open_connection(v);
+    if (!rc)
+        rc = query_sizes(v);
+    if (!rc)
+        rc = query_offsets(v, LATEST);
+    return rc ? rc : query_offsets(v, MAX_TIMESTAMP);
+}
+
+// A broker opens its listeners only after it is unfenced.
+static bool is_transient(int rc)
+{
+    return rc && rc != -ENOENT && rc != -ENOPROTOOPT && rc != -EPROTONOSUPPORT && rc != -EINVAL &&
+           rc != -EACCES && rc != -EKEYREJECTED;
+}
+
+static void visit_run(void *arg)
+{
+    struct visit *v = arg;
+    struct survey *s = v->of;
+    struct surveys *all = s->all;
+    int rc = attempt(v);
+    while (is_transient(rc) && ms_left(s) > RETRY_MS) {
+        fiber_sleep(RETRY_MS * MS);
+        rc = attempt(v);
+    }
+    if (rc && s->deadline)
+        SL_LOG_EVERY(5000, SL_WARN, "controller",
+                     "querying replica logs for an election failed broker=%d error=%s", v->broker,
+                     rc == -ENOENT        ? "it is fenced"
+                     : rc == -ENOPROTOOPT ? "it has no listener that this controller can use"
+                                          : strerror(-rc));
+    peer_end(&v->peer);
+    if (!--s->running)
+        s->done(all->m, s->owner);
+    fiber_wait_done(&all->fibers);
+}
+
+static void visit_start(struct survey *s, int32_t broker)
+{
+    struct meta *m = s->all->m;
+    for (const struct visit *v = s->visits; v; v = v->next)
+        if (v->broker == broker)
+            return;
+    struct visit *v = must_calloc(1, sizeof(*v));
+    v->next = s->visits;
+    v->of = s;
+    v->broker = broker;
+    arena_init(&v->arena, 0);
+    peer_init(&v->peer, m->r, m->cfg, PEER_BROKER, "controller");
+    s->visits = v;
+    s->running++;
+    fiber_wait_add(&s->all->fibers, 1);
+    must_have(fiber_spawn(m->r, visit_run, v, 0));
+}
+
+// ---- surveys ------------------------------------------------------------------------------------------------------------
+struct surveys *surveys_create(struct meta *m)
+{
+    struct surveys *all = must_calloc(1, sizeof(*all));
+    all->m = m;
+    list_init(&all->list);
+    return all;
+}
+
+struct survey *survey_start(struct surveys *all, const struct decision *d,
+                            void (*done)(struct meta *m, void *owner), void *owner)
+{
+    struct survey *s = must_calloc(1, sizeof(*s));
+    *s = (struct survey){.all = all, .deadline = d->now + SURVEY_MS * MS, .done = done, .owner = owner};
+    list_init(&s->node);
+    list_push_back(&all->list, &s->node);
+    log_queries_init(&s->queries, d);
+    for (const struct log_query *x = s->queries.all; x; x = x->hh.next)
+        for (uint32_t i = 0; i < x->reports_n; i++)
+            visit_start(s, x->reports[i].broker);
+    SL_ASSERT(s->running);
+    return s;
+}
+
+struct survey *surveys_find(struct surveys *all, const void *owner)
+{
+    list_foreach(n, &all->list)
+    {
+        if (list_entry(n, struct survey, node)->owner == owner)
+            return list_entry(n, struct survey, node);
+    }
+    return NULL;
+}
+
+const struct log_queries *survey_results(const struct survey *s)
+{
+    return s && !s->running ? &s->queries : NULL;
+}
+
+void survey_free(struct survey *s)
+{
+    if (!s)
+        return;
+    for (struct visit *v = s->visits, *next; v; v = next) {
+        next = v->next;
+        arena_free(&v->arena);
+        free(v);
+    }
+    log_queries_free(&s->queries);
+    list_remove(&s->node);
+    free(s);
+}
+
+void surveys_end(struct surveys *all)
+{
+    list_foreach(n, &all->list)
+    {
+        struct survey *s = list_entry(n, struct survey, node);
+        s->deadline = 0;
+        for (struct visit *v = s->visits; v; v = v->next)
+            peer_shut(&v->peer);
+    }
+    fiber_wait(&all->fibers);
+}
+
+void surveys_destroy(struct surveys *all)
+{
+    list_foreach_safe(n, &all->list) survey_free(list_entry(n, struct survey, node));
+    free(all);
+}

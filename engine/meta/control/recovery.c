@@ -1,0 +1,262 @@
+// Elections for a partition that has no replica in sync or eligible: the most complete log wins (KIP-966's unclean recovery).
+//
+// The rules do no I/O. One that needs to know the replicas' logs notes that in its decision and elects nobody; control.c has them
+// queried (log_survey.h), and runs the rule again with the results.
+#include "engine/meta/control/control_private.h"
+
+enum { TOPIC_NAME_MAX = 255, KEY_MAX = sizeof(int32_t) + TOPIC_NAME_MAX, LOGGED_MAX = 100 };
+
+struct log_wanted {
+    struct log_wanted *next;
+    const struct meta_topic *topic;
+    int32_t index;
+    struct ids replicas;
+};
+
+// ---- queries ------------------------------------------------------------------------------------------------------------
+// By name, since the responses have no topic ids. No topic has a longer one.
+static size_t key_of(char key[KEY_MAX], struct kp_str topic, int32_t index)
+{
+    size_t n = (size_t)SL_MIN(SL_MAX(topic.n, 0), (int32_t)TOPIC_NAME_MAX);
+    memcpy(key, &index, sizeof(index));
+    if (n)
+        memcpy(key + sizeof(index), topic.p, n);
+    return sizeof(index) + n;
+}
+
+static struct log_query *find_query(const struct log_queries *q, struct kp_str topic, int32_t index)
+{
+    struct log_query *x = NULL;
+    char key[KEY_MAX];
+    size_t n = key_of(key, topic, index);
+    if (q)
+        HASH_FIND(hh, q->all, key, n, x);
+    return x;
+}
+
+static struct log_report *find_report(const struct log_query *x, int32_t broker)
+{
+    for (uint32_t i = 0; x && i < x->reports_n; i++)
+        if (x->reports[i].broker == broker)
+            return &x->reports[i];
+    return NULL;
+}
+
+struct log_report *log_queries_report(const struct log_queries *q, struct kp_str topic, int32_t index,
+                                      int32_t broker)
+{
+    return find_report(find_query(q, topic, index), broker);
+}
+
+static void add_query(struct log_queries *q, const struct decision *d, const struct log_wanted *w)
+{
+    char key[KEY_MAX];
+    size_t n = key_of(key, kp_str_of(w->topic->name), w->index);
+    if (find_query(q, kp_str_of(w->topic->name), w->index))
+        return;
+    char *kept = memcpy(control_array(&q->arena, 1, n + 1), key, n);
+    struct log_query *x = control_array(&q->arena, 1, sizeof(*x));
+    x->topic_id = w->topic->id;
+    x->topic = kept + sizeof(w->index);
+    x->index = w->index;
+    x->leader_epoch = decision_partition(d, w->topic, w->index)->leader_epoch;
+    x->reports = control_array(&q->arena, w->replicas.n, sizeof(*x->reports));
+    x->reports_n = w->replicas.n;
+    for (uint32_t i = 0; i < w->replicas.n; i++) {
+        x->reports[i].broker = w->replicas.v[i];
+        x->reports[i].leader_epoch = x->leader_epoch;
+        x->reports[i].broker_epoch = decision_broker(d, w->replicas.v[i])->epoch;
+    }
+    HASH_ADD_KEYPTR(hh, q->all, kept, n, x);
+}
+
+void log_queries_init(struct log_queries *q, const struct decision *d)
+{
+    q->all = NULL;
+    arena_init(&q->arena, 0);
+    for (const struct log_wanted *w = d->wanted; w; w = w->next)
+        add_query(q, d, w);
+}
+
+void log_queries_free(struct log_queries *q)
+{
+    HASH_CLEAR(hh, q->all);
+    arena_free(&q->arena);
+}
+
+// ---- comparing ----------------------------------------------------------------------------------------------------------
+struct candidate {
+    int32_t id;
+    int64_t broker_epoch;
+    bool lost;                       // it is known to have lost records
+    const struct log_report *report; // NULL: it was not queried in its present run
+    struct log_position at;          // by the ballot's measure
+};
+struct ballot {
+    struct candidate *v; // the usable replicas, in the partition's order
+    struct ids ids;
+    uint32_t queried, responded;
+    enum log_measure measure;
+};
+
+// The last leader stays eligible until it registers with a loss.
+static bool has_lost(const struct change *c, int32_t broker)
+{
+    return broker == c->lost ||
+           (ids_have(IDS(c->was, last_known_elr), broker) && !ids_have(IDS(c->was, elr), broker));
+}
+
+// The best one of those that the most replicas have reported.
+static enum log_measure common_measure(const struct ballot *b)
+{
+    uint32_t count[LOG_MEASURES] = {0};
+    enum log_measure best = BY_LAST_EPOCH;
+    for (enum log_measure by = BY_LAST_EPOCH; by < LOG_MEASURES; by++) {
+        for (uint32_t i = 0; i < b->ids.n; i++)
+            count[by] += b->v[i].report && b->v[i].report->by[by].known;
+        if (count[by] > count[best])
+            best = by;
+    }
+    return best;
+}
+
+static struct ballot ballot_of(const struct change *c)
+{
+    struct decision *d = c->d;
+    const struct log_query *x = find_query(d->logs, kp_str_of(c->topic->name), c->index);
+    int32_t *ids = control_array(&d->rs.arena, c->replicas.n, sizeof(*ids));
+    struct ballot b = {.v = control_array(&d->rs.arena, c->replicas.n, sizeof(*b.v)), .ids = {ids, 0}};
+    if (x && (!sl_uuid_eq(&x->topic_id, &c->topic->id) || x->leader_epoch != c->was->leader_epoch))
+        x = NULL;
+    for (uint32_t i = 0; i < c->replicas.n; i++) {
+        int32_t id = c->replicas.v[i];
+        if (!change_usable(c, id))
+            continue;
+        struct candidate *k = &b.v[b.ids.n];
+        *k = (struct candidate){id, decision_broker(d, id)->epoch, has_lost(c, id), find_report(x, id), {0}};
+        if (k->report && k->report->broker_epoch != k->broker_epoch)
+            k->report = NULL;
+        b.queried += k->report != NULL;
+        ids[b.ids.n++] = id;
+    }
+    b.measure = common_measure(&b);
+    for (struct candidate *k = b.v; k < b.v + b.ids.n; k++) {
+        k->at = k->report ? k->report->by[b.measure] : k->at;
+        b.responded += k->at.known;
+    }
+    return b;
+}
+
+// A log whose records have all expired has an end and no epoch.
+static bool has_more(const struct candidate *a, const struct candidate *b)
+{
+    if (a->at.epoch >= 0 && b->at.epoch >= 0 && a->at.epoch != b->at.epoch)
+        return a->at.epoch > b->at.epoch;
+    return a->at.end != b->at.end ? a->at.end > b->at.end : b->lost && !a->lost;
+}
+
+// Without reports: every loss comes with a new registration, so the oldest is the least likely to have had one.
+static bool is_safer(const struct candidate *a, const struct candidate *b)
+{
+    return a->lost != b->lost ? b->lost : a->broker_epoch < b->broker_epoch;
+}
+
+static bool is_doubtful(const struct candidate *k)
+{
+    return k->lost || (k->at.known && k->at.end == 0);
+}
+
+static const struct candidate *most_complete(const struct ballot *b)
+{
+    const struct candidate *longest = NULL, *unknown = NULL;
+    for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++) {
+        if (k->at.known && (!longest || has_more(k, longest)))
+            longest = k;
+        if (!k->at.known && (!unknown || is_safer(k, unknown)))
+            unknown = k;
+    }
+    if (!longest || !unknown)
+        return longest ? longest : unknown;
+    return longest->at.end == 0 || (longest->lost && !unknown->lost) ? unknown : longest;
+}
+
+// ---- electing -----------------------------------------------------------------------------------------------------------
+// Without the ELR, the loss of the ISR's last member leaves no record of who else had everything. With min.insync.replicas above 1
+// somebody had: once all replicas are back, the most complete one has every acknowledged record.
+static bool recovers_by_itself(const struct change *c)
+{
+    const struct meta_partition *p = c->was;
+    return p->leader == NO_LEADER && !p->isr_n && !p->elr_n && !p->last_known_elr_n &&
+           c->topic->config->min_insync_replicas > 1;
+}
+
+// That holds only for fewer lost disks than min.insync.replicas, and sizes prove nothing.
+static bool proves_complete(const struct change *c, const struct ballot *b, const struct candidate *best)
+{
+    uint32_t empty = 0;
+    for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++)
+        empty += k->at.end == 0 && !ids_have(c->adding, k->id);
+    return b->responded == c->replicas.n && b->measure != BY_SIZE &&
+           (best->at.end == 0 || empty < c->topic->config->min_insync_replicas);
+}
+
+// After a restart of all brokers the one with the empty disk may be back first. The others get one session.
+static bool awaits_others(const struct change *c, const struct ballot *b, const struct candidate *best)
+{
+    struct sessions *s = c->d->sessions;
+    return !c->forced && b->ids.n < c->replicas.n && is_doubtful(best) && !SL_CANARY(UNCLEAN_TAKES_EMPTY) &&
+           c->d->now < session_of(s, best->id)->serving_since + s->term;
+}
+
+static void want_logs(const struct change *c, const struct ballot *b)
+{
+    struct log_wanted *w = control_array(&c->d->rs.arena, 1, sizeof(*w));
+    *w = (struct log_wanted){c->d->wanted, c->topic, c->index, b->ids};
+    c->d->wanted = w;
+}
+
+static void log_choice(const struct change *c, const struct ballot *b, const struct candidate *best)
+{
+    static const char *const MEASURES[] = {"epoch:end_offset", "epoch:end_offset", "bytes"};
+    struct sbuf text;
+    if (c->d->trial || c->d->unclean_elections >= LOGGED_MAX)
+        return;
+    sbuf_init(&text);
+    for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++) {
+        sbuf_printf(&text, " broker.%d=", k->id);
+        if (k->at.known && b->measure != BY_SIZE)
+            sbuf_printf(&text, "%d:", k->at.epoch);
+        if (k->at.known)
+            sbuf_printf(&text, "%lld", (long long)k->at.end);
+        else
+            sbuf_puts(&text, "unknown");
+    }
+    sl_log(SL_WARN, "controller",
+           "electing the most complete replica partition=%s-%d leader=%d compared=%s%s", c->topic->name,
+           c->index, best->id, MEASURES[b->measure], sbuf_cstr(&text));
+    sbuf_free(&text);
+}
+
+int32_t recovery_elect(struct change *c)
+{
+    if (!c->d->sessions || (!c->unclean && !recovers_by_itself(c)))
+        return NO_LEADER;
+    struct ballot b = ballot_of(c);
+    if (!b.ids.n || (!c->unclean && b.ids.n < c->replicas.n))
+        return NO_LEADER;
+    if (SL_CANARY(UNCLEAN_TAKES_ANY))
+        return b.v->id;
+    c->recovery_due = c->unclean;
+    // An operator's request is put off only once, and not at all if there is no choice.
+    if (c->forced ? !b.queried && b.ids.n > 1 : b.queried < b.ids.n) {
+        want_logs(c, &b);
+        return NO_LEADER;
+    }
+    const struct candidate *best = most_complete(&b);
+    if (c->unclean ? awaits_others(c, &b, best) : !proves_complete(c, &b, best)) {
+        c->d->recheck = true;
+        return NO_LEADER;
+    }
+    log_choice(c, &b, best);
+    return best->id;
+}
