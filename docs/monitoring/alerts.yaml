@@ -7,7 +7,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is not responding"
       - alert: SluiceLogDirectoryOffline
         expr: sluice_offline_log_dirs > 0
         labels: {severity: critical}
@@ -18,7 +18,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.dir }} is full within a day: `sluice topic size` names the largest topics, retention.ms and retention.bytes bound them"
+          summary: "{{ $labels.dir }} will be full within a day: `sluice topic size` names the largest topics, retention.ms and retention.bytes bound them"
       - alert: SluiceDiskFull
         expr: sluice_log_dir_free_bytes < 0.05 * sluice_log_dir_volume_bytes
         for: 5m
@@ -30,24 +30,24 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "One in a hundred synced writes of {{ $labels.instance }} takes longer than 100 ms: look at its disk"
+          summary: "The p99 of synced writes on {{ $labels.instance }} is above 100 ms: check its disk"
       - alert: SluiceStalls
         expr: rate(sluice_reactor_stalls_busy_total[10m]) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} computes for too long at a time; its log says at what"
+          summary: "{{ $labels.instance }} has event loop stalls; its log names the phase"
       - alert: SluiceCompletionsOverflow
         expr: increase(sluice_cq_overflows_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "The kernel had no room for completions of {{ $labels.instance }}, which must not happen"
+          summary: "The io_uring completion queue of {{ $labels.instance }} overflowed, which is a bug"
       - alert: SluiceWithoutUring
         expr: sluice_io_info{name="threads"} == 1
         for: 10m
         labels: {severity: info}
         annotations:
-          summary: "io_uring is refused to {{ $labels.instance }}, which takes more processor time without it"
+          summary: "io_uring is blocked on {{ $labels.instance }}, so it uses more CPU"
   - name: kafka
     rules:
       - alert: KafkaPartitionsOffline
@@ -61,10 +61,10 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions have fewer replicas in sync than they should"
+          summary: "{{ $value }} partitions are under-replicated"
       - alert: KafkaConsumerGroupBehind
         expr: max by (consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.consumergroup }} has not read what came to {{ $labels.topic }} {{ $value | humanizeDuration }} ago"
+          summary: "{{ $labels.consumergroup }} lags {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
