@@ -16,8 +16,8 @@ struct control {
     struct meta *m;
     struct timer tick;
     struct probes *probes;
-    struct surveys *surveys; // each for an ElectLeaders request, or for `periodic`
-    struct survey *periodic; // of the partitions without a leader; NULL: none
+    struct log_surveys *surveys; // each for an ElectLeaders request, or for `periodic`
+    struct log_survey *periodic; // of the partitions without a leader; NULL: none
     bool stopped;
     // while active
     struct sessions sessions;
@@ -62,14 +62,14 @@ bool control_defers(struct meta *m, struct meta_job *job)
     struct control *c = m->control;
     struct decision d;
     if (ask->api != KEY_ELECT_LEADERS || !c || c->stopped || !meta_active(m) ||
-        surveys_find(c->surveys, job) ||
+        log_surveys_find(c->surveys, job) ||
         ((const struct kp_elect_leaders_request *)ask->request)->election_type != UNCLEAN_ELECTION)
         return false;
     begin(m, &d);
     d.trial = true;
     bool defers = !decision_make(&d, ask) && d.wanted;
     if (defers)
-        survey_start(c->surveys, &d, resume_job, job);
+        log_survey_start(c->surveys, &d, resume_job, job);
     decision_end(&d);
     return defers;
 }
@@ -96,9 +96,9 @@ static void decide(struct meta *m, struct meta_control *c, const struct log_quer
 
 void op_control(struct meta *m, struct meta_job *job)
 {
-    struct survey *s = m->control ? surveys_find(m->control->surveys, job) : NULL;
-    decide(m, job->req, survey_results(s));
-    survey_free(s);
+    struct log_survey *s = m->control ? log_surveys_find(m->control->surveys, job) : NULL;
+    decide(m, job->req, log_survey_results(s));
+    log_survey_free(s);
 }
 
 int16_t control_unregister(struct meta *m, int32_t broker)
@@ -164,14 +164,14 @@ static void resume_periodic(struct meta *m, void *control)
 static void elect_leaderless(struct meta *m)
 {
     struct control *c = m->control;
-    struct survey *used = c->periodic;
+    struct log_survey *used = c->periodic;
     struct decision d;
     begin(m, &d);
-    d.logs = survey_results(used);
+    d.logs = log_survey_results(used);
     bool more = rule_leaderless(&d);
     if (d.wanted || !more) {
-        survey_free(used);
-        c->periodic = d.wanted ? survey_start(c->surveys, &d, resume_periodic, c) : NULL;
+        log_survey_free(used);
+        c->periodic = d.wanted ? log_survey_start(c->surveys, &d, resume_periodic, c) : NULL;
     }
     if (!more)
         c->leaderless_at = d.now + (d.recheck ? RECHECK_MS * MS : leaderless_interval(m));
@@ -195,7 +195,7 @@ void control_work(struct meta *m)
         fence(m, silent, "sent no heartbeat within broker.session.timeout.ms");
     } else if (features_elr_is_due(m)) {
         features_enable_elr(m);
-    } else if (now >= c->leaderless_at && (!c->periodic || survey_results(c->periodic))) {
+    } else if (now >= c->leaderless_at && (!c->periodic || log_survey_results(c->periodic))) {
         elect_leaderless(m);
     } else if (c->sessions.displaced_n && c->restored_at != m->next_offset) {
         restore_preferred(m);
@@ -243,7 +243,7 @@ void control_start(struct meta *m)
         sl_panic("controller: out of memory");
     c->m = m;
     c->probes = probes_create(m->r);
-    c->surveys = surveys_create(m);
+    c->surveys = log_surveys_create(m);
     timer_init(&c->tick, on_tick);
     timer_set(m->r, &c->tick, reactor_now(m->r) + TICK_MS * MS);
 }
@@ -271,7 +271,7 @@ void control_stop(struct meta *m)
         return;
     timer_cancel(m->r, &m->control->tick);
     m->control->stopped = true;
-    surveys_end(m->control->surveys);
+    log_surveys_end(m->control->surveys);
     probes_end(m->control->probes);
 }
 
@@ -280,7 +280,7 @@ void control_destroy(struct meta *m)
     if (!m->control)
         return;
     probes_destroy(m->control->probes);
-    surveys_destroy(m->control->surveys);
+    log_surveys_destroy(m->control->surveys);
     sessions_free(&m->control->sessions);
     free(m->control);
     m->control = NULL;

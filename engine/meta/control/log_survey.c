@@ -14,14 +14,14 @@ enum { RETRY_MS = 100, ANY_REPLICA = -2, LATEST = -1, MAX_TIMESTAMP = -3 };
 
 struct visit {
     struct visit *next;
-    struct survey *of;
+    struct log_survey *of;
     int32_t broker;
     struct peer peer;
     struct arena arena; // of one attempt's requests and responses
 };
-struct survey {
+struct log_survey {
     struct list_node node;
-    struct surveys *all;
+    struct log_surveys *all;
     struct log_queries queries;
     struct visit *visits;
     uint32_t running;
@@ -29,14 +29,14 @@ struct survey {
     void (*done)(struct meta *m, void *owner);
     void *owner;
 };
-struct surveys {
+struct log_surveys {
     struct meta *m;
     struct list_node list;
     struct fiber_wait fibers;
 };
 
 // ---- requests -----------------------------------------------------------------------------------------------------------
-static uint32_t ms_left(const struct survey *s)
+static uint32_t ms_left(const struct log_survey *s)
 {
     uint64_t now = reactor_now(s->all->m->r);
     return s->deadline > now ? (uint32_t)((s->deadline - now) / MS) : 0;
@@ -183,8 +183,8 @@ static bool is_transient(int rc)
 static void visit_run(void *arg)
 {
     struct visit *v = arg;
-    struct survey *s = v->of;
-    struct surveys *all = s->all;
+    struct log_survey *s = v->of;
+    struct log_surveys *all = s->all;
     int rc = attempt(v);
     while (is_transient(rc) && ms_left(s) > RETRY_MS) {
         fiber_sleep(RETRY_MS * MS);
@@ -202,7 +202,7 @@ static void visit_run(void *arg)
     fiber_wait_done(&all->fibers);
 }
 
-static void visit_start(struct survey *s, int32_t broker)
+static void visit_start(struct log_survey *s, int32_t broker)
 {
     struct meta *m = s->all->m;
     for (const struct visit *v = s->visits; v; v = v->next)
@@ -221,19 +221,19 @@ static void visit_start(struct survey *s, int32_t broker)
 }
 
 // ---- surveys ------------------------------------------------------------------------------------------------------------
-struct surveys *surveys_create(struct meta *m)
+struct log_surveys *log_surveys_create(struct meta *m)
 {
-    struct surveys *all = must_calloc(1, sizeof(*all));
+    struct log_surveys *all = must_calloc(1, sizeof(*all));
     all->m = m;
     list_init(&all->list);
     return all;
 }
 
-struct survey *survey_start(struct surveys *all, const struct decision *d,
-                            void (*done)(struct meta *m, void *owner), void *owner)
+struct log_survey *log_survey_start(struct log_surveys *all, const struct decision *d,
+                                    void (*done)(struct meta *m, void *owner), void *owner)
 {
-    struct survey *s = must_calloc(1, sizeof(*s));
-    *s = (struct survey){.all = all, .deadline = d->now + SURVEY_MS * MS, .done = done, .owner = owner};
+    struct log_survey *s = must_calloc(1, sizeof(*s));
+    *s = (struct log_survey){.all = all, .deadline = d->now + SURVEY_MS * MS, .done = done, .owner = owner};
     list_init(&s->node);
     list_push_back(&all->list, &s->node);
     log_queries_init(&s->queries, d);
@@ -244,22 +244,22 @@ struct survey *survey_start(struct surveys *all, const struct decision *d,
     return s;
 }
 
-struct survey *surveys_find(struct surveys *all, const void *owner)
+struct log_survey *log_surveys_find(struct log_surveys *all, const void *owner)
 {
     list_foreach(n, &all->list)
     {
-        if (list_entry(n, struct survey, node)->owner == owner)
-            return list_entry(n, struct survey, node);
+        if (list_entry(n, struct log_survey, node)->owner == owner)
+            return list_entry(n, struct log_survey, node);
     }
     return NULL;
 }
 
-const struct log_queries *survey_results(const struct survey *s)
+const struct log_queries *log_survey_results(const struct log_survey *s)
 {
     return s && !s->running ? &s->queries : NULL;
 }
 
-void survey_free(struct survey *s)
+void log_survey_free(struct log_survey *s)
 {
     if (!s)
         return;
@@ -273,11 +273,11 @@ void survey_free(struct survey *s)
     free(s);
 }
 
-void surveys_end(struct surveys *all)
+void log_surveys_end(struct log_surveys *all)
 {
     list_foreach(n, &all->list)
     {
-        struct survey *s = list_entry(n, struct survey, node);
+        struct log_survey *s = list_entry(n, struct log_survey, node);
         s->deadline = 0;
         for (struct visit *v = s->visits; v; v = v->next)
             peer_shut(&v->peer);
@@ -285,8 +285,8 @@ void surveys_end(struct surveys *all)
     fiber_wait(&all->fibers);
 }
 
-void surveys_destroy(struct surveys *all)
+void log_surveys_destroy(struct log_surveys *all)
 {
-    list_foreach_safe(n, &all->list) survey_free(list_entry(n, struct survey, node));
+    list_foreach_safe(n, &all->list) log_survey_free(list_entry(n, struct log_survey, node));
     free(all);
 }

@@ -13,17 +13,17 @@
 
 enum { SURVEY_MS = 5000 };
 
-struct surveys;
-struct survey;
-struct surveys *surveys_create(struct meta *m); // these panic on lack of memory
+struct log_surveys;
+struct log_survey;
+struct log_surveys *log_surveys_create(struct meta *m); // these panic on lack of memory
 // Starts the queries that the decision wants, which are at least one. `done` runs once, in a later turn.
-struct survey *survey_start(struct surveys *all, const struct decision *d,
-                            void (*done)(struct meta *m, void *owner), void *owner);
-struct survey *surveys_find(struct surveys *all, const void *owner); // NULL: it has none
+struct log_survey *log_survey_start(struct log_surveys *all, const struct decision *d,
+                                    void (*done)(struct meta *m, void *owner), void *owner);
+struct log_survey *log_surveys_find(struct log_surveys *all, const void *owner); // NULL: it has none
 // NULL while it runs, or if `s` is NULL.
-const struct log_queries *survey_results(const struct survey *s);
-void survey_free(struct survey *s);    // one that is done; NULL is allowed
-void surveys_end(struct surveys *all); // fiber: cuts all short, and waits until they are done
-void surveys_destroy(struct surveys *all);
+const struct log_queries *log_survey_results(const struct log_survey *s);
+void log_survey_free(struct log_survey *s);    // one that is done; NULL is allowed
+void log_surveys_end(struct log_surveys *all); // fiber: cuts all short, and waits until they are done
+void log_surveys_destroy(struct log_surveys *all);
 
 #endif
