@@ -6,7 +6,7 @@
 //   GET /metrics/clients  what clients have pushed (telemetry/)
 //   GET /slow           the slowest requests of the last two minutes with what each stage took, one a line
 //   GET /healthz        200 while the broker runs
-//   GET /readyz         200 when clients are served, else 503 with the reason
+//   GET /readyz         200 when clients are served, else 503 with the reason; the body of a 200 names lesser trouble
 //
 // One request a connection; a request's head has HTTP_HEAD bytes and HTTP_HEAD_NS, its answer HTTP_ANSWER_NS. With HTTP_CONNS
 // connections the one that has been silent for longest makes room for the next, so that nobody can keep a health check out by
@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "engine/io/fiber.h"
+#include "engine/shard/health.h"
 
 enum { HTTP_CONNS = 8, HTTP_CLOSING = 8, HTTP_HEAD = 2048 };
 #define HTTP_HEAD_NS   UINT64_C(5000000000)
@@ -96,12 +97,24 @@ static void timed_out(struct timer *t)
 }
 
 // ---- the pages ---------------------------------------------------------------------------------------------------------
+// These are no sums over reactors.
+static void add_health(const struct net *n, struct metrics *sum)
+{
+    const struct health *h = n->cfg.health;
+    metric_set(sum, METRIC_OLDEST_WRITE, health_oldest_write(h, reactor_now(n->r)) / 1000000);
+    metric_set(sum, METRIC_FULL_DIRS, health_count_dirs(h, DIR_FULL));
+    metric_set(sum, METRIC_STALLED_DIRS, health_count_dirs(h, DIR_STALLED));
+    metric_set(sum, METRIC_SUSPENDED, health_suspended(h));
+}
+
 static int page_metrics(const struct net *n, struct sbuf *out)
 {
     struct metrics *sum = metrics_create(1);
     if (!sum)
         return -ENOMEM;
     metrics_snapshot(n->cfg.metrics, n->cfg.metrics_n, sum);
+    if (n->cfg.health)
+        add_health(n, sum);
     int rc = metrics_print(sum, out);
     metrics_destroy(sum);
     return rc;
@@ -143,6 +156,9 @@ static const char *unready(const struct net *n)
         return "the broker is stopping";
     if (!img)
         return "the metadata is not loaded yet";
+    const struct meta_broker *self = meta_find_broker(img, img->node_id);
+    if (img->clustered && cfg_is_broker(n->cfg.cfg) && (!self || self->fenced))
+        return "the broker is fenced";
     for (uint32_t i = 0; i < img->dirs_n; i++)
         online |= img->dirs[i].data && img->dirs[i].online;
     return online || !img->dirs_n ? NULL : "every log directory is offline";
@@ -258,10 +274,18 @@ static void serve_slowly(struct http_conn *c, int (*page)(struct http_conn *, st
 
 static void serve_ready(struct http_conn *c)
 {
-    char status[128];
+    char status[128], trouble[HEALTH_TEXT_MAX];
+    struct sbuf body;
+    enum health_verdict verdict = health_describe(c->h->net->cfg.health, true, trouble);
     const char *why = unready(c->h->net);
-    snprintf(status, sizeof(status), "503 Service Unavailable: %s", why ? why : "");
-    answer_error(c, why ? status : "200 OK");
+    if (why)
+        snprintf(status, sizeof(status), "503 Service Unavailable: %s", why);
+    else
+        snprintf(status, sizeof(status), verdict == HEALTH_UNREADY ? "503 Service Unavailable" : "200 OK");
+    sbuf_init(&body);
+    sbuf_printf(&body, "%s%s%s\n", status, trouble[0] ? ": " : "", trouble);
+    answer(c, status, &body);
+    sbuf_free(&body);
 }
 
 static void serve_page(struct http_conn *c, const char *path)
@@ -387,14 +411,13 @@ static void accept_arm(struct door *d)
 }
 
 // ---- life --------------------------------------------------------------------------------------------------------------
-// host:port; the host may stand in brackets
+// host:port; the host may stand in brackets, and without one it is every address
 static int address_parse(const char *text, char *host, size_t cap, uint16_t *port)
 {
     const char *colon = strrchr(text, ':');
     char *end = NULL;
     long p = colon ? strtol(colon + 1, &end, 10) : -1;
-    if (!colon || colon == text || (size_t)(colon - text) >= cap || end == colon + 1 || *end || p < 1 ||
-        p > 65535)
+    if (!colon || (size_t)(colon - text) >= cap || end == colon + 1 || *end || p < 1 || p > 65535)
         return -EINVAL;
     size_t len = (size_t)(colon - text), edge = len > 2 && text[0] == '[' && colon[-1] == ']';
     memcpy(host, text + edge, len - 2 * edge);
@@ -411,7 +434,8 @@ int http_listen(struct net *n, char *err, size_t cap)
     if (reactor_id(n->r) != n->cfg.placement->net_reactor[0] || !text || !text[0])
         return 0;
     if (address_parse(text, host, sizeof(host), &port)) {
-        snprintf(err, cap, "sluice.metrics.listener=%s: must be host:port, port from 1 to 65535", text);
+        snprintf(err, cap, "sluice.metrics.listener=%s: must be host:port or :port, port from 1 to 65535",
+                 text);
         return -EINVAL;
     }
     struct http *h = calloc(1, sizeof(*h));

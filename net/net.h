@@ -23,6 +23,7 @@ struct net_config {
     uint32_t metrics_n;
     const struct sasl_realm *realms; // of listeners that speak SASL; outlive the service
     struct login_failures *failures; // one for all services; outlives them; NULL: no limit
+    struct health *health;           // engine/shard/health.h; outlives the service; NULL: all is well
     struct census *census;           // where connections are listed; outlives the service; NULL: nowhere
 };
 // Makes the service of reactor `r`. It opens no port before net_listen. NULL on lack of memory.

@@ -61,6 +61,21 @@
     X(SAME_EPOCH_NEW_LIFE, "node: a new life goes on leading in the epochs of the last one")                 \
     X(CLONE_REGISTERS, "node: a cloned machine keeps the incarnation of its original")                       \
     X(MISSING_IS_WHOLE, "node: a broker that lacks a log registers as one that has lost nothing")            \
+    X(FULL_DISK_LEADS, "health: a broker whose disk is full keeps its leaderships")                          \
+    X(STALLED_DISK_LEADS, "health: a broker whose disk is stalled keeps its leaderships")                    \
+    X(SLOW_IS_STALLED, "health: a disk that is always busy counts as stalled")                               \
+    X(SICK_FOLLOWER_STAYS, "health: a follower whose disk is full stays in the ISR")                         \
+    X(SICK_DISK_REJOINS, "health: a replica rejoins the ISR before its disk has recovered")                  \
+    X(STALLED_METADATA_SERVES, "health: a broker that can apply no metadata goes on serving")                \
+    X(NO_FENCE_FALLBACK, "health: a broker whose resignation is refused as invalid does nothing")            \
+    X(UNREACHABLE_LEADS, "health: a leader that no follower reaches keeps its leaderships")                  \
+    X(RESIGN_TO_THE_DEAD, "health: the controller hands a partition to a broker that is silent")             \
+    X(FENCED_UNAWARE, "health: a broker without a controller does not ask other brokers")                    \
+    X(ISOLATED_LEADS, "health: a broker that reaches nobody goes on leading")                                \
+    X(SUSPEND_WITHOUT_QUORUM, "health: brokers stop serving when no controller responds")                    \
+    X(STALE_WITNESS_BELIEVED, "health: a broker with older metadata proves that this one is fenced")         \
+    X(RESUME_BY_OLD_IMAGE, "health: a fenced broker leads by its old metadata once it is heard again")       \
+    X(REFUSAL_KEEPS_EPOCH, "controller: a proposal that was refused can be carried out later")               \
     X(OLD_DISK_TRUSTED, "node: a broker stays eligible though its leader has committed more than it has")    \
     X(OLD_DISK_BY_OLD_IMAGE, "node: an image that is out of date proves that a disk went back")              \
     X(VOID_BY_OLD_IMAGE, "node: a start gives up the logs that its own copy of the metadata lacks")          \
@@ -144,6 +159,9 @@ extern enum sl_canary sl_canary_active;
 /* The first epoch of new transactional ids. A producer's epochs end after 32,767 transactions, which no simulation lives to
  * see: it begins close to them. Written before the simulation starts. */
 extern int16_t sl_canary_first_epoch;
+
+/* Controllers refuse a resignation from the ISR, as Kafka's do: the simulation has none of those. Written between its runs. */
+extern bool sl_canary_old_controller;
 
 /* Name as in the table, in lower case with '-' for '_'; NULL out of range. Static storage. */
 const char *sl_canary_name(enum sl_canary c);

@@ -39,6 +39,10 @@
       "Followers that came into sync") \
     X(ISR_REFUSED, "sluice_isr_refused_total", "", COUNTER, "proposals", \
       "Changes of the replicas in sync that the controller refused") \
+    X(RESIGNATIONS, "sluice_isr_resignations_total", "", COUNTER, "replicas", \
+      "Times that this broker left an ISR at its own request, handing over the leadership if it had that") \
+    X(SUSPENDED, "sluice_broker_suspended", "", GAUGE, "brokers", \
+      "1 while this broker serves no partition because it is fenced or isolated, and its metadata is stale") \
     X(SEGMENTS_ROLLED, "sluice_segments_rolled_total", "", COUNTER, "segments", \
       "Segments that logs began") \
     X(SEGMENTS_AHEAD, "sluice_segments_ahead_total", "", COUNTER, "segments", \
@@ -87,6 +91,12 @@
       "Bytes sent to clients") \
     X(OFFLINE_DIRS, "sluice_offline_log_dirs", "", GAUGE, "directories", \
       "Log directories that could not be opened, or failed since") \
+    X(FULL_DIRS, "sluice_full_log_dirs", "", GAUGE, "directories", \
+      "Log directories of a cluster's broker that ran out of space, and have not recovered yet") \
+    X(STALLED_DIRS, "sluice_stalled_log_dirs", "", GAUGE, "directories", \
+      "Log directories in which writes stopped completing, and that have not recovered yet") \
+    X(OLDEST_WRITE, "sluice_oldest_write_age_ms", "", GAUGE, "ms", \
+      "Age of the oldest outstanding write to any log directory or to the metadata log") \
     X(NET_CONNECTIONS, "sluice_net_connections", "", GAUGE, "connections", \
       "Open client connections") \
     X(DENIED_REQUESTS, "sluice_denied_requests_total", "", COUNTER, "requests", \

@@ -2,6 +2,7 @@
 //
 // The answer matters only where it refuses for good. Whatever else it says, and if there is none, the proposal stands and is sent
 // again, until an image has a new partition epoch: the controller compares that, so a proposal is carried out at most once.
+// Sluice's controller raises that epoch before it refuses for good, so that no delayed copy is carried out later.
 #include "engine/repl/repl_private.h"
 
 #include "proto/gen/alter_partition_request.h"
@@ -42,6 +43,7 @@ static void add(void *arg, struct part *p, struct leader_proposal *q)
         a->due = SL_MIN(a->due, due);
         return;
     }
+    SL_ASSERT(replica_leads(p));
     q->sent_at = now;
     a->sent[a->n] = *q;
     out_part *o = &a->parts[a->n++];
@@ -82,8 +84,7 @@ static void ask(struct alter *a)
     int rc = meta_ask_wait(a->x->r, &q);
     if (rc || m.error_code) {
         if (rc != -ECANCELED)
-            SL_LOG_EVERY(10000, SL_WARN, "repl",
-                         "the controller has not taken a change of replicas in sync: %s; it is asked again",
+            SL_LOG_EVERY(10000, SL_WARN, "repl", "AlterPartition failed, retrying error=%s",
                          rc ? strerror(-rc) : kerr_name(m.error_code));
         return;
     }

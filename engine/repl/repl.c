@@ -21,6 +21,7 @@ void repl_spawn(struct replicator *x, fiber_fn fn, void *arg)
 
 void repl_fiber_ends(struct replicator *x)
 {
+    SL_ASSERT(x->fibers > 0);
     if (--x->fibers == 0 && x->stopping)
         reactor_service_stopped(x->r, &x->svc);
 }
@@ -35,6 +36,7 @@ static void lag_due(struct timer *t)
 {
     struct replicator *x = SL_CONTAINER_OF(t, struct replicator, lag);
     replica_each(x->shard, check_lag, NULL);
+    roles_log_rest(x);
     timer_set(x->r, t, reactor_now(x->r) + x->owner.lag_ns / 4);
 }
 
@@ -103,6 +105,32 @@ static void on_proposes(struct replica_owner *o)
         timer_set(x->r, &x->alter, reactor_now(x->r));
 }
 
+struct resignation {
+    struct replicator *x;
+    struct node_resignation what;
+};
+
+static void resign_fiber(void *arg)
+{
+    struct resignation *r = arg;
+    node_resign_wait(r->x->r, &r->what);
+    repl_fiber_ends(r->x);
+    free(r);
+}
+
+static void on_resigns(struct replica_owner *o, struct part *p, const char *why)
+{
+    struct replicator *x = SL_CONTAINER_OF(o, struct replicator, owner);
+    const struct log *l = replica_log(p);
+    if (x->leaving)
+        return;
+    struct resignation *r = malloc(sizeof(*r));
+    if (!r)
+        sl_panic("repl: out of memory for a resignation");
+    *r = (struct resignation){x, {{*log_topic_id(l), log_partition(l)}, why}};
+    repl_spawn(x, resign_fiber, r);
+}
+
 // ---- the service ------------------------------------------------------------------------------------------------------------
 // Connections and coordinators stop when their appends are answered, and no follower will come for those any more.
 static void leave(struct replicator *x)
@@ -113,6 +141,24 @@ static void leave(struct replicator *x)
     timer_cancel(x->r, &x->hand_over);
     timer_cancel(x->r, &x->alter);
     roles_assign_all(x);
+}
+
+static void suspend(void *arg, struct part *p)
+{
+    replica_suspend(p);
+}
+
+// Returns whether it has changed.
+static bool follow_health(struct replicator *x)
+{
+    uint32_t version = x->all->health->version;
+    if (version == x->health_version)
+        return false;
+    x->health_version = version;
+    x->owner.suspended = health_suspended(x->all->health);
+    if (x->owner.suspended)
+        replica_each(x->shard, suspend, NULL);
+    return true;
 }
 
 static bool on_flush(struct service *svc)
@@ -129,7 +175,7 @@ static bool on_flush(struct service *svc)
         hand_over_due(&x->hand_over);
     }
     const struct meta_image *img = meta_image_get(x->r);
-    if (!img || img->version + 1 == x->version)
+    if (!img || (!follow_health(x) && img->version + 1 == x->version))
         return false;
     x->version = img->version + 1;
     roles_assign_all(x);
@@ -163,6 +209,7 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
                                       .closing = on_closing,
                                       .idle = on_idle,
                                       .proposes = on_proposes,
+                                      .resigns = on_resigns,
                                       .lag_ns = interval(x, CFG_REPLICA_LAG_TIME_MAX_MS),
                                       .followers_serve = selector && *selector,
                                       .leader_throttle.paid_until = &all->leader_paid};
@@ -175,9 +222,12 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
     reactor_add_service(r, &x->svc);
 }
 
-struct repl *repl_start(struct reactor_group *g, const struct placement *pl, const struct config *cfg)
+struct repl *repl_start(struct reactor_group *g, const struct placement *pl, const struct config *cfg,
+                        const struct health *health)
 {
     struct repl *x = calloc(1, sizeof(*x) + pl->shards * sizeof(x->at[0]));
+    if (x)
+        x->health = health;
     for (; x && x->n < pl->shards; x->n++)
         replicator_init(&x->at[x->n], x, reactor_group_get(g, pl->shard_reactor[x->n]), cfg);
     return x;

@@ -8,6 +8,7 @@
 #include "engine/base/table.h"
 #include "engine/meta/node/node.h"
 #include "engine/repl/repl.h"
+#include "engine/shard/health.h"
 #include "engine/shard/replica.h"
 
 #define REPL_MS UINT64_C(1000000)
@@ -25,6 +26,7 @@ struct replicator {
     struct shard *shard;
     const struct config *cfg;
     uint64_t version; // of the image that it has followed, plus one
+    uint32_t health_version;
     struct throttle follower_throttle;
     struct list_node fetchers;
     struct timer lag, watermarks, hand_over, alter;
@@ -38,6 +40,7 @@ struct replicator {
 
 // What the reactors share, all of it by atomic operations.
 struct repl {
+    const struct health *health;
     uint64_t leader_paid, follower_paid; // throttle.h
     bool handing_over;
     uint32_t handed_over; // replicators
@@ -100,6 +103,7 @@ void repl_fiber_ends(struct replicator *x);
 // roles.c. Gives one partition, or all, the role that the reactor's image has for it.
 void roles_assign(struct replicator *x, struct part *p);
 void roles_assign_all(struct replicator *x);
+void roles_log_rest(struct replicator *x); // sums up the changes that were too many to log
 
 // alter.c
 void alter_due(struct timer *t);

@@ -42,15 +42,19 @@ static uint64_t rack_of(const struct meta_broker *b)
     return b && b->rack ? shard_rack(b->rack, strlen(b->rack)) : 0;
 }
 
-static struct replica_peer peer_of(const struct meta_image *img, const struct meta_partition *mp, int32_t id)
+// Eligible as the controller judges it: each proposal that it refuses for that costs a record.
+static struct replica_peer peer_of(const struct meta_image *img, const struct meta_partition *mp,
+                                   uint32_t index)
 {
+    int32_t id = mp->replicas[index];
     const struct meta_broker *b = meta_find_broker(img, id);
     return (struct replica_peer){.id = id,
                                  .broker_epoch = b ? b->epoch : -1,
                                  .rack = rack_of(b),
                                  .in_sync = meta_ids_have(mp->isr, mp->isr_n, id),
                                  .alive = b && !b->fenced,
-                                 .eligible = b && !b->fenced && !b->shutting_down};
+                                 .eligible = b && !b->fenced && !b->shutting_down &&
+                                             meta_dir_online(b, &mp->directories[index])};
 }
 
 static void lead(struct replicator *x, struct part *p, const struct meta_topic *t, int32_t partition)
@@ -70,7 +74,7 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
                      is_throttled(t, "leader.replication.throttled.replicas", partition, img->node_id);
     for (uint32_t i = 0; i < mp->replicas_n; i++)
         if (mp->replicas[i] != img->node_id)
-            peers[role.peers_n++] = peer_of(img, mp, mp->replicas[i]);
+            peers[role.peers_n++] = peer_of(img, mp, i);
     replica_lead(p, &role);
     if (peers != few)
         free(peers);
@@ -80,7 +84,13 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
 {
     const struct meta_partition *mp = &t->partitions[partition];
     int32_t self = meta_image_get(x->r)->node_id;
+    SL_ASSERT(mp->leader >= 0 && mp->leader != self);
     replica_follow(p, mp->leader_epoch);
+    // A fetch would bring it back into the ISR: an idle partition is caught up without a write.
+    if (!replica_disk_is_healthy(p) && !SL_CANARY(SICK_DISK_REJOINS)) {
+        fetcher_remove(p);
+        return;
+    }
     struct followed *f = fetcher_add(x, p, mp->leader, mp->leader_epoch);
     f->in_sync = meta_ids_have(mp->isr, mp->isr_n, self);
     f->electable = f->in_sync || meta_ids_have(mp->elr, mp->elr_n, self);
@@ -124,6 +134,14 @@ static void assign(void *arg, struct part *p)
     roles_assign(arg, p);
 }
 
+void roles_log_rest(struct replicator *x)
+{
+    if (x->owner.changes > REPLICA_LOGGED_MAX)
+        sl_log(SL_INFO, "repl", "more role changes and ISR proposals count=%u reactor=%u",
+               x->owner.changes - REPLICA_LOGGED_MAX, reactor_id(x->r));
+    x->owner.changes = 0;
+}
+
 void roles_assign_all(struct replicator *x)
 {
     const struct meta_image *img = meta_image_get(x->r);
@@ -132,4 +150,5 @@ void roles_assign_all(struct replicator *x)
     x->owner.leader_throttle.rate = throttled_rate(img, "leader.replication.throttled.rate");
     x->follower_throttle.rate = throttled_rate(img, "follower.replication.throttled.rate");
     replica_each(x->shard, assign, x);
+    roles_log_rest(x);
 }

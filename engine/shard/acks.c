@@ -33,8 +33,8 @@ void acks_push(struct shard *s, struct part *p, const struct log_append *la)
         s->inflight_cap = cap;
         s->inflight_head = 0;
     }
-    s->inflight[(s->inflight_head + s->inflight_n++) % s->inflight_cap] =
-        (struct inflight){.sequence = la->sequence, .part = p, .end_offset = la->last_offset + 1};
+    s->inflight[(s->inflight_head + s->inflight_n++) % s->inflight_cap] = (struct inflight){
+        .sequence = la->sequence, .part = p, .end_offset = la->last_offset + 1, .since = reactor_now(s->r)};
     p->refs++;
 }
 

@@ -308,6 +308,7 @@ static void append_room_made(void *arg, int err)
     struct part *p = arg;
     p->making_room = false;
     list_remove(&p->room_node);
+    disk_watch_error(p->s, err);
     if (err == -ENOSPC)
         SL_LOG_EVERY(1000, SL_ERROR, "shard", "no space left in %s: produce is refused until space is freed",
                      p->s->cfg.dir);

@@ -175,8 +175,7 @@ static void writeback_worker(void *arg)
     s->fibers--;
 }
 
-// Since when what is in the log already has found no space on its way to the disk; 0: it does.
-static uint64_t short_since(const struct shard *s)
+uint64_t background_short_since(const struct shard *s)
 {
     uint64_t journal = s->journal ? journal_short_since(s->journal) : 0,
              direct = direct_short_since(&s->env.direct);
@@ -187,7 +186,7 @@ static uint64_t short_since(const struct shard *s)
 static void journal_wait_check(struct shard *s)
 {
     struct list_node *n;
-    uint64_t now = reactor_now(s->r), since = short_since(s);
+    uint64_t now = reactor_now(s->r), since = background_short_since(s);
     if (list_empty(&s->journal_waiters) ||
         (now < s->journal_waits_since + HELD_NS && (!since || now < since + HELD_NS)))
         return;
@@ -226,7 +225,7 @@ static void room_wait_check(struct shard *s)
 static void short_check(struct shard *s)
 {
     struct part *p, *tmp;
-    uint64_t since = short_since(s);
+    uint64_t since = background_short_since(s);
     if (!since || reactor_now(s->r) < since + HELD_NS)
         return;
     HASH_ITER(hh, s->parts, p, tmp)
@@ -244,7 +243,7 @@ static void short_check(struct shard *s)
 
 static bool appends_wait(const struct shard *s)
 {
-    if (short_since(s))
+    if (background_short_since(s))
         return true;
     return s->env.dirty_bytes || !list_empty(&s->journal_waiters) || !list_empty(&s->room_waiters);
 }
@@ -252,6 +251,7 @@ static bool appends_wait(const struct shard *s)
 static void background_tick(struct timer *t)
 {
     struct shard *s = SL_CONTAINER_OF(t, struct shard, background);
+    disk_watch_start(s);
     journal_wait_check(s);
     room_wait_check(s);
     short_check(s);
@@ -270,6 +270,7 @@ static void background_tick(struct timer *t)
 
 void background_start(struct shard *s)
 {
+    disk_watch_start(s);
     if (s->background.armed || s->stopping)
         return;
     timer_set(s->r, &s->background, reactor_now(s->r) + BACKGROUND_NS);
@@ -436,6 +437,7 @@ static void stop_one(struct shard *s)
 {
     s->stopping = true;
     timer_cancel(s->r, &s->background);
+    timer_cancel(s->r, &s->disk.tick);
     acks_stop(s);
     upkeep_stop(s);
     if (s->journal)

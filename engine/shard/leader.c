@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 static const uint64_t QUIET_NS = 100ull * 1000 * 1000;
+static const uint64_t SILENT_NS = 2ull * 1000 * 1000 * 1000;
 static const uint64_t RESENDS_NS = 10ull * 1000 * 1000 * 1000;
 
 static struct progress *find(const struct leading *x, int32_t id)
@@ -23,7 +24,8 @@ static bool proposing(const struct part *p)
 }
 
 // ---- the high watermark -----------------------------------------------------------------------------------------------------
-// One that keeps up is waited for before it is in sync: else it might never reach the high watermark.
+// One that keeps up is waited for before it is in sync: else it might never reach the high watermark. Not after it has
+// stopped fetching, as one does whose disk is full.
 static bool awaited(const struct part *p, const struct progress *f)
 {
     bool proposed = proposing(p) && f->proposed;
@@ -31,7 +33,8 @@ static bool awaited(const struct part *p, const struct progress *f)
         return proposed;
     if (f->is.in_sync || SL_CANARY(PENDING_NOT_COUNTED))
         return f->is.in_sync;
-    return proposed || (f->is.eligible && f->current_until > reactor_now(p->s->r));
+    uint64_t now = reactor_now(p->s->r);
+    return proposed || (f->is.eligible && f->current_until > now && f->fetched_at + SILENT_NS > now);
 }
 
 static void advance(struct part *p)
@@ -73,9 +76,26 @@ static bool may_propose(const struct part *p)
     return !proposing(p) && reactor_now(p->s->r) >= p->replica->lead.quiet_until;
 }
 
+static void log_proposal(const struct part *p)
+{
+    const struct leading *x = &p->replica->lead;
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++)
+        if (f->proposed != f->is.in_sync && replica_may_log(p))
+            sl_log(SL_INFO, "repl",
+                   "proposing to %s the ISR partition=%s-%d replica=%d replica_end=%lld leader_end=%lld "
+                   "partition_epoch=%d reason=\"%s\"",
+                   f->proposed ? "expand" : "shrink", log_topic(p->log), p->key.partition, f->is.id,
+                   (long long)f->end, (long long)e.durable_end, x->partition_epoch,
+                   f->proposed ? "caught up" : "not caught up within replica.lag.time.max.ms");
+}
+
 static void propose(struct part *p)
 {
     struct leading *x = &p->replica->lead;
+    SL_ASSERT(p->replica->role == REPLICA_LEADS && !proposing(p));
+    log_proposal(p);
     x->proposal = (struct leader_proposal){.topic_id = p->key.topic_id,
                                            .partition = p->key.partition,
                                            .leader_epoch = p->replica->epoch,
@@ -219,6 +239,7 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
 {
     struct leading *x = &p->replica->lead;
     struct log_ends e;
+    SL_ASSERT(p->replica->role == REPLICA_LEADS && p->replica->epoch == lead->leader_epoch);
     if (begins) {
         leader_end(p);
         log_get_ends(p->log, &e);
@@ -263,7 +284,7 @@ void leader_on_fetch(struct part *p, const struct shard_reader *who, const struc
     struct progress *f = find(&p->replica->lead, who->broker);
     uint64_t now = reactor_now(p->s->r), lag = part_owner(p)->lag_ns;
     int64_t end = own_end(p);
-    SL_ASSERT(f);
+    SL_ASSERT(f && p->replica->role == REPLICA_LEADS);
     if (fp->fetch_offset >= end)
         f->current_until = now + lag;
     else if (fp->fetch_offset >= f->fetched_end)

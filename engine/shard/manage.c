@@ -101,6 +101,7 @@ static void open_fiber(void *arg)
     free(made);
     if (rc == -EIO && !s->env.failed)
         background_fail(s, "making partitions", rc);
+    disk_watch_error(s, rc);
     if (rc)
         sl_log(SL_ERROR, "shard", "opening partitions of %s failed: %s", o->topic, strerror(-rc));
     o->error = error_of(rc);
@@ -132,6 +133,7 @@ void manage_open(struct shard *front, struct asker from, struct shard_open *o)
     if (!run)
         sl_panic("shard %u: out of memory for a request", s->cfg.shard);
     *run = (struct open_run){.s = s, .o = o};
+    disk_watch_start(s);
     shard_spawn(s, open_fiber, run);
 }
 
@@ -252,5 +254,7 @@ void manage_delete(struct shard *s, struct asker from, struct shard_delete *d)
     if (!run)
         sl_panic("shard %u: out of memory for a request", s->cfg.shard);
     *run = (struct delete_run){.s = s, .d = d};
+    for (uint32_t i = 0; i < s->row_n; i++)
+        disk_watch_start(s->row[i]);
     shard_spawn(s, delete_fiber, run);
 }

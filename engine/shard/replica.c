@@ -3,6 +3,10 @@
 
 #include <stdlib.h>
 
+// How long a leader that resigns refuses appends, so that its successor has what was acknowledged with acks=1. If no controller
+// has responded by then, it serves on.
+static const uint64_t RESIGNING_NS = 3ull * 1000 * 1000 * 1000;
+
 struct shard *shard_on(struct reactor *r)
 {
     struct service *svc = reactor_service(r, SVC_SHARD);
@@ -81,11 +85,32 @@ static void answer_all(struct part *p)
         append_unsure(p->s, list_entry(n, struct shard_append_part, node), KERR_NOT_LEADER_OR_FOLLOWER);
 }
 
-void replica_rest(struct part *p)
+bool replica_may_log(const struct part *p)
+{
+    return part_owner(p)->changes++ < REPLICA_LOGGED_MAX;
+}
+
+static void log_role(const struct part *p, enum replica_role was, enum replica_role is, int32_t epoch)
+{
+    static const char *const NAMES[] = {
+        [REPLICA_RESTS] = "none", [REPLICA_FOLLOWS] = "follower", [REPLICA_LEADS] = "leader"};
+    struct log_ends e;
+    if (!replica_may_log(p))
+        return;
+    log_get_ends(p->log, &e);
+    sl_log(
+        SL_INFO, "repl",
+        "replica role changed partition=%s-%d from=%s to=%s leader_epoch=%d log_end=%lld high_watermark=%lld",
+        log_topic(p->log), p->key.partition, NAMES[was], NAMES[is], epoch, (long long)e.appended_end,
+        (long long)e.high_watermark);
+}
+
+static void end_role(struct part *p)
 {
     struct replica *x = p->replica;
     if (x->role == REPLICA_RESTS)
         return;
+    x->resigning_until = 0;
     x->role = REPLICA_RESTS;
     p->replicated = -1;
     leader_end(p);
@@ -95,13 +120,29 @@ void replica_rest(struct part *p)
     watch_fire_part(p);
 }
 
+void replica_rest(struct part *p)
+{
+    if (p->replica->role != REPLICA_RESTS)
+        log_role(p, p->replica->role, REPLICA_RESTS, p->replica->epoch);
+    end_role(p);
+}
+
+void replica_suspend(struct part *p)
+{
+    SL_ASSERT(part_owner(p)->suspended);
+    if (p->replica->role == REPLICA_LEADS)
+        answer_all(p);
+    watch_fire_part(p);
+}
+
 void replica_follow(struct part *p, int32_t leader_epoch)
 {
     struct replica *x = p->replica;
     struct log_ends e;
     if (x->role == REPLICA_FOLLOWS && x->epoch == leader_epoch)
         return;
-    replica_rest(p);
+    log_role(p, x->role, REPLICA_FOLLOWS, leader_epoch);
+    end_role(p);
     refusals_free(&p->refusals);
     x->role = REPLICA_FOLLOWS;
     x->epoch = leader_epoch;
@@ -117,14 +158,18 @@ void replica_lead(struct part *p, const struct replica_lead *lead)
 {
     struct replica *x = p->replica;
     bool begins = x->role != REPLICA_LEADS || x->epoch != lead->leader_epoch;
+    enum replica_role was = x->role;
+    SL_ASSERT(lead->leader_epoch >= 0);
     if (x->role == REPLICA_FOLLOWS)
-        replica_rest(p);
+        end_role(p);
     if (x->cutting)
         return;
     if (begins && log_lead(p->log, lead->leader_epoch)) {
         replica_rest(p);
         return;
     }
+    if (begins)
+        log_role(p, was, REPLICA_LEADS, lead->leader_epoch);
     x->role = REPLICA_LEADS;
     x->epoch = lead->leader_epoch;
     leader_update(p, lead, begins);
@@ -132,12 +177,42 @@ void replica_lead(struct part *p, const struct replica_lead *lead)
         watch_fire_part(p);
 }
 
+// ---- stepping aside ---------------------------------------------------------------------------------------------------------
+void replica_resign(struct part *p, const char *why)
+{
+    struct replica *x = p->replica;
+    uint64_t now = reactor_now(p->s->r);
+    bool alone = x->role == REPLICA_LEADS && !x->lead.peers_in_sync;
+    // Appends are taken for most of the time, if it is called again and again without a controller.
+    if (x->role == REPLICA_RESTS || alone ||
+        (x->resigning_until && now < x->resigning_until + 10 * RESIGNING_NS))
+        return;
+    x->resigning_until = now + RESIGNING_NS;
+    part_owner(p)->resigns(part_owner(p), p, why);
+}
+
+bool replica_disk_is_healthy(const struct part *p)
+{
+    const struct health *h = p->s->disk.health;
+    return !h || h->dirs[p->s->cfg.dir_no].state == DIR_HEALTHY;
+}
+
+static bool is_handing_over(const struct part *p)
+{
+    uint64_t now = reactor_now(p->s->r);
+    if (part_owner(p)->handing_over || now < p->replica->resigning_until)
+        return true;
+    return !replica_disk_is_healthy(p) &&
+           now < p->s->disk.health->dirs[p->s->cfg.dir_no].since + RESIGNING_NS;
+}
+
+// ---- appends ----------------------------------------------------------------------------------------------------------------
 int16_t replica_check_append(const struct part *p, const struct shard_append *a)
 {
     const struct replica *x = p->replica;
-    if (x->role != REPLICA_LEADS || (a->fenced && a->leader_epoch != x->epoch))
+    if (x->role != REPLICA_LEADS || part_owner(p)->suspended || (a->fenced && a->leader_epoch != x->epoch))
         return KERR_NOT_LEADER_OR_FOLLOWER;
-    if (part_owner(p)->handing_over && x->lead.peers_in_sync && !a->internal)
+    if (x->lead.peers_in_sync && !a->internal && is_handing_over(p))
         return KERR_NOT_LEADER_OR_FOLLOWER;
     return a->acks == -1 && x->lead.too_few ? KERR_NOT_ENOUGH_REPLICAS : KERR_NONE;
 }

@@ -9,16 +9,22 @@
 #include "engine/shard/shard.h"
 #include "engine/shard/throttle.h"
 
+enum { REPLICA_LOGGED_MAX = 100 };
+
 struct replica_owner {
     void (*wants_role)(struct replica_owner *o,
                        struct part *p); // it is new, or could not take the last one yet
     void (*closing)(struct replica_owner *o, struct part *p);
     void (*idle)(struct replica_owner *o, struct part *p); // a follower is through with what it was given
     void (*proposes)(struct replica_owner *o);             // leader_each_proposal has a new one
-    uint64_t lag_ns;                                       // replica.lag.time.max.ms
+    void (*resigns)(struct replica_owner *o, struct part *p, const char *why); // replica_resign
+    uint64_t lag_ns;                                                           // replica.lag.time.max.ms
     // consumers are sent to followers in their rack, which hear of the high watermark at once
     bool followers_serve;
     bool handing_over; // leaders with followers in sync refuse clients' appends
+    bool suspended;    // the roles are out of date: nothing is served. See replica_suspend
+    uint32_t
+        changes; // of roles and ISRs since the owner last cleared it; the first REPLICA_LOGGED_MAX are logged
     struct throttle leader_throttle;
 };
 // The front of a reactor's shards; NULL: it has none.
@@ -53,6 +59,15 @@ struct replica_lead {
 void replica_lead(struct part *p, const struct replica_lead *lead);
 void replica_follow(struct part *p, int32_t leader_epoch);
 void replica_rest(struct part *p);
+// Fails the requests that wait, once replica_owner.suspended is set. The role stays, and with it a proposal that may be under way.
+void replica_suspend(struct part *p);
+
+// ---- stepping aside: docs/internals/health.md -----------------------------------------------------------------------------------
+// If another replica is in sync, this one leaves the ISR, and the leadership if it has that. Afterwards it follows, and joins again
+// when it has caught up. Nothing happens to the only one in sync. May be called any number of times; `why` is static, for the log.
+void replica_resign(struct part *p, const char *why);
+// Whether its log directory is neither full nor stalled.
+bool replica_disk_is_healthy(const struct part *p);
 
 // ---- the leader; nothing happens to a partition that does not lead ---------------------------------------------------------------
 // Proposes to go on without followers that have lagged for too long.

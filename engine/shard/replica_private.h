@@ -48,6 +48,7 @@ struct replica {
     struct following follow;
     bool cutting, cut_anew; // a fiber is at it, whatever the role has become
     int64_t cut_at;
+    uint64_t resigning_until; // replica_resign
 };
 
 // replica.c
@@ -56,6 +57,7 @@ void replica_close(struct part *p);
 void replica_free(struct part *p);
 // 0, or why the partition does not take the append now.
 int16_t replica_check_append(const struct part *p, const struct shard_append *a);
+bool replica_may_log(const struct part *p); // counts a change in replica_owner.changes
 void replica_on_durable(struct part *p, uint64_t bytes);
 
 // leader.c

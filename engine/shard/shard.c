@@ -94,7 +94,7 @@ int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t 
     if (!p)
         return s->cfg.clustered ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_TOPIC_OR_PARTITION;
     const struct replica *x = p->replica;
-    if (x && (x->role == REPLICA_RESTS || x->cutting))
+    if (x && (x->role == REPLICA_RESTS || x->cutting || part_owner(p)->suspended))
         return KERR_NOT_LEADER_OR_FOLLOWER;
     int16_t error = check_epoch(p, current);
     if (!error && x && x->role != REPLICA_LEADS && !any_replica)

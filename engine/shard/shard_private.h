@@ -7,6 +7,7 @@
 #include "engine/base/table.h"
 #include "engine/batch/convert.h"
 #include "engine/log/segment/trash.h"
+#include "engine/shard/health.h"
 #include "engine/shard/producers.h"
 #include "engine/shard/refusals.h"
 #include "engine/shard/shard.h"
@@ -52,6 +53,7 @@ struct inflight {
     uint64_t sequence;
     struct part *part;
     int64_t end_offset;
+    uint64_t since; // when it was appended
 };
 
 // The one record walk, or conversion, that goes on over several turns. Others of its kind queue on shard->slicing.
@@ -104,6 +106,15 @@ struct fired_box {
     struct list_node fired; // struct watch
 };
 
+// A shard's part in finding out how its directory is.
+struct disk_watch {
+    struct health *health; // NULL: nobody asks
+    struct timer tick;
+    uint64_t ticked_at, progress_at; // the last tick, and what dir_health said then
+    bool busy;                       // writes were outstanding then
+    uint64_t stuck_ns;               // and for so long none has completed
+};
+
 struct shard {
     struct service svc; // the front's is in use
     struct reactor *r;
@@ -141,6 +152,7 @@ struct shard {
     struct slice slice;
     struct decompress_ctx ctx;
     struct timer background, expiry, retention, trash, cleaner;
+    struct disk_watch disk;
     struct compactor *compactor;
     struct choice *cleaner_choice; // while it looks
     uint64_t cleaner_looked;       // when it last had, ns
@@ -254,7 +266,12 @@ const char *upkeep_why(int rc); // in words, why what failed with `rc` is tried 
 void cleaner_init(struct shard *s);
 void cleaner_start(struct shard *s);
 void cleaner_stop(struct shard *s);
+// disk_watch.c
+void disk_watch_start(struct shard *s);          // a write may be outstanding
+void disk_watch_error(struct shard *s, int err); // the result of one that allocates; any may be passed
 // background.c
+uint64_t
+background_short_since(const struct shard *s); // since when appended records find no space; 0: they do
 void background_init(struct shard *s);
 void background_start(struct shard *s); // arms write-back: something was appended
 void background_on_failed(void *ctx, int err);

@@ -12,6 +12,7 @@
 // - The error message is filled for more errors than upstream's. Of a batch, the first 32 records at fault are named.
 #include "net/api/groups.h"
 
+#include "engine/shard/health.h"
 #include "engine/base/canary.h"
 #include "engine/batch/batch.h"
 #include "engine/batch/validate.h"
@@ -129,6 +130,8 @@ static void leaders_add(struct req *r, struct state *st)
         if (!t || o->index < 0 || (uint32_t)o->index >= t->partitions_n)
             continue;
         const struct meta_partition *mp = &t->partitions[o->index];
+        if (health_suspended(r->net->cfg.health))
+            continue; // the image is out of date
         o->current_leader.leader_id = mp->leader;
         o->current_leader.leader_epoch = SL_MAX(o->current_leader.leader_epoch, mp->leader_epoch);
         endpoint_add(r, &st->out, mp->leader);

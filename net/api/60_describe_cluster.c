@@ -4,8 +4,10 @@
 // A controller's listener names the controllers instead.
 //
 // Deviations from upstream 4.3: a broker names itself as the controller, where upstream names a random live broker.
+// A node that is not healthy says why in ErrorMessage, with ErrorCode NONE: `sluice cluster` shows that, other clients ignore it.
 #include "net/api/common.h"
 
+#include "engine/shard/health.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
 
@@ -20,14 +22,16 @@ static void add_brokers(struct req *r, const struct meta_image *img, bool fenced
     for (uint32_t i = 0; i < n; i++) {
         const struct meta_broker *b = controllers ? &img->controllers[i] : &img->brokers[i];
         const struct meta_endpoint *ep = conn_endpoint(r->conn, b);
-        if (!ep || (b->fenced && !fenced))
+        bool is_fenced =
+            b->fenced || (!controllers && b->id == img->node_id && health_suspended(r->net->cfg.health));
+        if (!ep || (is_fenced && !fenced))
             continue;
         out->brokers[out->brokers_n++] =
             (struct kp_describe_cluster_response_describe_cluster_broker){.broker_id = b->id,
                                                                           .host = kp_str_of(ep->host),
                                                                           .port = ep->port,
                                                                           .rack = kp_str_of(b->rack),
-                                                                          .is_fenced = b->fenced};
+                                                                          .is_fenced = is_fenced};
     }
 }
 
@@ -45,6 +49,13 @@ static int16_t check_endpoint(struct req *r, int8_t type, int8_t own, struct kp_
     return r->version ? KERR_MISMATCHED_ENDPOINT_TYPE : KERR_INVALID_REQUEST;
 }
 
+static struct kp_str trouble(struct req *r)
+{
+    char text[HEALTH_TEXT_MAX];
+    bool paths = auth_sees(r, ACL_DESCRIBE, AUTH_CLUSTER); // as for DescribeLogDirs
+    return health_describe(r->net->cfg.health, paths, text) == HEALTH_GOOD ? KP_STR_NULL : api_copy(r, text);
+}
+
 static void start(struct req *r)
 {
     struct kp_describe_cluster_request m;
@@ -60,6 +71,7 @@ static void start(struct req *r)
     int8_t own = r->conn->listener->controller ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
     out.error_code = check_endpoint(r, m.endpoint_type, own, &out.error_message);
     if (!out.error_code) {
+        out.error_message = trouble(r);
         out.endpoint_type = own;
         out.cluster_id = kp_str_of(img->cluster_id);
         out.controller_id = own == ENDPOINT_BROKERS ? api_controller_id(r) : img->controller_id;

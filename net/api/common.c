@@ -2,6 +2,7 @@
 #include "net/api/common.h"
 
 #include "engine/log/format/textfiles.h"
+#include "engine/shard/health.h"
 
 #include "engine/base/hash.h"
 
@@ -111,7 +112,7 @@ const struct meta_broker *api_live_broker(const struct req *r, int32_t id, const
 {
     const struct meta_image *img = net_image(r->net);
     const struct meta_broker *b = img ? meta_find_broker(img, id) : NULL;
-    if (!b || b->fenced)
+    if (!b || b->fenced || (id == img->node_id && health_suspended(r->net->cfg.health)))
         return NULL;
     *ep = conn_endpoint(r->conn, b);
     return *ep ? b : NULL;

@@ -20,6 +20,7 @@
 #include "net/api/quorum.h"
 #include "net/fetch/fetch.h"
 
+#include "engine/shard/health.h"
 enum { MIN_BYTES_MAX = 2 << 20, RACKS_SINCE = 11 };
 
 // ---- pins --------------------------------------------------------------------------------------------------------------
@@ -288,6 +289,8 @@ static void start(struct req *r)
         return;
     }
     limits_set(st, &m);
+    if (st->who.follower)
+        health_note_fetch(r->net->cfg.health, st->who.broker, reactor_now(r->net->r));
     int16_t error = fetch_plan(st, &m);
     if (error) {
         fetch_answer_error(st, error);

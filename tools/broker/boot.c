@@ -230,7 +230,7 @@ static int place_coordinators(struct broker *b)
 static int place_storage(struct broker *b)
 {
     int rc = dirs_place_shards(b);
-    if (!rc && cfg_clustered(b->cfg) && !(b->repl = repl_start(b->group, &b->placement, b->cfg)))
+    if (!rc && cfg_clustered(b->cfg) && !(b->repl = repl_start(b->group, &b->placement, b->cfg, &b->health)))
         rc = boot_fail(b, -ENOMEM, "out of memory for replication");
     return rc ? rc : place_coordinators(b);
 }
@@ -255,6 +255,7 @@ static int place_services(struct broker *b)
                                 .frame_pool_bytes = frames,
                                 .prefault = b->prefault,
                                 .census = b->census,
+                                .health = &b->health,
                                 .tls = b->tls,
                                 .metrics = b->metrics,
                                 .metrics_n = b->metrics ? b->placement.reactors : 0};

@@ -7,6 +7,7 @@
 #include "engine/base/log.h"
 #include "engine/coord/runtime/coord.h"
 #include "engine/repl/repl.h"
+#include "engine/shard/health.h"
 #include "net/login/failures.h"
 #include "tools/broker/broker.h"
 
@@ -38,6 +39,7 @@ struct broker {
     struct bdir *dirs; // those of log.dirs first
     uint32_t dirs_n, meta_dir;
     int64_t clean_epoch; // in a cluster: the broker epoch of the last stop, if that was clean; else -1
+    struct health health;
     struct meta *meta;
     struct raft_arbiter *arbiter;
     struct repl *repl;                 // of a broker in a cluster

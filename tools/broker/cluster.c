@@ -28,8 +28,12 @@ static void failed(void *arg, int rc, const char *why)
 
 int cluster_load(struct broker *b, const struct meta_identity *id)
 {
-    const struct node_host host = {
-        .arbiter = b->arbiter, .arg = b, .serving = serving, .hand_over = hand_over, .failed = failed};
+    const struct node_host host = {.arbiter = b->arbiter,
+                                   .health = &b->health,
+                                   .arg = b,
+                                   .serving = serving,
+                                   .hand_over = hand_over,
+                                   .failed = failed};
     return node_load(reactor_group_get(b->group, 0), b->dirs[b->meta_dir].store, b->cfg, id, &host, &b->meta,
                      b->text, sizeof(b->text));
 }

@@ -403,6 +403,7 @@ int dirs_make_shards(struct broker *b, const struct shard_config *common, void (
             d->shards[i] = shard_create(r, d->store, &sc, ready, b);
             if (!d->shards[i])
                 return boot_fail(b, -ENOMEM, "out of memory for shard %u of %s", i, d->path);
+            shard_watch_disk(d->shards[i], &b->health);
         }
     }
     return 0;

@@ -279,7 +279,7 @@ bool change_record(struct change *c)
     any |= SET_LIST(c->elr, elr, eligible_leader_replicas);
     any |= SET_LIST(last_leader(c), last_known_elr, last_known_elr);
     any |= set_directories(c, &p, &r);
-    if (!any)
+    if (!any && !c->touch)
         return false;
     p.partition_epoch++;
     assert_sound(c, &p);

@@ -115,6 +115,7 @@ struct change {
     bool unclean;   // a replica that may lack records may lead; from the topic's configuration
     bool forced;    // an operator asks for that: it waits for no replica that is down
     int32_t lost;   // a broker that may have lost records; -1: none
+    bool touch;     // the partition epoch rises even if nothing changes
     int32_t moved;  // a broker whose replica is in `dir` now; -1: none
     struct sl_uuid dir;
     // change_settle's

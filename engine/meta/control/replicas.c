@@ -9,18 +9,19 @@
 typedef struct kp_alter_partition_request_partition_data proposal;
 typedef struct kp_alter_partition_response_partition_data verdict;
 
+// At most. Brokers may have a shorter broker.session.timeout.ms than their controller, and judge silence by theirs.
+static const uint64_t LATELY_NS = 5000ull * 1000 * 1000;
+
 // ---- the ISR ------------------------------------------------------------------------------------------------------------
-static int16_t check_epochs(const struct meta_partition *p, int32_t sender, const proposal *in)
+static int16_t check_epochs(const struct meta_partition *p, int32_t sender, const proposal *in, bool resigns)
 {
-    if (!p)
-        return KERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (in->leader_epoch > p->leader_epoch || in->partition_epoch > p->partition_epoch)
         return KERR_NOT_CONTROLLER; // the sender has them from a newer one
     if (SL_CANARY(PROPOSAL_NOT_JOURNALED) && sender == p->leader)
         return KERR_NONE;
     if (in->leader_epoch < p->leader_epoch)
         return KERR_FENCED_LEADER_EPOCH;
-    if (sender != p->leader)
+    if (sender != p->leader && !resigns)
         return KERR_INVALID_REQUEST;
     return in->partition_epoch < p->partition_epoch ? KERR_INVALID_UPDATE_VERSION : KERR_NONE;
 }
@@ -51,18 +52,58 @@ static int16_t check_members(const struct change *c, const proposal *in)
     return KERR_NONE;
 }
 
+// A new controller has heard nobody yet.
+static bool heard_lately(struct decision *d, int32_t broker)
+{
+    const struct session *s = d->sessions ? session_of(d->sessions, broker) : NULL;
+    return s && s->applied >= 0 &&
+           s->deadline + SL_MIN(d->sessions->term / 2, LATELY_NS) > d->now + d->sessions->term;
+}
+
+// Sluice's own: a leader or a follower proposes an ISR without itself. It leaves as it would by being fenced, into the ELR if too few
+// remain. Beyond min.insync.replicas it could not lead again, so a leader leaves only to a successor that is alive.
+static int16_t resign(struct change *c, int32_t sender)
+{
+    struct ids rest = ids_without(c->d, IDS(c->was, isr), (struct ids){&sender, 1});
+    if (!rest.n || rest.n == c->was->isr_n || !ids_equal(c->isr, rest) || c->recovering)
+        return KERR_INVALID_REQUEST;
+    change_settle(c);
+    bool stays = c->leader == c->was->leader;
+    if (c->leader == NO_LEADER || c->leader == sender || c->went_unclean ||
+        (!stays && !heard_lately(c->d, c->leader) && !SL_CANARY(RESIGN_TO_THE_DEAD)))
+        return KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
+    change_record(c);
+    return stays ? KERR_NONE : KERR_NEW_LEADER_ELECTED;
+}
+
+// The leader withdraws the proposal, and stops waiting for the replicas that it added. A delayed copy of it must not be carried out
+// once they are eligible again: a new partition epoch voids every copy.
+static void void_copies(struct decision *d, const struct meta_topic *t, int32_t index)
+{
+    struct change c;
+    change_begin(&c, d, t, index);
+    c.touch = !SL_CANARY(REFUSAL_KEEPS_EPOCH);
+    change_settle(&c);
+    change_record(&c);
+}
+
 static int16_t alter_one(struct decision *d, const struct meta_topic *t, int32_t sender, const proposal *in)
 {
     struct change c;
-    if (!t)
-        return KERR_UNKNOWN_TOPIC_ID;
-    int16_t error = check_epochs(decision_partition(d, t, in->partition_index), sender, in);
-    if (error)
-        return error;
+    if (!decision_partition(d, t, in->partition_index))
+        return t ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_UNKNOWN_TOPIC_ID;
     change_begin(&c, d, t, in->partition_index);
     c.isr = proposed(d, in);
     c.recovering = in->leader_recovery_state != 0;
+    bool resigns = !ids_have(c.isr, sender) && !SL_CANARY_OLD_CONTROLLER;
+    int16_t error = check_epochs(c.was, sender, in, resigns);
+    if (error)
+        return error;
+    if (resigns)
+        return resign(&c, sender);
     error = check_members(&c, in);
+    if (error == KERR_INELIGIBLE_REPLICA)
+        void_copies(d, t, in->partition_index);
     if (error)
         return error;
     change_settle(&c);

@@ -81,7 +81,7 @@ static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
     return error == KERR_NOT_CONTROLLER ? -EAGAIN : 0;
 }
 
-static int ask(struct node *n, struct meta_ask *a)
+int channel_call(struct node *n, struct meta_ask *a)
 {
     uint64_t deadline = node_in(n, a->timeout_ms);
     for (int pause = BACKOFF_MIN_MS; !n->closed; pause = SL_MIN(pause * 2, (int)BACKOFF_MAX_MS)) {
@@ -105,13 +105,16 @@ int channel_ask(struct node *n, int16_t api, const void *request, void *response
                          .response = response,
                          .arena = &arena,
                          .timeout_ms = (uint32_t)timeout_ms};
-    int rc = ask(n, &a);
+    int rc = channel_call(n, &a);
     arena_free(&arena);
     return rc;
 }
 
 // ---- for other services -----------------------------------------------------------------------------------
-enum { META_DOUBT = MSG_OP(SVC_META, 101) }; // struct meta_ask *, whose request is a struct node_doubt
+enum {
+    META_DOUBT = MSG_OP(SVC_META, 101),  // struct meta_ask *, whose request is a struct node_doubt
+    META_RESIGN = MSG_OP(SVC_META, 102), // the same with a struct node_resignation
+};
 
 struct errand {
     struct node *n;
@@ -126,9 +129,11 @@ static void errand_fiber(void *arg)
     struct errand e = *(struct errand *)arg;
     free(arg);
     if (e.op == META_ASK)
-        ((struct meta_ask *)e.req)->rc = ask(e.n, e.req);
+        ((struct meta_ask *)e.req)->rc = channel_call(e.n, e.req);
     else if (e.op == META_DOUBT)
         doubt_settle(e.n, ((struct meta_ask *)e.req)->request);
+    else if (e.op == META_RESIGN)
+        resign_wish(e.n, ((struct meta_ask *)e.req)->request);
     else
         tell_alloc_pids(e.n, e.req);
     reactor_reply(e.n->m->r, e.from, e.op, e.kind)->u[0] = (uint64_t)(uintptr_t)e.req;
@@ -138,7 +143,7 @@ static void errand_fiber(void *arg)
 bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg)
 {
     void *req = (void *)(uintptr_t)msg->u[0]; // NOLINT(performance-no-int-to-ptr): messages carry pointers
-    if (msg->op != META_ASK && msg->op != META_DOUBT && msg->op != META_ALLOC_PIDS)
+    if (msg->op != META_ASK && msg->op != META_DOUBT && msg->op != META_RESIGN && msg->op != META_ALLOC_PIDS)
         return false;
     if (msg->flags & MSG_REPLY) {
         reactor_credit_give(a->r, from, 1);
@@ -173,4 +178,9 @@ int meta_ask_wait(struct reactor *r, struct meta_ask *a)
 void node_doubt_wait(struct reactor *r, const struct node_doubt *d)
 {
     errand_wait(r, META_DOUBT, &(struct meta_ask){.request = d});
+}
+
+void node_resign_wait(struct reactor *r, const struct node_resignation *what)
+{
+    errand_wait(r, META_RESIGN, &(struct meta_ask){.request = what});
 }

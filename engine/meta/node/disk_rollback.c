@@ -6,9 +6,9 @@
 
 enum { IMAGE_MS = 5000 };
 
-// Waits for an image with all that is committed by now; false: none came. The protocol has no such read, so it asks for a block of
-// producer ids: every controller commits a record for that, and the state shows when it has arrived.
-static bool await_present(struct node *n)
+// The protocol has no such read, so it asks for a block of producer ids: every controller commits a record for that, and the state
+// shows when it has arrived.
+bool node_await_present(struct node *n)
 {
     struct meta_pids block = {0};
     int64_t end = -1;
@@ -26,7 +26,7 @@ static bool await_present(struct node *n)
 void doubt_settle(struct node *n, const struct node_doubt *d)
 {
     n->doubts++;
-    bool present = SL_CANARY(OLD_DISK_BY_OLD_IMAGE) || await_present(n);
+    bool present = SL_CANARY(OLD_DISK_BY_OLD_IMAGE) || node_await_present(n);
     const struct meta_topic *t = meta_find_topic_id(&n->m->image->pub, &d->topic_id);
     if (present && n->admitted && t && t->partitions[d->partition].partition_epoch == d->partition_epoch) {
         sl_log(SL_ERROR, "node",

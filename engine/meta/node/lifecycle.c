@@ -320,7 +320,10 @@ static void serve(struct node *n)
         // A registration from before metadata.version knew directories is made anew, with them.
         if (in_image(n) && !registration(n)->dirs_n && version_partition(m) >= 1)
             (void)send_registration(n);
-        int rc = beat(n, m->broker_epoch, !ready, &out);
+        bool steps_aside = n->resign.bounce || monitor_wants_fence(n);
+        int rc = beat(n, m->broker_epoch, !ready || steps_aside, &out);
+        contact_heartbeat(n, !rc, !rc && out.is_fenced);
+        n->resign.bounce &= rc || !out.is_fenced;
         if (rc)
             SL_LOG_EVERY(WARN_MS, SL_WARN, "node", "a heartbeat failed: %s", refusal(rc));
         check_dirs_told(n, !rc);

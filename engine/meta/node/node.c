@@ -35,6 +35,16 @@ bool node_past(const struct node *n, uint64_t at)
     return reactor_now(n->m->r) >= at;
 }
 
+uint64_t node_setting_ns(const struct node *n, enum cfg_key ms)
+{
+    return node_in(n, cfg_int(n->m->cfg, ms)) - reactor_now(n->m->r);
+}
+
+uint64_t node_session_ns(const struct node *n)
+{
+    return SL_MAX(node_setting_ns(n, CFG_BROKER_SESSION_TIMEOUT_MS), 100 * NODE_MS);
+}
+
 struct nap {
     struct list_node node;
     struct timer timer;
@@ -82,6 +92,8 @@ static void stop_fiber(void *arg)
         node_nap(n, node_in(n, 1000));
     n->closed = true;
     timer_cancel(n->m->r, &n->retry);
+    timer_cancel(n->m->r, &n->monitor.tick);
+    contact_stop(n);
     raft_resign(n->raft, true);
     stream_changed(n);
     for (int i = 0; i < LANES; i++)
@@ -106,6 +118,7 @@ void node_destroy(struct node *n)
         return;
     raft_destroy(n->raft);
     delta_destroy(n);
+    resign_destroy(n);
     free(n);
 }
 
@@ -206,8 +219,12 @@ void node_begin(struct node *n)
     if (cfg_is_controller(m->cfg))
         control_start(m);
     node_spawn(n, tell_fiber, n);
-    if (cfg_is_broker(m->cfg))
-        node_spawn(n, life_fiber, n);
-    else
+    monitor_start(n);
+    if (!cfg_is_broker(m->cfg)) {
         n->host.serving(n->host.arg);
+        return;
+    }
+    node_spawn(n, life_fiber, n);
+    node_spawn(n, resign_fiber, n);
+    node_spawn(n, contact_fiber, n);
 }

@@ -9,9 +9,11 @@
 #include "engine/meta/meta.h"
 
 // What the node needs of its program. Called on the controller's reactor.
+struct health;
 struct raft_arbiter;
 struct node_host {
     struct raft_arbiter *arbiter; // NULL: the quorum votes
+    struct health *health;        // outlives the node
     void *arg;
     void (*serving)(void *arg);   // clients may come: the broker is registered and not fenced. Once
     void (*hand_over)(void *arg); // Fiber. The broker is about to give its leaderships away
@@ -38,5 +40,16 @@ struct node_doubt {
 };
 // Fiber, on any reactor. Returns when the node has found out which, or could not. If it is the disk, the broker registers anew.
 void node_doubt_wait(struct reactor *r, const struct node_doubt *d);
+
+struct node_resignation {
+    struct node_replica {
+        struct sl_uuid topic_id;
+        int32_t partition;
+    } replica;
+    const char *why; // for the log; static
+};
+// Fiber, on any reactor. The broker is to leave the ISR of a partition, if another replica is in it. Returns when the node has taken
+// note, and tries from then on until the image shows it.
+void node_resign_wait(struct reactor *r, const struct node_resignation *what);
 
 #endif

@@ -1,11 +1,14 @@
 // The parts of a node; see node.h. All run on the controller's reactor.
 //
 //   node.c      start and stop
-//   stream.c    committed records into the state, and this node's own into the quorum
-//   delta.c     makes and removes logs as a new image says
-//   life.c      a broker's registration and heartbeats
-//   doubt.c     whether its disk went back in time
-//   tell.c      what else the active controller is told or asked
+//   loader.c    committed records into the state, and this node's own into the quorum
+//   reconcile.c makes and removes logs as a new image says
+//   lifecycle.c a broker's registration and heartbeats
+//   monitor.c   whether metadata is still applied, and followers still fetch
+//   resign.c    leaves ISRs and hands leaderships over
+//   contact.c   whether it is fenced, when the image cannot say
+//   disk_rollback.c        whether its disk went back in time
+//   controller_requests.c  what else the active controller is sent
 //   channel.c   requests to the active controller
 #ifndef SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
 #define SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
@@ -16,6 +19,9 @@
 #include "engine/meta/node/incarnation.h"
 #include "engine/meta/node/node.h"
 #include "engine/raft/raft.h"
+#include "engine/shard/health.h"
+
+#define NODE_MS UINT64_C(1000000)
 
 // Connections to the active controller. It answers each in order, and a heartbeat must not wait behind a client's request.
 // A timeout breaks the connection, and all that was under way is sent again: requests with little patience go apart, or a slow
@@ -41,6 +47,30 @@ struct held {
     bool removed;   // a record has said so
     bool unsettled; // to be looked at with the next image, changed or not
     int16_t error;  // of the shards
+};
+
+// Times in these three are ns of the reactor's clock; 0: never, or not now.
+struct monitor {
+    struct timer tick;
+    uint64_t ticked_at, awake_since; // the process has not stood still since then
+    uint64_t image, image_since;     // the version that is being made beside a stalled directory
+    uint64_t stalled_at;             // when the metadata last was
+    uint64_t expected_by;            // the version of the image that expected_since follows
+    uint64_t expected_since[HEALTH_FOLLOWERS];
+    uint64_t silent_since; // of several followers
+    uint64_t unreachable_until;
+};
+struct resigning {
+    struct resign_wish *wishes; // for single partitions
+    bool bounce;                // heartbeats ask to be fenced, until one has been
+    uint32_t bounces;           // of late
+    uint64_t not_before;
+};
+struct contact {
+    uint64_t since, heard_at; // heartbeat responses: the first without a failure since, and the last
+    bool fenced;              // says the last
+    struct witness *witnesses;
+    uint32_t witnesses_n;
 };
 
 struct node {
@@ -74,6 +104,9 @@ struct node {
     // doubt.c
     uint32_t doubts; // being looked into
     bool went_back;
+    struct monitor monitor;
+    struct resigning resign;
+    struct contact contact;
     // channel.c
     struct peer lanes[LANES];
 };
@@ -83,6 +116,8 @@ void node_spawn(struct node *n, fiber_fn fn, void *arg); // `fn` ends with fiber
 void node_fail(struct node *n, int rc, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 uint64_t node_in(const struct node *n, int64_t ms); // the clock so much later
 bool node_past(const struct node *n, uint64_t at);
+uint64_t node_setting_ns(const struct node *n, enum cfg_key ms);
+uint64_t node_session_ns(const struct node *n);
 // Fiber. Sleeps until `at`, or until node_wake: after each change of the image or of the quorum, and at the stop.
 void node_nap(struct node *n, uint64_t at);
 void node_wake(struct node *n);
@@ -118,7 +153,27 @@ void tell_fiber(void *node);
 enum { NODE_FEATURES_MAX = 16 };
 void tell_alloc_pids(struct node *n, struct meta_pids *p); // Fiber
 
-// ---- doubt.c
+// ---- monitor.c
+void monitor_start(struct node *n);
+bool monitor_wants_fence(const struct node *n);
+// Whether this broker leads it, none of its followers in sync fetches, and the fault seems to be here.
+bool monitor_all_silent(const struct node *n, const struct meta_partition *p);
+void monitor_found_unreachable(struct node *n);
+
+// ---- resign.c
+void resign_fiber(void *node);
+bool resign_is_due(const struct node *n); // there may be something to resign from
+void resign_wish(struct node *n, const struct node_resignation *r);
+void resign_destroy(struct node *n);
+
+// ---- contact.c
+void contact_fiber(void *node);
+void contact_heartbeat(struct node *n, bool responded, bool fenced);
+void contact_stop(struct node *n); // ends its requests
+
+// ---- disk_rollback.c
+// Fiber. Waits for an image with all that is committed by now; false: none came.
+bool node_await_present(struct node *n);
 void doubt_settle(struct node *n, const struct node_doubt *d); // Fiber
 // Whether the broker, once unfenced, would lead by its disk's word alone, while another partition's leader can test that word.
 bool doubt_is_worth_waiting(const struct node *n);
@@ -127,7 +182,8 @@ bool doubt_is_worth_waiting(const struct node *n);
 void channel_init(struct node *n);
 void channel_follow_leader(
     struct node *n); // ends what waits for a controller that is not the active one any more
-// Fiber. As META_ASK, for an answer that is not looked at beyond its numbers.
+int channel_call(struct node *n, struct meta_ask *a); // Fiber. As META_ASK
+// Fiber. The same, for an answer that is not looked at beyond its numbers.
 int channel_ask(struct node *n, int16_t api, const void *request, void *response, int64_t timeout_ms);
 
 #endif

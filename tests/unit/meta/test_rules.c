@@ -103,14 +103,53 @@ static void test_proposals(void **state)
     PROPOSED(KERR_FENCED_LEADER_EPOCH, 1, p.leader_epoch--);
     PROPOSED(KERR_INVALID_UPDATE_VERSION, 1, p.partition_epoch--);
     PROPOSED(KERR_INVALID_REQUEST, 2, (void)0);
+    PROPOSED(KERR_INVALID_REQUEST, 4, p = proposal(0, LIST(1, 2, 3)));
     PROPOSED(KERR_INVALID_REQUEST, 1, p.leader_recovery_state = 1);
-    PROPOSED(KERR_INVALID_REQUEST, 1, p = proposal(0, LIST(2, 3)));
+    PROPOSED(KERR_INVALID_REQUEST, 1, p = proposal(0, LIST(2)));
     PROPOSED(KERR_INVALID_REQUEST, 1, p = proposal(0, LIST(1, 4)));
     PROPOSED(KERR_INVALID_REQUEST, 1, p = proposal(0, LIST(1, 1)));
     PROPOSED(KERR_INELIGIBLE_REPLICA, 1, p.new_isr_with_epochs[1].broker_epoch--);
     struct kp_alter_partition_request_partition_data twice[] = {proposal(0, LIST(1, 2)),
                                                                 proposal(0, LIST(1, 3))};
     assert_int_equal(propose_as(1, twice, 2), KERR_INVALID_UPDATE_VERSION);
+    assert_ids(part(0), isr, 1, 2);
+    assert_int_equal(part(0)->leader_epoch, 0);
+}
+
+static int16_t resign_as(int32_t sender, struct kp_alter_partition_request_partition_data p)
+{
+    return propose_as(sender, &p, 1);
+}
+
+static void test_resignations(void **state)
+{
+    struct kp_alter_partition_request_partition_data late = proposal(0, LIST(2, 3));
+    assert_int_equal(resign_as(2, proposal(0, LIST(1, 3))), KERR_NONE);
+    assert_int_equal(resign_as(1, late), KERR_INVALID_UPDATE_VERSION);
+    assert_true(part(0)->leader == 1 && part(0)->leader_epoch == 0 && !part(0)->elr_n);
+    now += 5 * SECOND;
+    assert_int_equal(resign_as(1, proposal(0, LIST(3))),
+                     KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE); // it may be dead
+    beat(3, SERVE);
+    assert_int_equal(resign_as(1, proposal(0, LIST(3))), KERR_NEW_LEADER_ELECTED);
+    assert_true(part(0)->leader == 3 && part(0)->leader_epoch == 1);
+    assert_ids(part(0), isr, 3);
+    assert_ids(part(0), elr, 1); // below min.insync.replicas the high watermark stands
+    struct kp_alter_partition_request_partition_data nobody = proposal(0, LIST(3));
+    nobody.new_isr_with_epochs_n = 0;
+    assert_int_equal(resign_as(3, nobody), KERR_INVALID_REQUEST);
+    assert_int_equal(resign_as(3, proposal(0, LIST(1))), KERR_INVALID_REQUEST);
+    assert_int_equal(part(0)->leader, 3);
+}
+
+static void test_a_refusal_voids_the_copies_of_a_proposal(void **state)
+{
+    assert_int_equal(propose(0, LIST(1, 2)), KERR_NONE);
+    struct kp_alter_partition_request_partition_data copy = proposal(0, LIST(1, 2, 3));
+    beat(3, FENCE);
+    assert_int_equal(propose_as(1, &copy, 1), KERR_INELIGIBLE_REPLICA);
+    beat(3, SERVE);
+    assert_int_equal(propose_as(1, &copy, 1), KERR_INVALID_UPDATE_VERSION);
     assert_ids(part(0), isr, 1, 2);
     assert_int_equal(part(0)->leader_epoch, 0);
 }
@@ -303,6 +342,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_sessions, make, end),
         cmocka_unit_test_setup_teardown(test_controlled_shutdown_waits_for_the_others, make, end),
         cmocka_unit_test_setup_teardown(test_proposals, make, end),
+        cmocka_unit_test_setup_teardown(test_resignations, make, end),
+        cmocka_unit_test_setup_teardown(test_a_refusal_voids_the_copies_of_a_proposal, make, end),
         cmocka_unit_test_setup_teardown(test_a_lower_min_isr_keeps_who_could_lead, make, end),
         cmocka_unit_test_setup_teardown(test_a_late_registration_loses_nothing, make, end),
         cmocka_unit_test_setup_teardown(test_the_last_leader_needs_an_unclean_election, make, end),

@@ -160,7 +160,7 @@ int32_t stage_leader(struct stage *s, const char *topic)
     return b ? strrchr(b->endpoints->host, '.')[1] - '0' : -1;
 }
 
-bool stage_try_write(struct stage *s, const char *topic, int16_t acks)
+bool stage_try_write_at(struct stage *s, int32_t node, const char *topic, int16_t acks)
 {
     struct batch_builder b = {0};
     const uint8_t *batch = NULL;
@@ -178,7 +178,7 @@ bool stage_try_write(struct stage *s, const char *topic, int16_t acks)
                                          .topic_data = &t,
                                          .topic_data_n = 1};
     struct kp_produce_response m;
-    bool done = stage_ask(s, stage_leader(s, topic), KEY_PRODUCE, 12, &request, &m) &&
+    bool done = stage_ask(s, node, KEY_PRODUCE, 12, &request, &m) &&
                 !m.responses[0].partition_responses[0].error_code;
     if (done && acks < 0) {
         SL_ASSERT(s->acks_n < STAGE_ACKS);
@@ -189,6 +189,11 @@ bool stage_try_write(struct stage *s, const char *topic, int16_t acks)
     }
     batch_builder_destroy(&b);
     return done;
+}
+
+bool stage_try_write(struct stage *s, const char *topic, int16_t acks)
+{
+    return stage_try_write_at(s, stage_leader(s, topic), topic, acks);
 }
 
 void stage_write(struct stage *s, const char *topic)
@@ -224,13 +229,18 @@ static bool is_served(struct stage *s, const struct stage_ack *a)
     return in->records.n > 0 && !batch_parse(in->records.p, (size_t)in->records.n, &b) && b.crc == a->crc;
 }
 
-void stage_verify(struct stage *s, const char *topic)
+void stage_verify_reads(struct stage *s, const char *topic)
 {
-    stage_write(s, topic);
     for (const struct stage_ack *a = s->acks; a < s->acks + s->acks_n; a++)
         if (!strcmp(a->topic, topic) && !is_served(s, a))
             run_fail(s->r, "%s has lost the record that was acknowledged at offset %lld", topic,
                      (long long)a->offset);
+}
+
+void stage_verify(struct stage *s, const char *topic)
+{
+    stage_write(s, topic);
+    stage_verify_reads(s, topic);
 }
 
 void stage_fail_over(struct stage *s, const char *topic)

@@ -55,6 +55,7 @@ void stage_init(struct stage *s, struct run *r)
     r->host = sim_host_create(r->w);
     r->k = (struct knobs){.slots = 2, .writeback_ms = 1000};
     s->r = r;
+    sl_canary_old_controller = false;
     s->c = (struct cluster){.r = r,
                             .n = STAGE_SPARE,
                             .session_ms = STAGE_SESSION_MS,

@@ -77,11 +77,13 @@ void stage_create(struct stage *s, const char *topic, const char *replicas, cons
 void stage_set_min_isr(struct stage *s, const char *topic, const char *min_isr);
 void stage_move(struct stage *s, const char *topic, const char *replicas);
 bool stage_try_write(struct stage *s, const char *topic, int16_t acks);
+bool stage_try_write_at(struct stage *s, int32_t node, const char *topic, int16_t acks);
 void stage_write(struct stage *s, const char *topic); // until it is acknowledged, with acks=all
 // Cuts nodes 1 and 2 apart, and gives 1, which leads, a record that 2 lags by.
 void stage_outrun(struct stage *s, const char *topic);
 // The topic takes writes, and its leader serves all that was ever acknowledged.
 void stage_verify(struct stage *s, const char *topic);
+void stage_verify_reads(struct stage *s, const char *topic); // its second half
 // The same after node 1 has died, has lost the lead, and is back with sound links.
 void stage_fail_over(struct stage *s, const char *topic);
 
@@ -109,6 +111,22 @@ void plot_all_killed_one_wiped(struct stage *s);
 void plot_unclean_election(struct stage *s);
 void plot_empty_returns_first(struct stage *s);
 void plot_cold_start(struct stage *s);
+// health.c
+void plot_full_leader(struct stage *s);
+void plot_full_follower(struct stage *s);
+void plot_all_full(struct stage *s);
+void plot_frozen_leader(struct stage *s);
+void plot_frozen_metadata(struct stage *s);
+void plot_slow_disk(struct stage *s);
+void plot_old_controller(struct stage *s);
+void plot_blocked_port(struct stage *s);
+void plot_dead_followers(struct stage *s);
+void plot_cut_from_controller(struct stage *s);
+void plot_cut_from_all(struct stage *s);
+void plot_no_controller(struct stage *s);
+void plot_stale_witness(struct stage *s);
+void plot_heard_before_image(struct stage *s);
+void plot_refused_proposal(struct stage *s);
 // leaders.c
 void plot_answer_before_image(struct stage *s);
 void plot_damaged_batch(struct stage *s);

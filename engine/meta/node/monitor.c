@@ -1,0 +1,165 @@
+// What a node checks by the clock: that its metadata is still applied, and that its followers still fetch.
+// It runs in a timer, since the fibers that it watches may hang.
+#include "engine/meta/node/node_private.h"
+
+enum { TICK_MS = 250, STOOD_STILL_MS = 1000, UNREACHABLE_SESSIONS = 4 };
+
+static uint64_t since(const struct node *n, uint64_t then)
+{
+    uint64_t now = reactor_now(n->m->r);
+    return now > then ? now - then : 0;
+}
+
+// ---- the metadata log -------------------------------------------------------------------------------------------------------
+static uint64_t metadata_progress_at(const struct node *n)
+{
+    for (uint32_t i = 0; i < n->m->id.dirs_n; i++)
+        if (sl_uuid_eq(&n->m->id.dirs[i].id, &n->m->id.directory_id))
+            return n->host.health->dirs[i].progress_at;
+    return 0;
+}
+
+// How long no image could be published for the sake of a disk: the metadata log's, or a stalled one where a log is to be made.
+static uint64_t metadata_stuck_ns(struct node *n, bool dir_stalled)
+{
+    struct monitor *x = &n->monitor;
+    uint64_t waiting = n->status->disk_wait_since;
+    n->host.health->metadata_waiting_since = waiting;
+    if (!dir_stalled || !n->m->next_image || x->image != n->m->version)
+        x->image_since = reactor_now(n->m->r);
+    x->image = n->m->version;
+    uint64_t log = waiting ? since(n, SL_MAX(waiting, SL_MAX(x->awake_since, metadata_progress_at(n)))) : 0;
+    return SL_MAX(log, since(n, x->image_since));
+}
+
+static void watch_metadata(struct node *n)
+{
+    struct health *h = n->host.health;
+    bool dir_stalled = health_count_dirs(h, DIR_STALLED) > 0;
+    uint64_t stuck = metadata_stuck_ns(n, dir_stalled);
+    // Beside a stalled directory it is most likely the same disk.
+    bool stalled = stuck >= (dir_stalled || h->metadata_stalled ? h->stall_ns / 3 : h->stall_ns);
+    if (stalled)
+        n->monitor.stalled_at = reactor_now(n->m->r);
+    else if (h->metadata_stalled)
+        stalled = since(n, n->monitor.stalled_at) < h->stall_ns / 3;
+    if (stalled == h->metadata_stalled || SL_CANARY(STALLED_METADATA_SERVES))
+        return;
+    if (stalled)
+        sl_log(SL_ERROR, "node", "metadata log is stalled, no write completes dir=%s oldest_write_ms=%llu",
+               n->m->dir, (unsigned long long)(stuck / NODE_MS));
+    else
+        sl_log(SL_INFO, "node", "metadata log has recovered dir=%s", n->m->dir);
+    h->metadata_stalled = stalled;
+    n->beat_due = true;
+    node_wake(n);
+}
+
+// A controller whose own log hangs would carry the request out when that is over.
+bool monitor_wants_fence(const struct node *n)
+{
+    const struct meta_image *img = &n->m->image->pub;
+    if (!n->host.health->metadata_stalled || n->status->leader_id == img->node_id)
+        return false;
+    for (uint32_t i = 0; i < img->brokers_n; i++)
+        if (img->brokers[i].id != img->node_id && !img->brokers[i].fenced)
+            return true;
+    return false;
+}
+
+// ---- followers --------------------------------------------------------------------------------------------------------------
+// Before the ISR shrinks, if the timeouts allow; but not before the controller can tell a follower that has died (replicas.c).
+static uint64_t silence_limit(const struct node *n)
+{
+    uint64_t session = node_session_ns(n), lag = node_setting_ns(n, CFG_REPLICA_LAG_TIME_MAX_MS);
+    uint64_t least = session / 2 + 2 * node_setting_ns(n, CFG_REPLICA_FETCH_WAIT_MAX_MS);
+    return SL_MAX(SL_MIN(session, lag / 4 * 3), least);
+}
+
+// The brokers that are in sync in a partition which this one leads.
+static void expect_followers(struct node *n)
+{
+    struct monitor *x = &n->monitor;
+    const struct meta_image *img = &n->m->image->pub;
+    bool expected[HEALTH_FOLLOWERS] = {0};
+    if (x->expected_by == img->version)
+        return;
+    x->expected_by = img->version;
+    for (uint32_t i = 0; i < img->topics_n; i++)
+        for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++) {
+            const struct meta_partition *p = &img->topics[i]->partitions[k];
+            for (uint32_t j = 0; p->leader == img->node_id && j < p->isr_n; j++)
+                expected[health_follower(p->isr[j])] |= p->isr[j] != img->node_id;
+        }
+    for (uint32_t i = 0; i < HEALTH_FOLLOWERS; i++)
+        if (!expected[i] || !x->expected_since[i])
+            x->expected_since[i] = expected[i] ? reactor_now(n->m->r) : 0;
+}
+
+// Silence counts only while the controller responds: without one, brokers that have died are not fenced.
+static bool is_silent(const struct node *n, uint32_t slot)
+{
+    const struct monitor *x = &n->monitor;
+    if (!x->expected_since[slot] || !n->contact.since)
+        return false;
+    uint64_t fetched_at = n->host.health->fetched_at[slot];
+    uint64_t from =
+        SL_MAX(SL_MAX(x->expected_since[slot], fetched_at), SL_MAX(n->contact.since, x->awake_since));
+    return since(n, from) >= silence_limit(n);
+}
+
+// One silent follower may be the one at fault, and is dropped from the ISR as ever.
+static void watch_followers(struct node *n)
+{
+    struct monitor *x = &n->monitor;
+    uint32_t silent = 0;
+    expect_followers(n);
+    for (uint32_t i = 0; i < HEALTH_FOLLOWERS; i++)
+        silent += is_silent(n, i);
+    if (silent < 2 || SL_CANARY(UNREACHABLE_LEADS))
+        x->silent_since = 0;
+    else if (!x->silent_since)
+        x->silent_since = reactor_now(n->m->r);
+    if (node_past(n, x->unreachable_until))
+        n->host.health->unreachable = false;
+}
+
+bool monitor_all_silent(const struct node *n, const struct meta_partition *p)
+{
+    bool all = n->monitor.silent_since && p->leader == n->m->id.node_id;
+    for (uint32_t i = 0; all && i < p->isr_n; i++)
+        all = p->isr[i] == p->leader || is_silent(n, health_follower(p->isr[i]));
+    return all;
+}
+
+// Once it leads nothing, nobody tries to reach it: so the finding is shown for a while.
+void monitor_found_unreachable(struct node *n)
+{
+    if (!n->host.health->unreachable)
+        sl_log(SL_ERROR, "node", "followers cannot reach this broker: check its inter-broker listener");
+    n->host.health->unreachable = true;
+    n->monitor.unreachable_until = reactor_now(n->m->r) + UNREACHABLE_SESSIONS * node_session_ns(n);
+}
+
+// ---- the clock --------------------------------------------------------------------------------------------------------------
+static void tick(struct timer *t)
+{
+    struct node *n = SL_CONTAINER_OF(t, struct node, monitor.tick);
+    struct monitor *x = &n->monitor;
+    if (n->leaving)
+        return;
+    if (since(n, x->ticked_at) >= STOOD_STILL_MS * NODE_MS)
+        x->awake_since = reactor_now(n->m->r);
+    x->ticked_at = reactor_now(n->m->r);
+    watch_metadata(n);
+    watch_followers(n);
+    if (resign_is_due(n))
+        node_wake(n);
+    timer_set(n->m->r, t, node_in(n, TICK_MS));
+}
+
+void monitor_start(struct node *n)
+{
+    timer_init(&n->monitor.tick, tick);
+    timer_set(n->m->r, &n->monitor.tick, node_in(n, TICK_MS));
+}

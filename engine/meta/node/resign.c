@@ -1,0 +1,255 @@
+// Gives up the broker's places in ISRs, and its leaderships with them, where it cannot do the work and another replica can.
+//
+// A resignation is an AlterPartition whose new ISR is the present one without the sender. Kafka's controllers, and Sluice's before
+// 0.2.0, refuse that as invalid. Under those the broker has itself fenced for a moment, which takes it out of every ISR.
+//
+// It goes by the image and not by the shards' partitions: a full disk has replicas whose logs could not be created.
+#include "engine/meta/node/node_private.h"
+
+#include "proto/gen/alter_partition_request.h"
+#include "proto/gen/alter_partition_response.h"
+#include "proto/gen/keys.h"
+
+#include <stdlib.h>
+
+typedef struct kp_alter_partition_request_topic_data out_topic;
+typedef struct kp_alter_partition_request_partition_data out_part;
+typedef struct kp_alter_partition_request_broker_state out_member;
+
+enum { PARTS_MAX = 1000, LOGGED_MAX = 100 }; // of a request
+enum { DRAIN_MS = 200 };                     // in which followers fetch what was acknowledged with acks=1
+enum { ASK_MS = 2000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 1000, IDLE_MS = 60000 };
+enum { BOUNCES_MAX = 6 }; // doublings of the time between two
+
+static const char UNREACHABLE[] = "followers cannot reach this broker";
+
+struct resign_wish {
+    UT_hash_handle hh;
+    struct node_replica key;
+    const char *why;
+    uint64_t due;
+};
+
+// ---- which ------------------------------------------------------------------------------------------------------------------
+static bool can_leave(const struct node *n, const struct meta_partition *p)
+{
+    return p->leader != NO_LEADER && p->isr_n > 1 && meta_ids_have(p->isr, p->isr_n, n->m->id.node_id);
+}
+
+static struct resign_wish *wish_find(const struct node *n, const struct sl_uuid *topic, int32_t partition)
+{
+    const struct node_replica key = {.topic_id = *topic, .partition = partition};
+    struct resign_wish *w = NULL;
+    HASH_FIND(hh, n->resign.wishes, &key, sizeof(key), w);
+    return w;
+}
+
+void resign_wish(struct node *n, const struct node_resignation *r)
+{
+    if (wish_find(n, &r->replica.topic_id, r->replica.partition))
+        return;
+    struct resign_wish *w = malloc(sizeof(*w));
+    if (!w)
+        sl_panic("node: out of memory for a resignation");
+    *w = (struct resign_wish){.key = r->replica, .why = r->why, .due = node_in(n, DRAIN_MS)};
+    HASH_ADD(hh, n->resign.wishes, key, sizeof(w->key), w);
+    node_wake(n);
+}
+
+// Those that are fulfilled or cannot be; or all.
+static void wishes_drop(struct node *n, bool all)
+{
+    for (struct resign_wish *w = n->resign.wishes, *next; w; w = next) {
+        const struct meta_topic *t = meta_find_topic_id(&n->m->image->pub, &w->key.topic_id);
+        next = w->hh.next;
+        if (!all && t && (uint32_t)w->key.partition < t->partitions_n &&
+            can_leave(n, &t->partitions[w->key.partition]))
+            continue;
+        HASH_DEL(n->resign.wishes, w); // NOLINT(clang-analyzer-unix.Malloc): the head of the table moves on
+        free(w);
+    }
+}
+
+void resign_destroy(struct node *n)
+{
+    wishes_drop(n, true);
+}
+
+// NULL: it stays.
+static const char *reason(const struct node *n, const struct meta_topic *t, uint32_t index)
+{
+    const struct meta_partition *p = &t->partitions[index];
+    if (!can_leave(n, p))
+        return NULL;
+    const struct held_part *held = delta_find(n, &t->id, index);
+    const struct dir_health *d = held ? &n->host.health->dirs[held->dir] : NULL;
+    bool concerned = p->leader == n->m->id.node_id || !SL_CANARY(SICK_FOLLOWER_STAYS);
+    if (d && d->state != DIR_HEALTHY && concerned && node_past(n, d->since + DRAIN_MS * NODE_MS))
+        return d->state == DIR_FULL ? "the log directory is full" : "the log directory is stalled";
+    const struct resign_wish *w = wish_find(n, &t->id, (int32_t)index);
+    if (w && node_past(n, w->due))
+        return w->why;
+    return monitor_all_silent(n, p) ? UNREACHABLE : NULL;
+}
+
+// ---- the request ------------------------------------------------------------------------------------------------------------
+struct resignations {
+    struct arena arena;
+    struct kp_alter_partition_request request;
+    out_part *parts;
+    uint32_t n, unreachable; // partitions; those of them whose followers are silent
+};
+
+static void *array(struct resignations *r, size_t n, size_t size)
+{
+    void *p = arena_zalloc(&r->arena, n * size);
+    if (!p)
+        sl_panic("node: out of memory for a request");
+    return p;
+}
+
+static void add(struct resignations *r, const struct meta_topic *t, uint32_t index)
+{
+    struct kp_alter_partition_request *m = &r->request;
+    const struct meta_partition *p = &t->partitions[index];
+    out_part *o = &r->parts[r->n++];
+    if (!m->topics_n || !sl_uuid_eq(&m->topics[m->topics_n - 1].topic_id, &t->id))
+        m->topics[m->topics_n++] = (out_topic){.topic_id = t->id, .partitions = o};
+    m->topics[m->topics_n - 1].partitions_n++;
+    *o = (out_part){.partition_index = (int32_t)index,
+                    .leader_epoch = p->leader_epoch,
+                    .partition_epoch = p->partition_epoch,
+                    .new_isr_with_epochs = array(r, p->isr_n, sizeof(out_member))};
+    for (uint32_t i = 0; i < p->isr_n; i++)
+        if (p->isr[i] != m->broker_id)
+            o->new_isr_with_epochs[o->new_isr_with_epochs_n++] =
+                (out_member){.broker_id = p->isr[i], .broker_epoch = -1};
+}
+
+static void collect(struct node *n, struct resignations *r, bool log)
+{
+    const struct meta_image *img = &n->m->image->pub;
+    r->parts = array(r, PARTS_MAX, sizeof(*r->parts));
+    r->request.topics = array(r, PARTS_MAX, sizeof(out_topic));
+    for (uint32_t i = 0; i < img->topics_n; i++) {
+        const struct meta_topic *t = img->topics[i];
+        for (uint32_t k = 0; k < t->partitions_n && r->n < PARTS_MAX; k++) {
+            const char *why = reason(n, t, k);
+            if (!why)
+                continue;
+            add(r, t, k);
+            r->unreachable += why == UNREACHABLE;
+            if (log && r->n <= LOGGED_MAX)
+                sl_log(SL_INFO, "node", "%s partition=%s-%u leader_epoch=%d reason=\"%s\"",
+                       t->partitions[k].leader == img->node_id ? "handing over leadership"
+                                                               : "leaving the ISR",
+                       t->name, k, t->partitions[k].leader_epoch, why);
+        }
+    }
+    if (log && r->n > LOGGED_MAX)
+        sl_log(SL_INFO, "node", "leaving the ISR of more partitions count=%u", r->n - LOGGED_MAX);
+}
+
+static uint32_t count_errors(const struct kp_alter_partition_response *m, int16_t error)
+{
+    uint32_t count = 0;
+    for (int32_t t = 0; t < m->topics_n; t++)
+        for (int32_t i = 0; i < m->topics[t].partitions_n; i++)
+            count += m->topics[t].partitions[i].error_code == error;
+    return count;
+}
+
+// ---- under a controller that takes no resignation -----------------------------------------------------------------------------
+// Partitions that have no other replica in sync get their leader back a moment later, unless an unclean election comes first.
+static const struct meta_topic *would_lose_records(const struct meta_image *img)
+{
+    for (uint32_t i = 0; i < img->topics_n; i++) {
+        const struct meta_topic *t = img->topics[i];
+        for (uint32_t k = 0; t->config->unclean_leader_election_enable && k < t->partitions_n; k++)
+            if (t->partitions[k].leader == img->node_id && t->partitions[k].isr_n == 1 &&
+                t->partitions[k].replicas_n > 1)
+                return t;
+    }
+    return NULL;
+}
+
+// Such a controller does not check that the successors are alive. Silent ones that it has not fenced by now are.
+static void bounce(struct node *n, const struct resignations *r)
+{
+    struct resigning *x = &n->resign;
+    uint64_t session = node_session_ns(n);
+    const struct meta_topic *t = would_lose_records(&n->m->image->pub);
+    if (r->unreachable == r->n && !node_past(n, n->monitor.silent_since + session))
+        return;
+    if (node_past(n, x->not_before + (session << BOUNCES_MAX)))
+        x->bounces = 0;
+    x->not_before = reactor_now(n->m->r) + (session << x->bounces);
+    if (t) {
+        sl_log(SL_WARN, "node", "cannot hand over: being fenced would cause an unclean election topic=%s",
+               t->name);
+        return;
+    }
+    sl_log(SL_WARN, "node", "the controller does not support hand-overs: asking to be fenced briefly");
+    x->bounces = SL_MIN(x->bounces + 1, (uint32_t)BOUNCES_MAX);
+    x->bounce = n->beat_due = true;
+    node_wake(n);
+}
+
+// ---- the fiber --------------------------------------------------------------------------------------------------------------
+static void ask(struct node *n, struct resignations *r)
+{
+    struct kp_alter_partition_response m;
+    struct meta_ask a = {.api = KEY_ALTER_PARTITION,
+                         .request = &r->request,
+                         .response = &m,
+                         .arena = &r->arena,
+                         .timeout_ms = ASK_MS};
+    if (r->unreachable)
+        monitor_found_unreachable(n);
+    if (channel_call(n, &a) || m.error_code)
+        return;
+    reactor_count(n->m->r, METRIC_RESIGNATIONS,
+                  count_errors(&m, KERR_NONE) + count_errors(&m, KERR_NEW_LEADER_ELECTED));
+    if (count_errors(&m, KERR_INVALID_REQUEST) && !SL_CANARY(NO_FENCE_FALLBACK))
+        bounce(n, r);
+}
+
+// Returns whether there was anything to resign from.
+static bool resign_once(struct node *n, bool log)
+{
+    struct resignations r = {.request = {.broker_id = n->m->id.node_id, .broker_epoch = n->m->broker_epoch}};
+    arena_init(&r.arena, 0);
+    collect(n, &r, log);
+    if (r.n)
+        ask(n, &r);
+    arena_free(&r.arena);
+    return r.n > 0;
+}
+
+bool resign_is_due(const struct node *n)
+{
+    const struct health *h = n->host.health;
+    bool cause = n->resign.wishes || n->monitor.silent_since || health_count_dirs(h, DIR_FULL) ||
+                 health_count_dirs(h, DIR_STALLED);
+    bool image_is_current = n->admitted && !h->metadata_stalled && !health_suspended(h);
+    return cause && image_is_current && node_past(n, n->resign.not_before);
+}
+
+void resign_fiber(void *node)
+{
+    struct node *n = node;
+    int64_t asked_by = -1; // the image of the last request
+    int pause = PAUSE_MIN_MS;
+    while (!n->leaving) {
+        int64_t offset = n->m->image->pub.offset;
+        wishes_drop(n, false);
+        if (!resign_is_due(n) || !resign_once(n, offset != asked_by)) {
+            node_nap(n, node_in(n, IDLE_MS)); // the monitor wakes it while there is cause
+            continue;
+        }
+        pause = offset == asked_by ? SL_MIN(pause * 2, (int)PAUSE_MAX_MS) : PAUSE_MIN_MS;
+        asked_by = offset;
+        node_pause(n, pause);
+    }
+    fiber_wait_done(&n->fibers);
+}

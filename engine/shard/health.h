@@ -1,0 +1,75 @@
+// The health of a broker that is alive: whether its disks take writes, and whether the cluster still counts on it.
+// docs/internals/health.md has the rules.
+//
+// One for a broker, shared by all its reactors. It is not part of the metadata image, since it matters most when no image can be
+// published. Any thread may read it. Shards write `dirs` (disk_watch.c), a cluster's node writes the rest. Times are ns of the
+// reactors' clock.
+#ifndef SLUICE_ENGINE_SHARD_HEALTH_H
+#define SLUICE_ENGINE_SHARD_HEALTH_H
+
+#include "engine/shard/shard.h"
+
+enum dir_state { DIR_HEALTHY, DIR_FULL, DIR_STALLED };
+
+struct dir_health {
+    const char *path; // NULL: there is no such directory
+    _Atomic enum dir_state state;
+    _Atomic uint64_t since;                      // when it last ceased to be healthy
+    _Atomic uint64_t trouble_at;                 // the last sign that it is not
+    _Atomic uint64_t progress_at;                // when a write last completed, with or without an error
+    _Atomic uint64_t waiting_since[REACTOR_MAX]; // by shard: its oldest outstanding write; 0: none
+    _Atomic bool probing;                        // one shard's fiber does, and owns the fields below
+    uint64_t recovered_at;
+    uint32_t relapses;
+};
+
+// What the broker knows of its registration beyond its image. Unless it is a member, it serves no partition.
+enum membership {
+    MEMBERSHIP_BY_IMAGE, // nothing
+    MEMBERSHIP_FENCED,   // the controller has fenced it, and the image does not show that
+    MEMBERSHIP_ISOLATED, // it reaches neither a controller nor a broker
+};
+
+enum { HEALTH_FOLLOWERS = 256, HEALTH_TEXT_MAX = 1200 };
+
+struct health {
+    struct reactor_group *group;
+    uint64_t stall_ns;        // a disk that completes no write for so long is stalled
+    _Atomic uint32_t version; // +1 when the state of a directory or the membership changes
+    _Atomic enum membership membership;
+    _Atomic bool metadata_stalled;
+    _Atomic bool unreachable;                      // its followers' fetches do not arrive
+    _Atomic uint64_t metadata_waiting_since;       // as dir_health.waiting_since
+    _Atomic uint64_t fetched_at[HEALTH_FOLLOWERS]; // by health_follower: a broker's last replica fetch
+    struct dir_health dirs[SHARD_DIRS_MAX];        // by shard_config.dir_no
+};
+
+// Brokers that share a slot count as heard from when either is.
+static inline uint32_t health_follower(int32_t broker)
+{
+    return (uint32_t)broker % HEALTH_FOLLOWERS;
+}
+
+// `session_ms`: broker.session.timeout.ms. A disk may be silent for two thirds of the time that a broker may.
+void health_init(struct health *h, struct reactor_group *g, int64_t session_ms);
+// Before the reactors run: the shard reports on its directory from now on. `h` outlives it.
+void shard_watch_disk(struct shard *s, struct health *h);
+// Raises the version, and wakes every reactor to look at it.
+void health_changed(struct health *h);
+// A Fetch request of a follower has arrived. `h` may be NULL.
+void health_note_fetch(struct health *h, int32_t broker, uint64_t now);
+// Whether the broker has to act as a fenced one, whatever its image says. `h` may be NULL.
+bool health_suspended(const struct health *h);
+// The age of the oldest outstanding write over all disks; 0: there is none. Up to a quarter of a second out of date.
+uint64_t health_oldest_write(const struct health *h, uint64_t now);
+uint32_t health_count_dirs(const struct health *h, enum dir_state state);
+
+enum health_verdict {
+    HEALTH_GOOD,
+    HEALTH_DEGRADED, // it has stepped aside where it could, and is still worth a client's connection
+    HEALTH_UNREADY,
+};
+// The worst that is wrong, and in `text` what that is; empty if nothing. `paths`: the text may name directories. `h` may be NULL.
+enum health_verdict health_describe(const struct health *h, bool paths, char text[HEALTH_TEXT_MAX]);
+
+#endif

@@ -1,0 +1,283 @@
+// Plots about brokers that are alive and not healthy; see stage.h and docs/internals/health.md.
+#include "tests/sim/cluster/plots/stage.h"
+
+#include "proto/gen/metadata_request.h"
+#include "proto/gen/metadata_response.h"
+
+static const uint64_t SESSION = STAGE_SESSION_MS * MS;
+
+// Topic "t" on 1, 2 and 3. No follower is dropped for its lag within a plot's patience.
+static void begin(struct stage *s)
+{
+    s->c.lag_ms = 60000;
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", "2");
+}
+
+static void fill(struct stage *s, int32_t id, bool full)
+{
+    disks_fill(&s->c, stage_node(s, id), DISK_DATA, full);
+}
+
+// Logs have space allocated ahead, so a new one is what finds a disk full.
+static void find_full(struct stage *s, const char *replicas)
+{
+    if (!stage_create_at(s, "1", "new", replicas, "1"))
+        run_fail(s->r, "new is not created");
+}
+
+static void stays(struct stage *s, const char *topic, uint64_t ns)
+{
+    int32_t epoch = stage_partition(s, topic)->partition_epoch;
+    for (uint64_t until = sim_now_ns(s->r->w) + ns; sim_now_ns(s->r->w) < until;)
+        stage_pass(s, 100 * MS);
+    if (stage_partition(s, topic)->partition_epoch != epoch)
+        run_fail(s->r, "leader or ISR of %s have changed without cause", topic);
+}
+
+static bool names_itself(struct stage *s, int32_t id)
+{
+    struct kp_metadata_request_metadata_request_topic topic = {.name = KP_STR_LIT("t")};
+    struct kp_metadata_request request = {.topics = &topic, .topics_n = 1};
+    struct kp_metadata_response m;
+    if (!stage_ask(s, id, KEY_METADATA, 12, &request, &m))
+        run_fail(s->r, "node %d does not respond", id);
+    return m.topics[0].partitions[0].leader_id == id;
+}
+
+// Node 1 has lost the lead, and clients that still ask it learn so.
+static void await_deposed(struct stage *s)
+{
+    STAGE_AWAIT(s, stage_leader(s, "t") != 1, "node 1 goes on leading");
+    STAGE_AWAIT(s, !names_itself(s, 1), "node 1 goes on naming itself leader");
+    if (stage_try_write_at(s, 1, "t", 1))
+        run_fail(s->r, "a deposed leader acknowledges a record");
+    stage_verify(s, "t");
+}
+
+static void await_whole(struct stage *s)
+{
+    stage_await_sets(s, "t", "123", "");
+    stage_verify(s, "t");
+}
+
+// ---- disks ------------------------------------------------------------------------------------------------------------------
+static void full_leader(struct stage *s)
+{
+    stage_node(s, 1)->metadata_drive = true;
+    begin(s);
+    stage_create(s, "alone", "1", "1");
+    fill(s, 1, true);
+    find_full(s, "123");
+    await_deposed(s);
+    stage_write(s, "new"); // of which its first leader has no log
+    stays(s, "t", 3 * SESSION);
+    stage_await_sets(s, "alone", "1", "");
+    stage_verify_reads(s, "alone");
+    fill(s, 1, false);
+    await_whole(s);
+    stage_await_sets(s, "new", "123", "");
+}
+
+void plot_full_leader(struct stage *s)
+{
+    full_leader(s);
+    if (stage_partition(s, "alone")->leader_epoch)
+        run_fail(s->r, "a partition without other replicas has lost its leader");
+}
+
+void plot_old_controller(struct stage *s)
+{
+    sl_canary_old_controller = true;
+    full_leader(s);
+    if (stage_partition(s, "alone")->leader_epoch > 4)
+        run_fail(s->r, "a broker has itself fenced again and again");
+    sl_canary_old_controller = false;
+}
+
+void plot_full_follower(struct stage *s)
+{
+    stage_node(s, 3)->metadata_drive = true;
+    begin(s);
+    fill(s, 3, true);
+    find_full(s, "123");
+    stage_write(s, "new");
+    stage_await_sets(s, "t", "12", "");
+    fill(s, 3, false);
+    await_whole(s);
+}
+
+// Leadership comes to rest on one of them, which serves what there is.
+void plot_all_full(struct stage *s)
+{
+    for (int32_t id = 1; id <= 3; id++)
+        stage_node(s, id)->metadata_drive = true;
+    begin(s);
+    stage_pass(s, SESSION); // until the followers know the high watermark
+    for (int32_t id = 1; id <= 3; id++)
+        fill(s, id, true);
+    find_full(s, "123");
+    STAGE_AWAIT(s, stage_partition(s, "t")->isr_n == 1, "replicas on full disks stay in sync");
+    stage_pass(s, SESSION);
+    stays(s, "t", 4 * SESSION);
+    stage_verify_reads(s, "t");
+    for (int32_t id = 1; id <= 3; id++)
+        fill(s, id, false);
+    await_whole(s);
+}
+
+void plot_frozen_leader(struct stage *s)
+{
+    stage_node(s, 1)->metadata_drive = true;
+    begin(s);
+    disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, true);
+    (void)stage_try_write(s, "t", -1);
+    await_deposed(s);
+    stays(s, "t", 2 * SESSION);
+    disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, false);
+    await_whole(s);
+}
+
+// The hand-over is committed, and never reaches the image of node 1.
+void plot_frozen_metadata(struct stage *s)
+{
+    begin(s);
+    disks_freeze(&s->c, stage_node(s, 1), DISK_ALL, true);
+    (void)stage_try_write(s, "t", -1);
+    await_deposed(s);
+    stays(s, "t", 2 * SESSION);
+    disks_freeze(&s->c, stage_node(s, 1), DISK_ALL, false);
+    await_whole(s);
+}
+
+// Writes are outstanding all the time, and each takes nearly a third of what counts as a stall.
+void plot_slow_disk(struct stage *s)
+{
+    begin(s);
+    int32_t epoch = stage_partition(s, "t")->partition_epoch;
+    disks_slow(&s->c, stage_node(s, 1), DISK_ALL, SESSION / 5);
+    for (uint64_t until = sim_now_ns(s->r->w) + 4 * SESSION; sim_now_ns(s->r->w) < until;)
+        (void)stage_try_write(s, "t", 1);
+    disks_slow(&s->c, stage_node(s, 1), DISK_ALL, 0);
+    if (stage_partition(s, "t")->partition_epoch != epoch)
+        run_fail(s->r, "a slow disk has cost a broker its place");
+    stage_verify(s, "t");
+}
+
+// ---- followers --------------------------------------------------------------------------------------------------------------
+void plot_blocked_port(struct stage *s)
+{
+    begin(s);
+    for (uint32_t id = 2; id <= 3; id++)
+        sim_link_block_port(s->r->w, id, 1, CLUSTER_PORT);
+    await_deposed(s);
+    await_whole(s); // its own fetches get out
+}
+
+// The controller's session is longer than the leader thinks, so the followers that have died are not fenced yet.
+void plot_dead_followers(struct stage *s)
+{
+    s->c.session_ms = STAGE_SESSION_MS * 3 / 2;
+    stage_up(s, "4");
+    s->c.session_ms = STAGE_SESSION_MS;
+    begin(s);
+    stage_pass(s, SESSION);
+    stage_cut(s, 2, "134", true);
+    stage_cut(s, 3, "124", true);
+    stage_pass(s, 3 * SESSION);
+    if (stage_leader(s, "t") != 1)
+        run_fail(s->r, "the only broker that runs has given its partition away");
+    stage_verify_reads(s, "t");
+}
+
+// ---- the controller ---------------------------------------------------------------------------------------------------------
+void plot_cut_from_controller(struct stage *s)
+{
+    begin(s);
+    stage_cut(s, 1, "4", true);
+    await_deposed(s);
+    stage_cut(s, 1, "4", false);
+    await_whole(s);
+}
+
+void plot_cut_from_all(struct stage *s)
+{
+    begin(s);
+    stage_cut(s, 1, "234", true);
+    await_deposed(s);
+    stage_cut(s, 1, "234", false);
+    await_whole(s);
+}
+
+static void serves_on(struct stage *s)
+{
+    for (uint64_t until = sim_now_ns(s->r->w) + 3 * SESSION; sim_now_ns(s->r->w) < until;) {
+        if (!names_itself(s, 1) || !stage_try_write_at(s, 1, "t", 1))
+            run_fail(s->r, "a leader stops serving though it has no successor");
+        stage_pass(s, SESSION / 4);
+    }
+}
+
+void plot_no_controller(struct stage *s)
+{
+    begin(s);
+    stage_cut(s, STAGE_CONTROLLER, "123", true);
+    serves_on(s);
+    stage_kill(s, 2);
+    stage_kill(s, 3);
+    serves_on(s);
+}
+
+// Node 2 last heard of node 1 when that was fenced. Then the controller goes away.
+void plot_stale_witness(struct stage *s)
+{
+    s->c.lag_ms = 60000;
+    s->c.session_ms = 5 * STAGE_SESSION_MS; // node 2 stays in sync meanwhile
+    stage_up(s, "4");
+    s->c.session_ms = STAGE_SESSION_MS;
+    stage_up(s, "12");
+    stage_stop(s, 1);
+    stage_pass(s, 100 * MS);
+    sim_link_cut(s->r->w, STAGE_CONTROLLER, 2, true);
+    stage_up(s, "1");
+    if (!stage_create_at(s, "1", "t", "12", "1"))
+        run_fail(s->r, "t is not created");
+    STAGE_AWAIT(s, stage_try_write(s, "t", 1), "t takes no writes");
+    stage_cut(s, STAGE_CONTROLLER, "12", true);
+    serves_on(s);
+}
+
+// The link heals, and its heartbeats are heard long before its slow disk has the new metadata.
+void plot_heard_before_image(struct stage *s)
+{
+    stage_node(s, 1)->metadata_drive = true;
+    begin(s);
+    stage_cut(s, 1, "4", true);
+    await_deposed(s);
+    disks_slow(&s->c, stage_node(s, 1), DISK_METADATA, SESSION / 5);
+    stage_cut(s, 1, "4", false);
+    for (uint64_t until = sim_now_ns(s->r->w) + SESSION; sim_now_ns(s->r->w) < until;) {
+        stage_pass(s, 20 * MS);
+        if (stage_try_write_at(s, 1, "t", 1))
+            run_fail(s->r, "a deposed leader acknowledges a record");
+    }
+}
+
+// A proposal to add node 2 is delayed. Its copy is refused while 2 is fenced, and it arrives when 2 is back, without the newest record.
+void plot_refused_proposal(struct stage *s)
+{
+    stage_up(s, "412");
+    stage_create(s, "t", "12", "1");
+    stage_outrun(s, "t");
+    stage_await_sets(s, "t", "1", "");
+    sim_hold_request(s->r->w, 1, STAGE_CONTROLLER, KEY_ALTER_PARTITION);
+    stage_cut(s, 1, "2", false);
+    STAGE_AWAIT(s, !sim_hold_pending(s->r->w), "node 2 is never proposed");
+    stage_cut(s, 2, "14", true);
+    stage_write(s, "t");
+    stage_cut(s, 2, "4", false);
+    STAGE_AWAIT(s, !meta_find_broker(stage_image(s), 2)->fenced, "node 2 stays fenced");
+    sim_release_requests(s->r->w);
+    stage_pass(s, 50 * MS);
+    stage_fail_over(s, "t");
+}
