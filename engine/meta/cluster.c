@@ -188,9 +188,44 @@ bool features_elr_is_due(const struct meta *m)
            !first_unable(m->controllers, m->controllers_n, &ELR_ON);
 }
 
+// A standalone broker gives these topics a min.insync.replicas of 1 of their own, a cluster 2. They get no more than ordinary
+// topics have: two brokers must go on when one is down.
+static int raise_coordinators_min_isr(struct meta *m)
+{
+    static const struct {
+        const char *topic;
+        enum cfg_key key;
+    } TOPICS[] = {{"__transaction_state", CFG_TRANSACTION_STATE_LOG_MIN_ISR},
+                  {"__share_group_state", CFG_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR}};
+    struct recs rs;
+    recs_init(&rs);
+    for (size_t i = 0; i < SL_ARRAY_LEN(TOPICS); i++) {
+        const struct meta_topic *t =
+            meta_find_topic(&m->image->pub, TOPICS[i].topic, strlen(TOPICS[i].topic));
+        int64_t wanted = SL_MIN(cfg_int(m->cfg, TOPICS[i].key), m->base.min_insync_replicas);
+        char value[24];
+        if (!t || t->config->min_insync_replicas != 1 || wanted <= 1)
+            continue;
+        snprintf(value, sizeof(value), "%lld", (long long)wanted);
+        recs_add(&rs, REC_CONFIG, 0,
+                 &(struct kp_config_record){.resource_type = META_RES_TOPIC,
+                                            .resource_name = kp_str_of(t->name),
+                                            .name = KP_STR_LIT(MIN_ISR),
+                                            .value = kp_str_of(value)});
+        sl_log(SL_INFO, "controller", "raising " MIN_ISR " topic=%s value=1->%s", t->name, value);
+    }
+    int rc = meta_append(m, &rs, true);
+    if (!rc && rs.n)
+        meta_publish(m);
+    recs_free(&rs);
+    return rc;
+}
+
 void features_enable_elr(struct meta *m)
 {
     struct meta_update_features u = {.updates = &ELR_ON, .n = 1};
+    if (raise_coordinators_min_isr(m))
+        return;
     op_update_features(m, &u);
     if (!u.error)
         sl_log(SL_INFO, "controller", "enabled eligible leader replicas (ELR) cluster-wide " MIN_ISR "=%s",

@@ -1,0 +1,129 @@
+"""The controller's elections after lost disks, and what it logs of its decisions."""
+
+import re
+import shutil
+
+from lib.cluster import BOTH, BROKER, CONTROLLER, QUICK, Cluster
+from lib.results import check, same
+
+TOPIC, ALL_BROKERS = 2, 4  # resource types
+
+
+def logged(c, node, pattern):
+    return c.until(lambda: re.search(pattern, node.said()), f"{pattern!r} in the log of node {node.id}")
+
+
+def leaders(c, topic):
+    return [p.leader for p in c.partitions(topic)]
+
+
+def unclean(ctx, kind="sluice", measure="epoch:end_offset"):
+    """The first replica lags, the second has all, and the third led last and returns empty. Both kinds of unclean election take the second."""
+    c = Cluster(ctx, {"min.insync.replicas": 1, "broker.session.timeout.ms": QUICK["broker.session.timeout.ms"]})
+    controller = c.add(CONTROLLER)
+    behind, whole, wiped = c.add(BROKER), c.add(BROKER, kind), c.add(BROKER)
+    c.start()
+    topics = ("asked", "configured")
+    for topic in topics:
+        c.create(topic, replicas=[behind, whole, wiped])
+        c.write(topic, b"first")
+    c.whole()
+    behind.stop()
+    offsets = {topic: c.write(topic, b"second") for topic in topics}
+    c.whole()
+    whole.stop()
+    c.whole()
+    wiped.stop()
+    shutil.rmtree(wiped.data)
+    for node in (behind, whole, wiped):
+        node.spawn()
+    c.until(lambda: all(n.serving() and len(c.metadata(n)[0]) == 3 for n in c.brokers), "all brokers to be back")
+    for topic in topics:
+        same([-1], leaders(c, topic), "leader before an unclean election")
+    request = {"ElectionType": 1, "TopicPartitions": [{"Topic": "asked", "Partitions": [0]}], "TimeoutMs": 60_000}
+    result = behind.call("ElectLeaders", 2, request)["ReplicaElectionResults"][0]["PartitionResult"][0]
+    same(0, result["ErrorCode"], "error of ElectLeaders")
+    same([-1], leaders(c, "configured"), "leader of the topic that the request did not name")
+    c.sluice("topic", "alter", "configured", "unclean.leader.election.enable=true")
+    c.whole()
+    for topic in topics:
+        same(b"second", c.read(topic, offsets[topic]), f"the last record of {topic}")
+        logged(c, controller, f"electing the most complete replica partition={topic}-0 leader={whole.id} compared={measure}")
+    c.stop()
+
+
+def unclean_beside_kafka(ctx):
+    """The most complete replica is on Apache Kafka's broker."""
+    unclean(ctx, "upstream")
+
+
+def state_changes(ctx):
+    """The active controller logs each change with its old and new values, and a node warns of a setting that the cluster overrides."""
+    c = Cluster(ctx)
+    controller = c.add(CONTROLLER)
+    a, b = c.add(BROKER), c.add(BROKER, config={"min.insync.replicas": 1})
+    c.start()
+    logged(c, b, r"min.insync.replicas=1 .* cluster-wide value 2 .*: sluice config set broker default min.insync.replicas=1")
+    c.create("orders", replicas=[a, b])
+    a.stop()
+    c.start()
+    move = {"Topics": [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "Replicas": [b.id]}]}]}
+    same(0, b.call("AlterPartitionReassignments", 0, move)["ErrorCode"], "error of AlterPartitionReassignments")
+    c.sluice("topic", "delete", "orders", "--yes")
+    c.create("wide", 120, replicas=[a, b])
+    a.stop()
+    for pattern in (
+        r"broker registered broker=2 epoch=-1->\d+",
+        r"broker unfenced broker=2 ",
+        r"topic created topic=orders id=\S+ partitions=1 replication_factor=2",
+        r"broker fenced broker=2 ",
+        r"leader changed partition=orders-0 leader=2->3 leader_epoch=0->1 isr=\[2,3\]->\[3\] elr=\[\]->\[2\]",
+        r"ISR changed partition=orders-0 leader=3 leader_epoch=1 isr=\[3\]->\[\d,\d\] elr=\[2\]->\[\]",
+        r"reassignment completed partition=orders-0 .* replicas=\[2,3\]->\[3\]",
+        r"topic deleted topic=orders ",
+        r"20 more changes not logged, .* partitions_changed=120 leader_changes=120 now_leaderless=0 ",
+    ):
+        logged(c, controller, "INFO +controller " + pattern)
+    same(100, controller.said().count("partition=wide-"), "lines of one decision")
+    check("has no effect: the cluster-wide" not in a.said(), "a node warns of a setting that agrees with the cluster's")
+    c.stop()
+
+
+def standalone_topics(ctx):
+    """A standalone broker logs its topics too, and not again at its next start."""
+    c = Cluster(ctx)
+    node = c.add(BOTH)
+    c.start()
+    c.create("orders", 2, replicas=1)
+    logged(c, node, r"topic created topic=orders id=\S+ partitions=2 replication_factor=1")
+    node.stop()
+    c.start()
+    c.sluice("topic", "delete", "orders", "--yes")
+    logged(c, node, "topic deleted topic=orders ")
+    check("topic created" not in node.said(), "a start logs topics as created")
+    c.stop()
+
+
+def min_isr_of(node, kind, name):
+    request = {"Resources": [{"ResourceType": kind, "ResourceName": name, "ConfigurationKeys": ["min.insync.replicas"]}]}
+    return [e["Value"] for e in node.call("DescribeConfigs", 4, request)["Results"][0]["Configs"]]
+
+
+def grown_settings(ctx):
+    """A standalone broker that becomes a node gets the settings of a new cluster, also for the transaction log that it has already."""
+    c = Cluster(ctx)
+    node = c.add(BOTH)
+    c.start()
+    c.until(lambda: node.call("FindCoordinator", 3, {"Key": "t", "KeyType": 1})["ErrorCode"] == 0, "the transaction log")
+    same(["1"], min_isr_of(node, TOPIC, "__transaction_state"), "min.insync.replicas of the standalone broker's transaction log")
+    node.stop()
+    c.config["sluice.cluster.enable"] = "true"
+    c.start()
+    logged(c, node, "enabled eligible leader replicas")
+    same(["2"], min_isr_of(node, ALL_BROKERS, ""), "cluster-wide min.insync.replicas")
+    same(["2"], min_isr_of(node, TOPIC, "__transaction_state"), "min.insync.replicas of the transaction log")
+    c.stop()
+
+
+CASES = (unclean, state_changes, standalone_topics, grown_settings)
+LONG = (unclean_beside_kafka,)
