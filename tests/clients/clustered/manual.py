@@ -1,48 +1,28 @@
 """What the README and docs/CLUSTER.md tell people to do."""
 
 import json
-import pathlib
-import re
 import shutil
 import subprocess
 import urllib.request
 
+from lib import readme
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster, run, three
 from lib.results import check, same
 from lib.traffic import under_load
 from lib.wait import free_port
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-
-
-def commands_of(page):
-    return re.search(r"## From one broker to three\n.*?```\w*\n(.*?)```", (ROOT / page).read_text(), re.S)[1].splitlines()
-
 
 def one_to_three(ctx):
     """With the README's commands and files as they are. Only the ports are others."""
-    c = Cluster(ctx)
-    nodes = [c.add(BOTH) for _ in range(3)]
-    ports = {f"9{i}9{k}": port for i, n in enumerate(nodes) for k, port in ((2, n.port), (3, n.controller_port))}
-    (ctx.tmp / "build").symlink_to(ctx.build)
-    (ctx.tmp / "packaging/cluster").mkdir(parents=True)
-    for file in ROOT.glob("packaging/cluster/*.properties"):
-        (ctx.tmp / file.relative_to(ROOT)).write_text(re.sub(r"9\d9[23]", lambda m: str(ports[m[0]]), file.read_text()))
-    lone = ctx.broker({"log.dirs": ctx.tmp / "data", "offsets.topic.num.partitions": 2, "group.initial.rebalance.delay.ms": 0})
-    subprocess.run([ctx.build / "sluice", "topic", "create", "greetings", "-b", lone.bootstrap], check=True, capture_output=True)
-    subprocess.run(["kcat", "-P", "-t", "greetings", "-b", lone.bootstrap], input=b"hello\n", check=True, timeout=60)
-    run(["kcat", "-b", lone.bootstrap, "-G", "readers", "-o", "beginning", "-e", "greetings"])
-    lone.stop()
 
-    first, *starts, last = commands_of("README.md")
-    same([first, *starts, last], commands_of("docs/OPERATIONS.md"), "the commands of the two pages")
-    for n, start in zip(nodes, starts, strict=True):
-        n.command = lambda start=start: ["bash", "-ec", f"cd '{ctx.tmp}'; {first}; exec {start.removesuffix('&')}"]
-        n.spawn()
-    run(["bash", "-ec", f"cd '{ctx.tmp}'; {last} -b {nodes[0].bootstrap}"])
+    def use(standalone):
+        run([ctx.build / "sluice", "topic", "create", "greetings", "-b", standalone.bootstrap])
+        subprocess.run(["kcat", "-P", "-t", "greetings", "-b", standalone.bootstrap], input=b"hello\n", check=True, timeout=60)
+        run(["kcat", "-b", standalone.bootstrap, "-G", "readers", "-o", "beginning", "-e", "greetings"])
 
-    c.settled_voters(3)
-    c.whole()
+    same(readme.commands_of("README.md"), readme.commands_of("docs/OPERATIONS.md"), "the commands of the two pages")
+    c = readme.grow(ctx, use)
+    nodes = c.nodes
     rows = c.until(lambda: (told := states(c))[1] and told[0], "all to be up").values()
     same([(n.id, BOTH, 3, 3) for n in nodes], [(r["node"], r["roles"], r["replicas"], r["in_sync"]) for r in rows], "sluice cluster")
     nodes[0].kill()

@@ -14,7 +14,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 
 
 class Unavailable(BaseException):
-    """This machine gives no network namespaces to this user: the test is skipped, and neither passes nor fails."""
+    """This machine lacks what a test needs, such as network namespaces: the test is skipped, and neither passes nor fails."""
 
 
 def ip(*commands):

@@ -4,7 +4,7 @@ import contextlib
 import pathlib
 import subprocess
 
-from .cluster import LIMIT
+from .cluster import LIMIT, SMALL_JVM
 from .results import check
 from .wait import Timeout
 
@@ -13,11 +13,9 @@ TOPICS, PARTITIONS = ("source", "copy"), 6
 
 
 class Traffic:
-    def __init__(self, cluster, in_step):
+    def __init__(self, cluster, name, command):
         self.cluster = cluster
-        self.log = cluster.ctx.tmp / "traffic.log"
-        command = [cluster.ctx.deps / "venv/bin/python", PROGRAM, cluster.bootstrap, *TOPICS, str(PARTITIONS)]
-        command += ["--in-step"] if in_step else []
+        self.log = cluster.ctx.tmp / f"{name}.log"
         with open(self.log, "wb") as log:
             self.proc = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0)
 
@@ -25,7 +23,7 @@ class Traffic:
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-15:])
 
     def counts(self):
-        """Of each partition how many records were written, then how many copied, then how many read."""
+        """Of each partition how many records were written, then how many copied (if the load copies), then how many read."""
         with contextlib.suppress(BrokenPipeError):
             self.proc.stdin.write(b"\n")
         line = self.proc.stdout.readline()
@@ -34,7 +32,8 @@ class Traffic:
 
     def flows(self, transactions=True):
         """Waits until each partition has a new record that was written, copied and read."""
-        written = self.counts()[:PARTITIONS] * 3
+        counts = self.counts()
+        written = counts[:PARTITIONS] * (len(counts) // PARTITIONS)
         if not transactions:
             written[PARTITIONS : 2 * PARTITIONS] = [-1] * PARTITIONS
         try:
@@ -50,11 +49,8 @@ class Traffic:
 
 
 @contextlib.contextmanager
-def under_load(cluster, in_step=False):
-    """At the end the cluster is stopped, and its replicas are compared."""
-    for topic in TOPICS:
-        cluster.create(topic, PARTITIONS, config={"segment.bytes": 1 << 20})
-    load = Traffic(cluster, in_step)
+def running(cluster, name, command):
+    load = Traffic(cluster, name, command)
     try:
         load.flows()
         yield load
@@ -63,6 +59,22 @@ def under_load(cluster, in_step=False):
     finally:
         load.proc.kill()
         load.proc.wait()
+
+
+def java_load(cluster):
+    """Java's producer and consumer group with their default settings: java/Steady.java."""
+    cluster.create("steady", PARTITIONS)
+    return running(cluster, "steady", cluster.java(SMALL_JVM, "Steady", cluster.bootstrap, "steady", str(PARTITIONS)))
+
+
+@contextlib.contextmanager
+def under_load(cluster, in_step=False):
+    """At the end the cluster is stopped, and its replicas are compared."""
+    for topic in TOPICS:
+        cluster.create(topic, PARTITIONS, config={"segment.bytes": 1 << 20})
+    command = [cluster.ctx.deps / "venv/bin/python", PROGRAM, cluster.bootstrap, *TOPICS, str(PARTITIONS)]
+    with running(cluster, "traffic", command + (["--in-step"] if in_step else [])) as load:
+        yield load
     cluster.whole()
     cluster.stop()
     for topic in TOPICS:

@@ -1,0 +1,135 @@
+"""However a cluster came to be, it keeps its records when all nodes go down and one comes back with an empty disk."""
+
+import shutil
+
+from lib import batch, readme, release
+from lib.cluster import BROKER, CONTROLLER, QUICK, Cluster, run, three
+from lib.results import same
+from lib.traffic import java_load, under_load
+from lib.zookeeper_server import Server
+
+from .quorum import formats, without_named_voters
+from .zookeeper import brokers
+
+TOPIC, PARTITIONS = "kept", 3
+
+
+def create(ctx, standalone):
+    run([ctx.build / "sluice", "topic", "create", TOPIC, "-p", str(PARTITIONS), "-b", standalone.bootstrap])
+
+
+def values(c, partition):
+    end = c.write(TOPIC, b"end", partition)
+    found = []
+    while len(found) < end:
+        at = len(found)
+        records = c.at_leader(TOPIC, partition, lambda to, at=at: to.fetch(TOPIC, partition, at)).records
+        found += [r.value for b in batch.batches(records) for r in batch.decode_records(*b)]
+    return [value for value in found if value != b"end"]
+
+
+def wipe(c, node):
+    shutil.rmtree(node.data)
+    c.start()
+
+
+def survives(c):
+    """A clean stop in the order of the ids with the last disk lost; kill -9 of all with each disk lost in turn."""
+    if not c.partitions(TOPIC):
+        c.create(TOPIC, PARTITIONS)
+    voters = len(c.quorum()["CurrentVoters"])
+    rounds = [("stop", c.brokers[-1]), *(("kill", n) for n in (c.brokers if c.ctx.long else c.brokers[:1]))]
+    written = []
+    for how, lost in rounds:
+        written.append(f"before the loss of node {lost.id} after a {how}".encode())
+        for partition in range(PARTITIONS):
+            c.write(TOPIC, written[-1], partition)
+        c.whole()
+        for n in c.brokers:
+            getattr(n, how)()
+        wipe(c, lost)
+        for partition in range(PARTITIONS):
+            same(written, list(dict.fromkeys(values(c, partition))), f"records of partition {partition}")  # write() may retry
+        c.settled_voters(voters)
+        if CONTROLLER in lost.roles:
+            c.until(lambda lost=lost: is_voter(c, lost), f"node {lost.id} to vote with its new disk")
+            c.settled_voters(voters)
+    c.whole()
+    c.stop()
+    c.same_replicas(TOPIC)
+
+
+def is_voter(c, node):
+    quorum = c.quorum()
+    return any(v["ReplicaId"] == node.id for v in quorum["CurrentVoters"]) and all(v["ReplicaId"] != node.id for v in quorum["Observers"])
+
+
+def formed(ctx):
+    survives(three(ctx, QUICK))
+
+
+def formatted(ctx):
+    c = without_named_voters(ctx)
+    c.config.update(QUICK)
+    for n in c.nodes:
+        formats(n, 0, "Formatted", "-I", ",".join(f"{v.id}@{v.host}:{v.controller_port}:{str(v.id) * 21}A" for v in c.nodes))
+    c.start()
+    c.config.update({"sluice.cluster.id": c.running[0].call("DescribeCluster", 0, {})["ClusterId"],
+                     "controller.quorum.auto.join.enable": "true"})  # fmt: skip
+    survives(c)
+
+
+def grown(ctx):
+    survives(readme.grow(ctx, lambda standalone: create(ctx, standalone)))
+
+
+def with_zookeeper(ctx):
+    """The first broker runs standalone until the others come."""
+    with Server(ctx) as zk:
+        zk.start()
+        c = brokers(ctx, zk.address, 1)
+        c.start()
+        c.create(TOPIC, PARTITIONS, 1)
+        for node_id in (2, 3):
+            c.add(BROKER, config={"broker.id": node_id})
+        c.start()
+        c.sluice("spread", "--replicas", "3")
+        survives(c)
+
+
+def taken_over(ctx):
+    """Kafka's nodes without eligible leader replicas, as every cluster from before 4.1 is, become ours in place."""
+    c = Cluster(ctx, QUICK)
+    controller = c.add(CONTROLLER, "upstream")
+    for _ in range(3):
+        c.add(BROKER, "upstream")
+    c.start()
+    c.tool("FeatureCommand", "downgrade", "--feature", "eligible.leader.replicas.version=0")
+    c.create(TOPIC, PARTITIONS)
+    controller.config["sluice.cluster.enable"] = "true"
+    for n in (*c.brokers, controller):
+        n.replace("sluice")
+        c.whole()
+    survives(c)
+
+
+def upgraded(ctx):
+    """The README's three nodes, grown by the last release, are upgraded one by one under load, killed, and lose a disk."""
+    c = readme.grow(ctx, lambda standalone: create(ctx, standalone), release.build_of(release.FIRST_WITH_CLUSTERS, ctx.deps))
+    with under_load(c) as librdkafka, java_load(c) as java:
+        readme.install(ctx, ctx.build)
+        for n in c.nodes:
+            n.stop()
+            c.start()
+            librdkafka.flows()
+            java.flows()
+        for n in c.nodes:
+            n.kill()
+        wipe(c, c.node(3))
+        librdkafka.flows()
+        java.flows()
+    c.same_replicas("steady")
+
+
+CASES = [grown, with_zookeeper]
+LONG = [formed, formatted, taken_over, upgraded]

@@ -1,0 +1,27 @@
+"""The programs of an earlier release, built once from the repository's history."""
+
+import pathlib
+import subprocess
+
+from .network import Unavailable
+from .results import check
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+FIRST_WITH_CLUSTERS = "2cacd33"
+
+
+def build_of(commit, deps):
+    """The directory that holds its sluiced and sluice."""
+    source = pathlib.Path(deps) / "releases" / commit
+    build = source / "build"
+    if (build / "sluiced").exists() and (build / "sluice").exists():
+        return build
+    archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=False)
+    if archive.returncode:
+        raise Unavailable(f"this checkout's history lacks the release {commit}")
+    source.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-xC", source], input=archive.stdout, check=True)
+    for command in (["cmake", "--preset", "release", "-DCMAKE_BUILD_TYPE=None"], ["ninja", "-C", build, "sluiced", "sluice"]):
+        done = subprocess.run(command, cwd=source, capture_output=True, text=True, check=False)
+        check(done.returncode == 0, f"{commit} does not build:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
+    return build
