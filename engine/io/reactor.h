@@ -88,7 +88,7 @@ void reactor_group_destroy(struct reactor_group *g);
 struct reactor *reactor_group_get(struct reactor_group *g, uint32_t i);
 uint32_t reactor_group_size(const struct reactor_group *g);
 
-// How links from these reactors to other nodes are secured (engine/client/peer.h); only kept here, and set before they run. NULL: not at all.
+// How links to other nodes are secured (engine/client/peer.h); only kept here, and set before the reactors run. NULL: not at all.
 const struct peer_security *reactor_group_security(const struct reactor_group *g);
 void reactor_group_set_security(struct reactor_group *g, const struct peer_security *s);
 
