@@ -97,7 +97,10 @@ static void decide(struct meta *m, struct meta_control *c, const struct log_quer
 void op_control(struct meta *m, struct meta_job *job)
 {
     struct log_survey *s = m->control ? log_surveys_find(m->control->surveys, job) : NULL;
-    decide(m, job->req, log_survey_results(s));
+    if (s && m->control->stopped) // the survey was cut short
+        decision_refuse(job->req, KERR_NOT_CONTROLLER);
+    else
+        decide(m, job->req, log_survey_results(s));
     log_survey_free(s);
 }
 

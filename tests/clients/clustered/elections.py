@@ -2,10 +2,14 @@
 
 import re
 import shutil
+import signal
 
-from lib.cluster import BOTH, BROKER, CONTROLLER, QUICK, Cluster
+from lib.cluster import BOTH, BROKER, CONTROLLER, QUICK, Cluster, three
 from lib.results import check, same
 
+from . import secured
+
+UNCLEAN = {"min.insync.replicas": 1, "broker.session.timeout.ms": QUICK["broker.session.timeout.ms"]}
 TOPIC, ALL_BROKERS = 2, 4  # resource types
 
 
@@ -17,11 +21,9 @@ def leaders(c, topic):
     return [p.leader for p in c.partitions(topic)]
 
 
-def unclean(ctx, kind="sluice", measure="epoch:end_offset"):
-    """The first replica lags, the second has all, and the third led last and returns empty. Both kinds of unclean election take the second."""
-    c = Cluster(ctx, {"min.insync.replicas": 1, "broker.session.timeout.ms": QUICK["broker.session.timeout.ms"]})
-    controller = c.add(CONTROLLER)
-    behind, whole, wiped = c.add(BROKER), c.add(BROKER, kind), c.add(BROKER)
+def elect_uncleanly(c):
+    """One replica lags, one has all, and the last leader returns empty. Both kinds of unclean election take the complete one."""
+    controller, behind, whole, wiped = c.nodes
     c.start()
     topics = ("asked", "configured")
     for topic in topics:
@@ -44,17 +46,48 @@ def unclean(ctx, kind="sluice", measure="epoch:end_offset"):
     result = behind.call("ElectLeaders", 2, request)["ReplicaElectionResults"][0]["PartitionResult"][0]
     same(0, result["ErrorCode"], "error of ElectLeaders")
     same([-1], leaders(c, "configured"), "leader of the topic that the request did not name")
-    c.sluice("topic", "alter", "configured", "unclean.leader.election.enable=true")
+    allow = {"ResourceType": TOPIC, "ResourceName": "configured", "Configs": [{"Name": "unclean.leader.election.enable", "Value": "true"}]}
+    same(0, behind.call("IncrementalAlterConfigs", 1, {"Resources": [allow]})["Responses"][0]["ErrorCode"], "error of the change")
     c.whole()
     for topic in topics:
         same(b"second", c.read(topic, offsets[topic]), f"the last record of {topic}")
-        logged(c, controller, f"electing the most complete replica partition={topic}-0 leader={whole.id} compared={measure}")
+        logged(c, controller, f"electing the most complete replica partition={topic}-0 leader={whole.id} compared=epoch:end_offset")
     c.stop()
+
+
+def unclean(ctx, kind="sluice"):
+    c = Cluster(ctx, UNCLEAN)
+    for roles, program in ((CONTROLLER, "sluice"), (BROKER, "sluice"), (BROKER, kind), (BROKER, "sluice")):
+        c.add(roles, program)
+    elect_uncleanly(c)
 
 
 def unclean_beside_kafka(ctx):
     """The most complete replica is on Apache Kafka's broker."""
     unclean(ctx, "upstream")
+
+
+def unclean_over_tls(ctx):
+    """A node that is only a controller queries brokers that demand TLS, a login and ACLs."""
+    logins = {"sasl.mechanism.controller.protocol": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN"}
+    elect_uncleanly(secured.cluster(ctx, [(CONTROLLER, "sluice"), *[(BROKER, "sluice")] * 3], {**UNCLEAN, **logins}))
+
+
+def all_killed_one_wiped(ctx):
+    """With min.insync.replicas=1 and no operator: every record is back, and each partition has its preferred leader."""
+    c = three(ctx, {"min.insync.replicas": 1, "broker.session.timeout.ms": 9000})
+    c.create("orders", 6)
+    offsets = [c.write("orders", b"kept", p) for p in range(6)]
+    c.whole()
+    for node in c.nodes:
+        node.proc.send_signal(signal.SIGSTOP)  # none sees another die
+    for node in c.nodes:
+        node.kill()
+    shutil.rmtree(c.node(3).data)
+    c.start()
+    same([b"kept"] * 6, [c.read("orders", at, p) for p, at in enumerate(offsets)], "the records")
+    c.until(lambda: all(p.leader == p.replicas[0] for p in c.partitions("orders")), "the preferred leaders")
+    c.stop()
 
 
 def state_changes(ctx):
@@ -126,4 +159,4 @@ def grown_settings(ctx):
 
 
 CASES = (unclean, state_changes, standalone_topics, grown_settings)
-LONG = (unclean_beside_kafka,)
+LONG = (unclean_beside_kafka, unclean_over_tls, all_killed_one_wiped)

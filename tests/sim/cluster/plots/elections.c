@@ -61,14 +61,26 @@ static void allow_unclean(struct stage *s)
         run_fail(s->r, "t is not altered");
 }
 
-static void elect_unclean(struct stage *s)
+static bool elect_unclean(struct stage *s)
 {
     struct kp_elect_leaders_request request = {
         .election_type = 1, .topic_partitions_n = -1, .timeout_ms = 3000};
     struct kp_elect_leaders_response m;
-    if (!stage_ask(s, STAGE_CONTROLLER, KEY_ELECT_LEADERS, 2, &request, &m) || m.error_code ||
-        m.replica_election_results[0].partition_result[0].error_code)
-        run_fail(s->r, "the unclean election fails");
+    return stage_ask(s, STAGE_CONTROLLER, KEY_ELECT_LEADERS, 2, &request, &m) && !m.error_code &&
+           !m.replica_election_results[0].partition_result[0].error_code;
+}
+
+// Node 1 does not respond to the controller, which is stopped while it waits and whose client has given up.
+static void interrupt_election(struct stage *s)
+{
+    sim_link_block_port(s->r->w, STAGE_CONTROLLER, 1, CLUSTER_PORT);
+    if (elect_unclean(s))
+        run_fail(s->r, "an unclean election does not wait for a live replica");
+    if (meta_find_broker(stage_image(s), 2)->fenced)
+        run_fail(s->r, "heartbeats are not heard during an unclean election");
+    stage_stop(s, STAGE_CONTROLLER);
+    stage_up(s, "4");
+    stage_pass(s, STAGE_SESSION_MS * MS / 2); // until it is active
 }
 
 static void wipe(struct stage *s, int32_t id)
@@ -180,10 +192,13 @@ void plot_unclean_election(struct stage *s)
     stage_up(s, "123");
     if (stage_leader(s, "t") >= 0)
         run_fail(s->r, "a replica leads that may lack records, though unclean elections are off");
-    if (run_chance(s->r, 1, 2))
-        elect_unclean(s);
-    else
+    uint32_t way = run_below(s->r, 3);
+    if (way == 0)
+        interrupt_election(s);
+    if (way < 2)
         allow_unclean(s);
+    else if (!elect_unclean(s))
+        run_fail(s->r, "the unclean election fails");
     stage_verify(s, "t");
 }
 
