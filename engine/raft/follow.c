@@ -98,7 +98,7 @@ static void install(struct raft *q)
         raft_peer_rest(&q->fetcher);
         return;
     }
-    int rc = rlog_add_snapshot(&q->log, id, q->download.data, q->download.len);
+    int rc = rlog_add_snapshot(&q->log, id, q->download.data, q->download.len, true);
     if (raft_check_disk(q, rc ? rc : rlog_reset(&q->log)))
         return;
     q->sets_n = 0;

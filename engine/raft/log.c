@@ -96,7 +96,9 @@ static int open_last(struct rlog *l, uint32_t flags)
     if (l->file >= 0)
         (void)fio_close(l->file);
     rlog_segment_path(l, last(l)->base, path);
-    l->file = fio_open(path, IO_RDWR | flags, 0600);
+    do
+        l->file = fio_open(path, IO_RDWR | flags, 0600);
+    while (rlog_reserve_spend(l, l->file, 0));
     return SL_MIN(l->file, 0);
 }
 
@@ -120,7 +122,7 @@ static bool roll_due(struct rlog *l, const uint8_t *p, size_t n)
 int rlog_append(struct rlog *l, const uint8_t *p, size_t n)
 {
     int rc = roll_due(l, p, n) ? roll(l) : 0;
-    rc = rc ? rc : fio_write(l->file, p, n, last(l)->size, 0);
+    rc = rc ? rc : rlog_write(l, l->file, p, n, last(l)->size, 0);
     rc = rc ? rc : fio_fsync(l->file, true);
     if (rc)
         return rc;
@@ -274,12 +276,12 @@ int rlog_reset(struct rlog *l)
     return rc ? rc : rlog_tail_create(l);
 }
 
-int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n)
+int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n, bool needed)
 {
     char path[RLOG_PATH_MAX];
     SL_ASSERT(id.end > rlog_newest_snapshot(l).end);
     rlog_snapshot_path(l, id, path);
-    int rc = fio_write_file(path, p, n);
+    int rc = needed ? rlog_write_file(l, path, p, n) : fio_write_file(path, p, n);
     if (rc)
         return rc;
     l->snapshots = raft_grow(l->snapshots, l->snapshots_n, sizeof(*l->snapshots));

@@ -42,12 +42,19 @@ struct rlog_tail {
     uint8_t block[IO_BLOCK]; // its last size % IO_BLOCK bytes
 };
 
+struct rlog_reserve {
+    char path[RLOG_PATH_MAX];
+    uint64_t wanted, has; // bytes; wanted 0: there is none
+    uint64_t refill_at;
+};
+
 struct rlog {
     char dir[RLOG_DIR_MAX];
     uint64_t segment_bytes;
     int64_t segment_ms;
     // Called for each control batch that is found behind the newest snapshot, or appended. 0 or -errno.
     int (*on_control)(struct rlog *l, const uint8_t *batch);
+    struct rlog_reserve reserve; // path and wanted are set
 
     struct rlog_segment *segments; // at least one
     uint32_t segments_n;
@@ -65,7 +72,7 @@ struct rlog {
 void *raft_grow(void *v, uint32_t n, size_t size);
 
 // ---- log_open.c
-// The first four fields are set, the others zero. err names the file.
+// The first five fields are set, the others zero. err names the file.
 int rlog_open(struct rlog *l, char *err, size_t cap);
 int rlog_close(struct rlog *l);
 void rlog_destroy(struct rlog *l);
@@ -93,11 +100,20 @@ int rlog_truncate(struct rlog *l, int64_t offset);
 int rlog_drop_last(struct rlog *l);
 // Removes all but the newest snapshot; the log begins anew behind it.
 int rlog_reset(struct rlog *l);
-int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n);
+// `needed`: the log cannot go on without it, so it may take of the reserve.
+int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n, bool needed);
 int rlog_drop_snapshot(struct rlog *l); // the oldest
 // Removes old snapshots, never the newest, while all files have more than `bytes` (-1: no limit) or they were written before
 // `before_ms`; and the segments that lie before the oldest that stays.
 int rlog_trim(struct rlog *l, int64_t bytes, int64_t before_ms);
+
+// ---- reserve.c
+// True: `rc` says that the disk is full, and about `bytes` have been freed for another try.
+bool rlog_reserve_spend(struct rlog *l, int rc, size_t bytes);
+void rlog_reserve_refill(struct rlog *l, uint64_t now); // does nothing most of the time
+// As fio_write_file and fio_write, taking of the reserve if need be.
+int rlog_write_file(struct rlog *l, const char *path, const void *p, size_t n);
+int rlog_write(struct rlog *l, io_file f, const void *p, size_t n, uint64_t pos, uint32_t flags);
 
 // ---- tail.c
 enum { RLOG_SLOT = 2 * IO_BLOCK };

@@ -94,6 +94,11 @@ int raft_check_disk(struct raft *q, int rc)
     return rc;
 }
 
+bool raft_free_space(struct raft *q, int rc)
+{
+    return rlog_reserve_spend(&q->log, rc, 0);
+}
+
 // ---- steps ----------------------------------------------------------------------------------------------------------------
 static void step(struct raft *q)
 {
@@ -108,6 +113,8 @@ static void step(struct raft *q)
         parts[i](q);
     SL_ASSERT(q->status.failed || (q->log.committed <= q->log.end && rlog_end(&q->log).epoch <= q->epoch));
     raft_publish(q);
+    if (!q->status.failed && !q->stopping)
+        rlog_reserve_refill(&q->log, raft_now(q));
 }
 
 static bool may_end(struct raft *q)
@@ -222,6 +229,8 @@ static void configure(struct raft *q, const struct raft_options *o)
     q->log.segment_bytes = (uint64_t)cfg_int(c, small ? CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES
                                                       : CFG_METADATA_LOG_SEGMENT_BYTES);
     q->log.segment_ms = cfg_int(c, CFG_METADATA_LOG_SEGMENT_MS);
+    snprintf(q->log.reserve.path, sizeof(q->log.reserve.path), "%s/sluice.reserve", o->dir);
+    q->log.reserve.wanted = SL_ALIGN_UP(o->reserve_bytes, (uint64_t)IO_BLOCK);
     q->log.on_control = voters_on_control;
     q->log.file = q->log.tail_file = -1;
 }

@@ -29,6 +29,7 @@ struct raft_options {
     const char *cluster_id;   // copied
     int32_t node_id;
     struct sl_uuid directory_id;
+    uint64_t reserve_bytes;       // of disk space that is kept for the log in <dir>/sluice.reserve; 0: none
     struct raft_arbiter *arbiter; // takes the place of the votes (arbiter.h); NULL: there are votes
     // raft_status has changed, or raft_read has more. It must not wait or call back: wake a fiber.
     void (*changed)(void *arg);
@@ -106,6 +107,9 @@ int raft_wait(struct raft *q, int32_t epoch, int64_t end);
 // Gives the lead to another voter, if this node has it. `for_good`: it is about to stop, and does not stand again; the only voter
 // keeps the lead then.
 void raft_resign(struct raft *q, bool for_good);
+
+// Fiber. For a small file in `dir` whose write failed with `rc`. True: the disk is full, and some of the reserve was freed to try again.
+bool raft_free_space(struct raft *q, int rc);
 
 // Whether so much has been read since the last snapshot, or for so long, that the configuration asks for the next.
 bool raft_snapshot_due(const struct raft *q);

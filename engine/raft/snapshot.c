@@ -94,7 +94,7 @@ static int write_snapshot(struct raft *q, struct rlog_point id, const struct raf
     int64_t keep_ms = cfg_int(q->o.cfg, CFG_METADATA_MAX_RETENTION_MS);
     sbuf_reset(&q->bytes);
     int rc = raft_snapshot_encode(&q->bytes, id.epoch, q->read_ms, then, v, n);
-    rc = rc ? rc : rlog_add_snapshot(&q->log, id, q->bytes.data, q->bytes.len);
+    rc = rc ? rc : rlog_add_snapshot(&q->log, id, q->bytes.data, q->bytes.len, false);
     sbuf_free(&q->bytes);
     if (rc) {
         sl_log(SL_WARN, "quorum", "no snapshot was written dir=%s: %s", q->log.dir, strerror(-rc));

@@ -70,7 +70,7 @@ void raft_state_store(struct raft *q)
     sbuf_reset(&q->stored);
     rlog_path(&q->log, "quorum-state", path);
     rc = rc ? rc : sbuf_puts(&q->stored, q->bytes.data);
-    (void)raft_check_disk(q, rc ? rc : fio_write_file(path, q->stored.data, q->stored.len));
+    (void)raft_check_disk(q, rc ? rc : rlog_write_file(&q->log, path, q->stored.data, q->stored.len));
 }
 
 static bool change_is_legal(const struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)

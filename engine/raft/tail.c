@@ -78,7 +78,7 @@ int rlog_tail_create(struct rlog *l)
     l->tail.sequence = 0;
     encode(l, slots[0]);
     rlog_path(l, RLOG_TAIL, path);
-    int rc = fio_write_file(path, slots, sizeof(slots));
+    int rc = rlog_write_file(l, path, slots, sizeof(slots));
     l->tail_file = rc ? rc : fio_open(path, IO_RDWR, 0);
     return SL_MIN(l->tail_file, 0);
 }
@@ -89,7 +89,7 @@ int rlog_tail_write(struct rlog *l)
     l->tail.sequence++;
     encode(l, slot);
     size_t n = SL_ALIGN_UP(HEAD + l->tail.size % IO_BLOCK, IO_BLOCK);
-    return fio_write(l->tail_file, slot, n, l->tail.sequence % 2 * RLOG_SLOT, IO_WRITE_DSYNC);
+    return rlog_write(l, l->tail_file, slot, n, l->tail.sequence % 2 * RLOG_SLOT, IO_WRITE_DSYNC);
 }
 
 int rlog_tail_remove(struct rlog *l)

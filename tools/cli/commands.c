@@ -197,8 +197,8 @@ const struct cli_command cli_commands[] = {
     {"status", "", "the cluster's health, in one look", "Exit status 1 when a partition has no leader.", NULL,
      cluster_status, 0, 0, CLI_WORD},
     {"cluster", "", "every node: roles, state, lag, replicas",
-     "LAG counts records of the metadata. Exit status 1 when a node is fenced, silent, or has replicas that "
-     "are not in sync.",
+     "LAG counts records of the metadata. Exit status 1 when a node is sick, fenced, silent, or has replicas "
+     "that are not in sync. A sick node's reason goes to standard error, or into the JSON field reason.",
      NULL, cluster_nodes, 0, 0, CLI_WORD},
     {"spread", "[TOPIC...]", "spread replicas and leaders evenly over the brokers",
      "Of all topics, if none is named. Goes by racks and numbers of replicas, not by bytes. Waits until all "

@@ -185,7 +185,7 @@ static bool fence_last_life(struct node *n)
 
 static void store_incarnation(struct node *n)
 {
-    int rc = incarnation_store(n->m->dir, &n->self);
+    int rc = node_store_incarnation(n);
     if (rc)
         node_fail(n, rc, "%s/sluice.incarnation: %s", n->m->dir, strerror(-rc));
 }

@@ -5,6 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+// For the metadata log on a full disk: about 200,000 changes of partitions. Less where the journal is set up for a small disk.
+static const int64_t RESERVE_MAX = 16 << 20;
+
 // ---- fibers -----------------------------------------------------------------------------------------------
 void node_spawn(struct node *n, fiber_fn fn, void *arg)
 {
@@ -126,14 +129,16 @@ void node_destroy(struct node *n)
 static int open_log(struct node *n, char *err, size_t cap)
 {
     struct meta *m = n->m;
-    const struct raft_options o = {.cfg = m->cfg,
-                                   .dir = m->dir,
-                                   .cluster_id = m->id.cluster_id,
-                                   .node_id = m->id.node_id,
-                                   .directory_id = m->id.directory_id,
-                                   .arbiter = n->host.arbiter,
-                                   .changed = stream_changed,
-                                   .arg = n};
+    const struct raft_options o = {
+        .cfg = m->cfg,
+        .dir = m->dir,
+        .cluster_id = m->id.cluster_id,
+        .node_id = m->id.node_id,
+        .directory_id = m->id.directory_id,
+        .reserve_bytes = (uint64_t)SL_MIN(cfg_int(m->cfg, CFG_SLUICE_JOURNAL_FILE_BYTES), RESERVE_MAX),
+        .arbiter = n->host.arbiter,
+        .changed = stream_changed,
+        .arg = n};
     if (store_find_log(m->store, &meta_topic_uuid, 0))
         return meta_fail(err, cap, -EINVAL,
                          "%s is of a lone broker that was not stopped cleanly: start it alone and stop it, "
@@ -185,6 +190,15 @@ void node_log_config(const struct meta *m, struct log_config *out)
     out->producer_expiration_ms = INT64_MAX;
 }
 
+int node_store_incarnation(struct node *n)
+{
+    int rc;
+    do
+        rc = incarnation_store(n->m->dir, &n->self);
+    while (raft_free_space(n->raft, rc));
+    return rc;
+}
+
 int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, size_t cap)
 {
     struct node *n = m->node;
@@ -193,7 +207,7 @@ int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, s
     n->self.whole &= whole;
     m->broker_epoch = n->clean_epoch = n->self.whole ? clean_epoch : -1;
     if (!rc && !whole)
-        rc = incarnation_store(m->dir, &n->self);
+        rc = node_store_incarnation(n);
     return rc ? meta_fail(err, cap, rc, "%s/sluice.incarnation: %s", m->dir, strerror(-rc)) : 0;
 }
 

@@ -114,6 +114,7 @@ struct node {
 // ---- node.c
 void node_spawn(struct node *n, fiber_fn fn, void *arg); // `fn` ends with fiber_wait_done(&n->fibers)
 void node_fail(struct node *n, int rc, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+int node_store_incarnation(struct node *n);         // Fiber. 0 or -errno
 uint64_t node_in(const struct node *n, int64_t ms); // the clock so much later
 bool node_past(const struct node *n, uint64_t at);
 uint64_t node_setting_ns(const struct node *n, enum cfg_key ms);

@@ -104,7 +104,7 @@ static void retention_keeps_the_newest_snapshot(struct rig *g)
     struct rlog *l = &g->q->log;
     for (int i = 0; i < 5; i++) {
         append(g, 5000);
-        assert_int_equal(rlog_add_snapshot(l, rlog_end(l), "x", 1), 0);
+        assert_int_equal(rlog_add_snapshot(l, rlog_end(l), "x", 1, false), 0);
     }
     assert_int_equal(rlog_trim(l, -1, INT64_MIN), 0);
     assert_int_equal(l->segments_n, 5);

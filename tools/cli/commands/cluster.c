@@ -1,5 +1,6 @@
-// sluice cluster: every node, as the brokers' metadata and the quorum's leader know it.
+// sluice cluster: every node, as the brokers' metadata and the quorum's leader know it, and what each broker says of its own health.
 #include "engine/base/sort.h"
+#include "engine/io/fiber.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
 #include "proto/gen/describe_quorum_request.h"
@@ -9,13 +10,17 @@
 
 #include <stdlib.h>
 
-enum { SILENT_MS = 5000 }; // a voter that runs fetches twice a second
+enum { SILENT_MS = 5000 };                          // a voter that runs fetches twice a second
+enum { HEALTH_MS = 2000, CHECKUP_STACK = 1 << 20 }; // the resolver and TLS run on it
+
+#define COLUMNS "#node roles address rack state quorum #lag #leads #replicas #in_sync"
 
 struct row {
     int32_t id;
     bool broker, serves, voter, silent;
     const char *quorum, *rack; // NULL: not known
     char address[280];
+    const char *sickness;                  // NULL: it reports none, or does not respond
     int64_t lag, leads, replicas, in_sync; // lag: records of the metadata; -1: not known
 };
 struct rows {
@@ -58,6 +63,54 @@ static void add_brokers(struct cli *c, struct rows *all)
         r->rack = cli_text(c, resp.brokers[i].rack);
         set_address(r, resp.brokers[i].host, resp.brokers[i].port);
     }
+}
+
+struct checkup {
+    struct cli *c;
+    struct row *row;
+    struct fiber_wait *all;
+};
+
+// With a client of its own: that of the command knows no fenced broker, and is too patient with one that is down.
+static void checkup_fiber(void *arg)
+{
+    const struct checkup *k = arg;
+    char address[sizeof(k->row->address) + 2], err[256];
+    const char *at = k->row->address, *port = strrchr(at, ':');
+    bool v6 = strchr(at, ':') != port;
+    snprintf(address, sizeof(address), "%s%.*s%s%s", v6 ? "[" : "", (int)(port - at), at, v6 ? "]" : "",
+             port);
+    const struct client_config cfg = {.brokers = address,
+                                      .id = "sluice",
+                                      .timeout_ms = HEALTH_MS,
+                                      .resolve = client_resolve,
+                                      .security = k->c->security};
+    const struct kp_describe_cluster_request req = {.endpoint_type = 1};
+    struct kp_describe_cluster_response resp;
+    struct client *client = client_create(reactor_current(), &cfg, err, sizeof(err));
+    if (client &&
+        !client_ask(client, (struct client_to){.once = true}, KEY_DESCRIBE_CLUSTER, &req, &resp,
+                    &k->c->arena) &&
+        !resp.error_code && resp.error_message.n > 0)
+        k->row->sickness = cli_text(k->c, resp.error_message);
+    if (client)
+        client_destroy(client);
+    fiber_wait_done(k->all);
+}
+
+// A broker that is not healthy says why in the ErrorMessage of a DescribeCluster that has no error.
+static void add_health(struct cli *c, struct rows *all)
+{
+    struct fiber_wait wait = {0};
+    struct checkup *v = calloc(all->n + 1, sizeof(*v));
+    SL_ASSERT(v);
+    for (uint32_t i = 0; i < all->n; i++) {
+        v[i] = (struct checkup){c, &all->v[i], &wait};
+        if (all->v[i].address[0] && fiber_spawn(reactor_current(), checkup_fiber, &v[i], CHECKUP_STACK))
+            fiber_wait_add(&wait, 1);
+    }
+    fiber_wait(&wait);
+    free(v);
 }
 
 static void add_partition(struct rows *all, const struct kp_metadata_response_metadata_response_partition *p)
@@ -119,7 +172,8 @@ static void add_quorum(struct cli *c, struct rows *all)
 // Returns whether all is well with it.
 static bool print_row(struct out *o, const struct row *r)
 {
-    const char *trouble = r->broker && !r->serves    ? "fenced"
+    const char *trouble = r->sickness                ? "sick"
+                          : r->broker && !r->serves  ? "fenced"
                           : r->silent                ? "silent"
                           : r->in_sync < r->replicas ? "behind"
                                                      : NULL;
@@ -139,6 +193,8 @@ static bool print_row(struct out *o, const struct row *r)
     out_int(o, r->leads);
     out_int(o, r->replicas);
     out_int(o, r->in_sync);
+    if (o->form == OUT_JSON)
+        out_text(o, r->sickness);
     return !trouble || (!r->broker && !r->voter);
 }
 
@@ -159,12 +215,16 @@ int cluster_nodes(struct cli *c)
         for (int32_t i = 0; i < m.topics[t].partitions_n; i++)
             add_partition(&all, &m.topics[t].partitions[i]);
     add_brokers(c, &all);
+    add_health(c, &all);
     add_quorum(c, &all);
     sl_sort(all.v, all.n, sizeof(*all.v), by_id);
-    out_begin(&c->out, "#node roles address rack state quorum #lag #leads #replicas #in_sync");
+    out_begin(&c->out, c->out.form == OUT_JSON ? COLUMNS " reason" : COLUMNS);
     for (uint32_t i = 0; i < all.n; i++)
         well &= print_row(&c->out, &all.v[i]);
     out_end(&c->out);
+    for (uint32_t i = 0; i < all.n && c->out.form != OUT_JSON; i++)
+        if (all.v[i].sickness)
+            cli_error(c, "node %d is sick: %s", all.v[i].id, all.v[i].sickness);
     free(all.v);
     return well ? cli_status(c) : CLI_FAILED;
 }

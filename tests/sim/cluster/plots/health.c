@@ -126,6 +126,30 @@ void plot_all_full(struct stage *s)
     await_whole(s);
 }
 
+// The metadata log shares the full disk, and grows by several blocks. The node goes on, also after a crash.
+void plot_full_metadata(struct stage *s)
+{
+    begin(s);
+    stage_pass(s, SESSION);
+    fill(s, 1, true);
+    find_full(s, "123");
+    await_deposed(s);
+    for (int i = 0; i < 100; i++) {
+        stage_set_min_isr(s, "new", i % 2 ? "1" : "2");
+        stage_pass(s, 10 * MS);
+        if (stage_node(s, 1)->state != MACHINE_UP)
+            run_fail(s->r, "a node ends because its disk is full");
+        if (i == 70) {
+            stage_kill(s, 1);
+            stage_up(s, "1");
+        }
+    }
+    STAGE_AWAIT(s, inside_metadata_offset(stage_node(s, 1)) >= stage_image(s)->offset,
+                "a node with a full disk applies no metadata");
+    fill(s, 1, false);
+    await_whole(s);
+}
+
 void plot_frozen_leader(struct stage *s)
 {
     stage_node(s, 1)->metadata_drive = true;

@@ -115,6 +115,7 @@ void plot_cold_start(struct stage *s);
 void plot_full_leader(struct stage *s);
 void plot_full_follower(struct stage *s);
 void plot_all_full(struct stage *s);
+void plot_full_metadata(struct stage *s);
 void plot_frozen_leader(struct stage *s);
 void plot_frozen_metadata(struct stage *s);
 void plot_slow_disk(struct stage *s);

@@ -1,0 +1,291 @@
+"""A node that is alive and not healthy steps aside, and comes back by itself. Brokers' timeouts and clients have their defaults."""
+
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+import time
+import urllib.error
+import urllib.request
+
+from lib import loopdisk, network
+from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, QUICK, Cluster
+from lib.results import check, same
+from lib.wait import free_port
+
+PROGRAM = pathlib.Path(__file__).resolve().parent.parent / "py" / "pauses.py"
+DEFAULTS = {
+    **dict.fromkeys((*QUICK, "broker.heartbeat.interval.ms", "replica.fetch.backoff.ms")),
+    "sluice.journal.file.bytes": 2 << 20,
+    "sluice.reactors": 1,
+}
+TOPIC, PARTITIONS = "orders", 6
+FULL_PAUSE, PAUSE = 5, 20  # seconds, as docs/CLUSTER.md says
+
+
+class Load:
+    """py/pauses.py"""
+
+    def __init__(self, c, acks):
+        self.c, self.acks = c, acks
+        command = [c.ctx.deps / "venv/bin/python", PROGRAM, c.bootstrap, TOPIC, str(PARTITIONS), acks]
+        with open(c.ctx.tmp / "pauses.log", "ab") as log:
+            self.proc = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0)
+        self.worst = {}
+
+    def look(self):
+        self.proc.stdin.write(b"\n")
+        seen = json.loads(self.proc.stdout.readline())
+        self.worst = {k: max(seen[k], self.worst.get(k, 0)) for k in ("producer", "consumer")}
+        return seen
+
+    def flows(self):
+        """Waits until new records are acknowledged, and none is held up."""
+        before = self.look()["acknowledged"]
+        self.c.until(lambda: (seen := self.look())["acknowledged"] > before + 300 and seen["waiting"] < 0.8, "the load to go on")
+
+    def paused(self, what, limit):
+        """Checks the longest pause since the last call."""
+        self.flows()
+        worst, self.worst = self.worst, {}
+        self.c.ctx.results.say(f"      {what}: the producer paused {worst['producer']:.1f} s, the consumer {worst['consumer']:.1f} s")
+        check(max(worst.values()) <= limit, f"{what}: clients paused for more than {limit} s")
+
+    def finish(self):
+        end = json.loads(self.proc.communicate(timeout=2 * LIMIT)[0])
+        same((0, 0), (end["failed"], end["undelivered"]), "records that failed, and that were never acknowledged")
+        if self.acks == "all":
+            same(0, end["lost"], "acknowledged records that are lost")
+        else:
+            self.c.ctx.results.say(f"      {end['lost']} of {end['acknowledged']} records with acks=1 are lost")
+
+
+@contextlib.contextmanager
+def loaded(c, acks="all"):
+    if not c.partitions(TOPIC):
+        c.create(TOPIC, PARTITIONS)
+    c.prefer()
+    load = Load(c, acks)
+    try:
+        load.flows()
+        load.worst = {}
+        yield load
+        c.whole()
+        load.flows()
+        load.finish()
+    finally:
+        load.proc.kill()
+        load.proc.wait()
+
+
+def cluster(ctx, roles=(BOTH,) * 3):
+    c = Cluster(ctx, DEFAULTS)
+    for role in roles:
+        c.add(role, config={"sluice.metrics.listener": f":{free_port()}"})
+    return c
+
+
+@contextlib.contextmanager
+def disks(c, names):
+    """A file system for each name. Afterwards the nodes are gone, too."""
+    if os.geteuid() or not os.path.exists("/dev/loop-control"):
+        raise network.Unavailable("loop devices need root")
+    with contextlib.ExitStack() as stack:
+        made = []
+        for name in names:
+            (c.ctx.tmp / name).mkdir()
+            made.append(loopdisk.Disk(c.ctx.tmp / name))
+            stack.callback(made[-1].down)
+            made[-1].up()
+        for n in c.nodes:
+            stack.callback(n.kill)
+        yield made
+
+
+@contextlib.contextmanager
+def frozen(disk):
+    loopdisk.command("fsfreeze", "--freeze", disk.dir)
+    try:
+        yield
+    finally:
+        loopdisk.command("fsfreeze", "--unfreeze", disk.dir)
+
+
+def get(node, path):
+    url = f"http://{node.host}{node.config['sluice.metrics.listener']}{path}"
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=LIMIT) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as e:
+        return e.code, e.read().decode()
+
+
+def metric(node, name):
+    return next(int(line.split()[1]) for line in get(node, "/metrics")[1].splitlines() if line.startswith(f"{name} "))
+
+
+def other(c, node):
+    return next(n for n in c.brokers if n is not node)
+
+
+def await_aside(c, node):
+    c.until(lambda: all(node.id not in p.isr for p in c.partitions(TOPIC, other(c, node))), f"node {node.id} to leave the ISRs")
+
+
+def reports(c, node, status, words):
+    """The probe and `sluice cluster` name this node alone, with the reason."""
+    c.until(lambda: (got := get(node, "/readyz"))[0] == status and words in got[1], f"/readyz to say {status} and {words!r}")
+    command = [c.ctx.build / "sluice", "cluster", "-b", other(c, node).bootstrap]
+    done = subprocess.run([*command, "--json"], capture_output=True, text=True, check=False, timeout=LIMIT)
+    sick = {r["node"]: r["reason"] for r in map(json.loads, done.stdout.splitlines()) if r["state"] == "sick"}
+    check(done.returncode == 1 and list(sick) == [node.id] and words in sick[node.id], f"sluice cluster says {done.stdout}")
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=LIMIT)
+    check(f"node {node.id} is sick: " in done.stderr and words in done.stderr, f"sluice cluster says {done.stderr}")
+
+
+def comes_back(c, node):
+    c.whole()
+    c.until(lambda: get(node, "/readyz") == (200, "200 OK\n"), f"node {node.id} to be ready")
+
+
+def full(ctx):
+    """The metadata log is on the full disk too. The node stays up, starts again while it is full, and a deleted topic frees it."""
+    c = cluster(ctx)
+    node = c.node(3)
+    with disks(c, ["data"]) as (disk,):
+        node.config["log.dirs"] = disk.dir / "data"
+        c.start()
+        c.create("bulk", 1, [node])
+        for _ in range(24):
+            c.write("bulk", bytes(900_000))
+        c.sluice("topic", "alter", "bulk", "file.delete.delay.ms=0")
+        with loaded(c) as load:
+            c.until(lambda: disk.fill(0) or metric(node, "sluice_full_log_dirs"), "the disk to be found full")
+            await_aside(c, node)
+            load.paused("full disk", FULL_PAUSE)
+            reports(c, node, 200, "is full")
+            same(bytes(900_000), c.read("bulk", 0), "a record of a partition that has no other replica")
+            if ctx.long:
+                for i in range(100):  # several blocks of metadata
+                    c.create(f"topic-{i}", 1, [c.node(1)])
+                check("using its reserve" in node.said(), "the metadata log has not run out of space")
+                node.kill()
+                node.start()
+            c.sluice("topic", "delete", "bulk", "--yes")
+            comes_back(c, node)
+            load.paused("its return", PAUSE if ctx.long else FULL_PAUSE)
+
+
+def freezes(ctx, metadata_apart, frozen_part, controller):
+    c = cluster(ctx)
+    with disks(c, [f"{part}-{n.id}" for part in ("data", "metadata")[: 1 + metadata_apart] for n in c.nodes]) as made:
+        for n in c.nodes:
+            n.config["log.dirs"] = made[n.id - 1].dir / "data"
+            n.config["metadata.log.dir"] = made[n.id + 2].dir / "metadata" if metadata_apart else None
+        c.start()
+        with loaded(c) as load:
+            node = c.active() if controller else other(c, c.active())
+            with frozen(made[node.id - 1 + 3 * (frozen_part == "metadata")]):
+                if frozen_part == "metadata":  # it takes a write to notice
+                    other(c, node).call("CreateTopics", 7, {"Topics": [{"Name": "t", "NumPartitions": 1, "ReplicationFactor": 1}]})
+                await_aside(c, node)
+                load.paused(f"frozen {frozen_part} disk of {'the controller' if controller else 'a broker'}", PAUSE)
+                reports(c, node, 503, "is stalled")
+                check(metric(node, "sluice_oldest_write_age_ms") > 4000, "the age of the oldest write is not reported")
+                check("is stalled, no write completes" in node.said(), "the stall is not logged")
+            comes_back(c, node)
+            load.paused("its return", FULL_PAUSE)
+
+
+def frozen_data(ctx):
+    freezes(ctx, True, "data", False)
+
+
+def frozen_metadata(ctx):
+    freezes(ctx, True, "metadata", True)
+
+
+def frozen_broker(ctx):
+    freezes(ctx, False, "only", False)
+
+
+def frozen_controller(ctx):
+    freezes(ctx, False, "only", True)
+
+
+def slow(ctx):
+    """For 30 s the active controller's disk takes writes only every 2.5 s."""
+    c = cluster(ctx)
+    with disks(c, [f"data-{n.id}" for n in c.nodes]) as made:
+        for n in c.nodes:
+            n.config["log.dirs"] = made[n.id - 1].dir / "data"
+        c.start()
+        with loaded(c) as load:
+            node, before = c.active(), c.partitions(TOPIC)
+            changes = [n.said().count("replica role changed") for n in c.nodes]
+            for _ in range(12):
+                with frozen(made[node.id - 1]):
+                    time.sleep(2.5)
+                time.sleep(0.05)
+            load.paused("slow disk", 2 * PAUSE)
+            same(before, c.partitions(TOPIC), "leaders and ISRs")
+            same(changes, [n.said().count("replica role changed") for n in c.nodes], "role changes")
+            same(0, metric(node, "sluice_isr_resignations_total"), "resignations")
+
+
+def cut_off(ctx):
+    """Clients reach all nodes. A broker loses the controller, then all nodes; then the controller loses all nodes."""
+    c = cluster(ctx)
+    with network.routed(c.nodes):
+        c.start()
+        for who, whom, acks, words in (
+            ("a broker", "the controller", "1", "is fenced"),
+            ("a broker", "all", "all", "reaches no controller"),
+            ("the controller", "all", "all", "reaches no controller"),
+        ):
+            with loaded(c, acks) as load:
+                active = c.active()
+                node = active if who == "the controller" else other(c, active)
+                with network.cut(node, [n for n in c.nodes if n is not node and (whom == "all" or n is active)]):
+                    await_aside(c, node)
+                    load.paused(f"{who} cut off from {whom}", PAUSE)
+                    reports(c, node, 503, words)
+                comes_back(c, node)
+
+
+def blocked_port(ctx):
+    """Nobody reaches a leader's broker port, while its own connections work."""
+    c = cluster(ctx)
+    with network.routed(c.nodes):
+        c.start()
+        with loaded(c) as load:
+            node = other(c, c.active())
+            rules = [f"from {n.host} to {node.host} ipproto tcp dport {node.port} blackhole" for n in c.nodes if n is not node]
+            network.ip(*(f"rule add {rule}" for rule in rules))
+            c.until(lambda: all(p.leader != node.id for p in c.partitions(TOPIC)), "its leaderships to move")
+            load.paused("blocked port", PAUSE)
+            reports(c, node, 200, "followers cannot reach")
+            network.ip(*(f"rule del {rule}" for rule in rules))
+
+
+def full_under_kafka(ctx):
+    """Kafka's controller refuses a resignation: the broker has itself fenced once."""
+    c = cluster(ctx, [BROKER] * 3)
+    c.add(CONTROLLER, "upstream")
+    node = c.node(3)
+    with disks(c, ["data"]) as (disk,):
+        node.config["log.dirs"] = disk.dir / "data"
+        c.start()
+        with loaded(c) as load:
+            c.until(lambda: disk.fill(0) or metric(node, "sluice_full_log_dirs"), "the disk to be found full")
+            await_aside(c, node)
+            load.paused("full disk", FULL_PAUSE)
+            time.sleep(12)
+            same(1, node.said().count("asking to be fenced"), "requests to be fenced")
+            disk.release()
+            comes_back(c, node)
+
+
+CASES = [full]
+LONG = [frozen_data, frozen_metadata, frozen_broker, frozen_controller, slow, cut_off, blocked_port, full_under_kafka]
