@@ -99,6 +99,7 @@ struct cluster {
     enum origin origin;
     bool
         kafka_3_9; // its metadata.version is of before ELR, and of before the new protocols of groups and transactions
+    bool before_upgrade;   // see origin_upgrade
     bool standalone;       // node 1 is not part of a cluster yet
     bool default_timeouts; // else they are short, and a story takes seconds
     bool racks, bad_disks, compacts, remakes;
@@ -163,6 +164,8 @@ void origin_configure(const struct cluster *c, const struct machine *m, struct c
 void origin_begin(
     struct cluster
         *c); // on new disks: all that comes before the nodes' first start as a cluster. Starts the clients
+// Earlier releases did not turn ELR on when a cluster grew. A canary makes controllers behave so, until this is called.
+void origin_upgrade(struct cluster *c);
 
 // zookeeper.c
 void zookeeper_attach(struct cluster *c, struct machine *m); // before the boot
@@ -263,6 +266,8 @@ void inside_check(struct cluster *c);
 const struct meta_image *
 cluster_image(struct cluster *c); // the newest of any running node, until time passes; NULL: none
 int64_t inside_metadata_offset(const struct machine *m); // that all its reactors have; -1: none
+bool inside_leads_deposed(struct cluster *c,
+                          const struct machine *m); // it leads a partition in an epoch that is over
 bool inside_level(struct cluster *c); // every replica has all that any has, and knows that it is committed
 
 #endif

@@ -180,6 +180,10 @@ static void grow(struct cluster *c)
     bool used = c->origin != ORIGIN_ZOOKEEPER;
     c->n = 1;
     c->standalone = c->hushed = true;
+    if (c->origin == ORIGIN_GROWN_WITHOUT_ELR && sl_canary_active == SL_CANARY_NONE) {
+        sl_canary_active = SL_CANARY_GROWN_WITHOUT_ELR;
+        c->before_upgrade = true;
+    }
     if (used)
         clients_start(c);
     cluster_await(c, used ? has_records : first_serves, "the standalone broker serves");
@@ -193,6 +197,15 @@ static void grow(struct cluster *c)
     c->standalone = c->hushed = c->closing = false;
     if (!used)
         clients_start(c);
+}
+
+void origin_upgrade(struct cluster *c)
+{
+    if (!c->before_upgrade)
+        return;
+    run_say(c->r, "the controllers are upgraded");
+    c->before_upgrade = false;
+    sl_canary_active = SL_CANARY_NONE;
 }
 
 void origin_begin(struct cluster *c)

@@ -2,6 +2,7 @@
 //
 // - A partition that has enough other in-sync replicas never goes without an acks=all write for longer than the fault's bound. Where the
 //   node is a follower, the leader may first wait for replica.lag.time.max.ms.
+// - A leader that is deposed meanwhile stops leading within that bound: what it acknowledges with acks=1 is lost.
 // - A disk that is only slow moves no leadership.
 #include "tests/sim/cluster/cluster.h"
 
@@ -135,6 +136,20 @@ static void check_leader_stays(struct history *h, int32_t was, const struct mach
                      h->leader, m->id);
 }
 
+// One of two brokers that does not reach the other cannot know that it is deposed.
+static bool has_stepped_down(struct cluster *c, const struct machine *m, const struct fault *f,
+                             uint64_t *deposed_at)
+{
+    uint64_t now = sim_now_ns(c->r->w);
+    if (c->n == 2 || !inside_leads_deposed(c, m)) {
+        *deposed_at = now;
+        return true;
+    }
+    if (now - *deposed_at > cluster_scale_ms(c, f->bound_ms) * MS)
+        run_fail(c->r, "node %d, which has %s, still leads long after it was deposed", m->id, f->name);
+    return false;
+}
+
 static void watch_all(struct cluster *c, struct watch *watches, struct machine *m, const struct fault *f)
 {
     int32_t leaders[SL_ARRAY_LEN(c->parts)];
@@ -145,9 +160,10 @@ static void watch_all(struct cluster *c, struct watch *watches, struct machine *
         watch_begin(&watches[i], &c->parts[i], m, f);
     }
     f->begin(c, m);
+    uint64_t deposed_at = sim_now_ns(c->r->w);
     for (bool done = false; !done;) {
         cluster_pass(c, STEP_NS);
-        done = true;
+        done = has_stepped_down(c, m, f, &deposed_at);
         for (size_t i = 0; i < SL_ARRAY_LEN(c->parts); i++) {
             done &= has_resumed(&watches[i], m, f, since);
             if (f->begin == slow_disk)

@@ -11,8 +11,8 @@
 static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
 
 // These occur only when --with names them.
-static const uint32_t ON_REQUEST = WITHOUT_WIPES | WITHOUT_FULL_LEADER | WITHOUT_FROZEN_LEADER |
-                                   WITHOUT_ISOLATED_LEADER | WITHOUT_BLOCKED_LEADER;
+static const uint32_t ON_REQUEST =
+    WITHOUT_FULL_LEADER | WITHOUT_FROZEN_LEADER | WITHOUT_ISOLATED_LEADER | WITHOUT_BLOCKED_LEADER;
 
 bool cluster_has(const struct cluster *c, uint32_t part)
 {
@@ -192,6 +192,8 @@ static void trouble(struct cluster *c)
     struct run *r = c->r;
     struct machine *m = cluster_victim(c);
     uint32_t what = run_below(r, c->bad_disks ? 36 : 27);
+    if (run_chance(r, 1, 12))
+        origin_upgrade(c);
     if (what >= 27) {
         disks_trouble(c, m);
     } else if (what == 26) {
@@ -334,6 +336,8 @@ static void end(struct cluster *c)
     struct sim_faults *f = sim_world_faults(c->r->w);
     f->stall = f->reset = 0;
     c->hushed = true;
+    if (run_chance(c->r, 1, 2))
+        origin_upgrade(c);
     cluster_calm(c);
     if (sometimes(c, c->r->with & WITHOUT_PROGRESS, c->default_timeouts ? 1 : 4))
         progress_check(c);
