@@ -248,6 +248,15 @@ static int16_t check_marker(struct part *p, struct shard_append_part *ap)
     return err;
 }
 
+// Whether a batch in front of this one was most likely refused a moment ago. `err`: what the producer state says of it.
+static bool overtakes_refused(struct part *p, const struct batch_info *b, int16_t err)
+{
+    if (err)
+        return err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && leader_awaits_resends(p);
+    return b->base_sequence > 0 && leader_awaits_first_batches(p) &&
+           !producer_state_find(log_producers(p->log), b->producer_id);
+}
+
 static void append_checked(struct part *p, struct shard_append_part *ap, const struct validate_rules *r,
                            struct validate_result *res)
 {
@@ -281,7 +290,7 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
             err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
         if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && resends_take(p, ap, &res->info))
             return;
-        if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && p->replica && leader_awaits_resends(p)) {
+        if (p->replica && overtakes_refused(p, &res->info, err)) {
             append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, "an earlier batch has to be sent again first");
             return;
         }

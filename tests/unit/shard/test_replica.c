@@ -174,6 +174,23 @@ static void tells_no_gap_of_its_own_making(struct broker *b)
     second_comes_again(b, 3);
 }
 
+// The first batch of a new producer was refused by another broker, or before the log was there. The second is in flight too.
+static void first_batch_is_not_overtaken(struct broker *b)
+{
+    in_sync(b, false, false);
+    assert_int_equal(produce_sequence(b, 1), KERR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(produce_sequence(b, 0), 0);
+    assert_int_equal(produce_sequence(b, 1), 0);
+}
+
+// As one whose state has expired.
+static void unknown_producer_waits_briefly(struct broker *b)
+{
+    in_sync(b, false, false);
+    fiber_sleep(3000ull * MS);
+    assert_int_equal(produce_sequence(b, 7), 0);
+}
+
 static void shrinks_by_the_metadata(struct broker *b)
 {
     struct t_append x;
@@ -436,6 +453,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ONE_LIFE(waits_for_all_in_sync),
         ONE_LIFE(tells_no_gap_of_its_own_making),
+        ONE_LIFE(first_batch_is_not_overtaken),
+        ONE_LIFE(unknown_producer_waits_briefly),
         ONE_LIFE(shrinks_by_the_metadata),
         ONE_LIFE(joins_with_all_that_was_acknowledged),
         ONE_LIFE(throttles_those_out_of_sync),
