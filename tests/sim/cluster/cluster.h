@@ -112,6 +112,7 @@ struct cluster {
     int64_t metadata_offset;
     int32_t controller;
     struct inside *inside;
+    const struct fault *fault; // of progress_check; NULL: there is none
     struct zookeeper *zookeeper;
     // Has the last word on the settings of each life; may be NULL.
     void (*configure)(struct cluster *c, struct machine *m, struct config *cfg);
@@ -178,7 +179,8 @@ void outage_of_all(struct cluster *c);
 void outage_lose_disk(struct cluster *c); // and waits until all is in sync again
 
 // progress.c
-void progress_check(struct cluster *c); // once in a story, while the operator is hushed
+void progress_choose(struct cluster *c); // the fault, and timeouts that suit it
+void progress_check(struct cluster *c);  // once in a story, while the operator is hushed
 
 // nodes.c
 __attribute__((format(printf, 3, 4))) void machine_set(struct config *cfg, const char *key, const char *fmt,
@@ -266,8 +268,6 @@ void inside_check(struct cluster *c);
 const struct meta_image *
 cluster_image(struct cluster *c); // the newest of any running node, until time passes; NULL: none
 int64_t inside_metadata_offset(const struct machine *m); // that all its reactors have; -1: none
-bool inside_leads_deposed(struct cluster *c,
-                          const struct machine *m); // it leads a partition in an epoch that is over
 bool inside_level(struct cluster *c); // every replica has all that any has, and knows that it is committed
 
 #endif

@@ -239,17 +239,6 @@ void inside_check(struct cluster *c)
             check(&k, &k.v[i]);
 }
 
-bool inside_leads_deposed(struct cluster *c, const struct machine *m)
-{
-    struct look k;
-    look(c, &k);
-    for (const struct seen *s = k.v; s < k.v + k.n; s++)
-        if (s->m == m && replica_leads(s->p) && s->h->leader != m->id &&
-            s->ends.leader_epoch < s->h->leader_epoch)
-            return true;
-    return false;
-}
-
 bool inside_level(struct cluster *c)
 {
     struct look k;

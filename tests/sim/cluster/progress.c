@@ -2,7 +2,7 @@
 //
 // - A partition that has enough other in-sync replicas never goes without an acks=all write for longer than the fault's bound. Where the
 //   node is a follower, the leader may first wait for replica.lag.time.max.ms.
-// - A leader that is deposed meanwhile stops leading within that bound: what it acknowledges with acks=1 is lost.
+// - A leader that is deposed meanwhile stops acknowledging acks=1 writes within that bound: they are lost.
 // - A disk that is only slow moves no leadership.
 #include "tests/sim/cluster/cluster.h"
 
@@ -14,6 +14,7 @@ struct watch {
     struct history *h;
     uint64_t bound_ns, pause_ns;
     uint64_t sent_at, acked_at; // of the last write that was acknowledged
+    int32_t old_leader;         // the node with the fault, until it has refused a write; else 0
     bool runs, stops;
 };
 
@@ -65,7 +66,38 @@ static const struct fault {
     {"a blocked port", block_port, WITHOUT_BLOCKED_LEADER, 20000},
 };
 
+static bool cuts_links(const struct fault *f)
+{
+    return f->begin == isolate || f->begin == block_port;
+}
+
 // ---- watching ---------------------------------------------------------------------------------------------------------------
+// A client that still believes in the old leader.
+static void probe_old_leader(void *arg)
+{
+    struct watch *w = arg;
+    struct cluster *c = w->h->c;
+    struct visitor v;
+    visitor_init(&v, c);
+    v.timeout_ms = (int32_t)(w->bound_ns / MS / 10);
+    v.node = w->old_leader;
+    for (uint64_t led_at = sim_now_ns(c->r->w); w->old_leader && !w->stops; fiber_sleep(w->pause_ns)) {
+        uint64_t now = sim_now_ns(c->r->w);
+        if (w->h->leader == w->old_leader) {
+            led_at = now;
+            continue;
+        }
+        (void)visitor_fill(&v, (struct stamp){0}, &BATCH_OPTIONS_DEFAULT);
+        if (visitor_produce(&v, w->h, 1, NULL))
+            w->old_leader = 0;
+        else if (now - led_at > cluster_scale_ms(c, c->fault->bound_ms) * MS)
+            HISTORY_FAIL(w->h, "node %d, which has %s, acknowledges writes long after it was deposed", v.node,
+                         c->fault->name);
+    }
+    visitor_end(&v);
+    c->clients--;
+}
+
 // A client that always knows the leader, so that only the cluster's time is measured.
 static void probe(void *arg)
 {
@@ -107,7 +139,9 @@ static void watch_begin(struct watch *w, struct history *h, const struct machine
 {
     struct cluster *c = h->c;
     uint64_t bound_ns = cluster_scale_ms(c, f->bound_ms) * MS;
-    bool follows = h->leader != m->id && h->replicas & 1u << m->id;
+    // Of two replicas that do not reach each other, nobody can tell which one is at fault.
+    bool follows = h->replicas & 1u << m->id &&
+                   (h->leader != m->id || (cuts_links(f) && __builtin_popcount(h->replicas) == 2));
     *w = (struct watch){.h = h,
                         .bound_ns = bound_ns + (follows ? c->lag_ms * MS * 3 / 2 : 0),
                         .pause_ns = bound_ns / 30,
@@ -115,9 +149,14 @@ static void watch_begin(struct watch *w, struct history *h, const struct machine
                         .runs = f->begin == slow_disk || can_do_without(h, m)};
     if (w->runs)
         clients_spawn(c, probe, w);
+    if (h->leader == m->id &&
+        c->n > 2) { // one of two brokers that does not reach the other cannot know that it is deposed
+        w->old_leader = m->id;
+        clients_spawn(c, probe_old_leader, w);
+    }
 }
 
-// Whether a write that was sent after `since` has been acknowledged.
+// Whether a write that was sent after `since` has been acknowledged, and only by the leader.
 static bool has_resumed(const struct watch *w, const struct machine *m, const struct fault *f, uint64_t since)
 {
     const struct history *h = w->h;
@@ -125,7 +164,7 @@ static bool has_resumed(const struct watch *w, const struct machine *m, const st
     if (w->runs && waited > w->bound_ns)
         HISTORY_FAIL(h, "no acks=all write for %" PRIu64 " ms while node %d has %s; leader %d, in sync %#x",
                      (uint64_t)(waited / MS), m->id, f->name, h->leader, h->isr);
-    return !w->runs || w->sent_at >= since;
+    return (!w->runs || w->sent_at >= since) && (!w->old_leader || w->old_leader == h->leader);
 }
 
 // The preferred replica may take the lead at any time.
@@ -134,20 +173,6 @@ static void check_leader_stays(struct history *h, int32_t was, const struct mach
     if (h->leader != was && h->leader != topic_of(h)->partitions[h->partition].replicas[0])
         HISTORY_FAIL(h, "the lead moves from node %d to %d, though the disk of node %d is only slow", was,
                      h->leader, m->id);
-}
-
-// One of two brokers that does not reach the other cannot know that it is deposed.
-static bool has_stepped_down(struct cluster *c, const struct machine *m, const struct fault *f,
-                             uint64_t *deposed_at)
-{
-    uint64_t now = sim_now_ns(c->r->w);
-    if (c->n == 2 || !inside_leads_deposed(c, m)) {
-        *deposed_at = now;
-        return true;
-    }
-    if (now - *deposed_at > cluster_scale_ms(c, f->bound_ms) * MS)
-        run_fail(c->r, "node %d, which has %s, still leads long after it was deposed", m->id, f->name);
-    return false;
 }
 
 static void watch_all(struct cluster *c, struct watch *watches, struct machine *m, const struct fault *f)
@@ -160,10 +185,9 @@ static void watch_all(struct cluster *c, struct watch *watches, struct machine *
         watch_begin(&watches[i], &c->parts[i], m, f);
     }
     f->begin(c, m);
-    uint64_t deposed_at = sim_now_ns(c->r->w);
     for (bool done = false; !done;) {
         cluster_pass(c, STEP_NS);
-        done = has_stepped_down(c, m, f, &deposed_at);
+        done = true;
         for (size_t i = 0; i < SL_ARRAY_LEN(c->parts); i++) {
             done &= has_resumed(&watches[i], m, f, since);
             if (f->begin == slow_disk)
@@ -174,17 +198,25 @@ static void watch_all(struct cluster *c, struct watch *watches, struct machine *
         watches[i].stops = true;
 }
 
-void progress_check(struct cluster *c)
+void progress_choose(struct cluster *c)
 {
-    static struct watch watches[SL_ARRAY_LEN(c->parts)]; // the probes end later
     const struct fault *choice[SL_ARRAY_LEN(FAULTS)];
     uint32_t n = 0, forced = c->r->with & WITHOUT_PROGRESS;
     for (const struct fault *f = FAULTS; f < FAULTS + SL_ARRAY_LEN(FAULTS); f++)
         if (forced ? forced & f->part : cluster_has(c, f->part))
             choice[n++] = f;
-    if (!n)
-        return;
-    const struct fault *f = choice[run_below(c->r, n)];
+    c->fault = n ? choice[run_below(c->r, n)] : NULL;
+    // As with the defaults, a leader finds that it is cut off before it would drop its followers from the ISR.
+    if (c->fault && cuts_links(c->fault) && !c->default_timeouts) {
+        c->session_ms = 1000;
+        c->lag_ms = 3000;
+    }
+}
+
+void progress_check(struct cluster *c)
+{
+    static struct watch watches[SL_ARRAY_LEN(c->parts)]; // the probes end later
+    const struct fault *f = c->fault;
     cluster_calm_with_voters(c);
     struct machine *m = cluster_victim(c);
     run_say(c->r, "writes have to go on while node %d has %s", m->id, f->name);

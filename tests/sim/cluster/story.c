@@ -11,8 +11,7 @@
 static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
 
 // These occur only when --with names them.
-static const uint32_t ON_REQUEST =
-    WITHOUT_FULL_LEADER | WITHOUT_FROZEN_LEADER | WITHOUT_ISOLATED_LEADER | WITHOUT_BLOCKED_LEADER;
+static const uint32_t ON_REQUEST = WITHOUT_FULL_LEADER;
 
 bool cluster_has(const struct cluster *c, uint32_t part)
 {
@@ -339,7 +338,7 @@ static void end(struct cluster *c)
     if (run_chance(c->r, 1, 2))
         origin_upgrade(c);
     cluster_calm(c);
-    if (sometimes(c, c->r->with & WITHOUT_PROGRESS, c->default_timeouts ? 1 : 4))
+    if (c->fault)
         progress_check(c);
     if (sometimes(c, c->r->with & WITHOUT_WIPES, 3) && !c->default_timeouts)
         outage_lose_disk(c);
@@ -385,6 +384,8 @@ static void choose_settings(struct cluster *c)
         c->pause_us = 400000;
         c->restless = false;
     }
+    if (sometimes(c, r->with & WITHOUT_PROGRESS, c->default_timeouts ? 1 : 4) && !cluster_has_rush(r->seed))
+        progress_choose(c);
     origin_choose(c);
 }
 

@@ -1,0 +1,10 @@
+// Takes the place of engine/io/space.c: a simulated path names nothing on this machine, whose disks must not decide a seed.
+#include "engine/io/space.h"
+
+#include <errno.h>
+
+int io_space(const char *path, uint64_t *total, uint64_t *usable)
+{
+    *total = *usable = 0;
+    return -ENOENT;
+}
