@@ -13,6 +13,22 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} log directories of {{ $labels.instance }} are offline: their disk failed, or is not mounted"
+      - alert: SluiceDiskStalled
+        expr: sluice_oldest_write_age_ms > 10000 or sluice_stalled_log_dirs > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes to a disk of {{ $labels.instance }} do not complete: /readyz names the directory"
+      - alert: SluiceLogDirectoryFull
+        expr: sluice_full_log_dirs > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has run out of disk space, and has left the ISRs until some is freed"
+      - alert: SluiceBrokerSuspended
+        expr: sluice_broker_suspended > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} serves no partition: it cannot reach the controller, or cannot apply metadata"
       - alert: SluiceDiskFullSoon
         expr: sluice_log_dir_free_bytes < 0.4 * sluice_log_dir_volume_bytes and predict_linear(sluice_log_dir_free_bytes[6h], 24 * 3600) < 0
         for: 30m

@@ -68,6 +68,7 @@
     X(SICK_DISK_REJOINS, "health: a replica rejoins the ISR before its disk has recovered")                  \
     X(STALLED_METADATA_SERVES, "health: a broker that can apply no metadata goes on serving")                \
     X(NO_METADATA_RESERVE, "health: no space is kept for the metadata log")                                  \
+    X(FULL_FOLLOWER_KEEPS_ALL, "health: DeleteRecords does not reach a follower whose disk is full")         \
     X(NO_FENCE_FALLBACK, "health: a broker whose resignation is refused as invalid does nothing")            \
     X(UNREACHABLE_LEADS, "health: a leader that no follower reaches keeps its leaderships")                  \
     X(RESIGN_TO_THE_DEAD, "health: the controller hands a partition to a broker that is silent")             \

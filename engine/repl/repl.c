@@ -140,6 +140,7 @@ static void leave(struct replicator *x)
     timer_cancel(x->r, &x->watermarks);
     timer_cancel(x->r, &x->hand_over);
     timer_cancel(x->r, &x->alter);
+    timer_cancel(x->r, &x->starts);
     roles_assign_all(x);
 }
 
@@ -158,6 +159,7 @@ static bool follow_health(struct replicator *x)
     x->owner.suspended = health_suspended(x->all->health);
     if (x->owner.suspended)
         replica_each(x->shard, suspend, NULL);
+    log_starts_watch(x);
     return true;
 }
 
@@ -219,6 +221,7 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
     timer_init(&x->watermarks, watermarks_due);
     timer_init(&x->hand_over, hand_over_due);
     timer_init(&x->alter, alter_due);
+    timer_init(&x->starts, log_starts_due);
     reactor_add_service(r, &x->svc);
 }
 

@@ -29,10 +29,11 @@ struct replicator {
     uint32_t health_version;
     struct throttle follower_throttle;
     struct list_node fetchers;
-    struct timer lag, watermarks, hand_over, alter;
+    struct timer lag, watermarks, hand_over, alter, starts;
     struct node_doubt doubt;
     bool doubting; // a fiber asks the node about that
     bool altering; // a fiber asks the controller
+    bool asking_starts;
     bool leaving;  // the broker was asked to stop
     bool stopping; // and so was this service
     uint32_t fibers;
@@ -104,6 +105,10 @@ void repl_fiber_ends(struct replicator *x);
 void roles_assign(struct replicator *x, struct part *p);
 void roles_assign_all(struct replicator *x);
 void roles_log_rest(struct replicator *x); // sums up the changes that were too many to log
+
+// log_starts.c
+void log_starts_watch(struct replicator *x); // a directory may have become full
+void log_starts_due(struct timer *t);
 
 // alter.c
 void alter_due(struct timer *t);

@@ -595,6 +595,7 @@ static bool append_try(struct part *p, struct shard_append_part *ap)
     }
     int16_t refusal = p->replica ? replica_check_append(p, ap->req) : (int16_t)KERR_NONE;
     if (refusal) {
+        leader_expect_resends(p);
         note_refusal(p, ap);
         append_finish(s, ap, refusal, NULL);
         checked_drop(p);

@@ -25,8 +25,13 @@ static bool proposing(const struct part *p)
 }
 
 // ---- the high watermark -----------------------------------------------------------------------------------------------------
-// One that keeps up is waited for before it is in sync: else it might never reach the high watermark. Not after it has
-// stopped fetching, as one does whose disk is full.
+// One whose disk is full or stalled has stopped.
+static bool fetches(const struct part *p, const struct progress *f)
+{
+    return f->fetched_at + SILENT_NS > reactor_now(p->s->r);
+}
+
+// One that keeps up is waited for before it is in sync: else it might never reach the high watermark.
 static bool awaited(const struct part *p, const struct progress *f)
 {
     bool proposed = proposing(p) && f->proposed;
@@ -34,8 +39,7 @@ static bool awaited(const struct part *p, const struct progress *f)
         return proposed;
     if (f->is.in_sync || SL_CANARY(PENDING_NOT_COUNTED))
         return f->is.in_sync;
-    uint64_t now = reactor_now(p->s->r);
-    return proposed || (f->is.eligible && f->current_until > now && f->fetched_at + SILENT_NS > now);
+    return proposed || (f->is.eligible && f->current_until > reactor_now(p->s->r) && fetches(p, f));
 }
 
 static void advance(struct part *p)
@@ -66,7 +70,7 @@ int64_t leader_low_watermark(const struct part *p)
     struct log_ends e;
     log_get_ends(p->log, &e);
     for (uint32_t i = 0; i < x->peers_n; i++)
-        if (x->peers[i].is.alive)
+        if (x->peers[i].is.alive && (x->peers[i].is.in_sync || fetches(p, &x->peers[i])))
             e.log_start = SL_MIN(e.log_start, x->peers[i].log_start);
     return e.log_start;
 }
@@ -269,6 +273,12 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
 bool leader_awaits_first_batches(const struct part *p)
 {
     return reactor_now(p->s->r) < p->replica->lead.first_batches_until;
+}
+
+void leader_expect_resends(struct part *p)
+{
+    if (p->replica->role == REPLICA_LEADS)
+        p->replica->lead.resends_until = reactor_now(p->s->r) + RESENDS_NS;
 }
 
 bool leader_awaits_resends(const struct part *p)

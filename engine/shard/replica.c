@@ -132,6 +132,7 @@ void replica_suspend(struct part *p)
     SL_ASSERT(part_owner(p)->suspended);
     if (p->replica->role == REPLICA_LEADS)
         answer_all(p);
+    leader_expect_resends(p);
     watch_fire_part(p);
 }
 
@@ -195,6 +196,15 @@ bool replica_disk_is_healthy(const struct part *p)
 {
     const struct health *h = p->s->disk.health;
     return !h || h->dirs[p->s->cfg.dir_no].state == DIR_HEALTHY;
+}
+
+void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, int32_t partition,
+                         int32_t leader_epoch, int64_t start)
+{
+    struct part *p = shard_find(front, topic_id, partition);
+    if (p && p->replica->role == REPLICA_FOLLOWS && p->replica->epoch == leader_epoch && !follower_busy(p) &&
+        !p->s->env.failed)
+        log_follow_start(p->log, start);
 }
 
 static bool is_handing_over(const struct part *p)

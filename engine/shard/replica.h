@@ -68,6 +68,9 @@ void replica_suspend(struct part *p);
 void replica_resign(struct part *p, const char *why);
 // Whether its log directory is neither full nor stalled.
 bool replica_disk_is_healthy(const struct part *p);
+// For a follower that does not fetch: the log of its leader in this epoch starts at `start`. Nothing happens in another role or epoch.
+void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, int32_t partition,
+                         int32_t leader_epoch, int64_t start);
 
 // ---- the leader; nothing happens to a partition that does not lead ---------------------------------------------------------------
 // Proposes to go on without followers that have lagged for too long.

@@ -69,6 +69,7 @@ bool leader_awaits_resends(const struct part *p);
 // The same for a producer that the log does not know, and so would take any sequence from: its first batch would come after its second.
 // It is shorter, since a producer whose state has expired has to wait it out.
 bool leader_awaits_first_batches(const struct part *p);
+void leader_expect_resends(struct part *p); // it has refused a batch, and may take the next in the same epoch
 void leader_end(struct part *p);
 // 0, or the error for a fetch of this follower.
 int16_t leader_check_follower(const struct part *p, const struct shard_reader *who);
@@ -78,7 +79,7 @@ bool leader_holds_back(const struct part *p, const struct shard_reader *who);
 void leader_on_sent(struct part *p, uint32_t bytes);
 // The follower that a consumer of this rack should read `offset` from; -1: the leader.
 int32_t leader_prefer(const struct part *p, uint64_t rack, int64_t offset);
-// The lowest log start of the replicas that are alive.
+// The lowest log start of the replicas that are alive, and in sync or fetching.
 int64_t leader_low_watermark(const struct part *p);
 
 // follower.c

@@ -84,11 +84,12 @@ static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
 int channel_call(struct node *n, struct meta_ask *a)
 {
     uint64_t deadline = node_in(n, a->timeout_ms);
-    for (int pause = BACKOFF_MIN_MS; !n->closed; pause = SL_MIN(pause * 2, (int)BACKOFF_MAX_MS)) {
+    for (int pause = BACKOFF_MIN_MS; n->phase != NODE_CLOSED;
+         pause = SL_MIN(pause * 2, (int)BACKOFF_MAX_MS)) {
         int rc = try_once(n, a, deadline);
         if (rc != -EAGAIN)
             return rc;
-        if (!n->closed)
+        if (n->phase != NODE_CLOSED)
             node_nap(n, SL_MIN(node_in(n, pause), deadline));
         if (node_past(n, deadline))
             return -ETIMEDOUT;

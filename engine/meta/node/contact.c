@@ -190,7 +190,7 @@ static void ask_witnesses(struct node *n)
     for (uint32_t i = 0; i < count; i++)
         dark &= v[i].dark || SL_CANARY(SUSPEND_WITHOUT_QUORUM);
     free(v);
-    if (is_lost(n) && !n->leaving && n->host.health->membership != MEMBERSHIP_FENCED)
+    if (is_lost(n) && !node_leaving(n) && n->host.health->membership != MEMBERSHIP_FENCED)
         set_membership(n, dark ? MEMBERSHIP_ISOLATED : MEMBERSHIP_BY_IMAGE,
                        dark ? "no controller and no broker responds" : "another host responds");
 }
@@ -215,7 +215,7 @@ void contact_fiber(void *node)
 {
     struct node *n = node;
     const struct health *h = n->host.health;
-    while (!n->leaving) {
+    while (!node_leaving(n)) {
         int64_t pause_ms = patience_ms(n) / 2;
         if (health_suspended(h) && (image_says_fenced(n) || image_is_current(n)))
             set_membership(n, MEMBERSHIP_BY_IMAGE, "the metadata is current");
@@ -225,7 +225,7 @@ void contact_fiber(void *node)
             node_pause(n, pause_ms);
         } else if (n->contact.heard_at && !is_lost(n) && !health_suspended(h)) {
             node_nap(n, n->contact.heard_at + node_session_ns(n));
-        } else if (!n->leaving) {
+        } else if (!node_leaving(n)) {
             node_nap(n, node_in(n, pause_ms));
         }
     }

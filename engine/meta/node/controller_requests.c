@@ -114,7 +114,7 @@ void tell_fiber(void *node)
     struct node *n = node;
     int pause = PAUSE_MIN_MS;
     meta_random_id(n->m, &n->m->incarnation);
-    while (!n->leaving) {
+    while (!node_leaving(n)) {
         int64_t published = n->published;
         bool told = tell_controller(n);
         told |= tell_directories(n);

@@ -13,7 +13,7 @@ bool node_await_present(struct node *n)
     struct meta_pids block = {0};
     int64_t end = -1;
     tell_alloc_pids(n, &block);
-    for (uint64_t until = node_in(n, IMAGE_MS); !block.error && !n->leaving && !node_past(n, until);
+    for (uint64_t until = node_in(n, IMAGE_MS); !block.error && !node_leaving(n) && !node_past(n, until);
          node_nap(n, until)) {
         if (end < 0 && n->m->next_pid > block.first)
             end = n->status->high_watermark;
@@ -28,7 +28,8 @@ void doubt_settle(struct node *n, const struct node_doubt *d)
     n->doubts++;
     bool present = SL_CANARY(OLD_DISK_BY_OLD_IMAGE) || node_await_present(n);
     const struct meta_topic *t = meta_find_topic_id(&n->m->image->pub, &d->topic_id);
-    if (present && n->admitted && t && t->partitions[d->partition].partition_epoch == d->partition_epoch) {
+    if (present && node_admitted(n) && t &&
+        t->partitions[d->partition].partition_epoch == d->partition_epoch) {
         sl_log(SL_ERROR, "node",
                "%s-%d lacks records that it had: the disk went back in time, and the broker registers anew",
                t->name, d->partition);

@@ -25,7 +25,7 @@ enum {
 
 static bool goes_on(const struct node *n)
 {
-    return !n->leaving && !n->failed;
+    return !node_leaving(n) && !n->failed;
 }
 
 static const struct meta_broker *registration(const struct node *n)
@@ -76,10 +76,10 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
         if (d->data && d->online && is_cordoned(img->config, d->path))
             cordoned[r.cordoned_log_dirs_n++] = d->id;
     }
-    if (level < MV_LATEST || !n->admitted)
+    if (level < MV_LATEST || !node_admitted(n))
         r.cordoned_log_dirs_n = -1;
     n->beat_due = false;
-    int rc = channel_ask(n, KEY_BROKER_HEARTBEAT, &r, out, n->leaving ? LEAVE_MS : ASK_MS);
+    int rc = channel_ask(n, KEY_BROKER_HEARTBEAT, &r, out, node_leaving(n) ? LEAVE_MS : ASK_MS);
     return rc ? rc : out->error_code;
 }
 
@@ -227,10 +227,11 @@ static const char *refusal(int error)
 static void enter(struct node *n)
 {
     uint64_t give_up = 0, warn = 0;
+    SL_ASSERT(!node_admitted(n));
     for (; goes_on(n); node_pause(n, AGAIN_MS)) {
         int rc = send_registration(n);
-        n->registered = !rc;
-        if (!rc || n->leaving)
+        n->broker = rc ? BROKER_UNREGISTERED : BROKER_REGISTERED;
+        if (!rc || node_leaving(n))
             return;
         if (rc < 0 || !give_up)
             give_up = node_in(n, cfg_int(n->m->cfg, CFG_INITIAL_BROKER_REGISTRATION_TIMEOUT_MS));
@@ -252,7 +253,8 @@ static void catch_up(struct node *n)
         int rc = beat(n, n->m->broker_epoch, true, &out);
         if (!rc && out.is_caught_up && in_image(n) &&
             (registration(n)->fenced || SL_CANARY(SAME_EPOCH_NEW_LIFE))) {
-            n->admitted = true;
+            SL_ASSERT(n->broker == BROKER_REGISTERED && n->m->broker_epoch >= 0);
+            n->broker = BROKER_ADMITTED;
             stream_republish(n);
             return;
         }
@@ -296,8 +298,8 @@ static void look_at_image(struct node *n)
     const struct meta *m = n->m;
     if (!in_image(n)) {
         node_fail(n, -EPERM, "node.id=%d was unregistered, or another broker has taken it", m->id.node_id);
-    } else if (!n->serving && logs_open(n) && !registration(n)->fenced) {
-        n->serving = true;
+    } else if (!n->listening && logs_open(n) && !registration(n)->fenced) {
+        n->listening = true;
         sl_log(SL_INFO, "node", "registered node.id=%d broker.epoch=%lld controller=%d topics=%u",
                m->id.node_id, (long long)m->broker_epoch, n->status->leader_id, m->image->pub.topics_n);
         n->host.serving(n->host.arg);
@@ -309,6 +311,7 @@ static void serve(struct node *n)
     struct kp_broker_heartbeat_response out;
     const struct meta *m = n->m;
     bool ready = false;
+    SL_ASSERT(node_admitted(n));
     uint64_t trusted_at = doubt_is_worth_waiting(n) ? node_in(n, DOUBT_MS) : 0;
     for (uint64_t next = node_in(n, AGAIN_MS); goes_on(n) && !n->went_back; look_at_image(n)) {
         bool may_lead = logs_open(n) && node_past(n, trusted_at) && !n->doubts;
@@ -337,7 +340,8 @@ static void serve(struct node *n)
 // Of an incarnation whose disk went back. The loss is written down first: a start would not find it.
 static void disown(struct node *n)
 {
-    n->admitted = n->went_back = n->self.whole = false;
+    n->broker = BROKER_REGISTERED;
+    n->went_back = n->self.whole = false;
     n->self.previous_epoch = n->m->broker_epoch;
     n->m->broker_epoch = -1;
     stream_republish(n);
@@ -372,9 +376,9 @@ void life_fiber(void *node)
         if (n->went_back)
             disown(n);
     }
-    if (n->admitted && cfg_bool(n->m->cfg, CFG_CONTROLLED_SHUTDOWN_ENABLE))
+    if (node_admitted(n) && cfg_bool(n->m->cfg, CFG_CONTROLLED_SHUTDOWN_ENABLE))
         hand_over(n);
-    n->admitted = n->registered = false; // nothing leads any more, so no request waits for followers
+    n->broker = BROKER_UNREGISTERED; // nothing leads any more, so no request waits for followers
     stream_republish(n);
     node_wake(n);
     fiber_wait_done(&n->fibers);

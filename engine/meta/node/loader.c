@@ -120,9 +120,9 @@ int node_fill_image(struct node *n, struct image *img)
     img->pub.controller_epoch = s->epoch;
     img->pub.controller_host = arena_strndup(&img->arena, s->leader.host, strlen(s->leader.host));
     img->pub.controller_port = s->leader.port;
-    img->pub.broker_epoch = n->admitted && self && self->epoch == n->m->broker_epoch ? self->epoch : -1;
+    img->pub.broker_epoch = node_admitted(n) && self && self->epoch == n->m->broker_epoch ? self->epoch : -1;
     if (!s->caught_up && !s->leading &&
-        !n->admitted) // those so far may lack a DENY, or all that guard a resource
+        !node_admitted(n)) // those so far may lack a DENY, or all that guard a resource
         img->pub.acls = NULL;
     n->stale = false;
     return img->pub.controller_host ? 0 : -ENOMEM;
@@ -163,7 +163,7 @@ static void activate(struct node *n)
 
 static bool leads(const struct node *n)
 {
-    return n->status->leading && !n->closed && !n->failed;
+    return n->status->leading && n->phase != NODE_CLOSED && !n->failed;
 }
 
 // A controller without an authorizer would do whatever a broker passes on. A node that runs already is only warned: that is how

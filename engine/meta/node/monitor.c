@@ -146,7 +146,7 @@ static void tick(struct timer *t)
 {
     struct node *n = SL_CONTAINER_OF(t, struct node, monitor.tick);
     struct monitor *x = &n->monitor;
-    if (n->leaving)
+    if (node_leaving(n))
         return;
     if (since(n, x->ticked_at) >= STOOD_STILL_MS * NODE_MS)
         x->awake_since = reactor_now(n->m->r);

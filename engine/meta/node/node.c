@@ -82,18 +82,19 @@ void node_wake(struct node *n)
 
 void node_pause(struct node *n, int64_t ms)
 {
-    for (uint64_t at = node_in(n, ms); !n->leaving && !node_past(n, at);)
+    for (uint64_t at = node_in(n, ms); !node_leaving(n) && !node_past(n, at);)
         node_nap(n, at);
 }
 
 // ---- the stop ---------------------------------------------------------------------------------------------
-// While listeners and replication still run: the broker gives its leaderships away (life.c), then the controller its own.
+// While listeners and replication still run: the broker gives its leaderships away (lifecycle.c), then the controller its own.
 static void stop_fiber(void *arg)
 {
     struct node *n = arg;
-    while (n->registered)
+    while (n->broker != BROKER_UNREGISTERED)
         node_nap(n, node_in(n, 1000));
-    n->closed = true;
+    SL_ASSERT(n->phase == NODE_LEAVING);
+    n->phase = NODE_CLOSED;
     timer_cancel(n->m->r, &n->retry);
     timer_cancel(n->m->r, &n->monitor.tick);
     contact_stop(n);
@@ -109,7 +110,8 @@ static void stop_fiber(void *arg)
 static void on_stop(struct service *svc)
 {
     struct node *n = SL_CONTAINER_OF(svc, struct node, svc);
-    n->leaving = true;
+    SL_ASSERT(n->phase == NODE_RUNNING);
+    n->phase = NODE_LEAVING;
     node_wake(n);
     if (!fiber_spawn(n->m->r, stop_fiber, n, 0))
         sl_panic("node: out of memory for a fiber");
@@ -221,14 +223,14 @@ void node_start(struct node *n)
 void node_begin(struct node *n)
 {
     struct meta *m = n->m;
-    if (n->leaving)
+    if (node_leaving(n))
         return;
     m->beginning = n->stale = true;
     node_work(n);
     m->beginning = false;
     m->begun = n->due = true;
     meta_work(m);
-    if (n->leaving)
+    if (node_leaving(n))
         return;
     if (cfg_is_controller(m->cfg))
         control_start(m);

@@ -73,6 +73,19 @@ struct contact {
     uint32_t witnesses_n;
 };
 
+// How far the node is with its stop.
+enum node_phase {
+    NODE_RUNNING,
+    NODE_LEAVING, // the broker gives its leaderships away
+    NODE_CLOSED,  // nothing more is asked of anybody
+};
+// How far the broker is with the controller. It goes back only for a new incarnation, and at the stop.
+enum broker_phase {
+    BROKER_UNREGISTERED,
+    BROKER_REGISTERED,
+    BROKER_ADMITTED, // the state has this incarnation's registration, and no leadership of an earlier one
+};
+
 struct node {
     struct service svc;
     struct meta *m;
@@ -81,27 +94,28 @@ struct node {
     const struct raft_status *status;
     struct fiber_wait fibers;
     struct list_node naps;
-    bool leaving, closed, failed; // the stop has begun; nothing more is asked of anybody; the host was told
-    // stream.c
+    enum node_phase phase;
+    bool failed; // the host was notified, and stops the node
+    // loader.c
     bool due;          // the worker is to read and publish
     bool stale;        // there is something that the image does not show
     bool acls_checked; // the start has seen the ACLs
     int64_t published; // the last offset whose effects every reactor has
     char err[400];
-    // delta.c
+    // reconcile.c
     struct held *held;
     struct timer retry;
     bool misplaced; // the metadata may name other directories than those where logs lie
-    // life.c
+    // lifecycle.c
     struct incarnation self;
     struct incarnation_place here;
     int64_t clean_epoch;
-    bool registered;
-    bool admitted; // the state has this life's registration, and no leadership of an earlier one
-    bool serving, beat_due;
+    enum broker_phase broker;
+    bool listening; // node_host.serving was called
+    bool beat_due;
     int32_t controller_epoch; // of the last active controller that was known
     uint64_t dir_failed_at;   // ns: since when the controller has not heard of it; 0: it knows all
-    // doubt.c
+    // disk_rollback.c
     uint32_t doubts; // being looked into
     bool went_back;
     struct monitor monitor;
@@ -110,6 +124,16 @@ struct node {
     // channel.c
     struct peer lanes[LANES];
 };
+
+static inline bool node_leaving(const struct node *n)
+{
+    return n->phase != NODE_RUNNING;
+}
+
+static inline bool node_admitted(const struct node *n)
+{
+    return n->broker == BROKER_ADMITTED;
+}
 
 // ---- node.c
 void node_spawn(struct node *n, fiber_fn fn, void *arg); // `fn` ends with fiber_wait_done(&n->fibers)
@@ -124,11 +148,11 @@ void node_nap(struct node *n, uint64_t at);
 void node_wake(struct node *n);
 void node_pause(struct node *n, int64_t ms); // Fiber. Only the stop ends it early
 
-// ---- stream.c
+// ---- loader.c
 void stream_changed(void *node);       // raft_options.changed
 void stream_republish(struct node *n); // soon, though no record came
 
-// ---- delta.c
+// ---- reconcile.c
 void delta_init(struct node *n);
 void delta_destroy(struct node *n);
 // Whether the image places a replica here that was on a disk which is gone, and that is going to be made anew.
@@ -136,7 +160,7 @@ bool delta_lost_any(const struct node *n);
 const struct held_part *delta_find(const struct node *n, const struct sl_uuid *topic,
                                    uint32_t partition); // NULL: no log
 
-// ---- life.c, tell.c: fibers of the node
+// ---- lifecycle.c, controller_requests.c: fibers of the node
 void life_fiber(void *node);
 void tell_fiber(void *node);
 // The same features, for the two kinds of registration.

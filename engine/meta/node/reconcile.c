@@ -229,7 +229,7 @@ static void settle(struct node *n)
             if (h->parts[i].state != HELD_NONE)
                 h->parts[i].state = HELD_OPEN;
         h->unsettled = h->error != KERR_NONE;
-        if (h->unsettled && !n->closed)
+        if (h->unsettled && n->phase != NODE_CLOSED)
             timer_set(n->m->r, &n->retry, node_in(n, RETRY_MS));
     }
 }
@@ -251,6 +251,7 @@ void node_delta(struct node *n)
     const struct meta_image *was = &m->image->pub, *is = &m->next_image->pub;
     struct meta_open run = {.m = m};
     struct placing pl = {0};
+    SL_ASSERT(is->version > was->version);
     m->reconfigured_n = 0;
     if (is->broker_epoch < 0 && !SL_CANARY(VOID_BY_OLD_IMAGE))
         return;

@@ -231,7 +231,7 @@ bool resign_is_due(const struct node *n)
     const struct health *h = n->host.health;
     bool cause = n->resign.wishes || n->monitor.silent_since || health_count_dirs(h, DIR_FULL) ||
                  health_count_dirs(h, DIR_STALLED);
-    bool image_is_current = n->admitted && !h->metadata_stalled && !health_suspended(h);
+    bool image_is_current = node_admitted(n) && !h->metadata_stalled && !health_suspended(h);
     return cause && image_is_current && node_past(n, n->resign.not_before);
 }
 
@@ -240,7 +240,7 @@ void resign_fiber(void *node)
     struct node *n = node;
     int64_t asked_by = -1; // the image of the last request
     int pause = PAUSE_MIN_MS;
-    while (!n->leaving) {
+    while (!node_leaving(n)) {
         int64_t offset = n->m->image->pub.offset;
         wishes_drop(n, false);
         if (!resign_is_due(n) || !resign_once(n, offset != asked_by)) {

@@ -11,6 +11,12 @@ tests:
         values: "1x30"
       - series: 'sluice_offline_log_dirs{instance="a"}'
         values: "0x10 1x20"
+      - series: 'sluice_oldest_write_age_ms{instance="a"}'
+        values: "2500x10 60000x20"
+      - series: 'sluice_full_log_dirs{instance="a"}'
+        values: "0x10 1x20"
+      - series: 'sluice_broker_suspended{instance="a"}'
+        values: "0x10 1x20"
       - series: 'sluice_log_dir_volume_bytes{dir="/data"}'
         values: "1000x30"
       - series: 'sluice_log_dir_free_bytes{dir="/data"}'
@@ -32,6 +38,30 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "1 log directories of a are offline: their disk failed, or is not mounted"
+      - eval_time: 5m
+        alertname: SluiceDiskStalled
+      - eval_time: 14m
+        alertname: SluiceDiskStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "Writes to a disk of a do not complete: /readyz names the directory"
+      - eval_time: 5m
+        alertname: SluiceLogDirectoryFull
+      - eval_time: 14m
+        alertname: SluiceLogDirectoryFull
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "a has run out of disk space, and has left the ISRs until some is freed"
+      - eval_time: 5m
+        alertname: SluiceBrokerSuspended
+      - eval_time: 14m
+        alertname: SluiceBrokerSuspended
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "a serves no partition: it cannot reach the controller, or cannot apply metadata"
       - eval_time: 9m
         alertname: SluiceDiskFull
       - eval_time: 25m

@@ -191,6 +191,50 @@ static void unknown_producer_waits_briefly(struct broker *b)
     assert_int_equal(produce_sequence(b, 7), 0);
 }
 
+static uint32_t resignations;
+
+static void count_resignation(struct replica_owner *o, struct part *p, const char *why)
+{
+    resignations++;
+}
+
+// No controller acts on it.
+static void serves_on_after_a_resignation(struct broker *b)
+{
+    resignations = 0;
+    owner.resigns = count_resignation;
+    in_sync(b, false, false);
+    replica_resign(part_of(b), "alone");
+    assert_int_equal(produce_sequence(b, 0), 0);
+    fiber_sleep(11000ull * MS);
+    in_sync(b, true, false);
+    replica_resign(part_of(b), "damage");
+    replica_resign(part_of(b), "damage");
+    assert_int_equal(resignations, 1);
+    assert_int_equal(produce_sequence(b, 1), KERR_NOT_LEADER_OR_FOLLOWER);
+    fiber_sleep(3000ull * MS);
+    replica_resign(part_of(b), "damage");
+    assert_int_equal(produce(b, 1), 0);
+    second_comes_again(b, 1);
+}
+
+static void serves_nothing_while_suspended(struct broker *b)
+{
+    struct t_append x;
+    in_sync(b, true, false);
+    start(b, &x, -1);
+    report(b, 3, 1);
+    assert_int_equal(proposal(b), 123);
+    owner.suspended = true;
+    replica_suspend(part_of(b));
+    assert_int_equal(t_append_end(b, &x), KERR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(produce(b, 1), KERR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(fetch_as(b, (struct shard_reader){0}, 0, -1).error, KERR_NOT_LEADER_OR_FOLLOWER);
+    owner.suspended = false;
+    assert_int_equal(proposal(b), 123); // the controller may still carry it out
+    assert_int_equal(produce(b, 1), 0);
+}
+
 static void shrinks_by_the_metadata(struct broker *b)
 {
     struct t_append x;
@@ -455,6 +499,8 @@ int main(void)
         ONE_LIFE(tells_no_gap_of_its_own_making),
         ONE_LIFE(first_batch_is_not_overtaken),
         ONE_LIFE(unknown_producer_waits_briefly),
+        ONE_LIFE(serves_on_after_a_resignation),
+        ONE_LIFE(serves_nothing_while_suspended),
         ONE_LIFE(shrinks_by_the_metadata),
         ONE_LIFE(joins_with_all_that_was_acknowledged),
         ONE_LIFE(throttles_those_out_of_sync),

@@ -1,6 +1,9 @@
 // Plots about brokers that are alive and not healthy; see stage.h and docs/internals/health.md.
 #include "tests/sim/cluster/plots/stage.h"
 
+#include "engine/shard/replica.h"
+#include "proto/gen/delete_records_request.h"
+#include "proto/gen/delete_records_response.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 
@@ -105,6 +108,40 @@ void plot_full_follower(struct stage *s)
     stage_await_sets(s, "t", "12", "");
     fill(s, 3, false);
     await_whole(s);
+}
+
+static void note_start(void *arg, struct part *p)
+{
+    struct log_ends e;
+    log_get_ends(replica_log(p), &e);
+    if (!strcmp(log_topic(replica_log(p)), "t"))
+        *(int64_t *)arg = e.log_start;
+}
+
+static int64_t log_start(struct stage *s, int32_t id)
+{
+    int64_t start = -1;
+    replica_each(shard_on(reactor_group_get(broker_group(stage_node(s, id)->b), 0)), note_start, &start);
+    return start;
+}
+
+// The operator deletes records to free the disk of a follower that fetches no more.
+void plot_trim_full_follower(struct stage *s)
+{
+    struct kp_delete_records_request_delete_records_partition part = {.offset = 1};
+    struct kp_delete_records_request_delete_records_topic topic = {
+        .name = KP_STR_LIT("t"), .partitions = &part, .partitions_n = 1};
+    struct kp_delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = 2500};
+    struct kp_delete_records_response m;
+    s->one_reactor = true;
+    begin(s);
+    stage_pass(s, SESSION); // until the followers know the high watermark
+    fill(s, 3, true);
+    find_full(s, "123");
+    stage_await_sets(s, "t", "12", "");
+    if (!stage_ask(s, 1, KEY_DELETE_RECORDS, 2, &request, &m) || m.topics[0].partitions[0].error_code)
+        run_fail(s->r, "DeleteRecords fails while the disk of a follower is full");
+    STAGE_AWAIT(s, log_start(s, 3) == 1, "a follower on a full disk keeps deleted records");
 }
 
 // Leadership comes to rest on one of them, which serves what there is.

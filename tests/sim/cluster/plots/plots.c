@@ -30,6 +30,7 @@ static const struct plot {
     {plot_full_follower, SL_CANARY_SICK_FOLLOWER_STAYS},
     {plot_all_full, SL_CANARY_SICK_DISK_REJOINS},
     {plot_full_metadata, SL_CANARY_NO_METADATA_RESERVE},
+    {plot_trim_full_follower, SL_CANARY_FULL_FOLLOWER_KEEPS_ALL},
     {plot_frozen_leader, SL_CANARY_STALLED_DISK_LEADS},
     {plot_frozen_metadata, SL_CANARY_STALLED_METADATA_SERVES},
     {plot_slow_disk, SL_CANARY_SLOW_IS_STALLED},
