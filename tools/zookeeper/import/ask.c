@@ -1,100 +1,98 @@
 #include "tools/zookeeper/import/import.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/json.h"
-#include "tools/zookeeper/import/wire.h"
+#include "tools/zookeeper/session.h"
+
+enum { LIMIT_MS = 5000, SESSION_MS = 15000 };
 
 struct ask {
     struct import *im;
-    struct zk *zk;
+    struct zk_session *zk;
 };
 
-/* Says why a node could not be read; `what`: -ENOENT may be expected. */
+/* Says why a node could not be read; `rc` is ZooKeeper's. */
 static bool failed(const struct ask *q, const char *path, int rc)
 {
     return import_refuse(q->im, "ZooKeeper, %s: %s", path,
-                         rc == -ENOENT ? "there is no such node; is a chroot missing, as in HOST:PORT/kafka?"
-                         : rc == -EACCES ? "may not be read without a login, and what it says must be known"
-                                         : strerror(-rc));
+                         rc == ZNONODE ? "there is no such node; is a chroot missing, as in HOST:PORT/kafka?"
+                         : rc == ZNOAUTH ? "may not be read without a login, and what it says must be known"
+                                         : zerror(rc));
 }
 
 /* The JSON at a node. *out NULL: there is no such node. False: refused. */
 static bool json_at(const struct ask *q, const char *path, const struct json **out)
 {
-    const char *text;
-    size_t n;
+    struct zk_node node;
     char err[256];
-    int rc = zk_data(q->zk, path, &q->im->a, &text, &n);
+    int rc = zk_get(q->zk, path, &node);
     *out = NULL;
-    if (rc == -ENOENT)
-        return true;
-    if (rc)
-        return failed(q, path, rc);
-    *out = json_parse(text, n, &q->im->a, err, sizeof(err));
+    if (rc || !node.exists)
+        return !rc || failed(q, path, rc);
+    *out = json_parse(node.data, node.n, &q->im->a, err, sizeof(err));
     return *out || import_refuse(q->im, "ZooKeeper, %s: %s", path, err);
 }
 
 /* No node is no name. */
-static bool names_at(const struct ask *q, const char *path, struct zk_names *out)
+static bool names_at(const struct ask *q, const char *path, struct String_vector *out)
 {
-    int rc = zk_children(q->zk, path, &q->im->a, out);
-    return !rc || rc == -ENOENT || failed(q, path, rc);
+    int rc = zk_list(q->zk, path, out);
+    return !rc || failed(q, path, rc);
 }
 
 /* ---- what must not be there ------------------------------------------------------------------------------- */
 static bool check_cluster(const struct ask *q)
 {
     const struct json *j, *id;
-    struct zk_names alive;
+    struct String_vector alive;
     if (!json_at(q, "/cluster/id", &j))
         return false;
     id = j ? json_member(j, "id") : NULL;
     if (!id || id->type != JSON_STRING)
-        return failed(q, "/cluster/id", -ENOENT);
+        return failed(q, "/cluster/id", ZNONODE);
     if (strcmp(id->text, q->im->cluster) != 0)
         return import_refuse(q->im, "ZooKeeper knows cluster %s, and %s is of %s", id->text, q->im->dir,
                              q->im->cluster);
     if (!names_at(q, "/brokers/ids", &alive))
         return false;
-    q->im->passes = alive.n == 1 && strtol(alive.v[0], NULL, 10) == q->im->node;
-    return !alive.n ||
+    q->im->passes = alive.count == 1 && strtol(alive.data[0], NULL, 10) == q->im->node;
+    return !alive.count ||
            import_refuse(
                q->im,
                "broker %s of this cluster is running, or ended a few seconds ago; only a cluster of one "
                "broker, which is stopped, can be taken over",
-               alive.v[0]);
+               alive.data[0]);
 }
 
 /* /kafka-acl/TYPE/NAME */
 static bool check_acls(const struct ask *q, const char *root)
 {
-    struct zk_names types, names;
+    struct String_vector types, names;
     char path[512];
     if (!names_at(q, root, &types))
         return false;
-    for (uint32_t i = 0; i < types.n; i++) {
-        snprintf(path, sizeof(path), "%.200s/%.200s", root, types.v[i]);
+    for (int32_t i = 0; i < types.count; i++) {
+        snprintf(path, sizeof(path), "%.200s/%.200s", root, types.data[i]);
         if (!names_at(q, path, &names))
             return false;
-        if (names.n)
+        if (names.count)
             return import_refuse(q->im, "the cluster has access control lists (%s/%s), which would be lost",
-                                 path, names.v[0]);
+                                 path, names.data[0]);
     }
     return true;
 }
 
 static bool check_extended_acls(const struct ask *q)
 {
-    struct zk_names patterns;
+    struct String_vector patterns;
     char path[512];
     if (!names_at(q, "/kafka-acl-extended", &patterns))
         return false;
-    for (uint32_t i = 0; i < patterns.n; i++) {
-        snprintf(path, sizeof(path), "/kafka-acl-extended/%.200s", patterns.v[i]);
+    for (int32_t i = 0; i < patterns.count; i++) {
+        snprintf(path, sizeof(path), "/kafka-acl-extended/%.200s", patterns.data[i]);
         if (!check_acls(q, path))
             return false;
     }
@@ -105,15 +103,15 @@ static bool check_extended_acls(const struct ask *q)
 static bool check_entities(const struct ask *q)
 {
     static const char *const kinds[] = {"users", "clients", "ips", "brokers"};
-    struct zk_names names;
+    struct String_vector names;
     char path[1024];
     for (size_t k = 0; k < SL_ARRAY_LEN(kinds); k++) {
         snprintf(path, sizeof(path), "/config/%s", kinds[k]);
         if (!names_at(q, path, &names))
             return false;
-        for (uint32_t i = 0; i < names.n; i++) {
+        for (int32_t i = 0; i < names.count; i++) {
             const struct json *j, *config;
-            snprintf(path, sizeof(path), "/config/%s/%.900s", kinds[k], names.v[i]);
+            snprintf(path, sizeof(path), "/config/%s/%.900s", kinds[k], names.data[i]);
             if (!json_at(q, path, &j))
                 return false;
             config = j ? json_member(j, "config") : NULL;
@@ -213,31 +211,41 @@ static bool take_topic(const struct ask *q, struct import_topic *t)
 /* A topic that only ZooKeeper knows lies in another directory, or on another broker. */
 static bool check_elsewhere(const struct ask *q)
 {
-    struct zk_names names;
+    struct String_vector names;
     if (!names_at(q, "/brokers/topics", &names))
         return false;
-    for (uint32_t i = 0; i < names.n; i++) {
+    for (int32_t i = 0; i < names.count; i++) {
         uint32_t k = 0;
         while (k < q->im->topics_n &&
-               (q->im->topics[k].gone || strcmp(q->im->topics[k].name, names.v[i]) != 0))
+               (q->im->topics[k].gone || strcmp(q->im->topics[k].name, names.data[i]) != 0))
             k++;
         if (k == q->im->topics_n)
             return import_refuse(q->im, "topic %s is not in %s: does the broker have several log.dirs?",
-                                 names.v[i], q->im->dir);
+                                 names.data[i], q->im->dir);
     }
     return true;
 }
 
 bool import_ask(struct import *im, const char *servers)
 {
-    struct ask q = {.im = im, .zk = zk_open(servers, im->err, sizeof(im->err))};
-    im->passes = !q.zk;
-    bool ok = q.zk && check_cluster(&q) && check_acls(&q, "/kafka-acl") && check_extended_acls(&q) &&
-              check_entities(&q);
+    struct zk_session session = {.connect = servers, .timeout_ms = SESSION_MS, .bell = -1};
+    struct ask q = {.im = im, .zk = &session};
+    int count = 1;
+    for (const char *p = servers; *p; p++)
+        count += *p == ',';
+    if (!zk_connect(&session, LIMIT_MS * count)) {
+        im->passes = true;
+        return import_refuse(im, "ZooKeeper does not answer at %s", servers);
+    }
+    arena_init(&session.arena, 0);
+    im->passes = false;
+    bool ok =
+        check_cluster(&q) && check_acls(&q, "/kafka-acl") && check_extended_acls(&q) && check_entities(&q);
     for (uint32_t i = 0; i < im->topics_n && ok; i++)
         ok = take_topic(&q, &im->topics[i]);
     ok = ok && check_elsewhere(&q);
-    zk_close(q.zk);
+    zk_disconnect(&session);
+    arena_free(&session.arena);
     return ok;
 }
 
