@@ -57,16 +57,19 @@ static int connect_to(const char *address)
     snprintf(host, sizeof(host), "%.*s", (int)(colon - address), address);
     if (getaddrinfo(host, colon + 1, &hints, &a))
         return -EADDRNOTAVAIL;
-    int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    int rc = fd < 0 ? -errno : 0;
-    if (!rc) {
+    int fd = -1, rc = -EADDRNOTAVAIL;
+    for (const struct addrinfo *one = a; one && rc; one = one->ai_next) {
+        fd = socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        rc = fd < 0 ? -errno : 0;
+        if (rc)
+            continue;
         setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
         setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
-        rc = connect(fd, a->ai_addr, a->ai_addrlen) ? -errno : 0;
+        rc = connect(fd, one->ai_addr, one->ai_addrlen) ? -errno : 0;
+        if (rc)
+            close(fd);
     }
     freeaddrinfo(a);
-    if (rc && fd >= 0)
-        close(fd);
     return rc ? rc : fd;
 }
 

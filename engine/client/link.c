@@ -470,9 +470,41 @@ void link_resume(struct link *l)
 }
 
 // ---- connecting ---------------------------------------------------------------------------------------------------
+const char *link_strerror(int rc)
+{
+    return rc == -ENXIO ? "the host name does not resolve" : strerror(-rc);
+}
+
+static void connect_done(struct io_op *op, int32_t res);
+
+static void connect_now(struct link *l)
+{
+    l->connect_op = (struct io_op){.done = connect_done};
+    io_connect(reactor_io(l->r), &l->connect_op, l->address[0] ? l->address : l->host, l->port);
+}
+
+// True: the name's next address is being tried.
+static bool try_next_address(struct link *l, int32_t res)
+{
+    if (!l->address[0] || (res < 0 && sys_name_cached(l->host, l->address) <= 0))
+        return false;
+    // An address that stayed silent until the caller gave up must not be the first of the next link.
+    if (res >= 0 || l->broken)
+        sys_name_prefer(l->host, l->address);
+    if (res >= 0 || l->broken || !l->untried--)
+        return false;
+    l->refused |= res == -ECONNREFUSED;
+    connect_now(l);
+    return true;
+}
+
 static void connect_done(struct io_op *op, int32_t res)
 {
     struct link *l = SL_CONTAINER_OF(op, struct link, connect_op);
+    if (try_next_address(l, res))
+        return;
+    if (l->refused && (res == -ENETUNREACH || res == -EADDRNOTAVAIL || res == -EAFNOSUPPORT))
+        res = -ECONNREFUSED; // says more than that this machine lacks the last address's family
     l->connecting = false;
     if (res >= 0)
         l->sock = res;
@@ -502,8 +534,8 @@ void link_open(struct link *l, struct reactor *r, const char *client_id, const c
     snprintf(l->host, sizeof(l->host), "%s", host);
     list_init(&l->calls);
     list_init(&l->parked);
-    l->connect_op = (struct io_op){.done = connect_done};
-    io_connect(reactor_io(r), &l->connect_op, l->host, port);
+    l->untried = sys_name_cached(l->host, l->address) - 1;
+    connect_now(l);
 }
 
 void link_secure(struct link *l, struct link_security *security, const char *name)

@@ -8,6 +8,7 @@
 
 #include "engine/base/list.h"
 #include "engine/io/reactor.h"
+#include "engine/io/sys/names.h"
 #include "proto/codec.h"
 
 struct fiber;
@@ -51,6 +52,9 @@ struct link {
     void *owner;
     void (*on_broken)(struct link *l); // may be NULL
     char host[256];
+    char address[SYS_ADDRESS_MAX]; // of `host`, being tried; empty: the io resolves it
+    int untried;                   // further addresses
+    bool refused;                  // by one that was tried
     uint16_t port;
     const char *client_id;          // the caller's, at most LINK_ID_MAX bytes
     struct link_security *security; // NULL: plaintext, no login
@@ -62,7 +66,11 @@ struct link {
     char said[LINK_SAID_MAX]; // broken by TLS or by the login: why, for a person. Else empty
 };
 
-// Begins to connect. Calls may be sent at once. `l` is the caller's and lives until link_closed says true. `client_id`: how
+// strerror for the -errno with which a link broke.
+const char *link_strerror(int rc);
+
+// Begins to connect, to each address of the name in turn (names.h). Calls may be sent at once.
+// `l` is the caller's and lives until link_closed says true. `client_id`: how
 // the program names itself in each request.
 void link_open(struct link *l, struct reactor *r, const char *client_id, const char *host, uint16_t port);
 

@@ -155,8 +155,8 @@ static int why(struct client_node *n, int rc)
                        : rc == -ETIMEDOUT  ? "no answer in time"
                        : rc == -EBADMSG
                            ? "what answers there does not speak Kafka's protocol, or TLS is needed"
-                       : rc == -EADDRNOTAVAIL || rc == -ENOENT ? "the name cannot be resolved"
-                                                               : strerror(-rc);
+                       : rc == -EADDRNOTAVAIL || rc == -ENOENT || rc == -ENXIO ? "the name cannot be resolved"
+                                                                               : strerror(-rc);
     return client_fail(n->c, rc, "%s:%u: %s", n->at.host, n->at.port, said);
 }
 
@@ -197,6 +197,16 @@ static int greet(struct client_node *n, uint64_t deadline)
     return client_fail(n->c, -EPROTO, "%s:%u: no version of ApiVersions is served", n->at.host, n->at.port);
 }
 
+// False: the address has neither accepted nor refused within its share of the time that is left.
+static bool responds(struct client_node *n, uint64_t deadline, int addresses)
+{
+    uint64_t until =
+        io_now_ns(reactor_io(n->c->r)) + left_ms(n->c, deadline) * 1000000ull / (uint64_t)addresses;
+    while (n->link.connecting && io_now_ns(reactor_io(n->c->r)) < until)
+        fiber_sleep(1000000);
+    return !n->link.connecting;
+}
+
 // Tries the addresses that the name has, one after the other.
 static int dial(struct client_node *n, uint64_t deadline)
 {
@@ -212,6 +222,8 @@ static int dial(struct client_node *n, uint64_t deadline)
             link_end(&n->link);
         link_open(&n->link, n->c->r, n->c->id, hosts[i], n->at.port);
         link_secure(&n->link, n->c->security, n->at.host);
+        if (i + 1 < count && !responds(n, deadline, count - i))
+            continue;
         rc = greet(n, deadline);
         if (rc == -ETIMEDOUT || rc == -ECONNRESET || n->link.said[0]) // somebody is there
             break;

@@ -172,10 +172,11 @@ static void failed(struct fetcher *f, int rc)
     if (rc == -ECANCELED || !f->following)
         return;
     if (++f->failures > REPL_QUIET_FAILURES)
-        SL_LOG_EVERY(
-            10000, SL_WARN, "repl", "broker %d leads %u partitions here and cannot be fetched from: %s",
-            f->leader, f->following,
-            rc == -EDESTADDRREQ ? "it has no listener named as inter.broker.listener.name" : strerror(-rc));
+        SL_LOG_EVERY(10000, SL_WARN, "repl",
+                     "broker %d leads %u partitions here and cannot be fetched from: %s", f->leader,
+                     f->following,
+                     rc == -EDESTADDRREQ ? "it has no listener named as inter.broker.listener.name"
+                                         : link_strerror(rc));
     nap(f, reactor_now(f->x->r) + fetcher_backoff(f, f->failures));
 }
 

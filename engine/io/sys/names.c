@@ -7,13 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/log.h"
 #include "engine/io/sys/sys.h"
 
-enum { NAMES_MAX = 1024, FRESH_NS = 500000000 };
+enum { NAMES_MAX = 1024, ADDRESSES_MAX = 8, FRESH_NS = 500000000 };
 
 struct name {
-    char host[256], address[SYS_ADDRESS_MAX];
-    int result;
+    char host[256], addresses[ADDRESSES_MAX][SYS_ADDRESS_MAX];
+    int result; // how many addresses, or -errno
+    char preferred[SYS_ADDRESS_MAX];
     bool looking;
     uint64_t looked_at;
 };
@@ -27,21 +29,33 @@ void sys_names_in_background(void)
     in_background = true;
 }
 
+static int index_of(char addresses[][SYS_ADDRESS_MAX], int count, const char *address)
+{
+    for (int i = 0; i < count; i++)
+        if (!strcmp(addresses[i], address))
+            return i;
+    return -1;
+}
+
 static void *look_up(void *arg)
 {
     struct name *n = arg;
     struct addrinfo *list = NULL;
-    char address[SYS_ADDRESS_MAX];
-    int rc = getaddrinfo(n->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &list);
-    if (!rc) {
-        rc = getnameinfo(list->ai_addr, list->ai_addrlen, address, sizeof(address), NULL, 0, NI_NUMERICHOST);
-        freeaddrinfo(list);
-    }
-    pthread_mutex_lock(&lock);
+    char addresses[ADDRESSES_MAX][SYS_ADDRESS_MAX] = {0};
+    int rc = getaddrinfo(n->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &list), count = 0;
+    for (const struct addrinfo *a = rc ? NULL : list; a && count < ADDRESSES_MAX; a = a->ai_next)
+        if (!getnameinfo(a->ai_addr, a->ai_addrlen, addresses[count], SYS_ADDRESS_MAX, NULL, 0,
+                         NI_NUMERICHOST))
+            count += index_of(addresses, count, addresses[count]) < 0;
     if (!rc)
-        memcpy(n->address, address, sizeof(address));
+        freeaddrinfo(list);
+    pthread_mutex_lock(&lock);
+    if (rc && n->result != -ENXIO && (rc != EAI_AGAIN || n->result < 0))
+        sl_log(SL_WARN, "net", "host name does not resolve host=%s error=\"%s\"", n->host, gai_strerror(rc));
+    if (count)
+        memcpy(n->addresses, addresses, sizeof(addresses));
     if (rc != EAI_AGAIN || n->result < 0) // a name server that is away changes no address
-        n->result = rc ? -EADDRNOTAVAIL : 1;
+        n->result = count ? count : -ENXIO;
     n->looking = false;
     n->looked_at = sys_now_ns(NULL);
     pthread_mutex_unlock(&lock);
@@ -67,19 +81,22 @@ static struct name *entry(const char *host)
     return oldest;
 }
 
-int sys_name_cached(const char *host, char out[SYS_ADDRESS_MAX])
+int sys_name_cached(const char *host, char address[SYS_ADDRESS_MAX])
 {
     struct in6_addr literal;
     pthread_t thread;
     if (!in_background || !host || !*host || strchr(host, ':') || inet_pton(AF_INET, host, &literal) == 1)
         return 0;
     if (strlen(host) >= sizeof(names[0].host))
-        return -EADDRNOTAVAIL;
+        return -ENXIO;
     pthread_mutex_lock(&lock);
     struct name *n = entry(host);
     int rc = n ? n->result : -EAGAIN;
-    if (rc > 0)
-        memcpy(out, n->address, SYS_ADDRESS_MAX);
+    if (rc > 0) {
+        int at = *address ? (index_of(n->addresses, rc, address) + 1) % rc
+                          : index_of(n->addresses, rc, n->preferred);
+        memcpy(address, n->addresses[SL_MAX(at, 0)], SYS_ADDRESS_MAX);
+    }
     if (n && !n->looking && sys_now_ns(NULL) - n->looked_at > FRESH_NS &&
         !pthread_create(&thread, NULL, look_up, n)) {
         n->looking = true;
@@ -87,4 +104,13 @@ int sys_name_cached(const char *host, char out[SYS_ADDRESS_MAX])
     }
     pthread_mutex_unlock(&lock);
     return rc;
+}
+
+void sys_name_prefer(const char *host, const char address[SYS_ADDRESS_MAX])
+{
+    pthread_mutex_lock(&lock);
+    struct name *n = entry(host);
+    if (n)
+        memcpy(n->preferred, address, SYS_ADDRESS_MAX);
+    pthread_mutex_unlock(&lock);
 }

@@ -161,7 +161,7 @@ int sys_connect_socket(const char *host, uint16_t port, int type, struct sockadd
                        uint32_t *to_len)
 {
     struct addrinfo *list;
-    char address[SYS_ADDRESS_MAX];
+    char address[SYS_ADDRESS_MAX] = "";
     int rc = sys_name_cached(host, address);
     if (rc >= 0)
         rc = addr_resolve(rc ? address : host, port, 0, &list);
