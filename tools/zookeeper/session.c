@@ -75,7 +75,11 @@ static bool connect_one(struct zk_session *s, const char *server, uint64_t deadl
 {
     char address[300];
     const char *colon = strrchr(server, ':');
-    snprintf(address, sizeof(address), "%.280s%s", server, colon && !strchr(colon, ']') ? "" : ":2181");
+    const char *port = colon && !strchr(colon, ']') ? colon : server + strlen(server);
+    int n = (int)(port - server), bracket = n > 2 && *server == '[' && port[-1] == ']';
+    // Java's client wants an IPv6 address in brackets, and this one without.
+    snprintf(address, sizeof(address), "%.*s%.8s", SL_MIN(n - 2 * bracket, 280), server + bracket,
+             *port ? port : ":2181");
     s->lost = false;
     s->handle = zookeeper_init2(address, on_event, s->timeout_ms, NULL, s, ZOO_NO_LOG_CLIENTENV, no_log);
     if (s->handle)

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -106,19 +107,24 @@ static int read_mark(struct keeper *k, char *err, size_t cap)
 }
 
 // ---- asking ZooKeeper -----------------------------------------------------------------------------------------------------
-// How long an empty directory waits for a ZooKeeper that does not answer, before it begins alone. Files of a single broker often
-// name one that is gone.
-static uint64_t patience_ms(const struct keeper *k)
+static bool one_of_several(const struct config *cfg)
 {
     static const enum cfg_key factors[] = {CFG_DEFAULT_REPLICATION_FACTOR,
                                            CFG_OFFSETS_TOPIC_REPLICATION_FACTOR,
                                            CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR};
-    bool several = k->id > 1;
+    bool several = cfg_int(cfg, CFG_NODE_ID) > 1 || cfg_bool(cfg, CFG_SLUICE_CLUSTER_ENABLE);
     for (size_t i = 0; i < SL_ARRAY_LEN(factors); i++)
-        several |= cfg_value_from(k->cfg, factors[i]) != CFG_FROM_DEFAULT && cfg_int(k->cfg, factors[i]) > 1;
+        several |= cfg_value_from(cfg, factors[i]) != CFG_FROM_DEFAULT && cfg_int(cfg, factors[i]) > 1;
+    return several;
+}
+
+// How long an empty directory waits for a ZooKeeper that does not answer, before it begins alone. Files of a single broker often
+// name one that is gone.
+static uint64_t patience_ms(const struct keeper *k)
+{
     if (cfg_bool(k->cfg, CFG_SLUICE_CLUSTER_ENABLE))
         return UINT64_MAX / 2;
-    if (!several)
+    if (!one_of_several(k->cfg))
         return 0;
     return (uint64_t)SL_MAX(cfg_is_null(k->cfg, CFG_ZOOKEEPER_CONNECTION_TIMEOUT_MS)
                                 ? k->session.timeout_ms
@@ -126,25 +132,44 @@ static uint64_t patience_ms(const struct keeper *k)
                             0);
 }
 
-// What an empty directory becomes. False: it is too early to say.
-static bool settle(struct keeper *k, bool may_found)
+static bool is_denial(int rc)
+{
+    return rc == ZNOAUTH || rc == ZAUTHFAILED || rc == ZINVALIDACL;
+}
+
+// What an empty directory becomes: ZOK. ZNOTHING: it is too early to say. Or ZooKeeper's denial.
+static int settle(struct keeper *k, bool may_found)
 {
     const struct sight *s = &k->sight;
     if (keeper_vacant(k)) {
         k->cluster.lineage[0] = 0;
         int rc = may_found ? keeper_register(k) : ZNODEEXISTS;
-        return rc != ZNODEEXISTS && rc != ZBADVERSION && k->session.handle;
+        return is_denial(rc)                                                 ? rc
+               : rc != ZNODEEXISTS && rc != ZBADVERSION && k->session.handle ? ZOK
+                                                                             : ZNOTHING;
     }
     if (!s->cluster_node.exists) // it was founded in the middle of the look
-        return !k->session.changed;
+        return k->session.changed ? ZNOTHING : ZOK;
     if (s->cluster.founder >= 0 && !s->cluster.lineage[0])
-        return false;
+        return ZNOTHING;
     if (s->cluster.founder >= 0 && (!k->cluster.id[0] || !strcmp(k->cluster.id, s->cluster.id))) {
         sl_log(SL_INFO, "zookeeper", "joining cluster %s, with %u running brokers", s->cluster.id, s->others);
         k->cluster = s->cluster;
         k->clustered = true;
     }
-    return true;
+    return ZOK;
+}
+
+// Each broker that went on would found a cluster of its own, and clients would write to all of them.
+static int refuse_denied(const struct keeper *k, int rc, char *err, size_t cap)
+{
+    snprintf(
+        err, cap,
+        "zookeeper.connect=%s: ZooKeeper denies access (%s), so this new broker can neither join nor found a "
+        "cluster; give it a path that needs no authentication, or remove zookeeper.connect for a standalone "
+        "broker",
+        k->session.connect, zerror(rc));
+    return -EACCES;
 }
 
 static int consult(struct keeper *k, bool empty, char *err, size_t cap)
@@ -153,7 +178,11 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
     const struct sight *s = &k->sight;
     uint64_t give_up = zk_now_ms() + (empty ? patience_ms(k) : 0), found_at = 0, expiry = 0;
     for (;; zk_idle(z, PAUSE_MS)) {
-        if ((!z->handle && !zk_connect(z, empty ? GLANCE_MS : GLANCE_MS / 6)) || keeper_look(k)) {
+        int rc =
+            z->handle || zk_connect(z, empty ? GLANCE_MS : GLANCE_MS / 6) ? keeper_look(k) : ZCONNECTIONLOSS;
+        if (empty && is_denial(rc))
+            return refuse_denied(k, rc, err, cap);
+        if (rc) {
             if (zk_now_ms() >= give_up)
                 break;
             SL_LOG_EVERY(10000, SL_INFO, "zookeeper",
@@ -164,8 +193,9 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
         }
         if (!s->rival ||
             (empty ? s->cluster.founder < 0 : strcmp(s->cluster.lineage, k->cluster.lineage) != 0)) {
-            if (!empty || settle(k, zk_now_ms() >= found_at))
-                return 0;
+            rc = empty ? settle(k, zk_now_ms() >= found_at) : ZOK;
+            if (rc != ZNOTHING)
+                return rc ? refuse_denied(k, rc, err, cap) : 0;
         } else if (!expiry) {
             sl_log(SL_INFO, "zookeeper", "%s is taken; waiting for that session to expire", k->own_path);
             expiry = zk_now_ms() + (uint64_t)(z->handle ? zoo_recv_timeout(z->handle) : z->timeout_ms) +
@@ -215,11 +245,37 @@ static int check_unmarked(const struct config *cfg, char *err, size_t cap)
     return -EINVAL;
 }
 
+// A secured ZooKeeper is not used. That suits a standalone broker, but each of several new ones would found a cluster.
+static int check_secured(const struct config *cfg, char *err, size_t cap)
+{
+    static const enum cfg_key keys[] = {CFG_ZOOKEEPER_SSL_CLIENT_ENABLE, CFG_ZOOKEEPER_SET_ACL};
+    char path[PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/meta.properties", cfg_str(cfg, CFG_METADATA_LOG_DIR));
+    bool kraft = cfg_list(cfg, CFG_CONTROLLER_QUORUM_VOTERS)->count ||
+                 cfg_list(cfg, CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)->count ||
+                 cfg_value_from(cfg, CFG_CONTROLLER_LISTENER_NAMES) != CFG_FROM_DEFAULT;
+    if (!*cfg_str(cfg, CFG_ZOOKEEPER_CONNECT) || kraft || !one_of_several(cfg) || !access(path, F_OK))
+        return 0;
+    for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++) {
+        if (strcasecmp(cfg_str(cfg, keys[i]), "true") != 0)
+            continue;
+        snprintf(
+            err, cap,
+            "%s=true is not supported, and this new broker would found a cluster of its own; unset it, use "
+            "controller.quorum.voters, or remove zookeeper.connect for a standalone broker",
+            cfg_key_name(keys[i]));
+        return -EINVAL;
+    }
+    return 0;
+}
+
 int keeper_open(struct config *cfg, struct keeper **out, char *err, size_t cap)
 {
     *out = NULL;
-    if (!cfg_uses_zookeeper(cfg))
-        return check_unmarked(cfg, err, cap);
+    if (!cfg_uses_zookeeper(cfg)) {
+        int rc = check_unmarked(cfg, err, cap);
+        return rc ? rc : check_secured(cfg, err, cap);
+    }
     struct keeper *k = calloc(1, sizeof(*k));
     if (!k || !(k->bridge = bridge_create(k)))
         sl_panic("out of memory for ZooKeeper's client");

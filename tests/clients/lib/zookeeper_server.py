@@ -1,4 +1,4 @@
-"""Debian's ZooKeeper server on 127.0.0.1, and as much of a client as it takes to look at it and to leave an order."""
+"""Debian's ZooKeeper server on a local address, and as much of a client as it takes to look at it and to leave an order."""
 
 import json
 import shutil
@@ -21,9 +21,9 @@ def sized(data):
 class Server:
     """Does not outlive the block that enters it."""
 
-    def __init__(self, ctx):
-        self.dir, self.port, self.proc = ctx.tmp / "zookeeper", free_port(), None
-        self.address = f"127.0.0.1:{self.port}"
+    def __init__(self, ctx, host="127.0.0.1"):
+        self.dir, self.host, self.port, self.proc = ctx.tmp / "zookeeper", host, free_port(), None
+        self.address = f"[{host}]:{self.port}" if ":" in host else f"{host}:{self.port}"
 
     def __enter__(self):
         return self
@@ -33,7 +33,7 @@ class Server:
 
     def start(self):
         self.dir.mkdir(parents=True, exist_ok=True)
-        settings = {"dataDir": self.dir, "clientPortAddress": "127.0.0.1", "clientPort": self.port, "tickTime": 500, "preAllocSize": 1024}
+        settings = {"dataDir": self.dir, "clientPortAddress": self.host, "clientPort": self.port, "tickTime": 500, "preAllocSize": 1024}
         (self.dir / "zoo.cfg").write_text("".join(f"{k}={v}\n" for k, v in settings.items()) + "admin.enableServer=false\n")
         main = ["-cp", "/usr/share/java/zookeeper.jar", "org.apache.zookeeper.server.ZooKeeperServerMain", self.dir / "zoo.cfg"]
         with (self.dir / "log").open("ab") as log:
@@ -59,7 +59,7 @@ class Server:
 
     def call(self, op, path, rest=b"\0", timeout=LIMIT):
         """The answer's body; None if there is no such node."""
-        with socket.create_connection(("127.0.0.1", self.port), timeout) as s, s.makefile("rb") as f:
+        with socket.create_connection((self.host, self.port), timeout) as s, s.makefile("rb") as f:
 
             def ask(request):
                 s.sendall(sized(request))
@@ -87,6 +87,6 @@ class Server:
             body = body[end:]
         return names
 
-    def create(self, path, value=None):
-        anyone = struct.pack(">ii", 1, 31) + sized(b"world") + sized(b"anyone")
+    def create(self, path, value=None, permissions=31):
+        anyone = struct.pack(">ii", 1, permissions) + sized(b"world") + sized(b"anyone")
         check(self.call(CREATE, path, sized(json.dumps(value).encode()) + anyone + bytes(4)), f"{path} has no parent")
