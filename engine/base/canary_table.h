@@ -94,6 +94,7 @@
     X(UNCLEAN_TAKES_ANY, "controller: an unclean election does not compare the replicas' logs")              \
     X(UNCLEAN_TAKES_EMPTY, "controller: an unclean election takes an empty replica that is back first")      \
     X(PREFERRED_WAITS, "controller: after a restart of all, preferred leaders wait for the periodic check")  \
+    X(RESIGN_BEFORE_HAND_OVER, "a stopping controller resigns before its broker has handed over")            \
     X(DECIDE_TWICE, "controller: the next decision does not wait until a new topic is committed")            \
     X(COORD_LOADS_TO_HW, "a new coordinator loads only what lies below its high watermark")                  \
     X(COORD_NEEDS_MIN_ISR, "a new coordinator of groups serves nobody while too few replicas are in sync")   \
@@ -113,6 +114,9 @@
     X(QUORUM_NO_PREFIX, "quorum: a start does not restore the log's last block")                             \
     X(QUORUM_STALL_UNNOTICED, "quorum: a node whose disk hangs goes on as if it were only slow")             \
     X(QUORUM_SLOW_IS_SILENT, "quorum: a node that waits for a slow disk neither responds nor fetches")       \
+    X(QUORUM_OLD_VOTERS_STAND, "quorum: voters from before a recovery stand in the epochs after it")         \
+    X(QUORUM_OLD_LOG_REPLACED, "quorum: a log from before a recovery is silently truncated or replaced")     \
+    X(QUORUM_LOGGED_ADDRESS_ONLY, "quorum: a voter is looked for only at the address in the log")            \
     X(ZK_DROPS_MAJORITY, "quorum: a leader that is cut off drops the running majority at once")              \
     X(ZK_EPOCH_RESTARTS, "quorum: the epoch in ZooKeeper does not go on from the log's")                     \
     X(ZK_LOSS_DECIDES, "quorum: a write to ZooKeeper whose answer was lost counts as done")                  \

@@ -166,7 +166,7 @@ void raft_announce_step(struct raft *q)
         if (voter->id == q->self.key.id)
             continue;
         const struct raft_replica *r = raft_replica_find(q, voter);
-        struct raft_address to = voters_address(q, voter->id, NULL);
+        struct raft_address to = voters_route(q, i);
         if (q->role == ROLE_RESIGNED) {
             if (q->ballots[i] == BALLOT_OPEN && raft_peer_ready(q, &q->peers[i], &to, on_ended))
                 send_end(q, &q->peers[i]);

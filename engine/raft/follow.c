@@ -72,6 +72,8 @@ static void heard(struct raft *q)
 {
     q->heard = true;
     q->idle_changes = 0;
+    for (uint32_t i = 0; i < RAFT_VOTERS_MAX; i++)
+        q->detours[i].server = 0;
     q->leader_gone = false;
     q->led_at = raft_now(q);
     q->deadline = q->led_at + q->fetch_ns + turn_to_stand(q);
@@ -83,6 +85,17 @@ static void fail_history(struct raft *q, int64_t offset)
               "%s is committed up to offset %lld, but the log of its leader, node %d, differs from offset "
               "%lld on: the controllers have lost records",
               q->log.dir, (long long)q->log.committed, q->leader_id, (long long)offset);
+}
+
+// Records that the recovery has dropped may have been committed, and this node's partitions may rest on them.
+static void fail_recovered(struct raft *q)
+{
+    raft_fail(
+        q, -EUCLEAN,
+        "%s is from before the quorum was recovered (sluice recover-quorum), and may hold records that "
+        "its leader, node %d, lacks: start this node with empty log directories; see \"Recovering a lost "
+        "quorum\" in CLUSTER.md",
+        q->log.dir, q->leader_id);
 }
 
 // ---- snapshots ------------------------------------------------------------------------------------------------------------
@@ -201,7 +214,12 @@ static void on_fetched(struct raft *q, struct raft_peer *p, const void *response
     int32_t leader = d->current_leader.leader_id;
     if (!from_leader(q, p, d->error_code, d->current_leader.leader_epoch, leader, RAFT_HINT(m, leader)))
         return;
-    if (d->diverging_epoch.epoch >= 0)
+    if (!q->log.end || (d->diverging_epoch.epoch < 0 && d->snapshot_id.end_offset < 0))
+        q->matched_epoch = q->epoch;
+    if (raft_leapt_since(q, SL_MAX(rlog_end(&q->log).epoch, q->matched_epoch)) &&
+        !SL_CANARY(QUORUM_OLD_LOG_REPLACED))
+        fail_recovered(q);
+    else if (d->diverging_epoch.epoch >= 0)
         diverge(q, d->diverging_epoch.epoch, d->diverging_epoch.end_offset);
     else if (d->snapshot_id.end_offset < 0)
         take_records(q, d->records, d->high_watermark);
@@ -266,7 +284,7 @@ static void warn_if_leaderless(struct raft *q)
                raft_unformed(q)
                    ? ": a new cluster forms when all of controller.quorum.voters are up and empty"
                    : "",
-               p->address.host, p->address.port, p->rc ? strerror(-p->rc) : "it does not lead");
+               p->address.host, p->address.port, p->rc ? link_strerror(p->rc) : "it does not lead");
 }
 
 void raft_follow_step(struct raft *q)

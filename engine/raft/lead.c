@@ -174,6 +174,8 @@ void raft_lead(struct raft *q, const struct voter_set *with)
         all[i].id = s.v[i].key.id;
         if (q->ballots[i] == BALLOT_YES)
             granting[granted++] = all[i];
+        else
+            q->detours[i].server = 0;
         if (all[i].id == q->self.key.id) {
             moved = !raft_address_eq(&s.v[i].address, &q->self.address) ||
                     strcmp(s.v[i].listener, q->self.listener) != 0;

@@ -171,16 +171,6 @@ void raft_resign(struct raft *q, bool for_good)
     raft_wake(q);
 }
 
-// The listeners close first, and other services may wait for a commit that cannot come without them.
-static bool on_flush(struct service *s)
-{
-    struct raft *q = SL_CONTAINER_OF(s, struct raft, svc);
-    if (q->leaving || !reactor_group_stopping(reactor_get_group(q->r)))
-        return false;
-    raft_resign(q, true);
-    return true;
-}
-
 static void on_stop(struct service *s)
 {
     struct raft *q = SL_CONTAINER_OF(s, struct raft, svc);
@@ -196,8 +186,7 @@ static void on_timer(struct timer *t)
 void raft_start(struct raft *q, struct reactor *r)
 {
     q->r = r;
-    q->svc = (struct service){
-        .kind = SVC_RAFT, .name = "quorum", .on_msg = raft_on_call, .on_flush = on_flush, .on_stop = on_stop};
+    q->svc = (struct service){.kind = SVC_RAFT, .name = "quorum", .on_msg = raft_on_call, .on_stop = on_stop};
     reactor_add_service(r, &q->svc);
     timer_init(&q->timer, on_timer);
     if (q->o.arbiter) {

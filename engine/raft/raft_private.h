@@ -95,7 +95,7 @@ struct raft {
     struct reactor *r;
     struct raft_options o;
     struct raft_status status;
-    char cluster_id[64], why[RLOG_PATH_MAX + 200];
+    char cluster_id[64], why[RLOG_PATH_MAX + 300];
     struct voter self;
     bool controller; // may be a voter
     uint64_t election_ns, fetch_ns, request_ns, backoff_ns;
@@ -149,6 +149,10 @@ struct raft {
     struct raft_peer peers[RAFT_VOTERS_MAX];
     enum ballot ballots[RAFT_VOTERS_MAX];
     uint64_t announce_at[RAFT_VOTERS_MAX];
+    struct raft_detour {
+        struct raft_address from; // the voter's address, at which it was not found
+        uint32_t server;          // the bootstrap server that is tried instead, from 1; 0: none
+    } detours[RAFT_VOTERS_MAX];
 
     // follow.c
     struct raft_peer fetcher;
@@ -159,6 +163,7 @@ struct raft {
     uint64_t led_at;                       // when there last was a leader, or a warning that there is none
     struct rlog_point wanted;              // the snapshot that is being fetched; end 0: none
     struct sbuf download;
+    int32_t matched_epoch; // the last in which the log was found to be a prefix of the leader's
 
     // lead.c
     int64_t epoch_start;
@@ -240,6 +245,10 @@ uint32_t voters_needed(const struct raft *q); // for an election and for a commi
 bool voters_only_self(const struct raft *q);
 // Where node `id` is: by the configuration or the arbiter, else by `hint` (may be NULL), else by the voter set.
 struct raft_address voters_address(const struct raft *q, int32_t id, const struct raft_address *hint);
+// Where to send requests for the voter with that index: its address, or the bootstrap server that may be its new one.
+struct raft_address voters_route(const struct raft *q, uint32_t voter);
+// It was not found there. `other_node`: somebody else has responded.
+void voters_reroute(struct raft *q, uint32_t voter, bool other_node);
 // The set in a control batch: 1, 0 if it has none, or -errno. Of a voter's endpoints it keeps that of `listener`, else the first.
 int voters_parse(const uint8_t *batch, const char *listener, struct voter_set *out);
 int voters_on_control(struct rlog *l, const uint8_t *batch);
@@ -309,6 +318,10 @@ bool raft_unformed(const struct raft *q); // a named voter with an empty log
 // ---- arbiter.c
 void raft_arbiter_step(struct raft *q);
 bool raft_arbiter_take_over(struct raft *q); // after a pre-vote that was not unanimous; true: it tries
+
+// ---- recover.c
+// Whether the quorum was recovered after `epoch`, for a log that is not empty.
+bool raft_leapt_since(const struct raft *q, int32_t epoch);
 
 // ---- snapshot.c
 // Whether the bytes are a whole snapshot: as voters_parse of it.

@@ -78,7 +78,7 @@ static bool fetch_from_leader(struct raft *q, struct raft_inbound *in, const str
     if (valid && p->fetch_offset < q->log.end)
         out->error_code = give_bytes(q, rlog_read(&q->log, p->fetch_offset, bounded(m->max_bytes), &q->bytes),
                                      &out->records);
-    else if (!news && !reactor_group_stopping(reactor_get_group(q->r)) &&
+    else if (!news && !q->leaving &&
              !raft_due(q, in->since + (uint64_t)SL_MIN(m->max_wait_ms, WAIT_MAX_MS) * RAFT_MS))
         return false;
     if (r)

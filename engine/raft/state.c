@@ -173,6 +173,8 @@ bool raft_may_stand(const struct raft *q)
 {
     if (!q->controller || q->leaving || q->epoch == INT32_MAX)
         return false;
+    if (raft_leapt_since(q, rlog_end(&q->log).epoch) && !SL_CANARY(QUORUM_OLD_VOTERS_STAND))
+        return false;
     // Until its removal is committed it may be the only one with that record, and nobody else could win.
     const struct voter_set *now = voters_now(q), *before = voters_before(q, now->offset);
     return voters_have(now, &q->self.key) ||

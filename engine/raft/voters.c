@@ -152,6 +152,42 @@ struct raft_address voters_address(const struct raft *q, int32_t id, const struc
     return v ? v->address : (struct raft_address){.port = 0};
 }
 
+struct raft_address voters_route(const struct raft *q, uint32_t voter)
+{
+    const struct raft_detour *d = &q->detours[voter];
+    struct raft_address known = voters_address(q, voters_now(q)->v[voter].key.id, NULL);
+    return d->server && raft_address_eq(&d->from, &known) ? q->named.v[d->server - 1].address : known;
+}
+
+static bool is_logged(const struct raft *q, const struct raft_address *a)
+{
+    const struct voter_set *s = voters_now(q);
+    for (uint32_t i = 0; i < s->n; i++)
+        if (raft_address_eq(&s->v[i].address, a))
+            return true;
+    return false;
+}
+
+// Addresses in the log change only under a leader. If a majority has moved there is none, so a candidate tries the bootstrap servers
+// in turn. A Vote names the voter's id and directory, and any other node refuses it.
+void voters_reroute(struct raft *q, uint32_t voter, bool other_node)
+{
+    const struct voter *v = &voters_now(q)->v[voter];
+    struct raft_detour *d = &q->detours[voter];
+    if (voters_by_id(&q->named, v->key.id) || sl_uuid_is_zero(&v->key.dir) ||
+        SL_CANARY(QUORUM_LOGGED_ADDRESS_ONLY))
+        return;
+    if (!raft_address_eq(&d->from, &v->address))
+        *d = (struct raft_detour){.from = v->address};
+    while (++d->server <= q->named.n) {
+        const struct raft_address *a = &q->named.v[d->server - 1].address;
+        if (!raft_address_eq(a, &q->self.address) && !raft_address_eq(a, &v->address) &&
+            (other_node || !is_logged(q, a)))
+            return;
+    }
+    d->server = 0;
+}
+
 uint32_t raft_voters(const struct raft *q, struct raft_node out[RAFT_VOTERS_MAX])
 {
     const struct voter_set *s = voters_now(q);

@@ -20,20 +20,26 @@ __attribute__((format(printf, 2, 3))) static void set(struct config *c, const ch
     SL_ASSERT(!config_set_pair(c, pair, CFG_FROM_FILE, err, sizeof(err)));
 }
 
-static struct config *configure(const struct quorum *all, uint32_t id)
+void qnode_configure(struct qnode *n, bool bootstrap_servers)
 {
+    const struct quorum *all = n->all;
+    uint32_t id = (uint32_t)n->key.id;
     struct run *r = all->run;
     struct config *c = config_new();
     char voters[200] = "", err[512];
     bool controller = id <= all->controllers;
-    for (uint32_t i = 1; i <= all->controllers; i++)
-        snprintf(voters + strlen(voters), sizeof(voters) - strlen(voters), ",%u@10.0.0.%u:%d", i, i,
-                 QUORUM_PORT);
+    for (uint32_t i = 1; i <= all->controllers; i++) {
+        char name[16] = "";
+        if (!bootstrap_servers)
+            snprintf(name, sizeof(name), "%u@", i);
+        snprintf(voters + strlen(voters), sizeof(voters) - strlen(voters), ",%s10.0.0.%u:%u", name, i,
+                 all->nodes[i - 1].port);
+    }
     set(c, "node.id=%u", id);
     set(c, "process.roles=%s", controller ? "controller" : "broker");
     set(c, "controller.listener.names=CONTROLLER");
-    set(c, "listeners=%s://10.0.0.%u:%d", controller ? "CONTROLLER" : "PLAINTEXT", id, QUORUM_PORT);
-    set(c, "controller.quorum.voters=%s", voters + 1);
+    set(c, "listeners=%s://10.0.0.%u:%d", controller ? "CONTROLLER" : "PLAINTEXT", id, n->port);
+    set(c, "controller.quorum.%s=%s", bootstrap_servers ? "bootstrap.servers" : "voters", voters + 1);
     set(c, "controller.quorum.fetch.max.bytes=%d", run_chance(r, 1, 2) ? 1 : 20000);
     set(c, "controller.quorum.fetch.snapshot.max.bytes=%d", 500 << run_below(r, 4));
     set(c, "controller.quorum.retry.backoff.ms=50");
@@ -42,17 +48,17 @@ static struct config *configure(const struct quorum *all, uint32_t id)
     set(c, "metadata.max.retention.bytes=%d", 4096 << run_below(r, 5));
     if (config_finish(c, err, sizeof(err)))
         run_fail(r, "%s", err);
-    return c;
+    n->cfg = c;
 }
 
-static void new_disk(struct qnode *n)
+void qnode_new_disk(struct qnode *n)
 {
     struct run *r = n->all->run;
     n->host = sim_host_create(r->w);
     sim_host_place(n->host, (uint32_t)n->key.id);
     sim_host_clock(n->host, (int64_t)run_below(r, 1200000) - 600000, (int32_t)run_below(r, 20000) - 10000);
     n->key.dir = sl_uuid_make((uint64_t)n->key.id, sl_uuid_lsb(&n->key.dir) + 1);
-    n->was_voter = false;
+    n->was_voter = n->outdated = false;
     n->voted_epoch = 0;
 }
 
@@ -72,7 +78,7 @@ static void hinder_disk(const struct qnode *n)
     sim_disk_slow_drive(n->host, 0, ms * MS);
 }
 
-static void crash(struct qnode *n, bool power)
+void qnode_crash(struct qnode *n, bool power)
 {
     struct run *r = n->all->run;
     run_say(r, "node %d: %s", n->key.id, power ? "power cut" : "ends");
@@ -105,7 +111,7 @@ static void stop(struct qnode *n)
     if (!sim_run(n->all->run->w, 30 * SEC, stopped, n->life->group))
         run_fail(n->all->run, "node %d does not stop", n->key.id);
     n->all->run->sum->clean_stops++;
-    crash(n, false);
+    qnode_crash(n, false);
 }
 
 static void start_all(struct quorum *all)
@@ -124,6 +130,14 @@ static void heal(struct quorum *all)
             sim_link_cut(all->run->w, a, b, false);
             sim_link_delay(all->run->w, a, b, 0);
         }
+    }
+}
+
+void quorum_cut_off(const struct qnode *n, bool cut)
+{
+    for (uint32_t own = (uint32_t)n->key.id, other = 1; other <= n->all->n; other++) {
+        sim_link_cut(n->all->run->w, own, other, cut && other != own);
+        sim_link_cut(n->all->run->w, other, own, cut && other != own);
     }
 }
 
@@ -168,8 +182,8 @@ static void lose_something(struct qnode *n)
     if (all->loses_disks && may_lose_disk(n)) {
         run_say(all->run, "node %d loses its disk", n->key.id);
         all->run->sum->quorum_wipes++;
-        crash(n, true);
-        new_disk(n);
+        qnode_crash(n, true);
+        qnode_new_disk(n);
         qnode_start(n);
     } else if (!all->loses_disks && all->kind == QUORUM_ARBITER) {
         quorum_arbiter_wipe(all);
@@ -212,10 +226,10 @@ static void fault(struct quorum *all)
     struct qnode *n = victim(all);
     uint32_t id = (uint32_t)n->key.id, dice = run_below(r, 22);
     if (dice < 5) {
-        crash(n, dice < 3);
+        qnode_crash(n, dice < 3);
     } else if (dice < 6) {
         for (uint32_t i = 0; i < all->n; i++)
-            crash(&all->nodes[i], true);
+            qnode_crash(&all->nodes[i], true);
     } else if (dice < 7) {
         stop(n);
     } else if (dice < 11) {
@@ -250,6 +264,8 @@ static bool whole(void *arg)
     const struct quorum *all = arg;
     for (uint32_t i = 0; i < all->n; i++) {
         const struct qlife *l = all->nodes[i].life;
+        if (all->nodes[i].outdated)
+            continue;
         if (!l->raft || l->read_end < SL_MAX(all->read_end, all->acked_end) ||
             l->read_end != raft_status(l->raft)->end || !raft_status(l->raft)->caught_up ||
             raft_status(l->raft)->voter != (i < all->controllers))
@@ -258,11 +274,9 @@ static bool whole(void *arg)
     return true;
 }
 
-static void calm_down(struct quorum *all)
+void quorum_await_whole(struct quorum *all)
 {
     struct run *r = all->run;
-    r->calm = true;
-    heal(all);
     start_all(all);
     all->acked_end = 0;
     if (!sim_run(r->w, 60 * SEC, acknowledges, all))
@@ -324,16 +338,20 @@ void story_quorum(struct run *r)
     all.loses_disks = run_chance(r, 1, 2);
     sl_log_set_sink(say, &all);
     run_say(r, "kind %d, %u controllers", all.kind, all.controllers);
+    for (uint32_t i = 0; i < all.n; i++)
+        all.nodes[i] = (struct qnode){.all = &all, .key.id = (int32_t)i + 1, .port = QUORUM_PORT};
     for (uint32_t i = 0; i < all.n; i++) {
-        all.nodes[i] = (struct qnode){.all = &all, .key.id = (int32_t)i + 1, .cfg = configure(&all, i + 1)};
-        new_disk(&all.nodes[i]);
+        qnode_configure(&all.nodes[i], false);
+        qnode_new_disk(&all.nodes[i]);
     }
     if (all.kind == QUORUM_FORMED)
         form(&all);
     start_all(&all);
     for (int i = 0; i < FAULTS; i++)
         fault(&all);
-    calm_down(&all);
+    r->calm = true;
+    heal(&all);
+    quorum_await_whole(&all);
     quorum_drill(&all);
     r->sum->events = sim_world_stats(r->w)->events;
     r->sum->garbage_sectors = sim_world_stats(r->w)->garbage_sectors;

@@ -7,6 +7,8 @@
 
 enum { QUORUM_NODES = 6, QUORUM_PORT = 9093, QUORUM_OFFSETS = 1 << 16, QUORUM_EPOCHS = 1 << 12 };
 
+enum { QUORUM_TEMPTER = 99 }; // the candidate that asks each new run for a second vote
+
 enum quorum_kind {
     QUORUM_FORMED,  // by empty voters
     QUORUM_STATIC,  // kraft.version 0
@@ -45,6 +47,9 @@ struct qnode {
     bool was_voter;     // with this disk
     int32_t voted_epoch, voted_for;
     uint64_t no_arbiter_until;
+    uint16_t port;
+    bool recovers;   // its next run is `sluice recover-quorum`; false again when that has succeeded
+    bool outdated;   // it has committed records that a recovery has dropped
     uint32_t writes; // to the arbiter, under way
 };
 
@@ -68,6 +73,12 @@ struct quorum {
 
 // quorum.c
 void story_quorum(struct run *r);
+void qnode_configure(struct qnode *n, bool bootstrap_servers); // by the ports of all nodes
+void qnode_crash(struct qnode *n, bool power);
+void qnode_new_disk(struct qnode *n);
+void quorum_cut_off(const struct qnode *n, bool cut); // from all others, both ways
+// All that are not outdated commit again, reach the end of the log, and have their roles.
+void quorum_await_whole(struct quorum *all);
 // quorum_drills.c: the last act of a run, as it may leave faults in place.
 void quorum_drill(struct quorum *all);
 // quorum_node.c

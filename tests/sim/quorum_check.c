@@ -18,17 +18,20 @@ void quorum_check_status(struct qlife *l)
     struct qnode *n = l->node;
     struct quorum *all = n->all;
     const struct raft_status *s = raft_status(l->raft);
+    int32_t epoch = s->epoch % 1000000 + (s->epoch >= 1000000 ? QUORUM_EPOCHS / 2 : 0); // a recovery leaps
+    if (n->outdated)
+        return;
     if (s->failed)
         run_fail(all->run, "node %d: %s", n->key.id, s->why);
-    if (s->epoch >= QUORUM_EPOCHS || s->end >= QUORUM_OFFSETS)
+    if (epoch >= QUORUM_EPOCHS || s->end >= QUORUM_OFFSETS)
         run_fail(all->run, "the quorum does not come to rest");
     n->was_voter |= s->voter && s->caught_up;
     check_members(all, s->high_watermark);
     if (s->leader_id != n->key.id)
         return;
-    if (all->leaders[s->epoch] && all->leaders[s->epoch] != l)
+    if (all->leaders[epoch] && all->leaders[epoch] != l)
         run_fail(all->run, "node %d is the second leader of epoch %d", n->key.id, s->epoch);
-    all->leaders[s->epoch] = l;
+    all->leaders[epoch] = l;
     if (l->led_epoch != s->epoch) {
         l->led_epoch = s->epoch;
         l->led_from = s->end;

@@ -107,10 +107,102 @@ static void leader_is_cut_off(struct drill *d)
     holds(d, 8, "while a node is cut off");
 }
 
+static void crash_all(struct quorum *all)
+{
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++)
+        qnode_crash(n, true);
+}
+
+// Every controller moves, and only controller.quorum.bootstrap.servers says where.
+static void all_move(struct drill *d)
+{
+    struct quorum *all = d->all;
+    if (all->kind == QUORUM_STATIC || all->kind == QUORUM_ARBITER)
+        return;
+    crash_all(all);
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++)
+        n->port++;
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++)
+        qnode_configure(n, true);
+    quorum_await_whole(all);
+}
+
+static bool recovered(void *node)
+{
+    return !((const struct qnode *)node)->recovers;
+}
+
+// The power fails during the first attempts. What the survivor lacks never happened.
+static void recover(struct qnode *survivor, int64_t end)
+{
+    struct quorum *all = survivor->all;
+    survivor->recovers = true;
+    for (uint64_t ns = MS; survivor->recovers; ns += run_below(all->run, 2000000)) {
+        qnode_start(survivor);
+        sim_run(all->run->w, ns, recovered, survivor);
+        qnode_crash(survivor, true);
+    }
+    for (int64_t offset = end; offset < QUORUM_OFFSETS; offset++)
+        all->digests[offset] = all->acked[offset] = 0;
+    all->read_end = end;
+}
+
+// Told of the new epoch, but not of its leader, a majority of the old voters must elect nobody. Then each must stop.
+static void outdated_return(struct quorum *all, struct qnode *survivor)
+{
+    struct run *r = all->run;
+    quorum_cut_off(survivor, true);
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++) {
+        if (n == survivor)
+            continue;
+        n->voted_epoch = status_of(survivor)->epoch;
+        n->voted_for = QUORUM_TEMPTER;
+        qnode_start(n);
+    }
+    sim_run(r->w, 5 * SEC, NULL, NULL);
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++)
+        if (status_of(n)->epoch != status_of(survivor)->epoch)
+            run_fail(r, "node %d has held an election beside the recovered quorum", n->key.id);
+    quorum_cut_off(survivor, false);
+    sim_run(r->w, 8 * SEC, NULL, NULL);
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++)
+        if (n != survivor && !strstr(status_of(n)->why, "recover-quorum"))
+            run_fail(r, "node %d does not report that the recovery has dropped its records", n->key.id);
+}
+
+// A follower that has missed the last records is made the only voter. The others come back as they were, and then empty.
+static void quorum_is_lost(struct drill *d)
+{
+    struct quorum *all = d->all;
+    struct qnode *survivor = d->follower;
+    if (all->kind == QUORUM_ARBITER)
+        return;
+    quorum_cut_off(survivor, true);
+    holds(d, 4, "without one follower");
+    int64_t end = status_of(survivor)->end;
+    crash_all(all);
+    quorum_cut_off(survivor, false);
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++)
+        n->outdated = n != survivor;
+    recover(survivor, end);
+    qnode_start(survivor);
+    sim_run(all->run->w, 2 * SEC, NULL, NULL);
+    if (!status_of(survivor)->leading || survivor->life->read_end < end)
+        run_fail(all->run, "node %d does not lead with all its records after the recovery", survivor->key.id);
+    outdated_return(all, survivor);
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++) {
+        if (n == survivor)
+            continue;
+        qnode_crash(n, true);
+        qnode_new_disk(n);
+    }
+    quorum_await_whole(all);
+}
+
 void quorum_drill(struct quorum *all)
 {
-    static void (*const drills[])(struct drill *) = {leader_hangs, follower_hangs, disks_are_slow,
-                                                     leader_is_cut_off};
+    static void (*const drills[])(struct drill *) = {leader_hangs,      follower_hangs, disks_are_slow,
+                                                     leader_is_cut_off, all_move,       quorum_is_lost};
     struct drill d = {.all = all};
     uint32_t which = (uint32_t)(all->run->seed / QUORUM_KINDS % SL_ARRAY_LEN(drills));
     run_say(all->run, "drill %u", which);

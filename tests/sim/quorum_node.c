@@ -3,6 +3,7 @@
 
 #include "engine/io/fiber.h"
 #include "engine/raft/format.h"
+#include "engine/raft/recover.h"
 #include "proto/gen/api_versions_response.h"
 #include "proto/gen/remove_raft_voter_request.h"
 #include "proto/gen/request_header.h"
@@ -174,7 +175,7 @@ static void tempt(struct qlife *l)
 {
     const struct qnode *n = l->node;
     struct kp_vote_request_partition_data part = {.replica_epoch = n->voted_epoch,
-                                                  .replica_id = 99,
+                                                  .replica_id = QUORUM_TEMPTER,
                                                   .voter_directory_id = n->key.dir,
                                                   .last_offset_epoch = n->voted_epoch - 1,
                                                   .last_offset = QUORUM_OFFSETS};
@@ -302,13 +303,19 @@ static void live(void *arg)
     }
     if (raft_open(&o, &l->raft, err, sizeof(err)))
         run_fail(n->all->run, "node %d does not start: %s", n->key.id, err);
+    if (n->recovers) {
+        SL_ASSERT(raft_is_only_voter(l->raft) || !raft_recover(l->raft));
+        n->recovers = false;
+        return;
+    }
     raft_start(l->raft, l->r);
     if (n->voted_epoch)
         tempt(l);
-    l->listener = io_listen(io, "", QUORUM_PORT, 128);
+    l->listener = io_listen(io, "", n->port, 128);
     l->accept.done = on_accept;
     io_accept(io, &l->accept, l->listener);
-    work(l);
+    if (!n->outdated)
+        work(l);
     l->worker = NULL;
 }
 

@@ -20,6 +20,8 @@ const struct cli_program command_programs[] = {
     {"import-zookeeper", "[OPTIONS] DIRECTORY", "take over a directory that Kafka left in ZooKeeper mode",
      command_import_zookeeper},
     {"log", "dump|check", "print or verify the files of log directories", command_log},
+    {"recover-quorum", "-c FILE", "make the surviving controller the only voter of a lost quorum",
+     command_recover_quorum},
     {"version", "", "print the version and what this build was made with", command_version},
 };
 const size_t command_programs_n = SL_ARRAY_LEN(command_programs);

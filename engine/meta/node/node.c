@@ -112,6 +112,8 @@ static void on_stop(struct service *svc)
     struct node *n = SL_CONTAINER_OF(svc, struct node, svc);
     SL_ASSERT(n->phase == NODE_RUNNING);
     n->phase = NODE_LEAVING;
+    if (SL_CANARY(RESIGN_BEFORE_HAND_OVER))
+        raft_resign(n->raft, true);
     node_wake(n);
     if (!fiber_spawn(n->m->r, stop_fiber, n, 0))
         sl_panic("node: out of memory for a fiber");

@@ -43,6 +43,7 @@ static const struct plot {
     {plot_stale_witness, SL_CANARY_STALE_WITNESS_BELIEVED},
     {plot_heard_before_image, SL_CANARY_RESUME_BY_OLD_IMAGE},
     {plot_refused_proposal, SL_CANARY_REFUSAL_KEEPS_EPOCH},
+    {plot_controller_stops, SL_CANARY_RESIGN_BEFORE_HAND_OVER},
     {plot_answer_before_image, SL_CANARY_SHRINK_BY_ANSWER},
     {plot_damaged_batch, SL_CANARY_ONE_STOPS_ALL},
     {plot_next_coordinator, SL_CANARY_COORD_LOADS_TO_HW},

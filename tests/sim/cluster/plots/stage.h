@@ -129,6 +129,8 @@ void plot_no_controller(struct stage *s);
 void plot_stale_witness(struct stage *s);
 void plot_heard_before_image(struct stage *s);
 void plot_refused_proposal(struct stage *s);
+// quorum.c
+void plot_controller_stops(struct stage *s);
 // leaders.c
 void plot_answer_before_image(struct stage *s);
 void plot_damaged_batch(struct stage *s);

@@ -1,0 +1,56 @@
+// Recovery of a lost quorum: one control batch that names the survivor as the only voter.
+//
+// Other nodes may hold records that the survivor lacks, and may come back. So the batch's epoch leaps far ahead of any that they can
+// reach, and the leap shows them what has happened, also after the batch itself has gone into a snapshot. A node whose log ends
+// before the leap does not stand for election, and follows only if its log is a prefix of the leader's. Otherwise it stops.
+#include "engine/raft/recover.h"
+
+#include "engine/raft/raft_private.h"
+
+// Half of it counts as a leap: the others may have held elections that the survivor has missed.
+enum { LEAP = 10000000 };
+
+bool raft_leapt_since(const struct raft *q, int32_t epoch)
+{
+    return q->log.end && q->epoch - epoch >= LEAP / 2;
+}
+
+int32_t raft_last_epoch(const struct raft *q)
+{
+    return rlog_end(&q->log).epoch;
+}
+
+bool raft_is_only_voter(const struct raft *q)
+{
+    return voters_only_self(q) && !raft_leapt_since(q, raft_last_epoch(q));
+}
+
+int raft_recover(struct raft *q)
+{
+    SL_ASSERT(!q->fiber && q->controller && q->log.end && !q->o.arbiter);
+    if (q->epoch > INT32_MAX - 2 * LEAP)
+        return -ERANGE;
+    struct voter_set alone = {.n = 1, .v = {q->self}};
+    struct record_voter self = {.id = q->self.key.id};
+    struct batch_options o = BATCH_OPTIONS_DEFAULT;
+    const uint8_t *batch = NULL;
+    size_t n = 0;
+    int64_t now = reactor_wall_ms(q->r);
+    o.base_offset = q->log.end;
+    o.leader_epoch = q->epoch + LEAP;
+    o.control = true;
+    int rc = batch_builder_leader_change(&q->builder, now, self.id, &self, 1, &self, 1);
+    rc = rc ? rc : voters_put(&q->builder, now, &alone, !q->sets_n);
+    rc = rc ? rc : batch_builder_finish(&q->builder, &o, NULL, &batch, &n);
+    if (rc)
+        return rc;
+    // sluice.tail takes both at once. The next start finds the epoch in the log, so quorum-state needs no change.
+    q->log.committed = q->log.end + q->builder.count;
+    return rlog_append(&q->log, batch, n);
+}
+
+void raft_close(struct raft *q)
+{
+    (void)rlog_close(&q->log);
+    raft_destroy(q);
+}

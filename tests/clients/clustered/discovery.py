@@ -1,0 +1,82 @@
+"""How nodes find each other: host names with several addresses or none, and controllers that have all moved."""
+
+from clustered.quorum import formats, without_named_voters
+from lib.cluster import BOTH, Cluster, run
+from lib.network import ip, new_namespace
+from lib.results import same
+from lib.wait import free_port
+
+
+def with_hosts(path):
+    """A command prefix: the program has `path` as its /etc/hosts."""
+    return ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', str(path)]
+
+
+def several_addresses(ctx):
+    """The name does not resolve at first. Then it has an IPv6 and an IPv4 address that are closed, and the one in use."""
+    hosts = ctx.tmp / "hosts"
+    hosts.write_text("")
+    with new_namespace():
+        c = Cluster(ctx, {"min.insync.replicas": 2, "controller.quorum.fetch.timeout.ms": 2000})
+        nodes = [c.add(BOTH) for _ in range(2)]
+        c.config["controller.quorum.voters"] = ",".join(f"{n.id}@twice:{n.controller_port}" for n in nodes)
+        for n in nodes:
+            n.wrapper = with_hosts(hosts)
+            n.config["advertised.listeners"] = f"PLAINTEXT://twice:{n.port},CONTROLLER://twice:{n.controller_port}"
+            n.spawn()
+        c.until(lambda: all("host name does not resolve host=twice" in n.said() for n in nodes), "the warning")
+        hosts.write_text("::1 twice\n127.0.0.2 twice\n127.0.0.1 twice\n")
+        c.start()
+        c.create("orders", 1, 2)
+        c.write("orders", b"replicated")
+        run([*with_hosts(hosts), ctx.build / "sluice", "cluster", "-b", f"twice:{nodes[0].port}"])
+        c.stop()
+
+
+def silent_address(ctx):
+    """Packets to the name's first address vanish."""
+    hosts = ctx.tmp / "hosts"
+    hosts.write_text("10.78.0.2 twice\n10.79.0.1 twice\n")
+    with new_namespace():
+        ip("link add void type veth peer name sink", "link set void up", "link set sink up", "addr add 10.78.0.1/24 dev void")
+        ip("neigh add 10.78.0.2 lladdr 02:00:00:00:00:02 dev void", "addr add 10.79.0.1/32 dev lo")
+        order = ctx.tmp / "gai.conf"
+        order.write_text("precedence ::ffff:10.78.0.2/128 100\nprecedence ::ffff:0:0/96 10\n")
+        prefix = [*with_hosts(hosts), "sh", "-c", 'mount --bind "$0" /etc/gai.conf && exec "$@"', str(order)]
+        same("10.78.0.2", run([*prefix, "getent", "ahosts", "twice"]).split()[0], "the first address")
+        c = Cluster(ctx)
+        nodes = [c.add(BOTH) for _ in range(2)]
+        c.config["controller.quorum.voters"] = ",".join(f"{n.id}@twice:{n.controller_port}" for n in nodes)
+        for n in nodes:
+            n.host, n.wrapper = "10.79.0.1", prefix
+        c.start()
+        run([*prefix, ctx.build / "sluice", "cluster", "-b", f"twice:{nodes[0].port}"])
+        c.stop()
+
+
+def all_controllers_move(ctx):
+    """The metadata log has only their old addresses, and controller.quorum.bootstrap.servers names no ids."""
+    c = without_named_voters(ctx)
+    c.config["controller.quorum.fetch.timeout.ms"] = 2000
+    for n in c.nodes:
+        formats(n, 0, "Formatted", "-I", ",".join(f"{k.id}@{k.host}:{k.controller_port}:{str(k.id) * 21}A" for k in c.nodes))
+    c.start()
+    c.create("orders")
+    offset = c.write("orders", b"kept")
+    c.stop()
+    for n in c.nodes:
+        n.controller_port = free_port()
+    c.config["controller.quorum.bootstrap.servers"] = ",".join(f"{n.host}:{n.controller_port}" for n in c.nodes)
+    c.start()
+    same(b"kept", c.read("orders", offset), "the record")
+    request = {"Topics": [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]}
+
+    def logged_ports():
+        return {v["NodeId"]: v["Listeners"][0]["Port"] for v in c.node(1).call("DescribeQuorum", 2, request)["Nodes"]}
+
+    c.until(lambda: logged_ports() == {n.id: n.controller_port for n in c.nodes}, "the log to have the new addresses")
+    c.stop()
+
+
+CASES = [several_addresses]
+LONG = [silent_address, all_controllers_move]
