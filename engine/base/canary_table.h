@@ -117,6 +117,7 @@
     X(QUORUM_OLD_VOTERS_STAND, "quorum: voters from before a recovery stand in the epochs after it")         \
     X(QUORUM_OLD_LOG_REPLACED, "quorum: a log from before a recovery is silently truncated or replaced")     \
     X(QUORUM_LOGGED_ADDRESS_ONLY, "quorum: a voter is looked for only at the address in the log")            \
+    X(QUORUM_HASTY_ELECTION, "quorum: an election does not wait for slow disks to store the votes")          \
     X(ZK_DROPS_MAJORITY, "quorum: a leader that is cut off drops the running majority at once")              \
     X(ZK_EPOCH_RESTARTS, "quorum: the epoch in ZooKeeper does not go on from the log's")                     \
     X(ZK_LOSS_DECIDES, "quorum: a write to ZooKeeper whose answer was lost counts as done")                  \

@@ -30,7 +30,7 @@ void raft_peer_send(struct raft_peer *p, int16_t api, const void *request, raft_
     p->busy = true;
     p->on_answer = fn;
     p->role_generation = q->role_generation;
-    p->deadline = raft_now(q) + q->request_ns;
+    p->deadline = raft_now(q) + q->request_ns + (q->role == ROLE_CANDIDATE ? q->slack : 0);
     (void)raft_due(q, p->deadline);
     if (kp_message_find(KP_KIND_REQUEST, api)->size(request, version) < 0) {
         on_done(&p->call, -EPROTONOSUPPORT, NULL, 0);

@@ -140,6 +140,7 @@ struct raft {
     uint64_t role_generation; // counts changes of role or epoch
     uint32_t idle_changes;    // role changes since the leader was heard or the epoch changed
     uint64_t role_since, deadline;
+    uint64_t slack; // added to the timeouts of this role's election, for slow disks
     int32_t epoch, leader_id;
     struct raft_key voted;
     struct raft_address leader_address;

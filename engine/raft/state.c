@@ -112,6 +112,12 @@ static void log_change(struct raft *q, enum raft_role role, int32_t epoch, int32
         sl_log(SL_INFO, "quorum", "node %d leads the metadata log epoch=%d", leader_id, epoch);
 }
 
+// A voter stores twice before it responds, and the winner once more. Their disks are likely to be as slow as this one, unless it hung.
+static uint64_t slack_for(const struct raft *q, uint64_t store_ns)
+{
+    return store_ns < 3 * q->fetch_ns && !SL_CANARY(QUORUM_HASTY_ELECTION) ? 3 * store_ns : 0;
+}
+
 void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)
 {
     if (q->status.failed)
@@ -133,10 +139,13 @@ void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t lea
     sbuf_free(&q->download);
     memset(q->ballots, 0, sizeof(q->ballots));
     memset(q->announce_at, 0, sizeof(q->announce_at));
+    uint64_t began = raft_now(q);
     raft_state_store(q);
     q->role_since = raft_now(q);
-    q->deadline = q->role_since +
-                  (role == ROLE_FOLLOWER ? q->fetch_ns : q->election_ns + raft_random(q, q->election_ns));
+    q->slack = slack_for(q, q->role_since - began);
+    q->deadline =
+        q->role_since +
+        (role == ROLE_FOLLOWER ? q->fetch_ns : q->election_ns + raft_random(q, q->election_ns) + q->slack);
     raft_publish(q);
     raft_wake(q);
 }

@@ -18,7 +18,7 @@ static void find_leader(struct drill *d)
 {
     d->epoch = 0;
     for (struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->controllers; n++)
-        if (status_of(n)->leading && status_of(n)->epoch > d->epoch) {
+        if (n->life && status_of(n)->leading && status_of(n)->epoch > d->epoch) {
             d->leader = n;
             d->epoch = status_of(n)->epoch;
         }
@@ -31,7 +31,7 @@ static bool replaced(void *arg)
 {
     const struct drill *d = arg;
     for (const struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->controllers; n++)
-        if (n != d->leader && status_of(n)->leading)
+        if (n != d->leader && n->life && status_of(n)->leading)
             return true;
     return false;
 }
@@ -87,6 +87,29 @@ static void disks_are_slow(struct drill *d)
     for (struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->n; n++)
         sim_disk_slow_drive(n->host, 0, 0);
     holds(d, 4, "over slow disks");
+}
+
+// The voter whose disk hangs does not know it yet, and may be the first to stand.
+static void election_beside_hanging_disk(struct drill *d)
+{
+    if (d->all->controllers < (d->all->kind == QUORUM_ARBITER ? 3 : 5))
+        return;
+    sim_disk_freeze_drive(d->follower->host, 0, true);
+    struct qnode *frozen = d->follower;
+    qnode_crash(d->leader, false);
+    await_successor(d, 8, "the leader ended beside a hanging disk");
+    holds(d, 4, "while a voter's disk hangs");
+    sim_disk_freeze_drive(frozen->host, 0, false);
+    holds(d, 4, "after a voter's disk thawed");
+}
+
+static void election_on_slow_disks(struct drill *d)
+{
+    for (struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->n; n++)
+        sim_disk_slow_drive(n->host, 0, 400 * MS);
+    qnode_crash(d->leader, false);
+    await_successor(d, 60, "the leader ended over slow disks");
+    holds(d, 15, "after an election over slow disks");
 }
 
 // Nothing reaches the leader, nothing leaves it, or its port is blocked. With an arbiter a tie of two goes to the leader.
@@ -201,8 +224,14 @@ static void quorum_is_lost(struct drill *d)
 
 void quorum_drill(struct quorum *all)
 {
-    static void (*const drills[])(struct drill *) = {leader_hangs,      follower_hangs, disks_are_slow,
-                                                     leader_is_cut_off, all_move,       quorum_is_lost};
+    static void (*const drills[])(struct drill *) = {leader_hangs,
+                                                     follower_hangs,
+                                                     disks_are_slow,
+                                                     leader_is_cut_off,
+                                                     all_move,
+                                                     quorum_is_lost,
+                                                     election_beside_hanging_disk,
+                                                     election_on_slow_disks};
     struct drill d = {.all = all};
     uint32_t which = (uint32_t)(all->run->seed / QUORUM_KINDS % SL_ARRAY_LEN(drills));
     run_say(all->run, "drill %u", which);

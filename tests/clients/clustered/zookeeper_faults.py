@@ -4,7 +4,7 @@ import contextlib
 import socket
 
 from clustered.zookeeper import ALONE, brokers, shown
-from lib import network
+from lib import network, spec
 from lib.loopdisk import Disk, command
 from lib.results import check, same
 from lib.zookeeper_server import Server
@@ -54,7 +54,8 @@ def controller_disk_hangs(ctx):
         command("fsfreeze", "--freeze", disk.dir)
         try:
             topic = {"Name": "first-write", "NumPartitions": 1, "ReplicationFactor": 1}
-            second.call("CreateTopics", 7, {"Topics": [topic], "timeoutMs": 1000})
+            with contextlib.suppress(spec.Closed):
+                second.call("CreateTopics", 7, {"Topics": [topic], "timeoutMs": 1000})
             c.until(lambda: zk.get("/controller").get("brokerid") == second.id, "the second broker to take over")
             check("metadata log disk stalled" in first.said(), "the stall is not logged")
         finally:
