@@ -93,6 +93,7 @@
     X(SILENT_SOLE_HEIR, "controller: a broker that may be dead becomes the only replica that may lead")      \
     X(UNCLEAN_TAKES_ANY, "controller: an unclean election does not compare the replicas' logs")              \
     X(UNCLEAN_TAKES_EMPTY, "controller: an unclean election takes an empty replica that is back first")      \
+    X(SURVEYS_ALTERNATE, "controller: logs are queried for some of the waiting elections only")              \
     X(PREFERRED_WAITS, "controller: after a restart of all, preferred leaders wait for the periodic check")  \
     X(RESIGN_BEFORE_HAND_OVER, "a stopping controller resigns before its broker has handed over")            \
     X(DECIDE_TWICE, "controller: the next decision does not wait until a new topic is committed")            \

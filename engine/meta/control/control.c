@@ -172,9 +172,11 @@ static void elect_leaderless(struct meta *m)
     begin(m, &d);
     d.logs = log_survey_results(used);
     bool more = rule_leaderless(&d);
+    // The elections that were put off would be missing from a survey begun now, and ask for the next one: the next tick has all.
+    bool surveys = d.wanted && (!d.recheck || SL_CANARY(SURVEYS_ALTERNATE));
     if (d.wanted || !more) {
         log_survey_free(used);
-        c->periodic = d.wanted ? log_survey_start(c->surveys, &d, resume_periodic, c) : NULL;
+        c->periodic = surveys ? log_survey_start(c->surveys, &d, resume_periodic, c) : NULL;
     }
     if (!more)
         c->leaderless_at = d.now + (d.recheck ? RECHECK_MS * MS : leaderless_interval(m));

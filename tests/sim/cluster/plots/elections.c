@@ -45,20 +45,21 @@ static void configure_by(struct stage *s,
 }
 
 // ---- the operator -----------------------------------------------------------------------------------------------------------
-static void allow_unclean(struct stage *s)
+static void allow_unclean(struct stage *s, const char *topic)
 {
     struct kp_incremental_alter_configs_request_alterable_config config = {
         .name = KP_STR_LIT("unclean.leader.election.enable"), .value = KP_STR_LIT("true")};
     struct kp_incremental_alter_configs_request_alter_configs_resource of = {.resource_type = META_RES_TOPIC,
-                                                                             .resource_name = KP_STR_LIT("t"),
+                                                                             .resource_name =
+                                                                                 kp_str_of(topic),
                                                                              .configs = &config,
                                                                              .configs_n = 1};
     struct kp_incremental_alter_configs_request request = {.resources = &of, .resources_n = 1};
     struct kp_incremental_alter_configs_response m;
-    run_say(s->r, "t gets unclean.leader.election.enable=true");
+    run_say(s->r, "%s gets unclean.leader.election.enable=true", topic);
     if (!stage_ask(s, STAGE_CONTROLLER, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &request, &m) ||
         m.responses[0].error_code)
-        run_fail(s->r, "t is not altered");
+        run_fail(s->r, "%s is not altered", topic);
 }
 
 static bool elect_unclean(struct stage *s)
@@ -196,7 +197,7 @@ void plot_unclean_election(struct stage *s)
     if (way == 0)
         interrupt_election(s);
     if (way < 2)
-        allow_unclean(s);
+        allow_unclean(s, "t");
     else if (!elect_unclean(s))
         run_fail(s->r, "the unclean election fails");
     stage_verify(s, "t");
@@ -207,13 +208,41 @@ void plot_empty_returns_first(struct stage *s)
 {
     stage_up(s, "412");
     stage_create(s, "t", "12", "1");
-    allow_unclean(s);
+    allow_unclean(s, "t");
     stop_in_turn(s, "12", 1);
     wipe(s, 1);
     stage_up(s, "1");
     stage_pass(s, STAGE_SESSION_MS * MS / 5);
     stage_up(s, "2");
     stage_verify(s, "t");
+}
+
+// Two elections are put off for node 2. The second becomes due while the logs of the first are being queried.
+void plot_two_elections_wait(struct stage *s)
+{
+    stage_up(s, "4123");
+    stage_create(s, "t", "12", "1");
+    stage_create(s, "u", "32", "1");
+    stage_stop(s, 2);
+    stage_write(s, "t");
+    stage_write(s, "u");
+    stop_in_turn(s, "13", 0);
+    allow_unclean(s, "t");
+    allow_unclean(s, "u");
+    wipe(s, 1);
+    wipe(s, 3);
+    stage_pass(s, STAGE_SESSION_MS * MS);
+    sim_hold_request(s->r->w, STAGE_CONTROLLER, 1, KEY_LIST_OFFSETS);
+    stage_up(s, "1");
+    STAGE_AWAIT(s, !sim_hold_pending(s->r->w), "the log of node 1 is never queried");
+    stage_up(s, "3");
+    sim_release_requests(s->r->w);
+    uint64_t before = sim_world_stats(s->r->w)->connects;
+    stage_pass(s, STAGE_SESSION_MS * MS / 4);
+    uint64_t connects = sim_world_stats(s->r->w)->connects - before;
+    if (connects > 20)
+        run_fail(s->r, "the controller queries logs without a pause: %llu connections",
+                 (unsigned long long)connects);
 }
 
 // All brokers restart, and the preferred leader comes last.

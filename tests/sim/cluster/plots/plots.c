@@ -24,6 +24,7 @@ static const struct plot {
     {plot_all_killed_one_wiped, SL_CANARY_SILENT_SOLE_HEIR},
     {plot_unclean_election, SL_CANARY_UNCLEAN_TAKES_ANY},
     {plot_empty_returns_first, SL_CANARY_UNCLEAN_TAKES_EMPTY},
+    {plot_two_elections_wait, SL_CANARY_SURVEYS_ALTERNATE},
     {plot_cold_start, SL_CANARY_PREFERRED_WAITS},
     {plot_created_twice, SL_CANARY_DECIDE_TWICE},
     {plot_full_leader, SL_CANARY_FULL_DISK_LEADS},

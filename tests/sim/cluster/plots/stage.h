@@ -110,6 +110,7 @@ void plot_wiped_without_elr(struct stage *s);
 void plot_all_killed_one_wiped(struct stage *s);
 void plot_unclean_election(struct stage *s);
 void plot_empty_returns_first(struct stage *s);
+void plot_two_elections_wait(struct stage *s);
 void plot_cold_start(struct stage *s);
 // health.c
 void plot_full_leader(struct stage *s);
