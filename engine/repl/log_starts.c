@@ -2,27 +2,49 @@
 // So it asks its leaders for their log start offsets instead.
 #include "engine/repl/repl_private.h"
 
+#include "engine/base/sort.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/list_offsets_request.h"
 #include "proto/gen/list_offsets_response.h"
+
+#include <stdlib.h>
+#include <string.h>
 
 typedef struct kp_list_offsets_request_list_offsets_topic out_topic;
 typedef struct kp_list_offsets_request_list_offsets_partition out_part;
 
 enum { EVERY_MS = 2000, ASK_MS = 2000, OFFSET_EARLIEST = -2 };
 
-// The request to one leader. Each partition is a topic of its own there, and the response has their order.
+struct start {
+    struct kp_str topic;
+    struct sl_uuid topic_id;
+    int32_t partition, leader_epoch;
+};
+// The partitions of one leader, sorted by topic and number.
 struct starts {
-    const struct meta_image *img; // while it is built
+    const struct meta_image *img; // while they are collected
     int32_t leader;
     struct arena arena;
-    out_topic *topics; // NULL: they are counted
-    struct start {
-        struct sl_uuid topic_id;
-        out_part part;
-    } * v;
-    int32_t n;
+    struct start *v; // NULL: they are counted
+    size_t n;
 };
+
+static void *array(struct starts *s, size_t n, size_t size)
+{
+    void *p = arena_zalloc(&s->arena, n * size);
+    if (!p)
+        sl_panic("repl: out of memory for a request");
+    return p;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct start *x = a, *y = b;
+    if (x->topic.n != y->topic.n)
+        return x->topic.n < y->topic.n ? -1 : 1;
+    int order = memcmp(x->topic.p, y->topic.p, (size_t)x->topic.n);
+    return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
 
 static void add(void *arg, struct part *p)
 {
@@ -33,52 +55,57 @@ static void add(void *arg, struct part *p)
     if (replica_disk_is_healthy(p) || !t || (uint32_t)index >= t->partitions_n ||
         t->partitions[index].leader != s->leader)
         return;
-    if (s->topics) {
-        const char *name = arena_strndup(&s->arena, t->name, t->name_len);
-        if (!name)
-            return;
-        s->v[s->n] = (struct start){t->id,
-                                    {.partition_index = index,
-                                     .current_leader_epoch = t->partitions[index].leader_epoch,
-                                     .timestamp = OFFSET_EARLIEST}};
-        s->topics[s->n] =
-            (out_topic){.name = kp_str_of(name), .partitions = &s->v[s->n].part, .partitions_n = 1};
+    if (s->v) {
+        const char *name = memcpy(array(s, t->name_len + 1u, 1), t->name, t->name_len);
+        s->v[s->n] = (struct start){kp_str_of(name), t->id, index, t->partitions[index].leader_epoch};
     }
     s->n++;
 }
 
-static bool collect(struct replicator *x, struct starts *s)
+// False: there are none.
+static bool collect(struct replicator *x, struct starts *s, struct kp_list_offsets_request *m)
 {
     replica_each(x->shard, add, s);
-    size_t most = (size_t)s->n;
+    if (!s->n)
+        return false;
+    out_part *parts = array(s, s->n, sizeof(*parts));
+    m->topics = array(s, s->n, sizeof(out_topic));
+    s->v = array(s, s->n, sizeof(*s->v));
     s->n = 0;
-    s->v = most ? arena_alloc(&s->arena, most * sizeof(*s->v)) : NULL;
-    s->topics = s->v ? arena_alloc(&s->arena, most * sizeof(*s->topics)) : NULL;
-    if (s->topics)
-        replica_each(x->shard, add, s);
-    return s->n > 0;
+    replica_each(x->shard, add, s);
+    sl_sort(s->v, s->n, sizeof(*s->v), by_name);
+    for (size_t i = 0; i < s->n; i++) {
+        parts[i] = (out_part){.partition_index = s->v[i].partition,
+                              .current_leader_epoch = s->v[i].leader_epoch,
+                              .timestamp = OFFSET_EARLIEST};
+        if (!i || !kp_str_eq(s->v[i].topic, s->v[i - 1].topic))
+            m->topics[m->topics_n++] = (out_topic){.name = s->v[i].topic, .partitions = &parts[i]};
+        m->topics[m->topics_n - 1].partitions_n++;
+    }
+    return true;
 }
 
 static void take(struct replicator *x, const struct starts *s, const struct kp_list_offsets_response *m)
 {
-    for (int32_t i = 0; i < SL_MIN(s->n, m->topics_n); i++) {
-        const out_part *asked = &s->v[i].part;
-        const struct kp_list_offsets_response_list_offsets_partition_response *in = m->topics[i].partitions;
-        if (m->topics[i].partitions_n == 1 && kp_str_eq(m->topics[i].name, s->topics[i].name) &&
-            in->partition_index == asked->partition_index && !in->error_code)
-            replica_learn_start(x->shard, &s->v[i].topic_id, asked->partition_index,
-                                asked->current_leader_epoch, in->offset);
-    }
+    for (int32_t t = 0; t < m->topics_n; t++)
+        for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
+            const struct kp_list_offsets_response_list_offsets_partition_response *in =
+                &m->topics[t].partitions[i];
+            const struct start key = {.topic = m->topics[t].name, .partition = in->partition_index};
+            const struct start *asked = bsearch(&key, s->v, s->n, sizeof(key), by_name);
+            if (asked && !in->error_code)
+                replica_learn_start(x->shard, &asked->topic_id, asked->partition, asked->leader_epoch,
+                                    in->offset);
+        }
 }
 
 static void ask(struct replicator *x, const struct meta_broker *leader)
 {
     struct starts s = {.img = meta_image_get(x->r), .leader = leader->id};
     const struct meta_endpoint *at = meta_find_endpoint(leader, cfg_inter_broker(x->cfg)->name);
+    struct kp_list_offsets_request request = {.replica_id = s.img->node_id};
     arena_init(&s.arena, REPL_ARENA_MAX);
-    if (at && leader->id != s.img->node_id && collect(x, &s)) {
-        struct kp_list_offsets_request request = {
-            .replica_id = s.img->node_id, .topics = s.topics, .topics_n = s.n};
+    if (at && leader->id != s.img->node_id && collect(x, &s, &request)) {
         struct kp_list_offsets_response m;
         struct peer peer;
         peer_init(&peer, x->r, x->cfg, PEER_BROKER, "replica");

@@ -1,6 +1,8 @@
 // The metrics endpoint: pages, bad requests, slow ones, too many at once, and stage stamps of a produce.
 #include "tests/rig/net.h"
 
+#include "engine/shard/health.h"
+
 enum { HTTP_PORT = 19464 };
 static const char *const http_cfg[] = {"sluice.metrics.listener=127.0.0.1:19464", NULL};
 
@@ -74,6 +76,30 @@ static void readiness(void **state)
     rig_down(&g);
 }
 
+// Also on a listener without a host.
+static void trouble_is_reported(void **state)
+{
+    static const char *const cfg[] = {"sluice.metrics.listener=:19464", NULL};
+    static struct health h = {.dirs = {{.path = "/a", .state = DIR_FULL}}};
+    struct rig g;
+    rig_up(&g, &(struct rig_opts){.seed = 7, .cfg = cfg});
+    g.nets[0]->cfg.health = &h;
+    const char *t = ask(&g, "GET /readyz HTTP/1.1\r\n\r\n");
+    starts(t, "HTTP/1.1 200 OK\r\n"); // consumers and deletions need a full broker
+    assert_non_null(strstr(t, "log directory /a is full"));
+    h.dirs[0].state = DIR_STALLED;
+    t = ask(&g, "GET /readyz HTTP/1.1\r\n\r\n");
+    starts(t, "HTTP/1.1 503 ");
+    assert_non_null(strstr(t, "log directory /a is stalled"));
+    h.dirs[0].state = DIR_HEALTHY;
+    h.membership = MEMBERSHIP_FENCED;
+    t = ask(&g, "GET /readyz HTTP/1.1\r\n\r\n");
+    starts(t, "HTTP/1.1 503 ");
+    assert_non_null(strstr(t, "the broker is fenced"));
+    starts(ask(&g, "GET /healthz HTTP/1.1\r\n\r\n"), "HTTP/1.1 200 OK\r\n");
+    rig_down(&g);
+}
+
 static void who_says_nothing_is_closed(void **state)
 {
     struct rig g;
@@ -130,7 +156,7 @@ static void a_produce_is_stamped(void **state)
 
 static void bad_addresses(void **state)
 {
-    static const char *const bad[] = {"x", "127.0.0.1:", "127.0.0.1:0", "127.0.0.1:65536", ":1", "h:1x"};
+    static const char *const bad[] = {"x", "127.0.0.1:", "127.0.0.1:0", "127.0.0.1:65536", ":", "h:1x"};
     for (size_t i = 0; i < SL_ARRAY_LEN(bad); i++) {
         struct rig g;
         char pair[64], err[256] = "";
@@ -153,6 +179,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pages),
         cmocka_unit_test(readiness),
+        cmocka_unit_test(trouble_is_reported),
         cmocka_unit_test(who_says_nothing_is_closed),
         cmocka_unit_test(a_stop_does_not_wait),
         cmocka_unit_test(a_produce_is_stamped),
