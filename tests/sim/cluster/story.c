@@ -10,12 +10,9 @@
 
 static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
 
-// These occur only when --with names them.
-static const uint32_t ON_REQUEST = WITHOUT_FULL_LEADER;
-
 bool cluster_has(const struct cluster *c, uint32_t part)
 {
-    return c->r->with & part || !((c->r->without | ON_REQUEST) & part);
+    return !(c->r->without & part);
 }
 
 // In one of so many seeds, or as --with and --without say.
