@@ -206,11 +206,13 @@ void progress_choose(struct cluster *c)
         if (forced ? forced & f->part : cluster_has(c, f->part))
             choice[n++] = f;
     c->fault = n ? choice[run_below(c->r, n)] : NULL;
-    // As with the defaults, a leader finds that it is cut off before it would drop its followers from the ISR.
-    if (c->fault && cuts_links(c->fault) && !c->default_timeouts) {
-        c->session_ms = 1000;
+    if (!c->fault || c->default_timeouts)
+        return;
+    // The timeouts keep the order of the defaults: a session outlasts a change of the quorum, and a leader finds that it is cut off
+    // before it would drop its followers from the ISR.
+    c->session_ms = 1500;
+    if (cuts_links(c->fault))
         c->lag_ms = 3000;
-    }
 }
 
 void progress_check(struct cluster *c)

@@ -68,7 +68,8 @@ struct machine *cluster_victim(struct cluster *c)
 
 uint64_t cluster_a_while(struct cluster *c)
 {
-    return MS * run_below(c->r, run_chance(c->r, 1, 2) ? 100 : 2 * c->session_ms) + run_below(c->r, MS);
+    return MS * run_below(c->r, run_chance(c->r, 1, 2) ? 100 : SL_MIN(2 * c->session_ms, 2000u)) +
+           run_below(c->r, MS);
 }
 
 void cluster_heal(struct cluster *c)
