@@ -99,7 +99,7 @@ static void on_tick(struct timer *t)
 {
     struct raft *q = SL_CONTAINER_OF(t, struct raft, stall.timer);
     uint64_t since = fiber_io_since(q->stall.holder);
-    if (q->closed || q->status.failed || SL_CANARY(QUORUM_SLOW_IS_SILENT))
+    if (!q->fiber || q->closed || q->status.failed || SL_CANARY(QUORUM_SLOW_IS_SILENT))
         return;
     timer_set(q->r, t, raft_now(q) + tick_ns(q));
     q->status.disk_wait_since = since;
