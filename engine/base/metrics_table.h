@@ -51,6 +51,12 @@
       "Segments that retention or DeleteRecords removed") \
     X(COMPACTIONS, "sluice_compactions_total", "", COUNTER, "passes", \
       "Passes of compaction over a log that ended well") \
+    X(TOMBSTONES_HELD, "sluice_tombstones_held_partitions", "", GAUGE, "partitions", \
+      "Compacted partitions that keep tombstones past delete.retention.ms, because a replica has been out of sync for longer") \
+    X(SEGMENTS_DAMAGED, "sluice_segments_damaged_total", "", COUNTER, "segments", \
+      "Segments in which a damaged batch was found while the broker ran") \
+    X(SEGMENTS_REPAIRED, "sluice_segments_repaired_total", "", COUNTER, "segments", \
+      "Damaged segments that were repaired from the partition's leader") \
     X(FSYNCS, "sluice_fsyncs_total", "", COUNTER, "calls", \
       "fsync and fdatasync calls") \
     X(DSYNC_WRITES, "sluice_dsync_writes_total", "", COUNTER, "writes", \

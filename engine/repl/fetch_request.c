@@ -16,6 +16,8 @@ enum { BUSY_LOOK_MS = 5, RANGES_MAX = 16, OFFSET_LATEST = -1, OFFSET_EARLIEST = 
 
 static void set_back(struct followed *t, const char *why)
 {
+    if (!t->failures)
+        t->failing_since = reactor_now(t->f->x->r);
     t->not_before = reactor_now(t->f->x->r) + fetcher_backoff(t->f, t->failures++);
     if (t->failures > REPL_QUIET_FAILURES)
         SL_LOG_EVERY(
@@ -188,6 +190,17 @@ static void take_divergence(struct followed *t, const in_part *in)
     follower_diverged(t->part, in->diverging_epoch.epoch, end);
 }
 
+// For the same reason a leader reports no divergence to a log that ends exactly at its log start. What lies above the high
+// watermark there is deleted at the leader either way, but the producer state would remember it.
+static bool ends_unverified(const struct followed *t, int64_t leader_start)
+{
+    struct log_ends e;
+    if (t->sent.offset != leader_start || SL_CANARY(DIVERGED_AT_START))
+        return false;
+    log_get_ends(replica_log(t->part), &e);
+    return e.high_watermark < leader_start && !can_be_elected(t);
+}
+
 static void take_part(struct followed *t, const in_part *in)
 {
     t->out_of_range = in->error_code == KERR_OFFSET_OUT_OF_RANGE;
@@ -199,6 +212,8 @@ static void take_part(struct followed *t, const in_part *in)
         set_back(t, kerr_name(in->error_code));
     else if (in->diverging_epoch.end_offset >= 0)
         take_divergence(t, in);
+    else if (ends_unverified(t, in->log_start_offset))
+        follower_begin_anew(t->part, in->log_start_offset);
     else if (!in_doubt(t, in->high_watermark))
         take_records(t, in);
 }
@@ -207,6 +222,7 @@ bool round_take(struct fetcher *f, const struct kp_fetch_response *m)
 {
     if (m->error_code)
         return false;
+    f->responded_at = reactor_now(f->x->r);
     f->session_id = m->session_id;
     f->session_epoch = !m->session_id ? 0 : f->session_epoch % INT32_MAX + 1;
     for (int32_t k = 0; k < m->responses_n; k++)

@@ -238,7 +238,8 @@ static struct fetcher *fetcher_for(struct replicator *x, int32_t leader, uint32_
     struct fetcher *f = malloc(sizeof(*f));
     if (!f)
         sl_panic("repl: out of memory for a fetcher");
-    *f = (struct fetcher){.x = x, .leader = leader, .lane = lane, .awake = true};
+    *f = (struct fetcher){
+        .x = x, .leader = leader, .lane = lane, .responded_at = reactor_now(x->r), .awake = true};
     list_init(&f->parts);
     arena_init(&f->arena, REPL_ARENA_MAX);
     timer_init(&f->alarm, alarm_rings);
@@ -311,4 +312,14 @@ void fetcher_idle(struct part *p)
     settle(t);
     if (!t->f->awaited)
         wake(t->f);
+}
+
+void fetcher_check_readers(struct part *p)
+{
+    const struct followed *t = *replica_user(p);
+    if (!t)
+        return;
+    uint64_t since = t->failures ? SL_MIN(t->failing_since, t->f->responded_at) : t->f->responded_at;
+    bool stuck = reactor_now(t->f->x->r) - since > t->f->x->owner.lag_ns;
+    follower_redirect(p, (stuck || !t->in_sync) && !SL_CANARY(STALE_FOLLOWER_SERVES) ? t->f->leader : -1);
 }

@@ -30,6 +30,7 @@ void repl_fiber_ends(struct replicator *x)
 static void check_lag(void *arg, struct part *p)
 {
     leader_check_lag(p);
+    fetcher_check_readers(p);
 }
 
 static void lag_due(struct timer *t)
@@ -96,6 +97,23 @@ static void on_closing(struct replica_owner *o, struct part *p)
 static void on_idle(struct replica_owner *o, struct part *p)
 {
     fetcher_idle(p);
+}
+
+// While its image may be old (the broker is not registered yet, or is cut off) it names itself.
+static int32_t on_out_of_sync(struct replica_owner *o, const struct part *p)
+{
+    const struct replicator *x = SL_CONTAINER_OF(o, struct replicator, owner);
+    const struct meta_image *img = meta_image_get(x->r);
+    const struct log *l = replica_log(p);
+    const struct meta_topic *t =
+        img && img->broker_epoch >= 0 ? meta_find_topic_id(img, log_topic_id(l)) : NULL;
+    if (!t || o->suspended || (uint32_t)log_partition(l) >= t->partitions_n)
+        return img ? img->node_id : 0;
+    const struct meta_partition *mp = &t->partitions[log_partition(l)];
+    for (uint32_t i = 0; i < mp->replicas_n; i++)
+        if (!meta_ids_have(mp->isr, mp->isr_n, mp->replicas[i]))
+            return mp->replicas[i];
+    return -1;
 }
 
 static void on_proposes(struct replica_owner *o)
@@ -212,6 +230,7 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
                                       .idle = on_idle,
                                       .proposes = on_proposes,
                                       .resigns = on_resigns,
+                                      .out_of_sync = on_out_of_sync,
                                       .lag_ns = interval(x, CFG_REPLICA_LAG_TIME_MAX_MS),
                                       .followers_serve = selector && *selector,
                                       .leader_throttle.paid_until = &all->leader_paid};

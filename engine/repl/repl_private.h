@@ -65,10 +65,11 @@ struct followed {
     bool in_session; // with what was sent last:
     struct follower_position sent;
     int32_t sent_epoch;
-    bool asked;        // the request under way has it, and it still follows in that epoch
-    bool awaited;      // it appends what the last answer brought
-    bool out_of_range; // the last answer said so
-    uint32_t failures; // in a row
+    bool asked;             // the request under way has it, and it still follows in that epoch
+    bool awaited;           // it appends what the last answer brought
+    bool out_of_range;      // the last answer said so
+    uint32_t failures;      // in a row
+    uint64_t failing_since; // the first of them
     uint64_t not_before;
 };
 
@@ -90,8 +91,9 @@ struct fetcher {
     int result; // of the call; 1: under way
     const uint8_t *body;
     uint32_t body_n;
-    uint64_t added_at; // when a partition last came, or got a new epoch
-    uint32_t failures; // rounds in a row
+    uint64_t added_at;     // when a partition last came, or got a new epoch
+    uint32_t failures;     // rounds in a row
+    uint64_t responded_at; // when the leader last responded, or else when this was made
     struct fiber *fiber;
     struct timer alarm;
     bool awake;
@@ -117,6 +119,8 @@ void alter_due(struct timer *t);
 struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leader, int32_t epoch);
 void fetcher_remove(struct part *p); // if a fetcher has it
 void fetcher_idle(struct part *p);
+// If it is a follower that is out of sync, or has not fetched for replica.lag.time.max.ms, its consumers go to the leader.
+void fetcher_check_readers(struct part *p);
 void fetcher_free(struct fetcher *f);
 void followed_free(struct followed *t);
 struct followed *fetcher_find(const struct fetcher *f, const struct sl_uuid *topic_id, int32_t partition);

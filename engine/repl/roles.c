@@ -95,6 +95,7 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
     f->in_sync = meta_ids_have(mp->isr, mp->isr_n, self);
     f->electable = f->in_sync || meta_ids_have(mp->elr, mp->elr_n, self);
     f->partition_epoch = mp->partition_epoch;
+    fetcher_check_readers(p);
     f->throttled = x->follower_throttle.rate &&
                    is_throttled(t, "follower.replication.throttled.replicas", partition, self);
 }

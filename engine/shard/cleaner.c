@@ -1,5 +1,8 @@
 // Compaction in the background: one log of the shard at a time, the one that is dirty for the largest part first, as upstream's
 // cleaner chooses. It looks each backoff_ms, and goes on without a pause while there is something to do.
+//
+// In a cluster tombstones and transaction markers go only while all replicas are in sync. One that missed them would keep the
+// deleted key, or the transaction open, for ever. Everything else is compacted regardless.
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -11,12 +14,55 @@ enum { SETTINGS_MS = 5000 };
 struct choice {
     struct part *part;
     double ratio;
+    uint32_t held; // partitions that keep tombstones past their time
 };
 
 static double ratio_of(const struct compactable *w)
 {
     uint64_t all = w->clean_bytes + w->dirty_bytes;
     return all ? (double)w->dirty_bytes / (double)all : 0;
+}
+
+// The id of a broker whose replica may lack committed records; -1: there is none.
+static int32_t out_of_sync(const struct part *p)
+{
+    struct replica_owner *o = p->replica ? part_owner(p) : NULL;
+    return o && o->out_of_sync && !SL_CANARY(TOMBSTONE_NOT_HELD) ? o->out_of_sync(o, p) : -1;
+}
+
+// All replicas have the records below this offset.
+static int64_t on_all_replicas(const struct part *p)
+{
+    struct log_ends e;
+    if (!p->replica)
+        return INT64_MAX;
+    log_get_ends(p->log, &e);
+    return part_owner(p) && out_of_sync(p) < 0 ? e.high_watermark : 0;
+}
+
+// Whether a replica has been out of sync for longer than tombstones are meant to stay.
+static bool holds_deletes(struct part *p)
+{
+    int32_t broker = out_of_sync(p);
+    uint64_t now = reactor_now(p->s->r), *since = &p->replica->incomplete_since;
+    if (broker < 0 || !*since) {
+        *since = broker < 0 ? 0 : now;
+        return false;
+    }
+    if ((int64_t)((now - *since) / MS) <= log_get_config(p->log)->delete_retention_ms)
+        return false;
+    SL_LOG_EVERY(600000, SL_WARN, "shard",
+                 "compaction keeps tombstones and transaction markers past delete.retention.ms, because a "
+                 "replica is out of "
+                 "sync partition=%s-%d broker=%d: start that broker or reassign its replicas",
+                 log_topic(p->log), p->key.partition, broker);
+    return true;
+}
+
+static void report_held(struct shard *s, uint32_t held)
+{
+    reactor_count(s->r, METRIC_TOMBSTONES_HELD, (uint64_t)held - s->deletes_held);
+    s->deletes_held = held;
 }
 
 // Fiber. Keeps the dirtier one of the partition and the choice so far.
@@ -26,6 +72,7 @@ static void consider(struct part *p, struct choice *c)
     struct compactable w;
     if (!cfg->compacted || p->closing || p->uncleanable)
         return;
+    c->held += p->replica && holds_deletes(p);
     int rc = log_compactable(p->log, &w);
     if (rc || !w.dirty_bytes)
         return;
@@ -37,7 +84,8 @@ static void consider(struct part *p, struct choice *c)
     if (c->part)
         shard_part_unref(c->part);
     p->refs++;
-    *c = (struct choice){.part = p, .ratio = ratio};
+    c->part = p;
+    c->ratio = ratio;
 }
 
 static int consider_one(struct sweep *w, struct part *p)
@@ -53,6 +101,7 @@ static struct part *choose(struct shard *s)
     s->cleaner_choice = &c;
     (void)shard_sweep(s, consider_one, NULL);
     s->cleaner_choice = NULL;
+    report_held(s, c.held);
     return c.part;
 }
 
@@ -110,6 +159,7 @@ static void cleaner_fiber(void *arg)
     int rc = 1;
     while (rc > 0 && !s->stopping && !s->env.failed && (p = choose(s))) {
         cleaner_settings(s);
+        compactor_keep_deletes(s->compactor, on_all_replicas(p));
         rc = log_compact(p->log, s->compactor);
         reactor_count(s->r, METRIC_COMPACTIONS, rc > 0);
         compacted(s, p, rc);
@@ -141,7 +191,7 @@ static void cleaner_tick(struct timer *t)
     cleaner_settings(s);
     if (reactor_now(s->r) < s->cleaner_looked + (uint64_t)s->cfg.cleaner_backoff_ms * MS)
         cleaner_wait(s);
-    else if (any_compacted(s))
+    else if (any_compacted(s) || s->deletes_held)
         shard_spawn(s, cleaner_fiber, s);
     else
         cleaner_again(s);

@@ -98,7 +98,9 @@ static void part_of_replica(const struct fetch_run *run, struct part *p, struct 
     const struct shard_reader *who = &run->f->who;
     fp->under_min_isr = p->replica->lead.too_few;
     if (!who->follower) {
-        fp->preferred = leader_prefer(p, who->rack, fp->fetch_offset);
+        const struct replica *x = p->replica;
+        bool back = x->role == REPLICA_FOLLOWS && x->redirects && who->rack;
+        fp->preferred = back ? x->redirect_to : leader_prefer(p, who->rack, fp->fetch_offset);
         fp->urgent = fp->preferred >= 0;
         return;
     }

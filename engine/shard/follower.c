@@ -51,6 +51,16 @@ void follower_fail(struct part *p, int error)
     follower_tell_idle(p);
 }
 
+void follower_redirect(struct part *p, int32_t leader)
+{
+    struct replica *x = p->replica;
+    bool begins = leader >= 0 && !x->redirects;
+    x->redirects = leader >= 0;
+    x->redirect_to = leader;
+    if (begins)
+        watch_fire_part(p);
+}
+
 // ---- cuts -------------------------------------------------------------------------------------------------------------------
 static void say_cut(struct part *p, const struct log_ends *was)
 {
@@ -101,6 +111,11 @@ static void cut_begin(struct part *p, int64_t offset, bool anew)
     p->refs++;
     watch_fire_part(p);
     shard_spawn(p->s, cut_fiber, p);
+}
+
+void follower_begin_anew(struct part *p, int64_t offset)
+{
+    cut_begin(p, offset, true);
 }
 
 void follower_out_of_range(struct part *p, int64_t start, int64_t end)

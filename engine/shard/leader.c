@@ -121,6 +121,9 @@ static void maybe_expand(struct part *p, struct progress *f)
     if ((f->end < e.high_watermark && !SL_CANARY(GROW_BEFORE_H)) ||
         (f->end < x->epoch_start && !SL_CANARY(EXPAND_BELOW_EPOCH_START)))
         return;
+    if (f->end == e.log_start &&
+        f->log_start < f->end) // its records may be other ones: it has to drop them first
+        return;
     for (uint32_t i = 0; i < x->peers_n; i++)
         x->peers[i].proposed = x->peers[i].is.in_sync;
     f->proposed = true;
@@ -337,7 +340,8 @@ int32_t leader_prefer(const struct part *p, uint64_t rack, int64_t offset)
     for (uint32_t i = 0; i < x->peers_n; i++) {
         const struct progress *f = &x->peers[i];
         bool has = f->is.in_sync && f->log_start <= offset && offset <= f->end;
-        if (has && f->is.rack == rack && (!best || f->end > best->end))
+        if (has && f->current_until > reactor_now(p->s->r) && f->is.rack == rack &&
+            (!best || f->end > best->end))
             best = f;
     }
     return best ? best->is.id : -1;

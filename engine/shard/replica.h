@@ -18,7 +18,9 @@ struct replica_owner {
     void (*idle)(struct replica_owner *o, struct part *p); // a follower is through with what it was given
     void (*proposes)(struct replica_owner *o);             // leader_each_proposal has a new one
     void (*resigns)(struct replica_owner *o, struct part *p, const char *why); // replica_resign
-    uint64_t lag_ns;                                                           // replica.lag.time.max.ms
+    // A replica of the partition that is not in sync, by the metadata: its broker id, or -1 if all are. NULL: all always are.
+    int32_t (*out_of_sync)(struct replica_owner *o, const struct part *p);
+    uint64_t lag_ns; // replica.lag.time.max.ms
     // consumers are sent to followers in their rack, which hear of the high watermark at once
     bool followers_serve;
     bool handing_over; // leaders with followers in sync refuse clients' appends
@@ -112,5 +114,10 @@ void follower_keep(struct part *p);
 void follower_diverged(struct part *p, int32_t epoch, int64_t end);
 // The position lies outside of the leader's log, which is [start, end).
 void follower_out_of_range(struct part *p, int64_t start, int64_t end);
+// Drops all that the log has; it starts and ends at `offset` then.
+void follower_begin_anew(struct part *p, int64_t offset);
+
+// Consumers with a client.rack are sent to this broker, the leader; -1: they are served here.
+void follower_redirect(struct part *p, int32_t leader);
 
 #endif

@@ -47,9 +47,12 @@ struct replica {
     struct leading lead;
     struct list_node proposing; // on the front's `proposals`, while it has one
     struct following follow;
+    bool redirects; // follower_redirect
+    int32_t redirect_to;
     bool cutting, cut_anew; // a fiber is at it, whatever the role has become
     int64_t cut_at;
-    uint64_t resigning_until; // replica_resign
+    uint64_t resigning_until;  // replica_resign
+    uint64_t incomplete_since; // the cleaner has seen a replica out of sync since then; 0: it has not
 };
 
 // replica.c

@@ -155,6 +155,7 @@ struct shard {
     struct disk_watch disk;
     struct compactor *compactor;
     struct choice *cleaner_choice; // while it looks
+    uint32_t deletes_held;         // its share of METRIC_TOMBSTONES_HELD
     uint64_t cleaner_looked;       // when it last had, ns
     bool retaining, emptying;      // their fibers
     uint32_t writing_back;         // workers

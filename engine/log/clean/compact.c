@@ -15,6 +15,7 @@ struct compactor *compactor_create(struct reactor *r, const struct compactor_con
         return NULL;
     c->r = r;
     c->cfg = *cfg;
+    c->keep_deletes = INT64_MAX;
     return c;
 }
 
@@ -37,6 +38,11 @@ static void buffers_free(struct compactor *c)
 void compactor_set(struct compactor *c, const struct compactor_config *cfg)
 {
     c->cfg = *cfg;
+}
+
+void compactor_keep_deletes(struct compactor *c, int64_t offset)
+{
+    c->keep_deletes = offset;
 }
 
 void compactor_destroy(struct compactor *c)
@@ -408,7 +414,8 @@ static int clean_all(struct round *r)
                               .producers = &l->producers,
                               .now_ms = reactor_wall_ms(l->env->r),
                               .delete_retention_ms = l->cfg.delete_retention_ms,
-                              .end = r->what.end};
+                              .end = r->what.end,
+                              .keep_deletes = r->c->keep_deletes};
     int rc = 0;
     // A producer whose id has expired may not go on: nothing is kept for it, as upstream forgets it when it loads a log.
     (void)producer_state_expire(&l->producers, k.now_ms, l->cfg.producer_expiration_ms);

@@ -28,6 +28,9 @@ struct compactor_config {
 struct compactor *compactor_create(struct reactor *r,
                                    const struct compactor_config *cfg);      // NULL: out of memory
 void compactor_set(struct compactor *c, const struct compactor_config *cfg); // from the next round on
+// From the next round on, tombstones and transaction markers at `offset` and above stay, however old: a replica may lack them.
+// INT64_MAX at first.
+void compactor_keep_deletes(struct compactor *c, int64_t offset);
 void compactor_destroy(struct compactor *c);
 
 // What there is to compact of a log.

@@ -22,6 +22,12 @@ static bool has_horizon(const struct batch_info *b)
     return (b->attributes & BATCH_ATTR_DELETE_HORIZON) != 0;
 }
 
+// Whether its tombstones, or the marker that it is, may go.
+static bool deletes_expired(const struct compact_rules *k, const struct batch_info *b)
+{
+    return has_horizon(b) && b->base_timestamp <= k->now_ms && batch_info_last_offset(b) < k->keep_deletes;
+}
+
 // The batch that a producer's next one is checked against: it stays, even without records.
 static bool is_last_of_producer(const struct producer_state *s, const struct batch_info *b)
 {
@@ -42,7 +48,7 @@ static void judge_batch(const struct compact_rules *k, const uint8_t *batch, con
     *v = (struct verdict){.max_timestamp = -1};
     if (batch_info_is_control(b)) {
         v->no_data = compact_txns_marker(k->txns, b, record_control_of(batch, b));
-        v->discard = v->no_data && has_horizon(b) && b->base_timestamp <= k->now_ms;
+        v->discard = v->no_data && deletes_expired(k, b);
     } else {
         v->discard = compact_txns_batch(k->txns, b);
     }
@@ -60,8 +66,7 @@ static bool keeps_record(const struct compact_rules *k, const struct batch_info 
     int64_t newest = compact_map_get(k->map, r->key.p, (uint32_t)r->key.len);
     if (offset < newest || (SL_CANARY(COMPACT_NEWEST_GOES) && offset == newest && r->offset_delta))
         return false;
-    bool waits = !has_horizon(b) || k->now_ms < b->base_timestamp;
-    return r->value.len >= 0 || (waits && !SL_CANARY(COMPACT_TOMBSTONE_EARLY));
+    return r->value.len >= 0 || (!deletes_expired(k, b) && !SL_CANARY(COMPACT_TOMBSTONE_EARLY));
 }
 
 static int64_t time_of(const struct batch_info *b, const struct record *r)

@@ -60,6 +60,7 @@ struct compactor {
     struct decompress_ctx unpack;
     struct compress_ctx pack;
     uint64_t paced_bytes, paced_since;
+    int64_t keep_deletes; // compactor_keep_deletes
     // buffers, grown as needed and given back after a log
     uint8_t *in; // read window, aligned
     uint32_t in_cap;
@@ -99,7 +100,8 @@ struct compact_rules {
     struct compact_txns *txns;
     const struct producer_state *producers;
     int64_t now_ms, delete_retention_ms;
-    int64_t end; // of the part that may be compacted
+    int64_t end;          // of the part that may be compacted
+    int64_t keep_deletes; // compactor_keep_deletes
 };
 // What to write for a batch: *out of *n bytes (n 0: nothing), in the batch itself or in c->out. 0 or -errno.
 int compact_batch(struct compactor *c, const struct compact_rules *k, const uint8_t *batch,

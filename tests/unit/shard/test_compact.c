@@ -461,6 +461,15 @@ static void txn_part(struct broker *b)
     for (int i = 0; i < 60; i++)
         produce(b, &s);
     fiber_sleep(100ull * 1000 * 1000);
+    compactor_keep_deletes(compactor, 0); // a replica is away
+    compact_all(b);
+    x = read_all(b);
+    assert_int_equal(x.markers, markers);
+    check(b, &x, closed_end(b), true);
+    compactor_keep_deletes(compactor, sent_end);
+    for (int i = 0; i < 60; i++)
+        produce(b, &s);
+    fiber_sleep(100ull * 1000 * 1000);
     compact_all(b);
     x = read_all(b);
     assert_true(x.markers < markers);

@@ -119,10 +119,10 @@ void stage_create(struct stage *s, const char *topic, const char *replicas, cons
     stage_write(s, topic);
 }
 
-void stage_set_min_isr(struct stage *s, const char *topic, const char *min_isr)
+void stage_set_config(struct stage *s, const char *topic, const char *key, const char *value)
 {
-    struct kp_incremental_alter_configs_request_alterable_config config = {
-        .name = KP_STR_LIT("min.insync.replicas"), .value = kp_str_of(min_isr)};
+    struct kp_incremental_alter_configs_request_alterable_config config = {.name = kp_str_of(key),
+                                                                           .value = kp_str_of(value)};
     struct kp_incremental_alter_configs_request_alter_configs_resource of = {.resource_type = META_RES_TOPIC,
                                                                              .resource_name =
                                                                                  kp_str_of(topic),
@@ -130,10 +130,15 @@ void stage_set_min_isr(struct stage *s, const char *topic, const char *min_isr)
                                                                              .configs_n = 1};
     struct kp_incremental_alter_configs_request request = {.resources = &of, .resources_n = 1};
     struct kp_incremental_alter_configs_response m;
-    run_say(s->r, "%s gets min.insync.replicas=%s", topic, min_isr);
+    run_say(s->r, "%s gets %s=%s", topic, key, value);
     if (!stage_ask(s, STAGE_CONTROLLER, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &request, &m) ||
         m.responses[0].error_code)
         run_fail(s->r, "%s is not altered", topic);
+}
+
+void stage_set_min_isr(struct stage *s, const char *topic, const char *min_isr)
+{
+    stage_set_config(s, topic, "min.insync.replicas", min_isr);
 }
 
 void stage_move(struct stage *s, const char *topic, const char *replicas)

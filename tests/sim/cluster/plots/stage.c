@@ -30,6 +30,8 @@ static void configure(struct cluster *c, struct machine *m, struct config *cfg)
     set(cfg, "metadata.log.max.record.bytes.between.snapshots", "1000000");
     if (clone)
         set(cfg, "node.id", "1");
+    for (const char *const *at = s->settings; at && *at; at += 2)
+        set(cfg, at[0], at[1]);
     if (s->one_reactor)
         m->reactors = 1;
 }
@@ -175,6 +177,15 @@ const struct meta_partition *stage_partition(struct stage *s, const char *topic)
 {
     STAGE_AWAIT(s, stage_topic(s, topic), "there is no topic %s", topic);
     return stage_topic(s, topic)->partitions;
+}
+
+uint64_t stage_metric(struct stage *s, int32_t id, enum metric_id metric)
+{
+    const struct machine *m = stage_node(s, id);
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < m->reactors; i++)
+        sum += metrics_value(&m->metrics[i], metric);
+    return sum;
 }
 
 static bool is_set(const int32_t *ids, uint32_t n, const char *digits)

@@ -23,6 +23,7 @@ struct stage {
     struct arena arena; // of all answers
     bool two_voters;
     bool one_reactor;
+    const char *const *settings; // of all nodes: key, value, ..., NULL; or NULL
     uint32_t acks_n;
     struct stage_ack {
         const char *topic;
@@ -60,6 +61,7 @@ void stage_remove(struct stage *s, int32_t id, const char *directory);      // t
 const struct meta_image *stage_image(struct stage *s);
 const struct meta_topic *stage_topic(struct stage *s, const char *topic); // NULL: there is none
 const struct meta_partition *stage_partition(struct stage *s, const char *topic);
+uint64_t stage_metric(struct stage *s, int32_t id, enum metric_id metric); // of a node that runs
 // Waits until these are in sync and these eligible.
 void stage_await_sets(struct stage *s, const char *topic, const char *isr, const char *elr);
 
@@ -74,6 +76,7 @@ uint32_t stage_create_at(struct stage *s, const char *nodes, const char *topic, 
                          const char *min_isr);
 // The first replica leads, and it gets a first record.
 void stage_create(struct stage *s, const char *topic, const char *replicas, const char *min_isr);
+void stage_set_config(struct stage *s, const char *topic, const char *key, const char *value);
 void stage_set_min_isr(struct stage *s, const char *topic, const char *min_isr);
 void stage_move(struct stage *s, const char *topic, const char *replicas);
 bool stage_try_write(struct stage *s, const char *topic, int16_t acks);
@@ -132,6 +135,10 @@ void plot_heard_before_image(struct stage *s);
 void plot_refused_proposal(struct stage *s);
 // quorum.c
 void plot_controller_stops(struct stage *s);
+// replicas.c
+void plot_missed_tombstone(struct stage *s);
+void plot_diverged_at_start(struct stage *s);
+void plot_stale_follower(struct stage *s);
 // leaders.c
 void plot_answer_before_image(struct stage *s);
 void plot_damaged_batch(struct stage *s);

@@ -1,0 +1,200 @@
+// Plots about what a replica misses while it is away; see stage.h.
+#include "tests/sim/cluster/plots/stage.h"
+
+#include "proto/gen/delete_records_request.h"
+#include "proto/gen/delete_records_response.h"
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
+#include "proto/gen/produce_request.h"
+#include "proto/gen/produce_response.h"
+
+typedef struct kp_fetch_response_partition_data fetched;
+
+enum { PRODUCER = 1 << 20 };
+
+// One record to the leader of "t"; `value` NULL: a tombstone. Returns its offset, or -1.
+static int64_t put(struct stage *s, const char *key, const char *value, const struct batch_options *o,
+                   int16_t acks)
+{
+    struct batch_builder b = {0};
+    const uint8_t *batch = NULL;
+    size_t size = 0;
+    SL_ASSERT(!batch_builder_append(&b, sim_wall_ms(s->r->w), record_bytes_text(key),
+                                    value ? record_bytes_text(value) : RECORD_NULL, NULL, 0));
+    SL_ASSERT(!batch_builder_finish(&b, o, NULL, &batch, &size));
+    struct kp_produce_request_partition_produce_data part = {.records = {.p = b.buf, .n = (int32_t)size}};
+    struct kp_produce_request_topic_produce_data t = {
+        .name = KP_STR_LIT("t"), .partition_data = &part, .partition_data_n = 1};
+    struct kp_produce_request request = {.transactional_id = KP_STR_NULL,
+                                         .acks = acks,
+                                         .timeout_ms = 100,
+                                         .topic_data = &t,
+                                         .topic_data_n = 1};
+    struct kp_produce_response m;
+    bool responded = stage_ask(s, stage_leader(s, "t"), KEY_PRODUCE, 12, &request, &m);
+    batch_builder_destroy(&b);
+    return responded ? m.responses[0].partition_responses[0].base_offset : -1;
+}
+
+static void put_surely(struct stage *s, const char *key, const char *value)
+{
+    STAGE_AWAIT(s, put(s, key, value, &BATCH_OPTIONS_DEFAULT, -1) >= 0, "t takes no writes");
+}
+
+static bool try_fetch(struct stage *s, int32_t node, int64_t offset, const char *rack, fetched *out)
+{
+    struct kp_fetch_request_fetch_partition part;
+    struct kp_fetch_request_fetch_topic t = {
+        .topic = KP_STR_LIT("t"), .partitions = &part, .partitions_n = 1};
+    struct kp_fetch_request request;
+    struct kp_fetch_response m;
+    kp_fetch_request_init(&request);
+    kp_fetch_request_fetch_partition_init(&part);
+    part.fetch_offset = offset;
+    part.partition_max_bytes = 1 << 20;
+    request.rack_id = kp_str_of(rack);
+    request.topics = &t;
+    request.topics_n = 1;
+    if (!stage_ask(s, node, KEY_FETCH, 12, &request, &m))
+        return false;
+    *out = m.responses[0].partitions[0];
+    return !out->error_code;
+}
+
+static fetched fetch(struct stage *s, int32_t node, int64_t offset, const char *rack)
+{
+    fetched in = {0};
+    STAGE_AWAIT(s, try_fetch(s, node, offset, rack, &in), "node %d does not serve offset %lld", node,
+                (long long)offset);
+    return in;
+}
+
+// ---- tombstones ---------------------------------------------------------------------------------------------------------------
+enum newest { NO_RECORD, VALUE, TOMBSTONE };
+
+// What a consumer of the whole log on this node ends up with for the key "gone".
+static enum newest newest_of_key(struct stage *s, int32_t node)
+{
+    enum newest newest = NO_RECORD;
+    struct batch_info b;
+    struct record_iter it;
+    struct record r;
+    int64_t offset = 0;
+    for (fetched in; (in = fetch(s, node, offset, "")).records.n > 0;)
+        for (size_t at = 0; !batch_parse(in.records.p + at, (size_t)in.records.n - at, &b); at += b.size) {
+            record_iter_init(&it, in.records.p + at + BATCH_RECORDS, b.size - BATCH_RECORDS, b.record_count);
+            while (record_iter_next(&it, &r) > 0)
+                if (r.key.len == 4 && !memcmp(r.key.p, "gone", 4))
+                    newest = r.value.len < 0 ? TOMBSTONE : VALUE;
+            offset = batch_info_last_offset(&b) + 1;
+        }
+    return newest;
+}
+
+// Segments roll and are compacted several times, over more than delete.retention.ms.
+static void churn(struct stage *s)
+{
+    for (int i = 0; i < 6; i++) {
+        put_surely(s, "other", "value");
+        stage_pass(s, 300 * MS);
+    }
+}
+
+static void expect_held(struct stage *s, int32_t node, uint64_t partitions)
+{
+    STAGE_AWAIT(s, stage_metric(s, node, METRIC_TOMBSTONES_HELD) == partitions,
+                "node %d does not report %llu partitions that keep tombstones", node,
+                (unsigned long long)partitions);
+}
+
+// A key is deleted while node 3 is away for longer than delete.retention.ms. It returns when a former follower leads.
+void plot_missed_tombstone(struct stage *s)
+{
+    s->settings = (const char *const[]){"log.cleaner.backoff.ms",
+                                        "100",
+                                        "log.roll.ms",
+                                        "200",
+                                        "log.cleaner.delete.retention.ms",
+                                        "300",
+                                        "log.cleaner.min.cleanable.ratio",
+                                        "0",
+                                        NULL};
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", "1");
+    stage_set_config(s, "t", "cleanup.policy", "compact");
+    put_surely(s, "gone", "value");
+    stage_stop(s, 3);
+    put_surely(s, "gone", NULL);
+    churn(s);
+    if (!SL_CANARY(TOMBSTONE_NOT_HELD))
+        expect_held(s, 2, 1);
+    stage_stop(s, 1);
+    stage_up(s, "13");
+    stage_await_sets(s, "t", "123", "");
+    if (newest_of_key(s, 3) == VALUE)
+        run_fail(s->r, "a deleted key is back on node 3");
+    churn(s);
+    for (int32_t node = 1; node <= 2; node++) { // node 3 has a delete horizon by another node's clock
+        expect_held(s, node, 0);
+        if (newest_of_key(s, node) != NO_RECORD)
+            run_fail(s->r, "node %d keeps a tombstone that all replicas had", node);
+    }
+}
+
+// ---- the log start ------------------------------------------------------------------------------------------------------------
+static bool delete_all(struct stage *s)
+{
+    struct kp_delete_records_request_delete_records_partition part = {.offset = -1};
+    struct kp_delete_records_request_delete_records_topic t = {
+        .name = KP_STR_LIT("t"), .partitions = &part, .partitions_n = 1};
+    struct kp_delete_records_request request = {.topics = &t, .topics_n = 1, .timeout_ms = 500};
+    struct kp_delete_records_response m;
+    return stage_ask(s, stage_leader(s, "t"), KEY_DELETE_RECORDS, 2, &request, &m) &&
+           !m.topics[0].partitions[0].error_code;
+}
+
+// Node 1 alone has a producer's batch. The next leader gives that offset to another record and deletes it. Then 1 leads again.
+void plot_diverged_at_start(struct stage *s)
+{
+    const struct batch_options idempotent = {.producer_id = PRODUCER, .leader_epoch = -1};
+    int64_t offset = -1;
+    stage_up(s, "412");
+    stage_create(s, "t", "12", "1");
+    stage_cut(s, 1, "2", true);
+    int64_t lost = put(s, "key", "resent", &idempotent, 1);
+    stage_kill(s, 1);
+    stage_await_sets(s, "t", "2", "");
+    STAGE_AWAIT(s, put(s, "key", "other", &BATCH_OPTIONS_DEFAULT, 1) >= 0, "t takes no writes");
+    STAGE_AWAIT(s, delete_all(s), "records are not deleted");
+    stage_cut(s, 1, "2", false);
+    stage_up(s, "1");
+    stage_await_sets(s, "t", "12", "");
+    stage_stop(s, 2);
+    STAGE_AWAIT(s, (offset = put(s, "key", "resent", &idempotent, -1)) >= 0, "t takes no writes");
+    if (offset <= lost)
+        run_fail(s->r, "a batch is acknowledged at offset %lld, which another record had", (long long)offset);
+}
+
+// ---- consumers of a follower --------------------------------------------------------------------------------------------------
+static void await_preferred(struct stage *s, int32_t node, int32_t preferred)
+{
+    STAGE_AWAIT(s, fetch(s, node, 0, "r2").preferred_read_replica == preferred,
+                "node %d does not name %d as the replica to read from", node, preferred);
+}
+
+// Node 2 cannot reach its leader; the second time it does not learn from the controller that it has left the ISR either.
+void plot_stale_follower(struct stage *s)
+{
+    s->c.racks = true;
+    stage_up(s, "412");
+    stage_create(s, "t", "12", "1");
+    for (int deaf = 0; deaf < 2; deaf++) {
+        await_preferred(s, 1, 2);
+        await_preferred(s, 2, -1);
+        stage_cut(s, 2, deaf ? "14" : "1", true);
+        await_preferred(s, 2, 1);
+        await_preferred(s, 1, -1);
+        stage_write(s, "t");
+        stage_cut(s, 2, "14", false);
+    }
+}
