@@ -253,7 +253,7 @@ static bool overtakes_refused(struct part *p, const struct batch_info *b, int16_
 {
     if (err)
         return err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && leader_awaits_resends(p);
-    return b->base_sequence > 0 && leader_awaits_first_batches(p) &&
+    return b->base_sequence > 0 && leader_awaits_first_batches(p) && !SL_CANARY(FIRST_BATCH_SKIPPED) &&
            !producer_state_find(log_producers(p->log), b->producer_id);
 }
 

@@ -75,7 +75,7 @@ def write():
         for p in PARTITIONS:
             producer.produce(SOURCE, b"%012d" % n + b"x" * (100_000 if n % 300 == 7 * p + 1 else n % 500), partition=p)
         producer.poll(0)
-        if n == 0 or "--in-step" in sys.argv:  # until a partition knows its producer, upstream takes any sequence for the first
+        if "--in-step" in sys.argv:
             producer.flush()
     producer.flush()
     all_written.set()

@@ -49,6 +49,7 @@ static const struct plot {
     {plot_damaged_batch, SL_CANARY_ONE_STOPS_ALL},
     {plot_missed_tombstone, SL_CANARY_TOMBSTONE_NOT_HELD},
     {plot_diverged_at_start, SL_CANARY_DIVERGED_AT_START},
+    {plot_second_batch_first, SL_CANARY_FIRST_BATCH_SKIPPED},
     {plot_stale_follower, SL_CANARY_STALE_FOLLOWER_SERVES},
     {plot_next_coordinator, SL_CANARY_COORD_LOADS_TO_HW},
     {plot_last_coordinator, SL_CANARY_COORD_NEEDS_MIN_ISR},

@@ -175,6 +175,21 @@ void plot_diverged_at_start(struct stage *s)
         run_fail(s->r, "a batch is acknowledged at offset %lld, which another record had", (long long)offset);
 }
 
+// A new producer's first batch went to the leader that died. Its second one reaches the next leader before the first comes again.
+void plot_second_batch_first(struct stage *s)
+{
+    const struct batch_options first = {.producer_id = PRODUCER, .leader_epoch = -1};
+    const struct batch_options second = {.producer_id = PRODUCER, .base_sequence = 1, .leader_epoch = -1};
+    stage_up(s, "412");
+    stage_create(s, "t", "12", "1");
+    stage_kill(s, 1);
+    stage_write(s, "t");
+    (void)put(s, "key", "second", &second, -1);
+    int64_t offset = put(s, "key", "first", &first, -1);
+    if (offset < 0 || put(s, "key", "second", &second, -1) != offset + 1)
+        run_fail(s->r, "a producer's first two batches are not stored in order");
+}
+
 // ---- consumers of a follower --------------------------------------------------------------------------------------------------
 static void await_preferred(struct stage *s, int32_t node, int32_t preferred)
 {

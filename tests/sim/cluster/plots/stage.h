@@ -138,6 +138,7 @@ void plot_controller_stops(struct stage *s);
 // replicas.c
 void plot_missed_tombstone(struct stage *s);
 void plot_diverged_at_start(struct stage *s);
+void plot_second_batch_first(struct stage *s);
 void plot_stale_follower(struct stage *s);
 // leaders.c
 void plot_answer_before_image(struct stage *s);
