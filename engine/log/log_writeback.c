@@ -63,8 +63,9 @@ static int flush_segment(struct log *l, struct segment *s)
     return rc;
 }
 
-// Cutting a file inside a block makes the file system write that block again. `wait`: for journal room, but not for ever;
-// else the tail is held only if there is room now (a clean stop, which no checkpoint helps any more).
+// Cutting a file inside a block makes the file system write that block again. `wait`: for journal room, but not for ever
+// (-EAGAIN: the disk may be slow as well as full); else the tail is held only if there is room now (a clean stop, which no
+// checkpoint helps any more).
 int log_hold_tail(struct log *l, struct segment *s, bool wait)
 {
     uint8_t head[IO_BLOCK];
@@ -77,7 +78,7 @@ int log_hold_tail(struct log *l, struct segment *s, bool wait)
         if (!wait)
             return 0;
         fiber_sleep(1000 * 1000);
-        rc = l->env->failed ? l->env->failed : i >= TAIL_TRIES ? -ENOSPC : 0;
+        rc = l->env->failed ? l->env->failed : i >= TAIL_TRIES ? -EAGAIN : 0;
     }
     if (!rc)
         log_journal_head(l, s, s->size, head);

@@ -148,7 +148,7 @@ static int retain_locked(struct log *l)
     if (!rc && n && n == l->segments_n) { // the active one goes too, if nothing new came until it is rolled
         int64_t end = l->appended.offset;
         rc = log_roll(l);
-        if (rc == -ENOSPC) {
+        if (rc == -ENOSPC || rc == -EAGAIN) {
             n = l->segments_n - 1;
             rc = 0;
         } else if (!rc &&
