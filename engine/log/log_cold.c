@@ -79,6 +79,7 @@ static int find_from(struct segment *s, int64_t offset, struct segment_scan *sc,
                      struct batch_info *b)
 {
     struct offset_position hit = offset_index_lookup(&s->index, offset);
+    int64_t last = -1;
     int rc = -ENOENT;
     if (!hit.position)
         hit.offset = -1;
@@ -86,7 +87,11 @@ static int find_from(struct segment *s, int64_t offset, struct segment_scan *sc,
         rc = sc ? segment_scan_header(sc, at, b) : header_cached(s, at, b);
         if (!rc && at == hit.position && !log_hit_holds(&hit, b))
             rc = -EBADMSG;
-        if (rc || b->base_offset + b->last_offset_delta >= offset) {
+        if (!rc && batch_info_last_offset(b) <=
+                       last) // a damaged base offset: passed over, the batch would look compacted
+            rc = -EBADMSG;
+        last = rc ? last : batch_info_last_offset(b);
+        if (rc || last >= offset) {
             *pos = at;
             break;
         }

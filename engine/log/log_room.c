@@ -94,7 +94,8 @@ int log_roll(struct log *l)
 {
     l->rolling = true; // a new segment's base is the end that it begins at
     fiber_lock(&l->space_lock);
-    int rc = l->env->failed ? l->env->failed : roll(l, 0);
+    bool rolled = log_active(l) && !log_active(l)->size; // for an append, while this waited
+    int rc = l->env->failed || rolled ? l->env->failed : roll(l, 0);
     l->rolling = false;
     fiber_unlock(&l->space_lock);
     return rc;

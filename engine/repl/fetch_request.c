@@ -12,7 +12,7 @@ typedef struct kp_fetch_request_fetch_partition out_part;
 typedef struct kp_fetch_request_forgotten_topic out_forgotten;
 typedef struct kp_fetch_response_partition_data in_part;
 
-enum { BUSY_LOOK_MS = 5, RANGES_MAX = 16, OFFSET_LATEST = -1, OFFSET_EARLIEST = -2 };
+enum { BUSY_LOOK_MS = 5, REPAIR_LOOK_MS = 100, RANGES_MAX = 16, OFFSET_LATEST = -1, OFFSET_EARLIEST = -2 };
 
 static void set_back(struct followed *t, const char *why)
 {
@@ -46,6 +46,10 @@ static uint64_t due_at(struct followed *t, uint64_t now, struct follower_positio
 {
     uint64_t due = t->throttled && !t->in_sync ? throttle_until(&t->f->x->follower_throttle) : 0;
     due = t->part ? SL_MAX(due, t->not_before) : UINT64_MAX;
+    if (t->part && damage_repair_due(t->part))
+        repair_begin(t->f->x, t->part);
+    if (t->part && !t->in_sync && damage_awaits_repair(t->part)) // by fetching it would rejoin the ISR
+        due = SL_MAX(due, now + REPAIR_LOOK_MS * REPL_MS);
     int rc = due > now ? 0 : follower_position(t->part, at);
     if (!rc || rc == -EBUSY)
         return rc ? now + BUSY_LOOK_MS * REPL_MS : due;

@@ -109,17 +109,9 @@ static void wait_for_disk(struct fetcher *f)
     }
 }
 
-static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, int16_t version, uint64_t due)
+void fetcher_identify(const struct replicator *x, struct kp_fetch_request *m, int16_t version)
 {
-    const struct meta_image *img = meta_image_get(f->x->r);
-    uint64_t now = reactor_now(f->x->r),
-             wait = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_FETCH_WAIT_MAX_MS), 0);
-    // After a partition came more may, and the leader may not know of it yet.
-    if (now < f->added_at + 2 * fetcher_backoff(f, UINT32_MAX))
-        wait = SL_MIN(wait, (uint64_t)BRIEF_WAIT_MS);
-    m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
-    m->min_bytes = setting(f, CFG_REPLICA_FETCH_MIN_BYTES);
-    m->max_bytes = setting(f, CFG_REPLICA_FETCH_RESPONSE_MAX_BYTES);
+    const struct meta_image *img = meta_image_get(x->r);
     if (version < REPLICA_STATE_SINCE) {
         m->replica_id = img->node_id;
         return;
@@ -128,14 +120,26 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
     m->replica_state.replica_epoch = img->broker_epoch;
 }
 
-// Returns the version of Fetch, or -errno.
-static int reach_leader(struct fetcher *f)
+static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, int16_t version, uint64_t due)
 {
-    const struct meta_broker *b = meta_find_broker(meta_image_get(f->x->r), f->leader);
-    const struct meta_endpoint *at = meta_find_endpoint(b, cfg_inter_broker(f->x->cfg)->name);
-    int rc = at ? peer_open(&f->peer, at->host, at->port, CONNECT_MS) : -EDESTADDRREQ;
+    uint64_t now = reactor_now(f->x->r),
+             wait = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_FETCH_WAIT_MAX_MS), 0);
+    // After a partition came more may, and the leader may not know of it yet.
+    if (now < f->added_at + 2 * fetcher_backoff(f, UINT32_MAX))
+        wait = SL_MIN(wait, (uint64_t)BRIEF_WAIT_MS);
+    m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
+    m->min_bytes = setting(f, CFG_REPLICA_FETCH_MIN_BYTES);
+    m->max_bytes = setting(f, CFG_REPLICA_FETCH_RESPONSE_MAX_BYTES);
+    fetcher_identify(f->x, m, version);
+}
+
+int fetcher_reach(struct replicator *x, struct peer *peer, int32_t broker)
+{
+    const struct meta_broker *b = meta_find_broker(meta_image_get(x->r), broker);
+    const struct meta_endpoint *at = meta_find_endpoint(b, cfg_inter_broker(x->cfg)->name);
+    int rc = at ? peer_open(peer, at->host, at->port, CONNECT_MS) : -EDESTADDRREQ;
     if (!rc)
-        rc = peer_version(&f->peer, KEY_FETCH);
+        rc = peer_version(peer, KEY_FETCH);
     return rc >= 0 && rc < IDS_SINCE ? -EPROTONOSUPPORT : rc;
 }
 
@@ -144,7 +148,7 @@ static int fetch_once(struct fetcher *f)
     struct kp_fetch_request request;
     struct kp_fetch_response response;
     uint64_t due;
-    int rc = reach_leader(f);
+    int rc = fetcher_reach(f->x, &f->peer, f->leader);
     if (rc < 0 || !f->following)
         return SL_MIN(rc, 0);
     int16_t version = (int16_t)rc;
@@ -295,6 +299,7 @@ void fetcher_remove(struct part *p)
     if (!t)
         return;
     *replica_user(p) = NULL;
+    repair_cancel(t->f->x, p);
     follower_keep(p);
     settle(t);
     t->part = NULL;

@@ -31,6 +31,9 @@ static void check_lag(void *arg, struct part *p)
 {
     leader_check_lag(p);
     fetcher_check_readers(p);
+    const struct followed *t = *replica_user(p);
+    if (!t || t->in_sync)
+        damage_resign(p);
 }
 
 static void lag_due(struct timer *t)

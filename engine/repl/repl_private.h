@@ -8,6 +8,7 @@
 #include "engine/base/table.h"
 #include "engine/meta/node/node.h"
 #include "engine/repl/repl.h"
+#include "engine/shard/damage.h"
 #include "engine/shard/health.h"
 #include "engine/shard/replica.h"
 
@@ -31,8 +32,9 @@ struct replicator {
     struct list_node fetchers;
     struct timer lag, watermarks, hand_over, alter, starts;
     struct node_doubt doubt;
-    bool doubting; // a fiber asks the node about that
-    bool altering; // a fiber asks the controller
+    struct repair *repair; // NULL: none is under way
+    bool doubting;         // a fiber asks the node about that
+    bool altering;         // a fiber asks the controller
     bool asking_starts;
     bool leaving;  // the broker was asked to stop
     bool stopping; // and so was this service
@@ -127,8 +129,18 @@ struct followed *fetcher_find(const struct fetcher *f, const struct sl_uuid *top
 // How long to wait after so many failures in a row, in ns.
 uint64_t fetcher_backoff(const struct fetcher *f, uint32_t failures);
 
-// round.c
+// Fiber. Opens the connection to that broker if need be. Returns the version of Fetch, or -errno.
+int fetcher_reach(struct replicator *x, struct peer *peer, int32_t broker);
 struct kp_fetch_request;
+void fetcher_identify(const struct replicator *x, struct kp_fetch_request *m,
+                      int16_t version); // as this replica's
+
+// repair.c
+void repair_begin(struct replicator *x,
+                  struct part *p); // of a follower; nothing happens while another is under way
+void repair_cancel(struct replicator *x, const struct part *p);
+
+// fetch_request.c
 struct kp_fetch_response;
 // Fills in the partitions and the session; `m` lives in the fetcher's arena. Returns how many partitions are asked for; with none
 // nothing has to be sent. *due: when one of the others may be; UINT64_MAX: there are none.

@@ -113,6 +113,7 @@ static void compacted(struct shard *s, struct part *p, int rc)
         background_fail(s, "compaction", rc);
     } else if (rc == -EBADMSG) {
         p->uncleanable = true;
+        damage_suspect(p, 0, UINT64_MAX);
         sl_log(SL_ERROR, "shard", "%s-%d holds a batch that cannot be read: it is not compacted any more",
                topic, n);
     } else if (rc == -E2BIG) {

@@ -216,6 +216,7 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp)
     else if (rd->err)
         fp->error = KERR_KAFKA_STORAGE_ERROR;
     run->part->use.fetches_failed += fp->error == KERR_UNKNOWN_SERVER_ERROR;
+    damage_on_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd);
     if (run->f->who.follower) {
         leader_on_sent(run->part, rd->bytes);
     } else {

@@ -91,6 +91,7 @@ static void cut_fiber(void *arg)
     } else {
         p->journal_end = 0;
         p->uncleanable = false;
+        damage_on_truncation(p);
         say_cut(p, &was);
         upkeep_trash_later(s);
         follower_resume(p);
@@ -154,6 +155,14 @@ static int check_batch(struct part *p, const uint8_t *batch, const struct batch_
     return b->size > p->s->max_batch ? -EMSGSIZE : 0;
 }
 
+// The CRC does not cover the base offset. One that has become too high looks like a gap, but the batch behind overlaps it.
+static bool is_displaced(const struct following *x, const struct batch_info *b)
+{
+    struct batch_info behind;
+    return !stored_parse(x->records + b->size, x->bytes - b->size, &behind) &&
+           behind.base_offset <= batch_info_last_offset(b);
+}
+
 // -EINPROGRESS: it waits for room, or for a cut.
 static int append_batch(struct part *p, const uint8_t *batch, const struct batch_info *b)
 {
@@ -168,6 +177,9 @@ static int append_batch(struct part *p, const uint8_t *batch, const struct batch
         cut_begin(p, b->base_offset, true);
         return -EINPROGRESS;
     }
+    if (b->base_offset > e.appended_end && batch == p->replica->follow.records &&
+        is_displaced(&p->replica->follow, b))
+        return -EBADMSG;
     if (!append_room(p, b->size, b->max_timestamp))
         return -EINPROGRESS;
     struct log_append la = {

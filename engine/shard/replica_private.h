@@ -3,6 +3,7 @@
 #define SLUICE_ENGINE_SHARD_REPLICA_PRIVATE_H
 
 #include "engine/base/canary.h"
+#include "engine/shard/damage.h"
 #include "engine/shard/replica.h"
 
 enum replica_role { REPLICA_RESTS, REPLICA_FOLLOWS, REPLICA_LEADS };
@@ -14,6 +15,7 @@ struct progress {
     uint64_t current_until; // it has caught up lately enough until then
     uint64_t fetched_at;    // its last fetch,
     int64_t fetched_end;    // and the leader's durable end then
+    struct reread reread;
     bool proposed;          // in the proposal, if there is one
     int64_t proposed_epoch; // its broker epoch when it was
 };

@@ -59,6 +59,7 @@ static void part_free(struct part *p)
     if (p->replica)
         replica_free(p);
     refusals_free(&p->refusals);
+    free(p->damage);
     log_destroy(p->log);
     free(p->checked);
     free(p);

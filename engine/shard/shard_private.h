@@ -33,6 +33,8 @@ struct part {
     bool uncleanable;        // compaction gave it up
     struct shard_use use;
     struct refusals *refusals;     // producers that have to come again
+    struct damage *damage;         // NULL: none was suspected
+    struct reread reread;          // of consumers
     bool making_room;              // log_make_room is under way: appends are held
     bool waiting_journal;          // on shard->journal_waiters
     struct list_node held;         // struct shard_append_part, in arrival order

@@ -50,6 +50,8 @@ static const struct plot {
     {plot_missed_tombstone, SL_CANARY_TOMBSTONE_NOT_HELD},
     {plot_diverged_at_start, SL_CANARY_DIVERGED_AT_START},
     {plot_second_batch_first, SL_CANARY_FIRST_BATCH_SKIPPED},
+    {plot_damaged_leaders, SL_CANARY_DAMAGE_UNNOTICED},
+    {plot_last_sound_copy, SL_CANARY_REPAIR_DROPS},
     {plot_stale_follower, SL_CANARY_STALE_FOLLOWER_SERVES},
     {plot_next_coordinator, SL_CANARY_COORD_LOADS_TO_HW},
     {plot_last_coordinator, SL_CANARY_COORD_NEEDS_MIN_ISR},

@@ -213,7 +213,7 @@ void stage_outrun(struct stage *s, const char *topic)
     STAGE_AWAIT(s, stage_try_write(s, topic, 1), "%s takes no writes with acks=1", topic);
 }
 
-static bool is_served(struct stage *s, const struct stage_ack *a)
+static bool is_served(struct stage *s, int32_t node, const struct stage_ack *a)
 {
     struct kp_fetch_request_fetch_partition part;
     struct kp_fetch_request_fetch_topic t = {
@@ -227,19 +227,28 @@ static bool is_served(struct stage *s, const struct stage_ack *a)
     part.partition_max_bytes = request.topics_n = request.min_bytes = 1;
     request.max_wait_ms = PRODUCE_MS;
     request.topics = &t;
-    if (!stage_ask(s, stage_leader(s, a->topic), KEY_FETCH, 12, &request, &m))
+    if (!stage_ask(s, node, KEY_FETCH, 12, &request, &m))
         return false;
     const struct kp_fetch_response_partition_data *in = m.responses[0].partitions;
     s->r->sum->batches_read++;
-    return in->records.n > 0 && !batch_parse(in->records.p, (size_t)in->records.n, &b) && b.crc == a->crc;
+    return in->records.n > 0 && !batch_parse(in->records.p, (size_t)in->records.n, &b) && b.crc == a->crc &&
+           batch_crc_ok(in->records.p);
 }
 
 void stage_verify_reads(struct stage *s, const char *topic)
 {
     for (const struct stage_ack *a = s->acks; a < s->acks + s->acks_n; a++)
-        if (!strcmp(a->topic, topic) && !is_served(s, a))
+        if (!strcmp(a->topic, topic) && !is_served(s, stage_leader(s, topic), a))
             run_fail(s->r, "%s has lost the record that was acknowledged at offset %lld", topic,
                      (long long)a->offset);
+}
+
+bool stage_serves_all(struct stage *s, int32_t node, const char *topic)
+{
+    for (const struct stage_ack *a = s->acks; a < s->acks + s->acks_n; a++)
+        if (!strcmp(a->topic, topic) && !is_served(s, node, a))
+            return false;
+    return true;
 }
 
 void stage_verify(struct stage *s, const char *topic)

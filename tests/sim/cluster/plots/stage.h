@@ -84,6 +84,8 @@ bool stage_try_write_at(struct stage *s, int32_t node, const char *topic, int16_
 void stage_write(struct stage *s, const char *topic); // until it is acknowledged, with acks=all
 // Cuts nodes 1 and 2 apart, and gives 1, which leads, a record that 2 lags by.
 void stage_outrun(struct stage *s, const char *topic);
+// Whether this replica serves all that was acknowledged, undamaged. It is asked up to the first record that it does not.
+bool stage_serves_all(struct stage *s, int32_t node, const char *topic);
 // The topic takes writes, and its leader serves all that was ever acknowledged.
 void stage_verify(struct stage *s, const char *topic);
 void stage_verify_reads(struct stage *s, const char *topic); // its second half
@@ -135,6 +137,9 @@ void plot_heard_before_image(struct stage *s);
 void plot_refused_proposal(struct stage *s);
 // quorum.c
 void plot_controller_stops(struct stage *s);
+// damage.c
+void plot_damaged_leaders(struct stage *s);
+void plot_last_sound_copy(struct stage *s);
 // replicas.c
 void plot_missed_tombstone(struct stage *s);
 void plot_diverged_at_start(struct stage *s);
