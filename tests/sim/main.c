@@ -406,8 +406,8 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     struct totals sum = {0};
     uint64_t ran;
     with.canary = sl_canary_active = c;
-    with.quorum = !strncmp(sl_canary_text(c), "quorum:", 7);
-    with.plots = plot_seed_of(c) != 0;
+    with.quorum = !o->cluster && !strncmp(sl_canary_text(c), "quorum:", 7);
+    with.plots = !o->cluster && plot_seed_of(c) != 0;
     with.broker |= story.broker;
     with.groups |= story.groups;
     with.shares |= story.shares;
