@@ -186,8 +186,11 @@ static const struct candidate *most_complete(const struct ballot *b)
 static bool recovers_by_itself(const struct change *c)
 {
     const struct meta_partition *p = c->was;
-    return p->leader == NO_LEADER && !p->isr_n && !p->elr_n && !p->last_known_elr_n &&
-           c->topic->config->min_insync_replicas > 1;
+    if (p->leader != NO_LEADER || p->isr_n || p->elr_n)
+        return false;
+    // A sole replica would be elected whatever it has lost. A reassignment that adds others must not prevent that.
+    return p->replicas_n - p->adding_n == 1 ||
+           (!p->last_known_elr_n && c->topic->config->min_insync_replicas > 1);
 }
 
 // That holds only for fewer lost disks than min.insync.replicas, and sizes prove nothing.

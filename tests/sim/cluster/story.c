@@ -333,6 +333,7 @@ static void end(struct cluster *c)
     struct sim_faults *f = sim_world_faults(c->r->w);
     f->stall = f->reset = 0;
     c->hushed = true;
+    c->restless = false; // on slow disks followers could not keep up
     if (run_chance(c->r, 1, 2))
         origin_upgrade(c);
     cluster_calm(c);
