@@ -79,6 +79,7 @@
     X(UNREACHABLE_LEADS, "health: a leader that no follower reaches keeps its leaderships")                  \
     X(RESIGN_TO_THE_DEAD, "health: the controller hands a partition to a broker that is silent")             \
     X(FENCED_UNAWARE, "health: a broker without a controller does not ask other brokers")                    \
+    X(SUSPENDED_COORDINATES, "health: a fenced broker stays coordinator by its old metadata")                \
     X(ISOLATED_LEADS, "health: a broker that reaches nobody goes on leading")                                \
     X(SUSPEND_WITHOUT_QUORUM, "health: brokers stop serving when no controller responds")                    \
     X(STALE_WITNESS_BELIEVED, "health: a broker with older metadata proves that this one is fenced")         \

@@ -204,3 +204,9 @@ void shard_watch_disk(struct shard *s, struct health *h)
     dir_of(s)->path = s->cfg.dir;
     timer_init(&s->disk.tick, tick);
 }
+
+const struct health *health_on(struct reactor *r)
+{
+    const struct shard *front = shard_on(r);
+    return front ? front->disk.health : NULL;
+}

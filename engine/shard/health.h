@@ -54,6 +54,8 @@ static inline uint32_t health_follower(int32_t broker)
 void health_init(struct health *h, struct reactor_group *g, int64_t session_ms);
 // Before the reactors run: the shard reports on its directory from now on. `h` outlives it.
 void shard_watch_disk(struct shard *s, struct health *h);
+// That of the reactor's shards; NULL: it has none, or they report to none.
+const struct health *health_on(struct reactor *r);
 // Raises the version, and wakes every reactor to look at it.
 void health_changed(struct health *h);
 // A Fetch request of a follower has arrived. `h` may be NULL.

@@ -1,6 +1,8 @@
 // What coordinators see of the metadata image (engine/coord/runtime/topics.h).
 #include "tools/broker/broker_private.h"
 
+#include "engine/base/canary.h"
+
 static bool fill(const struct meta_topic *t, struct coord_topic *out)
 {
     if (!t)
@@ -13,10 +15,12 @@ static bool fill(const struct meta_topic *t, struct coord_topic *out)
     return true;
 }
 
+// A suspension changes what `leads` says, without an image.
 static uint64_t version(struct reactor *r)
 {
     const struct meta_image *img = meta_image_get(r);
-    return img ? img->version : 0;
+    const struct health *h = health_on(r);
+    return img ? img->version + (h ? h->version : 0) : 0;
 }
 
 static bool by_name(struct reactor *r, const char *name, size_t len, struct coord_topic *out)
@@ -50,7 +54,8 @@ static bool leads(struct reactor *r, const struct sl_uuid *id, int32_t partition
     const struct meta_topic *t = img ? meta_find_topic_id(img, id) : NULL;
     return t && partition >= 0 && (uint32_t)partition < t->partitions_n &&
            meta_role_of(&t->partitions[partition], img->node_id) == META_LEADER &&
-           (!img->clustered || img->broker_epoch >= 0);
+           (!img->clustered || img->broker_epoch >= 0) &&
+           (!health_suspended(health_on(r)) || SL_CANARY(SUSPENDED_COORDINATES));
 }
 
 static int32_t leader_epoch(struct reactor *r, const struct sl_uuid *id, int32_t partition)

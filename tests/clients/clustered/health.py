@@ -12,6 +12,7 @@ import urllib.request
 from lib import loopdisk, network
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, QUICK, Cluster
 from lib.results import check, same
+from lib.traffic import java_load, under_load
 from lib.wait import free_port
 
 PROGRAM = pathlib.Path(__file__).resolve().parent.parent / "py" / "pauses.py"
@@ -154,7 +155,7 @@ def full(ctx):
     c = cluster(ctx)
     node = c.node(3)
     with disks(c, ["data"]) as (disk,):
-        node.config["log.dirs"] = disk.dir / "data"
+        node.data = disk.dir / "data"
         c.start()
         c.create("bulk", 1, [node])
         for _ in range(24):
@@ -181,7 +182,7 @@ def freezes(ctx, metadata_apart, frozen_part, controller):
     c = cluster(ctx)
     with disks(c, [f"{part}-{n.id}" for part in ("data", "metadata")[: 1 + metadata_apart] for n in c.nodes]) as made:
         for n in c.nodes:
-            n.config["log.dirs"] = made[n.id - 1].dir / "data"
+            n.data = made[n.id - 1].dir / "data"
             n.config["metadata.log.dir"] = made[n.id + 2].dir / "metadata" if metadata_apart else None
         c.start()
         with loaded(c) as load:
@@ -219,7 +220,7 @@ def slow(ctx):
     c = cluster(ctx)
     with disks(c, [f"data-{n.id}" for n in c.nodes]) as made:
         for n in c.nodes:
-            n.config["log.dirs"] = made[n.id - 1].dir / "data"
+            n.data = made[n.id - 1].dir / "data"
         c.start()
         with loaded(c) as load:
             node, before = c.active(), c.partitions(TOPIC)
@@ -275,7 +276,7 @@ def full_under_kafka(ctx):
     c.add(CONTROLLER, "upstream")
     node = c.node(3)
     with disks(c, ["data"]) as (disk,):
-        node.config["log.dirs"] = disk.dir / "data"
+        node.data = disk.dir / "data"
         c.start()
         with loaded(c) as load:
             c.until(lambda: disk.fill(0) or metric(node, "sluice_full_log_dirs"), "the disk to be found full")
@@ -287,5 +288,59 @@ def full_under_kafka(ctx):
             comes_back(c, node)
 
 
+def standstill(c, load, aside):
+    """The longest that one of the counts of lib/traffic.py stands still, until `aside` holds and all have moved for 2 s after that."""
+    counts = load.counts()
+    moved, longest, until = [time.monotonic()] * len(counts), 0, None
+    while until is None or min(moved) < until:
+        time.sleep(0.1)
+        now, before, counts = time.monotonic(), counts, load.counts()
+        longest = max(longest, now - min(moved))
+        moved = [now if b > a else at for a, b, at in zip(before, counts, moved, strict=True)]
+        check(longest < LIMIT, f"the load stands still: {counts}\n{c.metadata()}\n{load.said()}")
+        until = until or (now + 2 if aside() else None)
+    return longest
+
+
+def each_fault(ctx, start_load, topic, limits):
+    """The active controller's disk freezes, then a node is cut off, then a disk is full."""
+    c = cluster(ctx)
+    with disks(c, [f"data-{n.id}" for n in c.nodes]) as made, network.routed(c.nodes):
+        for n in c.nodes:
+            n.data = made[n.id - 1].dir / "data"
+        c.start()
+
+        @contextlib.contextmanager
+        def filled(node):
+            c.until(lambda: made[node.id - 1].fill(0) or metric(node, "sluice_full_log_dirs"), "the disk to be found full")
+            yield
+            made[node.id - 1].release()
+
+        faults = {
+            "frozen": lambda node: frozen(made[node.id - 1]),
+            "cut off": lambda node: network.cut(node, [n for n in c.nodes if n is not node]),
+            "full": filled,
+        }
+        with start_load(c) as load:
+            for (name, fault), limit in zip(faults.items(), limits, strict=True):
+                c.prefer()
+                load.flows()
+                node = c.active()
+                with fault(node):
+                    pause = standstill(c, load, lambda n=node: all(n.id not in p.isr for p in c.partitions(topic, other(c, n))))
+                ctx.results.say(f"      {name}: clients paused {pause:.1f} s")
+                check(pause <= limit, f"{name}: clients paused for more than {limit} s")
+                comes_back(c, node)
+
+
+def java(ctx):
+    each_fault(ctx, java_load, "steady", (PAUSE, PAUSE, FULL_PAUSE))
+
+
+def transactions(ctx):
+    """Coordinators move too. Nothing is lost or doubled; the pauses depend on timeouts that py/traffic.py sets."""
+    each_fault(ctx, under_load, "source", [LIMIT] * 3)
+
+
 CASES = [full]
-LONG = [frozen_data, frozen_metadata, frozen_broker, frozen_controller, slow, cut_off, blocked_port, full_under_kafka]
+LONG = [frozen_data, frozen_metadata, frozen_broker, frozen_controller, slow, cut_off, blocked_port, full_under_kafka, java, transactions]

@@ -4,6 +4,10 @@
 #include "engine/shard/replica.h"
 #include "proto/gen/delete_records_request.h"
 #include "proto/gen/delete_records_response.h"
+#include "proto/gen/find_coordinator_request.h"
+#include "proto/gen/find_coordinator_response.h"
+#include "proto/gen/heartbeat_request.h"
+#include "proto/gen/heartbeat_response.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 
@@ -259,6 +263,29 @@ void plot_cut_from_controller(struct stage *s)
     await_deposed(s);
     stage_cut(s, 1, "4", false);
     await_whole(s);
+}
+
+static bool heartbeat_gets(struct stage *s, int32_t id, int16_t error)
+{
+    struct kp_heartbeat_request request = {
+        .group_id = KP_STR_LIT("g"), .member_id = KP_STR_LIT("m"), .group_instance_id = KP_STR_NULL};
+    struct kp_heartbeat_response m;
+    return stage_ask(s, id, KEY_HEARTBEAT, 4, &request, &m) && m.error_code == error;
+}
+
+// A member stays with its coordinator on any other response, until its session at the new one has expired.
+void plot_cut_coordinator(struct stage *s)
+{
+    struct kp_find_coordinator_request find = {.key = KP_STR_LIT("g")};
+    struct kp_find_coordinator_response found;
+    begin(s);
+    STAGE_AWAIT(s, stage_ask(s, 1, KEY_FIND_COORDINATOR, 3, &find, &found) && !found.error_code,
+                "a group gets no coordinator");
+    STAGE_AWAIT(s, heartbeat_gets(s, found.node_id, KERR_UNKNOWN_MEMBER_ID),
+                "the coordinator does not serve");
+    stage_cut(s, found.node_id, "4", true);
+    STAGE_AWAIT(s, heartbeat_gets(s, found.node_id, KERR_NOT_COORDINATOR),
+                "a fenced broker keeps its groups");
 }
 
 void plot_cut_from_all(struct stage *s)

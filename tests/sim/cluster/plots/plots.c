@@ -39,6 +39,7 @@ static const struct plot {
     {plot_blocked_port, SL_CANARY_UNREACHABLE_LEADS},
     {plot_dead_followers, SL_CANARY_RESIGN_TO_THE_DEAD},
     {plot_cut_from_controller, SL_CANARY_FENCED_UNAWARE},
+    {plot_cut_coordinator, SL_CANARY_SUSPENDED_COORDINATES},
     {plot_cut_from_all, SL_CANARY_ISOLATED_LEADS},
     {plot_no_controller, SL_CANARY_SUSPEND_WITHOUT_QUORUM},
     {plot_stale_witness, SL_CANARY_STALE_WITNESS_BELIEVED},

@@ -130,6 +130,7 @@ void plot_old_controller(struct stage *s);
 void plot_blocked_port(struct stage *s);
 void plot_dead_followers(struct stage *s);
 void plot_cut_from_controller(struct stage *s);
+void plot_cut_coordinator(struct stage *s);
 void plot_cut_from_all(struct stage *s);
 void plot_no_controller(struct stage *s);
 void plot_stale_witness(struct stage *s);
