@@ -59,8 +59,7 @@ static bool read_long(struct args *a, const char *text, int argc, char **argv, i
     if (!o)
         a->unknown = text;
     if (!o || clash)
-        return wrong(a, clash ? ": which one? Several options begin so" : ": there is no such option", text,
-                     n);
+        return wrong(a, clash ? ": ambiguous option" : ": unknown option", text, n);
     if (!o->arg && text[n])
         return wrong(a, " takes no value", text, n);
     if (!o->arg)
@@ -79,7 +78,7 @@ static bool read_letters(struct args *a, const char *p, int argc, char **argv, i
     for (; *p; p++) {
         const struct cli_option *o = find_letter(a, *p);
         if (!o)
-            return wrong(a, ": there is no such option", p, 1);
+            return wrong(a, ": unknown option", p, 1);
         if (!o->arg) {
             if (!give(a, o, ""))
                 return false;

@@ -97,7 +97,7 @@ int cli_wrong(struct cli *c, const char *fmt, ...)
     say("sluice: ", fmt, ap);
     va_end(ap);
     if (c->command)
-        fprintf(stderr, "`sluice %s --help` shows how it is used\n", c->command->name);
+        fprintf(stderr, "Run `sluice %s --help` for usage.\n", c->command->name);
     return CLI_WRONG;
 }
 
@@ -106,19 +106,19 @@ static const char *advice(int16_t error)
 {
     switch (error) {
     case KERR_UNKNOWN_TOPIC_OR_PARTITION:
-        return "`sluice topic list` shows the topics that there are";
+        return "`sluice topic list` lists the topics";
     case KERR_GROUP_ID_NOT_FOUND:
-        return "`sluice group list` shows the groups that there are";
+        return "`sluice group list` lists the groups";
     case KERR_TOPIC_ALREADY_EXISTS:
-        return "`sluice topic alter` changes it, --if-missing leaves it as it is";
+        return "use `sluice topic alter` to change it, or --if-missing to ignore this";
     case KERR_NON_EMPTY_GROUP:
-        return "stop its members first; `sluice group describe` names them";
+        return "stop its consumers first; `sluice group describe` lists them";
     case KERR_CLUSTER_AUTHORIZATION_FAILED:
     case KERR_TOPIC_AUTHORIZATION_FAILED:
     case KERR_GROUP_AUTHORIZATION_FAILED:
-        return "an administrator has to allow it by an ACL";
+        return "an administrator must add an ACL that allows it";
     case KERR_INVALID_REPLICATION_FACTOR:
-        return "`sluice status` shows how many brokers there are";
+        return "`sluice status` shows the number of brokers";
     default:
         return NULL;
     }
@@ -161,15 +161,15 @@ bool cli_sure(struct cli *c, const char *fmt, ...)
     if (cli_flag(c, "yes"))
         return true;
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
-        cli_error(c, "nobody is there to be asked: give --yes to do it");
+        cli_error(c, "cannot ask for confirmation without a terminal: pass --yes");
         return false;
     }
     va_start(ap, fmt);
     say("", fmt, ap);
     va_end(ap);
-    fputs("Do it? [y/N] ", stderr);
+    fputs("Continue? [y/N] ", stderr);
     if (!fgets(answer, sizeof(answer), stdin) || (answer[0] != 'y' && answer[0] != 'Y')) {
-        fputs("nothing was done\n", stderr);
+        fputs("cancelled; nothing was changed\n", stderr);
         c->failures++;
         return false;
     }
@@ -198,11 +198,11 @@ void cli_lost(struct cli *c, int rc)
 {
     const char *what = "";
     if (rc == -ECONNREFUSED)
-        what = ": start the broker, or name another one with -b HOST:PORT";
+        what = ": start the broker, or specify another one with -b HOST:PORT";
     else if (rc == -EHOSTUNREACH || rc == -ETIMEDOUT || rc == -ENETUNREACH)
-        what = ": `sluice doctor` looks for the reason";
+        what = ": run `sluice doctor` to diagnose the connection";
     else if (rc == -EPROTONOSUPPORT)
-        what = ": a newer broker does";
+        what = ": this requires a newer broker";
     cli_error(c, "%s%s", client_error(c->client), what);
 }
 
@@ -237,7 +237,7 @@ static bool take_common(struct cli *c)
     if (!profile_brokers(c))
         return false;
     if (timeout && (!when_duration(timeout, &ms) || ms < 1 || ms > INT32_MAX)) {
-        cli_wrong(c, "--timeout %s: must be a time like 500ms, 30s or 2m", timeout);
+        cli_wrong(c, "--timeout %s: must be a duration such as 500ms, 30s or 2m", timeout);
         return false;
     }
     c->timeout_ms = (uint32_t)ms;
@@ -253,7 +253,7 @@ static int run_command(struct cli *c)
     if ((int)c->args->rest_n < k->least)
         return cli_wrong(c, "%s needs %s", k->name, k->args);
     if (k->most >= 0 && (int)c->args->rest_n > k->most)
-        return cli_wrong(c, "%s: one argument too many", c->args->rest[k->most]);
+        return cli_wrong(c, "%s: unexpected argument", c->args->rest[k->most]);
     int status = client_program(run, c, err, sizeof(err));
     if (status < 0)
         return cli_error(c, "%s", err);
@@ -275,9 +275,9 @@ static int unknown(struct cli *c, const char *word)
         }
     }
     if (near)
-        return cli_wrong(c, "%s: there is no such command; did you mean %.*s? `sluice --help` lists them",
+        return cli_wrong(c, "%s: unknown command; did you mean %.*s? `sluice --help` lists the commands",
                          word, (int)strcspn(near, " "), near);
-    return cli_wrong(c, "%s: there is no such command: `sluice --help` lists them", word);
+    return cli_wrong(c, "%s: unknown command; `sluice --help` lists the commands", word);
 }
 
 // The first word has commands below it, and the second is none of them.
@@ -290,7 +290,7 @@ static int incomplete(struct cli *c, const char *first, const char *second)
     if (!any)
         return unknown(c, first);
     if (*second && *second != '-')
-        cli_wrong(c, "%s %s: there is no such command; there are", first, second);
+        cli_wrong(c, "%s %s: unknown command; available commands:", first, second);
     for (const struct cli_command *k = cli_commands; k->name; k++)
         if (strncmp(k->name, first, n) == 0 && k->name[n] == ' ')
             fprintf(stderr, "  sluice %-18s %s\n", k->name, k->doc);

@@ -16,160 +16,181 @@
     }
 #define YES                                                                                                  \
     {                                                                                                        \
-        "yes", 'y', NULL, "Do not ask", CLI_WORD                                                             \
+        "yes", 'y', NULL, "Do not ask for confirmation", CLI_WORD                                            \
     }
 
 const struct cli_option cli_common[] = {
     {"brokers", 'b', "HOST:PORT,...",
-     "Brokers to begin with; without it SLUICE_BROKERS, the profile in use, localhost:9092", CLI_WORD},
-    {"profile", 'P', "NAME", "A profile of the configuration file", CLI_PROFILE},
+     "Bootstrap servers (default: SLUICE_BROKERS, then the current profile, then localhost:9092)", CLI_WORD},
+    {"profile", 'P', "NAME", "Use this profile from the configuration file", CLI_PROFILE},
     {"command-config", 'X', "FILE",
-     "A client's properties file, of Java or librdkafka: bootstrap.servers, security.protocol, ssl.*, sasl.*",
+     "Java or librdkafka client properties file: bootstrap.servers, security.protocol, ssl.*, sasl.*",
      CLI_FILE},
-    {"json", 0, NULL, "One JSON object a line", CLI_WORD},
-    {"quiet", 'q', NULL, "Names or values only, and no word about what went well", CLI_WORD},
-    {"timeout", 0, "TIME", "How long a request may take with all its tries (30s)", CLI_WORD},
-    {"help", 'h', NULL, "Show this and exit", CLI_WORD},
+    {"json", 0, NULL, "Print one JSON object per line", CLI_WORD},
+    {"quiet", 'q', NULL, "Print only names or values, and no success messages", CLI_WORD},
+    {"timeout", 0, "TIME", "Request timeout, including retries (default: 30s)", CLI_WORD},
+    {"help", 'h', NULL, "Show this help and exit", CLI_WORD},
     END};
 
-static const struct cli_option LIST[] = {
-    {"internal", 'i', NULL, "Also topics that brokers keep for themselves", CLI_WORD}, END};
+static const struct cli_option LIST[] = {{"internal", 'i', NULL, "Include internal topics", CLI_WORD}, END};
 static const struct cli_option CREATE[] = {
-    {"partitions", 'p', "N", "Number of partitions (the broker's num.partitions)", CLI_WORD},
-    {"replicas", 'r', "N", "Copies of each (the broker's default.replication.factor)", CLI_WORD},
-    {"config", 'c', "KEY=VALUE", "A setting (repeatable)", CLI_WORD},
-    {"if-missing", 0, NULL, "A topic that exists is no error", CLI_WORD},
+    {"partitions", 'p', "N", "Number of partitions (default: the broker's num.partitions)", CLI_WORD},
+    {"replicas", 'r', "N", "Replication factor (default: the broker's default.replication.factor)", CLI_WORD},
+    {"config", 'c', "KEY=VALUE", "Set a topic configuration (repeatable)", CLI_WORD},
+    {"if-missing", 0, NULL, "Succeed if the topic already exists", CLI_WORD},
     END};
-static const struct cli_option ALTER[] = {{"partitions", 'p', "N", "Add partitions, up to N", CLI_WORD},
-                                          {"unset", 'u', "KEY", "Back to the default (repeatable)", CLI_WORD},
-                                          END};
-static const struct cli_option UNSET[] = {{"unset", 'u', "KEY", "Back to the default (repeatable)", CLI_WORD},
-                                          END};
+static const struct cli_option ALTER[] = {
+    {"partitions", 'p', "N", "Increase the number of partitions to N", CLI_WORD},
+    {"unset", 'u', "KEY", "Reset this key to its default (repeatable)", CLI_WORD},
+    END};
+static const struct cli_option UNSET[] = {
+    {"unset", 'u', "KEY", "Reset this key to its default (repeatable)", CLI_WORD}, END};
 static const struct cli_option SURE[] = {YES, END};
 static const struct cli_option TRIM[] = {
     {"before", 0, "PLACE",
-     "What goes: records before this offset or time, all but the last N (-N), or all (end)", CLI_WORD},
+     "Delete the records before this offset or time, all but the last N (-N), or all (end)", CLI_WORD},
     YES,
     END};
 static const struct cli_option PRODUCE[] = {
     {"key", 'k', "KEY", "The key of every record", CLI_WORD},
-    {"key-separator", 'K', "TEXT", "Each line is a key, this text, and a value", CLI_WORD},
-    {"header", 'H', "KEY=VALUE", "A header of every record (repeatable)", CLI_WORD},
-    {"partition", 'p', "N", "The partition; else by key, or any", CLI_WORD},
-    {"jsonl", 'j', NULL, "Each line is a JSON object as consume --json prints them", CLI_WORD},
-    {"whole", 'w', NULL, "All of the file is one record", CLI_WORD},
-    {"null", 'Z', NULL, "An empty value is null: it deletes its key in a compacted topic", CLI_WORD},
-    {"exact", 0, NULL, "Keep carriage returns at the ends of lines, and a byte order mark", CLI_WORD},
-    {"compress", 'z', "CODEC", "none, gzip, snappy, lz4 or zstd", CLI_WORD},
-    {"acks", 0, "all|1", "Who must have a record before it counts (all)", CLI_WORD},
+    {"key-separator", 'K', "TEXT", "Split each line into key and value at the first TEXT", CLI_WORD},
+    {"header", 'H', "KEY=VALUE", "Add a header to every record (repeatable)", CLI_WORD},
+    {"partition", 'p', "N",
+     "Write to this partition (default: chosen by the key's hash, or any without a key)", CLI_WORD},
+    {"jsonl", 'j', NULL, "Read JSON Lines in the format of consume --json", CLI_WORD},
+    {"whole", 'w', NULL, "Send the whole input as one record", CLI_WORD},
+    {"null", 'Z', NULL,
+     "Send an empty value as null: a tombstone, which deletes its key in a compacted topic", CLI_WORD},
+    {"exact", 0, NULL, "Keep carriage returns at line ends, and a byte order mark", CLI_WORD},
+    {"compress", 'z', "CODEC", "Compression: none, gzip, snappy, lz4 or zstd", CLI_WORD},
+    {"acks", 0, "all|1", "Wait for all in-sync replicas, or only for the leader (default: all)", CLI_WORD},
     END};
 static const struct cli_option CONSUME[] = {
-    {"format", 'f', "FORMAT", "How a record is printed (%v\\n)", CLI_WORD},
-    {"from", 0, "PLACE", "Where to begin: start, end, an offset, -N, a time (start)", CLI_WORD},
-    {"to", 0, "PLACE", "Where to stop; else it waits for more", CLI_WORD},
+    {"format", 'f', "FORMAT", "Output format of a record (default: %v\\n)", CLI_WORD},
+    {"from", 0, "PLACE", "Where to start: start, end, an offset, -N or a time (default: start)", CLI_WORD},
+    {"to", 0, "PLACE", "Where to stop (default: keep waiting for new records)", CLI_WORD},
     {"number", 'n', "N", "Stop after N records", CLI_WORD},
-    {"partition", 'p', "N", "Only this partition", CLI_WORD},
-    {"group", 'g', "GROUP", "As a member of this group, which keeps the place", CLI_GROUP},
-    {"grep", 0, "REGEX", "Only records whose key or value matches (extended regular expression)", CLI_WORD},
-    {"committed", 0, NULL, "Leave out open and aborted transactions", CLI_WORD},
+    {"partition", 'p', "N", "Read only this partition", CLI_WORD},
+    {"group", 'g', "GROUP", "Join this consumer group and commit offsets", CLI_GROUP},
+    {"grep", 0, "REGEX", "Print only records whose key or value matches this extended regular expression",
+     CLI_WORD},
+    {"committed", 0, NULL, "Skip open and aborted transactions (isolation.level=read_committed)", CLI_WORD},
     END};
-static const struct cli_option LAG[] = {{"watch", 'w', NULL, "Again every two seconds", CLI_WORD}, END};
+static const struct cli_option LAG[] = {{"watch", 'w', NULL, "Refresh every two seconds", CLI_WORD}, END};
 static const struct cli_option RESET[] = {
-    {"to", 0, "PLACE", "start, end, an offset, +N or -N records from where it is, a time", CLI_WORD},
+    {"to", 0, "PLACE", "start, end, an offset, a time, or +N or -N records from the committed offset",
+     CLI_WORD},
     {"dry-run", 'n', NULL, "Only show what would change", CLI_WORD},
     YES,
     END};
 static const struct cli_option READY[] = {
-    {"wait", 'w', "TIME", "Wait for it so long", CLI_WORD},
-    {"from-env", 0, NULL, "Ask the broker that `sluiced --from-env` runs here", CLI_WORD},
+    {"wait", 'w', "TIME", "Wait up to this long for the broker to become ready", CLI_WORD},
+    {"from-env", 0, NULL, "Check the broker that `sluiced --from-env` runs on this host", CLI_WORD},
     END};
-static const struct cli_option TOP[] = {{"interval", 'i', "TIME", "Between two looks (2s)", CLI_WORD},
-                                        {"rounds", 'n', "N", "End after N looks", CLI_WORD},
+static const struct cli_option TOP[] = {{"interval", 'i', "TIME", "Refresh interval (default: 2s)", CLI_WORD},
+                                        {"rounds", 'n', "N", "Exit after N refreshes", CLI_WORD},
                                         END};
 static const struct cli_option SERVE[] = {
-    {"listen", 'l', "HOST:PORT", "Where to listen; :PORT is every address (127.0.0.1:8080)", CLI_WORD},
+    {"listen", 'l', "HOST:PORT", "Listen address; :PORT listens on all addresses (default: 127.0.0.1:8080)",
+     CLI_WORD},
     {"anonymous", 0, "RIGHT",
-     "What a visitor may do: none, read, write (read on loopback without credentials, else none)", CLI_WORD},
-    {"hosts", 0, "NAME,...", "Names that browsers may call it by, beside localhost and addresses", CLI_WORD},
-    {"token-file", 0, "FILE", "The token that signs in; a missing file is made", CLI_FILE},
+     "Access without signing in: none, read or write (default: read on loopback without credentials, "
+     "otherwise none)",
+     CLI_WORD},
+    {"hosts", 0, "NAME,...", "Allowed host names, in addition to localhost and IP addresses", CLI_WORD},
+    {"token-file", 0, "FILE", "File with the sign-in token; created if it is missing", CLI_FILE},
     END};
 static const struct cli_option LINK[] = {
-    {"url", 0, "URL", "Where the browser finds the console (http://localhost:8080)", CLI_WORD}, END};
+    {"url", 0, "URL", "The console's URL as the browser sees it (default: http://localhost:8080)", CLI_WORD},
+    END};
 static const struct cli_option API[] = {
-    {"node", 'n', "ID", "Ask this broker", CLI_WORD},
-    {"controller", 0, NULL, "Ask the controller", CLI_WORD},
-    {"group", 'g', "GROUP", "Ask the coordinator of this group", CLI_GROUP},
-    {"transaction", 't', "ID", "Ask the coordinator of this transactional id", CLI_WORD},
-    {"api-version", 'v', "N", "The highest version to use", CLI_WORD},
+    {"node", 'n', "ID", "Send the request to this broker", CLI_WORD},
+    {"controller", 0, NULL, "Send it to the controller", CLI_WORD},
+    {"group", 'g', "GROUP", "Send it to this group's coordinator", CLI_GROUP},
+    {"transaction", 't', "ID", "Send it to this transactional id's coordinator", CLI_WORD},
+    {"api-version", 'v', "N", "Highest API version to use", CLI_WORD},
     END};
 static const struct cli_option SPREAD[] = {
-    {"replicas", 0, "N", "So many of each partition; without it, as many as it has", CLI_WORD},
-    {"without", 0, "BROKER", "Move everything off the broker with this id", CLI_WORD},
-    {"dry-run", 0, NULL, "Only print what would move", CLI_WORD},
+    {"replicas", 0, "N", "Change the replication factor to N (default: unchanged)", CLI_WORD},
+    {"without", 0, "BROKER", "Move all replicas off the broker with this id, to decommission it", CLI_WORD},
+    {"dry-run", 0, NULL, "Only print the planned reassignment", CLI_WORD},
     END};
 static const struct cli_option COPY[] = {
-    {"to", 0, "PROFILE", "The other cluster: a profile, or HOST:PORT", CLI_PROFILE},
-    {"as", 0, "NAME", "The topic's name there", CLI_WORD},
-    {"append", 0, NULL, "Also when there are records already", CLI_WORD},
+    {"to", 0, "PROFILE", "Target cluster: a profile or HOST:PORT", CLI_PROFILE},
+    {"as", 0, "NAME", "Name of the target topic", CLI_WORD},
+    {"append", 0, NULL, "Copy even if the target topic already has records", CLI_WORD},
     END};
 
 #define PLACES                                                                                               \
     "A PLACE is start, end, an offset, or a time: 2h (two hours ago), 2026-01-31, 2026-01-31T10:30:00Z, "    \
-    "@1767225600."
+    "or @1767225600 (seconds or milliseconds since the epoch)."
 
 const struct cli_command cli_commands[] = {
-    {"topic list", "", "the topics", NULL, LIST, topic_list, 0, 0, CLI_WORD},
-    {"topic describe", "TOPIC...", "partitions, replicas, offsets and settings of a topic", NULL, NULL,
+    {"topic list", "", "list topics", NULL, LIST, topic_list, 0, 0, CLI_WORD},
+    {"topic describe", "TOPIC...",
+     "show a topic's partitions, leaders, in-sync replicas, offsets and configuration", NULL, NULL,
      topic_describe, 1, -1, CLI_TOPIC},
-    {"topic create", "TOPIC...", "make topics", "sluice topic create orders -p 12 -c retention.ms=604800000",
-     CREATE, topic_create, 1, -1, CLI_WORD},
-    {"topic alter", "TOPIC [KEY=VALUE...]", "change settings, add partitions",
-     "Records keep their partition when some are added; their keys go elsewhere from then on.", ALTER,
-     topic_alter, 1, -1, CLI_TOPIC},
-    {"topic delete", "TOPIC...", "delete topics with their records", NULL, SURE, topic_delete, 1, -1,
+    {"topic create", "TOPIC...", "create topics",
+     "sluice topic create orders -p 12 -c retention.ms=604800000", CREATE, topic_create, 1, -1, CLI_WORD},
+    {"topic alter", "TOPIC [KEY=VALUE...]", "change a topic's configuration, or add partitions",
+     "Adding partitions does not move existing records, but new records with the same key may go to another "
+     "partition.",
+     ALTER, topic_alter, 1, -1, CLI_TOPIC},
+    {"topic delete", "TOPIC...", "delete topics and their records", NULL, SURE, topic_delete, 1, -1,
      CLI_TOPIC},
     {"topic trim", "TOPIC --before PLACE", "delete the oldest records",
-     "sluice topic trim orders --before 7d\n\n" PLACES " -N leaves the last N of each partition.", TRIM,
-     topic_trim, 1, 1, CLI_TOPIC},
-    {"topic size", "[TOPIC...]", "bytes on disk, the largest first", NULL, NULL, topic_size, 0, -1,
+     "sluice topic trim orders --before 7d\n\n" PLACES
+     " -N keeps the last N records of each partition. An offset applies to every partition and empties those "
+     "that end before it; an offset beyond the end of all partitions is rejected.",
+     TRIM, topic_trim, 1, 1, CLI_TOPIC},
+    {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,
      CLI_TOPIC},
-    {"produce", "TOPIC [FILE]", "write records: each line is one",
-     "Reads standard input without a FILE. Nothing is lost or doubled when a broker restarts meanwhile.\n\n"
+    {"produce", "TOPIC [FILE]", "write records, one per input line",
+     "Reads standard input if no FILE is given. The producer is idempotent: a broker restart neither loses "
+     "nor duplicates records.\n\n"
      "seq 100 | sluice produce numbers\n"
      "sluice produce users -K : users.txt\n"
-     "sluice consume orders --json --to end | sluice produce orders-2 --jsonl",
+     "sluice consume orders --json --to end | sluice produce orders-2 --jsonl\n\n"
+     "To send JSON documents as values, omit --jsonl. With --jsonl each line describes a record: value, and "
+     "optionally key, headers, partition and timestamp. A key or value is a string, null, or an object or "
+     "array, which is sent as written; use key_base64 and value_base64 for bytes. A line with a key and no "
+     "value is a tombstone. A line with unknown fields and no value is rejected.",
      PRODUCE, produce, 1, 2, CLI_TOPIC},
     {"consume", "TOPIC...", "read records",
      "sluice consume orders --from 2h -f '%d %k %v\\n'\n"
      "sluice consume orders --from -10 --to end\n\n" PLACES
-     " -N is N records before the end of each partition.\n\n"
-     "A FORMAT has %t topic, %p partition, %o offset, %k key, %v value, %h headers, %T timestamp in ms, %d "
-     "the same as a date, "
-     "%K and %S the bytes of key and value (-1: null), %%, and \\n, \\t, \\0, \\xHH. On a terminal control "
-     "characters of keys and "
-     "values are shown, not obeyed; a pipe gets the bytes.",
+     " -N is N records before the end of each partition. A --from offset beyond the end of all partitions is "
+     "rejected.\n\n"
+     "With --group, offsets are committed only after the records were written to standard output. If a write "
+     "fails or the pipe is closed, the consumer leaves the group without committing again, so the next run "
+     "may repeat records.\n\n"
+     "FORMAT fields: %t topic, %p partition, %o offset, %k key, %v value, %h headers, %T timestamp in ms, %d "
+     "timestamp as a date, %K and %S key and value size in bytes (-1 for null), %%, and the escapes \\n, "
+     "\\t, \\0, \\xHH. On a terminal, control characters in keys and values are escaped; a pipe receives the "
+     "raw bytes.",
      CONSUME, consume, 1, -1, CLI_TOPIC},
-    {"copy", "TOPIC", "copy a topic into another cluster, or under another name",
-     "Copies what is there now, with keys, headers, times and partitions, less aborted transactions. A "
-     "missing topic is made with "
-     "the same settings. Offsets begin anew.\n\nsluice copy orders --to staging:9092\nsluice copy orders "
-     "--as orders-backup",
+    {"copy", "TOPIC", "copy a topic to another cluster or another name",
+     "Copies the current records with their keys, headers, timestamps and partitions, skipping aborted "
+     "transactions. A missing target topic is created with the same configuration. Offsets are not "
+     "preserved.\n\n"
+     "sluice copy orders --to staging:9092\n"
+     "sluice copy orders --as orders-backup",
      COPY, copy, 1, 1, CLI_TOPIC},
-    {"group list", "", "the consumer groups", NULL, NULL, group_list, 0, 0, CLI_WORD},
-    {"group describe", "GROUP...", "members, their partitions, committed offsets and lag", NULL, NULL,
-     group_describe, 1, -1, CLI_GROUP},
-    {"group lag", "[GROUP...]", "records that wait, by group and topic", NULL, LAG, group_lag, 0, -1,
+    {"group list", "", "list consumer groups", NULL, NULL, group_list, 0, 0, CLI_WORD},
+    {"group describe", "GROUP...", "show a group's members, assignments, committed offsets and lag", NULL,
+     NULL, group_describe, 1, -1, CLI_GROUP},
+    {"group lag", "[GROUP...]", "show consumer lag by group and topic", NULL, LAG, group_lag, 0, -1,
      CLI_GROUP},
-    {"group reset", "GROUP [TOPIC...] --to PLACE", "move committed offsets",
-     "The group must have no members. Without TOPIC all that it has offsets for move.\n\n"
+    {"group reset", "GROUP [TOPIC...] --to PLACE", "reset a group's committed offsets",
+     "The group must have no active members. Without TOPIC, all topics with committed offsets are reset.\n\n"
      "sluice group reset billing orders --to 2026-01-31T08:00\n\n" PLACES
-     " +N and -N count from the committed offset.",
+     " +N and -N count from the committed offset. An offset beyond the end of all partitions is rejected.",
      RESET, group_reset, 1, -1, CLI_GROUP},
-    {"group delete", "GROUP...", "delete groups with their offsets", NULL, SURE, group_delete, 1, -1,
+    {"group delete", "GROUP...", "delete groups and their committed offsets", NULL, SURE, group_delete, 1, -1,
      CLI_GROUP},
-    {"acl list", "[USER [OPERATION...]]", "ACLs: all, a user's, or those that apply to a resource", NULL,
+    {"acl list", "[USER [OPERATION...]]", "list ACLs: all, a user's, or those that apply to a resource", NULL,
      acl_options, acl_show, 0, -1, CLI_WORD},
-    {"acl allow", "USER OPERATION...", "allow a user something",
+    {"acl allow", "USER OPERATION...", "add ACLs that allow a user operations",
      "sluice acl allow alice produce --topic 'orders.*'\n"
      "sluice acl allow bob consume --topic orders.eu --group billing\n\n"
      "USER * is everybody. Operations: read, write, create, delete, alter, describe, describe-configs, "
@@ -177,66 +198,74 @@ const struct cli_command cli_commands[] = {
      "all. produce is write and describe on topics and transactional ids; consume is read and describe on "
      "topics, and read on groups.",
      acl_options, acl_allow, 2, -1, CLI_WORD},
-    {"acl deny", "USER OPERATION...", "deny a user something, whatever other ACLs allow", NULL, acl_options,
-     acl_deny, 2, -1, CLI_WORD},
-    {"acl remove", "USER [OPERATION...]", "remove ACLs of a user, both kinds",
-     "What is left out matches anything.", acl_remove_options, acl_remove, 1, -1, CLI_WORD},
-    {"acl check", "USER OPERATION...", "whether the ACLs allow a user something, and which one decides",
-     "Exit status 1 unless an ACL allows each. The brokers' super.users and allow.everyone.if.no.acl.found "
-     "are not looked at.",
+    {"acl deny", "USER OPERATION...", "add ACLs that deny a user operations; deny overrides allow", NULL,
+     acl_options, acl_deny, 2, -1, CLI_WORD},
+    {"acl remove", "USER [OPERATION...]", "remove a user's allow and deny ACLs",
+     "An omitted operation, resource or host matches any.", acl_remove_options, acl_remove, 1, -1, CLI_WORD},
+    {"acl check", "USER OPERATION...", "check whether the ACLs authorize an operation, and which ACL decides",
+     "Exits with status 1 unless ACLs allow every operation. The brokers' super.users and "
+     "allow.everyone.if.no.acl.found are not considered.",
      acl_options, acl_check, 2, -1, CLI_WORD},
-    {"config get", "topic|broker|group|metrics [NAME] [KEY...]", "settings, and where they come from",
-     "sluice config get topic orders retention.ms\nsluice config get broker 1\n\nbroker without a number, or "
-     "default: what is set for "
-     "all brokers.",
+    {"config get", "topic|broker|group|metrics [NAME] [KEY...]",
+     "show configuration values and their sources",
+     "sluice config get topic orders retention.ms\n"
+     "sluice config get broker 1\n\n"
+     "broker without an id, or broker default, shows the cluster-wide dynamic configuration.",
      NULL, settings_get, 1, -1, CLI_WORD},
-    {"config diff", "topic|broker|group|metrics [NAME]", "settings that are not at their default", NULL, NULL,
-     settings_diff, 1, 2, CLI_WORD},
-    {"config set", "topic|broker|group|metrics NAME KEY=VALUE...", "change settings",
+    {"config diff", "topic|broker|group|metrics [NAME]",
+     "show configuration values that differ from their defaults", NULL, NULL, settings_diff, 1, 2, CLI_WORD},
+    {"config set", "topic|broker|group|metrics NAME KEY=VALUE...", "change dynamic configuration",
      "sluice config set broker default log.retention.ms=604800000", UNSET, settings_set, 2, -1, CLI_WORD},
-    {"status", "", "the cluster's health, in one look", "Exit status 1 when a partition has no leader.", NULL,
-     cluster_status, 0, 0, CLI_WORD},
-    {"cluster", "", "every node: roles, state, lag, replicas",
-     "LAG counts records of the metadata. Exit status 1 when a node is sick, fenced, silent, or has replicas "
-     "that are not in sync. A sick node's reason goes to standard error, or into the JSON field reason.",
+    {"status", "", "show a summary of the cluster's health",
+     "Exits with status 1 if a partition has no leader.", NULL, cluster_status, 0, 0, CLI_WORD},
+    {"cluster", "", "show each node's roles, state, metadata lag and replicas",
+     "LAG is in records of the KRaft metadata log. Exits with status 1 if a node is sick, is fenced, "
+     "does not respond, or has out-of-sync replicas. The reason why a node is sick goes to standard error, "
+     "or into the JSON field reason.",
      NULL, cluster_nodes, 0, 0, CLI_WORD},
-    {"spread", "[TOPIC...]", "spread replicas and leaders evenly over the brokers",
-     "Of all topics, if none is named. Goes by racks and numbers of replicas, not by bytes. Waits until all "
-     "have moved; they go on moving without it.\n\nsluice spread --replicas 3\nsluice spread --without 4",
+    {"spread", "[TOPIC...]", "reassign partitions to balance replicas and leaders across brokers",
+     "Covers all topics if none is given. Spreads each partition's replicas across racks, then balances the "
+     "replicas and preferred leaders of each topic, then the totals per broker, copying as few replicas as "
+     "possible. It counts replicas, not bytes. Waits for the reassignment, which continues if the command is "
+     "interrupted.\n\n"
+     "sluice spread --replicas 3\n"
+     "sluice spread --without 4",
      SPREAD, cluster_spread, 0, -1, CLI_TOPIC},
-    {"ready", "", "whether the broker serves, by the exit status",
+    {"ready", "", "exit with status 0 if the broker is ready for clients",
      "For health checks: HEALTHCHECK CMD sluice ready --from-env", READY, cluster_ready, 0, 0, CLI_WORD},
-    {"top", "[TOPIC...]", "records per second, by topic", NULL, TOP, cluster_top, 0, -1, CLI_TOPIC},
-    {"doctor", "", "why a client cannot work with the cluster",
-     "Connects to every address that the brokers tell their clients (advertised.listeners), from here, and "
-     "says which one does not "
-     "lead back to this cluster.",
+    {"top", "[TOPIC...]", "show throughput in records per second by topic", NULL, TOP, cluster_top, 0, -1,
+     CLI_TOPIC},
+    {"doctor", "", "troubleshoot client connections to the cluster",
+     "Connects from this host to every address in the brokers' advertised.listeners, and reports those that "
+     "are unreachable or belong to another cluster.",
      NULL, doctor, 0, 0, CLI_WORD},
-    {"console serve", "", "the web console, for any cluster", "On a terminal it prints a link that signs in.",
-     SERVE, console_serve_command, 0, 0, CLI_WORD},
-    {"console link", "[FILE]", "a link that signs in to the console, once",
-     "It works for ten minutes. FILE has the token; without it sluice.token is looked for where brokers have "
-     "their data.",
+    {"console serve", "", "run the web console for any Kafka cluster",
+     "On a terminal it prints a sign-in link.", SERVE, console_serve_command, 0, 0, CLI_WORD},
+    {"console link", "[FILE]", "print a single-use sign-in link for the console",
+     "The link is valid for ten minutes. FILE contains the token; the default is sluice.token in the usual "
+     "log directories.",
      LINK, console_link_command, 0, 1, CLI_FILE},
-    {"api", "[NAME [JSON|-]]", "any request of Kafka's protocol, in JSON",
-     "Prints the answer. Fields are named as Kafka names them, bytes are in base64. Without NAME it lists "
-     "what the broker serves.\n\n"
-     "sluice api DescribeCluster\nsluice api Metadata '{\"topics\":[{\"name\":\"orders\"}]}'",
+    {"api", "[NAME [JSON|-]]", "send any Kafka protocol request, written in JSON",
+     "Prints the response. Fields have Kafka's names, and bytes are in base64. Without NAME it lists the "
+     "APIs that the broker supports.\n\n"
+     "sluice api DescribeCluster\n"
+     "sluice api Metadata '{\"topics\":[{\"name\":\"orders\"}]}'",
      API, api_call, 0, 2, CLI_WORD},
     {"user list", "", "list SCRAM users", NULL, NULL, user_list, 0, 0, CLI_WORD},
-    {"user set", "NAME", "make a SCRAM user, or change the password",
-     "The password is asked for, or is the first line of standard input.", user_set_options, user_set, 1, 1,
-     CLI_WORD},
-    {"user delete", "NAME", "remove a SCRAM user",
-     "Connections that are open stay until their session ends (connections.max.reauth.ms).", SURE,
+    {"user set", "NAME", "create a SCRAM user, or change the password",
+     "Prompts for the password, or reads it from the first line of standard input.", user_set_options,
+     user_set, 1, 1, CLI_WORD},
+    {"user delete", "NAME", "delete a SCRAM user",
+     "Open connections stay authenticated until their session expires (connections.max.reauth.ms).", SURE,
      user_delete, 1, 1, CLI_WORD},
-    {"profile list", "", "clusters that have a name here", NULL, NULL, profile_list, 0, 0, CLI_WORD},
-    {"profile add", "NAME HOST:PORT,...", "give a cluster a name",
-     "The file is ~/.config/sluice/config: NAME.bootstrap.servers=HOST:PORT,... and profile=NAME for the one "
-     "in use. What -X takes stands there with NAME. in front: NAME.security.protocol=SASL_SSL.",
+    {"profile list", "", "list connection profiles", NULL, NULL, profile_list, 0, 0, CLI_WORD},
+    {"profile add", "NAME HOST:PORT,...", "save a cluster's bootstrap servers as a profile",
+     "Profiles are stored in ~/.config/sluice/config as NAME.bootstrap.servers=HOST:PORT,...; profile=NAME "
+     "selects the current one. Any client property of -X can be added with the prefix NAME., for example "
+     "NAME.security.protocol=SASL_SSL.",
      NULL, profile_add, 2, 2, CLI_PROFILE},
-    {"profile use", "NAME", "use a cluster from now on", NULL, NULL, profile_use, 1, 1, CLI_PROFILE},
-    {"completion", "bash|zsh|fish", "print the completion of a shell",
+    {"profile use", "NAME", "select the current profile", NULL, NULL, profile_use, 1, 1, CLI_PROFILE},
+    {"completion", "bash|zsh|fish", "print a shell completion script",
      "source <(sluice completion bash)\n"
      "sluice completion zsh > \"${fpath[1]}/_sluice\"\n"
      "sluice completion fish > ~/.config/fish/completions/sluice.fish",

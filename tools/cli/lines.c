@@ -46,7 +46,7 @@ static bool more(struct lines *l)
         size_t cap = l->cap * 2 + 2 * STEP;
         char *grown = cap <= 2 * LINE_MAX_BYTES ? realloc(l->buf, cap) : NULL;
         if (!grown) {
-            l->error = "a line of more than 1 GiB";
+            l->error = "a line is longer than 1 GiB";
             return false;
         }
         l->buf = grown;

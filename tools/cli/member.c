@@ -111,7 +111,7 @@ static int share_out(struct member *m, const struct kp_join_group_response *j,
     for (uint32_t i = 0; i < n; i++) {
         struct kp_consumer_protocol_subscription s;
         if (assign_read_subscription(j->members[i].metadata, &s, &m->arena))
-            return client_fail(m->c->client, -EBADMSG, "group %s: a member's subscription cannot be read",
+            return client_fail(m->c->client, -EBADMSG, "group %s: cannot parse a member's subscription",
                                m->group);
         all[i] =
             (struct assign_member){.id = j->members[i].member_id, .topics = s.topics, .topics_n = s.topics_n};
@@ -184,7 +184,8 @@ static int get_assignment(struct member *m, struct kp_consumer_protocol_assignme
     if (s.error_code)
         return refused(m, s.error_code);
     return assign_read(s.assignment, out, &m->arena)
-               ? client_fail(m->c->client, -EBADMSG, "group %s: the assignment cannot be read", m->group)
+               ? client_fail(m->c->client, -EBADMSG, "group %s: cannot parse the partition assignment",
+                             m->group)
                : 0;
 }
 

@@ -159,7 +159,8 @@ static bool find_brokers(struct cli *c)
         c->brokers = name ? find(&p, name) : "localhost:9092";
     if (name && find(&p, name))
         return settings_of(c, name, c->security);
-    return c->brokers || !cli_error(c, "there is no profile %s: `sluice profile list` shows them", name);
+    return c->brokers ||
+           !cli_error(c, "there is no profile %s: `sluice profile list` lists the profiles", name);
 }
 
 bool profile_brokers(struct cli *c)
@@ -240,7 +241,7 @@ static int set(struct cli *c, const char *key, const char *value)
 {
     char named[PATH_BYTES], real[PATH_MAX], fresh[PATH_MAX + 16];
     if (!path_of(named))
-        return cli_error(c, "HOME is not set: there is no place for profiles");
+        return cli_error(c, "cannot store profiles: HOME is not set");
     if (!make_parents(named))
         return cli_error(c, "%s: %s", named, strerror(errno));
     const char *path = realpath(named, real) ? real : named; // a link stays one
@@ -269,7 +270,7 @@ int profile_add(struct cli *c)
     char key[256], err[512];
     struct client_config cfg = {.brokers = brokers, .id = "sluice"};
     if (!*name || name[strspn(name, plain)] || strlen(name) > 64)
-        return cli_wrong(c, "%s: a profile's name must be letters, digits, - and _, 64 at most", name);
+        return cli_wrong(c, "%s: a profile name must consist of at most 64 letters, digits, - and _", name);
     struct client *k = client_create(reactor_current(), &cfg, err, sizeof(err));
     if (!k)
         return cli_wrong(c, "%s", err);
@@ -288,7 +289,7 @@ int profile_use(struct cli *c)
     if (!load(&p, c))
         return CLI_FAILED;
     if (!find(&p, name))
-        return cli_error(c, "there is no profile %s: `sluice profile add` makes one", name);
+        return cli_error(c, "there is no profile %s: create it with `sluice profile add`", name);
     int status = set(c, "profile", name);
     if (!status)
         cli_done(c, "profile", name, "using");

@@ -19,7 +19,7 @@ void progress_show(const struct cli *c, uint64_t records, uint64_t total)
     if (c->quiet || !records || !isatty(STDERR_FILENO))
         return;
     double rate = (double)records * 1e9 / (double)(now - began);
-    fprintf(stderr, "\r\033[K%llu records, %.0f a second", (unsigned long long)records, rate);
+    fprintf(stderr, "\r\033[K%llu records, %.0f per second", (unsigned long long)records, rate);
     if (total > records)
         fprintf(stderr, "; %.0f %%, about %.0f s left", 100 * (double)records / (double)total,
                 (double)(total - records) / rate);

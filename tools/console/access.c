@@ -111,7 +111,7 @@ static void login_by_token(struct exchange *x, const char *given)
                    console_link_spend(k->token, given, reactor_wall_ms(k->r), &k->last_link_ms)))
         session_begin(x, view_hold(k->own), OPERATOR);
     else
-        x_refuse(x, 403, "This is not the token, or the link was used or is older than ten minutes.");
+        x_refuse(x, 403, "The token is invalid, or the link was already used or is older than ten minutes.");
 }
 
 // The cluster checks the password, and the connection that it let in is the session's. False: it said no.
@@ -130,7 +130,7 @@ static bool try_mechanism(struct exchange *x, const char *mechanism, const char 
     } else if (rc != -EACCES) {
         SL_LOG_EVERY(1000, SL_WARN, "console", "a password cannot be checked: %s",
                      v ? client_error(v->client) : err);
-        x_refuse(x, 502, "The console cannot ask the cluster; its log says why.");
+        x_refuse(x, 502, "The console cannot reach the cluster; see its log.");
     }
     view_release(v);
     return rc != -EACCES;
@@ -142,7 +142,7 @@ static void login_by_password(struct exchange *x, const char *user, const char *
     struct console *k = x->k;
     bool over = false;
     if (k->logins == LOGINS_MAX) {
-        x_refuse(x, 429, "Too many are signing in. Try again in a moment.");
+        x_refuse(x, 429, "Too many sign-in attempts. Try again in a moment.");
         return;
     }
     k->logins++;
@@ -151,7 +151,7 @@ static void login_by_password(struct exchange *x, const char *user, const char *
         over = *user && password && *password && offered(k, MECHANISMS[i]) &&
                try_mechanism(x, MECHANISMS[i], user, password);
     if (!over)
-        x_refuse(x, 403, "The cluster does not know this user with this password.");
+        x_refuse(x, 403, "Invalid user name or password.");
     if (!over && !k->stopping)
         fiber_sleep(400 * MS);
     fiber_unlock(&k->logging_in);

@@ -90,7 +90,7 @@ void serve_call(struct exchange *x)
     const struct allowed *api = find(x_text(x, "api"), &key);
     const struct json *request = json_member(x->in, "request");
     if (!api) {
-        x_refuse(x, 403, "The console does not pass this request on; `sluice api` sends any.");
+        x_refuse(x, 403, "The console does not forward this request; use `sluice api`.");
         return;
     }
     if (!x_may(x, api->needs))

@@ -121,11 +121,12 @@ static bool may_look(struct exchange *x)
     struct kp_describe_log_dirs_request q = {0};
     struct kp_describe_log_dirs_response m;
     if (!x->k->inside)
-        x_refuse(x, 404, "Only a console inside of a broker has this page: set sluice.console.listener.");
+        x_refuse(x, 404,
+                 "This page requires the console that is embedded in a broker: set sluice.console.listener.");
     else if (client_ask(x->view->client, (struct client_to){0}, KEY_DESCRIBE_LOG_DIRS, &q, &m, &x->arena))
         x_lost(x);
     else if (m.error_code)
-        x_refuse(x, 403, "This page needs the right to describe the cluster.");
+        x_refuse(x, 403, "This page requires the Describe permission on the cluster.");
     else
         put_count(&x->out, "node", x->k->cfg.node);
     return x->status == 200;

@@ -203,7 +203,7 @@ void serve_topic(struct exchange *x)
     const struct survey *s = view_survey(x);
     const struct survey_topic *t = s ? survey_topic(s, x_string(x->in, "topic")) : NULL;
     if (s && !t)
-        x_refuse(x, 404, "There is no such topic, or you may not see it.");
+        x_refuse(x, 404, "The topic does not exist, or you are not authorized to see it.");
     if (!t)
         return;
     put_topic(&x->out, "topic", t);
@@ -231,7 +231,7 @@ void serve_group(struct exchange *x)
     const struct survey *s = view_survey(x);
     const struct survey_group *g = s ? survey_group(s, x_string(x->in, "group")) : NULL;
     if (s && !g)
-        x_refuse(x, 404, "There is no such group, or you may not see it.");
+        x_refuse(x, 404, "The group does not exist, or you are not authorized to see it.");
     if (!g)
         return;
     put_group(&x->out, "group", g, NULL);

@@ -27,9 +27,9 @@ static void serve_file(struct exchange *x)
     while (f->path && strcmp(f->path, x->head.path))
         f++;
     if (!f->path) {
-        x_refuse(x, 404, "There is no such page.");
+        x_refuse(x, 404, "Page not found.");
     } else if (strcmp(x->head.method, "GET") && strcmp(x->head.method, "HEAD")) {
-        x_refuse(x, 405, "Files are asked for with GET.");
+        x_refuse(x, 405, "Files must be requested with GET.");
     } else {
         x->status = x->head.tag && !strcmp(x->head.tag, f->tag) ? 304 : 200;
         x->type = f->type;
@@ -52,19 +52,19 @@ const struct route *route_find(struct exchange *x)
             to = &ROUTES[i];
     access_identify(x);
     if (!web_host_fits(x->head.host, x->k->cfg.hosts))
-        x_refuse(x, 421, "The console does not go by this name. Use its address, or add the name to %s.",
+        x_refuse(x, 421,
+                 "This host name is not allowed. Use the console's IP address, or add the name to %s.",
                  x->k->inside ? "sluice.console.hosts" : "--hosts");
     else if (!web_origin_fits(&x->head))
-        x_refuse(x, 403,
-                 "The request comes from a page of another site. A proxy has to pass Host on as it is.");
+        x_refuse(x, 403, "Cross-origin request rejected. A proxy must forward the Host header unchanged.");
     else if (!to)
         serve_file(x);
     else if (strcmp(x->head.method, "POST"))
-        x_refuse(x, 405, "The API is asked with POST.");
+        x_refuse(x, 405, "API requests must use POST.");
     else if (!is_json(x->head.type))
         x_refuse(x, 415, "The API takes Content-Type: application/json.");
     else if (to->needs == CONSOLE_NONE && x->head.length > OPEN_BODY_MAX)
-        x_refuse(x, 413, "This request may have a body of %d bytes.", OPEN_BODY_MAX);
+        x_refuse(x, 413, "The body of this request is limited to %d bytes.", OPEN_BODY_MAX);
     else if (x_may(x, to->needs))
         return to;
     return NULL;

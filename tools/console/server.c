@@ -165,10 +165,11 @@ static void drain(struct peer *p)
 static void refuse_head(struct exchange *x, int status)
 {
     if (status == 413 || status == 431)
-        x_refuse(x, status, "A request may have a head of %d KiB and a body of %d KiB.", WEB_HEAD_MAX >> 10,
-                 WEB_BODY_MAX >> 10);
+        x_refuse(x, status, "A request is limited to %d KiB of headers and a body of %d KiB.",
+                 WEB_HEAD_MAX >> 10, WEB_BODY_MAX >> 10);
     else
-        x_refuse(x, status, "This port speaks plain HTTP/1.1, with Host, and Content-Length for a body.");
+        x_refuse(x, status,
+                 "This port accepts plain HTTP/1.1 with a Host header, and Content-Length for a body.");
 }
 
 // False: it was the connection's last.
@@ -315,7 +316,7 @@ static bool open_door(struct console *k, char *err, size_t cap)
         return false;
     }
     if (!choose_anonymous(k, host)) {
-        snprintf(err, cap, "%s: what a visitor may do is auto, none, read or write", k->cfg.anonymous);
+        snprintf(err, cap, "%s: anonymous access must be auto, none, read or write", k->cfg.anonymous);
         return false;
     }
     for (int tries = 0; tries < 50; tries++) { // who ended just now may hold the port a moment longer

@@ -136,7 +136,7 @@ const struct survey *view_survey(struct exchange *x)
     }
     if (v->survey && !*v->error)
         return v->survey;
-    x_refuse(x, 502, "The cluster does not answer. %s", v->error);
+    x_refuse(x, 502, "The cluster does not respond. %s", v->error);
     return NULL;
 }
 

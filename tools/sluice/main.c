@@ -11,18 +11,19 @@
 #include "tools/sluice/command.h"
 
 const struct cli_program command_programs[] = {
-    {"bench", "[MODE] [KEY=VALUE...]", "put load on a broker and measure it", command_bench},
-    {"crash-check", "[OPTIONS] DIRECTORY", "kill a broker on this disk, and verify what was acknowledged",
+    {"bench", "[MODE] [KEY=VALUE...]", "benchmark a broker's throughput and latency", command_bench},
+    {"crash-check", "[OPTIONS] DIRECTORY",
+     "kill a broker on this disk repeatedly, and verify that acknowledged records survive",
      command_crash_check},
-    {"docs", "cli|config|man|metrics",
-     "print docs/CLI.md, CONFIG.md, METRICS.md or the man page from the tables", command_docs},
-    {"format", "-t ID -c FILE", "give a node's log directories their cluster id", command_format},
-    {"import-zookeeper", "[OPTIONS] DIRECTORY", "take over a directory that Kafka left in ZooKeeper mode",
+    {"docs", "cli|config|man|metrics", "generate docs/CLI.md, CONFIG.md, METRICS.md or the man page",
+     command_docs},
+    {"format", "-t ID -c FILE", "format a node's log directories with a cluster id", command_format},
+    {"import-zookeeper", "[OPTIONS] DIRECTORY", "migrate a log directory of Kafka in ZooKeeper mode",
      command_import_zookeeper},
-    {"log", "dump|check", "print or verify the files of log directories", command_log},
+    {"log", "dump|check", "dump log files, or check them for corruption", command_log},
     {"recover-quorum", "-c FILE", "make the surviving controller the only voter of a lost quorum",
      command_recover_quorum},
-    {"version", "", "print the version and what this build was made with", command_version},
+    {"version", "", "print the version and build information", command_version},
 };
 const size_t command_programs_n = SL_ARRAY_LEN(command_programs);
 

@@ -59,7 +59,7 @@ def topics(cli):
     same([{"topic": "orders", "partition": 1, "start": 40}], cli.rows("topic", "trim", "orders", "--before", 40, "-y"), "trimmed")
     same(40, cli.rows("topic", "describe", "orders")[1]["start"], "start after a trim")
     check("--yes" in cli.error("topic", "delete", "c_d"), "a topic goes without a question")
-    check("there is orders" in cli.error("topic", "delete", "order"), "no word about the topic that was meant")
+    check("did you mean orders" in cli.error("topic", "delete", "order"), "no word about the topic that was meant")
     cli.run("topic", "delete", "c_d", "a.b", "-y")
     wait_until(lambda: cli.text("topic", "list", "-q") == "orders\n", 60, "the topics to go")
 
@@ -114,7 +114,7 @@ def progress(cli):
     shown = os.read(ours, 4096)
     os.close(ours)
     os.close(its)
-    check(b" a second" in shown and shown.endswith(b"\r\x1b[K"), f"the terminal got {shown}")
+    check(b" per second" in shown and shown.endswith(b"\r\x1b[K"), f"the terminal got {shown}")
 
 
 def groups(cli, program):

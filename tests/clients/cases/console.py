@@ -105,7 +105,7 @@ def alone(ctx):
     broker = ctx.broker(name="any", start=False)
     cli = Cli(ctx, broker.bootstrap)
     with served(cli.program, broker.bootstrap) as c:
-        check("does not answer" in c.ask("cluster", status=502)["error"], "no word of the cluster's absence")
+        check("does not respond" in c.ask("cluster", status=502)["error"], "no word of the cluster's absence")
         broker.start()
         cli.run("topic", "create", "wide", "-p", "130")  # more than one request asks for
         cli.run("produce", "wide", "-p", "129", "-z", "zstd", data=b"one\n" * 30)

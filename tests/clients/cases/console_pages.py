@@ -101,7 +101,7 @@ class Tour:
             self.b.click(name.replace("\u202e", "\\u202e").replace("\x1b", "\\u001b"))
             self.look("group-hostile", "orders\t2\t40\t100\t60")
         self.open("topic", name=MARKUP)
-        self.look("topic-missing", MARKUP, "no such topic")
+        self.look("topic-missing", MARKUP, "The topic does not exist")
         self.open("topic", name="odd")
         self.look("records-hostile", MARKUP, "hex ff 00", "null", "€€€")
         self.b.run("document.querySelector('tbody button').click()")
@@ -117,16 +117,16 @@ class Tour:
             self.b.click("More")
         self.keys(range(299, -1, -1))
         moment = self.b.column(0)[9]
-        self.b.enter("Where to begin", "From a time")
+        self.b.enter("Start position", "From a time")
         self.b.enter("Time or offset", moment[:19].replace(" ", "T"))
         self.keys(range(290, 300))
-        self.b.enter("Where to begin", "From an offset")
+        self.b.enter("Start position", "From an offset")
         self.b.enter("Time or offset", "98")
         self.b.enter("Partition", "Partition 1")
         self.keys([295, 298])
         self.b.enter("Partition", "All partitions")
         self.b.enter("Search", "needle")
-        self.b.enter("Where to begin", "Oldest first")
+        self.b.enter("Start position", "Oldest first")
         self.keys([7, 107, 207])
 
     def tail(self):
@@ -137,7 +137,7 @@ class Tour:
         self.cli.run("produce", "constructor", "-K:", data=b"order-1:before\n")
         self.keys([1])
         self.broker.stop()
-        self.look("away", "does not answer")
+        self.look("away", "does not respond")
         self.broker.start()
         self.cli.run("produce", "constructor", "-K:", data=b"order-2:after\n")
         self.keys([2, 1])
@@ -181,7 +181,7 @@ class Tour:
 
     def groups(self):
         self.open("group", name="billing")
-        self.b.click("Move offsets")
+        self.b.click("Reset offsets")
         self.b.enter("Reset to", "An offset")
         self.b.enter("Time or offset", "1767225600000")
         self.b.click("Preview")
@@ -189,7 +189,7 @@ class Tour:
         self.b.enter("Reset to", "The start")
         self.b.click("Preview")
         self.look("move", "120 records will be read again, and 0 skipped")
-        self.submit("Move")
+        self.submit("Reset")
         same(ORDERS, self.cli.rows("group", "lag", "billing")[0]["lag"], "lag after the move")
         command = [self.cli.program, "consume", "orders", "-g", "billing"]
         with subprocess.Popen(command, env=self.cli.env, stdout=subprocess.DEVNULL) as member:

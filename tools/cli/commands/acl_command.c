@@ -6,7 +6,7 @@
 
 // clang-format off
 #define RESOURCE_OPTIONS \
-    {"topic", 't', "NAME", "A topic; NAME* is a prefix, * all (repeatable, as are the others)", CLI_TOPIC}, \
+    {"topic", 't', "NAME", "A topic; NAME* is a prefix and * is all topics (every resource option is repeatable)", CLI_TOPIC}, \
     {"group", 'g', "NAME", "A group", CLI_GROUP}, \
     {"transactional-id", 0, "NAME", "A transactional id", CLI_WORD}, \
     {"cluster", 0, NULL, "The cluster", CLI_WORD}, \
@@ -16,7 +16,7 @@
 // clang-format on
 const struct cli_option acl_options[] = {RESOURCE_OPTIONS, {0}};
 const struct cli_option acl_remove_options[] = {
-    RESOURCE_OPTIONS, {"yes", 'y', NULL, "Do not ask", CLI_WORD}, {0}};
+    RESOURCE_OPTIONS, {"yes", 'y', NULL, "Do not ask for confirmation", CLI_WORD}, {0}};
 
 // ---- what the command line names -------------------------------------------------------------------------------------
 static struct acl_text principal_of(struct cli *c, const char *user)
@@ -64,7 +64,7 @@ static int by_operations(struct cli *c, const struct acl_list *in, struct acl_li
         for (uint32_t i = 0; i < in->n; i++)
             any |= operations_of(c->args->rest[w], in->v[i].resource);
         if (!any)
-            return cli_wrong(c, "%s is no operation of these resources", c->args->rest[w]);
+            return cli_wrong(c, "operation %s does not apply to these resources", c->args->rest[w]);
     }
     for (uint32_t i = 0; i < in->n; i++) {
         struct acl a = in->v[i];
@@ -72,7 +72,8 @@ static int by_operations(struct cli *c, const struct acl_list *in, struct acl_li
         for (uint32_t w = 1; w < c->args->rest_n; w++)
             bits |= operations_of(c->args->rest[w], a.resource);
         if (!bits)
-            return cli_wrong(c, "a %s has none of these operations", acl_word(ACL_KIND_RESOURCE, a.resource));
+            return cli_wrong(c, "none of these operations applies to a %s",
+                             acl_word(ACL_KIND_RESOURCE, a.resource));
         for (a.operation = ACL_ANY; a.operation < ACL_OPERATIONS; a.operation++)
             if (bits & 1u << a.operation)
                 acl_list_add(c, out, &a);
@@ -110,7 +111,7 @@ static int read_all(struct cli *c, int8_t permission, struct acl_list *out)
     base.host = filter ? base.host : ACL_WILDCARD;
     read_resources(c, &base, &resources);
     if (!resources.n && !filter)
-        return cli_wrong(c, "name a resource: --topic, --group, --transactional-id or --cluster");
+        return cli_wrong(c, "specify a resource: --topic, --group, --transactional-id or --cluster");
     if (!resources.n)
         acl_list_add(c, &resources, &base);
     int rc = by_operations(c, &resources, cli_option(c, "host") ? &operations : out);
@@ -159,7 +160,7 @@ int acl_show(struct cli *c)
         return failed(c, &f);
     print(c, &found);
     if (!found.n)
-        out_say(&c->out, "there are no such ACLs\n");
+        out_say(&c->out, "no matching ACLs\n");
     return CLI_OK;
 }
 
@@ -185,7 +186,8 @@ int acl_deny(struct cli *c)
 {
     for (uint32_t w = 1; w < c->args->rest_n; w++)
         if (strcasecmp(c->args->rest[w], "produce") == 0 || strcasecmp(c->args->rest[w], "consume") == 0)
-            return cli_wrong(c, "%s would deny describe too, which every client needs: name write or read",
+            return cli_wrong(c,
+                             "%s would also deny describe, which every client needs: specify write or read",
                              c->args->rest[w]);
     return create(c, ACL_DENY);
 }
@@ -200,11 +202,11 @@ int acl_remove(struct cli *c)
     if (!acl_describe(c, filters.v, filters.n, &found, &f))
         return failed(c, &f);
     if (!found.n)
-        return cli_error(c, "there is no such ACL; `sluice acl list` shows those that there are");
+        return cli_error(c, "no such ACL; `sluice acl list` lists the ACLs");
     for (uint32_t i = 0; i < found.n; i++)
         denials += found.v[i].permission == ACL_DENY;
-    if (!cli_sure(c, "ACLs of %s will be gone: %u that allow, %u that deny", c->args->rest[0],
-                  found.n - denials, denials))
+    if (!cli_sure(c, "ACLs of %s will be deleted: %u allow, %u deny", c->args->rest[0], found.n - denials,
+                  denials))
         return CLI_FAILED;
     if (!acl_delete(c, found.v, found.n, &gone, &f))
         return failed(c, &f);
@@ -245,7 +247,7 @@ int acl_check(struct cli *c)
         return CLI_WRONG;
     for (uint32_t i = 0; i < questions.n; i++)
         if (questions.v[i].pattern == ACL_PREFIXED || questions.v[i].operation == ACL_ALL)
-            return cli_wrong(c, "a check takes whole names and single operations, not a prefix or all");
+            return cli_wrong(c, "acl check takes literal names and single operations, not a prefix or all");
     if (!acl_describe(c, &acl_filter_all, 1, &all, &f))
         return failed(c, &f);
     for (uint32_t i = 0; i < all.n; i++)

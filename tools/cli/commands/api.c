@@ -48,7 +48,7 @@ static const struct kp_api *find_api(struct cli *c, const char *name)
             near = &all[i];
         }
     }
-    cli_wrong(c, "%s: there is no such request%s%s; `sluice api` lists them", name,
+    cli_wrong(c, "%s: unknown API%s%s; `sluice api` lists the supported ones", name,
               near ? "; did you mean " : "", near ? near->name : "");
     return NULL;
 }
@@ -108,7 +108,7 @@ int api_call(struct cli *c)
         return CLI_FAILED;
     const struct json *j = json_parse(text, n, &c->arena, err, sizeof(err));
     if (!j)
-        return cli_wrong(c, "the request is not JSON: %s", err);
+        return cli_wrong(c, "the request is not valid JSON: %s", err);
     if (!cli_connect(c))
         return CLI_FAILED;
     int version = client_version(c->client, to, api->key);

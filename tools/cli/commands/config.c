@@ -43,11 +43,11 @@ static bool resource(struct cli *c, int8_t *type, const char **name)
     if (*type == RESOURCE_BROKER && strcmp(*name, "default") == 0)
         *name = "";
     if (*type != RESOURCE_BROKER && !**name) {
-        cli_wrong(c, "which %s? Its name is missing", kind);
+        cli_wrong(c, "the %s name is missing", kind);
         return false;
     }
     if (*type == RESOURCE_BROKER && (*name)[strspn(*name, "0123456789")]) {
-        cli_wrong(c, "broker %s: must be its number, or default for all brokers", *name);
+        cli_wrong(c, "broker %s: must be a broker id, or default for all brokers", *name);
         return false;
     }
     return true;
@@ -118,10 +118,10 @@ static int show(struct cli *c, bool changed_only)
     }
     out_end(&c->out);
     if (!shown && c->args->rest_n > 2)
-        return cli_error(c, "%s has no such key: `sluice config get %s %s` lists them", c->args->rest[2],
+        return cli_error(c, "%s has no such key: `sluice config get %s %s` lists the keys", c->args->rest[2],
                          c->args->rest[0], name);
     if (!shown)
-        out_say(&c->out, "everything is at its default\n");
+        out_say(&c->out, "all settings have their default values\n");
     return cli_status(c);
 }
 
@@ -146,7 +146,7 @@ int settings_set(struct cli *c)
     if (!changes)
         return CLI_WRONG;
     if (!n)
-        return cli_wrong(c, "nothing to change: name KEY=VALUE or --unset KEY");
+        return cli_wrong(c, "nothing to change: specify KEY=VALUE or --unset KEY");
     if (!topic_configure(c, type, name, changes, n))
         return CLI_FAILED;
     cli_done(c, c->args->rest[0], *name ? name : "default", "changed");

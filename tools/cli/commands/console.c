@@ -43,7 +43,7 @@ static void greet(const struct console *k, const char *listen, const char *token
     } else if (file) {
         printf("To sign in: sluice console link %s --url %s\n", file, url);
     } else {
-        puts("--anonymous changes them; with --token-file an operator can sign in.");
+        puts("--anonymous changes these rights; --token-file lets an operator sign in.");
     }
     fflush(stdout);
 }
@@ -91,8 +91,8 @@ int console_link_command(struct cli *c)
 {
     char err[1024], token[CONSOLE_SECRET], found[4096];
     if (!c->args->rest_n && !find_token(found, sizeof(found)))
-        return cli_error(c, "this user finds no " CONSOLE_TOKEN_FILE
-                            ": name the file, which is in the broker's first log directory");
+        return cli_error(c, "cannot find or access " CONSOLE_TOKEN_FILE
+                            ": specify the file, which is in the broker's first log directory");
     if (!console_token_load(c->args->rest_n ? c->args->rest[0] : found, false, token, err, sizeof(err)))
         return cli_error(c, "%s", err);
     print_link(option_or(c, "url", "http://localhost:8080"), token);

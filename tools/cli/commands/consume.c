@@ -180,7 +180,7 @@ int consume(struct cli *c)
         return CLI_WRONG;
     if (group && (cli_flag(c, "to") || cli_flag(c, "partition")))
         return cli_wrong(
-            c, "--to and --partition do not go together with --group, which shares the partitions out");
+            c, "--to and --partition cannot be combined with --group, which assigns the partitions");
     if (group && !c->timeout_ms)
         c->timeout_ms = JOIN_MS;
     if (!cli_connect(c))
@@ -190,9 +190,8 @@ int consume(struct cli *c)
         struct when from;
         if (!option_place(c, "from", "start", &from) || (from.kind != WHEN_START && from.kind != WHEN_END))
             return cli_wrong(c,
-                             "--from %s: must be start or end with --group, where it is for partitions "
-                             "without a committed "
-                             "offset",
+                             "--from %s: must be start or end with --group, and applies only to partitions "
+                             "without a committed offset",
                              cli_option(c, "from"));
         rc = member_run(c, group, from.kind == WHEN_END ? MEMBER_FROM_END : 0, &r);
     } else if (!plan(c, &r)) {

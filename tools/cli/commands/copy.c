@@ -116,10 +116,10 @@ static bool check_empty(struct copying *x, const char *name)
     for (uint32_t i = 0; i < n; i++)
         records += end[i].offset - begin[i].offset;
     if (records && !cli_flag(x->c, "append"))
-        return !cli_error(
-            x->c,
-            "topic %s there has %lld records: say --append to add to them, or --as NAME for another topic",
-            name, (long long)records);
+        return !cli_error(x->c,
+                          "target topic %s already has %lld records: use --append to add to them, or --as "
+                          "NAME for another topic",
+                          name, (long long)records);
     return true;
 }
 
@@ -136,7 +136,7 @@ static bool open_target(struct copying *x, const struct kp_metadata_response_met
     uint64_t deadline = client_deadline(x->to);
     for (uint32_t tries = 0; !there || there->error || !there->parts_n; tries++) {
         if (client_learn_topics(x->to, &name, 1) || !client_pause(x->to, tries, deadline))
-            return !cli_error(x->c, "topic %s was made there, and has no leader yet", name);
+            return !cli_error(x->c, "target topic %s was created, but has no leader yet", name);
         there = client_topic(x->to, name);
     }
     x->same_parts = there->parts_n == t->partitions_n;
@@ -176,7 +176,7 @@ static int copy_all(struct copying *x, const char *name)
     if (x->rc)
         cli_error(c, "%s", client_error(x->to));
     if (c->failures)
-        return cli_error(c, "%llu records were copied before that", (unsigned long long)x->w.records);
+        return cli_error(c, "%llu records were copied before the error", (unsigned long long)x->w.records);
     out_begin(&c->out, "topic copied_to #records");
     out_text(&c->out, c->args->rest[0]);
     out_text(&c->out, name);
@@ -192,7 +192,7 @@ static int copy_with(struct cli *c, struct link_security *theirs)
     struct copying x = {.c = c};
     char err[512];
     if (!to && !name)
-        return cli_wrong(c, "where to? --to HOST:PORT or a profile, --as NAME, or both");
+        return cli_wrong(c, "specify a target: --to HOST:PORT or a profile, --as NAME, or both");
     if (!cli_connect(c))
         return CLI_FAILED;
     const char *brokers = to ? cli_brokers_of(c, to, theirs) : c->brokers;

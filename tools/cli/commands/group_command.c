@@ -24,7 +24,7 @@ int group_list(struct cli *c)
     }
     out_end(&c->out);
     if (!n)
-        out_say(&c->out, "there are no groups\n");
+        out_say(&c->out, "no groups\n");
     return cli_status(c);
 }
 
@@ -76,7 +76,7 @@ int group_describe(struct cli *c)
         for (uint32_t k = 0; k < g.members_n; k++)
             idle += !g.members[k].parts;
         if (idle)
-            out_say(&c->out, "%u of the members have no partition\n", idle);
+            out_say(&c->out, "%u members have no assigned partition\n", idle);
     }
     return cli_status(c);
 }
@@ -140,8 +140,8 @@ int group_lag(struct cli *c)
 int group_delete(struct cli *c)
 {
     uint32_t n = c->args->rest_n;
-    if (!cli_sure(c, "%s%s and the offsets that were committed will be gone",
-                  n == 1 ? "group " : "the groups", n == 1 ? c->args->rest[0] : ""))
+    if (!cli_sure(c, "%s%s and all committed offsets will be deleted", n == 1 ? "group " : "the groups",
+                  n == 1 ? c->args->rest[0] : ""))
         return CLI_FAILED;
     for (uint32_t i = 0; i < n; i++) {
         struct kp_str name = kp_str_of(c->args->rest[i]);

@@ -150,21 +150,22 @@ int group_reset(struct cli *c)
     if (at < names_n && !group_load(c, name, false, &g))
         return CLI_FAILED;
     if (g.type && !strcmp(g.type, "share"))
-        return cli_error(c, "group %s is a share group: Kafka's kafka-share-groups resets its offsets", name);
+        return cli_error(c, "group %s is a share group: use Kafka's kafka-share-groups to reset its offsets",
+                         name);
     if (g.members_n)
         return cli_refused(c, "group", name, KERR_NON_EMPTY_GROUP, KP_STR_NULL);
     struct client_part *p = choose(c, &g, &n);
     if (!p || !place(c, &g, &to, p, n))
         return p && !c->failures ? CLI_WRONG : CLI_FAILED;
     if (!n)
-        return cli_error(c, "group %s has no offsets: name the topics that it is to read", name);
+        return cli_error(c, "group %s has no committed offsets: specify the topics", name);
     if (cli_flag(c, "dry-run")) {
         print(c, &g, p, n);
         return cli_status(c);
     }
     if (!cli_flag(c, "yes"))
         print(c, &g, p, n);
-    if (!cli_sure(c, "group %s will go on from there", name) || !commit(c, name, p, n))
+    if (!cli_sure(c, "the offsets of group %s will be reset as shown", name) || !commit(c, name, p, n))
         return CLI_FAILED;
     if (cli_flag(c, "yes"))
         print(c, &g, p, n);

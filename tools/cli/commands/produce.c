@@ -89,7 +89,7 @@ static int json_headers(struct producing *p, const struct json *j, struct record
     if (list->type != JSON_ARRAY && list->type != JSON_OBJECT)
         return wrong_json(p, "headers must be an array of {\"key\":..,\"value\":..}, or an object");
     if (*n + list->items_n > HEADERS_MAX)
-        return wrong_json(p, "a record has at most 256 headers here");
+        return wrong_json(p, "at most 256 headers per record are supported");
     for (uint32_t i = 0; i < list->items_n; i++) {
         const struct json *one = &list->items[i];
         bool ok = true;
@@ -102,7 +102,7 @@ static int json_headers(struct producing *p, const struct json *j, struct record
                  json_bytes(p, one, "value", &h[*n].value) && h[*n].key.len >= 0;
         }
         if (!ok)
-            return wrong_json(p, "a header must have a key, and text or null as its value");
+            return wrong_json(p, "a header must have a key, and a string or null as its value");
         ++*n;
     }
     return 0;
@@ -168,7 +168,7 @@ static int add_json(struct producing *p, const char *s, size_t n)
         !json_int(m, 0, INT32_MAX, &partition))
         return wrong_json(p, "partition must be a number");
     if ((m = json_member(j, "timestamp")) && m->type != JSON_NULL && !json_int(m, 0, INT64_MAX, &time))
-        return wrong_json(p, "timestamp must be a number, in ms of the epoch");
+        return wrong_json(p, "timestamp must be a number of milliseconds since the epoch");
     int rc = json_headers(p, j, headers, &headers_n);
     return rc ? rc
               : writer_add(&p->w, (int32_t)partition, time, key.len < 0 ? p->key : key, value, headers,
@@ -252,7 +252,7 @@ static bool prepare(struct producing *p, unsigned *codec, int16_t *acks)
     while ((h = args_next(c->args, "header", &at))) {
         struct kp_str key, value;
         if (p->headers_n == HEADERS_MAX)
-            return !cli_wrong(c, "--header %s: a record has at most %d headers here", h, HEADERS_MAX);
+            return !cli_wrong(c, "--header %s: at most %d headers per record are supported", h, HEADERS_MAX);
         if (!cli_pair(c, h, &key, &value))
             return !cli_wrong(c, "--header %s: must be KEY=VALUE", h);
         p->headers[p->headers_n++] = (struct record_header){record_bytes_make(key.p, (size_t)key.n),
@@ -273,7 +273,7 @@ static void finish(struct producing *p, int rc)
     else if (rc)
         cli_error(c, "%s", client_error(c->client));
     if (c->failures && p->w.records)
-        cli_error(c, "%llu record%s before that %s in the topic", (unsigned long long)p->w.records,
+        cli_error(c, "%llu record%s before the error %s in the topic", (unsigned long long)p->w.records,
                   p->w.records == 1 ? "" : "s", p->w.records == 1 ? "is" : "are");
     if (!c->failures && !c->quiet)
         out_say(&c->out, "%llu record%s written to %s\n", (unsigned long long)p->w.records,

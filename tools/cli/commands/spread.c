@@ -55,7 +55,7 @@ static bool await_moves(struct cli *c)
     int32_t n, said = 0;
     for (; (n = moving(c)) > 0; said = n) {
         if (n != said && !c->quiet)
-            out_say(&c->out, "partitions on their way: %d\n", n);
+            out_say(&c->out, "partitions being reassigned: %d\n", n);
         fiber_sleep(LOOK_NS);
     }
     return n == 0;
@@ -93,14 +93,15 @@ static bool take_part(struct spread *s, uint32_t topic_no, const char *topic, co
     uint32_t n = (uint32_t)p->replica_nodes_n, wanted = s->factor ? (uint32_t)s->factor : n;
     for (int32_t i = 0; i < p->offline_replicas_n; i++)
         if (p->offline_replicas[i] != s->without)
-            return !cli_error(
-                s->c, "%s-%d is offline on broker %d: bring that back, or give it up with --without %d",
-                topic, p->partition_index, p->offline_replicas[i], p->offline_replicas[i]);
+            return !cli_error(s->c,
+                              "%s-%d has an offline replica on broker %d: restart that broker, or remove its "
+                              "replicas with --without %d",
+                              topic, p->partition_index, p->offline_replicas[i], p->offline_replicas[i]);
     if (p->leader_id < 0 || !n)
-        return !cli_error(s->c, "%s-%d has no leader to copy it from", topic, p->partition_index);
+        return !cli_error(s->c, "%s-%d has no leader, so it cannot be reassigned", topic, p->partition_index);
     if (wanted > s->brokers_n)
-        return !cli_error(s->c, "topic %s: %u replicas need as many brokers, and there are %u", topic, wanted,
-                          s->brokers_n);
+        return !cli_error(s->c, "topic %s: replication factor %u is larger than the number of brokers, %u",
+                          topic, wanted, s->brokers_n);
     int32_t *ids = array(s->c, SL_MAX(n, wanted), sizeof(*ids));
     s->parts[s->parts_n++] =
         (struct spread_part){memcpy(ids, p->replica_nodes, n * sizeof(*ids)), n, wanted, topic_no};

@@ -70,11 +70,11 @@ int cluster_status(struct cli *c)
     if (c->out.form == OUT_TABLE) {
         out_say(&c->out, "cluster %s: %s\n%d topic%s, %d partition%s", id ? id : "-",
                 h.offline   ? "some partitions are offline"
-                : h.lagging ? "some replicas are behind"
+                : h.lagging ? "some partitions are under-replicated"
                             : "healthy",
                 h.topics, h.topics == 1 ? "" : "s", h.partitions, h.partitions == 1 ? "" : "s");
         if (h.offline || h.lagging)
-            out_say(&c->out, ": %d offline, %d with replicas that are behind", h.offline, h.lagging);
+            out_say(&c->out, ": %d offline, %d under-replicated", h.offline, h.lagging);
         out_say(&c->out, "\n\n");
         print_brokers(c, &m);
     } else {
@@ -155,7 +155,7 @@ int cluster_ready(struct cli *c)
     const char *text = cli_option(c, "wait");
     int64_t ms = 0;
     if (text && !when_duration(text, &ms))
-        return cli_wrong(c, "--wait %s: must be a time like 30s", text);
+        return cli_wrong(c, "--wait %s: must be a duration such as 30s", text);
     if (!cli_option(c, "timeout"))
         c->timeout_ms = 3000;
     uint64_t until = reactor_now(reactor_current()) + (uint64_t)ms * 1000000;
@@ -254,7 +254,7 @@ int cluster_top(struct cli *c)
     if (!cli_number(c, "rounds", 1, INT32_MAX, c->out.form == OUT_TABLE ? INT32_MAX : 1, &rounds))
         return CLI_WRONG;
     if (every && (!when_duration(every, &ms) || ms < 100))
-        return cli_wrong(c, "--interval %s: must be a time of at least 100ms", every);
+        return cli_wrong(c, "--interval %s: must be a duration of at least 100ms", every);
     uint32_t last_n = 0;
     struct flow *last = look(c, &last_n);
     uint64_t at = reactor_now(reactor_current());

@@ -62,8 +62,8 @@ int topic_missing(struct cli *c, const char *name)
         }
     }
     if (near)
-        return cli_error(c, "topic %s does not exist; there is %s", name, near);
-    return cli_error(c, "topic %s does not exist: `sluice topic list` shows those that do", name);
+        return cli_error(c, "topic %s does not exist; did you mean %s?", name, near);
+    return cli_error(c, "topic %s does not exist: `sluice topic list` lists the topics", name);
 }
 
 bool topic_existing(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out)
@@ -134,8 +134,8 @@ bool topic_known(struct cli *c, const struct client_part *p, uint32_t n)
         if (!p[i].error)
             continue;
         all = false;
-        cli_error(c, "%s-%d: its offsets cannot be told now: %s: %s", p[i].topic, p[i].partition,
-                  kerr_name(p[i].error), kerr_text(p[i].error));
+        cli_error(c, "%s-%d: cannot list offsets: %s: %s", p[i].topic, p[i].partition, kerr_name(p[i].error),
+                  kerr_text(p[i].error));
     }
     return all;
 }
@@ -162,7 +162,7 @@ int topic_list(struct cli *c)
     }
     out_end(&c->out);
     if (m.topics_n == hidden)
-        out_say(&c->out, "there are no topics: `sluice topic create NAME` makes one\n");
+        out_say(&c->out, "no topics: create one with `sluice topic create NAME`\n");
     return cli_status(c);
 }
 
@@ -325,6 +325,6 @@ int topic_size(struct cli *c)
     }
     out_end(&c->out);
     if (n > 1 && !c->quiet)
-        out_say(&c->out, "%.1f MiB in all\n", (double)sum / (1 << 20));
+        out_say(&c->out, "%.1f MiB in total\n", (double)sum / (1 << 20));
     return cli_status(c);
 }

@@ -44,7 +44,7 @@ static bool create_settings(struct cli *c, struct kp_create_topics_request_creat
     while ((pair = args_next(c->args, "config", &at))) {
         struct kp_create_topics_request_creatable_topic_config *k = &t->configs[t->configs_n];
         if (!cli_pair(c, pair, &k->name, &k->value)) {
-            cli_wrong(c, "--config %s: must be KEY=VALUE, as retention.ms=86400000", pair);
+            cli_wrong(c, "--config %s: must be KEY=VALUE, for example retention.ms=86400000", pair);
             return false;
         }
         t->configs_n++;
@@ -97,7 +97,7 @@ struct topic_change *topic_changes(struct cli *c, uint32_t first, uint32_t *n)
     for (uint32_t i = first; i < a->rest_n; i++) {
         struct kp_str key, value;
         if (!cli_pair(c, a->rest[i], &key, &value)) {
-            cli_wrong(c, "%s: must be KEY=VALUE, as retention.ms=86400000", a->rest[i]);
+            cli_wrong(c, "%s: must be KEY=VALUE, for example retention.ms=86400000", a->rest[i]);
             return NULL;
         }
         out[(*n)++] = (struct topic_change){key.p, value.p};
@@ -160,7 +160,7 @@ int topic_alter(struct cli *c)
     if (!changes)
         return CLI_WRONG;
     if (!n && !partitions)
-        return cli_wrong(c, "nothing to change: name KEY=VALUE, --unset KEY or --partitions N");
+        return cli_wrong(c, "nothing to change: specify KEY=VALUE, --unset KEY or --partitions N");
     if (partitions && !add_partitions(c, name, (int32_t)partitions))
         return CLI_FAILED;
     if (n && !topic_configure(c, RESOURCE_TOPIC, name, changes, n))
@@ -196,7 +196,7 @@ int topic_delete(struct cli *c)
         return CLI_FAILED;
     if (!cli_flag(c, "yes") && !preview(c, &m))
         return CLI_FAILED;
-    if (!cli_sure(c, "%s and all records will be gone", m.topics_n == 1 ? "the topic" : "the topics"))
+    if (!cli_sure(c, "%s and all records will be deleted", m.topics_n == 1 ? "the topic" : "the topics"))
         return CLI_FAILED;
     // By name, which every version knows.
     struct kp_delete_topics_request req = {.timeout_ms = 30000, .topic_names_n = m.topics_n};
@@ -272,12 +272,12 @@ int topic_trim(struct cli *c)
         p[kept++] = p[i];
     }
     if (!kept) {
-        out_say(&c->out, "there is nothing before that\n");
+        out_say(&c->out, "no records to delete\n");
         return CLI_OK;
     }
     if (to.kind == WHEN_OFFSET && !topic_has_offset(c, "before", to.n, end, n))
         return CLI_WRONG;
-    if (!cli_sure(c, "%lld records in %u partitions of %s will be gone", (long long)gone, kept,
+    if (!cli_sure(c, "%lld records in %u partitions of %s will be deleted", (long long)gone, kept,
                   c->args->rest[0]))
         return CLI_FAILED;
     rc = client_delete_records(c->client, p, kept);

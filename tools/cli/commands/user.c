@@ -80,7 +80,7 @@ bool user_describe(struct cli *c, const char *name, struct kp_describe_user_scra
 // ---- commands ----------------------------------------------------------------------------------------------------------
 const struct cli_option user_set_options[] = {
     {"mechanism", 'm', "NAME", "SCRAM-SHA-256 or SCRAM-SHA-512 alone (both)", CLI_WORD},
-    {"iterations", 0, "N", "Of the salting, 4096 to 16384 (4096)", CLI_WORD},
+    {"iterations", 0, "N", "SCRAM iteration count, 4096 to 16384 (default: 4096)", CLI_WORD},
     {0}};
 
 int user_list(struct cli *c)
@@ -147,7 +147,7 @@ int user_delete(struct cli *c)
 {
     const char *name = c->args->rest[0];
     bool found = false;
-    if (!cli_sure(c, "user %s will be gone", name))
+    if (!cli_sure(c, "user %s will be deleted", name))
         return CLI_FAILED;
     for (enum sasl_mechanism m = SASL_SCRAM_256; m <= SASL_SCRAM_512; m++) {
         struct kp_str message;
@@ -157,7 +157,8 @@ int user_delete(struct cli *c)
         found |= !error;
     }
     if (!found)
-        return cli_error(c, "there is no user %s in the metadata log: `sluice user list` shows them", name);
+        return cli_error(
+            c, "there is no user %s in the metadata log: `sluice user list` lists the SCRAM users", name);
     cli_done(c, "user", name, "deleted");
     return CLI_OK;
 }

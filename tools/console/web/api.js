@@ -18,7 +18,7 @@ export async function api(name, body = {}) {
     const id = localStorage.getItem(STORED);
     const headers = { 'Content-Type': 'application/json', ...(id && { Authorization: `Bearer ${id}` }) };
     const response = await fetch(`api/${name}`, { method: 'POST', headers, body: JSON.stringify(body) }).catch(() => {
-        throw new Refusal('The console does not answer.', 0);
+        throw new Refusal('The console does not respond.', 0);
     });
     if (response.ok) return response.json();
     const { error } = await response.json().catch(() => ({ error: `HTTP status ${response.status}` }));

@@ -30,9 +30,9 @@ function signInPage() {
     const password = h('input', { required: true, type: 'password', autocomplete: 'current-password' });
     const token = h('input', { required: true, type: 'password', autocomplete: 'off' });
     const body = h('div', 'stack narrow',
-        session.password && card('As a user of the cluster', form([field('User', user), field('Password', password)], 'Sign in',
+        session.password && card('With a SASL user', form([field('User', user), field('Password', password)], 'Sign in',
             () => enter({ user: user.value, password: password.value }))),
-        session.token && card('As the operator', h('p', '', 'Run this where the console runs, and open the link that it prints:'),
+        session.token && card('As the operator', h('p', '', 'Run this on the host of the console, and open the link that it prints:'),
             h('pre', '', `sluice console link ${session.inside ? '' : 'TOKEN-FILE '}--url ${location.origin}${location.pathname}`),
             form(field('Or paste the token', token), 'Use the token', () => enter({ token: token.value.trim() }))));
     return { title: 'Sign in', body };
@@ -48,7 +48,7 @@ async function enter(proof) {
 /** @param {string} name */
 function showMenu(name) {
     const labels = MENU.filter(label => session.right !== 'none' && (session.inside || !INSIDE.includes(label)));
-    const who = session.user ? `Signed in: ${session.user}` : { none: '', read: 'Read only', write: 'Open to everybody' }[session.right];
+    const who = session.user ? `Signed in: ${session.user}` : { none: '', read: 'Read only', write: 'Anonymous write access' }[session.right];
     fill(nav, h('div', 'brand', h('img', { src: new URL('icon.svg', import.meta.url).href, alt: '', width: 28, height: 28 }), 'Sluice'),
         labels.map(label => tab(label, address(label.toLowerCase()), label.toLowerCase().startsWith(name))),
         h('div', 'who', h('p', '', who), session.user ? button('Sign out', () => signOut().then(start, start))
@@ -74,7 +74,7 @@ async function keepFresh(page, problem, signal) {
         } catch (error) {
             if (!(error instanceof Refusal)) console.error(error);
             else if (error.status === 401 && !signal.aborted) setTimeout(start);
-            fill(problem, notice('bad', 'No current figures.', messageOf(error)));
+            fill(problem, notice('bad', 'No current data.', messageOf(error)));
         }
         if (!signal.aborted) main.ariaBusy = 'false';
         if (!asked) await new Promise(resolve => setTimeout(wake = () => resolve(null), REFRESH_MS));

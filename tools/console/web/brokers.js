@@ -26,15 +26,15 @@ export function brokersPage() {
     /** @type {Table<Partial<Broker> & {id: number}>} */
     const brokers = new Table([
         { title: 'Broker', order: b => b.id, show: b => b.host ? link('broker', `${b.id}`) : b.id },
-        { title: 'State', show: b => !b.host ? badge('bad', 'away') : b.error ? badge('bad', 'no answer') : badge('good', 'serving') },
+        { title: 'State', show: b => !b.host ? badge('bad', 'offline') : b.error ? badge('bad', 'no response') : badge('good', 'serving') },
         words('Address', b => b.host ? `${b.host}:${b.port}` : '–'), words('Rack', b => b.rack || '–'),
-        figure('Leads', b => b.leaders ?? null), figure('Replicas', b => b.replicas ?? null), figure('Out of sync', b => b.behind ?? null),
+        figure('Leaders', b => b.leaders ?? null), figure('Replicas', b => b.replicas ?? null), figure('Out of sync', b => b.behind ?? null),
         figure('On disk', b => b.dirs?.length ? sum(b.dirs.map(dir => dir.size)) : null, bytes),
     ]);
     /** @type {Table<Awaited<ReturnType<typeof quorum>>[0]>} */
     const voters = new Table([
-        words('Node', r => `${r.id}`), words('Role', r => r.role), figure('End of its log', r => r.end), figure('Behind', r => r.behind),
-    ], { empty: 'The cluster does not tell.' });
+        words('Node', r => `${r.id}`), words('Role', r => r.role), figure('Log end offset', r => r.end), figure('Lag', r => r.behind),
+    ], { empty: 'Not reported by the cluster.' });
     const state = h('div', 'stack'), id = h('span', 'dim');
     return {
         title: 'Brokers',

@@ -30,7 +30,7 @@ const isLost = c => c.lookups >= 3 && !(c.produces + c.fetches + c.others) && !c
 export function clientsPage() {
     const state = h('div', 'stack'), whose = h('span', 'dim');
     const plots = [new Plot('Connections', { connections: 'open' }, short),
-        new Plot('Requests a second', { produces: 'produce', fetches: 'fetch' }, short)];
+        new Plot('Requests per second', { produces: 'produce', fetches: 'fetch' }, short)];
     /** @type {Table<Client>} */
     const table = new Table([
         words('Client', c => c.id, c => [h('span', '', c.id || '(no id)'), isLost(c) && badge('warn', 'metadata only'),
@@ -49,8 +49,8 @@ export function clientsPage() {
             const { node, connections, unlisted } = await api('clients');
             const lost = table.set(byClient(connections)).rows.filter(isLost).length;
             fill(whose, `Broker ${node}`, unlisted > 0 && ` · ${count(unlisted)} more connections are not listed`);
-            fill(state, lost > 0 && notice('warn', `${many(lost, 'client')} asked this broker for metadata and nothing else.`,
-                'If one of them does not work, it may not reach the address in advertised.listeners: run sluice doctor where it runs.'));
+            fill(state, lost > 0 && notice('warn', `${many(lost, 'client')} sent only Metadata requests to this broker.`,
+                'A client that fails may be unable to reach the address in advertised.listeners: run sluice doctor on its host.'));
         },
     };
 }
@@ -72,7 +72,7 @@ export function accessPage() {
     const acls = new Table([
         words('Principal', a => a.principal),
         { title: 'Permission', show: a => a.permissionType === ALLOW ? badge('good', 'allow') : badge('bad', 'deny') },
-        words('Operation', a => OPERATIONS[a.operation]), words('On', a => RESOURCES[a.resourceType]),
+        words('Operation', a => OPERATIONS[a.operation]), words('Resource', a => RESOURCES[a.resourceType]),
         words('Name', a => a.resourceName, a => [h('span', '', a.resourceName), a.patternType === PREFIXED && badge('dim', 'prefix')]),
         words('From', a => a.host),
     ], { find: a => `${a.principal} ${a.resourceName}` });
@@ -89,7 +89,7 @@ export function accessPage() {
             acls.options.empty = why ?? 'None.';
             acls.set(answer.resources.flatMap((/** @type {{acls: object[]}} */ on) => on.acls.map(acl => ({ ...on, ...acl }))));
             const limits = await call('DescribeClientQuotas', {}).catch(unlessRefused);
-            quotas.options.empty = limits ? 'None.' : 'The cluster does not tell.';
+            quotas.options.empty = limits ? 'None.' : 'Not reported by the cluster.';
             quotas.set(limits?.entries ?? []);
         },
     };

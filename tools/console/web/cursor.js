@@ -29,7 +29,7 @@ export class Cursor {
         const found = [];
         while ((parts = parts.filter(p => p.at < p.until)).length && wanted()) {
             const { records, next, scanned, bytes } = await api('records', { ...this.query, parts: parts.slice(0, 2000) });
-            if (next.every((at, i) => at <= parts[i].at)) throw new Error('The records are not served now.');
+            if (next.every((at, i) => at <= parts[i].at)) throw new Error('The records are currently unavailable.');
             parts = parts.map((p, i) => ({ ...p, at: next[i] ?? p.at }));
             found.push(...records);
             this.scanned += scanned;

@@ -58,7 +58,7 @@ async function plan(committed, how, place) {
     }
     return committed.map(o => {
         const begin = begins[o.partition], end = ends[o.partition];
-        if (begin == null || end == null) throw new Error(`Partition ${o.partition} of ${topic} is not served now.`);
+        if (begin == null || end == null) throw new Error(`Partition ${o.partition} of ${topic} is unavailable.`);
         return { ...o, to: Math.max(begin, Math.min(end, how === 'An offset' ? place : wanted[o.partition] ?? end)) };
     });
 }
@@ -67,11 +67,11 @@ async function plan(committed, how, place) {
 function confirmMoves(group, moves) {
     /** @type {Table<typeof moves[0][0]>} */
     const table = new Table([
-        words('Topic', m => m.topic), figure('Partition', m => m.partition), figure('Now', m => m.offset), figure('Then', m => m.to),
+        words('Topic', m => m.topic), figure('Partition', m => m.partition), figure('Current offset', m => m.offset), figure('New offset', m => m.to),
     ], { size: 10 });
     const total = (/** @type {number} */ sign) => sum(moves.flat().map(m => Math.max(0, sign * (m.to - m.offset))));
     const effect = `${many(total(-1), 'record')} will be read again, and ${count(total(1))} skipped.`;
-    dialog(`Move offsets of ${group.id}`, [h('p', '', effect), table.set(moves.flat()).node], 'Move', () => call('OffsetCommit', {
+    dialog(`Reset offsets of ${group.id}`, [h('p', '', effect), table.set(moves.flat()).node], 'Reset', () => call('OffsetCommit', {
         groupId: group.id,
         topics: moves.map(ms => ({ name: ms[0].topic, partitions: ms.map(m => ({ partitionIndex: m.partition, committedOffset: m.to })) })),
     }, group.node));
@@ -79,11 +79,11 @@ function confirmMoves(group, moves) {
 
 /** @param {Answers['group']} now */
 function move({ group, offsets: committed }) {
-    if (group.state !== 'Empty') throw new Error('The group has members. Stop them first: they would commit their own offsets again.');
+    if (group.state !== 'Empty') throw new Error('The group has active members. Stop them first, or they would overwrite the new offsets.');
     if (!committed.length) throw new Error('The group has no committed offsets.');
     const names = [...new Set(committed.map(o => o.topic))], topic = select('Topic', ['All topics', ...names]);
     const how = select('Reset to', ['The start', 'The end', 'A time', 'An offset']), place = placeInput(how);
-    dialog(`Move offsets of ${group.id}`, [field('Topic', topic), field('Reset to', how), place.input], 'Preview', async () => {
+    dialog(`Reset offsets of ${group.id}`, [field('Topic', topic), field('Reset to', how), place.input], 'Preview', async () => {
         const chosen = topic.selectedIndex ? [topic.value] : names;
         confirmMoves(group, await Promise.all(chosen.map(name => plan(committed.filter(o => o.topic === name), how.value, place.read()))));
     });
@@ -91,7 +91,7 @@ function move({ group, offsets: committed }) {
 
 /** @param {Answers['group']} now */
 function remove({ group }) {
-    destroy('Delete', group.id, 'The group will forget how far it has read.', async () => {
+    destroy('Delete', group.id, 'The committed offsets of the group will be deleted.', async () => {
         await call('DeleteGroups', { groupsNames: [group.id] }, group.node);
         location.assign(address('groups'));
     });
@@ -105,15 +105,15 @@ export function groupPage(id) {
     const members = new Table([
         words('Client', m => m.clientId), words('Host', m => m.clientHost.replace(/^\//, '')), words('Member', m => m.memberId),
         { title: 'Partitions', show: m => m.shares.map(s => `${s.topicName}: ${s.partitions.join(', ')}`).join(' · '), style: 'wide' },
-    ], { empty: 'Nobody is reading.', size: 10 });
+    ], { empty: 'No active members.', size: 10 });
     /** @type {Table<Offset>} */
     const parts = new Table([
         words('Topic', o => o.topic, o => link('topic', o.topic)), figure('Partition', o => o.partition), figure('Offset', o => o.offset),
-        figure('End', o => o.end), figure('Lag', o => o.lag), { title: 'Behind by', show: showAge, style: 'number' },
-    ], { empty: 'Nothing is committed.' });
+        figure('End', o => o.end), figure('Lag', o => o.lag), { title: 'Time lag', show: showAge, style: 'number' },
+    ], { empty: 'No committed offsets.' });
     return {
         title: id,
-        actions: [reachChoice(), action('Move offsets', async () => move(await load())),
+        actions: [reachChoice(), action('Reset offsets', async () => move(await load())),
             action('Delete', async () => remove(await load()), 'bad')],
         body: [figures, plot.node, card('Members', members.node), card('Offsets', parts.node)],
         async refresh() {

@@ -48,8 +48,8 @@ export function groupTable(brief) {
         words('State', g => g.state, g => badge(g.state === 'Stable' ? 'good' : g.state === 'Empty' ? 'dim' : 'warn', g.state)),
         ...(brief ? [] : more),
         figure('Lag', g => g.lag),
-        { title: 'Behind by', show: g => showAge(g.worst), style: 'number' },
-    ], brief ? {} : { empty: 'No group yet.', find: g => g.id });
+        { title: 'Time lag', show: g => showAge(g.worst), style: 'number' },
+    ], brief ? {} : { empty: 'No consumer groups.', find: g => g.id });
 }
 
 /** @returns {Page} */

@@ -30,7 +30,7 @@ function stages(kind) {
         figure('Mean', m => m.mean, nanos), figure('p99', m => m.p99, nanos),
     ]);
     return {
-        node: card(`A ${kind} by stage, in the last minutes`, whole, table.node),
+        node: card(`Recent ${kind} latency by stage`, whole, table.node),
         /** @param {Metric[]} metrics */
         set(metrics) {
             const rows = STAGES[kind].map(name =>
@@ -43,14 +43,14 @@ function stages(kind) {
 
 /** @returns {Page} */
 export function latencyPage() {
-    const plots = [new Plot('Time of a produce', { produce50: 'median', produce99: 'p99' }, nanos),
-        new Plot('Time of reading for a fetch', { read50: 'median', read99: 'p99' }, nanos)];
+    const plots = [new Plot('Produce latency', { produce50: 'median', produce99: 'p99' }, nanos),
+        new Plot('Fetch read latency', { read50: 'median', read99: 'p99' }, nanos)];
     const kinds = [stages('produce'), stages('fetch')], whose = h('span', 'dim');
     const piecesOf = (/** @type {Slow} */ s) => pieces(s.fetch ? 'fetch' : 'produce', s.stages);
     /** @type {Table<Slow>} */
     const slow = new Table([
         words('Ended', s => time(s.time)), words('Request', s => s.fetch ? 'Fetch' : 'Produce'), words('Client', s => s.client),
-        figure('Size', s => s.bytes, bytes), figure('Took', s => s.took, nanos),
+        figure('Size', s => s.bytes, bytes), figure('Duration', s => s.took, nanos),
         words('Longest stage', s => piecesOf(s).reduce((a, b) => b.value > a.value ? b : a).name),
         { title: '', show: s => stacked(piecesOf(s)), style: 'wide' },
     ], { size: 10 });

@@ -18,38 +18,38 @@ export function health(c) {
     ].filter(Boolean);
     const reasons = [
         ...grave,
-        ...c.missing.map(id => `Broker ${id} is away.`),
-        ...c.brokers.map(b => b.error && `Broker ${b.id} does not answer (${b.error}).`),
-        c.under && `${many(c.under, 'partition')} with replicas out of sync.`,
+        ...c.missing.map(id => `Broker ${id} is offline.`),
+        ...c.brokers.map(b => b.error && `Broker ${b.id} does not respond (${b.error}).`),
+        c.under && `${many(c.under, 'under-replicated partition')}.`,
         ...dirs.map(dir => {
             const left = untilFull(c, dir);
-            if (left !== null && left < 86400000) return `${dir.where} is full in ${millis(left)} at this pace.`;
+            if (left !== null && left < 86400000) return `${dir.where} will be full in ${millis(left)} at the current rate.`;
             return dir.total && dir.usable !== null && dir.usable < dir.total / 20 && `${dir.where} has ${bytes(dir.usable)} left.`;
         }),
     ].filter(Boolean).join(' ');
-    if (reasons) return grave.length ? notice('bad', 'Not all is served.', reasons) : notice('warn', 'Needs attention.', reasons);
+    if (reasons) return grave.length ? notice('bad', 'Partly unavailable.', reasons) : notice('warn', 'Needs attention.', reasons);
     return notice('good', 'Healthy.', 'Every partition has a leader, and all replicas are in sync.');
 }
 
 function firstSteps() {
-    return card('Start here', h('p', '', 'There is no topic yet. Make one on the page Topics, or from a terminal:'),
+    return card('Start here', h('p', '', 'There are no topics yet. Create one on the Topics page, or from a terminal:'),
         h('pre', '', "sluice topic create greetings\necho 'hello' | sluice produce greetings\nsluice consume greetings --to end"));
 }
 
 /** @returns {Page} */
 export function overviewPage() {
     const state = h('div', 'stack'), figures = h('div', 'tiles');
-    const ofCluster = [new Plot('Records a second', { rate: 'written' }, short), new Plot('Lag of all groups', { lag: 'records' }, short)];
+    const ofCluster = [new Plot('Records per second', { rate: 'written' }, short), new Plot('Total consumer lag', { lag: 'records' }, short)];
     const ofBroker = !session.inside ? [] : [
-        new Plot('Traffic of this broker', { bytesIn: 'in', bytesOut: 'out' }, byteRate),
-        new Plot('Time of a produce', { produce50: 'median', produce99: 'p99' }, nanos)];
+        new Plot('Throughput of this broker', { bytesIn: 'in', bytesOut: 'out' }, byteRate),
+        new Plot('Produce latency', { produce50: 'median', produce99: 'p99' }, nanos)];
     const topics = new Table(TOPIC_COLUMNS.filter(c => ['Topic', 'Records', 'Size', 'Records/s'].includes(c.title)));
     const groups = groupTable(true);
     return {
         title: 'Overview',
         actions: reachChoice(),
         body: [state, figures, h('div', 'grid', [...ofCluster, ...ofBroker].map(plot => plot.node),
-            card('Busiest topics', topics.node), card('Groups furthest behind', groups.node))],
+            card('Busiest topics', topics.node), card('Groups with the highest lag', groups.node))],
         async refresh() {
             const [c, own] = await Promise.all([api('cluster', reach), session.inside ? api('broker', reach).catch(unlessRefused) : null]);
             fill(state, health(c), !c.topics && firstSteps());

@@ -6,7 +6,7 @@ import { time } from './format.js';
 export const reach = { span: 'recent' };
 
 export function reachChoice() {
-    const choice = select('Time shown', ['Last 15 minutes', 'Last 24 hours']);
+    const choice = select('Time range', ['Last 15 minutes', 'Last 24 hours']);
     choice.selectedIndex = Number(reach.span === 'day');
     choice.onchange = () => {
         reach.span = choice.selectedIndex ? 'day' : 'recent';

@@ -16,7 +16,7 @@ export class Browser {
         /** Counts the starts: what an earlier one began ends by itself. */
         this.run = 0;
         this.live = false;
-        this.from = select('Where to begin', ['Newest first', 'Oldest first', 'From a time', 'From an offset']);
+        this.from = select('Start position', ['Newest first', 'Oldest first', 'From a time', 'From an offset']);
         this.place = placeInput(this.from);
         this.partition = select('Partition', ['All partitions']);
         this.search = h('input', { type: 'search', placeholder: 'Search keys, values, headers', ariaLabel: 'Search' });
@@ -80,7 +80,7 @@ export class Browser {
             const begins = from === 'From an offset' ? first.map(at => Math.max(at ?? 0, place)) : first;
             const cursor = new Cursor(query, this.stretches(begins, ends), from === 'Newest first');
             await this.turn(cursor, [], wanted);
-            if (wanted() && ends.includes(null)) this.status.append(h('span', 'warn', ' · some partitions are not served'));
+            if (wanted() && ends.includes(null)) this.status.append(h('span', 'warn', ' · some partitions are unavailable'));
             if (this.live) this.follow(cursor, ends, wanted);
         } catch (error) {
             if (wanted()) this.complain(error);

@@ -28,7 +28,7 @@ export function settings(resourceType, resourceName) {
         const about = (await call('DescribeConfigs', { resources, includeDocumentation: true }, node)).results[0].configs[0]?.documentation;
         const input = h('input', { value: value ?? '', type: isSensitive ? 'password' : 'text' });
         const unset = h('input', { type: 'checkbox', onchange: () => { input.disabled = unset.checked; } });
-        dialog(name, [h('p', 'dim', about), field('Value', input), h('label', '', unset, ' Back to the default')], 'Save', () => {
+        dialog(name, [h('p', 'dim', about), field('Value', input), h('label', '', unset, ' Reset to the default')], 'Save', () => {
             const configs = [{ name, configOperation: unset.checked ? UNSET : SET, value: input.value }];
             return call('IncrementalAlterConfigs', { resources: [{ ...resource, configs }] }, node);
         });
@@ -38,7 +38,7 @@ export function settings(resourceType, resourceName) {
     const table = new Table([
         words('Setting', s => s.name),
         { title: 'Value', show: shown, style: 'wide' },
-        { title: 'Set by', show: s => badge(s.configSource === DEFAULT ? 'dim' : 'good', SOURCES[s.configSource]) },
+        { title: 'Source', show: s => badge(s.configSource === DEFAULT ? 'dim' : 'good', SOURCES[s.configSource]) },
         { title: '', show: s => !s.readOnly && action('Edit', () => edit(s), 'plain') },
     ], { find: s => s.name });
     return {

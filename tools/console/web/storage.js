@@ -23,9 +23,9 @@ function engine({ metrics, reactors, node }) {
         [`I/O of broker ${node}`]: metrics.find(m => m.name === 'sluice_io_info' && m.value)?.labels.split('"')[1],
         Reactors: reactors,
         Checkpoints: count(total('checkpoints_total')),
-        'Cache hits of old reads': reads ? `${count(100 * hits / reads)} %` : '–',
-        'Stalls by the broker': count(total('reactor_stalls_busy_total')),
-        'Stalls by the machine': count(total('reactor_stalls_total') - total('reactor_stalls_busy_total')),
+        'Cache hits of cold reads': reads ? `${count(100 * hits / reads)} %` : '–',
+        'Stalls caused by the broker': count(total('reactor_stalls_busy_total')),
+        'Stalls caused by the host': count(total('reactor_stalls_total') - total('reactor_stalls_busy_total')),
     });
 }
 
@@ -41,14 +41,14 @@ export function storagePage() {
     /** @type {Table<Dir & {broker: number, full: Count}>} */
     const dirs = new Table([
         words('Broker', d => `${d.broker}`), words('Directory', d => d.path), { title: 'Volume', show: usage, style: 'wide' },
-        figure('Partitions', d => d.size, bytes), figure('Free', d => d.usable, bytes), figure('Of', d => d.total, bytes),
+        figure('Partitions', d => d.size, bytes), figure('Free', d => d.usable, bytes), figure('Capacity', d => d.total, bytes),
         figure('Full in', d => d.full, millis),
-    ], { empty: 'Directories are shown to who may describe the cluster.' });
+    ], { empty: 'Log directories require the Describe permission on the cluster.' });
     const size = new Plot('On disk, all replicas', { size: 'size' }, bytes), figures = h('div', 'tiles');
     const plots = !session.inside ? [] : [
-        new Plot('Time of a synced write', { commit50: 'median', commit99: 'p99' }, nanos),
-        new Plot('Produces and synced writes a second', { produces: 'produces', commits: 'writes' }, short),
-        new Plot('Size of a synced write', { commitBytes: 'mean' }, bytes),
+        new Plot('Synced write (fsync) latency', { commit50: 'median', commit99: 'p99' }, nanos),
+        new Plot('Produce requests and synced writes per second', { produces: 'produces', commits: 'writes' }, short),
+        new Plot('Synced write size', { commitBytes: 'mean' }, bytes),
         new Plot('Read for consumers', { bytesOut: 'all', coldBytes: 'from disk' }, byteRate),
         new Plot('Appended', { bytesIn: 'batches' }, byteRate)];
     return {

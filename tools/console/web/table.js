@@ -58,7 +58,7 @@ export class Table {
         const from = this.page * size, to = Math.min(from + size, rows.length);
         this.shown = rows.slice(from, to);
         fill(this.body, this.shown.map(row => h('tr', '', this.columns.map(c => h('td', c.style, c.show(row))))));
-        fill(this.foot, !rows.length && h('div', 'empty', this.rows.length ? 'Nothing fits the filter.' : empty),
+        fill(this.foot, !rows.length && h('div', 'empty', this.rows.length ? 'Nothing matches the filter.' : empty),
             rows.length > size && h('div', 'row end', h('span', 'dim', `${count(from + 1)}–${count(to)} of ${count(rows.length)}`),
                 Object.assign(button('Previous', () => this.turn(this.page - 1)), { disabled: !from }),
                 Object.assign(button('Next', () => this.turn(this.page + 1)), { disabled: to === rows.length })));

@@ -29,8 +29,8 @@ function partitionsTab(name) {
             show: p => p.replicaNodes.map(id => p.isrNodes.includes(id) ? badge('good', id) : badge('warn', `${id} out of sync`)),
         },
         figure('Leader epoch', p => p.leaderEpoch),
-        figure('First offset', p => p.begin),
-        figure('Next offset', p => p.end),
+        figure('Log start offset', p => p.begin),
+        figure('End offset', p => p.end),
         figure('Size', p => p.size, bytes),
     ]);
     return {
@@ -58,7 +58,7 @@ function produce(topic, done) {
     const headers = h('textarea', { rows: 2, placeholder: 'key=value' });
     const partition = h('input', { type: 'number', min: '0', placeholder: 'By the key' });
     const tombstone = h('input', { type: 'checkbox', onchange: () => { value.disabled = tombstone.checked; } });
-    const body = [field('Key', key), field('Value', value), h('label', '', tombstone, ' No value (deletes the key in a compacted topic)'),
+    const body = [field('Key', key), field('Value', value), h('label', '', tombstone, ' Null value (a tombstone: deletes the key in a compacted topic)'),
         field('Headers', headers), field('Partition', partition)];
     dialog(`Write to ${topic}`, body, 'Write', async () => api('produce', {
         topic, key: key.value || null, value: tombstone.checked ? null : value.value, headers: pairs(headers.value),
@@ -69,8 +69,8 @@ function produce(topic, done) {
 /** @param {Answers['topic']} now */
 function grow({ topic: { name, partitions } }) {
     const wanted = h('input', { type: 'number', required: true, min: `${partitions + 1}`, value: `${partitions + 1}` });
-    const warning = `It has ${count(partitions)}. Keys go to other partitions from then on, and partitions cannot be taken away.`;
-    dialog(`Add partitions to ${name}`, [h('p', '', warning), field('Partitions in all', wanted)], 'Add',
+    const warning = `It has ${count(partitions)}. Adding partitions changes which partition a key goes to, and cannot be undone.`;
+    dialog(`Add partitions to ${name}`, [h('p', '', warning), field('Total partitions', wanted)], 'Add',
         () => call('CreatePartitions', { topics: [{ name, count: wanted.value, assignments: null }], timeoutMs }));
 }
 
@@ -82,7 +82,7 @@ const loss = t => `${count(t.records)} records (${bytes(t.size)}) will be delete
 function empty({ topic, parts }, done) {
     destroy('Empty', topic.name, loss(topic), async () => {
         const placed = await placement(topic.name);
-        if (placed.some(p => p.leaderId < 0 || parts[p.partitionIndex]?.end == null)) throw new Error('A partition is not served now.');
+        if (placed.some(p => p.leaderId < 0 || parts[p.partitionIndex]?.end == null)) throw new Error('A partition is unavailable.');
         for (const leader of new Set(placed.map(p => p.leaderId))) {
             const partitions = placed.filter(p => p.leaderId === leader)
                 .map(({ partitionIndex }) => ({ partitionIndex, offset: parts[partitionIndex].end }));
@@ -116,7 +116,7 @@ export function topicPage(name, query) {
         async refresh() {
             const now = await load(), t = now.topic;
             fill(figures, tiles({
-                Records: count(t.records), Size: bytes(t.size), 'Records a second': short(t.rate), Partitions: count(t.partitions),
+                Records: count(t.records), Size: bytes(t.size), 'Records per second': short(t.rate), Partitions: count(t.partitions),
                 Replicas: t.replicas, 'In sync': `${count(t.partitions - t.under - t.offline)} of ${count(t.partitions)}`,
             }));
             await content.refresh(now);

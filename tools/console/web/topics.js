@@ -11,7 +11,7 @@ export const timeoutMs = 6000;
 /** @type {Column<Topic>[]} */
 export const TOPIC_COLUMNS = [
     words('Topic', t => t.name, t => [link('topic', t.name), t.internal && badge('dim', 'internal'),
-        t.offline > 0 && badge('bad', `${t.offline} offline`), t.under > 0 && badge('warn', `${t.under} out of sync`)], 'wide'),
+        t.offline > 0 && badge('bad', `${t.offline} offline`), t.under > 0 && badge('warn', `${t.under} under-replicated`)], 'wide'),
     figure('Partitions', t => t.partitions),
     figure('Replicas', t => t.replicas),
     figure('Records', t => t.records),
@@ -39,7 +39,7 @@ function create() {
 /** @returns {Page} */
 export function topicsPage() {
     const internal = h('input', { type: 'checkbox', onchange: refreshNow });
-    const table = new Table(TOPIC_COLUMNS, { empty: 'No topic yet.', find: t => t.name, tools: h('label', '', internal, ' Internal too') });
+    const table = new Table(TOPIC_COLUMNS, { empty: 'No topics.', find: t => t.name, tools: h('label', '', internal, ' Show internal topics') });
     return {
         title: 'Topics',
         actions: action('New topic', create, 'primary'),
