@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/base/base64.h"
 #include "engine/base/text.h"
 
 static bool has(const struct kp_field_info *f, int16_t version)
@@ -65,7 +66,7 @@ static void put_binary(struct sbuf *out, const uint8_t *p, int32_t n)
         return;
     }
     sbuf_putc(out, '"');
-    text_base64(out, p, (size_t)n);
+    base64_put(out, p, (size_t)n);
     sbuf_putc(out, '"');
 }
 
@@ -174,19 +175,8 @@ __attribute__((format(printf, 2, 3))) static bool wrong(struct reading *r, const
     return false;
 }
 
-static int digit_of(char c)
-{
-    return c >= 'A' && c <= 'Z'   ? c - 'A'
-           : c >= 'a' && c <= 'z' ? c - 'a' + 26
-           : c >= '0' && c <= '9' ? c - '0' + 52
-           : c == '+' || c == '-' ? 62
-           : c == '/' || c == '_' ? 63
-                                  : -1;
-}
-
 bool message_read_base64(const struct json *j, struct arena *a, const uint8_t **out, int32_t *n)
 {
-    uint32_t bits = 0, have = 0;
     size_t len = j->text_n;
     *n = -1;
     *out = NULL;
@@ -195,20 +185,9 @@ bool message_read_base64(const struct json *j, struct arena *a, const uint8_t **
     if (j->type != JSON_STRING)
         return false;
     uint8_t *p = arena_alloc(a, len + 1);
-    while (len && j->text[len - 1] == '=')
-        len--;
-    *n = 0;
     *out = p;
-    for (size_t i = 0; i < len; i++) {
-        int d = digit_of(j->text[i]);
-        if (d < 0)
-            return false;
-        bits = bits << 6 | (uint32_t)d;
-        have += 6;
-        if (have >= 8)
-            p[(*n)++] = (uint8_t)(bits >> (have -= 8));
-    }
-    return len % 4 != 1;
+    *n = p ? (int32_t)base64_get(BASE64_ANY, j->text, len, p, len) : -1;
+    return *n >= 0;
 }
 
 static bool read_int(struct reading *r, const struct json *j, const struct kp_field_info *f, void *p)

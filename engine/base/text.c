@@ -78,19 +78,6 @@ void text_json(struct sbuf *out, const void *p, size_t n)
     sbuf_putc(out, '"');
 }
 
-void text_base64(struct sbuf *out, const void *p, size_t n)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    const uint8_t *b = p;
-    for (size_t i = 0; i < n; i += 3) {
-        uint32_t left = (uint32_t)SL_MIN(n - i, (size_t)3);
-        uint32_t v = (uint32_t)b[i] << 16 | (left > 1 ? b[i + 1] : 0u) << 8 | (left > 2 ? b[i + 2] : 0u);
-        char four[4] = {digits[v >> 18], digits[v >> 12 & 63], left > 1 ? digits[v >> 6 & 63] : '=',
-                        left > 2 ? digits[v & 63] : '='};
-        sbuf_append(out, four, 4);
-    }
-}
-
 uint32_t text_distance(const char *a, const char *b, uint32_t limit)
 {
     enum { LONGEST = 128 };

@@ -14,9 +14,6 @@ void text_show(struct sbuf *out, const void *p, size_t n, uint32_t *width);
 // Appends a JSON string with its quotes; bytes that are not UTF-8 become U+FFFD.
 void text_json(struct sbuf *out, const void *p, size_t n);
 
-// Appends n bytes in base64.
-void text_base64(struct sbuf *out, const void *p, size_t n);
-
 // How many letters have to change to make `a` of `b`; at most `limit` + 1.
 uint32_t text_distance(const char *a, const char *b, uint32_t limit);
 

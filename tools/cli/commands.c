@@ -211,13 +211,15 @@ const struct cli_command cli_commands[] = {
      "sluice config get topic orders retention.ms\n"
      "sluice config get broker 1\n\n"
      "broker without an id, or broker default, shows the cluster-wide dynamic configuration.",
-     NULL, settings_get, 1, -1, CLI_WORD},
+     NULL, config_get_command, 1, -1, CLI_WORD},
     {"config diff", "topic|broker|group|metrics [NAME]",
-     "show configuration values that differ from their defaults", NULL, NULL, settings_diff, 1, 2, CLI_WORD},
+     "show configuration values that differ from their defaults", NULL, NULL, config_diff_command, 1, 2,
+     CLI_WORD},
     {"config set", "topic|broker|group|metrics NAME KEY=VALUE...", "change dynamic configuration",
-     "sluice config set broker default log.retention.ms=604800000", UNSET, settings_set, 2, -1, CLI_WORD},
+     "sluice config set broker default log.retention.ms=604800000", UNSET, config_set_command, 2, -1,
+     CLI_WORD},
     {"status", "", "show a summary of the cluster's health",
-     "Exits with status 1 if a partition has no leader.", NULL, cluster_status, 0, 0, CLI_WORD},
+     "Exits with status 1 if a partition has no leader.", NULL, status_show, 0, 0, CLI_WORD},
     {"cluster", "", "show each node's roles, state, metadata lag and replicas",
      "LAG is in records of the KRaft metadata log. Exits with status 1 if a node is sick, is fenced, "
      "does not respond, or has out-of-sync replicas. The reason why a node is sick goes to standard error, "
@@ -230,10 +232,10 @@ const struct cli_command cli_commands[] = {
      "interrupted.\n\n"
      "sluice spread --replicas 3\n"
      "sluice spread --without 4",
-     SPREAD, cluster_spread, 0, -1, CLI_TOPIC},
+     SPREAD, spread_run, 0, -1, CLI_TOPIC},
     {"ready", "", "exit with status 0 if the broker is ready for clients",
-     "For health checks: HEALTHCHECK CMD sluice ready --from-env", READY, cluster_ready, 0, 0, CLI_WORD},
-    {"top", "[TOPIC...]", "show throughput in records per second by topic", NULL, TOP, cluster_top, 0, -1,
+     "For health checks: HEALTHCHECK CMD sluice ready --from-env", READY, status_ready, 0, 0, CLI_WORD},
+    {"top", "[TOPIC...]", "show throughput in records per second by topic", NULL, TOP, status_top, 0, -1,
      CLI_TOPIC},
     {"doctor", "", "troubleshoot client connections to the cluster",
      "Connects from this host to every address in the brokers' advertised.listeners, and reports those that "

@@ -5,14 +5,14 @@
 
 struct cli;
 
-int settings_get(struct cli *c);
-int settings_set(struct cli *c);
-int settings_diff(struct cli *c);
-int cluster_status(struct cli *c);
+int config_get_command(struct cli *c);
+int config_set_command(struct cli *c);
+int config_diff_command(struct cli *c);
+int status_show(struct cli *c);
 int cluster_nodes(struct cli *c);
-int cluster_spread(struct cli *c);
-int cluster_ready(struct cli *c);
-int cluster_top(struct cli *c);
+int spread_run(struct cli *c);
+int status_ready(struct cli *c);
+int status_top(struct cli *c);
 int doctor(struct cli *c);
 int console_serve_command(struct cli *c);
 int console_link_command(struct cli *c);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "engine/base/base64.h"
 #include "engine/base/text.h"
 
 static const char FIELDS[] = "tpokvshTdKS%";
@@ -137,7 +138,7 @@ static void put_json(struct sbuf *out, const char *name, struct record_bytes b)
         text_json(out, b.p, (size_t)b.len);
     } else {
         sbuf_printf(out, "\"%s_base64\":\"", name);
-        text_base64(out, b.p, (size_t)b.len);
+        base64_put(out, b.p, (size_t)b.len);
         sbuf_putc(out, '"');
     }
 }

@@ -153,7 +153,7 @@ void cli_print_docs(FILE *to)
           "Invoked under the name of one of these tools, with or without `.sh`, `sluice` takes its options "
           "and prints its output:\n",
           to);
-    names_list(to);
+    compat_list(to);
     fputs("A symbolic link is enough: `ln -s sluice kafka-topics.sh`. Lines that Kafka prints in hash table "
           "order are sorted.\n\n",
           to);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "engine/base/text.h"
+#include "engine/base/vec.h"
 
 // ---- standard output ------------------------------------------------------------------------------------------------
 static int failure;
@@ -77,11 +78,8 @@ void out_begin(struct out *o, const char *columns)
 static void cell(struct out *o, const void *p, size_t n)
 {
     uint32_t width;
-    if (o->cells_n == o->cells_cap) {
-        o->cells_cap = o->cells_cap * 2 + 64;
-        o->widths = realloc(o->widths, o->cells_cap * sizeof(*o->widths));
-        SL_ASSERT(o->widths);
-    }
+    if (!VEC_ROOM(o->widths, o->cells_n, o->cells_cap))
+        sl_panic("out of memory");
     text_show(&o->cells, p, n, &width);
     sbuf_putc(&o->cells, 0);
     o->widths[o->cells_n++] = width;

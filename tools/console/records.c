@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "engine/base/base64.h"
 #include "engine/client/parts.h"
 #include "engine/base/kerr.h"
 #include "engine/client/reader.h"
@@ -109,7 +110,7 @@ static void put_bytes(struct sbuf *out, const char *name, struct record_bytes b,
         return;
     }
     sbuf_printf(out, "{\"size\":%d,\"base64\":\"", b.len);
-    text_base64(out, b.p, (size_t)SL_MIN((int64_t)b.len, most));
+    base64_put(out, b.p, (size_t)SL_MIN((int64_t)b.len, most));
     sbuf_puts(out, "\"}");
 }
 

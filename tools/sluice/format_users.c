@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "engine/auth/principal.h"
-#include "engine/auth/sasl/base64.h"
+#include "engine/base/base64.h"
 #include "proto/gen/user_scram_credential_record.h"
 #include "tools/cli/commands/user.h"
 

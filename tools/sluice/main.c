@@ -33,7 +33,7 @@ int main(int argc, char **argv)
     SL_ASSERT(atexit(out_check_at_exit) == 0);
     if (argc > 1 && strstr(basename(argv[0]), "kafka-storage") && strcmp(argv[1], "format") == 0)
         return command_format(argc - 1, argv + 1);
-    int status = names_main(argc, argv);
+    int status = compat_main(argc, argv);
     if (status >= 0)
         return status;
     for (size_t i = 0; argc > 1 && i < command_programs_n; i++) {

@@ -1,7 +1,7 @@
 #include "engine/auth/sasl/bearer.h"
 
 #include "engine/auth/poller.h"
-#include "engine/auth/sasl/base64.h"
+#include "engine/base/base64.h"
 #include "engine/auth/sasl/jwks_private.h"
 #include "engine/auth/sasl/sasl.h"
 #include "engine/auth/sasl/web.h"

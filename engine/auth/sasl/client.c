@@ -1,7 +1,7 @@
 // The messages are told in server.c and server_scram.c.
 #include "engine/auth/sasl/client.h"
 
-#include "engine/auth/sasl/base64.h"
+#include "engine/base/base64.h"
 #include "engine/auth/sasl/fields_private.h"
 
 #include <strings.h>

@@ -1,7 +1,7 @@
 // An issuer's keys, and signatures by them: jwt.h.
 #include "engine/auth/sasl/jwks_private.h"
 
-#include "engine/auth/sasl/base64.h"
+#include "engine/base/base64.h"
 #include "engine/auth/sasl/sasl.h"
 
 #include <openssl/core_names.h>

@@ -1,7 +1,7 @@
 // What a token says: jwt.h.
 #include "engine/auth/sasl/jwks_private.h"
 
-#include "engine/auth/sasl/base64.h"
+#include "engine/base/base64.h"
 
 #include <stdlib.h>
 

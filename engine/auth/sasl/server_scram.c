@@ -9,7 +9,7 @@
 // the salt that an unknown name would get, and are salted at the last step, where the delay of a failure hides the time it takes.
 #include "engine/auth/sasl/server_private.h"
 
-#include "engine/auth/sasl/base64.h"
+#include "engine/base/base64.h"
 
 #include <strings.h>
 

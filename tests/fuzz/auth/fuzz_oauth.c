@@ -1,6 +1,6 @@
 // What comes from an identity provider. The input is taken as an HTTP answer, as a key set, and as header and claims of a token that
 // is signed as it should be, so that its claims are read.
-#include "engine/auth/sasl/base64.h"
+#include "engine/base/base64.h"
 #include "engine/auth/sasl/jwt.h"
 #include "engine/auth/sasl/web.h"
 

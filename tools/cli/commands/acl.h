@@ -1,4 +1,4 @@
-// ACLs of a cluster, for `sluice acl` (acl_command.c) and kafka-acls (names_acls.c). All memory is the command's arena.
+// ACLs of a cluster, for `sluice acl` (acl_command.c) and kafka-acls (kafka_acls.c). All memory is the command's arena.
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_ACL_H
 #define SLUICE_TOOLS_CLI_COMMANDS_ACL_H
 

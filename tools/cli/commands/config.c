@@ -125,17 +125,17 @@ static int show(struct cli *c, bool changed_only)
     return cli_status(c);
 }
 
-int settings_get(struct cli *c)
+int config_get_command(struct cli *c)
 {
     return show(c, false);
 }
 
-int settings_diff(struct cli *c)
+int config_diff_command(struct cli *c)
 {
     return show(c, true);
 }
 
-int settings_set(struct cli *c)
+int config_set_command(struct cli *c)
 {
     uint32_t n;
     int8_t type;

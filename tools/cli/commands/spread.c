@@ -178,7 +178,7 @@ static void elect(struct spread *s, int32_t t)
         cli_refused(s->c, "topic", cli_text(s->c, parts.topic), resp.error_code, KP_STR_NULL);
 }
 
-int cluster_spread(struct cli *c)
+int spread_run(struct cli *c)
 {
     struct spread s = {.c = c};
     if (!cli_number(c, "replicas", 1, INT16_MAX, 0, &s.factor) ||

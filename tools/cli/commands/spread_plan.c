@@ -218,7 +218,7 @@ static uint32_t index_of(const struct spread_broker *brokers, uint32_t n, int32_
 static void flow_init(struct flow *f, const struct spread_broker *brokers)
 {
     uint32_t topics_n = 0;
-    f->rack = must_have(calloc(f->brokers_n, sizeof(*f->rack)));
+    f->rack = must_calloc(f->brokers_n, sizeof(*f->rack));
     for (uint32_t b = 0; b < f->brokers_n; b++) {
         uint32_t first = 0;
         while (brokers[first].rack != brokers[b].rack)
@@ -231,11 +231,11 @@ static void flow_init(struct flow *f, const struct spread_broker *brokers)
     f->first_part = f->first_topic + topics_n * f->brokers_n;
     f->first_rack = f->first_part + f->parts_n;
     f->nodes_n = f->first_rack + f->parts_n * f->racks_n;
-    f->state = must_have(calloc(f->parts_n, f->brokers_n));
-    f->units = must_have(calloc(f->nodes_n, sizeof(*f->units)));
-    f->parent = must_have(calloc(f->nodes_n, sizeof(*f->parent)));
-    f->walk = must_have(calloc(f->nodes_n, sizeof(*f->walk)));
-    f->distance = must_have(calloc(f->nodes_n, sizeof(*f->distance)));
+    f->state = must_calloc(f->parts_n, f->brokers_n);
+    f->units = must_calloc(f->nodes_n, sizeof(*f->units));
+    f->parent = must_calloc(f->nodes_n, sizeof(*f->parent));
+    f->walk = must_calloc(f->nodes_n, sizeof(*f->walk));
+    f->distance = must_calloc(f->nodes_n, sizeof(*f->distance));
 }
 
 static void flow_free(struct flow *f)

@@ -60,7 +60,7 @@ static void print_brokers(struct cli *c, const struct kp_metadata_response *m)
     out_end(&c->out);
 }
 
-int cluster_status(struct cli *c)
+int status_show(struct cli *c)
 {
     struct kp_metadata_response m;
     if (!topic_metadata(c, NULL, 0, &m))
@@ -150,7 +150,7 @@ static bool find_beside(struct cli *c, struct cfg_listener *out)
     return ok;
 }
 
-int cluster_ready(struct cli *c)
+int status_ready(struct cli *c)
 {
     const char *text = cli_option(c, "wait");
     int64_t ms = 0;
@@ -247,7 +247,7 @@ static void print_top(struct cli *c, struct flow *now, uint32_t n, const struct 
     out_end(&c->out);
 }
 
-int cluster_top(struct cli *c)
+int status_top(struct cli *c)
 {
     int64_t rounds, ms = 2000;
     const char *every = cli_option(c, "interval");

@@ -17,34 +17,34 @@ static const struct cli_option COMMON[] = {{"help", 0, NULL, "Print usage inform
                                            {0}};
 
 static const struct name NAMES[] = {
-    {"kafka-topics", "This tool helps to create, delete, describe, or change a topic.", names_topics_options,
-     names_topics, false},
+    {"kafka-topics", "This tool helps to create, delete, describe, or change a topic.", kafka_topics_options,
+     kafka_topics_run, false},
     {"kafka-configs",
      "This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, "
      "client-metrics or group",
-     names_configs_options, names_configs, false},
+     kafka_configs_options, kafka_configs_run, false},
     {"kafka-consumer-groups",
      "This tool helps to list all consumer groups, describe a consumer group, delete consumer group info, or "
      "reset consumer group "
      "offsets.",
-     names_groups_options, names_groups, false},
-    {"kafka-acls", "Adds, removes and lists ACLs.", names_acls_options, names_acls, false},
-    {"kafka-get-offsets", "An interactive shell for getting topic-partition offsets.", names_offsets_options,
-     names_offsets, false},
+     kafka_groups_options, kafka_groups_run, false},
+    {"kafka-acls", "Adds, removes and lists ACLs.", kafka_acls_options, kafka_acls_run, false},
+    {"kafka-get-offsets", "An interactive shell for getting topic-partition offsets.",
+     kafka_info_offsets_options, kafka_info_offsets, false},
     {"kafka-log-dirs", "This tool helps to query log directory usage on the specified brokers.",
-     names_dirs_options, names_dirs, false},
+     kafka_info_dirs_options, kafka_info_dirs, false},
     {"kafka-broker-api-versions", "This tool helps to retrieve broker version information.",
-     names_versions_options, names_versions, false},
+     kafka_info_versions_options, kafka_info_versions, false},
     {"kafka-console-producer", "This tool helps to read data from standard input and publish it to Kafka.",
-     names_producer_options, names_producer, false},
+     kafka_console_producer_options, kafka_console_producer, false},
     {"kafka-console-consumer",
      "This tool helps to read data from Kafka topics and outputs it to standard output.",
-     names_consumer_options, names_consumer, false},
-    {"kafka-storage", "random-uuid, and format, which is `sluice format`.", NULL, names_storage, true},
+     kafka_console_consumer_options, kafka_console_consumer, false},
+    {"kafka-storage", "random-uuid, and format, which is `sluice format`.", NULL, kafka_info_storage, true},
 };
 
 // ---- words ------------------------------------------------------------------------------------------------------------
-const char *names_safe(struct cli *c, const char *text)
+const char *compat_safe(struct cli *c, const char *text)
 {
     struct sbuf b;
     sbuf_init(&b);
@@ -54,9 +54,9 @@ const char *names_safe(struct cli *c, const char *text)
     return copy;
 }
 
-const char *names_str(struct cli *c, struct kp_str s)
+const char *compat_str(struct cli *c, struct kp_str s)
 {
-    return s.n < 0 ? "null" : names_safe(c, cli_text(c, s));
+    return s.n < 0 ? "null" : compat_safe(c, cli_text(c, s));
 }
 
 static void print_options(const struct cli_option *o)
@@ -66,7 +66,7 @@ static void print_options(const struct cli_option *o)
                 o->arg ? ">" : "", o->doc);
 }
 
-int names_usage(struct cli *c, const char *fmt, ...)
+int compat_usage(struct cli *c, const char *fmt, ...)
 {
     char text[2048];
     va_list ap;
@@ -74,13 +74,13 @@ int names_usage(struct cli *c, const char *fmt, ...)
     vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
     fflush(stdout);
-    fprintf(stderr, "%s\n", names_safe(c, text));
+    fprintf(stderr, "%s\n", compat_safe(c, text));
     print_options(c->args->own);
     print_options(COMMON);
     return 1;
 }
 
-bool names_number(struct cli *c, const char *option, int64_t none, int64_t *out)
+bool compat_number(struct cli *c, const char *option, int64_t none, int64_t *out)
 {
     const char *text = cli_option(c, option);
     char *end;
@@ -91,7 +91,7 @@ bool names_number(struct cli *c, const char *option, int64_t none, int64_t *out)
     *out = strtoll(text, &end, 10);
     if (!errno && *text && !isspace((unsigned char)*text) && !*end)
         return true;
-    fprintf(stderr, "Cannot parse argument '%s' of option %s\n", names_safe(c, text), option);
+    fprintf(stderr, "Cannot parse argument '%s' of option %s\n", compat_safe(c, text), option);
     return false;
 }
 
@@ -115,7 +115,7 @@ static const struct {
      "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it."},
 };
 
-const char *names_class(struct cli *c, int16_t error)
+const char *compat_class(struct cli *c, int16_t error)
 {
     char text[128] = "org.apache.kafka.common.errors.";
     size_t n = strlen(text);
@@ -134,17 +134,17 @@ const char *names_class(struct cli *c, int16_t error)
     return arena_strndup(&c->arena, text, strlen(text));
 }
 
-const char *names_text(struct cli *c, int16_t error, struct kp_str message)
+const char *compat_text(struct cli *c, int16_t error, struct kp_str message)
 {
     if (message.n > 0)
-        return names_str(c, message);
+        return compat_str(c, message);
     for (size_t i = 0; i < SL_ARRAY_LEN(ERRORS); i++)
         if (ERRORS[i].error == error)
             return ERRORS[i].text;
     return kerr_text(error);
 }
 
-bool names_ask(struct cli *c, struct client_to to, int16_t api, const void *req, void *resp)
+bool compat_ask(struct cli *c, struct client_to to, int16_t api, const void *req, void *resp)
 {
     int rc = client_ask(c->client, to, api, req, resp, &c->arena);
     if (rc)
@@ -154,7 +154,7 @@ bool names_ask(struct cli *c, struct client_to to, int16_t api, const void *req,
 
 // ---- filters ------------------------------------------------------------------------------------------------------------
 // Java's pattern as POSIX has it: \d is the one that people use and POSIX lacks.
-bool names_filter_make(struct cli *c, struct names_filter *f, const char *text)
+bool compat_filter_make(struct cli *c, struct compat_filter *f, const char *text)
 {
     struct sbuf b;
     f->all = !text;
@@ -176,22 +176,22 @@ bool names_filter_make(struct cli *c, struct names_filter *f, const char *text)
     int rc = regcomp(&f->re, sbuf_cstr(&b), REG_EXTENDED | REG_NOSUB);
     sbuf_free(&b);
     if (rc)
-        fprintf(stderr, "%s is an invalid regex.\n", names_safe(c, text));
+        fprintf(stderr, "%s is an invalid regex.\n", compat_safe(c, text));
     return rc == 0;
 }
 
-bool names_filter_fits(const struct names_filter *f, const char *topic)
+bool compat_filter_fits(const struct compat_filter *f, const char *topic)
 {
     return f->all || regexec(&f->re, topic, 0, NULL, 0) == 0;
 }
 
-void names_filter_free(struct names_filter *f)
+void compat_filter_free(struct compat_filter *f)
 {
     if (!f->all)
         regfree(&f->re);
 }
 
-void names_list(FILE *to)
+void compat_list(FILE *to)
 {
     for (size_t i = 0; i < SL_ARRAY_LEN(NAMES); i++)
         fprintf(to, "`%s`%s", NAMES[i].name,
@@ -225,9 +225,9 @@ static int run_named(struct named *n, int argc, char **argv)
     c->argv = argv;
     if (!args_read(c->args, argc, argv)) {
         if (c->args->unknown)
-            fprintf(stderr, "%s is not a recognized option\n", names_safe(c, c->args->unknown));
+            fprintf(stderr, "%s is not a recognized option\n", compat_safe(c, c->args->unknown));
         else
-            fprintf(stderr, "%s\n", names_safe(c, c->args->err));
+            fprintf(stderr, "%s\n", compat_safe(c, c->args->err));
         return 1;
     }
     if (cli_flag(c, "version")) {
@@ -235,10 +235,10 @@ static int run_named(struct named *n, int argc, char **argv)
         return 0;
     }
     if (cli_flag(c, "help") || argc == 0)
-        return names_usage(c, "%s", n->name->doc);
+        return compat_usage(c, "%s", n->name->doc);
     if (!n->name->offline && !cli_option(c, "bootstrap-server"))
-        return cli_flag(c, "zookeeper") ? names_usage(c, "zookeeper is not a recognized option")
-                                        : names_usage(c, "Missing required argument \"[bootstrap-server]\"");
+        return cli_flag(c, "zookeeper") ? compat_usage(c, "zookeeper is not a recognized option")
+                                        : compat_usage(c, "Missing required argument \"[bootstrap-server]\"");
     int status = n->name->offline || profile_brokers(c) ? client_program(run, n, err, sizeof(err)) : 1;
     link_security_free(c->security);
     if (status < 0)
@@ -246,7 +246,7 @@ static int run_named(struct named *n, int argc, char **argv)
     return status < 0 ? 1 : status;
 }
 
-int names_main(int argc, char **argv)
+int compat_main(int argc, char **argv)
 {
     const char *slash = strrchr(argv[0], '/'), *called = slash ? slash + 1 : argv[0];
     size_t n = strlen(called);

@@ -7,7 +7,7 @@
 
 #include "tools/cli/commands/acl.h"
 
-const struct cli_option names_acls_options[] = {
+const struct cli_option kafka_acls_options[] = {
     {"bootstrap-server", 0, "host:port", "Brokers to connect to.", CLI_WORD},
     {"command-config", 0, "file", "Properties of the client.", CLI_FILE},
     {"add", 0, NULL, "Add ACLs.", CLI_WORD},
@@ -47,7 +47,7 @@ static struct acl_text trimmed(const char *s)
 
 static const char *shown(struct cli *c, struct acl_text t)
 {
-    return names_str(c, (struct kp_str){t.p, t.n});
+    return compat_str(c, (struct kp_str){t.p, t.n});
 }
 
 static int8_t pattern_type(const struct cli *c)
@@ -177,8 +177,8 @@ static void print_current(struct cli *c, const struct acl_list *l, struct acl_te
 static int failed(struct cli *c, const struct acl_fault *f)
 {
     if (f->error)
-        printf("Error while executing ACL command: %s: %s\n", names_class(c, f->error),
-               names_text(c, f->error, f->message));
+        printf("Error while executing ACL command: %s: %s\n", compat_class(c, f->error),
+               compat_text(c, f->error, f->message));
     return 1;
 }
 
@@ -243,23 +243,23 @@ static int remove_acls(struct cli *c, const struct acl *resource, const struct a
                : failed(c, &f);
 }
 
-int names_acls(struct cli *c)
+int kafka_acls_run(struct cli *c)
 {
     struct acl_list resources = {0};
     int status = 0;
     if (misuse(c))
-        return names_usage(c, "%s", misuse(c));
+        return compat_usage(c, "%s", misuse(c));
     read_resources(c, &resources);
     if (cli_flag(c, "list"))
         return list_acls(c, &resources);
     if (!resources.n)
-        return names_usage(
+        return compat_usage(
             c, "Name a resource: --topic, --group, --cluster, --transactional-id or --delegation-token.");
     for (uint32_t i = 0; i < resources.n; i++) {
         int8_t type = resources.v[i].resource;
         if (operations_for(c, type) & ~(acl_operations_of((enum acl_resource)type) | 1u << ACL_ALL))
-            return names_usage(c, "One --operation is not an operation of a %s.",
-                               acl_word(ACL_KIND_RESOURCE, type));
+            return compat_usage(c, "One --operation is not an operation of a %s.",
+                                acl_word(ACL_KIND_RESOURCE, type));
     }
     for (uint32_t i = 0; i < resources.n && !status; i++) {
         struct acl_list entries = {0};

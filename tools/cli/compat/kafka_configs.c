@@ -23,7 +23,7 @@
 enum { LOGGER = 8 };
 enum { ENTITIES_MAX = 2, CHANGES_MAX = 256 };
 
-const struct cli_option names_configs_options[] = {
+const struct cli_option kafka_configs_options[] = {
     {"bootstrap-server", 0, "server to connect to", "The Kafka servers to connect to.", CLI_WORD},
     {"command-config", 0, "file", "A client's properties file.", CLI_FILE},
     {"alter", 0, NULL, "Alter the configuration for the entity.", CLI_WORD},
@@ -77,7 +77,7 @@ struct configs {
 
 static int wrong(struct cli *c, const char *text, const char *value)
 {
-    fprintf(stderr, "%s%s\n", text, value ? names_safe(c, value) : "");
+    fprintf(stderr, "%s%s\n", text, value ? compat_safe(c, value) : "");
     return 1;
 }
 
@@ -164,12 +164,12 @@ static bool print_settings(struct cli *c, int8_t resource, const char *name)
     int8_t own = own_source(resource, name);
     if ((resource == RESOURCE_BROKER || resource == LOGGER) && *name)
         to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)strtol(name, NULL, 10)};
-    if (!names_ask(c, to, KEY_DESCRIBE_CONFIGS, &req, &resp))
+    if (!compat_ask(c, to, KEY_DESCRIBE_CONFIGS, &req, &resp))
         return false;
     if (resp.results_n != 1 || resp.results[0].error_code)
         return !wrong(c,
                       resp.results_n == 1
-                          ? names_text(c, resp.results[0].error_code, resp.results[0].error_message)
+                          ? compat_text(c, resp.results[0].error_code, resp.results[0].error_message)
                           : "no answer",
                       NULL);
     sl_sort(resp.results[0].configs, (size_t)resp.results[0].configs_n, sizeof(setting), by_name);
@@ -177,11 +177,11 @@ static bool print_settings(struct cli *c, int8_t resource, const char *name)
         const setting *s = &resp.results[0].configs[i];
         if (!cli_flag(c, "all") && own >= 0 && s->config_source != own)
             continue;
-        printf("  %s=%s sensitive=%s synonyms={", names_str(c, s->name), names_str(c, s->value),
+        printf("  %s=%s sensitive=%s synonyms={", compat_str(c, s->name), compat_str(c, s->value),
                s->is_sensitive ? "true" : "false");
         for (int32_t k = 0; k < s->synonyms_n; k++)
             printf("%s%s:%s=%s", k ? ", " : "", source_name(s->synonyms[k].source),
-                   names_str(c, s->synonyms[k].name), names_str(c, s->synonyms[k].value));
+                   compat_str(c, s->synonyms[k].name), compat_str(c, s->synonyms[k].value));
         puts("}");
     }
     return true;
@@ -191,7 +191,7 @@ static bool describe_one(struct cli *c, const struct entity *e, const char *name
 {
     if (*name)
         printf("%s configs for %s %s are:\n", cli_flag(c, "all") ? "All" : "Dynamic", TYPES[e->type].one,
-               names_safe(c, name));
+               compat_safe(c, name));
     else
         printf("Default configs for %s in the cluster are:\n", TYPES[e->type].type);
     return print_settings(c, TYPES[e->type].resource, name);
@@ -220,7 +220,7 @@ static bool all_names(struct cli *c, int8_t resource, const char ***out, uint32_
     struct kp_list_config_resources_response resp;
     struct group_name *g = NULL;
     uint32_t groups = 0;
-    if (!names_ask(c, (struct client_to){0}, KEY_LIST_CONFIG_RESOURCES, &req, &resp) ||
+    if (!compat_ask(c, (struct client_to){0}, KEY_LIST_CONFIG_RESOURCES, &req, &resp) ||
         (resource == RESOURCE_GROUP && !group_names(c, &g, &groups)))
         return false;
     *out = arena_array(&c->arena, (size_t)SL_MAX(resp.config_resources_n, 0) + groups + 1, sizeof(**out));
@@ -249,7 +249,7 @@ static int describe_settings(struct cli *c, const struct entity *e)
         known = strcmp(names[i], e->name) == 0;
     if (!known) {
         printf("The %s '%s' doesn't exist and doesn't have dynamic config.\n", TYPES[e->type].one,
-               names_safe(c, e->name));
+               compat_safe(c, e->name));
         return 0;
     }
     if (e->name)
@@ -338,9 +338,9 @@ static int refused(struct cli *c, int16_t error, struct kp_str message)
     fputs("Error while executing config command with args '", stderr);
     for (int i = 0; i < c->argc; i++)
         fprintf(stderr, "%s%s", i ? " " : "",
-                strstr(c->argv[i], "password") ? "[hidden]" : names_safe(c, c->argv[i]));
-    fprintf(stderr, "'\njava.util.concurrent.ExecutionException: %s: %s\n", names_class(c, error),
-            names_text(c, error, message));
+                strstr(c->argv[i], "password") ? "[hidden]" : compat_safe(c, c->argv[i]));
+    fprintf(stderr, "'\njava.util.concurrent.ExecutionException: %s: %s\n", compat_class(c, error),
+            compat_text(c, error, message));
     return 1;
 }
 
@@ -360,7 +360,7 @@ static int alter_settings(struct cli *c, const struct entity *e, const struct ch
             .name = kp_str_of(x->all[i].key),
             .config_operation = !x->all[i].value,
             .value = kp_str_of(x->all[i].value)};
-    if (!names_ask(c, to, KEY_INCREMENTAL_ALTER_CONFIGS, &req, &resp))
+    if (!compat_ask(c, to, KEY_INCREMENTAL_ALTER_CONFIGS, &req, &resp))
         return 1;
     return resp.responses_n == 1 && resp.responses[0].error_code
                ? refused(c, resp.responses[0].error_code, resp.responses[0].error_message)
@@ -389,7 +389,7 @@ static int alter_quotas(struct configs *x, const struct changes *ch)
         if (ch->all[i].value && (*end || end == ch->all[i].value))
             return wrong(c, "Cannot parse quota configuration value for ", ch->all[i].key);
     }
-    if (!names_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_ALTER_CLIENT_QUOTAS, &req, &resp))
+    if (!compat_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_ALTER_CLIENT_QUOTAS, &req, &resp))
         return 1;
     return resp.entries_n == 1 && resp.entries[0].error_code
                ? refused(c, resp.entries[0].error_code, resp.entries[0].error_message)
@@ -436,7 +436,7 @@ static int describe_quotas(struct configs *x)
                                   : 1, // any, this one, the default
             .match = name && *name ? kp_str_of(name) : KP_STR_NULL};
     }
-    if (!names_ask(c, (struct client_to){0}, KEY_DESCRIBE_CLIENT_QUOTAS, &req, &resp))
+    if (!compat_ask(c, (struct client_to){0}, KEY_DESCRIBE_CLIENT_QUOTAS, &req, &resp))
         return 1;
     if (resp.error_code)
         return refused(c, resp.error_code, resp.error_message);
@@ -445,15 +445,15 @@ static int describe_quotas(struct configs *x)
         for (int32_t k = 0; k < resp.entries[i].entity_n; k++) {
             const struct kp_describe_client_quotas_response_entity_data *e = &resp.entries[i].entity[k];
             const char *type = kp_str_eq(e->entity_type, KP_STR_LIT("user")) ? "user-principal"
-                                                                             : names_str(c, e->entity_type);
+                                                                             : compat_str(c, e->entity_type);
             printf(e->entity_name.n < 0 ? "%sthe default %s" : "%s%s '%s'", k ? ", " : "", type,
-                   names_str(c, e->entity_name));
+                   compat_str(c, e->entity_name));
         }
         fputs(" are ", stdout);
         sl_sort(resp.entries[i].values, (size_t)SL_MAX(resp.entries[i].values_n, 0),
                 sizeof(*resp.entries[i].values), by_key);
         for (int32_t k = 0; k < resp.entries[i].values_n; k++) {
-            printf("%s%s=", k ? ", " : "", names_str(c, resp.entries[i].values[k].key));
+            printf("%s%s=", k ? ", " : "", compat_str(c, resp.entries[i].values[k].key));
             print_double(resp.entries[i].values[k].value);
         }
         putchar('\n');
@@ -517,7 +517,7 @@ static int describe_credentials(struct configs *x)
         int32_t n = m.results[i].credential_infos_n;
         if (n > 0)
             printf("SCRAM credential configs for user-principal '%s' are ",
-                   names_str(x->c, m.results[i].user));
+                   compat_str(x->c, m.results[i].user));
         for (int32_t k = 0; k < n; k++)
             printf("%s=iterations=%d%s", user_mechanism_name(m.results[i].credential_infos[k].mechanism),
                    m.results[i].credential_infos[k].iterations, k + 1 < n ? ", " : "\n");
@@ -545,17 +545,17 @@ static int alter(struct configs *x)
     if (status)
         return status;
     if (*e->name)
-        printf("Completed updating config for %s %s.\n", TYPES[e->type].one, names_safe(c, e->name));
+        printf("Completed updating config for %s %s.\n", TYPES[e->type].one, compat_safe(c, e->name));
     else
         printf("Completed updating default config for %s in the cluster.\n", TYPES[e->type].type);
     return 0;
 }
 
-int names_configs(struct cli *c)
+int kafka_configs_run(struct cli *c)
 {
     struct configs x = {.c = c};
     if (cli_flag(c, "alter") + cli_flag(c, "describe") != 1)
-        return names_usage(c, "Command must include exactly one action: --describe, --alter");
+        return compat_usage(c, "Command must include exactly one action: --describe, --alter");
     if (!read_entities(&x))
         return 1;
     if (cli_flag(c, "alter"))

@@ -79,7 +79,7 @@ static bool is_true(const struct properties *p, const char *key, bool none)
 }
 
 // ---- the producer ---------------------------------------------------------------------------------------------------------
-const struct cli_option names_producer_options[] = {
+const struct cli_option kafka_console_producer_options[] = {
     {"bootstrap-server", 0, "server to connect to", "REQUIRED: The server(s) to connect to.", CLI_WORD},
     {"topic", 0, "topic", "REQUIRED: The topic name to produce messages to.", CLI_TOPIC},
     {"compression-codec", 0, "[codec", "none, gzip, snappy, lz4 or zstd; without a value gzip.", CLI_WORD},
@@ -131,7 +131,7 @@ static bool cut(struct reading *r, const char **s, size_t *n, const char *separa
         return true;
     if (!at) {
         fprintf(stderr, "No %s found on line number %llu: '%s'\n", what, (unsigned long long)r->line,
-                names_safe(r->c, arena_strndup(&r->c->arena, *s, *n)));
+                compat_safe(r->c, arena_strndup(&r->c->arena, *s, *n)));
         return false;
     }
     *out = record_bytes_make(*s, (size_t)(at - *s));
@@ -163,7 +163,7 @@ static bool read_headers(struct reading *r, struct record_bytes text)
         const char *at = memmem(pair, len, colon, strlen(colon));
         if (!at && !is_true(&r->p, "ignore.error", false)) {
             fprintf(stderr, "No header key separator found in pair '%s' on line number %llu\n",
-                    names_safe(r->c, arena_strndup(&r->c->arena, pair, len)), (unsigned long long)r->line);
+                    compat_safe(r->c, arena_strndup(&r->c->arena, pair, len)), (unsigned long long)r->line);
             return false;
         }
         h->key = record_bytes_make(pair, at ? (size_t)(at - pair) : len);
@@ -229,7 +229,7 @@ static void make_topic(struct cli *c, const char *name)
             return;
 }
 
-int names_producer(struct cli *c)
+int kafka_console_producer(struct cli *c)
 {
     struct reading *r = arena_zalloc(&c->arena, sizeof(*r));
     struct properties own = {.c = c};
@@ -237,7 +237,7 @@ int names_producer(struct cli *c)
     struct lines in;
     r->c = r->p.c = c;
     if (!topic)
-        return names_usage(c, "Missing required argument \"[topic]\"");
+        return compat_usage(c, "Missing required argument \"[topic]\"");
     if (!load(&r->p, "reader-config", NULL, "reader-property", "property") ||
         !load(&own, "command-config", "producer.config", "command-property", "producer-property"))
         return 1;
@@ -253,7 +253,7 @@ int names_producer(struct cli *c)
     codec = codec ? (*codec ? codec : "gzip") : property(&own, "compression.type", "none");
     int found = batch_codec_from_name(codec, strlen(codec));
     if (found < 0)
-        return names_usage(c, "Unknown compression name: %s", codec);
+        return compat_usage(c, "Unknown compression name: %s", codec);
     acks = cli_option(c, "request-required-acks") ? cli_option(c, "request-required-acks")
                                                   : property(&own, "acks", "all");
     make_topic(c, topic);
@@ -273,7 +273,7 @@ int names_producer(struct cli *c)
 }
 
 // ---- the consumer ---------------------------------------------------------------------------------------------------------
-const struct cli_option names_consumer_options[] = {
+const struct cli_option kafka_console_consumer_options[] = {
     {"bootstrap-server", 0, "server to connect to", "REQUIRED: The server(s) to connect to.", CLI_WORD},
     {"topic", 0, "topic", "The topic to consume from.", CLI_TOPIC},
     {"include", 0, "regex", "Regular expression specifying list of topics to include for consumption.",
@@ -425,29 +425,30 @@ static bool plan(struct printing *x)
 {
     struct cli *c = x->c;
     struct kp_metadata_response m;
-    struct names_filter f;
+    struct compat_filter f;
     const char *topic = cli_option(c, "topic"), *offset = cli_option(c, "offset");
     int64_t partition, at = -1;
     uint32_t n, kept = 0;
     bool begin = starts_at_beginning(x) || (offset && strcasecmp(offset, "earliest") == 0);
-    if (!names_number(c, "partition", -1, &partition))
+    if (!compat_number(c, "partition", -1, &partition))
         return false;
     if (offset && strcasecmp(offset, "earliest") != 0 && strcasecmp(offset, "latest") != 0 &&
-        (!names_number(c, "offset", -1, &at) || at < 0))
-        return !names_usage(c,
-                            "The provided offset value '%s' is incorrect. Valid values are 'earliest', "
-                            "'latest', or a non-negative long.",
-                            offset);
-    if (!names_filter_make(c, &f, topic ? NULL : cli_option(c, "include")) || !topic_metadata(c, NULL, 0, &m))
+        (!compat_number(c, "offset", -1, &at) || at < 0))
+        return !compat_usage(c,
+                             "The provided offset value '%s' is incorrect. Valid values are 'earliest', "
+                             "'latest', or a non-negative long.",
+                             offset);
+    if (!compat_filter_make(c, &f, topic ? NULL : cli_option(c, "include")) ||
+        !topic_metadata(c, NULL, 0, &m))
         return false;
     struct client_part *p = topic_parts(c, &m, &n);
     for (uint32_t i = 0; i < n; i++) {
         p[i].time = begin ? CLIENT_EARLIEST : CLIENT_LATEST;
-        if ((topic ? strcmp(topic, p[i].topic) == 0 : names_filter_fits(&f, p[i].topic)) &&
+        if ((topic ? strcmp(topic, p[i].topic) == 0 : compat_filter_fits(&f, p[i].topic)) &&
             (partition < 0 || p[i].partition == partition))
             p[kept++] = p[i];
     }
-    names_filter_free(&f);
+    compat_filter_free(&f);
     if (!kept)
         return !cli_error(c, "there is no such topic or partition now: %s",
                           topic ? topic : cli_option(c, "include"));
@@ -511,16 +512,16 @@ static int consume(struct printing *x, const char *group)
     return rc;
 }
 
-int names_consumer(struct cli *c)
+int kafka_console_consumer(struct cli *c)
 {
     struct printing *x = arena_zalloc(&c->arena, sizeof(*x));
     int64_t idle;
     x->c = x->p.c = c;
     if (cli_flag(c, "topic") + cli_flag(c, "include") != 1)
-        return names_usage(c, "Exactly one of the following arguments is required: [topic], [include]");
+        return compat_usage(c, "Exactly one of the following arguments is required: [topic], [include]");
     if (cli_flag(c, "offset") && !cli_flag(c, "partition"))
-        return names_usage(c, "The partition is required when offset is specified.");
-    if (!names_number(c, "max-messages", -1, &x->left) || !names_number(c, "timeout-ms", -1, &idle) ||
+        return compat_usage(c, "The partition is required when offset is specified.");
+    if (!compat_number(c, "max-messages", -1, &x->left) || !compat_number(c, "timeout-ms", -1, &idle) ||
         !read_format(x))
         return 1;
     if (cli_flag(c, "consumer-property"))
@@ -535,9 +536,9 @@ int names_consumer(struct cli *c)
     const char *group = cli_option(c, "group") ? cli_option(c, "group") : property(&x->p, "group.id", NULL);
     const char *level = cli_option(c, "isolation-level");
     if (group && cli_flag(c, "partition"))
-        return names_usage(c, "Options group and partition cannot be specified together.");
+        return compat_usage(c, "Options group and partition cannot be specified together.");
     if (group && cli_flag(c, "include"))
-        return names_usage(c, "--include does not go together with a group here: name the topic");
+        return compat_usage(c, "--include does not go together with a group here: name the topic");
     x->idle_ns = idle >= 0 ? (uint64_t)idle * 1000000 : 0;
     x->r = (struct reader){.client = c->client, .take = print, .pause = flush, .arg = x};
     x->r.committed = strcmp(level ? level : property(&x->p, "isolation.level", ""), "read_committed") == 0;

@@ -14,7 +14,7 @@
 #include "tools/cli/commands/topic.h"
 #include "engine/base/sort.h"
 
-const struct cli_option names_groups_options[] = {
+const struct cli_option kafka_groups_options[] = {
     {"bootstrap-server", 0, "server to connect to", "REQUIRED: The server(s) to connect to.", CLI_WORD},
     {"command-config", 0, "file", "A client's properties file.", CLI_FILE},
     {"list", 0, NULL, "List all consumer groups.", CLI_WORD},
@@ -47,10 +47,10 @@ const struct cli_option names_groups_options[] = {
     {"from-file", 0, "path to CSV file", "Reset offsets to those of a file that --export printed.", CLI_FILE},
     {0}};
 
-int names_group_failed(struct cli *c, int16_t error, struct kp_str message)
+int kafka_groups_failed(struct cli *c, int16_t error, struct kp_str message)
 {
-    printf("\nError: Executing consumer group command failed due to %s: %s\n", names_class(c, error),
-           names_text(c, error, message));
+    printf("\nError: Executing consumer group command failed due to %s: %s\n", compat_class(c, error),
+           compat_text(c, error, message));
     return 0; // as upstream
 }
 
@@ -60,7 +60,7 @@ static size_t longer(size_t width, const char *text)
 }
 
 // ---- which groups -----------------------------------------------------------------------------------------------------
-bool names_group_chosen(struct cli *c, const char ***out, uint32_t *n)
+bool kafka_groups_chosen(struct cli *c, const char ***out, uint32_t *n)
 {
     struct group_name *all;
     uint32_t all_n, at = 0;
@@ -123,7 +123,7 @@ static int list(struct cli *c)
     for (uint32_t i = 0; i < kept; i++)
         width = longer(width, g[i].name);
     for (uint32_t i = 0; i <= kept && (types || states); i++) { // row 0: the headings
-        printf("%-*s", (int)width + 10, i ? names_safe(c, g[i - 1].name) : "GROUP");
+        printf("%-*s", (int)width + 10, i ? compat_safe(c, g[i - 1].name) : "GROUP");
         if (types)
             printf(" %-20s", i ? capital(c, g[i - 1].type) : "TYPE");
         if (states)
@@ -131,7 +131,7 @@ static int list(struct cli *c)
         putchar('\n');
     }
     for (uint32_t i = 0; i < kept && !types && !states; i++)
-        puts(names_safe(c, g[i].name));
+        puts(compat_safe(c, g[i].name));
     return 0;
 }
 
@@ -139,7 +139,7 @@ static int list(struct cli *c)
 // Says what the state means for who reads on. False: there is nothing to show.
 static bool say_state(struct cli *c, const struct group_state *g)
 {
-    const char *name = names_safe(c, g->name);
+    const char *name = compat_safe(c, g->name);
     fflush(stdout);
     if (strcmp(g->state, "Dead") == 0)
         printf("\nError: Consumer group '%s' does not exist.\n", name);
@@ -197,8 +197,8 @@ static void print_offsets(struct cli *c, const struct group_state *g)
     for (uint32_t i = 0; i < g->parts_n; i++) {
         const struct group_part *p = &g->parts[i];
         bool known = p->committed >= 0 && p->end >= 0;
-        printf("\n%-*s %-*s %-10d ", (int)group, names_safe(c, g->name), (int)topic, names_safe(c, p->topic),
-               p->partition);
+        printf("\n%-*s %-*s %-10d ", (int)group, compat_safe(c, g->name), (int)topic,
+               compat_safe(c, p->topic), p->partition);
         if (verbose)
             printf("%-15s ", number(c, p->epoch));
         printf("%-15s %-15s ", number(c, p->committed), number(c, p->end));
@@ -206,8 +206,8 @@ static void print_offsets(struct cli *c, const struct group_state *g)
             printf("%-15lld ", (long long)(p->end - p->committed));
         else
             printf("%-15s ", "-");
-        printf("%-*s %-*s %s", (int)member, p->member ? names_safe(c, p->member) : "-", (int)host,
-               p->host ? names_safe(c, p->host) : "-", p->client ? names_safe(c, p->client) : "-");
+        printf("%-*s %-*s %s", (int)member, p->member ? compat_safe(c, p->member) : "-", (int)host,
+               p->host ? compat_safe(c, p->host) : "-", p->client ? compat_safe(c, p->client) : "-");
     }
     putchar('\n');
 }
@@ -225,7 +225,7 @@ static const char *assignment(struct cli *c, const struct group_state *g, const 
         if (topic && strcmp(topic, p->topic) == 0)
             sbuf_printf(&b, ",%d", p->partition);
         else
-            sbuf_printf(&b, "%s%s:%d", topic ? ";" : "", names_safe(c, p->topic), p->partition);
+            sbuf_printf(&b, "%s%s:%d", topic ? ";" : "", compat_safe(c, p->topic), p->partition);
         topic = p->topic;
     }
     const char *text = b.len ? arena_strndup(&c->arena, b.data, b.len) : "-";
@@ -240,10 +240,10 @@ struct widths {
 static void print_member(struct cli *c, const struct group_state *g, const struct group_member *m,
                          const struct widths *w, bool instances)
 {
-    printf("%-*s %-*s ", w->group, names_safe(c, g->name), w->member, names_safe(c, m->id));
+    printf("%-*s %-*s ", w->group, compat_safe(c, g->name), w->member, compat_safe(c, m->id));
     if (instances)
-        printf("%-*s ", w->instance, m->instance ? names_safe(c, m->instance) : "");
-    printf("%-*s %-*s %-15u ", w->host, names_safe(c, m->host), w->client, names_safe(c, m->client),
+        printf("%-*s ", w->instance, m->instance ? compat_safe(c, m->instance) : "");
+    printf("%-*s %-*s %-15u ", w->host, compat_safe(c, m->host), w->client, compat_safe(c, m->client),
            m->parts);
     if (cli_flag(c, "verbose")) {
         const char *now = assignment(c, g, m);
@@ -286,7 +286,7 @@ static void print_state(struct cli *c, const struct group_state *g)
     char at[CLIENT_HOST_MAX + 64] = "";
     const struct client_address *a = client_coordinator(c->client, g->name);
     bool verbose = cli_flag(c, "verbose");
-    const char *assignor = g->assignor && *g->assignor ? names_safe(c, g->assignor) : "-";
+    const char *assignor = g->assignor && *g->assignor ? compat_safe(c, g->assignor) : "-";
     say_state(c, g);
     if (a)
         snprintf(at, sizeof(at), "%s:%u  (%d)", a->host, a->port, a->id);
@@ -295,7 +295,7 @@ static void print_state(struct cli *c, const struct group_state *g)
            "STATE");
     if (verbose)
         printf("%-15s %-25s ", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH");
-    printf("#MEMBERS\n%-*s %-*s %-20s %-20s ", group, names_safe(c, g->name), where, at, assignor, g->state);
+    printf("#MEMBERS\n%-*s %-*s %-20s %-20s ", group, compat_safe(c, g->name), where, at, assignor, g->state);
     if (verbose)
         printf("%-15s %-25s ", number(c, g->epoch), number(c, g->assignment_epoch));
     printf("%u\n", g->members_n);
@@ -305,7 +305,7 @@ static int describe(struct cli *c)
 {
     const char **names;
     uint32_t n;
-    if (!names_group_chosen(c, &names, &n))
+    if (!kafka_groups_chosen(c, &names, &n))
         return 1;
     for (uint32_t i = 0; i < n; i++) {
         struct group_state g;
@@ -313,8 +313,8 @@ static int describe(struct cli *c)
         if (error > 0) {
             char text[300];
             snprintf(text, sizeof(text), "Group %.250s not found.", names[i]);
-            return names_group_failed(c, error,
-                                      error == KERR_GROUP_ID_NOT_FOUND ? kp_str_of(text) : KP_STR_NULL);
+            return kafka_groups_failed(c, error,
+                                       error == KERR_GROUP_ID_NOT_FOUND ? kp_str_of(text) : KP_STR_NULL);
         }
         if (error)
             return 1;
@@ -334,7 +334,7 @@ static int delete (struct cli *c)
     const char **names;
     uint32_t n, failed = 0, done = 0;
     struct sbuf good, bad;
-    if (!names_group_chosen(c, &names, &n))
+    if (!kafka_groups_chosen(c, &names, &n))
         return 1;
     sbuf_init(&good);
     sbuf_init(&bad);
@@ -343,14 +343,14 @@ static int delete (struct cli *c)
         struct kp_delete_groups_request req = {.groups_names = &name, .groups_names_n = 1};
         struct kp_delete_groups_response resp;
         struct client_to to = {.route = CLIENT_GROUP, .key = names[i]};
-        if (!names_ask(c, to, KEY_DELETE_GROUPS, &req, &resp))
+        if (!compat_ask(c, to, KEY_DELETE_GROUPS, &req, &resp))
             break;
         int16_t error = resp.results_n == 1 ? resp.results[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
         if (error)
-            sbuf_printf(&bad, "* Group '%s' could not be deleted due to: %s: %s\n", names_safe(c, names[i]),
-                        names_class(c, error), names_text(c, error, KP_STR_NULL));
+            sbuf_printf(&bad, "* Group '%s' could not be deleted due to: %s: %s\n", compat_safe(c, names[i]),
+                        compat_class(c, error), compat_text(c, error, KP_STR_NULL));
         else
-            sbuf_printf(&good, "%s'%s'", done++ ? ", " : "", names_safe(c, names[i]));
+            sbuf_printf(&good, "%s'%s'", done++ ? ", " : "", compat_safe(c, names[i]));
         failed += error != 0;
     }
     if (!c->failures && !failed)
@@ -369,7 +369,7 @@ static int delete_offsets(struct cli *c)
     const char *group = cli_option(c, "group");
     uint32_t n;
     size_t width = 15;
-    struct client_part *p = names_group_topics(c, &n);
+    struct client_part *p = kafka_groups_reset_topics(c, &n);
     if (!p)
         return 1;
     struct kp_offset_delete_request req = {.group_id = kp_str_of(group)};
@@ -386,19 +386,19 @@ static int delete_offsets(struct cli *c)
         parts[i].partition_index = p[i].partition;
         width = longer(width, p[i].topic);
     }
-    if (!names_ask(c, (struct client_to){.route = CLIENT_GROUP, .key = group}, KEY_OFFSET_DELETE, &req,
-                   &resp))
+    if (!compat_ask(c, (struct client_to){.route = CLIENT_GROUP, .key = group}, KEY_OFFSET_DELETE, &req,
+                    &resp))
         return 1;
     bool some = false;
     for (int32_t t = 0; t < resp.topics_n; t++)
         for (int32_t i = 0; i < resp.topics[t].partitions_n; i++)
             some |= resp.topics[t].partitions[i].error_code != 0;
     if (resp.error_code)
-        printf("\nError: %s\n", names_text(c, resp.error_code, KP_STR_NULL));
+        printf("\nError: %s\n", compat_text(c, resp.error_code, KP_STR_NULL));
     else if (some)
         puts("\nError: Encountered some partition-level error, see the follow-up details.");
     else
-        printf("Request succeeded for deleting offsets from group %s.\n", names_safe(c, group));
+        printf("Request succeeded for deleting offsets from group %s.\n", compat_safe(c, group));
     printf("\n%-*s %-10s %-15s", (int)width, "TOPIC", "PARTITION", "STATUS");
     for (uint32_t i = 0; i < n; i++) {
         int16_t error = resp.error_code;
@@ -409,35 +409,35 @@ static int delete_offsets(struct cli *c)
                     error = resp.topics[t].partitions[k].error_code;
         char text[512] = "Successful";
         if (error)
-            snprintf(text, sizeof(text), "Error: %s: %s", names_class(c, error),
-                     names_text(c, error, KP_STR_NULL));
-        printf("\n%-*s %-10d %-15s", (int)width, names_safe(c, p[i].topic), p[i].partition, text);
+            snprintf(text, sizeof(text), "Error: %s: %s", compat_class(c, error),
+                     compat_text(c, error, KP_STR_NULL));
+        printf("\n%-*s %-10d %-15s", (int)width, compat_safe(c, p[i].topic), p[i].partition, text);
     }
     putchar('\n');
     return 0;
 }
 
-int names_groups(struct cli *c)
+int kafka_groups_run(struct cli *c)
 {
     static const char *const actions[] = {"list", "describe", "delete", "reset-offsets", "delete-offsets"};
     int chosen = 0;
     for (size_t i = 0; i < SL_ARRAY_LEN(actions); i++)
         chosen += cli_flag(c, actions[i]);
     if (chosen != 1)
-        return names_usage(
+        return compat_usage(
             c, "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, "
                "--delete-offsets, --validate-regex");
     if (cli_flag(c, "list"))
         return list(c);
     if (!cli_flag(c, "group") && !cli_flag(c, "all-groups"))
-        return names_usage(c, "Option %s takes one of these options: [group], [all-groups]",
-                           cli_flag(c, "describe") ? "[describe]"
-                           : cli_flag(c, "delete") ? "[delete]"
-                                                   : "[reset-offsets]");
+        return compat_usage(c, "Option %s takes one of these options: [group], [all-groups]",
+                            cli_flag(c, "describe") ? "[describe]"
+                            : cli_flag(c, "delete") ? "[delete]"
+                                                    : "[reset-offsets]");
     if (cli_flag(c, "delete-offsets") && !cli_flag(c, "topic"))
-        return names_usage(c, "Option [delete-offsets] takes the following options: [group], [topic]");
+        return compat_usage(c, "Option [delete-offsets] takes the following options: [group], [topic]");
     return cli_flag(c, "describe")        ? describe(c)
            : cli_flag(c, "delete")        ? delete (c)
-           : cli_flag(c, "reset-offsets") ? names_group_reset(c)
+           : cli_flag(c, "reset-offsets") ? kafka_groups_reset(c)
                                           : delete_offsets(c);
 }

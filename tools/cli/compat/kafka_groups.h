@@ -1,4 +1,4 @@
-// The halves of kafka-consumer-groups: names_groups.c, and names_reset.c for --reset-offsets.
+// The halves of kafka-consumer-groups: kafka_groups.c, and kafka_groups_reset.c for --reset-offsets.
 #ifndef SLUICE_TOOLS_CLI_COMPAT_KAFKA_GROUPS_H
 #define SLUICE_TOOLS_CLI_COMPAT_KAFKA_GROUPS_H
 
@@ -6,11 +6,11 @@
 #include "tools/cli/compat/compat.h"
 
 // "Error: Executing consumer group command failed due to ...". Returns the exit status, which upstream leaves at 0.
-int names_group_failed(struct cli *c, int16_t error, struct kp_str message);
+int kafka_groups_failed(struct cli *c, int16_t error, struct kp_str message);
 // The groups of --group, or of --all-groups. False: told.
-bool names_group_chosen(struct cli *c, const char ***out, uint32_t *n);
+bool kafka_groups_chosen(struct cli *c, const char ***out, uint32_t *n);
 // The partitions of --topic, sorted by topic. NULL: told.
-struct client_part *names_group_topics(struct cli *c, uint32_t *n);
-int names_group_reset(struct cli *c);
+struct client_part *kafka_groups_reset_topics(struct cli *c, uint32_t *n);
+int kafka_groups_reset(struct cli *c);
 
 #endif

@@ -17,7 +17,7 @@ static int by_part(const void *x, const void *y)
     return c ? c : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
-struct client_part *names_group_topics(struct cli *c, uint32_t *n)
+struct client_part *kafka_groups_reset_topics(struct cli *c, uint32_t *n)
 {
     struct kp_metadata_response m;
     const char *text;
@@ -40,7 +40,7 @@ struct client_part *names_group_topics(struct cli *c, uint32_t *n)
             any |= wanted;
         }
         if (!any) {
-            names_group_failed(c, KERR_UNKNOWN_TOPIC_OR_PARTITION, KP_STR_NULL);
+            kafka_groups_failed(c, KERR_UNKNOWN_TOPIC_OR_PARTITION, KP_STR_NULL);
             return NULL;
         }
     }
@@ -65,16 +65,16 @@ static bool read_place(struct cli *c, struct when *to)
     else if (time || ago)
         to->kind = WHEN_TIME;
     else if (!cli_flag(c, "shift-by") && !cli_flag(c, "to-current") && !cli_flag(c, "from-file"))
-        return !names_usage(
+        return !compat_usage(
             c,
             "Option '[reset-offsets]' requires one of the following scenarios: [to-offset], [to-datetime], "
             "[by-duration], [to-earliest], [to-latest], [shift-by], [from-file], [to-current]");
-    if (!names_number(c, to->kind == WHEN_OFFSET ? "to-offset" : "shift-by", 0, &to->n))
+    if (!compat_number(c, to->kind == WHEN_OFFSET ? "to-offset" : "shift-by", 0, &to->n))
         return false;
     if (time && !when_moment(time, now, &to->n))
-        return !names_usage(c, "%s: must be 'YYYY-MM-DDThh:mm:ss.sss'", time);
+        return !compat_usage(c, "%s: must be 'YYYY-MM-DDThh:mm:ss.sss'", time);
     if (ago && !iso_duration_ms(ago, &n))
-        return !names_usage(c, "%s: must be 'PnDTnHnMnS'", ago);
+        return !compat_usage(c, "%s: must be 'PnDTnHnMnS'", ago);
     if (ago)
         to->n = now - n;
     return true;
@@ -126,7 +126,7 @@ static struct client_part *read_file(struct cli *c, uint32_t *n)
     }
     lines_close(&in);
     if (rc || !*n) {
-        fprintf(stderr, "%s: %s\n", names_safe(c, path),
+        fprintf(stderr, "%s: %s\n", compat_safe(c, path),
                 rc == -EINVAL || !rc ? "each line must be topic,partition,offset" : strerror(-rc));
         return NULL;
     }
@@ -173,7 +173,7 @@ static bool place(struct cli *c, const struct group_state *g, const struct when 
                 stderr,
                 "WARN New offset (%lld) is %s offset for topic partition %s-%d. Value will be set to %lld\n",
                 (long long)at, at > p[i].offset ? "higher than latest" : "lower than earliest",
-                names_safe(c, p[i].topic), p[i].partition, (long long)p[i].offset);
+                compat_safe(c, p[i].topic), p[i].partition, (long long)p[i].offset);
     }
     return true;
 }
@@ -183,11 +183,11 @@ static void print(struct cli *c, const char *group, const struct client_part *p,
 {
     for (uint32_t i = 0; i < n; i++) {
         if (!cli_flag(c, "export"))
-            printf("\n%-*s %-*s %-10d %lld", width, names_safe(c, group), topics, names_safe(c, p[i].topic),
+            printf("\n%-*s %-*s %-10d %lld", width, compat_safe(c, group), topics, compat_safe(c, p[i].topic),
                    p[i].partition, (long long)p[i].offset);
         else
-            printf("%s%s%s,%d,%lld\n", several ? names_safe(c, group) : "", several ? "," : "",
-                   names_safe(c, p[i].topic), p[i].partition, (long long)p[i].offset);
+            printf("%s%s%s,%d,%lld\n", several ? compat_safe(c, group) : "", several ? "," : "",
+                   compat_safe(c, p[i].topic), p[i].partition, (long long)p[i].offset);
     }
 }
 
@@ -204,7 +204,7 @@ static struct client_part *reset(struct cli *c, const char *name, const struct w
     if (g.members_n) {
         printf("\nError: Assignments can only be reset if the group '%s' is inactive, but the current state "
                "is %s.\n",
-               names_safe(c, name), g.state);
+               compat_safe(c, name), g.state);
         return arena_alloc(&c->arena, 1);
     }
     struct client_part *p;
@@ -215,7 +215,7 @@ static struct client_part *reset(struct cli *c, const char *name, const struct w
         for (; *n < g.parts_n; (*n)++)
             p[*n] = (struct client_part){.topic = g.parts[*n].topic, .partition = g.parts[*n].partition};
     } else {
-        p = names_group_topics(c, n);
+        p = kafka_groups_reset_topics(c, n);
     }
     if (!p || !place(c, &g, to, p, *n))
         return NULL;
@@ -223,18 +223,18 @@ static struct client_part *reset(struct cli *c, const char *name, const struct w
     if (rc < 0)
         cli_lost(c, rc);
     else if (rc)
-        names_group_failed(c, (int16_t)rc, KP_STR_NULL);
+        kafka_groups_failed(c, (int16_t)rc, KP_STR_NULL);
     return rc ? NULL : p;
 }
 
-int names_group_reset(struct cli *c)
+int kafka_groups_reset(struct cli *c)
 {
     const char **names;
     struct when to;
     uint32_t n;
     int width = 15, topics = 15;
     if (cli_flag(c, "dry-run") && cli_flag(c, "execute"))
-        return names_usage(c, "Option [reset-offsets] only accepts one of [execute] and [dry-run]");
+        return compat_usage(c, "Option [reset-offsets] only accepts one of [execute] and [dry-run]");
     if (!cli_flag(c, "dry-run") && !cli_flag(c, "execute"))
         fputs("WARN: No action will be performed as the --execute option is missing. In version 5.0, this "
               "command will require either "
@@ -243,8 +243,8 @@ int names_group_reset(struct cli *c)
               "command and want to keep the current default behavior without prompting.\n",
               stderr);
     if (!cli_flag(c, "topic") && !cli_flag(c, "all-topics") && !cli_flag(c, "from-file"))
-        return names_usage(c, "One of the reset scopes should be defined: --all-topics, --topic.");
-    if (!read_place(c, &to) || !names_group_chosen(c, &names, &n))
+        return compat_usage(c, "One of the reset scopes should be defined: --all-topics, --topic.");
+    if (!read_place(c, &to) || !kafka_groups_chosen(c, &names, &n))
         return 1;
     struct client_part **all = arena_zalloc(&c->arena, (n + 1) * sizeof(*all));
     uint32_t *counts = arena_zalloc(&c->arena, (n + 1) * sizeof(*counts));

@@ -14,7 +14,7 @@
 #include "engine/base/sort.h"
 
 // ---- kafka-get-offsets --------------------------------------------------------------------------------------------------
-const struct cli_option names_offsets_options[] = {
+const struct cli_option kafka_info_offsets_options[] = {
     {"bootstrap-server", 0, "HOST1:PORT1,...", "REQUIRED. The server(s) to connect to.", CLI_WORD},
     {"topic", 0, "topic", "The topic, or a regular expression; without it all are asked for.", CLI_TOPIC},
     {"partitions", 0, "partition ids", "Comma separated list of partition ids.", CLI_WORD},
@@ -41,7 +41,7 @@ static int malformed(struct cli *c, const char *time)
             "max-timestamp / -4 or "
             "earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long "
             "format timestamp\n",
-            names_safe(c, time));
+            compat_safe(c, time));
     return 1;
 }
 
@@ -78,13 +78,13 @@ static bool in_list(const char *list, int32_t partition)
 // A rule of --topic-partitions: TOPIC, TOPIC:N, TOPIC:N-M (M exclusive), TOPIC:N-, TOPIC:-M, or the same without TOPIC.
 static bool fits_rule(struct cli *c, const char *rule, size_t n, const char *topic, int32_t partition)
 {
-    struct names_filter f;
+    struct compat_filter f;
     const char *colon = memchr(rule, ':', n);
     size_t name_n = colon ? (size_t)(colon - rule) : n;
-    if (!names_filter_make(c, &f, name_n ? arena_strndup(&c->arena, rule, name_n) : NULL))
+    if (!compat_filter_make(c, &f, name_n ? arena_strndup(&c->arena, rule, name_n) : NULL))
         return false;
-    bool fits = names_filter_fits(&f, topic);
-    names_filter_free(&f);
+    bool fits = compat_filter_fits(&f, topic);
+    compat_filter_free(&f);
     if (!fits || !colon || colon + 1 == rule + n)
         return fits;
     char *end;
@@ -119,10 +119,10 @@ static int by_text(const void *x, const void *y)
     return strcmp(s, t);
 }
 
-int names_offsets(struct cli *c)
+int kafka_info_offsets(struct cli *c)
 {
     struct kp_metadata_response m;
-    struct names_filter f;
+    struct compat_filter f;
     int64_t time = CLIENT_LATEST;
     uint32_t n, kept = 0;
     const char *when = cli_option(c, "time");
@@ -130,17 +130,17 @@ int names_offsets(struct cli *c)
         return stop("--topic-partitions cannot be used with --topic or --partitions");
     if (when && !read_time(when, &time))
         return malformed(c, when);
-    if (!names_filter_make(c, &f, cli_option(c, "topic")) || !topic_metadata(c, NULL, 0, &m))
+    if (!compat_filter_make(c, &f, cli_option(c, "topic")) || !topic_metadata(c, NULL, 0, &m))
         return 1;
     struct client_part *p = topic_parts(c, &m, &n);
     for (uint32_t i = 0; i < n; i++) {
         bool hidden = cli_flag(c, "exclude-internal-topics") && strncmp(p[i].topic, "__", 2) == 0;
-        if (!hidden && names_filter_fits(&f, p[i].topic) && is_chosen(c, p[i].topic, p[i].partition)) {
+        if (!hidden && compat_filter_fits(&f, p[i].topic) && is_chosen(c, p[i].topic, p[i].partition)) {
             p[kept] = p[i];
             p[kept++].time = time;
         }
     }
-    names_filter_free(&f);
+    compat_filter_free(&f);
     if (!kept)
         return stop("Could not match any topic-partitions with the specified filters");
     int rc = client_list_offsets(c->client, p, kept, false);
@@ -152,15 +152,15 @@ int names_offsets(struct cli *c)
     for (uint32_t i = 0; i < kept; i++) {
         if (p[i].error)
             fprintf(stderr, "Skip getting offsets for topic-partition %s-%d due to error: %s\n",
-                    names_safe(c, p[i].topic), p[i].partition, names_text(c, p[i].error, KP_STR_NULL));
+                    compat_safe(c, p[i].topic), p[i].partition, compat_text(c, p[i].error, KP_STR_NULL));
         else if (p[i].offset >= 0)
-            printf("%s:%d:%lld\n", names_safe(c, p[i].topic), p[i].partition, (long long)p[i].offset);
+            printf("%s:%d:%lld\n", compat_safe(c, p[i].topic), p[i].partition, (long long)p[i].offset);
     }
     return 0;
 }
 
 // ---- kafka-log-dirs -----------------------------------------------------------------------------------------------------
-const struct cli_option names_dirs_options[] = {
+const struct cli_option kafka_info_dirs_options[] = {
     {"bootstrap-server", 0, "server", "REQUIRED: the server(s) to use for bootstrapping", CLI_WORD},
     {"command-config", 0, "file", "A client's properties file.", CLI_FILE},
     {"describe", 0, NULL, "Describe the specified log directories on the specified brokers.", CLI_WORD},
@@ -191,7 +191,7 @@ static void print_dir(struct cli *c, struct sbuf *b,
             const struct kp_describe_log_dirs_response_describe_log_dirs_partition *p =
                 &d->topics[t].partitions[i];
             sbuf_printf(b, "%s{\"partition\":\"%s-%d\",\"size\":%lld,\"offsetLag\":%lld,\"isFuture\":%s}",
-                        first ? "" : ",", names_str(c, d->topics[t].name), p->partition_index,
+                        first ? "" : ",", compat_str(c, d->topics[t].name), p->partition_index,
                         (long long)p->partition_size, (long long)p->offset_lag,
                         p->is_future_key ? "true" : "false");
             first = false;
@@ -199,7 +199,7 @@ static void print_dir(struct cli *c, struct sbuf *b,
     }
     sbuf_puts(b, "],\"error\":");
     if (d->error_code)
-        sbuf_printf(b, "\"%s\"", names_class(c, d->error_code));
+        sbuf_printf(b, "\"%s\"", compat_class(c, d->error_code));
     else
         sbuf_puts(b, "null");
     sbuf_puts(b, ",\"logDir\":");
@@ -212,7 +212,7 @@ static bool print_broker(struct cli *c, struct sbuf *b, int32_t id, bool first)
     struct kp_describe_log_dirs_request req = {.topics_n = -1};
     struct kp_describe_log_dirs_response resp;
     struct client_to to = {.route = CLIENT_NODE, .node = id};
-    if (!names_ask(c, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp))
+    if (!compat_ask(c, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp))
         return false;
     sbuf_printf(b, "%s{\"broker\":%d,\"logDirs\":[", first ? "" : ",", id);
     for (int32_t i = 0; i < resp.results_n; i++) {
@@ -242,11 +242,11 @@ static void broker_ids(struct cli *c, struct sbuf *out, bool missing)
             sbuf_printf(out, "%s%d", out->len ? "," : "", client_node(c->client, i)->id);
 }
 
-int names_dirs(struct cli *c)
+int kafka_info_dirs(struct cli *c)
 {
     struct sbuf missing, ids, b;
     if (!cli_flag(c, "describe"))
-        return names_usage(c, "Missing required argument \"[describe]\"");
+        return compat_usage(c, "Missing required argument \"[describe]\"");
     int rc = client_learn_nodes(c->client);
     if (rc) {
         cli_lost(c, rc);
@@ -288,7 +288,7 @@ int names_dirs(struct cli *c)
 }
 
 // ---- kafka-broker-api-versions --------------------------------------------------------------------------------------------
-const struct cli_option names_versions_options[] = {
+const struct cli_option kafka_info_versions_options[] = {
     {"bootstrap-server", 0, "server(s) to use for bootstrapping", "REQUIRED: The server to connect to.",
      CLI_WORD},
     {"command-config", 0, "file", "A client's properties file.", CLI_FILE},
@@ -399,7 +399,7 @@ static void print_api(const struct kp_api_versions_response *r, size_t i, bool l
     puts(last ? "" : ",");
 }
 
-int names_versions(struct cli *c)
+int kafka_info_versions(struct cli *c)
 {
     struct kp_metadata_response m;
     if (!topic_metadata(c, NULL, 0, &m))
@@ -409,8 +409,8 @@ int names_versions(struct cli *c)
                                               .client_software_version = KP_STR_LIT(SLUICE_VERSION)};
         struct kp_api_versions_response resp;
         struct client_to to = {.route = CLIENT_NODE, .node = m.brokers[b].node_id};
-        printf("%s:%d (id: %d rack: %s isFenced: false) -> ", names_str(c, m.brokers[b].host),
-               m.brokers[b].port, m.brokers[b].node_id, names_str(c, m.brokers[b].rack));
+        printf("%s:%d (id: %d rack: %s isFenced: false) -> ", compat_str(c, m.brokers[b].host),
+               m.brokers[b].port, m.brokers[b].node_id, compat_str(c, m.brokers[b].rack));
         int rc = client_ask(c->client, to, KEY_API_VERSIONS, &req, &resp, &c->arena);
         if (rc) {
             printf("ERROR: %s\n", client_error(c->client));
@@ -425,12 +425,12 @@ int names_versions(struct cli *c)
 }
 
 // ---- kafka-storage --------------------------------------------------------------------------------------------------------
-int names_storage(struct cli *c)
+int kafka_info_storage(struct cli *c)
 {
     struct sl_uuid id;
     char text[SL_UUID_TEXT_LEN + 1];
     if (c->args->rest_n != 1 || strcmp(c->args->rest[0], "random-uuid") != 0)
-        return names_usage(c, "only random-uuid and format are here");
+        return compat_usage(c, "only random-uuid and format are here");
     do {
         if (getrandom(id.b, sizeof(id.b), 0) != sizeof(id.b))
             return 1;

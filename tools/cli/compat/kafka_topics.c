@@ -22,7 +22,7 @@ typedef struct kp_metadata_response_metadata_response_topic topic;
 typedef struct kp_metadata_response_metadata_response_partition partition;
 typedef struct kp_describe_configs_response_describe_configs_result settings;
 
-const struct cli_option names_topics_options[] = {
+const struct cli_option kafka_topics_options[] = {
     {"bootstrap-server", 0, "server to connect to", "REQUIRED: The Kafka server to connect to.", CLI_WORD},
     {"command-config", 0, "file", "A client's properties file.", CLI_FILE},
     {"list", 0, NULL, "List all available topics.", CLI_WORD},
@@ -61,37 +61,37 @@ static int failed(struct cli *c, const char *what)
 
 static int refused(struct cli *c, int16_t error, struct kp_str message)
 {
-    return failed(c, names_text(c, error, message));
+    return failed(c, compat_text(c, error, message));
 }
 
 // Topics that the options name. False: told. Without any, and without --if-exists, `*status` is 1 and it was told, too.
 static bool find_topics(struct cli *c, struct kp_metadata_response *m, int *status)
 {
-    struct names_filter f;
+    struct compat_filter f;
     const char *name = cli_option(c, "topic"), *id = cli_option(c, "topic-id");
     struct sl_uuid uuid;
     int32_t kept = 0;
     *status = 1;
     if (id && (sl_uuid_from_text(id, strlen(id), &uuid) || sl_uuid_is_zero(&uuid)))
         id = NULL;
-    if (!names_filter_make(c, &f, id ? NULL : name))
+    if (!compat_filter_make(c, &f, id ? NULL : name))
         return false;
     if (!topic_metadata(c, NULL, 0, m))
         return false;
     for (int32_t i = 0; i < m->topics_n; i++) {
         const char *one = cli_text(c, m->topics[i].name);
         bool hidden = m->topics[i].is_internal && cli_flag(c, "exclude-internal");
-        if (!hidden && (id ? sl_uuid_eq(&m->topics[i].topic_id, &uuid) : names_filter_fits(&f, one)))
+        if (!hidden && (id ? sl_uuid_eq(&m->topics[i].topic_id, &uuid) : compat_filter_fits(&f, one)))
             m->topics[kept++] = m->topics[i];
     }
-    names_filter_free(&f);
+    compat_filter_free(&f);
     m->topics_n = kept;
     *status = 0;
     if (kept || (!name && !id) || cli_flag(c, "if-exists") || cli_flag(c, "list"))
         return true;
     char text[512];
     snprintf(text, sizeof(text), "%s '%s' does not exist as expected", id ? "TopicId" : "Topic",
-             names_safe(c, id ? id : name));
+             compat_safe(c, id ? id : name));
     *status = failed(c, text);
     return false;
 }
@@ -105,7 +105,7 @@ static const settings *load_settings(struct cli *c, const struct kp_metadata_res
     for (int32_t i = 0; i < m->topics_n; i++)
         req.resources[i] = (struct kp_describe_configs_request_describe_configs_resource){
             .resource_type = RESOURCE_TOPIC, .resource_name = m->topics[i].name, .configuration_keys_n = -1};
-    if (!names_ask(c, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &req, &resp))
+    if (!compat_ask(c, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &req, &resp))
         return NULL;
     // In the order of the topics.
     settings *out = arena_zalloc(&c->arena, ((size_t)m->topics_n + 1) * sizeof(*out));
@@ -123,13 +123,13 @@ static bool print_head(struct cli *c, const topic *t, const settings *s)
     sbuf_init(&own);
     for (int32_t i = 0; i < s->configs_n; i++)
         if (s->configs[i].config_source != DEFAULT_CONFIG)
-            sbuf_printf(&own, "%s%s=%s", own.len ? "," : "", names_str(c, s->configs[i].name),
-                        names_str(c, s->configs[i].value));
+            sbuf_printf(&own, "%s%s=%s", own.len ? "," : "", compat_str(c, s->configs[i].name),
+                        compat_str(c, s->configs[i].value));
     bool shown = own.len || !cli_flag(c, "topics-with-overrides");
     sl_uuid_to_text(&t->topic_id, id);
     if (shown)
         printf("Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n",
-               names_str(c, t->name), id, t->partitions_n,
+               compat_str(c, t->name), id, t->partitions_n,
                t->partitions_n > 0 ? t->partitions[0].replica_nodes_n : 0, sbuf_cstr(&own));
     sbuf_free(&own);
     return shown;
@@ -193,7 +193,7 @@ static void print_partitions(struct cli *c, const topic *t, const settings *s)
         const partition *p = &t->partitions[i];
         if (!is_wanted(c, p, s))
             continue;
-        printf("\tTopic: %s\tPartition: %d\tLeader: ", names_str(c, t->name), p->partition_index);
+        printf("\tTopic: %s\tPartition: %d\tLeader: ", compat_str(c, t->name), p->partition_index);
         if (p->leader_id < 0)
             fputs("none", stdout);
         else
@@ -261,8 +261,8 @@ static int create(struct cli *c)
         puts("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') "
              "could collide. To avoid "
              "issues it is best to use either, but not both.");
-    if (!names_number(c, "partitions", -1, &partitions) ||
-        !names_number(c, "replication-factor", -1, &replicas))
+    if (!compat_number(c, "partitions", -1, &partitions) ||
+        !compat_number(c, "replication-factor", -1, &replicas))
         return 1;
     if (cli_flag(c, "replication-factor") && (replicas < 1 || replicas > INT16_MAX))
         return failed(c, "The replication factor must be between 1 and 32767 inclusive");
@@ -279,14 +279,14 @@ static int create(struct cli *c)
             return failed(c, "requirement failed: Invalid topic config: all configs to be added must be in "
                              "the format \"key=val\".");
     }
-    if (!names_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &req, &resp))
+    if (!compat_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &req, &resp))
         return 1;
     int16_t error = resp.topics_n == 1 ? resp.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
     if (error == KERR_TOPIC_ALREADY_EXISTS && cli_flag(c, "if-not-exists"))
         return 0;
     if (error)
         return refused(c, error, resp.topics_n == 1 ? resp.topics[0].error_message : KP_STR_NULL);
-    printf("Created topic %s.\n", names_safe(c, name));
+    printf("Created topic %s.\n", compat_safe(c, name));
     return 0;
 }
 
@@ -296,7 +296,7 @@ static int alter(struct cli *c, const struct kp_metadata_response *m)
     int64_t count;
     struct kp_create_partitions_request req = {.timeout_ms = 30000, .topics_n = m->topics_n};
     struct kp_create_partitions_response resp;
-    if (!names_number(c, "partitions", -1, &count))
+    if (!compat_number(c, "partitions", -1, &count))
         return 1;
     req.topics = arena_zalloc(&c->arena, ((size_t)m->topics_n + 1) * sizeof(*req.topics));
     for (int32_t i = 0; i < m->topics_n; i++)
@@ -306,7 +306,7 @@ static int alter(struct cli *c, const struct kp_metadata_response *m)
             .assignments_n = -1};
     if (!m->topics_n)
         return 0;
-    if (!names_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_PARTITIONS, &req, &resp))
+    if (!compat_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_PARTITIONS, &req, &resp))
         return 1;
     for (int32_t i = 0; i < resp.results_n; i++)
         if (resp.results[i].error_code)
@@ -324,7 +324,7 @@ static int delete (struct cli *c, const struct kp_metadata_response *m)
         req.topic_names[i] = m->topics[i].name;
     if (!m->topics_n)
         return 0;
-    if (!names_ask(c, to, KEY_DELETE_TOPICS, &req, &resp))
+    if (!compat_ask(c, to, KEY_DELETE_TOPICS, &req, &resp))
         return 1;
     for (int32_t i = 0; i < resp.responses_n; i++)
         if (resp.responses[i].error_code)
@@ -332,7 +332,7 @@ static int delete (struct cli *c, const struct kp_metadata_response *m)
     return 0;
 }
 
-int names_topics(struct cli *c)
+int kafka_topics_run(struct cli *c)
 {
     static const char *const actions[] = {"list", "describe", "create", "alter", "delete"};
     struct kp_metadata_response m;
@@ -340,12 +340,12 @@ int names_topics(struct cli *c)
     for (size_t i = 0; i < SL_ARRAY_LEN(actions); i++)
         chosen += cli_flag(c, actions[i]);
     if (chosen != 1)
-        return names_usage(
+        return compat_usage(
             c, "Command must include exactly one action: --list, --describe, --create, --alter or --delete");
     if (!cli_flag(c, "list") && !cli_flag(c, "describe") && !cli_flag(c, "topic"))
-        return names_usage(c, "Missing required argument \"[topic]\"");
+        return compat_usage(c, "Missing required argument \"[topic]\"");
     if (cli_flag(c, "alter") && !cli_flag(c, "partitions"))
-        return names_usage(c, "Missing required argument \"[partitions]\"");
+        return compat_usage(c, "Missing required argument \"[partitions]\"");
     if (cli_flag(c, "create"))
         return create(c);
     if (!find_topics(c, &m, &status))
@@ -355,7 +355,7 @@ int names_topics(struct cli *c)
     if (!cli_flag(c, "list"))
         return cli_flag(c, "alter") ? alter(c, &m) : delete (c, &m);
     for (int32_t i = 0; i < m.topics_n; i++)
-        printf("%s\n", names_str(c, m.topics[i].name));
+        printf("%s\n", compat_str(c, m.topics[i].name));
     if (!m.topics_n)
         putchar('\n');
     return 0;

@@ -1,6 +1,6 @@
 // Base64 (RFC 4648), read strictly: no blanks, no foreign characters. Pure.
-#ifndef SLUICE_ENGINE_AUTH_SASL_BASE64_H
-#define SLUICE_ENGINE_AUTH_SASL_BASE64_H
+#ifndef SLUICE_ENGINE_BASE_BASE64_H
+#define SLUICE_ENGINE_BASE_BASE64_H
 
 #include "engine/base/sbuf.h"
 
@@ -9,6 +9,7 @@
 enum base64_kind {
     BASE64_PADDED, // + and /, filled up with =
     BASE64_URL,    // - and _; = at the end is read, and not needed
+    BASE64_ANY,    // both alphabets, with or without =
 };
 
 // Appends n bytes as padded base64.
