@@ -54,13 +54,18 @@ def beyond_the_end(cli):
 def kafka_reset(ctx, cli):
     """Kafka's tool adjusts an offset beyond the end with a warning, and rejects a file whose offset is no integer."""
     def reset(*args):
-        return finish(start(cli, "--reset-offsets", "--group", "k", "--execute", *args, name="kafka-consumer-groups", stdout=subprocess.PIPE))
+        args = ("--reset-offsets", "--group", "k", "--execute", *args)
+        return finish(start(cli, *args, name="kafka-consumer-groups", stdout=subprocess.PIPE))
 
     status, _, err = reset("--topic", "t", "--to-offset", TIMESTAMP)
     check(status == 0 and "is higher than latest offset for topic partition t-0" in err, err)
     (ctx.tmp / "offsets.csv").write_text("t,0,1.2E+04\n")
-    check("topic,partition,offset" in reset("--from-file", ctx.tmp / "offsets.csv")[2], "1.2E+04 was accepted")
+    status, _, err = reset("--from-file", ctx.tmp / "offsets.csv")
+    check(status == 1 and "line 1 must be topic,partition,offset" in err, f"status {status}, {err}")
     same(RECORDS, committed(cli, "k"), "offset")
+    (ctx.tmp / "offsets.csv").write_text('"t","0","12.0"\r\n \r\n')
+    reset("--from-file", ctx.tmp / "offsets.csv")
+    same(12, committed(cli, "k"), "offset from a spreadsheet's file")
 
 
 def members(group):

@@ -87,6 +87,8 @@ static bool csv_number(const char *text, int64_t *out)
     text += strspn(text, " \t\"");
     errno = 0;
     *out = strtoll(text, &end, 10);
+    if (end != text && *end == '.')
+        end += 1 + strspn(end + 1, "0");
     return !errno && end != text && !end[strspn(end, " \t\"")];
 }
 
@@ -95,13 +97,14 @@ static struct client_part *read_file(struct cli *c, uint32_t *n)
 {
     struct lines in;
     const char *s, *path = cli_option(c, "from-file");
-    size_t len, cap = 0;
+    size_t len, cap = 0, number = 0;
     struct client_part *p = NULL;
     int rc = lines_open(&in, path, false);
     *n = 0;
     while (!rc && lines_next(&in, &s, &len)) {
         char *line = arena_strndup(&c->arena, s, len), *last = strrchr(line, ',');
-        if (!len)
+        number++;
+        if (!line[strspn(line, " \t")])
             continue;
         char *middle = NULL, *first;
         if (last) {
@@ -116,6 +119,8 @@ static struct client_part *read_file(struct cli *c, uint32_t *n)
         }
         *middle = 0;
         first = strrchr(line, ',') ? strrchr(line, ',') + 1 : line;
+        first += *first == '"';
+        first[strcspn(first, "\"")] = 0;
         if (*n == cap) {
             struct client_part *grown = arena_array(&c->arena, cap * 2 + 16, sizeof(*grown));
             memcpy(grown, p ? p : grown, *n * sizeof(*grown));
@@ -124,12 +129,17 @@ static struct client_part *read_file(struct cli *c, uint32_t *n)
         }
         p[(*n)++] = (struct client_part){.topic = first, .partition = (int32_t)partition, .offset = offset};
     }
+    const char *unread = in.error;
     lines_close(&in);
-    if (rc || !*n) {
-        fprintf(stderr, "%s: %s\n", compat_safe(c, path),
-                rc == -EINVAL || !rc ? "each line must be topic,partition,offset" : strerror(-rc));
+    if (rc == -EINVAL)
+        cli_error(c, "%s: line %zu must be topic,partition,offset, with whole numbers", path, number);
+    else if (rc || unread || !*n)
+        cli_error(c, "%s: %s", path,
+                  rc       ? strerror(-rc)
+                  : unread ? unread
+                           : "has no lines of topic,partition,offset");
+    if (rc || unread || !*n)
         return NULL;
-    }
     sl_sort(p, *n, sizeof(*p), by_part);
     return p;
 }
