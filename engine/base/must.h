@@ -4,6 +4,7 @@
 
 #include "engine/base/arena.h"
 #include "engine/base/err.h"
+#include "engine/base/vec.h"
 
 #include <stdlib.h>
 
@@ -27,13 +28,7 @@ static inline void *must_array(struct arena *a, size_t n, size_t size)
     return must_have(arena_zalloc(a, (n ? n : 1) * size));
 }
 
-/* The heap array v, which has n elements and room for *cap, with room for one more. */
-static inline void *must_grow(void *v, uint32_t n, uint32_t *cap, size_t size)
-{
-    if (n < *cap)
-        return v;
-    *cap = *cap ? *cap * 2 : 8;
-    return must_have(realloc(v, *cap * size));
-}
+/* VEC_ROOM: makes room for the element v[n] of a heap array. */
+#define MUST_ROOM(v, n, cap) ((void)must_have(VEC_ROOM(v, n, cap) ? (v) : NULL))
 
 #endif

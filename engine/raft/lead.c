@@ -1,6 +1,8 @@
 // The leader: appending, how far each replica is, what is committed, and when to resign.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/must.h"
+
 enum { REPLICAS_MAX = 4096, OBSERVER_MS = 300000 };
 
 bool raft_established(const struct raft *q)
@@ -31,7 +33,7 @@ struct raft_replica *raft_replica_heard(struct raft *q, const struct raft_key *n
         if (i >= REPLICAS_MAX && (!voters_have(voters_now(q), node) ||
                                   raft_replica_find(q, &voters_by_id(voters_now(q), node->id)->key)))
             return NULL;
-        q->replicas = raft_grow(q->replicas, q->replicas_n, sizeof(*q->replicas));
+        MUST_ROOM(q->replicas, q->replicas_n, q->replicas_cap);
         q->replicas[q->replicas_n++] =
             (struct raft_replica){.key = *node, .end = -1, .leader_end = INT64_MAX, .told = -1};
     }

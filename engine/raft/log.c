@@ -2,21 +2,12 @@
 // leaves a gap. Indexes and epochs are kept in memory only: Kafka makes its files for them anew when it opens the directory.
 #include "engine/raft/log_private.h"
 
+#include "engine/base/must.h"
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-void *raft_grow(void *v, uint32_t n, size_t size)
-{
-    if (n & (n - 1)) // it doubles at each power of two
-        return v;
-    void *more = realloc(v, (n ? (size_t)n * 2 : 1) * size);
-    if (!more)
-        sl_panic("out of memory for the metadata log");
-    return more;
-}
 
 void rlog_path(const struct rlog *l, const char *name, char out[RLOG_PATH_MAX])
 {
@@ -78,7 +69,7 @@ int rlog_note(struct rlog *l, struct rlog_segment *s, const uint8_t *p, size_t n
         if (!s->size)
             s->first_ms = batch_max_timestamp(p);
         if (!s->marks_n || s->size - s->marks[s->marks_n - 1].pos >= IO_BLOCK) {
-            s->marks = raft_grow(s->marks, s->marks_n, sizeof(*s->marks));
+            MUST_ROOM(s->marks, s->marks_n, s->marks_cap);
             s->marks[s->marks_n++] = (struct rlog_mark){l->end, s->size};
         }
         rc = epoch_cache_assign(&l->epochs, batch_leader_epoch(p), l->end);
@@ -104,7 +95,7 @@ static int open_last(struct rlog *l, uint32_t flags)
 
 static int roll(struct rlog *l)
 {
-    l->segments = raft_grow(l->segments, l->segments_n, sizeof(*l->segments));
+    MUST_ROOM(l->segments, l->segments_n, l->segments_cap);
     l->segments[l->segments_n++] = (struct rlog_segment){.base = l->end};
     l->tail.base = l->end;
     l->tail.size = 0;
@@ -284,7 +275,7 @@ int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_
     int rc = needed ? rlog_write_file(l, path, p, n) : fio_write_file(path, p, n);
     if (rc)
         return rc;
-    l->snapshots = raft_grow(l->snapshots, l->snapshots_n, sizeof(*l->snapshots));
+    MUST_ROOM(l->snapshots, l->snapshots_n, l->snapshots_cap);
     l->snapshots[l->snapshots_n++] = id;
     return 0;
 }

@@ -2,6 +2,7 @@
 // The other two write index files and know nothing of sluice.tail, so an index file means that the tail is out of date.
 #include "engine/raft/log_private.h"
 
+#include "engine/base/must.h"
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/sort.h"
@@ -36,11 +37,11 @@ static bool sort_file(void *arg, const struct io_dirent *e)
     int64_t offset = strspn(e->name, "0123456789") == 20 ? strtoll(e->name, NULL, 10) : -1;
     const char *rest = e->name + 20;
     if (offset >= 0 && !strcmp(rest, ".log")) {
-        l->segments = raft_grow(l->segments, l->segments_n, sizeof(*l->segments));
+        MUST_ROOM(l->segments, l->segments_n, l->segments_cap);
         l->segments[l->segments_n++] = (struct rlog_segment){.base = offset};
     } else if (offset > 0 && *rest == '-' && strspn(rest + 1, "0123456789") == 10 &&
                !strcmp(rest + 11, ".checkpoint")) {
-        l->snapshots = raft_grow(l->snapshots, l->snapshots_n, sizeof(*l->snapshots));
+        MUST_ROOM(l->snapshots, l->snapshots_n, l->snapshots_cap);
         l->snapshots[l->snapshots_n++] = (struct rlog_point){offset, (int32_t)strtol(rest + 1, NULL, 10)};
     }
     o->foreign |= ends_with(e->name, ".index");

@@ -30,7 +30,7 @@ struct rlog_segment {
     uint64_t size;
     int64_t first_ms;        // timestamp of its first batch
     struct rlog_mark *marks; // every batch begins less than a block behind one
-    uint32_t marks_n;
+    uint32_t marks_n, marks_cap;
 };
 
 // What a slot of sluice.tail says.
@@ -57,9 +57,9 @@ struct rlog {
     struct rlog_reserve reserve; // path and wanted are set
 
     struct rlog_segment *segments; // at least one
-    uint32_t segments_n;
+    uint32_t segments_n, segments_cap;
     struct rlog_point *snapshots; // oldest first; without the one that formatting leaves at offset 0
-    uint32_t snapshots_n;
+    uint32_t snapshots_n, snapshots_cap;
     struct epoch_cache epochs;
     int64_t end;
     int64_t committed; // the owner raises it; it is stored with the next change
@@ -67,9 +67,6 @@ struct rlog {
     struct rlog_tail tail;
     struct sbuf scratch;
 };
-
-// Room for one more behind the n elements of `v`.
-void *raft_grow(void *v, uint32_t n, size_t size);
 
 // ---- log_open.c
 // The first five fields are set, the others zero. err names the file.

@@ -133,7 +133,7 @@ struct raft {
     struct voter_set unlogged;
     bool is_static;         // kraft.version 0
     struct voter_set *sets; // of the newest snapshot and the log behind it
-    uint32_t sets_n;
+    uint32_t sets_n, sets_cap;
 
     // state.c
     enum raft_role role;
@@ -169,7 +169,7 @@ struct raft {
     // lead.c
     int64_t epoch_start;
     struct raft_replica *replicas;
-    uint32_t replicas_n;
+    uint32_t replicas_n, replicas_cap;
 
     // join.c
     struct raft_peer joiner;

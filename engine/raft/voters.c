@@ -2,6 +2,7 @@
 // the configuration (kraft.version 0), or none yet.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/must.h"
 #include "engine/raft/format.h"
 #include "proto/gen/kraft_version_record.h"
 #include "proto/gen/voters_record.h"
@@ -208,7 +209,7 @@ void voters_rebase(struct raft *q, int64_t end, const struct voter_set *s)
         memmove(q->sets, q->sets + 1, --q->sets_n * sizeof(*q->sets));
     if (!s)
         return;
-    q->sets = raft_grow(q->sets, q->sets_n, sizeof(*q->sets));
+    MUST_ROOM(q->sets, q->sets_n, q->sets_cap);
     memmove(q->sets + 1, q->sets, q->sets_n++ * sizeof(*q->sets));
     q->sets[0] = *s;
     q->sets[0].offset = end - 1;
@@ -284,7 +285,7 @@ int voters_on_control(struct rlog *l, const uint8_t *batch)
     int rc = voters_parse(batch, q->self.listener, &set);
     if (rc <= 0)
         return rc;
-    q->sets = raft_grow(q->sets, q->sets_n, sizeof(*q->sets));
+    MUST_ROOM(q->sets, q->sets_n, q->sets_cap);
     q->sets[q->sets_n++] = set;
     return 0;
 }

@@ -55,7 +55,7 @@ static void pass(struct cursor *c, uint32_t bytes, struct pieces *keep)
         if (last && last->ext == p.ext && last->p + last->len == p.p) {
             last->len += p.len;
         } else {
-            keep->v = must_grow(keep->v, keep->n, &keep->cap, sizeof(p));
+            MUST_ROOM(keep->v, keep->n, keep->cap);
             keep->v[keep->n++] = p;
         }
     }

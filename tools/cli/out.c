@@ -11,8 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "engine/base/must.h"
 #include "engine/base/text.h"
-#include "engine/base/vec.h"
 
 // ---- standard output ------------------------------------------------------------------------------------------------
 static int failure;
@@ -78,8 +78,7 @@ void out_begin(struct out *o, const char *columns)
 static void cell(struct out *o, const void *p, size_t n)
 {
     uint32_t width;
-    if (!VEC_ROOM(o->widths, o->cells_n, o->cells_cap))
-        sl_panic("out of memory");
+    MUST_ROOM(o->widths, o->cells_n, o->cells_cap);
     text_show(&o->cells, p, n, &width);
     sbuf_putc(&o->cells, 0);
     o->widths[o->cells_n++] = width;

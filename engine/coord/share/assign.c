@@ -29,7 +29,7 @@ static uint32_t load(const struct hand *h)
 
 static void give(struct deal *d, struct hand *h, const struct cg_part *p)
 {
-    h->gets.v = must_grow(h->gets.v, h->gets.n, &h->cap, sizeof(*p));
+    MUST_ROOM(h->gets.v, h->gets.n, h->cap);
     h->gets.v[h->gets.n++] = *p;
     d->holders[p - d->parts.v]++;
 }

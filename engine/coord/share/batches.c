@@ -14,7 +14,7 @@ static void append(struct share_batches *s, const struct share_batch *like, int6
         before->last_offset = last;
         return;
     }
-    s->v = must_grow(s->v, s->n, &s->cap, sizeof(*s->v));
+    MUST_ROOM(s->v, s->n, s->cap);
     s->v[s->n++] = (struct share_batch){first, last, like->delivery_state, like->delivery_count};
 }
 

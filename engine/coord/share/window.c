@@ -22,7 +22,7 @@ static void extend(struct share_window *w, int64_t last)
 {
     if (last < w->end)
         return;
-    w->v = must_grow(w->v, w->n, &w->cap, sizeof(*w->v));
+    MUST_ROOM(w->v, w->n, w->cap);
     w->v[w->n++] = (struct share_range){.first = w->end, .last = last};
     w->end = last + 1;
 }
@@ -47,7 +47,7 @@ static uint32_t split(struct share_window *w, int64_t offset)
     uint32_t i = find(w, offset);
     if (i == w->n || w->v[i].first >= offset)
         return i;
-    w->v = must_grow(w->v, w->n, &w->cap, sizeof(*w->v));
+    MUST_ROOM(w->v, w->n, w->cap);
     memmove(&w->v[i + 1], &w->v[i], (w->n++ - i) * sizeof(*w->v));
     w->v[i].last = offset - 1;
     w->v[i + 1].first = offset;
@@ -160,7 +160,7 @@ static void note_acquired(struct share_grant *g, const struct share_range *r)
         before->last_offset = r->last;
         return;
     }
-    s->v = must_grow(s->v, s->n, &s->cap, sizeof(*s->v));
+    MUST_ROOM(s->v, s->n, s->cap);
     s->v[s->n++] = (struct share_batch){r->first, r->last, SHARE_ACQUIRED, r->count};
 }
 

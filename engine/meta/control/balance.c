@@ -36,7 +36,7 @@ void balance_note(const struct change *c)
             strike(c->d, was->isr[i], was->isr[i] == was->leader);
     if (was->leader != NO_LEADER || c->leader == c->replicas.v[0] || SL_CANARY(PREFERRED_WAITS))
         return;
-    s->displaced = must_grow(s->displaced, s->displaced_n, &s->displaced_cap, sizeof(*s->displaced));
+    MUST_ROOM(s->displaced, s->displaced_n, s->displaced_cap);
     s->displaced[s->displaced_n++] =
         (struct displaced){c->topic->id, c->index, c->d->now + s->balance_interval};
 }
