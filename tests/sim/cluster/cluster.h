@@ -103,7 +103,7 @@ struct cluster {
     bool standalone;       // node 1 is not part of a cluster yet
     bool default_timeouts; // else they are short, and a story takes seconds
     bool racks, bad_disks, compacts, remakes;
-    bool disks_failed;                      // at some time one was full, broken or frozen
+    bool disks_failed;                      // at some time one was full, broken, lost, frozen or slow
     bool restless;                          // clients are busy all the time, not only around troubles
     uint64_t troubles_at[CLUSTER_TROUBLES]; // when they come, in order; then 0
     bool rush;                              // many small batches go to the first partition, without a pause

@@ -27,6 +27,7 @@ void disks_freeze(struct cluster *c, struct machine *m, uint32_t drives, bool fr
 void disks_slow(struct cluster *c, struct machine *m, uint32_t drives, uint64_t ns)
 {
     run_say(c->r, "drives %#x of node %d take %u ms more for each write", drives, m->id, (uint32_t)(ns / MS));
+    c->disks_failed = true; // an append that waits five seconds for the journal is refused
     each_drive(d, drives) sim_disk_slow_drive(m->host, d, ns);
 }
 

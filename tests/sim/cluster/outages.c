@@ -59,7 +59,7 @@ static void replace_disk(struct cluster *c, struct machine *m)
         m->second_drive++;
     else
         machine_new_disk(c, m);
-    m->wiped = true;
+    m->wiped = c->disks_failed = true;
 }
 
 static bool all_need_two_replicas(struct cluster *c)

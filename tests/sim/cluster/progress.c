@@ -135,15 +135,25 @@ static bool can_do_without(struct history *h, const struct machine *m)
     return __builtin_popcount(h->isr & ~(1u << m->id)) >= needs;
 }
 
+static int32_t preferred_leader(struct history *h)
+{
+    return topic_of(h)->partitions[h->partition].replicas[0];
+}
+
+// The node is a follower, or becomes one by the next preferred election. Of two replicas that do not reach each other, nobody can tell
+// which one is at fault.
+static bool may_wait_for_lag(struct history *h, const struct machine *m, const struct fault *f)
+{
+    return h->replicas & 1u << m->id && (h->leader != m->id || preferred_leader(h) != m->id ||
+                                         (cuts_links(f) && __builtin_popcount(h->replicas) == 2));
+}
+
 static void watch_begin(struct watch *w, struct history *h, const struct machine *m, const struct fault *f)
 {
     struct cluster *c = h->c;
     uint64_t bound_ns = cluster_scale_ms(c, f->bound_ms) * MS;
-    // Of two replicas that do not reach each other, nobody can tell which one is at fault.
-    bool follows = h->replicas & 1u << m->id &&
-                   (h->leader != m->id || (cuts_links(f) && __builtin_popcount(h->replicas) == 2));
     *w = (struct watch){.h = h,
-                        .bound_ns = bound_ns + (follows ? c->lag_ms * MS * 3 / 2 : 0),
+                        .bound_ns = bound_ns + (may_wait_for_lag(h, m, f) ? c->lag_ms * MS * 3 / 2 : 0),
                         .pause_ns = bound_ns / 30,
                         .acked_at = sim_now_ns(c->r->w),
                         .runs = f->begin == slow_disk || can_do_without(h, m)};
@@ -170,7 +180,7 @@ static bool has_resumed(const struct watch *w, const struct machine *m, const st
 // The preferred replica may take the lead at any time.
 static void check_leader_stays(struct history *h, int32_t was, const struct machine *m)
 {
-    if (h->leader != was && h->leader != topic_of(h)->partitions[h->partition].replicas[0])
+    if (h->leader != was && h->leader != preferred_leader(h))
         HISTORY_FAIL(h, "the lead moves from node %d to %d, though the disk of node %d is only slow", was,
                      h->leader, m->id);
 }
