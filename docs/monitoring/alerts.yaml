@@ -47,6 +47,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The p99 of synced writes on {{ $labels.instance }} is above 100 ms: check its disk"
+      - alert: SluiceSegmentDamaged
+        expr: increase(sluice_segments_damaged_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} found a corrupt segment: its log names the file. Check the drive"
+      - alert: SluiceTombstonesHeld
+        expr: sluice_tombstones_held_partitions > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps tombstones for a replica that is out of sync: start that broker, or reassign its replicas"
       - alert: SluiceStalls
         expr: rate(sluice_reactor_stalls_busy_total[10m]) > 0.1
         for: 10m

@@ -17,6 +17,10 @@ tests:
         values: "0x10 1x20"
       - series: 'sluice_broker_suspended{instance="a"}'
         values: "0x10 1x20"
+      - series: 'sluice_segments_damaged_total{instance="a"}'
+        values: "0x10 1x20"
+      - series: 'sluice_tombstones_held_partitions{instance="a"}'
+        values: "0x10 1x20"
       - series: 'sluice_log_dir_volume_bytes{dir="/data"}'
         values: "1000x30"
       - series: 'sluice_log_dir_free_bytes{dir="/data"}'
@@ -29,7 +33,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, consumergroup: slow, topic: orders}
             exp_annotations:
-              summary: "slow has not read what came to orders 20m 0s ago"
+              summary: "slow lags 20m 0s behind on orders"
+      - eval_time: 5m
+        alertname: SluiceSegmentDamaged
+      - eval_time: 14m
+        alertname: SluiceSegmentDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "a found a corrupt segment: its log names the file. Check the drive"
+      - eval_time: 5m
+        alertname: SluiceTombstonesHeld
+      - eval_time: 14m
+        alertname: SluiceTombstonesHeld
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a keeps tombstones for a replica that is out of sync: start that broker, or reassign its replicas"
       - eval_time: 5m
         alertname: SluiceLogDirectoryOffline
       - eval_time: 12m
