@@ -23,6 +23,8 @@ CLASSES = {
 USAGE = re.compile(r"^(Option +Description|--\w)")
 # Where in its code upstream was, and how the test's process ends its tools.
 PLACES = re.compile(r"^(null$|joptsimple|java\.util\.concurrent|Driver\$|Caused by|\tat |$)")
+# Upstream prints this through its logger at WARN, a level that the test's process does not print.
+LOGGED = "WARN New offset ("
 OWN = [
     (re.compile(r"TopicId: \S+"), "TopicId: <id>"),
     (re.compile(r'"size":\d+'), '"size":<n>'),
@@ -125,7 +127,7 @@ def plain(text, broker, command):
             line = json.dumps(ordered(json.loads(line.replace("<n>", "0"))))
         if USAGE.match(line):
             break
-        if PLACES.match(line):
+        if PLACES.match(line) or line.startswith(LOGGED):
             continue
         out.append(line)
     return sorted(out) if any(word in command for word in UNORDERED) else out
