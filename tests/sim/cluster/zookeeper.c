@@ -68,6 +68,13 @@ static void list_nodes(struct cluster *c, struct raft_arbiter *a, bool members)
     }
 }
 
+// A boot that fails frees the quorum.
+static bool has_booted(const struct machine *m)
+{
+    const char *text = "";
+    return *broker_booted(m->b) && !(broker_error(m->b, &text) && *text);
+}
+
 static void tick(struct timer *t)
 {
     struct zookeeper_client *k = SL_CONTAINER_OF(t, struct zookeeper_client, timer);
@@ -86,7 +93,7 @@ static void tick(struct timer *t)
         list_nodes(c, a, true);
         list_nodes(c, a, false);
     }
-    if (a->wake)
+    if (has_booted(k->m))
         a->wake(a->q);
     timer_set(k->r, t, reactor_now(k->r) + (a->result == -EINPROGRESS ? BUSY_NS : IDLE_NS));
 }
