@@ -88,6 +88,8 @@ END
     zookeeper) echo "libzookeeper-java test -f /usr/share/java/zookeeper.jar" ;;
     disks) printf '%s\n' 'e2fsprogs have mkfs.ext4' 'xfsprogs have mkfs.xfs' 'btrfs-progs have mkfs.btrfs' 'mount have losetup' ;;
     faults) echo "libfuse3-dev module fuse3" ;;
+    volume) printf '%s\n' 'gcc have gcc' 'libc6-dev header stdio.h' 'pkg-config have pkg-config' 'libfuse3-dev module fuse3' \
+        'e2fsprogs have mkfs.ext4' 'mount have losetup' 'util-linux have unshare' ;;
     micro) echo "libbenchmark-dev test -f /usr/include/benchmark/benchmark.h" ;;
     *) die "no package group $1" ;;
     esac
