@@ -94,9 +94,9 @@ int raft_check_disk(struct raft *q, int rc)
     return rc;
 }
 
-bool raft_free_space(struct raft *q, int rc)
+bool raft_free_space(struct raft *q, int rc, size_t bytes)
 {
-    return rlog_reserve_spend(&q->log, rc, 0);
+    return rlog_reserve_spend(&q->log, rc, bytes);
 }
 
 // ---- steps ----------------------------------------------------------------------------------------------------------------

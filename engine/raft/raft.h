@@ -108,8 +108,8 @@ int raft_wait(struct raft *q, int32_t epoch, int64_t end);
 // keeps the lead then.
 void raft_resign(struct raft *q, bool for_good);
 
-// Fiber. For a small file in `dir` whose write failed with `rc`. True: the disk is full, and some of the reserve was freed to try again.
-bool raft_free_space(struct raft *q, int rc);
+// Fiber. For other writes of `bytes` to `dir` that fail with `rc`. True: the disk is full, and some of the reserve was freed to try again.
+bool raft_free_space(struct raft *q, int rc, size_t bytes);
 
 // Whether so much has been read since the last snapshot, or for so long, that the configuration asks for the next.
 bool raft_snapshot_due(const struct raft *q);

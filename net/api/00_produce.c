@@ -130,8 +130,10 @@ static void leaders_add(struct req *r, struct state *st)
         if (!t || o->index < 0 || (uint32_t)o->index >= t->partitions_n)
             continue;
         const struct meta_partition *mp = &t->partitions[o->index];
-        if (health_suspended(r->net->cfg.health))
-            continue; // the image is out of date
+        if (health_suspended(r->net->cfg.health)) { // the image is out of date
+            o->current_leader.leader_epoch = -1;
+            continue;
+        }
         o->current_leader.leader_id = mp->leader;
         o->current_leader.leader_epoch = SL_MAX(o->current_leader.leader_epoch, mp->leader_epoch);
         endpoint_add(r, &st->out, mp->leader);

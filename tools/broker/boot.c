@@ -307,6 +307,8 @@ static int boot(struct broker *b)
     struct journal_config jc = journal_settings(b);
     if (!rc && cfg_is_broker(b->cfg))
         rc = recover_partitions(b);
+    if (!rc && cfg_clustered(b->cfg))
+        cluster_make_room(b, &jc);
     if (!rc)
         rc = dirs_begin_life(b, &jc);
     return rc ? rc : place_services(b);

@@ -84,6 +84,7 @@ int dirs_end(struct broker *b);
 void dirs_destroy(struct broker *b);
 // cluster.c: in place of the metadata log of a lone broker. Fiber.
 int cluster_load(struct broker *b, const struct meta_identity *id);
+void cluster_make_room(struct broker *b, const struct journal_config *jc); // Fiber. Before dirs_begin_life
 // coordinators.c
 extern const struct coord_topics broker_coord_topics;
 // recover.c: every partition of the image that lives here. Fiber.

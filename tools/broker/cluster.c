@@ -38,6 +38,13 @@ int cluster_load(struct broker *b, const struct meta_identity *id)
                      b->text, sizeof(b->text));
 }
 
+// A clean stop removes the journals and their ballast, and on a full disk somebody else may have taken that space since.
+void cluster_make_room(struct broker *b, const struct journal_config *jc)
+{
+    enum { BESIDE_JOURNAL = 256 << 10 }; // a checkpoint, directories
+    node_make_room(b->meta, b->dirs[b->meta_dir].shards_n * (jc->first_file_bytes + BESIDE_JOURNAL));
+}
+
 void broker_set_arbiter(struct broker *b, struct raft_arbiter *a)
 {
     b->arbiter = a;

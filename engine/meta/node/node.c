@@ -1,6 +1,8 @@
 // A node's start and stop, and what its fibers wait with.
 #include "engine/meta/node/node_private.h"
 
+#include "engine/io/space.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -199,8 +201,15 @@ int node_store_incarnation(struct node *n)
     int rc;
     do
         rc = incarnation_store(n->m->dir, &n->self);
-    while (raft_free_space(n->raft, rc));
+    while (raft_free_space(n->raft, rc, 0));
     return rc;
+}
+
+void node_make_room(struct meta *m, uint64_t bytes)
+{
+    uint64_t total, usable;
+    if (!io_space(m->dir, &total, &usable) && usable < bytes)
+        (void)raft_free_space(m->node->raft, -ENOSPC, bytes - usable);
 }
 
 int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, size_t cap)

@@ -32,6 +32,9 @@ void node_log_config(const struct meta *m, struct log_config *out);
 // in, or -1. 0, or -errno with a sentence.
 int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, size_t cap);
 
+// Fiber, at boot. If less than `bytes` is free on the metadata log's disk, the rest is taken from that log's reserve, as far as it goes.
+void node_make_room(struct meta *m, uint64_t bytes);
+
 // A replica that the image counts among those that may lead lacks records which its leader has committed. Either that image is out
 // of date, or the disk went back in time.
 struct node_doubt {

@@ -156,9 +156,10 @@ def full(ctx):
     node = c.node(3)
     with disks(c, ["data"]) as (disk,):
         node.data = disk.dir / "data"
+        node.config["sluice.journal.file.bytes"] = 8 << 20  # and as much of a reserve, which holds the first journal file
         c.start()
         c.create("bulk", 1, [node])
-        for _ in range(24):
+        for _ in range(70 if ctx.long else 24):  # after a start the journal and the reserve have to be made again
             c.write("bulk", bytes(900_000))
         c.sluice("topic", "alter", "bulk", "file.delete.delay.ms=0")
         with loaded(c) as load:
@@ -171,8 +172,10 @@ def full(ctx):
                 for i in range(100):  # several blocks of metadata
                     c.create(f"topic-{i}", 1, [c.node(1)])
                 check("using its reserve" in node.said(), "the metadata log has not run out of space")
-                node.kill()
-                node.start()
+                for end in (node.kill, node.stop):
+                    end()
+                    disk.fill(0)
+                    node.start()
             c.sluice("topic", "delete", "bulk", "--yes")
             comes_back(c, node)
             load.paused("its return", PAUSE if ctx.long else FULL_PAUSE)

@@ -199,6 +199,9 @@ void plot_frozen_leader(struct stage *s)
     (void)stage_try_write(s, "t", -1);
     await_deposed(s);
     stays(s, "t", 2 * SESSION);
+    if (!stage_create_at(s, "2", "new", "123", "2")) // node 1 cannot make its log, and publishes no image
+        run_fail(s->r, "new is not created");
+    stage_write(s, "new");
     disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, false);
     await_whole(s);
 }
