@@ -11,6 +11,8 @@ enum {
 };
 static const uint64_t SECOND = 1000ull * 1000 * 1000;
 static const uint64_t CHECK_PAUSE_NS = SECOND / 10, RETRY_NS = SECOND;
+// Consumers that read the same batches within this time are several that keep pace, not one that is stuck.
+static const uint64_t REREAD_GAP_NS = SECOND / 5;
 
 struct damage {
     bool checking, found;
@@ -112,8 +114,12 @@ void damage_on_read(struct part *p, int32_t follower, const struct log_read *rd)
     bool stuck = rd->err == -EBADMSG;
     struct reread *x = rd->pieces_n ? reread_of(p, follower, rd) : NULL;
     if (x) {
-        *x = (struct reread){.offset = rd->offset, .count = x->offset == rd->offset ? x->count + 1 : 1};
-        stuck = x->count >= REREADS;
+        if (x->offset != rd->offset)
+            *x = (struct reread){.offset = rd->offset};
+        if (follower >= 0 || now_of(p) >= x->again_after) {
+            x->again_after = now_of(p) + REREAD_GAP_NS;
+            stuck = ++x->count >= REREADS;
+        }
     }
     if (!stuck)
         return;

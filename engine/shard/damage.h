@@ -17,6 +17,7 @@ struct part;
 struct reread {
     int64_t offset;
     uint32_t count;
+    uint64_t again_after; // a consumer's next read counts from then on
 };
 
 // Of a partition; NULL until something is suspected.

@@ -137,8 +137,8 @@ static void read_at_damage(struct broker *b)
         uint8_t *got = t_fetch(b, 0, 0, (int64_t)flip.batch * RECORDS, 1 << 20, 0, &fp);
         assert_true(fp.error || batch_base_offset(got) == (int64_t)flip.batch * RECORDS);
         free(got);
+        fiber_sleep(T_SECOND);
     }
-    fiber_sleep(T_SECOND);
     assert_int_equal(metrics_value(b->metrics, METRIC_SEGMENTS_DAMAGED), 1);
     repair_soundly(b);
 }

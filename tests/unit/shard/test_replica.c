@@ -371,6 +371,27 @@ static void survives_any_bytes(struct broker *b)
     assert_in_range(taken, 300, 1200);
 }
 
+// The CRC does not cover the base offset. Taken, the batch would leave a gap, and the one behind it would be skipped.
+static void refuses_a_displaced_batch(struct broker *b)
+{
+    struct follower_position at = {0};
+    uint8_t two[512];
+    uint32_t n;
+    uint8_t *batch = t_batch(b, &(struct t_spec){.records = 2, .value = 20}, &n);
+    batch_set_leader_epoch(batch, 5);
+    memcpy(two, batch, n);
+    memcpy(two + n, batch, n);
+    free(batch);
+    replica_follow(part_of(b), 5);
+    batch_set_base_offset(two, 2);
+    batch_set_base_offset(two + n, 2);
+    assert_int_equal(feed(b, two, 2 * n, &at), -EBADMSG);
+    assert_int_equal(ends_of(b).appended_end, 0);
+    batch_set_base_offset(two + n, 4); // as after compaction
+    assert_int_equal(feed(b, two, 2 * n, &at), 0);
+    assert_int_equal(at.offset, 6);
+}
+
 static void (*body)(struct broker *b);
 
 static void begin_and_go(struct broker *b)
@@ -507,6 +528,7 @@ int main(void)
         ONE_LIFE(sends_readers_to_their_rack),
         ONE_LIFE(deletes_on_all_that_live),
         ONE_LIFE(survives_any_bytes),
+        ONE_LIFE(refuses_a_displaced_batch),
         T_SIM_ENTRY(across_lives),
         T_SIM_ENTRY(wide_gaps),
     };
