@@ -218,6 +218,24 @@ def frozen_controller(ctx):
     freezes(ctx, False, "only", True)
 
 
+def frozen_standalone(ctx):
+    """A standalone broker has nobody to hand over to, and reports the stall all the same."""
+    c = cluster(ctx, [BOTH])
+    node = c.node(1)
+    with disks(c, ["data"]) as (disk,):
+        node.data = disk.dir / "data"
+        node.config["min.insync.replicas"] = 1
+        c.start()
+        c.create(TOPIC, PARTITIONS, 1)
+        with loaded(c):
+            with frozen(disk):
+                c.until(lambda: get(node, "/readyz")[0] == 503, "/readyz to fail")
+                same(1, metric(node, "sluice_stalled_log_dirs"), "stalled directories")
+            comes_back(c, node)
+        c.stop()
+        check(not (node.data / "sluice.probe").exists(), "a probe has left its file")
+
+
 def slow(ctx):
     """For 30 s the active controller's disk takes writes only every 2.5 s."""
     c = cluster(ctx)
@@ -346,4 +364,5 @@ def transactions(ctx):
 
 
 CASES = [full]
-LONG = [frozen_data, frozen_metadata, frozen_broker, frozen_controller, slow, cut_off, blocked_port, full_under_kafka, java, transactions]
+LONG = [frozen_data, frozen_metadata, frozen_broker, frozen_controller, frozen_standalone, slow]
+LONG += [cut_off, blocked_port, full_under_kafka, java, transactions]
