@@ -49,6 +49,7 @@ static const struct plot {
     {plot_answer_before_image, SL_CANARY_SHRINK_BY_ANSWER},
     {plot_damaged_batch, SL_CANARY_ONE_STOPS_ALL},
     {plot_missed_tombstone, SL_CANARY_TOMBSTONE_NOT_HELD},
+    {plot_missed_marker, SL_CANARY_TOMBSTONE_NOT_HELD},
     {plot_diverged_at_start, SL_CANARY_DIVERGED_AT_START},
     {plot_second_batch_first, SL_CANARY_FIRST_BATCH_SKIPPED},
     {plot_damaged_leaders, SL_CANARY_DAMAGE_UNNOTICED},

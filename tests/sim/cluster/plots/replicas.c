@@ -3,14 +3,26 @@
 
 #include "proto/gen/delete_records_request.h"
 #include "proto/gen/delete_records_response.h"
+#include "proto/gen/end_txn_request.h"
+#include "proto/gen/end_txn_response.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
+#include "proto/gen/find_coordinator_request.h"
+#include "proto/gen/find_coordinator_response.h"
+#include "proto/gen/init_producer_id_request.h"
+#include "proto/gen/init_producer_id_response.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
 typedef struct kp_fetch_response_partition_data fetched;
 
-enum { PRODUCER = 1 << 20 };
+enum {
+    PRODUCER = 1 << 20,
+    AHEAD_MS =
+        20 * 60 *
+        1000, // of any node's clock: a marker with a later timestamp would keep its segment from rolling
+};
+#define TXN_ID KP_STR_LIT("txn")
 
 // One record to the leader of "t"; `value` NULL: a tombstone. Returns its offset, or -1.
 static int64_t put(struct stage *s, const char *key, const char *value, const struct batch_options *o,
@@ -19,13 +31,13 @@ static int64_t put(struct stage *s, const char *key, const char *value, const st
     struct batch_builder b = {0};
     const uint8_t *batch = NULL;
     size_t size = 0;
-    SL_ASSERT(!batch_builder_append(&b, sim_wall_ms(s->r->w), record_bytes_text(key),
+    SL_ASSERT(!batch_builder_append(&b, sim_wall_ms(s->r->w) + AHEAD_MS, record_bytes_text(key),
                                     value ? record_bytes_text(value) : RECORD_NULL, NULL, 0));
     SL_ASSERT(!batch_builder_finish(&b, o, NULL, &batch, &size));
     struct kp_produce_request_partition_produce_data part = {.records = {.p = b.buf, .n = (int32_t)size}};
     struct kp_produce_request_topic_produce_data t = {
         .name = KP_STR_LIT("t"), .partition_data = &part, .partition_data_n = 1};
-    struct kp_produce_request request = {.transactional_id = KP_STR_NULL,
+    struct kp_produce_request request = {.transactional_id = o->transactional ? TXN_ID : KP_STR_NULL,
                                          .acks = acks,
                                          .timeout_ms = 100,
                                          .topic_data = &t,
@@ -107,21 +119,27 @@ static void expect_held(struct stage *s, int32_t node, uint64_t partitions)
                 (unsigned long long)partitions);
 }
 
-// A key is deleted while node 3 is away for longer than delete.retention.ms. It returns when a former follower leads.
-void plot_missed_tombstone(struct stage *s)
+static void begin_compacted(struct stage *s)
 {
-    s->settings = (const char *const[]){"log.cleaner.backoff.ms",
-                                        "100",
-                                        "log.roll.ms",
-                                        "200",
-                                        "log.cleaner.delete.retention.ms",
-                                        "300",
-                                        "log.cleaner.min.cleanable.ratio",
-                                        "0",
-                                        NULL};
+    static const char *const SETTINGS[] = {"log.cleaner.backoff.ms",
+                                           "100",
+                                           "log.cleaner.delete.retention.ms",
+                                           "300",
+                                           "log.roll.ms",
+                                           "200",
+                                           "log.cleaner.min.cleanable.ratio",
+                                           "0",
+                                           NULL};
+    s->settings = SETTINGS;
     stage_up(s, "4123");
     stage_create(s, "t", "123", "1");
     stage_set_config(s, "t", "cleanup.policy", "compact");
+}
+
+// A key is deleted while node 3 is away for longer than delete.retention.ms. It returns when a former follower leads.
+void plot_missed_tombstone(struct stage *s)
+{
+    begin_compacted(s);
     put_surely(s, "gone", "value");
     stage_stop(s, 3);
     put_surely(s, "gone", NULL);
@@ -139,6 +157,45 @@ void plot_missed_tombstone(struct stage *s)
         if (newest_of_key(s, node) != NO_RECORD)
             run_fail(s->r, "node %d keeps a tombstone that all replicas had", node);
     }
+}
+
+static int32_t coordinator(struct stage *s)
+{
+    struct kp_find_coordinator_request find = {.key = TXN_ID, .key_type = 1};
+    struct kp_find_coordinator_response m;
+    return stage_ask(s, 1, KEY_FIND_COORDINATOR, 3, &find, &m) && !m.error_code ? m.node_id : -1;
+}
+
+// Node 3 has the record of a transaction that is aborted while it is away. Without the marker its readers would wait for ever.
+void plot_missed_marker(struct stage *s)
+{
+    struct kp_init_producer_id_request init = {
+        .transactional_id = TXN_ID, .transaction_timeout_ms = 60000, .producer_id = -1, .producer_epoch = -1};
+    struct kp_init_producer_id_response id = {0};
+    struct kp_end_txn_response ended;
+    begin_compacted(s);
+    STAGE_AWAIT(s, stage_ask(s, coordinator(s), KEY_INIT_PRODUCER_ID, 4, &init, &id) && !id.error_code,
+                "there is no producer id");
+    struct batch_options o = {.producer_id = id.producer_id,
+                              .producer_epoch = id.producer_epoch,
+                              .leader_epoch = -1,
+                              .transactional = true};
+    struct kp_end_txn_request end = {
+        .transactional_id = TXN_ID, .producer_id = id.producer_id, .producer_epoch = id.producer_epoch};
+    STAGE_AWAIT(s, put(s, "gone", "aborted", &o, -1) >= 0, "t takes no transaction");
+    stage_stop(s, 3);
+    STAGE_AWAIT(s, stage_ask(s, coordinator(s), KEY_END_TXN, 5, &end, &ended) && !ended.error_code,
+                "the abort is refused");
+    churn(s);
+    churn(s);
+    stage_up(s, "3");
+    stage_await_sets(s, "t", "123", "");
+    fetched in = fetch(s, 3, 0, "");
+    if (in.last_stable_offset != in.high_watermark)
+        run_fail(s->r, "an aborted transaction stays open on node 3");
+    churn(s);
+    if (newest_of_key(s, 3) != NO_RECORD)
+        run_fail(s->r, "node 3 keeps an aborted record as if it were committed");
 }
 
 // ---- the log start ------------------------------------------------------------------------------------------------------------

@@ -143,6 +143,7 @@ void plot_damaged_leaders(struct stage *s);
 void plot_last_sound_copy(struct stage *s);
 // replicas.c
 void plot_missed_tombstone(struct stage *s);
+void plot_missed_marker(struct stage *s);
 void plot_diverged_at_start(struct stage *s);
 void plot_second_batch_first(struct stage *s);
 void plot_stale_follower(struct stage *s);
