@@ -4,6 +4,7 @@
 
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/tiered.h"
+#include "engine/meta/node/incarnation.h"
 #include "engine/shard/start.h"
 
 #include <errno.h>
@@ -342,6 +343,8 @@ int dirs_open(struct broker *b, struct meta_identity *id)
         b->clean_epoch = clean_epoch(b);
     if (!rc)
         rc = identify_meta(b, id);
+    if (!rc && cfg_clustered(b->cfg))
+        incarnation_keep_clean_epoch(b->dirs[b->meta_dir].path, b->clean_epoch);
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
         if (i != b->meta_dir && dir_up(&b->dirs[i]))
             rc = identify_other(b, i, id);

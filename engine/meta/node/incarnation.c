@@ -69,6 +69,9 @@ struct incarnation incarnation_next(const struct incarnation *last, const struct
 {
     struct incarnation next = {
         .previous_epoch = last->whole ? clean_epoch : -1, .whole = true, .place = *here};
+    if (last->whole && sl_uuid_is_zero(&last->id) &&
+        last->place.inode == here->inode) // incarnation_keep_clean_epoch
+        next.previous_epoch = SL_MAX(clean_epoch, last->previous_epoch);
     if (!has_all_of(last, here))
         return next;
     if (!registered || !sl_uuid_eq(&registered->incarnation, &last->id)) {
@@ -127,4 +130,15 @@ int incarnation_store(const char *dir, const struct incarnation *x)
     snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
     size_t n = incarnation_print(x, text);
     return fio_write_file(path, text, n);
+}
+
+void incarnation_keep_clean_epoch(const char *dir, int64_t clean_epoch)
+{
+    struct incarnation last;
+    struct incarnation_place here;
+    if (clean_epoch < 0 || incarnation_load(dir, &last, &here) || !last.whole || !sl_uuid_is_zero(&last.id))
+        return;
+    last.previous_epoch = clean_epoch;
+    last.place = here;
+    (void)incarnation_store(dir, &last); // without it a crash costs only a catch-up
 }

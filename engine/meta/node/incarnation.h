@@ -41,5 +41,8 @@ bool incarnation_descends(const struct sl_uuid *id, const struct sl_uuid *from);
 // Fibers; 0 or -errno. Without a file *last has no id and is whole; a damaged one is not whole.
 int incarnation_load(const char *dir, struct incarnation *last, struct incarnation_place *here);
 int incarnation_store(const char *dir, const struct incarnation *x);
+// Fiber. For a directory that comes from a standalone broker or from Kafka, before the start removes its record of a clean stop: keeps
+// that epoch in the file, with an id of zero. Otherwise a crash before the first registration would count as a loss of records.
+void incarnation_keep_clean_epoch(const char *dir, int64_t clean_epoch);
 
 #endif

@@ -65,6 +65,11 @@ static void test_another_registered(void **state)
     EXPECT(incarnation_next(&none, &LAST.place, &OTHER, LATER), false, LATER);
     EXPECT(incarnation_next(&none, &LAST.place, &OTHER, -1), false, -1);
     EXPECT(incarnation_next(&none, &LAST.place, NULL, -1), false, -1);
+    // The first start after a clean stop of upstream's was killed.
+    struct incarnation kept = {.previous_epoch = LATER, .whole = true, .place = LAST.place};
+    EXPECT(incarnation_next(&kept, &LAST.place, &OTHER, -1), false, LATER);
+    kept.place.inode++;
+    EXPECT(incarnation_next(&kept, &LAST.place, &OTHER, -1), false, -1);
 }
 
 static struct incarnation child_of(const struct incarnation *last, uint8_t random)
