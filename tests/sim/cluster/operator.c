@@ -41,10 +41,21 @@ static void create(struct visitor *v, const struct history *h)
     }
 }
 
+// A second move would make the empty replicas of the first ordinary ones, and then only an unclean election gives the partition a leader.
+static bool moves_without_eligible_replica(struct cluster *c, const char *name, int32_t partition)
+{
+    const struct meta_image *img = cluster_image(c);
+    const struct meta_topic *t = img ? meta_find_topic(img, name, strlen(name)) : NULL;
+    const struct meta_partition *p = t ? &t->partitions[partition] : NULL;
+    return p && p->adding_n && !p->isr_n && !p->elr_n;
+}
+
 static void reassign(struct visitor *v, const char *name, int32_t partition)
 {
     struct cluster *c = v->c;
     int32_t to[3], first = (int32_t)run_below(c->r, c->n);
+    if (moves_without_eligible_replica(c, name, partition))
+        return;
     for (int32_t i = 0; i < 3; i++)
         to[i] = (first + i) % (int32_t)c->n + 1;
     struct kp_alter_partition_reassignments_request_reassignable_partition part = {
