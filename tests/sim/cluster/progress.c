@@ -61,7 +61,8 @@ static const struct fault {
 } FAULTS[] = {
     {"a full disk", fill_disk, WITHOUT_FULL_LEADER, 5000},
     {"a frozen disk", freeze_disk, WITHOUT_FROZEN_LEADER, 20000},
-    {"a slow disk", slow_disk, WITHOUT_SLOW_LEADER, 20000},
+    // The story's journals are tiny, so appends wait for checkpoints, each of a hundred slow writes.
+    {"a slow disk", slow_disk, WITHOUT_SLOW_LEADER, 90000},
     {"cut links", isolate, WITHOUT_ISOLATED_LEADER, 20000},
     {"a blocked port", block_port, WITHOUT_BLOCKED_LEADER, 20000},
 };
@@ -154,7 +155,7 @@ static void watch_begin(struct watch *w, struct history *h, const struct machine
     uint64_t bound_ns = cluster_scale_ms(c, f->bound_ms) * MS;
     *w = (struct watch){.h = h,
                         .bound_ns = bound_ns + (may_wait_for_lag(h, m, f) ? c->lag_ms * MS * 3 / 2 : 0),
-                        .pause_ns = bound_ns / 30,
+                        .pause_ns = cluster_scale_ms(c, SL_MIN(f->bound_ms, 20000u)) * MS / 30,
                         .acked_at = sim_now_ns(c->r->w),
                         .runs = f->begin == slow_disk || can_do_without(h, m)};
     if (w->runs)
