@@ -1,5 +1,10 @@
 # bench/load: the load generator behind `sluice bench`.
 sluice_room(load ${CMAKE_CURRENT_SOURCE_DIR}/load sluice_client sluice_log m)
+file(GLOB workloads CONFIGURE_DEPENDS workloads/*)
+list(FILTER workloads EXCLUDE REGEX "\\.md$")
+add_custom_command(OUTPUT workloads.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/codegen/workloads.py workloads.c ${workloads}
+                   DEPENDS ${CMAKE_SOURCE_DIR}/tools/codegen/workloads.py ${workloads} VERBATIM)
+target_sources(sluice_load PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/workloads.c)
 # bench/pipe: the bare pipe that broker figures are quoted against.
 add_executable(sluice-pipe ${CMAKE_CURRENT_SOURCE_DIR}/pipe/main.c)
 set_target_properties(sluice-pipe PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

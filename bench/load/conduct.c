@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "bench/load/load.h"
 #include "engine/io/fiber.h"
 
 enum { TICK_NS = 1000000000 };
@@ -168,7 +169,7 @@ static uint64_t tick(struct conduct *c, uint64_t until, uint64_t *last, struct s
 static bool load_over(const struct conduct *c, uint64_t state, uint64_t now)
 {
     const struct run *run = c->run;
-    if (state & WORKER_DEAD || c->total.errors > 1000)
+    if (state & WORKER_DEAD || c->total.errors > 1000 || load_interrupted())
         return true;
     if (run->t_end && now >= run->t_end)
         return true;
@@ -258,7 +259,7 @@ static void drain(struct conduct *c, struct stats *s)
         fiber_sleep(20000000);
         state = collect(c, s);
         stats_merge(&c->drained, s);
-        if (state & WORKER_DEAD)
+        if (state & WORKER_DEAD || load_interrupted())
             return;
     } while ((!(state & WORKER_PRODUCED) || !all_read(c)) && now_ns() < limit);
 }

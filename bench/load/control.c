@@ -6,6 +6,8 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "bench/load/existing.h"
+#include "bench/load/load.h"
 #include "engine/base/kerr.h"
 #include "engine/io/fiber.h"
 #include "proto/gen/all.h"
@@ -14,8 +16,11 @@
 struct control {
     struct run *run;
     struct client *client;
-    struct arena arena; // of the last answer
+    struct arena arena;         // of the last answer
+    const struct topic *newest; // the last one that was missing
 };
+
+enum { RESOURCE_TOPIC = 2 };
 
 static const struct client_to ANY = {.route = CLIENT_ANY};
 
@@ -37,6 +42,14 @@ static int ask(struct control *c, struct client_to to, int16_t api, const void *
     return rc ? fail(c, "%s: %s", kp_api_find(api)->name, client_error(c->client)) : 0;
 }
 
+// For a loop that waits for the cluster. False: 30 s are over, or the run was interrupted.
+static bool pause_before(int tries)
+{
+    if (tries)
+        fiber_sleep(100000000);
+    return tries < 300 && !load_interrupted();
+}
+
 // ---- topics -------------------------------------------------------------------------------------------------------
 static void topics_name(struct run *run)
 {
@@ -45,12 +58,8 @@ static void topics_name(struct run *run)
     cl->topics_n = (uint32_t)p->topics;
     cl->topics = calloc(cl->topics_n, sizeof(*cl->topics));
     SL_ASSERT(cl->topics);
-    for (uint32_t i = 0; i < cl->topics_n; i++) {
-        if (cl->topics_n == 1)
-            snprintf(cl->topics[i].name, sizeof(cl->topics[i].name), "%.240s", p->topic);
-        else
-            snprintf(cl->topics[i].name, sizeof(cl->topics[i].name), "%.240s-%u", p->topic, i);
-    }
+    for (uint32_t i = 0; i < cl->topics_n; i++)
+        plan_topic_name(p, i, cl->topics[i].name, sizeof(cl->topics[i].name));
 }
 
 static int32_t configs_parse(const char *text, struct kp_create_topics_request_creatable_topic_config *out,
@@ -70,7 +79,7 @@ static int32_t configs_parse(const char *text, struct kp_create_topics_request_c
     return n;
 }
 
-static int topic_create(struct control *c, struct topic *t)
+static int topic_create(struct control *c, struct topic *t, bool *created)
 {
     const struct plan *p = c->run->plan;
     struct kp_create_topics_request_creatable_topic_config configs[32] = {0};
@@ -88,9 +97,14 @@ static int topic_create(struct control *c, struct topic *t)
     if (topic.configs_n < 0)
         return fail(c, "topic.config=%s: must be key=value,...", p->topic_config);
     int rc = ask(c, ANY, KEY_CREATE_TOPICS, &req, &resp);
+    c->run->created |= rc != 0;
     if (rc)
         return rc;
-    int16_t e = resp.topics_n == 1 ? resp.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
+    if (resp.topics_n != 1)
+        return fail(c, "topic %s: no result of CreateTopics", t->name);
+    int16_t e = resp.topics[0].error_code;
+    *created = !e;
+    c->run->created |= !e || e == KERR_TOPIC_ALREADY_EXISTS || kerr_retriable(e);
     if (e && e != KERR_TOPIC_ALREADY_EXISTS)
         return fail(c, "topic %s cannot be made: %s %.*s", t->name, kerr_name(e),
                     SL_MAX(resp.topics[0].error_message.n, 0), resp.topics[0].error_message.p);
@@ -100,6 +114,8 @@ static int topic_create(struct control *c, struct topic *t)
 static void nodes_take(struct run *run, const struct kp_metadata_response *m)
 {
     struct cluster *cl = &run->cluster;
+    snprintf(cl->id, sizeof(cl->id), "%.*s", SL_MAX(m->cluster_id.n, 0),
+             m->cluster_id.n > 0 ? m->cluster_id.p : "");
     free(cl->nodes);
     cl->nodes_n = (uint32_t)m->brokers_n;
     cl->nodes = calloc(cl->nodes_n + 1, sizeof(*cl->nodes));
@@ -112,11 +128,12 @@ static void nodes_take(struct run *run, const struct kp_metadata_response *m)
 }
 
 // The topic's state: 0 when all its partitions have leaders, 1 when not yet, -ENOENT: no such topic.
-static int topic_ask(struct control *c, struct topic *t, struct kp_metadata_response *resp)
+static int topic_ask(struct control *c, struct client_to to, const struct topic *t,
+                     struct kp_metadata_response *resp)
 {
     struct kp_metadata_request_metadata_request_topic one = {.name = kp_str_of(t->name)};
     struct kp_metadata_request req = {.topics = &one, .topics_n = 1};
-    int rc = ask(c, ANY, KEY_METADATA, &req, resp);
+    int rc = ask(c, to, KEY_METADATA, &req, resp);
     if (rc)
         return rc;
     if (resp->topics_n != 1)
@@ -129,7 +146,18 @@ static int topic_ask(struct control *c, struct topic *t, struct kp_metadata_resp
     for (int32_t i = 0; i < resp->topics[0].partitions_n; i++)
         if (resp->topics[0].partitions[i].leader_id < 0)
             return 1;
-    return 0;
+    return resp->topics[0].partitions_n > 0 ? 0 : 1;
+}
+
+static int topic_await(struct control *c, struct client_to to, const struct topic *t,
+                       struct kp_metadata_response *resp)
+{
+    for (int tries = 0; pause_before(tries); tries++) {
+        int rc = topic_ask(c, to, t, resp);
+        if (rc != 1 && rc != -ENOENT)
+            return rc;
+    }
+    return fail(c, "topic %s: partitions have no leader after 30 s", t->name);
 }
 
 static int topic_take(struct control *c, uint32_t index, const struct kp_metadata_response *m)
@@ -156,30 +184,94 @@ static int topic_take(struct control *c, uint32_t index, const struct kp_metadat
     return 0;
 }
 
+// The topic's settings; NULL, with the reason in *why, if the cluster does not show them.
+static const existing_configs *configs_ask(struct control *c, const struct topic *t, const char **why)
+{
+    struct kp_describe_configs_request_describe_configs_resource topic = {
+        .resource_type = RESOURCE_TOPIC, .resource_name = kp_str_of(t->name), .configuration_keys_n = -1};
+    struct kp_describe_configs_request req = {.resources = &topic, .resources_n = 1};
+    struct kp_describe_configs_response resp;
+    int16_t e = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    for (int tries = 0; e == KERR_UNKNOWN_TOPIC_OR_PARTITION && pause_before(tries); tries++) {
+        arena_reset(&c->arena);
+        if (client_ask(c->client, ANY, KEY_DESCRIBE_CONFIGS, &req, &resp, &c->arena)) {
+            *why = client_error(c->client);
+            return NULL;
+        }
+        e = resp.results_n == 1 ? resp.results[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
+    }
+    *why = kerr_name(e);
+    return e ? NULL : &resp.results[0];
+}
+
+static int topic_configs(struct control *c, uint32_t index, bool created)
+{
+    struct run *run = c->run;
+    const struct topic *t = &run->cluster.topics[index];
+    bool check = !created && run->plan->topic_config[0];
+    const char *why = NULL;
+    const existing_configs *found = check || index == 0 ? configs_ask(c, t, &why) : NULL;
+    if (!found)
+        return check ? fail(c,
+                            "topic %s exists, and its settings cannot be read (%s): remove topic.config, or "
+                            "choose another topic=NAME",
+                            t->name, why)
+                     : 0;
+    if (index == 0) {
+        struct sbuf text;
+        sbuf_init(&text);
+        existing_settings(found, &text);
+        snprintf(run->cluster.settings, sizeof(run->cluster.settings), "%s", sbuf_cstr(&text));
+        sbuf_free(&text);
+    }
+    return check ? existing_check_configs(run->plan, t->name, found, run->error, sizeof(run->error)) : 0;
+}
+
+static int topic_check(struct control *c, uint32_t index, const struct kp_metadata_response *m, bool created)
+{
+    struct run *run = c->run;
+    struct cluster *cl = &run->cluster;
+    uint32_t replicas = UINT32_MAX;
+    for (int32_t i = 0; i < m->topics[0].partitions_n; i++)
+        replicas = SL_MIN(replicas, (uint32_t)m->topics[0].partitions[i].replica_nodes_n);
+    cl->replicas = index ? SL_MIN(cl->replicas, replicas) : replicas;
+    int rc = existing_check_size(run->plan, cl->topics[index].name, cl->topics[index].parts_n, replicas,
+                                 run->error, sizeof(run->error));
+    return rc ? rc : topic_configs(c, index, created);
+}
+
 static int topic_prepare(struct control *c, uint32_t index)
 {
     struct topic *t = &c->run->cluster.topics[index];
     struct kp_metadata_response resp;
     bool created = false;
-    for (int tries = 0; tries < 300; tries++) {
-        int rc = topic_ask(c, t, &resp);
-        if (rc == 0) {
-            nodes_take(c->run, &resp);
-            return topic_take(c, index, &resp);
-        }
-        if (rc == -ENOENT && !created) {
-            if (!c->run->plan->create)
-                return fail(c, "topic %s does not exist (create=0)", t->name);
-            rc = topic_create(c, t);
-            created = true;
-        } else if (rc == 1 || rc == -ENOENT) {
-            rc = 0;
-            fiber_sleep(100000000);
-        }
-        if (rc)
-            return rc;
+    int rc = topic_ask(c, ANY, t, &resp);
+    if (rc == -ENOENT) {
+        if (!c->run->plan->create)
+            return fail(c, "topic %s does not exist on %s (create=0)", t->name, c->run->plan->brokers);
+        rc = topic_create(c, t, &created);
+        c->newest = t;
+        rc = rc ? rc : 1;
     }
-    return fail(c, "topic %s: partitions have no leader after 30 s", t->name);
+    if (rc == 1)
+        rc = topic_await(c, ANY, t, &resp);
+    if (rc)
+        return rc;
+    nodes_take(c->run, &resp);
+    rc = topic_take(c, index, &resp);
+    return rc ? rc : topic_check(c, index, &resp, created);
+}
+
+// Each broker learns of a new topic in its own time, and of topics in the order of their creation.
+static int brokers_await(struct control *c)
+{
+    const struct cluster *cl = &c->run->cluster;
+    struct kp_metadata_response resp;
+    int rc = 0;
+    for (uint32_t i = 0; c->newest && i < cl->nodes_n && !rc; i++)
+        rc = topic_await(c, (struct client_to){.route = CLIENT_NODE, .node = cl->nodes[i].id}, c->newest,
+                         &resp);
+    return rc;
 }
 
 // ---- leaders, offsets, producer ids -------------------------------------------------------------------------------
@@ -205,6 +297,22 @@ static int learn_versions(struct control *c)
     return 0;
 }
 
+// A leader that has just been named may not have opened its partition yet.
+static int offsets_ask(struct control *c, struct client_part *parts, uint32_t n, int64_t time)
+{
+    bool unknown = true;
+    for (int tries = 0; unknown && pause_before(tries); tries++) {
+        for (uint32_t i = 0; i < n; i++)
+            parts[i].time = time;
+        if (client_list_offsets(c->client, parts, n, false))
+            return fail(c, "ListOffsets: %s", client_error(c->client));
+        unknown = false;
+        for (uint32_t i = 0; i < n; i++)
+            unknown |= parts[i].error == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    return 0;
+}
+
 static int learn_offsets(struct control *c)
 {
     struct cluster *cl = &c->run->cluster;
@@ -214,10 +322,8 @@ static int learn_offsets(struct control *c)
     for (int end = 0; end < 2 && !rc; end++) {
         for (uint32_t i = 0; i < cl->parts_n; i++)
             parts[i] = (struct client_part){.topic = cl->topics[cl->parts[i].topic].name,
-                                            .partition = cl->parts[i].index,
-                                            .time = end ? CLIENT_LATEST : CLIENT_EARLIEST};
-        if (client_list_offsets(c->client, parts, cl->parts_n, false))
-            rc = fail(c, "ListOffsets: %s", client_error(c->client));
+                                            .partition = cl->parts[i].index};
+        rc = offsets_ask(c, parts, cl->parts_n, end ? CLIENT_LATEST : CLIENT_EARLIEST);
         for (uint32_t i = 0; i < cl->parts_n && !rc; i++) {
             if (parts[i].error)
                 rc = fail(c, "offsets of %s-%d: %s", parts[i].topic, parts[i].partition,
@@ -390,6 +496,7 @@ static int control_run(struct control *c)
     topics_name(c->run);
     for (uint32_t i = 0; i < c->run->cluster.topics_n && !rc; i++)
         rc = topic_prepare(c, i);
+    rc = rc ? rc : brokers_await(c);
     rc = rc ? rc : learn_versions(c);
     rc = rc ? rc : learn_offsets(c);
     rc = rc ? rc : coordinators(c);

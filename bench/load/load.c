@@ -2,69 +2,55 @@
 
 #include "bench/load/run.h"
 
-#include <argp.h>
+#include <errno.h>
+#include <stdarg.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
-#include "engine/client/security.h"
+#include "engine/base/text.h"
 #include "engine/io/fiber.h"
 #include "engine/io/make.h"
 
 enum { PREP_MEMORY = 4 << 20 };
 
-struct args {
-    struct plan *plan;
-    struct link_security *security;
-    const char *json;
-    bool quiet;
-    char err[4096];
-};
+static atomic_bool interrupted;
 
-enum { KEY_WORKLOAD = 'w', KEY_JSON = 'j', KEY_QUIET = 'q', KEY_CLIENT = 'X', KEY_KEYS = 0x100 };
-
-static const struct argp_option OPTIONS[] = {
-    {"workload", KEY_WORKLOAD, "FILE", 0, "Read keys from a file; later arguments win", 0},
-    {"json", KEY_JSON, "FILE", 0, "Write the whole result as JSON; - is standard output, without the summary",
-     0},
-    {"command-config", KEY_CLIENT, "FILE", 0, "A client's properties file, for TLS and the login", 0},
-    {"quiet", KEY_QUIET, NULL, 0, "No progress line", 0},
-    {"keys", KEY_KEYS, NULL, 0, "Print all keys and exit", 0},
-    {0}};
-
-static error_t parse(int key, char *arg, struct argp_state *state)
+void load_interrupt(void)
 {
-    struct args *a = state->input;
-    int rc = 0;
-    switch (key) {
-    case KEY_WORKLOAD:
-        rc = plan_load(a->plan, arg, a->err, sizeof(a->err));
-        break;
-    case KEY_CLIENT:
-        rc = link_security_load(a->security, arg, a->err, sizeof(a->err));
-        break;
-    case KEY_JSON:
-        a->json = arg;
-        break;
-    case KEY_QUIET:
-        a->quiet = true;
-        break;
-    case KEY_KEYS:
-        plan_print_keys(stdout);
-        exit(0);
-    case ARGP_KEY_ARG:
-        rc = strchr(arg, '=') ? plan_set_pair(a->plan, arg, a->err, sizeof(a->err))
-                              : plan_set_mode(a->plan, arg, a->err, sizeof(a->err));
-        break;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
-    if (rc) {
-        fprintf(stderr, "sluice bench: %s\n", a->err);
-        exit(2);
-    }
-    return 0;
+    interrupted = true;
+}
+
+bool load_interrupted(void)
+{
+    return interrupted;
+}
+
+void load_say(const char *fmt, ...)
+{
+    char text[4096];
+    struct sbuf shown;
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    sbuf_init(&shown);
+    text_show(&shown, text, strlen(text), NULL);
+    fprintf(stderr, "sluice bench: %s\n", sbuf_cstr(&shown));
+    sbuf_free(&shown);
+}
+
+int load_write(const char *path, const struct sbuf *text)
+{
+    FILE *f = strcmp(path, "-") ? fopen(path, "w") : stdout;
+    bool ok = f && fputs(sbuf_cstr(text), f) >= 0;
+    if (f && (f == stdout ? fflush(f) : fclose(f)))
+        ok = false;
+    if (!ok)
+        load_say("%s: %s", path, strerror(errno));
+    return !ok;
 }
 
 // ---- preparing ----------------------------------------------------------------------------------------------------
@@ -108,13 +94,13 @@ static bool preps_make(struct run *run, char *err, size_t cap)
     return pack_all(run, err, cap);
 }
 
-static int make_ios(struct io **ios, uint32_t n)
+static int make_ios(struct io **ios, uint32_t n, char *err, size_t cap)
 {
     struct io_made made;
     if (!io_make(&(struct io_config){.entries = 1024, .sockets = 16384}, ios, n, &made))
         return 0;
-    fprintf(stderr, "sluice bench: %s\n", made.err);
-    return -1;
+    snprintf(err, cap, "%s", made.err);
+    return 1;
 }
 
 static void raise_limits(void)
@@ -128,87 +114,68 @@ static void raise_limits(void)
 }
 
 // ---- running ------------------------------------------------------------------------------------------------------
-static int write_json(const struct conduct *c, const char *path)
+// The report states the topic as it is. Keys that depend on its size are checked again.
+static void plan_follow_topic(struct plan *p, struct run *run)
 {
-    struct sbuf b;
-    FILE *f = strcmp(path, "-") ? fopen(path, "w") : stdout;
-    if (!f) {
-        perror(path);
-        return 1;
-    }
-    sbuf_init(&b);
-    report_json(c, &b);
-    fputs(sbuf_cstr(&b), f);
-    sbuf_free(&b);
-    return (f == stdout ? fflush(f) : fclose(f)) ? 1 : 0;
+    char why[256];
+    p->partitions = run->cluster.topics[0].parts_n;
+    p->replication = run->cluster.replicas;
+    if (plan_check(p, why, sizeof(why)))
+        snprintf(run->error, sizeof(run->error),
+                 "topic %s exists with partitions=%lld, but %s: choose another topic=NAME",
+                 run->cluster.topics[0].name, (long long)p->partitions, why);
 }
 
-static int finish(struct conduct *c, const struct args *a)
+static int run_load(struct run *run, struct load *l)
 {
-    int rc = 0;
-    if (a->json)
-        rc = write_json(c, a->json);
-    if (!a->json || strcmp(a->json, "-"))
-        report_text(c, stdout);
-    return rc || stats_faults(&c->total) || stats_faults(&c->drained) ? 1 : 0;
-}
-
-static int run_load(struct run *run, const struct args *a)
-{
-    struct conduct *c = calloc(1, sizeof(*c));
     struct reactor *first = reactor_group_get(run->group, 0);
     uint32_t threads = (uint32_t)run->plan->threads;
-    SL_ASSERT(c && fiber_spawn(first, control_fiber, run, 512 << 10));
-    c->run = run;
-    c->quiet = a->quiet;
+    SL_ASSERT(fiber_spawn(first, control_fiber, run, 512 << 10));
     reactor_run_until(first, &run->ready);
-    int rc = 1;
-    if (run->error[0]) {
-        fprintf(stderr, "sluice bench: %s\n", run->error);
-    } else {
-        for (uint32_t i = 0; i < threads; i++)
-            run->workers[i] = worker_create(run, i);
-        SL_ASSERT(fiber_spawn(first, conduct_fiber, c, 512 << 10));
-        rc = reactor_group_run(run->group, false) ? 1 : finish(c, a);
-        for (uint32_t i = 0; i < threads; i++)
-            worker_destroy(run->workers[i]);
+    l->created = run->created;
+    if (!run->error[0])
+        plan_follow_topic(l->plan, run);
+    if (run->error[0] || interrupted) {
+        snprintf(l->err, sizeof(l->err), "%s", interrupted ? "interrupted" : run->error);
+        return 1;
     }
+    if (!l->done)
+        return 0;
+    struct conduct *c = calloc(1, sizeof(*c));
+    SL_ASSERT(c);
+    c->run = run;
+    c->quiet = l->quiet;
+    for (uint32_t i = 0; i < threads; i++)
+        run->workers[i] = worker_create(run, i);
+    SL_ASSERT(fiber_spawn(first, conduct_fiber, c, 512 << 10));
+    int rc = reactor_group_run(run->group, false);
+    if (rc)
+        snprintf(l->err, sizeof(l->err), "the generator's threads failed");
+    rc = rc ? 1 : l->done(c, l->arg);
+    for (uint32_t i = 0; i < threads; i++)
+        worker_destroy(run->workers[i]);
     free(c->rows);
     free(c);
     return rc;
 }
 
-int load_main(int argc, char **argv)
+int load_run(struct load *l)
 {
-    static const struct argp argp = {
-        OPTIONS,
-        parse,
-        "[MODE] [KEY=VALUE...]",
-        "Puts load on a Kafka broker and measures it.\v"
-        "Modes, which set keys: produce, consume, e2e, mixed, commit, txn, ramp. `--keys` lists the keys.",
-        NULL,
-        NULL,
-        NULL};
-    struct args a = {.plan = plan_new(), .security = link_security_new()};
     struct io *ios[RUN_THREADS_MAX] = {0};
-    argp_parse(&argp, argc, argv, ARGP_IN_ORDER, NULL, &a);
-    struct run run = {.plan = a.plan, .security = a.security};
-    if (plan_is_ramp(a.plan) && a.plan->rate == 0)
-        a.plan->rate = a.plan->ramp_from;
-    if (plan_check(a.plan, a.err, sizeof(a.err)) || link_security_finish(a.security, a.err, sizeof(a.err)) ||
-        !preps_make(&run, a.err, sizeof(a.err))) {
-        fprintf(stderr, "sluice bench: %s\n", a.err);
-        link_security_free(a.security);
-        plan_free(a.plan);
-        return 2;
-    }
+    struct run run = {.plan = l->plan, .security = l->security};
+    uint32_t n = (uint32_t)l->plan->threads;
+    int rc = 0;
+    if (plan_is_ramp(l->plan) && l->plan->rate == 0)
+        l->plan->rate = l->plan->ramp_from;
     raise_limits();
-    uint32_t n = (uint32_t)a.plan->threads;
-    int rc = make_ios(ios, n) ? 1 : 0;
+    if (plan_check(l->plan, l->err, sizeof(l->err)) || !preps_make(&run, l->err, sizeof(l->err)))
+        rc = 2;
+    if (!rc)
+        rc = make_ios(ios, n, l->err, sizeof(l->err));
     if (!rc) {
         run.group = reactor_group_create(n, ios, 64, NULL);
         SL_ASSERT(run.group);
-        rc = run_load(&run, &a);
+        rc = run_load(&run, l);
         reactor_group_destroy(run.group);
     }
     for (uint32_t i = 0; i < n; i++)
@@ -217,7 +184,5 @@ int load_main(int argc, char **argv)
     for (uint32_t i = 0; i < run.preps_n; i++)
         prep_free(run.preps[i]);
     cluster_free(&run.cluster);
-    link_security_free(a.security);
-    plan_free(a.plan);
     return rc;
 }

@@ -1,8 +1,34 @@
-// `sluice bench`: a load generator for any Kafka broker. See plan.h for what it can do, run.h for how.
+// The load generator behind `sluice bench`, for any Kafka broker. See plan.h for what it can do, run.h for how.
+// Call it from a thread without a reactor, one run at a time.
 #ifndef SLUICE_BENCH_LOAD_LOAD_H
 #define SLUICE_BENCH_LOAD_LOAD_H
 
-// argv[0] is "sluice bench". Returns 0; 1: the run failed or what was read is wrong; 2: called wrongly.
-int load_main(int argc, char **argv);
+#include "bench/load/plan.h"
+
+struct conduct;
+struct link_security;
+
+struct load {
+    struct plan *plan;              // `partitions` and `replication` become what the topic has
+    struct link_security *security; // finished
+    bool quiet;                     // no progress on standard error
+    // Gets the result, which lives until it returns; returns the exit status. NULL: only create and check the topics.
+    int (*done)(const struct conduct *c, void *arg);
+    void *arg;
+    bool created;   // out: a topic was created, or may have been
+    char err[1024]; // out: why `done` was not called
+};
+
+// Returns what `done` returned; or, with `err`, 1 if the run could not begin and 2 if the plan is wrong.
+int load_run(struct load *l);
+
+// Ends the current run within about a second, and later ones at once. Safe in a signal handler.
+void load_interrupt(void);
+bool load_interrupted(void);
+
+// Writes all of `text` to a file, or to standard output for "-". 0, or 1 after a message.
+int load_write(const char *path, const struct sbuf *text);
+// Prints "sluice bench: ..." on standard error, without control characters.
+__attribute__((format(printf, 1, 2))) void load_say(const char *fmt, ...);
 
 #endif

@@ -5,6 +5,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 enum kind { TEXT, COUNT, SIZE, REAL, FLAG, CHOICE };
 
@@ -21,14 +22,13 @@ struct key {
 #define AT(f) offsetof(struct plan, f)
 static const struct key KEYS[] = {
     {"name", TEXT, AT(name), 0, 0, "", NULL, "what the run is called in the report"},
-    {"brokers", TEXT, AT(brokers), 0, 0, "127.0.0.1:9092", NULL,
-     "host:port to begin with, several with commas"},
+    {"brokers", TEXT, AT(brokers), 0, 0, "localhost:9092", NULL,
+     "bootstrap servers, as -b; without it, those of -X, SLUICE_BROKERS or the current profile"},
     {"topic", TEXT, AT(topic), 0, 0, "bench", NULL, "topic name; with topics above 1, a prefix"},
     {"topics", COUNT, AT(topics), 1, 10000, "1", NULL, "number of topics"},
     {"partitions", COUNT, AT(partitions), 1, 100000, "1", NULL, "partitions of each topic"},
-    {"replication", COUNT, AT(replication), 1, 16, "1", NULL, "replication factor of topics that are made"},
-    {"topic.config", TEXT, AT(topic_config), 0, 0, "", NULL,
-     "settings of topics that are made: key=value,..."},
+    {"replication", COUNT, AT(replication), 1, 16, "1", NULL, "replication factor of each topic"},
+    {"topic.config", TEXT, AT(topic_config), 0, 0, "", NULL, "settings of each topic: key=value,..."},
     {"create", FLAG, AT(create), 0, 1, "1", NULL, "make topics that are missing"},
     {"producers", COUNT, AT(producers), 0, 10000, "0", NULL,
      "producers in all, a connection per broker each"},
@@ -120,6 +120,8 @@ static const struct key KEYS[] = {
     {"seed", COUNT, AT(seed), 0, 1e15, "1", NULL, "of keys, sizes and random spreads"},
 };
 
+_Static_assert(sizeof(KEYS) / sizeof(KEYS[0]) <= PLAN_KEYS_MAX, "plan.given is too short");
+
 static const struct {
     const char *name;
     const char *pairs[5];
@@ -140,7 +142,28 @@ struct plan *plan_new(void)
     SL_ASSERT(p);
     for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++)
         SL_ASSERT(plan_set(p, KEYS[i].name, KEYS[i].def, err, sizeof(err)) == 0);
+    memset(p->given, 0, sizeof(p->given));
     return p;
+}
+
+static void own_text(char **at)
+{
+    if (!*at)
+        return;
+    *at = strdup(*at);
+    SL_ASSERT(*at);
+}
+
+struct plan *plan_copy(const struct plan *p)
+{
+    struct plan *copy = malloc(sizeof(*copy));
+    SL_ASSERT(copy);
+    *copy = *p;
+    for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++)
+        if (KEYS[i].kind == TEXT)
+            own_text((char **)((char *)copy + KEYS[i].at));
+    own_text(&copy->set_by_mode);
+    return copy;
 }
 
 void plan_free(struct plan *p)
@@ -255,6 +278,7 @@ int plan_set(struct plan *p, const char *key, const char *value, char *err, size
     if (!k)
         return no_such_key(key, err, cap);
     void *at = (char *)p + k->at;
+    p->given[k - KEYS] = true;
     if (k->kind == TEXT)
         return set_text(at, value);
     if (k->kind != CHOICE)
@@ -266,6 +290,22 @@ int plan_set(struct plan *p, const char *key, const char *value, char *err, size
     }
     *(int64_t *)at = i;
     return 0;
+}
+
+bool plan_given(const struct plan *p, const char *key)
+{
+    const struct key *k = key_find(key);
+    SL_ASSERT(k);
+    return p->given[k - KEYS];
+}
+
+void plan_default(struct plan *p, const char *key, const char *value)
+{
+    char err[256];
+    if (plan_given(p, key))
+        return;
+    SL_ASSERT(plan_set(p, key, value, err, sizeof(err)) == 0);
+    p->given[key_find(key) - KEYS] = false;
 }
 
 // Cuts blanks off both ends, in place.
@@ -300,8 +340,10 @@ int plan_set_mode(struct plan *p, const char *mode, char *err, size_t cap)
     for (size_t i = 0; i < SL_ARRAY_LEN(MODES); i++) {
         if (strcmp(MODES[i].name, mode))
             continue;
+        struct plan before = *p;
         for (size_t k = 0; k < SL_ARRAY_LEN(MODES[i].pairs) && MODES[i].pairs[k]; k++)
             SL_ASSERT(plan_set_pair(p, MODES[i].pairs[k], err, cap) == 0);
+        memcpy(p->given, before.given, sizeof(p->given));
         return set_text(&p->set_by_mode, mode);
     }
     snprintf(err, cap, "%s: no such mode; allowed are produce, consume, e2e, mixed, commit, txn, ramp", mode);
@@ -319,16 +361,28 @@ static int load_line(struct plan *p, char *line, char *err, size_t cap)
     return plan_set_pair(p, line, err, cap);
 }
 
+static FILE *workload_open(const char *path)
+{
+    struct stat st;
+    bool found = stat(path, &st) == 0, directory = found && S_ISDIR(st.st_mode);
+    for (const struct plan_workload *w = plan_workloads; w->name && (!found || directory); w++)
+        if (!strcmp(w->name, path))
+            return fmemopen((void *)(uintptr_t)w->text, strlen(w->text), "r");
+    errno = EISDIR;
+    return directory ? NULL : fopen(path, "r");
+}
+
 int plan_load(struct plan *p, const char *path, char *err, size_t cap)
 {
     char line[4096], why[1024];
-    FILE *f = fopen(path, "r");
+    FILE *f = workload_open(path);
     int rc = 0, number = 0;
     if (!f) {
         rc = -errno;
-        snprintf(err, cap, "%s: %s", path, strerror(errno));
+        snprintf(err, cap, "%s: %s; --list-workloads lists the built-in workloads", path, strerror(-rc));
         return rc;
     }
+    p->from_workload = true;
     while (rc == 0 && fgets(line, sizeof(line), f)) {
         number++;
         rc = load_line(p, line, why, sizeof(why));
@@ -414,6 +468,34 @@ int plan_check(const struct plan *p, char *err, size_t cap)
 }
 
 // ---- printing -----------------------------------------------------------------------------------------------------
+void plan_topic_name(const struct plan *p, uint32_t index, char *out, size_t cap)
+{
+    if (p->topics == 1)
+        snprintf(out, cap, "%.240s", p->topic);
+    else
+        snprintf(out, cap, "%.240s-%u", p->topic, index);
+}
+
+const char *plan_acks_text(const struct plan *p)
+{
+    return p->acks == PLAN_ACKS_ALL ? "all" : p->acks == PLAN_ACKS_ONE ? "1" : "0";
+}
+
+void plan_print_workloads(FILE *out)
+{
+    for (const struct plan_workload *w = plan_workloads; w->name; w++) {
+        fprintf(out, "%s\n   ", w->name);
+        for (const char *line = w->text; *line; line += *line == '\n') {
+            bool shown = *line != '#' && *line != '\n' && strncmp(line, "name ", 5) != 0;
+            fputs(shown ? " " : "", out);
+            for (; *line && *line != '\n'; line++)
+                if (shown && *line != ' ')
+                    fputc(*line, out);
+        }
+        fputc('\n', out);
+    }
+}
+
 void plan_print_keys(FILE *out)
 {
     for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++) {

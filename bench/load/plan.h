@@ -15,6 +15,7 @@ enum plan_acks { PLAN_ACKS_ALL, PLAN_ACKS_ONE, PLAN_ACKS_NONE };
 enum plan_spread { PLAN_ROUND_ROBIN, PLAN_STICKY, PLAN_RANDOM, PLAN_ZIPF };
 enum plan_protocol { PLAN_CLASSIC, PLAN_CONSUMER };
 enum plan_verify { PLAN_VERIFY_NONE, PLAN_VERIFY_CRC, PLAN_VERIFY_RECORDS };
+enum { PLAN_KEYS_MAX = 96 };
 
 // Times are in the unit of the key's name; sizes in bytes; rates in records
 // (committers: offsets) per second over all of them.
@@ -36,10 +37,19 @@ struct plan {
     int64_t records, timeout_ms, seed;
     double ramp_p99_ms, ramp_from, ramp_to, ramp_step_s, late_ms;
     char *set_by_mode; // the mode's name, for the summary
+    bool from_workload;
+    bool given[PLAN_KEYS_MAX]; // by the key's place in the table
 };
+
+// The files of bench/workloads, built in. A NULL name ends the list.
+struct plan_workload {
+    const char *name, *text;
+};
+extern const struct plan_workload plan_workloads[];
 
 // Every key at its default.
 struct plan *plan_new(void);
+struct plan *plan_copy(const struct plan *p);
 void plan_free(struct plan *p);
 
 // Defaults of a mode: "produce", "consume", "e2e", "mixed", "commit", "txn" or "ramp". 0, or -EINVAL with `err` filled.
@@ -48,10 +58,16 @@ int plan_set_mode(struct plan *p, const char *mode, char *err, size_t cap);
 // One key. 0, or -EINVAL with `err` saying what is allowed.
 int plan_set(struct plan *p, const char *key, const char *value, char *err, size_t cap);
 
+// Whether the user set this key, on the command line or in a workload. Defaults and modes do not count.
+bool plan_given(const struct plan *p, const char *key);
+
+// Sets a key, to a valid value, unless it was given.
+void plan_default(struct plan *p, const char *key, const char *value);
+
 // `key=value`, blanks around both allowed. As plan_set.
 int plan_set_pair(struct plan *p, const char *pair, char *err, size_t cap);
 
-// A workload file of at most 64 KiB. 0, -EINVAL, or -errno; `err` names file and line.
+// A workload file, or else the built-in workload of that name. 0, -EINVAL, or -errno; `err` names file and line.
 int plan_load(struct plan *p, const char *path, char *err, size_t cap);
 
 // Rules between keys; call it last. 0, or -EINVAL with `err` filled.
@@ -65,6 +81,15 @@ bool plan_has_groups(const struct plan *p);
 
 // Whether the run looks for the highest rate.
 bool plan_is_ramp(const struct plan *p);
+
+// The name of topic `index` of the plan's `topics`.
+void plan_topic_name(const struct plan *p, uint32_t index, char *out, size_t cap);
+
+// "all", "1" or "0".
+const char *plan_acks_text(const struct plan *p);
+
+// The built-in workloads with their keys.
+void plan_print_workloads(FILE *out);
 
 // All keys with defaults and prose, for --help-keys.
 void plan_print_keys(FILE *out);

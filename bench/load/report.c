@@ -1,6 +1,10 @@
 // What the run says at its end: text for people, JSON for perf/compare.
 #include "bench/load/run.h"
 
+#include <string.h>
+
+#include "engine/base/text.h"
+
 static const double PERCENTS[] = {50, 75, 90, 95, 99, 99.9, 99.99};
 
 static double ms(uint64_t us)
@@ -20,7 +24,7 @@ static void hist_text(const char *name, const struct hist *h, FILE *out)
 
 // Time that the throughput counts: the measured window, or, when records or the end bound the run, to the
 // last answer.
-static double span(const struct conduct *c, bool producing)
+double report_seconds(const struct conduct *c, bool producing)
 {
     const struct run *run = c->run;
     uint64_t last = producing ? c->total.t_last_ack : c->total.t_last_read;
@@ -41,7 +45,7 @@ static double cpu_per_gb(const struct conduct *c)
     return gb > 0 ? c->cpu_s / gb : 0;
 }
 
-static bool was_late(const struct conduct *c)
+bool report_was_late(const struct conduct *c)
 {
     return c->total.late.count && ms(hist_percentile(&c->total.late, 99)) > c->run->plan->late_ms;
 }
@@ -62,7 +66,7 @@ static void faults_text(const struct stats *s, const char *when, FILE *out)
 static void produce_text(const struct conduct *c, FILE *out)
 {
     const struct stats *s = &c->total;
-    double t = span(c, true);
+    double t = report_seconds(c, true);
     fprintf(out,
             "produced   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s, %.1f KB a batch, %.1f "
             "batches a request\n",
@@ -78,7 +82,7 @@ static void produce_text(const struct conduct *c, FILE *out)
 static void commit_text(const struct conduct *c, FILE *out)
 {
     const struct stats *s = &c->total;
-    double t = span(c, true);
+    double t = report_seconds(c, true);
     fprintf(out, "committed  %llu offsets in %llu requests in %.3f s: %.0f offsets/s\n",
             (unsigned long long)s->acked, (unsigned long long)s->requests, t, rate((double)s->acked, t));
     hist_text("latency", &s->ack, out);
@@ -89,7 +93,7 @@ static void commit_text(const struct conduct *c, FILE *out)
 static void txn_text(const struct conduct *c, FILE *out)
 {
     const struct stats *s = &c->total;
-    double t = span(c, true);
+    double t = report_seconds(c, true);
     fprintf(out, "committed  %llu transactions of %llu records in %.3f s: %.0f transactions/s\n",
             (unsigned long long)s->requests, (unsigned long long)s->acked, t, rate((double)s->requests, t));
     hist_text("latency", &s->ack, out);
@@ -127,7 +131,7 @@ static void consume_text(const struct conduct *c, FILE *out)
 {
     static const char *const verified[] = {"offsets", "offsets and CRCs", "every record"};
     const struct stats *s = &c->total;
-    double t = span(c, false);
+    double t = report_seconds(c, false);
     fprintf(out, "consumed   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s; verified %s\n",
             (unsigned long long)s->read, (double)s->read_wire / 1e6, t, rate((double)s->read_wire / 1e6, t),
             rate((double)s->read, t), verified[c->run->plan->verify]);
@@ -138,9 +142,35 @@ static void consume_text(const struct conduct *c, FILE *out)
         groups_text(c, out);
 }
 
+static void target_text(const struct conduct *c, FILE *out)
+{
+    const struct plan *p = c->run->plan;
+    const struct cluster *cl = &c->run->cluster;
+    const char *id = cl->id[0] ? cl->id : "unknown";
+    struct sbuf b;
+    sbuf_init(&b);
+    sbuf_puts(&b, "target     ");
+    text_show(&b, p->brokers, strlen(p->brokers), NULL);
+    sbuf_puts(&b, ", cluster id ");
+    text_show(&b, id, strlen(id), NULL);
+    sbuf_printf(&b, ", %u broker%s\ntopic      ", cl->nodes_n, cl->nodes_n == 1 ? "" : "s");
+    text_show(&b, p->topic, strlen(p->topic), NULL);
+    if (cl->topics_n > 1)
+        sbuf_printf(&b, "-* (%u topics)", cl->topics_n);
+    sbuf_printf(&b, ": %u partition%s, replication %u", cl->parts_n, cl->parts_n == 1 ? "" : "s",
+                cl->replicas);
+    if (p->producers)
+        sbuf_printf(&b, ", acks=%s", plan_acks_text(p));
+    sbuf_puts(&b, cl->settings[0] ? ", " : "");
+    text_show(&b, cl->settings, strlen(cl->settings), NULL);
+    fprintf(out, "%s\n", sbuf_cstr(&b));
+    sbuf_free(&b);
+}
+
 void report_text(const struct conduct *c, FILE *out)
 {
     const struct plan *p = c->run->plan;
+    target_text(c, out);
     if (p->producers)
         produce_text(c, out);
     if (p->committers)
@@ -158,7 +188,7 @@ void report_text(const struct conduct *c, FILE *out)
         fprintf(out, "ramp       %.0f records/s with p99 <= %g ms\n", c->ramp_best, p->ramp_p99_ms);
     scrape_text(&c->before, &c->after, out);
     fprintf(out, "generator  %.2f s of CPU, %.3f s a GB\n", c->cpu_s, cpu_per_gb(c));
-    if (was_late(c))
+    if (report_was_late(c))
         fprintf(
             out,
             "WARNING: the generator itself was late: its p99 is %.3f ms (late.ms=%g); latencies include it\n",
@@ -264,16 +294,31 @@ static void steps_json(const struct conduct *c, struct sbuf *out)
     sbuf_puts(out, "]");
 }
 
+static void target_json(const struct conduct *c, struct sbuf *out)
+{
+    const struct cluster *cl = &c->run->cluster;
+    sbuf_puts(out, ", \"target\": {\"address\": ");
+    text_json(out, c->run->plan->brokers, strlen(c->run->plan->brokers));
+    sbuf_puts(out, ", \"cluster_id\": ");
+    text_json(out, cl->id, strlen(cl->id));
+    sbuf_printf(out,
+                ", \"brokers\": %u, \"partitions\": %u, \"replication\": %u, \"topic_config\": ", cl->nodes_n,
+                cl->parts_n, cl->replicas);
+    text_json(out, cl->settings, strlen(cl->settings));
+    sbuf_puts(out, "}");
+}
+
 void report_json(const struct conduct *c, struct sbuf *out)
 {
     const struct stats *s = &c->total;
-    double tp = span(c, true), tc = span(c, false);
+    double tp = report_seconds(c, true), tc = report_seconds(c, false);
     sbuf_puts(out, "{\"plan\": ");
     plan_json(c->run->plan, out);
+    target_json(c, out);
     sbuf_printf(out,
                 ", \"seconds\": %.6f, \"generator_cpu_s\": %.6f, \"generator_cpu_s_per_gb\": %.6f, "
                 "\"generator_late\": %s",
-                c->seconds, c->cpu_s, cpu_per_gb(c), was_late(c) ? "true" : "false");
+                c->seconds, c->cpu_s, cpu_per_gb(c), report_was_late(c) ? "true" : "false");
     sbuf_printf(out,
                 ", \"produced\": {\"records\": %llu, \"bytes\": %llu, \"wire_bytes\": %llu, \"requests\": "
                 "%llu, \"batches\": %llu, "

@@ -44,6 +44,9 @@ struct group {
 };
 
 struct cluster {
+    char id[128];       // empty: it has none
+    char settings[512]; // of the first topic (existing_settings); empty: unknown
+    uint32_t replicas;  // the fewest that a partition has
     struct topic *topics;
     uint32_t topics_n;
     struct part *parts; // by topic, then index
@@ -73,8 +76,9 @@ struct run {
     uint64_t t_begin, t_measure, t_end; // ns; t_end 0: none
     int64_t wall_offset_us;             // wall clock minus monotonic
     struct worker *workers[RUN_THREADS_MAX];
-    char error[512]; // what made it fail
-    bool ready;      // control.c is through
+    char error[1024]; // what made it fail
+    bool created;     // a topic was created, or may have been
+    bool ready;       // control.c is through
 };
 
 struct producer;
@@ -226,6 +230,8 @@ void conduct_fiber(void *arg);
 void conduct_reply(struct service *s, const struct spsc_msg *m);
 
 // report.c
+double report_seconds(const struct conduct *c, bool producing); // that the throughput is divided by
+bool report_was_late(const struct conduct *c);
 void report_text(const struct conduct *c, FILE *out);
 void report_json(const struct conduct *c, struct sbuf *out);
 

@@ -1,8 +1,262 @@
-/* sluice bench: the load generator (bench/load). */
+/* sluice bench: the arguments of the load generator (bench/load), and the cluster that they name. */
+#include <argp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "bench/load/compare.h"
 #include "bench/load/load.h"
+#include "bench/load/run.h"
+#include "tools/cli/profile.h"
 #include "tools/sluice/command.h"
+
+enum { FILES_MAX = 16 };
+
+struct options {
+    struct plan *plan;
+    char *profile, *files[FILES_MAX]; // of -X
+    uint32_t files_n;
+    const char *json, *clusters[2];
+    uint32_t clusters_n;
+    bool quiet, comparing, compare_options;
+    struct compare_config compare;
+    char err[4096];
+};
+
+enum { OPT_KEYS = 0x100, OPT_LIST, OPT_ROUNDS, OPT_WARM, OPT_HTML };
+
+static const struct argp_option OPTIONS[] = {
+    {"brokers", 'b', "HOST:PORT,...", 0,
+     "Bootstrap servers, as brokers= (default: those of -X, then SLUICE_BROKERS, the current profile, "
+     "localhost:9092)",
+     0},
+    {"profile", 'P', "NAME", 0, "Use this profile from the configuration file", 0},
+    {"command-config", 'X', "FILE", 0,
+     "Client properties file: bootstrap.servers, security.protocol, ssl.*, sasl.*", 0},
+    {"workload", 'w', "NAME|FILE", 0, "Read keys from a built-in workload or a file; later arguments win", 0},
+    {"json", 'j', "FILE", 0, "Write the whole result as JSON; - is standard output, without the summary", 0},
+    {"quiet", 'q', NULL, 0, "No progress", 0},
+    {"keys", OPT_KEYS, NULL, 0, "Print all keys and exit", 0},
+    {"list-workloads", OPT_LIST, NULL, 0, "Print the built-in workloads and exit", 0},
+    {NULL, 0, NULL, 0, "Options of compare:", 1},
+    {"rounds", OPT_ROUNDS, "N", 0, "Measured runs of each load on each cluster (default: 3)", 1},
+    {"warm", OPT_WARM, "SECONDS", 0, "Unmeasured run of each load on each cluster (default: 10)", 1},
+    {"html", OPT_HTML, "FILE", 0, "Write a self-contained report with plots", 1},
+    {0}};
+
+static const char HELP[] = "Puts load on a Kafka cluster and measures it.\v"
+                           "Modes, which set keys: produce, consume, e2e, mixed, commit, txn, ramp. `--keys` "
+                           "lists the keys. The topic (default: bench) "
+                           "is created if it is missing, and stays. An existing one is refused if it "
+                           "contradicts partitions, replication or topic.config.\n"
+                           "\n"
+                           "`compare` runs the same load on two clusters in turn. A and B are bootstrap "
+                           "servers or profiles; -X applies to both. Without a "
+                           "mode or a workload it measures latency at 10,000 records a second (rate=), then "
+                           "the highest throughput, which can write many "
+                           "GB. It creates topics of its own, and deletes them afterwards.\n"
+                           "\n"
+                           "Times in the result, in ms:\n"
+                           "  latency     from when a record was due to its acknowledgement\n"
+                           "  service     from when its request was sent: latency without the\n"
+                           "              wait in the producer (linger, a full window)\n"
+                           "  late        how far the generator itself fell behind its schedule;\n"
+                           "              part of latency, and not the broker's doing\n"
+                           "  end-to-end  from when a record was due until a consumer has it\n"
+                           "\n"
+                           "Examples:\n"
+                           "  sluice bench produce -b kafka1:9092 topic=t12 partitions=12 producers=4\n"
+                           "  sluice bench e2e -P staging rate=5000 duration.s=30\n"
+                           "  sluice bench -w omb-simple duration.s=10\n"
+                           "  sluice bench compare old:9092 new:9092 replication=3 --html report.html";
+
+static int take_word(struct options *o, const char *word)
+{
+    if (strchr(word, '='))
+        return plan_set_pair(o->plan, word, o->err, sizeof(o->err));
+    if (!o->comparing && strcmp(word, "compare") == 0) {
+        o->comparing = true;
+        return 0;
+    }
+    if (o->comparing && o->clusters_n < 2) {
+        o->clusters[o->clusters_n++] = word;
+        return 0;
+    }
+    return plan_set_mode(o->plan, word, o->err, sizeof(o->err));
+}
+
+static int take_compare_option(struct options *o, int key, const char *text)
+{
+    char *end;
+    double value = strtod(text, &end);
+    bool number = *text && !*end;
+    o->compare_options = true;
+    if (key == OPT_HTML)
+        o->compare.html = text;
+    else if (key == OPT_WARM && number && value >= 0 && value <= 3600)
+        o->compare.warm_s = value;
+    else if (key == OPT_ROUNDS && number && value >= 1 && value <= COMPARE_ROUNDS_MAX &&
+             value == (uint32_t)value)
+        o->compare.rounds = (uint32_t)value;
+    else if (key == OPT_WARM)
+        return snprintf(o->err, sizeof(o->err), "--warm %s: must be a number of seconds from 0 to 3600",
+                        text);
+    else
+        return snprintf(o->err, sizeof(o->err), "--rounds %s: must be a whole number from 1 to %d", text,
+                        COMPARE_ROUNDS_MAX);
+    return 0;
+}
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct options *o = state->input;
+    int rc = 0;
+    switch (key) {
+    case 'b':
+        rc = plan_set(o->plan, "brokers", arg, o->err, sizeof(o->err));
+        break;
+    case 'P':
+        o->profile = arg;
+        break;
+    case 'X':
+        if (o->files_n == FILES_MAX)
+            argp_failure(state, CLI_WRONG, 0, "-X: at most %d files", FILES_MAX);
+        o->files[o->files_n++] = arg;
+        break;
+    case 'w':
+        rc = plan_load(o->plan, arg, o->err, sizeof(o->err));
+        break;
+    case 'j':
+        o->json = arg;
+        break;
+    case 'q':
+        o->quiet = true;
+        break;
+    case OPT_KEYS:
+        plan_print_keys(stdout);
+        exit(0);
+    case OPT_LIST:
+        plan_print_workloads(stdout);
+        exit(0);
+    case OPT_ROUNDS:
+    case OPT_WARM:
+    case OPT_HTML:
+        rc = take_compare_option(o, key, arg);
+        break;
+    case ARGP_KEY_ARG:
+        rc = take_word(o, arg);
+        break;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+    if (rc)
+        argp_failure(state, CLI_WRONG, 0, "%s", o->err);
+    return 0;
+}
+
+// Adds all files of -X, in order. False after a message.
+static bool finish_security(struct options *o, struct link_security *security)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < o->files_n && !rc; i++)
+        rc = link_security_load(security, o->files[i], o->err, sizeof(o->err));
+    if (!rc)
+        rc = link_security_finish(security, o->err, sizeof(o->err));
+    if (rc)
+        load_say("%s", o->err);
+    return !rc;
+}
+
+// Sets c->brokers and c->security as for every other command. False after a message.
+static bool find_cluster(struct options *o, struct cli *c)
+{
+    char *values[] = {plan_given(o->plan, "brokers") ? o->plan->brokers : NULL, o->profile,
+                      o->files_n ? o->files[o->files_n - 1] : NULL};
+    char *names[] = {"--brokers", "--profile", "--command-config"}, *words[2 * SL_ARRAY_LEN(names)];
+    int n = 0;
+    for (size_t i = 0; i < SL_ARRAY_LEN(names); i++) {
+        if (values[i]) {
+            words[n++] = names[i];
+            words[n++] = values[i];
+        }
+    }
+    c->args->common = cli_common;
+    if (!args_read(c->args, n, words)) {
+        load_say("%s", c->args->err);
+        return false;
+    }
+    return profile_brokers(c) && finish_security(o, c->security);
+}
+
+static int print_result(const struct conduct *c, void *arg)
+{
+    const struct options *o = arg;
+    int rc = 0;
+    if (o->json) {
+        struct sbuf json;
+        sbuf_init(&json);
+        report_json(c, &json);
+        rc = load_write(o->json, &json);
+        sbuf_free(&json);
+    }
+    if (!o->json || strcmp(o->json, "-") != 0)
+        report_text(c, stdout);
+    return rc || stats_faults(&c->total) || stats_faults(&c->drained) ? CLI_FAILED : CLI_OK;
+}
+
+static int run_one(struct options *o, struct cli *c)
+{
+    if (o->compare_options) {
+        load_say("--rounds, --warm and --html are options of `sluice bench compare A B`");
+        return CLI_WRONG;
+    }
+    if (!find_cluster(o, c))
+        return CLI_WRONG;
+    SL_ASSERT(plan_set(o->plan, "brokers", c->brokers, o->err, sizeof(o->err)) == 0);
+    struct load l = {
+        .plan = o->plan, .security = c->security, .quiet = o->quiet, .done = print_result, .arg = o};
+    int status = load_run(&l);
+    if (l.err[0])
+        load_say("%s", l.err);
+    return status;
+}
+
+static int run_compare(struct options *o, struct cli *c)
+{
+    struct compare_config *config = &o->compare;
+    bool ok = true;
+    if (o->clusters_n < 2 || o->profile || plan_given(o->plan, "brokers")) {
+        load_say(
+            "compare takes two clusters, each as HOST:PORT or a profile's name, and no -b, -P or brokers=");
+        return CLI_WRONG;
+    }
+    for (int side = 0; side < 2 && ok; side++) {
+        config->security[side] = link_security_new();
+        config->brokers[side] = cli_brokers_of(c, o->clusters[side], config->security[side]);
+        ok = config->brokers[side] && finish_security(o, config->security[side]);
+    }
+    config->json = o->json;
+    config->quiet = o->quiet;
+    int status = ok ? compare_run(config, o->plan) : CLI_WRONG;
+    for (int side = 0; side < 2; side++)
+        link_security_free(config->security[side]);
+    return status;
+}
 
 int command_bench(int argc, char **argv)
 {
-    return load_main(argc, argv);
+    static const struct argp argp = {.options = OPTIONS,
+                                     .parser = parse,
+                                     .args_doc = "[MODE] [KEY=VALUE...]\ncompare A B [MODE] [KEY=VALUE...]",
+                                     .doc = HELP};
+    struct options o = {.plan = plan_new(), .compare = {.rounds = 3, .warm_s = 10}};
+    argp_parse(&argp, argc, argv, ARGP_IN_ORDER, NULL, &o);
+    struct cli c = {.args = calloc(1, sizeof(*c.args))};
+    SL_ASSERT(c.args);
+    arena_init(&c.arena, 0);
+    int status = o.comparing ? run_compare(&o, &c) : run_one(&o, &c);
+    link_security_free(c.security);
+    arena_free(&c.arena);
+    free(c.args);
+    plan_free(o.plan);
+    return status;
 }

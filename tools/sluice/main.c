@@ -11,7 +11,8 @@
 #include "tools/sluice/command.h"
 
 const struct cli_program command_programs[] = {
-    {"bench", "[MODE] [KEY=VALUE...]", "benchmark a broker's throughput and latency", command_bench},
+    {"bench", "[compare A B] [MODE] [KEY=VALUE...]",
+     "benchmark a cluster's throughput and latency, or compare two", command_bench},
     {"crash-check", "[OPTIONS] DIRECTORY",
      "kill a broker on this disk repeatedly, and verify that acknowledged records survive",
      command_crash_check},

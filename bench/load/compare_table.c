@@ -1,0 +1,224 @@
+// The table of a comparison: its rows, and their form for a terminal.
+#include "bench/load/compare.h"
+
+#include <string.h>
+
+#include "engine/base/sort.h"
+#include "engine/base/text.h"
+
+// Medians closer than this are no difference: histograms resolve 1.6 %.
+static const double LEVEL = 1.02;
+
+static const struct {
+    const char *label;
+    bool higher_is_better;
+} METRICS[COMPARE_METRICS] = {
+    [COMPARE_MB_PER_S] = {"produced MB/s", true},
+    [COMPARE_RECORDS_PER_S] = {"produced records/s", true},
+    [COMPARE_READ_MB_PER_S] = {"consumed MB/s", true},
+    [COMPARE_P50_MS] = {"latency p50 ms", false},
+    [COMPARE_P99_MS] = {"latency p99 ms", false},
+    [COMPARE_P999_MS] = {"latency p99.9 ms", false},
+    [COMPARE_E2E_P50_MS] = {"end-to-end p50 ms", false},
+    [COMPARE_E2E_P99_MS] = {"end-to-end p99 ms", false},
+};
+
+static int ascending(const void *a, const void *b)
+{
+    double x = *(const double *)a, y = *(const double *)b;
+    return (x > y) - (x < y);
+}
+
+struct compare_spread compare_spread_of(const double *values, uint32_t n)
+{
+    double sorted[COMPARE_ROUNDS_MAX];
+    SL_ASSERT(n >= 1 && n <= COMPARE_ROUNDS_MAX);
+    memcpy(sorted, values, n * sizeof(*values));
+    sl_sort(sorted, n, sizeof(*sorted), ascending);
+    return (struct compare_spread){(sorted[(n - 1) / 2] + sorted[n / 2]) / 2, sorted[0], sorted[n - 1]};
+}
+
+// ---- rows -----------------------------------------------------------------------------------------------------------
+struct rows {
+    const struct comparison *c;
+    compare_row_fn row;
+    void *arg;
+};
+
+static void emit(const struct rows *r, enum compare_row kind, const char *label, const char *a, const char *b)
+{
+    r->row(r->arg, kind, (const char *const[COMPARE_CELLS]){label, a, b, "", ""});
+}
+
+static void emit_counts(const struct rows *r, const char *label, uint32_t a, uint32_t b)
+{
+    char text[2][16];
+    snprintf(text[0], sizeof(text[0]), "%u", a);
+    snprintf(text[1], sizeof(text[1]), "%u", b);
+    emit(r, COMPARE_FACT, label, text[0], text[1]);
+}
+
+static const char *verdict(struct compare_spread a, struct compare_spread b, bool higher_is_better)
+{
+    bool b_higher = b.low > a.high && b.median > a.median * LEVEL,
+         a_higher = a.low > b.high && a.median > b.median * LEVEL;
+    if (!a_higher && !b_higher)
+        return "no clear difference";
+    return b_higher == higher_is_better ? "B is better" : "A is better";
+}
+
+static void emit_figure(const struct rows *r, const struct compare_load *load, enum compare_metric metric)
+{
+    struct compare_spread spreads[2];
+    char text[2][96], ratio[32] = "-";
+    bool several = r->c->rounds > 1;
+    for (int side = 0; side < 2; side++) {
+        struct compare_spread s = spreads[side] =
+            compare_spread_of(load->sides[side].values[metric], r->c->rounds);
+        int digits = s.median >= 100 ? 0 : s.median >= 10 ? 1 : s.median >= 1 ? 2 : 3;
+        if (several)
+            snprintf(text[side], sizeof(text[side]), "%.*f (%.*f-%.*f)", digits, s.median, digits, s.low,
+                     digits, s.high);
+        else
+            snprintf(text[side], sizeof(text[side]), "%.*f", digits, s.median);
+    }
+    if (spreads[0].high == 0 && spreads[1].high == 0)
+        return;
+    bool both = spreads[0].median > 0 && spreads[1].median > 0;
+    if (both)
+        snprintf(ratio, sizeof(ratio), "%.2f", spreads[1].median / spreads[0].median);
+    const char *better =
+        several && both ? verdict(spreads[0], spreads[1], METRICS[metric].higher_is_better) : "";
+    r->row(r->arg, COMPARE_FIGURE,
+           (const char *const[COMPARE_CELLS]){METRICS[metric].label, text[0], text[1], ratio, better});
+}
+
+static void emit_warning(const struct rows *r, const struct compare_load *load, int side, uint32_t rounds,
+                         const char *what)
+{
+    char text[512];
+    snprintf(text, sizeof(text), "Warning: %.200s, %c, %u of %u rounds: %s.", load->name, "AB"[side], rounds,
+             r -> c -> rounds, what);
+    if (rounds)
+        emit(r, COMPARE_NOTE, text, "", "");
+}
+
+static void emit_notes(const struct rows *r)
+{
+    const struct comparison *c = r->c;
+    char text[128];
+    snprintf(text, sizeof(text),
+             "Medians of %u alternating rounds (lowest-highest). Overlapping ranges are no clear difference.",
+             c->rounds);
+    emit(r, COMPARE_NOTE, c->rounds > 1 ? text : "One round shows no spread: use --rounds 3 or more.", "",
+         "");
+    emit(r, COMPARE_NOTE,
+         "Brokers differ in what they acknowledge: by default Sluice syncs to disk first, and Apache Kafka "
+         "does not.",
+         "", "");
+    if (c->targets[0].cluster_id[0] && strcmp(c->targets[0].cluster_id, c->targets[1].cluster_id) == 0)
+        emit(r, COMPARE_NOTE, "Warning: A and B have the same cluster id, so they may be the same cluster.",
+             "", "");
+    for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n; load++) {
+        for (int side = 0; side < 2; side++) {
+            const struct compare_side *s = &load->sides[side];
+            emit_warning(r, load, side, s->late_rounds,
+                         "the generator itself was late, and latencies include that");
+            emit_warning(r, load, side, s->outage_rounds, "connections were lost or requests retried");
+            emit_warning(r, load, side, s->overloaded_rounds,
+                         "some records were never acknowledged, and latencies omit them");
+        }
+    }
+}
+
+static const char *or_unknown(const char *text)
+{
+    return text[0] ? text : "unknown";
+}
+
+void compare_rows(const struct comparison *c, compare_row_fn row, void *arg)
+{
+    const struct rows r = {c, row, arg};
+    const struct compare_target *a = &c->targets[0], *b = &c->targets[1];
+    row(arg, COMPARE_HEAD, (const char *const[COMPARE_CELLS]){"", "A", "B", "B/A", ""});
+    emit(&r, COMPARE_FACT, "address", a->address, b->address);
+    emit(&r, COMPARE_FACT, "cluster id", or_unknown(a->cluster_id), or_unknown(b->cluster_id));
+    emit_counts(&r, "brokers", a->brokers, b->brokers);
+    emit_counts(&r, "partitions", a->partitions, b->partitions);
+    emit_counts(&r, "replicas", a->replicas, b->replicas);
+    emit(&r, COMPARE_FACT, "acks", c->acks, c->acks);
+    // One setting a row keeps the columns narrow.
+    const char *label = "topic settings";
+    for (const char *rest[2] = {a->settings, b->settings}; *rest[0] || *rest[1]; label = "") {
+        char setting[2][sizeof(a->settings)];
+        for (int side = 0; side < 2; side++) {
+            size_t n = strcspn(rest[side], ",");
+            snprintf(setting[side], sizeof(setting[side]), "%.*s", (int)n, rest[side]);
+            rest[side] += n + (rest[side][n] == ',');
+        }
+        emit(&r, COMPARE_FACT, label, setting[0], setting[1]);
+    }
+    for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n; load++) {
+        emit(&r, COMPARE_SECTION, load->name, load->description, "");
+        for (int metric = 0; metric < COMPARE_METRICS; metric++)
+            emit_figure(&r, load, (enum compare_metric)metric);
+    }
+    emit_notes(&r);
+}
+
+// ---- for a terminal -------------------------------------------------------------------------------------------------
+struct layout {
+    struct sbuf *out;
+    uint32_t widths[COMPARE_CELLS];
+    bool in_notes;
+};
+
+static uint32_t show(struct sbuf *out, const char *text)
+{
+    uint32_t width = 0;
+    text_show(out, text, strlen(text), &width);
+    return width;
+}
+
+static void measure_row(void *arg, enum compare_row kind, const char *const cells[COMPARE_CELLS])
+{
+    struct layout *l = arg;
+    for (int i = 0; i < COMPARE_CELLS && kind != COMPARE_SECTION && kind != COMPARE_NOTE; i++) {
+        uint32_t width = show(l->out, cells[i]);
+        l->widths[i] = SL_MAX(l->widths[i], width);
+    }
+}
+
+static void print_row(void *arg, enum compare_row kind, const char *const cells[COMPARE_CELLS])
+{
+    struct layout *l = arg;
+    uint32_t gap = 0;
+    if (kind == COMPARE_SECTION || (kind == COMPARE_NOTE && !l->in_notes))
+        sbuf_putc(l->out, '\n');
+    l->in_notes = kind == COMPARE_NOTE;
+    if (kind == COMPARE_SECTION || kind == COMPARE_NOTE) {
+        show(l->out, cells[0]);
+        sbuf_puts(l->out, *cells[1] ? ": " : "");
+        show(l->out, cells[1]);
+    } else {
+        for (int i = 0; i < COMPARE_CELLS; i++) {
+            if (*cells[i]) {
+                sbuf_printf(l->out, "%*s", (int)gap, "");
+                gap = 0;
+            }
+            gap += l->widths[i] - show(l->out, cells[i]) + 3;
+        }
+    }
+    sbuf_putc(l->out, '\n');
+}
+
+void compare_text(const struct comparison *c, struct sbuf *out)
+{
+    struct sbuf scratch;
+    struct layout l = {.out = &scratch};
+    sbuf_init(&scratch);
+    compare_rows(c, measure_row, &l);
+    sbuf_free(&scratch);
+    l.out = out;
+    compare_rows(c, print_row, &l);
+}

@@ -1,0 +1,88 @@
+#include "bench/load/existing.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+enum { SOURCE_TOPIC = 1 }; // DescribeConfigs: set on the topic itself
+
+static int conflict(const char *topic, const char *key, const char *given, const char *found, char *err,
+                    size_t cap)
+{
+    snprintf(err, cap,
+             "topic %s exists with %s=%s, but %s=%s was given: choose another topic=NAME, or delete it "
+             "(`sluice topic delete %s`)",
+             topic, key, found, key, given, topic);
+    return -EINVAL;
+}
+
+static int check_count(const struct plan *p, const char *topic, const char *key, int64_t given,
+                       uint32_t found, char *err, size_t cap)
+{
+    char given_text[24], found_text[24];
+    if (!plan_given(p, key) || given == found)
+        return 0;
+    snprintf(given_text, sizeof(given_text), "%lld", (long long)given);
+    snprintf(found_text, sizeof(found_text), "%u", found);
+    return conflict(topic, key, given_text, found_text, err, cap);
+}
+
+int existing_check_size(const struct plan *p, const char *topic, uint32_t partitions, uint32_t replicas,
+                        char *err, size_t cap)
+{
+    int rc = check_count(p, topic, "partitions", p->partitions, partitions, err, cap);
+    return rc ? rc : check_count(p, topic, "replication", p->replication, replicas, err, cap);
+}
+
+// Brokers report values in their own spelling: 0.10 as 0.1, TRUE as true.
+static bool same_value(const char *a, const char *b)
+{
+    char *a_end, *b_end;
+    long double x = strtold(a, &a_end), y = strtold(b, &b_end);
+    return strcasecmp(a, b) == 0 || (*a && *b && !*a_end && !*b_end && x == y);
+}
+
+static int check_config(const char *topic, const char *key, const char *given, const existing_configs *found,
+                        char *err, size_t cap)
+{
+    char value[2048] = "(none)";
+    for (int32_t i = 0; i < found->configs_n; i++)
+        if (kp_str_eq(found->configs[i].name, kp_str_of(key)) && found->configs[i].value.n >= 0)
+            snprintf(value, sizeof(value), "%.*s", found->configs[i].value.n, found->configs[i].value.p);
+    return same_value(given, value) ? 0 : conflict(topic, key, given, value, err, cap);
+}
+
+int existing_check_configs(const struct plan *p, const char *topic, const existing_configs *found, char *err,
+                           size_t cap)
+{
+    char *copy = strdup(p->topic_config), *rest = NULL;
+    int rc = 0;
+    SL_ASSERT(copy);
+    for (char *pair = strtok_r(copy, ",", &rest); pair && !rc; pair = strtok_r(NULL, ",", &rest)) {
+        char *equals = strchr(pair, '=');
+        if (equals) {
+            *equals = 0;
+            rc = check_config(topic, pair, equals + 1, found, err, cap);
+        } else {
+            snprintf(err, cap, "topic.config=%s: must be key=value,...", p->topic_config);
+            rc = -EINVAL;
+        }
+    }
+    free(copy);
+    return rc;
+}
+
+void existing_settings(const existing_configs *found, struct sbuf *out)
+{
+    const char *comma = "";
+    for (int32_t i = 0; i < found->configs_n; i++) {
+        struct kp_str name = found->configs[i].name, value = found->configs[i].value;
+        bool durability =
+            kp_str_eq(name, kp_str_of("min.insync.replicas")) || kp_str_eq(name, kp_str_of("write.caching"));
+        if (value.n < 0 || (!durability && found->configs[i].config_source != SOURCE_TOPIC))
+            continue;
+        sbuf_printf(out, "%s%.*s=%.*s", comma, name.n, name.p, value.n, value.p);
+        comma = ",";
+    }
+}

@@ -1,0 +1,19 @@
+// A topic that exists already, against the keys that were given: a run must not report settings that it did not have. Pure.
+#ifndef SLUICE_BENCH_LOAD_EXISTING_H
+#define SLUICE_BENCH_LOAD_EXISTING_H
+
+#include "bench/load/plan.h"
+#include "proto/gen/describe_configs_response.h"
+
+typedef struct kp_describe_configs_response_describe_configs_result existing_configs;
+
+// Both return 0, or -EINVAL with `err` naming the key, what the topic has, and the remedy.
+int existing_check_size(const struct plan *p, const char *topic, uint32_t partitions, uint32_t replicas,
+                        char *err, size_t cap);
+int existing_check_configs(const struct plan *p, const char *topic, const existing_configs *found, char *err,
+                           size_t cap);
+
+// Appends "key=value,..." of the topic's own settings, and of those that decide what an acknowledgement means.
+void existing_settings(const existing_configs *found, struct sbuf *out);
+
+#endif

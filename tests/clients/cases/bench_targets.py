@@ -1,0 +1,132 @@
+"""`sluice bench` loads the cluster that was named and reports its topic as it is; `compare` measures two and cleans up."""
+
+import json
+import os
+import signal
+import subprocess
+import xml.etree.ElementTree as ET
+
+from lib import wire
+from lib.results import check, same
+from lib.wait import free_port, wait_until
+
+FEW = ["records=20", "duration.s=0", "drain.s=60"]
+
+
+def start(ctx, *args, **variables):
+    env = {k: v for k, v in os.environ.items() if k != "SLUICE_BROKERS"} | {"XDG_CONFIG_HOME": str(ctx.tmp.resolve())} | variables
+    return subprocess.Popen([ctx.build / "sluice", "bench", *args], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=env)
+
+
+def bench(ctx, *args, status=0, **variables):
+    """Standard output, and standard error."""
+    with start(ctx, *args, **variables) as p:
+        out, err = p.communicate(timeout=240)
+    same(status, p.returncode, f"exit status of {args}: {err}")
+    return out, err
+
+
+def topics(broker):
+    with wire.Connection(broker.host, broker.port) as c:
+        return sorted(name for name in c.metadata().topics if not name.startswith("__"))
+
+
+def records(broker, topic):
+    with wire.Connection(broker.host, broker.port) as c:
+        parts = c.metadata([topic]).topics[topic][1]
+        return sum(max(c.list_offset(topic, p, wire.LATEST)[2], 0) for p in range(len(parts)))
+
+
+def existing_topic(ctx, a):
+    load = ["produce", "-q", f"brokers={a.bootstrap}", "topic=there", *FEW]
+    bench(ctx, *load, "partitions=3", "topic.config=retention.ms=7200000")
+    for key, found in (("partitions=4", "partitions=3"), ("partitions=1", "partitions=3"), ("replication=3", "replication=1"),
+                       ("topic.config=write.caching=true", "write.caching=false"), ("topic.config=retention.ms=1", "retention.ms=7200000")):
+        _, err = bench(ctx, *load, key, status=1)
+        check(f"exists with {found}" in err and "sluice topic delete there" in err, f"{key}: {err}")
+    _, err = bench(ctx, "txn", "-b", a.bootstrap, "topic=there", status=1)
+    check("txn.partitions" in err, f"transactions over 8 of 3 partitions: {err}")
+    same(20, records(a, "there"), "records after the refused runs")
+    bench(ctx, *load, "partitions=3", "replication=1", "topic.config=retention.ms=7200000,cleanup.policy=delete")
+    result = json.loads(bench(ctx, *load, "-j", "-")[0])
+    same((3, 3, 1), (result["plan"]["partitions"], result["target"]["partitions"], result["target"]["replication"]), "the topic as found")
+    check("retention.ms=7200000" in result["target"]["topic_config"], f"settings: {result['target']}")
+    out, _ = bench(ctx, *load)
+    check(f"{a.bootstrap}, cluster id {result['target']['cluster_id']}" in out and "there: 3 partitions, replication 1" in out, out)
+
+
+def which_cluster(ctx, a, b):
+    client = ctx.tmp / "client.properties"
+    client.write_text(f"bootstrap.servers={b.bootstrap}\n")
+    ways = {  # the current profile is a
+        "profile": (a, [], {}),
+        "named-profile": (b, ["-P", "second"], {"SLUICE_BROKERS": a.bootstrap}),
+        "variable": (b, [], {"SLUICE_BROKERS": b.bootstrap}),
+        "file": (b, ["-X", client], {"SLUICE_BROKERS": a.bootstrap}),
+        "option": (a, ["-X", client, "-b", a.bootstrap], {"SLUICE_BROKERS": b.bootstrap}),
+        "key": (a, ["-X", client, f"brokers={a.bootstrap}"], {"SLUICE_BROKERS": b.bootstrap}),
+    }
+    for topic, (broker, args, variables) in ways.items():
+        result = json.loads(bench(ctx, "produce", "-q", "-j", "-", f"topic={topic}", *FEW, *args, **variables)[0])
+        same((broker.bootstrap, 20), (result["target"]["address"], records(broker, topic)), f"target and records by {topic}")
+
+
+def built_in_workload(ctx, a):
+    result = json.loads(bench(ctx, "-q", "-j", "-", "-b", a.bootstrap, "-w", "omb-simple", "warmup.s=0", *FEW)[0])
+    same((10, 20), (result["target"]["partitions"], records(a, "omb-simple")), "partitions and records")
+    check("omb-simple\n" in bench(ctx, "--list-workloads")[0], "omb-simple is not listed")
+
+
+def compare(ctx, a, b):
+    before, page, raw = (topics(a), topics(b)), ctx.tmp / "report.html", ctx.tmp / "report.json"
+    out, err = bench(ctx, "compare", a.bootstrap, "second", "--rounds=2", "--warm=5", "--html", page, "--json", raw, "partitions=2", *FEW)
+    same(list("ABBA" * 2), [line.split(", ")[1][0] for line in err.splitlines() if ": round " in line], "order of the runs")
+    same(4, err.count("warming"), "warm-up runs")
+    loads = json.loads(raw.read_text())["loads"]
+    ids = [loads[0][side][0]["target"]["cluster_id"] for side in "ab"]
+    rows = [line.split() for line in out.splitlines()]
+    for row in (["address", a.bootstrap, b.bootstrap], ["cluster", "id", *ids], ["partitions", "2", "2"], ["replicas", "1", "1"],
+                ["acks", "all", "all"]):
+        check(row in rows, f"no row {row}:\n{out}")
+    check(ids[0] != ids[1] and "same cluster" not in out, f"two clusters, one id: {out}")
+    for load, row in zip(loads, [row for row in rows if row[:2] == ["latency", "p99"]], strict=True):
+        sums = [sum(r["latency_us"]["p99"] for r in load[side]) for side in "ab"]
+        check(abs(float(row[7]) - sums[1] / sums[0]) < 0.006, f"{row} is not the ratio of {sums}")
+    same(4, len(list(ET.fromstring(page.read_text()).iter("svg"))), "plots")
+    same(before, (topics(a), topics(b)), "topics afterwards")
+
+
+def compare_ends_early(ctx, a, b):
+    before = (topics(a), topics(b))
+    with start(ctx, "compare", a.bootstrap, b.bootstrap, "e2e", "rate=50", "topics=2", "--warm=600") as p:
+        try:
+            wait_until(lambda: any(records(a, t) for t in topics(a) if "-compare-" in t), 60, "load on A")
+            p.send_signal(signal.SIGINT)
+            out, err = p.communicate(timeout=60)
+        finally:
+            p.kill()
+    same((130, ""), (p.returncode, out), f"exit status and output after Ctrl-C: {err}")
+    same(before, (topics(a), topics(b)), "topics after Ctrl-C")
+    _, err = bench(ctx, "compare", a.bootstrap, f"127.0.0.1:{free_port()}", *FEW, status=1)
+    check("B (127.0.0.1:" in err and "warming" not in err and "is left" not in err, f"B is down: {err}")
+    for wrong in (["consume"], ["create=0"], ["--rounds=0"], ["--warm=x"], ["--html", ctx.tmp / "none/x.html"],
+                  ["-b", a.bootstrap], ["acks=1"]):
+        bench(ctx, "compare", a.bootstrap, b.bootstrap, *FEW, *wrong, status=2)
+    bench(ctx, "compare", a.bootstrap, status=2)
+    same(before, (topics(a), topics(b)), "topics after failures")
+
+
+def run(ctx):
+    if ctx.kind != "sluice":  # the brokers need cluster ids that differ, and delete topics at once
+        return
+    a, b = ctx.broker(name="a"), ctx.broker(name="b")
+    (ctx.tmp / "sluice").mkdir()
+    profiles = f"first.bootstrap.servers={a.bootstrap}\nsecond.bootstrap.servers={b.bootstrap}\nprofile=first\n"
+    (ctx.tmp / "sluice/config").write_text(profiles)
+    ctx.results.run("bench_targets/existing-topic", lambda: existing_topic(ctx, a))
+    ctx.results.run("bench_targets/which-cluster", lambda: which_cluster(ctx, a, b))
+    ctx.results.run("bench_targets/built-in-workload", lambda: built_in_workload(ctx, a))
+    ctx.results.run("bench_targets/compare", lambda: compare(ctx, a, b))
+    ctx.results.run("bench_targets/compare-ends-early", lambda: compare_ends_early(ctx, a, b))
+    a.stop()
+    b.stop()

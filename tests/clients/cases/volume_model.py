@@ -1,0 +1,39 @@
+"""perf/volume: the model of a cloud volume keeps its limits, and leaves nothing behind."""
+
+import os
+import pathlib
+import subprocess
+
+from lib.results import check, same
+
+VOLUME = pathlib.Path(__file__).resolve().parents[3] / "perf/volume"
+# Only lower bounds on time: a busy machine makes the model slower, never faster.
+PROBE = """
+import mmap, os, sys, time
+fd = os.open(sys.argv[1] + "/probe", os.O_CREAT | os.O_WRONLY | os.O_DIRECT)
+for size, count in ((4096, 40), (1 << 20, 2)):
+    block, begin = mmap.mmap(-1, size), time.monotonic()
+    for _ in range(count):
+        os.write(fd, block)
+    print(time.monotonic() - begin)
+sys.exit(7)
+"""
+
+
+def limits_and_cleanup(root):
+    done = subprocess.run([VOLUME, root / "mnt", "python3", "-c", PROBE, root / "mnt"], capture_output=True, text=True, check=False,
+                          env=os.environ | {"IOPS": "100", "BYTES_PER_S": "4000000"}, timeout=120)
+    same(7, done.returncode, f"the command's exit status: {done.stderr}")
+    small, large = map(float, done.stdout.split())
+    check(small > 0.35, f"40 requests at 100 a second took {small} s")
+    check(large > 0.45, f"2 MiB at 4 MB a second took {large} s")
+    same([], list(root.iterdir()), "files left behind")
+    check(str(root) not in subprocess.run(["losetup", "--all"], capture_output=True, text=True, check=True).stdout, "a loop device is left")
+
+
+def run(ctx):
+    if os.geteuid() or not all(map(os.path.exists, ("/dev/fuse", "/dev/loop-control", "/usr/include/fuse3/fuse.h"))):
+        ctx.results.skip("volume_model", "needs root, /dev/fuse, loop devices and libfuse3-dev")
+        return
+    (root := ctx.tmp / "volume").mkdir()
+    ctx.results.run("volume_model/limits-and-cleanup", lambda: limits_and_cleanup(root))
