@@ -19,6 +19,8 @@
     X(RECYCLE_EARLY, "S5: a journal file is recycled before its logs' segments are synced")                  \
     X(DIRECT_NOT_AWAITED, "S7: the durable end does not wait for the segment's own bytes")                   \
     X(DIRECT_OVER_BLOCK, "S5: a direct write goes over a block that write-back wrote before")                \
+    X(HEAD_NOWHERE, "S2: the journal leaves out the head of a batch that its direct write does not include") \
+    X(REPLAY_REWRITES_HEAD, "S5: replay rewrites a block with a head that the journal does not have")        \
     X(CONFIRM_EARLY, "S2: direct bytes are confirmed before they are synced")                                \
     X(FENCE_LATE, "S3: files are deleted before the fence is durable")                                       \
     X(CRC_NOT_CHECKED, "S2: replay takes a group of this life without looking at its CRCs")                  \

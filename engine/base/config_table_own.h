@@ -47,8 +47,8 @@
       MEDIUM, READ_ONLY, USED, 0, "Most bytes of one commit group.") \
     X(SLUICE_DIRECT_MIN_BYTES, "sluice.direct.min.bytes", INT, "65536", RANGE(0, 1073741824), MEDIUM, \
       READ_ONLY, USED, 0, \
-      "Bytes of one partition in a commit group from which its large batches are written to the segment " \
-      "only, not to the journal as well; 0: never.") \
+      "When this many bytes of a partition wait for the disk, its batches of 8 KiB or more are written only to " \
+      "the segment, not also to the journal; 0: never.") \
     X(SLUICE_WRITEBACK_DIRTY_BYTES, "sluice.writeback.dirty.bytes", LONG, "67108864", \
       RANGE(65536, INT64_C(1) << 40), MEDIUM, READ_ONLY, USED, 0, \
       "Bytes held by the journal only, after which segments are written.") \

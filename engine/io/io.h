@@ -61,7 +61,7 @@ enum {
 };
 enum { IO_BLOCK = 4096 };
 // Flags of io_write.
-enum { IO_WRITE_DSYNC = 1u << 0 }; // RWF_DSYNC: durable when done (pwritev2(2))
+enum { IO_WRITE_DSYNC = 1u << 0, IO_WRITE_BUSY = 1u << 1 }; // see io_write
 // Flags of io_send.
 enum { IO_SEND_ZC = 1u << 0 }; // zero-copy: done runs twice, see IO_OP_MORE and IO_OP_NOTIF
 
@@ -155,7 +155,7 @@ static inline void io_read(struct io *io, struct io_op *op, io_file f, void *buf
 {
     io->vt->read(io, op, f, buf, len, pos);
 }
-// Writes up to `len` bytes at `pos`; with IO_WRITE_DSYNC they are durable when done says so.
+// Writes up to `len` bytes at `pos`. IO_WRITE_DSYNC: they are durable when done says so. IO_WRITE_BUSY, a hint: the disk has a long queue.
 static inline void io_write(struct io *io, struct io_op *op, io_file f, const void *buf, uint32_t len,
                             uint64_t pos, uint32_t flags)
 {

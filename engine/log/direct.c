@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { STUCK_MAX = 64, START_AT = 1 << 20, POLL_NS = 200 * 1000 };
+enum { STUCK_MAX = 64, START_AT = 1 << 20, START_BATCHES = 4, POLL_NS = 200 * 1000 };
+enum { BACKLOG_SPAN = 8 }; // appends over which a log's backlog is averaged
 
 struct direct {
     struct list_node node;  // on the log's list, in order
@@ -19,7 +20,7 @@ struct direct {
     int64_t before, end; // offsets
     uint32_t from, to;
     uint32_t at; // written up to here
-    uint32_t stuck;
+    uint32_t stuck, batches;
     uint64_t number;
     bool flying, done;
     bool waits;           // for space
@@ -79,20 +80,12 @@ static uint32_t range_from(const struct segment *s, uint32_t pos)
     return block >= written ? block : SL_ALIGN_UP(pos, (uint32_t)IO_BLOCK);
 }
 
-// Counts the log's bytes of each commit group.
-static bool mode(struct log *l, uint32_t bytes)
+// What a log has waiting for the disk is about what its next range would hold.
+static bool mode(struct log *l, const struct segment *s, uint32_t bytes)
 {
-    uint32_t min = l->env->direct.cfg.min;
-    uint64_t group = journal_open_sequence(l->env->journal);
-    if (group != l->group) {
-        if (l->group_bytes < min / 4)
-            l->direct = false;
-        l->group = group;
-        l->group_bytes = 0;
-    }
-    l->group_bytes += bytes;
-    if (l->group_bytes >= min)
-        l->direct = true;
+    uint64_t min = l->env->direct.cfg.min, backlog = s->size - log_durable_position(l, s);
+    l->backlog = l->direct ? l->backlog - l->backlog / BACKLOG_SPAN + backlog / BACKLOG_SPAN : backlog;
+    l->direct = backlog >= min || (l->direct && l->backlog >= min - min / 4);
     return l->direct && bytes >= DIRECT_BATCH_MIN;
 }
 
@@ -103,20 +96,24 @@ static bool by_chance(struct log *l)
     return coin & 1;
 }
 
-bool direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes)
+uint8_t direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes)
 {
     struct direct_env *d = &l->env->direct;
     uint32_t head, tail;
     if (!d->cfg.min)
-        return false;
-    bool wanted = mode(l, bytes);
+        return JE_INLINE;
+    bool wanted = mode(l, s, bytes);
     if (d->cfg.random)
         wanted = by_chance(l);
     if (!wanted || !jentry_edges(pos, bytes, &head, &tail))
-        return false;
+        return JE_INLINE;
     if (s->name != SEG_NAMED && !SL_CANARY(DIRECT_UNNAMED))
-        return false; // until its name is durable (S9)
-    return range_open(l, s) || (s->cov_n < DIRECT_COV_MAX && d->pool.in_use < DIRECT_OPEN_MAX);
+        return JE_INLINE; // until its name is durable (S9)
+    bool joins = range_open(l, s) != NULL;
+    if (!joins && (s->cov_n == DIRECT_COV_MAX || d->pool.in_use == DIRECT_OPEN_MAX))
+        return JE_INLINE;
+    bool head_in_range = joins || range_from(s, pos) < pos || SL_CANARY(HEAD_NOWHERE);
+    return head && head_in_range ? JE_EDGES | JE_HEADLESS : JE_EDGES;
 }
 
 // ---- opening ------------------------------------------------------------------------------------------------------------
@@ -160,6 +157,7 @@ void direct_add(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes, 
     cov_add(s, x->to, to);
     x->to = to;
     x->end = end;
+    x->batches++;
 }
 
 // ---- writing ------------------------------------------------------------------------------------------------------------
@@ -171,7 +169,8 @@ static void range_write(struct direct *x)
     uint32_t n = segment_iov(x->s, x->at, x->to, x->iov, DIRECT_IOV_MAX);
     SL_ASSERT(n > 0 && x->to <= x->s->allocated);
     x->op = (struct io_op){.done = range_done};
-    io_writev(reactor_io(env->r), &x->op, x->s->file, x->iov, n, x->at, IO_WRITE_DSYNC);
+    uint32_t flags = IO_WRITE_DSYNC | (journal_disk_is_busy(env->journal) ? IO_WRITE_BUSY : 0);
+    io_writev(reactor_io(env->r), &x->op, x->s->file, x->iov, n, x->at, flags);
 }
 
 static void range_start(struct direct *x)
@@ -297,11 +296,13 @@ static void range_done(struct io_op *op, int32_t res)
         range_over(x, rc);
 }
 
-// One range of a log in flight at a time, unless the next is large already: what comes meanwhile joins it.
+// One range of a log in flight at a time, unless the next is worth a request already: what comes meanwhile joins it.
 static bool may_start(const struct direct *x)
 {
     struct list_node *first = list_first(&x->l->directs);
-    return first == &x->node || newest(x->l) != x || x->to - x->from >= START_AT;
+    uint32_t size = x->to - x->from;
+    return first == &x->node || newest(x->l) != x || size >= START_AT ||
+           (x->batches >= START_BATCHES && size >= x->l->env->direct.cfg.min);
 }
 
 // What was not started when the directory failed never will be.
@@ -389,20 +390,20 @@ uint32_t direct_pass(struct segment *s, uint32_t durable)
 }
 
 // ---- recovery -----------------------------------------------------------------------------------------------------------
-// [0, bytes) of the batch into `p`, whose byte `head` lies at a block boundary: edges from the entry, blocks from the file. What
-// cannot be read is not known to be torn: an acknowledged batch may lie there.
+// [0, bytes) of the batch into `p`, which lies in its block of memory as the batch does in the file's: the edges that the entry
+// holds, the rest from the file. What cannot be read is not known to be torn: an acknowledged batch may lie there.
 static int batch_gather(struct segment *s, const struct store_entry *se, uint8_t *p, uint32_t bytes,
                         uint32_t head, uint32_t tail)
 {
     const struct jentry *e = &se->e;
-    uint32_t blocks = e->bytes - head - tail, want = 0;
-    if (bytes > head)
-        want = SL_MIN(SL_ALIGN_UP(bytes - head, (uint32_t)IO_BLOCK), blocks);
+    uint32_t from = SL_ALIGN_DOWN(e->position + head, (uint32_t)IO_BLOCK);
+    uint32_t to = SL_ALIGN_UP(e->position + SL_MIN(bytes, e->bytes - tail), (uint32_t)IO_BLOCK);
+    uint32_t want = bytes > head ? to - from : 0;
     int rc = segment_try_open(s);
     if (rc == -ENOENT)
         return -EBADMSG;
     if (!rc && want)
-        rc = fio_read(s->file, p + head, want, e->position + head);
+        rc = fio_read(s->file, p + ((int64_t)from - e->position), want, from);
     if (rc == -EIO && store_takes_unreadable(s->log->env->store))
         return -EBADMSG;
     if (rc >= 0 && (uint32_t)rc < want) // not there
@@ -410,17 +411,16 @@ static int batch_gather(struct segment *s, const struct store_entry *se, uint8_t
     if (rc < 0)
         return rc;
     memcpy(p, se->payload, head);
-    memcpy(p + head + blocks, se->payload + head, tail);
+    memcpy(p + e->bytes - tail, se->payload + head, tail);
     return 0;
 }
 
 int direct_check(struct segment *s, const struct store_entry *se, bool whole)
 {
     const struct jentry *e = &se->e;
-    uint32_t head, tail;
-    if (!jentry_edges(e->position, e->bytes, &head, &tail))
+    uint32_t head, tail, shift = e->position % IO_BLOCK;
+    if (!jentry_held_edges(e, &head, &tail))
         return -EBADMSG;
-    uint32_t shift = (IO_BLOCK - head) % IO_BLOCK;
     uint8_t *mem = aligned_alloc(IO_BLOCK, SL_ALIGN_UP(shift + e->bytes, (uint32_t)IO_BLOCK));
     if (!mem)
         return -ENOMEM;

@@ -8,6 +8,9 @@
 //      segment            |    |======= range ============|    |
 //                         a    from (or the block of a)   to   b
 //
+// Where the range includes the block of `a`, as it does for all but the first batch of a steady stream, the entry leaves the first
+// edge out (JE_HEADLESS). That halves what a 16 KB batch costs the journal, to an eighth of its size.
+//
 // How an acknowledged record could be lost, and why it is not:
 // - Told before it is there. A log's durable end passes a direct batch when its entry's group *and* its range are durable: the
 //   end is the lower of what the journal says and where the first unfinished range begins (direct_durable_end). Ranges end
@@ -16,6 +19,9 @@
 //   holds is in the journal, which is kept until a checkpoint has written the block, and that counts as written
 //   (segment->wb_end). Else the range begins at the next block, and write-back fills the one that was left out.
 //   The block of `b` is never written: the next range or write-back does.
+// - Recovery lays the edge before a headless batch over the block that they share, and a second power cut tears the head, which the
+//   journal does not have. Recovery does not write a last, partial block that already holds the journal's bytes (layer_flush). If it
+//   does not hold them, the range never ended, and the headless batch was not acknowledged.
 // - Write-back rewrites a range whose only copy is in the file, or writes an older version of its first block over it: it
 //   leaves out the blocks of segment->cov, the ranges opened and not yet passed by `flushed`, whole or in flight.
 // - A checkpoint recycles the journal's entries of batches that it did not write because the durable end stood before an
@@ -24,11 +30,12 @@
 // - After a crash a range is taken for whole that is not. Recovery reads each direct batch that is not confirmed and checks it
 //   against its entry; where one does not hold, the log ends. JE_CONFIRMED(log, offset) is added behind the completion of
 //   all ranges below `offset`, with the next append of any log of the shard; a checkpoint confirms what it tells of. Confirmed
-//   ones are not read but for the header; one that does not fit its entry refuses the start.
+//   ones are not read but for the header (of headless ones a sample); one that does not fit its entry refuses the start.
 //
-// Which batches: those of DIRECT_BATCH_MIN and more of a log that had env->direct.min bytes in one commit group, until a group has
-// less than a quarter of it; and those that are that large themselves. Never control batches, nor those of a segment whose name
-// is not durable yet (ahead.c).
+// Which batches: those of DIRECT_BATCH_MIN and more, from when their log has env->direct.min bytes that are not durable yet, until
+// that backlog has fallen to three quarters of it on average. A disk that keeps up leaves no backlog, and there the journal's one write
+// is the quicker way. On a saturated disk ranges queue, and grow while they wait. Never control batches, nor those of a segment
+// whose name is not durable yet (ahead.c).
 #ifndef SLUICE_ENGINE_LOG_DIRECT_H
 #define SLUICE_ENGINE_LOG_DIRECT_H
 
@@ -41,10 +48,10 @@ struct log_env;
 struct segment;
 
 enum {
-    DIRECT_BATCH_MIN = 16 << 10,
+    DIRECT_BATCH_MIN = 8 << 10,
     DIRECT_RANGE_MAX = 4 << 20, // a longer one is closed, and another opened
     DIRECT_IOV_MAX = 64,
-    DIRECT_OPEN_MAX = 16 // ranges of a shard: each costs a sync of its file; with more, batches go inline
+    DIRECT_OPEN_MAX = 1024 // ranges of a shard; with more, batches go inline
 };
 
 void direct_env_init(struct log_env *env, const struct direct_config *cfg);
@@ -53,8 +60,8 @@ void direct_env_destroy(struct direct_env *d);
 uint64_t direct_short_since(const struct direct_env *d);
 
 // Counts the published batch at [pos, pos + bytes) and chooses its way; once for every batch that is not a control
-// batch. True: direct_add follows.
-bool direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes);
+// batch. Returns the flags of its journal entry; with JE_EDGES, direct_add follows.
+uint8_t direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes);
 // `before`: the log's end before the batch; `end`: behind it.
 void direct_add(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes, int64_t before, int64_t end);
 // Once a turn: starts what may start. True if something was started.

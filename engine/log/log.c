@@ -472,16 +472,10 @@ static void journal_confirm_others(struct log_env *env)
 
 // The journal takes the bytes from the request, which are what was stored and warm in the cache; of a direct batch its edges.
 static uint64_t journal_batch(struct log *l, struct segment *s, uint32_t pos, const struct log_append *a,
-                              const struct batch_info *b, bool direct)
+                              const struct batch_info *b, uint8_t flags)
 {
-    struct iovec iov[2] = {{.iov_base = a->batch, .iov_len = a->bytes}};
-    uint32_t head = 0, tail = 0;
-    if (direct && jentry_edges(pos, a->bytes, &head, &tail)) {
-        iov[0].iov_len = head;
-        iov[1] = (struct iovec){.iov_base = a->batch + a->bytes - tail, .iov_len = tail};
-    }
     struct jentry e = {.type = JE_BATCH,
-                       .flags = direct ? JE_EDGES : JE_INLINE,
+                       .flags = flags,
                        .attributes = b->attributes,
                        .crc = b->crc,
                        .topic_id = l->topic_id,
@@ -498,6 +492,10 @@ static uint64_t journal_batch(struct log *l, struct segment *s, uint32_t pos, co
                        .max_timestamp = b->max_timestamp,
                        .leader_epoch = b->leader_epoch,
                        .record_count = b->record_count};
+    uint32_t head = a->bytes, tail = 0;
+    bool direct = jentry_held_edges(&e, &head, &tail);
+    struct iovec iov[2] = {{.iov_base = a->batch, .iov_len = head},
+                           {.iov_base = a->batch + a->bytes - tail, .iov_len = tail}};
     return journal_add(l->env->journal, &e, iov, direct ? 2 : 1);
 }
 
@@ -556,9 +554,9 @@ int log_append(struct log *l, struct log_append *a)
     journal_confirm(l);
     a->base_offset = b.base_offset;
     a->last_offset = b.base_offset + b.last_offset_delta;
-    bool direct = !(b.attributes & BATCH_ATTR_CONTROL) && direct_choose(l, s, pos, a->bytes);
-    a->sequence = journal_batch(l, s, pos, a, &b, direct);
-    if (direct)
+    uint8_t flags = b.attributes & BATCH_ATTR_CONTROL ? JE_INLINE : direct_choose(l, s, pos, a->bytes);
+    a->sequence = journal_batch(l, s, pos, a, &b, flags);
+    if (flags & JE_EDGES)
         direct_add(l, s, pos, a->bytes, l->appended.offset, a->last_offset + 1);
     l->last_sequence = a->sequence;
     l->appended = (struct log_mark){.offset = a->last_offset + 1, .seg = s, .pos = s->size};

@@ -57,9 +57,8 @@ struct log {
     int64_t direct_end;            // all ranges below are whole and synced...
     int64_t confirmed;             // ...and the journal was told so
     struct list_node confirm_node; // on direct_env.unconfirmed, where it was not
-    uint64_t group;                // the commit group that its bytes are counted for, and they
-    uint64_t group_bytes;
-    bool direct; // large batches go direct now
+    uint64_t backlog;              // bytes that were not durable at its recent appends: a moving average
+    bool direct;                   // large batches go direct now
     struct list_node dirty_node;
     uint64_t dirty_since;
     uint64_t dirty_bytes;

@@ -313,6 +313,12 @@ static int settle_one(struct sweep *w, struct part *p)
     return log_aborted_sync(p->log);
 }
 
+// A log with direct writes in the disk's queue spends its turn waiting for them, so more logs have to wait side by side.
+static uint32_t checkpoint_flushers(const struct shard *s)
+{
+    return (uint32_t)SL_MIN(FLUSHERS + s->env.direct.pool.in_use, (size_t)FLUSHERS_STOP);
+}
+
 static int checkpoint_once(struct shard *s, uint64_t generation)
 {
     struct sbuf image;
@@ -320,7 +326,7 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
     sbuf_init(&image);
     int rc = image_begin(s, &image, &s->cfg.journal.life, generation + 1);
     if (!rc)
-        rc = sweep(s, FLUSHERS, checkpoint_one, &image, true);
+        rc = sweep(s, checkpoint_flushers(s), checkpoint_one, &image, true);
     if (!rc)
         rc = ckpt_finish(&image);
     if (!rc)

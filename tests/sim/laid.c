@@ -1,5 +1,6 @@
 // See laid.h. A log of three batches, all of them in the segment file and below the checkpoint's end; the journal has the
-// middle one only. After recovery the file holds all three as it did, and the log ends where it did.
+// middle one only. After recovery the file holds all three as it did, and the log ends where it did. Nothing
+// is written: a power cut could tear what the journal does not have.
 #include "tests/sim/laid.h"
 
 #include <stdio.h>
@@ -117,7 +118,9 @@ static void laid_fiber(void *arg)
     int rc = write_log(x);
     if (rc)
         run_fail(x->r, "laid bytes: %s", strerror(-rc));
+    uint64_t written = sim_world_stats(x->r->w)->bytes_written;
     recover(x);
+    bool rewritten = sim_world_stats(x->r->w)->bytes_written != written;
     rc = fio_read_file(LAID_LOG, 1 << 20, &now, &n);
     if (rc || n < x->size)
         run_fail(x->r, "laid bytes: the segment has %zu bytes of %u: %s", n, x->size, strerror(-rc));
@@ -125,6 +128,8 @@ static void laid_fiber(void *arg)
         if (memcmp(now + x->pos[k], x->batch[k], x->bytes[k]) != 0)
             run_fail(x->r, "laid bytes: batch %u of %u, at position %u, is not what it was", k + 1, BATCHES,
                      x->pos[k]);
+    if (rewritten)
+        run_fail(x->r, "laid bytes: a block was written again that the journal holds only a part of");
     free(now);
     x->done = true;
 }

@@ -302,6 +302,7 @@ static struct canary_story story_of(enum sl_canary c)
     case SL_CANARY_UNREADABLE_IS_TORN:
         return (struct canary_story){.with = WITHOUT_FAULTS, .within = 1000};
     case SL_CANARY_DIRECT_OVER_BLOCK:
+    case SL_CANARY_HEAD_NOWHERE:
     case SL_CANARY_CONFIRM_EARLY:
     case SL_CANARY_DIRECT_NOT_AWAITED:
     case SL_CANARY_DIRECT_UNNAMED:

@@ -86,7 +86,8 @@ static uint32_t open_sockets(const struct broker *b)
     return (uint32_t)SL_MAX(limit - open_segments(b->cfg) - own, limit / 8);
 }
 
-enum { DIRECT_FLYING = 8 }; // direct writes of a shard at a time
+// Direct writes of a shard at a time. Each spends half of its time waiting for the file system's journal, with no bytes to move.
+enum { DIRECT_FLYING = 32 };
 
 // The cleaner's keys are the cluster's to change (kafka-configs), too: what is set in the metadata holds after a start as well.
 static void cleaner_settings(const struct broker *b, const struct config *c, struct shard_config *sc)

@@ -130,7 +130,7 @@ static bool lay_entry(const struct store_entry *se, uint8_t *p)
     }
     if (e->type != JE_BATCH)
         return true;
-    if (e->flags & JE_EDGES && jentry_edges(e->position, e->bytes, &head, &tail)) {
+    if (jentry_held_edges(e, &head, &tail)) {
         memcpy(p + e->position, se->payload, head);
         memcpy(p + e->position + e->bytes - tail, se->payload + head, tail);
     }

@@ -67,6 +67,10 @@ void up_read(struct io *io, struct io_op *op, io_file f, void *buf, uint32_t len
 // A write that is prepared, to the kernel.
 static void write_issue(struct uring *u, struct io_op *op, uint32_t fl)
 {
+    // Submitting updates the file's time. On ext4 that blocks, non-blocking or not, while the file system's journal writes the inode,
+    // and that write waits in the disk's queue: so a worker of the kernel submits, not the reactor.
+    if (fl & IO_WRITE_BUSY)
+        up_of(op)->sqe_flags |= IOSQE_ASYNC;
     if (fl & IO_WRITE_DSYNC) {
         up_count(u, IO_CTR_DSYNC_WRITES);
         up_of(op)->kind = UK_SYNCED;

@@ -342,6 +342,12 @@ uint64_t journal_started_ns(const struct journal *j)
     return j->last_started_ns;
 }
 
+bool journal_disk_is_busy(const struct journal *j)
+{
+    static const uint64_t BUSY_NS = 8ull * 1000 * 1000;
+    return j->last_done_ns > j->last_started_ns + BUSY_NS;
+}
+
 const struct journal_stats *journal_get_stats(const struct journal *j)
 {
     return &j->stats;

@@ -31,7 +31,8 @@
 // Entry
 //   0  u8   type (enum jentry_type)
 //   1  u8   flags (1: inline, the payload follows; 0: the bytes are in the segment ("direct"); 2: direct, and what the batch
-//           has of its first and its last 4 KiB block, where it does not fill them, follows as the payload: see direct.h)
+//           has of its first and its last 4 KiB block, where it does not fill them, follows as the payload: see direct.h;
+//           6: the same, but only what it has of its last block follows)
 //   2  u16  batch attributes
 //   4  u32  crc: BATCH: the batch's own CRC32C (its bytes 21..end; bytes 0..20 are verified field by field against this
 //           entry); other types: CRC32C of the payload bytes (0 when there are none)
@@ -69,7 +70,7 @@ enum {
     JOURNAL_HEADER = 128,
     JOURNAL_ENTRY = 128,
     JOURNAL_VERSION = 1,
-    JOURNAL_VERSION_CLUSTERED = 2, // in the file `current` (store.h); groups are the same
+    JOURNAL_DATA_FORMAT = 3, // in the file `current` (store.h); each format can read those before it
     JOURNAL_SLOTS_MAX =
         4, // groups in flight at most: a group's sequence is at most this much beyond its durable-through
     JOURNAL_FILES_MAX = 64,
@@ -88,7 +89,11 @@ enum jentry_type {
         6, // the log is what the payload says, its part of a checkpoint; nothing earlier counts (rule S14)
     JE_WATERMARK = 7, // the high watermark has reached the last offset field
 };
-enum { JE_INLINE = 1u << 0, JE_EDGES = 1u << 1 };
+enum {
+    JE_INLINE = 1u << 0,
+    JE_EDGES = 1u << 1,
+    JE_HEADLESS = 1u << 2, // data format 3; only with JE_EDGES
+};
 
 struct jentry {
     uint8_t type;
@@ -126,7 +131,7 @@ struct journal_config {
     uint32_t max_group;
     uint32_t late_us;     // a second small group starts beside one in flight that is older than this
     uint32_t large_group; // bytes from which a second group may start at once
-    bool clustered;       // of a cluster's node: data format 2
+    bool clustered;       // of a cluster's node: it may have the entries of data format 2
 };
 
 // Called on the reactor when every group up to `sequence` is durable; in sequence order.
@@ -172,7 +177,7 @@ uint64_t journal_most_bytes(void);
 void journal_allow(struct journal *j, uint32_t bytes);
 
 // Adds an entry to the open group; `payload` is copied (JE_INLINE, JE_EDGES) from up to `n` pieces before it returns. For
-// JE_BATCH the pieces together are e->bytes long, or what jentry_edges says, and e->crc is the batch's; for the other types
+// JE_BATCH the pieces together are e->bytes long, or what jentry_held_edges says, and e->crc is the batch's; for the other types
 // the crc is computed here.
 // Returns the sequence of the group that will carry it. Requires journal_room, except that fences,
 // confirmations and epochs have reserved room and are always accepted: when even that is used up they wait in memory for
@@ -193,6 +198,8 @@ uint64_t journal_open_sequence(const struct journal *j);
 uint64_t journal_durable_sequence(const struct journal *j);
 // When the write of the last durable group began: monotonic ns.
 uint64_t journal_started_ns(const struct journal *j);
+// Whether that write took so long that the disk must have a queue (IO_WRITE_BUSY).
+bool journal_disk_is_busy(const struct journal *j);
 
 // Since when (monotonic ns) written blocks cannot be written again for want of space, as on file systems that copy on write; 0: they
 // can. What was added stays, and becomes durable when there is space. From when the program is asked to stop, or journal_expect_end, that
@@ -229,6 +236,8 @@ void jentry_encode(const struct jentry *e, uint8_t out[JOURNAL_ENTRY]);
 // Of a batch at [position, position + bytes): how many bytes lie before its first whole block, and behind its last one. False:
 // it has no whole block, or ends beyond 2^32.
 bool jentry_edges(uint32_t position, uint32_t bytes, uint32_t *head, uint32_t *tail);
+// Of a direct batch: how many bytes of its start and of its end are the entry's payload. False: the entry is of another kind.
+bool jentry_held_edges(const struct jentry *e, uint32_t *head, uint32_t *tail);
 // Whether the `bytes` at p are the batch that the entry tells of.
 bool jentry_batch_ok(const struct jentry *e, const uint8_t *p);
 // As far as its header goes, of which there are BATCH_HEADER_SIZE bytes at p.

@@ -180,12 +180,21 @@ bool jentry_edges(uint32_t position, uint32_t bytes, uint32_t *head, uint32_t *t
     return true;
 }
 
+bool jentry_held_edges(const struct jentry *e, uint32_t *head, uint32_t *tail)
+{
+    if (!(e->flags & JE_EDGES) || !jentry_edges(e->position, e->bytes, head, tail))
+        return false;
+    if (e->flags & JE_HEADLESS)
+        *head = 0;
+    return true;
+}
+
 uint64_t jentry_payload_len(const struct jentry *e)
 {
     uint32_t head, tail;
     if (e->flags & JE_INLINE)
         return e->bytes;
-    return e->flags & JE_EDGES && jentry_edges(e->position, e->bytes, &head, &tail) ? head + tail : 0;
+    return jentry_held_edges(e, &head, &tail) ? head + tail : 0;
 }
 
 // A batch's bytes 0..20 lie outside its own CRC: each field there is compared with the entry.
@@ -206,11 +215,11 @@ static bool entry_ok(const struct jentry *e, const uint8_t *payload)
 {
     bool is_inline = (e->flags & JE_INLINE) != 0;
     uint32_t head, tail;
-    if (e->type < JE_BATCH || e->type > JE_WATERMARK || (e->flags & ~(unsigned)(JE_INLINE | JE_EDGES)))
+    unsigned known = e->flags & JE_EDGES ? JE_EDGES | JE_HEADLESS : JE_INLINE;
+    if (e->type < JE_BATCH || e->type > JE_WATERMARK || (e->flags & ~known))
         return false;
     if (e->flags & JE_EDGES)
-        return e->type == JE_BATCH && !is_inline && e->bytes >= BATCH_HEADER_SIZE &&
-               jentry_edges(e->position, e->bytes, &head, &tail) &&
+        return e->type == JE_BATCH && e->bytes >= BATCH_HEADER_SIZE && jentry_held_edges(e, &head, &tail) &&
                crc32c(0, payload, head + tail) == e->edges_crc;
     if (e->edges_crc)
         return false;

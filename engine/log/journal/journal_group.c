@@ -231,5 +231,6 @@ void group_write(struct journal *j, struct jgrp *g)
     }
     SL_ASSERT(at == g->length && n > 0);
     g->op = (struct io_op){.done = journal_write_done};
-    io_writev(reactor_io(j->r), &g->op, g->file->f, g->iov, n, g->position + g->done, IO_WRITE_DSYNC);
+    uint32_t flags = IO_WRITE_DSYNC | (journal_disk_is_busy(j) ? IO_WRITE_BUSY : 0);
+    io_writev(reactor_io(j->r), &g->op, g->file->f, g->iov, n, g->position + g->done, flags);
 }

@@ -14,7 +14,7 @@
 //
 // The life in force is the one that <dir>/sluice.journal.d/current names; without that file there is none, whatever else
 // lies in the journal directory. `current` (little-endian):
-//   0  u64 magic "SLUICECU"; 8 u16 version (1); 10 u16 data format (1; 2 of a cluster's node); 12 u32 crc32c of all after byte
+//   0  u64 magic "SLUICECU"; 8 u16 version (1); 10 u16 data format (3; 1 and 2 are read as well); 12 u32 crc32c of all after byte
 //   16; 16 16B life id; 32 u32 shard count; 36 u32 zero; then per shard: u32 number of its first journal file (0).
 // A crash between any two steps leaves either the old life in force, with all its files, or the new one, whose
 // checkpoints say what recovery from the old one found; nothing of a new life is acknowledged before the rename is durable.

@@ -29,14 +29,13 @@ enum {
 };
 
 // ---- the file `current` ---------------------------------------------------------------------------------------------
-static size_t current_encode(uint8_t out[CURRENT_MAX], const struct sl_uuid *life, uint32_t shards,
-                             bool clustered)
+static size_t current_encode(uint8_t out[CURRENT_MAX], const struct sl_uuid *life, uint32_t shards)
 {
     size_t n = CURRENT_HEADER + (size_t)shards * CURRENT_SHARD;
     memset(out, 0, n);
     le64_store(out + C_MAGIC, CURRENT_MAGIC);
     le16_store(out + C_VERSION, CURRENT_VERSION);
-    le16_store(out + C_JOURNAL_VERSION, clustered ? JOURNAL_VERSION_CLUSTERED : JOURNAL_VERSION);
+    le16_store(out + C_JOURNAL_VERSION, JOURNAL_DATA_FORMAT);
     memcpy(out + C_LIFE, life->b, 16);
     le32_store(out + C_SHARDS, shards);
     le32_store(out + C_CRC, crc32c(0, out + C_LIFE, n - C_LIFE));
@@ -49,8 +48,7 @@ static int current_decode(const uint8_t *p, size_t n, struct sl_uuid *life, uint
         le32_load(p + C_CRC) != crc32c(0, p + C_LIFE, n - C_LIFE))
         return -EBADMSG;
     uint16_t format = le16_load(p + C_JOURNAL_VERSION);
-    if (le16_load(p + C_VERSION) != CURRENT_VERSION ||
-        (format != JOURNAL_VERSION && format != JOURNAL_VERSION_CLUSTERED))
+    if (le16_load(p + C_VERSION) != CURRENT_VERSION || format < 1 || format > JOURNAL_DATA_FORMAT)
         return -EPROTONOSUPPORT;
     memcpy(life->b, p + C_LIFE, 16);
     *shards = le32_load(p + C_SHARDS);
@@ -206,11 +204,11 @@ static int make_life(struct store *s, const struct journal_config *base, uint32_
     return rc ? rc : fio_sync_dir(s->journal_dir);
 }
 
-static int switch_life(struct store *s, uint32_t shards, const struct sl_uuid *life, bool clustered)
+static int switch_life(struct store *s, uint32_t shards, const struct sl_uuid *life)
 {
     uint8_t image[CURRENT_MAX];
     char path[STORE_PATH_MAX];
-    size_t n = current_encode(image, life, shards, clustered);
+    size_t n = current_encode(image, life, shards);
     store_journal_path(s, "current", path);
     return fio_write_file(path, image, n);
 }
@@ -229,7 +227,7 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
     rc = make_life(s, cfg, shards, begin, &life);
     if (rc)
         return store_error(rc, err, cap, "cannot make the journals in %s: %s", s->journal_dir, strerror(-rc));
-    rc = switch_life(s, shards, &life, cfg->clustered);
+    rc = switch_life(s, shards, &life);
     if (rc)
         return store_error(rc, err, cap, "cannot write %s/current: %s", s->journal_dir, strerror(-rc));
     s->life = life;

@@ -161,13 +161,13 @@ void recover_set_end(struct log *l, int64_t end)
 
 // ---- laying bytes ---------------------------------------------------------------------------------------------------------
 // A block as the file has it; what lies behind the end counts as zeros. One that cannot be read must not be written either: it may
-// hold what the journal does not have.
+// hold what the journal does not have. Returns the number of bytes that the file has of it, or -errno.
 static int read_block(struct layer *y, struct segment *s, uint32_t pos, uint8_t *out)
 {
     memset(out, 0, IO_BLOCK);
     int rc = fio_read(s->file, out, IO_BLOCK, pos);
     if (rc >= 0)
-        return 0;
+        return rc;
     memset(out, 0, IO_BLOCK);
     if (rc == -EIO && store_takes_unreadable(s->log->env->store))
         return 0;
@@ -205,9 +205,13 @@ int layer_flush(struct layer *y)
         int rc = read_block(y, y->seg, upto - IO_BLOCK, block);
         if (SL_CANARY(ZERO_PADDED_REPLAY))
             memset(block, 0, IO_BLOCK);
+        // The rest of the block may be the head of a batch that the journal does not have (S5, direct.h).
+        if (rc >= (int)in && !memcmp(block, y->buf + (y->end - y->start - in), in) &&
+            !SL_CANARY(REPLAY_REWRITES_HEAD))
+            upto -= IO_BLOCK;
         memcpy(y->buf + (y->end - y->start), block + in, IO_BLOCK - in);
         free(block);
-        if (rc)
+        if (rc < 0)
             return rc;
     }
     int rc = layer_write(y, upto);
@@ -228,7 +232,14 @@ static int layer_begin(struct layer *y, struct segment *s, uint32_t pos)
     y->seg = s;
     y->start = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK);
     y->end = pos;
-    return pos != y->start ? read_block(y, s, y->start, y->buf) : 0;
+    rc = pos != y->start ? read_block(y, s, y->start, y->buf) : 0;
+    return SL_MIN(rc, 0);
+}
+
+void layer_skip_block(struct layer *y, const struct segment *s, uint32_t pos)
+{
+    if (y->seg == s && y->end == pos)
+        y->end = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK);
 }
 
 int layer_put(struct layer *y, struct segment *s, uint32_t pos, const uint8_t *p, uint32_t n)

@@ -56,6 +56,8 @@ struct layer {
 // Says which segment cannot be read, and where; returns rc.
 int recover_unreadable(const struct segment *s, uint32_t pos, int rc, char *err, size_t cap);
 int layer_put(struct layer *y, struct segment *s, uint32_t pos, const uint8_t *p, uint32_t n);
+// The block of `pos` is known to be whole and synced in the file: what was just put into it needs no I/O.
+void layer_skip_block(struct layer *y, const struct segment *s, uint32_t pos);
 int layer_flush(struct layer *y);
 void layer_free(struct layer *y);
 

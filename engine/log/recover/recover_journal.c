@@ -13,6 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+// The header of a headless batch costs a read: of those that are confirmed, one in so many is looked at.
+enum { HEADLESS_SAMPLE = 64 };
+
 struct recovery {
     struct log *l;
     struct recover_dir *dir;
@@ -22,6 +25,7 @@ struct recovery {
     int64_t ckpt_segment; // segments below are finished: nothing is laid there
     int64_t settled;      // nor below this one, by the fences
     int64_t confirmed;    // direct bytes of batches below are synced
+    uint32_t headless;    // confirmed batches of that kind so far
     bool cut;             // the log ended before the entries did
     bool changed;         // entries were laid, or files removed
     bool sync;            // not in a bulk
@@ -184,14 +188,21 @@ static int apply_batch(struct recovery *r, struct segment *s, const struct store
     return 0;
 }
 
+static bool is_confirmed(const struct recovery *r, const struct jentry *e)
+{
+    return e->last_offset < SL_MAX(r->confirmed, r->ckpt_end);
+}
+
 static int lay(struct recovery *r, struct segment *s, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
     uint32_t head, tail;
     if (e->flags & JE_INLINE)
         return layer_put(&r->layer, s, e->position, se->payload, e->bytes);
-    if (!(e->flags & JE_EDGES) || !jentry_edges(e->position, e->bytes, &head, &tail))
+    if (!jentry_held_edges(e, &head, &tail))
         return 0;
+    if (e->flags & JE_HEADLESS && is_confirmed(r, e) && !SL_CANARY(REPLAY_REWRITES_HEAD))
+        layer_skip_block(&r->layer, s, e->position);
     int rc = head ? layer_put(&r->layer, s, e->position, se->payload, head) : 0;
     return rc || !tail ? rc
                        : layer_put(&r->layer, s, e->position + e->bytes - tail, se->payload + head, tail);
@@ -201,9 +212,11 @@ static int lay(struct recovery *r, struct segment *s, const struct store_entry *
 static int check_direct(struct recovery *r, struct segment *s, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
-    bool confirmed = e->last_offset < SL_MAX(r->confirmed, r->ckpt_end);
+    bool confirmed = is_confirmed(r, e);
     if (!(e->flags & JE_EDGES) || (e->attributes & BATCH_ATTR_CONTROL))
         return broken(r, e, "is of a kind that is not known");
+    if (confirmed && e->flags & JE_HEADLESS && r->headless++ % HEADLESS_SAMPLE)
+        return 0;
     int rc = direct_check(s, se, !confirmed);
     if (rc == -EIO)
         return recover_unreadable(s, e->position, rc, r->err, r->cap);

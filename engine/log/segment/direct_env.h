@@ -10,7 +10,7 @@ struct log;
 struct log_env;
 
 struct direct_config {
-    uint32_t min;    // bytes of a log in a commit group from which its batches go direct; 0: none ever do
+    uint32_t min; // bytes of a log that wait for the disk, from which its batches go direct; 0: none ever do
     uint32_t flying; // ranges in flight at most
     bool random;     // simulation: any batch with a whole block goes either way by chance
 };

@@ -1,10 +1,11 @@
 """However a cluster came to be, it keeps its records when all nodes go down and one comes back with an empty disk."""
 
 import shutil
+import subprocess
 
-from lib import batch, readme, release
-from lib.cluster import BROKER, CONTROLLER, QUICK, Cluster, run, three
-from lib.results import same
+from lib import batch, golden_more, readme, release
+from lib.cluster import BROKER, CONTROLLER, LIMIT, QUICK, Cluster, run, three
+from lib.results import check, same
 from lib.traffic import java_load, under_load
 from lib.zookeeper_server import Server
 
@@ -131,5 +132,21 @@ def upgraded(ctx):
     c.same_replicas("steady")
 
 
+def downgraded(ctx):
+    """The last release refuses a journal of this build, whose entries it would take for a torn tail. After a clean stop it serves."""
+    old = release.build_of(release.FIRST_WITH_CLUSTERS, ctx.deps) / "sluiced"
+    broker = ctx.broker(golden_more.CONFIG)
+    golden_more.fill(broker, ctx.deps / "venv/bin/python")
+    broker.kill()
+    done = subprocess.run([old, *broker.command()[1:]], capture_output=True, text=True, check=False, timeout=LIMIT)
+    check(done.returncode == 1 and "was written by a newer version" in done.stderr, f"the release did not refuse: {done}")
+    broker.start()
+    broker.stop()
+    broker.binary = old
+    broker.start()
+    golden_more.verify(broker)
+    broker.stop()
+
+
 CASES = [grown, with_zookeeper]
-LONG = [formed, formatted, taken_over, upgraded]
+LONG = [formed, formatted, taken_over, upgraded, downgraded]

@@ -27,8 +27,7 @@ static int see(void *arg, const struct jgroup *g, const struct jentry *e, const 
     }
     if (e->flags & JE_EDGES) {
         uint32_t head, tail;
-        SL_ASSERT(jentry_edges(e->position, e->bytes, &head, &tail) && head < JOURNAL_BLOCK &&
-                  tail < JOURNAL_BLOCK);
+        SL_ASSERT(jentry_held_edges(e, &head, &tail) && head < JOURNAL_BLOCK && tail < JOURNAL_BLOCK);
         SL_ASSERT(payload >= b->from && payload + head + tail <= b->to);
         SL_ASSERT(crc32c(0, payload, head + tail) == e->edges_crc);
         return 0;

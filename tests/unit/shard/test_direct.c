@@ -72,6 +72,55 @@ static void around_the_journal(struct broker *b)
 }
 T_BOTH(around_the_journal, 7)
 
+// ---- batches of Java's default size ----------------------------------------------------------------------------------------
+enum { DEFAULT_BATCH = 16 * 1000, BURSTS = 40 };
+
+static const struct journal_stats *stats_of(const struct broker *b)
+{
+    return journal_get_stats(b->s->journal);
+}
+
+static void one_at_a_time(struct broker *b)
+{
+    for (int i = 0; i < 30; i++)
+        assert_int_equal(append(b, DEFAULT_BATCH, 1), 0);
+}
+
+static void backlog_comes_and_goes(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    c.segment_bytes = 64 << 20;
+    assert_int_equal(t_open(b, 0, "big", 1, &c), 0);
+    one_at_a_time(b);
+    assert_int_equal(stats_of(b)->direct_bytes, 0);
+    uint64_t before = stats_of(b)->inline_bytes;
+    for (int i = 0; i < BURSTS; i++)
+        burst(b, 16, DEFAULT_BATCH);
+    assert_in_range(stats_of(b)->inline_bytes - before, 0, BURSTS * 16 * DEFAULT_BATCH / 6);
+    one_at_a_time(b);
+    before = stats_of(b)->direct_bytes;
+    one_at_a_time(b);
+    assert_int_equal(stats_of(b)->direct_bytes, before);
+}
+
+// They are written once while they queue for the disk, and go through the journal while they do not. Recovery does not
+// go to the disk for each of them.
+static void default_batches(struct broker *b)
+{
+    direct_on(b);
+    b->cfg.journal.file_bytes = b->cfg.journal.first_file_bytes = 8 << 20; // no checkpoint
+    t_boot_ok(b);
+    t_run(b, backlog_comes_and_goes);
+    t_crash(b, true);
+    const struct sim_stats *st = sim_world_stats(b->w);
+    uint64_t requests = st->reads + st->writes;
+    t_boot_ok(b);
+    assert_in_range(st->reads + st->writes - requests, 0, BURSTS * 16 / 4);
+    t_run(b, verify);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(default_batches, 8)
+
 // ---- damage --------------------------------------------------------------------------------------------------------------
 static const char damaged_path[] = "/data/big-0/00000000000000000000.log";
 
@@ -96,7 +145,7 @@ static void count(struct broker *b)
 }
 
 // The last batch, which nothing confirmed, is torn: the log ends before it, and goes on from there.
-static void torn_is_the_end(struct broker *b)
+static void torn_at(struct broker *b, uint32_t position)
 {
     uint8_t junk[512];
     direct_on(b);
@@ -104,7 +153,7 @@ static void torn_is_the_end(struct broker *b)
     t_run(b, three);
     t_crash(b, true);
     memset(junk, 0xa5, sizeof(junk));
-    assert_int_equal(sim_disk_poke(b->host, damaged_path, 2 * BIG + BIG / 2, junk, sizeof(junk)), 0);
+    assert_int_equal(sim_disk_poke(b->host, damaged_path, position, junk, sizeof(junk)), 0);
     t_boot_ok(b);
     t_run(b, count);
     t_crash(b, false);
@@ -112,7 +161,19 @@ static void torn_is_the_end(struct broker *b)
     t_run(b, verify);
     assert_int_equal(t_stop(b), 0);
 }
+
+static void torn_is_the_end(struct broker *b)
+{
+    torn_at(b, 2 * BIG + BIG / 2);
+}
 T_SIM(torn_is_the_end, 3)
+
+// The block that it shares with the batch before it is torn: the journal restores that one's part, and has none of this one's.
+static void torn_shared_block(struct broker *b)
+{
+    torn_at(b, 2 * BIG);
+}
+T_SIM(torn_shared_block, 3)
 
 // The first batch was confirmed when the second came.
 static void confirmed_must_hold(struct broker *b)
@@ -232,7 +293,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T_BOTH_ENTRIES(around_the_journal), T_SIM_ENTRY(torn_is_the_end),  T_SIM_ENTRY(confirmed_must_hold),
-        T_SIM_ENTRY(confirmed_by_another),  T_SIM_ENTRY(readers_in_order),
+        T_SIM_ENTRY(confirmed_by_another),  T_SIM_ENTRY(readers_in_order), T_SIM_ENTRY(default_batches),
+        T_SIM_ENTRY(torn_shared_block),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
