@@ -73,6 +73,7 @@ static void fired(struct net *n, uint32_t from, const struct spsc_msg *m)
         if (w)
             w->fired(w, from, &f->keys[i]);
     }
+    fetch_on_changes(n, &f->changed);
     struct spsc_msg *ack = f->urgent ? reactor_send(n->r, from, SHARD_FIRED_ACK)
                                      : reactor_send_lazy(n->r, from, SHARD_FIRED_ACK);
     ack->u[0] = m->u[0];

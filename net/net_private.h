@@ -463,6 +463,7 @@ bool http_stopped(const struct net *n);
 void http_destroy(struct net *n);
 // fetch_session.c
 void fetch_sessions_destroy(struct net *n);
+void fetch_on_changes(struct net *n, const struct shard_changes *changed);
 // call.c
 void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m);
 // net.c

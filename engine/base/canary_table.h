@@ -60,6 +60,8 @@
     X(STALE_ROLE, "replication: appends that wait when the lead goes wait on")                               \
     X(SHRINK_BY_ANSWER, "replication: a replica counts as out of sync when the controller answers so")       \
     X(ONE_STOPS_ALL, "replication: a partition that cannot be stored holds up all of its fetcher")           \
+    X(CHANGE_NOT_REPORTED, "replication: a parked partition that changes stays out of its session")          \
+    X(FOLLOWER_STAYS_PARKED, "replication: a follower leaves a changed partition out of its fetch")          \
     X(TOMBSTONE_NOT_HELD, "replication: tombstones and markers go while a replica is out of sync")           \
     X(FIRST_BATCH_SKIPPED, "replication: a new leader takes a new producer's second batch first")            \
     X(DAMAGE_UNNOTICED, "replication: a leader goes on serving a damaged batch")                             \

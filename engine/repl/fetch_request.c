@@ -13,6 +13,8 @@ typedef struct kp_fetch_request_forgotten_topic out_forgotten;
 typedef struct kp_fetch_response_partition_data in_part;
 
 enum { BUSY_LOOK_MS = 5, REPAIR_LOOK_MS = 100, RANGES_MAX = 16, OFFSET_LATEST = -1, OFFSET_EARLIEST = -2 };
+// How often a request visits the parked partitions too: for a log start that local retention has moved, and a repair that is due again.
+enum { REFRESH_MS = 1000 };
 
 static void set_back(struct followed *t, const char *why)
 {
@@ -33,9 +35,9 @@ struct question {
     int32_t max_bytes;
 };
 
-static void *array(struct fetcher *f, size_t size)
+static void *array(struct fetcher *f, uint32_t n, size_t size)
 {
-    void *p = arena_alloc(&f->arena, (HASH_COUNT(f->by_key) + 1) * size);
+    void *p = arena_alloc(&f->arena, (n + 1) * size);
     if (!p)
         sl_panic("repl: out of memory for a fetch");
     return p;
@@ -59,12 +61,24 @@ static uint64_t due_at(struct followed *t, uint64_t now, struct follower_positio
     return t->not_before;
 }
 
+// It stays `asked`. A log start follows the leader's only in follower_position, some time after the response.
+static void maybe_park(struct followed *t)
+{
+    if (!t->in_sync || t->failures || t->sent.log_start < t->leader_start)
+        return;
+    t->parked = true;
+    list_remove(&t->node);
+    list_push_back(&t->f->parked, &t->node);
+}
+
 static void name_part(struct question *q, struct followed *t, const struct follower_position *at)
 {
     struct kp_fetch_request *m = q->m;
     if (t->in_session && t->sent_epoch == t->epoch && t->sent.offset == at->offset &&
-        t->sent.last_epoch == at->last_epoch && t->sent.log_start == at->log_start)
+        t->sent.last_epoch == at->last_epoch && t->sent.log_start == at->log_start) {
+        maybe_park(t);
         return;
+    }
     if (t->sent.offset != at->offset)
         t->failures = 0;
     t->in_session = true;
@@ -95,17 +109,34 @@ static void forget_part(struct question *q, struct followed *t)
         followed_free(t);
 }
 
-uint32_t round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
+// Returns how many partitions the request visits: those in `parts`.
+static uint32_t select_parts(struct fetcher *f, uint64_t now)
 {
-    struct question q = {.m = m,
-                         .parts = array(f, sizeof(out_part)),
-                         .forgotten = array(f, sizeof(int32_t)),
-                         .max_bytes = (int32_t)cfg_int(f->x->cfg, CFG_REPLICA_FETCH_MAX_BYTES)};
+    uint32_t count = 0;
+    if (!f->session_epoch || now - f->unparked_at >= REFRESH_MS * REPL_MS) {
+        f->unparked_at = now;
+        while (!list_empty(&f->parked))
+            followed_unpark(list_entry(list_last(&f->parked), struct followed, node));
+    }
+    list_foreach(n, &f->parts)
+    {
+        count++;
+    }
+    return count;
+}
+
+bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
+{
     uint64_t now = reactor_now(f->x->r);
-    uint32_t asked = 0;
+    uint32_t count = select_parts(f, now);
+    bool asked = !list_empty(&f->parked);
+    struct question q = {.m = m,
+                         .parts = array(f, count, sizeof(out_part)),
+                         .forgotten = array(f, count, sizeof(int32_t)),
+                         .max_bytes = (int32_t)cfg_int(f->x->cfg, CFG_REPLICA_FETCH_MAX_BYTES)};
     kp_fetch_request_init(m);
-    m->topics = array(f, sizeof(out_topic));
-    m->forgotten_topics_data = array(f, sizeof(out_forgotten));
+    m->topics = array(f, count, sizeof(out_topic));
+    m->forgotten_topics_data = array(f, count, sizeof(out_forgotten));
     m->session_id = f->session_id; // with epoch 0 it ends, and a new one begins
     m->session_epoch = f->session_epoch;
     *due = UINT64_MAX;
@@ -117,7 +148,7 @@ uint32_t round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
         t->in_session &= f->session_epoch != 0;
         t->out_of_range = false;
         t->asked = when <= now;
-        asked += t->asked;
+        asked |= t->asked;
         if (t->asked) {
             name_part(&q, t, &at);
         } else {
@@ -159,6 +190,7 @@ static void take_records(struct followed *t, const in_part *in)
 {
     struct fetcher *f = t->f;
     uint32_t bytes = (uint32_t)SL_MAX(in->records.n, 0);
+    t->leader_start = in->log_start_offset;
     follower_append(t->part, in->records.p, bytes, in->high_watermark, in->log_start_offset);
     if (!bytes) {
         t->failures = 0;
@@ -207,6 +239,8 @@ static bool ends_unverified(const struct followed *t, int64_t leader_start)
 
 static void take_part(struct followed *t, const in_part *in)
 {
+    if (!SL_CANARY(FOLLOWER_STAYS_PARKED))
+        followed_unpark(t);
     t->out_of_range = in->error_code == KERR_OFFSET_OUT_OF_RANGE;
     t->f->out_of_range |= t->out_of_range;
     if (t->out_of_range)

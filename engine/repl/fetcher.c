@@ -218,9 +218,25 @@ void followed_free(struct followed *t)
     free(t);
 }
 
+void followed_unpark(struct followed *t)
+{
+    if (!t->parked)
+        return;
+    t->parked = false;
+    list_remove(&t->node);
+    list_push_front(&t->f->parts, &t->node);
+}
+
+bool repl_visits(struct part *p)
+{
+    const struct followed *t = *replica_user(p);
+    return t && !t->parked;
+}
+
 void fetcher_free(struct fetcher *f)
 {
     HASH_CLEAR(hh, f->by_key);
+    list_splice_back(&f->parts, &f->parked);
     list_foreach_safe(n, &f->parts)
     {
         free(list_entry(n, struct followed, node));
@@ -245,6 +261,7 @@ static struct fetcher *fetcher_for(struct replicator *x, int32_t leader, uint32_
     *f = (struct fetcher){
         .x = x, .leader = leader, .lane = lane, .responded_at = reactor_now(x->r), .awake = true};
     list_init(&f->parts);
+    list_init(&f->parked);
     arena_init(&f->arena, REPL_ARENA_MAX);
     timer_init(&f->alarm, alarm_rings);
     peer_init(&f->peer, x->r, x->cfg, PEER_BROKER, "replica");
@@ -283,9 +300,11 @@ struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leade
         fetcher_remove(p);
         t = join(fetcher_for(x, leader, lane), p);
     }
+    followed_unpark(t);
     if (t->epoch == epoch)
         return t;
     t->epoch = epoch;
+    t->leader_start = 0;
     t->asked = false;
     t->not_before = t->failures = t->f->failures = 0;
     t->f->added_at = reactor_now(x->r);
@@ -302,6 +321,7 @@ void fetcher_remove(struct part *p)
     repair_cancel(t->f->x, p);
     follower_keep(p);
     settle(t);
+    followed_unpark(t);
     t->part = NULL;
     t->asked = false;
     if (--t->f->following == 0)
@@ -315,6 +335,8 @@ void fetcher_idle(struct part *p)
     if (!t)
         return;
     settle(t);
+    if (!SL_CANARY(FOLLOWER_STAYS_PARKED))
+        followed_unpark(t);
     if (!t->f->awaited)
         wake(t->f);
 }

@@ -24,4 +24,8 @@ void repl_hand_over(struct repl *x);
 // After the reactors have ended, before the shards are destroyed. NULL is allowed.
 void repl_destroy(struct repl *x);
 
+struct part;
+// For tests: whether the next request of a fetcher visits this replica. On its reactor's thread.
+bool repl_visits(struct part *p);
+
 #endif

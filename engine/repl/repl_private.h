@@ -67,6 +67,8 @@ struct followed {
     bool in_session; // with what was sent last:
     struct follower_position sent;
     int32_t sent_epoch;
+    bool parked; // in the session, and nothing has happened to it since `sent`: requests do not visit it
+    int64_t leader_start;   // the leader's log start, as last reported
     bool asked;             // the request under way has it, and it still follows in that epoch
     bool awaited;           // it appends what the last answer brought
     bool out_of_range;      // the last answer said so
@@ -83,6 +85,8 @@ struct fetcher {
     uint32_t lane;           // of num.replica.fetchers
     struct followed *by_key; // hash
     struct list_node parts;  // those that got records last are at the end
+    struct list_node parked; // the others
+    uint64_t unparked_at;    // when a request last visited all
     uint32_t following, awaited;
     bool out_of_range; // one of them is
     int32_t session_id, session_epoch;
@@ -125,6 +129,7 @@ void fetcher_idle(struct part *p);
 void fetcher_check_readers(struct part *p);
 void fetcher_free(struct fetcher *f);
 void followed_free(struct followed *t);
+void followed_unpark(struct followed *t); // whenever its position, its role or its state may change
 struct followed *fetcher_find(const struct fetcher *f, const struct sl_uuid *topic_id, int32_t partition);
 // How long to wait after so many failures in a row, in ns.
 uint64_t fetcher_backoff(const struct fetcher *f, uint32_t failures);
@@ -142,9 +147,9 @@ void repair_cancel(struct replicator *x, const struct part *p);
 
 // fetch_request.c
 struct kp_fetch_response;
-// Fills in the partitions and the session; `m` lives in the fetcher's arena. Returns how many partitions are asked for; with none
+// Fills in the partitions and the session; `m` lives in the fetcher's arena. Returns whether any partition is asked for; if not,
 // nothing has to be sent. *due: when one of the others may be; UINT64_MAX: there are none.
-uint32_t round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due);
+bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due);
 // Hands the answer to the partitions. False: the leader refused the request as a whole.
 bool round_take(struct fetcher *f, const struct kp_fetch_response *m);
 // Fiber. Finds out where the leader's logs lie for those that were out of range. 0 or -errno.

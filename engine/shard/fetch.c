@@ -104,8 +104,10 @@ static void part_of_replica(const struct fetch_run *run, struct part *p, struct 
         fp->urgent = fp->preferred >= 0;
         return;
     }
-    if (!run->w)
+    if (!run->w) {
         leader_on_fetch(p, who, fp);
+        fp->parked = leader_park(p, run->f, fp);
+    }
     log_get_ends(p->log, e);
     fp->high_watermark = e->high_watermark;
     fp->last_stable = e->last_stable;
@@ -144,7 +146,7 @@ static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch
     fp->high_watermark = fp->last_stable = fp->log_start = -1;
     fp->leader_epoch = -1;
     fp->log_end = fp->preferred = -1;
-    fp->diverging = fp->urgent = fp->under_min_isr = false;
+    fp->diverging = fp->urgent = fp->under_min_isr = fp->parked = false;
     struct part *p = shard_find(run->s, &fp->topic_id, fp->partition);
     fp->error = part_check(run, p, fp);
     if (!p)

@@ -193,9 +193,42 @@ void leader_withdraw(struct shard *front, const struct leader_proposal *q)
     advance(p);
 }
 
+// ---- parked partitions: docs/internals/replication.md ---------------------------------------------------------------------------
+static void unpark(struct part *p, struct progress *f)
+{
+    if (f->parked_session)
+        watch_report_change(p, f->parked_reactor, f->parked_session);
+    f->parked_session = 0;
+}
+
+void leader_unpark(struct part *p)
+{
+    for (uint32_t i = 0; i < p->replica->lead.peers_n; i++)
+        unpark(p, &p->replica->lead.peers[i]);
+}
+
+// Fetches also drive the ISR's growth and the high watermark, so neither may be outstanding. A late fetch of an abandoned session
+// can overwrite the follower's progress: the session that had parked the partition then has to state it again.
+bool leader_park(struct part *p, const struct shard_fetch *fetch, const struct shard_fetch_part *fp)
+{
+    struct progress *f = find(&p->replica->lead, fetch->who.broker);
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    bool parks = fp->may_park && f->is.in_sync && fp->fetch_offset == e.appended_end &&
+                 fp->fetch_offset == e.high_watermark;
+    if (!parks || f->parked_session != fetch->session || f->parked_reactor != fetch->from.reactor)
+        unpark(p, f);
+    if (parks) {
+        f->parked_session = fetch->session;
+        f->parked_reactor = fetch->from.reactor;
+    }
+    return parks;
+}
+
 // ---- metadata ---------------------------------------------------------------------------------------------------------------
 void leader_end(struct part *p)
 {
+    leader_unpark(p);
     list_remove(&p->replica->proposing);
     free(p->replica->lead.peers);
     p->replica->lead = (struct leading){0};
@@ -216,6 +249,7 @@ static void peers_renew(struct part *p, const struct replica_lead *lead)
     struct progress *peers = calloc(lead->peers_n + 1, sizeof(*peers));
     if (!peers)
         sl_panic("shard %u: out of memory for a partition's replicas", p->s->cfg.shard);
+    leader_unpark(p);
     for (uint32_t i = 0; i < lead->peers_n; i++) {
         const struct progress *was = find(x, lead->peers[i].id);
         if (was)
@@ -239,8 +273,10 @@ static void peer_update(struct part *p, struct progress *f, const struct replica
     f->is = *is;
     if (is->in_sync && !was.in_sync)
         f->current_until = reactor_now(p->s->r) + part_owner(p)->lag_ns;
-    if (is->broker_epoch != was.broker_epoch || (was.alive && !is->alive) || (was.in_sync && !is->in_sync))
+    if (is->broker_epoch != was.broker_epoch || (was.alive && !is->alive) || (was.in_sync && !is->in_sync)) {
         forget(f);
+        unpark(p, f);
+    }
 }
 
 void leader_update(struct part *p, const struct replica_lead *lead, bool begins)

@@ -39,6 +39,11 @@ struct log *replica_log(const struct part *p)
     return p->log;
 }
 
+const struct shard_use *replica_use(const struct part *p)
+{
+    return &p->use;
+}
+
 void **replica_user(struct part *p)
 {
     return &p->replica->user;

@@ -36,6 +36,7 @@ struct shard *replica_own(struct reactor *r, struct replica_owner *o);
 void replica_each(struct shard *front, void (*fn)(void *arg, struct part *p), void *arg);
 bool replica_leads(const struct part *p);
 struct log *replica_log(const struct part *p);
+const struct shard_use *replica_use(const struct part *p);
 void **replica_user(struct part *p); // a pointer of the owner's, NULL at first
 
 // ---- roles ------------------------------------------------------------------------------------------------------------------

@@ -15,6 +15,8 @@ struct progress {
     uint64_t current_until; // it has caught up lately enough until then
     uint64_t fetched_at;    // its last fetch,
     int64_t fetched_end;    // and the leader's durable end then
+    int32_t parked_session; // the fetch session that leaves this partition out until it changes; 0: none
+    uint32_t parked_reactor;
     struct reread reread;
     bool proposed;          // in the proposal, if there is one
     int64_t proposed_epoch; // its broker epoch when it was
@@ -80,6 +82,9 @@ void leader_end(struct part *p);
 int16_t leader_check_follower(const struct part *p, const struct shard_reader *who);
 // A fetch that has neither an error nor a divergence says what its follower has.
 void leader_on_fetch(struct part *p, const struct shard_reader *who, const struct shard_fetch_part *fp);
+// After leader_on_fetch. True: fetches like this one would change nothing, and the session gets a report when that ends.
+bool leader_park(struct part *p, const struct shard_fetch *f, const struct shard_fetch_part *fp);
+void leader_unpark(struct part *p); // reports the partition to all sessions that have parked it
 bool leader_holds_back(const struct part *p, const struct shard_reader *who);
 void leader_on_sent(struct part *p, uint32_t bytes);
 // The follower that a consumer of this rack should read `offset` from; -1: the leader.

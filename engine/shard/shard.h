@@ -121,7 +121,9 @@ struct shard_fetch_part {
     int32_t last_fetched_epoch;   // -1: none
     // Of a follower: where its log starts; and what it was told last, so that a change is worth an answer (INT64_MAX: not known).
     int64_t follower_start, told_start, told_high_watermark;
+    bool may_park; // the follower's session would leave it out of later fetches
     // out
+    bool parked; // it may: the next change is reported in shard_fired.changed
     int16_t error;
     int64_t high_watermark, last_stable, log_start;
     int64_t log_end;    // the durable one; with `to_end` the appended one, which it is about to reach
@@ -164,6 +166,7 @@ struct shard_fetch {
     bool read_committed;
     bool to_end; // reads beyond the high watermark, all that is durable: a coordinator that loads
     struct shard_reader who;
+    int32_t session; // id of the fetch session, for parts with may_park
     // nothing was returned before this request's parts: KIP-74 holds for its first non-empty part
     bool min_one;
     uint64_t watch_key; // 0: none
@@ -184,7 +187,16 @@ struct shard_fired_key {
     // fetch. It does so once, and again after a SHARD_SETTLE has said that its answer was read.
     bool again;
 };
+// Parked partitions that their sessions have to fetch again. The report may overtake the reply that says `parked`.
+struct shard_changes {
+    uint32_t n, cap;
+    struct shard_change {
+        struct sl_uuid topic_id;
+        int32_t partition, session;
+    } * at;
+};
 struct shard_fired {
+    struct shard_changes changed;
     uint32_t n, cap;
     bool urgent; // another one was in flight: the acknowledgement is to wake the shard
     struct shard_fired_key *keys;

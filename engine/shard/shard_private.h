@@ -106,6 +106,7 @@ struct fired_box {
     struct shard_fired out[2];
     bool in_flight[2];
     struct list_node fired; // struct watch
+    struct shard_changes changed;
 };
 
 // A shard's part in finding out how its directory is.
@@ -227,6 +228,7 @@ void watch_drop(struct shard *s, uint32_t from, uint64_t key);
 void watch_arrived(struct part *p, int64_t bytes); // high watermark moved
 void watch_durable(struct part *p, int64_t bytes); // durable end moved
 void watch_fire_part(struct part *p);              // its state changed
+void watch_report_change(struct part *p, uint32_t reactor, int32_t session);
 void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f);
 void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m);
 bool watch_flush(struct shard *s);

@@ -9,6 +9,8 @@
 // late as that, so that one answer carries all that came meanwhile; the notice brings it. What is not worth an answer after
 // all sends nothing: the watch waits on. If the answer has all there is, the watch goes on behind it, at most one answer ahead
 // of its reader: one who keeps up at the tail is brought everything without asking.
+//
+// The same messages report changes of partitions that followers' sessions have parked (leader_park).
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/vec.h"
@@ -149,8 +151,20 @@ void watch_register(struct shard *s, uint32_t from, const struct shard_fetch *f)
     watch_arm(s, w, f);
 }
 
+void watch_report_change(struct part *p, uint32_t reactor, int32_t session)
+{
+    struct shard_changes *c = &p->s->front->fired[reactor].changed;
+    if (SL_CANARY(CHANGE_NOT_REPORTED))
+        return;
+    if (!VEC_ROOM(c->at, c->n, c->cap))
+        sl_panic("shard %u: out of memory for changed partitions", p->s->cfg.shard);
+    c->at[c->n++] = (struct shard_change){p->key.topic_id, p->key.partition, session};
+}
+
 static void tell(struct part *p, int64_t for_consumers, int64_t for_followers)
 {
+    if (p->replica)
+        leader_unpark(p);
     list_foreach_safe(node, &p->watches)
     {
         struct watch_node *n = list_entry(node, struct watch_node, node);
@@ -176,6 +190,8 @@ void watch_durable(struct part *p, int64_t bytes)
 void watch_fire_part(struct part *p)
 {
     struct list_node *node;
+    if (p->replica)
+        leader_unpark(p);
     while ((node = list_pop_front(&p->watches))) {
         struct watch_node *n = list_entry(node, struct watch_node, node);
         n->news = true;
@@ -210,7 +226,7 @@ void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f)
     SL_ASSERT(f == &b->out[i] && b->in_flight[i]);
     for (uint32_t k = 0; k < f->n; k++)
         answer_free(s, f->keys[k].answer);
-    f->n = 0;
+    f->n = f->changed.n = 0;
     b->in_flight[i] = false;
     reactor_credit_give(s->r, from, 1);
 }
@@ -293,11 +309,14 @@ static bool fired_send(struct shard *s, uint32_t to)
 {
     struct fired_box *b = &s->fired[to];
     uint32_t i = b->in_flight[0];
-    if (list_empty(&b->fired) || b->in_flight[i] || !reactor_credit_take(s->r, to, 1))
+    if ((list_empty(&b->fired) && !b->changed.n) || b->in_flight[i] || !reactor_credit_take(s->r, to, 1))
         return false;
     struct shard_fired *f = &b->out[i];
     bool left = fired_gather(s, b, f);
-    if (!f->n) {
+    struct shard_changes empty = f->changed;
+    f->changed = b->changed;
+    b->changed = empty;
+    if (!f->n && !f->changed.n) {
         reactor_credit_give(s->r, to, 1);
         return left;
     }
@@ -328,5 +347,8 @@ void watch_destroy_all(struct shard *s)
         for (uint32_t k = 0; k < f->n; k++)
             answer_free(s, f->keys[k].answer);
         free(f->keys);
+        free(f->changed.at);
     }
+    for (uint32_t i = 0; i < REACTOR_MAX; i++)
+        free(s->fired[i].changed.at);
 }

@@ -12,7 +12,8 @@
 // came with a notice does. So a consumer that does not drain its socket holds memory, but never the credits that others need
 // (I4).
 //
-// A follower's fetch tells the leader how far it has come, and that it lives: every shard is asked each time.
+// A follower's fetch tells the leader how far it has come, and that it lives: every shard is asked each time, but not about the
+// partitions that its session has parked (fetch_session.h). When one of those changes, a last round includes it.
 //
 // Deviations from upstream 4.3:
 // - One answer carries at most what the shards' fetch windows hold, so min_bytes counts up to MIN_BYTES_MAX only.
@@ -57,6 +58,8 @@ static void fetch_finish(struct fetch_state *st)
         r->conn->close_arg = NULL;
     }
     r->on_free = release_answer;
+    if (st->begin.session && st->begin.session->waiter == st)
+        st->begin.session->waiter = NULL;
     fetch_keep_end(st);
     if (r->conn->closing) {
         if (st->begin.session)
@@ -69,6 +72,7 @@ static void fetch_finish(struct fetch_state *st)
 
 // ---- rounds ------------------------------------------------------------------------------------------------------------
 static void gathered(struct fetch_state *st);
+static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_key *f);
 
 static bool part_empty(const struct fetch_state *st, const struct shard_fetch_part *p)
 {
@@ -151,6 +155,27 @@ static void round_start(struct fetch_state *st, enum fetch_phase phase)
         gathered(st);
 }
 
+// Whether a partition that it left out has changed.
+static bool lacks_parts(const struct fetch_state *st)
+{
+    const struct fetch_session *s = st->begin.session;
+    return s && s->unparked && s->epoch == st->begin.expect_epoch;
+}
+
+// No round is under way.
+static void last_round_start(struct fetch_state *st)
+{
+    if (lacks_parts(st)) {
+        release_answer(st->r);
+        fetch_keep_end(st);
+        st->keep = NULL;
+        st->groups_n = 0;
+        fetch_replan(st);
+        fetch_groups_make(st, watch_fired);
+    }
+    round_start(st, FETCH_ANSWERS);
+}
+
 static bool worth_answering(const struct fetch_state *st)
 {
     if (st->phase == FETCH_ANSWERS || st->groups_n == 0 || st->r->conn->eof || st->total >= st->min_bytes)
@@ -182,7 +207,9 @@ static void gathered(struct fetch_state *st)
     }
     for (uint32_t i = 0; i < st->groups_n; i++)
         group_settle(st, &st->groups[i]);
-    if (all_watch(st))
+    if (lacks_parts(st))
+        last_round_start(st);
+    else if (all_watch(st))
         st->phase = FETCH_WAITS;
     else
         round_start(st, FETCH_ASKS); // more came meanwhile
@@ -238,23 +265,39 @@ static void deadline_passed(struct timer *t)
         round_start(st, FETCH_ANSWERS);
 }
 
-// The connection is gone, or only its peer's side: then the answer leaves now, with what a last round brings.
-static void closed_go(struct ready *w)
+// The connection is gone. Or only its peer's side is, or a parked partition has changed: then the response leaves now, with what a
+// last round brings.
+static void interrupted(struct ready *w)
 {
     struct fetch_state *st = SL_CONTAINER_OF(w, struct fetch_state, go);
     if (st->r->conn->closing)
         fetch_finish(st);
     else
-        round_start(st, FETCH_ANSWERS);
+        last_round_start(st);
+}
+
+static void interrupt(struct fetch_state *st)
+{
+    if (st->phase != FETCH_WAITS)
+        return; // the round under way ends it
+    st->phase = FETCH_ASKS;
+    ready_push(st->r->net->r, &st->go);
 }
 
 static void conn_closed(struct conn *c)
 {
-    struct fetch_state *st = c->close_arg;
-    if (st->phase != FETCH_WAITS)
-        return; // the round under way ends it
-    st->phase = FETCH_ASKS;
-    ready_push(c->net->r, &st->go);
+    interrupt(c->close_arg);
+}
+
+void fetch_on_changes(struct net *n, const struct shard_changes *changed)
+{
+    for (uint32_t i = 0; n->sessions && i < changed->n; i++) {
+        const struct shard_change *c = &changed->at[i];
+        struct fetch_want w = {.id = c->topic_id, .partition = c->partition};
+        struct fetch_session *s = fetch_session_changed(n->sessions, c->session, &w);
+        if (s && s->waiter)
+            interrupt(s->waiter);
+    }
 }
 
 // ---- start -------------------------------------------------------------------------------------------------------------
@@ -299,7 +342,7 @@ static void start(struct req *r)
     fetch_groups_make(st, watch_fired);
     req_stamp(r, REQ_PARSED);
     timer_init(&st->deadline, deadline_passed);
-    st->go.run = closed_go;
+    st->go.run = interrupted;
     list_init(&st->go.node);
     if (m.max_wait_ms <= 0 || st->misled || st->groups_n == 0) {
         round_start(st, FETCH_ANSWERS);

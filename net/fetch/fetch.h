@@ -113,6 +113,8 @@ void fetch_keep_end(struct fetch_state *st);
 
 // Makes the parts of the request, or of its session. A session error to answer with, or KERR_NONE.
 int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m);
+// Makes the parts of its session again, which no other request has used since.
+void fetch_replan(struct fetch_state *st);
 // With an authorizer (fetch_auth.c): takes the parts out that may not be read, before the first round, and again before the answer
 // if the ACLs have changed.
 void fetch_authorize(struct fetch_state *st);

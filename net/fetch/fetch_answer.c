@@ -9,6 +9,8 @@ typedef struct kp_fetch_response_fetchable_topic_response out_topic;
 typedef struct kp_fetch_response_partition_data out_part;
 
 enum { IDS_SINCE = 13, LEADERS_SINCE = 16 };
+// A fetch of all partitions renews the time at which the follower was last caught up in the parked ones.
+enum { REFRESH_MAX_MS = 3000, REFRESHES_PER_LAG_TIME = 10 };
 
 enum {
     NAME_KEY_MAX = 250
@@ -125,10 +127,25 @@ static void parts_resolve(struct fetch_state *st)
     }
 }
 
+static uint64_t now_ms(const struct fetch_state *st)
+{
+    return reactor_now(st->r->net->r) / 1000000;
+}
+
+static uint64_t refresh_ms(const struct fetch_state *st)
+{
+    if (!st->who.follower)
+        return 0;
+    int64_t lag_ms = SL_MAX(cfg_int(st->r->net->cfg.cfg, CFG_REPLICA_LAG_TIME_MAX_MS), 0);
+    return SL_MIN((uint64_t)lag_ms / REFRESHES_PER_LAG_TIME, (uint64_t)REFRESH_MAX_MS);
+}
+
 static void parts_from_session(struct fetch_state *st)
 {
     struct fetch_session *s = st->begin.session;
-    st->parts = req_alloc_array(st->r, s->n, sizeof(*st->parts));
+    uint32_t n = fetch_session_select(s, now_ms(st), refresh_ms(st));
+    st->parts = req_alloc_array(st->r, n, sizeof(*st->parts));
+    st->parts_n = 0;
     list_foreach(node, &s->parts)
     {
         struct fetch_session_part *known = list_entry(node, struct fetch_session_part, node);
@@ -166,9 +183,20 @@ void fetch_sessions_destroy(struct net *n)
     n->sessions = NULL;
 }
 
-static uint64_t now_ms(const struct fetch_state *st)
+static void parts_check(struct fetch_state *st)
 {
-    return reactor_now(st->r->net->r) / 1000000;
+    parts_resolve(st);
+    if (auth_enabled(st->r->net))
+        fetch_authorize(st);
+    for (uint32_t i = 0; i < st->parts_n; i++)
+        st->misled |=
+            st->parts[i].error == KERR_NOT_LEADER_OR_FOLLOWER || (st->parts[i].error && st->who.follower);
+}
+
+void fetch_replan(struct fetch_state *st)
+{
+    parts_from_session(st);
+    parts_check(st);
 }
 
 int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
@@ -185,6 +213,7 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
     if (error)
         return error;
     if (b->kind == FETCH_INCREMENTAL) {
+        b->session->waiter = st;
         parts_from_session(st);
     } else {
         st->parts_n = b->wants_n;
@@ -192,12 +221,7 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
         for (uint32_t i = 0; i < b->wants_n; i++)
             st->parts[i].want = b->wants[i];
     }
-    parts_resolve(st);
-    if (auth_enabled(st->r->net))
-        fetch_authorize(st);
-    for (uint32_t i = 0; i < st->parts_n; i++)
-        st->misled |=
-            st->parts[i].error == KERR_NOT_LEADER_OR_FOLLOWER || (st->parts[i].error && st->who.follower);
+    parts_check(st);
     return KERR_NONE;
 }
 
@@ -263,6 +287,7 @@ static void part_news(const struct fetch_part *p, struct fetch_news *n)
         return;
     n->diverging = p->in->diverging;
     n->redirected = p->in->urgent && p->in->preferred >= 0;
+    n->parked = p->in->parked;
     n->bytes = p->in->bytes;
     n->high_watermark = p->in->high_watermark;
     n->log_start = p->in->log_start;

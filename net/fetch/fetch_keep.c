@@ -119,6 +119,7 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n,
         f->who.rack != st->who.rack)
         outdate(g->kept);
     f->who = st->who;
+    f->session = st->begin.session_id;
     f->n = n;
     f->max_bytes = max_bytes;
     f->read_committed = st->read_committed;
@@ -142,8 +143,9 @@ static void part_ask(struct fetch_kept *k, struct shard_fetch_part *in, const st
                                     .last_fetched_epoch = w->last_fetched_epoch};
 }
 
-static void follower_ask(const struct fetch_part *p)
+static void follower_ask(const struct fetch_state *st, const struct fetch_part *p)
 {
+    p->in->may_park = p->known && st->begin.by_id && p->known->quiet == FETCH_PARK_AFTER;
     p->in->follower_start = p->want.log_start;
     p->in->told_start = p->known ? p->known->log_start : INT64_MAX;
     p->in->told_high_watermark = p->known ? p->known->high_watermark : INT64_MAX;
@@ -199,7 +201,7 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
         p->in = &kept->f.parts[counts[p->shard]++];
         part_ask(kept, p->in, &p->want);
         if (st->who.follower)
-            follower_ask(p);
+            follower_ask(st, p);
     }
 }
 

@@ -69,6 +69,25 @@ static void part_remove(struct fetch_session *s, struct fetch_session_part *p)
     free(p);
 }
 
+// To the front, where those are that have gone longest without records. Returns whether it was parked.
+static bool part_unpark(struct fetch_session *s, struct fetch_session_part *p)
+{
+    if (p->parked_in != s->generation)
+        return false;
+    p->parked_in = 0;
+    list_remove(&p->node);
+    list_push_front(&s->parts, &p->node);
+    s->unparked = true;
+    return true;
+}
+
+static void unpark_all(struct fetch_session *s)
+{
+    list_splice_back(&s->parked, &s->parts);
+    list_splice_back(&s->parts, &s->parked);
+    s->generation++;
+}
+
 // Adds at the end, or updates in place. False: too many partitions.
 static struct fetch_session_part *part_put(struct fetch_session *s, const struct fetch_want *w)
 {
@@ -90,6 +109,8 @@ static struct fetch_session_part *part_put(struct fetch_session *s, const struct
         list_push_back(&s->parts, &p->node);
         s->n++;
     }
+    p->quiet = 0;
+    part_unpark(s, p);
     p->want.max_bytes = w->max_bytes;
     p->want.offset = w->offset;
     p->want.log_start = w->log_start;
@@ -105,6 +126,7 @@ void fetch_session_unref(struct fetch_session *s)
     if (--s->refs)
         return;
     HASH_CLEAR(hh, s->index);
+    unpark_all(s);
     list_foreach_safe(node, &s->parts)
     {
         free(list_entry(node, struct fetch_session_part, node));
@@ -274,10 +296,13 @@ int32_t fetch_session_add(struct fetch_sessions *fs, const char *user, bool by_i
     *s = (struct fetch_session){.by_id = by_id,
                                 .privileged = privileged,
                                 .refs = 1,
+                                .generation = 1,
+                                .unparked_ms = now_ms,
                                 .epoch = next_epoch(FETCH_EPOCH_INITIAL),
                                 .created_ms = now_ms};
     memcpy(s->user, user, strlen(user) + 1);
     list_init(&s->parts);
+    list_init(&s->parked);
     list_init(&s->lru);
     for (uint32_t i = 0; i < n; i++) {
         struct fetch_session_part *p = part_put(s, &wants[i]);
@@ -304,5 +329,41 @@ bool fetch_session_tell(struct fetch_session *s, struct fetch_session_part *p, c
         list_remove(&p->node);
         list_push_back(&s->parts, &p->node);
     }
+    // A change that was reported while the request was under way has reset `quiet`.
+    if (!told && news->parked && p->quiet == FETCH_PARK_AFTER) {
+        p->parked_in = s->generation;
+        list_remove(&p->node);
+        list_push_back(&s->parked, &p->node);
+    }
+    p->quiet = told ? 0 : SL_MIN(p->quiet + 1, (uint32_t)FETCH_PARK_AFTER);
     return told;
+}
+
+uint32_t fetch_session_select(struct fetch_session *s, uint64_t now_ms, uint64_t refresh_ms)
+{
+    uint32_t n = 0;
+    if (now_ms - s->unparked_ms >= refresh_ms) {
+        s->unparked_ms = now_ms;
+        unpark_all(s);
+    }
+    if (list_empty(&s->parts)) // a fetch of nothing would not wait
+        part_unpark(s, list_entry(s->parked.next, struct fetch_session_part, node));
+    s->unparked = false;
+    if (list_empty(&s->parked))
+        return s->n;
+    list_foreach(node, &s->parts)
+    {
+        n++;
+    }
+    return n;
+}
+
+struct fetch_session *fetch_session_changed(struct fetch_sessions *fs, int32_t id, const struct fetch_want *w)
+{
+    struct fetch_session *s = session_find(fs, id);
+    struct fetch_session_part *p = s && s->by_id ? part_find(s, w) : NULL;
+    if (!p)
+        return NULL;
+    p->quiet = 0;
+    return part_unpark(s, p) ? s : NULL;
 }

@@ -4,6 +4,8 @@
 // A session belongs to the net service that made it; another answers FETCH_SESSION_ID_NOT_FOUND, after which clients begin
 // anew. Bounded in sessions (max.incremental.fetch.session.cache.slots, divided among the net services) and in partitions
 // a session. Owner thread only.
+//
+// A follower's partition without news is parked: requests do not visit it until the follower names it or its shard reports a change.
 #ifndef SLUICE_NET_FETCH_FETCH_SESSION_H
 #define SLUICE_NET_FETCH_FETCH_SESSION_H
 
@@ -18,6 +20,8 @@ enum {
     FETCH_EPOCH_INITIAL = 0, // a full request that wants a session
     FETCH_EPOCH_FINAL = -1,  // a full request that wants none
     FETCH_SESSION_PARTS_MAX = 1 << 20,
+    // Responses without news. Unparking costs a round, which busy partitions should not pay.
+    FETCH_PARK_AFTER = 8,
     FETCH_SESSION_EVICT_MS =
         120000, // idle for so long: may go for a newcomer; a larger one may after so long a life
 };
@@ -36,6 +40,7 @@ struct fetch_want {
 struct fetch_news {
     int16_t error;
     bool diverging, redirected;
+    bool parked; // its shard will report the next change
     uint32_t bytes;
     int64_t high_watermark, log_start;
 };
@@ -45,6 +50,8 @@ struct fetch_session_part {
     UT_hash_handle hh;
     struct fetch_want want;            // its name points behind this structure
     int64_t high_watermark, log_start; // as last answered; -1: to be answered again
+    uint32_t quiet;                    // responses since its last news or change, up to FETCH_PARK_AFTER
+    uint64_t parked_in;                // it is parked if this is the session's `generation`
 };
 struct fetch_session {
     int32_t id, epoch; // epoch: that the next request must carry
@@ -52,7 +59,11 @@ struct fetch_session {
     bool privileged; // a follower's
     uint32_t refs;   // the cache's and those of requests under way
     uint32_t n;
-    struct list_node parts;
+    struct list_node parts, parked; // n in all
+    uint64_t generation;            // from 1; grows when all are unparked
+    uint64_t unparked_ms;           // when that was
+    bool unparked;                  // one was since the last fetch_session_select
+    struct fetch_state *waiter;     // the newest request, until it ends
     struct fetch_session_part *index;
     uint64_t used_ms, created_ms;
     struct list_node lru; // the least recently used first
@@ -99,5 +110,12 @@ int32_t fetch_session_add(struct fetch_sessions *fs, const char *user, bool by_i
 // Incremental answers: true if the partition belongs into the answer; remembers what was told, and moves a partition that
 // had records to the end, so that the others come first the next time.
 bool fetch_session_tell(struct fetch_session *s, struct fetch_session_part *p, const struct fetch_news *news);
+
+// Settles which partitions a request visits: those in `parts`, at least one, and all if that was last so `refresh_ms` ago or more.
+// Returns how many.
+uint32_t fetch_session_select(struct fetch_session *s, uint64_t now_ms, uint64_t refresh_ms);
+// A shard has reported a change. Returns the session if the partition was parked in it, else NULL.
+struct fetch_session *fetch_session_changed(struct fetch_sessions *fs, int32_t id,
+                                            const struct fetch_want *w);
 
 #endif

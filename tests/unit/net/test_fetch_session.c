@@ -250,6 +250,59 @@ static void test_no_slots(void **state)
     fetch_sessions_free(fs);
 }
 
+// One response without news for each partition that the request visits. Returns how many those are.
+static uint32_t quiet_round(struct fetch_session *s, bool shard_parks)
+{
+    struct fetch_news news = told(5);
+    uint32_t n = fetch_session_select(s, 0, 1000);
+    news.parked = shard_parks;
+    list_foreach_safe(node, &s->parts)
+    {
+        assert_false(fetch_session_tell(s, list_entry(node, struct fetch_session_part, node), &news));
+    }
+    return n;
+}
+
+static void test_parking(void **state)
+{
+    struct fetch_sessions *fs = cache(1);
+    struct fetch_want w[4];
+    struct fetch_news news[4];
+    for (int32_t i = 0; i < 4; i++) {
+        w[i] = (struct fetch_want){.id = sl_uuid_make(7, 7), .partition = i, .offset = 5};
+        news[i] = told(5);
+    }
+    int32_t id = fetch_session_add(fs, "", true, true, w, news, 4, 0);
+    struct fetch_begin b = {.by_id = true};
+    assert_int_equal(begin(fs, &b, id, 1), KERR_NONE);
+    struct fetch_session *s = b.session;
+    for (int i = 0; i < 2 * FETCH_PARK_AFTER; i++) // not without the shard's consent
+        assert_int_equal(quiet_round(s, false), 4);
+
+    assert_null(fetch_session_changed(fs, id, &w[0])); // the report overtakes the shard's reply
+    assert_int_equal(quiet_round(s, true), 4);
+    assert_int_equal(quiet_round(s, true), 1);
+
+    assert_null(fetch_session_changed(fs, id + 1, &w[1]));
+    assert_ptr_equal(fetch_session_changed(fs, id, &w[1]), s);
+    assert_true(s->unparked);
+    assert_int_equal(quiet_round(s, true), 2);
+    assert_false(s->unparked);
+
+    fetch_session_unref(s); // the follower names one parked partition, and forgets another
+    b = (struct fetch_begin){
+        .by_id = true, .wants = &w[2], .wants_n = 1, .forgotten = &w[3], .forgotten_n = 1};
+    assert_int_equal(begin(fs, &b, id, 2), KERR_NONE);
+    assert_int_equal(quiet_round(s, true), 3);
+    for (int i = 0; i < FETCH_PARK_AFTER; i++)
+        quiet_round(s, true);
+    assert_int_equal(quiet_round(s, true), 1); // never none
+    assert_int_equal(fetch_session_select(s, 1000, 1000), 3);
+    assert_null(fetch_session_changed(fs, id, &w[1]));
+    fetch_session_unref(s);
+    fetch_sessions_free(fs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -258,6 +311,7 @@ int main(void)
         cmocka_unit_test(test_updates),
         cmocka_unit_test(test_ids_and_names_are_apart),
         cmocka_unit_test(test_news),
+        cmocka_unit_test(test_parking),
         cmocka_unit_test(test_eviction),
         cmocka_unit_test(test_followers_come_first),
         cmocka_unit_test(test_a_held_session_outlives_its_eviction),

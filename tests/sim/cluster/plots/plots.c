@@ -55,6 +55,8 @@ static const struct plot {
     {plot_damaged_leaders, SL_CANARY_DAMAGE_UNNOTICED},
     {plot_last_sound_copy, SL_CANARY_REPAIR_DROPS},
     {plot_stale_follower, SL_CANARY_STALE_FOLLOWER_SERVES},
+    {plot_idle_partitions, SL_CANARY_CHANGE_NOT_REPORTED},
+    {plot_parked_changes, SL_CANARY_FOLLOWER_STAYS_PARKED},
     {plot_next_coordinator, SL_CANARY_COORD_LOADS_TO_HW},
     {plot_last_coordinator, SL_CANARY_COORD_NEEDS_MIN_ISR},
 };

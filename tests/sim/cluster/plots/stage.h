@@ -147,6 +147,9 @@ void plot_missed_marker(struct stage *s);
 void plot_diverged_at_start(struct stage *s);
 void plot_second_batch_first(struct stage *s);
 void plot_stale_follower(struct stage *s);
+// idle.c
+void plot_idle_partitions(struct stage *s);
+void plot_parked_changes(struct stage *s);
 // leaders.c
 void plot_answer_before_image(struct stage *s);
 void plot_damaged_batch(struct stage *s);
