@@ -86,7 +86,8 @@ def throttle(c, side, leader, follower):
 
 def pair(ctx, other="sluice"):
     selector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
-    c = Cluster(ctx, {**golden_cluster.CONFIG, "replica.selector.class": selector, "replica.fetch.max.bytes": 60_000})
+    leaders_stay = {"auto.leader.rebalance.enable": "false"}  # the steps name the leader that an unclean election has left
+    c = Cluster(ctx, {**golden_cluster.CONFIG, **leaders_stay, "replica.selector.class": selector, "replica.fetch.max.bytes": 60_000})
     c.add(CONTROLLER)
     a, b = c.add(BROKER, config={"broker.rack": "a"}), c.add(BROKER, other, {"broker.rack": "b"})
     c.start()
