@@ -71,6 +71,7 @@ strace have strace
 zsh have zsh
 fish have fish
 openssl have openssl
+xz-utils have xz
 git have git
 iproute2 have ip
 END
@@ -83,7 +84,8 @@ aardvark-dns test -x /usr/lib/podman/aardvark-dns
 iptables have iptables
 podman-compose have podman-compose
 END
-    packages) printf '%s\n' 'debootstrap have debootstrap' 'dpkg-dev have dpkg-shlibdeps' 'iproute2 have ip' ;;
+    deb) printf '%s\n' 'dpkg-dev have dpkg-shlibdeps' 'file have file' ;;
+    packages) printf '%s\n' 'debootstrap have debootstrap' 'iproute2 have ip' ;;
     browser) printf '%s\n' 'chromium have chromium' 'fonts-liberation test -d /usr/share/fonts/truetype/liberation' ;;
     zookeeper) echo "libzookeeper-java test -f /usr/share/java/zookeeper.jar" ;;
     disks) printf '%s\n' 'e2fsprogs have mkfs.ext4' 'xfsprogs have mkfs.xfs' 'btrfs-progs have mkfs.btrfs' 'mount have losetup' ;;

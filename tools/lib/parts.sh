@@ -18,7 +18,7 @@ declare -A NEEDS=(
     [lint]="lint test faults" [unit]="test" [micro]="micro" [tsan]="test" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
     [machine]="clients" [clients]="test clients browser zookeeper" [hostile]="test clients" [kill9]="test clients"
     [cluster]="test clients zookeeper" [noring]="test clients browser zookeeper" [interop]="clients" [containers]="clients"
-    [packages]="" [bare]="clients"
+    [packages]="deb" [bare]="clients"
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(

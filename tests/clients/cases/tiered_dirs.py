@@ -1,8 +1,8 @@
 """Log directories in which Apache Kafka had tiered storage enabled (tests/golden/tiered/make describes them)."""
 
 import pathlib
-import tarfile
 
+from lib import golden
 from lib.results import check, same
 from lib.wait import free_port
 
@@ -17,8 +17,7 @@ def contents(directory):
 
 def broker_on(ctx, state, name, config=None):
     broker = ctx.broker({"remote.log.storage.system.enable": "true", **(config or {})}, name=name, start=False)
-    with tarfile.open(GOLDEN) as tar:
-        tar.extractall(broker.dir, filter="data")
+    golden.unpack(GOLDEN, broker.dir)
     broker.data = broker.dir / state
     return broker
 

@@ -4,9 +4,8 @@ groups and settings; and refused there, untouched, where something would be lost
 import pathlib
 import re
 import subprocess
-import tarfile
 
-from lib import batch, wire
+from lib import batch, golden, wire
 from lib.broker import Sluice
 from lib.results import check, same
 from lib.wait import free_port, wait_until
@@ -18,8 +17,7 @@ RECORDS = [b"old1", b"old2", b"old3"]
 
 def unpack(ctx, name):
     directory = ctx.tmp / name
-    with tarfile.open(LEFT) as t:
-        t.extractall(directory, filter="data")
+    golden.unpack(LEFT, directory)
     return directory / "data"
 
 

@@ -80,5 +80,5 @@ def pack(directory, archive):
 
 
 def unpack(archive, directory):
-    directory.mkdir(parents=True)
-    subprocess.run(["tar", "-C", str(directory), "-xJf", str(archive)], check=True)
+    directory.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-C", str(directory), "--no-same-owner", "-xf", str(archive)], check=True)
