@@ -172,6 +172,18 @@ def take_over_streams(c, topic):
     same(len(STATES), len(beat("waits", 5)["ActiveTasks"][0]["Partitions"]), "half of the tasks")
 
 
+def without_leaders(upstream):
+    """Leaves the directory as Kafka's controlled shutdown does, with no partition led.
+
+    Otherwise Kafka may start on the old metadata, load its coordinator, and lose every leadership when it registers. A marker that it
+    sends in that moment is dropped, because it takes a partition without a leader for a deleted one.
+    """
+    upstream.config["controlled.shutdown.enable"] = "true"
+    upstream.start()
+    upstream.stop()
+    del upstream.config["controlled.shutdown.enable"]
+
+
 def in_turn(apis, brokers):
     ended, left = [], []
     for turn, broker in enumerate(brokers):
@@ -192,6 +204,8 @@ def in_turn(apis, brokers):
             leave_shared(apis, broker, f"shared-{turn}")
         no_errors(broker)
         broker.stop()
+        if left and broker.kind != "upstream":
+            without_leaders(brokers[turn + 1])
         for t in left:
             if t.state in DECISIONS:
                 t.decide(broker)

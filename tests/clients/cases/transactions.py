@@ -64,6 +64,7 @@ def no_errors(broker):
     # Upstream's broker may ask its own controller before that has found out that it leads, and on a busy machine both are late.
     own = ("NotControllerException", "controller event queue overloaded", "Exceptionally slow controller event")
     own += ("NotLeaderOrFollowerException: Stopped loading",)  # a coordinator that lost the lead during the start loads again later
+    own += ("(org.apache.kafka.coordinator.share.ShareCoordinatorService)\norg.apache.kafka.common.errors.NotLeaderOrFollowerException",)
     bad = [e for e in entries if (" ERROR " in e or "-stray" in e) and not any(text in e for text in own)]
     check(not bad, f"in the log of the broker: {bad[:3]}")
 
