@@ -146,6 +146,22 @@ static void keep_ruling(struct raft *q, const struct raft_view *view)
         write_ruling(q, &r, view->version);
 }
 
+bool raft_arbiter_explain(const struct raft *q)
+{
+    const struct raft_view *view = q->o.arbiter ? &q->o.arbiter->view : NULL;
+    char ids[RAFT_VOTERS_MAX * 12 + 1] = "";
+    if (!view || !view->known || !view->exists || is_member(&view->ruling, &q->self.key))
+        return false;
+    for (uint32_t i = 0, n = 0; i < view->ruling.members_n; i++)
+        n += (uint32_t)snprintf(ids + n, sizeof(ids) - n, "%s%d", i ? "," : "", view->ruling.members[i].id);
+    sl_log(SL_WARN, "quorum",
+           "the metadata log has no leader; only brokers [%s] ran last and have all metadata: start one of "
+           "them. If "
+           "their disks are lost, see docs/CLUSTER.md, \"With ZooKeeper\"",
+           ids);
+    return true;
+}
+
 void raft_arbiter_step(struct raft *q)
 {
     const struct raft_arbiter *a = q->o.arbiter;

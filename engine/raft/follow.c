@@ -279,7 +279,7 @@ static void warn_if_leaderless(struct raft *q)
     if (q->role != ROLE_LEADER && raft_now(q) < q->led_at + WARN_MS * RAFT_MS)
         return;
     q->led_at = raft_now(q);
-    if (q->role != ROLE_LEADER)
+    if (q->role != ROLE_LEADER && !raft_arbiter_explain(q))
         sl_log(SL_WARN, "quorum", "the metadata log has no leader%s; last asked %s:%u: %s",
                raft_unformed(q)
                    ? ": a new cluster forms when all of controller.quorum.voters are up and empty"

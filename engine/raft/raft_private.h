@@ -317,6 +317,8 @@ void raft_join_step(struct raft *q);
 bool raft_unformed(const struct raft *q); // a named voter with an empty log
 
 // ---- arbiter.c
+// Logs which brokers the ruling waits for. False: there is no ruling, or this node is a member and could lead itself.
+bool raft_arbiter_explain(const struct raft *q);
 void raft_arbiter_step(struct raft *q);
 bool raft_arbiter_take_over(struct raft *q); // after a pre-vote that was not unanimous; true: it tries
 

@@ -1,5 +1,6 @@
 """However a cluster came to be, it keeps its records when all nodes go down and one comes back with an empty disk."""
 
+import functools
 import shutil
 import subprocess
 
@@ -34,7 +35,7 @@ def wipe(c, node):
     c.start()
 
 
-def survives(c):
+def survives(c, restart=wipe):
     """A clean stop in the order of the ids with the last disk lost; kill -9 of all with each disk lost in turn."""
     if not c.partitions(TOPIC):
         c.create(TOPIC, PARTITIONS)
@@ -48,7 +49,7 @@ def survives(c):
         c.whole()
         for n in c.brokers:
             getattr(n, how)()
-        wipe(c, lost)
+        restart(c, lost)
         for partition in range(PARTITIONS):
             same(written, list(dict.fromkeys(values(c, partition))), f"records of partition {partition}")  # write() may retry
         c.settled_voters(voters)
@@ -84,18 +85,51 @@ def grown(ctx):
     survives(readme.grow(ctx, lambda standalone: create(ctx, standalone)))
 
 
-def with_zookeeper(ctx):
+def grow_with_zookeeper(ctx, zk):
     """The first broker runs standalone until the others come."""
+    zk.start()
+    c = brokers(ctx, zk.address, 1)
+    c.start()
+    c.create(TOPIC, PARTITIONS, 1)
+    for node_id in (2, 3):
+        c.add(BROKER, config={"broker.id": node_id})
+    c.start()
+    c.sluice("spread", "--replicas", "3")
+    return c
+
+
+def wipe_beside(zk, c, lost):
+    """A broker that went on alone may have had metadata that no other has. If it is the lost one, docs/CLUSTER.md has a step."""
+    if zk.get("/sluice/quorum")["isr"] != [lost.id]:
+        return wipe(c, lost)
+    shutil.rmtree(lost.data)
+    for n in c.nodes:
+        n.spawn()
+    heir = [n for n in c.nodes if n is not lost][-1]
+    c.until(lambda: f"only brokers [{lost.id}] ran last" in heir.said(), "the reason in the log")
+    zk.set("/sluice/quorum", {"version": 1, "leader_epoch": 0, "isr": [heir.id]})
+    return c.start()
+
+
+def with_zookeeper(ctx):
     with Server(ctx) as zk:
-        zk.start()
-        c = brokers(ctx, zk.address, 1)
-        c.start()
-        c.create(TOPIC, PARTITIONS, 1)
-        for node_id in (2, 3):
-            c.add(BROKER, config={"broker.id": node_id})
-        c.start()
-        c.sluice("spread", "--replicas", "3")
-        survives(c)
+        survives(grow_with_zookeeper(ctx, zk), functools.partial(wipe_beside, zk))
+
+
+def with_zookeeper_slowly(ctx):
+    """Each broker is stopped only when the others have gone on without the one before."""
+    with Server(ctx) as zk:
+        c = grow_with_zookeeper(ctx, zk)
+        c.write(TOPIC, b"kept")
+        c.whole()
+        for n in c.nodes:
+            c.until(lambda n=n: min(zk.get("/sluice/quorum")["isr"]) == n.id, f"the brokers before {n.id} to be dropped")
+            n.stop()
+        wipe_beside(zk, c, c.node(3))
+        same([b"kept"], list(dict.fromkeys(values(c, 0))), "records")
+        c.whole()
+        c.stop()
+        c.same_replicas(TOPIC)
 
 
 def taken_over(ctx):
@@ -149,4 +183,4 @@ def downgraded(ctx):
 
 
 CASES = [grown, with_zookeeper]
-LONG = [formed, formatted, taken_over, upgraded, downgraded]
+LONG = [formed, formatted, with_zookeeper_slowly, taken_over, upgraded, downgraded]

@@ -12,6 +12,7 @@ from .wait import free_port, wait_until
 
 CREATE, GET_DATA, GET_CHILDREN, CLOSE = 1, 4, 8, -11
 NO_NODE = -101
+SET_DATA = 5
 
 
 def sized(data):
@@ -90,3 +91,6 @@ class Server:
     def create(self, path, value=None, permissions=31):
         anyone = struct.pack(">ii", 1, permissions) + sized(b"world") + sized(b"anyone")
         check(self.call(CREATE, path, sized(json.dumps(value).encode()) + anyone + bytes(4)), f"{path} has no parent")
+
+    def set(self, path, value):
+        check(self.call(SET_DATA, path, sized(json.dumps(value).encode()) + struct.pack(">i", -1)), f"{path} does not exist")
