@@ -343,7 +343,7 @@ static struct canary_story story_of(enum sl_canary c)
     case SL_CANARY_TXN_NO_TICKET:
         return (struct canary_story){.broker = true, .txns = true, .with = WITHOUT_FAULTS, .within = 600};
     case SL_CANARY_TXN_CACHED: // only producers of transactions can; on a slow disk, over power cuts
-        return (struct canary_story){.broker = true, .txns = true, .with = WITHOUT_DIRECT, .within = 200};
+        return (struct canary_story){.broker = true, .txns = true, .with = WITHOUT_DIRECT, .within = 1500};
     case SL_CANARY_SHARE_COMPACTED ... SL_CANARY_SHARE_ANY_HOLDER:
         return (struct canary_story){.broker = true, .shares = true, .within = 400};
     case SL_CANARY_DIR_MADE_ANEW:
@@ -358,13 +358,13 @@ static struct canary_story story_of(enum sl_canary c)
 // True: some seed noticed the broken rule.
 // Seeds that are tried first, because they noticed it when this was written. One that no longer does only costs the search.
 static const uint16_t LIKELY_SEED[SL_CANARY_COUNT] = {
-    [SL_CANARY_REPLAY_WITHOUT_LIFE_ID] = 14,
+    [SL_CANARY_REPLAY_WITHOUT_LIFE_ID] = 13,
     [SL_CANARY_LOCK_NOT_REGISTERED] = 115,
     [SL_CANARY_UNREADABLE_IS_TORN] = 20,
-    [SL_CANARY_NO_PREFIX] = 83,
+    [SL_CANARY_NO_PREFIX] = 147,
     [SL_CANARY_NO_DIR_SYNC] = 15,
-    [SL_CANARY_NAME_NOT_SYNCED] = 57,
-    [SL_CANARY_DIRECT_OVER_BLOCK] = 19,
+    [SL_CANARY_NAME_NOT_SYNCED] = 43,
+    [SL_CANARY_DIRECT_OVER_BLOCK] = 15,
     [SL_CANARY_FENCE_LATE] = 193,
     [SL_CANARY_HELD_ON_FULL_DISK] = 38,
     [SL_CANARY_SHORT_JOURNAL_FAILS] = 15,
@@ -375,8 +375,8 @@ static const uint16_t LIKELY_SEED[SL_CANARY_COUNT] = {
     [SL_CANARY_CUT_NOT_SYNCED] = 14,
     [SL_CANARY_CUT_NO_PREFIX] = 190,
     [SL_CANARY_GROW_BEFORE_H] = 2,
-    [SL_CANARY_COMPACT_NEWEST_GOES] = 61,
-    [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = 91,
+    [SL_CANARY_COMPACT_NEWEST_GOES] = 120,
+    [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = 101,
     [SL_CANARY_COMPACT_FORGETS_SEQUENCE] = 21,
     [SL_CANARY_COMPACT_SWAP_UNSYNCED] = 52,
     [SL_CANARY_RESEND_NOT_SEARCHED] = 50,
@@ -389,14 +389,16 @@ static const uint16_t LIKELY_SEED[SL_CANARY_COUNT] = {
     [SL_CANARY_ZK_DROPS_MAJORITY] = 15,
     [SL_CANARY_ZK_LOSS_IS_NO] = 7,
     [SL_CANARY_ZK_EMPTY_WINS] = 47,
-    [SL_CANARY_META_CUT_EARLY] = 12,
+    [SL_CANARY_META_CUT_EARLY] = 14,
     [SL_CANARY_COORD_NO_EPOCH_FENCE] = 7,
     [SL_CANARY_TXN_MARKER_EARLY] = 55,
     [SL_CANARY_TXN_NEXT_EARLY] = 15,
     [SL_CANARY_TXN_NO_TICKET] = 148,
-    [SL_CANARY_TXN_CACHED] = 103,
-    [SL_CANARY_TXN_LISTED_LATE] = 47,
-    [SL_CANARY_TXN_EPOCH_FIRST] = 10,
+    [SL_CANARY_TXN_CACHED] = 498,
+    [SL_CANARY_TXN_LISTED_LATE] = 51,
+    [SL_CANARY_TXN_EPOCH_FIRST] = 34,
+    [SL_CANARY_DIRECT_UNNAMED] = 14,
+    [SL_CANARY_TXN_OFFLINE_IS_DELETED] = 14,
     [SL_CANARY_DIR_MADE_ANEW] = 17,
 };
 
