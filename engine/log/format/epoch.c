@@ -29,8 +29,14 @@ int epoch_cache_assign(struct epoch_cache *c, int32_t epoch, int64_t start_offse
 {
     if (epoch < 0 || start_offset < 0)
         return -EINVAL;
-    if (c->count && c->e[c->count - 1].epoch == epoch && c->e[c->count - 1].start_offset <= start_offset)
-        return 0;
+    uint32_t n = c->count; // without those that hold no record
+    while (n && c->e[n - 1].epoch != epoch && c->e[n - 1].start_offset >= start_offset)
+        n--;
+    if (n && c->e[n - 1].epoch == epoch && c->e[n - 1].start_offset <= start_offset) {
+        bool changed = n != c->count;
+        c->count = n;
+        return changed;
+    }
     if (reserve(c) < 0)
         return -ENOMEM;
     while (c->count && (c->e[c->count - 1].epoch >= epoch || c->e[c->count - 1].start_offset >= start_offset))

@@ -41,6 +41,10 @@ static void test_assign(void **state)
     expect_entries(&c, (const int64_t[][2]){{2, 10}, {3, 40}}, 2);
     assert_int_equal(epoch_cache_assign(&c, 9, 5), 1);
     expect_entries(&c, (const int64_t[][2]){{9, 5}}, 1);
+    /* Recovery replays a batch of epoch 9 behind an epoch in which this replica led without writing: 9 keeps its start. */
+    assert_int_equal(epoch_cache_assign(&c, 10, 50), 1);
+    assert_int_equal(epoch_cache_assign(&c, 9, 50), 1);
+    expect_entries(&c, (const int64_t[][2]){{9, 5}}, 1);
     epoch_cache_destroy(&c);
 }
 
