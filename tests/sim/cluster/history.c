@@ -78,7 +78,9 @@ static void see_batch(struct walk *w, const uint8_t *bytes, const struct batch_i
     w->next = batch_info_last_offset(b) + 1;
     if (b->base_offset < h->deleted)
         return;
-    w->hash = sl_hash64(bytes, b->size, w->hash);
+    // A coordinator that takes over while the nodes stop, cut off from each other, may repeat a marker that nobody can replicate.
+    if (!batch_info_is_control(b) || b->base_offset < h->committed)
+        w->hash = sl_hash64(bytes, b->size, w->hash);
     w->found +=
         b->base_offset < h->told_n && h->told[b->base_offset].is && h->told[b->base_offset].crc == b->crc;
     if (b->producer_id >= 0)
