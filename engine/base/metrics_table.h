@@ -105,6 +105,12 @@
       "Age of the oldest outstanding write to any log directory or to the metadata log") \
     X(NET_CONNECTIONS, "sluice_net_connections", "", GAUGE, "connections", \
       "Open client connections") \
+    X(RESPONSE_MEMORY, "sluice_response_memory_bytes", "", GAUGE, "bytes", \
+      "Memory of decoded requests, of what is built for them, and of responses that are not sent yet") \
+    X(RESPONSE_MEMORY_LIMIT, "sluice_response_memory_limit_bytes", "", GAUGE, "bytes", \
+      "The limit of that memory") \
+    X(RESPONSE_MEMORY_CLOSED, "sluice_response_memory_closed_connections_total", "", COUNTER, "connections", \
+      "Connections closed because a request or its unread response did not fit in that limit") \
     X(DENIED_REQUESTS, "sluice_denied_requests_total", "", COUNTER, "requests", \
       "Requests of which the authorizer refused all or a part") \
     X(TLS_HANDSHAKES, "sluice_tls_handshakes_total", "result=\"ok\"", COUNTER, "handshakes", \
