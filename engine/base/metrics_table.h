@@ -103,6 +103,18 @@
       "Log directories in which writes stopped completing, and that have not recovered yet") \
     X(OLDEST_WRITE, "sluice_oldest_write_age_ms", "", GAUGE, "ms", \
       "Age of the oldest outstanding write to any log directory or to the metadata log") \
+    X(PROCESS_OPEN_FDS, "process_open_fds", "", GAUGE, "descriptors", \
+      "File descriptors that the broker has open") \
+    X(PROCESS_MAX_FDS, "process_max_fds", "", GAUGE, "descriptors", \
+      "File descriptors that the broker may have open (ulimit -n)") \
+    X(OPEN_SEGMENTS, "sluice_open_segments", "", GAUGE, "files", \
+      "Segment files that are open") \
+    X(OPEN_SEGMENTS_MAX, "sluice_open_segments_max", "", GAUGE, "files", \
+      "Segment files that may be open (sluice.open.segments.max)") \
+    X(SEGMENT_OPEN_WAITS, "sluice_segment_open_waits_total", "", COUNTER, "waits", \
+      "Times that an append or a read waited for another segment file to be closed") \
+    X(SHORTAGES, "sluice_file_shortages_total", "", COUNTER, "calls", \
+      "File operations that the kernel refused for lack of descriptors, memory or threads") \
     X(NET_CONNECTIONS, "sluice_net_connections", "", GAUGE, "connections", \
       "Open client connections") \
     X(RESPONSE_MEMORY, "sluice_response_memory_bytes", "", GAUGE, "bytes", \
