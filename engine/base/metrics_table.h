@@ -131,6 +131,12 @@
       "TLS handshakes with clients, by their result") \
     X(TLS_EXPIRY, "sluice_tls_certificate_expiry_seconds", "", GAUGE, "seconds", \
       "When the first of the listeners' certificates expires, since 1970; 0 without TLS") \
+    X(TLS_RENEWALS, "sluice_tls_renewals_total", "result=\"ok\"", COUNTER, "renewals", \
+      "Changes of a listener's keystore or truststore, by their result") \
+    X(TLS_RENEWALS_REJECTED, "sluice_tls_renewals_total", "result=\"rejected\"", COUNTER, "renewals", \
+      "Changes of a listener's keystore or truststore, by their result") \
+    X(TLS_REJECTED, "sluice_tls_rejected_stores", "", GAUGE, "listeners", \
+      "Listeners that keep their previous stores because the present ones were rejected; correct them before a restart") \
     X(THROTTLED_REQUESTS, "sluice_throttled_requests_total", "", COUNTER, "requests", \
       "Requests whose answers named a throttle time, by a client quota") \
     X(PRODUCE_PARSED, "sluice_produce_stage_ns", "stage=\"parsed\"", HISTOGRAM, "ns", \
