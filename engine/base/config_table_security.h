@@ -57,9 +57,9 @@
       "0.8", ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, \
       "Share of a Kerberos ticket's life after which it is renewed.") \
     X(SASL_LOGIN_CONNECT_TIMEOUT_MS, "sasl.login.connect.timeout.ms", INT, NULL, ANY, LOW, \
-      READ_ONLY, ACCEPTED, 0, "Connect timeout towards an OAuth provider.") \
+      READ_ONLY, USED, 0, "Time allowed for connecting to an OAuth provider; 10000 if unset.") \
     X(SASL_LOGIN_READ_TIMEOUT_MS, "sasl.login.read.timeout.ms", INT, NULL, ANY, LOW, READ_ONLY, \
-      ACCEPTED, 0, "Read timeout towards an OAuth provider.") \
+      USED, 0, "Time allowed for an OAuth provider's response, in addition to the connect timeout; 20000 if unset.") \
     X(SASL_LOGIN_REFRESH_BUFFER_SECONDS, "sasl.login.refresh.buffer.seconds", SHORT, "300", ANY, \
       MEDIUM, PER_BROKER, ACCEPTED, 0, "Time kept free before a credential's end when it is refreshed.") \
     X(SASL_LOGIN_REFRESH_MIN_PERIOD_SECONDS, "sasl.login.refresh.min.period.seconds", SHORT, "60", \
@@ -105,7 +105,8 @@
     X(SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS, "sasl.oauthbearer.clock.skew.seconds", INT, "30", ANY, \
       LOW, READ_ONLY, USED, 0, "Difference of clocks that is tolerated.") \
     X(SASL_OAUTHBEARER_EXPECTED_AUDIENCE, "sasl.oauthbearer.expected.audience", LIST, "", ANY, HIGH, \
-      READ_ONLY, USED, 0, "Audiences of which a token must name one; OAUTHBEARER needs it.") \
+      READ_ONLY, USED, 0, \
+      "Audiences of which a token must name one. Required unless `sluice.oauthbearer.require.audience=false`.") \
     X(SASL_OAUTHBEARER_EXPECTED_ISSUER, "sasl.oauthbearer.expected.issuer", STRING, NULL, ANY, HIGH, \
       READ_ONLY, USED, 0, "Issuer that a token must name.") \
     X(SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS, "sasl.oauthbearer.jwks.endpoint.refresh.ms", LONG, \

@@ -89,6 +89,10 @@
       "SASL logins, re-authentications among them, by their result") \
     X(LOGINS_FAILED, "sluice_logins_total", "result=\"failed\"", COUNTER, "logins", \
       "SASL logins, re-authentications among them, by their result") \
+    X(OAUTH_WITHOUT_KEYS, "sluice_oauth_listeners_without_keys", "", GAUGE, "listeners", \
+      "Listeners that have no signing key from their OAuth provider, and so reject every token") \
+    X(OAUTH_REFRESH_FAILURES, "sluice_oauth_key_refresh_failures_total", "", COUNTER, "requests", \
+      "Failed attempts to fetch an OAuth provider's signing keys") \
     X(SESSIONS_EXPIRED, "sluice_sessions_expired_total", "", COUNTER, "connections", \
       "Connections closed because their session or their token had ended") \
     X(NET_BYTES_IN, "sluice_net_received_bytes_total", "", COUNTER, "bytes", \
