@@ -12,7 +12,7 @@
     X(OFFSETS_TOPIC_SEGMENT_BYTES, "offsets.topic.segment.bytes", INT, "104857600", AT_LEAST(1), \
       HIGH, READ_ONLY, USED, 0, "Segment size of __consumer_offsets.") \
     X(OFFSETS_TOPIC_COMPRESSION_CODEC, "offsets.topic.compression.codec", INT, "0", ANY, HIGH, \
-      READ_ONLY, ACCEPTED, 0, "Codec of __consumer_offsets, by number; 0 stores it uncompressed.") \
+      READ_ONLY, USED, 0, "Codec of __consumer_offsets: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.") \
     X(OFFSETS_LOAD_BUFFER_SIZE, "offsets.load.buffer.size", INT, "5242880", AT_LEAST(1), HIGH, \
       READ_ONLY, ACCEPTED, 0, "Upstream's read size when a coordinator loads.") \
     X(OFFSETS_COMMIT_TIMEOUT_MS, "offsets.commit.timeout.ms", INT, "5000", AT_LEAST(1), HIGH, \
@@ -51,7 +51,8 @@
       "Smallest time between two assignments of a consumer group.") \
     X(GROUP_CONSUMER_ASSIGNORS, "group.consumer.assignors", LIST, "uniform,range", SOME, MEDIUM, \
       READ_ONLY, USED, 0, \
-      "Assignors of the consumer protocol, uniform and range; the first is the default. Class names are ignored.") \
+      "Assignors of the consumer protocol, uniform and range, by these names or by Kafka's class names; the first is " \
+      "the default. Other classes are left out, with a warning.") \
     X(GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS, "group.consumer.heartbeat.interval.ms", INT, "5000", \
       AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "Heartbeat interval told to members of consumer groups.") \
     X(GROUP_CONSUMER_MAX_ASSIGNMENT_INTERVAL_MS, "group.consumer.max.assignment.interval.ms", INT, \
@@ -180,8 +181,8 @@
       "share.coordinator.snapshot.update.records.per.snapshot", INT, "500", RANGE(0, 500), MEDIUM, \
       READ_ONLY, USED, 0, "Updates between two snapshots of share state.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC, \
-      "share.coordinator.state.topic.compression.codec", INT, "0", ANY, HIGH, READ_ONLY, ACCEPTED, \
-      0, "Codec of __share_group_state, by number.") \
+      "share.coordinator.state.topic.compression.codec", INT, "0", ANY, HIGH, READ_ONLY, USED, \
+      0, "Codec of __share_group_state, numbered as in offsets.topic.compression.codec.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR, "share.coordinator.state.topic.min.isr", SHORT, "1", \
       AT_LEAST(1), HIGH, READ_ONLY, USED, 0, \
       "Replicas that must hold share state; in a cluster the default is 2.") \
@@ -228,7 +229,8 @@
     X(TRANSACTION_TWO_PHASE_COMMIT_ENABLE, "transaction.two.phase.commit.enable", BOOLEAN, "false", \
       ANY, LOW, READ_ONLY, ACCEPTED, 0, "Whether transactions may be prepared by an outer coordinator.") \
     X(TRANSACTIONAL_ID_EXPIRATION_MS, "transactional.id.expiration.ms", INT, "604800000", \
-      AT_LEAST(1), HIGH, READ_ONLY, USED, 0, "How long an idle transactional id is remembered.") \
+      AT_LEAST(1), HIGH, CLUSTER_WIDE, USED, 0, \
+      "How long an idle transactional id is remembered. Unlike in Kafka it can be changed without a restart.") \
     X(ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MS, "add.partitions.to.txn.retry.backoff.ms", INT, "20", \
       AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, \
       "First pause before a partition is added to a transaction again.") \

@@ -31,6 +31,17 @@
       "Half of it holds the newest records, a quarter the cache of what was read from disk. A batch that is too " \
       "large for a reactor's share makes that grow, and it stays so. Where the process may have less than 560 " \
       "MiB, by its control group or the machine, the default is half of what lies above 48.") \
+    X(SLUICE_GROUPS_MAX_BYTES, "sluice.groups.max.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), MEDIUM, \
+      CLUSTER_WIDE, USED, 0, \
+      "Memory of a broker for groups, their offsets and share state. Beyond it new groups and offsets of further " \
+      "partitions are refused. 0: it follows the memory that the process may have.") \
+    X(SLUICE_TRANSACTIONAL_IDS_MAX_BYTES, "sluice.transactional.ids.max.bytes", LONG, "0", \
+      RANGE(0, INT64_C(1) << 42), MEDIUM, CLUSTER_WIDE, USED, 0, \
+      "Memory of a broker for transactional ids. Beyond it a new id replaces the one that has been idle longest. " \
+      "0: it follows the memory that the process may have.") \
+    X(SLUICE_TRANSACTIONAL_ID_MIN_IDLE_MS, "sluice.transactional.id.min.idle.ms", INT, "3600000", AT_LEAST(0), \
+      LOW, CLUSTER_WIDE, USED, 0, \
+      "How long a transactional id must have been idle before a new one may replace it. If none has, new ids are refused.") \
     X(SLUICE_READ_AHEAD_BYTES, "sluice.read.ahead.bytes", INT, "4194304", RANGE(0, 1073741824), MEDIUM, \
       READ_ONLY, USED, 0, \
       "Bytes that are read ahead at most for a reader that goes through old records in order; all readers of " \
@@ -84,7 +95,8 @@
     X(SLUICE_LOGIN_TIMEOUT_MS, "sluice.login.timeout.ms", INT, "10000", AT_LEAST(100), LOW, READ_ONLY, USED, 0, \
       "Time that a new connection has for its TLS handshake, and again for its login.") \
     X(SLUICE_LOGIN_FAILURES_PER_IP, "sluice.login.failures.per.ip", INT, "10", RANGE(0, 1000000), LOW, READ_ONLY, USED, 0, \
-      "Failed logins and TLS handshakes a second, of one address on one listener, beyond which its connections wait; 0: no limit.") \
+      "Failed authentications a second, of one user name from one address on one listener, beyond which its attempts wait. " \
+      "An address that fails more often in all waits as a whole only while the listener is crowded. 0: no limit.") \
     X(SLUICE_CORE_DUMPS, "sluice.core.dumps", BOOLEAN, "false", ANY, LOW, READ_ONLY, USED, 0, \
       "Whether a broker with TLS or SASL, which has keys and passwords in memory, may dump core and be traced by its user.") \
     X(SLUICE_ZERO_COPY_MIN_BYTES, "sluice.zero.copy.min.bytes", INT, "32768", RANGE(0, INT32_MAX), \

@@ -11,7 +11,7 @@ static const struct metric_info rows[METRIC_COUNT] = {
 #undef METRIC_ROW_
 };
 
-static const char *const kind_names[] = {"counter", "gauge", "histogram"};
+static const char *const kind_names[] = {"counter", "gauge", "histogram", "gauge"};
 
 const struct metric_info *metric_describe(enum metric_id id)
 {
@@ -39,6 +39,14 @@ void metrics_snapshot(const struct metrics *m, uint32_t n, struct metrics *out)
     for (uint32_t r = 0; r < n; r++) {
         for (size_t i = 0; i < METRIC_WORDS; i++)
             out->words[i] += __atomic_load_n(&m[r].words[i], __ATOMIC_RELAXED);
+    }
+    for (enum metric_id id = 0; id < METRIC_COUNT; id++) {
+        if (rows[id].kind != METRIC_PEAK)
+            continue;
+        uint64_t peak = 0;
+        for (uint32_t r = 0; r < n; r++)
+            peak = SL_MAX(peak, metric_get(&m[r], id));
+        metric_set(out, id, peak);
     }
 }
 
@@ -155,7 +163,7 @@ static void metrics_print_kafka_docs(struct sbuf *out)
 int metrics_print_docs(struct sbuf *out)
 {
     sbuf_puts(out, "# Metrics\n\n`GET /metrics` on `sluice.metrics.listener` has these. Each value is the "
-                   "sum over reactors.\n\n"
+                   "sum over reactors, unless its row says otherwise.\n\n"
                    "| name | labels | kind | unit | what |\n|---|---|---|---|---|\n");
     for (size_t i = 0; i < METRIC_COUNT; i++) {
         const struct metric_info *info = &rows[i];

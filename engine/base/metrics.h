@@ -5,7 +5,8 @@
  * metrics_create makes an array of them, one per reactor; metrics_snapshot sums the array.
  *
  * Counters only grow. Gauges are set or added to (also by a negative amount, modulo 2^64) and summed over
- * reactors. Histograms are log-linear: values below 8 have a bucket each, above it every power of two is cut
+ * reactors; a PEAK is a gauge of which the greatest value among the reactors counts.
+ * Histograms are log-linear: values below 8 have a bucket each, above it every power of two is cut
  * into four, so that a percentile is at most a quarter too high; the last bucket holds everything from
  * 2^38 * 7/4 on (480 s in ns).
  */
@@ -17,7 +18,7 @@
 #include "engine/base/sbuf.h"
 #include "engine/base/slow.h"
 
-enum metric_kind { METRIC_COUNTER, METRIC_GAUGE, METRIC_HISTOGRAM };
+enum metric_kind { METRIC_COUNTER, METRIC_GAUGE, METRIC_HISTOGRAM, METRIC_PEAK };
 
 enum metric_id {
 #define METRIC_ROW_(id, name, labels, kind, unit, prose) METRIC_##id,

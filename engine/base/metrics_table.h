@@ -1,5 +1,5 @@
 /* The one table of metrics. A row is X(ID, "name", "labels", KIND, "unit", "prose"): ID becomes METRIC_ID;
- * KIND is COUNTER, GAUGE or HISTOGRAM; labels is "" or label="value" pairs, and rows that differ only in
+ * KIND is COUNTER, GAUGE, PEAK or HISTOGRAM; labels is "" or label="value" pairs, and rows that differ only in
  * labels stand together. Rooms add rows here; docs/METRICS.md is printed from it. Names follow Prometheus:
  * counters end in _total, and a unit is part of the name. */
 #ifndef SLUICE_BASE_METRICS_TABLE_H
@@ -171,6 +171,66 @@
       "Time of Fetch requests, by stage: until the socket took the answer") \
     X(FETCH_TOTAL, "sluice_fetch_stage_ns", "stage=\"total\"", HISTOGRAM, "ns", \
       "Time of Fetch requests, by stage: from the whole frame to the answer sent") \
+    X(USED_GROUPS, "sluice_limit_used", "limit=\"groups_bytes\"", GAUGE, "bytes", \
+      "Use of a limit: groups, their offsets and share state") \
+    X(USED_TXN_IDS, "sluice_limit_used", "limit=\"transactional_ids_bytes\"", GAUGE, "bytes", \
+      "Use of a limit: transactional ids") \
+    X(USED_GROUP_RECORD, "sluice_limit_used", "limit=\"group_record_bytes\"", PEAK, "bytes", \
+      "Use of a limit: the largest write of a group within the last hour or two") \
+    X(USED_CONNECTIONS, "sluice_limit_used", "limit=\"connections\"", GAUGE, "connections", \
+      "Use of a limit: connections") \
+    X(USED_UNAUTHENTICATED, "sluice_limit_used", "limit=\"unauthenticated_connections\"", PEAK, "connections", \
+      "Use of a limit: connections that are authenticating, on the fullest listener and reactor") \
+    X(USED_WAITING_FETCHES, "sluice_limit_used", "limit=\"waiting_fetches\"", PEAK, "requests", \
+      "Use of a limit: fetches that wait for records, on the fullest reactor") \
+    X(USED_FETCH_SESSIONS, "sluice_limit_used", "limit=\"fetch_sessions\"", PEAK, "sessions", \
+      "Use of a limit: incremental fetch sessions, on the fullest reactor") \
+    X(USED_SHARE_SESSIONS, "sluice_limit_used", "limit=\"share_sessions\"", PEAK, "sessions", \
+      "Use of a limit: share sessions, on the fullest reactor") \
+    X(USED_SHARE_PARTITIONS, "sluice_limit_used", "limit=\"share_partitions\"", PEAK, "partitions", \
+      "Use of a limit: pairs of share group and partition, on the fullest reactor") \
+    X(USED_SHARE_LINKS, "sluice_limit_used", "limit=\"share_session_partitions\"", PEAK, "partitions", \
+      "Use of a limit: partitions in share sessions, on the fullest reactor") \
+    X(USED_QUOTA_ENTITIES, "sluice_limit_used", "limit=\"quota_entities\"", PEAK, "entities", \
+      "Use of a limit: users and client ids whose quota is tracked, on the fullest reactor") \
+    X(USED_CLIENT_METRICS, "sluice_limit_used", "limit=\"client_metrics_bytes\"", PEAK, "bytes", \
+      "Use of a limit: metrics that clients have pushed") \
+    X(MAX_GROUPS, "sluice_limit_max", "limit=\"groups_bytes\"", PEAK, "bytes", \
+      "The limit in force") \
+    X(MAX_TXN_IDS, "sluice_limit_max", "limit=\"transactional_ids_bytes\"", PEAK, "bytes", \
+      "The limit in force") \
+    X(MAX_GROUP_RECORD, "sluice_limit_max", "limit=\"group_record_bytes\"", PEAK, "bytes", \
+      "The limit in force") \
+    X(MAX_CONNECTIONS, "sluice_limit_max", "limit=\"connections\"", PEAK, "connections", \
+      "The limit in force") \
+    X(MAX_UNAUTHENTICATED, "sluice_limit_max", "limit=\"unauthenticated_connections\"", PEAK, "connections", \
+      "The limit in force") \
+    X(MAX_WAITING_FETCHES, "sluice_limit_max", "limit=\"waiting_fetches\"", PEAK, "requests", \
+      "The limit in force") \
+    X(MAX_FETCH_SESSIONS, "sluice_limit_max", "limit=\"fetch_sessions\"", PEAK, "sessions", \
+      "The limit in force") \
+    X(MAX_SHARE_SESSIONS, "sluice_limit_max", "limit=\"share_sessions\"", PEAK, "sessions", \
+      "The limit in force") \
+    X(MAX_SHARE_PARTITIONS, "sluice_limit_max", "limit=\"share_partitions\"", PEAK, "partitions", \
+      "The limit in force") \
+    X(MAX_SHARE_LINKS, "sluice_limit_max", "limit=\"share_session_partitions\"", PEAK, "partitions", \
+      "The limit in force") \
+    X(MAX_QUOTA_ENTITIES, "sluice_limit_max", "limit=\"quota_entities\"", PEAK, "entities", \
+      "The limit in force") \
+    X(MAX_CLIENT_METRICS, "sluice_limit_max", "limit=\"client_metrics_bytes\"", PEAK, "bytes", \
+      "The limit in force") \
+    X(GROUPS, "sluice_groups", "", GAUGE, "groups", \
+      "Groups of all types that this broker coordinates") \
+    X(TXN_IDS, "sluice_transactional_ids", "", GAUGE, "ids", \
+      "Transactional ids that this broker coordinates") \
+    X(TXN_IDS_EVICTED, "sluice_transactional_ids_evicted_total", "", COUNTER, "ids", \
+      "Idle transactional ids that were forgotten before their expiration, to make room for new ones") \
+    X(REFUSED_GROUPS, "sluice_coordinator_refusals_total", "limit=\"groups_bytes\"", COUNTER, "refusals", \
+      "Refusals of the group and transaction coordinators, by the limit that was reached") \
+    X(REFUSED_TXN_IDS, "sluice_coordinator_refusals_total", "limit=\"transactional_ids_bytes\"", COUNTER, "refusals", \
+      "Refusals of the group and transaction coordinators, by the limit that was reached") \
+    X(REFUSED_RECORD, "sluice_coordinator_refusals_total", "limit=\"record_bytes\"", COUNTER, "refusals", \
+      "Refusals of the group and transaction coordinators, by the limit that was reached") \
     X(SHARE_SESSIONS, "sluice_share_sessions", "", GAUGE, "sessions", \
       "Sessions of members of share groups") \
     X(SHARE_ACQUIRED, "sluice_share_records_total", "event=\"acquired\"", COUNTER, "records", \
