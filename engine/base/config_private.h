@@ -3,6 +3,7 @@
 #define SLUICE_BASE_CONFIG_PRIVATE_H
 
 #include "engine/base/config.h"
+#include "engine/base/memory_plan.h"
 
 enum cfg_check_kind {
     CFG_CHECK_ANY,
@@ -137,6 +138,7 @@ struct config {
         size_t keys;                  /* variables that set a key */
         char *logins[CFG_ENV_LOGINS]; /* names and passwords of Bitnami's: config_env_logins.c */
     } env;
+    struct memory_plan memory_plan; /* memory_plan_adopt; zeros: none */
     bool finished;
 };
 

@@ -3,6 +3,7 @@
 #include "tools/broker/notify.h"
 
 #include "engine/base/config_env.h"
+#include "engine/base/memory_plan.h"
 #include "engine/io/space.h"
 
 #include <errno.h>
@@ -93,10 +94,13 @@ enum { DIRECT_FLYING = 32 };
 static void cleaner_settings(const struct broker *b, const struct config *c, struct shard_config *sc)
 {
     uint32_t n = b->shards_n;
+    uint64_t maps = cfg_value_from(c, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE) == CFG_FROM_DEFAULT
+                        ? memory_plan_of(c).compaction
+                        : (uint64_t)SL_MAX(cfg_int(c, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE), 0);
     sc->cleaner_backoff_ms =
         cfg_bool(c, CFG_LOG_CLEANER_ENABLE) ? SL_MAX(cfg_int(c, CFG_LOG_CLEANER_BACKOFF_MS), 1) : 0;
     sc->compactor = (struct compactor_config){
-        .map_bytes = (uint64_t)SL_MAX(cfg_int(c, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE), 0) / n,
+        .map_bytes = maps / n,
         .load_factor = cfg_double(c, CFG_LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
         .bytes_per_second = cfg_double(c, CFG_LOG_CLEANER_IO_MAX_BYTES_PER_SECOND) / n};
 }

@@ -2,7 +2,7 @@
 #include "engine/base/config.h"
 #include "engine/base/config_env.h"
 #include "engine/base/log.h"
-#include "engine/base/machine.h"
+#include "engine/base/memory_plan.h"
 #include "engine/base/version.h"
 #include "engine/io/make.h"
 #include "engine/io/sys/names.h"
@@ -121,15 +121,6 @@ static bool pin_wanted(const struct config *cfg, const struct machine *m, uint32
     return cfg_bool(cfg, CFG_SLUICE_PIN_CORES) && n == machine_cores(m) && n == m->allowed;
 }
 
-// What depends on the machine; any other setting wins.
-static void set_defaults(struct config *cfg, const struct machine *m)
-{
-    char text[32], err[256];
-    snprintf(text, sizeof(text), "%llu", (unsigned long long)machine_pool_bytes(m));
-    if (config_set(cfg, "sluice.pool.bytes", text, CFG_FROM_DEFAULT, err, sizeof(err)))
-        sl_panic("%s", err);
-}
-
 static void say_limits(const struct machine *m)
 {
     if (m->limited || machine_cores(m) < m->allowed)
@@ -166,8 +157,8 @@ static int make_ios(const struct config *cfg, struct io **ios, uint32_t n, struc
                                          : !strcmp(wanted, "threads") ? IO_THREADS
                                                                       : IO_AUTO,
                                  .entries = 1024,
-                                 .recv_buffers = 256,
-                                 .recv_size = 16384,
+                                 .recv_buffers = memory_plan_of(cfg).recv_buffers,
+                                 .recv_size = MEMORY_RECV_BUFFER_BYTES,
                                  .sockets = 8192};
     struct io_made made;
     if (io_make(&ic, ios, n, &made)) {
@@ -302,12 +293,13 @@ int main(int argc, char **argv)
     struct machine machine;
     argp_parse(&argp, argc, argv, 0, NULL, &a);
     machine_read(&machine, "");
-    set_defaults(a.cfg, &machine);
     if (config_finish(a.cfg, a.err, sizeof(a.err))) {
         fprintf(stderr, "sluiced: %s\n", a.err);
         config_free(a.cfg);
         return 2;
     }
+    const struct memory_plan plan = memory_plan_make(&machine, a.cfg, reactor_count_wanted(a.cfg, &machine));
+    memory_plan_adopt(a.cfg, &plan);
     int rc = sl_log_start();
     if (rc)
         sl_log(SL_WARN, "log", "no thread for the log, who reads it must not stand still: %s", strerror(-rc));
@@ -327,7 +319,7 @@ int main(int argc, char **argv)
     raise_limits();
     keep_secrets(a.cfg);
     struct io *ios[REACTOR_MAX] = {0};
-    uint32_t n = reactor_count_wanted(a.cfg, &machine);
+    uint32_t n = plan.reactors;
     struct metrics *metrics = metrics_create(n);
     rc = 1;
     if (takeover(a.cfg) && daemon_zookeeper_open(a.cfg) && !make_ios(a.cfg, ios, n, metrics) &&
