@@ -28,7 +28,7 @@
     X(HELD_ON_FULL_DISK, "S8: what is held for space on a full disk is not answered")                        \
     X(SHORT_JOURNAL_FAILS, "S8: a journal block that finds no space to be written again is the end")         \
     X(SHORTAGE_IS_BROKEN, "S8: a lack of descriptors or memory counts as a broken disk")                     \
-    X(UNDO_GIVES_UP, "S9: the file of a failed roll stays when there is no memory to remove it")             \
+    X(SHORTAGE_NOT_AWAITED, "S8: file operations give up when descriptors or memory stay short")             \
     X(ONLY_EIO_IS_BROKEN, "S8: a broken disk counts as one only if the kernel says EIO")                     \
     X(SYNC_TRIED_AGAIN, "S8: a segment's sync that failed is tried again")                                   \
     X(INDEX_BELIEVED, "S10: an index entry is not verified at the batch that it points to")                  \

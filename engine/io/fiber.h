@@ -52,6 +52,7 @@ void fiber_lock(struct fiber_mutex *m);
 void fiber_unlock(struct fiber_mutex *m);
 
 // ---- I/O that suspends the running fiber. Results >= 0 or -errno; whole transfers. --------------------------------
+// Each waits while descriptors, memory or threads are short; shortage.h says for how long.
 io_file fio_open(const char *path, uint32_t flags, uint32_t mode);
 int fio_close(io_file f);
 // Bytes read: less than len only at the end. A path to a disk may be away for a moment: an I/O error is the result only when the
@@ -73,6 +74,7 @@ int fio_ftruncate(io_file f, uint64_t len);
 int fio_sync_dir(const char *path);
 // The same for the directory that holds `path`; a slash at its end does not count.
 int fio_sync_parent(const char *path);
+int fio_listdir(const char *path, io_dirent_fn fn, void *arg); // io_listdir
 // Appends the names in a directory that `want` takes, each with its NUL: for who changes the directory while going through them.
 // NULL takes all. 0 or -errno.
 int fio_names(const char *path, bool (*want)(void *arg, const struct io_dirent *e), void *arg,
