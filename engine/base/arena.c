@@ -1,9 +1,11 @@
 #include "engine/base/arena.h"
 
+#include <setjmp.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/asan.h"
+#include "engine/base/budget.h"
 
 /* Sanitized builds leave this many poisoned bytes behind each allocation, so that an overrun is seen. */
 #ifdef SLUICE_SANITIZED
@@ -22,6 +24,81 @@ SL_STATIC_ASSERT(sizeof(struct arena_chunk) % ARENA_ALIGN == 0, "data must be al
 void arena_init(struct arena *a, size_t limit)
 {
     *a = (struct arena){.limit = limit ? limit : SIZE_MAX};
+}
+
+struct arena_attempt {
+    jmp_buf back;
+    struct arena *arena; /* NULL once committed: it may be gone */
+};
+
+bool arena_try(struct arena *a, void (*work)(void *arg), void *arg)
+{
+    struct arena_attempt t;
+    SL_ASSERT(!a->attempt);
+    t.arena = a;
+    if (_setjmp(t.back))
+        return false;
+    a->attempt = &t;
+    work(arg);
+    if (t.arena)
+        t.arena->attempt = NULL;
+    return true;
+}
+
+void arena_commit(struct arena *a)
+{
+    if (!a->attempt)
+        return;
+    a->attempt->arena = NULL;
+    a->attempt = NULL;
+}
+
+/* Returns only if the work cannot be abandoned. */
+static void arena_abandon(struct arena *a)
+{
+    struct arena_attempt *t = a->attempt;
+    if (!t)
+        return;
+    a->attempt = NULL;
+    _longjmp(t->back, 1);
+}
+
+size_t arena_charged(const struct arena *a)
+{
+    return __atomic_load_n(&a->charged, __ATOMIC_RELAXED);
+}
+
+size_t arena_charge_with(const struct arena *a, size_t beside)
+{
+    size_t all = a->reserved + beside;
+    return all > ARENA_UNCOUNTED ? all - ARENA_UNCOUNTED : 0;
+}
+
+bool arena_reserve(struct arena *a, size_t bytes)
+{
+    if (!a->budget || bytes <= a->charged)
+        return true;
+    if (!budget_take(a->budget, a->charged, bytes - a->charged)) {
+        a->refused = SL_MAX(a->refused, bytes);
+        return false;
+    }
+    __atomic_store_n(&a->charged, bytes, __ATOMIC_RELAXED);
+    return true;
+}
+
+static void arena_charge(struct arena *a, size_t bytes)
+{
+    if (arena_reserve(a, bytes))
+        return;
+    arena_abandon(a);
+    budget_force(a->budget, a->charged, bytes - a->charged);
+    __atomic_store_n(&a->charged, bytes, __ATOMIC_RELAXED);
+}
+
+void arena_count(struct arena *a, size_t beside)
+{
+    arena_charge(a, arena_charge_with(a, beside));
+    a->beside = beside;
 }
 
 static void arena_use_chunk(struct arena *a, struct arena_chunk *c)
@@ -53,9 +130,12 @@ static int arena_grow(struct arena *a, size_t need)
     size_t size = arena_next_size(a, need);
     if (size == 0)
         return -1;
+    arena_charge(a, arena_charge_with(a, a->beside + sizeof(struct arena_chunk) + size));
     struct arena_chunk *c = (struct arena_chunk *)malloc(sizeof(*c) + size);
-    if (!c)
+    if (!c) {
+        arena_abandon(a);
         return -1;
+    }
     c->next = NULL;
     c->size = size;
     a->reserved += sizeof(*c) + size;
@@ -137,8 +217,9 @@ void arena_reset(struct arena *a)
 
 void arena_free(struct arena *a)
 {
-    size_t limit = a->limit;
+    arena_commit(a);
     arena_free_chain(a, a->first);
     SL_ASSERT(a->reserved == 0);
-    *a = (struct arena){.limit = limit};
+    budget_release(a->budget, a->charged);
+    *a = (struct arena){.limit = a->limit, .budget = a->budget};
 }
