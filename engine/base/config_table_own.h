@@ -51,9 +51,20 @@
       "Size of one journal file; a multiple of 4096. Files grow by themselves for larger batches. By default it is " \
       "less where the journals would take more than an eighth of the volume.") \
     X(SLUICE_JOURNAL_FILES, "sluice.journal.files", INT, "4", RANGE(3, 64), MEDIUM, READ_ONLY, USED, \
-      0, "Journal files per shard and log directory.") \
-    X(SLUICE_JOURNAL_SLOTS, "sluice.journal.slots", INT, "1", RANGE(1, 4), MEDIUM, READ_ONLY, USED, \
-      0, "Commit groups that may be in flight at a time per shard and log directory.") \
+      0, "Journal files per shard and log directory. Unless this is set, more are added while many partitions are " \
+      "written to, within an eighth of the volume.") \
+    X(SLUICE_JOURNAL_SLOTS, "sluice.journal.slots", INT, "0", RANGE(0, 4), MEDIUM, READ_ONLY, USED, \
+      0, "Commit groups that may be in flight at a time per shard and log directory. 0: one, and more on a disk with " \
+      "a long round trip, as long as that does not slow them down.") \
+    X(SLUICE_COMMIT_INTERVAL_US, "sluice.commit.interval.us", INT, "-1", RANGE(-1, 100000), MEDIUM, READ_ONLY, ACCEPTED, \
+      0, "Least time between the fsyncs of small commit groups whose producers send further requests meanwhile. " \
+      "A producer that waits for each response is never delayed. -1: 400, and up to 1000 while the disk is slow. 0: none.") \
+    X(SLUICE_DISK_BYTES_PER_SECOND, "sluice.disk.bytes.per.second", LONG, "0", RANGE(0, INT64_C(1) << 40), MEDIUM, \
+      READ_ONLY, ACCEPTED, 0, \
+      "Throughput limit of each data volume, reads and writes together, as its provider states it. Background work " \
+      "stays below it. 0: it is learned from the disk's latency.") \
+    X(SLUICE_DISK_REQUESTS_PER_SECOND, "sluice.disk.requests.per.second", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
+      READ_ONLY, ACCEPTED, 0, "IOPS limit of each data volume, in the same way. 0: it is learned.") \
     X(SLUICE_COMMIT_MAX_BYTES, "sluice.commit.max.bytes", INT, "4194304", RANGE(65536, 67108864), \
       MEDIUM, READ_ONLY, USED, 0, "Most bytes of one commit group.") \
     X(SLUICE_DIRECT_MIN_BYTES, "sluice.direct.min.bytes", INT, "65536", RANGE(0, 1073741824), MEDIUM, \
@@ -64,7 +75,8 @@
       RANGE(65536, INT64_C(1) << 40), MEDIUM, READ_ONLY, USED, 0, \
       "Bytes held by the journal only, after which segments are written.") \
     X(SLUICE_WRITEBACK_AGE_MS, "sluice.writeback.age.ms", INT, "1000", RANGE(1, 3600000), MEDIUM, \
-      READ_ONLY, USED, 0, "Age of such bytes after which segments are written.") \
+      READ_ONLY, USED, 0, "Age of such bytes after which segments are written. Unless this is set, a busy shard writes " \
+      "at most 50 partitions a second for their age alone.") \
     X(SLUICE_OPEN_SEGMENTS_MAX, "sluice.open.segments.max", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
       READ_ONLY, USED, 0, \
       "File descriptors for segments: three quarters for open segment files, the rest for indexes and " \

@@ -21,6 +21,44 @@
       "Batch bytes written inline to the journal") \
     X(JOURNAL_DIRECT_BYTES, "sluice_journal_direct_bytes_total", "", COUNTER, "bytes", \
       "Batch bytes written to segments only, with an entry in the journal that refers to them") \
+    X(DISK_BYTES_COMMIT, "sluice_disk_bytes_total", "class=\"commit\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_WRITEBACK, "sluice_disk_bytes_total", "class=\"writeback\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_READ, "sluice_disk_bytes_total", "class=\"read\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_COMPACTION, "sluice_disk_bytes_total", "class=\"compaction\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_DELETION, "sluice_disk_bytes_total", "class=\"deletion\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_PREPARATION, "sluice_disk_bytes_total", "class=\"preparation\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_REQUESTS_COMMIT, "sluice_disk_requests_total", "class=\"commit\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_WRITEBACK, "sluice_disk_requests_total", "class=\"writeback\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_READ, "sluice_disk_requests_total", "class=\"read\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_COMPACTION, "sluice_disk_requests_total", "class=\"compaction\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_DELETION, "sluice_disk_requests_total", "class=\"deletion\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_PREPARATION, "sluice_disk_requests_total", "class=\"preparation\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_AT_BYTES, "sluice_disks_at_limit", "limit=\"throughput\"", GAUGE, "disks", \
+      "Disks that were at a limit for most of the last second") \
+    X(DISK_AT_REQUESTS, "sluice_disks_at_limit", "limit=\"iops\"", GAUGE, "disks", \
+      "Disks that were at a limit for most of the last second") \
+    X(DISK_LIMIT_BYTES, "sluice_disk_limit_bytes_per_second", "", GAUGE, "bytes/s", \
+      "Configured or learned throughput limit, summed over the disks; 0: never reached") \
+    X(DISK_LIMIT_REQUESTS, "sluice_disk_limit_requests_per_second", "", GAUGE, "requests/s", \
+      "Configured or learned IOPS limit, summed over the disks; 0: never reached") \
+    X(DIRTY_BYTES, "sluice_dirty_bytes", "", GAUGE, "bytes", \
+      "Appended bytes that are not yet written to their segments") \
+    X(JOURNAL_FILE_BYTES, "sluice_journal_file_bytes", "", GAUGE, "bytes", \
+      "Disk space of the journal files") \
+    X(APPENDS_SLOWED, "sluice_appends_slowed_total", "", COUNTER, "appends", \
+      "Times that an append waited for write-back to catch up") \
     X(CHECKPOINTS, "sluice_checkpoints_total", "", COUNTER, "checkpoints", \
       "Checkpoints finished") \
     X(CHECKPOINT_NS, "sluice_checkpoint_ns", "", HISTOGRAM, "ns", \

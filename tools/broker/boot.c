@@ -42,7 +42,7 @@ static struct journal_config journal_settings(const struct broker *b)
 {
     const struct config *c = b->cfg;
     struct journal_config j = {.files = (uint32_t)cfg_int(c, CFG_SLUICE_JOURNAL_FILES),
-                               .slots = (uint32_t)cfg_int(c, CFG_SLUICE_JOURNAL_SLOTS),
+                               .slots = (uint32_t)SL_MAX(cfg_int(c, CFG_SLUICE_JOURNAL_SLOTS), 1),
                                .max_group = (uint32_t)cfg_int(c, CFG_SLUICE_COMMIT_MAX_BYTES),
                                .clustered = cfg_clustered(c),
                                .late_us = 2000,
