@@ -146,10 +146,27 @@ static void default_replicas(struct config *c)
     }
 }
 
+static void note_without_effect(struct config *c)
+{
+    char why[400];
+    for (int i = 0; i < CFG_KEY_COUNT; i++) {
+        const struct cfg_spec *s = &cfg_rows[i].spec;
+        const char *lost = is_set(c, i) ? config_unsupported(s->name, c->values[i].text) : NULL;
+        if (lost)
+            config_note(c, true, "%s: %s", s->name, lost);
+        else if (is_set(c, i) && s->meaning == CFG_ACCEPTED)
+            config_note(c, false, "%s has no effect here: %s", s->name, s->doc);
+    }
+    if (!config_cordons_valid(c, why, sizeof(why)))
+        config_note(c, true, "cordoned.log.dirs: an entry that is not in log.dirs cordons nothing");
+}
+
 int config_finish(struct config *c, char *err, size_t err_len)
 {
     SL_ASSERT(!c->finished);
     int rc = config_resolve(c, err, err_len);
+    if (rc == 0)
+        rc = config_legacy_addresses(c, err, err_len);
     if (rc == 0)
         rc = config_env_defaults(c, err, err_len);
     if (rc == 0)
@@ -165,10 +182,7 @@ int config_finish(struct config *c, char *err, size_t err_len)
     if (rc)
         return rc;
     finish_dirs(c);
-    for (int i = 0; i < CFG_KEY_COUNT; i++) {
-        if (is_set(c, i) && cfg_rows[i].spec.meaning == CFG_ACCEPTED)
-            config_note(c, false, "%s has no effect here: %s", cfg_rows[i].spec.name, cfg_rows[i].spec.doc);
-    }
+    note_without_effect(c);
     if (c->clustered)
         default_replicas(c);
     else if (!c->zookeeper)
@@ -193,6 +207,10 @@ void config_scope(struct config *c, const char *listener, const char *mechanism,
     for (size_t i = 0; listener[i] && i < sizeof(s->listener) - 1; i++)
         s->listener[i] = (char)toupper((unsigned char)listener[i]);
     snprintf(s->mechanism, sizeof(s->mechanism), "%s", mechanism);
+    snprintf(s->name, sizeof(s->name), "listener.name.%s.%s%s%s", listener, mechanism, *mechanism ? "." : "",
+             cfg_rows[key].spec.name);
+    for (char *p = s->name; *p; p++)
+        *p = (char)tolower((unsigned char)*p);
 }
 
 static const struct cfg_scoped *find_scoped(const struct config *c, const char *listener,

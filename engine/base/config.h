@@ -106,7 +106,7 @@ SL_EXTERN_C_BEGIN
 
 /* ---- Filling ------------------------------------------------------------------------------------------- *
  * Functions that take err write a message of at most err_len bytes (NUL included) into it on failure:
- * "log.segment.bytes=12: must be between 1048576 and 2147483647". Returns are 0, -ENOENT for an unknown key,
+ * "log.segment.bytes=12: must be between 14 and 2147483647". Returns are 0, -ENOENT for an unknown key,
  * -EINVAL for a value that is not allowed, or another -errno. */
 
 /* A configuration of defaults; never NULL. The caller frees it with config_free (NULL allowed). */
@@ -148,6 +148,14 @@ void config_default_node_id(struct config *c, int32_t id);
 /* One sentence for each key that was set but has no effect, to be logged once at start; *warning: it may not be what was
  * meant. No sentence has a value in it. NULL when i is past the last. Valid as long as c. */
 const char *config_notice(const struct config *c, size_t i, bool *warning);
+
+/* What an operator loses by relying on this broker setting, as a phrase for a warning; NULL: nothing. A static string. */
+const char *config_unsupported(const char *key, const char *value);
+/* The same for a value in the dynamic configs, which may be of a key that is read at startup only. */
+const char *config_unsupported_dynamic(const char *key, const char *value);
+
+/* The largest batch that fits a commit group, whatever message.max.bytes says. */
+#define CFG_BATCH_BYTES_MAX 134213120
 
 /* ---- Dynamic configs: overlays -------------------------------------------------------------------------- *
  * What IncrementalAlterConfigs sets of a broker (its own) and of all brokers (the cluster's) lies over the
@@ -218,6 +226,9 @@ enum cfg_from cfg_value_from(const struct config *c, enum cfg_key key);
 const struct cfg_listener *cfg_listeners(const struct config *c, size_t *count);
 const struct cfg_listener *cfg_advertised(const struct config *c, size_t *count);
 
+/* Whether cordoned.log.dirs covers this entry of log.dirs. */
+bool cfg_dir_cordoned(const struct config *c, const char *path);
+
 /* process.roles. */
 bool cfg_is_broker(const struct config *c);
 bool cfg_is_controller(const struct config *c);
@@ -266,11 +277,13 @@ struct topic_config {
     int64_t file_delete_delay_ms;    /* between rename and unlink */
     int64_t max_message_bytes;       /* largest batch, header included */
     int64_t min_insync_replicas;     /* for acks=all */
-    int64_t flush_messages;          /* shown only: everything is synced before it is acknowledged */
-    int64_t flush_ms;                /* shown only */
+    int64_t flush_messages;          /* 1: no write caching */
+    int64_t flush_ms;                /* 0: no write caching */
     int64_t timestamp_before_max_ms; /* largest age of a record's timestamp */
     int64_t timestamp_after_max_ms;  /* largest lead of a record's timestamp */
-    int64_t delete_retention_ms;     /* how long a tombstone stays in a compacted log */
+    int64_t timestamp_difference_max_ms; /* Kafka 3's default for both; -1: not set */
+    int64_t producer_expiration_ms; /* the broker's producer.id.expiration.ms; topics have no key for it */
+    int64_t delete_retention_ms;    /* how long a tombstone stays in a compacted log */
     int64_t min_compaction_lag_ms;
     int64_t max_compaction_lag_ms;
     int64_t gzip_level; /* -1: the library's default */
@@ -282,6 +295,7 @@ struct topic_config {
     uint8_t timestamp_type;  /* enum cfg_timestamp_type */
     uint8_t cleanup_policy;  /* CFG_CLEANUP_ bits */
     bool unclean_leader_election_enable;
+    bool timestamp_after_set; /* by the topic or the broker, not by default */
     bool preallocate;
     bool remote_storage_enable;
     bool remote_log_copy_disable;
@@ -299,6 +313,14 @@ int topic_config_set(struct topic_config *t, const char *key, const char *value,
 /* Checks what a topic's keys say together, after the last topic_config_set. Returns 0 or -EINVAL with err
  * filled. */
 int topic_config_check(const struct topic_config *t, char *err, size_t err_len);
+
+/* Kafka 4 cannot open a topic whose segment.bytes is below 1 MiB, which Kafka 3 allowed. Metadata holds such a value as
+ * segment.bytes=1048576 with internal.segment.bytes, which Kafka 4 obeys. These convert a topic's own configs in place and
+ * return their new number; for the first, `pairs` must have room for one more. No string is copied. */
+size_t topic_config_to_stored(struct cfg_pair *pairs, size_t n);
+size_t topic_config_from_stored(struct cfg_pair *pairs, size_t n);
+/* The segment.bytes that was set, given the stored values of both keys (NULL: not set). */
+const char *topic_config_segment_bytes(const char *stored, const char *internal);
 
 /* ---- Tables: DescribeConfigs, --print-config, docs -------------------------------------------------------
  */
@@ -343,6 +365,9 @@ struct cfg_view {
  * `inherit`, the default of the key behind a listener's prefix counts too. */
 void config_layer_view(const struct config *c, const char *key, const char *broker, const char *cluster,
                        bool inherit, struct cfg_view *out);
+
+/* Describes the i-th listener.name.LISTENER.KEY of the static configuration; false when i is past the last. */
+bool config_listener_view(const struct config *c, size_t i, struct cfg_view *out);
 
 /* Describes key i of a group or subscription; `own` is its own value, or NULL. */
 void config_resource_view(enum cfg_resource kind, const struct config *c, size_t i, const char *own,

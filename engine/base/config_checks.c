@@ -16,7 +16,7 @@ static const enum cfg_key ordered_keys[][2] = {
     {CFG_LOG_CLEANER_MIN_COMPACTION_LAG_MS, CFG_LOG_CLEANER_MAX_COMPACTION_LAG_MS},
 };
 
-/* Retention of nothing is refused, as upstream does: -1 keeps for ever. */
+/* Retention of nothing is refused, as upstream does: -1 keeps for ever. Only the first that is set counts. */
 static const enum cfg_key not_zero_keys[] = {CFG_LOG_RETENTION_MS, CFG_LOG_RETENTION_MINUTES,
                                              CFG_LOG_RETENTION_HOURS};
 
@@ -33,6 +33,8 @@ static int check_numbers(const struct config *c, char *err, size_t err_len)
         if (v->text && v->number == 0)
             return config_fail(err, err_len, "%s=0: must be at least 1, or -1 for ever",
                                cfg_rows[not_zero_keys[i]].spec.name);
+        if (v->text)
+            break;
     }
     const struct cfg_value *file = &c->values[CFG_SLUICE_JOURNAL_FILE_BYTES];
     if (file->number % 4096 != 0)
@@ -48,8 +50,8 @@ static int check_overrides(const struct config *c, char *err, size_t err_len)
     for (const char *p = text; *p;) {
         size_t len = strcspn(p, ",");
         char *item = config_strndup(p, len);
-        char *colon = strrchr(item, ':');
-        bool ok = colon && colon != item && colon[1] && colon[1 + strspn(colon + 1, "0123456789")] == '\0';
+        char *colon = strrchr(item, ':'), *count = colon ? config_trim(colon + 1) : NULL;
+        bool ok = colon && colon != item && *count && count[strspn(count, "0123456789")] == '\0';
         free(item);
         if (!ok)
             return config_fail(err, err_len, "max.connections.per.ip.overrides=%s: must be host:count,...",
@@ -121,10 +123,6 @@ static int check_selector(const struct config *c, char *err, size_t err_len)
 
 int config_finish_checks(struct config *c, char *err, size_t err_len)
 {
-    if (c->values[CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE].number)
-        config_note(c, true,
-                    "remote.log.storage.system.enable=true: tiered storage is not supported; all records "
-                    "stay on local disks");
     int rc = check_authorizer(c, err, err_len);
     if (rc == 0)
         rc = check_cluster_id(c, err, err_len);

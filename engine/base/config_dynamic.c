@@ -26,22 +26,7 @@ const char *config_key_of_listener(const char *key, const char *listener)
 
 const struct cfg_spec *config_dynamic_spec(const char *key)
 {
-    /* What kafka-reassign-partitions --throttle sets. No configuration file has these. */
-    static const struct cfg_spec rates[] = {
-        {.name = "leader.replication.throttled.rate",
-         .type = CFG_LONG,
-         .check = {.kind = CFG_CHECK_RANGE, .hi = INT64_MAX}},
-        {.name = "follower.replication.throttled.rate",
-         .type = CFG_LONG,
-         .check = {.kind = CFG_CHECK_RANGE, .hi = INT64_MAX}},
-        {.name = "replica.alter.log.dirs.io.max.bytes.per.second",
-         .type = CFG_LONG,
-         .check = {.kind = CFG_CHECK_RANGE, .hi = INT64_MAX}},
-    };
     int k = cfg_key_find(config_base_key(key));
-    for (size_t i = 0; i < SL_ARRAY_LEN(rates); i++)
-        if (!strcmp(key, rates[i].name))
-            return &rates[i];
     return k < 0 ? NULL : &cfg_rows[k].spec;
 }
 
@@ -135,10 +120,11 @@ static const char per_listener[] =
     "ssl.keystore.password|ssl.keystore.type|ssl.truststore.certificates|ssl.truststore.location|"
     "ssl.truststore.password|ssl.truststore.type";
 
+/* Kafka 4 stores inter.broker.protocol.version like any key that it does not know. */
 static bool not_dynamic(const char *key)
 {
     int k = cfg_key_find(key);
-    return k >= 0 && cfg_rows[k].update == CFG_READ_ONLY;
+    return k >= 0 && strcmp(key, "inter.broker.protocol.version") != 0 && cfg_rows[k].update == CFG_READ_ONLY;
 }
 
 static bool needs_listener(const char *key)
@@ -253,15 +239,15 @@ static int check_overrides(const struct config *next, char *err, size_t err_len)
 {
     for (const char *p = value_of(next, "max.connections.per.ip.overrides")->text; p && *p;) {
         size_t len = strcspn(p, ",");
-        const char *colon = memchr(p, ':', len);
+        const char *colon = memrchr(p, ':', len); /* an IPv6 address has more */
         if (!colon)
             return config_fail(
                 err, err_len,
                 "Error parsing configuration property 'max.connections.per.ip.overrides': begin "
                 "0, end -1, length %zu",
                 len);
-        size_t digits = strspn(colon + 1, "0123456789");
-        if (digits == 0 || colon + 1 + digits != p + len)
+        const char *count = colon + 1 + strspn(colon + 1, " \t"), *end = count + strspn(count, "0123456789");
+        if (end == count || end + strspn(end, " \t") != p + len)
             return config_fail(err, err_len, "For input string: \"%.*s\"", (int)(p + len - colon - 1),
                                colon + 1);
         p += len + (p[len] == ',');
@@ -280,6 +266,14 @@ static int check_listeners(const struct config *next, char *err, size_t err_len)
                                keys[i], was->text);
     }
     return 0;
+}
+
+/* Only a new value is checked: one that is stored already must not block changes of other keys. */
+static int check_cordons(const struct config *now, const struct config *next, char *err, size_t err_len)
+{
+    bool same = !strcmp(value_of(now, "cordoned.log.dirs")->text, value_of(next, "cordoned.log.dirs")->text);
+    bool dynamic = value_of(next, "cordoned.log.dirs")->from == CFG_FROM_BROKER;
+    return same || !dynamic || config_cordons_valid(next, err, err_len) ? 0 : -EINVAL;
 }
 
 bool config_is_store_key(const char *key)
@@ -374,6 +368,8 @@ int config_dynamic_check(const struct config *now, const struct cfg_pair *pairs,
         rc = check_threads(now, next, err, err_len);
     if (!rc)
         rc = check_listeners(next, err, err_len);
+    if (!rc)
+        rc = check_cordons(now, next, err, err_len);
     config_free(next);
     return rc;
 }

@@ -34,7 +34,7 @@ void config_print(const struct config *c, FILE *out)
     for (int i = 0; i < CFG_KEY_COUNT; i++) {
         const struct cfg_spec *s = &cfg_rows[order[i]].spec;
         const struct cfg_value *v = &c->values[order[i]];
-        if (s->flags == CFG_FLAG_INTERNAL && v->from == CFG_FROM_DEFAULT)
+        if (s->flags != CFG_FLAG_0 && v->from == CFG_FROM_DEFAULT)
             continue;
         if (s->type == CFG_PASSWORD && v->text) {
             fprintf(out, "#%s=[hidden]\n", s->name);

@@ -24,7 +24,7 @@ struct cfg_check {
     const char *words; /* "a|b|c", or NULL for any word */
 };
 
-enum cfg_flags { CFG_FLAG_0 = 0, CFG_FLAG_INTERNAL = 1 };
+enum cfg_flags { CFG_FLAG_0 = 0, CFG_FLAG_INTERNAL = 1, CFG_FLAG_OPTIONAL = 2 };
 
 /* What broker rows and topic rows have in common. */
 struct cfg_spec {
@@ -108,6 +108,7 @@ struct cfg_scoped {
     char mechanism[16]; /* of SASL; empty: all */
     enum cfg_key key;
     char *text;
+    char name[192]; /* the whole key, in lower case */
 };
 
 #define CFG_LISTENERS_MAX 32
@@ -234,6 +235,11 @@ int config_env_defaults(struct config *c, char *err, size_t err_len);
 /* config_env_volumes.c: the default of log.dirs, a static string; and the settings files. 0, or -errno with a message. */
 int config_env_data_dir(struct config *c, const char **dir, char *err, size_t err_len);
 int config_env_load_mounted(struct config *c, char *err, size_t err_len);
+/* config_legacy.c: host.name, port, advertised.host.name and advertised.port become listeners and advertised.listeners. */
+bool config_is_address_key(const char *key);
+int config_legacy_addresses(struct config *c, char *err, size_t err_len);
+/* config_dirs.c: false, with Kafka's message in err, if cordoned.log.dirs has an entry that is not in log.dirs. */
+bool config_cordons_valid(const struct config *c, char *err, size_t err_len);
 int config_finish_checks(struct config *c, char *err, size_t err_len);
 int config_finish_listeners(struct config *c, char *err, size_t err_len);
 int config_finish_quorum(struct config *c, char *err, size_t err_len);

@@ -122,6 +122,10 @@ static int resolve_one(struct config *c, const struct cfg_setting *s, char *err,
         return config_unknown_key(c, s, err, err_len);
     struct cfg_value v;
     int rc = config_check_setting(c, s, i, &v, err, err_len);
+    if (rc && cfg_rows[i].spec.flags == CFG_FLAG_OPTIONAL) { /* Kafka 4 starts with it */
+        config_note(c, true, "%s: invalid value, which is ignored", s->key);
+        return 0;
+    }
     if (rc)
         return rc;
     v.from = s->from;

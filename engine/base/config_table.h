@@ -9,7 +9,8 @@
  * default: text, or NULL for null.
  * meaning: USED has an effect here; ACCEPTED is checked and shown, without effect. A lint holds USED to
  * the truth: the id must be read somewhere.
- * flags: INTERNAL keys are not shown to clients.
+ * flags: INTERNAL keys are not shown to clients. OPTIONAL keys are not in Kafka 4.3's table: they are shown
+ * only when set, and an invalid value in a file is a warning.
  * allowed:
  *   ANY                                         whatever the type can hold
  *   AT_LEAST(lo), RANGE(lo, hi), REALS(lo, hi)  numbers, both ends included

@@ -41,8 +41,8 @@
       CLUSTER_WIDE, USED, 0, "Level when compression.type is zstd.") \
     X(MESSAGE_MAX_BYTES, "message.max.bytes", INT, "1048588", AT_LEAST(0), HIGH, CLUSTER_WIDE, USED, \
       0, \
-      "Largest batch accepted, after compression; topics override it as max.message.bytes. Startup fails above " \
-      "134213120. Group and transaction coordinators use the value that the broker started with.") \
+      "Largest batch accepted, after compression; topics override it as max.message.bytes. A value above " \
+      "134213120 counts as that.") \
     X(REPLICA_LAG_TIME_MAX_MS, "replica.lag.time.max.ms", LONG, "30000", ANY, HIGH, READ_ONLY, \
       USED, 0, "How long a follower may lag and stay in sync.") \
     X(REPLICA_FETCH_BACKOFF_MS, "replica.fetch.backoff.ms", INT, "1000", AT_LEAST(0), MEDIUM, \
@@ -69,6 +69,15 @@
       USED, 0, "Connections of each shard to each leader.") \
     X(NUM_REPLICA_ALTER_LOG_DIRS_THREADS, "num.replica.alter.log.dirs.threads", INT, NULL, ANY, \
       HIGH, READ_ONLY, ACCEPTED, 0, "Threads that move logs between directories.") \
+    X(LEADER_REPLICATION_THROTTLED_RATE, "leader.replication.throttled.rate", LONG, "9223372036854775807", \
+      AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, OPTIONAL, \
+      "Bytes per second that this broker sends to followers for the replicas in leader.replication.throttled.replicas.") \
+    X(FOLLOWER_REPLICATION_THROTTLED_RATE, "follower.replication.throttled.rate", LONG, "9223372036854775807", \
+      AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, OPTIONAL, \
+      "Bytes per second that this broker fetches for the replicas in follower.replication.throttled.replicas.") \
+    X(REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND, "replica.alter.log.dirs.io.max.bytes.per.second", LONG, \
+      "9223372036854775807", AT_LEAST(0), MEDIUM, CLUSTER_WIDE, ACCEPTED, OPTIONAL, \
+      "Throttle for moving replicas between log directories, which is not supported.") \
     X(REPLICATION_QUOTA_WINDOW_NUM, "replication.quota.window.num", INT, "11", AT_LEAST(1), LOW, \
       READ_ONLY, ACCEPTED, 0, "Samples kept for replication quotas.") \
     X(REPLICATION_QUOTA_WINDOW_SIZE_SECONDS, "replication.quota.window.size.seconds", INT, "1", \
@@ -92,11 +101,11 @@
     X(METADATA_LOG_DIR, "metadata.log.dir", STRING, NULL, ANY, HIGH, READ_ONLY, USED, 0, \
       "Directory of the metadata log, one of log.dirs or another. Null: the first of log.dirs.") \
     X(CORDONED_LOG_DIRS, "cordoned.log.dirs", LIST, "", ANY, MEDIUM, PER_BROKER, USED, 0, \
-      "In a cluster, a broker with all of its log directories cordoned (*) gets no new partitions. Cordoning only " \
-      "some has no effect, and a standalone broker ignores the key.") \
+      "Entries of log.dirs that get no new partitions, or * for all. A broker with all of them cordoned gets only " \
+      "partitions that are assigned to it manually.") \
     X(LOG_DIR_FAILURE_TIMEOUT_MS, "log.dir.failure.timeout.ms", LONG, "30000", AT_LEAST(1), LOW, \
       READ_ONLY, USED, 0, "How long a failed directory may stay unreported before the broker stops.") \
-    X(LOG_SEGMENT_BYTES, "log.segment.bytes", INT, "1073741824", AT_LEAST(1048576), HIGH, \
+    X(LOG_SEGMENT_BYTES, "log.segment.bytes", INT, "1073741824", AT_LEAST(14), HIGH, \
       CLUSTER_WIDE, USED, 0, "Size at which the active segment is closed and a new one begun.") \
     X(LOG_ROLL_MS, "log.roll.ms", LONG, NULL, ANY, HIGH, CLUSTER_WIDE, USED, 0, \
       "Age at which the active segment is closed. Null: log.roll.hours.") \
@@ -156,15 +165,13 @@
       "9223372036854775807", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, USED, 0, \
       "Age at which a record must be compacted.") \
     X(LOG_FLUSH_INTERVAL_MESSAGES, "log.flush.interval.messages", LONG, "9223372036854775807", \
-      AT_LEAST(1), HIGH, CLUSTER_WIDE, ACCEPTED, 0, \
-      "Kafka calls fsync after this many records. Here records are synced before they are acknowledged, or just " \
-      "after it with write.caching.") \
-    X(LOG_FLUSH_INTERVAL_MS, "log.flush.interval.ms", LONG, NULL, ANY, HIGH, CLUSTER_WIDE, ACCEPTED, \
-      0, \
-      "Kafka calls fsync after this time. Here records are synced before they are acknowledged, or just after it " \
-      "with write.caching.") \
+      AT_LEAST(1), HIGH, CLUSTER_WIDE, USED, 0, \
+      "1 turns write caching off. Other values change nothing: every record is synced before it is acknowledged, " \
+      "or immediately afterwards with write.caching.") \
+    X(LOG_FLUSH_INTERVAL_MS, "log.flush.interval.ms", LONG, NULL, ANY, HIGH, CLUSTER_WIDE, USED, 0, \
+      "0 turns write caching off. Other values change nothing. Null: log.flush.scheduler.interval.ms.") \
     X(LOG_FLUSH_SCHEDULER_INTERVAL_MS, "log.flush.scheduler.interval.ms", LONG, \
-      "9223372036854775807", ANY, HIGH, READ_ONLY, ACCEPTED, 0, "Interval of upstream's flush check.") \
+      "9223372036854775807", ANY, HIGH, READ_ONLY, USED, 0, "Default of log.flush.interval.ms.") \
     X(LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS, "log.flush.offset.checkpoint.interval.ms", INT, \
       "60000", AT_LEAST(0), HIGH, READ_ONLY, ACCEPTED, 0, \
       "Interval of upstream's recovery point checkpoint; the journal has that role here.") \
@@ -183,6 +190,13 @@
     X(LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS, "log.message.timestamp.after.max.ms", LONG, "3600000", \
       AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, 0, \
       "How far a record's timestamp may lie ahead of the broker's clock.") \
+    X(LOG_MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS, "log.message.timestamp.difference.max.ms", LONG, NULL, \
+      AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, OPTIONAL, \
+      "Kafka 3 key: the value of log.message.timestamp.before.max.ms and .after.max.ms unless they set a limit.") \
+    X(LOG_MESSAGE_FORMAT_VERSION, "log.message.format.version", STRING, NULL, ANY, MEDIUM, CLUSTER_WIDE, \
+      ACCEPTED, OPTIONAL, "Kafka 3 key. As in Kafka 3, records are always written in message format 2.") \
+    X(LOG_MESSAGE_DOWNCONVERSION_ENABLE, "log.message.downconversion.enable", BOOLEAN, NULL, ANY, LOW, \
+      CLUSTER_WIDE, ACCEPTED, OPTIONAL, "Kafka 3 key. No supported Fetch version needs down-conversion.") \
     X(LOG_LOCAL_RETENTION_BYTES, "log.local.retention.bytes", LONG, "-2", AT_LEAST(-2), MEDIUM, \
       CLUSTER_WIDE, ACCEPTED, 0, "Local bytes kept when a topic is tiered; there is no tiered storage.") \
     X(LOG_LOCAL_RETENTION_MS, "log.local.retention.ms", LONG, "-2", AT_LEAST(-2), MEDIUM, \
@@ -192,8 +206,7 @@
       "Kafka's recovery threads. Here the first reactor recovers all logs.") \
     X(PRODUCER_ID_EXPIRATION_MS, "producer.id.expiration.ms", INT, "86400000", AT_LEAST(1), LOW, \
       CLUSTER_WIDE, USED, 0, \
-      "How long an idle producer's state is kept. A change at runtime applies to existing topics only after a " \
-      "restart.") \
+      "How long an idle producer's state is kept.") \
     X(PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS, "producer.id.expiration.check.interval.ms", INT, \
       "600000", AT_LEAST(1), LOW, READ_ONLY, USED, INTERNAL, \
       "Interval at which expired producers are looked for.")

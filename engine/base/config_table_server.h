@@ -32,6 +32,9 @@
     X(SECURITY_INTER_BROKER_PROTOCOL, "security.inter.broker.protocol", STRING, "PLAINTEXT", \
       ONE_OF("PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL"), MEDIUM, READ_ONLY, USED, 0, \
       "Security protocol between brokers when inter.broker.listener.name is not set.") \
+    X(INTER_BROKER_PROTOCOL_VERSION, "inter.broker.protocol.version", STRING, "4.3-IV0", ANY, MEDIUM, \
+      READ_ONLY, ACCEPTED, 0, \
+      "Kafka 3 key from which some tools read the broker's version. The feature metadata.version replaces it.") \
     X(EARLY_START_LISTENERS, "early.start.listeners", LIST, NULL, ANY, HIGH, READ_ONLY, ACCEPTED, 0, \
       "Listeners that open before the authorizer is ready; there is no such phase here.") \
     X(NUM_NETWORK_THREADS, "num.network.threads", INT, "3", AT_LEAST(1), HIGH, CLUSTER_WIDE, \
@@ -49,12 +52,12 @@
       "Upstream's limit of queued request bytes; here frame memory is bounded by sluice.pool.bytes.") \
     X(SOCKET_REQUEST_MAX_BYTES, "socket.request.max.bytes", INT, "104857600", AT_LEAST(1), HIGH, \
       READ_ONLY, USED, 0, "Largest request that is accepted; a longer one closes its connection.") \
-    X(SOCKET_SEND_BUFFER_BYTES, "socket.send.buffer.bytes", INT, "102400", ANY, HIGH, READ_ONLY, \
-      ACCEPTED, 0, \
-      "Kafka's SO_SNDBUF for client connections. Here the kernel sizes the buffer (net.ipv4.tcp_wmem).") \
-    X(SOCKET_RECEIVE_BUFFER_BYTES, "socket.receive.buffer.bytes", INT, "102400", ANY, HIGH, \
-      READ_ONLY, ACCEPTED, 0, \
-      "Kafka's SO_RCVBUF for client connections. Here the kernel sizes the buffer (net.ipv4.tcp_rmem).") \
+    X(SOCKET_SEND_BUFFER_BYTES, "socket.send.buffer.bytes", INT, "102400", ANY, HIGH, READ_ONLY, USED, 0, \
+      "SO_SNDBUF of accepted connections. With the default, -1 or a value above net.core.wmem_max, the kernel " \
+      "sizes the buffer automatically (net.ipv4.tcp_wmem).") \
+    X(SOCKET_RECEIVE_BUFFER_BYTES, "socket.receive.buffer.bytes", INT, "102400", ANY, HIGH, READ_ONLY, USED, 0, \
+      "SO_RCVBUF of accepted connections. With the default, -1 or a value above net.core.rmem_max, the kernel " \
+      "sizes the buffer automatically (net.ipv4.tcp_rmem).") \
     X(SOCKET_LISTEN_BACKLOG_SIZE, "socket.listen.backlog.size", INT, "50", AT_LEAST(1), MEDIUM, \
       READ_ONLY, ACCEPTED, 0, "Connections that may wait to be accepted.") \
     X(SOCKET_CONNECTION_SETUP_TIMEOUT_MS, "socket.connection.setup.timeout.ms", LONG, "10000", ANY, \

@@ -75,6 +75,9 @@ void topic_config_init(struct topic_config *t, const struct config *c)
 {
     SL_ASSERT(c->finished);
     memset(t, 0, sizeof(*t));
+    t->timestamp_difference_max_ms = -1;
+    t->timestamp_after_set = c->values[CFG_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS].from != CFG_FROM_DEFAULT;
+    t->producer_expiration_ms = c->values[CFG_PRODUCER_ID_EXPIRATION_MS].number;
     for (int i = 0; i < TOPIC_KEY_COUNT; i++) {
         const struct topic_row *row = &topic_rows[i];
         size_t s = topic_synonym_pick(c, row);
@@ -112,6 +115,7 @@ int topic_config_set(struct topic_config *t, const char *key, const char *value,
     if (rc == 0) {
         store_field(t, row, &v, 1);
         t->overridden |= UINT64_C(1) << i;
+        t->timestamp_after_set |= i == TOPIC_MESSAGE_TIMESTAMP_AFTER_MAX_MS;
         if (t->internal_segment_bytes > 0)
             t->segment_bytes = t->internal_segment_bytes;
     }

@@ -30,14 +30,13 @@
     X(FILE_DELETE_DELAY_MS, "file.delete.delay.ms", LONG, "60000", AT_LEAST(0), USED, 0, \
       NUMBER(file_delete_delay_ms), SYNONYM(LOG_SEGMENT_DELETE_DELAY_MS), \
       "Time between a segment's removal from the log and its unlink.") \
-    X(FLUSH_MESSAGES, "flush.messages", LONG, "9223372036854775807", AT_LEAST(1), ACCEPTED, 0, \
+    X(FLUSH_MESSAGES, "flush.messages", LONG, "9223372036854775807", AT_LEAST(1), USED, 0, \
       NUMBER(flush_messages), SYNONYM(LOG_FLUSH_INTERVAL_MESSAGES), \
-      "Kafka calls fsync after this many records. Here records are synced before they are acknowledged, or just " \
-      "after it with write.caching.") \
-    X(FLUSH_MS, "flush.ms", LONG, "9223372036854775807", AT_LEAST(0), ACCEPTED, 0, NUMBER(flush_ms), \
+      "1 turns write caching off. Other values change nothing: every record is synced before it is acknowledged, " \
+      "or immediately afterwards with write.caching.") \
+    X(FLUSH_MS, "flush.ms", LONG, "9223372036854775807", AT_LEAST(0), USED, 0, NUMBER(flush_ms), \
       SYNONYMS({CFG_LOG_FLUSH_INTERVAL_MS, 1}, {CFG_LOG_FLUSH_SCHEDULER_INTERVAL_MS, 1}), \
-      "Kafka calls fsync after this time. Here records are synced before they are acknowledged, or just after it " \
-      "with write.caching.") \
+      "0 turns write caching off. Other values change nothing.") \
     X(FOLLOWER_REPLICATION_THROTTLED_REPLICAS, "follower.replication.throttled.replicas", LIST, "", \
       THROTTLED, USED, 0, NONE, NO_SYNONYM, \
       "Follower replicas whose replication is throttled.") \
@@ -46,7 +45,7 @@
       "Bytes of records between two index entries.") \
     X(INTERNAL_SEGMENT_BYTES, "internal.segment.bytes", INT, NULL, ANY, ACCEPTED, INTERNAL, \
       NUMBER(internal_segment_bytes), NO_SYNONYM, \
-      "Segment size without the lower bound of segment.bytes, for tests.") \
+      "Overrides segment.bytes. A segment.bytes below 1 MiB is stored here, where Kafka 4 accepts it.") \
     X(LEADER_REPLICATION_THROTTLED_REPLICAS, "leader.replication.throttled.replicas", LIST, "", \
       THROTTLED, USED, 0, NONE, NO_SYNONYM, \
       "Leader replicas whose replication is throttled.") \
@@ -61,6 +60,12 @@
       "Age at which a record must be compacted.") \
     X(MAX_MESSAGE_BYTES, "max.message.bytes", INT, "1048588", AT_LEAST(0), USED, 0, \
       NUMBER(max_message_bytes), SYNONYM(MESSAGE_MAX_BYTES), "Largest batch accepted, after compression.") \
+    X(MESSAGE_DOWNCONVERSION_ENABLE, "message.downconversion.enable", BOOLEAN, NULL, ANY, ACCEPTED, OPTIONAL, \
+      NONE, SYNONYM(LOG_MESSAGE_DOWNCONVERSION_ENABLE), \
+      "Kafka 3 key. No supported Fetch version needs down-conversion.") \
+    X(MESSAGE_FORMAT_VERSION, "message.format.version", STRING, NULL, NOT_EMPTY, ACCEPTED, OPTIONAL, NONE, \
+      SYNONYM(LOG_MESSAGE_FORMAT_VERSION), \
+      "Kafka 3 key. As in Kafka 3, records are always written in message format 2.") \
     X(MESSAGE_TIMESTAMP_AFTER_MAX_MS, "message.timestamp.after.max.ms", LONG, "3600000", \
       AT_LEAST(0), USED, 0, NUMBER(timestamp_after_max_ms), \
       SYNONYM(LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS), \
@@ -69,6 +74,9 @@
       "9223372036854775807", AT_LEAST(0), USED, 0, NUMBER(timestamp_before_max_ms), \
       SYNONYM(LOG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS), \
       "How far a record's timestamp may lie behind the broker's clock.") \
+    X(MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS, "message.timestamp.difference.max.ms", LONG, NULL, AT_LEAST(0), \
+      USED, OPTIONAL, NUMBER(timestamp_difference_max_ms), SYNONYM(LOG_MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS), \
+      "Kafka 3 key: the value of message.timestamp.before.max.ms and .after.max.ms unless they set a limit.") \
     X(MESSAGE_TIMESTAMP_TYPE, "message.timestamp.type", STRING, "CreateTime", \
       ONE_OF("CreateTime|LogAppendTime"), USED, 0, STAMP(timestamp_type), \
       SYNONYM(LOG_MESSAGE_TIMESTAMP_TYPE), \
@@ -100,7 +108,7 @@
     X(RETENTION_MS, "retention.ms", LONG, "604800000", AT_LEAST(-1), USED, 0, NUMBER(retention_ms), \
       SYNONYMS({CFG_LOG_RETENTION_MS, 1}, {CFG_LOG_RETENTION_MINUTES, 60000}, {CFG_LOG_RETENTION_HOURS, 3600000}), \
       "How long records are kept; -1 for ever.") \
-    X(SEGMENT_BYTES, "segment.bytes", INT, "1073741824", AT_LEAST(1048576), USED, 0, \
+    X(SEGMENT_BYTES, "segment.bytes", INT, "1073741824", AT_LEAST(14), USED, 0, \
       NUMBER(segment_bytes), SYNONYM(LOG_SEGMENT_BYTES), \
       "Size at which the active segment is closed and a new one begun.") \
     X(SEGMENT_INDEX_BYTES, "segment.index.bytes", INT, "10485760", AT_LEAST(4), USED, 0, \

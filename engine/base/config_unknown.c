@@ -25,11 +25,7 @@ static const char *const foreign_keys[] = {
     "group.share.enable",
     "group.share.max.groups",
     "host.name",
-    "inter.broker.protocol.version",
     "leader.imbalance.per.broker.percentage",
-    "log.message.downconversion.enable",
-    "log.message.format.version",
-    "log.message.timestamp.difference.max.ms",
     "metadata.log.segment.min.bytes",
     "offsets.commit.required.acks",
     "port",
@@ -247,7 +243,11 @@ int config_unknown_key(struct config *c, const struct cfg_setting *s, char *err,
     if (strcmp(s->key, "security.protocol") == 0)
         return client_protocol(c, s, err, err_len);
     if (config_is_foreign_key(s->key)) {
-        config_note(c, false, "%s is not a key of this broker; it has no effect", s->key);
+        const char *lost = config_unsupported(s->key, s->value);
+        if (lost)
+            config_note(c, true, "%s: %s", s->key, lost);
+        else if (!config_is_address_key(s->key))
+            config_note(c, false, "%s is not a key of this broker; it has no effect", s->key);
         return 0;
     }
     const char *where = s->where ? s->where : "", *colon = s->where ? ": " : "";

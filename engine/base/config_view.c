@@ -71,6 +71,11 @@ static void finish_origin(struct cfg_view *out)
     out->origin = out->synonym_count ? out->synonyms[0].origin : CFG_ORIGIN_DEFAULT;
 }
 
+static void hide_unset(struct cfg_view *out, const struct cfg_spec *s)
+{
+    out->internal |= s->flags == CFG_FLAG_OPTIONAL && out->origin == CFG_ORIGIN_DEFAULT;
+}
+
 void config_view(const struct config *c, enum cfg_key key, struct cfg_view *out)
 {
     SL_ASSERT(c->finished);
@@ -92,6 +97,30 @@ void config_view(const struct config *c, enum cfg_key key, struct cfg_view *out)
     }
     add_broker_synonyms(c, out, keys, count);
     finish_origin(out);
+    hide_unset(out, &row->spec);
+    if (key == CFG_BROKER_ID && c->values[key].number < 0)
+        out->value = c->values[CFG_NODE_ID].text;
+}
+
+bool config_listener_view(const struct config *c, size_t i, struct cfg_view *out)
+{
+    c = c->below ? c->below : c;
+    if (i >= c->scoped_count)
+        return false;
+    const struct cfg_scoped *s = &c->scoped[i];
+    const struct cfg_value *all = &c->values[s->key];
+    const struct cfg_spec *spec = &cfg_rows[s->key].spec;
+    fill_spec(out, spec);
+    out->name = s->name;
+    out->read_only = true; /* as Kafka reports every key with a prefix */
+    out->value = out->sensitive ? NULL : s->text;
+    add_synonym(out, s->name, s->text, CFG_ORIGIN_STATIC_BROKER);
+    if (all->from != CFG_FROM_DEFAULT && all->text)
+        add_synonym(out, spec->name, all->text, CFG_ORIGIN_STATIC_BROKER);
+    if (spec->fallback)
+        add_synonym(out, spec->name, spec->fallback, CFG_ORIGIN_DEFAULT);
+    finish_origin(out);
+    return true;
 }
 
 void config_layer_view(const struct config *c, const char *key, const char *broker, const char *cluster,
@@ -170,4 +199,5 @@ void topic_config_view(const struct config *c, enum topic_key key, const char *o
         out->synonyms[0] = (struct cfg_synonym){row->spec.name, override, CFG_ORIGIN_TOPIC};
     }
     finish_origin(out);
+    hide_unset(out, &row->spec);
 }

@@ -234,6 +234,8 @@ static int16_t work_out(struct change *c, bool incremental)
         return refuse(c->r, KERR_UNKNOWN_SERVER_ERROR, "out of memory");
     for (uint32_t i = 0; i < c->was_n && incremental; i++)
         c->now[c->now_n++] = (struct cfg_pair){c->was[i].key, c->was[i].value};
+    if (c->topic)
+        c->now_n = topic_config_from_stored(c->now, c->now_n);
     for (uint32_t i = 0; i < c->r->entries_n && !c->r->error; i++)
         apply_entry(c, &c->r->entries[i]);
     return c->r->error;
@@ -362,6 +364,8 @@ static void alter_one(struct meta *m, const struct meta_alter *a, struct meta_al
     load_current(&c);
     if (work_out(&c, a->incremental) || check_change(&c) || a->validate_only)
         return;
+    if (c.topic)
+        c.now_n = topic_config_to_stored(c.now, c.now_n);
     add_records(&c, rs);
 }
 

@@ -64,6 +64,20 @@ static uint32_t min_insync(const struct topic_config *c, const struct meta_parti
     return SL_MIN(clamp32(c->min_insync_replicas), SL_MAX(p->replicas_n, 1u));
 }
 
+// As in Kafka 3.9, message.timestamp.difference.max.ms counts where the key of one direction sets no limit.
+static int64_t timestamp_limit(const struct topic_config *c, int64_t own, bool set)
+{
+    return c->timestamp_difference_max_ms < 0 || (set && own != INT64_MAX) ? own
+                                                                           : c->timestamp_difference_max_ms;
+}
+
+// Groups and transactions rely on what was acknowledged, and so does a topic that asks for an fsync of every record.
+static bool caches_writes(const struct meta_topic *t)
+{
+    const struct topic_config *c = t->config;
+    return c->write_caching && !t->internal && c->flush_messages > 1 && c->flush_ms > 0;
+}
+
 void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32_t partition,
                      struct log_config *out)
 {
@@ -82,9 +96,9 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
         .index_interval_bytes = clamp32(c->index_interval_bytes),
         .segment_index_bytes = clamp32(c->segment_index_bytes),
         .max_message_bytes = clamp32(c->max_message_bytes),
-        .timestamp_before_max_ms = c->timestamp_before_max_ms,
-        .timestamp_after_max_ms = c->timestamp_after_max_ms,
-        .producer_expiration_ms = cfg_int(cfg, CFG_PRODUCER_ID_EXPIRATION_MS),
+        .timestamp_before_max_ms = timestamp_limit(c, c->timestamp_before_max_ms, true),
+        .timestamp_after_max_ms = timestamp_limit(c, c->timestamp_after_max_ms, c->timestamp_after_set),
+        .producer_expiration_ms = c->producer_expiration_ms,
         .min_insync_replicas = min_insync(c, &t->partitions[partition]),
         .converts = c->compression_type != CFG_COMPRESSION_PRODUCER,
         .codec = (uint8_t)SL_MAX(c->compression_type, 0),
@@ -92,8 +106,7 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
         .log_append_time = c->timestamp_type == CFG_LOG_APPEND_TIME,
         .deletes = (c->cleanup_policy & CFG_CLEANUP_DELETE) != 0,
         .compacted = (c->cleanup_policy & CFG_CLEANUP_COMPACT) != 0,
-        .write_caching =
-            c->write_caching && !t->internal, // groups and transactions count on what was answered
+        .write_caching = caches_writes(t),
         .validate_records = !strcmp(cfg_str(cfg, CFG_RECORD_VALIDATION), "full"),
     };
 }

@@ -1,9 +1,9 @@
 // Log directories: where new partitions go, what a start finds elsewhere than the metadata says, and directories that go
 // offline while the broker runs.
 //
-// Upstream's rules. A new partition goes to the directory that holds the fewest. A partition is where its log lies: what the
-// metadata says is put right. One that lies nowhere is made anew only where the metadata names a directory that is here, or
-// none (UNASSIGNED; MIGRATING while no directory is missing); else its directory is offline or was taken away, and the
+// Upstream's rules. A new partition goes to the uncordoned directory that holds the fewest. A partition is where its log lies:
+// what the metadata says is put right. One that lies nowhere is made anew only where the metadata names a directory that is here,
+// or none (UNASSIGNED; MIGRATING while no directory is missing); else its directory is offline or was taken away, and the
 // partition stays without a leader until that comes back.
 #include "engine/meta/meta_private.h"
 
@@ -124,11 +124,26 @@ void dirs_count(const struct meta *m, struct placing *pl)
         }
 }
 
+static bool takes_partitions(const struct meta *m, uint32_t i)
+{
+    return usable(m, i) && !cfg_dir_cordoned(m->settings ? m->settings->config : m->cfg, m->id.dirs[i].path);
+}
+
+bool dirs_all_cordoned(const struct meta *m)
+{
+    for (uint32_t i = 0; i < m->id.dirs_n; i++)
+        if (takes_partitions(m, i))
+            return false;
+    return usable_count(m) > 0;
+}
+
+// A partition that was assigned to this broker needs a place even if every directory is cordoned.
 int dirs_choose(const struct meta *m, struct placing *pl)
 {
     int best = -1;
+    bool any = dirs_all_cordoned(m);
     for (uint32_t i = 0; i < m->id.dirs_n; i++)
-        if (usable(m, i) && (best < 0 || pl->counts[i] < pl->counts[best]))
+        if ((any ? usable(m, i) : takes_partitions(m, i)) && (best < 0 || pl->counts[i] < pl->counts[best]))
             best = (int)i;
     if (best >= 0)
         pl->counts[best]++;

@@ -446,6 +446,7 @@ struct sl_uuid dirs_default(const struct meta *m);
 uint32_t dirs_missing(const struct meta *m); // of log.dirs, how many are offline
 // The one with the fewest, of those the first in log.dirs; -1: none is online. It counts as placed.
 int dirs_choose(const struct meta *m, struct placing *pl);
+bool dirs_all_cordoned(const struct meta *m);
 void dirs_count(const struct meta *m, struct placing *pl);
 // Adds the record that places a new partition, if its own did not, where there are the fewest.
 void dirs_add_choice(struct meta *m, struct recs *rs, struct placing *pl, const struct sl_uuid *topic,

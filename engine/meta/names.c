@@ -58,7 +58,7 @@ int16_t replication_check(struct meta *m, int16_t factor, char *msg, size_t cap)
     uint32_t n = 0, leaders = 0;
     for (uint32_t i = 0; i < m->brokers_n; i++) {
         const struct meta_broker *b = &m->brokers[i].b;
-        bool takes = m->node ? place_takes(b) : b->id == m->id.node_id;
+        bool takes = m->node ? place_takes(b) : b->id == m->id.node_id && !dirs_all_cordoned(m);
         n += takes;
         leaders += takes && !b->fenced;
     }

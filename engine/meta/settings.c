@@ -319,6 +319,20 @@ static int redraft_topics(struct meta *m)
     return 0;
 }
 
+// Once for each value: at startup, and when it is set.
+static void warn_unsupported(const struct settings *before, const struct settings *s, const char *broker)
+{
+    const struct meta_resource *now = find_resource(s, META_RES_BROKER, broker),
+                               *was = before ? find_resource(before, META_RES_BROKER, broker) : NULL;
+    for (uint32_t i = 0; now && i < now->configs_n; i++) {
+        const struct meta_config_entry *e = &now->configs[i];
+        const char *lost = config_unsupported_dynamic(e->key, e->value),
+                   *old = meta_resource_config(was, e->key);
+        if (lost && (!old || strcmp(old, e->value) != 0))
+            sl_log(SL_WARN, "config", "%.*s: %s", (int)strcspn(e->key, "\r\n"), e->key, lost);
+    }
+}
+
 int settings_freeze(struct meta *m)
 {
     if (m->settings && !m->settings_changed)
@@ -326,6 +340,10 @@ int settings_freeze(struct meta *m)
     struct settings *s = settings_make(m);
     if (!s)
         return -ENOMEM;
+    char self[16];
+    snprintf(self, sizeof(self), "%d", m->id.node_id);
+    warn_unsupported(m->settings, s, "");
+    warn_unsupported(m->settings, s, self);
     settings_unref(m->settings);
     m->settings = s;
     m->settings_changed = false;

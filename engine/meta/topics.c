@@ -134,17 +134,30 @@ static int16_t check_numbers(struct meta *m, struct meta_create_topic *t, bool o
     return t->error = replication_check(m, t->out_replication, t->message, sizeof(t->message));
 }
 
+static void add_configs(const struct meta_create_topic *t, struct recs *rs)
+{
+    struct cfg_pair *pairs = arena_array(&rs->arena, t->configs_n + 1u, sizeof(*pairs));
+    if (!pairs) {
+        rs->rc = -ENOMEM;
+        return;
+    }
+    for (uint32_t i = 0; i < t->configs_n; i++)
+        pairs[i] = (struct cfg_pair){t->configs[i].key, t->configs[i].value};
+    size_t n = topic_config_to_stored(pairs, t->configs_n);
+    for (size_t i = 0; i < n; i++) {
+        struct kp_config_record r = {.resource_type = META_RES_TOPIC,
+                                     .resource_name = {t->name, t->name_len},
+                                     .name = kp_str_of(pairs[i].key),
+                                     .value = kp_str_of(pairs[i].value)};
+        recs_add(rs, REC_CONFIG, 0, &r);
+    }
+}
+
 static void add_records(struct meta *m, struct meta_create_topic *t, struct recs *rs, struct placer **pl)
 {
     struct kp_topic_record r = {.name = {t->name, t->name_len}, .topic_id = t->id};
     recs_add(rs, REC_TOPIC, 0, &r);
-    for (uint32_t i = 0; i < t->configs_n; i++) {
-        struct kp_config_record cr = {.resource_type = META_RES_TOPIC,
-                                      .resource_name = r.name,
-                                      .name = kp_str_of(t->configs[i].key),
-                                      .value = kp_str_of(t->configs[i].value)};
-        recs_add(rs, REC_CONFIG, 0, &cr);
-    }
+    add_configs(t, rs);
     uint32_t *at = arena_array(&rs->arena, (size_t)t->out_partitions, sizeof(*at)); // partition -> assignment
     for (uint32_t i = 0; i < t->assignments_n && t->assignments && at; i++)
         at[t->assignment_ids ? t->assignment_ids[i] : (int32_t)i] = i;

@@ -8,15 +8,11 @@
 enum { PEERS_FEW = 8 };
 
 // ---- throttles --------------------------------------------------------------------------------------------------------------
-// These keys exist only as a broker's dynamic configuration. 0: no limit.
-static uint64_t throttled_rate(const struct meta_image *img, const char *key)
+// 0: no limit.
+static uint64_t throttled_rate(const struct meta_image *img, enum cfg_key key)
 {
-    char id[16];
-    snprintf(id, sizeof(id), "%d", img->node_id);
-    const char *text = meta_resource_config(meta_find_resource(img, META_RES_BROKER, id), key);
-    if (!text)
-        text = meta_resource_config(meta_find_resource(img, META_RES_BROKER, ""), key);
-    return text ? (uint64_t)SL_MAX(strtoll(text, NULL, 10), 1LL) : 0;
+    int64_t rate = cfg_int(img->config, key);
+    return rate == INT64_MAX ? 0 : (uint64_t)SL_MAX(rate, INT64_C(1));
 }
 
 // The topic's value is "*", or partition:broker,...
@@ -148,8 +144,8 @@ void roles_assign_all(struct replicator *x)
     const struct meta_image *img = meta_image_get(x->r);
     if (!img)
         return;
-    x->owner.leader_throttle.rate = throttled_rate(img, "leader.replication.throttled.rate");
-    x->follower_throttle.rate = throttled_rate(img, "follower.replication.throttled.rate");
+    x->owner.leader_throttle.rate = throttled_rate(img, CFG_LEADER_REPLICATION_THROTTLED_RATE);
+    x->follower_throttle.rate = throttled_rate(img, CFG_FOLLOWER_REPLICATION_THROTTLED_RATE);
     replica_each(x->shard, assign, x);
     roles_log_rest(x);
 }

@@ -5,6 +5,7 @@
 //
 // Deviations from upstream 4.3:
 // - Our own keys (sluice.*, write.caching) are listed as well; documentation is in our words.
+// - inter.broker.protocol.version is listed as in Kafka 3, and the other keys of Kafka 3 when they are set.
 // - There is one logger, "root".
 // - A resource that is named twice is answered once.
 #include "net/api/common.h"
@@ -89,8 +90,11 @@ static void describe_topic(struct req *r, const struct kp_describe_configs_reque
     out->configs = req_alloc_array(r, TOPIC_KEY_COUNT, sizeof(*out->configs));
     for (int k = 0; k < TOPIC_KEY_COUNT; k++) {
         struct cfg_view v;
-        topic_config_view(net_config(r->net), (enum topic_key)k,
-                          override_of(t, topic_key_name((enum topic_key)k)), &v);
+        const char *own = override_of(t, topic_key_name((enum topic_key)k));
+        if (k == TOPIC_SEGMENT_BYTES)
+            own =
+                topic_config_segment_bytes(own, override_of(t, topic_key_name(TOPIC_INTERNAL_SEGMENT_BYTES)));
+        topic_config_view(net_config(r->net), (enum topic_key)k, own, &v);
         config_add(r, m, in, &v, out);
     }
 }
@@ -158,12 +162,17 @@ static void describe_broker(struct req *r, const struct kp_describe_configs_requ
                                *own = meta_find_resource(net_image(r->net), META_RES_BROKER,
                                                          api_cstr(r, in->resource_name));
     size_t more = (c ? c->configs_n : 0) + (own ? own->configs_n : 0);
+    struct cfg_view v;
+    for (size_t i = 0; config_listener_view(net_config(r->net), i, &v); i++)
+        more++;
     out->configs = req_alloc_array(r, CFG_KEY_COUNT + more, sizeof(*out->configs));
     for (int k = 0; k < CFG_KEY_COUNT; k++) {
-        struct cfg_view v;
         config_view(net_config(r->net), (enum cfg_key)k, &v);
         config_add(r, m, in, &v, out);
     }
+    for (size_t i = 0; config_listener_view(net_config(r->net), i, &v); i++)
+        if (!meta_resource_config(own, v.name) && !meta_resource_config(c, v.name))
+            config_add(r, m, in, &v, out);
     add_strangers(r, m, in, own, c, out);
     add_strangers(r, m, in, c, NULL, out);
 }

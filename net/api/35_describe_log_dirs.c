@@ -108,6 +108,7 @@ static void respond(struct req *r, struct state *st)
             d->total_bytes = (int64_t)total;
             d->usable_bytes = (int64_t)usable;
         }
+        d->is_cordoned = r->version >= 5 && cfg_dir_cordoned(img->config, md->path);
         topics_fill(r, st, i, d);
     }
     REQ_RESPOND(r, &out, describe_log_dirs_response);

@@ -32,6 +32,7 @@ static uint64_t journal_file_bytes(const struct broker *b, uint64_t least)
     uint64_t files = (uint64_t)cfg_int(b->cfg, CFG_SLUICE_JOURNAL_FILES) * b->placement.shards;
     if (cfg_value_from(b->cfg, CFG_SLUICE_JOURNAL_FILE_BYTES) != CFG_FROM_DEFAULT)
         return bytes;
+    least = SL_MIN(least, bytes); // files grow when a larger batch really comes
     for (uint32_t i = 0; i < b->dirs_n; i++)
         if (!io_space(b->dirs[i].path, &total, &usable) && total / JOURNAL_PART / files < bytes)
             bytes = SL_MAX(SL_ALIGN_DOWN(total / JOURNAL_PART / files, (uint64_t)IO_BLOCK), least);
@@ -48,21 +49,11 @@ static struct journal_config journal_settings(const struct broker *b)
                                .late_us = 2000,
                                .large_group = 256 << 10};
     // A small first file keeps the start short; the others are zero-filled in the background. It must hold a largest batch.
-    uint64_t first =
-        SL_ALIGN_UP((uint64_t)cfg_int(c, CFG_MESSAGE_MAX_BYTES) * 2 + (4u << 20), (uint64_t)4096);
+    uint64_t largest = SL_MIN((uint64_t)cfg_int(c, CFG_MESSAGE_MAX_BYTES), journal_most_bytes());
+    uint64_t first = SL_ALIGN_UP(largest * 2 + (4u << 20), (uint64_t)4096);
     j.file_bytes = journal_file_bytes(b, first);
     j.first_file_bytes = SL_MIN(first, j.file_bytes);
     return j;
-}
-
-static int check_sizes(struct broker *b)
-{
-    int64_t max = cfg_int(b->cfg, CFG_MESSAGE_MAX_BYTES);
-    if ((uint64_t)max > journal_most_bytes())
-        return boot_fail(b, -EINVAL,
-                         "message.max.bytes=%lld: must be at most %llu, which a commit group can take",
-                         (long long)max, (unsigned long long)journal_most_bytes());
-    return 0;
 }
 
 // How the files that the process may have open are shared out: segments have half of them or what is configured, but leave an
@@ -289,8 +280,8 @@ static int boot(struct broker *b)
 {
     struct meta_identity id = {0};
     char err[900];
-    int rc = check_sizes(b);
-    if (!rc && !(b->limits = net_limits_create(b->cfg, err, sizeof(err))))
+    int rc = 0;
+    if (!(b->limits = net_limits_create(b->cfg, err, sizeof(err))))
         return boot_fail(b, -EINVAL, "%s", err);
     doors_tell(b->cfg);
     b->failures = login_failures_create((uint32_t)cfg_int(b->cfg, CFG_SLUICE_LOGIN_FAILURES_PER_IP));

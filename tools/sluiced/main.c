@@ -5,6 +5,7 @@
 #include "engine/base/memory_plan.h"
 #include "engine/base/version.h"
 #include "engine/io/make.h"
+#include "engine/io/sys/buffers.h"
 #include "engine/io/sys/names.h"
 #include "tools/broker/broker.h"
 #include "tools/broker/syncs.h"
@@ -285,6 +286,19 @@ static void print_metrics(struct metrics *metrics, uint32_t n)
     metrics_destroy(sum);
 }
 
+// Kafka's sample file spells out the default, so that value is nobody's wish for a small, fixed buffer.
+static void size_socket_buffer(const struct config *cfg, enum cfg_key key, enum sys_buffer which,
+                               const char *limit)
+{
+    enum { KAFKA_DEFAULT = 102400 };
+    int bytes = (int)cfg_int(cfg, key);
+    int granted = bytes > 0 && bytes != KAFKA_DEFAULT ? sys_listener_buffer(which, bytes) : bytes;
+    if (granted < bytes)
+        sl_log(SL_WARN, "config",
+               "%s=%d is above %s=%d, so the kernel sizes the buffer automatically instead",
+               cfg_key_name(key), bytes, limit, granted);
+}
+
 int main(int argc, char **argv)
 {
     struct args a = {.cfg = config_new()};
@@ -314,6 +328,8 @@ int main(int argc, char **argv)
     }
     sl_log(SL_INFO, "broker", "starting version=%s commit=%s", SLUICE_VERSION, sl_commit);
     sys_names_in_background();
+    size_socket_buffer(a.cfg, CFG_SOCKET_SEND_BUFFER_BYTES, SYS_SEND_BUFFER, "net.core.wmem_max");
+    size_socket_buffer(a.cfg, CFG_SOCKET_RECEIVE_BUFFER_BYTES, SYS_RECEIVE_BUFFER, "net.core.rmem_max");
     say_limits(&machine);
     close_files_to_others(a.cfg);
     raise_limits();

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "engine/base/err.h"
+#include "engine/io/sys/buffers.h"
 #include "engine/io/sys/names.h"
 
 // ---- addresses ---------------------------------------------------------------------------------------------------
@@ -47,6 +48,34 @@ static void opt_on(int fd, int level, int name)
 {
     int one = 1;
     (void)setsockopt(fd, level, name, &one, sizeof(one));
+}
+
+// ---- socket buffers ----------------------------------------------------------------------------------------------
+
+static int buffer_bytes[SYS_BUFFERS]; // 0: the kernel sizes it
+static const int buffer_options[SYS_BUFFERS] = {SO_SNDBUF, SO_RCVBUF};
+
+int sys_listener_buffer(enum sys_buffer which, int bytes)
+{
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP), got = 0;
+    socklen_t len = sizeof(got);
+    if (fd < 0)
+        return 0;
+    if (setsockopt(fd, SOL_SOCKET, buffer_options[which], &bytes, sizeof(bytes)) ||
+        getsockopt(fd, SOL_SOCKET, buffer_options[which], &got, &len))
+        got = 0;
+    close(fd);
+    got /= 2; // the kernel doubles it for its bookkeeping
+    buffer_bytes[which] = got >= bytes ? bytes : 0;
+    return got;
+}
+
+// Accepted sockets inherit them, and the window scale is chosen from them in the handshake.
+static void set_buffers(int fd)
+{
+    for (int i = 0; i < SYS_BUFFERS; i++)
+        if (buffer_bytes[i])
+            (void)setsockopt(fd, SOL_SOCKET, buffer_options[i], &buffer_bytes[i], sizeof(buffer_bytes[i]));
 }
 
 // ---- listen, connect ---------------------------------------------------------------------------------------------
@@ -126,6 +155,7 @@ static int listen_on(const struct addrinfo *a, bool any, uint32_t backlog)
     opt_on(fd, SOL_SOCKET, SO_REUSEADDR);
     opt_on(fd, SOL_SOCKET, SO_KEEPALIVE); // a peer that is gone without a word
     opt_on(fd, IPPROTO_TCP, TCP_NODELAY);
+    set_buffers(fd);
     // One socket for "any" takes both families.
     if (a->ai_family == AF_INET6)
         (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &v6only, sizeof(v6only));

@@ -48,15 +48,6 @@ static const char *reason(int rc)
 }
 
 // ---- requests ---------------------------------------------------------------------------------------------
-static bool is_cordoned(const struct config *cfg, const char *path)
-{
-    const struct cfg_list *l = cfg_list(cfg, CFG_CORDONED_LOG_DIRS);
-    for (size_t i = 0; i < l->count; i++)
-        if (!strcmp(l->items[i], "*") || !strcmp(l->items[i], path))
-            return true;
-    return false;
-}
-
 static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker_heartbeat_response *out)
 {
     const struct meta *m = n->m;
@@ -73,7 +64,7 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
         const struct meta_dir *d = &m->id.dirs[i];
         if (d->data && !d->online && !sl_uuid_is_zero(&d->id))
             offline[r.offline_log_dirs_n++] = d->id;
-        if (d->data && d->online && is_cordoned(img->config, d->path))
+        if (d->data && d->online && cfg_dir_cordoned(img->config, d->path))
             cordoned[r.cordoned_log_dirs_n++] = d->id;
     }
     if (level < MV_LATEST || !node_admitted(n))

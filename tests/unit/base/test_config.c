@@ -76,8 +76,11 @@ static void test_defaults(void **state)
 static void test_table_is_whole(void **state)
 {
     struct config *c = OK(NULL);
-    assert_int_equal(CFG_KEY_COUNT, 360 + 42);
-    assert_int_equal(TOPIC_KEY_COUNT, 34 + 1);
+#define COUNT_ROW_(...) +1
+    /* Kafka 4.3's, four of Kafka 3, and three throttles that are not in Kafka's table */
+    assert_int_equal(CFG_KEY_COUNT - (0 CFG_TABLE_OWN(COUNT_ROW_)), 362 + 4 + 3);
+#undef COUNT_ROW_
+    assert_int_equal(TOPIC_KEY_COUNT, 34 + 3 + 1); /* of Kafka 4, of Kafka 3, ours */
     for (int i = 0; i < CFG_KEY_COUNT; i++) {
         struct cfg_view v;
         config_view(c, i, &v);
@@ -108,9 +111,9 @@ static void test_values(void **state)
 
 static void test_bad_values(void **state)
 {
-    expect_error("log.segment.bytes=12", "log.segment.bytes=12: must be between 1048576 and 2147483647");
+    expect_error("log.segment.bytes=12", "log.segment.bytes=12: must be between 14 and 2147483647");
     expect_error("log.segment.bytes=2147483648",
-                 "log.segment.bytes=2147483648: must be between 1048576 and 2147483647");
+                 "log.segment.bytes=2147483648: must be between 14 and 2147483647");
     expect_error("num.partitions=0", "num.partitions=0: must be between 1 and 2147483647");
     expect_error("log.retention.bytes=9223372036854775808",
                  "log.retention.bytes=9223372036854775808: must be a whole number");
@@ -238,13 +241,13 @@ static void test_notices(void **state)
 {
     static const char *const known[] = {
         "zookeeper.sync.time.ms",
-        "host.name",
+        "reserved.broker.max.id",
         "cruise.control.metrics.reporter.ssl.truststore.location",
-        "log.message.format.version",
+        "group.share.enable",
     };
-    struct config *c = OK("zookeeper.sync.time.ms=2", "host.name=x", "num.io.threads=8", "num.partitions=3",
-                          "cruise.control.metrics.reporter.ssl.truststore.location=x",
-                          "log.message.format.version=2.8", "num.io.threads=9");
+    struct config *c = OK("zookeeper.sync.time.ms=2", "reserved.broker.max.id=9", "num.io.threads=8",
+                          "num.partitions=3", "cruise.control.metrics.reporter.ssl.truststore.location=x",
+                          "group.share.enable=true", "num.io.threads=9");
     for (size_t i = 0; i < SL_ARRAY_LEN(known); i++) {
         char text[200];
         snprintf(text, sizeof(text), "%s is not a key of this broker; it has no effect", known[i]);

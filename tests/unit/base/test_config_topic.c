@@ -126,8 +126,8 @@ static void test_errors(void **state)
     expect_error("no.such", "1", -ENOENT, "Unknown topic config name: no.such");
     expect_error("retention.ms", "-2", -EINVAL,
                  "Invalid value -2 for configuration retention.ms: Value must be at least -1");
-    expect_error("segment.bytes", "14", -EINVAL,
-                 "Invalid value 14 for configuration segment.bytes: Value must be at least 1048576");
+    expect_error("segment.bytes", "13", -EINVAL,
+                 "Invalid value 13 for configuration segment.bytes: Value must be at least 14");
     expect_error("segment.bytes", "3000000000", -EINVAL,
                  "Invalid value 3000000000 for configuration segment.bytes: Not a number of type INT");
     expect_error("segment.ms", " soon ", -EINVAL,

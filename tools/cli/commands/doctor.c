@@ -1,8 +1,12 @@
 // sluice doctor: why a client cannot work with a cluster, asked from where the client is. The usual reason: the address that a
 // broker tells its clients (advertised.listeners) is not one that this machine reaches, or it leads to another cluster.
+// It also lists the settings that a Sluice broker accepts without doing what they ask for.
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/config.h"
+#include "proto/gen/describe_configs_request.h"
+#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 #include "tools/cli/commands.h"
@@ -68,6 +72,44 @@ static void advise(struct sbuf *b, const struct look *there, const struct client
                 first->host, first->port);
 }
 
+// A warning does not change the exit status: clients can work.
+static void warn_of_setting(struct cli *c, const char *where,
+                            const struct kp_describe_configs_response_describe_configs_resource_result *s)
+{
+    if (s->value.n < 0 || s->config_source == CFG_ORIGIN_DEFAULT)
+        return;
+    const char *key = cli_text(c, s->name), *value = cli_text(c, s->value);
+    const char *lost = s->config_source == CFG_ORIGIN_STATIC_BROKER ? config_unsupported(key, value)
+                                                                    : config_unsupported_dynamic(key, value);
+    char said[400];
+    if (!lost)
+        return;
+    snprintf(said, sizeof(said), "%s: %s", key, lost);
+    out_text(&c->out, "setting");
+    out_text(&c->out, where);
+    out_text(&c->out, "warning");
+    out_text(&c->out, said);
+}
+
+// Reports nothing about Apache Kafka, or to a user who may not describe the broker.
+static void check_settings(struct cli *c, int32_t node, const char *where)
+{
+    char id[16];
+    snprintf(id, sizeof(id), "%d", node);
+    struct kp_describe_configs_request_describe_configs_resource broker = {
+        .resource_type = RESOURCE_BROKER, .resource_name = kp_str_of(id), .configuration_keys_n = -1};
+    struct kp_describe_configs_request req = {.resources = &broker, .resources_n = 1};
+    struct kp_describe_configs_response resp;
+    struct client_to to = {.route = CLIENT_NODE, .node = node};
+    if (client_ask(c->client, to, KEY_DESCRIBE_CONFIGS, &req, &resp, &c->arena) || resp.results_n != 1)
+        return;
+    bool sluice = false;
+    for (int32_t i = 0; i < resp.results[0].configs_n; i++)
+        sluice |= kp_str_eq(resp.results[0].configs[i].name, KP_STR_LIT("sluice.placement"));
+    for (int32_t i = 0; sluice && i < resp.results[0].configs_n; i++)
+        warn_of_setting(c, where, &resp.results[0].configs[i]);
+}
+
 static void check_broker(struct cli *c, const struct kp_metadata_response *m, int32_t i,
                          const struct client_address *first)
 {
@@ -91,6 +133,8 @@ static void check_broker(struct cli *c, const struct kp_metadata_response *m, in
         sbuf_printf(&said, "broker %d answers in %.1f ms", b->node_id, there.ms);
     finding(c, "advertised address", where, same, sbuf_cstr(&said));
     sbuf_free(&said);
+    if (same)
+        check_settings(c, b->node_id, where);
 }
 
 static void check_partitions(struct cli *c, const struct kp_metadata_response *m)

@@ -181,6 +181,8 @@ static bool take_settings(const struct ask *q, struct import_topic *t)
         else
             printf("%s of %s is no setting any more\n", value->name, t->name);
     }
+    if (t->settings)
+        t->settings_n = (uint32_t)topic_config_to_stored(t->settings, t->settings_n);
     return t->settings || import_refuse(q->im, "out of memory");
 }
 
