@@ -16,7 +16,8 @@
     X(SLUICE_REACTORS, "sluice.reactors", INT, "0", RANGE(0, 256), HIGH, READ_ONLY, USED, 0, \
       "Number of reactors, each one thread. 0 is one for each core that affinity and the CPU quota allow, " \
       "but a machine of 2 to 4 cores keeps one free for the kernel's workers and for clients: 1 on 2 cores " \
-      "(measured), 3 on 4, 8 on 8, 16 on 16 (reasoned). Beside busy programs, take fewer than there are cores.") \
+      "(measured), 3 on 4, 8 on 8, 16 on 16 (reasoned). Beside busy programs, take fewer than there are cores. " \
+      "A memory limit may allow fewer than are asked for: see sluice.memory.plan.") \
     X(SLUICE_IO, "sluice.io", STRING, "auto", ONE_OF("auto|uring|threads"), MEDIUM, READ_ONLY, USED, 0, \
       "How the kernel is asked for I/O. uring: io_uring. threads: epoll and threads, which need no permission " \
       "and take more processor time. auto: io_uring, or threads where it is refused, with a warning.") \
@@ -29,8 +30,10 @@
       HIGH, READ_ONLY, USED, 0, \
       "Memory for frames and cached records of all reactors; reserved at start, used as it is needed. " \
       "Half of it holds the newest records, a quarter the cache of what was read from disk. A batch that is too " \
-      "large for a reactor's share makes that grow, and it stays so. Where the process may have less than 560 " \
-      "MiB, by its control group or the machine, the default is half of what lies above 48.") \
+      "large for a reactor's share makes that grow, and it stays so. Under a memory limit below about 610 MiB " \
+      "the default is smaller: see sluice.memory.plan.") \
+    X(SLUICE_MEMORY_PLAN, "sluice.memory.plan", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
+      "Shows how the broker divided its memory limit at startup. A value that is set here is ignored.") \
     X(SLUICE_GROUPS_MAX_BYTES, "sluice.groups.max.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
       "Memory of a broker for groups, their offsets and share state. Beyond it new groups and offsets of further " \

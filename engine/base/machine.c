@@ -40,16 +40,67 @@ static int read_numbers(const char *root, const char *dir, const char *file, uin
     return SL_MAX(n, 0);
 }
 
-/* ---- one group --------------------------------------------------------------------------------------------- */
+/* The number behind `label` at the start of a line; UINT64_MAX if there is none. */
+static uint64_t read_labelled(const char *root, const char *dir, const char *file, const char *label)
+{
+    char path[2 * LINE], line[256];
+    uint64_t value = UINT64_MAX;
+    size_t n = strlen(label);
+    snprintf(path, sizeof(path), "%s/%s", dir, file);
+    FILE *f = open_below(root, path);
+    while (f && value == UINT64_MAX && fgets(line, sizeof(line), f)) {
+        if (strncmp(line, label, n) != 0)
+            continue;
+        char *end;
+        uint64_t v = strtoull(line + n, &end, 10);
+        value = end == line + n ? UINT64_MAX : v;
+    }
+    if (f)
+        fclose(f);
+    return value;
+}
 
-static void take_memory(struct machine *m, uint64_t bytes)
+/* ---- limits on memory -------------------------------------------------------------------------------------- */
+
+/* Of a limit, `fixed` bytes go to libraries and stacks, and one in `parts` of the others is memory. */
+static const struct {
+    const char *name;
+    uint64_t fixed, parts;
+} LIMITS[] = {
+    [MACHINE_PHYSICAL] = {"physical memory", 0, 1},
+    [MACHINE_MAX] = {"memory.max", 0, 1},
+    [MACHINE_HIGH] = {"memory.high", 0, 1},
+    [MACHINE_V1] = {"memory.limit_in_bytes", 0, 1},
+    [MACHINE_V1_INHERITED] = {"hierarchical_memory_limit", 0, 1},
+    [MACHINE_ADDRESSES] = {"ulimit -v", 96 * MIB, 3},
+    [MACHINE_DATA] = {"ulimit -d", 32 * MIB, 2},
+};
+
+const char *machine_limit_name(enum machine_limit limit)
+{
+    return LIMITS[limit].name;
+}
+
+uint64_t machine_limit_for(enum machine_limit limit, uint64_t memory)
+{
+    return LIMITS[limit].fixed + LIMITS[limit].parts * memory;
+}
+
+/* Returns the memory that this limit allows; 0: any. */
+static uint64_t take_memory(struct machine *m, enum machine_limit limit, uint64_t bytes)
 {
     /* Version 1 writes "no limit" as the largest multiple of a page. */
-    if (!bytes || bytes >= UINT64_C(1) << 60 || (m->memory && bytes >= m->memory))
-        return;
-    m->memory = bytes;
-    m->limited = true;
+    if (!bytes || bytes >= UINT64_C(1) << 60)
+        return 0;
+    bytes = SL_MAX((bytes - SL_MIN(bytes, LIMITS[limit].fixed)) / LIMITS[limit].parts, (uint64_t)1);
+    if (!m->memory || bytes < m->memory) {
+        m->memory = bytes;
+        m->limit = limit;
+    }
+    return bytes;
 }
+
+/* ---- one group --------------------------------------------------------------------------------------------- */
 
 static void take_quota(struct machine *m, uint64_t quota, uint64_t period)
 {
@@ -63,9 +114,11 @@ static void take_quota(struct machine *m, uint64_t quota, uint64_t period)
 static void take_group(struct machine *m, const char *root, const char *dir)
 {
     uint64_t a[2], b[2];
-    if (read_numbers(root, dir, "memory.max", a) >= 1 ||
-        read_numbers(root, dir, "memory.limit_in_bytes", a) >= 1)
-        take_memory(m, a[0]);
+    for (enum machine_limit i = MACHINE_MAX; i <= MACHINE_V1; i++)
+        if (read_numbers(root, dir, LIMITS[i].name, a) >= 1)
+            take_memory(m, i, a[0]);
+    take_memory(m, MACHINE_V1_INHERITED,
+                read_labelled(root, dir, "memory.stat", "hierarchical_memory_limit "));
     if (read_numbers(root, dir, "cpu.max", a) == 2)
         take_quota(m, a[0], a[1]);
     else if (read_numbers(root, dir, "cpu.cfs_quota_us", a) >= 1 &&
@@ -168,23 +221,15 @@ static uint32_t allowed_cores(void)
 
 void machine_read(struct machine *m, const char *root)
 {
-    static const char TOTAL[] = "MemTotal:";
     char line[4 * LINE];
     *m = (struct machine){.allowed = allowed_cores()};
-    FILE *f = open_below(root, "/proc/meminfo");
-    if (f && fgets(line, sizeof(line), f) && !strncmp(line, TOTAL, sizeof(TOTAL) - 1))
-        m->memory = strtoull(line + sizeof(TOTAL) - 1, NULL, 10) << 10;
-    if (f)
-        fclose(f);
-    f = open_below(root, "/proc/self/mountinfo");
+    take_memory(m, MACHINE_PHYSICAL, read_labelled(root, "/proc", "meminfo", "MemTotal:") << 10);
+    m->addresses =
+        take_memory(m, MACHINE_ADDRESSES, read_labelled(root, "/proc/self", "limits", "Max address space"));
+    take_memory(m, MACHINE_DATA, read_labelled(root, "/proc/self", "limits", "Max data size"));
+    FILE *f = open_below(root, "/proc/self/mountinfo");
     while (f && fgets(line, sizeof(line), f))
         take_mount(m, root, line);
     if (f)
         fclose(f);
-}
-
-uint64_t machine_pool_bytes(const struct machine *m)
-{
-    uint64_t rest = m->memory > 48 * MIB ? (m->memory - 48 * MIB) / 2 : 0;
-    return m->memory ? SL_MIN(SL_MAX(rest, 8 * MIB), 256 * MIB) : 256 * MIB;
 }

@@ -2,18 +2,31 @@
  * or both at a time, as containers and systemd set them.
  *
  * A group's limits hold for those below it, so that the smallest on the way up to the mounted root counts. Groups above that
- * are not seen from inside of a container; their limits are known to whoever set them.
+ * are not seen from inside of a container, but version 1 reports their limit on memory.
+ *
+ * RLIMIT_AS and RLIMIT_DATA count what is mapped, not what is used: only a part of them is memory to plan with.
  */
 #ifndef SLUICE_BASE_MACHINE_H
 #define SLUICE_BASE_MACHINE_H
 
 #include "engine/base/err.h"
 
+enum machine_limit {
+    MACHINE_PHYSICAL,
+    MACHINE_MAX,          /* memory.max */
+    MACHINE_HIGH,         /* memory.high: beyond it the kernel all but stops a process that has no swap */
+    MACHINE_V1,           /* memory.limit_in_bytes */
+    MACHINE_V1_INHERITED, /* hierarchical_memory_limit in memory.stat */
+    MACHINE_ADDRESSES,    /* RLIMIT_AS */
+    MACHINE_DATA,         /* RLIMIT_DATA */
+};
+
 struct machine {
-    uint32_t allowed; /* cores that the process may run on: sched_getaffinity(2); at least 1 */
-    uint32_t quota;   /* cores' worth of time that it may use (cpu.max), rounded up; 0: no quota */
-    uint64_t memory;  /* bytes that it may use, or that there are; 0: not known */
-    bool limited;     /* `memory` is the limit of a control group */
+    uint32_t allowed;         /* cores that the process may run on: sched_getaffinity(2); at least 1 */
+    uint32_t quota;           /* cores' worth of time that it may use (cpu.max), rounded up; 0: no quota */
+    uint64_t memory;          /* bytes that it may use, or that there are; 0: not known */
+    enum machine_limit limit; /* what sets `memory` */
+    uint64_t addresses;       /* bytes of address space that it may reserve beside that memory; 0: any */
 };
 
 SL_EXTERN_C_BEGIN
@@ -35,8 +48,10 @@ static inline uint32_t machine_reactors(const struct machine *m)
     return cores == m->allowed && cores >= 2 && cores <= 4 ? cores - 1 : cores;
 }
 
-/* Memory for frames and cached records: half of what is left beside the rest of the program, 256 MiB at most, 8 at least. */
-uint64_t machine_pool_bytes(const struct machine *m);
+/* The name that an operator knows the limit by. Static storage. */
+const char *machine_limit_name(enum machine_limit limit);
+/* What that limit must be, in bytes, for `memory` to be so much. */
+uint64_t machine_limit_for(enum machine_limit limit, uint64_t memory);
 
 /* The CPUs of the calling thread, as CPU_ALLOC(3) makes such a set; the caller frees it. NULL: not known. */
 void *machine_affinity(size_t *size);

@@ -1,8 +1,10 @@
 #include "engine/base/memory_plan.h"
 
 #include "engine/base/config_private.h"
+#include "engine/base/machine.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
@@ -15,7 +17,7 @@ static const uint64_t RING = 256 * KIB;      /* messages from one reactor to ano
 static const uint64_t POOL_LEAST = 8 * MIB, POOL_MOST = 256 * MIB;
 /* Pools grow by slabs of 2 MiB, and a batch of the default size takes one. With two of each kind, work goes on meanwhile. */
 static const uint64_t REQUESTS_LEAST = 4 * MIB, SHARD_LEAST = 8 * MIB;
-static const uint64_t DIRTY_MOST = 512 * MIB, RESPONSES_MOST = 2 * GIB, RECOVERY_MOST = 256 * MIB;
+static const uint64_t DIRTY_MOST = 512 * MIB, RESPONSES_MOST = 2 * GIB;
 enum { RECV_BUFFERS_LEAST = 32, RECV_BUFFERS_MOST = 256 };
 
 static bool is_set(const struct config *cfg, enum cfg_key key)
@@ -81,6 +83,8 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
 {
     struct memory_plan p = {.limit = m->memory ? m->memory : UNKNOWN_MEMORY,
                             .least = least_limit(cfg),
+                            .source = m->memory ? machine_limit_name(m->limit) : "assumed",
+                            .growth = m->addresses,
                             .reactors_wanted = reactors};
     uint64_t rest = plan_fixed(&p, reactors);
     while (p.reactors > 1 && p.reactors * pool_of_reactor(cfg) > rest / 2)
@@ -94,23 +98,47 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
         is_set(cfg, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE) ? map : SL_MIN(map, SL_MAX(others / 4, floor));
     p.coordinators = SL_MAX(SL_MIN(others / 4, less(rest, records + p.compaction) / 3), floor);
     p.responses = SL_MIN(2 * p.coordinators, RESPONSES_MOST);
-    p.recovery = SL_MIN(3 * p.coordinators, RECOVERY_MOST);
+    p.recovery = 3 * p.coordinators;
     p.total = p.program + p.reactor_own + records + p.responses + p.coordinators + p.compaction;
     return p;
 }
 
-void memory_plan_adopt(struct config *cfg, const struct memory_plan *plan)
+static void set_default(struct config *cfg, enum cfg_key key, const char *text, uint64_t number)
 {
-    SL_ASSERT(cfg->finished && !cfg->below);
-    cfg->memory_plan = *plan;
-    if (is_set(cfg, CFG_SLUICE_POOL_BYTES))
-        return;
-    char text[32];
-    struct cfg_value *v = &cfg->values[CFG_SLUICE_POOL_BYTES];
-    int n = snprintf(text, sizeof(text), "%" PRIu64, plan->pool);
+    struct cfg_value *v = &cfg->values[key];
     config_value_clear(v);
     *v = (struct cfg_value){
-        .text = config_strndup(text, (size_t)n), .number = (int64_t)plan->pool, .from = CFG_FROM_DEFAULT};
+        .text = config_strndup(text, strlen(text)), .number = (int64_t)number, .from = CFG_FROM_DEFAULT};
+}
+
+static unsigned long long mib(uint64_t bytes)
+{
+    return (bytes + MIB / 2) / MIB;
+}
+
+static void describe(const struct memory_plan *p, char *text, size_t cap)
+{
+    snprintf(
+        text, cap,
+        "limit %llu MiB (%s): program %llu, reactors %llu (%u of %u), requests %llu, read cache %llu, "
+        "recent records %llu, responses %llu, coordinators %llu, compaction %llu; recovery %llu at startup; "
+        "total %llu%s",
+        mib(p->limit), p->source, mib(p->program), mib(p->reactor_own), p->reactors, p->reactors_wanted,
+        mib(p->pool / 4), mib(p->pool / 4), mib(p->recent), mib(p->responses), mib(p->coordinators),
+        mib(p->compaction), mib(p->recovery), mib(p->total),
+        p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
+}
+
+void memory_plan_adopt(struct config *cfg, const struct memory_plan *plan)
+{
+    char text[512];
+    SL_ASSERT(cfg->finished && !cfg->below);
+    cfg->memory_plan = *plan;
+    snprintf(text, sizeof(text), "%" PRIu64, plan->pool);
+    if (!is_set(cfg, CFG_SLUICE_POOL_BYTES))
+        set_default(cfg, CFG_SLUICE_POOL_BYTES, text, plan->pool);
+    describe(plan, text, sizeof(text));
+    set_default(cfg, CFG_SLUICE_MEMORY_PLAN, text, 0);
 }
 
 struct memory_plan memory_plan_of(const struct config *cfg)

@@ -11,7 +11,8 @@
 #define SLUICE_BASE_MEMORY_PLAN_H
 
 #include "engine/base/config.h"
-#include "engine/base/machine.h"
+
+struct machine;
 
 enum { MEMORY_RECV_BUFFER_BYTES = 16384 };
 
@@ -19,6 +20,7 @@ struct memory_plan {
     uint64_t limit;           /* what was divided */
     uint64_t least;           /* the smallest limit that serves this configuration */
     uint64_t total;           /* the sum of the parts, without `recovery` */
+    const char *source;       /* of `limit`: machine_limit_name */
     uint32_t reactors_wanted; /* by sluice.reactors, or by the cores */
     uint32_t reactors;        /* as many of these as memory allows; at least 1 */
     uint32_t recv_buffers;    /* of each reactor, MEMORY_RECV_BUFFER_BYTES each; a power of two */
@@ -33,6 +35,7 @@ struct memory_plan {
     uint64_t coordinators; /* groups, offsets and transactional ids together */
     uint64_t compaction;   /* the cleaner's maps */
     uint64_t recovery;     /* replay of the journals */
+    uint64_t growth;       /* address space that the pools may reserve, to grow for large batches; 0: any */
 };
 
 SL_EXTERN_C_BEGIN
@@ -40,9 +43,13 @@ SL_EXTERN_C_BEGIN
 /* A pure function. `cfg` is finished; `reactors` >= 1. A machine whose memory is not known counts as one of 8 GiB. */
 struct memory_plan memory_plan_make(const struct machine *m, const struct config *cfg, uint32_t reactors);
 
-/* Puts `plan` in force for `cfg` and its overlays, and makes plan->pool the default of sluice.pool.bytes. After
+/* Puts `plan` in force for `cfg` and its overlays, and makes plan->pool the default of sluice.pool.bytes, and describes it in
+ * sluice.memory.plan. After
  * config_finish, before other threads read `cfg`. A test may change the plan's figures first. */
 void memory_plan_adopt(struct config *cfg, const struct memory_plan *plan);
+
+/* sluice.memory.plan ends so where `total` exceeds `limit`. */
+#define MEMORY_PLAN_EXCEEDED "exceeds the limit"
 
 /* The plan in force. Where none was adopted (the simulator, unit tests): that of a machine whose memory is not known.
  * Any thread. */

@@ -226,7 +226,7 @@ static int slab_register(void *ctx, void *base, size_t len, uint32_t slab_index)
 static struct buf_pool *pool_make(struct shard *s, uint64_t bytes, uint64_t most, bool register_slabs)
 {
     struct buf_pool_config c = {.limit = bytes,
-                                .most = most,
+                                .most = s->cfg.growth_bytes ? SL_MIN(most, s->cfg.growth_bytes) : most,
                                 .max_large = 128u << 20,
                                 .keep_free = 8u << 20,
                                 .prefault = s->cfg.prefault,

@@ -333,6 +333,7 @@ struct shard_config {
     // The largest batch that may come. What the journal's files or the pools have too little for makes them grow when it
     // comes, and they stay so. 0: what they have is the limit.
     uint32_t largest_batch;
+    uint64_t growth_bytes;     // address space that each pool may reserve for that; 0: any
     struct prefault *prefault; // gets memory of the pools ready; outlives the shard; NULL: nobody does
     uint32_t read_ahead;       // bytes that a sequential reader is read ahead at most; 0: never
     uint64_t cache_bytes;      // of the cold cache; 0: all of the read pool

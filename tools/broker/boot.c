@@ -116,6 +116,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .tail_pool_bytes = pool / 2,
         .read_pool_bytes = pool / 4,
         .largest_batch = (uint32_t)cfg_int(c, CFG_SOCKET_REQUEST_MAX_BYTES), // none comes in a larger request
+        .growth_bytes = memory_plan_of(c).growth / 2 / n,
         .prefault = b->prefault,
         .read_ahead = (uint32_t)cfg_int(c, CFG_SLUICE_READ_AHEAD_BYTES),
         .dirty_bytes = (uint64_t)cfg_int(c, CFG_SLUICE_WRITEBACK_DIRTY_BYTES) / n,

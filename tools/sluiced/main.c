@@ -2,6 +2,7 @@
 #include "engine/base/config.h"
 #include "engine/base/config_env.h"
 #include "engine/base/log.h"
+#include "engine/base/machine.h"
 #include "engine/base/memory_plan.h"
 #include "engine/base/version.h"
 #include "engine/io/make.h"
@@ -122,11 +123,34 @@ static bool pin_wanted(const struct config *cfg, const struct machine *m, uint32
     return cfg_bool(cfg, CFG_SLUICE_PIN_CORES) && n == machine_cores(m) && n == m->allowed;
 }
 
-static void say_limits(const struct machine *m)
+static void say_limits(const struct config *cfg, const struct machine *m)
 {
-    if (m->limited || machine_cores(m) < m->allowed)
+    if ((m->limit != MACHINE_PHYSICAL && m->limit < MACHINE_ADDRESSES) || machine_cores(m) < m->allowed)
         sl_log(SL_INFO, "machine", "control groups allow cores=%u of %u memory_mib=%llu", machine_cores(m),
                m->allowed, (unsigned long long)(m->memory >> 20));
+    sl_log(SL_INFO, "memory", "plan: %s", cfg_str(cfg, CFG_SLUICE_MEMORY_PLAN));
+}
+
+// False: the limit is too small to serve.
+static bool check_memory(const struct config *cfg, const struct machine *m, const struct memory_plan *p)
+{
+    if (p->limit < p->least) {
+        sl_log_plain("sluiced: too little memory to serve: raise %s to at least %llu MiB", p->source,
+                     (unsigned long long)(machine_limit_for(m->limit, p->least) >> 20));
+        return false;
+    }
+    if (p->reactors < p->reactors_wanted)
+        sl_log(cfg_int(cfg, CFG_SLUICE_REACTORS) ? SL_WARN : SL_INFO, "memory",
+               "the memory limit allows fewer reactors: reactors=%u wanted=%u limit_mib=%llu", p->reactors,
+               p->reactors_wanted, (unsigned long long)(p->limit >> 20));
+    if (p->total > p->limit)
+        sl_log(
+            SL_WARN, "memory",
+            "the configuration exceeds the memory limit, and the kernel may kill the broker: lower or unset "
+            "sluice.pool.bytes and log.cleaner.dedupe.buffer.size, or raise %s: total_mib=%llu "
+            "limit_mib=%llu",
+            p->source, (unsigned long long)(p->total >> 20), (unsigned long long)(p->limit >> 20));
+    return true;
 }
 
 // Descriptors: one per connection, one per open segment. As many as the system lets us have.
@@ -321,16 +345,18 @@ int main(int argc, char **argv)
     bool warning;
     for (size_t i = 0; (notice = config_notice(a.cfg, i, &warning)); i++)
         sl_log(warning ? SL_WARN : SL_INFO, "config", "%s", notice);
-    if (a.print) {
+    bool fits = check_memory(a.cfg, &machine, &plan);
+    if (a.print)
         config_print(a.cfg, stdout);
+    if (a.print || !fits) {
         config_free(a.cfg);
-        return 0;
+        return fits ? 0 : 2;
     }
     sl_log(SL_INFO, "broker", "starting version=%s commit=%s", SLUICE_VERSION, sl_commit);
     sys_names_in_background();
     size_socket_buffer(a.cfg, CFG_SOCKET_SEND_BUFFER_BYTES, SYS_SEND_BUFFER, "net.core.wmem_max");
     size_socket_buffer(a.cfg, CFG_SOCKET_RECEIVE_BUFFER_BYTES, SYS_RECEIVE_BUFFER, "net.core.rmem_max");
-    say_limits(&machine);
+    say_limits(a.cfg, &machine);
     close_files_to_others(a.cfg);
     raise_limits();
     keep_secrets(a.cfg);

@@ -62,7 +62,7 @@ static void test_container(void **state)
         {"/sys/fs/cgroup/cpu.max", "150000 100000\n"},
         {0}});
     assert_int_equal(m.memory, 512 * MIB);
-    assert_true(m.limited);
+    assert_int_equal(m.limit, MACHINE_MAX);
     assert_int_equal(m.quota, 2);
     m.allowed = 64;
     assert_int_equal(machine_cores(&m), 2);
@@ -72,7 +72,6 @@ static void test_container(void **state)
         assert_int_equal(machine_reactors(&(struct machine){.allowed = cores}), reactors[cores]);
     m.allowed = 1;
     assert_int_equal(machine_cores(&m), 1);
-    assert_int_equal(machine_pool_bytes(&m), 232 * MIB);
 }
 
 /* A service in a slice: the smallest limit on the way up counts, whichever group has it. */
@@ -91,7 +90,6 @@ static void test_slices(void **state)
         {0}});
     assert_int_equal(m.memory, 100 * MIB);
     assert_int_equal(m.quota, 4);
-    assert_int_equal(machine_pool_bytes(&m), 26 * MIB);
 }
 
 /* Version 1 without a namespace: the path names the group on the host, of which the container has that part mounted. */
@@ -110,7 +108,63 @@ static void test_version_1(void **state)
         {0}});
     assert_int_equal(m.memory, 64 * MIB);
     assert_int_equal(m.quota, 1);
-    assert_int_equal(machine_pool_bytes(&m), 8 * MIB);
+}
+
+/* systemd advises MemoryHigh= as the main limit. */
+static void test_memory_high(void **state)
+{
+    struct machine m = with((const struct file[]){
+        {"/proc/self/cgroup", "0::/a.slice/sluice.service\n"},
+        {"/proc/self/mountinfo", "31 30 0:27 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n"},
+        {"/sys/fs/cgroup/a.slice/memory.high", "134217728\n"},
+        {"/sys/fs/cgroup/a.slice/sluice.service/memory.high", "max\n"},
+        {"/sys/fs/cgroup/a.slice/sluice.service/memory.max", "536870912\n"},
+        {0}});
+    assert_int_equal(m.memory, 128 * MIB);
+    assert_string_equal(machine_limit_name(m.limit), "memory.high");
+}
+
+/* The limit is a pod's, whose group the container does not see. */
+static void test_inherited_limit(void **state)
+{
+    struct machine m = with((const struct file[]){
+        {"/proc/self/cgroup", "4:memory:/pod/f00\n"},
+        {"/proc/self/mountinfo", "41 40 0:30 /pod/f00 /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n"},
+        {"/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n"},
+        {"/sys/fs/cgroup/memory/memory.stat",
+         "cache 4096\nhierarchical_memory_limit 134217728\nhierarchical_memsw_limit 4096\n"},
+        {0}});
+    assert_int_equal(m.memory, 128 * MIB);
+    assert_int_equal(m.limit, MACHINE_V1_INHERITED);
+}
+
+static struct machine with_rlimits(const char *data, const char *addresses)
+{
+    char text[512];
+    snprintf(text, sizeof(text),
+             "Limit                     Soft Limit           Hard Limit           Units     \n"
+             "Max data size             %-20s unlimited            bytes     \n"
+             "Max stack size            8388608              unlimited            bytes     \n"
+             "Max address space         %-20s unlimited            bytes     \n",
+             data, addresses);
+    return with((const struct file[]){{"/proc/self/limits", text}, {0}});
+}
+
+static void test_resource_limits(void **state)
+{
+    struct machine m = with_rlimits("unlimited", "unlimited");
+    assert_int_equal(m.memory, 8192 * MIB);
+    assert_int_equal(m.addresses, 0);
+    m = with_rlimits("301989888", "unlimited");
+    assert_int_equal(m.memory, 128 * MIB);
+    assert_int_equal(machine_limit_for(m.limit, m.memory), 301989888);
+    m = with_rlimits("1073741824", "503316480");
+    assert_int_equal(m.memory, 128 * MIB);
+    assert_int_equal(machine_limit_for(m.limit, m.memory), 503316480);
+    m = with_rlimits("unlimited", "68719476736"); /* it bounds reservations, but not memory */
+    assert_int_equal(m.limit, MACHINE_PHYSICAL);
+    assert_in_range(m.addresses, 16384 * MIB, 32768 * MIB);
+    assert_in_range(with_rlimits("4096", "unlimited").memory, 1, 4096);
 }
 
 static void test_no_limits(void **state)
@@ -124,10 +178,9 @@ static void test_no_limits(void **state)
         {"/sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n"},
         {0}});
     assert_int_equal(m.memory, 8192 * MIB);
-    assert_false(m.limited);
+    assert_int_equal(m.limit, MACHINE_PHYSICAL);
     assert_int_equal(m.quota, 0);
     assert_int_equal(machine_cores(&m), m.allowed);
-    assert_int_equal(machine_pool_bytes(&m), 256 * MIB);
 }
 
 /* Nothing there, or nonsense: no limit, and no crash. */
@@ -149,8 +202,10 @@ static void test_nonsense(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_container), cmocka_unit_test(test_slices),   cmocka_unit_test(test_version_1),
-        cmocka_unit_test(test_no_limits), cmocka_unit_test(test_nonsense),
+        cmocka_unit_test(test_container),       cmocka_unit_test(test_slices),
+        cmocka_unit_test(test_version_1),       cmocka_unit_test(test_no_limits),
+        cmocka_unit_test(test_nonsense),        cmocka_unit_test(test_memory_high),
+        cmocka_unit_test(test_inherited_limit), cmocka_unit_test(test_resource_limits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
