@@ -122,6 +122,12 @@ static void compacted(struct shard *s, struct part *p, int rc)
                "%s-%d: the keys of one batch do not fit log.cleaner.dedupe.buffer.size: it is not compacted "
                "any more",
                topic, n);
+    } else if (rc == -EMSGSIZE) {
+        p->uncleanable = true;
+        sl_log(SL_ERROR, "shard",
+               "%s-%d: a batch decompresses to more than a quarter of the memory limit: it is not compacted "
+               "until the broker starts with more memory",
+               topic, n);
     } else if (rc < 0 && rc != -ECANCELED && !s->env.failed) {
         SL_LOG_EVERY(10000, SL_WARN, "shard", "%s-%d could not be compacted: %s; it is tried again", topic, n,
                      upkeep_why(rc));

@@ -92,6 +92,7 @@ static void cleaner_settings(const struct broker *b, const struct config *c, str
         cfg_bool(c, CFG_LOG_CLEANER_ENABLE) ? SL_MAX(cfg_int(c, CFG_LOG_CLEANER_BACKOFF_MS), 1) : 0;
     sc->compactor = (struct compactor_config){
         .map_bytes = maps / n,
+        .batch_bytes = memory_plan_of(c).limit / 4,
         .load_factor = cfg_double(c, CFG_LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
         .bytes_per_second = cfg_double(c, CFG_LOG_CLEANER_IO_MAX_BYTES_PER_SECOND) / n};
 }

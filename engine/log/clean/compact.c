@@ -170,7 +170,8 @@ int compact_records(struct compactor *c, const uint8_t *batch, const struct batc
         return rc;
     ssize_t k = 1;
     for (*n = 0; !rc && k > 0; *n += (size_t)SL_MAX(k, (ssize_t)0)) {
-        rc = compactor_grow(&c->plain, &c->plain_cap, *n + SLICE);
+        bool fits = !c->cfg.batch_bytes || *n <= c->cfg.batch_bytes;
+        rc = fits ? compactor_grow(&c->plain, &c->plain_cap, *n + SLICE) : -EMSGSIZE;
         k = rc ? 0 : decompressor_next(&d, c->plain + *n, SLICE);
         if (reactor_turn_spent(c->r))
             fiber_yield();

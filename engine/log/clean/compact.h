@@ -24,6 +24,7 @@ struct compactor_config {
     double load_factor; // of the map: log.cleaner.io.buffer.load.factor
     double
         bytes_per_second; // read and written, at most: log.cleaner.io.max.bytes.per.second, this shard's share
+    uint64_t batch_bytes; // of a decompressed batch: a larger one ends the round with -EMSGSIZE; 0: any
 };
 struct compactor *compactor_create(struct reactor *r,
                                    const struct compactor_config *cfg);      // NULL: out of memory
