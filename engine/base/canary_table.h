@@ -9,6 +9,7 @@
     X(ANSWER_BEFORE_DURABLE, "S6: the durable end moves when a group is written, not when it is durable")    \
     X(REPLAY_WITHOUT_LIFE_ID, "S4: replay takes groups of any life, and does not seed their CRC with it")    \
     X(ZERO_PADDED_REPLAY, "S5: replay writes a batch's block with zeros behind it, not over what is there")  \
+    X(REPLAY_UNBOUNDED, "S4: replay keeps the whole journal in memory, whatever the memory plan allows")     \
     X(LOCK_NOT_REGISTERED, "S1: the directory lock is not registered in the rings that write")               \
     X(UNREADABLE_IS_TORN, "S5: a start takes what the disk cannot read now for a write that was torn")       \
     X(NO_PREFIX, "S5: the first touch of a block after a checkpoint does not log its prefix")                \

@@ -57,6 +57,17 @@ struct log_left {
 int log_recover(struct log_env *env, const char *dir, const char *topic, const struct sl_uuid *topic_id,
                 int32_t partition, const struct log_left *left, const struct log_config *cfg,
                 struct log **out, char *err, size_t cap);
+// The same in steps, for many logs: where the journal does not fit in memory, log_recover reads it once more for each log, and these
+// once for all. Begin each log; call log_recover_stream once if any is streamed; end each, or abandon it, as all streamed ones must be
+// after an error of log_recover_stream. Ending and abandoning free the recovery. Errors are those of log_recover.
+struct log_recovery;
+int log_recover_begin(struct log_env *env, const char *dir, const char *topic, const struct sl_uuid *topic_id,
+                      int32_t partition, const struct log_left *left, const struct log_config *cfg,
+                      struct log_recovery **out, char *err, size_t cap);
+bool log_recover_is_streamed(const struct log_recovery *x);
+int log_recover_stream(struct store *store, char *err, size_t cap);
+int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t cap);
+void log_recover_abandon(struct log_recovery *x);
 // Moves a recovered log to the shard that will own it (before the threads run).
 void log_adopt(struct log *l, struct log_env *env);
 // The leader epoch of appends from now on (raised at each start, durably in the metadata before); noted in the epoch cache.

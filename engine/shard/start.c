@@ -1,6 +1,7 @@
 // See start.h.
 #include "engine/shard/start.h"
 
+#include "engine/base/vec.h"
 #include "engine/log/segment/aside.h"
 #include "engine/shard/shard_private.h"
 
@@ -9,14 +10,21 @@
 
 enum { LOCK_WAIT_MS = 10000, NAME_BYTES = 255 };
 
-int start_open(const char *dir, bool unreadable_is_torn, struct store **out, char *err, size_t cap)
+struct start_waiting {
+    struct log_recovery *recovery;
+    struct shard *shard;
+    void *tag;
+};
+
+int start_open(const char *dir, const struct start_options *o, struct store **out, char *err, size_t cap)
 {
     int rc = 0;
     *out = store_open(fiber_reactor(fiber_current()), dir, LOCK_WAIT_MS, err, cap, &rc);
     if (!*out)
         return rc;
-    if (unreadable_is_torn)
+    if (o->unreadable_is_torn)
         store_take_unreadable(*out);
+    store_limit_memory(*out, o->memory, o->first);
     return store_read_journals(*out, err, cap);
 }
 
@@ -42,6 +50,19 @@ int start_set_aside(const char *dir, const char *topic, int32_t partition)
     return rc ? rc : fio_sync_dir(dir);
 }
 
+static int finish(struct start *st, struct start_waiting w, struct log **out, char *err, size_t cap)
+{
+    struct log *l = NULL;
+    int rc = log_recover_end(w.recovery, &l, err, cap);
+    rc = rc ? rc : start_points_apply(&st->points, l);
+    if (rc)
+        return rc;
+    if (out)
+        *out = l;
+    st->written += store_kind(st->store) == STORE_OURS;
+    return shard_adopt(w.shard, l);
+}
+
 int start_recover(struct start *st, const struct start_log *x, struct log **out, char *err, size_t cap)
 {
     const char *dir = x->shard->cfg.dir;
@@ -52,21 +73,49 @@ int start_recover(struct start *st, const struct start_log *x, struct log **out,
                                   .bulk = st->bulk.on && !x->linked,
                                   .linked = x->linked,
                                   .clustered = x->shard->cfg.clustered};
-    struct log *l = NULL;
-    int rc =
-        log_recover(&x->shard->env, dir, x->topic, x->topic_id, x->partition, &left, x->config, &l, err, cap);
-    if (!rc)
-        rc = start_points_apply(&st->points, l);
+    struct start_waiting w = {.shard = x->shard, .tag = x->tag};
+    int rc = log_recover_begin(&x->shard->env, dir, x->topic, x->topic_id, x->partition, &left, x->config,
+                               &w.recovery, err, cap);
     if (rc == -ESTALE) {
         rc = start_set_aside(dir, x->topic, x->partition);
-        rc = rc ? rc : -ENOENT;
+        return rc ? rc : -ENOENT;
     }
     if (rc)
         return rc;
-    if (out)
-        *out = l;
-    st->written += left.kind == STORE_OURS;
-    return shard_adopt(x->shard, l);
+    if (!log_recover_is_streamed(w.recovery))
+        return finish(st, w, out, err, cap);
+    if (!VEC_ROOM(st->waiting, st->waiting_n, st->waiting_cap)) {
+        log_recover_abandon(w.recovery);
+        return -ENOMEM;
+    }
+    st->waiting[st->waiting_n++] = w;
+    return START_WAITS;
+}
+
+static void abandon_waiting(struct start *st)
+{
+    while (st->waiting_n)
+        log_recover_abandon(st->waiting[--st->waiting_n].recovery);
+}
+
+int start_stream(struct start *st, char *err, size_t cap)
+{
+    if (!st->waiting_n)
+        return 0;
+    sl_log(SL_INFO, "replay",
+           "the journal does not fit in memory and is read a second time dir=%s partitions=%u",
+           store_dir(st->store), st->waiting_n);
+    int rc = log_recover_stream(st->store, err, cap);
+    if (rc)
+        abandon_waiting(st);
+    return rc;
+}
+
+int start_resume(struct start *st, void **tag, struct log **out, char *err, size_t cap)
+{
+    struct start_waiting w = st->waiting[--st->waiting_n];
+    *tag = w.tag;
+    return finish(st, w, out, err, cap);
 }
 
 int start_create(struct start *st, const struct start_log *x, int32_t leader_epoch)
@@ -85,6 +134,9 @@ int start_end(struct start *st, bool failed)
 {
     if (!st->store)
         return 0;
+    SL_ASSERT(failed || !st->waiting_n);
+    abandon_waiting(st);
+    free(st->waiting);
     start_points_free(&st->points);
     if (!failed && st->written)
         return bulk_end(&st->bulk);

@@ -200,7 +200,7 @@ static int t_recover_topics(struct broker *b)
 
 void t_boot_fiber(struct broker *b)
 {
-    int rc = start_open(b->dir, false, &b->store, b->err, sizeof(b->err));
+    int rc = start_open(b->dir, &(struct start_options){0}, &b->store, b->err, sizeof(b->err));
     if (!b->store)
         fail_msg("store_open: %s %s", strerror(-rc), b->err);
     b->kind = store_kind(b->store);

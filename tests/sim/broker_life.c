@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/memory_plan.h"
+#include "tests/sim/life.h"
 #include "tests/sim/model.h"
 #include "tests/sim/people.h"
 #include "tests/sim/sharers.h"
@@ -114,6 +116,9 @@ static struct config *config_make(struct run *r)
     }
     if (config_finish(c, err, sizeof(err)))
         sl_panic("sim: %s", err);
+    struct memory_plan plan = memory_plan_of(c);
+    plan.recovery = life_recovery_bytes(r);
+    memory_plan_adopt(c, &plan);
     return c;
 }
 

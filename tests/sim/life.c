@@ -122,9 +122,19 @@ static int make_shards(struct life *l)
     return 0;
 }
 
+// Half of all starts have too little for the journal. It takes no random number, so that the stories stay what they are.
+uint64_t life_recovery_bytes(const struct run *r)
+{
+    uint64_t k = (r->seed / 2 + r->life_no) % 10;
+    return k % 2 ? 0 : UINT64_C(8192) << k / 2;
+}
+
 static int open_store(struct life *l)
 {
-    int rc = start_open(LIFE_DIR, l->torn, &l->store, l->err, sizeof(l->err));
+    const struct start_options how = {.unreadable_is_torn = l->torn,
+                                      .memory = life_recovery_bytes(l->r),
+                                      .first = l->r->model->topics ? &l->r->model->topics->id : NULL};
+    int rc = start_open(LIFE_DIR, &how, &l->store, l->err, sizeof(l->err));
     if (!l->store)
         return fail(l, rc, "store_open");
     l->kind = store_kind(l->store);
@@ -158,7 +168,27 @@ static int recover_part(struct life *l, struct start *st, struct mtopic *t, int3
         snprintf(l->err, sizeof(l->err), "%s-%d has acknowledged records and no directory", t->name, n);
     else if (rc == -ENOENT)
         rc = start_create(st, &x, l->r->follower ? -1 : t->leader_epoch);
+    return rc < 0 ? fail(l, rc, "log_recover") : 0;
+}
+
+static int recover_waiting(struct life *l, struct start *st)
+{
+    void *tag;
+    int rc = start_stream(st, l->err, sizeof(l->err));
+    if (rc)
+        return fail(l, rc, "store_read_journals");
+    while (st->waiting_n && !rc)
+        rc = start_resume(st, &tag, NULL, l->err, sizeof(l->err));
     return rc ? fail(l, rc, "log_recover") : 0;
+}
+
+// The entries' share, and the one with which that is exceeded: its bytes, and a larger array for its log.
+static void check_recovery_memory(struct life *l)
+{
+    uint64_t share = store_memory(l->store)->entries, held = store_memory_peak(l->store);
+    if (share && held > 2 * share + l->r->k.max_batch + (uint64_t)2 * IO_BLOCK)
+        run_fail(l->r, "recovery held %llu bytes of the journal, with a limit of %llu",
+                 (unsigned long long)held, (unsigned long long)share);
 }
 
 static int recover_topics(struct life *l)
@@ -169,6 +199,8 @@ static int recover_topics(struct life *l)
     for (struct mtopic *t = l->r->model->topics; t; t = t->next)
         for (uint32_t n = 0; t->state != TOPIC_DELETED && n < t->parts_n && !rc; n++)
             rc = recover_part(l, &st, t, (int32_t)n);
+    rc = rc ? rc : recover_waiting(l, &st);
+    check_recovery_memory(l);
     int ended = start_end(&st, rc != 0);
     return ended ? fail(l, ended, "bulk_end") : rc;
 }

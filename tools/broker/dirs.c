@@ -2,6 +2,7 @@
 // each place. See docs/internals/dirs.md for what happens to one that fails.
 #include "tools/broker/broker_private.h"
 
+#include "engine/base/memory_plan.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/tiered.h"
 #include "engine/meta/node/incarnation.h"
@@ -111,8 +112,11 @@ struct opening {
 static void open_fiber(void *arg)
 {
     struct opening *o = arg;
-    o->rc = start_open(o->d->path, cfg_bool(o->b->cfg, CFG_SLUICE_UNREADABLE_IS_TORN), &o->d->store, o->err,
-                       sizeof(o->err));
+    const struct start_options how = {.unreadable_is_torn =
+                                          cfg_bool(o->b->cfg, CFG_SLUICE_UNREADABLE_IS_TORN),
+                                      .memory = memory_plan_of(o->b->cfg).recovery / o->b->dirs_n,
+                                      .first = &meta_topic_uuid};
+    o->rc = start_open(o->d->path, &how, &o->d->store, o->err, sizeof(o->err));
     fiber_wait_done(o->wait);
 }
 

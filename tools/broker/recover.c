@@ -1,6 +1,7 @@
 // Recovery of the partitions that the metadata image places here, or in a cluster of all that are found; several at a time.
 #include "tools/broker/log_scan.h"
 
+#include "engine/base/memory_plan.h"
 #include "engine/meta/node/node.h"
 #include "engine/shard/start.h"
 
@@ -8,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { WORKERS = 16, PROGRESS_NS = 1000 * 1000 * 1000 };
+enum { PROGRESS_NS = 1000 * 1000 * 1000 };
 
 struct job {
     const struct meta_topic *topic;
@@ -17,6 +18,7 @@ struct job {
     uint32_t found;       // bits: directories where something of its name lies
     uint32_t linked;      // and where that is a symbolic link
     struct found_log *of; // in a cluster
+    int waits_in;         // 1 + the directory for whose journal it waits; 0: it does not
 };
 struct run {
     struct broker *b;
@@ -121,7 +123,7 @@ static int check_journals(struct broker *b, const struct job *j, uint32_t dir)
         if (i == dir || (j->of && j->of->copies >> i & 1) || !dir_up(&b->dirs[i]))
             continue;
         const struct store_log *sl = store_find_log(b->dirs[i].store, &j->topic->id, j->partition);
-        if (sl && sl->entries_n && !sl->deleted)
+        if (sl && store_log_has_entries(sl) && !sl->deleted)
             return boot_fail(
                 b, -EUCLEAN,
                 "%s-%d lies in %s, but the journal of %s has records of it: move it back, and move it after "
@@ -154,23 +156,31 @@ static struct start_log log_in(const struct run *run, const struct job *j, uint3
                               .linked = j->linked >> dir & 1};
 }
 
-// -ENOENT: there is nothing of it after all.
-static int recover_in(struct run *run, const struct job *j, uint32_t dir, const struct log_config *lc)
+static int recovered(struct run *run, const struct job *j, uint32_t dir, struct log *l)
 {
-    struct start_log x = log_in(run, j, dir, lc);
-    struct log *l = NULL;
-    char err[700] = "";
-    int rc = start_recover(&run->dirs[dir], &x, &l, err, sizeof(err));
-    if (rc == -ENOENT && x.linked) // a disk that is not mounted: it is not made anew
-        return fail_one(run, j, dir, -ENOTDIR, "its directory is a link that leads nowhere");
-    if (rc == -ENOENT)
-        return rc;
-    if (rc)
-        return fail_one(run, j, dir, rc, err);
     if (j->of)
         j->of->log = l;
     meta_found(run->b->meta, j->topic, j->partition, dir);
     return 0;
+}
+
+// -ENOENT: there is nothing of it after all.
+static int recover_in(struct run *run, struct job *j, uint32_t dir, const struct log_config *lc)
+{
+    struct start_log x = log_in(run, j, dir, lc);
+    struct log *l = NULL;
+    char err[700] = "";
+    x.tag = j;
+    int rc = start_recover(&run->dirs[dir], &x, &l, err, sizeof(err));
+    if (rc == START_WAITS) {
+        j->waits_in = 1 + (int)dir;
+        return 0;
+    }
+    if (rc == -ENOENT && x.linked) // a disk that is not mounted: it is not made anew
+        return fail_one(run, j, dir, -ENOTDIR, "its directory is a link that leads nowhere");
+    if (rc == -ENOENT)
+        return rc;
+    return rc ? fail_one(run, j, dir, rc, err) : recovered(run, j, dir, l);
 }
 
 // Its record is durable, its directory is not: a crash came between.
@@ -184,7 +194,7 @@ static int create_in(struct run *run, const struct job *j, uint32_t dir, const s
     return 0;
 }
 
-static int recover_one(struct run *run, const struct job *j)
+static int recover_one(struct run *run, struct job *j)
 {
     struct broker *b = run->b;
     struct log_config lc;
@@ -223,19 +233,52 @@ static void say_progress(struct run *run)
     sl_log(SL_INFO, "broker", "recovering partitions=%u of=%u", run->done, run->here);
 }
 
-static void worker(void *arg)
+static void note_result(struct run *run, int rc)
+{
+    say_progress(run);
+    if (rc && !run->rc)
+        run->rc = rc;
+}
+
+static void recover_fiber(void *arg)
 {
     struct run *run = arg;
     while (run->next < run->n && !run->rc) {
-        const struct job *j = &run->jobs[run->next++];
+        struct job *j = &run->jobs[run->next++];
         if (!j->here)
             continue;
         int rc = recover_one(run, j);
-        run->done++;
-        say_progress(run);
-        if (rc && !run->rc)
-            run->rc = rc;
+        run->done += !j->waits_in;
+        note_result(run, rc);
     }
+    fiber_wait_done(&run->wait);
+}
+
+// One for each directory: they are disks of their own.
+static void stream_fiber(void *arg)
+{
+    struct run *run = arg;
+    uint32_t dir = run->next++;
+    char err[900] = "";
+    int rc = dir_up(&run->b->dirs[dir]) ? start_stream(&run->dirs[dir], err, sizeof(err)) : 0;
+    note_result(run, rc ? dir_give_up(run->b, dir, rc, err) : 0);
+    fiber_wait_done(&run->wait);
+}
+
+static void resume_fiber(void *arg)
+{
+    struct run *run = arg;
+    for (uint32_t dir = 0; dir < run->b->dirs_n; dir++)
+        while (run->dirs[dir].waiting_n && dir_up(&run->b->dirs[dir]) && !run->rc) {
+            void *tag;
+            struct log *l = NULL;
+            char err[700] = "";
+            int rc = start_resume(&run->dirs[dir], &tag, &l, err, sizeof(err));
+            struct job *j = tag;
+            j->waits_in = 0;
+            run->done++;
+            note_result(run, rc ? fail_one(run, j, dir, rc, err) : recovered(run, j, dir, l));
+        }
     fiber_wait_done(&run->wait);
 }
 
@@ -290,15 +333,39 @@ static int dirs_finish(struct run *run)
     return rc;
 }
 
-static void recover_all(struct run *run)
+static void run_fibers(struct run *run, fiber_fn fn, uint32_t n)
 {
-    uint32_t workers = SL_MIN((uint32_t)WORKERS, run->n);
-    dirs_begin(run);
-    fiber_wait_add(&run->wait, workers);
-    for (uint32_t i = 0; i < workers; i++)
-        if (!fiber_spawn(reactor_group_get(run->b->group, 0), worker, run, 0))
+    run->next = 0;
+    fiber_wait_add(&run->wait, n);
+    for (uint32_t i = 0; i < n; i++)
+        if (!fiber_spawn(reactor_group_get(run->b->group, 0), fn, run, 0))
             sl_panic("out of memory for a fiber");
     fiber_wait(&run->wait);
+}
+
+static bool any_waits(const struct run *run)
+{
+    for (uint32_t i = 0; i < run->b->dirs_n; i++)
+        if (run->dirs[i].waiting_n)
+            return true;
+    return false;
+}
+
+static void recover_all(struct run *run)
+{
+    struct broker *b = run->b;
+    uint32_t workers = SL_MIN(store_memory_divide(memory_plan_of(b->cfg).recovery).workers, run->n);
+    dirs_begin(run);
+    run_fibers(run, recover_fiber, workers);
+    if (!run->rc && any_waits(run)) {
+        run_fibers(run, stream_fiber, b->dirs_n);
+        run_fibers(run, resume_fiber, workers);
+    }
+    for (const struct job *j = run->jobs; j < run->jobs + run->n && !run->rc; j++)
+        if (j->waits_in) { // its directory was given up meanwhile
+            run->offline++;
+            meta_found(b->meta, j->topic, j->partition, (uint32_t)j->waits_in - 1);
+        }
     run->rc = dirs_finish(run);
 }
 

@@ -1,11 +1,15 @@
-// What a life's journals and checkpoints say of each log: collected, then freed of what fences made void. See replay.h.
+// What a life's journals and checkpoints say of each log: summed up, and its entries as far as they fit. See replay.h.
 #include "engine/log/journal/replay.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
+#include "engine/base/canary.h"
 #include "engine/base/table.h"
+#include "engine/base/vec.h"
+#include "engine/log/journal/journal_private.h"
 
 struct log_key {
     uint8_t topic_id[16];
@@ -13,38 +17,141 @@ struct log_key {
 };
 SL_STATIC_ASSERT(sizeof(struct log_key) == 20, "hashed as bytes: no padding");
 
+// What fences leave of the entries before them.
+struct fence {
+    uint64_t number; // of its entry, among those of its log
+    int64_t floor, end, settled;
+};
+// The last offsets of the first and the last batch in a row that lie in one segment.
+struct span {
+    int64_t segment, first, last;
+};
+
 struct replay_log {
     struct log_key key;
     uint32_t shard;
     struct store_log log;
     struct store_entry *entries;
     uint32_t cap;
-    bool gone; // a fence has deleted it
+    uint64_t begin, total; // numbers of its entries: the first that counts, and how many there are
+    uint64_t seen;         // by the pass under way
+    struct fence *fences;
+    uint32_t fences_n, fences_cap, fence_next;
+    struct span *spans;
+    uint32_t spans_n, spans_cap;
+    uint8_t *cut; // the payload that log.ckpt points into
+    bool gone;    // a fence has deleted it
     UT_hash_handle hh;
 };
 struct kept {
     void *memory;
     struct kept *next;
 };
+
+// Payloads lie in mappings of their own: an allocator would keep the memory for a while when the broker needs it to serve.
+enum { CHUNK = 8 << 20, HUGE_FROM = 64 << 20 };
+struct chunk {
+    struct chunk *next;
+    size_t len, used;
+};
+struct copies {
+    struct chunk *chunks;
+    uint64_t bytes; // with the entries' arrays
+};
+
 struct replay {
     struct replay_log *logs; // by key
     struct kept *kept;
+    uint64_t limit; // of both `copies` together
+    struct sl_uuid first_id;
+    struct copies first, rest; // of the logs of that topic, and of the others
+    bool overflowed;
+    uint64_t peak;
+    uint64_t awaited;          // entries that the pass under way has yet to see
+    struct replay_log *cursor; // replay_window_next
 };
 
-struct replay *replay_create(void)
+// ---- memory ---------------------------------------------------------------------------------------------------------
+static uint8_t *copies_add(struct copies *c, const uint8_t *payload, size_t n)
 {
-    return calloc(1, sizeof(struct replay));
+    struct chunk *k = c->chunks;
+    if (!k || k->len - k->used < n) {
+        size_t len = SL_MAX(sizeof(*k) + n, (size_t)CHUNK);
+        k = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+        if (k == MAP_FAILED)
+            return NULL;
+        if (c->bytes >= HUGE_FROM)
+            (void)madvise(k, len, MADV_HUGEPAGE); // advice: nothing to do if refused
+        *k = (struct chunk){.next = c->chunks, .len = len, .used = sizeof(*k)};
+        c->chunks = k;
+    }
+    uint8_t *copy = memcpy((uint8_t *)k + k->used, payload, n);
+    k->used += n;
+    c->bytes += n;
+    return copy;
+}
+
+static void copies_free(struct copies *c)
+{
+    while (c->chunks) {
+        struct chunk *k = c->chunks;
+        c->chunks = k->next;
+        SL_ASSERT(munmap(k, k->len) == 0);
+    }
+    c->bytes = 0;
+}
+
+static void log_drop_entries(struct replay_log *l)
+{
+    free(l->entries);
+    l->log.entries = l->entries = NULL;
+    l->log.entries_n = l->cap = 0;
+}
+
+// Keeps the entry, with a copy of its payload.
+static int log_hold(struct replay *r, struct copies *c, struct replay_log *l, struct store_entry se)
+{
+    uint32_t cap = l->cap;
+    if (!VEC_ROOM(l->entries, l->log.entries_n, l->cap))
+        return -ENOMEM;
+    l->log.entries = l->entries;
+    if (l->cap != cap) // the allocator may still hold the smaller array
+        c->bytes += l->cap * sizeof(se);
+    if (se.payload && !(se.payload = copies_add(c, se.payload, jentry_payload_len(&se.e))))
+        return -ENOMEM;
+    l->entries[l->log.entries_n++] = se;
+    r->peak = SL_MAX(r->peak, r->first.bytes + r->rest.bytes);
+    return 0;
+}
+
+static bool is_full(const struct replay *r)
+{
+    return r->first.bytes + r->rest.bytes > r->limit && !SL_CANARY(REPLAY_UNBOUNDED);
+}
+
+struct replay *replay_create(uint64_t limit, const struct sl_uuid *first)
+{
+    struct replay *r = calloc(1, sizeof(*r));
+    if (!r)
+        return NULL;
+    r->limit = limit ? limit : UINT64_MAX;
+    if (first)
+        r->first_id = *first;
+    return r;
 }
 
 void replay_destroy(struct replay *r)
 {
     if (!r)
         return;
-    struct replay_log *l, *next;
-    HASH_ITER(hh, r->logs, l, next)
-    {
-        HASH_DEL(r->logs, l);
+    struct replay_log *l = r->logs, *next;
+    HASH_CLEAR(hh, r->logs);
+    for (; l; l = next) {
+        next = l->hh.next;
         free(l->entries);
+        free(l->fences);
+        free(l->spans);
+        free(l->cut);
         free(l);
     }
     while (r->kept) {
@@ -53,10 +160,18 @@ void replay_destroy(struct replay *r)
         free(k->memory);
         free(k);
     }
+    copies_free(&r->first);
+    copies_free(&r->rest);
     free(r);
 }
 
-int replay_keep(struct replay *r, void *memory)
+uint64_t replay_peak(const struct replay *r)
+{
+    return r->peak;
+}
+
+// Until replay_destroy.
+static int keep(struct replay *r, void *memory)
 {
     struct kept *k = malloc(sizeof(*k));
     if (!k) {
@@ -68,6 +183,7 @@ int replay_keep(struct replay *r, void *memory)
     return 0;
 }
 
+// ---- logs and checkpoints ---------------------------------------------------------------------------------------------
 static struct replay_log *log_lookup(struct replay *r, const struct sl_uuid *topic_id, int32_t partition)
 {
     struct log_key key = {.partition = partition};
@@ -114,7 +230,7 @@ static int add_checkpoint_log(void *arg, const struct ckpt_head *h, const struct
 int replay_add_checkpoint(struct replay *r, uint8_t *image, size_t n, const struct sl_uuid *life,
                           uint32_t shard, uint64_t *first_generation)
 {
-    int rc = replay_keep(r, image);
+    int rc = keep(r, image);
     if (rc)
         return rc;
     struct ckpt_head head;
@@ -127,62 +243,53 @@ int replay_add_checkpoint(struct replay *r, uint8_t *image, size_t n, const stru
     return ckpt_walk(image, n, &head, add_checkpoint_log, r);
 }
 
-// A cut takes the place of all that is known so far; the checkpoint may be newer, but then the entries up to it follow. And a
-// batch behind a deletion is one of a replica that came back to this broker.
-static int log_begin_again(struct replay_log *l, const struct jentry *e, const uint8_t *payload)
+// ---- fences ---------------------------------------------------------------------------------------------------------
+// A fence that voids nothing but what this later one does is forgotten: so a log has one as a rule, however many it wrote.
+static int fence_add(struct replay_log *l, const struct jentry *e)
 {
-    l->gone = false;
-    l->log.entries_n = 0;
-    l->log.ckpt = (struct ckpt_log){0};
-    l->log.has_checkpoint = e->type == JE_CUT;
-    return e->type == JE_CUT && ckpt_part_decode(&l->log.ckpt, payload, e->bytes) ? -EUCLEAN : 0;
-}
-
-int replay_add_entry(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload)
-{
-    struct replay_log *l;
-    int rc = log_get(arg, &e->topic_id, e->partition, g->shard, &l);
-    if (!rc && (e->type == JE_CUT || (l->gone && e->type == JE_BATCH)))
-        rc = log_begin_again(l, e, payload);
-    if (rc)
-        return rc;
-    l->gone |= e->type == JE_FENCE && e->base_offset == INT64_MAX;
-    uint32_t n = l->log.entries_n;
-    if (n == l->cap) {
-        uint32_t cap = n ? n * 2 : 4;
-        struct store_entry *more = cap > n ? realloc(l->entries, cap * sizeof(*more)) : NULL;
-        if (!more)
-            return -ENOMEM;
-        l->entries = more;
-        l->cap = cap;
-        l->log.entries = more;
+    const struct fence f = {l->total, e->base_offset, e->last_offset, e->segment_base};
+    for (; l->fences_n; l->fences_n--) {
+        const struct fence *top = &l->fences[l->fences_n - 1];
+        if (top->floor > f.floor || top->end < f.end || top->settled > f.settled)
+            break;
     }
-    l->entries[n] = (struct store_entry){.e = *e, .payload = payload};
-    l->log.entries_n = n + 1;
+    if (!VEC_ROOM(l->fences, l->fences_n, l->fences_cap))
+        return -ENOMEM;
+    l->fences[l->fences_n++] = f;
+    l->gone |= f.floor == INT64_MAX;
+    l->log.floor = SL_MAX(l->log.floor, f.floor);
+    l->log.settled = SL_MAX(l->log.settled, f.settled);
+    l->log.incarnation = SL_MAX(l->log.incarnation, e->incarnation);
+    l->log.confirmed = SL_MIN(l->log.confirmed, f.end);
+    if (l->log.confirmed <= f.floor)
+        l->log.confirmed = 0;
+    while (l->spans_n && l->spans[l->spans_n - 1].first >= f.end)
+        l->spans_n--;
+    if (l->spans_n && l->spans[l->spans_n - 1].last >= f.end)
+        l->spans[l->spans_n - 1].last = f.end - 1;
     return 0;
 }
 
-// ---- fences ---------------------------------------------------------------------------------------------------------
-// What the fences later than an entry leave of its log, seen walking backwards.
-struct limits {
-    int64_t floor, end, settled;
-    uint32_t incarnation;
-};
-
-static void fence_add(struct limits *m, const struct jentry *e)
+// Each fence takes in those behind it.
+static void fences_fold(struct replay_log *l)
 {
-    m->floor = SL_MAX(m->floor, e->base_offset);
-    m->end = SL_MIN(m->end, e->last_offset);
-    m->settled = SL_MAX(m->settled, e->segment_base);
-    m->incarnation = SL_MAX(m->incarnation, e->incarnation);
+    for (uint32_t i = l->fences_n; i-- > 1;) {
+        struct fence *f = &l->fences[i - 1];
+        f->floor = SL_MAX(f->floor, f[1].floor);
+        f->end = SL_MIN(f->end, f[1].end);
+        f->settled = SL_MAX(f->settled, f[1].settled);
+    }
 }
 
-static bool entry_survives(struct limits *m, struct store_entry *se)
+// After fences_fold. For the entries of a log in their order, from fence_next = 0 on.
+static bool entry_survives(struct replay_log *l, uint64_t number, struct store_entry *se)
 {
+    static const struct fence none = {.end = INT64_MAX};
+    while (l->fence_next < l->fences_n && l->fences[l->fence_next].number < number)
+        l->fence_next++;
+    const struct fence *m = l->fence_next < l->fences_n ? &l->fences[l->fence_next] : &none;
     struct jentry *e = &se->e;
-    if (e->type == JE_FENCE)
-        fence_add(m, e);
-    else if (m->floor == INT64_MAX)
+    if (e->type != JE_FENCE && m->floor == INT64_MAX)
         return false; // the log was deleted later
     switch ((enum jentry_type)e->type) {
     case JE_FENCE:
@@ -205,32 +312,167 @@ static bool entry_survives(struct limits *m, struct store_entry *se)
 
 static void log_apply_fences(struct replay_log *l)
 {
-    struct limits m = {.end = INT64_MAX};
-    uint32_t n = l->log.entries_n, keep = n;
-    // Backwards, survivors moving to the array's end; then they move to its start.
-    for (uint32_t i = n; i-- > 0;) {
-        struct store_entry e = l->entries[i];
-        if (entry_survives(&m, &e))
-            l->entries[--keep] = e;
+    uint32_t n = 0;
+    fences_fold(l);
+    for (uint32_t i = 0; i < l->log.entries_n; i++)
+        if (entry_survives(l, l->begin + i, &l->entries[i]))
+            l->entries[n++] = l->entries[i];
+    l->log.entries_n = n;
+    l->log.deleted = l->log.floor == INT64_MAX;
+    int64_t start = store_log_start(&l->log);
+    l->log.start_segment = INT64_MIN;
+    for (const struct span *s = l->spans; s && s < l->spans + l->spans_n; s++) {
+        l->log.has_live_batch |= s->last >= start;
+        if (s->last >= start && s->segment <= start)
+            l->log.start_segment = SL_MAX(l->log.start_segment, s->segment);
     }
-    memmove(l->entries, l->entries + keep, (n - keep) * sizeof(*l->entries));
-    l->log.entries_n = n - keep;
-    l->log.deleted = m.floor == INT64_MAX;
-    l->log.floor = m.floor;
-    l->log.settled = m.settled;
-    l->log.incarnation = m.incarnation;
 }
 
 void replay_apply_fences(struct replay *r)
 {
-    struct replay_log *l, *next;
-    HASH_ITER(hh, r->logs, l, next)
-    {
-        if (l->log.entries_n > 0)
-            log_apply_fences(l);
-    }
+    for (struct replay_log *l = r->logs; l; l = l->hh.next)
+        log_apply_fences(l);
 }
 
+// ---- the first pass -------------------------------------------------------------------------------------------------
+// A cut takes the place of all that is known so far; the checkpoint may be newer, but then the entries up to it follow. And a
+// batch behind a deletion is one of a replica that came back to this broker.
+static int log_begin_again(struct replay_log *l, const struct jentry *e, const uint8_t *payload)
+{
+    l->gone = false;
+    l->begin = l->total;
+    l->fences_n = l->spans_n = 0;
+    l->log = (struct store_log){.topic_id = l->log.topic_id,
+                                .partition = l->log.partition,
+                                .has_checkpoint = e->type == JE_CUT,
+                                .streamed = l->log.streamed};
+    free(l->cut);
+    l->cut = NULL;
+    if (e->type != JE_CUT)
+        return 0;
+    if (!payload)
+        return -EUCLEAN;
+    l->cut = malloc((size_t)e->bytes + 1);
+    if (!l->cut)
+        return -ENOMEM;
+    memcpy(l->cut, payload, e->bytes);
+    return ckpt_part_decode(&l->log.ckpt, l->cut, e->bytes) ? -EUCLEAN : 0;
+}
+
+static int span_add(struct replay_log *l, const struct jentry *e)
+{
+    struct span *s = l->spans_n ? &l->spans[l->spans_n - 1] : NULL;
+    if (s && s->segment == e->segment_base) {
+        s->last = SL_MAX(s->last, e->last_offset);
+        return 0;
+    }
+    if (!VEC_ROOM(l->spans, l->spans_n, l->spans_cap))
+        return -ENOMEM;
+    l->spans[l->spans_n++] = (struct span){e->segment_base, e->last_offset, e->last_offset};
+    return 0;
+}
+
+static int log_sum_up(struct replay_log *l, const struct jentry *e)
+{
+    if (e->type == JE_CONFIRMED)
+        l->log.confirmed = SL_MAX(l->log.confirmed, e->last_offset);
+    if (e->type == JE_WATERMARK)
+        l->log.watermark = SL_MAX(l->log.watermark, e->last_offset);
+    return e->type == JE_FENCE ? fence_add(l, e) : e->type == JE_BATCH ? span_add(l, e) : 0;
+}
+
+static struct copies *copies_of(struct replay *r, const struct replay_log *l)
+{
+    return sl_uuid_eq(&l->log.topic_id, &r->first_id) ? &r->first : &r->rest;
+}
+
+// The logs that have their entries there are streamed from now on.
+static void give_up(struct replay *r, struct copies *c)
+{
+    for (struct replay_log *l = r->logs; l; l = l->hh.next)
+        if (copies_of(r, l) == c) {
+            l->log.streamed |= l->log.entries_n > 0;
+            log_drop_entries(l);
+        }
+    copies_free(c);
+}
+
+int replay_add_entry(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload)
+{
+    struct replay *r = arg;
+    struct replay_log *l;
+    int rc = log_get(r, &e->topic_id, e->partition, g->shard, &l);
+    if (!rc && (e->type == JE_CUT || (l->gone && e->type == JE_BATCH)))
+        rc = log_begin_again(l, e, payload);
+    rc = rc ? rc : log_sum_up(l, e);
+    if (rc)
+        return rc;
+    l->total++;
+    struct copies *c = copies_of(r, l);
+    l->log.streamed |= r->overflowed && c == &r->rest;
+    if (l->log.streamed)
+        return 0;
+    rc = log_hold(r, c, l, (struct store_entry){.e = *e, .payload = payload});
+    if (!r->overflowed && is_full(r)) {
+        r->overflowed = true;
+        give_up(r, &r->rest);
+    }
+    if (r->overflowed && r->first.bytes > r->limit / 2) // the windows need the other half
+        give_up(r, &r->first);
+    return rc;
+}
+
+// ---- further passes -------------------------------------------------------------------------------------------------
+static bool is_wanted(const struct replay_log *l)
+{
+    return l->log.streamed && l->log.consumer;
+}
+
+bool replay_pass_begin(struct replay *r, uint32_t shard)
+{
+    r->awaited = 0;
+    for (struct replay_log *l = r->logs; l; l = l->hh.next)
+        if (l->shard == shard && is_wanted(l)) {
+            l->seen = l->fence_next = 0;
+            r->awaited += l->total;
+        }
+    return r->awaited > 0;
+}
+
+int replay_pass_entry(struct replay *r, const struct jentry *e, const uint8_t *payload)
+{
+    struct replay_log *l = log_lookup(r, &e->topic_id, e->partition);
+    if (!l || !is_wanted(l) || l->seen == l->total)
+        return 0;
+    struct store_entry se = {.e = *e, .payload = payload};
+    uint64_t number = l->seen++;
+    int rc = number >= l->begin && entry_survives(l, number, &se) ? log_hold(r, &r->rest, l, se) : 0;
+    r->cursor = r->logs;
+    return rc ? rc : --r->awaited == 0 ? REPLAY_PASS_DONE : is_full(r) ? REPLAY_WINDOW_FULL : 0;
+}
+
+struct store_log *replay_window_next(struct replay *r)
+{
+    while (r->cursor) {
+        struct replay_log *l = r->cursor;
+        r->cursor = l->hh.next;
+        if (l->log.streamed && l->log.entries_n)
+            return &l->log;
+    }
+    return NULL;
+}
+
+void replay_window_clear(struct replay *r)
+{
+    if (!r->overflowed)
+        return;
+    for (struct replay_log *l = r->logs; l; l = l->hh.next)
+        if (l->log.streamed)
+            log_drop_entries(l);
+    copies_free(&r->rest);
+}
+
+// ---- questions ------------------------------------------------------------------------------------------------------
 struct store_log *replay_find(struct replay *r, const struct sl_uuid *topic_id, int32_t partition)
 {
     struct replay_log *l = log_lookup(r, topic_id, partition);
@@ -250,6 +492,6 @@ uint32_t replay_logs_unused(const struct replay *r)
     uint32_t n = 0;
     for (const struct replay_log *l = r->logs; l; l = l->hh.next)
         n += !l->log.used && !l->log.deleted &&
-             (l->log.entries_n || (l->log.has_checkpoint && l->log.ckpt.end_offset > 0));
+             (store_log_has_entries(&l->log) || (l->log.has_checkpoint && l->log.ckpt.end_offset > 0));
     return n;
 }

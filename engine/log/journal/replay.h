@@ -14,6 +14,10 @@
 // So a start reads what the last life wrote since its last checkpoint, that rest, and little more.
 //
 // The chain of a file whose generation is below the needed one only tells which sequence the needed one begins with.
+//
+// Memory does not depend on the journal's size. The first pass verifies everything, sums up each log (fences, confirmations, its
+// last cut), and keeps the entries while they fit. If they do not, the logs are *streamed*: a second pass walks the same chain,
+// verifies it again, and hands the entries out in *windows*, each as large as memory allows.
 #ifndef SLUICE_ENGINE_LOG_JOURNAL_REPLAY_H
 #define SLUICE_ENGINE_LOG_JOURNAL_REPLAY_H
 
@@ -22,10 +26,10 @@
 // ---- one shard's chain, pure (replay_chain.c) -----------------------------------------------------------------------
 struct replay_file {
     char name[80];
-    uint8_t *data;   // of the whole file; unreadable blocks are zeros
-    bool *unread;    // a flag for each of these blocks; NULL: there is none
-    uint64_t len;    // a multiple of JOURNAL_BLOCK
-    uint64_t loaded; // bytes of data that are there, from position 0
+    uint8_t *data; // its bytes [from, loaded); unreadable blocks are zeros
+    bool *unread;  // a flag for each block of the file; NULL: there is none
+    uint64_t len;  // a multiple of JOURNAL_BLOCK
+    uint64_t from, loaded;
     // found by replay_chain
     uint64_t generation; // that the header at position 0 claims; 0: none of this life and shard
     uint64_t walked;     // bytes of the chain, from position 0
@@ -40,8 +44,9 @@ struct replay_chain {
     uint32_t n;
     jentry_fn fn; // called for every entry of the chain, in order; its non-zero result ends the walk
     void *arg;
-    // Makes [0, upto) of a file be there, or more; 0 or -errno. NULL: all files are there.
-    int (*load)(void *load_arg, struct replay_file *f, uint64_t upto);
+    // Makes [at, upto) of a file be there, or more of it up to `most`; what was there of any file may go. 0 or -errno.
+    // NULL: all files are there, whole.
+    int (*load)(void *load_arg, struct replay_file *f, uint64_t at, uint64_t upto, uint64_t most);
     void *load_arg;
     // out
     uint64_t groups, last_sequence, last_generation;
@@ -57,15 +62,16 @@ int replay_chain(struct replay_chain *c);
 // ---- what is known of every log (replay.c) ----------------------------------------------------------------------------
 struct replay;
 
-struct replay *replay_create(void); // NULL: out of memory
+// `limit`: bytes of entries that it holds at a time, give or take one entry; 0: any. Those of topic `first` (may be NULL) are the
+// last to be given up. NULL: out of memory.
+struct replay *replay_create(uint64_t limit, const struct sl_uuid *first);
 void replay_destroy(struct replay *r);
+uint64_t replay_peak(const struct replay *r); // the most that it has held
 
 // Takes a checkpoint image (malloc'd; owned from here on, even on failure). *first_generation is what it says.
 // 0, -EBADMSG (also for another life or shard), -EUCLEAN (a log in two shards), -ENOMEM.
 int replay_add_checkpoint(struct replay *r, uint8_t *image, size_t n, const struct sl_uuid *life,
                           uint32_t shard, uint64_t *first_generation);
-// Keeps memory that entries point into, until replay_destroy (free'd).
-int replay_keep(struct replay *r, void *memory);
 // A jentry_fn, `arg` the replay: adds the entry to its log. 0, -EUCLEAN (a log in two shards), -ENOMEM.
 int replay_add_entry(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload);
 // After all were added: drops every entry that a later fence of its log does not keep. Fences stay.
@@ -81,16 +87,30 @@ struct store_log *replay_find(struct replay *r, const struct sl_uuid *topic_id, 
 struct store_log *replay_log_at(struct replay *r, uint32_t i);
 uint32_t replay_logs_unused(const struct replay *r);
 
+// A further pass over a shard's chain, for its streamed logs that have a consumer. False: it has none.
+bool replay_pass_begin(struct replay *r, uint32_t shard);
+// For each entry of the chain. 0, -ENOMEM, or one of these, after which the window is handed out and cleared.
+enum { REPLAY_WINDOW_FULL = 1, REPLAY_PASS_DONE };
+int replay_pass_entry(struct replay *r, const struct jentry *e, const uint8_t *payload);
+// Each log that has entries in the window, once; then NULL.
+struct store_log *replay_window_next(struct replay *r);
+void replay_window_clear(struct replay *r);
+
 // ---- files (replay_read.c), fibers ------------------------------------------------------------------------------------
 struct replay_source {
     const char *dir; // the journal directory
     const struct sl_uuid *life;
     uint32_t shards;
     bool unreadable_is_torn; // store_take_unreadable
+    const struct store_memory *memory;
+    uint64_t *first_generations; // of each shard: replay_read_life fills them in
 };
 // Reads and verifies everything of a life. 0; -EUCLEAN and -EIO with err naming file and position; -errno.
 int replay_read_life(struct replay *r, const struct replay_source *from, char *err, size_t cap);
-// Reads [from, to) of an open file, multiples of a block, into f->data; blocks that cannot be read are zeros and marked in
+// After it: store_stream.
+int replay_stream(struct replay *r, const struct replay_source *from, store_feed_fn feed, char *err,
+                  size_t cap);
+// Reads [from, to) of an open file, multiples of a block, to its place in f->data; blocks that cannot be read are zeros and marked in
 // f->unread, *bad counts them. 0, -ENOMEM, -errno.
 int replay_read_blocks(io_file h, struct replay_file *f, uint64_t from, uint64_t to, uint32_t *bad);
 

@@ -18,15 +18,20 @@ struct cursor {
 // How far into a file that is not the chain's last one headers are looked for.
 enum { BEHIND_OTHERS = 1024 * 1024 };
 
-// Whether [0, upto) of the file is there.
-static bool there(struct replay_chain *c, struct replay_file *f, uint64_t upto)
+// Whether [at, upto) of the file is there. The caller goes on up to `most` at the furthest.
+static bool there(struct replay_chain *c, struct replay_file *f, uint64_t at, uint64_t upto, uint64_t most)
 {
     upto = SL_MIN(upto, f->len);
-    if (!c->load || f->loaded >= upto)
+    if (!c->load || (f->from <= at && f->loaded >= upto))
         return true;
     if (!c->failed)
-        c->failed = c->load(c->load_arg, f, upto);
-    return f->loaded >= upto;
+        c->failed = c->load(c->load_arg, f, at, upto, most);
+    return !c->failed;
+}
+
+static const uint8_t *bytes_at(const struct replay_file *f, uint64_t at)
+{
+    return f->data + (at - f->from);
 }
 
 // Whether all of [at, upto) could be read. If not, the break is there.
@@ -41,12 +46,13 @@ static bool readable(struct replay_chain *c, const struct replay_file *f, uint64
     return true;
 }
 
-static int header_at(struct replay_chain *c, struct replay_file *f, uint64_t position, struct jgroup *g)
+static int header_at(struct replay_chain *c, struct replay_file *f, uint64_t position, uint64_t most,
+                     struct jgroup *g)
 {
-    if (!there(c, f, position + JOURNAL_BLOCK))
+    if (position >= f->len || !there(c, f, position, position + JOURNAL_BLOCK, most))
         return -EBADMSG;
     const struct sl_uuid *life = SL_CANARY(REPLAY_WITHOUT_LIFE_ID) ? NULL : &c->life;
-    int rc = jgroup_decode(g, f->data + position, f->len - position, life, position);
+    int rc = jgroup_decode(g, bytes_at(f, position), f->len - position, life, position);
     return rc == 0 && g->shard != c->shard ? -EBADMSG : rc;
 }
 
@@ -56,19 +62,19 @@ static int walk_file(struct cursor *cur, struct replay_file *f, uint64_t generat
     uint64_t at = 0;
     while (at < f->len) {
         struct jgroup g;
-        int bad = header_at(cur->c, f, at, &g);
+        int bad = header_at(cur->c, f, at, f->len, &g);
         if (!readable(cur->c, f, at, at + JOURNAL_BLOCK))
             return -EIO;
         if (bad || g.generation != generation)
             break;
         if (cur->known && (g.sequence != cur->sequence || g.prev_crc != cur->crc))
             break;
-        bool loaded = there(cur->c, f, at + g.length);
+        bool loaded = there(cur->c, f, at, at + g.length, f->len);
         if (!readable(cur->c, f, at, at + g.length))
             return -EIO;
-        if (!loaded || jgroup_walk(&g, f->data + at, NULL, NULL))
+        if (!loaded || jgroup_walk(&g, bytes_at(f, at), NULL, NULL))
             break;
-        int rc = fn ? jgroup_each(&g, f->data + at, fn, arg) : 0;
+        int rc = fn ? jgroup_each(&g, bytes_at(f, at), fn, arg) : 0;
         if (rc)
             return rc;
         cur->known = true;
@@ -88,7 +94,8 @@ static struct replay_file *file_of(struct replay_chain *c, uint64_t generation, 
         struct jgroup g;
         if (c->files[i].generation != generation)
             continue;
-        if (!cur || !cur->known || (header_at(c, &c->files[i], 0, &g) == 0 && g.sequence == cur->sequence))
+        if (!cur || !cur->known ||
+            (header_at(c, &c->files[i], 0, JOURNAL_BLOCK, &g) == 0 && g.sequence == cur->sequence))
             return &c->files[i];
     }
     return NULL;
@@ -101,9 +108,10 @@ static void set_break(struct replay_chain *c, const struct replay_file *f)
 }
 
 // A header behind the break, if the block at `at` is one that may be believed.
-static bool later_header(struct replay_chain *c, struct replay_file *f, uint64_t at, struct jgroup *g)
+static bool later_header(struct replay_chain *c, struct replay_file *f, uint64_t at, uint64_t most,
+                         struct jgroup *g)
 {
-    return header_at(c, f, at, g) == 0 && g->generation >= c->first_generation &&
+    return header_at(c, f, at, most, g) == 0 && g->generation >= c->first_generation &&
            g->durable_through < g->sequence && g->sequence - g->durable_through <= JOURNAL_SLOTS_MAX;
 }
 
@@ -116,7 +124,7 @@ static void look_behind(struct replay_chain *c, struct replay_file *f, uint64_t 
 {
     for (uint64_t at = f->walked; at < upto; at += JOURNAL_BLOCK) {
         struct jgroup g;
-        if (!later_header(c, f, at, &g))
+        if (!later_header(c, f, at, upto, &g))
             continue;
         c->durable_through = SL_MAX(c->durable_through, g.durable_through);
         b->lowest = SL_MIN(b->lowest, g.sequence);
@@ -125,12 +133,14 @@ static void look_behind(struct replay_chain *c, struct replay_file *f, uint64_t 
 }
 
 // -EUCLEAN if the group that is expected at the break was durable once.
-static int judge_break(struct replay_chain *c, const struct cursor *cur, const struct replay_file *last)
+static int judge_break(struct replay_chain *c, const struct cursor *cur, struct replay_file *last)
 {
     struct behind b = {.lowest = UINT64_MAX};
+    if (last)
+        look_behind(c, last, last->len, &b);
     for (uint32_t i = 0; i < c->n; i++)
-        look_behind(c, &c->files[i],
-                    last == &c->files[i] ? last->len : SL_MIN(c->files[i].len, (uint64_t)BEHIND_OTHERS), &b);
+        if (last != &c->files[i])
+            look_behind(c, &c->files[i], SL_MIN(c->files[i].len, (uint64_t)BEHIND_OTHERS), &b);
     if (c->failed)
         return c->failed;
     if (b.lowest == UINT64_MAX)
@@ -148,7 +158,7 @@ static void find_generations(struct replay_chain *c)
         struct jgroup g;
         SL_ASSERT(c->files[i].len % JOURNAL_BLOCK == 0);
         c->files[i].walked = 0;
-        c->files[i].generation = header_at(c, &c->files[i], 0, &g) == 0 ? g.generation : 0;
+        c->files[i].generation = header_at(c, &c->files[i], 0, JOURNAL_BLOCK, &g) == 0 ? g.generation : 0;
     }
 }
 
@@ -164,7 +174,7 @@ static int learn_start(struct cursor *cur, struct replay_file **before)
     }
     struct jgroup g;
     struct replay_file *f = file_of(c, c->first_generation, NULL);
-    if (f && header_at(c, f, 0, &g) == 0) {
+    if (f && header_at(c, f, 0, JOURNAL_BLOCK, &g) == 0) {
         // It is there: its own first header says it, be the group whole or not.
         cur->known = true;
         cur->sequence = g.sequence;

@@ -12,11 +12,10 @@
 #include "engine/base/log.h"
 
 enum {
-    READ_PIECE = 1024 * 1024,
+    READ_PIECE = 4 * 1024 * 1024,
     READ_TRIES = 16,
     CHECKPOINT_MAX = 1024 * 1024 * 1024,
-    READERS = 8, // shards read at the same time
-    READER_STACK = 128 * 1024,
+    FIBER_STACK = 128 * 1024,
     ERROR_TEXT = 900,
 };
 
@@ -49,10 +48,11 @@ static int read_singly(io_file h, struct replay_file *f, uint64_t at, size_t n, 
 {
     bool patient = true;
     for (size_t i = 0; i < n; i += JOURNAL_BLOCK) {
-        int rc = read_block(h, f->data + at + i, at + i, patient);
+        uint8_t *block = f->data + (at - f->from) + i;
+        int rc = read_block(h, block, at + i, patient);
         if (rc == JOURNAL_BLOCK)
             continue;
-        memset(f->data + at + i, 0, JOURNAL_BLOCK);
+        memset(block, 0, JOURNAL_BLOCK);
         (*bad)++;
         patient &= rc != -EIO;
         rc = rc == -EIO ? mark_unread(f, at + i) : SL_MIN(rc, 0);
@@ -67,7 +67,7 @@ int replay_read_blocks(io_file h, struct replay_file *f, uint64_t from, uint64_t
     SL_ASSERT(from % JOURNAL_BLOCK == 0 && to % JOURNAL_BLOCK == 0);
     for (uint64_t at = from; at < to; at += READ_PIECE) {
         size_t n = (size_t)SL_MIN(to - at, (uint64_t)READ_PIECE);
-        int rc = fio_read(h, f->data + at, n, at);
+        int rc = fio_read(h, f->data + (at - f->from), n, at);
         if (rc != (int)n)
             rc = rc >= 0 || rc == -EIO ? read_singly(h, f, at, n, bad) : rc;
         if (rc < 0)
@@ -79,13 +79,15 @@ int replay_read_blocks(io_file h, struct replay_file *f, uint64_t from, uint64_t
 // ---- one shard ------------------------------------------------------------------------------------------------------
 struct shard_files {
     struct replay *r;
-    const char *dir;
-    const struct sl_uuid *life;
+    const struct replay_source *from;
     uint32_t shard;
-    bool unreadable_is_torn;
     struct replay_file *files;
-    io_file *handles; // beside files
     uint32_t n;
+    struct replay_file *open; // the one that has `handle` and `buf`; NULL: none
+    io_file handle;
+    uint8_t *buf;
+    size_t buf_len;
+    store_feed_fn feed; // of a further pass
     char prefix[64];
     size_t skip;   // bytes of the prefix that need not match
     uint64_t read; // bytes
@@ -130,54 +132,77 @@ static int on_dirent(void *arg, const struct io_dirent *e)
     return 0;
 }
 
-// Memory for the whole of a file costs nothing until it is read into.
-static int open_file(struct shard_files *s, uint32_t i)
+static int size_file(struct shard_files *s, struct replay_file *f)
 {
     char path[1400];
     struct io_stat st;
-    struct replay_file *f = &s->files[i];
-    snprintf(path, sizeof(path), "%s/%s", s->dir, f->name);
+    snprintf(path, sizeof(path), "%s/%s", s->from->dir, f->name);
     int rc = fio_stat(path, &st);
-    if (!rc) {
-        f->len = SL_ALIGN_DOWN(st.size, (uint64_t)JOURNAL_BLOCK);
-        f->data = aligned_alloc(JOURNAL_BLOCK, SL_MAX(f->len, (uint64_t)JOURNAL_BLOCK));
-        rc = f->data ? 0 : -ENOMEM;
-    }
-    if (!rc) {
-        s->handles[i] = fio_open(path, IO_RDONLY | IO_DIRECT, 0);
-        rc = SL_MIN(s->handles[i], 0);
-    }
-    return rc ? shard_error(s, rc, "cannot read %s: %s", path, strerror(-rc)) : 0;
+    if (rc)
+        return shard_error(s, rc, "cannot read %s: %s", path, strerror(-rc));
+    f->len = SL_ALIGN_DOWN(st.size, (uint64_t)JOURNAL_BLOCK);
+    return 0;
 }
 
-static int open_files(struct shard_files *s)
+static void close_file(struct shard_files *s)
 {
-    int rc = 0;
-    s->handles = malloc((s->n + 1) * sizeof(*s->handles));
-    if (!s->handles)
-        return -ENOMEM;
-    for (uint32_t i = 0; i < s->n; i++)
-        s->handles[i] = -1;
-    for (uint32_t i = 0; i < s->n && !rc; i++)
-        rc = open_file(s, i);
-    return rc;
+    if (!s->open)
+        return;
+    (void)fio_close(s->handle);
+    s->open->from = s->open->loaded = 0;
+    s->open = NULL;
+}
+
+static int open_file(struct shard_files *s, struct replay_file *f)
+{
+    char path[1400];
+    if (s->open == f)
+        return 0;
+    close_file(s);
+    snprintf(path, sizeof(path), "%s/%s", s->from->dir, f->name);
+    s->handle = fio_open(path, IO_RDONLY | IO_DIRECT, 0);
+    if (s->handle >= 0)
+        s->open = f;
+    return SL_MIN(s->handle, 0);
+}
+
+// Makes the buffer that of [at, to) of the open file, with what it has of this already.
+static int slide(struct shard_files *s, uint64_t at, uint64_t to)
+{
+    struct replay_file *f = s->open;
+    size_t have = at >= f->from && at < f->loaded ? f->loaded - at : 0;
+    uint8_t *buf = s->buf;
+    if (to - at > s->buf_len) {
+        size_t len = SL_ALIGN_UP(to - at, s->from->memory->read);
+        buf = aligned_alloc(JOURNAL_BLOCK, len);
+        if (!buf)
+            return -ENOMEM;
+        s->buf_len = len;
+    }
+    if (have)
+        memmove(buf, s->buf + (at - f->from), have);
+    if (buf != s->buf)
+        free(s->buf);
+    f->data = s->buf = buf;
+    f->from = at;
+    f->loaded = at + have;
+    return 0;
 }
 
 // The chain's load: in pieces, so that its next steps find something.
-static int load(void *arg, struct replay_file *f, uint64_t upto)
+static int load(void *arg, struct replay_file *f, uint64_t at, uint64_t upto, uint64_t most)
 {
     struct shard_files *s = arg;
     uint32_t bad = 0;
-    // A look at a file's head costs a block; who goes on gets a piece at a time.
-    uint64_t to = f->loaded || upto > JOURNAL_BLOCK ? SL_ALIGN_UP(upto, (uint64_t)READ_PIECE) : upto;
-    to = SL_MIN(to, f->len);
-    SL_ASSERT(to > f->loaded);
-    int rc = replay_read_blocks(s->handles[f - s->files], f, f->loaded, to, &bad);
+    uint64_t to = SL_MIN(at + SL_ALIGN_UP(upto - at + JOURNAL_BLOCK, s->from->memory->read), most);
+    int rc = open_file(s, f);
+    rc = rc ? rc : slide(s, at, to);
+    rc = rc ? rc : replay_read_blocks(s->handle, f, f->loaded, to, &bad);
     if (rc)
-        return shard_error(s, rc, "cannot read %s/%s: %s", s->dir, f->name, strerror(-rc));
+        return shard_error(s, rc, "cannot read %s/%s: %s", s->from->dir, f->name, strerror(-rc));
     if (bad)
-        sl_log(SL_WARN, "replay", "unreadable blocks file=%s/%s blocks=%u", s->dir, f->name, bad);
-    if (s->unreadable_is_torn) {
+        sl_log(SL_WARN, "replay", "unreadable blocks file=%s/%s blocks=%u", s->from->dir, f->name, bad);
+    if (s->from->unreadable_is_torn) {
         free(f->unread);
         f->unread = NULL;
     }
@@ -191,12 +216,12 @@ static int read_checkpoint(struct shard_files *s, uint64_t *first_generation)
     char path[1400];
     uint8_t *image;
     size_t n;
-    const uint8_t *l = s->life->b;
-    snprintf(path, sizeof(path), "%s/%02x%02x%02x%02x-s%u.checkpoint", s->dir, l[0], l[1], l[2], l[3],
+    const uint8_t *l = s->from->life->b;
+    snprintf(path, sizeof(path), "%s/%02x%02x%02x%02x-s%u.checkpoint", s->from->dir, l[0], l[1], l[2], l[3],
              s->shard);
     int rc = fio_read_file(path, CHECKPOINT_MAX, &image, &n);
     if (rc == 0)
-        rc = replay_add_checkpoint(s->r, image, n, s->life, s->shard, first_generation);
+        rc = replay_add_checkpoint(s->r, image, n, s->from->life, s->shard, first_generation);
     if (rc == 0)
         return 0;
     shard_error(s, rc, "checkpoint %s: %s", path, rc == -EBADMSG ? "not what was written" : strerror(-rc));
@@ -206,70 +231,61 @@ static int read_checkpoint(struct shard_files *s, uint64_t *first_generation)
 
 static int list_files(struct shard_files *s)
 {
-    const uint8_t *l = s->life->b;
+    const uint8_t *l = s->from->life->b;
     int n =
         snprintf(s->prefix, sizeof(s->prefix), "%02x%02x%02x%02x-s%u-f", l[0], l[1], l[2], l[3], s->shard);
     SL_ASSERT(n > 0 && (size_t)n < sizeof(s->prefix));
     s->skip = SL_CANARY(REPLAY_WITHOUT_LIFE_ID) ? 8 : 0;
-    int rc = io_listdir(reactor_io(fiber_reactor(fiber_current())), s->dir, on_dirent, s);
+    int rc = io_listdir(reactor_io(fiber_reactor(fiber_current())), s->from->dir, on_dirent, s);
     if (rc)
-        return shard_error(s, rc, "cannot list %s: %s", s->dir, strerror(-rc));
+        return shard_error(s, rc, "cannot list %s: %s", s->from->dir, strerror(-rc));
     if (s->n == 0)
-        return shard_error(s, -EUCLEAN, "no journal of shard %u in %s", s->shard, s->dir);
-    return open_files(s);
+        return shard_error(s, -EUCLEAN, "no journal of shard %u in %s", s->shard, s->from->dir);
+    for (uint32_t i = 0; i < s->n && !rc; i++)
+        rc = size_file(s, &s->files[i]);
+    return rc;
 }
 
 static int walk_shard(struct shard_files *s, struct replay_chain *c)
 {
     c->files = s->files;
     c->n = s->n;
-    c->fn = replay_add_entry;
-    c->arg = s->r;
     c->load = load;
     c->load_arg = s;
     int rc = replay_chain(c);
-    if (!rc || c->failed)
+    if (rc >= 0 || c->failed)
         return rc;
     if (rc == -EIO)
-        return shard_error(s, rc, "cannot read journal %s/%s at byte %llu: %s", s->dir, c->break_file,
+        return shard_error(s, rc, "cannot read journal %s/%s at byte %llu: %s", s->from->dir, c->break_file,
                            (unsigned long long)c->break_position, strerror(-rc));
     if (rc == -EUCLEAN && c->durable_through > c->last_sequence)
         return shard_error(
             s, rc,
             "journal %s/%s is damaged at byte %llu: group %llu was acknowledged, but does not verify "
             "(groups up to %llu were durable)",
-            s->dir, c->break_file, (unsigned long long)c->break_position,
+            s->from->dir, c->break_file, (unsigned long long)c->break_position,
             (unsigned long long)c->last_sequence + 1, (unsigned long long)c->durable_through);
-    return shard_error(s, rc, "journal of shard %u in %s: %s", c->shard, s->dir, strerror(-rc));
+    return shard_error(s, rc, "journal of shard %u in %s: %s", c->shard, s->from->dir, strerror(-rc));
 }
 
-// Entries point into the files that the chain went through; the others' memory is given back at once.
-static int close_files(struct shard_files *s)
+static void close_files(struct shard_files *s)
 {
-    int rc = 0;
-    for (uint32_t i = 0; i < s->n; i++) {
-        struct replay_file *f = &s->files[i];
-        if (s->handles && s->handles[i] >= 0)
-            (void)fio_close(s->handles[i]);
-        free(f->unread);
-        if (f->walked > 0 && rc == 0)
-            rc = replay_keep(s->r, f->data);
-        else
-            free(f->data);
-    }
+    close_file(s);
+    for (uint32_t i = 0; i < s->n; i++)
+        free(s->files[i].unread);
     free(s->files);
-    free(s->handles);
-    return rc;
+    free(s->buf);
 }
 
 static int read_shard(struct shard_files *s)
 {
-    struct replay_chain c = {.life = *s->life, .shard = s->shard};
+    struct replay_chain c = {.life = *s->from->life, .shard = s->shard, .fn = replay_add_entry, .arg = s->r};
     struct io *io = reactor_io(fiber_reactor(fiber_current()));
     uint64_t t0 = io_now_ns(io);
     int rc = read_checkpoint(s, &c.first_generation);
     if (rc)
         return rc;
+    s->from->first_generations[s->shard] = c.first_generation;
     rc = list_files(s);
     if (rc == 0)
         rc = walk_shard(s, &c);
@@ -278,8 +294,8 @@ static int read_shard(struct shard_files *s)
                "journal read shard=%u groups=%llu last=%llu files=%u read.kib=%llu ms=%llu", s->shard,
                (unsigned long long)c.groups, (unsigned long long)c.last_sequence, s->n,
                (unsigned long long)(s->read >> 10), (unsigned long long)((io_now_ns(io) - t0) / 1000000));
-    int rc2 = close_files(s);
-    return rc ? rc : rc2;
+    close_files(s);
+    return rc;
 }
 
 // ---- all shards, side by side -----------------------------------------------------------------------------------------
@@ -318,19 +334,74 @@ int replay_read_life(struct replay *r, const struct replay_source *from, char *e
     if (!run.shards)
         return -ENOMEM;
     for (uint32_t i = 0; i < shards; i++)
-        run.shards[i] = (struct shard_files){.r = r,
-                                             .dir = from->dir,
-                                             .life = from->life,
-                                             .shard = i,
-                                             .unreadable_is_torn = from->unreadable_is_torn};
-    uint32_t readers = SL_MIN(shards, (uint32_t)READERS);
+        run.shards[i] = (struct shard_files){.r = r, .from = from, .shard = i};
+    uint32_t readers = SL_MIN(shards, from->memory->readers);
     fiber_wait_add(&run.wait, readers);
     for (uint32_t i = 0; i < readers; i++)
-        if (!fiber_spawn(re, shards_fiber, &run, READER_STACK))
+        if (!fiber_spawn(re, shards_fiber, &run, FIBER_STACK))
             sl_panic("replay: out of memory for a fiber");
     fiber_wait(&run.wait);
     free(run.shards);
     if (!run.rc)
         replay_apply_fences(r);
     return run.rc;
+}
+
+// ---- a further pass -------------------------------------------------------------------------------------------------
+struct feeding {
+    struct shard_files *s;
+    struct fiber_wait wait;
+};
+
+static void feed_fiber(void *arg)
+{
+    struct feeding *x = arg;
+    for (struct store_log *l; (l = replay_window_next(x->s->r));)
+        x->s->feed(l);
+    fiber_wait_done(&x->wait);
+}
+
+static int pass_entry(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload)
+{
+    struct feeding x = {.s = arg};
+    int rc = replay_pass_entry(x.s->r, e, payload);
+    if (rc <= 0)
+        return rc;
+    for (uint32_t i = 0; i < x.s->from->memory->workers; i++)
+        if (fiber_spawn(fiber_reactor(fiber_current()), feed_fiber, &x, FIBER_STACK))
+            fiber_wait_add(&x.wait, 1);
+    if (!x.wait.n)
+        return -ENOMEM;
+    fiber_wait(&x.wait);
+    replay_window_clear(x.s->r);
+    return rc == REPLAY_PASS_DONE ? rc : 0;
+}
+
+static int stream_shard(struct shard_files *s)
+{
+    struct replay_chain c = {.life = *s->from->life,
+                             .shard = s->shard,
+                             .first_generation = s->from->first_generations[s->shard],
+                             .fn = pass_entry,
+                             .arg = s};
+    int rc = list_files(s);
+    rc = rc ? rc : walk_shard(s, &c);
+    close_files(s);
+    replay_window_clear(s->r);
+    if (rc)
+        return SL_MIN(rc, 0);
+    // What verified a moment ago is no torn write.
+    return shard_error(s, -EIO, "cannot read journal %s/%s at byte %llu a second time", s->from->dir,
+                       c.break_file, (unsigned long long)c.break_position);
+}
+
+int replay_stream(struct replay *r, const struct replay_source *from, store_feed_fn feed, char *err,
+                  size_t cap)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < from->shards && !rc; i++)
+        if (replay_pass_begin(r, i))
+            rc = stream_shard(&(struct shard_files){
+                .r = r, .from = from, .shard = i, .feed = feed, .err = err, .cap = cap});
+    return rc;
 }

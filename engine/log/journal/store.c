@@ -200,6 +200,7 @@ struct store *store_open(struct reactor *r, const char *dir, uint32_t wait_ms, c
     s = calloc(1, sizeof(*s));
     if (s) {
         s->r = r;
+        s->memory = store_memory_divide(0);
         s->java_lock = s->flock = -1;
         s->dir = strdup(dir);
         s->journal_dir = malloc(n + sizeof("/sluice.journal.d"));
@@ -324,15 +325,63 @@ bool store_takes_unreadable(const struct store *s)
     return s->takes_unreadable || SL_CANARY(UNREADABLE_IS_TORN);
 }
 
+static uint64_t within(uint64_t v, uint64_t least, uint64_t most)
+{
+    return SL_MIN(SL_MAX(v, least), most);
+}
+
+// Half for entries, a quarter for writing, an eighth each for reading and for partial blocks.
+struct store_memory store_memory_divide(uint64_t bytes)
+{
+    const uint64_t mib = 1 << 20, block = IO_BLOCK, all = bytes ? bytes : UINT64_MAX;
+    struct store_memory m = {.entries = bytes / 2,
+                             .readers = (uint32_t)within(all / (64 * mib), 1, 8),
+                             .workers = (uint32_t)within(all / (2 * mib), 4, 16),
+                             .spare = all / 8};
+    m.read = within(SL_ALIGN_DOWN(all / 16 / m.readers, block), block, 4 * mib);
+    m.read = UINT64_C(1) << (63 - __builtin_clzll(m.read));
+    m.write = (uint32_t)within(SL_ALIGN_DOWN(all / 4 / m.workers, block), 2 * block, mib);
+    return m;
+}
+
+void store_limit_memory(struct store *s, uint64_t bytes, const struct sl_uuid *first)
+{
+    s->memory = store_memory_divide(bytes);
+    if (first)
+        s->first = *first;
+}
+
+struct store_memory *store_memory(struct store *s)
+{
+    return &s->memory;
+}
+
+uint64_t store_memory_peak(const struct store *s)
+{
+    return s->replay ? replay_peak(s->replay) : 0;
+}
+
+static struct replay_source source_of(struct store *s)
+{
+    return (struct replay_source){
+        s->journal_dir, &s->life, s->shards, store_takes_unreadable(s), &s->memory, s->first_generations};
+}
+
+int store_stream(struct store *s, store_feed_fn feed, char *err, size_t cap)
+{
+    const struct replay_source from = source_of(s);
+    return s->replay ? replay_stream(s->replay, &from, feed, err, cap) : 0;
+}
+
 int store_read_journals(struct store *s, char *err, size_t cap)
 {
     SL_ASSERT(!s->replay);
     if (s->kind != STORE_OURS)
         return 0;
-    s->replay = replay_create();
+    s->replay = replay_create(s->memory.entries, &s->first);
     if (!s->replay)
         return store_error(-ENOMEM, err, cap, "out of memory");
-    const struct replay_source from = {s->journal_dir, &s->life, s->shards, store_takes_unreadable(s)};
+    const struct replay_source from = source_of(s);
     int rc = replay_read_life(s->replay, &from, err, cap);
     if (rc) {
         replay_destroy(s->replay);

@@ -60,6 +60,25 @@ int store_write_identity(struct store *s, const struct store_identity *id);
 void store_take_unreadable(struct store *s);
 bool store_takes_unreadable(const struct store *s);
 
+// How recovery divides its memory. Beyond it there are the checkpoints, and one commit group for each reader.
+struct store_memory {
+    uint64_t entries; // of the journals, held at a time; 0: any number of bytes
+    uint64_t read;    // bytes of a journal that are read at a time; a power of two
+    uint32_t write;   // bytes of a segment that are written at a time; whole blocks
+    uint32_t readers; // shards whose journals are read at a time
+    uint32_t workers; // logs that are written at a time
+    uint64_t
+        spare; // what is left for the partial blocks that logs keep between windows; its users count it down and up
+};
+// Pure. `bytes` 0: no limit.
+struct store_memory store_memory_divide(uint64_t bytes);
+// Before step 2; without it there is no limit. Topic `first` (may be NULL) is recovered before the others, and its entries stay
+// in memory if they can.
+void store_limit_memory(struct store *s, uint64_t bytes, const struct sl_uuid *first);
+struct store_memory *store_memory(struct store *s);
+// The most bytes of entries that were held at a time, until store_begin_life.
+uint64_t store_memory_peak(const struct store *s);
+
 // Fiber. Step 2. 0; -EUCLEAN with err naming file and position on corruption of acknowledged groups; -EIO with the same for what
 // cannot be read; -errno.
 int store_read_journals(struct store *s, char *err, size_t cap);
@@ -72,6 +91,14 @@ struct store_log {
     struct ckpt_log ckpt;              // checkpoint.h; borrowed from the store
     const struct store_entry *entries; // in journal order, fences applied (void entries already dropped)
     uint32_t entries_n;
+    bool
+        streamed; // its entries did not fit in memory: `entries` is empty, but for a window during store_stream
+    void *consumer; // who wants them from store_stream; NULL: nobody
+    // What the entries say together.
+    int64_t confirmed;     // direct batches below this offset are synced
+    int64_t watermark;     // the highest
+    bool has_live_batch;   // one that reaches store_log_start
+    int64_t start_segment; // of these batches' segments the last that begins at or below it; INT64_MIN: none
     // What the fences say.
     bool deleted;
     int64_t floor;        // the log starts here at least; 0: nothing is said
@@ -81,9 +108,22 @@ struct store_log {
 };
 struct store_entry {
     struct jentry e;
-    const uint8_t *payload; // inline bytes, in the store's memory until store_begin_life; NULL: direct
+    const uint8_t *payload; // inline bytes or edges, valid as long as `entries` is; NULL: none
     bool state_only; // of a settled segment: it counts for the end, producers and epochs, and lays no bytes
 };
+static inline bool store_log_has_entries(const struct store_log *l)
+{
+    return l->entries_n || l->streamed;
+}
+// Where the log starts at least, by fences and checkpoint.
+static inline int64_t store_log_start(const struct store_log *l)
+{
+    return SL_MAX(l->floor, l->has_checkpoint ? l->ckpt.log_start : 0);
+}
+// Fiber, one at a time. Reads the journals again, and calls `feed` with each window of each streamed log that has a consumer: in
+// fibers, several logs at a time, a log's windows in order. 0, or an error as of store_read_journals.
+typedef void (*store_feed_fn)(struct store_log *l);
+int store_stream(struct store *s, store_feed_fn feed, char *err, size_t cap);
 // NULL if the last life's journals do not know this log.
 struct store_log *store_find_log(struct store *s, const struct sl_uuid *topic_id, int32_t partition);
 // The i-th log that the last life knows, in no order; NULL beyond the last. For checks and reports: it walks a list.

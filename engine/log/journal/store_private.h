@@ -26,6 +26,9 @@ struct store {
     bool has_next;
     struct sl_uuid next; // of the coming store_begin_life
     struct replay *replay;
+    struct store_memory memory;
+    struct sl_uuid first; // store_limit_memory
+    uint64_t first_generations[REACTOR_MAX];
     _Atomic int failed;
 };
 

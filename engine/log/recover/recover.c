@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LAYER_BUF = 1 << 20 };
+enum { ERROR_TEXT = 900 };
 
 // ---- the directory ------------------------------------------------------------------------------------------------------
 static int push(struct offsets *o, int64_t x)
@@ -189,7 +189,6 @@ static int layer_write(struct layer *y, uint32_t upto)
     int rc = segment_allocate(s, upto, SL_MAX(s->log->cfg.segment_bytes, upto));
     if (!rc)
         rc = fio_write(s->file, y->buf, upto - y->start, y->start, 0);
-    y->wrote = true;
     return rc;
 }
 
@@ -223,7 +222,7 @@ int layer_flush(struct layer *y)
 static int layer_begin(struct layer *y, struct segment *s, uint32_t pos)
 {
     int rc = layer_flush(y);
-    if (!rc && !y->buf && !(y->buf = aligned_alloc(IO_BLOCK, LAYER_BUF + IO_BLOCK)))
+    if (!rc && !y->buf && !(y->buf = aligned_alloc(IO_BLOCK, y->size + IO_BLOCK)))
         rc = -ENOMEM;
     if (!rc)
         rc = segment_open(s, true);
@@ -244,14 +243,17 @@ void layer_skip_block(struct layer *y, const struct segment *s, uint32_t pos)
 
 int layer_put(struct layer *y, struct segment *s, uint32_t pos, const uint8_t *p, uint32_t n)
 {
+    // The PREFIX in each journal file repeats the end of the run, and need not end it.
+    if (y->seg == s && pos >= y->start && pos < y->end && n >= y->end - pos)
+        y->end = pos;
     int rc = y->seg == s && y->end == pos ? 0 : layer_begin(y, s, pos);
     while (n && !rc) {
-        uint32_t k = SL_MIN(n, LAYER_BUF - (y->end - y->start));
+        uint32_t k = SL_MIN(n, y->size - (y->end - y->start));
         memcpy(y->buf + (y->end - y->start), p, k);
         y->end += k;
         p += k;
         n -= k;
-        if (y->end - y->start == LAYER_BUF) {
+        if (y->end - y->start == y->size) {
             rc = layer_write(y, y->end);
             y->start = y->end;
         }
@@ -259,9 +261,49 @@ int layer_put(struct layer *y, struct segment *s, uint32_t pos, const uint8_t *p
     return rc;
 }
 
+int layer_pause(struct layer *y)
+{
+    uint32_t rest = y->seg ? y->end % IO_BLOCK : 0, whole = y->end - rest;
+    uint8_t *kept = rest && rest <= *y->spare ? malloc(rest) : NULL;
+    if (!kept) {
+        int rc = layer_flush(y);
+        layer_free(y);
+        return rc;
+    }
+    *y->spare -= rest;
+    memcpy(kept, y->buf + (whole - y->start), rest);
+    int rc = layer_write(y, whole);
+    free(y->buf);
+    y->buf = kept;
+    y->start = whole;
+    y->paused = true;
+    return rc;
+}
+
+int layer_resume(struct layer *y)
+{
+    if (!y->paused)
+        return 0;
+    uint8_t *buf = aligned_alloc(IO_BLOCK, y->size + IO_BLOCK);
+    if (!buf)
+        return -ENOMEM;
+    memcpy(buf, y->buf, y->end - y->start);
+    free(y->buf);
+    y->buf = buf;
+    y->paused = false;
+    *y->spare += y->end - y->start;
+    return segment_open(y->seg, false);
+}
+
 void layer_free(struct layer *y)
 {
+    if (y->paused)
+        *y->spare += y->end - y->start;
     free(y->buf);
+    y->buf = NULL;
+    y->seg = NULL;
+    y->start = y->end = 0;
+    y->paused = false;
 }
 
 // Files of segments below `below` that hold nothing and are followed by others were rolls that failed: their names lie
@@ -306,56 +348,108 @@ static int check_identity(struct log *l, const struct recover_dir *d)
     return sl_uuid_eq(&id, &l->topic_id) ? 0 : -ESTALE;
 }
 
-static int64_t kept_high_watermark(const struct store_log *sl)
+struct log_recovery {
+    struct log *l;
+    struct recover_dir dir;
+    struct store_log *sl; // NULL: it is recovered from its files, or not at all
+    struct recovery journal;
+    int64_t high_watermark; // that was kept; -1: it is not ours
+    int rc;                 // of its windows
+    char *why;              // and what they said of it
+};
+
+static void say_into(struct log_recovery *x, char *err, size_t cap)
 {
-    int64_t kept = sl && sl->has_checkpoint ? sl->ckpt.high_watermark : 0;
-    for (uint32_t i = 0; sl && i < sl->entries_n; i++)
-        if (sl->entries[i].e.type == JE_WATERMARK)
-            kept = SL_MAX(kept, sl->entries[i].e.last_offset);
-    return kept;
+    x->journal.err = x->journal.layer.err = err;
+    x->journal.cap = x->journal.layer.cap = cap;
 }
 
-static int recover_into(struct log *l, const struct log_left *left, char *err, size_t cap)
+static int journal_failed(const struct log *l, int rc, char *err, size_t cap)
 {
-    const struct store_log *sl = left->sl;
-    struct recover_dir d = {0};
-    int rc = recover_list(l, &d);
+    if (rc && !err[0])
+        snprintf(err, cap, "replaying the journal of %s-%d: %s", l->topic, l->partition, strerror(-rc));
+    return rc;
+}
+
+static int survey(struct log *l, struct recover_dir *d)
+{
+    int rc = recover_list(l, d);
     if (!rc)
-        rc = check_identity(l, &d);
+        rc = check_identity(l, d);
     if (!rc)
-        rc = drop_spares(l, &d);
-    bool lost = d.leftovers && d.transactions;
-    if (!rc && d.leftovers) {
-        recover_dir_free(&d);
-        d = (struct recover_dir){0};
+        rc = drop_spares(l, d);
+    bool lost = d->leftovers && d->transactions;
+    if (!rc && d->leftovers) {
+        recover_dir_free(d);
+        *d = (struct recover_dir){0};
         rc = recover_leftovers(l);
-        rc = rc ? rc : recover_list(l, &d);
+        rc = rc ? rc : recover_list(l, d);
     }
     if (!rc)
-        rc = log_aborted_load(l, d.txnindexes.v, d.txnindexes.n);
+        rc = log_aborted_load(l, d->txnindexes.v, d->txnindexes.n);
     l->aborted.lost |= lost;
-    bool ours = left->kind == STORE_OURS && sl && (sl->has_checkpoint || sl->entries_n);
+    return rc;
+}
+
+static int begin(struct log_recovery *x, const struct log_left *left, char *err, size_t cap)
+{
+    struct log *l = x->l;
+    struct store_log *sl = left->sl;
+    bool ours = left->kind == STORE_OURS && sl && (sl->has_checkpoint || store_log_has_entries(sl));
     // After an unclean end an empty file may also be one whose size was lost: what follows it does not belong to the log.
     int64_t whole = left->kind == STORE_CLEAN    ? INT64_MAX
                     : ours && sl->has_checkpoint ? sl->ckpt.segment_base
                                                  : INT64_MIN;
     if (ours)
         whole = SL_MAX(whole, sl->settled); // compaction may leave an empty segment
-    if (!rc)
-        rc = forget_empty(l, &d, whole);
-    if (!rc && ours)
-        rc = recover_from_journal(l, &d, left, err, cap);
-    else if (!rc)
-        rc = recover_from_files(l, &d, left->kind == STORE_CLEAN,
-                                left->kind == STORE_OURS ? 0 : left->recovery_point, err, cap);
-    recover_dir_free(&d);
-    return rc ? rc : log_aborted_recovered(l);
+    x->high_watermark = left->kind == STORE_OURS ? 0 : -1;
+    int rc = survey(l, &x->dir);
+    rc = rc ? rc : forget_empty(l, &x->dir, whole);
+    if (rc)
+        return rc;
+    if (!ours)
+        return recover_from_files(l, &x->dir, left->kind == STORE_CLEAN,
+                                  left->kind == STORE_OURS ? 0 : left->recovery_point, err, cap);
+    struct store_memory *memory = l->env->store ? store_memory(l->env->store) : NULL;
+    x->sl = sl;
+    x->high_watermark = SL_MAX(sl->has_checkpoint ? sl->ckpt.high_watermark : 0, sl->watermark);
+    x->journal = (struct recovery){.l = l,
+                                   .dir = &x->dir,
+                                   .layer = {.size = memory ? memory->write : store_memory_divide(0).write,
+                                             .spare = memory ? &memory->spare : NULL}};
+    say_into(x, err, cap);
+    return journal_failed(l, recover_journal_begin(&x->journal, left), err, cap);
 }
 
-int log_recover(struct log_env *env, const char *dir, const char *topic, const struct sl_uuid *topic_id,
-                int32_t partition, const struct log_left *left, const struct log_config *cfg,
-                struct log **out, char *err, size_t cap)
+static void close_segments(struct log *l)
 {
+    for (uint32_t i = 0; i < l->segments_n; i++) {
+        segment_close(l->segments[i]); // opened again by the first append or read
+        l->segments[i]->allocated = SL_MAX(l->segments[i]->allocated, l->segments[i]->size);
+    }
+}
+
+void log_recover_abandon(struct log_recovery *x)
+{
+    if (x->sl && x->sl->streamed)
+        x->sl->consumer = NULL;
+    if (x->l) {
+        close_segments(x->l);
+        log_destroy(x->l);
+    }
+    layer_free(&x->journal.layer);
+    recover_dir_free(&x->dir);
+    free(x->why);
+    free(x);
+}
+
+int log_recover_begin(struct log_env *env, const char *dir, const char *topic, const struct sl_uuid *topic_id,
+                      int32_t partition, const struct log_left *left, const struct log_config *cfg,
+                      struct log_recovery **out, char *err, size_t cap)
+{
+    // A replica that left this broker, and may have come back. Never changed.
+    static struct store_log nothing = {.has_checkpoint = true,
+                                       .ckpt = {.segment_base = -1, .leader_epoch = -1}};
     struct io_stat st;
     char path[1400];
     log_dir_path(dir, topic, partition, path, sizeof(path));
@@ -365,27 +459,89 @@ int log_recover(struct log_env *env, const char *dir, const char *topic, const s
     int rc = fio_stat(path, &st);
     if (rc)
         return rc;
-    struct log *l = log_alloc(env, dir, topic, topic_id, partition, cfg);
-    if (!l)
+    struct log_recovery *x = calloc(1, sizeof(*x));
+    if (!x || !(x->l = log_alloc(env, dir, topic, topic_id, partition, cfg))) {
+        free(x);
         return -ENOMEM;
-    SL_ASSERT(!left->linked || !left->bulk);
-    l->linked = left->linked;
-    l->clustered = left->clustered;
-    struct store_log nothing = {.has_checkpoint = true, .ckpt = {.segment_base = -1, .leader_epoch = -1}};
-    struct log_left known = *left;
-    if (left->sl && left->sl->deleted) // a replica that left this broker, and may have come back
-        known.sl = &nothing;
-    rc = recover_into(l, &known, err, cap);
-    if (!rc && left->kind == STORE_OURS)
-        log_restore_high_watermark(l, kept_high_watermark(known.sl));
-    for (uint32_t i = 0; i < l->segments_n; i++) {
-        segment_close(l->segments[i]); // opened again by the first append or read
-        l->segments[i]->allocated = SL_MAX(l->segments[i]->allocated, l->segments[i]->size);
     }
+    SL_ASSERT(!left->linked || !left->bulk);
+    x->l->linked = left->linked;
+    x->l->clustered = left->clustered;
+    struct log_left known = *left;
+    if (left->sl && left->sl->deleted)
+        known.sl = &nothing;
+    rc = begin(x, &known, err, cap);
     if (rc) {
-        log_destroy(l);
+        log_recover_abandon(x);
         return rc;
     }
-    *out = l;
+    if (x->sl && x->sl->streamed)
+        x->sl->consumer = x;
+    *out = x;
     return 0;
+}
+
+bool log_recover_is_streamed(const struct log_recovery *x)
+{
+    return x->sl && x->sl->streamed;
+}
+
+static void feed(struct store_log *sl)
+{
+    struct log_recovery *x = sl->consumer;
+    char err[ERROR_TEXT] = "";
+    if (x->rc)
+        return;
+    say_into(x, err, sizeof(err));
+    x->rc = recover_journal_entries(&x->journal, sl);
+    x->rc = x->rc ? x->rc : recover_journal_pause(&x->journal);
+    say_into(x, NULL, 0);
+    if (!x->rc)
+        return;
+    x->why = strdup(err);
+    layer_free(&x->journal.layer);
+    close_segments(x->l);
+}
+
+int log_recover_stream(struct store *store, char *err, size_t cap)
+{
+    return store_stream(store, feed, err, cap);
+}
+
+int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t cap)
+{
+    struct log *l = x->l;
+    int rc = x->rc;
+    snprintf(err, cap, "%s", x->why ? x->why : "");
+    if (x->sl) {
+        say_into(x, err, cap);
+        if (!x->sl->streamed)
+            rc = recover_journal_entries(&x->journal, x->sl);
+        rc = journal_failed(l, rc ? rc : recover_journal_end(&x->journal), err, cap);
+    }
+    rc = rc ? rc : log_aborted_recovered(l);
+    if (!rc) {
+        if (x->high_watermark >= 0)
+            log_restore_high_watermark(l, x->high_watermark);
+        close_segments(l);
+        *out = l;
+        x->l = NULL;
+    }
+    log_recover_abandon(x);
+    return rc;
+}
+
+int log_recover(struct log_env *env, const char *dir, const char *topic, const struct sl_uuid *topic_id,
+                int32_t partition, const struct log_left *left, const struct log_config *cfg,
+                struct log **out, char *err, size_t cap)
+{
+    struct log_recovery *x = NULL;
+    int rc = log_recover_begin(env, dir, topic, topic_id, partition, left, cfg, &x, err, cap);
+    if (rc)
+        return rc;
+    rc = log_recover_is_streamed(x) ? log_recover_stream(env->store, err, cap) : 0;
+    if (!rc)
+        return log_recover_end(x, out, err, cap);
+    log_recover_abandon(x);
+    return rc;
 }

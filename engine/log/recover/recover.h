@@ -49,8 +49,10 @@ struct layer {
     struct segment *seg;
     uint8_t *buf;
     uint32_t start, end; // of the run; start is block aligned
-    bool wrote;
-    char *err; // where to say what cannot be read
+    uint32_t size;       // of buf, but for one more block
+    bool paused;         // buf is only as large as the run
+    uint64_t *spare;     // what a paused run counts against
+    char *err;           // where to say what cannot be read
     size_t cap;
 };
 // Says which segment cannot be read, and where; returns rc.
@@ -59,11 +61,38 @@ int layer_put(struct layer *y, struct segment *s, uint32_t pos, const uint8_t *p
 // The block of `pos` is known to be whole and synced in the file: what was just put into it needs no I/O.
 void layer_skip_block(struct layer *y, const struct segment *s, uint32_t pos);
 int layer_flush(struct layer *y);
+// Between windows: writes the run's whole blocks and frees the buffer. The rest of the run is kept while `spare` allows it, which
+// saves a write and two reads. layer_resume is due before anything else but layer_free.
+int layer_pause(struct layer *y);
+int layer_resume(struct layer *y);
 void layer_free(struct layer *y);
 
-// recover_journal.c: from checkpoint and journal. recover_files.c: from the files alone.
-int recover_from_journal(struct log *l, struct recover_dir *d, const struct log_left *left, char *err,
-                         size_t cap);
+// recover_journal.c: from checkpoint and journal.
+struct recovery {
+    struct log *l;
+    struct recover_dir *dir;
+    struct layer layer;
+    int64_t end;          // of the log
+    int64_t ckpt_end;     // entries below only lay bytes
+    int64_t ckpt_segment; // segments below are finished: nothing is laid there
+    int64_t settled;      // nor below this one, by the fences
+    int64_t confirmed;    // direct bytes of batches below are synced
+    uint32_t headless;    // confirmed batches of that kind so far
+    bool cut;             // the log ended before the entries did
+    bool changed;         // entries were laid, or files removed
+    bool paused;          // its segments were closed between windows
+    bool sync;            // not in a bulk
+    char *err;
+    size_t cap;
+};
+// Each returns 0 or -errno, and may leave a text in r->err; r->l and r->dir are set. After begin: the entries, all at once or window by
+// window with a pause behind each; then the end, and layer_free whatever happened.
+int recover_journal_begin(struct recovery *r, const struct log_left *left);
+int recover_journal_entries(struct recovery *r, const struct store_log *sl);
+int recover_journal_pause(struct recovery *r);
+int recover_journal_end(struct recovery *r);
+
+// recover_files.c: from the files alone.
 int recover_from_files(struct log *l, struct recover_dir *d, bool clean, int64_t recovery_point, char *err,
                        size_t cap);
 

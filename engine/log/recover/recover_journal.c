@@ -16,23 +16,6 @@
 // The header of a headless batch costs a read: of those that are confirmed, one in so many is looked at.
 enum { HEADLESS_SAMPLE = 64 };
 
-struct recovery {
-    struct log *l;
-    struct recover_dir *dir;
-    struct layer layer;
-    int64_t end;          // of the log
-    int64_t ckpt_end;     // entries below only lay bytes
-    int64_t ckpt_segment; // segments below are finished: nothing is laid there
-    int64_t settled;      // nor below this one, by the fences
-    int64_t confirmed;    // direct bytes of batches below are synced
-    uint32_t headless;    // confirmed batches of that kind so far
-    bool cut;             // the log ended before the entries did
-    bool changed;         // entries were laid, or files removed
-    bool sync;            // not in a bulk
-    char *err;
-    size_t cap;
-};
-
 static int broken(struct recovery *r, const struct jentry *e, const char *what)
 {
     snprintf(r->err, r->cap,
@@ -274,6 +257,15 @@ static int check_length(struct recovery *r, const struct segment *s)
     return -EUCLEAN;
 }
 
+// If it has a file that was opened for its entries.
+static int sync_active(const struct recovery *r, struct segment *s)
+{
+    int rc = r->paused ? segment_try_open(s) : 0;
+    if (rc)
+        return rc == -ENOENT ? 0 : rc;
+    return s->file >= 0 ? fio_fsync(s->file, false) : 0;
+}
+
 // Bytes that are only readable are not durable: everything laid is synced before the log serves (S4), here or by the bulk. All
 // segments but the last are finished: the next checkpoint will say so. A log without entries is as it was when its checkpoint was written,
 // and that was synced before; but a segment of which the checkpoint has no byte may be a roll that was cut short, whose name
@@ -294,8 +286,8 @@ static int sync_touched(struct recovery *r)
             rc = segment_cut(s, r->sync);
             if (!rc)
                 rc = segment_put_indexes(s, r->sync);
-        } else if (!rc && r->sync && s->file >= 0 && !SL_CANARY(NO_SYNC_ON_RECOVERY)) {
-            rc = fio_fsync(s->file, false);
+        } else if (!rc && r->sync && !SL_CANARY(NO_SYNC_ON_RECOVERY)) {
+            rc = sync_active(r, s);
         }
     }
     return rc || !r->changed || !r->sync ? rc : fio_sync_dir(l->dir);
@@ -378,64 +370,62 @@ static void begin_at(struct recovery *r)
 // retention or by a start that did not get to its end, and need not be whole. INT64_MAX: all that there was is deleted.
 static int64_t first_needed(const struct recover_dir *d, const struct store_log *sl)
 {
-    int64_t floor = SL_MAX(sl->floor, sl->has_checkpoint ? sl->ckpt.log_start : 0), base = INT64_MIN;
-    bool left = sl->has_checkpoint && sl->ckpt.end_offset > floor;
+    int64_t floor = store_log_start(sl), base = sl->has_live_batch ? sl->start_segment : INT64_MIN;
+    bool checkpointed = sl->has_checkpoint && sl->ckpt.end_offset > floor;
     if (floor <= 0)
         return INT64_MIN;
-    if (left && sl->ckpt.segment_base <= floor)
-        base = sl->ckpt.segment_base;
-    for (uint32_t i = 0; i < sl->entries_n; i++) {
-        const struct jentry *e = &sl->entries[i].e;
-        if (e->type != JE_BATCH || e->last_offset < floor)
-            continue;
-        left = true;
-        base = e->segment_base <= floor ? SL_MAX(base, e->segment_base) : base;
-    }
+    if (checkpointed && sl->ckpt.segment_base <= floor)
+        base = SL_MAX(base, sl->ckpt.segment_base);
     for (uint32_t i = 0; i < d->logs.n; i++)
         base = d->logs.v[i] <= floor ? SL_MAX(base, d->logs.v[i]) : base;
-    return left ? base : INT64_MAX;
+    return checkpointed || sl->has_live_batch ? base : INT64_MAX;
 }
 
-int recover_from_journal(struct log *l, struct recover_dir *d, const struct log_left *left, char *err,
-                         size_t cap)
+int recover_journal_begin(struct recovery *r, const struct log_left *left)
 {
-    struct store_log *sl = left->sl;
-    struct recovery r = {.l = l,
-                         .dir = d,
-                         .ckpt_segment = sl->has_checkpoint ? sl->ckpt.segment_base : INT64_MIN,
-                         .settled = SL_MAX(sl->settled, first_needed(d, sl)),
-                         .changed = sl->entries_n > 0,
-                         .sync = !left->bulk,
-                         .layer = {.err = err, .cap = cap},
-                         .err = err,
-                         .cap = cap};
-    for (uint32_t i = 0; i < sl->entries_n; i++)
-        if (sl->entries[i].e.type == JE_CONFIRMED)
-            r.confirmed = SL_MAX(r.confirmed, sl->entries[i].e.last_offset);
+    const struct store_log *sl = left->sl;
+    struct log *l = r->l;
+    r->ckpt_segment = sl->has_checkpoint ? sl->ckpt.segment_base : INT64_MIN;
+    r->settled = SL_MAX(sl->settled, first_needed(r->dir, sl));
+    r->confirmed = sl->confirmed;
+    r->changed = store_log_has_entries(sl);
+    r->sync = !left->bulk;
     l->log_start = sl->floor;
     l->incarnation = sl->incarnation;
-    int rc = load_segments(&r, &sl->ckpt);
-    r.changed |= l->segments_n && !sl->ckpt.end_position;
-    if (!rc && sl->has_checkpoint)
-        rc = load_checkpoint(&r, &sl->ckpt);
+    int rc = load_segments(r, &sl->ckpt);
+    r->changed |= l->segments_n && !sl->ckpt.end_position;
+    return rc || !sl->has_checkpoint ? rc : load_checkpoint(r, &sl->ckpt);
+}
+
+int recover_journal_entries(struct recovery *r, const struct store_log *sl)
+{
+    int rc = layer_resume(&r->layer);
     for (uint32_t i = 0; i < sl->entries_n && !rc; i++)
-        rc = replay_entry(&r, &sl->entries[i]);
+        rc = replay_entry(r, &sl->entries[i]);
+    return rc;
+}
+
+// All streamed logs are under way at a time: more than there may be open files.
+int recover_journal_pause(struct recovery *r)
+{
+    int rc = layer_pause(&r->layer);
+    r->paused = true;
+    for (uint32_t i = 0; i < r->l->segments_n && !rc; i++)
+        rc = segment_close(r->l->segments[i]);
+    return rc;
+}
+
+int recover_journal_end(struct recovery *r)
+{
+    int rc = layer_resume(&r->layer);
+    rc = rc ? rc : layer_flush(&r->layer);
+    layer_free(&r->layer);
     if (!rc)
-        rc = layer_flush(&r.layer);
-    layer_free(&r.layer);
+        begin_at(r);
+    rc = rc ? rc : remove_stale(r);
+    rc = rc ? rc : sync_touched(r);
+    rc = rc ? rc : restore_indexes(r);
     if (!rc)
-        begin_at(&r);
-    if (!rc)
-        rc = remove_stale(&r);
-    if (!rc)
-        rc = sync_touched(&r);
-    if (!rc)
-        rc = restore_indexes(&r);
-    if (rc) {
-        if (!err[0])
-            snprintf(err, cap, "replaying the journal of %s-%d: %s", l->topic, l->partition, strerror(-rc));
-        return rc;
-    }
-    recover_set_end(l, r.end);
-    return 0;
+        recover_set_end(r->l, r->end);
+    return rc;
 }

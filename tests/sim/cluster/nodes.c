@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "engine/base/log.h"
+#include "engine/base/memory_plan.h"
 
 void machine_set(struct config *cfg, const char *key, const char *fmt, ...)
 {
@@ -108,6 +109,10 @@ static struct config *config_make(struct cluster *c, struct machine *m)
     if (config_finish(cfg, err, sizeof(err)) ||
         (joins_zookeeper(c) && config_join_zookeeper(cfg, CLUSTER_ID, err, sizeof(err))))
         sl_panic("sim: %s", err);
+    struct memory_plan plan = memory_plan_of(cfg);
+    if ((c->r->seed + (uint64_t)m->id) % 2) // too little for its journals
+        plan.recovery = 16384;
+    memory_plan_adopt(cfg, &plan);
     return cfg;
 }
 

@@ -44,16 +44,22 @@ static struct t_file *world_next(struct world *w)
     return &w->f[w->n++];
 }
 
-// The files as a disk has them: a block at a time, exactly as far as asked.
-static int load(void *arg, struct replay_file *f, uint64_t upto)
+// The files as a disk has them: a block at a time, exactly what is asked for, and all else is forgotten.
+static int load(void *arg, struct replay_file *f, uint64_t at, uint64_t upto, uint64_t most)
 {
     struct world *w = arg;
-    const struct t_file *from = &w->f[f->name[4] - '0'];
-    assert_true(upto > f->loaded && upto <= f->len && upto % JOURNAL_BLOCK == 0);
+    uint32_t i = (uint32_t)(f->name[4] - '0');
+    assert_true(at < upto && upto <= most && most <= f->len && (at | upto) % JOURNAL_BLOCK == 0);
     if (w->refuse && upto > w->refuse)
         return -EIO;
-    memcpy(f->data + f->loaded, from->data + f->loaded, upto - f->loaded);
-    w->loaded[f->name[4] - '0'] = f->loaded = upto;
+    for (struct replay_file *other = w->c.files; other < w->c.files + w->n; other++) {
+        memset(other->data, 0xcc, other->loaded - other->from);
+        other->from = other->loaded = 0;
+    }
+    memcpy(f->data, w->f[i].data + at, upto - at);
+    f->from = at;
+    f->loaded = upto;
+    w->loaded[i] = SL_MAX(w->loaded[i], upto);
     return 0;
 }
 
@@ -409,7 +415,7 @@ static void assert_entries(struct replay *r, uint64_t topic, uint32_t n, const i
 
 static void fences_void_entries(void **state)
 {
-    struct replay *r = replay_create();
+    struct replay *r = replay_create(0, NULL);
     // Truncation to 20: later batches count again.
     add(r, 1, JE_EPOCH, 0, 0, 0);
     add(r, 1, JE_BATCH, 0, 0, 9);
@@ -476,9 +482,112 @@ static void fences_void_entries(void **state)
     replay_destroy(r);
 }
 
+// ---- windows ----------------------------------------------------------------------------------------------------------
+enum { HISTORY = 400, HISTORY_LOGS = 4, PAYLOAD = 200 };
+
+// Batches, confirmations, truncations, moves of the start and deletions. max_timestamp is the entry's place in the history.
+static void history_make(struct sl_rand *r, struct jentry *h)
+{
+    int64_t end[HISTORY_LOGS] = {0};
+    for (int i = 0; i < HISTORY; i++) {
+        uint64_t log = sl_rand_below(r, HISTORY_LOGS), what = sl_rand_below(r, 100);
+        int64_t *at = &end[log], some = (int64_t)sl_rand_below(r, (uint64_t)*at + 1);
+        struct jentry *e = &h[i];
+        *e = (struct jentry){
+            .topic_id = t_uuid(log + 1), .max_timestamp = i, .type = JE_FENCE, .last_offset = INT64_MAX};
+        if (what < 80) {
+            e->type = JE_BATCH;
+            e->flags = JE_INLINE;
+            e->bytes = PAYLOAD;
+            e->segment_base = *at / 10 * 10;
+            e->base_offset = e->last_offset = (*at)++;
+        } else if (what < 88) {
+            e->type = JE_CONFIRMED;
+            e->last_offset = *at;
+        } else if (what < 93) {
+            e->last_offset = *at = SL_MAX(some, *at - 5);
+        } else {
+            e->base_offset = what == 99 ? INT64_MAX : some;
+            e->segment_base = some / 10 * 10;
+        }
+    }
+}
+
+// The rules of replay_apply_fences, slowly. -1: void; else whether it counts for the state only.
+static int history_judge(const struct jentry *h, int i)
+{
+    int64_t floor = 0, end = INT64_MAX, settled = 0;
+    for (int k = i; k < HISTORY; k++) {
+        if (!sl_uuid_eq(&h[k].topic_id, &h[i].topic_id))
+            continue;
+        if (k > i && h[k].type == JE_BATCH && floor == INT64_MAX)
+            return -1; // the log began again
+        if (h[k].type == JE_FENCE) {
+            floor = SL_MAX(floor, h[k].base_offset);
+            end = SL_MIN(end, h[k].last_offset);
+            settled = SL_MAX(settled, h[k].segment_base);
+        }
+    }
+    if (h[i].type != JE_BATCH || floor == INT64_MAX || h[i].last_offset >= end)
+        return -1;
+    return h[i].segment_base < settled;
+}
+
+static void history_note(const struct store_log *l, int *got)
+{
+    for (const struct store_entry *se = l->entries; se && se < l->entries + l->entries_n; se++) {
+        if (se->e.type != JE_BATCH)
+            continue;
+        assert_int_equal(got[se->e.max_timestamp], -1);
+        assert_int_equal(se->payload[PAYLOAD - 1], (uint8_t)se->e.max_timestamp);
+        got[se->e.max_timestamp] = se->state_only;
+    }
+}
+
+// With any limit, each batch that counts comes once, with its bytes, from memory or in a window.
+static void windows_give_what_memory_gives(void **state)
+{
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        struct sl_rand rand;
+        struct jentry h[HISTORY];
+        struct store_log *l;
+        uint8_t payload[PAYLOAD];
+        int got[HISTORY], rc = 0;
+        uint64_t limit = seed % 6 ? UINT64_C(1000) << seed % 6 : 0;
+        struct sl_uuid first = t_uuid(1);
+        struct replay *r = replay_create(limit, &first);
+        sl_rand_seed(&rand, seed);
+        history_make(&rand, h);
+        for (int i = 0; i < HISTORY; i++) {
+            got[i] = -1;
+            memset(payload, i, sizeof(payload));
+            assert_int_equal(replay_add_entry(r, &(struct jgroup){0}, &h[i], h[i].bytes ? payload : NULL), 0);
+        }
+        replay_apply_fences(r);
+        for (uint32_t i = 0; (l = replay_log_at(r, i)); i++) {
+            history_note(l, got);
+            l->consumer = got;
+        }
+        assert_int_equal(replay_pass_begin(r, 0), limit != 0);
+        for (int i = 0; limit && rc != REPLAY_PASS_DONE; i++) {
+            assert_true(i < HISTORY);
+            memset(payload, i, sizeof(payload));
+            rc = replay_pass_entry(r, &h[i], h[i].bytes ? payload : NULL);
+            while (rc > 0 && (l = replay_window_next(r)))
+                history_note(l, got);
+            if (rc > 0)
+                replay_window_clear(r);
+        }
+        for (int i = 0; i < HISTORY; i++)
+            assert_int_equal(got[i], history_judge(h, i));
+        assert_true(!limit || replay_peak(r) <= 2 * limit);
+        replay_destroy(r);
+    }
+}
+
 static void log_in_two_shards_is_refused(void **state)
 {
-    struct replay *r = replay_create();
+    struct replay *r = replay_create(0, NULL);
     struct jentry e = {.type = JE_BATCH, .topic_id = t_uuid(1)};
     assert_int_equal(replay_add_entry(r, &(struct jgroup){.shard = 0}, &e, NULL), 0);
     assert_int_equal(replay_add_entry(r, &(struct jgroup){.shard = 1}, &e, NULL), -EUCLEAN);
@@ -510,6 +619,7 @@ int main(void)
         cmocka_unit_test(other_shards_and_lives),
         cmocka_unit_test(reads_what_was_used),
         cmocka_unit_test(fences_void_entries),
+        cmocka_unit_test(windows_give_what_memory_gives),
         cmocka_unit_test(log_in_two_shards_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
