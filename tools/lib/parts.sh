@@ -134,8 +134,9 @@ part_proto() {
 
 # The broker as an ordinary user with little locked memory has it, and where the machine refuses it something.
 part_machine() {
-    build release sluiced
+    build release sluiced sluice
     counted tests/clients/machine "$BUILD"
+    if long; then counted tests/clients/memory "$BUILD" --long; else counted tests/clients/memory "$BUILD"; fi
 }
 
 # Real clients against the sanitized broker. What the clients need is installed once, in build/.

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/base/config.h"
+#include "engine/base/memory_plan.h"
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"
 #include "proto/gen/metadata_request.h"
@@ -91,6 +92,18 @@ static void warn_of_setting(struct cli *c, const char *where,
     out_text(&c->out, said);
 }
 
+static void show_memory_plan(struct cli *c, const char *where,
+                             const struct kp_describe_configs_response_describe_configs_resource_result *s)
+{
+    if (!kp_str_eq(s->name, KP_STR_LIT("sluice.memory.plan")) || s->value.n <= 0)
+        return;
+    const char *plan = cli_text(c, s->value);
+    out_text(&c->out, "memory");
+    out_text(&c->out, where);
+    out_text(&c->out, strstr(plan, MEMORY_PLAN_EXCEEDED) ? "warning" : "ok");
+    out_text(&c->out, plan);
+}
+
 // Reports nothing about Apache Kafka, or to a user who may not describe the broker.
 static void check_settings(struct cli *c, int32_t node, const char *where)
 {
@@ -106,8 +119,10 @@ static void check_settings(struct cli *c, int32_t node, const char *where)
     bool sluice = false;
     for (int32_t i = 0; i < resp.results[0].configs_n; i++)
         sluice |= kp_str_eq(resp.results[0].configs[i].name, KP_STR_LIT("sluice.placement"));
-    for (int32_t i = 0; sluice && i < resp.results[0].configs_n; i++)
+    for (int32_t i = 0; sluice && i < resp.results[0].configs_n; i++) {
+        show_memory_plan(c, where, &resp.results[0].configs[i]);
         warn_of_setting(c, where, &resp.results[0].configs[i]);
+    }
 }
 
 static void check_broker(struct cli *c, const struct kp_metadata_response *m, int32_t i,
