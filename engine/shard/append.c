@@ -441,7 +441,7 @@ static struct shard_append_part *held_head(struct part *p)
 }
 
 // ---- conversion, in slices when long ------------------------------------------------------------------------------------
-// What coordinators write stays as it is: markers always do, and their records come uncompressed.
+// What coordinators write stays as it is: markers always do, and their records have the coordinator's codec.
 static bool convert_wanted(const struct part *p, const struct shard_append_part *ap,
                            const struct validate_result *res)
 {

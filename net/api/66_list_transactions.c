@@ -7,6 +7,8 @@
 #include "proto/gen/list_transactions_request.h"
 #include "proto/gen/list_transactions_response.h"
 
+#include <stdlib.h>
+
 static bool is_state(struct kp_str s)
 {
     static const char *const states[] = {"Empty",        "Ongoing",          "PrepareCommit",
@@ -92,6 +94,9 @@ static void start(struct req *r)
     for (int32_t i = 0; i < m->state_filters_n; i++)
         if (!is_state(m->state_filters[i]))
             st->out.unknown_state_filters[st->out.unknown_state_filters_n++] = m->state_filters[i];
+    if (m->producer_id_filters_n > 1)
+        qsort(m->producer_id_filters, (size_t)m->producer_id_filters_n, sizeof(*m->producer_id_filters),
+              coord_compare_pids);
     uint32_t n = (uint32_t)txns_partitions(r);
     groups_init(r, n);
     for (uint32_t i = 0; i < n; i++)

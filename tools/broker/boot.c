@@ -126,7 +126,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .retention_check_ms = cfg_int(c, CFG_LOG_RETENTION_CHECK_INTERVAL_MS),
         .cleaner_now = cleaner_now,
         .clustered = cfg_clustered(c),
-        .max_watches = 100000,
+        .max_watches = SL_MAX(open_sockets(b), 50000u) * 2, // a connection has one, or two in passing
         .fetch_window = 4u << 20,
         .bulk_logs = BROKER_BULK_LOGS,
         .files_max = SL_MAX(open_segments(c) / n, 8u),
@@ -216,7 +216,7 @@ static int place_coordinators(struct broker *b)
 {
     for (uint32_t i = 0; i < b->placement.shards; i++) {
         struct reactor *r = reactor_group_get(b->group, b->placement.shard_reactor[i]);
-        b->coords[i] = coord_create(r, b->cfg, &b->placement, &broker_coord_topics);
+        b->coords[i] = coord_create(r, b->cfg, &b->placement, &broker_coord_topics, &b->coord_totals);
         if (!b->coords[i])
             return boot_fail(b, -ENOMEM, "out of memory for a coordinator");
         reactor_add_service(r, coord_service(b->coords[i]));

@@ -44,6 +44,7 @@ struct broker {
     struct raft_arbiter *arbiter;
     struct repl *repl;                 // of a broker in a cluster
     struct coord *coords[REACTOR_MAX]; // by shard
+    struct coord_totals coord_totals;
     struct net *nets[REACTOR_MAX];
     struct tls_listeners *tls;
     struct net_limits *limits;

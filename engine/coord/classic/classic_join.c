@@ -304,7 +304,7 @@ static void replace_static(struct groups *gs, struct classic *c, struct classic_
         classic_prepare(gs, c, "a static member comes back");
     } else if (c->state == CLASSIC_STABLE && c->protocol && !strcmp(c->protocol, classic_vote(c))) {
         classic_emit(gs, c);
-        if (!coord_fits(gs->x)) {
+        if (!coord_fits(gs->x, group_id(c->group))) {
             coord_emit_undo(gs->x);
             classic_prepare(gs, c, "a static member comes back");
         } else if (q->version >= SKIP_ASSIGNMENT_SINCE) {

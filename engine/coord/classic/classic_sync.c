@@ -84,7 +84,7 @@ static void assign_all(struct groups *gs, struct classic *c, const struct kp_syn
     }
     if (!SL_CANARY(COORD_FORGETS))
         classic_emit(gs, c);
-    if (!coord_fits(gs->x)) {
+    if (!coord_fits(gs->x, group_id(c->group))) {
         coord_emit_undo(gs->x);
         classic_answer_syncs(gs, c, KERR_UNKNOWN_SERVER_ERROR);
         classic_prepare(gs, c, "the assignment is too large to be stored");

@@ -10,6 +10,7 @@
 #include "proto/gen/join_group_request.h"
 #include "proto/gen/keys.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,7 +30,7 @@ void group_settings_load(struct group_settings *s, const struct config *cfg)
         .keep_ms = cfg_int(cfg, CFG_OFFSETS_RETENTION_MINUTES) * 60 * 1000,
         .keep_check_ms = cfg_int(cfg, CFG_OFFSETS_RETENTION_CHECK_INTERVAL_MS),
         .metadata_max = (int32_t)cfg_int(cfg, CFG_OFFSET_METADATA_MAX_BYTES),
-        .memory_max = (uint64_t)cfg_int(cfg, CFG_SLUICE_POOL_BYTES) / 4,
+        .memory_max = UINT64_MAX / 2,
         .cfg = cfg,
     };
 }
@@ -38,16 +39,16 @@ void group_settings_load(struct group_settings *s, const struct config *cfg)
 // While there is time to do something about it.
 static void tell_memory(struct groups_env *env)
 {
-    uint64_t max = env->set.memory_max;
-    if (env->memory < max / 2)
+    uint64_t used = env->memory + env->elsewhere, max = env->set.memory_max;
+    if (used < max / 2)
         env->told = false;
-    if (env->told || env->memory < max / 4 * 3)
+    if (env->told || used < max / 4 * 3)
         return;
     env->told = true;
     sl_log(SL_WARN, "coord",
-           "groups and their offsets take %llu MiB of a core's memory: from %llu MiB on, a quarter of "
-           "sluice.pool.bytes, new groups and offsets of further partitions are refused",
-           (unsigned long long)(env->memory >> 20), (unsigned long long)(max >> 20));
+           "groups and their offsets take most of their memory: bytes=%" PRIu64 " limit=%" PRIu64
+           "; at the limit new ones are refused: raise sluice.groups.max.bytes, which needs no restart",
+           used, max);
 }
 
 void groups_account(struct groups *gs, int64_t n)
@@ -58,10 +59,17 @@ void groups_account(struct groups *gs, int64_t n)
     tell_memory(gs->env);
 }
 
-bool groups_full(const struct groups *gs, bool known)
+bool groups_env_full(struct groups_env *env, bool known)
 {
-    uint64_t max = gs->env->set.memory_max;
-    return gs->env->memory >= (known ? max + max / 4 : max);
+    uint64_t used = env->memory + env->elsewhere, max = env->set.memory_max;
+    if (used < (known ? max + max / 4 : max))
+        return false;
+    env->refused++;
+    SL_LOG_EVERY(10000, SL_ERROR, "coord",
+                 "new groups and offsets of further partitions are refused: bytes=%" PRIu64 " limit=%" PRIu64
+                 "; delete unused groups, or raise sluice.groups.max.bytes, which needs no restart",
+                 used, max);
+    return true;
 }
 
 // ---- the table --------------------------------------------------------------------------------------------------------
@@ -88,6 +96,7 @@ struct group *groups_make(struct groups *gs, struct kp_str id)
     g->id_len = (uint32_t)id.n;
     HASH_ADD_KEYPTR(hh, gs->table, g->id, g->id_len, g);
     groups_account(gs, GROUP_COST + g->id_len);
+    gs->env->count++;
     return g;
 }
 
@@ -95,6 +104,8 @@ void group_reset(struct groups *gs, struct group *g, const struct group_type *ty
 {
     if (g->type)
         g->type->destroy(gs, g);
+    gs->watching -= g->type && g->type->image;
+    gs->watching += type && type->image;
     g->type = type;
     g->state = state;
 }
@@ -106,6 +117,9 @@ void groups_collect(struct groups *gs, struct group *g)
     coord_forget(gs->x, &g->mark);
     if (gs->sweep_next == g)
         gs->sweep_next = g->hh.next;
+    if (gs->purge_next == g)
+        gs->purge_next = g->hh.next;
+    gs->env->count--;
     groups_account(gs, -(int64_t)(GROUP_COST + g->id_len));
     HASH_DEL(gs->table, g);
     free(g->id);
@@ -187,8 +201,7 @@ bool group_text_blank(struct kp_str s)
 
 const struct config *groups_config(const struct groups_env *env)
 {
-    const struct config *now = env->topics->config ? env->topics->config(env->r) : NULL;
-    return now ? now : env->set.cfg;
+    return coord_config(env->topics, env->r, env->set.cfg);
 }
 
 // What can be set was checked when it was (config_resource_check).
@@ -324,6 +337,10 @@ static void on_request(void *co, struct coord_req *q)
 {
     if (!group_text_ok(q->group)) {
         coord_answer_error(((struct groups *)co)->x, q, KERR_INVALID_GROUP_ID);
+        return;
+    }
+    if ((q->api == KEY_OFFSET_FETCH || q->api == KEY_OFFSET_COMMIT) && groups_purging(co, q->group)) {
+        coord_answer_error(((struct groups *)co)->x, q, KERR_COORDINATOR_LOAD_IN_PROGRESS);
         return;
     }
     for (size_t i = 0; i < SL_ARRAY_LEN(REQUESTS); i++)

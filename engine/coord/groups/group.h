@@ -116,7 +116,7 @@ struct group_settings {
     uint32_t max_size;
     int64_t keep_ms, keep_check_ms; // offsets.retention.*
     int32_t metadata_max;
-    uint64_t memory_max;      // of a reactor's groups and offsets
+    uint64_t memory_max;      // of the broker's groups and offsets: runtime/limits.h keeps it up to date
     const struct config *cfg; // for a kind's own
 };
 void group_settings_load(struct group_settings *s, const struct config *cfg);
@@ -125,20 +125,32 @@ void group_settings_load(struct group_settings *s, const struct config *cfg);
 struct groups_env {
     struct group_settings set;
     const struct coord_topics *topics;
-    struct reactor *r; // handed on to `topics`
-    uint64_t memory;   // bytes, about, of all groups and offsets
-    bool told;         // that it is running short
+    struct reactor *r;       // handed on to `topics`
+    uint64_t memory;         // bytes, about, of this reactor's groups and offsets
+    uint64_t elsewhere;      // those of the other reactors
+    uint64_t count, refused; // groups; refusals for lack of memory
+    bool told;               // that it is running short
+};
+// A topic that was deleted while groups had offsets of it.
+struct deleted_topic {
+    char *name;
+    struct sl_uuid id;
 };
 struct groups {
     struct coord_ctx *x;
     struct groups_env *env;
-    struct group *table;      // hash by id
-    uint64_t memory;          // this partition's share of env->memory
-    uint64_t order;           // counts offset commits as they are applied
-    struct offset_txn *txns;  // hash by producer id: open transactions
-    struct topic_use *topics; // hash by name: topics that offsets were committed for
-    struct coord_timer sweep; // expired offsets and groups
-    struct group *sweep_next; // where the sweep goes on; NULL: from the start
+    struct group *table;           // hash by id
+    uint64_t memory;               // this partition's share of env->memory
+    uint64_t order;                // counts offset commits as they are applied
+    struct offset_txn *txns;       // hash by producer id: open transactions
+    struct topic_use *topics;      // hash by name: topics that offsets were committed for
+    struct coord_timer sweep;      // expired offsets and groups
+    struct group *sweep_next;      // where the sweep goes on; NULL: from the start
+    struct deleted_topic *deleted; // whose offsets are being removed
+    uint32_t deleted_n, deleted_cap;
+    struct coord_timer purge; // the next step of that
+    struct group *purge_next; // where it goes on; NULL: all groups were visited
+    uint32_t watching;        // groups whose type has `image`
     bool loading;
 };
 extern const struct crt_ops groups_ops;
@@ -168,8 +180,12 @@ static inline const struct group_type *group_rules(const struct group *g)
 // Memory of about n bytes came (n > 0) or went.
 void groups_account(struct groups *gs, int64_t n);
 // Whether no new group is let in, nor an offset of another partition; `known`: nor a new member of a group that is there, for whom
-// a quarter more is kept. What is there is always served and updated.
-bool groups_full(const struct groups *gs, bool known);
+// a quarter more is kept. What is there is always served and updated. True is logged and counted as a refusal: ask last.
+bool groups_env_full(struct groups_env *env, bool known);
+static inline bool groups_full(const struct groups *gs, bool known)
+{
+    return groups_env_full(gs->env, known);
+}
 
 // ---- help for the kinds -------------------------------------------------------------------------------------------------
 // A copy in the request's arena; null stays null. Panics on lack of memory.
@@ -228,6 +244,8 @@ void groups_sweep_init(struct groups *gs);
 void groups_sweep_start(struct groups *gs);
 void groups_sweep_stop(struct groups *gs);
 void groups_image(void *co); // offsets of deleted topics go
+// Whether the group may still have offsets of a deleted topic: many groups' offsets are removed in steps.
+bool groups_purging(struct groups *gs, struct kp_str id);
 // Emits the removal of all offsets of a group, and removes them.
 void groups_drop_offsets(struct groups *gs, struct group *g);
 // Emits the removal of one, and removes it.

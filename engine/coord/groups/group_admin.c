@@ -50,20 +50,40 @@ static bool same_nocase(struct kp_str a, const char *b)
     return a.n == (int32_t)strlen(b) && !strncasecmp(a.p, b, (size_t)a.n);
 }
 
-static bool wanted(const struct kp_list_groups_request *m, const struct group *g)
+// A filter of a request may be long, so it is searched once for each name of a state or a type, not for each group.
+enum { FILTER_NAMES = 32 };
+struct filter {
+    const struct kp_str *v;
+    int32_t n;
+    bool trims;
+    uint32_t known;
+    struct {
+        const char *name;
+        bool passes;
+    } names[FILTER_NAMES];
+};
+
+static bool passes(struct filter *f, const char *name)
 {
-    const struct group_type *rules = group_rules(g);
-    bool state = m->states_filter_n <= 0, type = m->types_filter_n <= 0;
-    for (int32_t i = 0; i < m->states_filter_n && !state; i++)
-        state = same_nocase(trimmed(m->states_filter[i]), rules->state_name(g));
-    for (int32_t i = 0; i < m->types_filter_n && !type; i++)
-        type = same_nocase(m->types_filter[i], rules->name);
-    return state && type;
+    bool found = f->n <= 0;
+    for (uint32_t i = 0; i < f->known; i++)
+        if (f->names[i].name == name)
+            return f->names[i].passes;
+    for (int32_t i = 0; i < f->n && !found; i++)
+        found = same_nocase(f->trims ? trimmed(f->v[i]) : f->v[i], name);
+    if (f->known < FILTER_NAMES) {
+        f->names[f->known].name = name;
+        f->names[f->known++].passes = found;
+    }
+    return found;
 }
 
 void groups_list(struct groups *gs, struct coord_req *q)
 {
     struct group *g, *tmp;
+    const struct kp_list_groups_request *in = q->in;
+    struct filter states = {.v = in->states_filter, .n = in->states_filter_n, .trims = true};
+    struct filter types = {.v = in->types_filter, .n = in->types_filter_n};
     struct kp_list_groups_response *out = req_zalloc(q, sizeof(*out));
     kp_list_groups_response_init(out);
     out->groups = req_zalloc(q, HASH_COUNT(gs->table) * sizeof(*out->groups));
@@ -72,7 +92,7 @@ void groups_list(struct groups *gs, struct coord_req *q)
     {
         const struct group_type *rules = group_rules(g);
         coord_see(gs->x, g->mark);
-        if (!wanted(q->in, g))
+        if (!passes(&states, rules->state_name(g)) || !passes(&types, rules->name))
             continue;
         out->groups[out->groups_n++] = (struct kp_list_groups_response_listed_group){
             .group_id = req_str(q, group_id(g)),

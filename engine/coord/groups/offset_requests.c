@@ -93,7 +93,7 @@ static int16_t part_error(const struct groups *gs, const struct group *g, struct
 {
     if (java_length(p->committed_metadata) > gs->env->set.metadata_max)
         return KERR_OFFSET_METADATA_TOO_LARGE;
-    if (groups_full(gs, false) && !offsets_find(&g->offsets, topic, p->partition_index))
+    if (!offsets_find(&g->offsets, topic, p->partition_index) && groups_full(gs, false))
         return KERR_COORDINATOR_NOT_AVAILABLE;
     return KERR_NONE;
 }
@@ -125,7 +125,7 @@ static int16_t commit_topics(struct groups *gs, struct group *g, struct coord_re
                 return KERR_UNKNOWN_SERVER_ERROR;
         }
     }
-    return coord_fits(gs->x) ? KERR_NONE : KERR_UNKNOWN_SERVER_ERROR;
+    return coord_fits(gs->x, group_id(g)) ? KERR_NONE : KERR_UNKNOWN_SERVER_ERROR;
 }
 
 static void commit_apply(struct groups *gs, struct group *g, const struct coord_req *q)

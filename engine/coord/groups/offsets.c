@@ -13,6 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+// Most groups have one topic, and uthash's 32 buckets would be a tenth of such a group's memory.
+#undef HASH_INITIAL_NUM_BUCKETS
+#undef HASH_INITIAL_NUM_BUCKETS_LOG2
+#define HASH_INITIAL_NUM_BUCKETS      4U
+#define HASH_INITIAL_NUM_BUCKETS_LOG2 2U
+
 // An open transaction: which groups have commits of it. Names, because groups may go.
 struct offset_txn {
     UT_hash_handle hh; // by producer id
@@ -108,6 +114,17 @@ static struct offset_topic *topic_make(struct groups *gs, struct group_offsets *
     return t;
 }
 
+// By a quarter: these arrays are most of the groups' memory, and rarely grow once they are full.
+static void parts_grow(struct groups *gs, struct offset_topic *t)
+{
+    uint32_t more = t->cap / 4 + 2;
+    t->cap += more;
+    t->parts = reallocarray(t->parts, t->cap, sizeof(*t->parts));
+    if (!t->parts)
+        sl_panic("coordinator: out of memory for offsets");
+    groups_account(gs, (int64_t)(more * sizeof(*t->parts)));
+}
+
 static struct offset_part *part_make(struct groups *gs, struct group_offsets *o, struct kp_str topic,
                                      int32_t partition)
 {
@@ -115,12 +132,11 @@ static struct offset_part *part_make(struct groups *gs, struct group_offsets *o,
     uint32_t i = part_index(t, partition);
     if (i < t->n && t->parts[i].partition == partition)
         return &t->parts[i];
-    if (!VEC_ROOM(t->parts, t->n, t->cap))
-        sl_panic("coordinator: out of memory for offsets");
+    if (t->n == t->cap)
+        parts_grow(gs, t);
     memmove(&t->parts[i + 1], &t->parts[i], (t->n - i) * sizeof(*t->parts));
     t->n++;
     t->parts[i] = (struct offset_part){.partition = partition};
-    groups_account(gs, sizeof(*t->parts));
     return &t->parts[i];
 }
 
@@ -139,7 +155,7 @@ static void topic_collect(struct groups *gs, struct group_offsets *o, struct off
         return;
     HASH_DEL(o->topics, t);
     use_drop(gs, t->name, t->name_len);
-    groups_account(gs, -(int64_t)(TOPIC_COST + t->name_len));
+    groups_account(gs, -(int64_t)(TOPIC_COST + t->name_len + t->cap * sizeof(*t->parts)));
     free(t->name);
     free(t->parts);
     free(t);
@@ -154,7 +170,6 @@ static void part_collect(struct groups *gs, struct group_offsets *o, struct offs
     uint32_t i = (uint32_t)(p - t->parts);
     memmove(p, p + 1, (t->n - i - 1) * sizeof(*p));
     t->n--;
-    groups_account(gs, -(int64_t)sizeof(*p));
     topic_collect(gs, o, t);
 }
 
@@ -259,7 +274,6 @@ static void group_end_txn(struct groups *gs, struct group *g, const struct coord
             if (t->parts[i].set || t->parts[i].pending)
                 t->parts[kept++] = t->parts[i];
         t->n = kept;
-        groups_account(gs, -(int64_t)((had - kept) * sizeof(*t->parts)));
         topic_collect(gs, &g->offsets, t);
     }
 }
@@ -354,7 +368,6 @@ void offsets_free(struct groups *gs, struct group *g)
     {
         for (uint32_t i = 0; i < t->n; i++)
             part_clear(gs, &g->offsets, &t->parts[i]);
-        groups_account(gs, -(int64_t)(t->n * sizeof(*t->parts)));
         t->n = 0;
         topic_collect(gs, &g->offsets, t);
     }

@@ -150,7 +150,7 @@ void cg_upgrade(struct cg_op *op, struct group *g)
         return;
     classic_emit_tombstone(op->gs, g);
     emit_upgraded(op, c, v, n);
-    if (op->error || !coord_fits(op->gs->x)) {
+    if (op->error || !coord_fits(op->gs->x, op->group)) {
         cg_op_fail(op, KERR_UNKNOWN_SERVER_ERROR, "The records of this change are too large for one batch.");
         return;
     }
@@ -256,7 +256,7 @@ void cg_downgrade(struct cg_op *op, const struct cg_member *const *gone, uint32_
         classic_set_text(&c->leader, NULL); // the record tells that it is due: classic.h
     if (c->protocol)
         classic_emit(op->gs, c);
-    if (!c->protocol || !coord_fits(op->gs->x)) {
+    if (!c->protocol || !coord_fits(op->gs->x, op->group)) {
         group_reset(op->gs, &beside, NULL, NULL);
         cg_op_fail(op, KERR_UNKNOWN_SERVER_ERROR, "The group cannot become a classic group.");
         return;

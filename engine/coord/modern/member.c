@@ -48,12 +48,13 @@ static void check_epoch(struct cg_op *op, const struct cg_member *m, int32_t epo
 
 int16_t cg_full(struct cg_op *op, struct kp_str member_id)
 {
-    bool full = groups_full(op->gs, true);
-    if ((op->cg->joined_n < op->set.max_size && !full) || cg_find(op->cg, member_id))
+    if (cg_find(op->cg, member_id))
         return KERR_NONE;
-    if (full)
+    if (groups_full(op->gs, true))
         return cg_op_fail(op, KERR_COORDINATOR_NOT_AVAILABLE,
                           "The coordinator holds as many groups and members as it may.");
+    if (op->cg->joined_n < op->set.max_size)
+        return KERR_NONE;
     return cg_op_fail(op, KERR_GROUP_MAX_SIZE_REACHED,
                       "The consumer group has reached its maximum capacity of %u members.", op->set.max_size);
 }

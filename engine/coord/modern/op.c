@@ -57,7 +57,7 @@ static void undo(struct cg_op *op)
 bool cg_op_end(struct cg_op *op)
 {
     struct coord_ctx *x = op->gs->x;
-    if (!op->error && !coord_fits(x))
+    if (!op->error && !coord_fits(x, op->group))
         cg_op_fail(op, KERR_UNKNOWN_SERVER_ERROR, "The records of this change are too large for one batch.");
     if (op->error) {
         undo(op);

@@ -2,6 +2,7 @@
 #include "engine/coord/modern/modern_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/config_groups.h"
 #include "engine/coord/groups/member_epoch.h"
 
 #include <stdlib.h>
@@ -13,8 +14,11 @@ static void read_assignors(const struct config *cfg, struct cg_settings *out)
 {
     const struct cfg_list *l = cfg_list(cfg, CFG_GROUP_CONSUMER_ASSIGNORS);
     for (size_t i = 0; i < l->count && out->assignors_n < CG_ASSIGNORS; i++) {
-        int a = cg_assignor_find(kp_str_of(l->items[i]));
-        if (a >= 0)
+        int a = cg_assignor_find(kp_str_of(cfg_assignor_name(l->items[i])));
+        bool again = false;
+        for (uint32_t k = 0; k < out->assignors_n; k++)
+            again |= (int)out->assignors[k] == a;
+        if (a >= 0 && !again)
             out->assignors[out->assignors_n++] = (enum cg_assignor)a;
     }
     if (!out->assignors_n)

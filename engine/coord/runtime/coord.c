@@ -4,6 +4,7 @@
 #include "engine/base/log.h"
 #include "engine/base/utf8.h"
 #include "engine/coord/groups/group.h"
+#include "engine/coord/runtime/limits.h"
 #include "engine/coord/runtime/runtime.h"
 #include "engine/coord/share/state.h"
 #include "engine/coord/txn/txns.h"
@@ -28,7 +29,9 @@ struct coord {
     struct groups_env groups;
     struct txns_env txns;
     struct crt rt;
-    uint64_t image; // the version that the parts were made of
+    struct coord_limits limits;
+    struct list_node listings; // struct coord_req.node: they wait for a turn
+    uint64_t image;            // the version that the parts were made of
     struct done_box done[REACTOR_MAX];
     bool stopping, stopped;
 };
@@ -116,6 +119,22 @@ static void run_request(struct coord *c, struct coord_req *q)
     crt_request(p, q);
 }
 
+// These visit everything in a partition, and come for all partitions at once.
+static bool is_listing(const struct coord_req *q)
+{
+    return q->api == KEY_LIST_GROUPS || q->api == KEY_LIST_TRANSACTIONS || q->api == COORD_OVERVIEW;
+}
+
+static bool run_listings(struct coord *c)
+{
+    bool did = false;
+    while (!list_empty(&c->listings) && !(did && reactor_turn_spent(c->r))) {
+        run_request(c, list_entry(list_pop_front(&c->listings), struct coord_req, node));
+        did = true;
+    }
+    return did;
+}
+
 static void take_chain(struct coord *c, uint32_t from, const struct spsc_msg *m)
 {
     struct coord_req *head = (struct coord_req *)(uintptr_t)m->u[0], *next;
@@ -136,7 +155,10 @@ static void take_chain(struct coord *c, uint32_t from, const struct spsc_msg *m)
     head->pending++; // ours, until all were run
     for (struct coord_req *q = head; q; q = next) {
         next = q->next;
-        run_request(c, q);
+        if (is_listing(q) && reactor_turn_spent(c->r))
+            list_push_back(&c->listings, &q->node);
+        else
+            run_request(c, q);
     }
     if (--head->pending == 0) {
         chain_reply(c, head);
@@ -195,11 +217,23 @@ static int32_t epoch_of(const struct coord *c, const struct sl_uuid *id, int32_t
     return cfg_clustered(c->cfg) ? c->topics->leader_epoch(c->r, id, partition) : -1;
 }
 
-// A batch is as large as a client's may be, and always fits into a journal file (which the broker checks at start).
+// Bytes of records. A batch may be as large as its topic says, if the shard can take that: no larger one than a request.
 static size_t batch_limit(const struct coord *c, const struct coord_topic *t)
 {
-    int64_t most = SL_MIN((int64_t)t->max_message_bytes, cfg_int(c->cfg, CFG_MESSAGE_MAX_BYTES));
+    int64_t request = SL_MIN(cfg_int(c->cfg, CFG_SOCKET_REQUEST_MAX_BYTES), (int64_t)COORD_BATCH_MAX);
+    int64_t most =
+        SL_MIN((int64_t)t->max_message_bytes, SL_MAX(request, cfg_int(c->cfg, CFG_MESSAGE_MAX_BYTES)));
     return (size_t)SL_MAX(most - BATCH_HEADER_SIZE, (int64_t)4096);
+}
+
+// A number that is no codec has had its warning at startup.
+static enum batch_codec codec_of(const struct coord *c, const struct crt_ops *ops)
+{
+    int64_t n = ops == &groups_ops ? cfg_int(c->cfg, CFG_OFFSETS_TOPIC_COMPRESSION_CODEC)
+                : ops == &share_states_ops
+                    ? cfg_int(c->cfg, CFG_SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC)
+                    : 0;
+    return n > 0 && n < BATCH_CODEC_COUNT ? (enum batch_codec)n : BATCH_CODEC_NONE;
 }
 
 // The kinds of coordinators, each with the topic that it lives in.
@@ -226,15 +260,25 @@ static void place_kind(struct coord *c, const struct kind *k)
                                  p->leader_epoch != epoch_of(c, &t.id, p->key.partition)))
             crt_part_drop(p);
     }
-    for (int32_t i = 0; there && i < t.partitions; i++)
-        if (lives_here(c, &t.id, i) && !crt_part_find(&c->rt, &t.id, i))
-            crt_part_add(&c->rt, &t.id, i, epoch_of(c, &t.id, i), k->ops, (char *)c + k->env,
-                         batch_limit(c, &t));
+    size_t limit = there ? batch_limit(c, &t) : 0;
+    if (k->ops == &groups_ops)
+        c->limits.group_batch_limit = limit;
+    for (int32_t i = 0; there && i < t.partitions; i++) {
+        if (!lives_here(c, &t.id, i))
+            continue;
+        p = crt_part_find(&c->rt, &t.id, i);
+        if (!p)
+            p = crt_part_add(&c->rt, &t.id, i, epoch_of(c, &t.id, i), k->ops, (char *)c + k->env, limit);
+        p->ctx.batch_limit = limit;
+        p->ctx.topic = k->topic;
+        p->ctx.codec = codec_of(c, k->ops);
+    }
 }
 
 static void place(struct coord *c)
 {
     struct crt_part *p, *tmp;
+    coord_limits_configure(&c->limits, coord_config(c->topics, c->r, c->cfg), c->pl->shards);
     for (size_t i = 0; i < SL_ARRAY_LEN(KINDS); i++)
         place_kind(c, &KINDS[i]);
     HASH_ITER(hh, c->rt.parts, p, tmp)
@@ -252,7 +296,9 @@ static bool on_flush(struct service *svc)
         c->image = version;
         place(c);
     }
-    bool did = crt_flush(&c->rt);
+    bool did = run_listings(c);
+    did |= crt_flush(&c->rt);
+    coord_limits_sync(&c->limits);
     for (uint32_t i = 0; i < reactor_group_size(reactor_get_group(c->r)); i++)
         send_done(c, i);
     return did;
@@ -285,7 +331,7 @@ static void on_stop(struct service *svc)
 }
 
 struct coord *coord_create(struct reactor *r, const struct config *cfg, const struct placement *pl,
-                           const struct coord_topics *topics)
+                           const struct coord_topics *topics, struct coord_totals *totals)
 {
     struct coord *c = calloc(1, sizeof(*c));
     if (!c)
@@ -298,6 +344,9 @@ struct coord *coord_create(struct reactor *r, const struct config *cfg, const st
     group_settings_load(&c->groups.set, cfg);
     crt_init(&c->rt, r);
     txns_env_init(&c->txns, &c->rt, pl, topics, cfg);
+    c->limits = (struct coord_limits){.totals = totals, .groups = &c->groups, .txns = &c->txns, .rt = &c->rt};
+    coord_limits_configure(&c->limits, cfg, pl->shards);
+    list_init(&c->listings);
     c->rt.patience_ns = (uint64_t)cfg_int(cfg, CFG_OFFSETS_COMMIT_TIMEOUT_MS) * 1000000;
     c->rt.reply = reply;
     c->rt.idle = maybe_stopped;

@@ -42,10 +42,15 @@ enum coord_op {
 // value (of the least int: 0), then the remainder.
 int32_t coord_partition_of(const char *id, size_t n, int32_t partitions);
 
+// Bytes that the coordinators of all reactors hold, since the limits are the broker's (limits.h). Zeroed at first; atomic.
+struct coord_totals {
+    uint64_t groups, ids;
+};
+
 struct coord;
-// Makes the service of reactor r, which must have a shard. `cfg`, `topics` and `pl` outlive it. NULL: no memory.
+// Makes the service of reactor r, which must have a shard. `cfg`, `pl`, `topics` and `totals` outlive it. NULL: no memory.
 struct coord *coord_create(struct reactor *r, const struct config *cfg, const struct placement *pl,
-                           const struct coord_topics *topics);
+                           const struct coord_topics *topics, struct coord_totals *totals);
 struct service *coord_service(struct coord *c);
 void coord_destroy(struct coord *c);
 

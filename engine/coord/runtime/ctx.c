@@ -2,9 +2,11 @@
 #include "engine/coord/runtime/ctx.h"
 
 #include "engine/base/bytes.h"
+#include "engine/base/log.h"
 #include "engine/base/vec.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum { RECORD_ROOM = 32 }; // of a record's own fields in a batch, at most
 
@@ -15,6 +17,7 @@ void coord_ctx_init(struct coord_ctx *x, size_t batch_limit)
     arena_init(&x->sink.arena, 0);
     list_init(&x->answered);
     x->batch_limit = batch_limit;
+    x->topic = "";
 }
 
 void coord_ctx_destroy(struct coord_ctx *x)
@@ -88,21 +91,74 @@ int coord_emit_txn(struct coord_ctx *x, coord_mark *mark, int16_t type, const vo
     return emit(x, mark, KP_KIND_TXN_KEY, KP_KIND_TXN_VALUE, type, key, version, value);
 }
 
-bool coord_emit_share(struct coord_ctx *x, coord_mark *mark, int16_t type, const void *key, const void *value)
+bool coord_emit_share(struct coord_ctx *x, coord_mark *mark, struct kp_str group, int16_t type,
+                      const void *key, const void *value)
 {
     size_t before = x->sink.bytes;
     if (emit(x, mark, KP_KIND_SHARE_KEY, KP_KIND_SHARE_VALUE, type, key, 0, value))
         return false;
-    if (x->sink.bytes - before <= x->batch_limit)
+    if (coord_bytes_fit(x, x->sink.bytes - before, "group", group))
         return true;
     x->sink.n--;
     x->sink.bytes = before;
     return false;
 }
 
-bool coord_fits(const struct coord_ctx *x)
+void coord_record_append(const struct coord_ctx *x, const struct coord_record *r, struct batch_builder *b)
 {
-    return x->sink.bytes <= x->batch_limit;
+    struct record_bytes value =
+        r->value.n < 0 ? RECORD_NULL : record_bytes_make(r->value.p, (size_t)r->value.n);
+    int rc =
+        batch_builder_append(b, x->wall_ms, record_bytes_make(r->key.p, (size_t)r->key.n), value, NULL, 0);
+    if (rc)
+        sl_panic("coordinator: a record cannot be added to a batch: %s", strerror(-rc));
+}
+
+static size_t compressed_bytes(struct coord_ctx *x)
+{
+    struct batch_builder b = {.limit = 0};
+    struct batch_options o = BATCH_OPTIONS_DEFAULT;
+    const uint8_t *batch;
+    size_t n;
+    o.codec = (uint8_t)x->codec;
+    for (uint32_t i = 0; i < x->sink.n; i++)
+        coord_record_append(x, &x->sink.v[i], &b);
+    int rc = batch_builder_finish(&b, &o, &x->writes->compress, &batch, &n);
+    batch_builder_destroy(&b);
+    return rc ? x->sink.bytes : n - BATCH_HEADER_SIZE;
+}
+
+static bool fits_or_log(struct coord_ctx *x, size_t bytes, const char *kind, struct kp_str id,
+                        const char *or_else)
+{
+    if (bytes <= x->batch_limit)
+        return true;
+    if (x->writes)
+        x->writes->refused++;
+    SL_LOG_EVERY(
+        1000, SL_WARN, "coord",
+        "records are too large for one batch: %s=%.*s bytes=%zu limit=%zu; raise max.message.bytes of the "
+        "topic %s%s",
+        kind, SL_MIN(id.n, 255), id.p, bytes + BATCH_HEADER_SIZE, x->batch_limit + BATCH_HEADER_SIZE,
+        x->topic, or_else);
+    return false;
+}
+
+bool coord_bytes_fit(struct coord_ctx *x, size_t bytes, const char *kind, struct kp_str id)
+{
+    return fits_or_log(x, bytes, kind, id, "");
+}
+
+bool coord_fits(struct coord_ctx *x, struct kp_str group)
+{
+    size_t bytes = x->sink.bytes;
+    // From half of the limit on, so that the gauge shows no false danger.
+    if (x->codec != BATCH_CODEC_NONE && bytes > x->batch_limit / 2 && bytes <= COORD_BATCH_MAX)
+        bytes = compressed_bytes(x);
+    if (x->writes)
+        x->writes->largest = SL_MAX(x->writes->largest, bytes);
+    return fits_or_log(x, bytes, "group", group,
+                       x->codec != BATCH_CODEC_NONE ? "" : ", or set offsets.topic.compression.codec");
 }
 
 void coord_emit_undo(struct coord_ctx *x)

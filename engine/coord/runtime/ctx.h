@@ -25,10 +25,14 @@
 #include "engine/base/kerr.h"
 #include "engine/base/list.h"
 #include "engine/base/uuid.h"
+#include "engine/batch/compress.h"
+#include "engine/batch/record.h"
 #include "proto/codec.h"
 
 struct coord_ctx;
 struct coord_req;
+
+enum { COORD_BATCH_MAX = 64 << 20 }; // bytes before compression, whatever the topic allows
 
 // A mark is the number of the batch that last carried records of an object; 0: none. Batch numbers begin at 1 in every
 // life of a partition's coordinator.
@@ -73,11 +77,15 @@ int coord_emit(struct coord_ctx *x, coord_mark *mark, int16_t type, const void *
 int coord_emit_txn(struct coord_ctx *x, coord_mark *mark, int16_t type, const void *key, int16_t version,
                    const void *value);
 // And of __share_group_state, in version 0. False: it alone would not fit into a batch, and is not emitted.
-bool coord_emit_share(struct coord_ctx *x, coord_mark *mark, int16_t type, const void *key,
-                      const void *value);
-// Whether what was emitted fits into one batch. If not, an operation that has not changed its state yet calls
-// coord_emit_undo and answers UNKNOWN_SERVER_ERROR, as upstream does.
-bool coord_fits(const struct coord_ctx *x);
+bool coord_emit_share(struct coord_ctx *x, coord_mark *mark, struct kp_str group, int16_t type,
+                      const void *key, const void *value);
+// Whether what was emitted for a group fits into one batch, compressed if there is a codec. If not, that is logged, and an
+// operation that has not changed its state yet calls coord_emit_undo and answers UNKNOWN_SERVER_ERROR, as upstream does.
+bool coord_fits(struct coord_ctx *x, struct kp_str group);
+// The same for a size that the caller has estimated, without compression. `kind`: "group" or "transactional.id".
+bool coord_bytes_fit(struct coord_ctx *x, size_t bytes, const char *kind, struct kp_str id);
+// Appends an emitted record to a batch. Panics on lack of memory.
+void coord_record_append(const struct coord_ctx *x, const struct coord_record *r, struct batch_builder *b);
 void coord_emit_undo(struct coord_ctx *x);
 // Says whose transaction the operation's records belong to, or which one it ends: then there are none.
 static inline void coord_in_txn(struct coord_ctx *x, const struct coord_txn *t);
@@ -110,6 +118,13 @@ uint64_t coord_timer_next(const struct coord_ctx *x);
 // The first timer that is due, disarmed; NULL: none.
 struct coord_timer *coord_timer_due(struct coord_ctx *x);
 
+// Of the batches of all partitions on a reactor.
+struct coord_writes {
+    struct compress_ctx compress;
+    size_t largest;   // bytes of the largest write of a group; its reader resets it
+    uint64_t refused; // writes that were too large
+};
+
 struct coord_ctx {
     uint64_t now_ns; // of this operation, monotonic
     int64_t wall_ms;
@@ -120,7 +135,11 @@ struct coord_ctx {
     coord_mark gone;           // batch that last removed an object
     bool forgot;               // this operation removed an object
     bool letting_go;           // the broker stops: nothing may be parked any more
-    size_t batch_limit;        // bytes of records that one batch may hold
+    size_t batch_limit; // bytes of records that one batch may hold; it changes with the topic's configuration
+    size_t backlog;     // bytes of records that were emitted and are not durable yet
+    const char *topic;  // for messages
+    enum batch_codec codec;      // of batches; needs `writes`
+    struct coord_writes *writes; // may be NULL
     void (*random)(void *arg, void *buf, size_t n);
     void *random_arg;
 };
@@ -131,6 +150,12 @@ void coord_ctx_destroy(struct coord_ctx *x);
 void coord_ctx_begin(struct coord_ctx *x, uint64_t now_ns, int64_t wall_ms);
 // A random UUID (RFC 4122, version 4) as text of 36 characters, terminated.
 void coord_random_uuid(struct coord_ctx *x, char out[37]);
+
+// Whether removals in bulk should wait for the disk: their records would pile up in memory.
+static inline bool coord_backlogged(const struct coord_ctx *x)
+{
+    return x->backlog > (256u << 10);
+}
 
 static inline void coord_split(struct coord_ctx *x)
 {

@@ -28,6 +28,7 @@ struct coord_txn; // ctx.h
 //                                                                                       for each partition, in order
 //  65 DescribeTransactions    nothing: `group`                                          one ..._transaction_state
 //  66 ListTransactions        kp_list_transactions_request; one a partition      kp_list_transactions_response
+//                             Its producer ids are sorted by coord_compare_pids
 //  42 DeleteGroups            nothing: `group`                                          nothing: `error`
 //  69 ConsumerGroupDescribe   nothing: `group`                                          one ..._described_group
 //  COORD_OVERVIEW         nothing; one a partition                                  struct coord_groups
@@ -92,6 +93,12 @@ struct coord_req {
     void (*home)(
         struct coord_req *q); // of one that a coordinator made for itself: called instead of an answer
 };
+
+static inline int coord_compare_pids(const void *a, const void *b)
+{
+    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+    return (x > y) - (x < y);
+}
 
 // Where the coordinator puts `out`.
 static inline struct arena *req_arena(struct coord_req *q)

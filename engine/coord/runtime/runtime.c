@@ -96,8 +96,9 @@ static struct crt_batch *batch_open(struct crt_part *p)
     return b;
 }
 
-static void batch_free(struct crt_batch *b)
+static void batch_free(struct crt_part *p, struct crt_batch *b)
 {
+    p->ctx.backlog -= b->bytes;
     SL_ASSERT(list_empty(&b->waiters));
     list_remove(&b->node);
     batch_builder_destroy(&b->b);
@@ -123,12 +124,10 @@ static struct crt_batch *batch_for(struct crt_part *p, size_t bytes)
 
 static void batch_add(struct crt_part *p, struct crt_batch *b, const struct coord_record *r)
 {
-    struct record_bytes value =
-        r->value.n < 0 ? RECORD_NULL : record_bytes_make(r->value.p, (size_t)r->value.n);
-    int rc = batch_builder_append(&b->b, p->ctx.wall_ms, record_bytes_make(r->key.p, (size_t)r->key.n), value,
-                                  NULL, 0);
-    if (rc)
-        sl_panic("coordinator: a record cannot be added to a batch: %s", strerror(-rc));
+    size_t before = b->b.len;
+    coord_record_append(&p->ctx, r, &b->b);
+    b->bytes += b->b.len - before;
+    p->ctx.backlog += b->b.len - before;
     if (r->mark)
         *r->mark = b->number;
 }
@@ -150,7 +149,7 @@ static uint64_t op_commit(struct crt_part *p)
 {
     struct coord_sink *s = &p->ctx.sink;
     struct crt_batch *b = s->txn.kind ? batch_txn(p, &s->txn) : s->split ? NULL : batch_for(p, s->bytes);
-    SL_ASSERT(s->split || coord_fits(&p->ctx));
+    SL_ASSERT(s->split || s->bytes <= p->ctx.batch_limit || p->ctx.codec != BATCH_CODEC_NONE);
     for (uint32_t i = 0; i < s->n; i++) {
         if (s->split)
             b = batch_for(p, (size_t)s->v[i].key.n + (size_t)SL_MAX(s->v[i].value.n, 0) + 32);
@@ -303,7 +302,8 @@ static void batch_finish(struct crt_batch *b, struct crt_part *p, struct shard_a
         o.transactional = true;
         o.control = t->kind != COORD_TXN_RECORDS;
     }
-    int rc = batch_builder_finish(&b->b, &o, NULL, &bytes, &n);
+    o.codec = (uint8_t)(o.control ? BATCH_CODEC_NONE : p->ctx.codec);
+    int rc = batch_builder_finish(&b->b, &o, &p->rt->writes.compress, &bytes, &n);
     if (rc)
         sl_panic("coordinator: a batch cannot be built: %s", strerror(-rc));
     *ap = (struct shard_append_part){.topic_id = p->key.topic_id,
@@ -418,7 +418,7 @@ static void unload(struct crt_part *p, int16_t error)
             list_remove(n);
             list_push_back(&p->lent, n);
         } else {
-            batch_free(b);
+            batch_free(p, b);
         }
     }
     list_remove(&p->ready_node);
@@ -485,7 +485,7 @@ static void lent_free(struct crt_part *p)
 {
     struct list_node *n;
     while ((n = list_first(&p->lent)))
-        batch_free(list_entry(n, struct crt_batch, node));
+        batch_free(p, list_entry(n, struct crt_batch, node));
 }
 
 // The first batch is in the log, or was refused for its producer.
@@ -501,7 +501,7 @@ static void batch_ended(struct crt_part *p, struct crt_batch *b, int16_t error)
         op_end(p);
     }
     release_waiters(p, b, error, true);
-    batch_free(b);
+    batch_free(p, b);
 }
 
 void crt_appended(struct crt_part *p)
@@ -567,6 +567,7 @@ struct crt_part *crt_part_add(struct crt *rt, const struct sl_uuid *topic_id, in
     timer_init(&p->watch, watch_fired);
     p->leader_epoch = leader_epoch;
     coord_ctx_init(&p->ctx, batch_limit);
+    p->ctx.writes = &rt->writes;
     p->ctx.random = random_bytes;
     p->ctx.random_arg = rt->r;
     HASH_ADD(hh, rt->parts, key, sizeof(p->key), p);
@@ -622,11 +623,12 @@ void crt_destroy(struct crt *rt)
         while ((n = list_first(&p->batches))) {
             struct crt_batch *b = list_entry(n, struct crt_batch, node);
             list_init(&b->waiters); // the requests are their senders'
-            batch_free(b);
+            batch_free(p, b);
         }
         lent_free(p);
         p->refs = 0;
         crt_free(p);
     }
     decompress_ctx_destroy(&rt->decompress);
+    compress_ctx_destroy(&rt->writes.compress);
 }

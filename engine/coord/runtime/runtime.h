@@ -73,6 +73,7 @@ struct crt_batch {
     struct coord_txn txn;
     int32_t fenced_by; // shard_append_part
     struct batch_builder b;
+    size_t bytes;             // its part of ctx.backlog
     struct list_node waiters; // struct coord_req.node
 };
 
@@ -122,6 +123,7 @@ struct crt {
     struct crt_part *parts; // hash
     uint32_t parts_n, loading_n;
     struct decompress_ctx decompress;
+    struct coord_writes writes;
     struct list_node ready; // crt_part.ready_node
     struct ready sending;   // waits for a credit
     bool stopping;

@@ -43,4 +43,12 @@ struct coord_topics {
     peers_locate_fn locate;
 };
 
+// The configuration in force, for this turn; `start` where there is no other.
+static inline const struct config *coord_config(const struct coord_topics *t, struct reactor *r,
+                                                const struct config *start)
+{
+    const struct config *now = t->config ? t->config(r) : NULL;
+    return now ? now : start;
+}
+
 #endif

@@ -94,7 +94,7 @@ struct sg *sg_for(struct groups *gs, struct coord_req *q, bool make)
                  g ? "is not a share group" : "not found");
     } else if (groups_full(gs, false)) {
         req_fail(gs, q, KERR_COORDINATOR_NOT_AVAILABLE, "The coordinator holds as many groups as it may.");
-    } else if (sg_record_room(gs, q->group) < 0) {
+    } else if (!sg_record_fits(gs, q->group, 0)) {
         req_fail(gs, q, KERR_INVALID_GROUP_ID, "The group id is too long for message.max.bytes.");
     } else {
         struct sg *s = sg_new(gs, groups_make(gs, q->group));

@@ -171,7 +171,7 @@ static struct sg_member *take_news(struct sg *s, struct sg_member *m, struct coo
     if (!topics && kp_str_eq(meta.rack_id, m->meta->rack_id) &&
         kp_str_eq(meta.client_id, m->meta->client_id) && kp_str_eq(meta.client_host, m->meta->client_host))
         return m;
-    if (kp_share_group_member_metadata_value_size(&meta, 0) > sg_record_room(s->gs, q->group))
+    if (!sg_record_fits(s->gs, q->group, kp_share_group_member_metadata_value_size(&meta, 0)))
         req_fail(s->gs, q, KERR_INVALID_REQUEST, "The subscription is too large for message.max.bytes.");
     else if (topics && groups_full(s->gs, true))
         req_fail(s->gs, q, KERR_COORDINATOR_NOT_AVAILABLE,

@@ -42,10 +42,10 @@ int32_t *sg_numbers(struct arena *a, const struct cg_part *v, uint32_t n)
     return numbers;
 }
 
-int64_t sg_record_room(const struct groups *gs, struct kp_str group)
+bool sg_record_fits(const struct groups *gs, struct kp_str group, int64_t bytes)
 {
     enum { AROUND = 256 }; // the rest of a key, a record's own fields, a value's fixed ones
-    return (int64_t)gs->x->batch_limit - group.n - AROUND;
+    return coord_bytes_fit(gs->x, (size_t)(bytes + group.n + AROUND), "group", group);
 }
 
 static void emit(struct sg *s, int16_t type, struct kp_str member, const void *value)

@@ -81,8 +81,8 @@ void sg_bump(struct sg *s);
 void sg_session_renew(struct sg_member *m);
 
 // ---- records.c -------------------------------------------------------------------------------------------------------
-// Bytes that the value of one of the group's records may have.
-int64_t sg_record_room(const struct groups *gs, struct kp_str group);
+// Whether the value of one of the group's records may have so many bytes. False is logged.
+bool sg_record_fits(const struct groups *gs, struct kp_str group, int64_t bytes);
 void sg_emit_epoch(struct sg *s);
 void sg_emit_target_epoch(struct sg *s);
 void sg_emit_partitions(struct sg *s);

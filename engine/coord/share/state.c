@@ -172,8 +172,8 @@ static bool record(struct states *ss, struct entry *e, int16_t type, const void 
     struct kp_share_update_key update = {e->group, e->s.topic, e->s.partition};
     struct coord_sink *sink = &ss->x->sink;
     coord_split(ss->x);
-    if (!coord_emit_share(ss->x, &e->mark, type, type == SNAPSHOT ? (void *)&snapshot : (void *)&update,
-                          value))
+    if (!coord_emit_share(ss->x, &e->mark, e->group, type,
+                          type == SNAPSHOT ? (void *)&snapshot : (void *)&update, value))
         return false;
     if (on_replay(ss, &sink->v[sink->n - 1]))
         sl_panic("coordinator: a record of share state cannot be read again");
@@ -236,7 +236,7 @@ static int16_t initialize(struct states *ss, struct coord_req *q, struct entry *
         return KERR_FENCED_STATE_EPOCH;
     if (e && s.start < 0 && s.state_epoch == e->s.state_epoch)
         return KERR_NONE; // sent twice: the state may be in use by now
-    if (fresh && ss->env->memory >= ss->env->set.memory_max)
+    if (fresh && groups_env_full(ss->env, false))
         return KERR_COORDINATOR_NOT_AVAILABLE;
     s.complete = s.start < 0 ? -1 : 0;
     s.batches_n = 0;

@@ -85,7 +85,7 @@ static bool fits(const struct sg *s, struct cg_parts topics)
     for (uint32_t i = 0; i < all.n; i++)
         bytes += LISTS * (TOPIC_BYTES + sg_topic_name(s, &all.v[i].topic).n +
                           4 * (int64_t)partition_count(s, &all.v[i].topic));
-    return bytes <= sg_record_room(s->gs, group_id(s->group));
+    return sg_record_fits(s->gs, group_id(s->group), bytes);
 }
 
 // ---- giving work out -------------------------------------------------------------------------------------------------

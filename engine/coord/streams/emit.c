@@ -8,7 +8,7 @@ static void emit(struct streams *s, enum streams_record type, struct kp_str memb
     union streams_key key = {.member = {.group_id = group_id(s->g), .member_id = member}};
     if (coord_emit(s->gs->x, &s->g->mark, (int16_t)type, &key, 0, value))
         sl_panic("coordinator: record %d of group %s cannot be written", type, s->g->id);
-    if (!coord_fits(s->gs->x))
+    if (s->gs->x->sink.bytes > s->gs->x->batch_limit)
         coord_split(s->gs->x);
 }
 

@@ -90,7 +90,7 @@ static bool check_request(struct beat *b)
                       in->member_epoch);
     // Whatever it says becomes records, each of which must fit a batch.
     int64_t size = kp_streams_group_heartbeat_request_size(in, b->q->version);
-    if (size < 0 || (size_t)size > b->gs->x->batch_limit / 2)
+    if (size < 0 || !coord_bytes_fit(b->gs->x, 2 * (size_t)size, "group", b->q->group))
         return REFUSE(b, KERR_INVALID_REQUEST, "A heartbeat may have %zu bytes.", b->gs->x->batch_limit / 2);
     if (!few_enough(in->active_tasks, in->active_tasks_n) ||
         !few_enough(in->standby_tasks, in->standby_tasks_n))

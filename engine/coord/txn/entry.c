@@ -266,11 +266,20 @@ static struct txn_step end_v1(struct txn_meta *m, const struct txn_claim *c, boo
     return refused(again ? KERR_NONE : KERR_INVALID_TXN_STATE);
 }
 
+// The coordinator aborted at the last epoch, when no request had brought a producer id (KAFKA-20090). Its producer's abort does.
+static struct txn_step change_over(struct txn_meta *m, int64_t fresh, int64_t now)
+{
+    turn_to(m, m->state, now);
+    m->pid = fresh;
+    m->epoch = 0;
+    return (struct txn_step){.write = true};
+}
+
 // Version 2. The epoch tells a retry, which is one behind, from the end of another transaction. An abort of nothing succeeds.
 static struct txn_step end_v2(struct txn_meta *m, const struct txn_claim *c, bool commit, int64_t fresh,
                               int64_t now)
 {
-    bool turned = c->pid == m->prev_pid && c->pid != m->pid && c->epoch == TXN_LAST_EPOCH && !m->epoch;
+    bool turned = c->pid == m->prev_pid && c->pid != m->pid && c->epoch >= TXN_LAST_EPOCH && !m->epoch;
     bool complete = m->state == TXN_COMPLETE_COMMIT || m->state == TXN_COMPLETE_ABORT;
     bool retry = complete && (turned || c->epoch == m->epoch - 1);
     if (c->pid != m->pid && !turned)
@@ -280,6 +289,8 @@ static struct txn_step end_v2(struct txn_meta *m, const struct txn_claim *c, boo
     if (retry && commit && m->state == TXN_COMPLETE_ABORT)
         return refused(
             KERR_TRANSACTION_ABORTABLE); // a timeout ended it: its producer may go on after an abort
+    if (retry && !commit && m->state == TXN_COMPLETE_ABORT && m->epoch > TXN_LAST_EPOCH && fresh >= 0)
+        return change_over(m, fresh, now);
     if (retry)
         return refused(commit == (m->state == TXN_COMPLETE_COMMIT) ? KERR_NONE : KERR_INVALID_TXN_STATE);
     if (m->state == TXN_ONGOING)
@@ -297,14 +308,14 @@ struct txn_step txn_end(struct txn_meta *m, const struct txn_claim *c, bool comm
     return version >= 2 ? end_v2(m, c, commit, fresh, now) : end_v1(m, c, commit, version, now);
 }
 
-void txn_fence(struct txn_meta *m, int8_t version, int64_t fresh, int64_t now)
+void txn_fence(struct txn_meta *m, int8_t version, int64_t now)
 {
     SL_ASSERT(m->state == TXN_ONGOING);
     if (version < 2) {
         m->epoch = (int16_t)SL_MIN(m->epoch + 1, INT16_MAX);
         m->last_epoch = -1;
     }
-    (void)prepare(m, false, version, fresh, now);
+    (void)prepare(m, false, version, -1, now);
 }
 
 void txn_complete(struct txn_meta *m, int64_t now)

@@ -94,8 +94,8 @@ bool txn_add(struct txn_meta *m, struct kp_str topic, int32_t partition, int8_t 
 struct txn_step txn_end(struct txn_meta *m, const struct txn_claim *c, bool commit, int8_t version,
                         int64_t fresh, int64_t now);
 // The open transaction is aborted by the coordinator, and its producer fenced: a timeout, another instance.
-// `version`: that of the cluster; `fresh` as for txn_end.
-void txn_fence(struct txn_meta *m, int8_t version, int64_t fresh, int64_t now);
+// `version`: that of the cluster. At the last epoch the new producer id comes with the next txn_init or txn_end.
+void txn_fence(struct txn_meta *m, int8_t version, int64_t now);
 // Every partition has its marker.
 void txn_complete(struct txn_meta *m, int64_t now);
 

@@ -384,8 +384,8 @@ static void finish_begin(struct txns_env *env, struct txn_entry *e)
 {
     struct txn_finish *f = want(calloc(1, sizeof(*f)));
     const struct txn_meta *m = &e->m;
-    SL_ASSERT(!e->finish && txn_undecided(m));
-    e->finish = f;
+    SL_ASSERT(!e->work->finish && txn_undecided(m));
+    e->work->finish = f;
     f->env = env;
     f->e = e;
     f->marker =
@@ -394,7 +394,7 @@ static void finish_begin(struct txns_env *env, struct txn_entry *e)
                            .epoch = m->epoch,
                            .version = m->version,
                            .coordinator_epoch = SL_CANARY(COORD_EPOCH_KEPT) ? 0 : e->of->coordinator_epoch,
-                           .ticket = e->ticket};
+                           .ticket = e->work->ticket};
     snprintf(f->id, sizeof(f->id), "%s", e->id);
     targets_copy(f, m);
     f->pause_ms = FIRST_PAUSE_MS;
@@ -422,7 +422,6 @@ void txns_env_init(struct txns_env *env, struct crt *rt, const struct placement 
                              .rt = rt,
                              .pl = pl,
                              .cfg = cfg,
-                             .memory_max = (uint64_t)cfg_int(cfg, CFG_SLUICE_POOL_BYTES) / 4,
                              .finish = finish_begin,
                              .finish_drop = finish_drop};
     list_init(&env->finishes);

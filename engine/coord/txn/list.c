@@ -6,6 +6,8 @@
 #include "proto/gen/list_transactions_request.h"
 #include "proto/gen/list_transactions_response.h"
 
+#include <stdlib.h>
+
 void txns_describe(struct txns *ts, struct coord_req *q)
 {
     struct kp_describe_transactions_response_transaction_state *out = req_zalloc(q, sizeof(*out));
@@ -37,34 +39,45 @@ void txns_describe(struct txns *ts, struct coord_req *q)
     coord_answer(ts->x, q);
 }
 
-static bool wanted(const struct txns *ts, const struct kp_list_transactions_request *in,
+// A bit for each state.
+static unsigned wanted_states(const struct kp_list_transactions_request *in)
+{
+    unsigned states = in->state_filters_n <= 0 ? ~0u : 0;
+    for (int32_t i = 0; i < in->state_filters_n; i++)
+        for (enum txn_state s = 0; s < TXN_STATES; s++)
+            states |= (unsigned)kp_str_eq(in->state_filters[i], kp_str_of(txn_state_name(s))) << s;
+    return states;
+}
+
+static bool wanted(const struct txns *ts, const struct kp_list_transactions_request *in, unsigned states,
                    const struct txn_meta *m)
 {
-    bool state = in->state_filters_n <= 0, pid = in->producer_id_filters_n <= 0;
-    for (int32_t i = 0; i < in->state_filters_n && !state; i++)
-        state = kp_str_eq(in->state_filters[i], kp_str_of(txn_state_name(m->state)));
-    for (int32_t i = 0; i < in->producer_id_filters_n && !pid; i++)
-        pid = in->producer_id_filters[i] == m->pid;
-    return state && pid && (in->duration_filter < 0 || txns_now(ts) - m->start_ms > in->duration_filter);
+    return (states >> m->state & 1) &&
+           (in->duration_filter < 0 || txns_now(ts) - m->start_ms > in->duration_filter) &&
+           (in->producer_id_filters_n <= 0 ||
+            bsearch(&m->pid, in->producer_id_filters, (size_t)in->producer_id_filters_n, sizeof(m->pid),
+                    coord_compare_pids));
 }
 
 void txns_list(struct txns *ts, struct coord_req *q)
 {
     struct kp_list_transactions_response *out = req_zalloc(q, sizeof(*out));
-    struct txn_entry *e, *tmp;
+    unsigned states = wanted_states(q->in);
+    int32_t n = 0;
     kp_list_transactions_response_init(out);
-    out->transaction_states = req_zalloc(q, HASH_COUNT(ts->table) * sizeof(*out->transaction_states));
     coord_see_gone(ts->x);
-    HASH_ITER(hh, ts->table, e, tmp)
-    {
+    for (const struct txn_entry *e = ts->table; e; e = e->hh.next) {
         coord_see(ts->x, e->mark);
-        if (wanted(ts, q->in, &e->m))
+        n += wanted(ts, q->in, states, &e->m);
+    }
+    out->transaction_states = req_zalloc(q, (size_t)n * sizeof(*out->transaction_states));
+    for (const struct txn_entry *e = ts->table; e && out->transaction_states_n < n; e = e->hh.next)
+        if (wanted(ts, q->in, states, &e->m))
             out->transaction_states[out->transaction_states_n++] =
                 (struct kp_list_transactions_response_transaction_state){
-                    .transactional_id = req_str(q, (struct kp_str){e->id, (int32_t)e->id_len}),
+                    .transactional_id = req_str(q, txn_id(e)),
                     .producer_id = e->m.pid,
                     .transaction_state = kp_str_of(txn_state_name(e->m.state))};
-    }
     q->out = out;
     coord_answer(ts->x, q);
 }

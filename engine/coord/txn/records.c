@@ -16,7 +16,7 @@ void txns_emit(struct txn_entry *e)
 {
     struct txns *ts = e->of;
     const struct txn_meta *m = &e->m;
-    struct kp_transaction_log_key key = {.transactional_id = {e->id, (int32_t)e->id_len}};
+    struct kp_transaction_log_key key = {.transactional_id = txn_id(e)};
     struct kp_transaction_log_value v;
     kp_transaction_log_value_init(&v);
     int16_t version = txns_version(ts) > 0;
@@ -41,7 +41,7 @@ void txns_emit(struct txn_entry *e)
         v.transaction_partitions[i] = (part_list){.topic = {m->topics[i].name, m->topics[i].name_len},
                                                   .partition_ids = m->topics[i].parts,
                                                   .partition_ids_n = m->topics[i].n};
-    coord_split(ts->x); // it is the operation's only record: in a batch of its own it may be of any size
+    coord_split(ts->x); // it is true by itself: in a batch of its own it may be of any size
     if (coord_emit_txn(ts->x, &e->mark, TXN_RECORD, &key, version, &v))
         sl_panic("coordinator: the record of a transactional id cannot be encoded");
 }
@@ -72,12 +72,14 @@ static int apply(struct txns *ts, struct kp_str id, const struct kp_transaction_
     m->version = (int8_t)v->client_transaction_version;
     m->start_ms = v->transaction_start_timestamp_ms;
     m->updated_ms = v->transaction_last_update_timestamp_ms;
+    // The log's order is that of the changes. One from the future counts from now; the load's end takes the busy ones out.
+    txns_idle(e, txns_now(ts) - SL_MIN(SL_MAX(m->updated_ms, INT64_C(0)), txns_now(ts)));
     return 0;
 }
 
 void txns_emit_gone(struct txn_entry *e)
 {
-    struct kp_transaction_log_key key = {.transactional_id = {e->id, (int32_t)e->id_len}};
+    struct kp_transaction_log_key key = {.transactional_id = txn_id(e)};
     coord_split(e->of->x);
     if (coord_emit_txn(e->of->x, &e->mark, TXN_RECORD, &key, 0, NULL))
         sl_panic("coordinator: a key that cannot be encoded");

@@ -31,25 +31,25 @@ static void held_answer(struct txns *ts, struct coord_req *q, int16_t error)
 
 void txns_let_go_held(struct txn_entry *e, int16_t error)
 {
-    while (!list_empty(&e->held))
-        held_answer(e->of, list_entry(list_first(&e->held), struct coord_req, node), error);
+    while (e->work && !list_empty(&e->work->held))
+        held_answer(e->of, list_entry(list_first(&e->work->held), struct coord_req, node), error);
 }
 
 static void wake_at_next(struct txn_entry *e)
 {
     uint64_t now = e->of->x->now_ns, next = UINT64_MAX;
-    list_foreach(n, &e->held)
+    list_foreach(n, &e->work->held)
     {
         next = SL_MIN(next, list_entry(n, struct coord_req, node)->wait);
     }
     if (next != UINT64_MAX)
-        coord_timer_set(e->of->x, &e->wake, next > now ? (int64_t)((next - now) / 1000000) + 1 : 0);
+        coord_timer_set(e->of->x, &e->work->wake, next > now ? (int64_t)((next - now) / 1000000) + 1 : 0);
 }
 
 // Of several instances that begin, the newest is the one to be served.
 static void supersede(struct txn_entry *e)
 {
-    list_foreach_safe(n, &e->held)
+    list_foreach_safe(n, &e->work->held)
     {
         struct coord_req *q = list_entry(n, struct coord_req, node);
         if (q->api == KEY_INIT)
@@ -67,7 +67,7 @@ static void hold(struct txn_entry *e, struct coord_req *q)
     if (q->api == KEY_INIT)
         supersede(e);
     q->wait = ts->x->now_ns + (uint64_t)patience_ns(q);
-    list_push_back(&e->held, &q->node);
+    list_push_back(&e->work->held, &q->node);
     wake_at_next(e);
 }
 
@@ -83,9 +83,9 @@ static void hold_claimed(struct txn_entry *e, struct coord_req *q, const struct 
 // While the entry is undecided: answers those whose time is over. Then: runs the first one, from its first check on.
 void txns_wake(struct coord_timer *t, void *co)
 {
-    struct txn_entry *e = SL_CONTAINER_OF(t, struct txn_entry, wake);
+    struct txn_entry *e = SL_CONTAINER_OF(t, struct txn_work, wake)->e;
     struct txns *ts = co;
-    list_foreach_safe(n, &e->held)
+    list_foreach_safe(n, &e->work->held)
     {
         struct coord_req *q = list_entry(n, struct coord_req, node);
         bool left = __atomic_load_n(&q->left, __ATOMIC_RELAXED) && !SL_CANARY(TXN_HELD_OUTLIVES);
@@ -98,17 +98,12 @@ void txns_wake(struct coord_timer *t, void *co)
         }
     }
     wake_at_next(e);
-    if (!list_empty(&e->held) && !txn_undecided(&e->m))
-        coord_timer_set(ts->x, &e->wake, 0);
+    if (!list_empty(&e->work->held) && !txn_undecided(&e->m))
+        coord_timer_set(ts->x, &e->work->wake, 0);
+    txns_settle(e);
 }
 
 // ---- InitProducerId -------------------------------------------------------------------------------------------------------
-static void keep_spare(struct txns_env *env, int64_t pid)
-{
-    if (pid >= 0 && env->spare_n < TXN_SPARE_PIDS)
-        env->spare[env->spare_n++] = pid;
-}
-
 static void answer_init(struct txns *ts, struct coord_req *q, const struct txn_meta *m)
 {
     struct kp_init_producer_id_response *out = req_zalloc(q, sizeof(*out));
@@ -119,26 +114,13 @@ static void answer_init(struct txns *ts, struct coord_req *q, const struct txn_m
     coord_answer(ts->x, q);
 }
 
-// Ids that nobody uses again stay for a week: programs that make up a new one each time could take all memory.
-static bool is_full(const struct txns_env *env)
-{
-    bool full = env->memory_max && env->memory >= env->memory_max;
-    if (full)
-        SL_LOG_EVERY(
-            10000, SL_ERROR, "coord",
-            "transactional ids take %llu MiB, a quarter of sluice.pool.bytes: new ones are refused until "
-            "others expire (transactional.id.expiration.ms)",
-            (unsigned long long)env->memory >> 20);
-    return full;
-}
-
 static void request_init(struct txns *ts, struct coord_req *q)
 {
     const struct kp_init_producer_id_request *in = q->in;
     struct txn_claim c = {in->producer_id, in->producer_epoch};
     struct txn_entry *e = txns_find(ts, q->group);
     bool made = !e;
-    if (made && is_full(ts->env)) {
+    if (made && !txns_make_room(ts, q->group)) {
         coord_answer_error(ts->x, q, KERR_COORDINATOR_NOT_AVAILABLE);
         return;
     }
@@ -148,12 +130,9 @@ static void request_init(struct txns *ts, struct coord_req *q)
         hold(e, q);
         return;
     }
-    int64_t was = e->m.pid;
     struct txn_step s = txn_init(&e->m, &c, in->transaction_timeout_ms, q->fresh_pid, txns_now(ts));
-    if (!made && e->m.pid == was && s.error != KERR_CONCURRENT_TRANSACTIONS)
-        keep_spare(ts->env, q->fresh_pid);
     if (s.error == KERR_CONCURRENT_TRANSACTIONS) { // open: aborted first
-        txn_fence(&e->m, txns_version(ts), -1, txns_now(ts));
+        txn_fence(&e->m, txns_version(ts), txns_now(ts));
         if (c.pid >= 0) // of its own producer, which goes on with the epoch that this one becomes
             e->m.last_epoch = c.epoch;
         txns_changed(e);
@@ -187,14 +166,14 @@ static int16_t verify_all(const struct txn_entry *e, struct coord_req *q, const 
             errors[at++] = error;
         }
     q->out = errors;
-    q->ticket = e->ticket;
+    q->ticket = e->work ? e->work->ticket : 0;
     return KERR_NONE;
 }
 
 // Bytes that the partitions take in a record, about.
 static size_t record_bytes_of(const struct txn_entry *e, const add_request *in)
 {
-    size_t n = 256 + e->id_len;
+    size_t n = 256 + (size_t)txn_id(e).n;
     for (int32_t i = 0; i < e->m.topics_n; i++)
         n += (size_t)e->m.topics[i].name_len + 8 + 4 * (size_t)e->m.topics[i].n;
     for (int32_t i = 0; i < in->topics_n; i++)
@@ -208,7 +187,7 @@ static int16_t add_all(struct txn_entry *e, struct coord_req *q, const add_reque
     struct txns *ts = e->of;
     bool news = false;
     int16_t error = txn_may_add(&e->m, c);
-    if (!error && record_bytes_of(e, in) > ts->x->batch_limit)
+    if (!error && !coord_bytes_fit(ts->x, record_bytes_of(e, in), "transactional.id", txn_id(e)))
         error = KERR_UNKNOWN_SERVER_ERROR;
     if (error)
         return error;
@@ -218,7 +197,7 @@ static int16_t add_all(struct txn_entry *e, struct coord_req *q, const add_reque
                 txn_add(&e->m, in->topics[i].name, in->topics[i].partitions[k], q->txn_version, txns_now(ts));
     if (news)
         txns_changed(e);
-    q->ticket = e->ticket;
+    q->ticket = e->work ? e->work->ticket : 0;
     return KERR_NONE;
 }
 

@@ -2,7 +2,6 @@
 #include "engine/coord/txn/txns.h"
 
 #include "engine/base/log.h"
-#include "engine/coord/groups/group.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,8 +18,6 @@ int8_t txns_version(const struct txns *ts)
 }
 
 // ---- the table --------------------------------------------------------------------------------------------------------
-static void timer_fired(struct coord_timer *t, void *co);
-
 struct txn_entry *txns_find(struct txns *ts, struct kp_str id)
 {
     struct txn_entry *e = NULL;
@@ -32,113 +29,137 @@ struct txn_entry *txns_find(struct txns *ts, struct kp_str id)
     return e;
 }
 
-// Of an id, beside its name: the allocator's part, too.
-enum { ENTRY_COST = sizeof(struct txn_entry) + 64 };
+uint64_t txns_cost(struct kp_str id)
+{
+    enum { OVERHEAD = 24 }; // the allocator's and the table's
+    return sizeof(struct txn_entry) + OVERHEAD + (uint64_t)id.n;
+}
 
 struct txn_entry *txns_make(struct txns *ts, struct kp_str id, int64_t pid)
 {
     struct txn_entry *e = txns_find(ts, id);
     if (e)
         return e;
-    e = calloc(1, sizeof(*e));
+    e = calloc(1, sizeof(*e) + (size_t)id.n + 1);
     if (!e)
         sl_panic("coordinator: out of memory for a transactional id");
     e->of = ts;
-    e->id = group_strdup(id);
-    e->id_len = (uint32_t)id.n;
-    e->timer.fire = timer_fired;
-    e->wake.fire = txns_wake;
-    list_init(&e->held);
+    if (id.n)
+        memcpy(e->id, id.p, (size_t)id.n);
+    list_init(&e->idle);
     txn_new(&e->m, pid);
-    HASH_ADD_KEYPTR(hh, ts->table, e->id, e->id_len, e);
-    ts->env->memory += ENTRY_COST + e->id_len;
+    HASH_ADD_KEYPTR(hh, ts->table, e->id, (unsigned)id.n, e);
+    ts->env->memory += txns_cost(id);
+    ts->env->count++;
     return e;
+}
+
+static void work_free(struct txn_entry *e)
+{
+    struct txn_work *w = e->work;
+    if (!w)
+        return;
+    coord_timer_cancel(e->of->x, &w->timeout);
+    coord_timer_cancel(e->of->x, &w->wake);
+    if (w->finish)
+        e->of->env->finish_drop(w->finish);
+    free(w);
+    e->work = NULL;
 }
 
 static void entry_free(struct txn_entry *e)
 {
     struct txns *ts = e->of;
-    SL_ASSERT(list_empty(&e->held));
-    coord_timer_cancel(ts->x, &e->timer);
-    coord_timer_cancel(ts->x, &e->wake);
-    if (e->finish)
-        ts->env->finish_drop(e->finish);
+    work_free(e);
+    list_remove(&e->idle);
+    ts->env->memory -= txns_cost(txn_id(e));
+    ts->env->count--;
     HASH_DEL(ts->table, e);
-    ts->env->memory -= ENTRY_COST + e->id_len;
     txn_free(&e->m);
-    free(e->id);
     free(e);
 }
 
 void txns_forget(struct txn_entry *e)
 {
+    SL_ASSERT(!e->work);
     coord_forget(e->of->x, &e->mark);
     entry_free(e);
 }
 
-// ---- time -------------------------------------------------------------------------------------------------------------------
-// How long until `at`, but no longer than `most`: clocks may have gone back.
-static int64_t until(const struct txns *ts, int64_t at, int64_t most)
+// ---- transactions -----------------------------------------------------------------------------------------------------------
+static bool in_transaction(const struct txn_entry *e)
 {
-    int64_t left = at - txns_now(ts);
-    return left < 0 ? 0 : SL_MIN(left, most);
+    return e->m.state == TXN_ONGOING || txn_undecided(&e->m);
 }
 
-static void set_timer(struct txn_entry *e)
+static void timed_out(struct coord_timer *t, void *co)
+{
+    struct txn_entry *e = SL_CONTAINER_OF(t, struct txn_work, timeout)->e;
+    sl_log(SL_INFO, "coord", "transactional.id=%s producer=%lld epoch=%d: aborted after %d ms", e->id,
+           (long long)e->m.pid, e->m.epoch, e->m.timeout_ms);
+    txn_fence(&e->m, txns_version(co), txns_now(co));
+    txns_changed(e);
+}
+
+static void work_make(struct txn_entry *e)
+{
+    struct txn_work *w = e->work = calloc(1, sizeof(*w));
+    if (!w)
+        sl_panic("coordinator: out of memory for a transaction");
+    w->e = e;
+    w->timeout.fire = timed_out;
+    w->wake.fire = txns_wake;
+    list_init(&w->held);
+    list_remove(&e->idle);
+}
+
+// The timeout or the markers of the entry's transaction. No longer than the whole timeout: clocks may have gone back.
+static void drive(struct txn_entry *e)
 {
     struct txns *ts = e->of;
     const struct txn_meta *m = &e->m;
-    int64_t keep = cfg_int(ts->env->cfg, CFG_TRANSACTIONAL_ID_EXPIRATION_MS);
-    if (txn_undecided(m) || (m->state == TXN_ONGOING && m->timeout_ms == TXN_NO_TIMEOUT))
-        coord_timer_cancel(ts->x, &e->timer);
-    else if (m->state == TXN_ONGOING)
-        coord_timer_set(ts->x, &e->timer, until(ts, m->start_ms + m->timeout_ms, m->timeout_ms));
+    if (m->state == TXN_ONGOING && m->timeout_ms != TXN_NO_TIMEOUT)
+        coord_timer_set(ts->x, &e->work->timeout,
+                        SL_MIN(m->start_ms + m->timeout_ms - txns_now(ts), (int64_t)m->timeout_ms));
     else
-        coord_timer_set(ts->x, &e->timer, until(ts, m->updated_ms + keep, keep));
+        coord_timer_cancel(ts->x, &e->work->timeout);
+    if (txn_undecided(m))
+        ts->env->finish(ts->env, e);
 }
 
-static int64_t take_spare(struct txns_env *env)
+void txns_settle(struct txn_entry *e)
 {
-    return env->spare_n ? env->spare[--env->spare_n] : -1;
+    if (in_transaction(e) || (e->work && !list_empty(&e->work->held)))
+        return;
+    work_free(e);
+    txns_idle(e, 0);
+    if (!e->of->expiry.armed)
+        txns_expiry_arm(e->of);
 }
 
-static void timer_fired(struct coord_timer *t, void *co)
-{
-    struct txn_entry *e = SL_CONTAINER_OF(t, struct txn_entry, timer);
-    struct txns *ts = co;
-    SL_ASSERT(!txn_undecided(&e->m));
-    if (e->m.state == TXN_ONGOING) {
-        sl_log(SL_INFO, "coord", "transactional.id=%s producer=%lld epoch=%d: aborted after %d ms", e->id,
-               (long long)e->m.pid, e->m.epoch, e->m.timeout_ms);
-        txn_fence(&e->m, txns_version(ts), take_spare(ts->env), txns_now(ts));
-        txns_changed(e);
-    } else {
-        txns_emit_gone(e);
-        txns_forget(e);
-    }
-}
-
-// ---- changes ------------------------------------------------------------------------------------------------------------------
 void txns_changed(struct txn_entry *e)
 {
     struct txns *ts = e->of;
-    if (e->m.state == TXN_ONGOING && !e->ticket) {
+    if (in_transaction(e) && !e->work)
+        work_make(e);
+    if (e->m.state == TXN_ONGOING && !e->work->ticket) {
         ts->last_ticket = SL_MAX(ts->x->now_ns, ts->last_ticket + 1);
-        e->ticket = ts->last_ticket;
+        e->work->ticket = ts->last_ticket;
     }
     txns_emit(e);
-    set_timer(e);
-    if (txn_undecided(&e->m))
-        ts->env->finish(ts->env, e);
+    if (e->work)
+        drive(e);
+    else
+        txns_settle(e);
 }
 
 void txns_finished(struct txns *ts, struct txn_entry *e)
 {
-    e->finish = NULL;
-    e->ticket = 0;
+    e->work->finish = NULL;
+    e->work->ticket = 0;
     txn_complete(&e->m, txns_now(ts));
     txns_changed(e);
-    coord_timer_set(ts->x, &e->wake, 0);
+    coord_timer_set(ts->x, &e->work->wake, 0); // which settles it
 }
 
 // ---- life -----------------------------------------------------------------------------------------------------------------------
@@ -150,6 +171,10 @@ static void *on_create(struct crt_part *p, struct coord_ctx *x, void *arg)
     ts->x = x;
     ts->env = arg;
     ts->part = p;
+    ts->next = ts->env->partitions;
+    ts->env->partitions = ts;
+    ts->expiry.fire = txns_expire;
+    list_init(&ts->idle);
     return ts;
 }
 
@@ -166,12 +191,19 @@ static void on_loaded(void *co)
     ts->last_ticket = ts->x->now_ns;
     HASH_ITER(hh, ts->table, e, tmp)
     {
-        if (e->m.state == TXN_ONGOING || txn_undecided(&e->m))
-            e->ticket = ts->last_ticket;
-        set_timer(e);
-        if (txn_undecided(&e->m))
-            ts->env->finish(ts->env, e);
+        if (!in_transaction(e))
+            continue;
+        work_make(e);
+        e->work->ticket = ts->last_ticket;
+        drive(e);
     }
+    txns_expiry_arm(ts);
+}
+
+// transactional.id.expiration.ms may have changed.
+static void on_image(void *co)
+{
+    txns_expiry_arm(co);
 }
 
 static void on_let_go(void *co, int16_t error)
@@ -187,10 +219,12 @@ static void on_destroy(void *co)
     struct txns *ts = co;
     struct txn_entry *e, *tmp;
     HASH_ITER(hh, ts->table, e, tmp)
-    {
-        list_init(&e->held); // a simulated kill: the requests are their senders'
-        entry_free(e);
-    }
+    entry_free(e); // held requests are left after a simulated kill only, and are their senders'
+    coord_timer_cancel(ts->x, &ts->expiry);
+    struct txns **at = &ts->env->partitions;
+    while (*at != ts)
+        at = &(*at)->next;
+    *at = ts->next;
     free(ts);
 }
 
@@ -201,5 +235,6 @@ const struct crt_ops txns_ops = {
     .loaded = on_loaded,
     .request = txns_request,
     .let_go = on_let_go,
+    .image = on_image,
     .destroy = on_destroy,
 };

@@ -24,24 +24,35 @@
 #include "engine/coord/runtime/runtime.h"
 #include "engine/coord/txn/entry.h"
 
-enum { TXN_SPARE_PIDS = 64 };
-
 struct txns;
 struct txn_finish; // finish.c
 
-struct txn_entry {
-    UT_hash_handle hh; // by id
-    struct txns *of;
-    char *id; // terminated
-    uint32_t id_len;
-    coord_mark mark;
-    struct txn_meta m;
+// What an id needs from its transaction's first partition until the end, and until the requests held for that have gone on.
+struct txn_work {
+    struct txn_entry *e;
     uint64_t ticket;
-    struct coord_timer timer;  // the transaction's timeout, or the id's expiry
+    struct coord_timer timeout;
     struct coord_timer wake;   // goes through what is held
     struct list_node held;     // struct coord_req.node
     struct txn_finish *finish; // while undecided: its markers
 };
+
+// Small, because most are idle: Flink leaves one behind for each subtask and checkpoint.
+struct txn_entry {
+    UT_hash_handle hh; // by id
+    struct txns *of;
+    coord_mark mark;
+    struct txn_meta m;
+    struct txn_work *work; // NULL: idle
+    struct list_node idle; // on of->idle
+    int64_t idle_since_ms; // monotonic; negative if that was before the clock began
+    char id[];             // terminated
+};
+
+static inline struct kp_str txn_id(const struct txn_entry *e)
+{
+    return (struct kp_str){e->id, (int32_t)e->hh.keylen};
+}
 
 // What the partitions of a reactor share.
 struct txns_env {
@@ -56,10 +67,10 @@ struct txns_env {
     // operation. finish_drop: the entry goes away, and nobody wants to hear of it.
     void (*finish)(struct txns_env *env, struct txn_entry *e);
     void (*finish_drop)(struct txn_finish *f);
-    uint64_t memory,
-        memory_max; // bytes, about, of all ids; at the most no further one is let in. 0: no limit
-    int64_t spare[TXN_SPARE_PIDS]; // producer ids that came with requests and were not needed
-    uint32_t spare_n;
+    struct txns *partitions;    // a list by ->next
+    uint64_t memory, elsewhere; // bytes, about, of this reactor's ids, and of those of the other reactors
+    uint64_t memory_max;        // of both together: runtime/limits.h keeps it up to date. 0: no limit
+    uint64_t count, evicted, refused; // ids
 };
 
 struct txns {
@@ -67,6 +78,9 @@ struct txns {
     struct txns_env *env;
     struct crt_part *part;   // NULL in unit tests
     struct txn_entry *table; // hash by id
+    struct txns *next;
+    struct list_node idle;     // struct txn_entry, the longest idle first
+    struct coord_timer expiry; // of the first of them
     uint64_t last_ticket;
     // of markers: this partition's leader epoch, or above it when a log has seen a higher one
     int32_t coordinator_epoch;
@@ -88,13 +102,22 @@ void txns_finished(struct txns *ts, struct txn_entry *e);
 // Notes what an answer has to wait for. NULL: no such id.
 struct txn_entry *txns_find(struct txns *ts, struct kp_str id);
 struct txn_entry *txns_make(struct txns *ts, struct kp_str id, int64_t pid);
+uint64_t txns_cost(struct kp_str id);  // bytes of an entry
 void txns_forget(struct txn_entry *e); // e is gone
+void txns_settle(struct txn_entry *e); // it becomes idle, if its transaction has ended and nothing is held
 void txns_emit(struct txn_entry *e);   // its record
 void txns_emit_gone(struct txn_entry *e);
 // After a change: its record, its timers, its markers.
 void txns_changed(struct txn_entry *e);
 int64_t txns_now(const struct txns *ts);
 int8_t txns_version(const struct txns *ts); // the finalized transaction.version
+// idle.c
+// The entry goes to the end of the idle ones.
+void txns_idle(struct txn_entry *e, int64_t for_ms);
+void txns_expiry_arm(struct txns *ts);
+void txns_expire(struct coord_timer *t, void *co);
+// Whether a new id may be made; at the limit idle ones are forgotten for it.
+bool txns_make_room(struct txns *ts, struct kp_str id);
 // records.c
 int txns_replay(void *co, const struct coord_record *r);
 // requests.c

@@ -299,6 +299,38 @@ static void deleted_topic(void **s)
     t_free(t);
 }
 
+// Too many offsets for one operation. Until its step no group is shown them, though the topic exists again.
+static void deleted_topic_of_many_groups(void **s)
+{
+    enum { GROUPS = 60, PARTITIONS = 50 };
+    struct t_group *t = t_new();
+    const struct offset_value v = {.offset = 5, .commit_ms = t->wall, .expire_ms = -1};
+    char name[16];
+    for (int i = 0; i < GROUPS * PARTITIONS; i++) {
+        snprintf(name, sizeof(name), "g%d", i / PARTITIONS);
+        offsets_put(t->gs, groups_make(t->gs, kp_str_of(name)), KP_STR_LIT("t"), i % PARTITIONS, -1, -1, &v,
+                    KP_STR_NULL);
+    }
+    t->topic_parts = 0;
+    t_begin(t);
+    groups_ops.image(t->gs);
+    t_end(t);
+    assert_in_range(t->log_n, 1, GROUPS * PARTITIONS - 1);
+    t->topic_parts = PARTITIONS;
+    assert_int_equal(t_offset(t, "g0", "t", 0), -1);
+    struct kp_offset_fetch_request_offset_fetch_request_group all = {.member_epoch = -1, .topics_n = -1};
+    assert_int_equal(t_ask(t, 9, 9, name, &all)->error, KERR_COORDINATOR_LOAD_IN_PROGRESS);
+    t->x.backlog = 1 << 20; // the disk is behind
+    t_pass(t, 100);
+    assert_int_not_equal(t->env.count, 0);
+    t->x.backlog = 0;
+    t_pass(t, 100);
+    assert_int_equal(t->log_n, GROUPS * PARTITIONS);
+    assert_int_equal(t->env.count, 0);
+    assert_int_equal(t_commit(t, name, "", -1, 6), 0);
+    t_free(t);
+}
+
 // ---- transactions ------------------------------------------------------------------------------------------------------------
 static void txn_end(struct t_group *t, int64_t pid, bool commit)
 {
@@ -385,6 +417,7 @@ int main(void)
         cmocka_unit_test(expiry),
         cmocka_unit_test(a_sweep_meets_many),
         cmocka_unit_test(deleted_topic),
+        cmocka_unit_test(deleted_topic_of_many_groups),
         cmocka_unit_test(transactions),
         cmocka_unit_test(broken_records),
         cmocka_unit_test(last_offset_deleted),

@@ -161,13 +161,13 @@ static void parts(void **state)
     assert_int_equal(txn_verify(&m, &c, topic, 2), KERR_TRANSACTION_ABORTABLE);
     assert_int_equal(txn_verify(&m, &old, topic, 1), KERR_PRODUCER_FENCED);
     assert_int_equal(txn_verify(&m, &other, topic, 1), KERR_INVALID_PRODUCER_ID_MAPPING);
-    txn_fence(&m, 1, FRESH, 300);
+    txn_fence(&m, 1, 300);
     assert_int_equal(m.epoch, 5);
     assert_int_equal(m.last_epoch, -1);
     assert_int_equal(txn_verify(&m, &c, topic, 1), KERR_CONCURRENT_TRANSACTIONS);
     txn_complete(&m, 300);
     assert_true(txn_add(&m, topic, 5, 2, 400));
-    txn_fence(&m, 2, FRESH, 400);
+    txn_fence(&m, 2, 400);
     assert_int_equal(m.epoch, 6); // raised once, too
     assert_int_equal(m.last_epoch, 5);
     txn_free(&m);

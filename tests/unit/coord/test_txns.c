@@ -9,13 +9,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/log.h"
+#include "engine/base/rand.h"
 #include "engine/coord/txn/txns.h"
 #include "proto/gen/all.h"
 
 typedef struct kp_add_partitions_to_txn_request_add_partitions_to_txn_transaction add_request;
 typedef struct kp_add_partitions_to_txn_request_add_partitions_to_txn_topic add_topic;
 
-enum { ASKS = 64, LOG = 256 };
+enum { ASKS = 512, LOG = 2048 };
 enum { INIT = 22, ADD = 24, END = 26, DESCRIBE = 65 };
 
 struct question {
@@ -53,7 +55,7 @@ static int16_t feature(struct reactor *r, const char *name)
 static void finish(struct txns_env *env, struct txn_entry *e)
 {
     now->marking = e;
-    e->finish = (struct txn_finish *)e;
+    e->work->finish = (struct txn_finish *)e;
     now->finishes++;
 }
 static void finish_drop(struct txn_finish *f)
@@ -342,6 +344,30 @@ static void the_last_epoch(void **s)
     rig_down(t);
 }
 
+// KAFKA-20090. No request has brought a producer id when the timeout comes.
+static void a_timeout_at_the_last_epoch(void **s)
+{
+    struct rig *t = rig_up(2);
+    struct txn_claim c = inited(ask(t, INIT, -1, -1, 0));
+    t->ts->table->m.epoch = c.epoch = TXN_LAST_EPOCH;
+    answered(ask(t, ADD, c.pid, c.epoch, 1), 0);
+    pass(t, 5001);
+    marked(t);
+    answered(ask(t, END, c.pid, c.epoch, 1), KERR_TRANSACTION_ABORTABLE);
+    const struct kp_end_txn_response *r = ask(t, END, c.pid, c.epoch, 0)->out;
+    assert_int_not_equal(r->producer_id, c.pid);
+    assert_int_equal(r->producer_epoch, 0);
+    unload(t);
+    load(t);
+    const struct kp_end_txn_response *again = ask(t, END, c.pid, c.epoch, 0)->out;
+    assert_int_equal(again->producer_id, r->producer_id);
+    answered(ask(t, ADD, r->producer_id, 0, 1), 0);
+    answered(ask(t, END, r->producer_id, 0, 1), 0);
+    marked(t);
+    answered(ask(t, END, r->producer_id, 0, 1), 0); // the commit's retry
+    rig_down(t);
+}
+
 // A record that is larger than a batch should be, by its id or by what it listed before the limit fell, is written all the same.
 static void large_records(void **s)
 {
@@ -358,7 +384,7 @@ static void large_records(void **s)
     begin(t);
     txns_ops.request(t->ts, &a->q);
     assert_int_equal(t->x.sink.n, 1);
-    assert_true(t->x.sink.split || coord_fits(&t->x)); // as the runtime asks
+    assert_true(t->x.sink.split); // as the runtime asks
     assert_int_equal(inited(&a->q).pid, 7);
     t->x.sink.n = 0;
     end(t);
@@ -385,13 +411,91 @@ static void too_many_ids(void **s)
     rig_down(t);
 }
 
+// Against a model: a new id takes the place of the one that has been idle longest, if that was for an hour, or is refused.
+enum { MODEL_IDS = 12, MODEL_ROOM = 6, HOUR_MS = 3600 * 1000 };
+struct model_id {
+    char name[4];
+    bool there, open;
+    int64_t used_ms;
+    struct txn_claim claim;
+};
+
+static bool model_admits(struct model_id *ids, int64_t ms)
+{
+    struct model_id *oldest = NULL;
+    uint32_t n = 0;
+    for (struct model_id *m = ids; m < ids + MODEL_IDS; m++) {
+        n += m->there;
+        if (m->there && !m->open && ms - m->used_ms >= HOUR_MS && (!oldest || m->used_ms < oldest->used_ms))
+            oldest = m;
+    }
+    if (n >= MODEL_ROOM && oldest)
+        oldest->there = false;
+    return n < MODEL_ROOM || oldest;
+}
+
+static void model_step(struct rig *t, struct model_id *ids, struct model_id *m, bool opens)
+{
+    t->id = m->name;
+    if (m->open) {
+        answered(ask(t, END, m->claim.pid, m->claim.epoch, 1), 0);
+        marked(t);
+        m->open = false;
+    } else if (!m->there && !model_admits(ids, t->ms)) {
+        answered(ask(t, INIT, -1, -1, 0), KERR_COORDINATOR_NOT_AVAILABLE);
+    } else {
+        m->claim = inited(ask(t, INIT, -1, -1, 0));
+        m->there = true;
+        m->open = opens;
+        txns_find(t->ts, kp_str_of(m->name))->m.timeout_ms = TXN_NO_TIMEOUT;
+        if (opens)
+            answered(ask(t, ADD, m->claim.pid, m->claim.epoch, 1), 0);
+    }
+    m->used_ms = t->ms;
+}
+
+static void the_longest_idle_id_makes_room(void **s)
+{
+    uint64_t evicted = 0, refused = 0;
+    sl_log_set_level(SL_ERROR);
+    for (uint32_t seed = 1; seed <= 30; seed++) {
+        struct rig *t = rig_up(0);
+        struct model_id ids[MODEL_IDS] = {0};
+        struct sl_rand r;
+        sl_rand_seed(&r, seed);
+        for (int i = 0; i < MODEL_IDS; i++)
+            ids[i].name[0] = (char)('a' + i);
+        t->env.memory_max = MODEL_ROOM * txns_cost(KP_STR_LIT("a"));
+        for (int step = 0; step < 200; step++) {
+            pass(t, 1 + (int64_t)sl_rand_below(&r, HOUR_MS / 3));
+            if (!sl_rand_below(&r, 20)) {
+                unload(t);
+                load(t);
+            }
+            struct model_id *chosen = &ids[sl_rand_below(&r, MODEL_IDS)];
+            model_step(t, ids, chosen, !sl_rand_below(&r, 3));
+            for (const struct model_id *m = ids; m < ids + MODEL_IDS; m++)
+                assert_int_equal(txns_find(t->ts, kp_str_of(m->name)) != NULL, m->there);
+        }
+        evicted += t->env.evicted;
+        refused += t->env.refused;
+        rig_down(t);
+    }
+    assert_true(evicted > 100 && refused > 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(held_until_marked), cmocka_unit_test(another_instance),
-        cmocka_unit_test(out_of_time),       cmocka_unit_test(loaded_undecided),
-        cmocka_unit_test(the_last_epoch),    cmocka_unit_test(large_records),
+        cmocka_unit_test(held_until_marked),
+        cmocka_unit_test(another_instance),
+        cmocka_unit_test(out_of_time),
+        cmocka_unit_test(loaded_undecided),
+        cmocka_unit_test(the_last_epoch),
+        cmocka_unit_test(large_records),
         cmocka_unit_test(too_many_ids),
+        cmocka_unit_test(a_timeout_at_the_last_epoch),
+        cmocka_unit_test(the_longest_idle_id_makes_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,121 @@
+// Idle transactional ids: they expire after transactional.id.expiration.ms, or earlier when new ids need their memory.
+//
+// The producer of a forgotten id gets INVALID_PRODUCER_ID_MAPPING, which is fatal. So an id with a transaction is never evicted,
+// nor a recent one: Flink repeats the commits of its last checkpoint when it restores a job.
+#include "engine/coord/txn/txns.h"
+
+#include "engine/base/log.h"
+
+#include <inttypes.h>
+
+enum { IDS_A_STEP = 256, BACKLOG_PAUSE_MS = 5 };
+
+static int64_t setting(const struct txns *ts, enum cfg_key key)
+{
+    return cfg_int(coord_config(ts->env->topics, ts->env->r, ts->env->cfg), key);
+}
+
+static int64_t now_ms(const struct txns *ts)
+{
+    return (int64_t)(ts->x->now_ns / 1000000);
+}
+
+static struct txn_entry *longest_idle(const struct txns *ts)
+{
+    struct list_node *n = list_first(&ts->idle);
+    return n ? list_entry(n, struct txn_entry, idle) : NULL;
+}
+
+static void drop(void *co, void *entry)
+{
+    txns_emit_gone(entry);
+    txns_forget(entry);
+}
+
+// ---- expiration ---------------------------------------------------------------------------------------------------------
+void txns_idle(struct txn_entry *e, int64_t for_ms)
+{
+    list_remove(&e->idle);
+    list_push_back(&e->of->idle, &e->idle);
+    e->idle_since_ms = now_ms(e->of) - for_ms;
+}
+
+void txns_expiry_arm(struct txns *ts)
+{
+    const struct txn_entry *e = longest_idle(ts);
+    if (e)
+        coord_timer_set(ts->x, &ts->expiry,
+                        e->idle_since_ms + setting(ts, CFG_TRANSACTIONAL_ID_EXPIRATION_MS) - now_ms(ts));
+}
+
+void txns_expire(struct coord_timer *t, void *co)
+{
+    struct txns *ts = co;
+    int64_t expired = now_ms(ts) - setting(ts, CFG_TRANSACTIONAL_ID_EXPIRATION_MS);
+    struct txn_entry *e;
+    if (coord_backlogged(ts->x)) {
+        coord_timer_set(ts->x, t, BACKLOG_PAUSE_MS);
+        return;
+    }
+    for (int n = 0; n < IDS_A_STEP && (e = longest_idle(ts)) && e->idle_since_ms <= expired; n++)
+        drop(ts, e);
+    txns_expiry_arm(ts);
+}
+
+// ---- eviction -----------------------------------------------------------------------------------------------------------
+static uint64_t used(const struct txns_env *env)
+{
+    return env->memory + env->elsewhere;
+}
+
+// The longest idle id among this reactor's partitions that can write, unless it is a recent one.
+static struct txn_entry *victim(const struct txns *asker)
+{
+    struct txn_entry *oldest = NULL;
+    for (const struct txns *ts = asker->env->partitions; ts; ts = ts->next) {
+        const struct crt_part *p = ts->part;
+        struct txn_entry *e =
+            !p || (p->state == CRT_ACTIVE && !p->too_few && !p->held) ? longest_idle(ts) : NULL;
+        if (e && (!oldest || e->idle_since_ms < oldest->idle_since_ms))
+            oldest = e;
+    }
+    int64_t recent = now_ms(asker) - setting(asker, CFG_SLUICE_TRANSACTIONAL_ID_MIN_IDLE_MS);
+    return oldest && oldest->idle_since_ms <= recent ? oldest : NULL;
+}
+
+static void evict(struct txns *asker, struct txn_entry *e)
+{
+    struct txns_env *env = asker->env;
+    SL_LOG_EVERY(60000, SL_WARN, "coord",
+                 "a transactional id is forgotten early to make room: transactional.id=%s idle_ms=%" PRId64
+                 " limit=%" PRIu64 "; raise sluice.transactional.ids.max.bytes or lower "
+                 "transactional.id.expiration.ms, which needs no restart",
+                 e->id, now_ms(asker) - e->idle_since_ms, env->memory_max);
+    env->evicted++;
+    if (e->of == asker)
+        drop(asker, e);
+    else
+        crt_call(e->of->part, drop, e);
+}
+
+bool txns_make_room(struct txns *ts, struct kp_str id)
+{
+    struct txns_env *env = ts->env;
+    uint64_t before = env->memory, need = txns_cost(id);
+    struct txn_entry *e;
+    if (!env->memory_max)
+        return true;
+    // Up to twice what is needed, so that a lowered limit is reached in time.
+    while (used(env) >= env->memory_max && before - env->memory < 2 * need && (e = victim(ts)))
+        evict(ts, e);
+    if (used(env) < env->memory_max || before - env->memory >= need)
+        return true;
+    env->refused++;
+    SL_LOG_EVERY(10000, SL_ERROR, "coord",
+                 "new transactional ids are refused, since none has been idle for "
+                 "sluice.transactional.id.min.idle.ms: "
+                 "bytes=%" PRIu64 " limit=%" PRIu64
+                 "; raise sluice.transactional.ids.max.bytes, which needs no restart",
+                 used(env), env->memory_max);
+    return false;
+}
