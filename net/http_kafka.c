@@ -90,6 +90,7 @@ static uint32_t count_parts(const struct overview *o, enum kafka_metric id)
              : id == KAFKA_UNDER_REPLICATED   ? ours && p->isr < p->replicas
              : id == KAFKA_UNDER_MIN_ISR      ? ours && p->isr < p->min_isr
              : id == KAFKA_AT_MIN_ISR         ? ours && p->isr == p->min_isr
+             : id == KAFKA_LATE_TRANSACTIONS  ? ours && p->late
              : id == KAFKA_OFFLINE_PARTITIONS ? p->leader < 0
                                               : 1;
     }
@@ -168,6 +169,8 @@ static double of_part(const struct overview_part *p, enum kafka_metric id)
         return (double)p->durable_end;
     case KAFKA_PART_AT_RISK:
         return (double)p->at_risk;
+    case KAFKA_PART_STABLE_LAG:
+        return (double)(p->high_watermark - p->last_stable);
     case KAFKA_PART_LEADER:
         return p->leader;
     case KAFKA_PART_PREFERRED:
@@ -224,7 +227,8 @@ static void parts(struct page *p)
     // Dashboards add up what all brokers say: the rest is its leader's to tell.
     bool of_replica = p->id == KAFKA_PART_SIZE || p->id == KAFKA_PART_DURABLE || p->id == KAFKA_PART_AT_RISK;
     // Only a shard knows ends and sizes: nothing is said of what is offline.
-    bool of_shard = of_replica || p->id == KAFKA_PART_END || p->id == KAFKA_PART_BEGIN;
+    bool of_shard =
+        of_replica || p->id == KAFKA_PART_END || p->id == KAFKA_PART_BEGIN || p->id == KAFKA_PART_STABLE_LAG;
     for (uint32_t i = 0; i < p->o->parts_n && p->parts; i++) {
         const struct overview_part *x = &p->o->parts[i];
         const struct overview_topic *t = &p->o->topics[x->topic];
@@ -259,7 +263,7 @@ static void group_topics(struct page *p)
 static void group_parts(struct page *p)
 {
     const struct overview *o = p->o;
-    for (uint32_t i = 0; i < o->groups_n && p->parts; i++) {
+    for (uint32_t i = 0; i < o->groups_n && p->parts && !o->offsets_summed; i++) {
         const struct overview_group *g = &o->groups[i];
         for (uint32_t k = g->first; k < g->first + g->n; k++) {
             const struct overview_part *x = &o->parts[o->offsets[k].part];

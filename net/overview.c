@@ -6,9 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/vec.h"
 #include "engine/coord/runtime/coord.h"
 #include "engine/io/fiber.h"
 #include "engine/io/space.h"
+
+enum {
+    LATE_MARGIN_MS = 5 * 60 * 1000, // Kafka's
+    OFFSETS_A_PARTITION = 100,      // for each of sluice.metrics.partitions.max
+};
 
 static void breathe(struct net *n)
 {
@@ -235,6 +241,8 @@ static void take_described(struct overview *o, const struct shard_ask *a)
         p->high_watermark = d->ends.high_watermark;
         p->size = d->size;
         p->durable_end = d->ends.durable_end;
+        p->last_stable = d->ends.last_stable;
+        p->late = d->oldest_txn_ms > 0 && d->oldest_txn_ms < o->late_before_ms;
         p->at_risk = d->at_risk;
         p->use = d->use;
         o->max_lag = SL_MAX(o->max_lag, d->lag);
@@ -290,22 +298,40 @@ static struct shard_time_part *time_of(const struct overview_times *t, const str
     return t->n ? bsearch(key, t->v, t->n, sizeof(*t->v), by_record) : NULL;
 }
 
-// What groups have not read, each record once, with the times that are known.
-static int times_wanted(struct overview *o, const struct overview_times *known, struct overview_times *out)
+// The first offset from `i` on, and before `end`, whose time is wanted; *next is where to go on. NULL: there is none up to *next.
+static const struct overview_offset *timed(const struct overview *o, uint32_t i, uint32_t end, uint32_t *next)
 {
-    uint32_t k = 0;
-    out->v = calloc(o->offsets_n + 1, sizeof(*out->v));
-    if (!out->v)
-        return -ENOMEM;
-    for (uint32_t i = 0; i < o->offsets_n; i++) {
-        const struct overview_part *p = &o->parts[o->offsets[i].part];
-        if (o->offsets[i].lag > 0)
+    const struct overview_offset *worst = &o->offsets[i];
+    uint32_t topic = o->parts[worst->part].topic;
+    for (i++; o->offsets_summed && i < end && o->parts[o->offsets[i].part].topic == topic; i++)
+        if (o->offsets[i].lag > worst->lag)
+            worst = &o->offsets[i];
+    *next = i;
+    return worst->lag > 0 ? worst : NULL;
+}
+
+// What groups have not read, each record once, with the times that are known.
+static int times_wanted(struct net *n, struct overview *o, const struct overview_times *known,
+                        struct overview_times *out)
+{
+    uint32_t k = 0, cap = 0;
+    for (const struct overview_group *g = o->groups; g < o->groups + o->groups_n; g++) {
+        for (uint32_t i = g->first; i < g->first + g->n;) {
+            const struct overview_offset *f = timed(o, i, g->first + g->n, &i);
+            if (!f)
+                continue;
+            if (!VEC_ROOM(out->v, out->n, cap))
+                return -ENOMEM;
+            const struct overview_part *p = &o->parts[f->part];
             out->v[out->n++] = (struct shard_time_part){.topic_id = o->topics[p->topic].id,
                                                         .partition = p->index,
-                                                        .offset = o->offsets[i].offset,
+                                                        .offset = f->offset,
                                                         .timestamp = -1};
+        }
+        breathe(n);
     }
-    qsort(out->v, out->n, sizeof(*out->v), by_record);
+    if (out->n)
+        qsort(out->v, out->n, sizeof(*out->v), by_record);
     for (uint32_t i = 0; i < out->n; i++)
         if (!k || by_record(&out->v[k - 1], &out->v[i]))
             out->v[k++] = out->v[i];
@@ -357,16 +383,18 @@ static int gather_lag(struct net *n, struct overview_times *known, struct overvi
         struct overview_offset *f = &o->offsets[i];
         const struct overview_part *p = &o->parts[f->part];
         f->lag = p->end_known && f->offset >= 0 ? SL_MAX(p->high_watermark - f->offset, (int64_t)0) : 0;
+        breathe(n);
     }
-    int rc = times_wanted(o, known, &t);
+    int rc = times_wanted(n, o, known, &t);
     rc = rc ? rc : times_ask(n, o, &t);
     for (uint32_t i = 0; i < o->offsets_n && !rc; i++) {
         struct overview_offset *f = &o->offsets[i];
         const struct overview_part *p = &o->parts[f->part];
         const struct shard_time_part key = {
             .topic_id = o->topics[p->topic].id, .partition = p->index, .offset = f->offset};
-        if (f->lag > 0)
-            f->since_ms = time_of(&t, &key)->timestamp;
+        const struct shard_time_part *time = f->lag > 0 ? time_of(&t, &key) : NULL;
+        if (time)
+            f->since_ms = time->timestamp;
         breathe(n);
     }
     free(known->v);
@@ -378,11 +406,14 @@ int overview_gather(struct net *n, struct overview_times *known, struct overview
 {
     const struct meta_image *img = net_image(n);
     *o = (struct overview){.now_ms = reactor_wall_ms(n->r)};
+    o->late_before_ms = o->now_ms - cfg_int(n->cfg.cfg, CFG_TRANSACTION_MAX_TIMEOUT_MS) - LATE_MARGIN_MS;
     arena_init(&o->arena, 0);
     int rc = img ? take_image(o, img) : -EAGAIN;
     if (!cfg_is_broker(n->cfg.cfg)) // it has no shards or coordinators to ask
         return rc;
     rc = rc ? rc : gather_groups(n, o);
+    o->offsets_summed =
+        o->offsets_n > cfg_int(n->cfg.cfg, CFG_SLUICE_METRICS_PARTITIONS_MAX) * OFFSETS_A_PARTITION;
     rc = rc ? rc : gather_parts(n, o);
     if (!rc && cfg_clustered(n->cfg.cfg))
         rc = overview_ends_elsewhere(n, o);

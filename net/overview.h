@@ -20,7 +20,8 @@ struct overview_part {
     uint32_t replicas, isr, min_isr;
     bool preferred, here; // here: a shard has told the rest
     bool end_known;       // that, or its leader has told high_watermark
-    int64_t log_start, high_watermark, durable_end;
+    bool late;            // its oldest open transaction should have been aborted long ago
+    int64_t log_start, high_watermark, durable_end, last_stable;
     uint64_t size, at_risk;
     struct shard_use use;
 };
@@ -48,6 +49,9 @@ struct overview {
     int64_t max_lag; // records, of the partitions that this broker follows
     struct arena arena;
     int64_t now_ms;
+    int64_t late_before_ms; // a transaction without a record since then hangs
+    // There are too many offsets for a line each. Of a group's topic only the one with the greatest lag has its since_ms.
+    bool offsets_summed;
     int32_t node_id, controller_id;
     uint32_t offline_dirs;
     struct overview_node *nodes;

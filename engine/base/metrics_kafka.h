@@ -35,6 +35,8 @@
     X(PART_DURABLE, "sluice_partition_durable_offset", PART, GAUGE, "Records below it are synced on this broker") \
     X(PART_AT_RISK, "sluice_partition_at_risk_bytes", PART, GAUGE, \
       "Bytes that were acknowledged and are not synced here yet; 0 without `write.caching`") \
+    X(PART_STABLE_LAG, "kafka_cluster_partition_laststableoffsetlag", PART, GAUGE, \
+      "Records that `read_committed` consumers cannot read yet, because a transaction is open") \
     X(GROUP_MEMBERS, "kafka_consumergroup_members", GROUP, GAUGE, "Members of the group") \
     X(GROUP_OFFSET, "kafka_consumergroup_current_offset", GROUP_PART, GAUGE, "The offset that the group committed") \
     X(GROUP_LAG, "kafka_consumergroup_lag", GROUP_PART, GAUGE, "Records behind it") \
@@ -62,6 +64,8 @@
       "Partitions that it leads with fewer replicas in sync than min.insync.replicas") \
     X(AT_MIN_ISR, "kafka_server_replicamanager_atminisrpartitioncount", BROKER, GAUGE, \
       "Partitions that it leads with just as many") \
+    X(LATE_TRANSACTIONS, "kafka_server_replicamanager_partitionswithlatetransactionscount", BROKER, GAUGE, \
+      "Partitions that it leads with a hanging transaction: no record for `transaction.max.timeout.ms` and five minutes") \
     X(ISR_SHRINKS, "kafka_server_replicamanager_isrshrinks_total", BROKER, COUNTER, \
       "Followers of its partitions that fell out of sync") \
     X(ISR_EXPANDS, "kafka_server_replicamanager_isrexpands_total", BROKER, COUNTER, \

@@ -224,6 +224,7 @@ void query_describe(struct shard *s, struct asker from, struct shard_describe *q
         o->size = log_size_bytes(p->log);
         o->at_risk = log_at_risk_bytes(p->log);
         o->use = p->use;
+        o->oldest_txn_ms = producer_state_oldest_txn_timestamp(log_producers(p->log));
         bool lags = p->replica && p->replica->role == REPLICA_FOLLOWS && p->replicated > o->ends.appended_end;
         o->lag = lags ? p->replicated - o->ends.appended_end : 0;
     }

@@ -308,7 +308,8 @@ struct shard_describe_part {
     struct log_ends ends;
     uint64_t size, at_risk; // bytes
     struct shard_use use;
-    int64_t lag; // of a follower: records that it lacks below its leader's high watermark
+    int64_t lag;           // of a follower: records that it lacks below its leader's high watermark
+    int64_t oldest_txn_ms; // when the producer of the oldest open transaction last wrote; -1: none is open
 };
 struct shard_describe {
     struct shard_describe_part *parts;
