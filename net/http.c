@@ -442,7 +442,7 @@ int http_listen(struct net *n, char *err, size_t cap)
     if (!h)
         return -ENOMEM;
     h->net = n;
-    h->series.limit = (size_t)cfg_int(n->cfg.cfg, CFG_SLUICE_POOL_BYTES) / 16;
+    h->series.limit = pushed_limit(n->cfg.cfg);
     list_init(&h->conns);
     fiber_mutex_init(&h->looking);
     io_sock socks[NET_DOORS];

@@ -266,6 +266,11 @@ static int64_t connections_max(const struct net_limits *l, const struct config *
     return SL_MIN(cfg_int(cfg, CFG_MAX_CONNECTIONS), (int64_t)l->total_max);
 }
 
+uint64_t net_limits_max(const struct net_limits *l, const struct config *cfg)
+{
+    return (uint64_t)connections_max(l, cfg);
+}
+
 static enum net_admit enter(struct net_limits *l, const struct config *cfg, const char *peer,
                             const struct cfg_listener *listener, uint64_t now, bool *counted, uint64_t *until)
 {
@@ -338,14 +343,14 @@ void net_limits_unhold(struct net_limits *l)
 }
 
 // ---- the rate of one address -----------------------------------------------------------------------------------------------------
-// Those whose last connection no window has any more go, before there are too many.
+// Those whose last connection no window has any more go, before there are too many; an eighth at least, so that this is rare.
 static void comers_trim(struct net_limits *l, uint64_t now)
 {
     struct comer *c, *next;
     uint64_t all = l->rate_wait_max * (uint64_t)cfg_int(l->cfg, CFG_QUOTA_WINDOW_NUM);
     HASH_ITER(hh, l->comers, c, next)
     {
-        if (now - c->used > all || HASH_COUNT(l->comers) >= COMERS_MAX)
+        if (now - c->used > all || HASH_COUNT(l->comers) >= COMERS_MAX - COMERS_MAX / 8)
             comer_free(l, c);
     }
 }

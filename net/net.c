@@ -97,6 +97,7 @@ static void net_tick(struct timer *t)
     if (n->cfg.census)
         census_tick(n);
     renew_tick(n);
+    gauges_tick(n);
     list_foreach_safe(node, &n->conns)
     {
         struct conn *c = list_entry(node, struct conn, node);

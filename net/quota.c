@@ -11,6 +11,7 @@
 enum { KINDS = META_QUOTA_REQUEST + 1, BUDGETS_MAX = 20000, IDLE_S = 3600 };
 #define MS       1000000ull
 #define SHARE_NS (100 * MS)
+#define TRIM_NS  (60000 * MS)
 
 // What shares a quota: "u<length of the name>:<user>" and "c<client id>", each if the quota's entity has it, with its NUL. The
 // length keeps user "a" with client "cb" apart from user "ac" with client "b".
@@ -24,6 +25,7 @@ struct budget {
 };
 struct quotas {
     struct budget *budgets; // in the order of their making
+    uint64_t trimmed_at;
     struct timer share;
     bool armed;
     uint32_t told; // messages under way
@@ -49,15 +51,26 @@ static void budget_free(struct quotas *q, struct budget *b)
     free(b);
 }
 
-// Those that nobody used for long go; beyond the limit, the oldest.
-static void make_room(struct quotas *q, uint64_t now)
+// Those that nobody used for long go; then the oldest, until `most` are left.
+static void trim(struct quotas *q, uint64_t now, uint32_t most)
 {
     struct budget *b, *next;
     HASH_ITER(hh, q->budgets, b, next)
     {
-        if (now - b->used > IDLE_S * 1000 * MS || HASH_COUNT(q->budgets) >= BUDGETS_MAX)
+        if (now - b->used > IDLE_S * 1000 * MS)
             budget_free(q, b);
     }
+    while (HASH_COUNT(q->budgets) > most)
+        budget_free(q, q->budgets);
+    q->trimmed_at = now;
+}
+
+struct limit_use quota_entities(struct net *n)
+{
+    struct quotas *q = n->quotas;
+    if (q && reactor_now(n->r) - q->trimmed_at > TRIM_NS)
+        trim(q, reactor_now(n->r), BUDGETS_MAX);
+    return (struct limit_use){q ? HASH_COUNT(q->budgets) : 0, BUDGETS_MAX};
 }
 
 static struct budget *budget_get(struct quotas *q, const char *key, uint32_t len)
@@ -67,7 +80,7 @@ static struct budget *budget_get(struct quotas *q, const char *key, uint32_t len
     HASH_FIND(hh, q->budgets, key, len, b);
     if (!b) {
         if (HASH_COUNT(q->budgets) >= BUDGETS_MAX)
-            make_room(q, now);
+            trim(q, now, BUDGETS_MAX - BUDGETS_MAX / 8); // not a scan for each newcomer
         b = calloc(1, sizeof(*b) + len);
         if (!b)
             sl_panic("out of memory for a quota");

@@ -14,6 +14,7 @@
 #ifndef SLUICE_NET_QUOTA_H
 #define SLUICE_NET_QUOTA_H
 
+#include "net/gauges.h"
 #include "engine/meta/meta.h"
 
 struct net;
@@ -42,7 +43,8 @@ void quota_mutated(struct req *r, const struct meta_mutations *q);
 
 // What another service used, or the reply to what this one told. From net_on_msg.
 void quota_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m);
-bool quota_idle(const struct net *n); // nothing told is under way
+bool quota_idle(const struct net *n);           // nothing told is under way
+struct limit_use quota_entities(struct net *n); // that are tracked; idle ones are forgotten
 void quota_destroy(struct net *n);
 
 #endif

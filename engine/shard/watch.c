@@ -48,6 +48,7 @@ static void watch_free(struct shard *s, struct watch *w)
     list_remove(&w->fired_node);
     HASH_DEL(s->watches, w);
     s->watches_n--;
+    reactor_count(s->r, METRIC_USED_WAITING_FETCHES, UINT64_MAX); // -1
     if (w->state == WATCH_READING) {
         w->state = WATCH_DROPPED; // freed when its read ends
         return;
@@ -148,6 +149,9 @@ void watch_register(struct shard *s, uint32_t from, const struct shard_fetch *f)
     }
     HASH_ADD(hh, s->watches, id, sizeof(w->id), w);
     s->watches_n++;
+    reactor_count(s->r, METRIC_USED_WAITING_FETCHES, 1);
+    if (reactor_metrics(s->r))
+        metric_set(reactor_metrics(s->r), METRIC_MAX_WAITING_FETCHES, s->cfg.max_watches);
     watch_arm(s, w, f);
 }
 

@@ -208,6 +208,18 @@ static bool make_room(struct fetch_sessions *fs, bool privileged, uint32_t parts
     return true;
 }
 
+struct limit_use fetch_sessions_use(const struct fetch_sessions *fs, uint64_t now_ms)
+{
+    struct limit_use u = {HASH_COUNT(fs->by_id), fs->cfg.slots};
+    list_foreach(n, &fs->lru)
+    {
+        if (now_ms - list_entry(n, struct fetch_session, lru)->used_ms <= FETCH_SESSION_EVICT_MS)
+            break;
+        u.used--;
+    }
+    return u;
+}
+
 static int32_t fresh_id(struct fetch_sessions *fs)
 {
     int32_t id;

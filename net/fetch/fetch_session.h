@@ -13,6 +13,7 @@
 #include "engine/base/kerr.h"
 #include "engine/base/list.h"
 #include "engine/base/table.h"
+#include "net/gauges.h"
 #include "proto/codec.h"
 
 enum {
@@ -80,6 +81,8 @@ struct fetch_sessions_config {
 struct fetch_sessions *fetch_sessions_create(const struct fetch_sessions_config *cfg);
 void fetch_sessions_free(struct fetch_sessions *fs); // no request may hold a session
 uint32_t fetch_sessions_count(const struct fetch_sessions *fs);
+// Sessions that are idle long enough to make way for any newcomer do not count.
+struct limit_use fetch_sessions_use(const struct fetch_sessions *fs, uint64_t now_ms);
 
 // How a request is to be answered.
 enum fetch_kind { FETCH_SESSIONLESS, FETCH_FULL, FETCH_INCREMENTAL };

@@ -6,14 +6,20 @@
 // These are ordinary requests, which start in order; so a second login needs no machinery of its own. Any other request outside of a
 // session ends the connection. A refusal is answered after connection.failed.authentication.delay.ms, and ends it too.
 //
+// Guessing is limited by address and user name (failures.h). Beyond the rate the outcome of an attempt, good or bad alike, waits for
+// its turn; if there is none, the connection is closed without it.
+//
 // A session is checked when a request starts, not when it is read: what was sent ahead dies with it. At its end a waiting fetch is
 // answered with what it has, and whatever else still waits is cut off a little later. A quiet connection stays, and may log in again.
 #include "net/login/login_private.h"
 
+#include "engine/base/hash.h"
+#include "net/login/failures.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/sasl_authenticate_response.h"
 #include "proto/gen/sasl_handshake_response.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define RENEW_APART_NS (1000 * LOGIN_MS)
@@ -91,17 +97,23 @@ static void cut_delay(struct conn *c)
         timer_set(c->net->r, &c->login->delay, reactor_now(c->net->r));
 }
 
-// Each one is logged: the limit on failures bounds the lines.
+// Each one is logged, until its address fails more often than it may.
 static void note_failure(struct login *g, const char *mechanism, const char *why)
 {
+    static struct sl_log_every beyond_rate;
     struct conn *c = g->conn;
+    uint64_t unlogged = 0;
+    char more[48] = "";
     if (g->failed)
         return;
-    login_failed(c);
     reactor_count(c->net->r, METRIC_LOGINS_FAILED, 1);
-    sl_log(SL_WARN, "login", "failed: %s; host=%s listener=%s mechanism=%s user=%.200s client=%s", why,
+    if (!login_failed(c) && !sl_log_every_due(&beyond_rate, 100, &unlogged))
+        return;
+    if (unlogged)
+        snprintf(more, sizeof(more), " suppressed=%llu", (unsigned long long)unlogged);
+    sl_log(SL_WARN, "login", "failed: %s; host=%s listener=%s mechanism=%s user=%.200s client=%s%s", why,
            c->peer, c->listener->name, mechanism, g->sasl.known ? sbuf_cstr(&g->sasl.user) : "?",
-           g->pending->client);
+           g->pending->client, more);
 }
 
 static void refuse(struct login *g, int16_t error)
@@ -293,10 +305,8 @@ static enum sasl_step check_same(struct login *g)
     return SASL_FAILED;
 }
 
-static void go_on(struct login *g, enum sasl_step step)
+static void respond(struct login *g, enum sasl_step step)
 {
-    if (step == SASL_DONE && !g->conn->logs_in)
-        step = check_same(g);
     if (g->sasl.why) // of OAUTHBEARER a message before the end, which a client need not wait for
         note_failure(g, sasl_name(g->sasl.mechanism), g->sasl.why);
     if (step == SASL_DONE)
@@ -305,6 +315,75 @@ static void go_on(struct login *g, enum sasl_step step)
         answer_message(g, 0);
     else
         refuse(g, KERR_SASL_AUTHENTICATION_FAILED);
+}
+
+// ---- guessing ----------------------------------------------------------------------------------------------------------
+static struct login_source name_of(const struct login *g)
+{
+    return (struct login_source){g->conn->peer, g->conn->listener->name,
+                                 sl_hash64(g->sasl.user.data, g->sasl.user.len, 0) | 1};
+}
+
+static void name_turn_came(struct timer *t)
+{
+    struct login *g = SL_CONTAINER_OF(t, struct login, name_turn);
+    if (g->conn->closing || g->outcome == SASL_DONE)
+        login_failures_give_back(g->conn->net->cfg.failures, name_of(g));
+    if (g->conn->closing)
+        req_respond_none(take_pending(g));
+    else
+        respond(g, g->outcome);
+}
+
+static void cut_name_turn(struct conn *c)
+{
+    if (c->closing)
+        timer_set(c->net->r, &c->login->name_turn, reactor_now(c->net->r));
+}
+
+static void withhold(struct login *g, enum sasl_step outcome, uint64_t wait)
+{
+    struct conn *c = g->conn;
+    SL_LOG_EVERY(
+        10000, SL_WARN, "login",
+        "authentications wait or are closed, since too many have failed (sluice.login.failures.per.ip): "
+        "host=%s listener=%s user=%.200s",
+        c->peer, c->listener->name, g->sasl.known ? sbuf_cstr(&g->sasl.user) : "?");
+    if (wait == LOGIN_NO_TURN) {
+        reactor_count(c->net->r, METRIC_LOGINS_FAILED, 1);
+        (void)login_failed(c);
+        g->phase = LOGIN_REFUSED;
+        req_close(take_pending(g), "too many authentications of its user name have failed");
+        return;
+    }
+    g->pending->body_len = 0;
+    req_keep_body(g->pending);
+    g->outcome = outcome;
+    c->on_close = cut_name_turn;
+    timer_set(c->net->r, &g->name_turn, reactor_now(c->net->r) + wait);
+}
+
+// A token cannot be guessed, and a session that renews itself has proved its name before.
+static bool may_be_guess(const struct login *g, enum sasl_step step)
+{
+    return step != SASL_MORE && g->sasl.mechanism != SASL_OAUTHBEARER && g->sasl.user.len &&
+           (g->conn->logs_in || strcmp(g->conn->user, g->sasl.user.data) != 0);
+}
+
+static void go_on(struct login *g, enum sasl_step step)
+{
+    struct net *n = g->conn->net;
+    bool guess = may_be_guess(g, step);
+    uint64_t wait = guess ? login_failures_turn(n->cfg.failures, name_of(g), reactor_now(n->r)) : 0;
+    if (step == SASL_DONE && !g->conn->logs_in)
+        step = check_same(g);
+    if (wait) {
+        withhold(g, step, wait);
+        return;
+    }
+    if (guess && step != SASL_DONE)
+        (void)login_failures_add(n->cfg.failures, name_of(g), reactor_now(n->r));
+    respond(g, step);
 }
 
 void login_salted(struct login *g)
@@ -341,6 +420,7 @@ void login_sasl_init(struct login *g)
     g->conn->logs_in = g->listener->realm;
     list_init(&g->salting);
     timer_init(&g->delay, delay_over);
+    timer_init(&g->name_turn, name_turn_came);
     timer_init(&g->expiry, expired);
 }
 
@@ -348,6 +428,7 @@ void login_sasl_free(struct login *g)
 {
     list_remove(&g->salting);
     timer_cancel(g->conn->net->r, &g->delay);
+    timer_cancel(g->conn->net->r, &g->name_turn);
     timer_cancel(g->conn->net->r, &g->expiry);
     sasl_server_free(&g->sasl);
     free(g->token);

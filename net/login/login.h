@@ -1,13 +1,14 @@
-// Logins of connections: the limits on strangers, who have not finished TLS and SASL yet (strangers.c), SASL's order of requests and
+// Logins of connections: the limits on strangers, who have not finished TLS and SASL yet (preauth_limits.c), SASL's order of requests and
 // the session that follows (login.c), and passwords that are salted between other work (salter.c).
 //
 // conn->login is NULL on a PLAINTEXT listener, and on an SSL listener after the handshake. All on the connection's reactor.
 #ifndef SLUICE_NET_LOGIN_LOGIN_H
 #define SLUICE_NET_LOGIN_LOGIN_H
 
+#include "net/gauges.h"
 #include "net/net_private.h"
 
-// ---- strangers.c -------------------------------------------------------------------------------------------------------
+// ---- preauth_limits.c -------------------------------------------------------------------------------------------------------
 // Whether the listener has room for another stranger, which it may make. If not, *until is when to ask again.
 bool login_room(struct listener *l, uint64_t *until);
 // A new connection, before anything is read. It may be made to wait, or closed.
@@ -16,8 +17,9 @@ void login_open(struct conn *c, struct listener *l);
 void login_secured(struct conn *c);
 // With conn->login, before frames are taken: whether what was received is within a stranger's limits. False: the connection ends.
 bool login_may_receive(struct conn *c);
-// Its handshake or its login has failed: counts against its address, once.
-void login_failed(struct conn *c);
+// Its handshake or its login has failed: counts against its address, once. False: that fails more often than it may.
+bool login_failed(struct conn *c);
+struct limit_use login_unauthenticated(const struct net *n); // of the fullest listener
 void login_free(struct conn *c);
 
 // ---- login.c -----------------------------------------------------------------------------------------------------------

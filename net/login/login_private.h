@@ -33,13 +33,15 @@ struct login {
     struct list_node salting; // in the salter's line
     uint64_t asked_at;        // when `pending` began
     struct timer delay;
+    struct timer name_turn; // until it fires the outcome is withheld
+    enum sasl_step outcome;
     // the session
     uint64_t ends, renewed_at; // 0: never
     struct timer expiry;
     char *token; // id of its delegation token, or NULL
 };
 
-// strangers.c: it is none any more.
+// preauth_limits.c: it is none any more.
 void login_welcome(struct login *g);
 // login.c
 void login_sasl_init(struct login *g);

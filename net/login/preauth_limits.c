@@ -2,7 +2,8 @@
 //
 // Time: sluice.login.timeout.ms. Number: STRANGERS_MAX on a listener, or a quarter of max.connections; beyond it newcomers wait in the
 // listener's line, and take the places of those that dawdle. Memory: one frame at a time, of sasl.server.max.receive.size at most,
-// and the large ones of all strangers together get a small part of the frame pool. Failures: failures.h.
+// and the large ones of all strangers together get a small part of the frame pool. Failures (failures.h): an
+// address is limited as a whole only while half of those places are taken, since many applications may share it behind NAT.
 #include "net/login/failures.h"
 #include "net/login/login_private.h"
 
@@ -82,13 +83,28 @@ static void patience_over(struct timer *t)
         conn_close(g->conn, "it did not finish its TLS handshake or its login in sluice.login.timeout.ms");
 }
 
+static struct login_source address_of(const struct conn *c)
+{
+    return (struct login_source){.peer = c->peer, .listener = c->listener->name};
+}
+
+struct limit_use login_unauthenticated(const struct net *n)
+{
+    struct limit_use u = {.max = strangers_max(n)};
+    for (uint32_t i = 0; i < n->listeners_n; i++)
+        u.used = SL_MAX(u.used, (uint64_t)n->listeners[i].strangers_n);
+    return u;
+}
+
 void login_open(struct conn *c, struct listener *l)
 {
     struct net *n = c->net;
     if (l->cfg->protocol == CFG_PLAINTEXT)
         return;
     SL_ASSERT(cfg_protocol_sasl(l->cfg->protocol) == (l->realm != NULL));
-    uint64_t now = reactor_now(n->r), wait = login_failures_turn(n->cfg.failures, c->peer, l->cfg->name, now);
+    bool crowded = l->strangers_n >= strangers_max(n) / 2;
+    uint64_t now = reactor_now(n->r),
+             wait = crowded ? login_failures_turn(n->cfg.failures, address_of(c), now) : 0;
     struct login *g = c->login = malloc(sizeof(*g));
     if (!g)
         sl_panic("out of memory for a login");
@@ -101,7 +117,8 @@ void login_open(struct conn *c, struct listener *l)
         return;
     }
     SL_LOG_EVERY(10000, SL_WARN, "login",
-                 "connections from %s to listener %s wait or are closed: too many of its logins failed "
+                 "connections from %s to listener %s wait or are closed: the listener is crowded, and too "
+                 "many of their authentications failed "
                  "(sluice.login.failures.per.ip)",
                  c->peer, l->cfg->name);
     if (wait == LOGIN_NO_TURN) {
@@ -147,27 +164,22 @@ bool login_may_receive(struct conn *c)
     return false;
 }
 
-static void count(const struct login *g, int n)
-{
-    const struct conn *c = g->conn;
-    login_failures_add(c->net->cfg.failures, c->peer, c->listener->name, reactor_now(c->net->r), n);
-}
-
-void login_failed(struct conn *c)
+bool login_failed(struct conn *c)
 {
     struct login *g = c->login;
     if (!g || g->failed)
-        return;
-    if (!g->has_turn)
-        count(g, 1);
+        return false;
+    bool in_rate =
+        g->has_turn || login_failures_add(c->net->cfg.failures, address_of(c), reactor_now(c->net->r));
     g->failed = true;
     g->has_turn = false;
+    return in_rate;
 }
 
 void login_welcome(struct login *g)
 {
     if (g->has_turn)
-        count(g, -1);
+        login_failures_give_back(g->conn->net->cfg.failures, address_of(g->conn));
     g->has_turn = false;
     hold_bytes(g, 0);
     leave_place(g);

@@ -2,10 +2,14 @@
 #include "net/share/share_private.h"
 
 #include "engine/base/duration.h"
+#include "engine/base/memory_plan.h"
 #include "engine/coord/groups/group.h"
 
 #include <ctype.h>
 #include <strings.h>
+
+// Share partitions may take one in MEMORY_PART bytes of the process's memory, PART_BYTES each with its links.
+enum { MEMORY_PART = 32, PART_BYTES = 2048, PARTS_LEAST = 50000, LINKS_A_PART = 4 };
 
 bool share_served(const struct net *n)
 {
@@ -18,8 +22,24 @@ struct share_home *share_home(struct net *n)
     if (!n->share) {
         n->share = must_calloc(1, sizeof(*n->share));
         list_init(&n->share->posts);
+        uint64_t parts =
+            memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / SL_MAX(n->cfg.placement->nets, 1u) / PART_BYTES;
+        n->share->parts_max =
+            (uint32_t)SL_MIN(SL_MAX(parts, (uint64_t)PARTS_LEAST), (uint64_t)UINT32_MAX / LINKS_A_PART);
+        n->share->links_max = n->share->parts_max * LINKS_A_PART;
     }
     return n->share;
+}
+
+struct share_use share_use(const struct net *n)
+{
+    const struct share_home *h = n->share;
+    if (!h)
+        return (struct share_use){0};
+    return (struct share_use){
+        .sessions = {h->sessions_n, (uint64_t)cfg_int(net_config(n), CFG_GROUP_SHARE_MAX_SHARE_SESSIONS)},
+        .parts = {h->parts_n, h->parts_max},
+        .links = {h->links_n, h->links_max}};
 }
 
 // ---- posts -----------------------------------------------------------------------------------------------------------

@@ -23,7 +23,7 @@ static bool link_add(struct share_session *s, const struct api_part_key *key)
     if ((!t || (uint32_t)key->partition >= t->partitions_n) && ++s->unknown > UNKNOWN_MAX)
         return false;
     struct share_part *p =
-        h->links_n < SHARE_LINKS_MAX ? share_part_find(s->group, key, h->parts_n < SHARE_PARTS_MAX) : NULL;
+        h->links_n < h->links_max ? share_part_find(s->group, key, h->parts_n < h->parts_max) : NULL;
     if (!p)
         return false;
     struct share_link *l = must_calloc(1, sizeof(*l));

@@ -3,6 +3,7 @@
 #ifndef SLUICE_NET_SHARE_SHARE_H
 #define SLUICE_NET_SHARE_SHARE_H
 
+#include "net/gauges.h"
 #include "net/net_private.h"
 
 enum { NET_SHARE = MSG_OP(SVC_NET, 220) }; // between net services; a request, replied at once
@@ -31,5 +32,10 @@ void share_conn_gone(struct conn *c);
 void share_stop(struct net *n);
 // Frees memory, also as a tear-down without I/O.
 void share_destroy(struct net *n);
+
+struct share_use {
+    struct limit_use sessions, parts, links; // links: partitions in sessions
+};
+struct share_use share_use(const struct net *n); // zeros until a share group was met
 
 #endif

@@ -11,12 +11,11 @@
 #include "net/share/job.h"
 #include "net/share/state_call.h"
 
-enum { SHARE_PARTS_MAX = 50000, SHARE_LINKS_MAX = 200000 }; // of one home: about 100 MB
-
 struct share_home {
     struct share_group *groups; // hash
     struct list_node posts;     // sent and not replied to
     uint32_t sessions_n, parts_n, links_n;
+    uint32_t parts_max, links_max;
     uint64_t serial; // numbers sessions
 };
 

@@ -1,6 +1,7 @@
 // See pushed.h.
 #include "net/telemetry/pushed.h"
 
+#include "engine/base/memory_plan.h"
 #include "net/http_pages.h"
 
 #include <ctype.h>
@@ -199,4 +200,10 @@ void pushed_print(struct pushed_store *s, struct sbuf *out, void (*breathe)(void
         }
     }
     s->printing = false;
+}
+
+size_t pushed_limit(const struct config *cfg)
+{
+    struct memory_plan plan = memory_plan_of(cfg);
+    return (size_t)SL_MAX(plan.pool / 16, plan.limit / 64);
 }

@@ -5,6 +5,7 @@
 #ifndef SLUICE_NET_TELEMETRY_PUSHED_H
 #define SLUICE_NET_TELEMETRY_PUSHED_H
 
+#include "engine/base/config.h"
 #include "engine/base/sbuf.h"
 #include "engine/base/table.h"
 #include "net/telemetry/otlp.h"
@@ -34,6 +35,9 @@ struct pushed_store {
     uint64_t swept_at;
     bool printing; // nothing is removed meanwhile
 };
+
+// For pushed_store.limit: it follows the memory that the process may have.
+size_t pushed_limit(const struct config *cfg);
 
 // Found or made; NULL: no room. client_id and software count when it is made.
 struct pushed_client *pushed_client(struct pushed_store *s, const struct sl_uuid *id, const char *client_id,

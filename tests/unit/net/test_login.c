@@ -145,37 +145,91 @@ static void a_stranger_earns_no_memory(void **state)
     rig_down(&rig);
 }
 
-static void an_address_fails_at_its_rate(void **state)
+static void a_source_fails_at_its_rate(void **state)
 {
     struct login_failures *f = login_failures_create(10);
+    const struct login_source bad = {"10.0.0.1", "A", 1}, whole = {"10.0.0.1", "A", 0};
     uint32_t tries = 0;
     for (uint64_t now = SEC; now < 101 * SEC; now += MSEC) { // a new connection each ms, however many wait
-        uint64_t wait = login_failures_turn(f, "10.0.0.1", "A", now);
+        uint64_t wait = login_failures_turn(f, bad, now);
         tries += wait != LOGIN_NO_TURN;
         if (!wait)
-            login_failures_add(f, "10.0.0.1", "A", now, 1);
+            login_failures_add(f, bad, now);
+        login_failures_add(f, whole, now);
     }
     assert_in_range(tries, 1100, 1152); // 100 s, the burst, and those that still wait
-    assert_int_equal(login_failures_turn(f, "10.0.0.2", "A", 101 * SEC), 0);
-    assert_int_equal(login_failures_turn(f, "10.0.0.1", "A", 107 * SEC), 0);
+    assert_int_equal(login_failures_turn(f, (struct login_source){"10.0.0.2", "A", 1}, 101 * SEC), 0);
+    assert_int_equal(login_failures_turn(f, (struct login_source){"10.0.0.1", "A", 3}, 101 * SEC), 0);
+    assert_int_equal(login_failures_turn(f, bad, 107 * SEC), 0);
+    assert_int_equal(login_failures_turn(f, whole, 107 * SEC), 0); // however often it failed
     login_failures_destroy(f);
 }
 
-static void who_fails_waits_in_a_place_of_his_own(void **state)
+#define ONE_FAILURE_A_SECOND                                                                                 \
+    "sluice.login.failures.per.ip=1", "connection.failed.authentication.delay.ms=0",                         \
+        "sluice.users=alice=\"right\" bob=\"other\""
+
+static void use_up_failures(void)
 {
-    up(LOGIN_CONFIG("sluice.login.failures.per.ip=1", "connection.failed.authentication.delay.ms=0"));
-    for (int i = 0; i < 50; i++) // a load balancer's checks
-        client_close(client_up(&rig));
     for (int i = 0; i < 11; i++)
         assert_true(client_wait(client_login(client_up(&rig), false), 2, 20 * MSEC));
+}
+
+static struct client *bob_comes(void)
+{
+    struct client *c = client_up(&rig);
+    client_handshake(c, 1, "PLAIN");
+    client_say(c, "\0bob\0other", sizeof("\0bob\0other") - 1);
+    return c;
+}
+
+static void a_name_that_fails_waits_alone(void **state)
+{
+    up(LOGIN_CONFIG(ONE_FAILURE_A_SECOND));
+    for (int i = 0; i < 50; i++) // a load balancer's checks
+        client_close(client_up(&rig));
+    use_up_failures();
     struct client *next = client_login(client_up(&rig), true), *elsewhere = client_new_at(&rig, OTHER_PORT);
     pass(10 * MSEC);
     assert_true(client_wait(client_login(elsewhere, true), 2, 20 * MSEC));
-    assert_false(client_wait(next, 1, 500 * MSEC));
-    for (int i = 0; i < REACTORS; i++)
-        assert_true(rig.nets[i]->listeners[0].armed && !rig.nets[i]->listeners[0].held_n);
+    assert_true(client_wait(bob_comes(), 2, 20 * MSEC));
+    assert_false(client_wait(next, 2, 500 * MSEC));
     assert_true(client_wait(next, 2, SEC));
     assert_true(client_wait(client_login(client_up(&rig), true), 2, 20 * MSEC)); // its turn was given back
+    rig_down(&rig);
+}
+
+// Neither the time of a response nor a closed connection shows whether the password was right.
+static void guesses_beyond_the_rate_learn_nothing(void **state)
+{
+    up(LOGIN_CONFIG(ONE_FAILURE_A_SECOND));
+    use_up_failures();
+    struct client *waiting[5];
+    for (size_t i = 0; i < SL_ARRAY_LEN(waiting); i++)
+        assert_false(client_wait(waiting[i] = client_login(client_up(&rig), i % 2), 2, 10 * MSEC));
+    for (int right = 0; right < 2; right++) {
+        struct client *c = client_login(client_up(&rig), right);
+        assert_true(client_wait_end(c, 20 * MSEC));
+        assert_int_equal(c->frames, 1);
+    }
+    assert_true(client_wait(bob_comes(), 2, 20 * MSEC));
+    client_close(waiting[3]);
+    assert_false(client_wait(waiting[4], 2, 4 * SEC));
+    assert_true(client_wait(waiting[4], 2, 2 * SEC));
+    assert_true(client_wait(client_login(client_up(&rig), true), 2, 5 * SEC));
+    rig_down(&rig);
+}
+
+static void an_address_waits_only_at_a_crowded_listener(void **state)
+{
+    up(LOGIN_CONFIG(ONE_FAILURE_A_SECOND, "max.connections=160"));
+    use_up_failures();
+    assert_true(client_wait(bob_comes(), 2, 20 * MSEC));
+    for (int i = 0; i < 40; i++) // silent ones
+        client_up(&rig);
+    assert_false(client_wait(bob_comes(), 2, 500 * MSEC));
+    pass(20 * SEC);
+    assert_true(client_wait(bob_comes(), 2, 20 * MSEC));
     rig_down(&rig);
 }
 
@@ -273,8 +327,10 @@ int main(void)
         cmocka_unit_test(a_listener_has_limits_of_its_own),
         cmocka_unit_test(strangers_get_little_memory),
         cmocka_unit_test(a_stranger_earns_no_memory),
-        cmocka_unit_test(an_address_fails_at_its_rate),
-        cmocka_unit_test(who_fails_waits_in_a_place_of_his_own),
+        cmocka_unit_test(a_source_fails_at_its_rate),
+        cmocka_unit_test(a_name_that_fails_waits_alone),
+        cmocka_unit_test(guesses_beyond_the_rate_learn_nothing),
+        cmocka_unit_test(an_address_waits_only_at_a_crowded_listener),
         cmocka_unit_test(a_request_that_waits_is_cut_off_with_its_session),
         cmocka_unit_test(a_link_logs_in_again_and_again),
     };
