@@ -68,6 +68,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The io_uring completion queue of {{ $labels.instance }} overflowed, which is a bug"
+      - alert: SluiceLimitNear
+        expr: sluice_limit_used / sluice_limit_max > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}: see Limits in OPERATIONS.md"
+      - alert: SluiceCoordinatorRefusing
+        expr: increase(sluice_coordinator_refusals_total[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses groups or transactions at its limit {{ $labels.limit }}: its log names the key to raise"
       - alert: SluiceWithoutUring
         expr: sluice_io_info{name="threads"} == 1
         for: 10m
@@ -88,6 +99,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
+      - alert: KafkaTransactionHanging
+        expr: kafka_server_replicamanager_partitionswithlatetransactionscount > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.instance }} have a hanging transaction: run kafka-transactions.sh find-hanging"
       - alert: KafkaConsumerGroupBehind
         expr: max by (consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
         for: 5m

@@ -153,7 +153,9 @@ static void metrics_print_kafka_docs(struct sbuf *out)
         "use: dashboards\nand alerts made for those work with it. Topics that brokers keep for themselves "
         "are left "
         "out, except in counts. What these\nexporters tell of a JVM is not there. With more partitions than "
-        "`sluice.metrics.partitions.max` there are sums by topic and\ngroup only.\n\n"
+        "`sluice.metrics.partitions.max` there are sums by topic and\ngroup only; the same goes for the "
+        "groups' "
+        "offsets when there are more than 100 times as many.\n\n"
         "| name | labels | kind | what |\n|---|---|---|---|\n");
     for (size_t i = 0; i < SL_ARRAY_LEN(table); i++)
         sbuf_printf(out, "| `%s` | %s | %s | %s. |\n", table[i].name, labels[table[i].scope],
