@@ -104,7 +104,7 @@
     X(SLUICE_JAAS_FILE, "sluice.jaas.file", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "JAAS file with a section `KafkaServer` or `listener.KafkaServer`, which Java takes as java.security.auth.login.config.") \
     X(SLUICE_OAUTHBEARER_REQUIRE_AUDIENCE, "sluice.oauthbearer.require.audience", BOOLEAN, "true", ANY, LOW, READ_ONLY, \
-      ACCEPTED, 0, \
+      USED, 0, \
       "false accepts tokens that have no `aud` claim, such as Amazon Cognito's access tokens; it requires " \
       "`sasl.oauthbearer.expected.issuer`. A token that has the claim must still name an expected audience.") \
     X(SLUICE_LOGIN_TIMEOUT_MS, "sluice.login.timeout.ms", INT, "10000", AT_LEAST(100), LOW, READ_ONLY, USED, 0, \
@@ -138,12 +138,12 @@
       "(bootstrap.servers with security.protocol).") \
     X(SLUICE_CONSOLE_HOSTS, "sluice.console.hosts", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "Names that browsers may call the console by, with commas. localhost and addresses always do.") \
-    X(SLUICE_CONSOLE_SSL_ENABLE, "sluice.console.ssl.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, \
+    X(SLUICE_CONSOLE_SSL_ENABLE, "sluice.console.ssl.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Serve the console over HTTPS, with the broker's `ssl.keystore.*` or with `listener.name.console.ssl.*`.") \
     X(SLUICE_METRICS_LISTENER, "sluice.metrics.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "host:port of an HTTP endpoint with metrics for Prometheus (/metrics; /metrics/kafka by Kafka's names), the slowest " \
       "requests (/slow) and health (/healthz, /readyz); empty: none.") \
-    X(SLUICE_METRICS_SSL_ENABLE, "sluice.metrics.ssl.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, \
+    X(SLUICE_METRICS_SSL_ENABLE, "sluice.metrics.ssl.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Serve the metrics endpoint over HTTPS, with the broker's `ssl.keystore.*` or with `listener.name.metrics.ssl.*`.") \
     X(SLUICE_METRICS_PARTITIONS_MAX, "sluice.metrics.partitions.max", INT, "10000", RANGE(0, INT32_MAX), LOW, \
       READ_ONLY, USED, 0, \

@@ -57,9 +57,9 @@
       "0.8", ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, \
       "Share of a Kerberos ticket's life after which it is renewed.") \
     X(SASL_LOGIN_CONNECT_TIMEOUT_MS, "sasl.login.connect.timeout.ms", INT, NULL, ANY, LOW, \
-      READ_ONLY, ACCEPTED, 0, "Time allowed for connecting to an OAuth provider; 10000 if unset.") \
+      READ_ONLY, USED, 0, "Time allowed for connecting to an OAuth provider; 10000 if unset.") \
     X(SASL_LOGIN_READ_TIMEOUT_MS, "sasl.login.read.timeout.ms", INT, NULL, ANY, LOW, READ_ONLY, \
-      ACCEPTED, 0, "Time allowed for an OAuth provider's response, in addition to the connect timeout; 20000 if unset.") \
+      USED, 0, "Time allowed for an OAuth provider's response, in addition to the connect timeout; 20000 if unset.") \
     X(SASL_LOGIN_REFRESH_BUFFER_SECONDS, "sasl.login.refresh.buffer.seconds", SHORT, "300", ANY, \
       MEDIUM, PER_BROKER, ACCEPTED, 0, "Time kept free before a credential's end when it is refreshed.") \
     X(SASL_LOGIN_REFRESH_MIN_PERIOD_SECONDS, "sasl.login.refresh.min.period.seconds", SHORT, "60", \
