@@ -57,7 +57,7 @@ static uint64_t pool_of_reactor(const struct config *cfg)
 /* With one slab for each pool of a shard, and as much again for everything else. */
 static uint64_t least_limit(const struct config *cfg)
 {
-    uint64_t need = POOL_LEAST + SL_MAX(pool_of_reactor(cfg) / 2, POOL_LEAST) - MIB;
+    uint64_t need = SL_MAX(pool_of_reactor(cfg), 2 * POOL_LEAST - MIB);
     struct memory_plan p = {.limit = PROGRAM};
     while (plan_fixed(&p, 1) < need)
         p.limit += MIB;
