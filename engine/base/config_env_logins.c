@@ -3,7 +3,7 @@
 #include "engine/base/config_private.h"
 
 #include "engine/base/config_env.h"
-#include "engine/base/sbuf.h"
+#include "engine/base/config_providers.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -46,8 +46,7 @@ bool config_env_take_login(struct config *c, const char *variable, const char *v
 static void put_quoted(struct sbuf *out, const char *before, const char *p, size_t n)
 {
     sbuf_printf(out, "%s\"", before);
-    for (size_t i = 0; i < n; i++)
-        sbuf_printf(out, "%s%c", strchr("\"\\\r\n", p[i]) ? "\\" : "", p[i]);
+    config_jaas_escape(out, p, n);
     sbuf_putc(out, '"');
 }
 
@@ -56,6 +55,10 @@ static int put_users(const struct config *c, int which, struct sbuf *out, char *
 {
     const char *name = c->env.logins[which], *password = c->env.logins[which + 1],
                *between = which == CLIENTS ? ",; " : "";
+    if (password && config_find_placeholder(password) == password)
+        return config_fail(err, err_len,
+                           "%s is a placeholder that nothing has resolved: set the password itself",
+                           variables[which + 1]);
     for (name = name ? name : "", password = password ? password : ""; *name && *password;) {
         size_t name_n = strcspn(name, between), password_n = strcspn(password, between);
         put_quoted(out, " ", name, name_n);

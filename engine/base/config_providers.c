@@ -5,8 +5,11 @@
  *   ${file:PATH:KEY}   a key of a properties file (FileConfigProvider)
  *   ${dir:PATH:FILE}   all of a small file (DirectoryConfigProvider)
  *
- * Only files, arguments and the environment have them: what clients set is text. A placeholder that nothing stands behind
- * ends the start; upstream would take it for the value. Messages name placeholders, never what they stand for. */
+ * Files, arguments and the environment have them; what clients set is text, except for the secrets of a keystore. A placeholder
+ * that nothing stands behind ends the start; upstream would take it for the value. Messages name placeholders, never what they
+ * stand for. */
+#include "engine/base/config_providers.h"
+
 #include "engine/base/config_private.h"
 
 #include <errno.h>
@@ -14,6 +17,7 @@
 #include <regex.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define PROVIDERS "config.providers"
 
@@ -24,12 +28,21 @@ struct place {
     char *name, *path, *key; /* path: NULL when there is none */
 };
 
+/* The value that counts, also before config_finish has marked it. */
+static const char *setting_text(const struct config *c, const char *key)
+{
+    const struct cfg_setting *best = NULL;
+    for (size_t i = 0; i < c->setting_count; i++)
+        if (strcmp(c->settings[i].key, key) == 0 && (!best || c->settings[i].from >= best->from))
+            best = &c->settings[i];
+    return best ? best->value : NULL;
+}
+
 static const char *provider_param(const struct config *c, const char *name, const char *param)
 {
     char key[256];
     snprintf(key, sizeof(key), PROVIDERS ".%s.%s", name, param);
-    const struct cfg_setting *s = config_setting(c, key);
-    return s ? s->value : NULL;
+    return setting_text(c, key);
 }
 
 static bool is_listed(const char *list, const char *name)
@@ -54,8 +67,8 @@ static enum kind provider_kind(const struct config *c, const char *name)
         {"dir", "org.apache.kafka.common.config.provider.DirectoryConfigProvider", KIND_DIR},
         {"directory", "org.apache.kafka.common.config.provider.DirectoryConfigProvider", KIND_DIR},
     };
-    const struct cfg_setting *list = config_setting(c, cfg_rows[CFG_CONFIG_PROVIDERS].spec.name);
-    if (!list || !is_listed(list->value, name))
+    const char *list = setting_text(c, cfg_rows[CFG_CONFIG_PROVIDERS].spec.name);
+    if (!list || !is_listed(list, name))
         return KIND_NONE;
     const char *class_name = provider_param(c, name, "class");
     for (size_t i = 0; i < SL_ARRAY_LEN(known); i++)
@@ -122,6 +135,11 @@ static char *read_text(const struct config *c, const struct place *p, const char
     const char *fault;
     if (!is_allowed(c, p, path)) {
         config_fail(err, err_len, "%s is not in " PROVIDERS ".%s.param.allowed.paths", path, p->name);
+        return NULL;
+    }
+    struct stat st;
+    if (c->finished && !stat(path, &st) && !S_ISREG(st.st_mode)) { /* a pipe would block a running broker */
+        config_fail(err, err_len, "%s must be a regular file", path);
         return NULL;
     }
     char *bytes = config_read_file(path, len, &rc, err, err_len);
@@ -218,7 +236,7 @@ static bool split(char *text, struct place *p)
 }
 
 /* What stands for the placeholder `text`; NULL and an empty err where it is to stay as it is. */
-static char *fill_one(struct config *c, const struct cfg_setting *s, const char *text, size_t len, char *err,
+static char *fill_one(const struct config *c, const char *key, const char *text, size_t len, char *err,
                       size_t err_len)
 {
     char *copy = config_strndup(text, len), *value = NULL, why[512] = "";
@@ -227,38 +245,124 @@ static char *fill_one(struct config *c, const struct cfg_setting *s, const char 
     enum kind kind = split(copy, &p) ? provider_kind(c, p.name) : KIND_NONE;
     if (kind != KIND_NONE)
         value = look_up(c, &p, kind, why, sizeof(why));
-    else if (p.name == copy && (!strcmp(copy, "env") || !strcmp(copy, "file") || !strcmp(copy, "dir")))
-        config_note(c, true, "%s: ${%s:...} is taken as text, since " PROVIDERS " does not name %s", s->key,
-                    copy, copy);
     if (kind != KIND_NONE && !value)
-        config_fail(err, err_len, "%s: ${%.*s}: %s", s->key, (int)SL_MIN(len, (size_t)200), text, why);
+        config_fail(err, err_len, "%s: ${%.*s}: %s", key, (int)SL_MIN(len, (size_t)200), text, why);
     free(copy);
     return value;
 }
 
-char *config_fill(struct config *c, const struct cfg_setting *s, char *err, size_t err_len)
+/* ---- in a JAAS text (engine/auth/sasl/jaas.h) ------------------------------------------------------------- */
+void config_jaas_escape(struct sbuf *out, const char *p, size_t n)
 {
-    size_t cap = strlen(s->value) + 1, n = 0;
-    char *out = config_calloc(cap, 1);
-    bool fixed = strncmp(s->key, PROVIDERS, strlen(PROVIDERS)) == 0;
-    for (const char *p = s->value, *end; *p; p = end) {
+    for (size_t i = 0; i < n; i++) {
+        if (strchr("\"'\\\r\n{", p[i]))
+            sbuf_putc(out, '\\');
+        sbuf_putc(out, p[i]);
+    }
+}
+
+/* Where the beginning of a JAAS text leaves off: within quotes '"', in a comment '/', else at its last character but blanks. */
+static char jaas_state(const char *p)
+{
+    char last = ' ';
+    while (*p) {
+        char c = *p++;
+        if (c == '"' || c == '\'') {
+            while (*p && *p != c && *p != '\n' && *p != '\r')
+                p += *p == '\\' && p[1] ? 2 : 1;
+            if (!*p++)
+                return '"';
+            last = 'w';
+        } else if (c == '/') {
+            const char *end = *p == '*' ? strstr(p + 1, "*/") : strpbrk(p + (*p != '\0'), "\r\n");
+            if (!end)
+                return '/';
+            p = end + (*p == '*' ? 2 : 1);
+        } else if ((unsigned char)c > ' ') {
+            last = c;
+        }
+    }
+    return last;
+}
+
+/* A value of an option is a secret, whatever characters it has. Elsewhere a placeholder stands for JAAS text. */
+static void put_in_jaas(struct sbuf *out, const char *value, char next)
+{
+    char state = jaas_state(sbuf_cstr(out));
+    bool bare = state == '=' && !config_is_quoted(value) && strchr(" \t\r\n;", next);
+    size_t n = strlen(value);
+    if (state != '"' && !bare) {
+        sbuf_puts(out, value);
+        return;
+    }
+    while (n && (value[n - 1] == '\n' || value[n - 1] == '\r')) /* editors end a file with one */
+        n--;
+    sbuf_puts(out, bare ? "\"" : "");
+    config_jaas_escape(out, value, n);
+    sbuf_puts(out, bare ? "\"" : "");
+}
+
+/* ---- whole values ----------------------------------------------------------------------------------------- */
+char *config_fill_text(const struct config *c, const char *key, const char *text, char *err, size_t err_len)
+{
+    struct sbuf out = {0};
+    bool fixed = strncmp(key, PROVIDERS, strlen(PROVIDERS)) == 0;
+    bool jaas = strstr(key, "sasl.jaas.config") || strstr(key, "sluice.users");
+    c = c->below ? c->below : c;
+    for (const char *p = text, *end; *p; p = end) {
         const char *from = fixed ? NULL : strstr(p, "${");
         const char *close = from ? strchr(from, '}') : NULL;
         end = close ? close + 1 : p + strlen(p);
-        char *value = close ? fill_one(c, s, from + 2, (size_t)(close - from - 2), err, err_len) : NULL;
+        char *value = close ? fill_one(c, key, from + 2, (size_t)(close - from - 2), err, err_len) : NULL;
         if (close && !value && *err) {
-            free(out);
+            sbuf_free(&out);
             return NULL;
         }
-        size_t lead = (size_t)((value ? from : end) - p), more = value ? strlen(value) : 0;
-        out = realloc(out, cap += more);
-        if (!out)
-            sl_panic("config: out of memory");
-        memcpy(out + n, p, lead);
-        memcpy(out + n + lead, value ? value : "", more);
-        n += lead + more;
+        sbuf_append(&out, p, (size_t)((value ? from : end) - p));
+        if (value && jaas)
+            put_in_jaas(&out, value, *end);
+        else if (value)
+            sbuf_puts(&out, value);
         free(value);
     }
-    out[n] = '\0';
-    return out;
+    char *filled = sbuf_steal(&out);
+    if (!filled)
+        sl_panic("config: out of memory");
+    return filled;
+}
+
+char *config_fill(struct config *c, const struct cfg_setting *s, char *err, size_t err_len)
+{
+    static const char *const usual[][2] = {{"env", "${env:"}, {"file", "${file:"}, {"dir", "${dir:"}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(usual); i++)
+        if (strstr(s->value, usual[i][1]) && provider_kind(c, usual[i][0]) == KIND_NONE)
+            config_note(c, true, "%s: %s...} is taken as text, since " PROVIDERS " does not name %s", s->key,
+                        usual[i][1], usual[i][0]);
+    return config_fill_text(c, s->key, s->value, err, err_len);
+}
+
+const char *config_listener_source(const struct config *c, const char *listener, enum cfg_key key)
+{
+    const char *name = cfg_key_name(key);
+    c = c->below ? c->below : c;
+    for (size_t i = 0; i < c->setting_count; i++) {
+        const struct cfg_setting *s = &c->settings[i];
+        const char *base = s->counts ? config_key_of_listener(s->key, listener) : NULL;
+        if (base && strcmp(base, name) == 0)
+            return strstr(s->value, "${") ? s->value : NULL;
+    }
+    const char *text = setting_text(c, name);
+    bool inherited = config_listener_text(c, listener, key) == c->values[key].text;
+    return inherited && text && strstr(text, "${") ? text : NULL;
+}
+
+const char *config_find_placeholder(const char *text)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
+    for (const char *p = strstr(text, "${"); p; p = strstr(p + 1, "${")) {
+        size_t n = strspn(p + 2, letters);
+        if (n && (p[2 + n] == '}' || (p[2 + n] == ':' && strchr(p, '}'))))
+            return p;
+    }
+    return NULL;
 }

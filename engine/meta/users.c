@@ -2,6 +2,7 @@
 #include "engine/meta/logins_private.h"
 
 #include "engine/auth/principal.h"
+#include "engine/auth/sasl/realm.h"
 #include "proto/gen/remove_user_scram_credential_record.h"
 #include "proto/gen/user_scram_credential_record.h"
 
@@ -41,6 +42,14 @@ static bool exists(const struct meta *m, const struct meta_user_change *c)
            credentials_user(m->image->pub.credentials, c->name.p, (enum sasl_mechanism)c->mechanism);
 }
 
+// sluice.users counts again once the metadata log has no credential of that name.
+static bool revives_password(const struct meta *m, const struct meta_user_change *c)
+{
+    enum sasl_mechanism other = c->mechanism == SASL_SCRAM_256 ? SASL_SCRAM_512 : SASL_SCRAM_256;
+    return !credentials_user(m->image->pub.credentials, c->name.p, other) &&
+           sasl_configured_user(m->cfg, c->name.p);
+}
+
 static int16_t check(struct meta *m, const struct meta_alter_users *a, struct meta_user_change *c)
 {
     if (!meta_active(m))
@@ -56,6 +65,11 @@ static int16_t check(struct meta *m, const struct meta_alter_users *a, struct me
     if (c->twice)
         return refuse(c, KERR_DUPLICATE_RESOURCE,
                       "A user credential cannot be altered twice in the same request");
+    if (c->remove && revives_password(m, c))
+        return refuse(
+            c, KERR_POLICY_VIOLATION,
+            "The user's first password in sluice.users would work again: remove the user from that setting "
+            "and restart the nodes, or set a new password");
     return KERR_NONE;
 }
 

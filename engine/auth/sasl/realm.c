@@ -1,6 +1,7 @@
 #include "engine/auth/sasl/realm.h"
 
 #include "engine/auth/sasl/fields_private.h"
+#include "engine/base/config_providers.h"
 #include "engine/base/log.h"
 
 #include <errno.h>
@@ -166,6 +167,12 @@ static int read_realm(struct reading *x)
     char why[200];
     r->token_secret = value(x, CFG_DELEGATION_TOKEN_SECRET_KEY);
     r->frame_max = (uint32_t)SL_MAX(number(x, CFG_SASL_SERVER_MAX_RECEIVE_SIZE), (int64_t)FRAME_MIN);
+    if (r->token_secret && config_find_placeholder(r->token_secret) == r->token_secret)
+        return REFUSE(
+            x, "delegation.token.secret.key is an unresolved placeholder, with which anybody could forge "
+               "tokens: name its provider in config.providers, or set the secret itself");
+    if (users && sasl_check_resolved("sluice.users", users, x->why, sizeof(x->why)))
+        return -EINVAL;
     if (users && jaas_parse_options(users, &r->arena, &r->users, why, sizeof(why)))
         return REFUSE(x, "sluice.users: %s", why);
     int rc = read_offered(x);

@@ -40,6 +40,10 @@ int sasl_text_options(const char *key, const char *text, enum sasl_mechanism m, 
 // The same of the first of two sections that a file has.
 int sasl_file_options(const char *path, const char *const sections[2], enum sasl_mechanism m, struct arena *a,
                       const struct jaas_option **out, char *err, size_t cap);
+// -EINVAL with `err` if the JAAS text of `key` still has a placeholder, which would be a password that anybody can read; else 0.
+int sasl_check_resolved(const char *key, const char *text, char *err, size_t cap);
+// Whether sluice.users, of the node or of one of its listeners, has a password for this name.
+bool sasl_configured_user(const struct config *cfg, const char *name);
 enum { SASL_JAAS_KEY_MAX = 128 };
 void sasl_jaas_key(const char *listener, enum sasl_mechanism m, char out[SASL_JAAS_KEY_MAX]);
 

@@ -1,6 +1,8 @@
 // Where the JAAS options of a listener or a client stand: realm.h.
 #include "engine/auth/sasl/realm.h"
 
+#include "engine/base/config_providers.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -77,6 +79,41 @@ int sasl_file_options(const char *path, const char *const sections[2], enum sasl
     return 0;
 }
 
+int sasl_check_resolved(const char *key, const char *text, char *err, size_t cap)
+{
+    if (!config_find_placeholder(text))
+        return 0;
+    return sasl_refuse(
+        err, cap,
+        "%s has an unresolved placeholder, whose text would be the password: name its provider in "
+        "config.providers, as in config.providers=env,file and ${env:NAME}. A password that really "
+        "has ${...} in it can come from such a provider",
+        key);
+}
+
+static bool has_user(const char *users, const char *name)
+{
+    const struct jaas_option *options = NULL;
+    struct arena a;
+    char why[200];
+    arena_init(&a, 0);
+    bool parsed = users && !jaas_parse_options(users, &a, &options, why, sizeof(why));
+    const char *password = parsed ? jaas_find(options, "", name) : NULL;
+    bool found = password && *password;
+    arena_free(&a);
+    return found;
+}
+
+bool sasl_configured_user(const struct config *cfg, const char *name)
+{
+    size_t n;
+    const struct cfg_listener *l = cfg_listeners(cfg, &n);
+    bool found = has_user(cfg_str(cfg, CFG_SLUICE_USERS), name);
+    for (size_t i = 0; i < n && !found; i++)
+        found = has_user(cfg_listener_str(cfg, l[i].name, CFG_SLUICE_USERS), name);
+    return found;
+}
+
 int sasl_listener_options(const struct config *cfg, const char *listener, enum sasl_mechanism m,
                           struct arena *a, const struct jaas_option **out, char *err, size_t cap)
 {
@@ -86,7 +123,8 @@ int sasl_listener_options(const struct config *cfg, const char *listener, enum s
     *out = NULL;
     sasl_jaas_key(listener, m, name);
     if (text)
-        return sasl_text_options(name, text, m, a, out, err, cap);
+        return sasl_check_resolved(name, text, err, cap) ? -EINVAL
+                                                         : sasl_text_options(name, text, m, a, out, err, cap);
     snprintf(name, sizeof(name), "%s.KafkaServer", listener);
     lower(name, strlen(listener));
     return *path ? sasl_file_options(path, (const char *[]){name, "KafkaServer"}, m, a, out, err, cap) : 0;

@@ -50,6 +50,10 @@ STARTS = {
     "foreign-handler": ({"listener.name.sasl.plain.sasl.server.callback.handler.class": "com.example.Ldap"}, "classes do not run here"),
     "jaas-file-missing": ({**NO_TEXTS, "sluice.jaas.file": "absent.conf"}, "the JAAS file absent.conf"),
     "users-with-commas": ({"sluice.users": f'a="{SECRET}",b="{SECRET}"'}, "with a blank before the next"),
+    "placeholder-without-provider": ({"sluice.users": 'admin="${file:/etc/sluice/secrets:admin}"'}, "sluice.users has an unresolved"),
+    "placeholder-of-a-shell": ({JAAS: f'{PLAIN} user_admin="${{ADMIN_PASSWORD}}";'}, f"{JAAS} has an unresolved placeholder"),
+    "placeholder-of-another-provider": ({"config.providers": "env", "sluice.users": 'a="${vault:kafka:a}"'}, "has an unresolved"),
+    "placeholder-for-tokens": ({"delegation.token.secret.key": "${TOKEN_KEY}"}, "secret.key is an unresolved placeholder"),
     "unsigned-tokens": (BEARER, "needs sasl.oauthbearer.jwks.endpoint.url"),
     "no-audience": (KEYS, "needs sasl.oauthbearer.expected.audience"),
     "keys-missing": ({**KEYS, "sasl.oauthbearer.expected.audience": "kafka"}, "jwks.endpoint.url: absent.json"),
@@ -112,6 +116,35 @@ def images(ctx):
     works(subprocess.run([*ready, "--wait", "30s"], env=alone, capture_output=True, text=True, timeout=60, check=False))
     b.stop()
     says(subprocess.run(ready, env=alone, capture_output=True, text=True, timeout=60, check=False), "refused")
+
+
+def provided_passwords(ctx):
+    """A secret is the password, whatever JAAS would make of its characters."""
+    secrets = {"quote": 'ab"/cd', "slash": "ab\\cd", "line": "ab\n", "crlf": "ab\r\n", "bare": "ab/cd", "single": "a'b", "like": "a${b}c"}
+    for name, text in {**secrets, "whole": 'whole="w h"'}.items():
+        (ctx.tmp / name).write_bytes(text.encode())
+    at = {name: f"${{dir:{ctx.tmp}:{name}}}" for name in (*secrets, "whole")}
+    quoted = {name: f'"{at[name]}"' for name in secrets} | {"bare": at["bare"], "single": f"'{at['single']}'"}
+    users = " ".join(f"{name}={text}" for name, text in quoted.items())
+    config = {"config.providers": "dir", "sluice.users": f"/* it's */ {users} {at['whole']}", JAAS: f"{PLAIN} user_jaas={quoted['quote']};"}
+    b = secured(ctx, {"SASL": "SASL_PLAINTEXT"}, config, name="provided")
+    for name, text in {**secrets, "whole": "w h", "jaas": secrets["quote"]}.items():
+        same(0, Session(b, "SASL").plain(name, text.strip())["ErrorCode"], f"the login of {name}")
+    same([FAILED] * 2, [Session(b, "SASL").plain(name, "ab")["ErrorCode"] for name in ("quote", "bare")], "logins with half a password")
+    b.stop()
+
+
+def deleted_first_user(ctx):
+    """Its first password never works again."""
+    b = secured(ctx, {"SASL": "SASL_PLAINTEXT"}, {"sluice.users": 'admin="first"'}, name="deleted")
+    works(sluice(ctx, b.bootstrap, {}, "user", "set", "admin", text="second"))
+    says(sluice(ctx, b.bootstrap, {}, "user", "delete", "admin", "--yes"), "remove the user from that setting")
+    same([FAILED, 0], [Session(b, "SASL").scram("admin", SHA512, p)["ErrorCode"] for p in ("first", "second")], "logins")
+    b.stop()
+    del b.config["sluice.users"]
+    b.start()
+    works(sluice(ctx, b.bootstrap, {}, "user", "delete", "admin", "--yes"))
+    b.stop()
 
 
 def first_users(ctx):
@@ -244,6 +277,8 @@ def run(ctx):
     for name, how in STARTS.items():
         ctx.results.run(f"login_setup/start/{name}", lambda h=how: refused_start(never, *h))
     ctx.results.run("login_setup/jaas-files", lambda: jaas_files(ctx), ctx.logs)
+    ctx.results.run("login_setup/provided-passwords", lambda: provided_passwords(ctx), ctx.logs)
+    ctx.results.run("login_setup/deleted-first-user", lambda: deleted_first_user(ctx), ctx.logs)
     ctx.results.run("login_setup/first-users", lambda: first_users(ctx), ctx.logs)
     ctx.results.run("login_setup/golden-users", lambda: golden_users(ctx), ctx.logs)
     ctx.results.run("login_setup/images", lambda: images(ctx), ctx.logs)
