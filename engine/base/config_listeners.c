@@ -337,6 +337,26 @@ static void note_idle_keys(struct config *c, const struct protocol_map *m)
     }
 }
 
+/* security.protocol is a client's key. In a broker's file it protects nothing, so it must not promise more than listeners do. */
+static int check_client_protocol(const struct config *c, char *err, size_t err_len)
+{
+    const struct cfg_setting *s = config_setting(c, "security.protocol");
+    size_t protocol = CFG_PLAINTEXT;
+    char *word = s ? config_strndup(s->value, strlen(s->value)) : NULL;
+    bool kept = !word || config_word_in(protocol_words, config_trim(word), true, &protocol);
+    free(word);
+    for (size_t i = 0; i < c->listener_count && protocol != CFG_PLAINTEXT; i++)
+        kept &= c->listeners[i].controller || (size_t)c->listeners[i].protocol == protocol;
+    if (kept)
+        return 0;
+    config_fail(
+        err, err_len,
+        "%s%ssecurity.protocol is a client's key and protects nothing here: listener.security.protocol.map "
+        "says what listeners speak",
+        s->where ? s->where : "", s->where ? ": " : "");
+    return -ENOENT;
+}
+
 /* The first of controller.listener.names is the one by which nodes reach controllers. */
 static void name_controller(struct config *c, const struct protocol_map *m)
 {
@@ -364,6 +384,8 @@ int config_finish_listeners(struct config *c, char *err, size_t err_len)
         rc = read_advertised(c, &m, err, err_len);
     if (rc == 0)
         rc = check_inter_broker(c, err, err_len);
+    if (rc == 0)
+        rc = check_client_protocol(c, err, err_len);
     if (rc == 0)
         note_idle_keys(c, &m);
     return rc;

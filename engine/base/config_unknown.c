@@ -221,28 +221,12 @@ static int listener_key(struct config *c, const struct cfg_setting *s, char *err
 }
 
 /* ---- */
-/* A client's key. In a broker's file it protects nothing, whatever it says. */
-static int client_protocol(struct config *c, const struct cfg_setting *s, char *err, size_t err_len)
-{
-    if (strcmp(s->value, "PLAINTEXT") != 0) {
-        config_fail(
-            err, err_len,
-            "%s is a client's key and protects nothing here: listener.security.protocol.map says what "
-            "listeners speak",
-            s->key);
-        return -ENOENT;
-    }
-    config_note(c, false, "%s is not a key of this broker; it has no effect", s->key);
-    return 0;
-}
-
 int config_unknown_key(struct config *c, const struct cfg_setting *s, char *err, size_t err_len)
 {
     if (has_prefix(s->key, "listener.name."))
         return listener_key(c, s, err, err_len);
-    if (strcmp(s->key, "security.protocol") == 0)
-        return client_protocol(c, s, err, err_len);
-    if (config_is_foreign_key(s->key)) {
+    if (strcmp(s->key, "security.protocol") == 0 ||
+        config_is_foreign_key(s->key)) { /* the first: config_listeners.c */
         const char *lost = config_unsupported(s->key, s->value);
         if (lost)
             config_note(c, true, "%s: %s", s->key, lost);

@@ -213,6 +213,11 @@ static void test_unsafe_keys(void **state)
     expect_error("listener.name.clinet.ssl.client.auth=required",
                  "listener.name.clinet.ssl.client.auth: listener.security.protocol.map has no CLINET");
     config_free(OK("oracle.url=x", "security.protocol=PLAINTEXT"));
+    config_free(OK("listeners=SASL_SSL://a:1", "security.protocol=sasl_ssl"));
+    struct config *mixed;
+    assert_int_equal(BUILD(mixed, "listeners=SASL_SSL://a:1,PLAINTEXT://a:2", "security.protocol=SASL_SSL"),
+                     -ENOENT);
+    config_free(mixed);
 }
 
 static void test_authorizer(void **state)
