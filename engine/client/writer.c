@@ -78,7 +78,8 @@ int writer_open(struct writer *w, struct client *c, const char *topic, unsigned 
         int16_t error = t ? t->error : KERR_UNKNOWN_TOPIC_OR_PARTITION;
         if (error == KERR_UNKNOWN_TOPIC_OR_PARTITION || !kerr_retriable(error) ||
             !client_pause(c, tries, deadline))
-            return client_fail(c, -ENOENT, "topic %s: %s", topic, kerr_name(error));
+            return client_fail(c, error == KERR_UNKNOWN_TOPIC_OR_PARTITION ? -ENOENT : -EIO, "topic %s: %s",
+                               topic, kerr_name(error));
     }
     w->parts = calloc((size_t)w->parts_n, sizeof(*w->parts));
     SL_ASSERT(w->parts);

@@ -23,7 +23,7 @@ struct writer {
     struct compress_ctx pack;
 };
 
-// Learns the topic and begins a producer. 0 or -errno with client_error; writer_close in any case.
+// Learns the topic and begins a producer. 0 or -errno with client_error, -ENOENT for an unknown topic; writer_close in any case.
 int writer_open(struct writer *w, struct client *c, const char *topic, unsigned codec, int16_t acks);
 
 // Adds a record; partition below 0: by the key, as Java's clients choose, or any. Sends when enough waits. 0 or -errno.
