@@ -1,8 +1,6 @@
 // See renew.h.
 #include "net/renew.h"
 
-#include "engine/client/peer.h"
-#include "engine/client/security.h"
 #include "engine/base/hash.h"
 
 #include <stdio.h>
@@ -19,7 +17,7 @@ struct renewal {
     struct req *r; // NULL: of the tick
     void (*done)(struct req *r, const char *why);
     int rc;
-    char err[META_MESSAGE_MAX];
+    char err[800];
     size_t n;
     struct cfg_pair pairs[];
 };
@@ -59,10 +57,7 @@ static void add(struct renewal *x, const char *key, const char *value)
 static void work(struct offload_job *j)
 {
     struct renewal *x = SL_CONTAINER_OF(j, struct renewal, job);
-    const struct peer_security *peers = reactor_group_security(reactor_get_group(x->net->r));
     x->rc = tls_listeners_renew(x->net->cfg.tls, x->pairs, x->n, x->how, x->err, sizeof(x->err));
-    for (size_t i = 0; peers && x->how != TLS_CHECK && i < SL_ARRAY_LEN(peers->towards); i++)
-        link_security_renew(peers->towards[i], x->pairs, x->n);
 }
 
 static void finish(struct offload_job *j)
@@ -123,13 +118,17 @@ static uint64_t configs_hash(const struct meta_resource *own)
     return h;
 }
 
-static void tell_expiry(struct net *n)
+static void report(struct net *n)
 {
-    int64_t expiry = tls_listeners_expiry(n->cfg.tls), left = expiry - reactor_wall_ms(n->r) / 1000;
-    if (expiry == INT64_MAX)
-        return;
-    if (reactor_metrics(n->r))
-        metric_set(reactor_metrics(n->r), METRIC_TLS_EXPIRY, (uint64_t)SL_MAX(expiry, 0));
+    struct tls_status status = tls_listeners_status(n->cfg.tls);
+    struct metrics *m = reactor_metrics(n->r);
+    int64_t left = status.expiry - reactor_wall_ms(n->r) / 1000;
+    if (m) {
+        metric_set(m, METRIC_TLS_EXPIRY, status.expiry == INT64_MAX ? 0 : (uint64_t)SL_MAX(status.expiry, 0));
+        metric_set(m, METRIC_TLS_RENEWALS, status.renewed);
+        metric_set(m, METRIC_TLS_RENEWALS_REJECTED, status.rejected);
+        metric_set(m, METRIC_TLS_REJECTED, status.stale);
+    }
     if (left / DAY_S < TLS_WARN_DAYS)
         SL_LOG_EVERY(DAY_S * 1000ull, SL_WARN, "net",
                      "a listener's certificate has to be renewed: days_left=%lld", (long long)(left / DAY_S));
@@ -141,7 +140,7 @@ void renew_tick(struct net *n)
         return;
     uint64_t now = reactor_now(n->r), configs = configs_hash(own_configs(n));
     uint64_t every = (uint64_t)cfg_int(n->cfg.cfg, CFG_SLUICE_TLS_RELOAD_MS) * 1000000;
-    tell_expiry(n);
+    report(n);
     if (n->renew.busy || (configs == n->renew.configs && (!every || now - n->renew.last < every)))
         return;
     n->renew = (struct renew_state){.busy = true, .configs = configs, .last = now};

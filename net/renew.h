@@ -1,5 +1,5 @@
-// When a net service has the key stores and trust stores read again, of the listeners (net/tls/tls.h) and towards other nodes
-// (engine/client/security.h): when this broker's dynamic configs change, and every sluice.tls.reload.ms in case their files did.
+// When a net service has the key stores and trust stores read again (net/tls/tls.h):
+// when this broker's dynamic configs change, and every sluice.tls.reload.ms in case their files did.
 // Own reactor; the reading is another thread's.
 #ifndef SLUICE_NET_RENEW_H
 #define SLUICE_NET_RENEW_H

@@ -1,6 +1,6 @@
-// Java's own key store format, as `keytool -storetype JKS` writes it. Big-endian:
+// Java's own key store formats, as `keytool -storetype JKS` or `JCEKS` writes them. Big-endian:
 //
-//   u32 0xfeedfeed, u32 version (1, 2), u32 entries, then for each:
+//   u32 0xfeedfeed (JCEKS: 0xcececece), u32 version (1, 2), u32 entries, then for each:
 //     u32 tag (1: a key, 2: a trusted certificate), string alias, u64 time
 //     1: u32 length, PKCS8 key in an EncryptedPrivateKeyInfo; u32 n, n certificates
 //     2: a certificate
@@ -8,7 +8,9 @@
 //
 // string: u16 length, bytes. Certificate: string type (from version 2 on), u32 length, DER. Passwords count as UTF-16, big-endian.
 // A key is 20 bytes of salt, the key XORed with SHA-1(password, salt), SHA-1(password, that) and so on, and SHA-1(password, key).
-#include "engine/auth/keystore.h"
+// JCEKS encrypts it with triple DES in CBC mode instead: each half of an 8-byte salt is hashed with the password's ASCII bytes by MD5,
+// again and again, and the two results are key and IV. Its tag 3 is a serialized Java object, whose length only Java knows.
+#include "engine/auth/keystore_formats.h"
 
 #include "engine/base/bytes.h"
 #include "engine/base/err.h"
@@ -20,8 +22,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SHA = 20, MAGIC = (int)0xfeedfeed, PASSWORD_MAX = 1024, TAG_KEY = 1, TAG_TRUSTED = 2 };
-#define PROTECTOR "1.3.6.1.4.1.42.2.17.1.1"
+enum { SHA = 20, MD5 = 16, SALT = 8, PASSWORD_MAX = 1024, ITERATIONS_MAX = 5000000 };
+enum { TAG_KEY = 1, TAG_TRUSTED = 2, TAG_SECRET = 3 };
+#define JKS_PROTECTOR   "1.3.6.1.4.1.42.2.17.1.1"
+#define JCEKS_PROTECTOR "1.3.6.1.4.1.42.2.19.1"
 
 struct in {
     const uint8_t *p;
@@ -115,89 +119,122 @@ static int unlock(const struct utf16 *pw, const uint8_t *p, size_t n, EVP_PKEY *
     return rc;
 }
 
-static int read_key(struct in *in, const struct utf16 *pw, EVP_PKEY **key)
+static bool derive(const char *password, const uint8_t salt[SALT], long iterations, uint8_t out[2 * MD5])
 {
+    EVP_MD *md5 = EVP_MD_fetch(NULL, "MD5", NULL);
+    EVP_MD_CTX *x = EVP_MD_CTX_new();
+    bool ok = md5 && x;
+    for (size_t half = 0; half < 2; half++) {
+        uint8_t *d = out + half * MD5;
+        memcpy(d, salt + half * SALT / 2, SALT / 2);
+        for (long i = 0; i < iterations && ok; i++)
+            ok = EVP_DigestInit_ex(x, md5, NULL) && EVP_DigestUpdate(x, d, i ? MD5 : SALT / 2) &&
+                 EVP_DigestUpdate(x, password, strlen(password)) && EVP_DigestFinal_ex(x, d, NULL);
+    }
+    EVP_MD_CTX_free(x);
+    EVP_MD_free(md5);
+    return ok;
+}
+
+static int unlock_jceks(const char *password, const X509_ALGOR *how, const uint8_t *p, int n, EVP_PKEY **key)
+{
+    PBEPARAM *params = ASN1_TYPE_unpack_sequence(ASN1_ITEM_rptr(PBEPARAM), how->parameter);
+    long iterations = params && ASN1_STRING_length(params->salt) == SALT ? ASN1_INTEGER_get(params->iter) : 0;
+    uint8_t secret[2 * MD5];
+    bool sound = iterations > 0 && iterations <= ITERATIONS_MAX &&
+                 derive(password, ASN1_STRING_get0_data(params->salt), iterations, secret);
+    PBEPARAM_free(params);
+    if (!sound)
+        return KEYSTORE_DAMAGED;
+    size_t cap = (size_t)n + EVP_MAX_BLOCK_LENGTH;
+    uint8_t *plain = OPENSSL_malloc(cap);
+    const uint8_t *at = plain;
+    EVP_CIPHER_CTX *x = EVP_CIPHER_CTX_new();
+    int len = 0, last = 0;
+    if (plain && x && EVP_DecryptInit_ex(x, EVP_des_ede3_cbc(), NULL, secret, secret + 24) &&
+        EVP_DecryptUpdate(x, plain, &len, p, n) && EVP_DecryptFinal_ex(x, plain + len, &last))
+        *key = d2i_AutoPrivateKey(NULL, &at, len + last);
+    EVP_CIPHER_CTX_free(x);
+    OPENSSL_clear_free(plain, cap);
+    OPENSSL_cleanse(secret, sizeof(secret));
+    return *key ? 0 : KEYSTORE_KEY_PASSWORD;
+}
+
+// A key with another password than ours is no fault yet: the store may have a second one.
+static int read_key(struct in *in, struct keystore_content *c)
+{
+    const char *password = c->key_password ? c->key_password : c->password ? c->password : "";
     uint32_t n = take_u32(in);
     const uint8_t *p = take(in, n);
     const X509_ALGOR *how;
     const ASN1_OCTET_STRING *box;
-    const ASN1_OBJECT *oid;
     char name[64] = "";
-    if (!p || !key || *key) // the first one counts
+    struct utf16 pw;
+    EVP_PKEY *key = NULL;
+    if (!p || c->trust)
         return p ? 0 : KEYSTORE_DAMAGED;
     X509_SIG *sig = d2i_X509_SIG(NULL, &p, (long)n);
     if (!sig)
         return KEYSTORE_DAMAGED;
     X509_SIG_get0(sig, &how, &box);
-    X509_ALGOR_get0(&oid, NULL, NULL, how);
-    OBJ_obj2txt(name, sizeof(name), oid, 1);
-    int rc = strcmp(name, PROTECTOR)
-                 ? KEYSTORE_DAMAGED
-                 : unlock(pw, ASN1_STRING_get0_data(box), (size_t)ASN1_STRING_length(box), key);
+    OBJ_obj2txt(name, sizeof(name), how->algorithm, 1);
+    int rc = to_utf16(password, &pw) ? KEYSTORE_DAMAGED : KEYSTORE_KEY_PASSWORD;
+    if (rc == KEYSTORE_DAMAGED && !strcmp(name, JKS_PROTECTOR))
+        rc = unlock(&pw, ASN1_STRING_get0_data(box), (size_t)ASN1_STRING_length(box), &key);
+    else if (rc == KEYSTORE_DAMAGED && !strcmp(name, JCEKS_PROTECTOR))
+        rc = unlock_jceks(password, how, ASN1_STRING_get0_data(box), ASN1_STRING_length(box), &key);
     X509_SIG_free(sig);
-    return rc;
+    OPENSSL_cleanse(&pw, sizeof(pw));
+    if (rc != KEYSTORE_DAMAGED)
+        keystore_add_key(c, key);
+    return rc == KEYSTORE_DAMAGED && !c->keys_n ? rc : 0;
 }
 
-// `keep` NULL: passed over.
-static int read_cert(struct in *in, uint32_t version, STACK_OF(X509) * keep)
+// `c` NULL: it is skipped.
+static int read_cert(struct in *in, uint32_t version, struct keystore_content *c)
 {
     if (version == 2)
         skip_string(in);
     uint32_t n = take_u32(in);
     const uint8_t *p = take(in, n);
-    if (!p)
-        return KEYSTORE_DAMAGED;
-    X509 *x = keep ? d2i_X509(NULL, &p, (long)n) : NULL;
-    if (!keep)
-        return 0;
-    if (!x || !sk_X509_push(keep, x)) {
-        X509_free(x);
-        return KEYSTORE_DAMAGED;
-    }
-    return 0;
+    X509 *x = p && c ? d2i_X509(NULL, &p, (long)n) : NULL;
+    if (x)
+        keystore_add_cert(c, x);
+    return x || (p && !c) ? 0 : KEYSTORE_DAMAGED;
 }
 
-// With `key` NULL, `certs` gets the first certificate of each entry; else all of the first key.
-static int read_entry(struct in *in, uint32_t version, const struct utf16 *pw, EVP_PKEY **key,
-                      STACK_OF(X509) * certs)
+// A truststore trusts the first certificate of each entry; a keystore needs all of each key.
+static int read_entry(struct in *in, uint32_t version, struct keystore_content *c)
 {
     uint32_t tag = take_u32(in), n = 1;
-    bool first = key && !*key;
     skip_string(in);
     (void)take(in, 8);
     if (in->bad || (tag != TAG_KEY && tag != TAG_TRUSTED))
-        return KEYSTORE_DAMAGED;
-    int rc = tag == TAG_KEY ? read_key(in, pw, key) : 0;
+        return tag == TAG_SECRET ? KEYSTORE_SECRET_KEY : KEYSTORE_DAMAGED;
+    int rc = tag == TAG_KEY ? read_key(in, c) : 0;
     if (!rc && tag == TAG_KEY)
         n = take_u32(in);
     for (uint32_t i = 0; i < n && !rc; i++)
-        rc = read_cert(in, version, (key ? tag == TAG_KEY && first : i == 0) ? certs : NULL);
+        rc = read_cert(in, version, (c->trust ? i == 0 : tag == TAG_KEY) ? c : NULL);
     return rc;
 }
 
-int jks_read(const uint8_t *p, size_t n, const char *password, const char *key_password, EVP_PKEY **key,
-             STACK_OF(X509) * certs)
+int jks_read(const uint8_t *p, size_t n, struct keystore_content *c)
 {
     static const char white[] = "Mighty Aphrodite";
-    struct utf16 pw, key_pw;
+    struct utf16 pw;
     uint8_t d[SHA];
-    if (n < 12 + SHA || be32_load(p) != (uint32_t)MAGIC)
+    if (n < 12 + SHA)
         return KEYSTORE_DAMAGED;
-    if (!to_utf16(password ? password : "", &pw) || !to_utf16(key_password, &key_pw))
+    if (!to_utf16(c->password ? c->password : "", &pw))
         return KEYSTORE_PASSWORD;
     struct in in = {.p = p + 4, .n = n - 4 - SHA};
     digest(&pw, white, sizeof(white) - 1, p, n - SHA, d);
-    int rc = password && CRYPTO_memcmp(d, p + n - SHA, SHA) ? KEYSTORE_PASSWORD : 0;
+    OPENSSL_cleanse(&pw, sizeof(pw));
+    // As in Java, a truststore without a password is read without its seal.
+    int rc = (c->password || !c->trust) && CRYPTO_memcmp(d, p + n - SHA, SHA) ? KEYSTORE_PASSWORD : 0;
     uint32_t version = take_u32(&in), entries = take_u32(&in);
     for (uint32_t i = 0; i < entries && !rc; i++)
-        rc = read_entry(&in, version, &key_pw, key, certs);
-    OPENSSL_cleanse(&pw, sizeof(pw));
-    OPENSSL_cleanse(&key_pw, sizeof(key_pw));
-    ERR_clear_error();
-    return !rc && key && !*key ? KEYSTORE_NO_KEY : rc;
-}
-
-int jks_anchors(const uint8_t *p, size_t n, const char *password, STACK_OF(X509) * anchors)
-{
-    return jks_read(p, n, password, "", NULL, anchors);
+        rc = read_entry(&in, version, c);
+    return rc;
 }

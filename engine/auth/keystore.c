@@ -1,20 +1,17 @@
 // See keystore.h.
-#include "engine/auth/keystore.h"
+#include "engine/auth/keystore_formats.h"
 
 #include "engine/base/err.h"
 
 #include <errno.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
-enum { FILE_MAX = 16 << 20, PEM_LINE = 64 };
+enum { FILE_MAX = 16 << 20 };
 
 static int fail(char *err, size_t cap, const char *key, const char *value, const char *why)
 {
@@ -22,174 +19,102 @@ static int fail(char *err, size_t cap, const char *key, const char *value, const
     return -EINVAL;
 }
 
-// ---- PEM --------------------------------------------------------------------------------------------------------------
-static int give_password(char *buf, int size, int rwflag, void *arg)
+// ---- any format ------------------------------------------------------------------------------------------------------
+void keystore_add_key(struct keystore_content *c, EVP_PKEY *key)
 {
-    const char *pw = arg;
-    size_t n = pw ? strlen(pw) : 0;
-    (void)rwflag;
-    if (!pw || n > (size_t)size)
-        return -1;
-    memcpy(buf, pw, n); // NOLINT(bugprone-not-null-terminated-result): OpenSSL takes the length
-    return (int)n;
+    c->locked |= !key;
+    if (key && c->keys_n < KEYSTORE_KEYS)
+        c->keys[c->keys_n++] = key;
+    else
+        EVP_PKEY_free(key);
 }
 
-// The body of one block whose lines were joined, in lines again.
-static void put_lines(BIO *out, const char *p, const char *end)
+void keystore_add_cert(struct keystore_content *c, X509 *cert)
 {
-    int at = 0;
-    for (; p < end; p++) {
-        if (strchr(" \t\r\n", *p))
-            continue;
-        BIO_write(out, p, 1);
-        if (++at % PEM_LINE == 0)
-            BIO_write(out, "\n", 1);
-    }
-    if (at % PEM_LINE)
-        BIO_write(out, "\n", 1);
+    c->certs = c->certs ? c->certs : sk_X509_new_null();
+    if (!cert || !c->certs || !sk_X509_push(c->certs, cert))
+        sl_panic("out of memory for a keystore");
 }
 
-// Text as PEM that OpenSSL reads: each block begins and ends a line of its own.
-static BIO *pem_text(const char *p, size_t n)
+void keystore_content_free(struct keystore_content *c)
 {
-    static const char dashes[] = "-----";
-    const char *end = p + n;
-    BIO *out = BIO_new(BIO_s_mem());
-    if (!out)
-        sl_panic("out of memory for a key store");
-    for (;;) {
-        const char *begin = memmem(p, (size_t)(end - p), "-----BEGIN ", 11);
-        const char *body = begin ? memmem(begin + 11, (size_t)(end - begin - 11), dashes, 5) : NULL;
-        const char *tail = body ? memmem(body + 5, (size_t)(end - body - 5), "-----END ", 9) : NULL;
-        const char *last = tail ? memmem(tail + 9, (size_t)(end - tail - 9), dashes, 5) : NULL;
-        if (!last)
-            return out;
-        body += 5;
-        BIO_write(out, begin, (int)(body - begin));
-        BIO_write(out, "\n", 1);
-        const char *text = body + strspn(body, " \t\r\n");
-        if (text < tail && memchr(text, '\n', (size_t)(tail - text))) // it may have headers: as it is
-            BIO_write(out, text, (int)(tail - text));
-        else
-            put_lines(out, body, tail);
-        BIO_write(out, tail, (int)(last + 5 - tail));
-        BIO_write(out, "\n", 1);
-        p = last + 5;
-    }
+    for (size_t i = 0; i < c->keys_n; i++)
+        EVP_PKEY_free(c->keys[i]);
+    sk_X509_pop_free(c->certs, X509_free);
+    *c = (struct keystore_content){
+        .trust = c->trust, .password = c->password, .key_password = c->key_password};
 }
 
-static int pem_key(const char *p, size_t n, const char *password, EVP_PKEY **key)
+static int read_format(const uint8_t *p, size_t n, struct keystore_content *c)
 {
-    BIO *b = pem_text(p, n);
-    *key = PEM_read_bio_PrivateKey(b, NULL, give_password, (void *)(uintptr_t)password);
-    BIO_free(b);
-    bool locked = memmem(p, n, "ENCRYPTED", 9);
-    return *key ? 0 : locked ? KEYSTORE_KEY_PASSWORD : KEYSTORE_NO_KEY;
+    bool java = n > 4 && (!memcmp(p, "\xfe\xed\xfe\xed", 4) || !memcmp(p, "\xce\xce\xce\xce", 4));
+    int rc = java ? jks_read(p, n, c) : keystore_is_pem(p, n) ? pem_read(p, n, c) : pkcs12_read(p, n, c);
+    return rc || c->trust || c->keys_n ? rc : c->locked ? KEYSTORE_KEY_PASSWORD : KEYSTORE_NO_KEY;
 }
 
-void keystore_pem_certs(const char *p, size_t n, STACK_OF(X509) * certs)
-{
-    BIO *b = pem_text(p, n);
-    X509 *x;
-    while ((x = PEM_read_bio_X509(b, NULL, NULL, NULL)))
-        if (!sk_X509_push(certs, x))
-            sl_panic("out of memory for a key store");
-    BIO_free(b);
-}
-
-// ---- PKCS12 -----------------------------------------------------------------------------------------------------------
 // What was made under another library context, anew under the default one.
-static void adopt(EVP_PKEY **key, STACK_OF(X509) * certs)
+static void adopt(const struct keystore_content *from, struct keystore_content *to)
 {
-    uint8_t *der = NULL;
-    int n = i2d_PrivateKey(*key, &der);
-    const uint8_t *at = der;
-    EVP_PKEY *own = n > 0 ? d2i_AutoPrivateKey(NULL, &at, n) : NULL;
-    OPENSSL_clear_free(der, n > 0 ? (size_t)n : 0);
-    EVP_PKEY_free(*key);
-    *key = own;
-    for (int i = 0; i < sk_X509_num(certs); i++) {
-        X509 *old = sk_X509_value(certs, i);
-        der = NULL;
-        n = i2d_X509(old, &der);
-        at = der;
-        (void)sk_X509_set(certs, i, d2i_X509(NULL, &at, n));
-        OPENSSL_free(der);
-        X509_free(old);
+    for (size_t i = 0; i < from->keys_n; i++) {
+        uint8_t *der = NULL;
+        int n = i2d_PrivateKey(from->keys[i], &der);
+        const uint8_t *at = der;
+        keystore_add_key(to, n > 0 ? d2i_AutoPrivateKey(NULL, &at, n) : NULL);
+        OPENSSL_clear_free(der, n > 0 ? (size_t)n : 0);
     }
+    for (int i = 0; i < sk_X509_num(from->certs); i++) {
+        uint8_t *der = NULL;
+        int n = i2d_X509(sk_X509_value(from->certs, i), &der);
+        const uint8_t *at = der;
+        keystore_add_cert(to, n > 0 ? d2i_X509(NULL, &at, n) : NULL);
+        OPENSSL_free(der);
+    }
+    to->damaged = from->damaged;
 }
 
-static int p12_open(PKCS12 *p12, const char *password, EVP_PKEY **key, STACK_OF(X509) * certs)
+// Old Javas encrypt with RC2 of 40 bits or with DES, which only the legacy provider knows. It is loaded into a library context of
+// its own, so that TLS never gets those ciphers. `fault`: of the attempt without it.
+static int read_with_legacy(const uint8_t *p, size_t n, struct keystore_content *c, int fault)
 {
-    X509 *cert = NULL;
-    STACK_OF(X509) *ca = NULL, *from;
-    if (PKCS12_mac_present(p12) && !PKCS12_verify_mac(p12, password, -1))
-        return KEYSTORE_PASSWORD;
-    if (!PKCS12_parse(p12, password, key, &cert, &ca))
-        return KEYSTORE_DAMAGED;
-    from = ca ? ca : sk_X509_new_null();
-    if (cert && !sk_X509_unshift(from, cert))
-        sl_panic("out of memory for a key store");
-    while (sk_X509_num(from) > 0)
-        (void)sk_X509_push(certs, sk_X509_shift(from));
-    sk_X509_free(from);
-    return *key ? 0 : KEYSTORE_NO_KEY;
+    OSSL_LIB_CTX *own = OSSL_LIB_CTX_new();
+    if (!own)
+        sl_panic("out of memory for a keystore");
+    OSSL_PROVIDER *usual = OSSL_PROVIDER_load(own, "default"), *old = OSSL_PROVIDER_load(own, "legacy");
+    keystore_content_free(c);
+    struct keystore_content theirs = *c;
+    if (usual && old) {
+        OSSL_LIB_CTX *before = OSSL_LIB_CTX_set0_default(own);
+        fault = read_format(p, n, &theirs);
+        fault = fault == KEYSTORE_NO_LEGACY ? KEYSTORE_DAMAGED : fault;
+        OSSL_LIB_CTX_set0_default(before);
+    }
+    if (!fault)
+        adopt(&theirs, c);
+    keystore_content_free(&theirs);
+    if (old)
+        OSSL_PROVIDER_unload(old);
+    if (usual)
+        OSSL_PROVIDER_unload(usual);
+    OSSL_LIB_CTX_free(own);
+    return fault;
 }
 
-// Java before 8u301 enciphers certificates with RC2 of 40 bits, which only the legacy provider knows. It is loaded for reading
-// such a file, and for nothing else.
-static int p12_read_old(const uint8_t *p, size_t n, const char *password, EVP_PKEY **key,
-                        STACK_OF(X509) * certs)
+int keystore_read(const uint8_t *p, size_t n, struct keystore_content *c)
 {
-    OSSL_LIB_CTX *x = OSSL_LIB_CTX_new();
-    OSSL_PROVIDER *old = x ? OSSL_PROVIDER_load(x, "legacy") : NULL;
-    OSSL_PROVIDER *usual = x ? OSSL_PROVIDER_load(x, "default") : NULL;
-    PKCS12 *p12 = old && usual ? PKCS12_init_ex(NID_pkcs7_data, x, NULL) : NULL;
-    BIO *b = BIO_new_mem_buf(p, (int)n);
-    int rc = p12 && b && d2i_PKCS12_bio(b, &p12) ? p12_open(p12, password, key, certs) : KEYSTORE_DAMAGED;
-    if (!old)
-        rc = KEYSTORE_NO_LEGACY;
-    if (!rc)
-        adopt(key, certs);
-    BIO_free(b);
-    PKCS12_free(p12);
-    OSSL_PROVIDER_unload(old);
-    OSSL_PROVIDER_unload(usual);
-    OSSL_LIB_CTX_free(x);
+    int rc = read_format(p, n, c);
+    if (rc == KEYSTORE_NO_LEGACY || rc == KEYSTORE_KEY_PASSWORD || rc == KEYSTORE_PASSWORD)
+        rc = read_with_legacy(p, n, c, rc);
+    ERR_clear_error();
     return rc;
 }
 
-static int p12_read(const uint8_t *p, size_t n, const char *password, EVP_PKEY **key, STACK_OF(X509) * certs)
+void keystore_warn(const struct keystore_content *c, const char *key, const char *path, char *err, size_t cap)
 {
-    const uint8_t *at = p;
-    PKCS12 *p12 = d2i_PKCS12(NULL, &at, (long)n);
-    if (!p12)
-        return KEYSTORE_DAMAGED;
-    int rc = p12_open(p12, password, key, certs);
-    PKCS12_free(p12);
-    return rc == KEYSTORE_DAMAGED ? p12_read_old(p, n, password, key, certs) : rc;
-}
-
-// ---- the store --------------------------------------------------------------------------------------------------------
-// The certificate of the key, and behind it each one's issuer. `all` is used up.
-static int chain_make(STACK_OF(X509) * all, struct keystore *ks)
-{
-    for (int i = 0; i < sk_X509_num(all) && !ks->cert; i++)
-        if (X509_check_private_key(sk_X509_value(all, i), ks->key) == 1)
-            ks->cert = sk_X509_delete(all, i);
-    X509 *last = ks->cert;
-    for (int i = 0; last && i < sk_X509_num(all);) {
-        X509 *x = sk_X509_value(all, i);
-        if (X509_check_issued(last, last) == X509_V_OK || X509_check_issued(x, last) != X509_V_OK) {
-            i++;
-            continue;
-        }
-        last = sk_X509_delete(all, i);
-        if (!sk_X509_push(ks->chain, last))
-            sl_panic("out of memory for a key store");
-        i = 0;
-    }
-    return ks->cert ? 0 : -ENOENT;
+    char why[80];
+    snprintf(why, sizeof(why), "%u of its certificates cannot be read: damaged PEM", c->damaged);
+    *err = 0;
+    if (c->damaged)
+        (void)fail(err, cap, key, path, why);
 }
 
 uint8_t *keystore_read_file(const char *path, size_t *n)
@@ -225,38 +150,92 @@ const char *keystore_fault_text(int fault)
                "installed";
     case KEYSTORE_NO_KEY:
         return "it has no private key";
+    case KEYSTORE_SECRET_KEY:
+        return "it is a JCEKS file with a secret key: convert it with keytool -importkeystore -deststoretype "
+               "PKCS12";
     default:
         return "it is no JKS, PKCS12 or PEM file, or is damaged";
     }
 }
 
-static int load_file(const struct keystore_source *s, struct keystore *out, STACK_OF(X509) * all, char *err,
-                     size_t cap)
+// ---- keys and their chains -------------------------------------------------------------------------------------------
+static X509 *certificate_of(const struct keystore_content *c, EVP_PKEY *key)
+{
+    for (int i = 0; i < sk_X509_num(c->certs); i++)
+        if (X509_check_private_key(sk_X509_value(c->certs, i), key) == 1)
+            return sk_X509_value(c->certs, i);
+    return NULL;
+}
+
+// The key with its certificate, and behind it each one's issuer.
+static struct keystore entry_make(const struct keystore_content *c, EVP_PKEY *key, X509 *cert)
+{
+    struct keystore ks = {.key = key, .cert = cert, .chain = sk_X509_new_null()};
+    STACK_OF(X509) *left = sk_X509_dup(c->certs);
+    if (!ks.chain || !left || !EVP_PKEY_up_ref(key) || !X509_up_ref(cert))
+        sl_panic("out of memory for a keystore");
+    (void)sk_X509_delete_ptr(left, cert);
+    for (int i = 0; i < sk_X509_num(left) && X509_check_issued(cert, cert) != X509_V_OK;) {
+        if (X509_check_issued(sk_X509_value(left, i), cert) != X509_V_OK) {
+            i++;
+            continue;
+        }
+        cert = sk_X509_delete(left, i);
+        if (!X509_add_cert(ks.chain, cert, X509_ADD_FLAG_UP_REF))
+            sl_panic("out of memory for a keystore");
+        i = 0;
+    }
+    sk_X509_free(left);
+    return ks;
+}
+
+// A store may also hold keys for other purposes, such as that of a CA, which no client must be offered.
+static bool is_alternative(const struct keystore *first, EVP_PKEY *key, X509 *cert)
+{
+    for (const struct keystore *ks = first; ks; ks = ks->next)
+        if (EVP_PKEY_get_base_id(ks->key) == EVP_PKEY_get_base_id(key))
+            return false;
+    int a = X509_get_ext_by_NID(first->cert, NID_subject_alt_name, -1),
+        b = X509_get_ext_by_NID(cert, NID_subject_alt_name, -1);
+    if (a >= 0 && b >= 0 &&
+        !ASN1_OCTET_STRING_cmp(X509_EXTENSION_get_data(X509_get_ext(first->cert, a)),
+                               X509_EXTENSION_get_data(X509_get_ext(cert, b))))
+        return true;
+    return (a < 0) == (b < 0) &&
+           !X509_NAME_cmp(X509_get_subject_name(first->cert), X509_get_subject_name(cert));
+}
+
+static void entries_make(const struct keystore_content *c, struct keystore *out)
+{
+    struct keystore *last = NULL;
+    for (size_t i = 0; i < c->keys_n; i++) {
+        X509 *cert = certificate_of(c, c->keys[i]);
+        if (!cert || (last && !is_alternative(out, c->keys[i], cert)))
+            continue;
+        last = last ? (last->next = malloc(sizeof(*last))) : out;
+        if (!last)
+            sl_panic("out of memory for a keystore");
+        *last = entry_make(c, c->keys[i], cert);
+    }
+}
+
+// ---- the settings ----------------------------------------------------------------------------------------------------
+static int load_file(const char *path, struct keystore_content *c, char *err, size_t cap)
 {
     static const char key[] = "ssl.keystore.location";
     size_t n = 0;
-    uint8_t *p = keystore_read_file(s->location, &n);
-    int rc;
+    uint8_t *p = keystore_read_file(path, &n);
     if (!p)
-        return fail(err, cap, key, s->location, strerror(errno));
-    bool pem = memmem(p, n, "-----BEGIN ", 11);
-    if (pem) {
-        rc = pem_key((const char *)p, n, s->key_password ? s->key_password : s->password, &out->key);
-        keystore_pem_certs((const char *)p, n, all);
-    } else if (!s->password) {
-        rc = fail(err, cap, key, s->location, "its password is not set (ssl.keystore.password)");
-    } else if (n > 4 && !memcmp(p, "\xfe\xed\xfe\xed", 4)) {
-        rc = jks_read(p, n, s->password, s->key_password ? s->key_password : s->password, &out->key, all);
-    } else {
-        rc = p12_read(p, n, s->password, &out->key, all);
-    }
+        return fail(err, cap, key, path, strerror(errno));
+    int rc = keystore_read(p, n, c);
     OPENSSL_cleanse(p, n);
     free(p);
-    return rc && rc != -EINVAL ? fail(err, cap, key, s->location, keystore_fault_text(rc)) : rc;
+    if (rc == KEYSTORE_PASSWORD && !c->password)
+        return fail(err, cap, key, path, "its password is not set (ssl.keystore.password)");
+    return rc ? fail(err, cap, key, path, keystore_fault_text(rc)) : 0;
 }
 
-static int load_text(const struct keystore_source *s, struct keystore *out, STACK_OF(X509) * all, char *err,
-                     size_t cap)
+static int load_text(const struct keystore_source *s, struct keystore_content *c, char *err, size_t cap)
 {
     if (s->location)
         return fail(err, cap, "ssl.keystore.key", NULL,
@@ -265,40 +244,49 @@ static int load_text(const struct keystore_source *s, struct keystore *out, STAC
         return fail(err, cap, "ssl.keystore.certificate.chain", NULL, "needs ssl.keystore.key beside it");
     if (!s->certificates)
         return fail(err, cap, "ssl.keystore.key", NULL, "needs ssl.keystore.certificate.chain beside it");
-    int rc = pem_key(s->key, strlen(s->key), s->key_password, &out->key);
-    keystore_pem_certs(s->certificates, strlen(s->certificates), all);
-    return rc ? fail(err, cap, "ssl.keystore.key", NULL,
-                     rc == KEYSTORE_KEY_PASSWORD ? keystore_fault_text(rc) : "it is no private key in PEM")
-              : 0;
+    int rc = keystore_read((const uint8_t *)s->key, strlen(s->key), c);
+    if (rc)
+        return fail(err, cap, "ssl.keystore.key", NULL,
+                    rc == KEYSTORE_KEY_PASSWORD ? keystore_fault_text(rc) : "it is no private key in PEM");
+    struct keystore_content chain = {.trust = true};
+    (void)pem_read((const uint8_t *)s->certificates, strlen(s->certificates), &chain);
+    sk_X509_pop_free(c->certs, X509_free);
+    c->certs = chain.certs;
+    c->damaged = chain.damaged;
+    return 0;
 }
 
 int keystore_load(const struct keystore_source *s, struct keystore *out, char *err, size_t cap)
 {
-    STACK_OF(X509) *all = sk_X509_new_null();
-    *out = (struct keystore){.chain = sk_X509_new_null()};
-    if (!all || !out->chain)
-        sl_panic("out of memory for a key store");
+    struct keystore_content c = {.password = s->password, .key_password = s->key_password};
+    const char *key = s->location ? "ssl.keystore.location" : "ssl.keystore.certificate.chain";
     int rc;
+    *out = (struct keystore){0};
     if (s->key || s->certificates)
-        rc = load_text(s, out, all, err, cap);
+        rc = load_text(s, &c, err, cap);
     else if (s->location)
-        rc = load_file(s, out, all, err, cap);
+        rc = load_file(s->location, &c, err, cap);
     else
         rc = fail(err, cap, "ssl.keystore.location", NULL, "a listener that speaks SSL needs a key store");
-    if (!rc && chain_make(all, out))
-        rc = fail(err, cap, s->location ? "ssl.keystore.location" : "ssl.keystore.certificate.chain",
-                  s->location, "it has no certificate for its private key");
-    sk_X509_pop_free(all, X509_free);
+    if (!rc) {
+        entries_make(&c, out);
+        keystore_warn(&c, key, s->location, err, cap);
+        rc = out->cert ? 0 : fail(err, cap, key, s->location, "it has no certificate for its private key");
+    }
+    keystore_content_free(&c);
     ERR_clear_error();
-    if (rc)
-        keystore_free(out);
     return rc;
 }
 
 void keystore_free(struct keystore *ks)
 {
-    EVP_PKEY_free(ks->key);
-    X509_free(ks->cert);
-    sk_X509_pop_free(ks->chain, X509_free);
+    for (struct keystore *one = ks, *next; one; one = next) {
+        next = one->next;
+        EVP_PKEY_free(one->key);
+        X509_free(one->cert);
+        sk_X509_pop_free(one->chain, X509_free);
+        if (one != ks)
+            free(one);
+    }
     *ks = (struct keystore){0};
 }

@@ -3,6 +3,7 @@
 #include "engine/auth/keystore.h"
 #include "engine/auth/sasl/sasl.h"
 #include "engine/base/config.h"
+#include "engine/base/log.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -15,6 +16,18 @@ static const char *value(const struct jaas_option *settings, const char *key)
 {
     const char *v = jaas_find(settings, "ssl.", key);
     return v && *v ? v : NULL;
+}
+
+static const char *either(const char *a, const char *b)
+{
+    return a ? a : b;
+}
+
+// What a store that was read has left in `err`.
+static void warn(const char *err)
+{
+    if (*err)
+        sl_log(SL_WARN, "login", "%s", err);
 }
 
 // Without any no server is trusted, and the handshake says so. An OpenSSL that came along with the program looks where Debian's
@@ -32,17 +45,27 @@ static void trust_system(SSL_CTX *ctx)
 
 static int set_anchors(SSL_CTX *ctx, const struct jaas_option *settings, char *err, size_t cap)
 {
-    const char *location = value(settings, "truststore.location"),
+    const char *location = value(settings, "truststore.location"), *ca = value(settings, "ca.location"),
                *text = value(settings, "truststore.certificates");
     STACK_OF(X509) *anchors = NULL;
-    location = location ? location : value(settings, "ca.location");
+    struct stat st;
+    if (!location && !text)
+        text = value(settings, "ca.pem");
+    if (!location && !text && ca && strcmp(ca, "probe") != 0)
+        location = ca;
     if (!location && !text) {
         trust_system(ctx);
         return 0;
     }
+    if (location && location == ca && !stat(ca, &st) &&
+        S_ISDIR(st.st_mode)) // with the links of `openssl rehash`
+        return SSL_CTX_load_verify_dir(ctx, ca) == 1
+                   ? 0
+                   : sasl_refuse(err, cap, "ssl.ca.location=%s: cannot be used", ca);
     int rc = truststore_load(location, value(settings, "truststore.password"), text, &anchors, err, cap);
     if (rc)
         return rc;
+    warn(err);
     for (int i = 0; i < sk_X509_num(anchors); i++)
         (void)X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), sk_X509_value(anchors, i));
     sk_X509_pop_free(anchors, X509_free);
@@ -57,6 +80,7 @@ static int use_keystore(SSL_CTX *ctx, const struct keystore_source *source, char
     int rc = keystore_load(source, &ks, err, cap);
     if (rc)
         return rc;
+    warn(err);
     if (SSL_CTX_use_cert_and_key(ctx, ks.cert, ks.key, ks.chain, 1) != 1) {
         const char *why = ERR_reason_error_string(ERR_peek_last_error());
         rc = sasl_refuse(err, cap, "the key store's certificate cannot be used: %s",
@@ -73,8 +97,9 @@ static int set_certificate(SSL_CTX *ctx, const struct jaas_option *settings, cha
     struct keystore_source s = {.location = value(settings, "keystore.location"),
                                 .password = value(settings, "keystore.password"),
                                 .key_password = value(settings, "key.password"),
-                                .key = value(settings, "keystore.key"),
-                                .certificates = value(settings, "keystore.certificate.chain")};
+                                .key = either(value(settings, "keystore.key"), value(settings, "key.pem")),
+                                .certificates = either(value(settings, "keystore.certificate.chain"),
+                                                       value(settings, "certificate.pem"))};
     if (!key_file && !chain_file)
         return s.location || s.key || s.certificates ? use_keystore(ctx, &s, err, cap) : 0;
     if (!key_file || !chain_file)
@@ -104,7 +129,9 @@ SSL_CTX *tls_client_make(const struct jaas_option *settings, char *err, size_t c
     if (!ctx)
         sl_panic("out of memory for TLS");
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
-    SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
+    const char *verify = jaas_find(settings, "", "enable.ssl.certificate.verification");
+    SSL_CTX_set_verify(ctx, verify && !strcasecmp(verify, "false") ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, NULL);
+    SSL_CTX_set_cert_verify_callback(ctx, truststore_verify, NULL);
     int rc = set_versions(ctx, value(settings, "enabled.protocols"), err, cap);
     if (!rc)
         rc = set_anchors(ctx, settings, err, cap);
@@ -114,17 +141,6 @@ SSL_CTX *tls_client_make(const struct jaas_option *settings, char *err, size_t c
     if (rc)
         SSL_CTX_free(ctx);
     return rc ? NULL : ctx;
-}
-
-uint64_t tls_client_files_stamp(const struct jaas_option *settings)
-{
-    uint64_t stamp = 0;
-    struct stat st;
-    for (const struct jaas_option *o = settings; o; o = o->next)
-        if (strstr(o->key, ".location") && !stat(o->value, &st))
-            stamp = stamp * 31 + st.st_ino + (uint64_t)st.st_size + (uint64_t)st.st_ctim.tv_sec * 1000000000 +
-                    (uint64_t)st.st_ctim.tv_nsec;
-    return stamp;
 }
 
 SSL *tls_client_begin(SSL_CTX *ctx, const struct jaas_option *settings, const char *host)
@@ -166,7 +182,7 @@ static const char *advice(int reason)
 
 void tls_client_why(const SSL *ssl, char *out, size_t cap)
 {
-    long verdict = SSL_get_verify_result(ssl);
+    long verdict = SSL_get_verify_mode(ssl) == SSL_VERIFY_NONE ? X509_V_OK : SSL_get_verify_result(ssl);
     unsigned long error = ERR_peek_last_error();
     const char *text = error ? ERR_reason_error_string(error) : NULL;
     if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH)

@@ -1,8 +1,8 @@
 // What a client needs for TLS, towards a broker or an identity provider: whom it trusts, and the certificate that it shows.
 //
 // Settings have the names of Java's client (ssl.truststore.*, ssl.keystore.*, ssl.key.password, ssl.enabled.protocols,
-// ssl.endpoint.identification.algorithm) or of librdkafka (ssl.ca.location, ssl.certificate.location, ssl.key.location). Without
-// a trust store the system's authorities are trusted. The server's chain is always checked.
+// ssl.endpoint.identification.algorithm) or of librdkafka (ssl.ca, ssl.certificate and ssl.key, each with .location or .pem;
+// enable.ssl.certificate.verification). Without a truststore the system's CAs are trusted.
 #ifndef SLUICE_ENGINE_AUTH_TLS_CLIENT_H
 #define SLUICE_ENGINE_AUTH_TLS_CLIENT_H
 
@@ -12,8 +12,6 @@
 
 // Reads the stores, so it blocks. NULL, with `err` naming the key at fault.
 SSL_CTX *tls_client_make(const struct jaas_option *settings, char *err, size_t cap);
-// A number that changes when one of the stores' files does. Blocks.
-uint64_t tls_client_files_stamp(const struct jaas_option *settings);
 // A connection to the server of this name or address, without a BIO yet. NULL: no memory, or no name.
 SSL *tls_client_begin(SSL_CTX *ctx, const struct jaas_option *settings, const char *host);
 // Why the last call on `ssl` of this thread failed, and what to do about it.

@@ -139,7 +139,8 @@ static const char docs_head[] =
     "| `${dir:PATH:FILE}` | the text of a file |\n\n"
     "Upstream's `config.providers.NAME.class` and the parameters `allowlist.pattern` and `allowed.paths` "
     "hold. What\n"
-    "does not exist ends the start. Values that clients set are text, whatever they look like.\n";
+    "does not exist ends the start. Values that clients set are text, except for the passwords, keys and\n"
+    "certificates of a listener's [stores](SECURITY.md#rotating-certificates).\n";
 
 void config_print_docs(FILE *out)
 {

@@ -1,8 +1,7 @@
 #include "engine/client/security_private.h"
 
 #include "engine/auth/sasl/realm.h"
-#include "engine/base/hash.h"
-#include "engine/base/log.h"
+#include "engine/base/config_providers.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -15,7 +14,7 @@ struct link_security *link_security_new(void)
 {
     struct link_security *s = malloc(sizeof(*s));
     SL_ASSERT(s);
-    *s = (struct link_security){.lock = PTHREAD_MUTEX_INITIALIZER, .renewing = PTHREAD_MUTEX_INITIALIZER};
+    *s = (struct link_security){.lock = PTHREAD_MUTEX_INITIALIZER};
     arena_init(&s->arena, 0);
     return s;
 }
@@ -31,18 +30,23 @@ void link_security_set(struct link_security *s, const char *key, const char *val
 }
 
 // Java cuts blanks off the end of a value, and editors leave them there.
-static int take(void *arg, char *key, char *text, unsigned line)
+static int take(struct link_security *s, const char *key, char *text)
 {
-    (void)line;
     for (size_t n = strlen(text); n && isspace((unsigned char)text[n - 1]);)
         text[--n] = 0;
-    link_security_set(arg, key, text);
+    link_security_set(s, key, text);
     return 0;
+}
+
+static int take_line(void *arg, char *key, char *text, unsigned line)
+{
+    (void)line;
+    return take(arg, key, text);
 }
 
 int link_security_load(struct link_security *s, const char *path, char *err, size_t cap)
 {
-    return config_each_pair(path, take, s, err, cap);
+    return config_each_pair(path, take_line, s, err, cap);
 }
 
 void link_security_free(struct link_security *s)
@@ -145,11 +149,36 @@ static int read_identity(struct link_security *s, char *err, size_t cap)
                        sasl_name(s->who.mechanism), key, sasl_module(s->who.mechanism));
 }
 
+int link_security_resolve(struct link_security *s, char *err, size_t cap)
+{
+    bool wanted = !s->resolved && value(s, "config.providers");
+    s->resolved = true;
+    if (!wanted)
+        return 0;
+    const struct jaas_option *written = s->settings;
+    struct config *providers = config_new();
+    int rc = 0;
+    for (const struct jaas_option *o = written; o; o = o->next)
+        if (*o->key)
+            (void)config_set(providers, o->key, jaas_find(written, "", o->key), CFG_FROM_FILE, err, cap);
+    for (const struct jaas_option *o = written; o && !rc; o = o->next) {
+        if (!strstr(o->value, "${") || jaas_find(written, "", o->key) != o->value)
+            continue;
+        char *filled = config_fill_text(providers, o->key, o->value, err, cap);
+        rc = filled ? take(s, o->key, filled) : -EINVAL;
+        free(filled);
+    }
+    config_free(providers);
+    return rc;
+}
+
 int link_security_finish(struct link_security *s, char *err, size_t cap)
 {
-    int protocol = protocol_of(s);
     if (s->finished)
         return 0;
+    if (link_security_resolve(s, err, cap))
+        return -EINVAL;
+    int protocol = protocol_of(s);
     if (protocol < 0)
         return sasl_refuse(err, cap, "security.protocol: must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
     s->tls = protocol == CFG_SSL || protocol == CFG_SASL_SSL;
@@ -169,6 +198,12 @@ struct link_security *link_security_as(const struct link_security *base, const c
         if (!strstr(o->key, ".jaas.") && !strstr(o->key, ".oauthbearer.") &&
             !jaas_find(s->settings, "", o->key))
             link_security_set(s, o->key, o->value);
+    s->resolved = base->resolved;
+    if (link_security_resolve(s, err,
+                              cap)) { // now, since name and password come from a stranger and are text
+        link_security_free(s);
+        return NULL;
+    }
     if (mechanism)
         link_security_set(s, "sasl.mechanism", mechanism);
     link_security_set(s, "sasl.username", user);
@@ -184,46 +219,34 @@ struct link_security *link_security_as(const struct link_security *base, const c
 }
 
 // ---- nodes -------------------------------------------------------------------------------------------------------------
-static void use_stores(struct link_security *s, const struct jaas_option *settings)
+SSL_CTX *link_security_make_tls(const struct link_security *s, const struct cfg_pair *stores, size_t n,
+                                char *err, size_t cap)
 {
-    char why[512];
-    SSL_CTX *fresh = tls_client_make(settings, why, sizeof(why));
-    if (!fresh) {
-        sl_log(SL_ERROR, "login", "towards listener %s of other nodes the stores from before stay in use: %s",
-               s->listener, why);
-        return;
-    }
-    pthread_mutex_lock(&s->lock);
-    SSL_CTX *old = s->ctx;
-    s->ctx = fresh;
-    pthread_mutex_unlock(&s->lock);
-    SSL_CTX_free(old);
-    sl_log(SL_INFO, "login", "towards listener %s of other nodes the renewed stores are in use", s->listener);
-}
-
-void link_security_renew(struct link_security *s, const struct cfg_pair *dynamic, size_t n)
-{
-    if (!s || !s->tls)
-        return;
     struct jaas_option *more = calloc(n + 1, sizeof(*more));
     const struct jaas_option *settings = s->settings;
-    uint64_t stamp = 0;
     SL_ASSERT(more);
     for (size_t i = 0; i < n; i++) {
-        const char *key = config_key_of_listener(dynamic[i].key, s->listener);
-        if (!key || !config_is_store_key(key))
-            continue;
-        more[i] = (struct jaas_option){settings, key, dynamic[i].value};
+        more[i] = (struct jaas_option){settings, stores[i].key, either(stores[i].value, "")};
         settings = &more[i];
-        stamp = sl_hash64(dynamic[i].value, strlen(dynamic[i].value), stamp);
     }
-    stamp ^= tls_client_files_stamp(settings);
-    pthread_mutex_lock(&s->renewing);
-    if (stamp != s->files_stamp)
-        use_stores(s, settings);
-    s->files_stamp = stamp;
-    pthread_mutex_unlock(&s->renewing);
+    SSL_CTX *ctx = tls_client_make(settings, err, cap);
     free(more);
+    return ctx;
+}
+
+void link_security_use_tls(struct link_security *s, SSL_CTX *ctx)
+{
+    (void)SSL_CTX_up_ref(ctx);
+    pthread_mutex_lock(&s->lock);
+    SSL_CTX *old = s->ctx;
+    s->ctx = ctx;
+    pthread_mutex_unlock(&s->lock);
+    SSL_CTX_free(old);
+}
+
+SSL *link_security_begin_tls(const struct link_security *s, SSL_CTX *ctx, const char *host)
+{
+    return tls_client_begin(ctx, s->settings, host);
 }
 
 static void take_listener_keys(struct link_security *s, const struct config *cfg)
@@ -251,7 +274,6 @@ static int read_node(struct link_security *s, const struct config *cfg, const st
         return -EINVAL;
     link_security_set(s, "security.protocol", PROTOCOLS[l->protocol]);
     take_listener_keys(s, cfg);
-    s->files_stamp = tls_client_files_stamp(s->settings);
     return link_security_finish(s, err, cap);
 }
 

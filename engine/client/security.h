@@ -3,7 +3,7 @@
 //
 // Settings have the names of Java's client or of librdkafka: security.protocol; those of engine/auth/tls_client.h; sasl.mechanism;
 // sasl.jaas.config, sluice.jaas.file (its section KafkaClient), or sasl.username and sasl.password;
-// sasl.oauthbearer.token.endpoint.url with a client's id, secret and scope. Others are passed over.
+// sasl.oauthbearer.token.endpoint.url with a client's id, secret and scope; config.providers. Others are passed over.
 #ifndef SLUICE_ENGINE_CLIENT_SECURITY_H
 #define SLUICE_ENGINE_CLIENT_SECURITY_H
 
@@ -19,7 +19,9 @@ void link_security_set(struct link_security *s, const char *key, const char *val
 const char *link_security_get(const struct link_security *s, const char *key);
 // All of a properties file. 0, or -errno with `err`.
 int link_security_load(struct link_security *s, const char *path, char *err, size_t cap);
-// Checks the settings, reads stores and fetches a first token, so it blocks. 0, or -EINVAL with `err`, which has no secret.
+// Resolves the placeholders of the settings so far by their config.providers, once. Blocks. 0, or -EINVAL with `err`.
+int link_security_resolve(struct link_security *s, char *err, size_t cap);
+// Resolves and checks the settings, reads stores and fetches a first token: it blocks. 0, or -EINVAL with `err`, without a secret.
 int link_security_finish(struct link_security *s, char *err, size_t cap);
 void link_security_free(struct link_security *s); // NULL is allowed
 
@@ -34,8 +36,17 @@ enum cfg_protocol link_security_protocol(const struct link_security *s);
 // as the username of its JAAS options. Failed logins go to the log. *out is NULL for PLAINTEXT. Blocks. 0, or -EINVAL with `err`.
 int link_security_of_node(const struct config *cfg, const struct cfg_listener *listener,
                           struct link_security **out, char *err, size_t cap);
-// Reads a node's stores again if their files have changed, or its dynamic configs (listener.name.NAME.ssl.*). Stores that are no good
-// are logged. `s` may be NULL. Any thread; blocks.
-void link_security_renew(struct link_security *s, const struct cfg_pair *dynamic, size_t n);
+
+// Renewal of a node's stores; `s` speaks TLS. Any thread.
+struct ssl_ctx_st;
+struct ssl_st;
+// A TLS context from the settings of `s` with these over them; a NULL value unsets its key. Blocks. The caller frees it; NULL with `err`.
+struct ssl_ctx_st *link_security_make_tls(const struct link_security *s, const struct cfg_pair *stores,
+                                          size_t n, char *err, size_t cap);
+// New links use this context, to which `s` takes a reference.
+void link_security_use_tls(struct link_security *s, struct ssl_ctx_st *ctx);
+// The client's end of a connection as a link to `host` would make it with that context, without a BIO. NULL: no memory, or no host.
+struct ssl_st *link_security_begin_tls(const struct link_security *s, struct ssl_ctx_st *ctx,
+                                       const char *host);
 
 #endif

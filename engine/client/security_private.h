@@ -12,12 +12,10 @@
 struct link_security {
     struct arena arena;
     const struct jaas_option *settings;
-    bool finished, tls, sasl;
+    bool resolved, finished, tls, sasl;
     const char *listener; // of a node; NULL: a program's
     struct sasl_identity who;
     struct bearer *bearer;
-    pthread_mutex_t renewing; // of files_stamp
-    uint64_t files_stamp;
     pthread_mutex_t lock; // of what follows
     SSL_CTX *ctx;
     uint8_t salted_id[32],

@@ -19,22 +19,11 @@ struct door {
     const struct config *cfg;
     const struct cfg_listener *l;
     const struct tls_settings *settings;
+    struct tls_stores *out;
     SSL_CTX *ctx;
     char *err;
     size_t cap;
 };
-
-const char *tls_setting(const struct tls_settings *s, enum cfg_key key)
-{
-    const char *v = NULL;
-    for (size_t i = config_is_store_key(cfg_key_name(key)) ? s->dynamic_n : 0; i-- > 0;) {
-        const char *base = config_key_of_listener(s->dynamic[i].key, s->of->l->name);
-        if (base && strcmp(base, cfg_key_name(key)) == 0)
-            v = s->dynamic[i].value;
-    }
-    v = v ? v : cfg_listener_str(s->of->cfg, s->of->l->name, key);
-    return v && *v ? v : NULL;
-}
 
 static const char *value(const struct door *d, enum cfg_key key)
 {
@@ -50,6 +39,22 @@ __attribute__((format(printf, 2, 3))) static int refuse(const struct door *d, co
     va_end(ap);
     snprintf(d->err, d->cap, "listener %s: %s", d->l->name, why);
     return -EINVAL;
+}
+
+// Guides still list versions and suites that are long obsolete. Said once: these keys do not change with a renewal.
+static int skip_word(const struct door *d, enum cfg_key key, const char *word)
+{
+    if (!d->settings->of->stores.server)
+        sl_log(SL_WARN, "net", "listener %s: %s has %s, which is not supported and is skipped", d->l->name,
+               cfg_key_name(key), word);
+    return 0;
+}
+
+// `warning`: what a store that was read has left in its `err`.
+static void note_damage(struct door *d, const char *warning)
+{
+    if (*warning)
+        snprintf(d->out->damage, sizeof(d->out->damage), "%.399s", warning);
 }
 
 // Calls fn for each word of a list.
@@ -72,7 +77,7 @@ static int add_version(struct door *d, const char *word, void *arg)
     else if (!strcasecmp(word, "TLSv1.3"))
         *versions |= 2;
     else
-        return refuse(d, "ssl.enabled.protocols has %s: only TLSv1.2 and TLSv1.3 are served", word);
+        return skip_word(d, CFG_SSL_ENABLED_PROTOCOLS, word);
     return 0;
 }
 
@@ -81,7 +86,7 @@ static int set_versions(struct door *d)
     unsigned v = 0;
     int rc = each_word(d, value(d, CFG_SSL_ENABLED_PROTOCOLS), add_version, &v);
     if (!rc && !v)
-        rc = refuse(d, "ssl.enabled.protocols is empty: it takes TLSv1.2 and TLSv1.3");
+        rc = refuse(d, "ssl.enabled.protocols must have TLSv1.2 or TLSv1.3: no other version is supported");
     if (!rc && (SSL_CTX_set_min_proto_version(d->ctx, v & 1 ? TLS1_2_VERSION : TLS1_3_VERSION) != 1 ||
                 SSL_CTX_set_max_proto_version(d->ctx, v & 2 ? TLS1_3_VERSION : TLS1_2_VERSION) != 1))
         rc = refuse(d, "this OpenSSL does not offer ssl.enabled.protocols");
@@ -97,11 +102,11 @@ static int add_suite(struct door *d, const char *word, void *arg)
 {
     struct suites *s = arg;
     bool new = !strncmp(word, "TLS_AES_", 8) || !strncmp(word, "TLS_CHACHA20_", 13);
-    const char *name = new ? word : OPENSSL_cipher_name(word);
+    const char *name = OPENSSL_cipher_name(word);
     char *to = new ? s->of13 : s->of12;
     size_t cap = new ? sizeof(s->of13) : sizeof(s->of12), n = strlen(to);
-    if (!name || !strcmp(name, "(NONE)"))
-        return refuse(d, "ssl.cipher.suites has %s, which this OpenSSL does not offer", word);
+    if (!name || !strcmp(name, "(NONE)") || (!new &&SSL_CTX_set_cipher_list(d->ctx, name) != 1))
+        return skip_word(d, CFG_SSL_CIPHER_SUITES, word);
     snprintf(to + n, cap - n, "%s%s", n ? ":" : "", name);
     return 0;
 }
@@ -113,11 +118,13 @@ static int set_suites(struct door *d)
     int rc = list ? each_word(d, list, add_suite, &s) : 0;
     if (!list || rc)
         return rc;
-    if (SSL_CTX_set_ciphersuites(d->ctx, s.of13) != 1 ||
+    if ((!*s.of12 && !*s.of13) || SSL_CTX_set_ciphersuites(d->ctx, s.of13) != 1 ||
         (*s.of12 && SSL_CTX_set_cipher_list(d->ctx, s.of12) != 1))
         return refuse(d, "ssl.cipher.suites=%s: this OpenSSL does not offer them", list);
-    if (!*s.of12) // none of TLS 1.2
+    if (!*s.of12) { // none of TLS 1.2; a list without any suite would fail every handshake
+        (void)SSL_CTX_set_cipher_list(d->ctx, "DEFAULT");
         (void)SSL_CTX_set_min_proto_version(d->ctx, TLS1_3_VERSION);
+    }
     if (!*s.of13)
         (void)SSL_CTX_set_max_proto_version(d->ctx, TLS1_2_VERSION);
     return 0;
@@ -167,6 +174,11 @@ static int set_certificate(struct door *d)
     int rc = keystore_load(&s, &ks, why, sizeof(why));
     if (rc)
         return refuse(d, "%s", why);
+    note_damage(d, why);
+    for (struct keystore *other = ks.next; other; other = other->next) // one that is too weak is not offered
+        if (SSL_CTX_use_cert_and_key(d->ctx, other->cert, other->key, other->chain, 1) == 1)
+            tls_stores_add_validity(d->out, other->cert);
+    // Last, so that SSL_CTX_get0_certificate returns it.
     if (SSL_CTX_use_cert_and_key(d->ctx, ks.cert, ks.key, ks.chain, 1) != 1) {
         const char *text = ERR_reason_error_string(ERR_peek_last_error());
         rc = refuse(d, "its certificate cannot be used: %s", text ? text : "OpenSSL refuses it");
@@ -186,6 +198,8 @@ static int set_trust(struct door *d)
     if (truststore_load(value(d, CFG_SSL_TRUSTSTORE_LOCATION), value(d, CFG_SSL_TRUSTSTORE_PASSWORD),
                         value(d, CFG_SSL_TRUSTSTORE_CERTIFICATES), &anchors, why, sizeof(why)))
         return refuse(d, "ssl.client.auth=%s: %s", wanted, why);
+    note_damage(d, why);
+    SSL_CTX_set_cert_verify_callback(d->ctx, truststore_verify, NULL);
     X509_STORE *store = SSL_CTX_get_cert_store(d->ctx);
     bool ok =
         X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN); // as in Java, an anchor need not be a root
@@ -210,7 +224,8 @@ static int make(struct door *d)
         return refuse(d, "no memory for TLS");
     if (value(d, CFG_SSL_ENGINE_FACTORY_CLASS))
         return refuse(d, "ssl.engine.factory.class: Java classes do not run here");
-    SSL_CTX_set_options(d->ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
+    SSL_CTX_set_options(d->ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
+                                    SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
     SSL_CTX_set_mode(d->ctx, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_session_cache_mode(d->ctx, SSL_SESS_CACHE_OFF); // tickets only
     (void)SSL_CTX_set_num_tickets(d->ctx, 1);
@@ -222,15 +237,13 @@ static int make(struct door *d)
     return rc ? rc : set_trust(d);
 }
 
-SSL_CTX *tls_ctx_make(const struct tls_settings *s, char *err, size_t cap)
+int tls_ctx_make(const struct tls_settings *s, struct tls_stores *out, char *err, size_t cap)
 {
-    struct door d = {.cfg = s->of->cfg, .l = s->of->l, .settings = s, .err = err, .cap = cap};
+    struct door d = {.cfg = s->of->cfg, .l = s->of->l, .settings = s, .out = out, .err = err, .cap = cap};
     int rc = make(&d);
     ERR_clear_error();
-    if (!rc)
-        return d.ctx;
-    SSL_CTX_free(d.ctx);
-    return NULL;
+    out->server = d.ctx;
+    return rc;
 }
 
 void tls_ctx_tell(const struct tls_listener *l, SSL_CTX *ctx)
@@ -246,10 +259,4 @@ void tls_ctx_tell(const struct tls_listener *l, SSL_CTX *ctx)
                sbuf_cstr(&name));
     }
     sbuf_free(&name);
-}
-
-int64_t tls_ctx_expiry(SSL_CTX *ctx)
-{
-    struct tm tm;
-    return ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(ctx)), &tm) == 1 ? timegm(&tm) : 0;
 }

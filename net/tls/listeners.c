@@ -1,14 +1,17 @@
 // The listeners that speak TLS, and the renewal of their stores. See tls.h.
 #include "net/tls/tls_private.h"
 
-#include "engine/base/hash.h"
 #include "engine/base/log.h"
+#include "engine/client/peer.h"
+#include "engine/client/security.h"
 
 #include <errno.h>
-#include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
+
+enum {
+    RETRY_S = 60
+}; // rejected stores may become good unchanged: a CA becomes valid, or a read failed by chance
 
 struct tls_listeners {
     struct offload *handshakes, *stores; // apart, so that a file system that hangs holds up no client
@@ -18,94 +21,141 @@ struct tls_listeners {
 };
 
 // ---- renewal ---------------------------------------------------------------------------------------------------------
-// Changes with the settings of the stores and with their files. *regular: what they name cannot block a reader, as a pipe could.
-static uint64_t fingerprint(const struct tls_settings *s, bool *regular)
+// Puts the stores in use, in both directions, and leaves the previous ones in their place.
+static void install(struct tls_listener *l, struct tls_stores *stores, const struct tls_settings *s)
 {
-    static const enum cfg_key KEYS[] = {CFG_SSL_KEYSTORE_LOCATION,   CFG_SSL_TRUSTSTORE_LOCATION,
-                                        CFG_SSL_KEYSTORE_PASSWORD,   CFG_SSL_KEY_PASSWORD,
-                                        CFG_SSL_KEYSTORE_KEY,        CFG_SSL_KEYSTORE_CERTIFICATE_CHAIN,
-                                        CFG_SSL_TRUSTSTORE_PASSWORD, CFG_SSL_TRUSTSTORE_CERTIFICATES};
-    uint64_t h = 0;
-    *regular = true;
-    for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++) {
-        const char *v = tls_setting(s, KEYS[i]);
-        struct stat st;
-        h = sl_hash_pair(h, v ? sl_hash64(v, strlen(v), 0) : 0);
-        if (!v || (KEYS[i] != CFG_SSL_KEYSTORE_LOCATION && KEYS[i] != CFG_SSL_TRUSTSTORE_LOCATION) ||
-            stat(v, &st))
-            continue;
-        int64_t facts[] = {(int64_t)st.st_ino, st.st_size, st.st_mtim.tv_sec, st.st_ctim.tv_sec,
-                           st.st_ctim.tv_nsec};
-        h = S_ISREG(st.st_mode) ? sl_hash64(facts, sizeof(facts), h) : h;
-        *regular &= S_ISREG(st.st_mode);
+    struct tls_stores old = l->stores;
+    pthread_mutex_lock(&l->lock);
+    l->stores = *stores;
+    l->status.expiry = stores->not_after;
+    l->status.stale = 0;
+    pthread_mutex_unlock(&l->lock);
+    for (size_t i = 0; i < SL_ARRAY_LEN(l->towards) && l->towards[i]; i++)
+        link_security_use_tls(l->towards[i], stores->client);
+    l->in_force = s->fingerprint;
+    l->keystore = s->keystore;
+    l->refused = 0;
+    if (*stores->damage)
+        sl_log(SL_WARN, "net", "listener %s: %s", l->l->name, stores->damage);
+    if (stores->server)
+        tls_ctx_tell(l, stores->server);
+    if (stores->client && old.client)
+        sl_log(SL_INFO, "login", "towards listener %s of other nodes the renewed stores are in use",
+               l->l->name);
+    *stores = old;
+}
+
+static void count(struct tls_listener *l, bool renewed, bool rejected)
+{
+    pthread_mutex_lock(&l->lock);
+    l->status.renewed += renewed;
+    l->status.rejected += rejected;
+    l->status.stale = rejected;
+    pthread_mutex_unlock(&l->lock);
+}
+
+static void keep_old(struct tls_listener *l, const struct tls_settings *s, const struct tls_stores *next,
+                     const char *err)
+{
+    int64_t now = time(NULL);
+    l->retry = next->not_before > now ? SL_MIN(next->not_before, now + RETRY_S) : now + RETRY_S;
+    if (l->refused == s->fingerprint)
+        return;
+    l->refused = s->fingerprint;
+    count(l, false, true);
+    sl_log(SL_ERROR, "net",
+           "%s; it goes on with the stores that it has, but a restart would use the rejected ones", err);
+}
+
+static int try_stores(const struct tls_settings *s, enum tls_renewal how, struct tls_stores *next, char *err,
+                      size_t cap)
+{
+    char why[600];
+    if (*s->fault) {
+        snprintf(err, cap, "%s", s->fault);
+        return -EINVAL;
     }
-    return h;
+    int rc = tls_stores_make(s, next, err, cap);
+    if (rc || how == TLS_FIRST || tls_vet_renewal(s, next, why, sizeof(why)))
+        return rc;
+    snprintf(err, cap, "listener %s: %s", s->of->l->name, why);
+    return -EINVAL;
 }
 
-static bool keeps_names(X509 *old, X509 *next)
+// One look at all listeners.
+struct look {
+    struct tls_listeners *all;
+    const struct cfg_pair *dynamic;
+    size_t n;
+    enum tls_renewal how;
+    char *err;
+    size_t cap;
+};
+
+// Files that were replaced while they were read may have given a mixture. The next look reads them again.
+static bool is_unchanged(const struct look *k, const struct tls_settings *s)
 {
-    GENERAL_NAMES *had = X509_get_ext_d2i(old, NID_subject_alt_name, NULL, NULL),
-                  *has = X509_get_ext_d2i(next, NID_subject_alt_name, NULL, NULL);
-    bool kept = true;
-    for (int i = 0; i < sk_GENERAL_NAME_num(had) && kept; i++) {
-        kept = false;
-        for (int k = 0; k < sk_GENERAL_NAME_num(has) && !kept; k++)
-            kept = GENERAL_NAME_cmp(sk_GENERAL_NAME_value(had, i), sk_GENERAL_NAME_value(has, k)) == 0;
-    }
-    GENERAL_NAMES_free(had);
-    GENERAL_NAMES_free(has);
-    return kept;
+    struct tls_settings again;
+    tls_settings_read(&again, s->of, k->dynamic, k->n);
+    tls_settings_free(&again);
+    return again.fingerprint == s->fingerprint;
 }
 
-// Why clients that accept the present certificate might refuse the next one; NULL if they would not.
-static const char *objection(const struct tls_settings *s, SSL_CTX *ctx)
+// Only a listener between nodes can test a certificate. One for clients that has the same keystore follows its verdict.
+// 0, -EINVAL with k->err, or -EAGAIN: there is no verdict yet.
+static int follow_nodes(const struct look *k, const struct tls_settings *s)
 {
-    X509 *old = SSL_CTX_get0_certificate(s->of->ctx), *next = SSL_CTX_get0_certificate(ctx);
-    if (X509_NAME_cmp(X509_get_subject_name(old), X509_get_subject_name(next)) != 0 &&
-        strcasecmp(tls_setting(s, CFG_SSL_ALLOW_DN_CHANGES), "true") != 0)
-        return "has another subject than the present one; ssl.allow.dn.changes=true allows that";
-    if (!keeps_names(old, next) && strcasecmp(tls_setting(s, CFG_SSL_ALLOW_SAN_CHANGES), "true") != 0)
-        return "lacks an alternative name of the present one; ssl.allow.san.changes=true allows that";
-    return X509_cmp(old, next) != 0 && X509_cmp_current_time(X509_get0_notAfter(next)) < 0 ? "has expired"
-                                                                                           : NULL;
-}
-
-static int renew(struct tls_listener *l, const struct tls_settings *s, enum tls_renewal how, char *err,
-                 size_t cap)
-{
-    bool regular;
-    uint64_t print = fingerprint(s, &regular);
-    if (print == l->in_force || (print == l->refused && how != TLS_CHECK))
+    int rc = 0;
+    if (s->of->towards[0] || s->keystore == s->of->keystore || k->how == TLS_FIRST)
         return 0;
-    snprintf(err, cap, "listener %s: the location of a store must be a regular file", l->l->name);
-    SSL_CTX *ctx = regular ? tls_ctx_make(s, err, cap) : NULL;
-    const char *why = ctx && how != TLS_FIRST ? objection(s, ctx) : NULL;
-    int rc = ctx && !why ? 0 : -EINVAL;
-    if (why)
-        snprintf(err, cap, "listener %s: the new certificate %s", l->l->name, why);
-    if (how == TLS_CHECK) {
-        l->refused = rc ? l->refused : 0;
-    } else if (rc) {
-        l->refused = print;
-        sl_log(SL_ERROR, "net", "%s; it goes on with the stores that it has", err);
-    } else {
-        SSL_CTX *old = l->ctx;
-        pthread_mutex_lock(&l->lock);
-        l->ctx = ctx;
-        pthread_mutex_unlock(&l->lock);
-        l->in_force = print;
-        tls_ctx_tell(l, ctx);
-        ctx = old;
+    for (const struct tls_listener *l = k->all->at; l < k->all->at + k->all->n && !rc; l++) {
+        struct tls_settings theirs;
+        if (!l->towards[0] || l->keystore == s->keystore)
+            continue;
+        tls_settings_read(&theirs, l, k->dynamic, k->n);
+        tls_settings_free(&theirs);
+        if (theirs.keystore == s->keystore)
+            rc = theirs.fingerprint == l->refused ? -EINVAL : k->how == TLS_APPLY ? -EAGAIN : 0;
+        if (rc)
+            snprintf(k->err, k->cap, "listener %s: listener %s has rejected the same keystore",
+                     s->of->l->name, l->l->name);
     }
-    SSL_CTX_free(ctx);
+    return rc;
+}
+
+static int renew(const struct look *k, struct tls_listener *l)
+{
+    struct tls_settings s;
+    struct tls_stores next = {0};
+    tls_settings_read(&s, l, k->dynamic, k->n);
+    bool same = s.fingerprint == l->in_force;
+    bool due = !same && (s.fingerprint != l->refused || k->how != TLS_APPLY || time(NULL) >= l->retry);
+    int rc = due ? try_stores(&s, k->how, &next, k->err, k->cap) : 0;
+    if (due && !rc)
+        rc = follow_nodes(k, &s);
+    bool decided = due && k->how != TLS_CHECK && rc != -EAGAIN && is_unchanged(k, &s);
+    if (k->how == TLS_CHECK) {
+        l->retry = rc ? l->retry : 0;
+    } else if (same) {
+        l->refused = 0;
+        count(l, false, false);
+    } else if (decided && rc) {
+        keep_old(l, &s, &next, k->err);
+    } else if (decided) {
+        install(l, &next, &s);
+        count(l, k->how == TLS_APPLY, false);
+        tls_vet_in_use(l);
+    }
+    tls_stores_free(&next);
+    tls_settings_free(&s);
     return rc;
 }
 
 // Whether a dynamic config is for this listener: another one's broken file is no reason to refuse a change.
-static bool is_named(const struct tls_settings *s)
+static bool is_named(const struct tls_listener *l, const struct cfg_pair *dynamic, size_t n)
 {
-    for (size_t i = 0; i < s->dynamic_n; i++)
-        if (config_key_of_listener(s->dynamic[i].key, s->of->l->name))
+    for (size_t i = 0; i < n; i++)
+        if (config_key_of_listener(dynamic[i].key, l->l->name))
             return true;
     return false;
 }
@@ -113,28 +163,35 @@ static bool is_named(const struct tls_settings *s)
 int tls_listeners_renew(struct tls_listeners *all, const struct cfg_pair *dynamic, size_t n,
                         enum tls_renewal how, char *err, size_t cap)
 {
+    struct look k = {all, dynamic, n, how, err, cap};
     int rc = 0;
     pthread_mutex_lock(&all->renewing);
-    for (uint32_t i = 0; i < all->n && !rc; i++) {
-        struct tls_settings s = {&all->at[i], dynamic, n};
-        if (how != TLS_CHECK)
-            (void)renew(&all->at[i], &s, how, err, cap); // logged
-        else if (is_named(&s))
-            rc = renew(&all->at[i], &s, how, err, cap);
+    for (int between_nodes = 1; between_nodes >= 0; between_nodes--) {
+        for (struct tls_listener *l = all->at; l < all->at + all->n && !rc; l++) {
+            if ((l->towards[0] != NULL) != between_nodes)
+                continue;
+            if (how != TLS_CHECK)
+                (void)renew(&k, l); // logged
+            else if (is_named(l, dynamic, n))
+                rc = renew(&k, l);
+        }
     }
     pthread_mutex_unlock(&all->renewing);
     return rc;
 }
 
-int64_t tls_listeners_expiry(struct tls_listeners *all)
+struct tls_status tls_listeners_status(struct tls_listeners *all)
 {
-    int64_t first = INT64_MAX;
-    for (uint32_t i = 0; i < all->n; i++) {
-        pthread_mutex_lock(&all->at[i].lock);
-        first = SL_MIN(first, tls_ctx_expiry(all->at[i].ctx));
-        pthread_mutex_unlock(&all->at[i].lock);
+    struct tls_status sum = {.expiry = INT64_MAX};
+    for (struct tls_listener *l = all->at; l < all->at + all->n; l++) {
+        pthread_mutex_lock(&l->lock);
+        sum.expiry = SL_MIN(sum.expiry, l->status.expiry);
+        sum.renewed += l->status.renewed;
+        sum.rejected += l->status.rejected;
+        sum.stale += l->status.stale;
+        pthread_mutex_unlock(&l->lock);
     }
-    return first;
+    return sum;
 }
 
 struct offload *tls_listeners_thread(struct tls_listeners *all)
@@ -158,33 +215,67 @@ static int start_threads(struct tls_listeners *all, const struct config *cfg, ch
     return all->stores ? 0 : -EINVAL;
 }
 
-static int add(struct tls_listeners *all, const struct config *cfg, const struct cfg_listener *cl, char *err,
-               size_t cap)
+// Finds the links that go to this listener of other nodes.
+static void find_links(struct tls_listener *l, const struct peer_security *peers)
 {
-    if (!all->n && start_threads(all, cfg, err, cap))
-        return -EINVAL;
-    struct tls_listener *l = &all->at[all->n++];
-    struct tls_settings s = {.of = l};
-    bool regular;
-    *l = (struct tls_listener){
-        .cfg = cfg, .l = cl, .handshakes = all->handshakes, .lock = PTHREAD_MUTEX_INITIALIZER};
-    l->in_force = fingerprint(&s, &regular);
-    l->ctx = tls_ctx_make(&s, err, cap);
-    if (!l->ctx)
-        return -EINVAL;
-    tls_ctx_tell(l, l->ctx);
-    if (cl->protocol != CFG_SSL || SSL_CTX_get_verify_mode(l->ctx) == SSL_VERIFY_NONE)
-        return 0;
-    const char *rules = tls_setting(&s, CFG_SSL_PRINCIPAL_MAPPING_RULES);
-    l->rules = principal_rules_parse(rules ? rules : "", err, cap);
-    return l->rules ? 0 : -EINVAL;
+    const struct cfg_listener *of[] = {
+        [PEER_BROKER] = cfg_inter_broker(l->cfg), [PEER_CONTROLLER] = cfg_controller(l->cfg)};
+    for (size_t i = 0, n = 0; peers && i < SL_ARRAY_LEN(of); i++) {
+        if (!peers->towards[i] || strcmp(of[i]->name, l->l->name) != 0)
+            continue;
+        l->towards[n++] = peers->towards[i];
+        l->host = of[i]->host;
+    }
 }
 
-int tls_listeners_load(const struct config *cfg, struct tls_listeners **out, char *err, size_t cap)
+static int read_first(struct tls_listener *l, char *err, size_t cap)
+{
+    struct tls_settings s;
+    struct tls_stores stores;
+    tls_settings_read(&s, l, NULL, 0);
+    if (*s.fault) { // a pipe, which the configuration has read already
+        l->fixed = true;
+        tls_settings_free(&s);
+        tls_settings_read(&s, l, NULL, 0);
+    }
+    int rc = tls_stores_make(&s, &stores, err, cap);
+    if (!rc)
+        install(l, &stores, &s);
+    tls_stores_free(&stores);
+    tls_settings_free(&s);
+    return rc;
+}
+
+static int add(struct tls_listeners *all, struct tls_listener first, const struct peer_security *peers,
+               char *err, size_t cap)
+{
+    if (!all->stores && start_threads(all, first.cfg, err, cap))
+        return -EINVAL;
+    find_links(&first, peers);
+    if (!first.listens && !first.towards[0])
+        return 0;
+    struct tls_listener *l = &all->at[all->n++];
+    *l = first;
+    l->handshakes = all->handshakes;
+    pthread_mutex_init(&l->lock, NULL);
+    if (read_first(l, err, cap))
+        return -EINVAL;
+    if (l->listens && l->l->protocol == CFG_SSL &&
+        SSL_CTX_get_verify_mode(l->stores.server) != SSL_VERIFY_NONE) {
+        const char *rules = cfg_listener_str(l->cfg, l->l->name, CFG_SSL_PRINCIPAL_MAPPING_RULES);
+        if (!(l->rules = principal_rules_parse(rules ? rules : "", err, cap)))
+            return -EINVAL;
+    }
+    tls_vet_in_use(l);
+    return 0;
+}
+
+int tls_listeners_load(const struct config *cfg, const struct peer_security *peers,
+                       struct tls_listeners **out, char *err, size_t cap)
 {
     size_t n;
-    const struct cfg_listener *l = cfg_listeners(cfg, &n);
-    struct tls_listeners *all = calloc(1, sizeof(*all) + n * sizeof(all->at[0]));
+    const struct cfg_listener *l = cfg_listeners(cfg, &n), *controller = cfg_controller(cfg);
+    struct tls_listeners *all = calloc(1, sizeof(*all) + (n + 1) * sizeof(all->at[0]));
     int rc = 0;
     *out = NULL;
     if (!all)
@@ -192,9 +283,9 @@ int tls_listeners_load(const struct config *cfg, struct tls_listeners **out, cha
     pthread_mutex_init(&all->renewing, NULL);
     for (size_t i = 0; i < n && !rc; i++)
         if (speaks_tls(&l[i]) && (!l[i].controller || cfg_clustered(cfg)))
-            rc = add(all, cfg, &l[i], err, cap);
-    if (!rc && !all->n && cfg_clustered(cfg) && speaks_tls(cfg_controller(cfg))) // as a client only
-        rc = start_threads(all, cfg, err, cap);
+            rc = add(all, (struct tls_listener){.cfg = cfg, .l = &l[i], .listens = true}, peers, err, cap);
+    if (!rc && cfg_clustered(cfg) && speaks_tls(controller) && !tls_listener(all, controller->name))
+        rc = add(all, (struct tls_listener){.cfg = cfg, .l = controller}, peers, err, cap);
     if (!rc && all->stores)
         *out = all;
     else
@@ -209,7 +300,7 @@ void tls_listeners_free(struct tls_listeners *all)
     offload_destroy(all->handshakes);
     offload_destroy(all->stores);
     for (uint32_t i = 0; i < all->n; i++) {
-        SSL_CTX_free(all->at[i].ctx);
+        tls_stores_free(&all->at[i].stores);
         principal_rules_free(all->at[i].rules);
     }
     free(all);
@@ -218,7 +309,7 @@ void tls_listeners_free(struct tls_listeners *all)
 struct tls_listener *tls_listener(struct tls_listeners *all, const char *name)
 {
     for (uint32_t i = 0; all && i < all->n; i++)
-        if (strcmp(all->at[i].l->name, name) == 0)
+        if (all->at[i].listens && strcmp(all->at[i].l->name, name) == 0)
             return &all->at[i];
     return NULL;
 }

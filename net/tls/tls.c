@@ -95,7 +95,7 @@ struct tls *tls_new(struct tls_listener *l, struct offload_inbox *inbox, uint64_
     BIO *b = BIO_new(method());
     t->shake = calloc(1, sizeof(*t->shake));
     pthread_mutex_lock(&l->lock);
-    t->ssl = SSL_new(l->ctx);
+    t->ssl = SSL_new(l->stores.server);
     pthread_mutex_unlock(&l->lock);
     if (!b || !t->shake || !t->ssl) {
         BIO_free(b);

@@ -16,6 +16,7 @@
 struct io_op;
 struct offload;
 struct offload_inbox;
+struct peer_security;
 struct tls;
 struct wire;
 
@@ -23,21 +24,27 @@ struct wire;
 struct tls_listener;
 struct tls_listeners;
 enum { TLS_WARN_DAYS = 30 }; // before a certificate expires
-// Reads the key stores of all listeners that speak SSL. Before the reactors run. *out is NULL when the node has no TLS. 0, or -EINVAL
-// with err naming the listener and the key at fault.
-int tls_listeners_load(const struct config *cfg, struct tls_listeners **out, char *err, size_t cap);
+// Reads the stores of all listeners that speak SSL, and takes over those of `peers` (NULL: none), which must outlive the last renewal.
+// Before the reactors run. *out is NULL when the node has no TLS. 0, or -EINVAL with err naming the listener and the key at fault.
+int tls_listeners_load(const struct config *cfg, const struct peer_security *peers,
+                       struct tls_listeners **out, char *err, size_t cap);
 void tls_listeners_free(struct tls_listeners *all); // after the connections
 // NULL: the listener speaks plaintext. Any thread.
 struct tls_listener *tls_listener(struct tls_listeners *all, const char *name);
-int64_t tls_listeners_expiry(
-    struct tls_listeners *all); // of the first certificate, in seconds since 1970; or INT64_MAX. Any thread
+struct tls_status {
+    int64_t expiry;             // of the first certificate, in seconds since 1970; or INT64_MAX
+    uint64_t renewed, rejected; // changes of stores so far
+    uint32_t stale;             // listeners whose present stores are rejected
+};
+struct tls_status tls_listeners_status(struct tls_listeners *all); // any thread
 
 enum tls_renewal {
     TLS_CHECK, // changes nothing. Returns 0, or -EINVAL with err
     TLS_APPLY, // stores that are no good are logged, and the listener keeps the old ones. Returns 0
     TLS_FIRST, // the same before the first client, when the certificate may be for other names than the old one
 };
-// Reads the stores again whose settings or files have changed; connections keep what they began with. `dynamic`: this broker's
+// Reads the stores again whose settings, placeholders or files have changed, with one verdict for incoming and outgoing
+// connections. Open connections keep what they began with. `dynamic`: this broker's
 // dynamic configs, of which the first of a key counts, and a NULL value as not set. It blocks: for tls_listeners_thread.
 int tls_listeners_renew(struct tls_listeners *all, const struct cfg_pair *dynamic, size_t n,
                         enum tls_renewal how, char *err, size_t cap);

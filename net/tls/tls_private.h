@@ -8,28 +8,63 @@
 
 #include <openssl/ssl.h>
 
+// What one reading of a listener's keystore and truststore gave.
+struct tls_stores {
+    SSL_CTX *server;               // NULL: the listener is only other nodes'
+    SSL_CTX *client;               // towards that listener of other nodes; NULL: it is for clients only
+    int64_t not_before, not_after; // when all its certificates are valid, in seconds since 1970
+    char damage[400];              // empty, or a warning about parts that could not be read
+};
+
 struct tls_listener {
     const struct config *cfg;
     const struct cfg_listener *l;
     struct principal_rules *rules; // NULL: a certificate names no user here
     struct offload *handshakes;
-    pthread_mutex_t lock; // of ctx, which a renewal replaces. A connection holds a reference to its own
-    SSL_CTX *ctx;
-    uint64_t in_force,
-        refused; // fingerprints of the stores that ctx was made of, and of the last that were no good
+    bool listens; // else it is the controllers', and this node is only a broker
+    struct link_security
+        *towards[2];  // who connects to this listener of other nodes; the second with ZooKeeper
+    const char *host; // by which they connect to ours
+    bool fixed;       // its placeholders could be read only once
+    pthread_mutex_t
+        lock; // of what a renewal changes: the next two. A connection holds a reference to its context
+    struct tls_stores stores;
+    struct tls_status status;
+    uint64_t in_force, refused; // fingerprints of those stores, and of the present ones if they were rejected
+    uint64_t keystore;          // fingerprint of the keystore in use
+    int64_t retry;              // when these are tried again, in seconds since 1970
 };
 
-// ctx.c. The settings of a listener: this broker's dynamic configs over the configuration.
+// stores.c. The settings of a listener's stores at one moment: this broker's dynamic configs over the configuration.
+enum { TLS_STORE_KEYS = 8 };
 struct tls_settings {
     const struct tls_listener *of;
-    const struct cfg_pair *dynamic;
-    size_t dynamic_n;
+    struct cfg_pair stores[TLS_STORE_KEYS];
+    char *resolved[TLS_STORE_KEYS]; // values that it owns
+    uint64_t fingerprint;           // changes with the values, and with the files that they name
+    uint64_t keystore;              // the same of the keystore alone
+    char fault[600];                // empty, or why they cannot be used by a running broker
 };
-const char *tls_setting(const struct tls_settings *s, enum cfg_key key); // NULL: not set, or empty
-// Reads the stores. NULL: err names the listener and the key at fault.
-SSL_CTX *tls_ctx_make(const struct tls_settings *s, char *err, size_t cap);
+// Resolves placeholders, so it blocks. `dynamic` as for tls_listeners_renew, and it outlives *s.
+void tls_settings_read(struct tls_settings *s, const struct tls_listener *l, const struct cfg_pair *dynamic,
+                       size_t n);
+void tls_settings_free(struct tls_settings *s);
+const char *tls_setting(const struct tls_settings *s,
+                        enum cfg_key key); // any ssl. key. NULL: not set, or empty
+// Reads the stores. 0, or -EINVAL with err naming the listener and the key at fault; tls_stores_free in any case.
+int tls_stores_make(const struct tls_settings *s, struct tls_stores *out, char *err, size_t cap);
+void tls_stores_free(struct tls_stores *stores);
+X509 *tls_stores_certificate(const struct tls_stores *stores); // NULL: it has only a truststore
+void tls_stores_add_validity(struct tls_stores *stores, const X509 *cert);
+
+// ctx.c. Makes out->server, as tls_stores_make.
+int tls_ctx_make(const struct tls_settings *s, struct tls_stores *out, char *err, size_t cap);
 void tls_ctx_tell(const struct tls_listener *l, SSL_CTX *ctx); // logs its certificate, and whom it trusts
-int64_t tls_ctx_expiry(SSL_CTX *ctx);                          // of its certificate, in seconds since 1970
+
+// vet.c. Whether `next` may replace the stores in use; if not, `why` has the reason and the remedy.
+bool tls_vet_renewal(const struct tls_settings *s, const struct tls_stores *next, char *why, size_t cap);
+// Logs why other nodes with the same settings would not accept the stores in use, if so.
+void tls_vet_in_use(const struct tls_listener *l);
 
 // A handshake, and what was received during it.
 struct tls_shake {

@@ -291,7 +291,7 @@ static int boot(struct broker *b)
     if (!rc && (sasl_realms_load(b->cfg, &b->realms, err, sizeof(err)) ||
                 peer_security_load(&b->security, b->cfg, err, sizeof(err))))
         return boot_fail(b, -EINVAL, "%s", err);
-    if (!rc && tls_listeners_load(b->cfg, &b->tls, err, sizeof(err)))
+    if (!rc && tls_listeners_load(b->cfg, &b->security, &b->tls, err, sizeof(err)))
         return boot_fail(b, -EINVAL, "%s", err);
     if (!rc) {
         net_limits_set_sockets(b->limits, open_sockets(b));

@@ -87,7 +87,14 @@ static bool from_client_file(struct cli *c, const char *path)
     const char *brokers = find(&p, "");
     if (brokers)
         c->brokers = brokers;
-    return true;
+    if (!brokers || !strstr(brokers, "${"))
+        return true;
+    struct link_security *s = link_security_new();
+    bool ok = !link_security_load(s, path, err, sizeof(err)) && !link_security_resolve(s, err, sizeof(err));
+    if (ok && (brokers = link_security_get(s, &SERVERS[1])))
+        c->brokers = keep(&p, brokers, strlen(brokers));
+    link_security_free(s);
+    return ok || !cli_error(c, "%s", err);
 }
 
 struct named {

@@ -126,6 +126,18 @@ def scram(ctx):
     end(c)
 
 
+def replace_authority(c):
+    """In the three steps of docs/SECURITY.md. Each node has two listeners to renew, its own or the others', but a controller one."""
+    new = Authority(c.ca.dir / "new", "new")
+    both, alone = c.ca.crt.read_text() + new.crt.read_text(), new.crt.read_text()
+    for step, (name, text) in enumerate((("ca.crt", both), ("node.pem", new.issue("node").read_text()), ("ca.crt", alone)), 1):
+        (c.ca.dir / "next").write_text(text)
+        (c.ca.dir / "next").replace(c.ca.dir / name)
+        for n in c.nodes:
+            want = step * (2 if BROKER in n.roles else 1)
+            c.until(lambda n=n, want=want: n.said().count("the renewed stores are in use") == want, f"step {step} on node {n.id}")
+
+
 def certificates_and_oauth(ctx):
     """Controllers know nodes by certificate, brokers by token. The authority is replaced while all run."""
     with Provider(ctx) as provider:
@@ -143,15 +155,46 @@ def certificates_and_oauth(ctx):
         c = cluster(ctx, [(CONTROLLER, "sluice"), (BROKER, "sluice"), (BROKER, "sluice")], config)
         c.start()
         c.create("orders", 2, 2)
-        c.ca = Authority(c.ca.dir)
-        c.ca.issue("node")
-        c.until(lambda: all(n.serving() for n in c.brokers), "the new certificates")
+        replace_authority(c)
         for n in c.nodes[:2]:  # the last one has to reach both anew
             n.stop()
             c.start()
         for partition in range(2):
             c.write("orders", b"renewed", partition)
         end(c)
+
+
+def nodes_change_their_password(ctx):
+    """By a second user, as docs/SECURITY.md has it."""
+    mechanisms = {"sasl.mechanism.inter.broker.protocol": SHA512, "sasl.mechanism.controller.protocol": SHA512}
+    old, new = (f'{name}="{password_of(name)}"' for name in ("node", "node2"))
+    c = cluster(ctx, [(BOTH, "sluice")] * 3, {**mechanisms, "sluice.users": old})
+    c.start()
+    c.create("orders", 1)
+    own = f'{SCRAM} username="node2" password="{password_of("node2")}";'
+    for step in (
+        {"sluice.users": f"{old} {new}", "super.users": "User:admin;User:node;User:node2"},
+        {f"listener.name.{listener}.scram-sha-512.sasl.jaas.config": own for listener in ("plaintext", "controller")},
+        {"sluice.users": new, "super.users": "User:admin;User:node2"},
+    ):
+        c.config |= step
+        for n in c.nodes:
+            n.stop()
+            c.start()
+            c.write("orders", b"meanwhile")
+    check(all(n.session().scram("node", SHA512)["ErrorCode"] for n in c.nodes), "the old password works")
+    end(c)
+
+
+def open_controller_port(ctx):
+    """A node with a secured listener for clients warns of it, whichever roles it has."""
+    for roles in (BOTH, BROKER):
+        plain = {"listener.security.protocol.map": "PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT", "authorizer.class.name": None}
+        c = cluster(ctx, [(roles, "sluice"), (CONTROLLER, "sluice")], {**plain, "sasl.mechanism.inter.broker.protocol": "PLAIN"})
+        node = c.node(1)
+        node.spawn()
+        c.until(lambda node=node: "controller listener CONTROLLER is PLAINTEXT" in node.said(), "the warning")
+        node.kill()
 
 
 def beside_upstream(ctx, nodes):
@@ -172,5 +215,5 @@ def over_upstream(ctx):
     beside_upstream(ctx, [(BOTH, "sluice"), (BROKER, "upstream")])
 
 
-CASES = [scram]
-LONG = [certificates_and_oauth, under_upstream, over_upstream]
+CASES = [scram, open_controller_port]
+LONG = [certificates_and_oauth, nodes_change_their_password, under_upstream, over_upstream]

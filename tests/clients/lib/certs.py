@@ -1,12 +1,17 @@
 """Certificates for tests, made by openssl, and a listener with mutual TLS beside a broker's plaintext one."""
 
+import copy
 import ssl
 import subprocess
+import time
+import urllib.request
 
 from .wait import free_port
 
 KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"]
 NAMES = "subjectAltName=DNS:localhost,IP:127.0.0.1"
+# Only `openssl ca` can sign for a later start.
+LATER = "[ca]\ndefault_ca=own\n[own]\ndatabase=index\nnew_certs_dir=.\nserial=serial\ndefault_md=sha256\npolicy=any\n[any]\nCN=supplied\n"
 
 
 class Authority:
@@ -25,15 +30,31 @@ class Authority:
     def run(self, *command, data=None):
         return subprocess.run(command, cwd=self.dir, input=data, check=True, capture_output=True, text=True, timeout=120).stdout
 
-    def issue(self, name, subject=None, days=90, extension=NAMES):
-        """Returns the path of NAME.pem, which appears whole."""
-        key, pem, fresh = (self.dir / f"{name}.{end}" for end in ("key", "pem", "new"))
-        request = self.run("openssl", "req", *KEY, "-keyout", key, "-utf8", "-subj", subject or f"/CN={name}", "-addext", extension)
-        sign = ["-CA", self.crt, "-CAkey", f"{self.name}.key", "-copy_extensions", "copy", "-days", str(days)]
-        chain = self.run("openssl", "x509", "-req", *sign, data=request) + self.chain
-        (self.dir / f"{name}.crt").write_text(chain)
-        fresh.write_text(key.read_text() + chain)
+    def issue(self, name, subject=None, days=90, extension=NAMES, key=KEY, start_s=0):
+        """Returns the path of NAME.pem, which appears whole. `extension`: one on each line, or None for a certificate of version 1.
+        It becomes valid in `start_s` seconds."""
+        key_file, pem, fresh = (self.dir / f"{name}.{end}" for end in ("key", "pem", "new"))
+        request = self.run("openssl", "req", *key, "-keyout", key_file, "-utf8", "-subj", subject or f"/CN={name}")
+        (self.dir / "extensions").write_text(extension or "")
+        how = ["-days", str(days), *(["-extfile", "extensions"] if extension else [])]
+        if start_s:
+            for file, text in (("later", LATER), ("index", ""), ("request", request)):
+                (self.dir / file).write_text(text)
+            how += ["-startdate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + start_s)), "-rand_serial", "-in", "request"]
+            how += ["-config", "later", "-batch", "-notext"]
+            chain = self.run("openssl", "ca", "-cert", self.crt, "-keyfile", f"{self.name}.key", *how)
+        else:
+            chain = self.run("openssl", "x509", "-req", "-CA", self.crt, "-CAkey", f"{self.name}.key", *how, data=request)
+        (self.dir / f"{name}.crt").write_text(chain + self.chain)
+        fresh.write_text(key_file.read_text() + chain + self.chain)
         return fresh.replace(pem)
+
+    def as_issuer(self, name):
+        """Signs with a certificate that this one has issued, whether that may sign or not."""
+        other = copy.copy(self)
+        other.name, other.crt = name, self.dir / f"{name}.crt"
+        other.chain = other.crt.read_text()
+        return other
 
     def client(self, pem=None):
         """A context that trusts this authority and shows that certificate."""
@@ -41,6 +62,14 @@ class Authority:
         if pem:
             context.load_cert_chain(pem)
         return context
+
+
+def renewals(address):
+    """From a broker's metrics: how many renewals were ok and rejected, and how many listeners have stale stores."""
+    with urllib.request.urlopen(f"http://{address}/metrics", timeout=60) as page:
+        values = dict(line.rsplit(" ", 1) for line in page.read().decode().splitlines() if line.startswith("sluice_tls_re"))
+    counts = {result: int(values[f'sluice_tls_renewals_total{{result="{result}"}}']) for result in ("ok", "rejected")}
+    return {**counts, "stale": int(values["sluice_tls_rejected_stores"])}
 
 
 def add_listeners(broker, ca, doors):

@@ -12,7 +12,7 @@
 
 #include "engine/base/err.h"
 #include "engine/base/rand.h"
-#include "engine/auth/keystore.h"
+#include "engine/auth/keystore_formats.h"
 #include "jks_seal.h"
 #include "tests/unit/base/sample.h"
 
@@ -116,16 +116,15 @@ static void test_damaged(void **state)
     for (unsigned i = 0; i < sample_of(200, 4000); i++) {
         size_t len = 12 + (size_t)sl_rand_below(&r, i % 2 ? n - 11 : 1) + (i % 2 ? 0 : n - 12);
         uint8_t *p = malloc(len + JKS_SEAL);
-        EVP_PKEY *key = NULL;
-        STACK_OF(X509) *certs = sk_X509_new_null();
+        struct keystore_content c = {.key_password = "key-password"};
         memcpy(p, whole, len);
         if (len == n)
             p[4 + sl_rand_below(&r, n - 4)] ^= (uint8_t)(1 + sl_rand_below(&r, 255));
         jks_seal(p, len);
-        (void)jks_read(p, len + JKS_SEAL, "", "key-password", &key, certs);
-        assert_true(jks_read(p, len + JKS_SEAL, "other", "key-password", &key, certs) < 0);
-        EVP_PKEY_free(key);
-        sk_X509_pop_free(certs, X509_free);
+        (void)jks_read(p, len + JKS_SEAL, &c);
+        c.password = "other";
+        assert_true(jks_read(p, len + JKS_SEAL, &c) < 0);
+        keystore_content_free(&c);
         free(p);
     }
     free(whole);

@@ -125,7 +125,7 @@ static struct tls_listeners *listeners_new(struct config **cfg)
     *cfg = config_new();
     for (size_t i = 0; i < SL_ARRAY_LEN(pairs); i++)
         assert_int_equal(config_set_pair(*cfg, pairs[i], CFG_FROM_COMMAND_LINE, err, sizeof(err)), 0);
-    if (config_finish(*cfg, err, sizeof(err)) || tls_listeners_load(*cfg, &all, err, sizeof(err)))
+    if (config_finish(*cfg, err, sizeof(err)) || tls_listeners_load(*cfg, NULL, &all, err, sizeof(err)))
         fail_msg("%s", err);
     return all;
 }
