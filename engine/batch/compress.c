@@ -52,6 +52,16 @@ static int gzip_begin(struct decompress_ctx *ctx)
     return 0;
 }
 
+/* Zeros from behind a member to the end, which upstream's reader ignores. */
+static void skip_padding(struct decompressor *d)
+{
+    const uint8_t *p = d->src;
+    while (p < d->end && !*p)
+        p++;
+    if (p == d->end)
+        d->src = p;
+}
+
 static ssize_t gzip_next(struct decompressor *d, uint8_t *dst, size_t cap)
 {
     z_stream *z = d->ctx->gzip;
@@ -69,6 +79,7 @@ static ssize_t gzip_next(struct decompressor *d, uint8_t *dst, size_t cap)
     size_t made = cap - z->avail_out;
     if (rc == Z_STREAM_END) {
         d->in_frame = false;
+        skip_padding(d);
         return (ssize_t)made;
     }
     if (rc == Z_MEM_ERROR)

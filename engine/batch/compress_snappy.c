@@ -23,12 +23,18 @@
 
 const uint8_t xerial_header[XERIAL_HEADER] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0, 0, 0, 0, 1, 0, 0, 0, 1};
 
+/* The magic decides; upstream's reader looks no closer at the versions either. */
+static bool skip_header(struct decompressor *d)
+{
+    if (d->end - d->src < XERIAL_HEADER || memcmp(d->src, xerial_header, 8) != 0)
+        return false;
+    d->src += XERIAL_HEADER;
+    return true;
+}
+
 int snappy_begin(struct decompressor *d)
 {
-    /* The magic decides; upstream's reader looks no closer at the versions either. */
-    d->framed = d->end - d->src >= XERIAL_HEADER && memcmp(d->src, xerial_header, 8) == 0;
-    if (d->framed)
-        d->src += XERIAL_HEADER;
+    d->framed = skip_header(d);
     return 0;
 }
 
@@ -146,6 +152,9 @@ ssize_t snappy_next(struct decompressor *d, uint8_t *dst, size_t cap)
         /* A framed stream may be empty; an unframed one is exactly one block. */
         if (d->src == d->end)
             return d->framed ? 0 : -EBADMSG;
+        /* Another stream may follow. Read as a block's length, its magic would be above 2 GiB. */
+        if (d->framed && skip_header(d))
+            return 0;
         int rc = block_begin(d);
         if (rc < 0)
             return rc;

@@ -271,7 +271,10 @@ static void test_damage(void **state)
         uint8_t *more = malloc(n);
         memcpy(more, p + BATCH_HEADER_SIZE, n - BATCH_HEADER_SIZE);
         more[n - BATCH_HEADER_SIZE] = 0;
-        assert_int_equal(read_all(&d, codec, more, n - BATCH_HEADER_SIZE + 1, 4096, 0, out, CAP), -EBADMSG);
+        ssize_t padded = read_all(&d, codec, more, n - BATCH_HEADER_SIZE + 1, 4096, 0, out, CAP);
+        assert_true(codec == BATCH_CODEC_GZIP ? padded > 0 : padded == -EBADMSG);
+        more[n - BATCH_HEADER_SIZE + 1] = 1;
+        assert_int_equal(read_all(&d, codec, more, n - BATCH_HEADER_SIZE + 2, 4096, 0, out, CAP), -EBADMSG);
         free(more);
         free(p);
     }
@@ -311,13 +314,13 @@ static void test_lz4_frames(void **state)
     decompress_ctx_destroy(&d);
 }
 
-/* Several gzip members or zstd frames in a row are one stream. */
+/* Several gzip members, xerial snappy streams or zstd frames in a row are one stream. */
 static void test_concatenated(void **state)
 {
     struct compress_ctx c = {0};
     struct decompress_ctx d = {0};
-    const unsigned codecs[] = {BATCH_CODEC_GZIP, BATCH_CODEC_ZSTD};
-    uint8_t src[1000], packed[8192], out[8192];
+    const unsigned codecs[] = {BATCH_CODEC_GZIP, BATCH_CODEC_SNAPPY, BATCH_CODEC_ZSTD};
+    uint8_t src[1000], packed[1 << 17], out[8192];
     fill(src, sizeof(src), 2);
     for (size_t i = 0; i < SL_ARRAY_LEN(codecs); i++) {
         ssize_t a = compress_all(&c, codecs[i], COMPRESS_LEVEL_DEFAULT, src, 600, packed, sizeof(packed));
