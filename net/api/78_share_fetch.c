@@ -55,6 +55,10 @@ static void read_limits(struct share_job *j, const struct kp_share_fetch_request
     j->max_wait_ms = m->max_wait_ms;
     j->grant = (struct share_grant){
         .left = m->max_records, .batch_size = m->batch_size, .strict = m->share_acquire_mode == RECORD_LIMIT};
+    if (!m->max_bytes || !m->max_records) { // it only acknowledges, and does not wait
+        j->grant.left = 0;
+        j->max_wait_ms = 0;
+    }
     if (m->is_renew_ack && (m->max_bytes || m->min_bytes || m->max_records || m->max_wait_ms))
         j->error = KERR_INVALID_REQUEST;
     if (m->share_acquire_mode != BATCH_OPTIMIZED && m->share_acquire_mode != RECORD_LIMIT)

@@ -75,6 +75,7 @@ def full_window(apis, broker):
     first.caller.close()
     same({0: 2}, second.take(), "what the other had held")
     second.acknowledge((0, 0, share.ACCEPT))
+    same({}, second.fetch(MaxBytes=0, MaxWaitMs=600_000), "records for MaxBytes 0")
     same(list(range(100, 150)), list(second.take()), "offsets")
 
 
