@@ -161,7 +161,7 @@ static bool same_meta(const struct cg_meta *a, const struct cg_meta *b)
 static void check_regex(struct cg_op *op, struct kp_str regex)
 {
     const char *why = "";
-    struct cg_regex *re = cg_regex_compile(regex.p, (size_t)regex.n, &why);
+    struct cg_regex *re = cg_regex_compile_for_topics(regex.p, (size_t)regex.n, &why);
     if (!re)
         cg_op_fail(op, KERR_INVALID_REGULAR_EXPRESSION,
                    "SubscribedTopicRegex `%.*s` is not a valid regular expression: %s.", STR(regex), why);

@@ -113,7 +113,7 @@ static bool search_on(struct cg *c, struct cg_search *s)
         struct coord_topic t;
         struct result *r = &s->results[s->at];
         if (!s->re)
-            s->re = cg_regex_compile(r->text, strlen(r->text), &why);
+            s->re = cg_regex_compile_for_topics(r->text, strlen(r->text), &why);
         if (!s->re)
             sl_log(SL_WARN, "coord", "group=%s pattern %s matches nothing: %s", c->group->id, r->text, why);
         if (s->re && env->topics->at(env->r, s->topic++, &t)) {
