@@ -27,6 +27,7 @@ static void call_retry(struct ready *w)
 void call_send(struct call *c, struct req *r, uint32_t to, uint16_t op, void *ptr,
                void (*done)(struct call *c))
 {
+    req_commit(r);
     c->req = r;
     call_begin(c, r->net, to, op, ptr, done);
 }

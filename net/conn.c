@@ -485,12 +485,13 @@ void conn_relax(struct conn *c)
 // ---- requests ------------------------------------------------------------------------------------------------------------
 static bool may_start(const struct conn *c, const struct req *r)
 {
-    if (c->closing || c->throttled || c->out_bytes >= OUT_START_MAX)
+    if (c->closing || c->throttled || c->out_bytes >= OUT_START_MAX || r->budget_state == REQ_STARVED)
         return false;
     if (list_empty(&c->requests))
         return true;
-    // Behind others: only a pipelined API behind the same API.
-    return r->api->pipelined && list_entry(c->requests.prev, struct req, node)->api == r->api;
+    // Behind others: only a pipelined API behind the same API, and not behind one that was dropped, whose records it would overtake.
+    const struct req *last = list_entry(c->requests.prev, struct req, node);
+    return r->api->pipelined && last->api == r->api && !last->close_why;
 }
 
 // Its time counts for a quota on requests, if there is one.
@@ -503,10 +504,7 @@ static void start_one(struct net *n, struct req *r)
         n->busy = r;
         n->busy_since = io_now_ns(reactor_io(n->r));
     }
-    if (req_passes_through(r))
-        forward_start(r);
-    else
-        auth_start(r);
+    req_attempt(r, req_passes_through(r) ? forward_start : auth_start, true);
     if (timed && n->busy == r) // it is still there
         r->busy_ns += io_now_ns(reactor_io(n->r)) - n->busy_since;
     n->busy = NULL;

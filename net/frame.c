@@ -285,6 +285,7 @@ static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at,
     r->frame_len = size;
     list_init(&r->node);
     arena_init(&r->arena, REQ_ARENA_LIMIT);
+    r->arena.budget = n->cfg.budget ? &n->cfg.budget->requests : NULL;
     r->granted = c->granted; // until it is answered
     c->granted = false;
     c->frame_bytes += m->cap;

@@ -33,6 +33,7 @@ static bool net_on_flush(struct service *svc)
     bool any = n->offloaded.expected && offload_drain(&n->offloaded);
     if (any)
         net_maybe_stopped(n);
+    net_budget_flush(n);
     while ((node = list_pop_front(&n->flush))) {
         struct conn *c = list_entry(node, struct conn, flush_node);
         c->flush_queued = false;
@@ -98,6 +99,7 @@ static void net_tick(struct timer *t)
         census_tick(n);
     renew_tick(n);
     gauges_tick(n);
+    net_budget_tick(n);
     list_foreach_safe(node, &n->conns)
     {
         struct conn *c = list_entry(node, struct conn, node);
@@ -194,6 +196,7 @@ static void net_on_stop(struct service *svc)
     timer_set(n->r, &n->tick, reactor_now(n->r) + ABORT_STOP_NS);
     listeners_stop(n);
     list_foreach(node, &n->conns) conn_close(list_entry(node, struct conn, node), NULL);
+    net_budget_stop(n);
     net_let_go(n);
     share_stop(n);
     http_stop(n);
@@ -236,6 +239,7 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
     list_init(&n->flush);
     list_init(&n->pids.waiting);
     timer_init(&n->tick, net_tick);
+    net_budget_start(n);
     n->frames = buf_pool_create(&pc);
     if (!n->frames) {
         free(n);
@@ -268,6 +272,7 @@ void net_destroy(struct net *n)
     conn_discards_destroy(n);
     ready_cancel(n->r, &n->mem_go);
     timer_cancel(n->r, &n->tick);
+    net_budget_stop(n);
     fetch_sessions_destroy(n);
     auth_destroy(n);
     quota_destroy(n);

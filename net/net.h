@@ -3,6 +3,7 @@
 #ifndef SLUICE_NET_NET_H
 #define SLUICE_NET_NET_H
 
+#include "engine/base/budget.h"
 #include "engine/base/config.h"
 #include "engine/meta/meta.h"
 #include "engine/shard/placement.h"
@@ -12,10 +13,19 @@
 
 struct net;
 
+// The memory that clients can make the broker use beyond their frames (budget.c).
+struct net_budget {
+    struct budget requests; // what is decoded and built for requests, and responses that are not sent yet
+    struct budget sessions; // fetch sessions
+};
+// Divides `bytes` between the two.
+void net_budget_init(struct net_budget *b, uint64_t bytes);
+
 struct net_config {
     const struct config *cfg; // outlives the service
     const struct placement *placement;
     struct net_limits *limits; // one for all services; outlives them
+    struct net_budget *budget; // one for all services; outlives them; NULL: no limit
     uint64_t frame_pool_bytes; // frames in flight of this service
     struct prefault *prefault; // gets memory for frames ready; outlives the service; NULL: nobody does
     struct tls_listeners *tls; // of listeners that speak SSL; outlives the service; NULL: none does

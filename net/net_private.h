@@ -10,6 +10,9 @@
 // then, the request and its arena until the answer was sent. A connection that closes meanwhile is freed when
 // its last request and operation are home (I7): handlers go on as if nothing had happened; req->conn->closing
 // tells that the answer is not wanted.
+//
+// A handler's start is an attempt (req_attempt): any allocation for the request may be its last action. Before it takes
+// anything that must be given back, or lets anything point to the request, it calls req_commit; call_send does that.
 #ifndef SLUICE_NET_NET_PRIVATE_H
 #define SLUICE_NET_NET_PRIVATE_H
 
@@ -30,13 +33,11 @@ struct conn;
 struct req;
 
 enum {
-    CONN_REQUESTS_MAX = 64,      // requests read, and answers not yet sent, per connection
-    CONN_HEAD = 64,              // first bytes of a frame, received into the connection
-    CONN_SMALL_FRAME = 8 << 10,  // a row of such frames ends direct receives
-    OUT_START_MAX = 64 << 10,    // bytes not yet sent beyond which no further request is started
-    REQ_ARENA_LIMIT = 16 << 20,  // decoded structures of one request
-    REQ_DECODED_BIG = 256 << 10, // beyond it they count against...
-    NET_DECODED_MAX = 64 << 20,  // ...what all requests of a service may decode to
+    CONN_REQUESTS_MAX = 64,     // requests read, and answers not yet sent, per connection
+    CONN_HEAD = 64,             // first bytes of a frame, received into the connection
+    CONN_SMALL_FRAME = 8 << 10, // a row of such frames ends direct receives
+    OUT_START_MAX = 64 << 10,   // bytes not yet sent beyond which no further request is started
+    REQ_ARENA_LIMIT = 16 << 20, // decoded structures of one request
 };
 
 // Stage stamps of Produce and Fetch, in order, monotonic ns; 0: not passed. Each stage is what lies between its stamp
@@ -82,6 +83,12 @@ struct frame_mem {
     enum frame_class kind;
 };
 
+enum req_budget_state {
+    REQ_UNLISTED,
+    REQ_STARVED, // on net->starved and first on conn->backlog: it waits for memory
+    REQ_SHRINKS, // on net->shrinking: it is done, and gives up its arena at the end of the turn
+};
+
 struct req {
     struct list_node node; // on conn->backlog, then conn->requests, in arrival order
     struct conn *conn;
@@ -92,11 +99,15 @@ struct req {
     struct kp_str client_id;
     struct envelope *envelope; // NULL: it did not come in one (net/cluster/envelope.c)
     struct frame_mem frame;    // its p is NULL once answered: body and client_id are gone then
-    uint32_t decoded;
-    bool granted; // its frame was let in above the limits
+    bool granted;              // its frame was let in above the limits
     const uint8_t *body;
     size_t body_len;
     struct arena arena;
+    // budget.c
+    enum req_budget_state budget_state;
+    struct list_node budget_node;
+    uint64_t wants, starved_since;
+    uint64_t lent_bytes; // what coordinators needed for it, in arenas of their own
     uint64_t t_received;
     uint64_t t[REQ_STAGES]; // stage stamps, see below
     uint32_t frame_len;
@@ -178,14 +189,35 @@ void req_keep_body(struct req *r);
 // Bad input: the connection closes without an answer, but earlier requests are answered first. `why`: static
 // text.
 void req_close(struct req *r, const char *why);
-// Zeroed, from the arena. Not limited once the body was decoded, so bound n by a small constant times what
-// was decoded.
+// Zeroed, from the arena, never NULL. Outside of an attempt it overdraws the budget, so there bound n by a small constant
+// times what the request has already.
 void *req_alloc(struct req *r, size_t n);
 void *req_alloc_array(struct req *r, size_t n, size_t size);
 // Decodes the body or closes the connection; false: the handler returns at once.
 typedef int64_t (*kp_decode_fn)(void *m, const uint8_t *buf, size_t len, int16_t version, struct arena *a);
 bool req_decode(struct req *r, void *m, kp_decode_fn decode);
 #define REQ_DECODE(r, m, message) req_decode((r), (m), (kp_decode_fn)kp_##message##_decode)
+
+// ---- the memory budget (budget.c) --------------------------------------------------------------------------------------
+// Runs a step of a handler, which is abandoned at the first allocation for `r` that finds no room (arena_try); then
+// req_no_room follows. Nothing but its connection may point to the request, and r->on_free releases all that it owns.
+void req_attempt(struct req *r, void (*step)(struct req *r), bool repeatable);
+// Ends the attempt: the step runs to its end.
+static inline void req_commit(struct req *r)
+{
+    arena_commit(&r->arena);
+}
+// In an attempt: takes room now for what will be allocated after req_commit.
+void req_expect(struct req *r, size_t bytes);
+// Ends a request that found no room, as req_close does; or, if it is `repeatable` because it has changed nothing, has it start
+// again later.
+void req_no_room(struct req *r, bool repeatable);
+// A large request is done. Its handler may still look at its state, so net_budget_flush frees that, at the end of the turn.
+void req_shrink_later(struct req *r);
+void net_budget_flush(struct net *n);
+void net_budget_start(struct net *n);
+void net_budget_tick(struct net *n);
+void net_budget_stop(struct net *n); // may be called again
 
 // ---- stages (stage.c) ------------------------------------------------------------------------------------------------
 void req_stamp(struct req *r, enum req_stage s); // now
@@ -365,7 +397,10 @@ struct net {
     uint64_t frame_share; // frame memory that the requests of one connection may hold before it is read on
     uint64_t zc_min;      // sluice.zero.copy.min.bytes
     uint64_t zc_from;     // until then (ns) every send is a plain one
-    uint64_t decoded;     // memory of decoded requests that are large
+    struct list_node starved; // struct req that wait for room in the budget, the smallest first
+    struct timer starved_retry;
+    struct list_node shrinking;
+    int64_t unsent_bytes, unsent_holders; // of small responses, as the budget last heard
     struct obj_pool reqs, sends;
     struct list_node conns, in_flight, closes; // in_flight: sends; closes: sockets whose close is under way
     uint32_t conns_n;
@@ -454,6 +489,7 @@ void out_destroy(struct net *n); // tear-down: forgets the sends in flight
 // req.c
 void req_free(struct req *r);
 void req_finish(struct req *r);
+void req_release(struct req *r); // frees all that its handler made, on_free first
 void req_destroy(struct req *r); // tear-down: no on_free
 // http.c
 int http_listen(struct net *n, char *err, size_t cap); // 0 without a listener too

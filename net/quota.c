@@ -15,7 +15,7 @@ enum { KINDS = META_QUOTA_REQUEST + 1, BUDGETS_MAX = 20000, IDLE_S = 3600 };
 
 // What shares a quota: "u<length of the name>:<user>" and "c<client id>", each if the quota's entity has it, with its NUL. The
 // length keeps user "a" with client "cb" apart from user "ac" with client "b".
-struct budget {
+struct quota_budget {
     struct sl_rate *rate[KINDS];
     double untold[KINDS]; // used here, and not told to the others yet
     uint64_t used;        // last, ns
@@ -24,7 +24,7 @@ struct budget {
     char key[];
 };
 struct quotas {
-    struct budget *budgets; // in the order of their making
+    struct quota_budget *budgets; // in the order of their making
     uint64_t trimmed_at;
     struct timer share;
     bool armed;
@@ -43,7 +43,7 @@ struct told_entry {
 };
 
 // ---- budgets ------------------------------------------------------------------------------------------------------------
-static void budget_free(struct quotas *q, struct budget *b)
+static void budget_free(struct quotas *q, struct quota_budget *b)
 {
     HASH_DEL(q->budgets, b);
     for (uint32_t k = 0; k < KINDS; k++)
@@ -54,7 +54,7 @@ static void budget_free(struct quotas *q, struct budget *b)
 // Those that nobody used for long go; then the oldest, until `most` are left.
 static void trim(struct quotas *q, uint64_t now, uint32_t most)
 {
-    struct budget *b, *next;
+    struct quota_budget *b, *next;
     HASH_ITER(hh, q->budgets, b, next)
     {
         if (now - b->used > IDLE_S * 1000 * MS)
@@ -73,9 +73,9 @@ struct limit_use quota_entities(struct net *n)
     return (struct limit_use){q ? HASH_COUNT(q->budgets) : 0, BUDGETS_MAX};
 }
 
-static struct budget *budget_get(struct quotas *q, const char *key, uint32_t len)
+static struct quota_budget *budget_get(struct quotas *q, const char *key, uint32_t len)
 {
-    struct budget *b = NULL;
+    struct quota_budget *b = NULL;
     uint64_t now = reactor_now(q->net->r);
     HASH_FIND(hh, q->budgets, key, len, b);
     if (!b) {
@@ -98,7 +98,7 @@ struct sl_rate *quota_rate_new(const struct config *cfg)
     return sl_rate_new((uint32_t)SL_MIN(cfg_int(cfg, CFG_QUOTA_WINDOW_NUM), (int64_t)3600), window);
 }
 
-static struct sl_rate *rate_of(struct quotas *q, struct budget *b, uint32_t kind)
+static struct sl_rate *rate_of(struct quotas *q, struct quota_budget *b, uint32_t kind)
 {
     if (!b->rate[kind])
         b->rate[kind] = quota_rate_new(q->net->cfg.cfg);
@@ -124,7 +124,7 @@ static void tell_one(struct quotas *q, uint32_t to, const struct sbuf *entries, 
 static uint32_t gather(struct quotas *q, struct sbuf *out)
 {
     uint32_t n = 0;
-    struct budget *b, *next;
+    struct quota_budget *b, *next;
     HASH_ITER(hh, q->budgets, b, next)
     {
         for (uint32_t k = 0; k < KINDS; k++) {
@@ -177,7 +177,7 @@ static void heard(struct quotas *q, const struct told *t)
     for (uint32_t i = 0; i < t->n; i++) {
         struct told_entry e;
         memcpy(&e, p, sizeof(e));
-        struct budget *b = budget_get(q, p + sizeof(e), e.len);
+        struct quota_budget *b = budget_get(q, p + sizeof(e), e.len);
         sl_rate_add(rate_of(q, b, e.kind), e.v, reactor_now(q->net->r));
         p += sizeof(e) + e.len;
     }
@@ -218,7 +218,7 @@ bool quota_idle(const struct net *n)
 void quota_destroy(struct net *n)
 {
     struct quotas *q = n->quotas;
-    struct budget *b, *next;
+    struct quota_budget *b, *next;
     if (!q)
         return;
     timer_cancel(n->r, &q->share);
@@ -270,11 +270,11 @@ static void key_make(struct req *r, const struct meta_quota *quota, struct sbuf 
 }
 
 // What the client used of it.
-static struct budget *budget_of(struct req *r, const struct meta_quota *quota)
+static struct quota_budget *budget_of(struct req *r, const struct meta_quota *quota)
 {
     struct sbuf key;
     key_make(r, quota, &key);
-    struct budget *b = budget_get(quotas(r->net), key.data, (uint32_t)key.len);
+    struct quota_budget *b = budget_get(quotas(r->net), key.data, (uint32_t)key.len);
     sbuf_free(&key);
     return b;
 }
@@ -299,7 +299,7 @@ uint32_t quota_record(struct req *r, enum meta_quota_key what, double v)
     const struct meta_quota *quota = quota_of(r, what);
     if (!quota)
         return 0;
-    struct budget *b = budget_of(r, quota);
+    struct quota_budget *b = budget_of(r, quota);
     struct quotas *q = r->net->quotas;
     struct sl_rate *rate = rate_of(q, b, what);
     sl_rate_add(rate, amount(what, v), reactor_now(r->net->r));
@@ -316,7 +316,7 @@ void quota_unrecord(struct req *r, enum meta_quota_key what, double v)
     const struct meta_quota *quota = quota_of(r, what);
     if (!quota)
         return;
-    struct budget *b = budget_of(r, quota);
+    struct quota_budget *b = budget_of(r, quota);
     sl_rate_take_back(rate_of(r->net->quotas, b, what), amount(what, v));
     b->untold[what] = SL_MAX(b->untold[what] - amount(what, v), 0);
 }

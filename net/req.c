@@ -4,6 +4,7 @@
 #include "net/cluster/cluster.h"
 #include "engine/base/bytes.h"
 #include "net/auth/audit.h"
+#include "proto/gen/keys.h"
 #include "proto/gen/request_header.h"
 #include "proto/gen/response_header.h"
 
@@ -12,11 +13,12 @@
 #include <string.h>
 
 enum { SPLICES_INLINE = 64, HEAD_MAX = 16 };
+// Of a body, that other services may make: records and their batch, or an envelope and the buffer that sends it.
+enum { BODY_COPIES = 2 };
 
 void *req_alloc(struct req *r, size_t n)
 {
-    if (r->arena.limit == 0)
-        r->arena.limit = SIZE_MAX;
+    r->arena.limit = SIZE_MAX; // it is for decoding
     void *p = arena_zalloc(&r->arena, n);
     if (!p)
         sl_panic("out of memory for a request: key=%d version=%d bytes=%zu", r->key, r->version, n);
@@ -27,20 +29,6 @@ void *req_alloc_array(struct req *r, size_t n, size_t size)
 {
     SL_ASSERT(size == 0 || n <= SIZE_MAX / size);
     return req_alloc(r, n * size);
-}
-
-// Decoded structures can be several times as large as the frame: one request's are limited by its arena,
-// those of all requests together here. What handlers build of them is a small multiple.
-static bool decoded_admit(struct req *r)
-{
-    struct net *n = r->net;
-    if (r->arena.reserved < REQ_DECODED_BIG)
-        return true;
-    if (n->decoded && n->decoded + r->arena.reserved > NET_DECODED_MAX)
-        return false;
-    r->decoded = (uint32_t)r->arena.reserved;
-    n->decoded += r->decoded;
-    return true;
 }
 
 static void drop_frame(struct req *r)
@@ -59,6 +47,7 @@ static void drop_frame(struct req *r)
 
 void req_keep_body(struct req *r)
 {
+    req_expect(r, (1 + BODY_COPIES) * r->body_len); // while it has its frame, it can wait for room
     uint8_t *body = req_alloc(r, r->body_len);
     struct kp_str id = r->client_id;
     if (r->body_len)
@@ -77,23 +66,24 @@ void req_keep_body(struct req *r)
 
 bool req_decode(struct req *r, void *m, kp_decode_fn decode)
 {
+    r->arena.limit = r->arena.reserved + REQ_ARENA_LIMIT;
     int64_t n = decode(m, r->body, r->body_len, r->version, &r->arena);
     if (n < 0) {
         req_close(r, n == -ENOMEM ? "a request too large once decoded" : "a request that cannot be decoded");
         return false;
     }
-    if (!decoded_admit(r)) {
-        req_close(r, "too much memory in decoded requests");
-        return false;
-    }
     r->arena.limit = SIZE_MAX;
+    // Records go to the pool, and an envelope's request is decoded next.
+    if (r->key != KEY_PRODUCE && r->key != KEY_ENVELOPE)
+        arena_count(&r->arena, BODY_COPIES * r->body_len);
     return true;
 }
 
 void req_destroy(struct req *r)
 {
     drop_frame(r);
-    r->net->decoded -= r->decoded;
+    if (r->budget_state)
+        list_remove(&r->budget_node);
     if (r->answer) { // not queued yet
         r->answer->req = NULL;
         out_item_free(r->answer);
@@ -109,6 +99,18 @@ void req_free(struct req *r)
         r->on_free(r);
     r->answer = NULL;
     req_destroy(r);
+}
+
+void req_release(struct req *r)
+{
+    if (r->on_free)
+        r->on_free(r);
+    r->on_free = NULL;
+    r->state = NULL;
+    r->audit = NULL;
+    r->who = NULL;
+    r->lent_bytes = 0;
+    arena_free(&r->arena);
 }
 
 // A done request has reached the front: its answer goes out, or the connection ends with it.
@@ -135,11 +137,14 @@ void req_finish(struct req *r)
     struct list_node *n;
     SL_ASSERT(!r->done);
     r->done = true;
+    req_commit(r);
     if (sl_unlikely(r->audit))
         audit_finish(r);
     if (r->net->busy == r)
         r->net->busy = NULL;
     drop_frame(r);
+    if (sl_unlikely(r->arena.charged || r->lent_bytes))
+        req_shrink_later(r);
     while ((n = list_first(&c->requests))) {
         struct req *first = list_entry(n, struct req, node);
         if (!first->done)
@@ -170,6 +175,7 @@ void req_respond_bare(struct req *r, const void *p, size_t n)
 
 void req_close(struct req *r, const char *why)
 {
+    req_commit(r);
     if (r->envelope) {
         envelope_refuse(r);
         return;
@@ -275,8 +281,10 @@ static int answer_build(struct req *r, const void *m, int16_t version, int64_t s
     struct out_item *it = malloc(sizeof(*it) + front + (size_t)size);
     if (it && cap > SPLICES_INLINE)
         splices = malloc(cap * sizeof(*splices));
-    if (!it || !splices)
-        sl_panic("out of memory for an answer of %lld bytes", (long long)size);
+    if (!it || !splices) {
+        free(it);
+        return -ENOMEM;
+    }
     *it = (struct out_item){.iov = &it->one, .req = r};
     list_init(&it->node);
     struct kp_writer w = {
@@ -296,17 +304,34 @@ static int answer_build(struct req *r, const void *m, int16_t version, int64_t s
     return 0;
 }
 
+// False: there is no room for a response of this size. An attempt is abandoned instead.
+static bool response_count(struct req *r, size_t size)
+{
+    struct arena *a = &r->arena;
+    // It may overdraw if it takes the place of the arena, or is for the quorum, which must go on.
+    if (!a->attempt && size > a->reserved + a->beside && !arena_reserve(a, arena_charge_with(a, size)) &&
+        (r->envelope || !r->conn->listener->controller))
+        return false;
+    arena_count(a, size);
+    return true;
+}
+
 void req_respond_as(struct req *r, const void *m, int16_t version, kp_size_fn size, kp_encode_fn encode)
 {
     if (r->conn->muted) { // nobody reads it
         req_finish(r);
         return;
     }
+    int64_t n = size(m, version);
+    if (n > 0 && !response_count(r, (size_t)n)) {
+        req_no_room(r, false);
+        return;
+    }
+    req_commit(r);
     if (r->envelope) {
         envelope_respond(r, m, version, size, encode);
         return;
     }
-    int64_t n = size(m, version);
     int rc = n < 0 ? (int)n : answer_build(r, m, version, n, encode);
     if (rc) {
         sl_log(SL_ERROR, "net", "answer cannot be encoded: api=%d version=%d: %s", r->key, r->version,

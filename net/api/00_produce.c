@@ -458,6 +458,8 @@ static void txn_ask(struct req *r, struct state *st)
 {
     st->txn.transactional_id = st->m.transactional_id;
     st->txn.verify_only = r->version < ADDS_SINCE;
+    req_expect(r, st->parts_n * sizeof(struct shard_append_part));
+    req_commit(r);
     list_push_back(&r->conn->in_txns, &st->node);
     groups_init(r, 1);
     txns_ask(r, 0, st->m.transactional_id, TXNS_ADD, &st->txn);

@@ -210,7 +210,7 @@ static void collect_wanted(struct req *r, struct state *st)
 
 static void created(struct call *c)
 {
-    answer(c->req);
+    req_attempt(c->req, answer, true);
 }
 
 // Topics to be created: named, missing, valid, allowed. The rest of a longer list is created when the client asks again.

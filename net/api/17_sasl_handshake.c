@@ -6,6 +6,7 @@
 static void start(struct req *r)
 {
     struct kp_sasl_handshake_request m;
+    req_commit(r);
     if (REQ_DECODE(r, &m, sasl_handshake_request))
         login_handshake(r, m.mechanism);
 }

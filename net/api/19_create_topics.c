@@ -122,9 +122,8 @@ static void configs_fill(struct req *r, const struct meta_create_topic *c, out_t
     qsort(o->configs, (size_t)o->configs_n, sizeof(*o->configs), by_name);
 }
 
-static void created(struct call *call)
+static void respond(struct req *r)
 {
-    struct req *r = call->req;
     struct state *st = r->state;
     for (uint32_t i = 0; i < st->create.n; i++) {
         const struct meta_create_topic *c = &st->create.topics[i];
@@ -146,8 +145,15 @@ static void created(struct call *call)
         if (r->version >= 5)
             configs_fill(r, c, o);
     }
-    quota_mutated(r, &st->create.quota);
     REQ_RESPOND(r, &st->out, create_topics_response);
+}
+
+// With its configs, a topic's response is a hundred times as large as its request.
+static void created(struct call *call)
+{
+    struct state *st = call->req->state;
+    quota_mutated(call->req, &st->create.quota);
+    req_attempt(call->req, respond, st->create.validate_only);
 }
 
 static void plan(struct req *r, struct state *st)

@@ -32,17 +32,24 @@ static void add_part(struct state *st, const struct meta_topic *t, struct kp_str
     st->parts[st->n++] = (struct shard_describe_part){.topic_id = t->id, .partition = p};
 }
 
+static bool is_here(const struct meta_image *img, const struct meta_partition *p)
+{
+    return meta_role_of(p, img->node_id) != META_ABSENT;
+}
+
 static void plan_all(struct req *r, struct state *st, const struct meta_image *img)
 {
     uint32_t n = 0;
     for (uint32_t i = 0; i < img->topics_n; i++)
-        n += img->topics[i]->partitions_n;
+        for (uint32_t p = 0; p < img->topics[i]->partitions_n; p++)
+            n += is_here(img, &img->topics[i]->partitions[p]);
     st->parts = req_alloc_array(r, n, sizeof(*st->parts));
     st->names = req_alloc_array(r, n, sizeof(*st->names));
     for (uint32_t i = 0; i < img->topics_n; i++) {
         struct kp_str name = api_copy(r, img->topics[i]->name);
         for (uint32_t p = 0; p < img->topics[i]->partitions_n; p++)
-            add_part(st, img->topics[i], name, (int32_t)p);
+            if (is_here(img, &img->topics[i]->partitions[p]))
+                add_part(st, img->topics[i], name, (int32_t)p);
     }
 }
 
@@ -69,7 +76,12 @@ static void plan_named(struct req *r, struct state *st)
 
 static void topics_fill(struct req *r, struct state *st, uint32_t dir, out_dir *d)
 {
-    d->topics = req_alloc_array(r, st->n, sizeof(*d->topics));
+    uint32_t here = 0;
+    for (uint32_t i = 0; i < st->n; i++)
+        here += !st->parts[i].error && st->parts[i].dir == dir;
+    struct kp_describe_log_dirs_response_describe_log_dirs_partition *next =
+        req_alloc_array(r, here, sizeof(*next));
+    d->topics = req_alloc_array(r, here, sizeof(*d->topics));
     for (uint32_t i = 0; i < st->n; i++) {
         if (st->parts[i].error)
             continue;
@@ -78,16 +90,17 @@ static void topics_fill(struct req *r, struct state *st, uint32_t dir, out_dir *
         out_topic *t = d->topics_n ? &d->topics[d->topics_n - 1] : NULL;
         if (!t || !kp_str_eq(t->name, st->names[i])) {
             t = &d->topics[d->topics_n++];
-            *t = (out_topic){.name = st->names[i]};
-            t->partitions = req_alloc_array(r, st->n - i, sizeof(*t->partitions));
+            *t = (out_topic){.name = st->names[i], .partitions = next};
         }
-        t->partitions[t->partitions_n++] = (struct kp_describe_log_dirs_response_describe_log_dirs_partition){
+        t->partitions_n++;
+        *next++ = (struct kp_describe_log_dirs_response_describe_log_dirs_partition){
             .partition_index = st->parts[i].partition, .partition_size = (int64_t)st->parts[i].size};
     }
 }
 
-static void respond(struct req *r, struct state *st)
+static void respond(struct req *r)
 {
+    struct state *st = r->state;
     struct kp_describe_log_dirs_response out;
     const struct meta_image *img = net_image(r->net);
     kp_describe_log_dirs_response_init(&out);
@@ -121,7 +134,7 @@ static void described(struct call *c)
     for (uint32_t i = 0; i < a->q.n; i++)
         st->parts[a->at[i]] = a->q.parts[i];
     if (--st->pending == 0)
-        respond(c->req, st);
+        req_attempt(c->req, respond, true);
 }
 
 static void ask_shards(struct req *r, struct state *st)
@@ -148,7 +161,7 @@ static void ask_shards(struct req *r, struct state *st)
         call_send(&asks[s].call, r, net_shard_reactor(r->net, s), SHARD_DESCRIBE, &asks[s].q, described);
     }
     if (--st->pending == 0)
-        respond(r, st);
+        respond(r);
 }
 
 static void start(struct req *r)
@@ -169,7 +182,7 @@ static void start(struct req *r)
     if (st->n)
         ask_shards(r, st);
     else
-        respond(r, st);
+        respond(r);
 }
 
 const struct api_handler api_describe_log_dirs = {

@@ -7,6 +7,7 @@
 static void start(struct req *r)
 {
     struct kp_sasl_authenticate_request m = {.auth_bytes = {r->body, (int32_t)r->body_len}};
+    req_commit(r); // sasl.server.max.receive.size bounds it
     if (login_is_bare(r->conn) || REQ_DECODE(r, &m, sasl_authenticate_request))
         login_authenticate(r, m.auth_bytes);
 }

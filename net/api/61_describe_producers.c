@@ -17,11 +17,20 @@ struct ask {
     out_part **outs; // of each of its parts
     struct call call;
 };
+struct named {
+    struct api_part_key key;
+    uint32_t first; // the index of its first mention
+    out_part *out;
+};
 struct state {
     struct kp_describe_producers_request m;
     struct kp_describe_producers_response out;
     struct ask *asks; // per shard
     uint32_t pending;
+    // A partition's producers are listed once, however often it is named.
+    struct api_set seen;
+    struct named *named;
+    uint32_t named_n;
 };
 
 static void part_fill(struct req *r, const struct shard_producers_part *p, out_part *o)
@@ -49,8 +58,11 @@ static void answered(struct call *c)
         part_fill(r, &a->q.parts[i], a->outs[i]);
         free(a->q.parts[i].producers);
     }
-    if (--st->pending == 0)
-        REQ_RESPOND(r, &st->out, describe_producers_response);
+    if (--st->pending)
+        return;
+    for (uint32_t i = 0; i < st->named_n; i++)
+        *st->named[i].out = *st->named[st->named[i].first].out;
+    REQ_RESPOND(r, &st->out, describe_producers_response);
 }
 
 static void fail(out_part *o, int16_t error, struct kp_str why)
@@ -92,6 +104,11 @@ static void add_topic(struct req *r, struct state *st, int32_t ti)
         out_part *o = &st->out.topics[ti].partitions[i];
         if (o->error_code)
             continue;
+        struct named *x = &st->named[st->named_n];
+        *x = (struct named){.key = {t->id, o->partition_index}, .out = o};
+        x->first = api_set_put(&st->seen, &x->key, sizeof(x->key), st->named_n);
+        if (x->first != st->named_n++)
+            continue;
         struct ask *a = &st->asks[net_shard_of(r->net, &t->id, o->partition_index)];
         a->outs[a->q.n] = o;
         a->q.parts[a->q.n++] =
@@ -109,10 +126,14 @@ static void plan(struct req *r, struct state *st)
     st->asks = req_alloc_array(r, shards, sizeof(*st->asks));
     for (int32_t t = 0; t < st->out.topics_n; t++)
         check_topic(r, st, t, counts);
+    uint32_t all = 0;
     for (uint32_t s = 0; s < shards; s++) {
+        all += counts[s];
         st->asks[s].q.parts = req_alloc_array(r, counts[s], sizeof(*st->asks[s].q.parts));
         st->asks[s].outs = req_alloc_array(r, counts[s], sizeof(*st->asks[s].outs));
     }
+    st->named = req_alloc_array(r, all, sizeof(*st->named));
+    api_set_init(r, &st->seen, all);
     for (int32_t t = 0; t < st->out.topics_n; t++)
         add_topic(r, st, t);
 }

@@ -24,30 +24,30 @@ struct state {
     struct group_asks asks;
     struct kp_list_transactions_request m;
     struct kp_list_transactions_response out;
-    struct cg_regex *pattern; // NULL: all match
 };
 
-// False: it is no regular expression, or too large a one.
-static bool pattern_take(const struct req *r, struct state *st)
+// NULL: all match. False: it is no regular expression, or too large a one. It is compiled for each use and freed before the next
+// allocation, since its memory is outside of the budget.
+static bool pattern_take(const struct req *r, const struct state *st, struct cg_regex **pattern)
 {
     struct kp_str text = st->m.transactional_id_pattern;
     const char *why;
+    *pattern = NULL;
     if (r->version < 2 || text.n <= 0)
         return true;
-    st->pattern = cg_regex_compile(text.p, (size_t)text.n, &why);
-    return st->pattern != NULL;
+    *pattern = cg_regex_compile(text.p, (size_t)text.n, &why);
+    return *pattern != NULL;
 }
 
-static bool listed(struct req *r, const struct state *st, struct kp_str id)
+static bool listed(struct req *r, const struct cg_regex *pattern, struct kp_str id)
 {
     return auth_sees(r, ACL_DESCRIBE, ACL_TXN_ID, id) &&
-           (!st->pattern || cg_regex_matches(st->pattern, id.p, (size_t)id.n));
+           (!pattern || cg_regex_matches(pattern, id.p, (size_t)id.n));
 }
 
 static void respond(struct req *r)
 {
     struct state *st = r->state;
-    cg_regex_free(st->pattern);
     if (st->out.error_code)
         st->out.transaction_states_n = 0;
     REQ_RESPOND(r, &st->out, list_transactions_response);
@@ -65,12 +65,16 @@ static void answered(struct req *r)
         total += got ? (size_t)got->transaction_states_n : 0;
     }
     st->out.transaction_states = req_alloc_array(r, total, sizeof(*st->out.transaction_states));
+    struct cg_regex *pattern = NULL;
+    if (total && !pattern_take(r, st, &pattern))
+        st->out.error_code = KERR_INVALID_REGULAR_EXPRESSION;
     for (uint32_t i = 0; i < st->asks.n && !st->out.error_code; i++) {
         const struct kp_list_transactions_response *got = groups_answer(r, i)->out;
         for (int32_t k = 0; got && k < got->transaction_states_n; k++)
-            if (listed(r, st, got->transaction_states[k].transactional_id))
+            if (listed(r, pattern, got->transaction_states[k].transactional_id))
                 st->out.transaction_states[st->out.transaction_states_n++] = got->transaction_states[k];
     }
+    cg_regex_free(pattern);
     respond(r);
 }
 
@@ -84,7 +88,10 @@ static void start(struct req *r)
     kp_list_transactions_response_init(&st->out);
     if (r->version < 1)
         m->duration_filter = -1;
-    if (!pattern_take(r, st)) {
+    struct cg_regex *pattern;
+    bool valid = pattern_take(r, st, &pattern);
+    cg_regex_free(pattern);
+    if (!valid) {
         st->out.error_code = KERR_INVALID_REGULAR_EXPRESSION;
         respond(r);
         return;

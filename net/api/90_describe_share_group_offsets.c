@@ -145,23 +145,17 @@ static void partitions_known(struct req *r)
     share_ask_all(r, st->v, st->n, false, starts_known);
 }
 
-// A group that is asked for as a whole again is refused: a small request could ask for any amount of memory.
 static void start(struct req *r)
 {
     struct state *st = req_alloc(r, sizeof(*st));
-    struct api_set seen;
     r->state = st;
     if (!REQ_DECODE(r, &st->m, describe_share_group_offsets_request) ||
         !groups_init(r, (uint32_t)st->m.groups_n))
         return;
-    api_set_init(r, &seen, st->asks.n);
     for (uint32_t i = 0; i < st->asks.n; i++) {
         const asked_group *g = &st->m.groups[i];
-        struct coord_req *q = groups_answer(r, i);
         share_ask_group(r, i, g->group_id, NULL);
         st->asks.v[i].ready = g->topics_n < 0;
-        if (!q->error && g->topics_n < 0 && api_set_put(&seen, g->group_id.p, (size_t)g->group_id.n, i) != i)
-            q->error = KERR_INVALID_REQUEST;
     }
     groups_send(r, partitions_known);
 }

@@ -38,6 +38,7 @@ void acls_send(struct req *r, void (*done)(struct req *r))
     }
     c->done = done;
     arena_init(&c->q.arena, 0);
+    c->q.arena.budget = r->arena.budget;
     r->on_free = release;
     call_send(&c->call, r, net_controller_reactor(r->net), META_CHANGE_ACLS, &c->q, changed);
 }

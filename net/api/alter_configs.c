@@ -173,6 +173,7 @@ static void renewed(struct req *r, const char *why)
 
 void alter_end(struct req *r, struct alter_state *st)
 {
+    req_commit(r);
     if (st->stores && !st->stores->error && !st->validate_only)
         renew_now(r, renewed);
     else
@@ -256,6 +257,7 @@ void alter_go(struct req *r, struct alter_state *st, bool incremental, bool vali
         struct meta_alter_resource change = resource_of(r, it);
         if (renew_concerns(r->net, &change)) {
             st->stores = it;
+            req_commit(r);
             renew_check(r, &change, incremental, ask_controller);
         }
     }

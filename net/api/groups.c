@@ -2,7 +2,6 @@
 #include "net/api/groups.h"
 
 #include "net/cluster/cluster.h"
-#include "proto/gen/keys.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -47,8 +46,10 @@ bool groups_init(struct req *r, uint32_t n)
     a->r = r;
     a->n = n;
     a->v = req_alloc_array(r, n, sizeof(*a->v));
-    for (uint32_t i = 0; i < n; i++)
+    for (uint32_t i = 0; i < n; i++) {
         arena_init(&a->v[i].q.arena, 0);
+        a->v[i].q.arena.budget = r->arena.budget;
+    }
     r->on_free = answers_free;
     return true;
 }
@@ -65,7 +66,6 @@ static struct coord_req *prepare(struct req *r, uint32_t i, const void *in)
     q->group = KP_STR_LIT("");
     q->who = auth_enabled(r->net) ? auth_who(r) : (struct acl_who){0};
     q->fresh_pid = -1;
-    arena_init(&q->arena, 0);
     a->v[i].ready = true;
     return q;
 }
@@ -118,9 +118,23 @@ void groups_ask(struct req *r, uint32_t i, struct kp_str id, const void *in)
 
 static void chain_done(struct group_asks *a)
 {
+    struct req *r = a->r;
+    bool no_room = false;
     SL_ASSERT(a->pending > 0);
-    if (--a->pending == 0)
-        a->done(a->r);
+    if (--a->pending)
+        return;
+    r->lent_bytes = 0;
+    for (uint32_t i = 0; i < a->n; i++) {
+        const struct coord_req *q = &a->v[i].q;
+        r->lent_bytes += SL_MAX(q->arena.charged, q->arena.refused);
+        no_room |= q->no_room;
+    }
+    if (no_room)
+        req_no_room(r, true);
+    else if (coord_api_reads(r->key)) // it can be asked again
+        req_attempt(r, a->done, true);
+    else
+        a->done(r);
 }
 
 // The reply: everything of the chain is answered, or its only request waits for others and is told of later.
@@ -145,33 +159,13 @@ static void enlisted(struct coord_req *q)
     chain_done(q->owner);
 }
 
-// Two bytes name a group once more, and its answer may have megabytes: only the first few mentions get one.
-static void refuse_repeats(struct req *r, struct group_asks *a)
-{
-    enum { MENTIONS_MAX = 4 };
-    struct api_set seen;
-    if (a->n <= MENTIONS_MAX ||
-        !(r->key == KEY_OFFSET_FETCH || r->key == KEY_DESCRIBE_GROUPS ||
-          r->key == KEY_DESCRIBE_TRANSACTIONS || r->key == KEY_CONSUMER_GROUP_DESCRIBE ||
-          r->key == KEY_SHARE_GROUP_DESCRIBE || r->key == KEY_STREAMS_GROUP_DESCRIBE))
-        return;
-    uint32_t *times = req_alloc_array(r, a->n, sizeof(*times));
-    api_set_init(r, &seen, a->n);
-    for (uint32_t i = 0; i < a->n; i++) {
-        struct coord_req *q = &a->v[i].q;
-        if (a->v[i].ready && !q->error &&
-            ++times[api_set_put(&seen, q->group.p, (size_t)q->group.n, i)] > MENTIONS_MAX)
-            q->error = KERR_INVALID_REQUEST;
-    }
-}
-
 void groups_send(struct req *r, void (*done)(struct req *r))
 {
     struct group_asks *a = r->state;
     struct group_ask *last[REACTOR_MAX] = {0}, *first[REACTOR_MAX] = {0};
     a->done = done;
     a->pending = 1;
-    refuse_repeats(r, a);
+    req_commit(r);
     for (uint32_t i = 0; i < a->n; i++) {
         struct group_ask *g = &a->v[i];
         if (!g->ready)
@@ -218,6 +212,7 @@ static void came(struct req *r)
 void txns_send(struct req *r, void (*done)(struct req *r))
 {
     struct group_asks *a = r->state;
+    req_commit(r);
     a->then = done;
     r->conn->on_close = client_left;
     r->conn->close_arg = a;

@@ -39,6 +39,7 @@ static void blocks_ask(struct net *n)
 void pids_take(struct req *r, struct pid_wait *w, void (*then)(struct req *r, int16_t error, int64_t pid))
 {
     struct net *n = r->net;
+    req_commit(r);
     w->r = r;
     w->then = then;
     list_init(&w->node);

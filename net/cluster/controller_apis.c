@@ -2,8 +2,10 @@
 #include "net/cluster/cluster.h"
 
 #include "engine/meta/control/control.h"
+#include "proto/gen/alter_partition_reassignments_request.h"
 #include "proto/gen/alter_partition_reassignments_response.h"
 #include "proto/gen/broker_heartbeat_request.h"
+#include "proto/gen/elect_leaders_request.h"
 #include "proto/gen/elect_leaders_response.h"
 #include "proto/gen/keys.h"
 
@@ -28,6 +30,20 @@ static void decided(struct call *c)
         req_respond(r, ask->response, k->size, k->encode);
 }
 
+// The controller cannot stop halfway, and gives each partition of these requests a result with a message.
+static size_t results_bytes(int16_t key, const void *request)
+{
+    enum { RESULT_BYTES = META_MESSAGE_MAX + 64 };
+    const struct kp_elect_leaders_request *elect = request;
+    const struct kp_alter_partition_reassignments_request *reassign = request;
+    size_t n = 0;
+    for (int32_t i = 0; key == KEY_ELECT_LEADERS && i < elect->topic_partitions_n; i++)
+        n += (size_t)elect->topic_partitions[i].partitions_n;
+    for (int32_t i = 0; key == KEY_ALTER_PARTITION_REASSIGNMENTS && i < reassign->topics_n; i++)
+        n += (size_t)reassign->topics[i].partitions_n;
+    return n * RESULT_BYTES;
+}
+
 void duty_start(struct req *r)
 {
     const struct kp_message *k = kp_message_find(KP_KIND_REQUEST, r->key);
@@ -44,6 +60,7 @@ void duty_start(struct req *r)
                                    .response =
                                        req_alloc(r, kp_message_find(KP_KIND_RESPONSE, r->key)->struct_size),
                                    .arena = &r->arena};
+    req_expect(r, results_bytes(r->key, request));
     call_send(&d->call, r, net_controller_reactor(r->net), META_CONTROL, &d->ask, decided);
 }
 

@@ -78,6 +78,8 @@ void net_create_topics(struct call *c, struct net *n, struct req *r, struct meta
                        void (*done)(struct call *c))
 {
     bool internal = true;
+    if (r)
+        req_commit(r);
     *c = (struct call){.net = n, .req = r, .ptr = create, .done = done};
     if (!cfg_clustered(n->cfg.cfg)) {
         call_begin(c, n, net_controller_reactor(n), META_CREATE_TOPICS, create, done);

@@ -91,7 +91,6 @@ void envelope_open(struct req *r)
     }
     r->envelope = e;
     r->who = &e->who;
-    r->arena.limit = REQ_ARENA_LIMIT;
     auth_start(r);
 }
 
@@ -131,7 +130,6 @@ void envelope_respond(struct req *r, const void *m, int16_t version, kp_size_fn 
 {
     struct kp_response_header h = {.correlation_id = r->correlation_id};
     const struct kp_message *k = kp_message_find(KP_KIND_RESPONSE, r->key);
-    r->arena.limit = SIZE_MAX;
     struct kp_bytes head =
         ENCODED(r, ENCODED_NOTHING, &h, kp_response_header_version(r->key, r->version), response_header);
     struct kp_bytes data = encoded(r, head, m, version, size, encode);

@@ -166,6 +166,7 @@ static void begin(struct forward *f, bool unread)
         return;
     }
     wrap(t);
+    req_commit(f->req);
     // The controller would close the connection over it, again and again.
     int64_t size = kp_envelope_request_size(&t->envelope, 0);
     if (size < 0 || size + LINK_HEAD_MAX > f->net->frame_max) {

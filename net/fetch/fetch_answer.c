@@ -16,6 +16,12 @@ enum {
     NAME_KEY_MAX = 250
 }; // no topic's name is so long; one of 32 KiB must not be copied for each of its partitions
 
+// What a partition needs from the plan to the response; a shard's watch has a copy of its question.
+enum {
+    PART_BYTES = sizeof(struct fetch_part) + 2 * sizeof(struct shard_fetch_part) + sizeof(struct fetch_news) +
+                 sizeof(out_topic) + sizeof(out_part) + 64
+};
+
 static bool by_id(const struct fetch_state *st)
 {
     return st->r->version >= IDS_SINCE;
@@ -169,8 +175,10 @@ static struct fetch_sessions *sessions(struct net *n)
     if (!n->sessions) {
         uint32_t slots = (uint32_t)cfg_int(n->cfg.cfg, CFG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
         uint32_t nets = SL_MAX(n->cfg.placement->nets, 1u);
-        struct fetch_sessions_config cfg = {
-            .slots = (slots + nets - 1) / nets, .random = random_id, .arg = n};
+        struct fetch_sessions_config cfg = {.slots = (slots + nets - 1) / nets,
+                                            .budget = n->cfg.budget ? &n->cfg.budget->sessions : NULL,
+                                            .random = random_id,
+                                            .arg = n};
         n->sessions = fetch_sessions_create(&cfg);
     }
     return n->sessions;
@@ -209,6 +217,8 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
     b->now_ms = now_ms(st);
     b->wants = wants_make(st, m, &b->wants_n);
     b->forgotten = forgotten_make(st, m, &b->forgotten_n);
+    req_expect(st->r, ((size_t)b->wants_n + fetch_session_size(sessions(st->r->net), b)) * PART_BYTES);
+    req_commit(st->r);
     int16_t error = fetch_session_begin(sessions(st->r->net), b);
     if (error)
         return error;

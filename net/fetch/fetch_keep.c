@@ -23,6 +23,13 @@ static const uint64_t KEEP_BYTES_MAX = 32ull << 20;
 static const uint64_t HELD_BYTES_MAX = 16ull << 20; // of a net service
 static const uint64_t HELD_NS = 200ull * 1000 * 1000;
 
+// On a small machine, as much again as fetch sessions may have.
+static uint64_t kept_max(const struct net *n)
+{
+    const struct net_budget *b = n->cfg.budget;
+    return b ? SL_MIN(KEEP_BYTES_MAX, b->sessions.limit / n->cfg.placement->nets) : KEEP_BYTES_MAX;
+}
+
 static size_t keep_size(const struct net *n)
 {
     return sizeof(struct fetch_keep) + net_shards(n) * sizeof(struct fetch_kept);
@@ -71,7 +78,7 @@ static struct fetch_keep *keep_get(struct fetch_state *st, const uint32_t *count
     struct net *n = st->r->net;
     struct fetch_keep *k = c->fetches;
     uint64_t growth = keep_growth(k, n, counts);
-    if (total > KEEP_PARTS_MAX || n->kept_bytes + growth > KEEP_BYTES_MAX) {
+    if (total > KEEP_PARTS_MAX || n->kept_bytes + growth > kept_max(n)) {
         k = req_alloc(st->r, keep_size(n));
         keep_init(k, n, fired, true);
         return k;

@@ -1,6 +1,6 @@
 // See fetch_session.h. Eviction follows upstream: the least recently used session goes for a newcomer if it was idle for
 // two minutes; else the smallest that is old enough to go, if the newcomer is larger. Followers' sessions go for
-// followers' only, until they are idle.
+// followers' only, until they are idle. Without room in the budget a client gets no session, and sends full requests.
 #include "net/fetch/fetch_session.h"
 
 #include <stdlib.h>
@@ -61,11 +61,27 @@ static struct fetch_session_part *part_find(const struct fetch_session *s, const
     return p;
 }
 
+static uint64_t part_bytes(uint32_t key_bytes)
+{
+    return sizeof(struct fetch_session_part) + key_bytes + 32; // with malloc's rounding and a bucket
+}
+
+static bool charge(struct fetch_session *s, uint64_t bytes)
+{
+    if (!s->budget || bytes <= s->charged)
+        return true;
+    if (!budget_take(s->budget, s->charged, bytes - s->charged))
+        return false;
+    s->charged = bytes;
+    return true;
+}
+
 static void part_remove(struct fetch_session *s, struct fetch_session_part *p)
 {
     HASH_DELETE(hh, s->index, p);
     list_remove(&p->node);
     s->n--;
+    s->bytes -= part_bytes(key_len(s->by_id, &p->want));
     free(p);
 }
 
@@ -96,9 +112,10 @@ static struct fetch_session_part *part_put(struct fetch_session *s, const struct
     if (n > KEY_INLINE || (!p && s->n >= FETCH_SESSION_PARTS_MAX))
         return NULL;
     if (!p) {
-        p = calloc(1, sizeof(*p) + n);
+        p = charge(s, s->bytes + part_bytes(n)) ? calloc(1, sizeof(*p) + n) : NULL;
         if (!p)
-            sl_panic("out of memory for a fetch session");
+            return NULL;
+        s->bytes += part_bytes(n);
         uint8_t *key = (uint8_t *)(p + 1);
         key_write(s->by_id, w, key);
         p->high_watermark = p->log_start = -1;
@@ -125,6 +142,7 @@ void fetch_session_unref(struct fetch_session *s)
     SL_ASSERT(s->refs > 0);
     if (--s->refs)
         return;
+    budget_release(s->budget, s->charged);
     HASH_CLEAR(hh, s->index);
     unpark_all(s);
     list_foreach_safe(node, &s->parts)
@@ -220,6 +238,19 @@ struct limit_use fetch_sessions_use(const struct fetch_sessions *fs, uint64_t no
     return u;
 }
 
+// Idle sessions give their memory to a new one.
+static bool charge_new(struct fetch_sessions *fs, struct fetch_session *s, uint64_t bytes, uint64_t now_ms)
+{
+    while (!charge(s, bytes)) {
+        struct list_node *first = list_first(&fs->lru);
+        struct fetch_session *oldest = first ? list_entry(first, struct fetch_session, lru) : NULL;
+        if (!oldest || now_ms - oldest->used_ms <= FETCH_SESSION_EVICT_MS)
+            return false;
+        session_remove(fs, oldest);
+    }
+    return true;
+}
+
 static int32_t fresh_id(struct fetch_sessions *fs)
 {
     int32_t id;
@@ -234,6 +265,13 @@ static struct fetch_session *session_of(struct fetch_sessions *fs, const struct 
 {
     struct fetch_session *s = session_find(fs, b->session_id);
     return s && strcmp(s->user, b->user ? b->user : "") == 0 ? s : NULL;
+}
+
+uint32_t fetch_session_size(struct fetch_sessions *fs, const struct fetch_begin *b)
+{
+    const struct fetch_session *s =
+        b->epoch > 0 || b->epoch < FETCH_EPOCH_FINAL ? session_find(fs, b->session_id) : NULL;
+    return s ? s->n : 0;
 }
 
 static void begin_full(struct fetch_sessions *fs, struct fetch_begin *b)
@@ -308,6 +346,7 @@ int32_t fetch_session_add(struct fetch_sessions *fs, const char *user, bool by_i
     *s = (struct fetch_session){.by_id = by_id,
                                 .privileged = privileged,
                                 .refs = 1,
+                                .budget = fs->cfg.budget,
                                 .generation = 1,
                                 .unparked_ms = now_ms,
                                 .epoch = next_epoch(FETCH_EPOCH_INITIAL),
@@ -316,6 +355,13 @@ int32_t fetch_session_add(struct fetch_sessions *fs, const char *user, bool by_i
     list_init(&s->parts);
     list_init(&s->parked);
     list_init(&s->lru);
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < n; i++)
+        bytes += part_bytes(key_len(by_id, &wants[i]));
+    if (!charge_new(fs, s, bytes, now_ms)) {
+        fetch_session_unref(s);
+        return FETCH_SESSION_NONE;
+    }
     for (uint32_t i = 0; i < n; i++) {
         struct fetch_session_part *p = part_put(s, &wants[i]);
         if (!p) {

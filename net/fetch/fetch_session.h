@@ -9,6 +9,7 @@
 #ifndef SLUICE_NET_FETCH_FETCH_SESSION_H
 #define SLUICE_NET_FETCH_FETCH_SESSION_H
 
+#include "engine/base/budget.h"
 #include "engine/base/err.h"
 #include "engine/base/kerr.h"
 #include "engine/base/list.h"
@@ -67,14 +68,17 @@ struct fetch_session {
     struct fetch_state *waiter;     // the newest request, until it ends
     struct fetch_session_part *index;
     uint64_t used_ms, created_ms;
-    struct list_node lru; // the least recently used first
-    UT_hash_handle hh;    // by id; in the cache while lru is linked
-    char user[];          // who made it: nobody else finds it
+    struct budget *budget;
+    uint64_t bytes, charged; // of its partitions now, and at most so far
+    struct list_node lru;    // the least recently used first
+    UT_hash_handle hh;       // by id; in the cache while lru is linked
+    char user[];             // who made it: nobody else finds it
 };
 
 struct fetch_sessions;
 struct fetch_sessions_config {
     uint32_t slots;
+    struct budget *budget;         // for the sessions' partitions; outlives them; NULL: no limit
     uint32_t (*random)(void *arg); // unpredictable
     void *arg;
 };
@@ -101,6 +105,8 @@ struct fetch_begin {
     struct fetch_session *session; // FETCH_INCREMENTAL: held, to be given back with fetch_session_unref
     int32_t expect_epoch;          // ... its epoch while nobody else uses it
 };
+// How many partitions the session of an incremental request has before it; 0 for any other request.
+uint32_t fetch_session_size(struct fetch_sessions *fs, const struct fetch_begin *b);
 // Applies a request to the cache: ends the session of a full request, updates that of an incremental one.
 // KERR_NONE, FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH or FETCH_SESSION_TOPIC_ID_ERROR.
 int16_t fetch_session_begin(struct fetch_sessions *fs, struct fetch_begin *b);

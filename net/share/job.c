@@ -3,6 +3,8 @@
 
 #include "engine/base/sort.h"
 
+enum { ITEM_RESPONSE_BYTES = 256 }; // what the response needs for a partition, at most
+
 static void release_records(struct req *r)
 {
     const struct share_job *j = r->state;
@@ -69,10 +71,13 @@ void share_job_send(struct share_job *j)
         j->answer(j);
         return;
     }
-    for (struct share_item *it = j->named; it; it = it->next) {
+    size_t named = 0;
+    for (struct share_item *it = j->named; it; it = it->next, named++) {
         int16_t error = check_item(j, it); // of every one, for the audit
         it->ack_error = it->acks_n || !j->is_fetch ? error : KERR_NONE;
     }
+    req_expect(j->r, named * ITEM_RESPONSE_BYTES);
+    req_commit(j->r);
     if (auth_enabled(n))
         j->who = auth_who(j->r);
     uint32_t home = pl->net_reactor[sl_hash64(j->group.p, (size_t)j->group.n, 0) % pl->nets];

@@ -221,6 +221,7 @@ void share_ask_all(struct req *r, struct share_ask *v, uint32_t n, bool here_onl
                    void (*done)(struct req *r))
 {
     struct many *m = req_alloc(r, sizeof(*m));
+    req_commit(r);
     *m = (struct many){.r = r, .v = v, .n = n, .done = done};
     while (m->next < n && m->running < CALLS_AT_ONCE) {
         struct share_call *c = req_alloc(r, sizeof(*c));

@@ -60,6 +60,7 @@ static int16_t check_push(struct req *r, struct telemetry_ask *ask)
 void telemetry_ask(struct req *r, struct telemetry_ask *ask, void (*done)(struct call *c))
 {
     telemetry_subscription(r, &ask->instance, &ask->wanted);
+    req_commit(r); // telemetry.max.bytes bounds the rest
     if (ask->push)
         ask->error = check_push(r, ask);
     if (!ask->wanted.prefixes_n) { // nothing is kept of a client of whom nothing is wanted

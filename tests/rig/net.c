@@ -217,7 +217,9 @@ void rig_up(struct rig *g, const struct rig_opts *o)
     g->failures = login_failures_create((uint32_t)cfg_int(g->cfg, CFG_SLUICE_LOGIN_FAILURES_PER_IP));
     if (!g->limits || sasl_realms_load(g->cfg, &g->realms, err, sizeof(err)))
         fail_msg("%s", err);
+    net_budget_init(&g->budget, o->budget ? o->budget : 256u << 20);
     struct net_config nc = {.cfg = g->cfg,
+                            .budget = &g->budget,
                             .placement = &g->pl,
                             .limits = g->limits,
                             .realms = g->realms,
@@ -256,7 +258,6 @@ void rig_down(struct rig *g)
     for (uint32_t i = 0; i < REACTORS; i++) {
         assert_int_equal(g->nets[i]->conns_n, 0);
         assert_true(list_empty(&g->shards[i].pending));
-        assert_int_equal(g->nets[i]->decoded, 0);
         assert_int_equal(g->nets[i]->large_bytes, 0);
         assert_int_equal(g->nets[i]->reqs.in_use, 0);
         assert_int_equal(g->nets[i]->sends.in_use, 0);
@@ -265,6 +266,8 @@ void rig_down(struct rig *g)
         assert_int_equal(st.in_use, 0);
     }
     assert_int_equal(g->pins, 0);
+    assert_int_equal(g->budget.requests.used, 0);
+    assert_int_equal(g->budget.requests.holders, 0);
     rig_free(g);
 }
 

@@ -67,6 +67,7 @@ struct rig {
     struct placement pl;
     struct net *nets[REACTORS];
     struct net_limits *limits;
+    struct net_budget budget;
     struct sasl_realm *realms;
     struct login_failures *failures;
     struct fake_shard shards[REACTORS];
@@ -88,7 +89,7 @@ struct rig {
 extern uint8_t fetch_data[FETCH_DATA];
 
 struct rig_opts {
-    uint64_t seed, pool;
+    uint64_t seed, pool, budget;
     uint32_t credits, recv_buffers, recv_size, sock_buffer;
     struct sim_faults faults;
     const char *const *cfg; // key=value, NULL at the end

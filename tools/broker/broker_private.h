@@ -9,6 +9,7 @@
 #include "engine/repl/repl.h"
 #include "engine/shard/health.h"
 #include "net/login/failures.h"
+#include "net/net.h"
 #include "tools/broker/broker.h"
 
 // So many logs made or closed together are made durable by one syncfs (engine/log/journal/bulk.h). Fewer are not worth what the
@@ -48,6 +49,7 @@ struct broker {
     struct net *nets[REACTOR_MAX];
     struct tls_listeners *tls;
     struct net_limits *limits;
+    struct net_budget budget;
     struct sasl_realm *realms;
     struct login_failures *failures;
     struct peer_security security;

@@ -136,7 +136,10 @@ part_proto() {
 part_machine() {
     build release sluiced sluice
     counted tests/clients/machine "$BUILD"
-    if long; then counted tests/clients/memory "$BUILD" --long; else counted tests/clients/memory "$BUILD"; fi
+    local all=()
+    long && all=(--long)
+    counted tests/clients/memory "$BUILD" "${all[@]}"
+    counted tests/clients/overload "$BUILD" "${all[@]}"
 }
 
 # Real clients against the sanitized broker. What the clients need is installed once, in build/.

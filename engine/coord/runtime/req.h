@@ -79,6 +79,8 @@ struct coord_req {
     // Set in the reply: the answer comes later, in a COORD_DONE. Only JoinGroup, SyncGroup, and what transactional ids hold, each when
     // it travels alone.
     bool parked;
+    bool
+        no_room; // it only reads, and was given up because the budget of `arena` had no room; `error` is set too
     struct arena arena; // of one that travels with others: the first one's has it all
     void *owner;        // the sender's
     // the coordinator's while under way
@@ -99,6 +101,10 @@ static inline int coord_compare_pids(const void *a, const void *b)
     int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
     return (x > y) - (x < y);
 }
+
+// Whether requests of this API change nothing. A coordinator serves them under arena_try, so their code may own nothing but
+// memory of req_arena.
+bool coord_api_reads(int16_t api);
 
 // Where the coordinator puts `out`.
 static inline struct arena *req_arena(struct coord_req *q)

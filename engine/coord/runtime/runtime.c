@@ -2,6 +2,7 @@
 #include "engine/coord/runtime/runtime_private.h"
 
 #include "engine/base/canary.h"
+#include "proto/gen/keys.h"
 #include "engine/base/log.h"
 
 #include <stdlib.h>
@@ -220,6 +221,37 @@ static void op_end(struct crt_part *p)
     arm_timer(p);
 }
 
+bool coord_api_reads(int16_t api)
+{
+    return api == KEY_OFFSET_FETCH || api == KEY_DESCRIBE_GROUPS || api == KEY_LIST_GROUPS ||
+           api == KEY_DESCRIBE_TRANSACTIONS || api == KEY_LIST_TRANSACTIONS ||
+           api == KEY_CONSUMER_GROUP_DESCRIBE || api == KEY_SHARE_GROUP_DESCRIBE ||
+           api == KEY_STREAMS_GROUP_DESCRIBE || api == KEY_DESCRIBE_SHARE_GROUP_OFFSETS;
+}
+
+struct reading {
+    struct crt_part *p;
+    struct coord_req *q;
+};
+
+static void reading_run(void *arg)
+{
+    const struct reading *x = arg;
+    x->p->ops->request(x->p->co, x->q);
+}
+
+// Two bytes name a group once more, and its description may have megabytes. After one failure the chain's rest is not tried.
+static void serve_read(struct crt_part *p, struct coord_req *q)
+{
+    struct arena *a = req_arena(q);
+    q->no_room = a->refused || !arena_try(a, reading_run, &(struct reading){p, q});
+    if (!q->no_room)
+        return;
+    q->out = NULL;
+    q->message = NULL;
+    coord_answer_error(&p->ctx, q, KERR_COORDINATOR_NOT_AVAILABLE);
+}
+
 void crt_request(struct crt_part *p, struct coord_req *q)
 {
     if (p->state != CRT_ACTIVE) {
@@ -229,7 +261,10 @@ void crt_request(struct crt_part *p, struct coord_req *q)
         return;
     }
     op_begin(p);
-    p->ops->request(p->co, q);
+    if (coord_api_reads(q->api))
+        serve_read(p, q);
+    else
+        p->ops->request(p->co, q);
     op_end(p);
 }
 

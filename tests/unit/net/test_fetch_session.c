@@ -303,9 +303,33 @@ static void test_parking(void **state)
     fetch_sessions_free(fs);
 }
 
+// Without room a client gets no session, until another has been idle for long.
+static void sessions_stay_within_their_budget(void **state)
+{
+    enum { PARTS = 100 };
+    struct budget budget = {.limit = 100 << 10};
+    struct fetch_sessions *fs = fetch_sessions_create(
+        &(struct fetch_sessions_config){.slots = 1000, .budget = &budget, .random = counted});
+    struct fetch_want wants[PARTS];
+    struct fetch_news news[PARTS] = {0};
+    for (int32_t i = 0; i < PARTS; i++)
+        wants[i] = want("t", i, 0);
+    while (fetch_session_add(fs, "", false, false, wants, news, PARTS, 0) != FETCH_SESSION_NONE)
+        assert_true(budget.used <= budget.limit);
+    uint32_t most = fetch_sessions_count(fs);
+    assert_in_range(most, 2, budget.limit / (PARTS * sizeof(struct fetch_session_part)));
+    assert_int_not_equal(
+        fetch_session_add(fs, "", false, false, wants, news, PARTS, FETCH_SESSION_EVICT_MS + 1),
+        FETCH_SESSION_NONE);
+    assert_int_equal(fetch_sessions_count(fs), most);
+    fetch_sessions_free(fs);
+    assert_int_equal(budget.used + budget.holders, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(sessions_stay_within_their_budget),
         cmocka_unit_test(test_full_requests),
         cmocka_unit_test(test_epochs),
         cmocka_unit_test(test_updates),

@@ -1,0 +1,171 @@
+// The memory budget of the net services: who waits, who is closed, and who goes on.
+#include "tests/rig/net.h"
+
+#include "proto/gen/metadata_request.h"
+
+enum { BUDGET = 8 << 20, NAME = 10000, SOCKET = 16 << 10 };
+
+static void up(struct rig *g, uint64_t seed)
+{
+    static const char *const cfg[] = {"auto.create.topics.enable=false", NULL};
+    rig_up(g, &(struct rig_opts){.seed = seed, .budget = BUDGET, .sock_buffer = SOCKET, .cfg = cfg});
+}
+
+static uint64_t metric(const struct rig *g, enum metric_id id)
+{
+    struct metrics sum;
+    metrics_snapshot(g->metrics, REACTORS, &sum);
+    return metrics_value(&sum, id);
+}
+
+// Metadata of unknown topics, whose response repeats about `bytes` of names.
+static void ask_names(struct client *c, size_t bytes)
+{
+    struct kp_metadata_request m = {.topics_n = (int32_t)(bytes / NAME)};
+    char *names = calloc(1, bytes);
+    size_t len;
+    m.topics = calloc((size_t)m.topics_n, sizeof(*m.topics));
+    for (int32_t i = 0; i < m.topics_n; i++) {
+        char *name = names + (size_t)i * NAME;
+        snprintf(name, NAME, "%d", i);
+        m.topics[i].name = (struct kp_str){name, NAME};
+    }
+    uint8_t *f = FRAME_OF(3, 9, (int32_t)c->next_corr++, &m, metadata_request, &len);
+    client_send(c, f, len);
+    free(f);
+    free(m.topics);
+    free(names);
+}
+
+// A batch, and many partitions that do not exist.
+static void produce_widely(struct client *c, int32_t partitions)
+{
+    uint8_t batch[64];
+    struct kp_produce_request_topic_produce_data topic = {.name = KP_STR_LIT("logs"),
+                                                          .partition_data_n = partitions};
+    struct kp_produce_request m = {
+        .transactional_id = KP_STR_NULL, .acks = -1, .topic_data = &topic, .topic_data_n = 1};
+    size_t len;
+    topic.partition_data = calloc((size_t)partitions, sizeof(*topic.partition_data));
+    for (int32_t i = 1; i < partitions; i++)
+        topic.partition_data[i].index = PARTS + i;
+    batch_fill(batch, sizeof(batch), c->id, ++c->seq);
+    topic.partition_data[0].records = (struct kp_records){.p = batch, .n = sizeof(batch)};
+    uint8_t *f = FRAME_OF(0, 9, (int32_t)c->next_corr++, &m, produce_request, &len);
+    client_send(c, f, len);
+    free(f);
+    free(topic.partition_data);
+}
+
+static void a_request_that_can_never_fit_is_closed_at_once(void **state)
+{
+    struct rig g;
+    up(&g, 1);
+    struct client *c = client_up(&g), *other = client_up(&g);
+    client_ask_versions(c);
+    ask_names(c, BUDGET / 2);
+    assert_true(client_wait_end(c, SEC));
+    assert_int_equal(c->frames, 1);
+    assert_int_equal(metric(&g, METRIC_RESPONSE_MEMORY_CLOSED), 1);
+    ask_names(other, BUDGET / 8);
+    assert_true(client_wait(other, 1, SEC));
+    rig_down(&g);
+}
+
+static void a_crowd_that_reads_is_served_in_turn(void **state)
+{
+    enum { N = 24 };
+    struct rig g;
+    up(&g, 2);
+    for (int i = 0; i < N; i++)
+        client_up(&g);
+    for (int i = 0; i < N; i++)
+        ask_names(g.clients[i], BUDGET / 8);
+    for (int i = 0; i < N; i++)
+        assert_true(client_wait(g.clients[i], 1, 10 * SEC));
+    assert_true(g.budget.requests.wanted_at); // some did wait
+    assert_int_equal(metric(&g, METRIC_RESPONSE_MEMORY_CLOSED), 0);
+    rig_down(&g);
+}
+
+static struct client *not_reading(struct rig *g, size_t bytes)
+{
+    struct client *c = client_up(g);
+    c->reading = false;
+    ask_names(c, bytes);
+    return c;
+}
+
+static bool within_limit(void *arg)
+{
+    const struct budget *b = &((struct rig *)arg)->budget.requests;
+    assert_true(b->used <= b->limit);
+    return false;
+}
+
+static void unread_responses_go_when_others_need_the_memory(void **state)
+{
+    struct rig g;
+    up(&g, 3);
+    struct client *modest = not_reading(&g, 200000);
+    for (int i = 0; i < 3; i++)
+        not_reading(&g, BUDGET / 8);
+    sim_run(g.w, 30 * SEC, within_limit, &g);
+    assert_int_equal(metric(&g, METRIC_RESPONSE_MEMORY_CLOSED), 0); // nobody needs it yet
+    assert_in_range(metric(&g, METRIC_RESPONSE_MEMORY), 3 * (BUDGET / 8), 4 * (BUDGET / 8));
+    struct client *reader = client_up(&g), *small = client_up(&g);
+    ask_names(reader, BUDGET / 5);
+    client_produce(small, -1, 0, 100);
+    assert_true(client_wait(small, 1, 100 * MSEC));
+    assert_true(client_wait(reader, 1, 5 * SEC));
+    assert_in_range(metric(&g, METRIC_RESPONSE_MEMORY_CLOSED), 1, 3);
+    modest->reading = true;
+    client_read(modest);
+    assert_true(client_wait(modest, 1, SEC));
+    rig_down(&g);
+}
+
+// The shard checks the order of each client's batches.
+static void no_produce_overtakes_one_that_waits(void **state)
+{
+    for (int room_comes = 0; room_comes < 2; room_comes++) {
+        struct rig g;
+        up(&g, 4);
+        struct client *c = client_up(&g);
+        budget_force(&g.budget.requests, 0, g.budget.requests.limit);
+        client_produce(c, -1, 0, 100);
+        produce_widely(c, 2000);
+        client_produce(c, -1, 0, 100);
+        sim_run(g.w, room_comes ? SEC : 20 * SEC, NULL, NULL);
+        assert_int_equal(c->frames, 1);
+        assert_int_equal(c->ended, !room_comes);
+        budget_release(&g.budget.requests, g.budget.requests.limit);
+        assert_int_equal(client_wait(c, 3, SEC), room_comes);
+        assert_int_equal(g.appends, room_comes ? 3 : 1);
+        client_check_order(c, 0);
+        rig_down(&g);
+    }
+}
+
+static void a_stop_does_not_wait_for_memory(void **state)
+{
+    struct rig g;
+    up(&g, 5);
+    for (int i = 0; i < 12; i++)
+        not_reading(&g, BUDGET / 8);
+    sim_run(g.w, SEC, within_limit, &g);
+    assert_false(list_empty(&g.nets[0]->starved) && list_empty(&g.nets[1]->starved));
+    rig_down(&g);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_request_that_can_never_fit_is_closed_at_once),
+        cmocka_unit_test(a_crowd_that_reads_is_served_in_turn),
+        cmocka_unit_test(unread_responses_go_when_others_need_the_memory),
+        cmocka_unit_test(no_produce_overtakes_one_that_waits),
+        cmocka_unit_test(a_stop_does_not_wait_for_memory),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
