@@ -121,7 +121,7 @@ static void respond(struct req *r)
             d->total_bytes = (int64_t)total;
             d->usable_bytes = (int64_t)usable;
         }
-        d->is_cordoned = r->version >= 5 && cfg_dir_cordoned(img->config, md->path);
+        d->is_cordoned = r->version >= 5 && cfg_dir_cordoned(net_config(r->net), md->path);
         topics_fill(r, st, i, d);
     }
     REQ_RESPOND(r, &out, describe_log_dirs_response);
