@@ -12,6 +12,7 @@
 // connections the one that has been silent for longest makes room for the next, so that nobody can keep a health check out by
 // saying nothing. Anything else is answered with 400, 404, 405 or 503.
 #include "net/http_pages.h"
+#include "engine/io/descriptors.h"
 #include "net/telemetry/telemetry.h"
 #include "proto/gen/keys.h"
 
@@ -115,6 +116,8 @@ static int page_metrics(const struct net *n, struct sbuf *out)
     metrics_snapshot(n->cfg.metrics, n->cfg.metrics_n, sum);
     if (n->cfg.health)
         add_health(n, sum);
+    metric_set(sum, METRIC_PROCESS_OPEN_FDS, descriptors_open());
+    metric_set(sum, METRIC_PROCESS_MAX_FDS, descriptors_limit());
     int rc = metrics_print(sum, out);
     metrics_destroy(sum);
     return rc;

@@ -264,6 +264,14 @@ void fiber_park_for_io(const bool *done)
     f->io_since = 0;
 }
 
+void fiber_sleep_for_io(uint64_t ns, uint64_t since)
+{
+    struct fiber *f = fiber_current();
+    f->io_since = SL_MAX(since, (uint64_t)1);
+    fiber_sleep(ns);
+    f->io_since = 0;
+}
+
 uint64_t fiber_io_since(const struct fiber *f)
 {
     return f->io_since;

@@ -2,7 +2,9 @@
 
 #include "engine/io/fiber.h"
 #include "engine/io/fiber_watch.h"
+#include "engine/io/shortage.h"
 
+#include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/sbuf.h"
 
@@ -16,8 +18,6 @@ enum { FIO_CHUNK = 1 << 30 };
 enum { READ_AGAIN = 5 };                                    // times
 static const uint64_t READ_PAUSE_NS = 100ull * 1000 * 1000; // before the first; then twice as long each time
 
-enum { SHORT_AGAIN = 8 };
-static const uint64_t SHORT_PAUSE_NS = 10ull * 1000 * 1000; // the same: 2.5 s in all
 enum { FILL_PIECE = 256 << 10 };
 
 struct fio {
@@ -43,29 +43,31 @@ static struct fio fio_begin(void)
     return (struct fio){.op = {.done = fio_done}, .io = reactor_io(fiber_reactor(f)), .f = f};
 }
 
-static int32_t fio_end(struct fio *x)
+// True: it met a shortage, and is to be made again.
+static bool fio_again(struct fio *x, struct shortage_wait *w)
 {
     fiber_park_for_io(&x->done);
-    return x->res;
+    if (SL_CANARY(SHORTAGE_IS_BROKEN) && shortage_is_awaited(x->res))
+        x->res = -EIO;
+    return shortage_wait(w, x->res);
 }
 
-// Memory, and threads of the kernel, may be short for a moment.
-static bool fio_again(struct fio *x, int *tries)
+// False: the reactor has given up, and that is the result.
+static bool fio_may_start(struct fio *x)
 {
-    if (fio_end(x) != -ENOMEM || *tries == SHORT_AGAIN)
-        return false;
-    fiber_sleep(SHORT_PAUSE_NS << (*tries)++);
-    return true;
+    *x = fio_begin();
+    x->res = shortage_given_up(fiber_reactor(x->f));
+    return x->res == 0;
 }
 
 // `start` starts an operation on x; its result is x.res.
 #define FIO(start)                                                                                           \
     struct fio x;                                                                                            \
-    int tries = 0;                                                                                           \
-    do {                                                                                                     \
-        x = fio_begin();                                                                                     \
+    for (struct shortage_wait wait = {0}; fio_may_start(&x);) {                                              \
         start;                                                                                               \
-    } while (fio_again(&x, &tries))
+        if (!fio_again(&x, &wait))                                                                           \
+            break;                                                                                           \
+    }
 
 // ---- one operation -----------------------------------------------------------------------------------------------
 
@@ -88,9 +90,15 @@ io_file fio_open(const char *path, uint32_t flags, uint32_t mode)
     return f;
 }
 
+// Also when the reactor has given up. A close that reports a shortage never began: the file is still open.
 int fio_close(io_file f)
 {
-    FIO(io_close(x.io, &x.op, f));
+    struct shortage_wait wait = {0};
+    struct fio x;
+    do {
+        x = fio_begin();
+        io_close(x.io, &x.op, f);
+    } while (fio_again(&x, &wait));
     return x.res;
 }
 
@@ -259,6 +267,34 @@ int fio_sync_parent(const char *path)
     return rc;
 }
 
+struct listing {
+    io_dirent_fn fn;
+    void *arg;
+    bool begun;
+};
+
+static int list_one(void *arg, const struct io_dirent *e)
+{
+    struct listing *x = arg;
+    x->begun = true;
+    return x->fn(x->arg, e);
+}
+
+// One that has begun is not repeated: `fn` would see names twice.
+int fio_listdir(const char *path, io_dirent_fn fn, void *arg)
+{
+    struct reactor *r = fiber_reactor(fiber_current());
+    struct listing x = {.fn = fn, .arg = arg};
+    struct shortage_wait wait = {0};
+    int rc = shortage_given_up(r);
+    if (rc)
+        return rc;
+    do
+        rc = io_listdir(reactor_io(r), path, list_one, &x);
+    while (!x.begun && shortage_wait(&wait, rc));
+    return rc;
+}
+
 struct naming {
     bool (*want)(void *arg, const struct io_dirent *e);
     void *arg;
@@ -275,7 +311,7 @@ int fio_names(const char *path, bool (*want)(void *arg, const struct io_dirent *
               struct sbuf *names)
 {
     struct naming x = {want, arg, names};
-    return io_listdir(reactor_io(fiber_reactor(fiber_current())), path, add_name, &x);
+    return fio_listdir(path, add_name, &x);
 }
 
 static int write_whole(const char *path, const void *buf, size_t len, bool sync)

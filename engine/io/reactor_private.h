@@ -36,6 +36,14 @@ struct peer {
     struct list_node waiting; // struct ready: refused a credit, the first to be served first
 };
 
+// How long file operations wait for descriptors and memory (shortage.h).
+struct reactor_shortage {
+    enum { SHORTAGE_PROGRAM, SHORTAGE_STARTING, SHORTAGE_SERVING } phase;
+    int given_up, last;
+    uint64_t last_at;
+    void (*relieve)(struct reactor *r);
+};
+
 struct reactor {
     struct sl_sleep_flag sleep; // on a line of its own; peers read it
     struct reactor_group *group;
@@ -76,6 +84,7 @@ struct reactor {
     struct list_node fiber_cache;
     uint32_t fiber_n;
     uint32_t fiber_cached;
+    struct reactor_shortage shortage;
     struct peer peers[];
 };
 

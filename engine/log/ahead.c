@@ -73,8 +73,11 @@ static void spare_run(struct later_work *w, bool go)
 {
     struct log *l = log_of(w->log);
     if (go && !l->gate.closed && !l->env->stopping && !l->env->failed && l->ahead.file < 0 &&
-        files_allow_spare(&l->env->files))
+        files_allow_spare(&l->env->files)) {
+        files_open_begin(l->env);
         spare_make(l);
+        files_open_end(l->env);
+    }
 }
 
 void ahead_later(struct log *l)

@@ -109,6 +109,8 @@ uint8_t direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t b
         return JE_INLINE;
     if (s->name != SEG_NAMED && !SL_CANARY(DIRECT_UNNAMED))
         return JE_INLINE; // until its name is durable (S9)
+    if (s->file < 0 || files_over_limit(&l->env->files))
+        return JE_INLINE; // a range needs the file, and keeps it open
     bool joins = range_open(l, s) != NULL;
     if (!joins && (s->cov_n == DIRECT_COV_MAX || d->pool.in_use == DIRECT_OPEN_MAX))
         return JE_INLINE;
@@ -233,12 +235,13 @@ static void range_over(struct direct *x, int rc)
 // A file system that copies on write may need space for allocated blocks: the range waits, as groups of the journal do.
 static const uint64_t AGAIN_NS = 100ull * 1000 * 1000, END_NS = 10ull * 1000 * 1000 * 1000;
 
-static void range_wait(struct direct *x)
+static void range_wait(struct direct *x, int err)
 {
     struct log_env *env = x->l->env;
     struct direct_env *d = &env->direct;
     uint64_t now = reactor_now(env->r);
     x->waits = true;
+    d->short_error = err;
     if (!x->short_since)
         x->short_since = now;
     if (!d->again.armed)
@@ -277,7 +280,7 @@ static void on_again(struct timer *t)
     while ((x = next_waiting(d))) {
         x->waits = false;
         if (ends || d->env->failed)
-            range_over(x, -ENOSPC);
+            range_over(x, d->short_error);
         else
             range_write(x);
     }
@@ -291,7 +294,7 @@ static void range_done(struct io_op *op, int32_t res)
     if (rc == -EAGAIN && !l->env->failed)
         range_write(x);
     else if (io_is_shortage(rc) && !l->env->failed)
-        range_wait(x);
+        range_wait(x, rc);
     else
         range_over(x, rc);
 }

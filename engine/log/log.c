@@ -90,7 +90,7 @@ static bool uses_file(const struct segment *s)
 {
     const struct log *l = log_of(s->log);
     return s->name != SEG_NAMED || s->users || s->writing || s->retired || l->io_lock.held ||
-           l->space_lock.held || s->cov_n || !list_empty(&l->directs) || s->flushed != s->size;
+           l->space_lock.held || !list_empty(&l->directs);
 }
 
 void log_env_init(struct log_env *env, struct reactor *r, struct store *store)
@@ -112,6 +112,8 @@ void log_env_init(struct log_env *env, struct reactor *r, struct store *store)
 void log_env_destroy(struct log_env *env)
 {
     trash_forget(env);
+    if (env->files.again.armed)
+        timer_cancel(env->r, &env->files.again);
 }
 
 void log_adopt(struct log *l, struct log_env *env)
@@ -378,8 +380,8 @@ bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp)
     struct segment *s = log_active(l);
     if (l->env->failed)
         return true; // the append itself will say so
-    if (l->rolling || log_wants_roll(l, bytes, max_timestamp) || s->file < 0 || !s->index_loaded ||
-        !segment_tail_in_memory(s))
+    if (l->rolling || log_wants_roll(l, bytes, max_timestamp) || (s->file < 0 && !s->evicted) ||
+        !s->index_loaded || !segment_tail_in_memory(s))
         return false;
     if (!segment_has_space(s, bytes))
         return false;

@@ -12,6 +12,7 @@ enum { MEMORY_TRIES = 50 };
 static const uint64_t MEMORY_WAIT_NS = 2ull * 1000 * 1000;
 
 struct cold {
+    struct files_job job;
     struct log *l;
     struct log_read *rd;
 };
@@ -369,9 +370,9 @@ static int cold_read(struct log *l, struct log_read *rd)
     return rc;
 }
 
-static void cold_fiber(void *arg)
+static void cold_job(struct files_job *job)
 {
-    struct cold *c = arg;
+    struct cold *c = SL_CONTAINER_OF(job, struct cold, job);
     struct log *l = c->l;
     struct log_read *rd = c->rd;
     int rc = cold_read(l, rd);
@@ -401,12 +402,7 @@ int log_read_cold(struct log *l, struct log_read *rd)
         return 0;
     }
     *c = (struct cold){.l = l, .rd = rd};
-    if (!fiber_spawn(l->env->r, cold_fiber, c, 0)) {
-        gate_leave(&l->gate);
-        free(c);
-        rd->err = -ENOMEM;
-        return 0;
-    }
+    files_submit(l->env, FILES_READS, &c->job, cold_job);
     return -EINPROGRESS;
 }
 

@@ -75,7 +75,7 @@ static int reuse_dir(struct log *l)
     size_t n = 0;
     struct sl_uuid id;
     bool segments = false;
-    int rc = io_listdir(reactor_io(l->env->r), l->dir, note_segment, &segments);
+    int rc = fio_listdir(l->dir, note_segment, &segments);
     if (rc)
         return rc;
     snprintf(path, sizeof(path), "%s/partition.metadata", l->dir);

@@ -118,6 +118,11 @@ int log_wait_journal(struct log *l, uint64_t sequence);
 uint32_t log_durable_position(const struct log *l, const struct segment *s);
 // Work on it that nobody waits for failed. A broken disk takes the directory offline (S8); what else it was is tried again.
 void log_broken(struct log *l, int err);
+// Its files do not match its memory any more: nothing more is written in this directory, and the next start recovers.
+void log_fail(struct log *l, int err);
+// Fiber. For work that cannot be taken back and ended with `rc`. True: that is a shortage, it was reported as `what`, and some
+// time has passed. A stop has only a few seconds for this. *tries: 0 at first.
+bool log_must_retry(struct log *l, int rc, uint32_t *tries, const char *what);
 // Fiber. No fiber enters from here on; waits until those inside have left.
 void log_shut(struct log *l);
 // Fiber; holds io_lock. Writes what is durable back; `sync`: makes it durable there. Sealed segments are waited for, until

@@ -13,6 +13,7 @@
 enum { MEMORY_WAIT_NS = 1000 * 1000, MEMORY_TRIES = 30 * 1000 };
 
 struct room_run {
+    struct files_job job;
     struct log *l;
     uint32_t bytes;
     int64_t max_timestamp;
@@ -29,11 +30,20 @@ static int roll_undo(struct log *l, struct segment *s, bool made, int rc)
         ahead_return(l, s);
     segment_close(s);
     segment_path(s, SEG_LOG, path, sizeof(path));
-    int undo = made ? fio_unlink(path, false) : 0;
-    if (!undo && made)
-        undo = fio_sync_dir(l->dir);
     segment_free(s);
-    return undo && undo != -ENOENT ? -EIO : rc;
+    if (!made)
+        return rc;
+    uint32_t tries = 0;
+    int undo;
+    do
+        undo = fio_unlink(path, false);
+    while (log_must_retry(l, undo, &tries, "the file of a failed roll cannot be removed yet"));
+    if (undo == -ENOENT)
+        return rc;
+    undo = undo ? undo : fio_sync_dir(l->dir);
+    if (undo)
+        log_fail(l, undo);
+    return undo ? undo : rc;
 }
 
 // As upstream draws it, so that segments that began together do not all roll together.
@@ -159,7 +169,8 @@ static void grow(struct log *l)
     fiber_lock(&l->space_lock);
     struct segment *s = log_active(l);
     uint32_t limit = SL_ALIGN_UP(l->cfg.segment_bytes, (uint32_t)IO_BLOCK);
-    if (!l->gate.closed && !l->env->failed && s->file >= 0 && s->allocated < limit)
+    if (!l->gate.closed && !l->env->failed && s->allocated < limit &&
+        (s->file >= 0 || (s->evicted && !segment_open(s, false))))
         (void)segment_allocate(s, s->allocated + 1, limit); // who really needs it hears of the failure
     fiber_unlock(&l->space_lock);
 }
@@ -184,9 +195,9 @@ void log_allocate_ahead(struct log *l)
     later_add(&l->env->grows, &l->grow, l->direct);
 }
 
-static void room_fiber(void *arg)
+static void room_job(struct files_job *job)
 {
-    struct room_run *run = arg;
+    struct room_run *run = SL_CONTAINER_OF(job, struct room_run, job);
     int rc = make_room(run);
     gate_leave(&run->l->gate);
     run->done(run->arg, rc);
@@ -201,6 +212,5 @@ void log_make_room(struct log *l, uint32_t bytes, int64_t max_timestamp, log_roo
     *run =
         (struct room_run){.l = l, .bytes = bytes, .max_timestamp = max_timestamp, .done = done, .arg = arg};
     gate_join(&l->gate);
-    if (!fiber_spawn(l->env->r, room_fiber, run, 0))
-        sl_panic("%s-%d: out of memory for a fiber", l->topic, l->partition);
+    files_submit(l->env, FILES_APPENDS, &run->job, room_job);
 }

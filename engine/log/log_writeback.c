@@ -12,6 +12,8 @@
 
 enum { POLL_NS = 200 * 1000, TAIL_TRIES = 5000 };
 
+enum { RETRY_NS = 100 * 1000 * 1000, RETRIES_AT_END = 50 };
+
 struct seal_run {
     struct later_work work;
     uint8_t *snapshot;
@@ -19,11 +21,27 @@ struct seal_run {
     int64_t next_base;
 };
 
-void log_broken(struct log *l, int err)
+void log_fail(struct log *l, int err)
 {
     struct direct_env *d = &l->env->direct;
-    if (!io_is_shortage(err) && !l->env->failed && d->failed)
+    if (!l->env->failed && d->failed)
         d->failed(d->ctx, err);
+}
+
+void log_broken(struct log *l, int err)
+{
+    if (!io_is_shortage(err))
+        log_fail(l, err);
+}
+
+bool log_must_retry(struct log *l, int rc, uint32_t *tries, const char *what)
+{
+    bool stops = l->env->stopping || reactor_group_stopping(reactor_get_group(l->env->r));
+    if (!io_is_shortage(rc) || l->env->failed || ((stops || l->gate.closed) && ++*tries > RETRIES_AT_END))
+        return false;
+    SL_LOG_EVERY(10000, SL_ERROR, "log", "%s-%d: %s: %s", l->topic, l->partition, what, strerror(-rc));
+    fiber_sleep(RETRY_NS);
+    return true;
 }
 
 // ---- write-back ---------------------------------------------------------------------------------------------------------

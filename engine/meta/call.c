@@ -2,6 +2,7 @@
 #include "engine/meta/meta_private.h"
 
 #include "engine/batch/record.h"
+#include "engine/io/shortage.h"
 #include "proto/gen/abort_transaction_record.h"
 #include "proto/gen/begin_transaction_record.h"
 #include "proto/gen/end_transaction_record.h"
@@ -84,7 +85,8 @@ int meta_append_batch(struct meta *m, const uint8_t *batch, size_t n, uint32_t c
     if (part.error && part.refused) { // a full disk, say: nothing of it is in the log
         sl_log(SL_WARN, "meta", "an append to the metadata log was refused: %s %s", kerr_name(part.error),
                part.error_text);
-        return -ENOSPC;
+        int lacking = shortage_now(m->r); // the log's shard is on this reactor
+        return lacking ? lacking : -ENOSPC;
     }
     if (part.error) {
         m->broken = true; // what the log holds is not known: only a new start can tell

@@ -116,7 +116,6 @@ static int open_log(struct meta *m, struct log_env *env, bool *fresh, char *err,
 {
     struct log_config lc;
     struct survey s = {0};
-    struct io *io = reactor_io(fiber_reactor(fiber_current()));
     log_settings(m->cfg, &lc);
     const struct log_left left = {.kind = store_kind(m->store),
                                   .sl = store_find_log(m->store, &meta_topic_uuid, 0)};
@@ -124,7 +123,7 @@ static int open_log(struct meta *m, struct log_env *env, bool *fresh, char *err,
     *fresh = false;
     if (rc == -ENOENT) {
         *fresh = true;
-        rc = io_listdir(io, m->dir, survey_dir, &s);
+        rc = fio_listdir(m->dir, survey_dir, &s);
         if (!rc && s.other[0])
             return meta_fail(err, cap, -EUCLEAN, "%s holds %s, but no metadata log", m->dir, s.other);
         m->log =

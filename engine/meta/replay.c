@@ -211,7 +211,7 @@ static int base_cmp(const void *a, const void *b)
 
 static int list_bases(const char *dir, struct bases *b)
 {
-    int rc = io_listdir(reactor_io(fiber_reactor(fiber_current())), dir, add_base, b);
+    int rc = fio_listdir(dir, add_base, b);
     if (b->n)
         qsort(b->v, b->n, sizeof(*b->v), base_cmp);
     return rc;

@@ -98,17 +98,16 @@ static int on_segment(void *arg, const struct io_dirent *e)
 // Kafka checkpoints the log start offset of every tiered partition, and takes 0 where it has not yet.
 static int check_dir(const struct topics *topics, const char *dir, char *err, size_t cap)
 {
-    struct io *io = reactor_io(fiber_reactor(fiber_current()));
     struct scan s = {.topics = topics};
     struct points starts = {0};
     char path[1400];
-    int rc = io_listdir(io, dir, on_partition, &s) == -ENOMEM ? -ENOMEM : 0;
+    int rc = fio_listdir(dir, on_partition, &s) == -ENOMEM ? -ENOMEM : 0;
     (void)points_load(&starts, dir, "log-start-offset-checkpoint");
     for (uint32_t i = 0; i < s.n && !rc; i++) {
         struct offset_checkpoint *p = &s.v[i];
         int64_t start = SL_MAX(points_find(&starts, p->topic, p->partition), (int64_t)0);
         snprintf(path, sizeof(path), "%s/%s-%d", dir, p->topic, p->partition);
-        (void)io_listdir(io, path, on_segment, &p->offset);
+        (void)fio_listdir(path, on_segment, &p->offset);
         if (p->offset > start)
             rc = meta_fail(
                 err, cap, -EINVAL,

@@ -58,7 +58,7 @@ int snapshots_list(const char *log_dir, struct snapshots *out)
     char dir[1100];
     *out = (struct snapshots){0};
     snprintf(dir, sizeof(dir), "%s/%s-0", log_dir, META_TOPIC_NAME);
-    int rc = io_listdir(reactor_io(fiber_reactor(fiber_current())), dir, add_one, out);
+    int rc = fio_listdir(dir, add_one, out);
     if (out->n)
         qsort(out->v, out->n, sizeof(*out->v), id_cmp);
     return rc;

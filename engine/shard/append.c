@@ -13,6 +13,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/io/shortage.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -151,27 +152,10 @@ static uint32_t crc_of(const uint8_t *batch, uint32_t bytes)
     return crc32c(0, batch + BATCH_ATTRIBUTES, bytes - BATCH_ATTRIBUTES);
 }
 
-// Which limit it is that produce is refused for.
-static const char *which_limit(int err)
-{
-    switch (-err) {
-    case EDQUOT:
-        return " (the quota of the user whom the broker runs as)";
-    case EFBIG:
-        return " (the limit on the size of files, ulimit -f)";
-    case EMFILE:
-        return " (the limit on open files, ulimit -n)";
-    case ENFILE:
-        return " (the limit on open files of all programs, sysctl fs.file-max)";
-    default:
-        return "";
-    }
-}
-
 static void say_refused(const struct part *p, const char *what, int err)
 {
     SL_LOG_EVERY(1000, SL_ERROR, "shard", "%s %s-%d in %s: %s%s: produce is refused", what, log_topic(p->log),
-                 log_partition(p->log), p->s->cfg.dir, strerror(-err), which_limit(err));
+                 log_partition(p->log), p->s->cfg.dir, strerror(-err), shortage_hint(err));
 }
 
 static void answer_later(struct part *p, struct shard_append_part *ap, int64_t offset)

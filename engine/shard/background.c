@@ -7,6 +7,7 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/io/shortage.h"
 #include "engine/log/journal/bulk.h"
 
 #include <errno.h>
@@ -45,10 +46,11 @@ void background_fail(struct shard *s, const char *what, int err)
     if (!s->env.failed) {
         s->env.failed = err;
         store_fail(s->store, err);
-        sl_log(SL_ERROR, "shard",
-               "shard=%u dir=%s %s failed: %s; the directory is offline until the broker is restarted on a "
-               "sound disk",
-               s->cfg.shard, s->cfg.dir, what, strerror(-err));
+        sl_log(SL_ERROR, "shard", "shard=%u dir=%s %s failed: %s; %s", s->cfg.shard, s->cfg.dir, what,
+               strerror(-err),
+               shortage_is_awaited(err) // only a stop gives up on these
+                   ? "the next start recovers"
+                   : "the directory is offline until the broker is restarted on a sound disk");
         if (s->cfg.offline)
             s->cfg.offline(s->ready_arg, s);
     }
@@ -121,7 +123,7 @@ static int sweep(struct shard *s, uint32_t flushers, int (*fn)(struct sweep *w, 
         w.parts[w.n++] = p;
         p->refs++;
     }
-    uint32_t workers = SL_MIN(flushers, w.n);
+    uint32_t workers = files_workers(&s->env.files, SL_MIN(flushers, w.n));
     fiber_wait_add(&w.wait, workers);
     for (uint32_t i = 0; i < workers; i++)
         if (!fiber_spawn(s->r, sweep_worker, &w, 0))
@@ -259,7 +261,7 @@ static void background_tick(struct timer *t)
         background_fail(s, "another shard of the directory", store_failed(s->store));
     if (!s->writing_back && writeback_due(s)) {
         s->writeback_left = HASH_COUNT(s->parts);
-        s->writing_back = SL_MIN((uint32_t)FLUSHERS, s->writeback_left);
+        s->writing_back = files_workers(&s->env.files, SL_MIN((uint32_t)FLUSHERS, s->writeback_left));
         for (uint32_t i = 0; i < s->writing_back; i++)
             shard_spawn(s, writeback_worker, s);
     }

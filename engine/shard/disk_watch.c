@@ -180,8 +180,10 @@ static void tick(struct timer *t)
         d->waiting_since[s->cfg.shard] = 0;
         return;
     }
-    if (background_short_since(s))
-        disk_watch_error(s, -ENOSPC);
+    if (s->journal)
+        disk_watch_error(s, journal_short_error(s->journal));
+    if (direct_short_since(&s->env.direct))
+        disk_watch_error(s, s->env.direct.short_error);
     measure(s);
     if (s->disk.stuck_ns >= stall_ns && !SL_CANARY(STALLED_DISK_LEADS))
         declare(s, DIR_STALLED);

@@ -64,7 +64,7 @@ static void opener(void *arg)
 static int open_all(struct shard *s, const struct shard_open *o, struct log **made, uint32_t *made_n)
 {
     struct open_all w = {.s = s, .o = o, .made = made};
-    uint32_t workers = SL_MIN((uint32_t)OPENERS, o->n);
+    uint32_t workers = files_workers(&s->env.files, SL_MIN((uint32_t)OPENERS, o->n));
     bulk_begin(&w.bulk, s->cfg.dir, o->n, s->cfg.bulk_logs);
     fiber_wait_add(&w.wait, workers);
     for (uint32_t i = 0; i < workers; i++)
@@ -230,7 +230,7 @@ static void delete_fiber(void *arg)
     struct shard *s = run->s;
     struct shard_delete *d = run->d;
     struct delete_all w = {.s = s, .d = d};
-    uint32_t workers = SL_MIN((uint32_t)OPENERS, d->n);
+    uint32_t workers = files_workers(&s->env.files, SL_MIN((uint32_t)OPENERS, d->n));
     fiber_lock(&s->front->manage);
     fiber_wait_add(&w.wait, workers);
     for (uint32_t i = 0; i < workers; i++)

@@ -14,6 +14,7 @@ enum {
 };
 
 struct offsets_run {
+    struct files_job job;
     struct shard *s;
     struct shard_offsets *q;
 };
@@ -101,9 +102,9 @@ static void offset_from_log(struct part *p, struct shard_offset_part *o, const s
         o->error = KERR_OFFSET_NOT_AVAILABLE;
 }
 
-static void offsets_fiber(void *arg)
+static void offsets_job(struct files_job *job)
 {
-    struct offsets_run *run = arg;
+    struct offsets_run *run = SL_CONTAINER_OF(job, struct offsets_run, job);
     struct shard *s = run->s;
     for (uint32_t i = 0; i < run->q->n; i++) {
         struct shard_offset_part *o = &run->q->parts[i];
@@ -144,19 +145,19 @@ void query_offsets(struct shard *s, struct asker from, struct shard_offsets *q)
     if (!run)
         sl_panic("shard %u: out of memory for an offset query", s->cfg.shard);
     *run = (struct offsets_run){.s = s, .q = q};
-    if (!fiber_spawn(s->r, offsets_fiber, run, 0))
-        sl_panic("shard %u: out of memory for a fiber", s->cfg.shard);
+    files_submit(&s->env, FILES_READS, &run->job, offsets_job);
     s->fibers++;
 }
 
 struct times_run {
+    struct files_job job;
     struct shard *s;
     struct shard_times *q;
 };
 
-static void times_fiber(void *arg)
+static void times_job(struct files_job *job)
 {
-    struct times_run *run = arg;
+    struct times_run *run = SL_CONTAINER_OF(job, struct times_run, job);
     struct shard *s = run->s;
     for (uint32_t i = 0; i < run->q->n; i++) {
         struct shard_time_part *o = &run->q->parts[i];
@@ -183,8 +184,7 @@ void query_times(struct shard *s, struct asker from, struct shard_times *q)
     if (!run)
         sl_panic("shard %u: out of memory for a query", s->cfg.shard);
     *run = (struct times_run){.s = s, .q = q};
-    if (!fiber_spawn(s->r, times_fiber, run, 0))
-        sl_panic("shard %u: out of memory for a fiber", s->cfg.shard);
+    files_submit(&s->env, FILES_READS, &run->job, times_job);
     s->fibers++;
 }
 

@@ -1,5 +1,6 @@
 // The storage service: message dispatch, the partition table, life cycle. See shard.h.
 #include "engine/log/segment/cache.h"
+#include "engine/io/shortage.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -299,8 +300,18 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     return NULL;
 }
 
+static void relieve_files(struct reactor *r)
+{
+    struct shard *front = shard_on(r);
+    for (uint32_t i = 0; front && i < front->row_n; i++)
+        files_relieve(&front->row[i]->env);
+}
+
 int shard_start(struct shard *s)
 {
+    shortage_set_serving(s->r);
+    shortage_set_relief(s->r, relieve_files);
+    reactor_count(s->r, METRIC_OPEN_SEGMENTS_MAX, s->env.files.max);
     if (!fiber_spawn(s->r, start_fiber, s, 0))
         return -ENOMEM;
     s->fibers++;

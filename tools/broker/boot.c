@@ -4,6 +4,7 @@
 
 #include "engine/base/config_env.h"
 #include "engine/base/memory_plan.h"
+#include "engine/io/shortage.h"
 #include "engine/io/space.h"
 
 #include <errno.h>
@@ -12,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 
 enum { JOURNAL_PART = 8 }; // of a volume, one in so many
 
@@ -54,28 +54,6 @@ static struct journal_config journal_settings(const struct broker *b)
     j.file_bytes = journal_file_bytes(b, first);
     j.first_file_bytes = SL_MIN(first, j.file_bytes);
     return j;
-}
-
-// How the files that the process may have open are shared out: segments have half of them or what is configured, but leave an
-// eighth to connections; these have the rest, less what rings, journals and files in passing need.
-enum { FILES_OWN = 64, FILES_REACTOR = 16, FILES_FEW = 1024 };
-
-static int64_t files_limit(void)
-{
-    struct rlimit rl;
-    return getrlimit(RLIMIT_NOFILE, &rl) == 0 ? (int64_t)SL_MIN(rl.rlim_cur, (rlim_t)INT32_MAX) : FILES_FEW;
-}
-
-static uint32_t open_segments(const struct config *c)
-{
-    int64_t n = cfg_int(c, CFG_SLUICE_OPEN_SEGMENTS_MAX), limit = files_limit();
-    return (uint32_t)SL_MAX(n ? SL_MIN(n, limit - limit / 4) : limit / 2, 16);
-}
-
-static uint32_t open_sockets(const struct broker *b)
-{
-    int64_t limit = files_limit(), own = FILES_OWN + FILES_REACTOR * (int64_t)b->reactors;
-    return (uint32_t)SL_MAX(limit - open_segments(b->cfg) - own, limit / 8);
 }
 
 // Direct writes of a shard at a time. Each spends half of its time waiting for the file system's journal, with no bytes to move.
@@ -126,10 +104,10 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .retention_check_ms = cfg_int(c, CFG_LOG_RETENTION_CHECK_INTERVAL_MS),
         .cleaner_now = cleaner_now,
         .clustered = cfg_clustered(c),
-        .max_watches = SL_MAX(open_sockets(b), 50000u) * 2, // a connection has one, or two in passing
+        .max_watches = SL_MAX(broker_sockets(b), 50000u) * 2, // a connection has one, or two in passing
         .fetch_window = 4u << 20,
         .bulk_logs = BROKER_BULK_LOGS,
-        .files_max = SL_MAX(open_segments(c) / n, 8u),
+        .files_max = broker_segment_files(b, n),
         .journal = journal_settings(b),
         .direct = {.min = (uint32_t)cfg_int(c, CFG_SLUICE_DIRECT_MIN_BYTES), .flying = DIRECT_FLYING}};
     sc.dirty_bytes = SL_MIN(sc.dirty_bytes, pool / 8);
@@ -296,7 +274,7 @@ static int boot(struct broker *b)
     if (!rc && tls_listeners_load(b->cfg, &b->security, &b->tls, err, sizeof(err)))
         return boot_fail(b, -EINVAL, "%s", err);
     if (!rc) {
-        net_limits_set_sockets(b->limits, open_sockets(b));
+        net_limits_set_sockets(b->limits, broker_sockets(b));
         rc = dirs_open(b, &id);
     }
     if (!rc && cfg_is_broker(b->cfg))
@@ -317,6 +295,14 @@ static int boot(struct broker *b)
 void boot_fiber(void *arg)
 {
     struct broker *b = arg;
+    struct reactor *first = reactor_group_get(b->group, 0);
+    shortage_set_starting(first);
     b->rc = boot(b);
+    int err = shortage_given_up(first);
+    if (err) // the cause, whatever its consequences were taken for
+        b->rc = boot_fail(b, err, "the log directories cannot be opened: %s%s", strerror(-err),
+                          shortage_hint(err));
+    for (uint32_t i = 0; i < b->reactors; i++)
+        shortage_set_serving(reactor_group_get(b->group, i));
     b->booted = true;
 }

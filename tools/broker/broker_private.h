@@ -66,6 +66,10 @@ struct broker {
 };
 
 // boot.c
+// descriptors.c: how many segment files each of so many shards may have open, and how many sockets all listeners.
+uint32_t broker_segment_files(const struct broker *b, uint32_t shards);
+uint32_t broker_sockets(const struct broker *b);
+
 int boot_fail(struct broker *b, int rc, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 void boot_fiber(void *arg);
 // dirs.c: the log directories. Opens all that can be opened, checks that they belong together, formats those that are empty.

@@ -3,6 +3,7 @@
 #include "tools/broker/broker_private.h"
 
 #include "engine/base/memory_plan.h"
+#include "engine/io/shortage.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/tiered.h"
 #include "engine/meta/node/incarnation.h"
@@ -209,9 +210,7 @@ static int check_contents(struct broker *b, uint32_t dir, bool has_metadata)
     if (fio_stat(path, &st) == 0)
         return boot_fail(b, -EINVAL, "%s: the metadata log's directory is %s, and only there may it lie",
                          path, b->dirs[b->meta_dir].path);
-    int rc = has_metadata
-                 ? 0
-                 : io_listdir(reactor_io(reactor_group_get(b->group, 0)), d->path, note_partition, &any);
+    int rc = has_metadata ? 0 : fio_listdir(d->path, note_partition, &any);
     if (rc)
         return dir_give_up(b, dir, rc, strerror(-rc));
     return any ? boot_fail(b, -EUCLEAN,
@@ -389,7 +388,8 @@ static void went_offline(void *arg, struct shard *s)
     }
     sl_log(SL_ERROR, "broker", "the broker ends: %s=%s is offline",
            dir == b->meta_dir ? "metadata.log.dir" : "the last of log.dirs, dir", d->path);
-    atomic_compare_exchange_strong(&b->failed, &none, -EIO);
+    int err = shard_env(s)->failed;
+    atomic_compare_exchange_strong(&b->failed, &none, shortage_is_awaited(err) ? err : -EIO);
     reactor_group_stop(b->group);
 }
 

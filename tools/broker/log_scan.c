@@ -56,7 +56,7 @@ static int on_dirent(void *arg, const struct io_dirent *e)
 static int list_dir(struct broker *b, uint32_t dir, struct found *f)
 {
     uint32_t first = f->n;
-    int rc = io_listdir(reactor_io(reactor_group_get(b->group, 0)), b->dirs[dir].path, on_dirent, f);
+    int rc = fio_listdir(b->dirs[dir].path, on_dirent, f);
     for (uint32_t i = first; i < f->n && !rc; i++) {
         struct found_log *l = &f->v[i];
         l->dirs = 1u << dir;

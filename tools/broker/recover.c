@@ -76,7 +76,7 @@ static int survey_dirs(struct run *run)
         struct survey s = {.run = run, .dir = i};
         if (!b->dirs[i].data || !dir_up(&b->dirs[i]))
             continue;
-        rc = io_listdir(reactor_io(reactor_group_get(b->group, 0)), b->dirs[i].path, on_dirent, &s);
+        rc = fio_listdir(b->dirs[i].path, on_dirent, &s);
         if (rc)
             rc = dir_give_up(b, i, rc, strerror(-rc));
     }

@@ -266,10 +266,11 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     struct reactor *first = reactor_group_get(broker_group(b), 0);
     reactor_run_until(first, broker_booted(b));
     int refused = broker_error(b, &text);
+    bool locked = refused == -EAGAIN; // another broker has a directory
     if (!refused)
         refused = daemon_zookeeper_start(b, &text);
     if (refused) {
-        sl_log_plain("sluiced: %s%s", text, thread_hint(refused));
+        sl_log_plain("sluiced: %s%s", text, locked ? "" : thread_hint(refused));
         say_whose(cfg, refused);
         if (refused == -EUCLEAN || refused == -EIO)
             sl_log_plain("sluiced: acknowledged records are at stake; docs/OPERATIONS.md, \"Going on after "

@@ -54,9 +54,11 @@ bool sys_can_syncfs(struct io *io, io_file f)
     return false;
 }
 
-static void entry_kind(DIR *d, const struct dirent *e, struct io_dirent *out)
+// 0, or -ENOMEM: a directory is not to pass for something else because it could not be looked at.
+static int entry_kind(DIR *d, const struct dirent *e, struct io_dirent *out)
 {
     struct stat st;
+    errno = 0;
     out->is_dir = e->d_type == DT_DIR;
     out->is_link = e->d_type == DT_LNK;
     if (e->d_type == DT_UNKNOWN && fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
@@ -65,6 +67,7 @@ static void entry_kind(DIR *d, const struct dirent *e, struct io_dirent *out)
     }
     if (out->is_link)
         out->is_dir = fstatat(dirfd(d), e->d_name, &st, 0) == 0 && S_ISDIR(st.st_mode);
+    return errno == ENOMEM ? -ENOMEM : 0;
 }
 
 int sys_listdir(struct io *io, const char *path, io_dirent_fn fn, void *arg)
@@ -83,9 +86,9 @@ int sys_listdir(struct io *io, const char *path, io_dirent_fn fn, void *arg)
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0)
             continue;
         struct io_dirent out = {0};
-        entry_kind(d, e, &out);
+        rc = entry_kind(d, e, &out);
         memcpy(out.name, e->d_name, strnlen(e->d_name, sizeof(out.name) - 1));
-        rc = fn(arg, &out);
+        rc = rc ? rc : fn(arg, &out);
     }
     closedir(d);
     return rc;

@@ -2,6 +2,8 @@
 
 #include "engine/io/threads/threads_private.h"
 
+#include "engine/io/shortage.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -88,7 +90,9 @@ static int32_t close_now(struct th_file *f, int fd)
     f->dir = NULL;
     f->direct = f->commits = false;
     atomic_store(&f->jobs, 0); // before the number can be another's
-    return told(IO_CALL_DATA, ended(close(fd)));
+    int32_t res = ended(close(fd));
+    // The descriptor is gone (close(2)): it must not look like one to close again.
+    return told(shortage_is_awaited(res) ? IO_CALL_SYNC : IO_CALL_DATA, res);
 }
 
 static int32_t stat_now(const struct th_op *o)

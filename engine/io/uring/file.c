@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
+#include "engine/io/shortage.h"
 
 // The kernel cancels an operation for which it can make no thread: nothing of it was done.
 static bool had_no_worker(const struct up_op *o, int32_t err)
@@ -36,6 +37,8 @@ int32_t up_file_error(const struct up_op *o, int32_t err)
     case IORING_OP_RENAMEAT:
     case IORING_OP_UNLINKAT:
         return io_file_error(IO_CALL_NAME, err);
+    case IORING_OP_CLOSE: // the descriptor is gone (close(2)): it must not look like one to close again
+        return io_file_error(shortage_is_awaited(err) ? IO_CALL_SYNC : IO_CALL_DATA, err);
     default:
         return io_file_error(IO_CALL_DATA, err);
     }
@@ -168,7 +171,7 @@ static void call_issue(struct uring *u, struct io_op *op, enum call_kind kind, i
     if (rc) {
         free(s);
         up_prep(op, UK_FILE, IORING_OP_NOP, -1, NULL, 0, 0, 0);
-        up_local(u, op, rc);
+        up_local(u, op, rc == -EAGAIN ? -ENOMEM : rc); // no thread, as in had_no_worker
         return;
     }
     s->in = ends[0];

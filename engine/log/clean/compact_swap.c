@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { OUT_BUF = 1 << 20, NAME_TRIES = 50, NAME_RETRY_NS = 100 * 1000 * 1000 };
+enum { OUT_BUF = 1 << 20 };
 
 static void out_path(const struct log *l, int64_t base, int64_t next, const char *end, char *out, size_t cap)
 {
@@ -224,18 +224,13 @@ static int take_names(struct compact_out *o, struct segment **old, uint32_t n, u
 static int take_names_surely(struct compact_out *o, struct segment **old, uint32_t n)
 {
     struct log *l = o->l;
-    uint32_t step = 0;
-    int rc = take_names(o, old, n, &step);
-    for (int tries = 0; rc && io_is_shortage(rc) && !l->env->failed; tries++) {
-        if ((l->gate.closed || l->env->stopping) && tries >= NAME_TRIES)
-            break;
-        SL_LOG_EVERY(10000, SL_ERROR, "log", "%s-%d: a compacted segment cannot get its name yet: %s",
-                     l->topic, l->partition, strerror(-rc));
-        fiber_sleep(NAME_RETRY_NS);
+    uint32_t step = 0, tries = 0;
+    int rc;
+    do
         rc = take_names(o, old, n, &step);
-    }
+    while (log_must_retry(l, rc, &tries, "a compacted segment cannot get its name yet"));
     if (rc)
-        log_broken(l, -EIO);
+        log_fail(l, rc);
     return rc;
 }
 
@@ -251,6 +246,9 @@ static int swap_locked(struct compact_out *o)
         return rc;
     }
     segment_hold(o->s); // its file has no name of its own until later
+    files_open_begin(l->env);
+    files_opened(o->s);
+    files_open_end(l->env);
     replace(o, old, &n);
     rc = take_names_surely(o, old, n);
     for (uint32_t i = 0; i < n; i++)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { POLL_NS = 200 * 1000, ROOM_TRIES = 1000, FILES_RETRY_NS = 100 * 1000 * 1000, FILES_TRIES = 50 };
+enum { POLL_NS = 200 * 1000, ROOM_TRIES = 1000 };
 
 // ---- alone with the log -----------------------------------------------------------------------------------------------------
 // Work that waits for its turn is forgotten: a seal would write a snapshot of what is cut off.
@@ -203,17 +203,13 @@ static int switch_files(struct cut *c, uint32_t *left)
 static int switch_files_surely(struct cut *c, uint32_t left)
 {
     struct log *l = c->l;
-    int rc = switch_files(c, &left);
-    for (uint32_t tries = 0; rc && io_is_shortage(rc) && !l->env->failed; tries++) {
-        if (l->env->stopping && tries >= FILES_TRIES)
-            break;
-        SL_LOG_EVERY(10000, SL_ERROR, "log", "%s-%d: its files cannot be cut yet: %s", l->topic, l->partition,
-                     strerror(-rc));
-        fiber_sleep(FILES_RETRY_NS);
+    uint32_t tries = 0;
+    int rc;
+    do
         rc = switch_files(c, &left);
-    }
+    while (log_must_retry(l, rc, &tries, "its files cannot be truncated yet"));
     if (rc)
-        log_broken(l, -EIO);
+        log_fail(l, rc);
     while (left > c->keep)
         segment_retire(l->segments[--left]);
     return rc;

@@ -508,6 +508,7 @@ static const uint64_t AGAIN_NS = 100ull * 1000 * 1000, END_NS = 10ull * 1000 * 1
 static void group_wait(struct journal *j, struct jgrp *g, int err)
 {
     g->waits = true;
+    j->short_error = err;
     if (!g->short_since)
         g->short_since = reactor_now(j->r);
     SL_LOG_EVERY(10000, SL_ERROR, "journal", "a write waits: %s dir=%s shard=%u", strerror(-err), j->cfg.dir,
@@ -524,7 +525,7 @@ static void on_again(struct timer *t)
     // Coordinators wait for their appends, and a stop waits for them first: so it counts from when it was asked for.
     bool ending = j->ending || reactor_group_stopping(reactor_get_group(j->r));
     if (ending && reactor_now(j->r) >= journal_short_since(j) + END_NS) {
-        journal_fail(j, -ENOSPC);
+        journal_fail(j, j->short_error);
         return;
     }
     list_foreach(n, &j->in_flight)
@@ -547,6 +548,11 @@ uint64_t journal_short_since(const struct journal *j)
             return g->short_since;
     }
     return 0;
+}
+
+int journal_short_error(const struct journal *j)
+{
+    return journal_short_since(j) ? j->short_error : 0;
 }
 
 void journal_expect_end(struct journal *j)

@@ -205,6 +205,8 @@ bool journal_disk_is_busy(const struct journal *j);
 // can. What was added stays, and becomes durable when there is space. From when the program is asked to stop, or journal_expect_end, that
 // takes ten seconds at most: then the journal fails, and the next start recovers.
 uint64_t journal_short_since(const struct journal *j);
+// What it is short of, as -errno: that may be memory, too. 0: no group waits.
+int journal_short_error(const struct journal *j);
 void journal_expect_end(struct journal *j);
 // Everything touched in generations <= `generation` is checkpointed durably: its files may be recycled (zeroing is not
 // needed: older groups differ in generation and sequence).

@@ -116,6 +116,7 @@ struct journal {
     int failed;
     bool ending;
     struct timer late, idle, again;
+    int short_error;
     struct ready notify;
     struct list_node waiters;
     struct journal_stats stats;

@@ -236,7 +236,7 @@ static int list_files(struct shard_files *s)
         snprintf(s->prefix, sizeof(s->prefix), "%02x%02x%02x%02x-s%u-f", l[0], l[1], l[2], l[3], s->shard);
     SL_ASSERT(n > 0 && (size_t)n < sizeof(s->prefix));
     s->skip = SL_CANARY(REPLAY_WITHOUT_LIFE_ID) ? 8 : 0;
-    int rc = io_listdir(reactor_io(fiber_reactor(fiber_current())), s->from->dir, on_dirent, s);
+    int rc = fio_listdir(s->from->dir, on_dirent, s);
     if (rc)
         return shard_error(s, rc, "cannot list %s: %s", s->from->dir, strerror(-rc));
     if (s->n == 0)

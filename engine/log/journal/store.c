@@ -93,7 +93,7 @@ static int read_identity(struct store *s, char *err, size_t cap)
 static int classify(struct store *s, char *err, size_t cap)
 {
     struct listing l = {0};
-    int rc = io_listdir(reactor_io(s->r), s->dir, on_dirent, &l);
+    int rc = fio_listdir(s->dir, on_dirent, &l);
     if (rc)
         return store_error(rc, err, cap, "cannot list %s: %s", s->dir, strerror(-rc));
     if (!l.meta && !l.foreign[0]) {

@@ -72,7 +72,7 @@ bool recover_has_indexes(const struct recover_dir *d, int64_t base)
 int recover_list(struct log *l, struct recover_dir *d)
 {
     char path[1500];
-    int rc = io_listdir(reactor_io(fiber_reactor(fiber_current())), l->dir, list_entry_of_dir, d);
+    int rc = fio_listdir(l->dir, list_entry_of_dir, d);
     if (rc)
         return rc;
     sort(&d->logs);

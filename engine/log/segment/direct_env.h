@@ -24,6 +24,7 @@ struct direct_env {
     uint32_t flying;
     uint64_t opened;    // number of the newest
     struct timer again; // for these
+    int short_error;    // what the last one that had to wait was short of, as -errno
     struct log_env *env;
     // The log's durable end may move on.
     void (*settled)(void *ctx, struct log *l);

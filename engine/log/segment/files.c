@@ -2,61 +2,82 @@
 
 #include "engine/log/segment/segment.h"
 
+// A fiber costs two mappings, of which a process has 65,530 (vm.max_map_count).
+enum { LANE_MAX = 256, WORKERS_PART = 8, WORKERS_MIN = 2 };
+static const uint64_t AGAIN_NS = 100ull * 1000 * 1000;
+
+static void on_again(struct timer *t);
+
 void files_init(struct files *f, uint32_t max, bool (*in_use)(const struct segment *s))
 {
     *f = (struct files){.max = max, .in_use = in_use};
     list_init(&f->open);
+    for (int lane = 0; lane < FILES_LANES; lane++)
+        list_init(&f->waiting[lane]);
+    timer_init(&f->again, on_again);
 }
 
-// Each file is looked at once at most.
-static void trim_pass(struct log_env *env)
+// ---- the limit ----------------------------------------------------------------------------------------------------------
+// Each file is looked at once at most. Recovery, which runs without a journal, closes its files itself.
+static void close_down_to(struct log_env *env, uint32_t target)
 {
     struct files *f = &env->files;
-    uint32_t target = f->max - f->max / 8;
-    for (uint32_t left = f->n; left && f->n + f->spares > target && !env->stopping && !env->failed; left--) {
+    for (uint32_t left = f->n; left && f->n && f->n + f->spares + f->opening > target; left--) {
+        if (!env->journal || env->failed)
+            return;
         struct segment *s = list_entry(list_first(&f->open), struct segment, files_node);
         struct log_home *l = s->log;
         files_used(s);
         if (f->in_use(s) || !gate_enter(&l->gate))
             continue;
+        s->evicted = true;
         (void)segment_close(s); // what is not synced yet will be, through another descriptor
         gate_leave(&l->gate);
     }
 }
 
-static void trim_fiber(void *arg)
-{
-    struct files *f = &((struct log_env *)arg)->files;
-    while (f->wanted) {
-        f->wanted = false;
-        trim_pass(arg);
-    }
-    f->trimming = false;
-}
-
 void files_trim(struct log_env *env)
 {
-    struct files *f = &env->files;
-    if (!f->max || f->n + f->spares <= f->max || !env->journal || env->stopping)
-        return;
-    f->wanted = true;
-    if (!f->trimming)
-        f->trimming = fiber_spawn(env->r, trim_fiber, env, 0) != NULL;
+    if (env->files.max)
+        close_down_to(env, env->files.max);
+}
+
+void files_relieve(struct log_env *env)
+{
+    const struct files *f = &env->files;
+    if (f->n)
+        close_down_to(env, f->n - SL_MAX(f->n / 8, 1u) + f->spares + f->opening);
+}
+
+void files_open_begin(struct log_env *env)
+{
+    env->files.opening++;
+    files_trim(env);
+}
+
+void files_open_end(struct log_env *env)
+{
+    env->files.opening--;
 }
 
 bool files_allow_spare(const struct files *f)
 {
-    return !f->max || (f->spares < SL_MAX(f->max / 2, 1u) && f->n + f->spares < f->max);
+    return !f->max || (f->spares < SL_MAX(f->max / 4, 1u) && f->n + f->spares + f->opening < f->max);
+}
+
+uint32_t files_workers(const struct files *f, uint32_t wanted)
+{
+    return f->max ? SL_MIN(wanted, SL_MAX(f->max / WORKERS_PART, (uint32_t)WORKERS_MIN)) : wanted;
 }
 
 void files_opened(struct segment *s)
 {
     struct log_env *env = s->log->env;
-    struct files *f = &env->files;
     SL_ASSERT(!list_linked(&s->files_node));
-    list_push_back(&f->open, &s->files_node);
-    f->n++;
-    files_trim(env);
+    list_push_back(&env->files.open, &s->files_node);
+    env->files.n++;
+    s->evicted = false;
+    reactor_count(env->r, METRIC_OPEN_SEGMENTS, 1);
 }
 
 void files_closed(struct segment *s)
@@ -65,6 +86,7 @@ void files_closed(struct segment *s)
         return;
     list_remove(&s->files_node);
     s->log->env->files.n--;
+    reactor_count(s->log->env->r, METRIC_OPEN_SEGMENTS, (uint64_t)-1);
 }
 
 void files_used(struct segment *s)
@@ -73,4 +95,50 @@ void files_used(struct segment *s)
         return;
     list_remove(&s->files_node);
     list_push_back(&s->log->env->files.open, &s->files_node);
+}
+
+// ---- lanes --------------------------------------------------------------------------------------------------------------
+static void start_jobs(struct log_env *env, enum files_lane lane);
+
+static void job_fiber(void *arg)
+{
+    struct files_job *job = arg;
+    struct log_env *env = job->env;
+    enum files_lane lane = job->lane;
+    if (files_over_limit(&env->files)) // first: once the job is done, a stop does not wait for this fiber
+        files_trim(env);
+    job->run(job);
+    env->files.running[lane]--;
+    start_jobs(env, lane);
+}
+
+static void start_jobs(struct log_env *env, enum files_lane lane)
+{
+    struct files *f = &env->files;
+    uint32_t most = files_over_limit(f) ? 1 : files_workers(f, LANE_MAX);
+    struct list_node *n;
+    while (f->running[lane] < most && (n = list_first(&f->waiting[lane]))) {
+        if (!fiber_spawn(env->r, job_fiber, list_entry(n, struct files_job, node), 0)) {
+            timer_set(env->r, &f->again, reactor_now(env->r) + AGAIN_NS);
+            return;
+        }
+        list_remove(n);
+        f->running[lane]++;
+    }
+}
+
+static void on_again(struct timer *t)
+{
+    for (int lane = 0; lane < FILES_LANES; lane++)
+        start_jobs(SL_CONTAINER_OF(t, struct log_env, files.again), (enum files_lane)lane);
+}
+
+void files_submit(struct log_env *env, enum files_lane lane, struct files_job *job,
+                  void (*run)(struct files_job *job))
+{
+    *job = (struct files_job){.env = env, .lane = lane, .run = run};
+    list_push_back(&env->files.waiting[lane], &job->node);
+    start_jobs(env, lane);
+    if (list_linked(&job->node))
+        reactor_count(env->r, METRIC_SEGMENT_OPEN_WAITS, 1);
 }

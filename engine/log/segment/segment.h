@@ -71,6 +71,7 @@ struct segment {
     bool sealed;         // no append goes there any more
     bool finished;       // sealed, written, cut to its length, synced, and so are its indexes (S9)
     bool writing;        // a write-back reads its extents
+    bool evicted;        // its file was closed for another (files.h), and `allocated` still holds
     bool touched;        // recovery laid bytes into it
     bool retired;        // not of the log any more: its last user frees it
     struct trash *trash; // its files wait to be removed; NULL: they do not, or did

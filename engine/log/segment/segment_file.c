@@ -2,6 +2,7 @@
 #include "engine/log/segment/segment.h"
 
 #include "engine/base/canary.h"
+#include "engine/io/shortage.h"
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
@@ -23,12 +24,10 @@ void segment_path(const struct segment *s, enum segment_file which, char *out, s
     text_segment_path(out, cap, s->log->dir, s->base_offset, suffix[which]);
 }
 
-static int open_file(struct segment *s, bool create)
+static int open_now(struct segment *s, bool create)
 {
     char path[1500];
     struct io_stat st;
-    if (s->file >= 0)
-        return 0;
     SL_ASSERT(s->name == SEG_NAMED);
     segment_path(s, SEG_LOG, path, sizeof(path));
     io_file f = fio_open(path, IO_RDWR | IO_DIRECT | (create ? IO_CREATE : 0), 0644);
@@ -44,6 +43,16 @@ static int open_file(struct segment *s, bool create)
     s->file = f;
     files_opened(s);
     return 0;
+}
+
+static int open_file(struct segment *s, bool create)
+{
+    if (s->file >= 0)
+        return 0;
+    files_open_begin(s->log->env);
+    int rc = s->file >= 0 ? 0 : open_now(s, create);
+    files_open_end(s->log->env);
+    return rc;
 }
 
 int segment_try_open(struct segment *s)
@@ -317,7 +326,10 @@ int segment_write(struct segment *s, uint32_t upto)
     s->writing = true;
     s->wb_end = SL_MAX(s->wb_end, SL_ALIGN_UP(upto, (uint32_t)IO_BLOCK));
     SL_ASSERT(!s->cov_n || s->wb_end <= s->cov[0].from);
-    rc = skips ? 0 : write_range(s, from, whole, last);
+    struct shortage_wait wait = {0};
+    do
+        rc = skips ? 0 : write_range(s, from, whole, last);
+    while (shortage_wait(&wait, rc));
     s->writing = false;
     free(last);
     if (!rc)

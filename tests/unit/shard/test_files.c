@@ -20,7 +20,8 @@ static void rounds(struct broker *b)
     assert_int_equal(t_open(b, 1, "b", T_PARTS, &c), 0);
     for (uint32_t i = 0; i < ROUNDS; i++) {
         produce_all(b, i);
-        fiber_sleep(200ull * 1000 * 1000); // written back, and idle
+        assert_in_range(shard_env(b->s)->files.n, 1, MAX + 4); // though none is written back: those at work
+        fiber_sleep(200ull * 1000 * 1000);                     // written back, and idle
         struct t_spec s = {.records = 1, .value = 10};
         assert_int_equal(t_produce(b, 0, 0, &s, NULL), 0); // one more is opened
         fiber_sleep(20ull * 1000 * 1000);
