@@ -10,6 +10,7 @@
 #include "tests/sim/model.h"
 #include "tests/sim/people.h"
 #include "tests/sim/sharers.h"
+#include "tests/sim/shortages.h"
 
 static void set(struct config *c, const char *key, const char *fmt, long long v)
 {
@@ -172,8 +173,21 @@ static void check_extending(struct blife *l)
         run_fail(l->r, "%llu direct writes extended their file", (unsigned long long)n);
 }
 
+static void check_online(struct blife *l)
+{
+    const char *text = "";
+    if (!shortages_on(l->r) || !l->boot_said || l->stops)
+        return;
+    int rc = blife_error(l, &text);
+    for (uint32_t k = 0; k < l->n && !rc; k++)
+        rc = metric_get(metrics_at(l->metrics, k), METRIC_OFFLINE_DIRS) ? -EIO : 0;
+    if (rc)
+        run_fail(l->r, "a shortage has taken a directory offline, or ended the broker: %d %s", rc, text);
+}
+
 static void ended(struct blife *l)
 {
+    check_online(l);
     check_extending(l);
     l->r->sum->boots_broken += !l->boot_said;
     l->over = true;
@@ -200,6 +214,8 @@ void blife_power_cut(struct blife *l)
 void blife_stop(struct blife *l)
 {
     run_say(l->r, "  stops");
+    check_online(l);
+    l->stops = true;
     reactor_group_stop(broker_group(l->b));
 }
 

@@ -13,7 +13,7 @@ struct blife {
     struct config *cfg;
     struct metrics *metrics;
     struct broker *b;
-    bool over, boot_said;
+    bool over, boot_said, stops;
     uint64_t extended; // writes that made a file longer, when it began to serve
 };
 

@@ -8,6 +8,7 @@
 
 #include "engine/batch/record.h"
 #include "tests/sim/payload.h"
+#include "tests/sim/shortages.h"
 #include "tests/sim/story.h"
 
 enum { COPIES = 4, FEED_MAX = 6 };
@@ -231,6 +232,8 @@ static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
     if (serves) {
         await(r, all_verified, copies, "verification");
         sim_run(r->w, MS * (1 + run_below(r, 400)) + run_below(r, MS), all_stopped, copies);
+        if (shortages_on(r) && !r->calm && shortages_while_serving(r) && run_chance(r, 1, 4))
+            shortages_outlast(r);
     }
     if (serves && (r->calm || run_chance(r, 1, 6)))
         stop(r, l, copies);

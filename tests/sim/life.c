@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/io/shortage.h"
 #include "engine/shard/start.h"
 #include "tests/sim/keyed.h"
+#include "tests/sim/shortages.h"
 #include "tests/sim/traffic.h"
 
 enum { CREDITS = 16 };
@@ -242,7 +244,11 @@ static int boot(struct life *l)
 static void boot_fiber(void *arg)
 {
     struct life *l = arg;
+    struct reactor *first = reactor_group_get(l->g, 0);
+    shortage_set_starting(first);
     int rc = boot(l);
+    if (shortage_given_up(first))
+        rc = shortage_given_up(first);
     if (rc && !l->over) {
         l->rc = rc;
         l->broken = true;
@@ -282,6 +288,12 @@ static void check_extending(struct life *l)
         run_fail(l->r, "%llu direct writes extended their file", (unsigned long long)n);
 }
 
+static void check_online(struct life *l)
+{
+    if (shortages_on(l->r) && l->serving && !reactor_group_stopping(l->g) && store_failed(l->store))
+        run_fail(l->r, "a shortage has taken the directory offline: %s", strerror(-store_failed(l->store)));
+}
+
 static void count_spare(void *arg, const char *path, uint64_t size)
 {
     struct run *r = arg;
@@ -291,6 +303,7 @@ static void count_spare(void *arg, const char *path, uint64_t size)
 
 static void life_ended(struct life *l)
 {
+    check_online(l);
     check_extending(l);
     sim_disk_walk(l->r->host, LIFE_DIR, count_spare, l->r);
     if (!l->serving)
@@ -321,6 +334,7 @@ void life_power_cut(struct life *l)
 void life_stop(struct life *l)
 {
     run_say(l->r, "  stops");
+    check_online(l);
     reactor_group_stop(l->g);
 }
 

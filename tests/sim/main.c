@@ -17,7 +17,7 @@
 //   sluice-sim --canaries [--seeds A..B]          every canary in turn, each with those seeds at most, or with as many as it
 //                                                 is held to
 //   sluice-sim --without LIST ...                 leaves parts out: deletes,faults,tight-disk,imitation,kills,cuts,caching,front,keyed
-//   sluice-sim --with LIST ...                    every seed has them: faults,tight-disk,imitation,caching,direct,keyed,stops
+//   sluice-sim --with LIST ...                    every seed has them: faults,tight-disk,imitation,caching,direct,keyed,stops,shortages
 //                                                 README.md lists those of --cluster
 //   sluice-sim --replay-check ...                 runs every seed twice and compares the hashes of all events
 //
@@ -215,6 +215,8 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
            ", writes from changing buffers %" PRIu64 "; events %" PRIu64 "\n",
            s->heals, s->strays, s->refused, s->spares, s->faults, s->late_writes, s->lost_sectors,
            s->garbage_sectors, s->unstable_writes, s->events);
+    if (s->shortages)
+        printf("calls that found no descriptor or no memory %" PRIu64 "\n", s->shortages);
     if (s->meta_trims)
         printf("metadata logs cut behind a snapshot at the end %" PRIu64 "\n", s->meta_trims);
     if (s->quorum_leaders)
@@ -297,6 +299,9 @@ static struct canary_story story_of(enum sl_canary c)
     case SL_CANARY_HELD_ON_FULL_DISK:
     case SL_CANARY_SHORT_JOURNAL_FAILS:
         return (struct canary_story){.with = WITHOUT_TIGHT_DISK, .within = 100};
+    case SL_CANARY_SHORTAGE_IS_BROKEN:
+    case SL_CANARY_SHORTAGE_NOT_AWAITED:
+        return (struct canary_story){.with = WITHOUT_SHORTAGES, .within = 100};
     case SL_CANARY_ONLY_EIO_IS_BROKEN:
     case SL_CANARY_SYNC_TRIED_AGAIN:
     case SL_CANARY_UNREADABLE_IS_TORN:
@@ -498,7 +503,8 @@ static bool parse_parts(const char *s, uint32_t *parts)
         "deletes",       "faults",      "tight-disk",      "imitation",      "kills",
         "cuts",          "direct",      "caching",         "front",          "keyed",
         "stops",         "wipes",       "pipelining",      "held-requests",  "full-leader",
-        "frozen-leader", "slow-leader", "isolated-leader", "blocked-leader", "default-timeouts"};
+        "frozen-leader", "slow-leader", "isolated-leader", "blocked-leader", "default-timeouts",
+        "shortages"};
     while (*s) {
         size_t n = strcspn(s, ","), k = 0;
         while (k < SL_ARRAY_LEN(names) && (strlen(names[k]) != n || strncmp(names[k], s, n) != 0))

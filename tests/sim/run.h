@@ -69,6 +69,7 @@ enum {
     WITHOUT_BLOCKED_LEADER = 1u << 18,
     WITHOUT_PROGRESS = 31u << 14,
     WITHOUT_DEFAULT_TIMEOUTS = 1u << 19,
+    WITHOUT_SHORTAGES = 1u << 20, // only with --with: shortages.h
 };
 
 // How a cluster came to be (cluster/origins.c).
@@ -87,10 +88,11 @@ extern const char *const origin_names[ORIGINS];
 // Sums over seeds; a child writes it for its parent.
 struct totals {
     uint64_t lives, clean_stops, kills, power_cuts, boots_broken; // boots_broken: ended while recovering
-    uint64_t spares;  // files made ahead that a kill or power cut left, those of unnamed segments among them
-    uint64_t heals;   // of a full disk within a life
-    uint64_t strays;  // files of earlier lives that came back
-    uint64_t refused; // starts, after a bit rotted
+    uint64_t spares; // files made ahead that a kill or power cut left, those of unnamed segments among them
+    uint64_t heals;  // of a full disk within a life
+    uint64_t shortages; // calls that found no descriptor or no memory
+    uint64_t strays;    // files of earlier lives that came back
+    uint64_t refused;   // starts, after a bit rotted
     uint64_t batches_acked, batches_read, records_acked, bytes_acked, deletes, creates, duplicates, unplaced;
     uint64_t drives_broken;           // while a broker ran
     uint64_t trims, starts;           // DeleteRecords answered; log starts seen to move
@@ -133,11 +135,13 @@ struct run {
     struct sharers *sharers;
     struct totals *sum;
     uint32_t life_no;
-    uint32_t dirs;      // of log.dirs: run_dirs[0..n)
-    bool meta_apart;    // metadata.log.dir is a directory of its own
-    uint32_t drives[3]; // of the directories; 0: the root's
-    bool unread;        // the last start was refused for what the disk could not read
-    bool calm;          // faults have stopped: what fails now is a bug
+    uint32_t dirs;          // of log.dirs: run_dirs[0..n)
+    bool meta_apart;        // metadata.log.dir is a directory of its own
+    uint32_t drives[3];     // of the directories; 0: the root's
+    bool unread;            // the last start was refused for what the disk could not read
+    uint64_t shortage_ends; // shortages.h
+    bool shortage_lasted;   // in this life, for longer than a start or a stop waits
+    bool calm;              // faults have stopped: what fails now is a bug
 };
 
 // Ends the process with the seed and the last events. Any oracle calls it.

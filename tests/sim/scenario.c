@@ -16,6 +16,7 @@
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/follower.h"
 #include "tests/sim/laid.h"
+#include "tests/sim/shortages.h"
 #include "tests/sim/story.h"
 #include "tests/sim/stray.h"
 #include "tests/sim/traffic.h"
@@ -192,6 +193,10 @@ static void knobs_make(struct run *r)
     }
     if (r->with & WITHOUT_DIRECT)
         torn_knobs(r);
+    if (shortages_on(r)) { // requests may fail, but the disk is sound
+        k->faults = true;
+        k->tight_disk = false;
+    }
     if (k->direct && k->max_batch >= 6000 && !k->imitate) // two blocks and more; imitation takes its time
         k->max_batch = SL_MIN(2 * k->max_batch, k->segment_bytes);
 }
@@ -223,6 +228,10 @@ void story_faults_on(struct run *r)
 {
     struct sim_faults *f = sim_world_faults(r->w);
     r->calm = false;
+    if (shortages_on(r)) {
+        shortages_at_start(r);
+        return;
+    }
     f->lost_sync =
         r->k.faults && (r->seed + r->life_no) % (r->with & WITHOUT_FAULTS ? 2 : 16) == 1 ? 30000 : 0;
     if (r->k.faults) {
@@ -250,6 +259,7 @@ void story_faults_off(struct run *r)
     f->short_read = f->short_write = f->stall = f->enospc = f->eio_write = f->eio_sync = f->lost_sync =
         f->no_thread = 0;
     sim_disk_set_capacity(r->host, 0);
+    shortages_end(r->host);
     sim_run(r->w, 100 * MS, NULL, NULL); // answers of a life with faults are still under way
     r->calm = true;
 }
@@ -257,6 +267,8 @@ void story_faults_off(struct run *r)
 bool story_may_heal(struct run *r)
 {
     const struct sim_faults *f = sim_world_faults(r->w);
+    if (shortages_on(r))
+        return shortages_while_serving(r);
     return (r->k.tight_disk || f->enospc) && !f->eio_write && !f->eio_sync && !f->lost_sync &&
            run_chance(r, 1, 2);
 }
@@ -280,6 +292,8 @@ static bool boot_life(struct run *r, struct life *l)
         return true;
     if (r->calm || !(r->k.faults || r->k.tight_disk || (r->unread && !l->torn)))
         run_fail(r, "the start failed: %s", l->err);
+    if (!r->unread || l->torn)
+        shortages_check_gave_up(r, l->rc, l->err);
     run_say(r, "  start failed by faults: %s", l->err);
     life_kill(l);
     return false;
@@ -305,7 +319,7 @@ static void stop_life(struct run *r, struct life *l)
     if (sim_disk_cow(r->host)) // markers that are in the log, and new topics, wait until there is space
         sim_disk_set_capacity(r->host, 0);
     wait_or_fail(r, l, traffic_idle, l->t, "draining the clients");
-    if (r->k.faults && !r->calm && r->life_no % 2) // nothing syncs as much as a stop does
+    if (r->k.faults && !shortages_on(r) && !r->calm && r->life_no % 2) // nothing syncs as much as a stop does
         sim_world_faults(r->w)->lost_sync = 300000;
     life_stop(l);
     if (cut_short(r, l, life_stopped, 60 * MS))
@@ -318,6 +332,7 @@ static void stop_life(struct run *r, struct life *l)
     if (l->rc && r->calm)
         run_fail(r, "%s", l->err);
     if (l->rc) { // faults prevented it: it ends as it is
+        shortages_check_gave_up(r, l->rc, l->err);
         life_kill(l);
         return;
     }
@@ -367,6 +382,7 @@ static void heal(struct run *r, struct life *l)
     if (!sim_run(r->w, STORY_HELD, nothing_held, l->t))
         run_fail(r, "%u appends are without an answer after %llu s", traffic_appends(l->t),
                  (unsigned long long)(STORY_HELD / SEC));
+    shortages_outlast(r);
     story_faults_off(r);
     sim_run(r->w, STORY_HEALED, NULL, NULL);
     traffic_hush(l->t, false);
@@ -382,7 +398,7 @@ static void lose_path(struct run *r, struct life *l)
 {
     struct sl_rand g;
     sl_rand_seed(&g, r->seed * 97 + l->no); // apart
-    if (l->torn || !r->k.faults || sl_rand_chance(&g, 1, 2) ||
+    if (l->torn || !r->k.faults || shortages_on(r) || sl_rand_chance(&g, 1, 2) ||
         sim_run(r->w, sl_rand_below(&g, 20 * MS), life_booted, l))
         return;
     sim_world_faults(r->w)->eio_read = 1000000;
@@ -685,6 +701,7 @@ void scenario_run(struct run *r)
     }
     const struct sim_stats *s = sim_world_stats(r->w);
     r->sum->faults += s->faults;
+    r->sum->shortages += s->shortages;
     r->sum->unstable_writes += s->unstable_writes;
     r->sum->events += s->events;
     r->sum->late_writes += s->late_writes;

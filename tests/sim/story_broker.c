@@ -12,6 +12,7 @@
 #include "tests/sim/people.h"
 #include "tests/sim/plots.h"
 #include "tests/sim/sharers.h"
+#include "tests/sim/shortages.h"
 #include "tests/sim/stray.h"
 
 static void wait_or_fail(struct run *r, struct people *p, bool (*done)(void *), void *arg, const char *what)
@@ -40,6 +41,7 @@ static bool boot(struct run *r, struct people *p, struct blife *l)
         return true;
     if (r->calm || !(r->k.faults || r->k.tight_disk || r->several))
         run_fail(r, "the start failed: %d %s", rc, text);
+    shortages_check_gave_up(r, rc, text);
     run_say(r, "  start failed by faults: %s", text);
     blife_kill(l);
     return false;
@@ -74,6 +76,7 @@ static void stop(struct run *r, struct people *p, struct blife *l)
     if (rc && r->calm)
         run_fail(r, "the stop was not clean: %d %s", rc, text);
     if (rc) {
+        shortages_check_gave_up(r, rc, text);
         blife_kill(l);
         return;
     }
@@ -119,6 +122,7 @@ static void heal(struct run *r, struct people *p)
     if (!sim_run(r->w, STORY_HELD, nothing_held, p))
         run_fail(r, "%u produce requests are without an answer after %llu s", people_shots(p),
                  (unsigned long long)(STORY_HELD / SEC));
+    shortages_outlast(r);
     story_faults_off(r);
     sim_run(r->w, STORY_HEALED, NULL, NULL);
     people_hush(p, false);
@@ -184,7 +188,7 @@ static void one_life(struct run *r, struct people *p)
     story_faults_on(r);
     if (r->several && run_chance(r, 3, 4))
         repair_drives(r);
-    if (r->several && !r->k.tight_disk && run_chance(r, 1, 2))
+    if (r->several && !r->k.tight_disk && !shortages_on(r) && run_chance(r, 1, 2))
         sim_at(r->w, run_chance(r, 1, 8) ? 0 : run_skewed(r, MS, SEC), break_drive, r);
     struct blife *l = blife_start(r);
     if (run_chance(r, 1, 4) && !sim_run(r->w, run_skewed(r, 1000, 60 * MS), blife_up, l)) {
@@ -203,7 +207,7 @@ static void one_life(struct run *r, struct people *p)
     } else {
         sim_run(r->w, run_skewed(r, 1000, SEC), NULL, NULL);
     }
-    if (story_may_heal(r) && !r->several) // a drive that broke is not healed by space
+    if (story_may_heal(r) && (!r->several || shortages_on(r))) // a drive that broke is not healed by space
         heal(r, p);
     if ((r->groups || r->shares) && run_chance(r, 1, 6))
         sim_run(r->w, run_skewed(r, SEC, 4 * SEC), NULL, NULL); // long enough for time-outs

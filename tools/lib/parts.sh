@@ -111,6 +111,10 @@ seeds() {
 24 --shares
 27 --plots
 60 --follower
+40 --with shortages
+12 --broker --with shortages,keyed
+10 --follower --with shortages
+3 --cluster --with shortages
 18 --cluster
 END
 }
@@ -140,6 +144,7 @@ part_machine() {
     long && all=(--long)
     counted tests/clients/memory "$BUILD" "${all[@]}"
     counted tests/clients/overload "$BUILD" "${all[@]}"
+    counted tests/clients/open_files "$BUILD" "${all[@]}"
 }
 
 # Real clients against the sanitized broker. What the clients need is installed once, in build/.

@@ -119,6 +119,7 @@ struct sim_stats {
     uint64_t hole_writes;      // IO_DIRECT writes into unallocated space below the size (lost in a power cut)
     uint64_t unstable_writes;  // whose buffer changed while they were in flight
     uint64_t faults;           // injected, power cuts' sector choices not counted
+    uint64_t shortages;        // of these, by sim_host_shortage
     uint64_t kills, power_cuts, late_writes, garbage_sectors, lost_sectors;
     uint64_t connects, resets, sends, recvs;
 };
@@ -137,6 +138,15 @@ bool sim_process_dead(const struct sim_process *p);
 void sim_process_free(struct sim_process *p);
 // Power cut: all processes of the host die, nothing lands late, the disk keeps what it keeps.
 void sim_power_cut(struct sim_host *h);
+
+// What the processes of a host are short of. Descriptors: -EMFILE or -ENFILE from opens, listings, accepts and connects, and from
+// what takes a pipe with io_uring (io_syncfs, io_ftruncate). Memory: -ENOMEM from these and from every other operation on files,
+// from sends and from receives. A write may have landed in part; anything else has not begun. Locks and listening are spared.
+struct sim_shortage {
+    uint32_t descriptors, memory;                   // parts per million of the calls
+    uint64_t no_descriptors_until, no_memory_until; // all calls before this time (sim_now_ns)
+};
+void sim_host_shortage(struct sim_host *h, const struct sim_shortage *s);
 
 // ---- several machines --------------------------------------------------------------------------------------------------
 // A host at place n (1 to SIM_PLACES - 1) has the address 10.0.0.n and ports of its own; every other address is the caller's own

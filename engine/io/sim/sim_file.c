@@ -61,8 +61,10 @@ static struct sim_op *start(struct io *io, struct io_op *op, enum sim_kind kind)
         return NULL;
     }
     SL_ASSERT(s->p->host);
-    if (sim_chance(s->w, s->w->cfg.faults.no_thread)) {
-        sim_complete_now(s, op, -ENOMEM);
+    bool opens = kind == SIM_OPEN || kind == SIM_SYNCFS || kind == SIM_FTRUNCATE;
+    int err = opens ? sim_short_of_either(s->p) : sim_short_of_memory(s->p);
+    if (err || sim_chance(s->w, s->w->cfg.faults.no_thread)) {
+        sim_complete_now(s, op, err ? err : -ENOMEM);
         return NULL;
     }
     struct sim_op *o = sim_op_new(s, op, kind);
@@ -150,9 +152,9 @@ static void finish(struct sim_op *o, int32_t res)
 static int broken_word(struct sim_op *o)
 {
     o->broke = true;
-    static const int words[] = {EIO,    ENODATA, ETIMEDOUT, ENOLINK, EREMOTEIO,
-                                EILSEQ, EUCLEAN, EBADMSG,   ENOSPC,  EDQUOT};
-    size_t n = SL_ARRAY_LEN(words) - (call_of(o->kind) == IO_CALL_SYNC ? 0 : 2);
+    static const int words[] = {EIO,     ENODATA, ETIMEDOUT, ENOLINK, EREMOTEIO, EILSEQ,
+                                EUCLEAN, EBADMSG, ENOSPC,    EDQUOT,  ENOMEM};
+    size_t n = SL_ARRAY_LEN(words) - (call_of(o->kind) == IO_CALL_SYNC ? 0 : 3);
     return -words[(o->disk->seq + o->disk->next_inode + (o->ino ? o->ino->id : 0)) % n];
 }
 
@@ -417,6 +419,8 @@ static int write_now(struct sim_op *o)
         sim_trace(w, beyond ? "extending" : "hole", o->ino->id, pos, len);
     }
     int err = fault_on(o, o->ino, fl->eio_write, -EIO);
+    if (!err && o->io)
+        err = sim_short_of_memory(o->io->p);
     if (err || sim_chance(w, fl->short_write))
         len = shorten(o, len);
     if (sim_chance(w, fl->lost_write))
@@ -756,8 +760,8 @@ int sim_file_listdir(struct io *io, const char *path, io_dirent_fn fn, void *arg
     struct sim_io *s = sim_io_of(io);
     if (s->dead)
         return -ECANCELED;
-    int err = 0;
-    struct sim_inode *dir = sim_lookup(&s->p->host->disk, path, &err);
+    int err = sim_short_of_either(s->p);
+    struct sim_inode *dir = err ? NULL : sim_lookup(&s->p->host->disk, path, &err);
     if (!dir || !dir->is_dir)
         return dir ? -ENOTDIR : err;
     struct io_dirent *list = sim_alloc(dir->ents_n * sizeof(*list));

@@ -107,6 +107,7 @@ struct sim_host {
     uint32_t place;
     int32_t rate_ppm;
     int64_t wall_ms;
+    struct sim_shortage shortage;
 };
 
 // ---- processes -----------------------------------------------------------------------------------------------------
@@ -264,7 +265,7 @@ struct sim_link {
 
 struct sim_world {
     struct sim_config cfg;
-    struct sl_rand rng;
+    struct sl_rand rng, shortage_rng;
     uint64_t now;
     int64_t wall_offset;
     struct heap events;
@@ -289,6 +290,11 @@ struct sim_world {
     uint8_t **free_pages; // recycled page buffers
     uint32_t free_pages_n, free_pages_cap;
 };
+
+// ---- sim_shortage.c: 0, or the -errno of a call that needs it
+int sim_short_of_descriptors(const struct sim_process *p);
+int sim_short_of_memory(const struct sim_process *p);
+int sim_short_of_either(const struct sim_process *p);
 
 // ---- sim_world.c
 void *sim_alloc(size_t n); // zeroed, panics when memory is short

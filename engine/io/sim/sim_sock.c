@@ -373,6 +373,12 @@ static void serve_acceptors(struct sim_sock *l)
     sock_hold(l);
     while (!list_empty(&l->waiting) && !list_empty(&l->acceptors)) {
         struct sim_op *o = list_entry(list_first(&l->acceptors), struct sim_op, disk_node);
+        int err = sim_short_of_either(l->p);
+        if (err) { // the connection stays in the queue
+            list_remove(&o->disk_node);
+            finish(o, err, 0);
+            continue;
+        }
         struct sim_sock *s = list_entry(list_pop_front(&l->waiting), struct sim_sock, accept_node);
         l->waiting_n--;
         sock_adopt(l->p, s);
@@ -449,8 +455,9 @@ static void land_connect(struct sim_event *e)
 void sim_sock_connect(struct io *io, struct io_op *op, const char *host, uint16_t port)
 {
     struct sim_io *s = sim_io_of(io);
-    if (s->dead) {
-        sim_complete_now(s, op, -ECANCELED);
+    int err = s->dead ? -ECANCELED : sim_short_of_either(s->p);
+    if (err) {
+        sim_complete_now(s, op, err);
         return;
     }
     struct sim_op *o = sim_op_new(s, op, SIM_CONNECT);
@@ -527,8 +534,9 @@ static void start_recv(struct io *io, struct io_op *op, io_sock f, enum sim_kind
         return;
     o->iov1 = (struct iovec){buf, len};
     o->w->stats.recvs++;
-    if (o->sock->listener) {
-        finish(o, -ENOTCONN, 0);
+    int err = o->sock->listener ? -ENOTCONN : sim_short_of_memory(o->io->p);
+    if (err) {
+        finish(o, err, 0);
         return;
     }
     if (kind == SIM_RECV_MULTI && !o->io->free_n) {
@@ -699,8 +707,9 @@ void sim_sock_send(struct io *io, struct io_op *op, io_sock f, const struct iove
         o->len += iov[k].iov_len;
     o->hash = send_hash(o);
     o->w->stats.sends++;
-    if (o->sock->listener) {
-        finish(o, -ENOTCONN, 0);
+    int err = o->sock->listener ? -ENOTCONN : sim_short_of_memory(o->io->p);
+    if (err) {
+        finish(o, err, 0);
         return;
     }
     // Sends of one socket keep their order.

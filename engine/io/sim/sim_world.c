@@ -59,6 +59,7 @@ struct sim_world *sim_world_create(const struct sim_config *cfg)
         return NULL;
     w->cfg = *cfg;
     sl_rand_seed(&w->rng, cfg->seed);
+    sl_rand_seed(&w->shortage_rng, ~cfg->seed);
     w->now = 1000000000ull;
     w->hash = 0xcbf29ce484222325ull;
     w->next_port = 20000;

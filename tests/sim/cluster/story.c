@@ -7,8 +7,10 @@
 #include <stdlib.h>
 
 #include "proto/gen/keys.h"
+#include "tests/sim/shortages.h"
 
 static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
+static const uint64_t SHORTAGE_NS = 4 * SEC; // several sessions, but less than a start or a stop waits
 
 bool cluster_has(const struct cluster *c, uint32_t part)
 {
@@ -78,6 +80,7 @@ void cluster_heal(struct cluster *c)
     cluster_each_node(m, c)
     {
         disks_repair(c, m);
+        shortages_end(m->host);
         m->without_zookeeper = false;
     }
     for (uint32_t a = 1; a <= c->n; a++)
@@ -191,7 +194,9 @@ static void trouble(struct cluster *c)
     uint32_t what = run_below(r, c->bad_disks ? 36 : 27);
     if (run_chance(r, 1, 12))
         origin_upgrade(c);
-    if (what >= 27) {
+    if (shortages_on(r) && run_chance(r, 1, 2)) {
+        cluster_pass(c, shortages_strike(r, m->host, 1, SHORTAGE_NS) / (1 + run_below(r, 2)));
+    } else if (what >= 27) {
         disks_trouble(c, m);
     } else if (what == 26) {
         disks_freeze(c, m, disks_choose(c, m), true);
@@ -374,7 +379,7 @@ static void choose_settings(struct cluster *c)
     c->remakes = run_chance(r, 1, 5);
     c->compacts = run_chance(r, 1, 4);
     c->bad_disks = run_chance(r, 1, 4) || r->with & WITHOUT_TIGHT_DISK;
-    c->bad_disks &= !(r->without & WITHOUT_TIGHT_DISK);
+    c->bad_disks &= !(r->without & WITHOUT_TIGHT_DISK) && !shortages_on(r);
     c->racks = run_chance(r, 1, 4);
     c->default_timeouts = sometimes(c, WITHOUT_DEFAULT_TIMEOUTS, 40) && !cluster_has_rush(r->seed);
     if (c->default_timeouts) {
