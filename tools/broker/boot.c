@@ -156,6 +156,8 @@ static bool await(struct broker *b, const _Atomic bool *flag)
         uint64_t ns = SL_MIN(200 * 1000 + waited / 64, (uint64_t)20 * 1000 * 1000);
         if (*flag)
             return true;
+        if (b->registered && cfg_clustered(b->cfg))
+            notify_waiting("Waiting for the controller quorum");
         fiber_sleep(ns);
         waited += ns;
     }
@@ -184,6 +186,7 @@ static void listen_fiber(void *arg)
                b->dirs[b->meta_dir].path, b->reactors, b->placement.shards, b->dirs_n,
                (long long)cfg_int(b->cfg, CFG_SLUICE_POOL_BYTES) >> 20);
         notify_manager("READY=1");
+        notify_status("Serving");
         // Test libraries that start containers wait for one of these phrases of upstream's log.
         if (config_has_env(b->cfg))
             sl_log(SL_INFO, "broker", "Kafka Server started: Transitioning from RECOVERY to RUNNING");
@@ -297,6 +300,7 @@ void boot_fiber(void *arg)
     struct broker *b = arg;
     struct reactor *first = reactor_group_get(b->group, 0);
     shortage_set_starting(first);
+    notify_status("Recovering the log directories");
     b->rc = boot(b);
     int err = shortage_given_up(first);
     if (err) // the cause, whatever its consequences were taken for

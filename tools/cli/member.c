@@ -20,6 +20,7 @@
 #include "proto/gen/offset_fetch_response.h"
 #include "proto/gen/sync_group_request.h"
 #include "proto/gen/sync_group_response.h"
+#include "tools/cli/signals.h"
 
 enum { SESSION_MS = 45000, REBALANCE_MS = 60000, BEAT_MS = 3000, LOOK_MS = 100, COMMIT_MS = 5000 };
 
@@ -44,7 +45,7 @@ static volatile sig_atomic_t asked_to_end;
 
 static void on_signal(int sig)
 {
-    (void)sig;
+    signal_ends_init(sig);
     asked_to_end = 1;
 }
 

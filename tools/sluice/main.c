@@ -1,5 +1,6 @@
 /* sluice: the command line beside the daemon. Commands over a cluster are in tools/cli; those over files and this machine have
  * their own arguments and a row here. */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include "tools/cli/command.h"
 #include "tools/cli/compat/compat.h"
 #include "tools/cli/out.h"
+#include "tools/cli/signals.h"
 #include "tools/sluice/command.h"
 
 const struct cli_program command_programs[] = {
@@ -31,6 +33,8 @@ const size_t command_programs_n = SL_ARRAY_LEN(command_programs);
 int main(int argc, char **argv)
 {
     char name[64];
+    signal_ends_init(SIGINT);
+    signal_ends_init(SIGTERM);
     SL_ASSERT(atexit(out_check_at_exit) == 0);
     if (argc > 1 && strstr(basename(argv[0]), "kafka-storage") && strcmp(argv[1], "format") == 0)
         return command_format(argc - 1, argv + 1);

@@ -11,12 +11,13 @@
 #include "tools/broker/broker.h"
 #include "tools/broker/syncs.h"
 #include "tools/sluiced/console.h"
+#include "tools/sluiced/sandbox.h"
+#include "tools/sluiced/signals.h"
 #include "tools/sluiced/takeover.h"
 #include "tools/sluiced/zookeeper.h"
 
 #include <argp.h>
 #include <errno.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -198,27 +199,6 @@ static int make_ios(const struct config *cfg, struct io **ios, uint32_t n, struc
     return 0;
 }
 
-// ---- signals -------------------------------------------------------------------------------------------------------------
-static struct reactor_group *the_group;
-static volatile sig_atomic_t signalled;
-
-static void on_signal(int sig)
-{
-    (void)sig;
-    signalled = 1;
-    reactor_group_stop(the_group);
-}
-
-static void catch_signals(struct reactor_group *g)
-{
-    struct sigaction sa = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
-    the_group = g;
-    sigaction(SIGTERM, &sa, NULL);
-    sigaction(SIGINT, &sa, NULL);
-    signal(SIGPIPE, SIG_IGN);
-    signal(SIGHUP, SIG_IGN);
-}
-
 // Before any thread is pinned. The broker does without it.
 static struct prefault *start_prefault(void)
 {
@@ -280,7 +260,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
         sl_log_drain(LOG_WAIT_MS);
         _exit(1);
     }
-    catch_signals(broker_group(b));
+    signals_stop_group(broker_group(b));
     for (size_t i = 0; i < cfg_list(cfg, CFG_LOG_DIRS)->count; i++)
         syncs_warn(cfg_list(cfg, CFG_LOG_DIRS)->items[i]);
     daemon_console_start();
@@ -293,6 +273,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
         reactor_run_until(first, broker_finished(b));
     rc = rc || broker_error(b, &text) ? 1 : 0;
     daemon_zookeeper_close(!rc);
+    signals_hold();
     broker_destroy(b);
     return rc;
 }
@@ -326,6 +307,7 @@ static void size_socket_buffer(const struct config *cfg, enum cfg_key key, enum 
 
 int main(int argc, char **argv)
 {
+    signals_begin();
     struct args a = {.cfg = config_new()};
     const struct argp argp = {OPTIONS, parse, "[server.properties]", "A Kafka broker on io_uring.", NULL,
                               NULL,    NULL};
@@ -358,6 +340,7 @@ int main(int argc, char **argv)
     size_socket_buffer(a.cfg, CFG_SOCKET_SEND_BUFFER_BYTES, SYS_SEND_BUFFER, "net.core.wmem_max");
     size_socket_buffer(a.cfg, CFG_SOCKET_RECEIVE_BUFFER_BYTES, SYS_RECEIVE_BUFFER, "net.core.rmem_max");
     say_limits(a.cfg, &machine);
+    sandbox_warn(a.cfg);
     close_files_to_others(a.cfg);
     raise_limits();
     keep_secrets(a.cfg);
@@ -379,5 +362,5 @@ int main(int argc, char **argv)
             io_destroy(ios[i]);
     metrics_destroy(metrics);
     config_free(a.cfg);
-    return rc || signalled ? rc : daemon_zookeeper_again(argv);
+    return rc || signals_received() ? rc : daemon_zookeeper_again(argv);
 }

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
+#include "tools/broker/notify.h"
 #include "tools/zookeeper/import/import.h"
 
 enum { PATIENCE_S = 60 };
@@ -15,6 +16,7 @@ static bool ask_patiently(struct import *im, const char *servers)
     for (time_t until = time(NULL) + PATIENCE_S; !import_ask(im, servers); usleep(500000)) {
         if (!im->passes || time(NULL) > until)
             return false;
+        notify_waiting("Waiting for ZooKeeper, to take over the log directory");
         SL_LOG_EVERY(10000, SL_INFO, "import", "waiting to take over dir=%s: %s", im->dir, im->err);
     }
     return true;

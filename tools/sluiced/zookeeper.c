@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
+#include "tools/broker/notify.h"
 #include "tools/zookeeper/keeper.h"
 
 static struct keeper *keeper;
@@ -13,10 +14,15 @@ static bool again;
 static cpu_set_t cores; // before this thread was pinned
 static char err[2048];
 
+static void waiting(void)
+{
+    notify_waiting("Waiting for ZooKeeper");
+}
+
 bool daemon_zookeeper_open(struct config *cfg)
 {
     (void)sched_getaffinity(0, sizeof(cores), &cores);
-    int rc = keeper_open(cfg, &keeper, err, sizeof(err));
+    int rc = keeper_open(cfg, waiting, &keeper, err, sizeof(err));
     if (rc)
         sl_log_plain("sluiced: %s", err);
     return !rc;

@@ -9,9 +9,10 @@
 
 struct keeper;
 
-// Finds out whether this broker is alone or one of several, and changes `cfg` to match. May wait for ZooKeeper. *out is NULL when
-// the configuration does not use it. 0, or -errno with a sentence: the broker must not start.
-int keeper_open(struct config *cfg, struct keeper **out, char *err, size_t cap);
+// Finds out whether this broker is alone or one of several, and changes `cfg` to match. May wait for ZooKeeper, and calls `waiting`
+// every few seconds meanwhile. *out is NULL when the configuration does not use it. 0, or -errno with a sentence: the broker must not
+// start.
+int keeper_open(struct config *cfg, void (*waiting)(void), struct keeper **out, char *err, size_t cap);
 // For the metadata log; NULL for a lone broker.
 struct raft_arbiter *keeper_arbiter(struct keeper *k);
 // After the broker has booted, before its reactors run. `r`: that of the metadata log. 0, or -errno with a sentence.

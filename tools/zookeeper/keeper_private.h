@@ -51,6 +51,7 @@ struct mailbox {
 
 struct keeper {
     const struct config *cfg;
+    void (*waiting)(void); // see keeper_open
     int32_t id;
     bool clustered;
     bool imported; // the directory was Kafka's, in ZooKeeper mode

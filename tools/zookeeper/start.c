@@ -178,6 +178,7 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
     const struct sight *s = &k->sight;
     uint64_t give_up = zk_now_ms() + (empty ? patience_ms(k) : 0), found_at = 0, expiry = 0;
     for (;; zk_idle(z, PAUSE_MS)) {
+        k->waiting();
         int rc =
             z->handle || zk_connect(z, empty ? GLANCE_MS : GLANCE_MS / 6) ? keeper_look(k) : ZCONNECTIONLOSS;
         if (empty && is_denial(rc))
@@ -269,7 +270,7 @@ static int check_secured(const struct config *cfg, char *err, size_t cap)
     return 0;
 }
 
-int keeper_open(struct config *cfg, struct keeper **out, char *err, size_t cap)
+int keeper_open(struct config *cfg, void (*waiting)(void), struct keeper **out, char *err, size_t cap)
 {
     *out = NULL;
     if (!cfg_uses_zookeeper(cfg)) {
@@ -280,6 +281,7 @@ int keeper_open(struct config *cfg, struct keeper **out, char *err, size_t cap)
     if (!k || !(k->bridge = bridge_create(k)))
         sl_panic("out of memory for ZooKeeper's client");
     k->cfg = cfg;
+    k->waiting = waiting;
     k->id = k->cluster.founder = (int32_t)cfg_int(cfg, CFG_NODE_ID);
     k->controller_epoch = k->box.controller_epoch = -1;
     k->session.connect = cfg_str(cfg, CFG_ZOOKEEPER_CONNECT);

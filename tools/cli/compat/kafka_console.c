@@ -13,6 +13,7 @@
 #include "tools/cli/compat/compat.h"
 #include "tools/cli/commands/topic.h"
 #include "engine/client/writer.h"
+#include "tools/cli/signals.h"
 
 // What the options call properties, from a file and from the command line, which counts.
 struct property {
@@ -323,7 +324,7 @@ static volatile sig_atomic_t interrupted;
 
 static void on_signal(int sig)
 {
-    (void)sig;
+    signal_ends_init(sig);
     interrupted = 1;
 }
 
