@@ -187,7 +187,9 @@ static void test_clean_shutdown(void **state)
                                "{\"brokerEpoch\":1}x",
                                "{\"brokerEpoch\" 1}",
                                "[{\"brokerEpoch\":1}]",
-                               "{\"a\":[[[[[[[[[[1]]]]]]]]]],\"brokerEpoch\":1}",
+                               "{\"a\":[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[["
+                               "1]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]],"
+                               "\"brokerEpoch\":1}",
                                "{\"a\":,\"brokerEpoch\":1}",
                                "{\"a\":\"\n\",\"brokerEpoch\":1}"};
     for (size_t i = 0; i < SL_ARRAY_LEN(bad); i++)
