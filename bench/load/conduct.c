@@ -181,9 +181,10 @@ static bool load_over(const struct conduct *c, uint64_t state, uint64_t now)
 static void scrape(struct conduct *c, struct scrape *into)
 {
     const char *address = c->run->plan->metrics;
-    int rc = address[0] ? scrape_fetch(address, into) : 0;
+    char why[512];
+    int rc = address[0] ? scrape_fetch(address, into, why, sizeof(why)) : 0;
     if (rc && !c->quiet)
-        fprintf(stderr, "sluice bench: no metrics from %s: %s\n", address, strerror(-rc));
+        fprintf(stderr, "sluice bench: no metrics from %s: %s\n", address, why);
 }
 
 static void measure(struct conduct *c, struct stats *s)

@@ -1,12 +1,10 @@
 #include "bench/load/scrape.h"
 
+#include "engine/http/client.h"
+
 #include <errno.h>
-#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/time.h>
-#include <unistd.h>
 
 // ---- parsing ------------------------------------------------------------------------------------------------------
 static struct scrape_stage *stage_of(struct scrape *s, const char *api, const char *stage)
@@ -46,53 +44,26 @@ void scrape_parse(const char *text, struct scrape *out)
 }
 
 // ---- fetching -----------------------------------------------------------------------------------------------------
-static int connect_to(const char *address)
+int scrape_fetch(const char *address, struct scrape *out, char *err, size_t cap)
 {
-    char host[256];
+    char url[600];
+    struct sbuf page = {0};
     const char *colon = strrchr(address, ':');
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *a;
-    struct timeval limit = {.tv_sec = 2};
-    if (!colon || (size_t)(colon - address) >= sizeof(host))
-        return -EINVAL;
-    snprintf(host, sizeof(host), "%.*s", (int)(colon - address), address);
-    if (getaddrinfo(host, colon + 1, &hints, &a))
-        return -EADDRNOTAVAIL;
-    int fd = -1, rc = -EADDRNOTAVAIL;
-    for (const struct addrinfo *one = a; one && rc; one = one->ai_next) {
-        fd = socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        rc = fd < 0 ? -errno : 0;
-        if (rc)
-            continue;
-        setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
-        rc = connect(fd, one->ai_addr, one->ai_addrlen) ? -errno : 0;
-        if (rc)
-            close(fd);
-    }
-    freeaddrinfo(a);
-    return rc ? rc : fd;
-}
-
-int scrape_fetch(const char *address, struct scrape *out)
-{
-    static const char ask[] = "GET /metrics HTTP/1.1\r\nHost: sluice\r\n\r\n";
-    char buf[65536];
-    struct sbuf page;
-    ssize_t n;
-    out->n = 0;
-    int fd = connect_to(address);
-    if (fd < 0)
-        return fd;
-    sbuf_init(&page);
-    if (send(fd, ask, sizeof(ask) - 1, MSG_NOSIGNAL) == (ssize_t)sizeof(ask) - 1)
-        while ((n = recv(fd, buf, sizeof(buf), 0)) > 0 && page.len < 16u << 20)
-            sbuf_append(&page, buf, (size_t)n);
-    close(fd);
-    bool ok = !page.failed && !strncmp(sbuf_cstr(&page), "HTTP/1.1 200", 12);
-    if (ok)
-        scrape_parse(sbuf_cstr(&page), out);
+    if (http_url_ok(address))
+        snprintf(url, sizeof(url), "%s/metrics", address);
+    else if (*address != '[' && colon != strchr(address, ':')) // IPv6 without brackets
+        snprintf(url, sizeof(url), "http://[%.*s]%s/metrics", (int)(colon - address), address, colon);
+    else
+        snprintf(url, sizeof(url), "http://%s%s/metrics", colon == address ? "localhost" : "", address);
+    struct http_request q = {
+        .url = url, .response_max = 16u << 20, .connect_ms = 2000, .total_ms = 4000, .proxy = ""};
+    int status = http_send(&q, &page, err, cap);
+    scrape_parse(status == 200 ? sbuf_cstr(&page) : "", out);
     sbuf_free(&page);
-    return ok ? 0 : -EPROTO;
+    if (status <= 0 || status == 200)
+        return SL_MIN(status, 0);
+    snprintf(err, cap, "HTTP status %d", status);
+    return -EPROTO;
 }
 
 // ---- differences --------------------------------------------------------------------------------------------------

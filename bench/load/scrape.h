@@ -25,8 +25,8 @@ struct scrape {
 // Takes the stage rows out of a page in Prometheus' text format.
 void scrape_parse(const char *text, struct scrape *out);
 
-// GET /metrics from "host:port", blocking for two seconds at most. 0 or -errno.
-int scrape_fetch(const char *address, struct scrape *out);
+// GET /metrics from "host:port", ":port" or "https://host:port", blocking for four seconds at most. 0, or -errno with `err`.
+int scrape_fetch(const char *address, struct scrape *out, char *err, size_t cap);
 
 // Values that `after` has beyond `before`: how many, and the upper bound of the bucket of a percentile (0: none).
 uint64_t scrape_count(const struct scrape *before, const struct scrape *after, uint32_t stage);

@@ -22,14 +22,19 @@ int64_t poller_now_ms(void)
     return t.tv_sec * 1000 + t.tv_nsec / 1000000;
 }
 
+static void wait_until(struct poller *p, int64_t ms)
+{
+    struct timespec until = {ms / 1000, ms % 1000 * 1000000};
+    pthread_cond_clockwait(&p->changed, &p->lock, CLOCK_MONOTONIC, &until);
+}
+
 static void *run(void *arg)
 {
     struct poller *p = arg;
     pthread_mutex_lock(&p->lock);
     while (!p->stopping) {
         if (poller_now_ms() < p->next_ms) {
-            struct timespec until = {p->next_ms / 1000, p->next_ms % 1000 * 1000000};
-            pthread_cond_clockwait(&p->changed, &p->lock, CLOCK_MONOTONIC, &until);
+            wait_until(p, p->next_ms);
             continue;
         }
         pthread_mutex_unlock(&p->lock);
@@ -44,7 +49,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-struct poller *poller_start(poller_fn *fn, void *arg)
+struct poller *poller_start(poller_fn *fn, void *arg, int32_t wait_ms)
 {
     struct poller *p = malloc(sizeof(*p));
     sigset_t all, before;
@@ -61,8 +66,8 @@ struct poller *poller_start(poller_fn *fn, void *arg)
         return NULL;
     }
     pthread_mutex_lock(&p->lock);
-    while (!p->ran)
-        pthread_cond_wait(&p->changed, &p->lock);
+    for (int64_t end = poller_now_ms() + wait_ms; !p->ran && poller_now_ms() < end;)
+        wait_until(p, end);
     pthread_mutex_unlock(&p->lock);
     return p;
 }

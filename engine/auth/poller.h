@@ -10,8 +10,8 @@ struct poller;
 // Runs on the thread. Returns the ms until it is to run again.
 typedef int64_t poller_fn(void *arg);
 
-// Returns when `fn` has run once: for a start, not for a reactor that serves. NULL: there is no thread for it.
-struct poller *poller_start(poller_fn *fn, void *arg);
+// Returns when `fn` has run once, or after wait_ms: for a start, not for a reactor that serves. NULL: there is no thread for it.
+struct poller *poller_start(poller_fn *fn, void *arg, int32_t wait_ms);
 // Any thread. Has `fn` run soon, but `apart_ms` after its last run at the earliest.
 void poller_hurry(struct poller *p, int64_t apart_ms);
 // Waits for a run that is under way. NULL is allowed.

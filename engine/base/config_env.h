@@ -25,6 +25,8 @@ void config_load_env(struct config *c, const char *const *env);
 int config_load_container(struct config *c, const char *root, const char *const *env, char *err,
                           size_t err_len);
 
+/* The value of the last -DNAME= among Java's options (may be NULL); the caller frees it. NULL: none. */
+char *config_java_option(const char *options, const char *name);
 /* The file of -Djava.security.auth.login.config among Java's options, such as KAFKA_OPTS; the caller frees it. NULL: none. */
 char *config_jaas_file_of(const char *options);
 

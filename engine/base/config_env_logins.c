@@ -5,6 +5,7 @@
 #include "engine/base/config_env.h"
 #include "engine/base/config_providers.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,21 @@ static const char *const variables[CFG_ENV_LOGINS] = {
     "KAFKA_CLIENT_USERS",          "KAFKA_CLIENT_PASSWORDS", "KAFKA_INTER_BROKER_USER",
     "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_USER",  "KAFKA_CONTROLLER_PASSWORD"};
 enum { CLIENTS = 0, BROKERS = 2, CONTROLLERS = 4 }; /* names; their passwords follow */
+
+char *config_java_option(const char *options, const char *name)
+{
+    char lead[128];
+    const char *last = NULL;
+    size_t n = (size_t)snprintf(lead, sizeof(lead), "-D%s=", name);
+    for (const char *p = options; p && (p = strstr(p, lead)); p += n)
+        last = p + n;
+    if (!last)
+        return NULL;
+    char quote[] = {*last, 0};
+    if (*last == '"' || *last == '\'')
+        return config_strndup(last + 1, strcspn(last + 1, quote));
+    return config_strndup(last, strcspn(last, " \t\r\n"));
+}
 
 char *config_jaas_file_of(const char *options)
 {
@@ -34,6 +50,8 @@ bool config_env_take_login(struct config *c, const char *variable, const char *v
         free(path);
         return true;
     }
+    if (strcmp(variable, "KAFKA_OPTS") == 0 && strstr(value, "-Djavax.net.ssl.trustStore="))
+        return true; /* engine/auth/sasl/web.h reads it */
     for (size_t i = 0; i < CFG_ENV_LOGINS; i++)
         if (strcmp(variable, variables[i]) == 0) {
             free(c->env.logins[i]);

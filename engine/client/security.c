@@ -114,18 +114,28 @@ static int read_options(struct link_security *s, char *err, size_t cap)
     return rc;
 }
 
+static int64_t milliseconds(const struct link_security *s, enum cfg_key key)
+{
+    return strtoll(either(value(s, cfg_key_name(key)), "0"), NULL, 10);
+}
+
 static int start_bearer(struct link_security *s, char *err, size_t cap)
 {
     const struct jaas_option *o = s->who.options;
     struct bearer_config cfg = {
-        .url = value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL)),
+        .endpoint = {.url = value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL)),
+                     .tls = o,
+                     .ca_location = value(s, "https.ca.location"),
+                     .ca_pem = value(s, "https.ca.pem"),
+                     .connect_ms = milliseconds(s, CFG_SASL_LOGIN_CONNECT_TIMEOUT_MS),
+                     .read_ms = milliseconds(s, CFG_SASL_LOGIN_READ_TIMEOUT_MS)},
         .id = either(value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_ID)),
                      either(value(s, "sasl.oauthbearer.client.id"), jaas_find(o, "", "clientId"))),
         .secret =
             either(value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_SECRET)),
                    either(value(s, "sasl.oauthbearer.client.secret"), jaas_find(o, "", "clientSecret"))),
         .scope = either(value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_SCOPE)), jaas_find(o, "", "scope")),
-        .tls = o};
+        .urlencode = !strcasecmp(either(value(s, "sasl.oauthbearer.header.urlencode"), ""), "true")};
     s->bearer = bearer_start(&cfg, err, cap);
     return s->bearer ? 0 : -EINVAL;
 }
@@ -253,7 +263,8 @@ static void take_listener_keys(struct link_security *s, const struct config *cfg
 {
     for (enum cfg_key key = 0; key < CFG_KEY_COUNT; key++) {
         const char *name = cfg_key_name(key);
-        if (strncmp(name, "ssl.", strlen("ssl.")) != 0 && !strstr(name, ".oauthbearer."))
+        if (strncmp(name, "ssl.", strlen("ssl.")) != 0 && !strstr(name, ".oauthbearer.") &&
+            !strstr(name, "sasl.login."))
             continue;
         const char *v = either(cfg_mechanism_str(cfg, s->listener, sasl_name(s->who.mechanism), key),
                                cfg_listener_str(cfg, s->listener, key));

@@ -34,6 +34,7 @@ zlib1g-dev header zlib.h
 uthash-dev header uthash.h
 libre2-dev module re2
 libssl-dev module openssl
+libcurl4-openssl-dev header curl/curl.h
 ca-certificates test -f /etc/ssl/certs/ca-certificates.crt
 libxxhash-dev module libxxhash
 libzookeeper-st-dev header zookeeper/zookeeper.h

@@ -4,19 +4,19 @@
 #include "engine/base/base64.h"
 #include "engine/auth/sasl/jwks_private.h"
 #include "engine/auth/sasl/sasl.h"
-#include "engine/auth/sasl/web.h"
 #include "engine/base/log.h"
 
-#include <ctype.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <time.h>
 
 #define KEY "sasl.oauthbearer.token.endpoint.url"
-enum { RETRY_MS = 1000, UNKNOWN_LIFE_MS = 120000, WHY_MAX = 400, TREE_MAX = 16 << 20 };
+enum { RETRY_MS = 1000, UNKNOWN_LIFE_MS = 120000, WHY_MAX = 800, TREE_MAX = 16 << 20 };
 
 struct bearer {
+    struct web_endpoint endpoint;
     struct web_request request;
+    _Atomic bool stopping;
     struct sbuf form, basic;
     struct poller *poller;
     pthread_mutex_t lock;
@@ -32,7 +32,7 @@ static char *fetch(const struct bearer *b, char *err, size_t cap)
     arena_init(&a, TREE_MAX);
     if (!web_fetch(&b->request, &body, err, cap)) {
         const char *text = sbuf_cstr(&body);
-        if (!web_is_file(b->request.url))
+        if (!web_is_file(b->endpoint.url))
             text = jwt_text(json_parse(text, body.len, &a, err, cap), "access_token");
         text = text ? text + strspn(text, " \t\r\n") : "";
         struct span word = {text, strcspn(text, " \t\r\n")};
@@ -59,7 +59,7 @@ static int64_t refresh(void *arg)
         b->token = token;
     }
     pthread_mutex_unlock(&b->lock);
-    if (!token && b->token)
+    if (!token && b->token && !b->stopping)
         SL_LOG_EVERY(60000, SL_WARN, "login", KEY ": %s; the token from before is used", why);
     if (!token)
         return RETRY_MS;
@@ -71,37 +71,41 @@ static int64_t refresh(void *arg)
 static void make_grant(struct bearer *b, const struct bearer_config *cfg)
 {
     struct sbuf both = {0};
-    sbuf_printf(&both, "%s:%s", cfg->id, cfg->secret);
+    if (cfg->urlencode) {
+        web_form_encode(&both, cfg->id);
+        sbuf_putc(&both, ':');
+        web_form_encode(&both, cfg->secret);
+    } else {
+        sbuf_printf(&both, "%s:%s", cfg->id, cfg->secret);
+    }
     base64_put(&b->basic, both.data, both.len);
     sbuf_free(&both);
     sbuf_printf(&b->form, "grant_type=client_credentials%s", cfg->scope ? "&scope=" : "");
-    for (const char *p = cfg->scope; p && *p; p++)
-        if (isalnum((unsigned char)*p))
-            sbuf_putc(&b->form, *p);
-        else
-            sbuf_printf(&b->form, "%%%02X", (unsigned char)*p);
+    web_form_encode(&b->form, cfg->scope ? cfg->scope : "");
     b->request.form = sbuf_cstr(&b->form);
     b->request.basic = sbuf_cstr(&b->basic);
 }
 
 struct bearer *bearer_start(const struct bearer_config *cfg, char *err, size_t cap)
 {
-    if (!cfg->url || !web_url_ok(cfg->url)) {
+    if (!cfg->endpoint.url || !web_url_ok(cfg->endpoint.url)) {
         sasl_refuse(err, cap,
                     "OAUTHBEARER needs " KEY
                     ": https://... of the identity provider, or file:... with a token");
         return NULL;
     }
-    if (!web_is_file(cfg->url) && (!cfg->id || !cfg->secret)) {
+    if (!web_is_file(cfg->endpoint.url) && (!cfg->id || !cfg->secret)) {
         sasl_refuse(err, cap, KEY " needs sasl.oauthbearer.client.credentials.client.id and .client.secret");
         return NULL;
     }
     struct bearer *b = malloc(sizeof(*b));
     SL_ASSERT(b);
-    *b = (struct bearer){.request = {.url = cfg->url, .tls = cfg->tls}, .lock = PTHREAD_MUTEX_INITIALIZER};
+    *b = (struct bearer){.endpoint = cfg->endpoint,
+                         .request = {.to = &b->endpoint, .cancel = &b->stopping},
+                         .lock = PTHREAD_MUTEX_INITIALIZER};
     if (cfg->id && cfg->secret)
         make_grant(b, cfg);
-    b->poller = poller_start(refresh, b);
+    b->poller = poller_start(refresh, b, INT32_MAX);
     if (b->poller)
         return b;
     sasl_refuse(err, cap, KEY ": there is no thread to fetch it (ulimit -u)");
@@ -113,6 +117,7 @@ void bearer_stop(struct bearer *b)
 {
     if (!b)
         return;
+    b->stopping = true;
     poller_stop(b->poller);
     sbuf_free(&b->form);
     sbuf_free(&b->basic);

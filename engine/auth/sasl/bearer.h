@@ -3,14 +3,14 @@
 #ifndef SLUICE_ENGINE_AUTH_SASL_BEARER_H
 #define SLUICE_ENGINE_AUTH_SASL_BEARER_H
 
-#include "engine/auth/sasl/jaas.h"
+#include "engine/auth/sasl/web.h"
 
 struct bearer;
 
 struct bearer_config { // its texts outlive the bearer
-    const char *url;
+    struct web_endpoint endpoint;
     const char *id, *secret, *scope; // not needed for a file; scope may be NULL
-    const struct jaas_option *tls;
+    bool urlencode; // id and secret, before they go into the Authorization header (RFC 6749, 2.3.1)
 };
 
 // Blocks for the first try, which may fail: bearer_token tells. NULL, with `err`: the settings are wrong.

@@ -56,7 +56,7 @@ const char *jwt_text(const struct json *object, const char *name)
 static ssize_t bytes_of(const struct json *jwk, const char *name, uint8_t out[NUMBER_MAX])
 {
     const char *text = jwt_text(jwk, name);
-    return text ? base64_get(BASE64_URL, text, strlen(text), out, NUMBER_MAX) : -1;
+    return text ? base64_get(BASE64_ANY, text, strlen(text), out, NUMBER_MAX) : -1;
 }
 
 static BIGNUM *number_of(const struct json *jwk, const char *name)
@@ -117,14 +117,27 @@ static EVP_PKEY *key_of(const struct json *jwk, const struct algorithm *a)
     return key;
 }
 
+// RFC 7517, 4.2 and 4.3.
+static bool is_for_verifying(const struct json *jwk)
+{
+    const char *use = jwt_text(jwk, "use");
+    const struct json *operations = json_member(jwk, "key_ops");
+    bool listed = !operations || operations->type != JSON_ARRAY || !operations->items_n;
+    for (uint32_t i = 0; !listed && i < operations->items_n; i++)
+        listed = operations->items[i].type == JSON_STRING && !strcmp(operations->items[i].text, "verify");
+    return listed && (!use || !strcmp(use, "sig"));
+}
+
 static void add_key(struct jwks *set, const struct json *jwk)
 {
-    const char *use = jwt_text(jwk, "use"), *type = jwt_text(jwk, "kty");
+    const char *type = jwt_text(jwk, "kty");
     struct key k = {.id = jwt_text(jwk, "kid"),
                     .alg = jwt_text(jwk, "alg"),
                     .kind = type && !strcmp(type, "RSA") ? type : jwt_text(jwk, "crv")};
-    if (!k.kind || (use && strcmp(use, "sig") != 0))
+    if (!k.kind || !is_for_verifying(jwk))
         return;
+    if (k.alg && type && !strcmp(k.alg, type)) // some providers repeat the key's type there
+        k.alg = NULL;
     for (size_t i = 0; i < SL_ARRAY_LEN(ALGORITHMS) && !k.key; i++)
         if (!strcmp(ALGORITHMS[i].kind, k.kind))
             k.key = key_of(jwk, &ALGORITHMS[i]);
@@ -142,18 +155,23 @@ struct jwks *jwks_parse(const char *text, size_t n, char *err, size_t cap)
     arena_init(&set->arena, TREE_MAX);
     const struct json *all = json_parse(text, n, &set->arena, why, sizeof(why));
     const struct json *keys = all && all->type == JSON_OBJECT ? json_member(all, "keys") : NULL;
-    for (uint32_t i = 0; keys && i < keys->items_n && set->n < KEYS_MAX; i++)
+    if (!keys || keys->type != JSON_ARRAY) {
+        sasl_refuse(err, cap, "it is no key set, {\"keys\":[...]}: the provider's jwks_uri names one");
+        jwks_unref(set);
+        return NULL;
+    }
+    for (uint32_t i = 0; i < keys->items_n && set->n < KEYS_MAX; i++)
         add_key(set, &keys->items[i]);
     ERR_clear_error();
-    if (set->n)
-        return set;
-    if (keys)
+    if (!set->n)
         sasl_refuse(err, cap,
                     "it has no key for signatures: RSA of 2048 bits or more, P-256, P-384, P-521 or Ed25519");
-    else
-        sasl_refuse(err, cap, "it is no key set, {\"keys\":[...]}: the provider's jwks_uri names one");
-    jwks_unref(set);
-    return NULL;
+    return set;
+}
+
+uint32_t jwks_count(const struct jwks *set)
+{
+    return set ? set->n : 0;
 }
 
 struct jwks *jwks_ref(struct jwks *set)

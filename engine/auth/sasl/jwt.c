@@ -38,10 +38,10 @@ static bool is_listed(const struct json *name, const char *list)
 
 static bool is_for(const struct json *audience, const char *list)
 {
-    for (uint32_t i = 0; audience && audience->type == JSON_ARRAY && i < audience->items_n; i++)
+    for (uint32_t i = 0; audience->type == JSON_ARRAY && i < audience->items_n; i++)
         if (is_listed(&audience->items[i], list))
             return true;
-    return audience && is_listed(audience, list);
+    return is_listed(audience, list);
 }
 
 // Its issuer may have meant the other one.
@@ -71,7 +71,12 @@ static const char *check_claims(const struct json *claims, const struct jwt_rule
         return "the time from which it is valid (nbf) is no number";
     if (time_ms(claims, "nbf") - rules->skew_ms > now_ms)
         return "it is not valid yet (nbf): compare the clocks";
-    if (!is_for(json_member(claims, "aud"), rules->audiences))
+    const struct json *audience = json_member(claims, "aud");
+    if (!audience && !rules->audience_optional)
+        return "it has no audience (aud) to compare with the broker's sasl.oauthbearer.expected.audience; "
+               "see "
+               "sluice.oauthbearer.require.audience";
+    if (audience && !is_for(audience, rules->audiences))
         return "it is for another audience (aud) than the broker's sasl.oauthbearer.expected.audience";
     if (rules->issuer && (!issuer || strcmp(issuer, rules->issuer) != 0))
         return "it is from another issuer (iss) than the broker's sasl.oauthbearer.expected.issuer";

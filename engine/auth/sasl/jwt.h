@@ -9,16 +9,19 @@
 
 struct jwks;
 
-// Keys that are not for signatures, of unknown kinds, or RSA below 2048 bits are passed over. NULL, with `err`, if none is left.
+// Keys that are not for signatures, of unknown kinds, or RSA below 2048 bits are passed over. If none is left the set is empty, and `err`
+// says so. NULL, with `err`: the text is no key set.
 struct jwks *jwks_parse(const char *text, size_t n, char *err, size_t cap);
-struct jwks *jwks_ref(struct jwks *set); // any thread; NULL is allowed
+uint32_t jwks_count(const struct jwks *set); // NULL has none
+struct jwks *jwks_ref(struct jwks *set);     // any thread; NULL is allowed
 void jwks_unref(struct jwks *set);
 
 struct jwt_rules {
-    const char *audiences; // with commas between: a token must name one
-    const char *issuer;    // NULL: any
-    const char *subject;   // the claim that has the user's name
-    int64_t skew_ms;       // by which clocks may differ
+    const char *audiences;  // with commas between: a token must name one
+    bool audience_optional; // a token may also have no aud claim
+    const char *issuer;     // NULL: any
+    const char *subject;    // the claim that has the user's name
+    int64_t skew_ms;        // by which clocks may differ
 };
 
 enum { JWT_MAX = 64 << 10 };

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #define UPSTREAM "org.apache.kafka.common.security."
 enum { KAFKAJS_AHEAD_MS = 15000, FRAME_MIN = 1024 };
@@ -75,22 +76,32 @@ static int read_plain(struct reading *x, const struct jaas_option *options)
 static int read_oauth(struct reading *x, const struct jaas_option *options)
 {
     struct sasl_realm *r = x->realm;
-    struct issuer_config issuer = {.url = value(x, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL),
-                                   .tls = options,
+    struct issuer_config issuer = {.endpoint = {.url = value(x, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL),
+                                                .tls = options,
+                                                .connect_ms = number(x, CFG_SASL_LOGIN_CONNECT_TIMEOUT_MS),
+                                                .read_ms = number(x, CFG_SASL_LOGIN_READ_TIMEOUT_MS)},
                                    .refresh_ms = number(x, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS),
                                    .retry_ms = number(x, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS),
                                    .retry_max_ms =
                                        number(x, CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS)};
-    r->rules = (struct jwt_rules){.audiences = value(x, CFG_SASL_OAUTHBEARER_EXPECTED_AUDIENCE),
+    const char *required = value(x, CFG_SLUICE_OAUTHBEARER_REQUIRE_AUDIENCE);
+    r->rules = (struct jwt_rules){.audience_optional = required && !strcasecmp(required, "false"),
+                                  .audiences = value(x, CFG_SASL_OAUTHBEARER_EXPECTED_AUDIENCE),
                                   .issuer = value(x, CFG_SASL_OAUTHBEARER_EXPECTED_ISSUER),
                                   .subject = value(x, CFG_SASL_OAUTHBEARER_SUB_CLAIM_NAME),
                                   .skew_ms = 1000 * number(x, CFG_SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS)};
-    if (!issuer.url)
+    if (!issuer.endpoint.url)
         return REFUSE(x, "OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url, the provider's keys: "
                          "unsigned tokens, which anybody can make, are not accepted");
+    if (r->rules.audience_optional && !r->rules.issuer)
+        return REFUSE(x, "sluice.oauthbearer.require.audience=false needs sasl.oauthbearer.expected.issuer: "
+                         "otherwise nothing ties a token to this cluster");
+    if (r->rules.audience_optional && !r->rules.audiences)
+        r->rules.audiences = "";
     if (!r->rules.audiences)
         return REFUSE(x, "OAUTHBEARER needs sasl.oauthbearer.expected.audience: without it the provider's "
-                         "tokens for every other application would log in");
+                         "tokens for every other application would log in. For tokens without an audience, "
+                         "set sluice.oauthbearer.require.audience=false");
     if (!r->rules.subject)
         return REFUSE(x, "sasl.oauthbearer.sub.claim.name: must name a claim");
     if (!r->rules.issuer)
@@ -98,7 +109,7 @@ static int read_oauth(struct reading *x, const struct jaas_option *options)
                "listener %s: sasl.oauthbearer.expected.issuer is not set: all who share the provider's keys "
                "can issue tokens",
                r->listener);
-    if (!strncmp(issuer.url, "http:", strlen("http:")))
+    if (!strncmp(issuer.endpoint.url, "http:", strlen("http:")))
         sl_log(SL_WARN, "login",
                "listener %s: sasl.oauthbearer.jwks.endpoint.url has no TLS: who can answer in the provider's "
                "place can log in",

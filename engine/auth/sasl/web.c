@@ -1,210 +1,142 @@
 #include "engine/auth/sasl/web.h"
 
-#include "engine/auth/poller.h"
-#include "engine/auth/sasl/fields_private.h"
+#include "engine/auth/keystore.h"
+#include "engine/auth/sasl/jwks_private.h"
 #include "engine/auth/sasl/sasl.h"
+#include "engine/auth/tls_client.h"
 #include "engine/base/config.h"
+#include "engine/base/config_env.h"
+#include "engine/base/log.h"
+#include "engine/http/client.h"
 
+#include <ctype.h>
 #include <errno.h>
-#include <netdb.h>
 #include <openssl/err.h>
-#include <openssl/http.h>
-#include <poll.h>
+#include <openssl/pem.h>
 #include <strings.h>
-#include <unistd.h>
+#include <sys/stat.h>
 
-// ---- answers -----------------------------------------------------------------------------------------------------------
-// Without its end. rest->p is NULL if the line is not whole.
-static struct span line_of(struct span *rest)
-{
-    struct span line = span_field(rest, '\n');
-    line.n -= line.n && line.p[line.n - 1] == '\r';
-    return line;
-}
+enum { CONNECT_MS = 10000, READ_MS = 20000, RESPONSE_MAX = 1 << 20, QUOTE_MAX = 300 };
 
-// The number at its front; -1: none, or beyond what an answer may have.
-static int64_t number_of(struct span s, int base)
-{
-    char text[24] = "", *end;
-    if (s.n)
-        memcpy(text, s.p, SL_MIN(s.n, sizeof(text) - 1));
-    long long n = strtoll(text, &end, base);
-    return end == text || n < 0 || n > WEB_ANSWER_MAX ? -1 : n;
-}
-
-static bool is_header(struct span name, const char *which)
-{
-    return name.n == strlen(which) && !strncasecmp(name.p, which, name.n);
-}
-
-// False: it is not whole, or malformed.
-static bool read_chunks(struct span rest, struct sbuf *body)
-{
-    for (;;) {
-        int64_t n = number_of(line_of(&rest), 16);
-        if (!rest.p || n < 0 || (size_t)n > rest.n)
-            return false;
-        if (!n)
-            return true;
-        sbuf_append(body, rest.p, (size_t)n);
-        rest = (struct span){rest.p + n, rest.n - (size_t)n};
-        line_of(&rest);
-    }
-}
-
-int web_parse(const char *p, size_t n, bool ended, struct sbuf *body)
-{
-    struct span rest = {p, n}, line = line_of(&rest);
-    int lacking = ended ? -1 : 0;
-    int64_t length = -1;
-    bool chunked = false;
-    if (!rest.p)
-        return lacking;
-    int status =
-        span_skip(&line, "HTTP/1.1 ") || span_skip(&line, "HTTP/1.0 ") ? (int)number_of(line, 10) : -1;
-    if (status <= 0)
-        return -1;
-    while ((line = line_of(&rest)).n) {
-        struct span name = span_field(&line, ':');
-        chunked |= is_header(name, "Transfer-Encoding");
-        if (is_header(name, "Content-Length"))
-            length = number_of(line, 10);
-    }
-    if (rest.p && chunked)
-        return read_chunks(rest, body) ? status : lacking;
-    if (!rest.p || (length < 0 ? !ended : rest.n < (size_t)length))
-        return lacking;
-    sbuf_append(body, rest.p, length < 0 ? rest.n : (size_t)length);
-    return status;
-}
-
-// ---- the connection ----------------------------------------------------------------------------------------------------
-struct call {
-    char *host, *port, *path;
-    char name[256]; // the host without brackets
-    int secure, fd;
-    int64_t deadline;
-    BIO *bio;
-    SSL *ssl; // the BIO's
-    char *err;
-    size_t cap;
+// ---- TLS ---------------------------------------------------------------------------------------------------------------
+// Owns the texts of a struct http_tls.
+struct pem_texts {
+    BIO *authorities, *identity;
 };
 
-static bool wait_for(const struct call *c, short events)
+static const char *text_of(BIO *b)
 {
-    int64_t left = c->deadline - poller_now_ms();
-    return left > 0 && poll(&(struct pollfd){.fd = c->fd, .events = events}, 1, (int)left) > 0;
+    char *text = NULL;
+    if (!BIO_pending(b))
+        return NULL;
+    SL_ASSERT(BIO_write(b, "", 1) == 1);
+    (void)BIO_get_mem_data(b, &text);
+    return text;
 }
 
-// 0 or an errno.
-static int dial_one(struct call *c, const struct addrinfo *a)
+static void write_authorities(SSL_CTX *ctx, BIO *out)
 {
-    c->fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (c->fd < 0)
-        return errno;
-    int error = connect(c->fd, a->ai_addr, a->ai_addrlen) ? errno : 0;
-    if (error == EINPROGRESS && (!wait_for(c, POLLOUT) || getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error,
-                                                                     &(socklen_t){sizeof(error)})))
-        error = ETIMEDOUT;
-    if (error)
-        close(c->fd);
-    return error;
+    STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ctx));
+    for (int i = 0; i < sk_X509_num(all); i++)
+        SL_ASSERT(PEM_write_bio_X509(out, sk_X509_value(all, i)));
+    sk_X509_pop_free(all, X509_free);
 }
 
-static int dial(struct call *c)
+static void write_identity(SSL_CTX *ctx, BIO *out)
 {
-    struct addrinfo *all;
-    int error = EHOSTUNREACH, bracket = *c->host == '[';
-    snprintf(c->name, sizeof(c->name), "%.*s", (int)strcspn(c->host + bracket, "]"), c->host + bracket);
-    int rc = getaddrinfo(c->name, c->port, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
-    if (rc)
-        return sasl_refuse(c->err, c->cap, "%s: %s", c->name, gai_strerror(rc));
-    for (const struct addrinfo *a = all; a && error; a = a->ai_next)
-        error = dial_one(c, a);
-    freeaddrinfo(all);
-    if (error)
-        return sasl_refuse(c->err, c->cap, "%s:%s: %s", c->host, c->port, strerror(error));
-    c->bio = BIO_new_socket(c->fd, BIO_CLOSE);
-    SL_ASSERT(c->bio);
+    STACK_OF(X509) *chain = NULL;
+    if (!SSL_CTX_get0_certificate(ctx))
+        return;
+    SL_ASSERT(PEM_write_bio_X509(out, SSL_CTX_get0_certificate(ctx)));
+    (void)SSL_CTX_get0_chain_certs(ctx, &chain);
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        SL_ASSERT(PEM_write_bio_X509(out, sk_X509_value(chain, i)));
+    SL_ASSERT(PEM_write_bio_PrivateKey(out, SSL_CTX_get0_privatekey(ctx), NULL, NULL, 0, NULL, NULL));
+}
+
+// Java would trust this store alone. Here a provider that the system trusts stays trusted, also when the store cannot be read.
+static void add_java_store(const char *path, BIO *out)
+{
+    char why[512], *password = config_java_option(getenv("KAFKA_OPTS"), "javax.net.ssl.trustStorePassword");
+    STACK_OF(X509) *anchors = NULL;
+    if (truststore_load(path, password, NULL, &anchors, why, sizeof(why))) {
+        SL_LOG_EVERY(60000, SL_WARN, "login", "ignoring -Djavax.net.ssl.trustStore of KAFKA_OPTS: %s", why);
+    } else {
+        for (int i = 0; i < sk_X509_num(anchors); i++)
+            SL_ASSERT(PEM_write_bio_X509(out, sk_X509_value(anchors, i)));
+        sk_X509_pop_free(anchors, X509_free);
+    }
+    free(password);
+}
+
+static bool is_set(const struct jaas_option *settings, const char *key)
+{
+    const char *value = jaas_find(settings, "ssl.", key);
+    return value && *value;
+}
+
+static bool has_tls_settings(const struct jaas_option *o)
+{
+    while (o && strncmp(o->key, "ssl.", strlen("ssl.")) != 0)
+        o = o->next;
+    return o;
+}
+
+static bool is_directory(const char *path)
+{
+    struct stat st;
+    return path && !stat(path, &st) && S_ISDIR(st.st_mode);
+}
+
+static int use_ca_location(const struct web_endpoint *e, struct pem_texts *pem, struct http_tls *out,
+                           char *err, size_t cap)
+{
+    char why[512];
+    STACK_OF(X509) *anchors = NULL;
+    if (is_directory(e->ca_location)) {
+        out->authorities_dir = e->ca_location;
+        return 0;
+    }
+    if (truststore_load(e->ca_location, NULL, e->ca_pem, &anchors, why, sizeof(why)))
+        return sasl_refuse(err, cap, "https.ca.%s: %s", e->ca_location ? "location" : "pem", why);
+    for (int i = 0; i < sk_X509_num(anchors); i++)
+        SL_ASSERT(PEM_write_bio_X509(pem->authorities, sk_X509_value(anchors, i)));
+    sk_X509_pop_free(anchors, X509_free);
     return 0;
 }
 
-static int secure(struct call *c, const struct jaas_option *settings)
+// The stores are read as for a broker connection, in any format, and handed on as PEM.
+static int read_tls(const struct web_endpoint *e, struct pem_texts *pem, struct http_tls *out, char *err,
+                    size_t cap)
 {
-    SSL_CTX *ctx = tls_client_make(settings, c->err, c->cap);
-    if (!ctx)
-        return -EINVAL;
-    c->ssl = tls_client_begin(ctx, settings, c->name);
+    const char *check = jaas_find(e->tls, "ssl.", "endpoint.identification.algorithm"),
+               *dir = getenv(X509_get_default_cert_dir_env());
+    bool own_ca = e->ca_location ? strcmp(e->ca_location, "probe") != 0 : e->ca_pem != NULL;
+    bool system = !own_ca && !is_set(e->tls, "truststore.location") &&
+                  !is_set(e->tls, "truststore.certificates") && !is_set(e->tls, "ca.location");
+    char *java = system ? config_java_option(getenv("KAFKA_OPTS"), "javax.net.ssl.trustStore") : NULL;
+    // Reading the system's authorities takes long, and libcurl does it again: so only where it would not find the same ones.
+    bool needed =
+        has_tls_settings(e->tls) || java || (system && (dir || getenv(X509_get_default_cert_file_env())));
+    SSL_CTX *ctx = needed ? tls_client_make(e->tls, err, cap) : NULL;
+    int rc = needed && !ctx ? -EINVAL : own_ca ? use_ca_location(e, pem, out, err, cap) : 0;
+    if (!rc && ctx) {
+        if (!own_ca)
+            write_authorities(ctx, pem->authorities);
+        if (java)
+            add_java_store(java, pem->authorities);
+        if (system)
+            out->authorities_dir = dir ? dir : X509_get_default_cert_dir();
+        write_identity(ctx, pem->identity);
+        out->no_tls12 = SSL_CTX_get_min_proto_version(ctx) == TLS1_3_VERSION;
+        out->no_tls13 = SSL_CTX_get_max_proto_version(ctx) == TLS1_2_VERSION;
+    }
+    out->any_host_name = check && (!*check || !strcasecmp(check, "none"));
+    out->authorities = text_of(pem->authorities);
+    out->identity = text_of(pem->identity);
     SSL_CTX_free(ctx);
-    if (!c->ssl)
-        return sasl_refuse(c->err, c->cap, "%s is no name of a host", c->name);
-    BIO *above = BIO_new(BIO_f_ssl());
-    SL_ASSERT(above);
-    BIO_set_ssl(above, c->ssl, BIO_CLOSE);
-    c->bio = BIO_push(above, c->bio);
-    return 0;
-}
-
-// After a read or write that moved nothing. 0: try again.
-static int stalled(const struct call *c)
-{
-    if (BIO_should_retry(c->bio))
-        return wait_for(c, BIO_should_write(c->bio) ? POLLOUT : POLLIN)
-                   ? 0
-                   : sasl_refuse(c->err, c->cap, "no answer in %d s", WEB_DEADLINE_MS / 1000);
-    if (!c->ssl)
-        return sasl_refuse(c->err, c->cap, "the connection was closed");
-    tls_client_why(c->ssl, c->err, c->cap);
-    return -EINVAL;
-}
-
-static int send_request(const struct call *c, const struct web_request *q)
-{
-    struct sbuf out = {0};
-    bool usual = !strcmp(c->port, c->secure ? "443" : "80");
-    int rc = 0;
-    sbuf_printf(&out,
-                "%s %s HTTP/1.1\r\nHost: %s%s%s\r\nAccept: application/json, */*\r\nUser-Agent: "
-                "sluice\r\nConnection: close\r\n",
-                q->form ? "POST" : "GET", c->path, c->host, usual ? "" : ":", usual ? "" : c->port);
-    if (q->form)
-        sbuf_printf(&out,
-                    "Authorization: Basic %s\r\nContent-Type: "
-                    "application/x-www-form-urlencoded\r\nContent-Length: %zu\r\n",
-                    q->basic, strlen(q->form));
-    sbuf_printf(&out, "\r\n%s", q->form ? q->form : "");
-    for (size_t at = 0; at < out.len && !rc;) {
-        int n = BIO_write(c->bio, out.data + at, (int)(out.len - at));
-        if (n > 0)
-            at += (size_t)n;
-        else
-            rc = stalled(c);
-    }
-    sbuf_free(&out);
+    free(java);
     return rc;
-}
-
-static int receive_answer(const struct call *c, struct sbuf *body)
-{
-    struct sbuf in = {0};
-    char piece[16 << 10];
-    int rc = 0, status = 0;
-    while (!rc && !status && in.len <= WEB_ANSWER_MAX && !in.failed) {
-        int n = BIO_read(c->bio, piece, sizeof(piece));
-        if (n > 0) {
-            sbuf_append(&in, piece, (size_t)n);
-            continue;
-        }
-        sbuf_reset(body);
-        status = in.len ? web_parse(in.data, in.len, !BIO_should_retry(c->bio), body) : 0;
-        rc = status ? 0 : stalled(c);
-    }
-    sbuf_free(&in);
-    if (rc || status == 200)
-        return rc;
-    if (status > 0)
-        return sasl_refuse(c->err, c->cap, "it answers with HTTP status %d", status);
-    return sasl_refuse(c->err, c->cap, "its answer is not HTTP, is cut short, or has more than 1 MiB");
 }
 
 // ---- requests ----------------------------------------------------------------------------------------------------------
@@ -215,9 +147,16 @@ bool web_is_file(const char *url)
 
 bool web_url_ok(const char *url)
 {
-    return web_is_file(url) ||
-           (span_within((struct span){url, strlen(url)}, '!', '~') &&
-            OSSL_HTTP_parse_url(url, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL) && strstr(url, "://"));
+    return web_is_file(url) || http_url_ok(url);
+}
+
+void web_form_encode(struct sbuf *out, const char *text)
+{
+    for (const unsigned char *p = (const unsigned char *)text; *p; p++)
+        if (isalnum(*p) || strchr("-_.*", *p))
+            sbuf_putc(out, (char)*p);
+        else
+            sbuf_printf(out, "%%%02X", *p);
 }
 
 static int read_file(const char *url, struct sbuf *body, char *err, size_t cap)
@@ -231,24 +170,72 @@ static int read_file(const char *url, struct sbuf *body, char *err, size_t cap)
     return 0;
 }
 
+// The provider's words go to logs and terminals: no control characters, and not too many.
+static void quote(struct sbuf *out, const char *text)
+{
+    sbuf_puts(out, text ? ": " : "");
+    for (size_t i = 0; text && text[i] && i < QUOTE_MAX; i++)
+        sbuf_putc(out, text[i] >= ' ' && text[i] <= '~' ? text[i] : ' ');
+}
+
+static int describe_status(int status, const struct sbuf *body, char *err, size_t cap)
+{
+    struct arena a;
+    struct sbuf words = {0};
+    arena_init(&a, RESPONSE_MAX);
+    const struct json *said = json_parse(sbuf_cstr(body), body->len, &a, err, cap);
+    quote(&words, jwt_text(said, "error"));
+    quote(&words, jwt_text(said, "error_description"));
+    int rc = sasl_refuse(err, cap, "it responds with HTTP status %d%s", status, sbuf_cstr(&words));
+    sbuf_free(&words);
+    arena_free(&a);
+    return rc;
+}
+
+static int send_request(const struct web_request *q, const struct http_tls *tls, struct sbuf *body, char *err,
+                        size_t cap)
+{
+    char why[512];
+    struct sbuf authorization = {0};
+    sbuf_printf(&authorization, "Authorization: Basic %s", q->form ? q->basic : "");
+    const char *const headers[] = {sbuf_cstr(&authorization), "Accept: application/json, */*", NULL};
+    struct http_request request = {.url = q->to->url,
+                                   .headers = q->form ? headers : NULL,
+                                   .body = q->form,
+                                   .body_n = q->form ? strlen(q->form) : 0,
+                                   .response_max = RESPONSE_MAX,
+                                   .connect_ms = q->to->connect_ms > 0 ? q->to->connect_ms : CONNECT_MS,
+                                   .cancel = q->cancel,
+                                   .tls = *tls};
+    request.total_ms = request.connect_ms + (q->to->read_ms > 0 ? q->to->read_ms : READ_MS);
+    int status = http_send(&request, body, why, sizeof(why));
+    sbuf_free(&authorization);
+    if (status > 0)
+        return status == 200 ? 0 : describe_status(status, body, err, cap);
+    if (status == -EKEYREJECTED)
+        return sasl_refuse(err, cap,
+                           "%s; the broker connection's trust store does not apply to the provider: put "
+                           "ssl.truststore.location=\"FILE\" inside sasl.jaas.config%s",
+                           why, q->form ? ", or set https.ca.location for the command line" : "");
+    return sasl_refuse(
+        err, cap, "%s%s", why,
+        status == -ETIMEDOUT ? "; see sasl.login.connect.timeout.ms and sasl.login.read.timeout.ms" : "");
+}
+
 int web_fetch(const struct web_request *q, struct sbuf *body, char *err, size_t cap)
 {
-    struct call c = {.deadline = poller_now_ms() + WEB_DEADLINE_MS, .err = err, .cap = cap};
-    if (web_is_file(q->url))
-        return read_file(q->url, body, err, cap);
-    if (!OSSL_HTTP_parse_url(q->url, &c.secure, NULL, &c.host, &c.port, NULL, &c.path, NULL, NULL))
-        return sasl_refuse(err, cap, "it is no URL");
-    int rc = dial(&c);
-    if (!rc && c.secure)
-        rc = secure(&c, q->tls);
+    if (web_is_file(q->to->url))
+        return read_file(q->to->url, body, err, cap);
+    struct http_tls tls = {0};
+    struct pem_texts pem = {BIO_new(BIO_s_mem()), BIO_new(BIO_s_secmem())};
+    SL_ASSERT(pem.authorities && pem.identity);
+    int rc = read_tls(q->to, &pem, &tls, err, cap);
+    if (rc && !strncasecmp(q->to->url, "http:", strlen("http:"))) // it needs no stores
+        rc = 0;
     if (!rc)
-        rc = send_request(&c, q);
-    if (!rc)
-        rc = receive_answer(&c, body);
-    BIO_free_all(c.bio);
-    OPENSSL_free(c.host);
-    OPENSSL_free(c.port);
-    OPENSSL_free(c.path);
+        rc = send_request(q, &tls, body, err, cap);
+    BIO_free(pem.authorities);
+    BIO_free(pem.identity);
     ERR_clear_error();
     return rc;
 }

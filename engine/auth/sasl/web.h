@@ -1,26 +1,34 @@
-// One request to an identity provider, over HTTP/1.1 with or without TLS, or to a file in its place. It blocks: for a poller's thread.
-// Redirections are not followed, and no proxy is used. (OpenSSL's own client speaks HTTP/1.0, which Envoy refuses.)
+// One request to an identity provider, or a file in its place. It blocks: for a poller's thread.
+//
+// A provider's certificate is checked against the first of these that is set: `ca_location`; the trust store in `tls`; the system's
+// authorities together with -Djavax.net.ssl.trustStore of KAFKA_OPTS.
 #ifndef SLUICE_ENGINE_AUTH_SASL_WEB_H
 #define SLUICE_ENGINE_AUTH_SASL_WEB_H
 
-#include "engine/auth/tls_client.h"
+#include "engine/auth/sasl/jaas.h"
 #include "engine/base/sbuf.h"
 
-enum { WEB_DEADLINE_MS = 5000, WEB_ANSWER_MAX = 1 << 20 };
+// How a provider is reached. Its texts outlive the requests.
+struct web_endpoint {
+    const char *url;               // https://, http:// or file:
+    const struct jaas_option *tls; // settings of tls_client.h, from the login module
+    const char *ca_location; // librdkafka's https.ca.location: a file, a directory or "probe"; may be NULL
+    const char *ca_pem;      // https.ca.pem; may be NULL
+    int64_t connect_ms, read_ms; // 0: the default
+};
 
 struct web_request {
-    const char *url;               // https://, http:// or file:
-    const struct jaas_option *tls; // settings of tls_client.h
-    const char *form;              // is posted; NULL: a GET
-    const char *basic;             // credentials in base64, with a form
+    const struct web_endpoint *to;
+    const char *form;           // is posted; NULL: a GET
+    const char *basic;          // credentials in base64, with a form
+    const _Atomic bool *cancel; // ends the request early
 };
 
 bool web_url_ok(const char *url);
 bool web_is_file(const char *url);
-// Appends the answer's body. 0 for status 200; else -EINVAL, with `err`.
+// Appends the response's body. 0 for status 200; else -EINVAL, with `err`, which quotes the provider's error (RFC 6749, 5.2).
 int web_fetch(const struct web_request *q, struct sbuf *body, char *err, size_t cap);
-// Pure. The status of the answer in these bytes, with its body appended; 0: more bytes are needed; -1: it is none. `ended`: no more
-// will come.
-int web_parse(const char *p, size_t n, bool ended, struct sbuf *body);
+// Appends text as a value of application/x-www-form-urlencoded. Pure.
+void web_form_encode(struct sbuf *out, const char *text);
 
 #endif

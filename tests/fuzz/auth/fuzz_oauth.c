@@ -1,9 +1,9 @@
-// What comes from an identity provider. The input is taken as an HTTP answer, as a key set, and as header and claims of a token that
+// What comes from an identity provider. The input is taken as a key set, and as header and claims of a token that
 // is signed as it should be, so that its claims are read.
 #include "engine/base/base64.h"
 #include "engine/auth/sasl/jwt.h"
-#include "engine/auth/sasl/web.h"
 
+#include <openssl/evp.h>
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -50,20 +50,17 @@ static void sign(struct sbuf *token, const uint8_t *data, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct jwt_rules rules = {.audiences = "a,b", .issuer = "i", .subject = "sub"};
-    struct sbuf body = {0}, token = {0}, user = {0};
+    struct sbuf token = {0}, user = {0};
     int64_t end = 0;
     char err[256];
     if (!key)
         make_key();
-    (void)web_parse((const char *)data, size, size & 1, &body);
-    SL_ASSERT(body.len <= size);
     sign(&token, data, size);
     if (!jwt_check(known, &rules, token.data, token.len, 5000, &user, &end))
         SL_ASSERT(user.len == strlen(user.data) && end > 5000 && end == jwt_expiry_ms(token.data, token.len));
     struct jwks *set = jwks_parse((const char *)data, size, err, sizeof(err));
     (void)jwt_check(set, &rules, token.data, token.len, 5000, &user, &end);
     jwks_unref(set);
-    sbuf_free(&body);
     sbuf_free(&token);
     sbuf_free(&user);
     return 0;

@@ -23,9 +23,9 @@ static const struct sasl_realm *realm(void)
     int fd = memfd_create("keys", 0);
     SL_ASSERT(write(fd, keys, strlen(keys)) > 0);
     snprintf(url, sizeof(url), "file:/proc/self/fd/%d", fd);
-    r.issuer =
-        issuer_start(&(struct issuer_config){.url = url, .refresh_ms = INT32_MAX, .retry_max_ms = INT32_MAX},
-                     err, sizeof(err));
+    r.issuer = issuer_start(
+        &(struct issuer_config){.endpoint.url = url, .refresh_ms = INT32_MAX, .retry_max_ms = INT32_MAX}, err,
+        sizeof(err));
     SL_ASSERT(r.issuer);
     return &r;
 }
