@@ -244,7 +244,10 @@ static bool is_any(const char *host)
     return !strcmp(host, "0.0.0.0") || !strcmp(host, "::");
 }
 
-uint32_t net_addresses(const struct net *n, const char *host, uint16_t port, const char *out[NET_DOORS])
+// The addresses (for io_listen) that host:port of a configuration stands for: localhost for both loopback addresses, any-address
+// for both families in one socket, unless a listener has the same port for the other one. `out` points to static text or host.
+static uint32_t net_addresses(const struct net *n, const char *host, uint16_t port,
+                              const char *out[NET_DOORS])
 {
     size_t count;
     const struct cfg_listener *all = cfg_listeners(n->cfg.cfg, &count);
@@ -274,7 +277,9 @@ static io_sock listen_at(const struct net *n, const char *host, uint16_t port, u
     return s;
 }
 
-int net_listen_all(struct net *n, const char *host, uint16_t port, uint32_t backlog, io_sock socks[NET_DOORS])
+// The number of sockets, those of addresses that this machine has; or -errno.
+static int net_listen_all(struct net *n, const char *host, uint16_t port, uint32_t backlog,
+                          io_sock socks[NET_DOORS])
 {
     const char *at[NET_DOORS];
     uint32_t want = net_addresses(n, host, port, at);
@@ -346,7 +351,9 @@ int net_listen(struct net *n, char *err, size_t cap)
 {
     n->admitted = true;
     int rc = listen_kind(n, false, err, cap);
-    return rc ? rc : http_listen(n, err, cap);
+    if (!rc)
+        http_serve(n);
+    return rc;
 }
 
 // ---- now and then, and the end --------------------------------------------------------------------------------------------------

@@ -34,6 +34,7 @@ static bool net_on_flush(struct service *svc)
     if (any)
         net_maybe_stopped(n);
     net_budget_flush(n);
+    any |= n->http && http_flush(n);
     while ((node = list_pop_front(&n->flush))) {
         struct conn *c = list_entry(node, struct conn, flush_node);
         c->flush_queued = false;

@@ -44,6 +44,10 @@ struct service *net_service(struct net *n);
 int net_listen(struct net *n, char *err, size_t cap);
 // The same for the controller listeners of a node in a cluster, which open first.
 int net_listen_controller(struct net *n, char *err, size_t cap);
+// On its running reactor, before it listens: the first service makes the pages of the endpoint (net/endpoint.h) from now on. `e` outlives
+// the service, and may be NULL.
+struct endpoint;
+void net_attach_endpoint(struct net *n, struct endpoint *e);
 void net_destroy(struct net *n);
 
 #endif

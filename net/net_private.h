@@ -492,7 +492,8 @@ void req_finish(struct req *r);
 void req_release(struct req *r); // frees all that its handler made, on_free first
 void req_destroy(struct req *r); // tear-down: no on_free
 // http.c
-int http_listen(struct net *n, char *err, size_t cap); // 0 without a listener too
+void http_serve(struct net *n); // its listeners are open
+bool http_flush(struct net *n); // with n->http: takes a call of the endpoint, if one waits
 void http_tick(struct net *n);
 void http_stop(struct net *n);
 bool http_stopped(const struct net *n);
@@ -507,12 +508,6 @@ void net_maybe_stopped(struct net *n); // tells the reactor when the stop is com
 void net_tick_start(struct net *n);
 // accept.c
 enum { NET_DOORS = 2 }; // sockets that a listener may need
-// The addresses (for io_listen) that host:port of a configuration stands for: localhost for both loopback addresses, any-address
-// for both families in one socket, unless a listener has the same port for the other one. `out` points to static text or host.
-uint32_t net_addresses(const struct net *n, const char *host, uint16_t port, const char *out[NET_DOORS]);
-// Listens there. The number of sockets, those of addresses that this machine has; or -errno.
-int net_listen_all(struct net *n, const char *host, uint16_t port, uint32_t backlog,
-                   io_sock socks[NET_DOORS]);
 void listeners_tick(struct net *n);
 void listeners_room(struct net *n); // a connection has left: one that waits may come in
 void listeners_stop(struct net *n);

@@ -25,7 +25,7 @@ sluice_room(zookeeper ${CMAKE_CURRENT_SOURCE_DIR}/zookeeper sluice_meta ${ZOOKEE
 sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_zookeeper sluice_console sluice_commit)
 # The commands over a cluster.
 sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_console sluice_zookeeper)
-sluice_room(console ${CMAKE_CURRENT_SOURCE_DIR}/console sluice_client PkgConfig::SSL)
+sluice_room(console ${CMAKE_CURRENT_SOURCE_DIR}/console sluice_client sluice_httpd)
 file(GLOB web CONFIGURE_DEPENDS console/web/*.html console/web/*.css console/web/*.js console/web/*.svg)
 add_custom_command(OUTPUT web_files.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/codegen/embed.py web_files.c ${web}
                    DEPENDS codegen/embed.py ${web} VERBATIM)

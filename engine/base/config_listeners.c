@@ -301,6 +301,13 @@ static int check_inter_broker(const struct config *c, char *err, size_t err_len)
     return 0;
 }
 
+/* The HTTPS ports take their stores as listeners of these names would (net/tls/https.h). */
+static bool is_https_port(const struct config *c, const char *name)
+{
+    return (strcmp(name, "METRICS") == 0 && c->values[CFG_SLUICE_METRICS_SSL_ENABLE].number) ||
+           (strcmp(name, "CONSOLE") == 0 && c->values[CFG_SLUICE_CONSOLE_SSL_ENABLE].number);
+}
+
 /* listener.name.NAME.KEY: a mistyped NAME would leave the listener without what KEY asks for. */
 static int check_listener_keys(const struct config *c, const struct protocol_map *m, char *err,
                                size_t err_len)
@@ -312,8 +319,12 @@ static int check_listener_keys(const struct config *c, const struct protocol_map
             continue;
         size_t lead = strlen("listener.name."), len = (size_t)(base - key) - lead - 1;
         copy_upper(name, key + lead, SL_MIN(len, sizeof(name) - 1));
-        if (map_find(m, name) < 0)
-            return config_fail(err, err_len, "%s: listener.security.protocol.map has no %s", key, name);
+        if (map_find(m, name) < 0 && !is_https_port(c, name))
+            return config_fail(err, err_len, "%s: listener.security.protocol.map has no %s%s", key, name,
+                               strcmp(name, "METRICS") == 0 ? "; for HTTPS set sluice.metrics.ssl.enable=true"
+                               : strcmp(name, "CONSOLE") == 0
+                                   ? "; for HTTPS set sluice.console.ssl.enable=true"
+                                   : "");
     }
     return 0;
 }
@@ -325,7 +336,8 @@ static void note_idle_keys(struct config *c, const struct protocol_map *m)
         const struct cfg_scoped *s = &c->scoped[i];
         const char *key = cfg_rows[s->key].spec.name;
         int protocol = map_find(m, s->listener);
-        if (strncmp(key, "ssl.", 4) == 0 && protocol != CFG_SSL && protocol != CFG_SASL_SSL)
+        if (!is_https_port(c, s->listener) && strncmp(key, "ssl.", 4) == 0 && protocol != CFG_SSL &&
+            protocol != CFG_SASL_SSL)
             config_note(c, false, "%s of listener %s has no effect here: it does not speak SSL", key,
                         s->listener);
         if ((strncmp(key, "sasl.", 5) == 0 || s->key == CFG_SLUICE_USERS) &&

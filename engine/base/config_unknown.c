@@ -166,8 +166,9 @@ static const char *skip_mechanism(const char *key)
 
 static bool is_of_mechanisms(const char *key)
 {
-    return has_prefix(key, "sasl.oauthbearer.") ||
-           config_word_in("sasl.jaas.config|sasl.server.callback.handler.class|connections.max.reauth.ms",
+    return has_prefix(key, "sluice.oauthbearer.") || has_prefix(key, "sasl.oauthbearer.") ||
+           config_word_in("sasl.jaas.config|sasl.server.callback.handler.class|connections.max.reauth.ms|"
+                          "sasl.login.connect.timeout.ms|sasl.login.read.timeout.ms",
                           key, false, NULL);
 }
 

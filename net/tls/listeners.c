@@ -293,6 +293,30 @@ int tls_listeners_load(const struct config *cfg, const struct peer_security *pee
     return rc;
 }
 
+int tls_listeners_load_one(const struct config *cfg, const struct cfg_listener *l, struct tls_listeners **out,
+                           char *err, size_t cap)
+{
+    struct tls_listeners *all = calloc(1, sizeof(*all) + sizeof(all->at[0]));
+    if (!all)
+        sl_panic("out of memory for TLS");
+    pthread_mutex_init(&all->renewing, NULL);
+    all->at[all->n++] =
+        (struct tls_listener){.cfg = cfg, .l = l, .listens = true, .lock = PTHREAD_MUTEX_INITIALIZER};
+    int rc = read_first(all->at, err, cap);
+    if (rc)
+        tls_listeners_free(all);
+    *out = rc ? NULL : all;
+    return rc;
+}
+
+SSL_CTX *tls_listener_context(struct tls_listener *l)
+{
+    pthread_mutex_lock(&l->lock);
+    SSL_CTX *ctx = SSL_CTX_up_ref(l->stores.server) ? l->stores.server : NULL;
+    pthread_mutex_unlock(&l->lock);
+    return ctx;
+}
+
 void tls_listeners_free(struct tls_listeners *all)
 {
     if (!all)

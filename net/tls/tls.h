@@ -28,6 +28,11 @@ enum { TLS_WARN_DAYS = 30 }; // before a certificate expires
 // Before the reactors run. *out is NULL when the node has no TLS. 0, or -EINVAL with err naming the listener and the key at fault.
 int tls_listeners_load(const struct config *cfg, const struct peer_security *peers,
                        struct tls_listeners **out, char *err, size_t cap);
+// The same for one port that is no Kafka listener and does its own handshakes (https.h), so without threads. `l` outlives it.
+int tls_listeners_load_one(const struct config *cfg, const struct cfg_listener *l, struct tls_listeners **out,
+                           char *err, size_t cap);
+// A reference to the context that new connections get. Any thread.
+struct ssl_ctx_st *tls_listener_context(struct tls_listener *l);
 void tls_listeners_free(struct tls_listeners *all); // after the connections
 // NULL: the listener speaks plaintext. Any thread.
 struct tls_listener *tls_listener(struct tls_listeners *all, const char *name);

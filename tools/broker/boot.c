@@ -170,6 +170,7 @@ static void listen_fiber(void *arg)
     struct broker *b = run.b;
     char err[512];
     free(arg);
+    net_attach_endpoint(run.net, b->endpoint);
     int rc = cfg_clustered(b->cfg) && await(b, &b->registered)
                  ? net_listen_controller(run.net, err, sizeof(err))
                  : 0;

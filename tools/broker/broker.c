@@ -30,6 +30,11 @@ void broker_set_census(struct broker *b, struct census *c)
     b->census = c;
 }
 
+void broker_set_endpoint(struct broker *b, struct endpoint *e)
+{
+    b->endpoint = e;
+}
+
 void broker_set_prefault(struct broker *b, struct prefault *f)
 {
     b->prefault = f;

@@ -19,6 +19,8 @@ struct broker *broker_create(const struct config *cfg, uint32_t n, struct io *co
 void broker_set_prefault(struct broker *b, struct prefault *f);
 // Before broker_boot: where it lists its connections (net/census.h), which outlives the broker; NULL: nowhere.
 void broker_set_census(struct broker *b, struct census *c);
+// Before broker_boot: the metrics endpoint (net/endpoint.h), which outlives the broker; NULL: none.
+void broker_set_endpoint(struct broker *b, struct endpoint *e);
 struct reactor_group *broker_group(struct broker *b);
 // Before the boot: who takes the place of the quorum's votes. It runs on the metadata's reactor, and outlives the reactors.
 struct raft_arbiter;

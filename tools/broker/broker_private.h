@@ -35,6 +35,7 @@ struct broker {
     struct reactor_group *group;
     struct metrics *metrics;
     struct prefault *prefault;
+    struct endpoint *endpoint;
     struct census *census;
     struct placement placement;
     struct bdir *dirs; // those of log.dirs first

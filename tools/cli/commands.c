@@ -98,6 +98,8 @@ static const struct cli_option SERVE[] = {
      "otherwise none)",
      CLI_WORD},
     {"hosts", 0, "NAME,...", "Allowed host names, in addition to localhost and IP addresses", CLI_WORD},
+    {"tls-cert", 0, "FILE", "Serve HTTPS with this PEM certificate chain", CLI_FILE},
+    {"tls-key", 0, "FILE", "Its unencrypted PEM private key (default: in the file of --tls-cert)", CLI_FILE},
     {"token-file", 0, "FILE", "File with the sign-in token; created if it is missing", CLI_FILE},
     END};
 static const struct cli_option LINK[] = {

@@ -9,8 +9,10 @@
 
 #include "engine/base/log.h"
 
-#define SESSION_NS (SECOND * 12 * 3600)
-#define OPERATOR   "(token)"
+#define SESSION_NS   (SECOND * 12 * 3600)
+#define RECHECK_NS   (10 * SECOND) // between checks of a password whose session is in use
+#define UNCHECKED_NS (60 * SECOND) // a session is not served for longer without one that succeeded
+#define OPERATOR     "(token)"
 
 enum { SESSIONS_OF_USER = 8, LOGINS_MAX = 8 };
 
@@ -32,22 +34,77 @@ static struct console_session *session_of(const struct exchange *x)
     return NULL;
 }
 
-void access_identify(struct exchange *x)
-{
-    const struct console_session *s = session_of(x);
-    struct console_view *v = s ? s->view : x->k->own;
-    if (!v)
-        return;
-    bool known = s || console_secret_is(x->k->token, bearer(x));
-    x->right = known ? CONSOLE_WRITE : x->k->anonymous;
-    x->view = x->right ? view_hold(v) : NULL;
-    snprintf(x->user, sizeof(x->user), "%s", s ? s->user : known ? OPERATOR : "");
-}
-
 static void session_end(struct console_session *s)
 {
     view_release(s->view);
     *s = (struct console_session){0};
+}
+
+// Authenticates on a new connection. 0 with a view; -EACCES: the cluster rejects the password; other errors are logged.
+static int authenticate(struct console *k, const char *mechanism, const char *user, const char *password,
+                        struct console_view **out)
+{
+    char err[1024];
+    struct link_security *login =
+        link_security_as(k->cfg.security, mechanism, user, password, err, sizeof(err));
+    struct console_view *v = login ? view_open(k, login, err, sizeof(err)) : NULL;
+    int rc = v ? client_learn_nodes(v->client) : -EINVAL;
+    if (rc && rc != -EACCES)
+        SL_LOG_EVERY(1000, SL_WARN, "console", "a password cannot be checked: %s",
+                     v ? client_error(v->client) : err);
+    if (rc)
+        view_release(v);
+    *out = rc ? NULL : v;
+    return rc;
+}
+
+static bool is_due(const struct exchange *x, const struct console_session *s)
+{
+    return s && s->mechanism && !x->k->stopping && reactor_now(x->k->r) - s->checked >= RECHECK_NS;
+}
+
+// A broker keeps serving the connections of a user who was deleted, or whose password has changed. So the session's password is checked
+// again. The session may end, and its place be taken, whenever the fiber waits.
+static void recheck(struct exchange *x)
+{
+    struct console *k = x->k;
+    fiber_lock(&k->logging_in);
+    struct console_session *s = session_of(x);
+    if (is_due(x, s)) {
+        struct console_view *fresh;
+        int rc = authenticate(k, s->mechanism, link_security_get(s->view->login, "sasl.username"),
+                              link_security_get(s->view->login, "sasl.password"), &fresh);
+        view_release(fresh);
+        s = session_of(x);
+        if (s && rc == -EACCES) {
+            sl_log(SL_INFO, "console", "session ended, its password is no longer valid: user=%s", s->user);
+            session_end(s);
+        } else if (s) {
+            s->checked = reactor_now(k->r);
+            s->accepted = rc ? s->accepted : s->checked;
+        }
+    }
+    fiber_unlock(&k->logging_in);
+}
+
+bool access_identify(struct exchange *x)
+{
+    bool leaves = !strcmp(x->head.path, "/api/logout");
+    if (!leaves && is_due(x, session_of(x)))
+        recheck(x);
+    const struct console_session *s = session_of(x);
+    if (!leaves && s && s->mechanism && reactor_now(x->k->r) - s->accepted >= UNCHECKED_NS) {
+        x_refuse(x, 502, "The console cannot reach the cluster to check this session; see its log.");
+        return false;
+    }
+    struct console_view *v = s ? s->view : x->k->own;
+    if (!v)
+        return true;
+    bool known = s || console_secret_is(x->k->token, bearer(x));
+    x->right = known ? CONSOLE_WRITE : x->k->anonymous;
+    x->view = x->right ? view_hold(v) : NULL;
+    snprintf(x->user, sizeof(x->user), "%s", s ? s->user : known ? OPERATOR : "");
+    return true;
 }
 
 void access_expire(struct console *k, uint64_t now)
@@ -72,7 +129,7 @@ static struct console_session *place_for(struct console *k, const char *user)
 }
 
 // Takes the reference to `v`.
-static void session_begin(struct exchange *x, struct console_view *v, const char *user)
+static void session_begin(struct exchange *x, struct console_view *v, const char *user, const char *mechanism)
 {
     struct console_session *s = place_for(x->k, user);
     session_end(s);
@@ -80,6 +137,8 @@ static void session_begin(struct exchange *x, struct console_view *v, const char
     snprintf(s->user, sizeof(s->user), "%s", user);
     s->until = reactor_now(x->k->r) + SESSION_NS;
     s->view = v;
+    s->mechanism = mechanism;
+    s->checked = s->accepted = reactor_now(x->k->r);
     put_text(&x->out, "session", kp_str_of(s->id));
     sl_log(SL_INFO, "console", "signed in: from=%s by=%s", x->peer, user);
 }
@@ -109,7 +168,7 @@ static void login_by_token(struct exchange *x, const char *given)
     struct console *k = x->k;
     if (k->own && (console_secret_is(k->token, given) ||
                    console_link_spend(k->token, given, reactor_wall_ms(k->r), &k->last_link_ms)))
-        session_begin(x, view_hold(k->own), OPERATOR);
+        session_begin(x, view_hold(k->own), OPERATOR, NULL);
     else
         x_refuse(x, 403, "The token is invalid, or the link was already used or is older than ten minutes.");
 }
@@ -117,22 +176,16 @@ static void login_by_token(struct exchange *x, const char *given)
 // The cluster checks the password, and the connection that it let in is the session's. False: it said no.
 static bool try_mechanism(struct exchange *x, const char *mechanism, const char *user, const char *password)
 {
-    char err[1024];
-    struct link_security *login =
-        link_security_as(x->k->cfg.security, mechanism, user, password, err, sizeof(err));
-    struct console_view *v = login ? view_open(x->k, login, err, sizeof(err)) : NULL;
-    int rc = v ? client_learn_nodes(v->client) : -EINVAL;
+    struct console_view *v;
+    int rc = authenticate(x->k, mechanism, user, password, &v);
     if (!rc) {
         struct sbuf name = {0};
         text_show(&name, user, strlen(user), NULL);
-        session_begin(x, view_hold(v), sbuf_cstr(&name));
+        session_begin(x, v, sbuf_cstr(&name), mechanism);
         sbuf_free(&name);
     } else if (rc != -EACCES) {
-        SL_LOG_EVERY(1000, SL_WARN, "console", "a password cannot be checked: %s",
-                     v ? client_error(v->client) : err);
         x_refuse(x, 502, "The console cannot reach the cluster; see its log.");
     }
-    view_release(v);
     return rc != -EACCES;
 }
 

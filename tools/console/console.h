@@ -8,6 +8,7 @@
 #include "engine/client/client.h"
 #include "engine/client/security.h"
 #include "engine/base/metrics.h"
+#include "engine/httpd/server.h"
 
 struct console;
 struct census;
@@ -17,6 +18,7 @@ enum console_right { CONSOLE_NONE, CONSOLE_READ, CONSOLE_WRITE };
 // All that it points to outlives the console.
 struct console_config {
     const char *listen; // host:port; without a host every address
+    struct httpd_tls tls;
     // names that browsers may call it by, with commas, beside localhost and addresses; may be NULL
     const char *hosts;
     // what a visitor may do: none, read, write; auto: read on loopback unless `guarded`

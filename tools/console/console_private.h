@@ -1,4 +1,4 @@
-// The parts of the console. A connection is a fiber (server.c). Its requests find out who asks (access.c) and go to a handler
+// The parts of the console. A connection is a fiber of the HTTP server (server.c). Its requests find out who asks (access.c) and go to a handler
 // (routes.c), which answers from that principal's view of the cluster (view.c, pages.c) or asks the cluster in its name (call.c,
 // records.c).
 #ifndef SLUICE_TOOLS_CONSOLE_CONSOLE_PRIVATE_H
@@ -7,7 +7,6 @@
 #include "engine/base/table.h"
 #include "engine/io/fiber.h"
 #include "tools/console/console.h"
-#include "tools/console/http.h"
 #include "tools/console/series.h"
 #include "tools/console/survey.h"
 #include "tools/console/token.h"
@@ -45,6 +44,8 @@ struct console_session {
     char id[CONSOLE_SECRET]; // "": the place is free
     char user[CONSOLE_USER_MAX];
     uint64_t until;
+    const char *mechanism;      // that its password was checked with; NULL: it has none
+    uint64_t checked, accepted; // when that was last tried, and when it last succeeded
     struct console_view *view;
 };
 
@@ -62,11 +63,9 @@ struct console {
     struct fiber_mutex reading, logging_in;
     uint32_t logins; // that hold or wait for it
     // server.c
-    io_sock door;
-    struct io_op accept;
-    bool accepting, stopping;
-    struct list_node peers; // who has been silent for longest is first
-    uint32_t peers_n, working;
+    struct httpd *server;
+    bool stopping;
+    uint32_t working; // requests that hold a body or a response
     struct timer tick;
     struct fiber_wait running;
 };
@@ -74,7 +73,7 @@ struct console {
 // A request and its answer.
 struct exchange {
     struct console *k;
-    struct web_head head;
+    struct httpd_head head;
     const char *peer;
     enum console_right right;
     char user[CONSOLE_USER_MAX];
@@ -126,7 +125,8 @@ void put_flag(struct sbuf *out, const char *name, bool v);
 
 // access.c
 extern const char *const console_rights[];
-void access_identify(struct exchange *x);
+// Fiber. False: refused.
+bool access_identify(struct exchange *x);
 void access_expire(struct console *k, uint64_t now);
 void serve_session(struct exchange *x);
 void serve_login(struct exchange *x);

@@ -50,12 +50,13 @@ const struct route *route_find(struct exchange *x)
     for (size_t i = 0; i < SL_ARRAY_LEN(ROUTES); i++)
         if (!strcmp(ROUTES[i].path, x->head.path))
             to = &ROUTES[i];
-    access_identify(x);
-    if (!web_host_fits(x->head.host, x->k->cfg.hosts))
+    if (!access_identify(x))
+        return NULL;
+    if (!httpd_host_fits(x->head.host, x->k->cfg.hosts))
         x_refuse(x, 421,
                  "This host name is not allowed. Use the console's IP address, or add the name to %s.",
                  x->k->inside ? "sluice.console.hosts" : "--hosts");
-    else if (!web_origin_fits(&x->head))
+    else if (!httpd_origin_fits(&x->head))
         x_refuse(x, 403, "Cross-origin request rejected. A proxy must forward the Host header unchanged.");
     else if (!to)
         serve_file(x);

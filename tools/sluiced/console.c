@@ -1,18 +1,16 @@
 #include "tools/sluiced/console.h"
 
-#include <pthread.h>
 #include <sched.h>
-#include <semaphore.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "engine/base/log.h"
-#include "engine/io/fiber.h"
-#include "engine/io/make.h"
 #include "net/census.h"
+#include "net/tls/https.h"
 #include "tools/console/console.h"
 #include "tools/console/token.h"
+#include "tools/sluiced/side.h"
 
 enum { NICE = 10 };
 
@@ -22,28 +20,19 @@ static struct {
     struct client_address home;
     struct census census;
     struct console *console;
-    struct io *io;
-    pthread_t thread;
-    sem_t opened, go, rung;
-    bool running, stop, done;
+    struct https *https;
+    struct side *side;
     char brokers[300], err[1024];
 } the;
 
-static void await(sem_t *s)
-{
-    while (sem_wait(s)) // a signal
-        ;
-}
-
 // ---- the console's thread -------------------------------------------------------------------------------------------------
-static void open_fiber(void *r)
+static void open_fiber(void *arg)
 {
-    the.console = console_open(r, &the.config, the.err, sizeof(the.err));
-    the.done = true;
+    the.console = console_open(reactor_current(), &the.config, the.err, sizeof(the.err));
 }
 
 // Without its token, as on a full disk, the console serves those who need none.
-static void start_fiber(void *r)
+static void start_fiber(void *arg)
 {
     char path[4200], token[CONSOLE_SECRET], err[1024];
     snprintf(path, sizeof(path), "%.4096s/" CONSOLE_TOKEN_FILE, cfg_list(the.cfg, CFG_LOG_DIRS)->items[0]);
@@ -52,49 +41,14 @@ static void start_fiber(void *r)
     console_start(the.console, token);
     sl_log(SL_INFO, "console", "open; `sluice console link` signs in: address=%s anonymous=%s token_file=%s",
            the.config.listen, console_anonymous(the.console), path);
-    the.done = true;
-}
-
-static void close_fiber(void *r)
-{
-    console_close(the.console);
-    the.done = true;
-}
-
-static void on_fiber(struct reactor *r, fiber_fn fn)
-{
-    the.done = false;
-    SL_ASSERT(fiber_spawn(r, fn, r, 0));
-    reactor_run_until(r, &the.done);
-}
-
-static bool stopped(void)
-{
-    return __atomic_load_n(&the.stop, __ATOMIC_ACQUIRE);
-}
-
-static void *run(void *arg)
-{
-    struct reactor_group *g = reactor_group_create(1, &the.io, 16, NULL);
-    SL_ASSERT(g);
-    struct reactor *r = reactor_group_get(g, 0);
-    reactor_group_set_stall(g, 60000); // it may block
-    on_fiber(r, open_fiber);
-    sem_post(&the.opened);
-    await(&the.go);
-    if (!stopped())
-        on_fiber(r, start_fiber);
     // A batch thread that wakes does not take the core from a reactor (sched(7)).
     sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0});
     setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICE);
-    while (!stopped())
-        reactor_turn(r, 1000000000);
-    if (the.console)
-        on_fiber(r, close_fiber);
-    await(&the.rung);
-    reactor_group_destroy(g);
-    io_destroy(the.io);
-    return NULL;
+}
+
+static void close_fiber(void *arg)
+{
+    console_close(the.console);
 }
 
 // ---- the main thread ------------------------------------------------------------------------------------------------------
@@ -178,25 +132,13 @@ static bool find_way(const struct config *cfg)
 
 static bool start_thread(void)
 {
-    struct io_made made;
-    bool threads = !strcmp(cfg_str(the.cfg, CFG_SLUICE_IO), "threads");
-    if (io_make(&(struct io_config){.kind = threads ? IO_THREADS : IO_AUTO, .entries = 64, .sockets = 1024},
-                &the.io, 1, &made)) {
-        snprintf(the.err, sizeof(the.err), "%s", made.err);
+    if (cfg_bool(the.cfg, CFG_SLUICE_CONSOLE_SSL_ENABLE) &&
+        !(the.https = https_load(the.cfg, "CONSOLE", the.err, sizeof(the.err))))
         return false;
-    }
-    sem_init(&the.opened, 0, 0);
-    sem_init(&the.go, 0, 0);
-    sem_init(&the.rung, 0, 0);
-    int rc = pthread_create(&the.thread, NULL, run, NULL);
-    if (rc) {
-        snprintf(the.err, sizeof(the.err), "no thread for the console: %s", strerror(rc));
-        io_destroy(the.io);
-        return false;
-    }
-    the.running = true;
-    pthread_setname_np(the.thread, "console");
-    await(&the.opened);
+    the.config.tls = https_source(the.https);
+    the.side = side_start(the.cfg, "console", the.err, sizeof(the.err));
+    if (the.side)
+        side_call(the.side, open_fiber, NULL);
     return the.console;
 }
 
@@ -220,24 +162,22 @@ bool daemon_console_open(const struct config *cfg, const struct metrics *metrics
 
 struct census *daemon_console_census(void)
 {
-    return the.running ? &the.census : NULL;
+    return the.side ? &the.census : NULL;
 }
 
 void daemon_console_start(void)
 {
-    if (the.running)
-        sem_post(&the.go);
+    if (the.console)
+        side_call(the.side, start_fiber, NULL);
 }
 
 void daemon_console_close(void)
 {
-    if (!the.running)
-        return;
-    __atomic_store_n(&the.stop, true, __ATOMIC_RELEASE);
-    sem_post(&the.go);
-    io_doorbell(NULL, the.io);
-    sem_post(&the.rung);
-    pthread_join(the.thread, NULL);
+    if (the.console)
+        side_call(the.side, close_fiber, NULL);
+    if (the.side)
+        side_stop(the.side);
+    https_free(the.https);
     link_security_free(the.config.security);
     for (int i = 0; i < REACTOR_MAX; i++)
         free(the.census.lists[i]);

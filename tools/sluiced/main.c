@@ -11,6 +11,7 @@
 #include "tools/broker/broker.h"
 #include "tools/broker/syncs.h"
 #include "tools/sluiced/console.h"
+#include "tools/sluiced/metrics.h"
 #include "tools/sluiced/sandbox.h"
 #include "tools/sluiced/signals.h"
 #include "tools/sluiced/takeover.h"
@@ -238,6 +239,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
         broker_set_prefault(b, prefault);
         daemon_zookeeper_attach(b);
         broker_set_census(b, daemon_console_census());
+        broker_set_endpoint(b, daemon_metrics_endpoint());
     }
     if (!b || broker_boot(b)) {
         sl_log_plain("sluiced: out of memory");
@@ -264,6 +266,9 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     for (size_t i = 0; i < cfg_list(cfg, CFG_LOG_DIRS)->count; i++)
         syncs_warn(cfg_list(cfg, CFG_LOG_DIRS)->items[i]);
     daemon_console_start();
+    bool no_port = !daemon_metrics_insist();
+    if (no_port)
+        reactor_group_stop(broker_group(b));
     int rc = reactor_group_run(broker_group(b), pin);
     if (rc)
         sl_log_plain("sluiced: the %u reactors cannot run: %s%s", n, strerror(-rc), thread_hint(rc));
@@ -271,7 +276,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
         sl_log_plain("sluiced: no clean stop: %s", strerror(-rc));
     else
         reactor_run_until(first, broker_finished(b));
-    rc = rc || broker_error(b, &text) ? 1 : 0;
+    rc = rc || no_port || broker_error(b, &text) ? 1 : 0;
     daemon_zookeeper_close(!rc);
     signals_hold();
     broker_destroy(b);
@@ -349,12 +354,13 @@ int main(int argc, char **argv)
     struct metrics *metrics = metrics_create(n);
     rc = 1;
     if (takeover(a.cfg) && daemon_zookeeper_open(a.cfg) && !make_ios(a.cfg, ios, n, metrics) &&
-        daemon_console_open(a.cfg, metrics, n)) {
+        daemon_metrics_open(a.cfg) && daemon_console_open(a.cfg, metrics, n)) {
         struct prefault *prefault = start_prefault();
         rc = run(a.cfg, n, pin_wanted(a.cfg, &machine, n), ios, metrics, prefault);
         prefault_destroy(prefault);
     }
     daemon_console_close();
+    daemon_metrics_close();
     if (a.metrics)
         print_metrics(metrics, n);
     for (uint32_t i = 0; i < n; i++)

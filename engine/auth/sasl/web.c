@@ -111,9 +111,11 @@ static int read_tls(const struct web_endpoint *e, struct pem_texts *pem, struct 
 {
     const char *check = jaas_find(e->tls, "ssl.", "endpoint.identification.algorithm"),
                *dir = getenv(X509_get_default_cert_dir_env());
+    const char *ca = jaas_find(e->tls, "ssl.", "ca.location");
     bool own_ca = e->ca_location ? strcmp(e->ca_location, "probe") != 0 : e->ca_pem != NULL;
     bool system = !own_ca && !is_set(e->tls, "truststore.location") &&
-                  !is_set(e->tls, "truststore.certificates") && !is_set(e->tls, "ca.location");
+                  !is_set(e->tls, "truststore.certificates") && !is_set(e->tls, "ca.location") &&
+                  !is_set(e->tls, "ca.pem");
     char *java = system ? config_java_option(getenv("KAFKA_OPTS"), "javax.net.ssl.trustStore") : NULL;
     // Reading the system's authorities takes long, and libcurl does it again: so only where it would not find the same ones.
     bool needed =
@@ -127,6 +129,8 @@ static int read_tls(const struct web_endpoint *e, struct pem_texts *pem, struct 
             add_java_store(java, pem->authorities);
         if (system)
             out->authorities_dir = dir ? dir : X509_get_default_cert_dir();
+        else if (!own_ca && is_directory(ca)) // the context reads it only on demand
+            out->authorities_dir = ca;
         write_identity(ctx, pem->identity);
         out->no_tls12 = SSL_CTX_get_min_proto_version(ctx) == TLS1_3_VERSION;
         out->no_tls13 = SSL_CTX_get_max_proto_version(ctx) == TLS1_2_VERSION;

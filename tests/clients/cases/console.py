@@ -68,6 +68,9 @@ def bad_input(c, token):
     c.ask("produce", token, 413, topic="t", value="v" * 300000)
     c.ask("login", status=413, token="t" * 5000)
     c.ask("session", status=431, fields={"Cookie": "c" * 40000})
+    with socket.create_connection(("127.0.0.1", c.port), 60) as s:
+        s.sendall(b"GET / HTTP/1.1\r\n\r\n")
+        same(b"HTTP/1.1 400", s.makefile("rb").read()[:12], "status without a Host")
     with contextlib.ExitStack() as silent:
         for _ in range(150):
             silent.enter_context(socket.create_connection(("127.0.0.1", c.port))).sendall(b"GET / HT")

@@ -78,7 +78,7 @@ def provider_hangs(ctx, b, p, d):
     done = sluice(ctx, f"{b.host}:{b.ports['TLS']}", {**settings, **stores(d), "sasl.jaas.config": jaas}, "topic", "list")
     same((0, ""), (done.returncode, done.stderr), "the command line's end")
     if ctx.long:
-        logged(b, "no answer in 5 s")
+        logged(b, "no response in time")
     p.answers.set()
 
 

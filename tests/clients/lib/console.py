@@ -4,20 +4,35 @@ import contextlib
 import http.client
 import json
 import subprocess
+import urllib.parse
 
 from .results import same
 from .wait import free_port
 
 
+def connection(address, tls):
+    return http.client.HTTPSConnection(address, timeout=60, context=tls) if tls else http.client.HTTPConnection(address, timeout=60)
+
+
+def fetch(url, tls=None, headers=None):
+    """Status and text of a GET; `tls` is a context."""
+    parts = urllib.parse.urlsplit(url)
+    with contextlib.closing(connection(parts.netloc, tls)) as c:
+        c.request("GET", parts.path, headers=headers or {})
+        r = c.getresponse()
+        return r.status, r.read().decode()
+
+
 class Console:
-    def __init__(self, port=None):
+    def __init__(self, port=None, tls=None):
+        self.tls = tls
         self.port = port or free_port()
         self.address = f"127.0.0.1:{self.port}"
         self.url = f"http://{self.address}/"
 
     def request(self, method, path, body=None, headers=None):
         """Status, headers and body."""
-        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=60)) as c:
+        with contextlib.closing(connection(self.address, self.tls)) as c:
             c.request(method, path, body, headers or {})
             r = c.getresponse()
             return r.status, r.headers, r.read()

@@ -28,10 +28,29 @@ def claims(user, **others):
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
+    def respond(self, status, headers, body):
+        body = body if isinstance(body, bytes) else json.dumps(body).encode()
+        self.send_response(status)
+        for name, value in {"Content-Type": "application/json", "Content-Length": len(body), **headers}.items():
+            self.send_header(name, str(value))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def serve_page(self):
+        """False: the usual response follows."""
+        page = self.server.provider.pages.get(self.path)
+        if callable(page):
+            page(self)
+        elif page:
+            self.respond(*page)
+        return isinstance(page, tuple)
+
     def do_GET(self):
         provider = self.server.provider
         provider.fetches += 1
         provider.answers.wait(60)
+        if self.serve_page():
+            return
         body = json.dumps({"keys": provider.published}).encode()
         self.send_response(200)
         self.send_header("Transfer-Encoding", "chunked")
@@ -42,15 +61,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         provider = self.server.provider
         form = self.rfile.read(int(self.headers["Content-Length"]))
+        if self.serve_page():
+            return
         user, secret = base64.b64decode(self.headers["Authorization"].split()[1]).decode().split(":")
+        provider.grants.append((user, secret))
         good = secret == CLIENT_SECRET and b"grant_type=client_credentials" in form
         token = provider.token(user, exp=int(time.time()) + provider.life_s)
-        body = json.dumps({"access_token": token} if good else {"error": "invalid_client"}).encode()
-        self.send_response(200 if good else 401)
-        self.send_header("Content-Type", "application/json")
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
+        refusal = {"error": "invalid_client", "error_description": "The secret\x1b[2J is wrong"}
+        self.respond(200 if good else 401, {}, {"access_token": token} if good else refusal)
 
     def log_message(self, *_):
         pass
@@ -62,11 +80,13 @@ class Server(http.server.ThreadingHTTPServer):
 
 
 class Provider:
-    """With `pem`, a file of key and certificate, it speaks TLS. It hangs while `answers` is cleared."""
+    """With `pem`, a file of key and certificate, it speaks TLS; with `clients_ca` it asks for client certificates. It hangs while
+    `answers` is cleared. `pages` has, by path, (status, headers, body), or a function of the handler, run before the usual response."""
 
-    def __init__(self, ctx, pem=None):
+    def __init__(self, ctx, pem=None, clients_ca=None):
         self.signer = Driver("issuer", ["node", str(HERE / "node" / "issuer.js")], ctx.tmp / "issuer.log")
         self.published, self.fetches, self.life_s = [], 0, 3600
+        self.pages, self.grants = {}, []
         self.answers = threading.Event()
         self.answers.set()
         self.published.append(self.key("first"))
@@ -75,6 +95,9 @@ class Provider:
         if pem:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(pem)
+            if clients_ca:
+                context.load_verify_locations(clients_ca)
+                context.verify_mode = ssl.CERT_OPTIONAL
             self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
         self.url = f"{'https' if pem else 'http'}://127.0.0.1:{self.server.server_port}"
         threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "engine/base/sbuf.h"
-#include "tools/console/http.h"
+#include "engine/httpd/head.h"
 #include "tools/console/token.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -10,16 +10,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void read_head(const char *before, const uint8_t *data, size_t size, const char *after)
 {
     struct sbuf b = {0};
-    struct web_head h;
+    struct httpd_head h;
     int64_t last = 0;
     sbuf_puts(&b, before);
     sbuf_append(&b, data, size);
     sbuf_puts(&b, after);
-    if (!web_head_parse(b.data, b.len, &h)) {
-        SL_ASSERT(h.length <= WEB_BODY_MAX && *h.path == '/' && !strpbrk(h.host, "\r\n"));
-        if (web_host_fits(h.host, NULL) && !strcasestr(h.host, "localhost"))
+    if (!httpd_head_parse(b.data, b.len, &h) && h.host) {
+        SL_ASSERT(h.length <= HTTPD_BODY_MAX && *h.path == '/' && !strpbrk(h.host, "\r\n"));
+        if (httpd_host_fits(h.host, NULL) && !strcasestr(h.host, "localhost"))
             SL_ASSERT(!h.host[strspn(h.host, "0123456789abcdefABCDEF.:[]")]);
-        if (h.origin && web_origin_fits(&h))
+        if (h.origin && httpd_origin_fits(&h))
             SL_ASSERT(strcasestr(h.origin, h.host));
         SL_ASSERT(!h.authorization || !console_link_spend("secret", h.authorization, 1000, &last));
     }

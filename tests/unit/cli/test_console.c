@@ -9,22 +9,21 @@
 
 #include <cmocka.h>
 
-#include "tools/console/http.h"
+#include "engine/httpd/head.h"
 #include "tools/console/series.h"
 #include "tools/console/token.h"
 
 #define TOKEN "0123456789abcdef0123456789abcdef"
 
-static int parse(const char *first, const char *fields, struct web_head *h)
+static int parse(const char *first, const char *fields, struct httpd_head *h)
 {
     static char text[512];
-    return web_head_parse(text, (size_t)snprintf(text, sizeof(text), "%s\r\n%s\r\n\r\n", first, fields), h);
+    return httpd_head_parse(text, (size_t)snprintf(text, sizeof(text), "%s\r\n%s\r\n\r\n", first, fields), h);
 }
 
 static void test_heads(void **state)
 {
-    static const char *const ambiguous[] = {"Accept: a",
-                                            "Host: a\r\nhost: a",
+    static const char *const ambiguous[] = {"Host: a\r\nhost: a",
                                             "Host : a",
                                             "Host: a\r\n b: c",
                                             "Host: a\nOrigin: b",
@@ -35,11 +34,13 @@ static void test_heads(void **state)
                                             "Host: a\r\nContent-Length: 1\r\nContent-Length: 2"};
     static const char *const firsts[] = {
         "", "GET", "GET /", "GET  / HTTP/1.1", "GET a HTTP/1.1", "GET / HTTP/2.0"};
-    struct web_head h;
+    struct httpd_head h;
     assert_int_equal(parse("POST /a?b HTTP/1.1", "hOsT:\t x:1 \r\ncontent-length:262144", &h), 0);
     assert_string_equal(h.path, "/a");
     assert_string_equal(h.host, "x:1");
-    assert_true(h.length == WEB_BODY_MAX && !h.close && !h.origin);
+    assert_true(h.length == HTTPD_BODY_MAX && !h.close && !h.origin);
+    assert_int_equal(parse("GET / HTTP/1.0", "Accept: a", &h), 0);
+    assert_null(h.host);
     for (size_t i = 0; i < SL_ARRAY_LEN(ambiguous); i++)
         assert_int_equal(parse("POST / HTTP/1.1", ambiguous[i], &h), 400);
     for (size_t i = 0; i < SL_ARRAY_LEN(firsts); i++)
@@ -54,12 +55,12 @@ static void test_hosts(void **state)
     static const char *const foreign[] = {
         "", ":80", "on", "ones", "one, two", "[::1", "[::1]a", "localhost:80@a", "localhost:65536"};
     for (size_t i = 0; i < SL_ARRAY_LEN(ours); i++)
-        assert_true(web_host_fits(ours[i], "one, two"));
+        assert_true(httpd_host_fits(ours[i], "one, two"));
     for (size_t i = 0; i < SL_ARRAY_LEN(foreign); i++)
-        assert_false(web_host_fits(foreign[i], "one, two"));
-    assert_true(web_is_loopback("127.8.0.1") && web_is_loopback("::1"));
-    assert_false(web_is_loopback("") || web_is_loopback("0.0.0.0") || web_is_loopback("::") ||
-                 web_is_loopback("127.example"));
+        assert_false(httpd_host_fits(foreign[i], "one, two"));
+    assert_true(httpd_is_loopback("127.8.0.1") && httpd_is_loopback("::1"));
+    assert_false(httpd_is_loopback("") || httpd_is_loopback("0.0.0.0") || httpd_is_loopback("::") ||
+                 httpd_is_loopback("127.example"));
 }
 
 static void test_links(void **state)

@@ -1,10 +1,63 @@
 // The metrics endpoint: pages, bad requests, slow ones, too many at once, and stage stamps of a produce.
 #include "tests/rig/net.h"
 
+#include "engine/io/fiber.h"
 #include "engine/shard/health.h"
+#include "net/endpoint.h"
 
 enum { HTTP_PORT = 19464 };
 static const char *const http_cfg[] = {"sluice.metrics.listener=127.0.0.1:19464", NULL};
+
+// The server has the second reactor, and the first makes the pages.
+static struct endpoint *endpoint;
+static bool fiber_ended;
+
+static void open_fiber(void *arg)
+{
+    char err[256];
+    SL_ASSERT(!endpoint_open(endpoint, err, sizeof(err)));
+    fiber_ended = true;
+}
+
+static void close_fiber(void *arg)
+{
+    endpoint_close(endpoint);
+    fiber_ended = true;
+}
+
+static bool has_fiber_ended(void *arg)
+{
+    return fiber_ended;
+}
+
+static void run_fiber(struct rig *g, fiber_fn fn)
+{
+    fiber_ended = false;
+    assert_non_null(fiber_spawn(reactor_group_get(g->g, 1), fn, NULL, 0));
+    io_doorbell(NULL, g->ios[1]);
+    assert_true(sim_run(g->w, SEC, has_fiber_ended, NULL));
+}
+
+static void up_unattached(struct rig *g, const struct rig_opts *o)
+{
+    char err[256];
+    rig_up(g, o);
+    assert_int_equal(endpoint_create(g->cfg, &endpoint, err, sizeof(err)), 0);
+    run_fiber(g, open_fiber);
+}
+
+static void up(struct rig *g, const struct rig_opts *o)
+{
+    up_unattached(g, o);
+    net_attach_endpoint(g->nets[0], endpoint);
+}
+
+static void down(struct rig *g)
+{
+    run_fiber(g, close_fiber);
+    rig_down(g);
+    endpoint_destroy(endpoint);
+}
 
 static const char *text_of(struct client *c)
 {
@@ -20,7 +73,7 @@ static const char *ask(struct rig *g, const char *request)
     assert_true(sim_run(g->w, SEC, client_is_up, c));
     assert_true(c->connected);
     client_send(c, request, strlen(request));
-    assert_true(sim_run(g->w, SEC, has_ended, c));
+    assert_true(sim_run(g->w, 3 * SEC, has_ended, c)); // after a malformed request it lingers
     return text_of(c);
 }
 
@@ -33,7 +86,7 @@ static void starts(const char *text, const char *what)
 static void pages(void **state)
 {
     struct rig g;
-    rig_up(&g, &(struct rig_opts){.seed = 1, .cfg = http_cfg});
+    up(&g, &(struct rig_opts){.seed = 1, .cfg = http_cfg});
     metric_add(&g.metrics[0], METRIC_COMMIT_GROUPS, 3);
     metric_add(&g.metrics[1], METRIC_COMMIT_GROUPS, 4);
     const char *t = ask(&g, "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -50,11 +103,67 @@ static void pages(void **state)
     starts(ask(&g, "GET / HTTP/1.1\r\n\r\n"), "HTTP/1.1 404 ");
     starts(ask(&g, "POST /metrics HTTP/1.1\r\n\r\n"), "HTTP/1.1 405 ");
     starts(ask(&g, "\r\n\r\n"), "HTTP/1.1 400 ");
-    char big[4000];
-    memset(big, 'x', sizeof(big) - 1);
-    big[sizeof(big) - 1] = 0;
-    starts(ask(&g, big), "HTTP/1.1 400 ");
-    rig_down(&g);
+    down(&g);
+}
+
+// Proxies add tokens, and browsers cookies.
+static void long_heads(void **state)
+{
+    static const struct {
+        int bytes;
+        const char *status;
+    } cases[] = {{2100, "HTTP/1.1 200 "}, {32000, "HTTP/1.1 200 "}, {33000, "HTTP/1.1 431 "}};
+    static char head[34000];
+    struct rig g;
+    up(&g, &(struct rig_opts){.seed = 8, .cfg = http_cfg});
+    for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++) {
+        snprintf(head, sizeof(head), "GET /healthz HTTP/1.1\r\nCookie: %0*d\r\n\r\n", cases[i].bytes, 0);
+        struct client *c = client_new_at(&g, HTTP_PORT);
+        assert_true(sim_run(g.w, SEC, client_is_up, c));
+        client_send(c, head, strlen(head));
+        assert_true(sim_run(g.w, 3 * SEC, has_ended, c));
+        starts(text_of(c), cases[i].status);
+    }
+    down(&g);
+}
+
+static void before_and_after_the_broker(void **state)
+{
+    struct rig g;
+    up_unattached(&g, &(struct rig_opts){.seed = 9, .cfg = http_cfg});
+    starts(ask(&g, "GET /healthz HTTP/1.1\r\n\r\n"), "HTTP/1.1 200 OK\r\n");
+    starts(ask(&g, "GET /readyz HTTP/1.1\r\n\r\n"),
+           "HTTP/1.1 503 Service Unavailable: the broker is starting");
+    starts(ask(&g, "GET /metrics HTTP/1.1\r\n\r\n"), "HTTP/1.1 503 ");
+    net_attach_endpoint(g.nets[0], endpoint);
+    starts(ask(&g, "GET /readyz HTTP/1.1\r\n\r\n"), "HTTP/1.1 200 OK\r\n");
+    http_stop(g.nets[0]);
+    starts(ask(&g, "GET /healthz HTTP/1.1\r\n\r\n"), "HTTP/1.1 200 OK\r\n");
+    starts(ask(&g, "GET /readyz HTTP/1.1\r\n\r\n"),
+           "HTTP/1.1 503 Service Unavailable: the broker is stopping");
+    down(&g);
+}
+
+// The first call is never taken; the second is taken, and gets its reply too late.
+static void a_stuck_reactor_is_not_healthy(void **state)
+{
+    static const char request[] = "GET /healthz HTTP/1.1\r\n\r\n";
+    struct rig g;
+    up_unattached(&g, &(struct rig_opts){.seed = 10, .cfg = http_cfg});
+    endpoint_attach(endpoint, g.ios[0]);
+    for (int taken = 0; taken < 2; taken++) {
+        struct client *c = client_new_at(&g, HTTP_PORT);
+        assert_true(sim_run(g.w, SEC, client_is_up, c));
+        client_send(c, request, strlen(request));
+        assert_false(sim_run(g.w, 20 * SEC, has_ended, c));
+        struct endpoint_call *call = taken ? endpoint_take(endpoint) : NULL;
+        assert_true(sim_run(g.w, 20 * SEC, has_ended, c));
+        starts(text_of(c), "HTTP/1.1 503 Service Unavailable: the broker's reactor does not respond");
+        assert_null(endpoint_take(endpoint));
+        if (taken)
+            endpoint_reply(endpoint, call);
+    }
+    down(&g);
 }
 
 static void readiness(void **state)
@@ -63,7 +172,7 @@ static void readiness(void **state)
                                  on[] = {{.path = "/a", .data = true},
                                          {.path = "/b", .data = true, .online = true}};
     struct rig g;
-    rig_up(&g, &(struct rig_opts){.seed = 6, .cfg = http_cfg});
+    up(&g, &(struct rig_opts){.seed = 6, .cfg = http_cfg});
     image.dirs = off;
     image.dirs_n = 2;
     const char *t = ask(&g, "GET /readyz HTTP/1.1\r\n\r\n");
@@ -73,7 +182,7 @@ static void readiness(void **state)
     image.dirs = on;
     starts(ask(&g, "GET /readyz HTTP/1.1\r\n\r\n"), "HTTP/1.1 200 OK\r\n");
     image.dirs_n = 0;
-    rig_down(&g);
+    down(&g);
 }
 
 // Also on a listener without a host.
@@ -82,7 +191,7 @@ static void trouble_is_reported(void **state)
     static const char *const cfg[] = {"sluice.metrics.listener=:19464", NULL};
     static struct health h = {.dirs = {{.path = "/a", .state = DIR_FULL}}};
     struct rig g;
-    rig_up(&g, &(struct rig_opts){.seed = 7, .cfg = cfg});
+    up(&g, &(struct rig_opts){.seed = 7, .cfg = cfg});
     g.nets[0]->cfg.health = &h;
     const char *t = ask(&g, "GET /readyz HTTP/1.1\r\n\r\n");
     starts(t, "HTTP/1.1 200 OK\r\n"); // consumers and deletions need a full broker
@@ -97,13 +206,13 @@ static void trouble_is_reported(void **state)
     starts(t, "HTTP/1.1 503 ");
     assert_non_null(strstr(t, "the broker is fenced"));
     starts(ask(&g, "GET /healthz HTTP/1.1\r\n\r\n"), "HTTP/1.1 200 OK\r\n");
-    rig_down(&g);
+    down(&g);
 }
 
 static void who_says_nothing_is_closed(void **state)
 {
     struct rig g;
-    rig_up(&g, &(struct rig_opts){.seed = 2, .cfg = http_cfg});
+    up(&g, &(struct rig_opts){.seed = 2, .cfg = http_cfg});
     struct client *all[9];
     for (int i = 0; i < 9; i++) { // one more than there are places
         all[i] = client_new_at(&g, HTTP_PORT);
@@ -115,18 +224,18 @@ static void who_says_nothing_is_closed(void **state)
     assert_true(all[1]->ended);
     assert_false(all[2]->ended);
     for (int i = 2; i < 9; i++)
-        assert_true(sim_run(g.w, 6 * SEC, has_ended, all[i]));
-    rig_down(&g);
+        assert_true(sim_run(g.w, 7 * SEC, has_ended, all[i]));
+    down(&g);
 }
 
 static void a_stop_does_not_wait(void **state)
 {
     struct rig g;
-    rig_up(&g, &(struct rig_opts){.seed = 3, .cfg = http_cfg});
+    up(&g, &(struct rig_opts){.seed = 3, .cfg = http_cfg});
     struct client *c = client_new_at(&g, HTTP_PORT);
     assert_true(sim_run(g.w, SEC, client_is_up, c));
     client_send(c, "GET /met", 8);
-    rig_down(&g); // less than a second
+    down(&g); // less than a second
 }
 
 // A produce passes received, parsed, answered and sent; the scripted shard stamps nothing. It is among the slowest.
@@ -134,7 +243,7 @@ static void a_produce_is_stamped(void **state)
 {
     struct rig g;
     struct metrics sum;
-    rig_up(&g, &(struct rig_opts){.seed = 5, .cfg = http_cfg});
+    up(&g, &(struct rig_opts){.seed = 5, .cfg = http_cfg});
     g.delay_min = g.delay_max = 3 * MSEC;
     struct client *c = client_up(&g);
     client_produce(c, -1, 0, 1000);
@@ -151,25 +260,20 @@ static void a_produce_is_stamped(void **state)
     assert_non_null(strstr(t, " api=Produce "));
     assert_non_null(strstr(t, " answered_us="));
     assert_null(strstr(t, " durable_us="));
-    rig_down(&g);
+    down(&g);
 }
 
 static void bad_addresses(void **state)
 {
     static const char *const bad[] = {"x", "127.0.0.1:", "127.0.0.1:0", "127.0.0.1:65536", ":", "h:1x"};
     for (size_t i = 0; i < SL_ARRAY_LEN(bad); i++) {
-        struct rig g;
         char pair[64], err[256] = "";
         const char *cfg[] = {pair, NULL};
-        rig_up(&g, &(struct rig_opts){.seed = 4});
         snprintf(pair, sizeof(pair), "sluice.metrics.listener=%s", bad[i]);
         struct config *c = rig_config(cfg);
-        g.nets[0]->cfg.cfg = c;
-        assert_int_equal(http_listen(g.nets[0], err, sizeof(err)), -EINVAL);
+        assert_int_equal(endpoint_create(c, &endpoint, err, sizeof(err)), -EINVAL);
         assert_non_null(strstr(err, pair));
         assert_non_null(strstr(err, "must be host:port"));
-        g.nets[0]->cfg.cfg = g.cfg;
-        rig_down(&g);
         config_free(c);
     }
 }
@@ -178,6 +282,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pages),
+        cmocka_unit_test(long_heads),
+        cmocka_unit_test(before_and_after_the_broker),
+        cmocka_unit_test(a_stuck_reactor_is_not_healthy),
         cmocka_unit_test(readiness),
         cmocka_unit_test(trouble_is_reported),
         cmocka_unit_test(who_says_nothing_is_closed),

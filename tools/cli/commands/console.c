@@ -1,13 +1,14 @@
 // sluice console serve, sluice console link.
+#include <openssl/ssl.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/auth/keystore.h"
 #include "tools/cli/cli.h"
 #include "tools/cli/commands.h"
 #include "tools/console/console.h"
-#include "tools/console/http.h"
 #include "tools/console/token.h"
 
 static volatile sig_atomic_t asked_to_end;
@@ -32,10 +33,12 @@ static void print_link(const char *url, const char *token)
 }
 
 // The link is for a person at a terminal: in a log it would be everybody's.
-static void greet(const struct console *k, const char *listen, const char *token, const char *file)
+static void greet(const struct console *k, const struct console_config *cfg, const char *token,
+                  const char *file)
 {
     char url[300];
-    snprintf(url, sizeof(url), "http:%s%.270s", *listen == ':' ? "//localhost" : "//", listen);
+    snprintf(url, sizeof(url), "%s:%s%.270s", cfg->tls.context ? "https" : "http",
+             *cfg->listen == ':' ? "//localhost" : "//", cfg->listen);
     printf("The console is at %s; rights of visitors: %s.\n", url, console_anonymous(k));
     if (isatty(STDOUT_FILENO)) {
         printf("To sign in, once: ");
@@ -48,11 +51,44 @@ static void greet(const struct console *k, const char *listen, const char *token
     fflush(stdout);
 }
 
-int console_serve_command(struct cli *c)
+static SSL_CTX *load_certificate(const char *cert_file, const char *key_file, char *err, size_t cap)
+{
+    char why[512];
+    struct keystore ks;
+    SSL_CTX *ctx = NULL;
+    char *chain = config_read_text(cert_file, err, cap),
+         *key = chain ? config_read_text(key_file, err, cap) : NULL;
+    if (key &&
+        keystore_load(&(struct keystore_source){.key = key, .certificates = chain}, &ks, why, sizeof(why))) {
+        snprintf(err, cap, "--tls-cert, --tls-key: %s", why);
+    } else if (key) {
+        ctx = SSL_CTX_new(TLS_server_method());
+        SL_ASSERT(ctx && SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION));
+        if (SSL_CTX_use_cert_and_key(ctx, ks.cert, ks.key, ks.chain, 1) != 1) {
+            snprintf(err, cap,
+                     "--tls-cert %s: OpenSSL rejects the certificate; its key or signature may be too weak",
+                     cert_file);
+            SSL_CTX_free(ctx);
+            ctx = NULL;
+        }
+        keystore_free(&ks);
+    }
+    free(chain);
+    free(key);
+    return ctx;
+}
+
+static SSL_CTX *share_context(void *ctx)
+{
+    return SSL_CTX_up_ref(ctx) ? ctx : NULL;
+}
+
+static int serve(struct cli *c, SSL_CTX *ctx)
 {
     char err[1024], token[CONSOLE_SECRET];
     const char *file = cli_option(c, "token-file");
     const struct console_config cfg = {.listen = option_or(c, "listen", "127.0.0.1:8080"),
+                                       .tls = {ctx ? share_context : NULL, ctx},
                                        .hosts = cli_option(c, "hosts"),
                                        .anonymous = option_or(c, "anonymous", "auto"),
                                        .brokers = c->brokers,
@@ -67,11 +103,23 @@ int console_serve_command(struct cli *c)
     signal(SIGTERM, on_signal);
     signal(SIGPIPE, SIG_IGN);
     console_start(k, token);
-    greet(k, cfg.listen, token, file);
+    greet(k, &cfg, token, file);
     while (!asked_to_end)
         fiber_sleep(200000000);
     console_close(k);
     return CLI_OK;
+}
+
+int console_serve_command(struct cli *c)
+{
+    char err[1024];
+    const char *cert = cli_option(c, "tls-cert");
+    if (!cert && cli_option(c, "tls-key"))
+        return cli_error(c, "--tls-key needs --tls-cert");
+    SSL_CTX *ctx = cert ? load_certificate(cert, option_or(c, "tls-key", cert), err, sizeof(err)) : NULL;
+    int rc = cert && !ctx ? cli_error(c, "%s", err) : serve(c, ctx);
+    SSL_CTX_free(ctx);
+    return rc;
 }
 
 // In a container's first log directory, or where brokers have their data by default.

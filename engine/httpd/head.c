@@ -1,4 +1,4 @@
-#include "tools/console/http.h"
+#include "engine/httpd/head.h"
 
 #include <arpa/inet.h>
 #include <stdlib.h>
@@ -35,7 +35,7 @@ static char *next_line(char **at)
     return line;
 }
 
-static int request_line(char *line, struct web_head *out)
+static int request_line(char *line, struct httpd_head *out)
 {
     out->method = strsep(&line, " ");
     char *target = strsep(&line, " ");
@@ -46,7 +46,7 @@ static int request_line(char *line, struct web_head *out)
     return out->close || !strcmp(line, "HTTP/1.1") ? 0 : 400;
 }
 
-static int field(char *line, struct web_head *out, const char **length)
+static int field(char *line, struct httpd_head *out, const char **length)
 {
     const struct {
         const char *name, **to;
@@ -72,25 +72,25 @@ static int field(char *line, struct web_head *out, const char **length)
     return 0;
 }
 
-int web_head_parse(char *text, size_t n, struct web_head *out)
+int httpd_head_parse(char *text, size_t n, struct httpd_head *out)
 {
     const char *length = NULL;
-    *out = (struct web_head){0};
+    *out = (struct httpd_head){0};
     int status = is_lines(text, n) ? request_line(next_line(&text), out) : 400;
     while (!status && *text != '\r')
         status = field(next_line(&text), out, &length);
     if (status)
         return status;
-    if (!out->host || (length && !made_of(length, DIGITS)))
+    if (length && !made_of(length, DIGITS))
         return 400;
     unsigned long bytes = length ? strtoul(length, NULL, 10) : 0;
-    if (bytes > WEB_BODY_MAX)
+    if (bytes > HTTPD_BODY_MAX)
         return 413;
     out->length = (uint32_t)bytes;
     return 0;
 }
 
-bool web_address(const char *text, char host[256], uint16_t *port)
+bool httpd_address(const char *text, char host[256], uint16_t *port)
 {
     bool brackets = *text == '[';
     text += brackets;
@@ -105,12 +105,12 @@ bool web_address(const char *text, char host[256], uint16_t *port)
     return !*rest || (number >= 1 && number <= UINT16_MAX);
 }
 
-bool web_host_fits(const char *host, const char *names)
+bool httpd_host_fits(const char *host, const char *names)
 {
     char name[256];
     uint16_t port;
     struct in6_addr any;
-    if (!web_address(host, name, &port) || !*name)
+    if (!httpd_address(host, name, &port) || !*name)
         return false;
     if (inet_pton(AF_INET, name, &any) == 1 || inet_pton(AF_INET6, name, &any) == 1 ||
         !strcasecmp(name, "localhost"))
@@ -124,7 +124,7 @@ bool web_host_fits(const char *host, const char *names)
     return false;
 }
 
-bool web_origin_fits(const struct web_head *h)
+bool httpd_origin_fits(const struct httpd_head *h)
 {
     if (!h->origin)
         return true;
@@ -133,7 +133,7 @@ bool web_origin_fits(const struct web_head *h)
     return !strncmp(rest, "://", 3) && !strcasecmp(rest + 3, h->host);
 }
 
-bool web_is_loopback(const char *host)
+bool httpd_is_loopback(const char *host)
 {
     struct in_addr a;
     return !strcasecmp(host, "localhost") || !strcmp(host, "::1") ||

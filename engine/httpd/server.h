@@ -1,0 +1,63 @@
+// An HTTP/1.1 server with or without TLS, for the metrics endpoint and the console. docs/ARCHITECTURE.md says why it is not libmicrohttpd.
+//
+// A server belongs to one reactor's thread, which its TLS handshakes keep busy: not one of the broker's. Each connection is a fiber. Memory
+// is bounded by twice `connections` heads, and by what the handler allocates. When all places are taken, the connection that has been silent
+// for longest is closed, so that idle connections cannot lock a health check out.
+#ifndef SLUICE_ENGINE_HTTPD_SERVER_H
+#define SLUICE_ENGINE_HTTPD_SERVER_H
+
+#include "engine/base/sbuf.h"
+#include "engine/httpd/head.h"
+#include "engine/io/reactor.h"
+
+struct httpd;
+struct ssl_ctx_st;
+
+// Valid until the handler returns.
+struct httpd_request {
+    int malformed; // the status that refuses it, and `head` is incomplete; 0: it is well-formed
+    struct httpd_head head;
+    const char *peer; // the address
+};
+
+struct httpd_response {
+    int status;
+    const char *reason;  // of the status line; NULL: the usual one
+    const char *type;    // Content-Type
+    const char *headers; // more lines, each with CR LF; may be NULL
+    const struct sbuf *body;
+    bool close; // the connection ends afterwards
+};
+
+// Where certificates come from: a reference to the context for a new connection. `context` NULL: no TLS.
+struct httpd_tls {
+    struct ssl_ctx_st *(*context)(void *arg);
+    void *arg;
+};
+
+struct httpd_config {
+    const char *host; // "": every address; localhost: both loopback addresses
+    uint16_t port;
+    uint32_t connections;
+    uint64_t head_ns;     // allowed for a TLS handshake with a request's head
+    uint64_t transfer_ns; // allowed for a request's body, and for a response
+    struct httpd_tls tls;
+    // On the connection's fiber, also for a malformed request. The connection ends unless it calls httpd_respond.
+    void (*serve)(void *arg, struct httpd_request *q);
+    void *arg;
+};
+
+// Fiber. Binds the port, and waits a second for one that is in use. 0 or -errno.
+int httpd_open(struct reactor *r, const struct httpd_config *cfg, struct httpd **out);
+// Begins to accept connections.
+void httpd_start(struct httpd *s);
+// Fiber. Closes all connections, waits for their handlers, and frees the server. NULL is allowed.
+void httpd_close(struct httpd *s);
+
+// For a handler. Reads head.length bytes; false: the connection has ended. A body that is left unread ends the connection.
+bool httpd_read_body(struct httpd_request *q, char *body);
+// For a handler, once. Returns when the response is sent, or the connection has ended.
+void httpd_respond(struct httpd_request *q, const struct httpd_response *a);
+const char *httpd_reason(int status);
+
+#endif

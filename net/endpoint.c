@@ -1,0 +1,258 @@
+#include "net/endpoint.h"
+
+#include "engine/httpd/server.h"
+#include "engine/io/fiber.h"
+#include "net/tls/https.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MS       UINT64_C(1000000)
+#define SECOND   (1000 * MS)
+#define STARTING "the broker is starting: it is loading and recovering its logs"
+#define STOPPING "the broker is stopping"
+enum { CONNECTIONS = 8 };
+
+static const struct route {
+    const char *path;
+    enum endpoint_page page;
+    uint64_t wait_ns; // for the broker's reactor
+} ROUTES[] = {{"/metrics", PAGE_METRICS, 30 * SECOND},         {"/metrics/kafka", PAGE_KAFKA, 60 * SECOND},
+              {"/metrics/clients", PAGE_CLIENTS, 60 * SECOND}, {"/slow", PAGE_SLOW, 30 * SECOND},
+              {"/healthz", PAGE_HEALTH, 30 * SECOND},          {"/readyz", PAGE_READY, 30 * SECOND}};
+
+struct endpoint {
+    const char *address;
+    char host[256];
+    uint16_t port;
+    struct https *https;
+    struct httpd *server;
+    bool closing;
+    _Atomic bool any_waiting;
+    pthread_mutex_t lock; // of what follows, and of a call's `taken` and `done`
+    struct io *io;        // of the net service; NULL: there is none, and `absent` says why
+    const char *absent;
+    struct list_node waiting;
+};
+
+// ---- between the threads ------------------------------------------------------------------------------------------------
+static void call_free(struct endpoint_call *c)
+{
+    sbuf_free(&c->body);
+    free(c);
+}
+
+static void reply_alone(const struct endpoint *e, struct endpoint_call *c)
+{
+    c->status = c->page == PAGE_HEALTH ? 200 : 503;
+    c->why = c->page == PAGE_HEALTH ? NULL : e->absent;
+    c->done = true;
+}
+
+void endpoint_attach(struct endpoint *e, struct io *io)
+{
+    pthread_mutex_lock(&e->lock);
+    e->io = io;
+    pthread_mutex_unlock(&e->lock);
+}
+
+void endpoint_detach(struct endpoint *e)
+{
+    struct list_node *node;
+    pthread_mutex_lock(&e->lock);
+    e->io = NULL;
+    e->absent = STOPPING;
+    while ((node = list_pop_front(&e->waiting)))
+        reply_alone(e, list_entry(node, struct endpoint_call, node));
+    pthread_mutex_unlock(&e->lock);
+}
+
+struct endpoint_call *endpoint_take(struct endpoint *e)
+{
+    if (!e->any_waiting)
+        return NULL;
+    pthread_mutex_lock(&e->lock);
+    struct list_node *node = list_pop_front(&e->waiting);
+    struct endpoint_call *c = node ? list_entry(node, struct endpoint_call, node) : NULL;
+    if (c)
+        c->taken = true;
+    e->any_waiting = !list_empty(&e->waiting);
+    pthread_mutex_unlock(&e->lock);
+    return c;
+}
+
+void endpoint_reply(struct endpoint *e, struct endpoint_call *c)
+{
+    pthread_mutex_lock(&e->lock);
+    bool abandoned = c->abandoned;
+    c->done = true;
+    pthread_mutex_unlock(&e->lock);
+    if (abandoned)
+        call_free(c);
+}
+
+static void submit(struct endpoint *e, struct endpoint_call *c)
+{
+    pthread_mutex_lock(&e->lock);
+    if (e->io) {
+        list_push_back(&e->waiting, &c->node);
+        e->any_waiting = true;
+        io_doorbell(NULL, e->io);
+    } else {
+        reply_alone(e, c);
+    }
+    pthread_mutex_unlock(&e->lock);
+}
+
+// False: the time is over, and the call is no longer the caller's. Polling is simpler than a way back, and adds an eighth at most.
+static bool await_reply(struct endpoint *e, struct endpoint_call *c, uint64_t limit_ns)
+{
+    struct reactor *r = reactor_current();
+    for (uint64_t began = reactor_now(r);;) {
+        uint64_t waited = reactor_now(r) - began;
+        pthread_mutex_lock(&e->lock);
+        bool done = c->done, over = !done && (waited >= limit_ns || e->closing), ours = !c->taken;
+        if (over && ours)
+            list_remove(&c->node);
+        c->abandoned = over;
+        pthread_mutex_unlock(&e->lock);
+        if (over && ours)
+            call_free(c);
+        if (done || over)
+            return done;
+        fiber_sleep(SL_MIN(MS / 5 + waited / 8, 50 * MS));
+    }
+}
+
+// ---- requests -----------------------------------------------------------------------------------------------------------
+// Without `body` the status line's text is the body.
+static void respond(struct httpd_request *q, int status, const char *why, const struct sbuf *body)
+{
+    struct sbuf reason = {0}, line = {0};
+    sbuf_printf(&reason, "%s%s%s", httpd_reason(status), why ? ": " : "", why ? why : "");
+    sbuf_printf(&line, "%d %s\n", status, sbuf_cstr(&reason));
+    httpd_respond(q, &(struct httpd_response){.status = status,
+                                              .reason = sbuf_cstr(&reason),
+                                              .type = "text/plain; version=0.0.4; charset=utf-8",
+                                              .body = body ? body : &line,
+                                              .close = true});
+    sbuf_free(&reason);
+    sbuf_free(&line);
+}
+
+static void serve_page(struct endpoint *e, struct httpd_request *q, const struct route *to)
+{
+    struct endpoint_call *c = calloc(1, sizeof(*c));
+    if (!c) {
+        respond(q, 503, NULL, NULL);
+        return;
+    }
+    c->page = to->page;
+    submit(e, c);
+    if (!await_reply(e, c, to->wait_ns)) {
+        respond(q, 503, "the broker's reactor does not respond", NULL);
+        return;
+    }
+    bool own_body = c->body.len || (c->status == 200 && c->page != PAGE_HEALTH);
+    respond(q, c->status, c->why, own_body ? &c->body : NULL);
+    call_free(c);
+}
+
+static void serve(void *arg, struct httpd_request *q)
+{
+    if (q->malformed) {
+        respond(q, q->malformed, NULL, NULL);
+        return;
+    }
+    const struct route *to = NULL;
+    for (size_t i = 0; i < SL_ARRAY_LEN(ROUTES); i++)
+        if (!strcmp(ROUTES[i].path, q->head.path))
+            to = &ROUTES[i];
+    if (strcmp(q->head.method, "GET") != 0 && strcmp(q->head.method, "HEAD") != 0)
+        respond(q, 405, NULL, NULL);
+    else if (!to)
+        respond(q, 404, "there are /metrics, /metrics/kafka, /metrics/clients, /slow, /healthz and /readyz",
+                NULL);
+    else
+        serve_page(arg, q, to);
+}
+
+// ---- life ---------------------------------------------------------------------------------------------------------------
+// host:port; an IPv6 address needs no brackets. Like a Kafka listener, either family's wildcard stands for both.
+static bool read_address(struct endpoint *e)
+{
+    const char *text = e->address, *colon = strrchr(text, ':');
+    char *end = NULL;
+    long port = colon ? strtol(colon + 1, &end, 10) : -1;
+    if (!colon || (size_t)(colon - text) >= sizeof(e->host) || *end || port < 1 || port > UINT16_MAX)
+        return false;
+    size_t len = (size_t)(colon - text), edge = len > 2 && text[0] == '[' && colon[-1] == ']';
+    memcpy(e->host, text + edge, len - 2 * edge);
+    if (!strcmp(e->host, "0.0.0.0") || !strcmp(e->host, "::"))
+        *e->host = 0;
+    e->port = (uint16_t)port;
+    return true;
+}
+
+int endpoint_create(const struct config *cfg, struct endpoint **out, char *err, size_t cap)
+{
+    const char *address = cfg_str(cfg, CFG_SLUICE_METRICS_LISTENER);
+    char why[900];
+    int rc = 0;
+    *out = NULL;
+    if (!address || !*address)
+        return 0;
+    struct endpoint *e = malloc(sizeof(*e));
+    SL_ASSERT(e);
+    *e = (struct endpoint){.address = address, .lock = PTHREAD_MUTEX_INITIALIZER, .absent = STARTING};
+    list_init(&e->waiting);
+    if (!read_address(e)) {
+        snprintf(err, cap, "sluice.metrics.listener=%s: must be host:port or :port, port from 1 to 65535",
+                 address);
+        rc = -EINVAL;
+    } else if (cfg_bool(cfg, CFG_SLUICE_METRICS_SSL_ENABLE) &&
+               !(e->https = https_load(cfg, "METRICS", why, sizeof(why)))) {
+        snprintf(err, cap, "sluice.metrics.ssl.enable=true: %s", why);
+        rc = -EINVAL;
+    }
+    if (rc)
+        endpoint_destroy(e);
+    else
+        *out = e;
+    return rc;
+}
+
+int endpoint_open(struct endpoint *e, char *err, size_t cap)
+{
+    const struct httpd_config cfg = {.host = e->host,
+                                     .port = e->port,
+                                     .connections = CONNECTIONS,
+                                     .head_ns = 5 * SECOND,
+                                     .transfer_ns = 60 * SECOND,
+                                     .tls = https_source(e->https),
+                                     .serve = serve,
+                                     .arg = e};
+    int rc = httpd_open(reactor_current(), &cfg, &e->server);
+    if (rc)
+        snprintf(err, cap, "sluice.metrics.listener=%s: %s", e->address, strerror(-rc));
+    else
+        httpd_start(e->server);
+    return rc;
+}
+
+void endpoint_close(struct endpoint *e)
+{
+    e->closing = true;
+    httpd_close(e->server);
+    e->server = NULL;
+}
+
+void endpoint_destroy(struct endpoint *e)
+{
+    if (e)
+        https_free(e->https);
+    free(e);
+}
