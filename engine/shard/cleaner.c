@@ -176,6 +176,7 @@ static void cleaner_fiber(void *arg)
         upkeep_trash_later(s);
     }
     s->fibers--;
+    s->cleaning = false;
     cleaner_again(s);
 }
 
@@ -196,12 +197,20 @@ static void cleaner_tick(struct timer *t)
     if (s->stopping || s->env.failed)
         return;
     cleaner_settings(s);
-    if (reactor_now(s->r) < s->cleaner_looked + (uint64_t)s->cfg.cleaner_backoff_ms * MS)
+    if (!s->cleaning && reactor_now(s->r) < s->cleaner_looked + (uint64_t)s->cfg.cleaner_backoff_ms * MS) {
         cleaner_wait(s);
-    else if (any_compacted(s) || s->deletes_held)
-        shard_spawn(s, cleaner_fiber, s);
-    else
+        return;
+    }
+    if (!s->cleaning && !any_compacted(s) && !s->deletes_held) {
         cleaner_again(s);
+        return;
+    }
+    if (s->cfg.cleaner_now) // a throttled pass may take hours, and must see a raised rate
+        timer_set(s->r, &s->cleaner, reactor_now(s->r) + SETTINGS_MS * MS);
+    if (!s->cleaning) {
+        s->cleaning = true;
+        shard_spawn(s, cleaner_fiber, s);
+    }
 }
 
 void cleaner_init(struct shard *s)

@@ -157,12 +157,12 @@ struct shard {
     struct timer background, expiry, retention, trash, cleaner;
     struct disk_watch disk;
     struct compactor *compactor;
-    struct choice *cleaner_choice; // while it looks
-    uint32_t deletes_held;         // its share of METRIC_TOMBSTONES_HELD
-    uint64_t cleaner_looked;       // when it last had, ns
-    bool retaining, emptying;      // their fibers
-    uint32_t writing_back;         // workers
-    uint32_t writeback_left;       // logs that this run may still look at
+    struct choice *cleaner_choice;      // while it looks
+    uint32_t deletes_held;              // its share of METRIC_TOMBSTONES_HELD
+    uint64_t cleaner_looked;            // when it last had, ns
+    bool retaining, emptying, cleaning; // their fibers
+    uint32_t writing_back;              // workers
+    uint32_t writeback_left;            // logs that this run may still look at
     bool checkpointing, stopping;
     bool closing_in_bulk;
     uint64_t full_at, fill_ns;  // when a journal file was last full, and how long after the one before
