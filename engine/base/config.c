@@ -8,6 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
+static const int64_t CENTURY_MS = INT64_C(36525) * 24 * 3600 * 1000;
+
 struct config *config_new(void)
 {
     struct config *c = config_calloc(1, sizeof(*c));
@@ -256,6 +258,9 @@ int64_t cfg_int(const struct config *c, enum cfg_key key)
     const struct cfg_value *v = read_value(c, key);
     enum cfg_type t = cfg_rows[key].spec.type;
     SL_ASSERT((t == CFG_INT || t == CFG_SHORT || t == CFG_LONG) && v->text);
+    /* People write Long.MAX_VALUE for "never". In nanoseconds that wraps around, and a timer would fire at once. */
+    if (v->number > CENTURY_MS && !strcmp(strrchr(cfg_rows[key].spec.name, '.'), ".ms"))
+        return CENTURY_MS;
     return v->number;
 }
 

@@ -127,7 +127,7 @@ static int16_t check_numbers(struct meta *m, struct meta_create_topic *t, bool o
                       "Number of partitions was set to an invalid non-positive value.");
     t->out_partitions = t->partitions == -1 ? (int32_t)cfg_int(m->cfg, CFG_NUM_PARTITIONS) : t->partitions;
     t->out_replication = t->replication_factor == -1
-                             ? (int16_t)cfg_int(m->cfg, CFG_DEFAULT_REPLICATION_FACTOR)
+                             ? (int16_t)SL_MIN(cfg_int(m->cfg, CFG_DEFAULT_REPLICATION_FACTOR), INT16_MAX)
                              : t->replication_factor;
     if (!m->node && (own || t->replication_factor == -1))
         t->out_replication = SL_MIN(t->out_replication, (int16_t)1);

@@ -210,7 +210,7 @@ int32_t group_setting(const struct groups_env *env, const char *group, const cha
     const char *text = env->topics->group_config ? env->topics->group_config(env->r, group, key) : NULL;
     char *rest = NULL;
     long long v = text ? strtoll(text, &rest, 10) : 0;
-    bool good = text && rest != text && !*rest && v >= 0 && v <= INT32_MAX;
+    bool good = text && rest != text && !rest[strspn(rest, " \t\r\n")] && v >= 0 && v <= INT32_MAX;
     return (int32_t)(good ? v : cfg_int(groups_config(env), fallback));
 }
 
