@@ -332,6 +332,13 @@ static bool is_of_logins(const char *key)
            strstr(key, "sluice.users");
 }
 
+bool config_needs_restart(const char *key)
+{
+    return (!strncmp(key, "ssl.", 4) && !config_is_store_key(key)) || is_of_logins(key) ||
+           config_word_in("listeners|listener.security.protocol.map", key, false, NULL) ||
+           config_unsupported_dynamic(key, "");
+}
+
 int config_dynamic_check(const struct config *now, const struct cfg_pair *pairs, size_t n, bool cluster,
                          char *err, size_t err_len)
 {

@@ -62,7 +62,7 @@ static void print_cell(FILE *out, const char *text)
     }
 }
 
-static void print_row(FILE *out, const struct cfg_spec *s)
+static void print_row(FILE *out, const struct cfg_spec *s, const char *update)
 {
     char allowed[256];
     if (s->flags == CFG_FLAG_INTERNAL)
@@ -79,15 +79,23 @@ static void print_row(FILE *out, const struct cfg_spec *s)
     bool number = s->type == CFG_INT || s->type == CFG_SHORT || s->type == CFG_LONG || s->type == CFG_DOUBLE;
     if (!number || s->check.kind != CFG_CHECK_ANY)
         print_cell(out, config_allowed(s, allowed, sizeof(allowed)));
-    fprintf(out, " | %s | ", s->meaning == CFG_USED ? "yes" : "no");
+    fprintf(out, " | %s | %s | ", s->meaning == CFG_USED ? "yes" : "no", update);
     print_cell(out, s->doc);
     fputs(" |\n", out);
+}
+
+static const char *update_mode(const struct cfg_row *row)
+{
+    if (row->update == CFG_READ_ONLY || config_needs_restart(row->spec.name))
+        return "restart";
+    return row->update == CFG_PER_BROKER ? "per-broker" : "cluster-wide";
 }
 
 static void print_head(FILE *out, const char *title)
 {
     fprintf(out,
-            "\n## %s\n\n| Key | Type | Default | Allowed | Effect | Meaning |\n|---|---|---|---|---|---|\n",
+            "\n## %s\n\n| Key | Type | Default | Allowed | Effect | Update | Meaning "
+            "|\n|---|---|---|---|---|---|---|\n",
             title);
 }
 
@@ -118,6 +126,11 @@ static const char docs_head[] =
     "checked and shown to clients, and setting one logs a notice at start. A value given with `--set "
     "key=value`\n"
     "wins over the file's; of a key that a file has twice the last value counts.\n\n"
+    "*Update* says how a key changes: by a `restart`, or at runtime with `kafka-configs` or `sluice config "
+    "set`, for one\n"
+    "broker (`per-broker`), for one or all (`cluster-wide`), or `per-topic`. A change at runtime also "
+    "applies to existing\n"
+    "topics and groups.\n\n"
     "Files are Java properties files, in UTF-8, UTF-16 or ISO-8859-1. Numbers have no units and no quotes:\n"
     "`log.retention.ms=604800000`. Quotes around a text are part of it.\n\n"
     "**Unknown keys** have no effect, and the start warns of each by its name, with the nearest known one. "
@@ -149,10 +162,10 @@ void config_print_docs(FILE *out)
     for (size_t i = 0; i < SL_ARRAY_LEN(sections); i++) {
         print_head(out, sections[i].title);
         for (int end = key + sections[i].rows; key < end; key++)
-            print_row(out, &cfg_rows[key].spec);
+            print_row(out, &cfg_rows[key].spec, update_mode(&cfg_rows[key]));
     }
     SL_ASSERT(key == CFG_KEY_COUNT);
     print_head(out, "Topics' own keys");
     for (int i = 0; i < TOPIC_KEY_COUNT; i++)
-        print_row(out, &topic_rows[i].spec);
+        print_row(out, &topic_rows[i].spec, "per-topic");
 }

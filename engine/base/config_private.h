@@ -40,6 +40,9 @@ struct cfg_spec {
 /* Of a key that a broker may be given while it runs; NULL: it is not known. */
 const struct cfg_spec *config_dynamic_spec(const char *key);
 
+/* Whether Kafka lets the key change at runtime while this broker reads it at startup only. */
+bool config_needs_restart(const char *key);
+
 struct cfg_row {
     struct cfg_spec spec;
     enum cfg_importance importance;

@@ -242,6 +242,18 @@ static void test_authorizer(void **state)
     }
 }
 
+/* What Kafka starts with, although it looks wrong. */
+static void test_values_that_kafka_accepts(void **state)
+{
+    config_free(OK("log.retention.ms=1000", "log.retention.hours=0"));
+    config_free(OK("max.connections.per.ip.overrides=a:1 , b: 2"));
+    struct config *c = OK("log.message.downconversion.enable=", "leader.replication.throttled.rate=fast");
+    assert_string_equal(config_notice(c, 1, &warning),
+                        "leader.replication.throttled.rate: invalid value, which is ignored");
+    assert_true(warning);
+    config_free(c);
+}
+
 static void test_notices(void **state)
 {
     static const char *const known[] = {
@@ -366,13 +378,21 @@ static void test_password_is_not_repeated(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_defaults),         cmocka_unit_test(test_table_is_whole),
-        cmocka_unit_test(test_values),           cmocka_unit_test(test_bad_values),
-        cmocka_unit_test(test_quotes_and_units), cmocka_unit_test(test_unknown_keys),
-        cmocka_unit_test(test_unsafe_keys),      cmocka_unit_test(test_authorizer),
-        cmocka_unit_test(test_notices),          cmocka_unit_test(test_sources),
-        cmocka_unit_test(test_identity),         cmocka_unit_test(test_keys_together),
-        cmocka_unit_test(test_broker_views),     cmocka_unit_test(test_password_is_not_repeated),
+        cmocka_unit_test(test_defaults),
+        cmocka_unit_test(test_table_is_whole),
+        cmocka_unit_test(test_values),
+        cmocka_unit_test(test_bad_values),
+        cmocka_unit_test(test_quotes_and_units),
+        cmocka_unit_test(test_unknown_keys),
+        cmocka_unit_test(test_unsafe_keys),
+        cmocka_unit_test(test_authorizer),
+        cmocka_unit_test(test_values_that_kafka_accepts),
+        cmocka_unit_test(test_notices),
+        cmocka_unit_test(test_sources),
+        cmocka_unit_test(test_identity),
+        cmocka_unit_test(test_keys_together),
+        cmocka_unit_test(test_broker_views),
+        cmocka_unit_test(test_password_is_not_repeated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -62,6 +62,34 @@ static void refused(const struct config *c, const char *key, const char *value, 
         assert_string_equal(err, why);
 }
 
+// A broker with TLS and SASL never acknowledges a change of such a key in silence.
+static void test_keys_that_need_a_restart(void **state)
+{
+    struct config *c = config_new();
+    assert_int_equal(config_set(c, "listeners", "SASL_SSL://localhost:1", CFG_FROM_FILE, err, sizeof(err)),
+                     0);
+    assert_int_equal(config_finish(c, err, sizeof(err)), 0);
+    for (int k = 0; k < CFG_KEY_COUNT; k++) {
+        struct cfg_pair p = {cfg_key_name(k), "required"};
+        if (config_needs_restart(p.key) && !config_unsupported_dynamic(p.key, p.value) &&
+            !config_dynamic_check(c, &p, 1, false, err, sizeof(err)))
+            fail_msg("%s", p.key);
+    }
+    config_free(c);
+}
+
+// A release stored any cordoned.log.dirs.
+static void test_stored_cordon_blocks_nothing(void **state)
+{
+    struct config *c = finished();
+    const struct cfg_pair own[] = {{"cordoned.log.dirs", "/elsewhere"}, {"max.connections", "20"}};
+    struct config *o = config_overlay(c, NULL, 0, own, 1);
+    assert_int_equal(config_dynamic_check(c, own, 2, false, err, sizeof(err)), -EINVAL);
+    assert_int_equal(config_dynamic_check(o, own, 2, false, err, sizeof(err)), 0);
+    config_free(o);
+    config_free(c);
+}
+
 static void test_checks(void **state)
 {
     struct config *c = finished();
@@ -162,6 +190,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_overlay),
         cmocka_unit_test(test_checks),
+        cmocka_unit_test(test_keys_that_need_a_restart),
+        cmocka_unit_test(test_stored_cordon_blocks_nothing),
+
         cmocka_unit_test(test_resources),
         cmocka_unit_test(test_doubles),
     };
