@@ -124,7 +124,7 @@ static bool prefix_taken(struct store *s, const struct sl_uuid *life)
     char prefix[10];
     struct prefix_search x = {.prefix = prefix};
     life_prefix(life, prefix);
-    (void)fio_listdir(s->journal_dir, match_prefix, &x);
+    (void)io_listdir(reactor_io(s->r), s->journal_dir, match_prefix, &x);
     return x.found;
 }
 

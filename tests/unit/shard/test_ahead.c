@@ -397,9 +397,9 @@ static void test_given_back(void **state)
 
 static void test_limit(void **state)
 {
-    struct files f = {.max = 40, .n = 15, .spares = 19};
+    struct files f = {.max = 40, .n = 15, .spares = 9};
     assert_true(files_allow_spare(&f));
-    f.spares = 20; // half
+    f.spares = 10; // a quarter
     assert_false(files_allow_spare(&f));
     f.spares = 9;
     f.n = 31; // no room
