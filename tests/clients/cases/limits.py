@@ -9,7 +9,7 @@ import time
 from lib import batch, logins, share, wire
 from lib import coordinators as co
 from lib.results import check, same
-from lib.spec import Caller, Closed
+from lib.spec import Caller
 from lib.wait import wait_until
 
 OFFSETS, TOPIC = "__consumer_offsets", "orders"
@@ -98,6 +98,22 @@ def last_epoch(ctx):
         check((error, new_epoch) == (0, 0) and new_pid != pid, f"after {pid}/{epoch} come {new_pid}/{new_epoch}, error {error}")
         restart(b, caller)
         same((0, new_pid, 0), end(caller, "id", pid, epoch, False), "the abort's retry")
+
+
+def large_transaction(ctx):
+    name = "x" * 6000
+    with serving(ctx, "large-id") as (b, caller):
+        (_, pid, epoch), *_ = co.init_ids(b, [name], 900000)
+        add = {"V3AndBelowTransactionalId": name, "V3AndBelowProducerId": pid, "V3AndBelowProducerEpoch": epoch}
+
+        def error():
+            got = caller.call("AddPartitionsToTxn", 3, {**add, "V3AndBelowTopics": [{"Name": TOPIC, "Partitions": [0]}]})
+            return got["ResultsByTopicV3AndBelow"][0]["ResultsByPartition"][0]["PartitionErrorCode"]
+
+        for most, want in ((5000, UNKNOWN_SERVER_ERROR), (10000, 0)):
+            co.alter(b, {"max.message.bytes": most}, "__transaction_state")
+            wait_until(lambda w=want: error() == w, 60, f"error {want} with max.message.bytes={most}")
+        logins.logged(b, "limit=5000; raise max.message.bytes of the topic __transaction_state")
 
 
 def hanging(ctx):
@@ -226,13 +242,12 @@ def gauges(ctx):
 def neighbours(ctx):
     """One application's old password, and another user at the same address."""
     b = logins.secured(ctx, {"SASL": "SASL_PLAINTEXT"}, {"connection.failed.authentication.delay.ms": 0, "sluice.login.failures.per.ip": 1})
+    same({logins.FAILED}, {logins.Session(b, "SASL").plain("alice", "old")["ErrorCode"] for _ in range(11)}, "errors of the old password")
     with contextlib.ExitStack() as stack:
-        for _ in range(100):
-            s = stack.enter_context(contextlib.closing(logins.Session(b, "SASL")))
-            with contextlib.suppress(Closed):
-                s.handshake("PLAIN")
-                api = s.apis["SaslAuthenticate"]
-                s.send(api, 2, api.request.encode(2, {"AuthBytes": b"\0alice\0old"}))
+        for _ in range(100):  # all at once, as the application's instances retry
+            c = stack.enter_context(wire.Connection(b.host, b.ports["SASL"]))
+            with contextlib.suppress(ConnectionError):
+                c.sock.sendall(c.frame(17, 1, wire.string("PLAIN")) + c.frame(36, 0, b"\0\0\0\12\0alice\0old"))
         same([0] * 40, [logins.Session(b, "SASL").plain("bob")["ErrorCode"] for _ in range(40)], "errors of bob's authentications")
         logins.logged(b, "(sluice.login.failures.per.ip): host=127.0.0.1 listener=SASL user=alice")
     b.stop()
@@ -241,7 +256,7 @@ def neighbours(ctx):
 def run(ctx):
     if ctx.upstream:
         return
-    for test in (full_of_ids, last_epoch, hanging, full_of_groups, large_group, assignors, gauges, neighbours):
+    for test in (full_of_ids, last_epoch, large_transaction, hanging, full_of_groups, large_group, assignors, gauges, neighbours):
         ctx.results.run(f"limits/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx), ctx.logs)
     for codec in (1, 2, 3, 4) if ctx.long else (1,):
         ctx.results.run(f"limits/compressed-{batch.CODECS[codec]}", lambda c=codec: compressed(ctx, c), ctx.logs)
