@@ -1,5 +1,4 @@
 /* Checks of what keys say together. A key named here has no effect by that alone (a lint counts on it). */
-#include "engine/base/config_groups.h"
 #include "engine/base/config_private.h"
 
 #include <ctype.h>
@@ -124,7 +123,6 @@ static int check_selector(const struct config *c, char *err, size_t err_len)
 
 int config_finish_checks(struct config *c, char *err, size_t err_len)
 {
-    config_note_groups(c);
     int rc = check_authorizer(c, err, err_len);
     if (rc == 0)
         rc = check_cluster_id(c, err, err_len);

@@ -2,11 +2,11 @@
 #ifndef SLUICE_BASE_CONFIG_GROUPS_H
 #define SLUICE_BASE_CONFIG_GROUPS_H
 
-#include "engine/base/config.h"
+#include <stddef.h>
 
 // "uniform" or "range" for an item of group.consumer.assignors, which is such a name or that of Kafka's class. NULL: neither.
-const char *cfg_assignor_name(const char *item);
-// Part of config_finish: a warning for each value that is left out.
-void config_note_groups(struct config *c);
+const char *cfg_assignor_name(const char *item, size_t len);
+// config_unsupported for these keys. `value` is not NULL.
+const char *config_groups_unsupported(const char *key, const char *value);
 
 #endif

@@ -1,5 +1,6 @@
 /* Settings that are accepted although the broker cannot do what they ask for, and on which an operator may rely. Startup, a
  * dynamic change and `sluice doctor` all warn with these texts. Keys are named as text: the lint takes an id for an effect. */
+#include "engine/base/config_groups.h"
 #include "engine/base/config_private.h"
 
 #include <stdlib.h>
@@ -51,7 +52,7 @@ const char *config_unsupported(const char *key, const char *value)
     for (size_t i = 0; i < SL_ARRAY_LEN(unsupported); i++)
         if (!strcmp(key, unsupported[i].key))
             return strcasecmp(value, unsupported[i].harmless) != 0 ? unsupported[i].lost : NULL;
-    return NULL;
+    return config_groups_unsupported(key, value);
 }
 
 const char *config_unsupported_dynamic(const char *key, const char *value)

@@ -14,7 +14,7 @@ static void read_assignors(const struct config *cfg, struct cg_settings *out)
 {
     const struct cfg_list *l = cfg_list(cfg, CFG_GROUP_CONSUMER_ASSIGNORS);
     for (size_t i = 0; i < l->count && out->assignors_n < CG_ASSIGNORS; i++) {
-        int a = cg_assignor_find(kp_str_of(cfg_assignor_name(l->items[i])));
+        int a = cg_assignor_find(kp_str_of(cfg_assignor_name(l->items[i], strlen(l->items[i]))));
         bool again = false;
         for (uint32_t k = 0; k < out->assignors_n; k++)
             again |= (int)out->assignors[k] == a;
