@@ -4,6 +4,7 @@ import base64
 import contextlib
 import os
 import re
+import subprocess
 import time
 
 from lib import batch, logins, share, wire
@@ -219,7 +220,10 @@ def assignors(ctx):
         same([0, UNSUPPORTED_ASSIGNOR], errors, "errors of members that ask for range and for uniform")
         same(0, join_modern(caller, "ConsumerGroupHeartbeat", "g", [TOPIC]), "error of a member that asks for none")
         same("range", caller.call("ConsumerGroupDescribe", 0, {"GroupIds": ["g"]})["Groups"][0]["AssignorName"], "its assignor")
-        check(re.search("WARN .*com.example.Sticky is left out", b.log_path.read_text()), "no warning names the unknown class")
+        lost = "group.consumer.assignors: Java assignors do not run"
+        check(re.search(f"WARN .*{lost}", b.log_path.read_text()), "no warning of the unknown class")
+        doctor = subprocess.run([ctx.build / "sluice", "doctor", "-b", b.bootstrap], capture_output=True, text=True, check=False)
+        check(lost in doctor.stdout, f"sluice doctor says: {doctor.stdout}")
 
 
 # ---- the rest ----------------------------------------------------------------------------------------------------------------
@@ -256,7 +260,8 @@ def neighbours(ctx):
 def run(ctx):
     if ctx.upstream:
         return
-    for test in (full_of_ids, last_epoch, large_transaction, hanging, full_of_groups, large_group, assignors, gauges, neighbours):
+    tests = [full_of_ids, large_transaction, hanging, full_of_groups, large_group, assignors, gauges, neighbours]
+    for test in tests + ([last_epoch] if ctx.long else []):
         ctx.results.run(f"limits/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx), ctx.logs)
     for codec in (1, 2, 3, 4) if ctx.long else (1,):
         ctx.results.run(f"limits/compressed-{batch.CODECS[codec]}", lambda c=codec: compressed(ctx, c), ctx.logs)

@@ -7,6 +7,8 @@ import time
 
 from .wait import Deadline, Timeout
 
+IN_FLIGHT = 64  # requests of a connection
+
 
 class Lane:
     """One connection, what it has yet to send, and what came."""
@@ -14,12 +16,17 @@ class Lane:
     def __init__(self, address, frames):
         self.sock = socket.create_connection(address, 60)
         self.sock.setblocking(False)
-        self.unsent = memoryview(b"".join(frames))
-        self.wanted, self.responses, self.rest = len(frames), [], b""
+        self.frames, self.begun, self.unsent = frames, 0, b""
+        self.responses, self.rest = [], b""
 
-    def step(self):
+    def send(self):
+        upto = len(self.responses) + IN_FLIGHT
+        self.unsent += b"".join(self.frames[self.begun : upto])
+        self.begun = upto
         with contextlib.suppress(BlockingIOError):
             self.unsent = self.unsent[self.sock.send(self.unsent) if self.unsent else 0 :]
+
+    def receive(self):
         try:
             data = self.sock.recv(1 << 18)
         except BlockingIOError:
@@ -47,12 +54,14 @@ def pipelined(broker, key, version, bodies, connections=400):
             stack.enter_context(lanes[-1].sock)
         busy, silence = lanes, Deadline(120)
         while busy:
-            if sum(lane.step() for lane in busy):
+            for lane in busy:
+                lane.send()
+            time.sleep(0.03)
+            if sum(lane.receive() for lane in busy):
                 silence = Deadline(120)
             if silence.passed():
                 raise Timeout("no response for 120 s")
-            busy = [lane for lane in busy if len(lane.responses) < lane.wanted]
-            time.sleep(0.03)
+            busy = [lane for lane in busy if len(lane.responses) < len(lane.frames)]
         for i, lane in enumerate(lanes):
             responses[i::n] = lane.responses
     return responses
