@@ -42,14 +42,6 @@ static bool exists(const struct meta *m, const struct meta_user_change *c)
            credentials_user(m->image->pub.credentials, c->name.p, (enum sasl_mechanism)c->mechanism);
 }
 
-// sluice.users counts again once the metadata log has no credential of that name.
-static bool revives_password(const struct meta *m, const struct meta_user_change *c)
-{
-    enum sasl_mechanism other = c->mechanism == SASL_SCRAM_256 ? SASL_SCRAM_512 : SASL_SCRAM_256;
-    return !credentials_user(m->image->pub.credentials, c->name.p, other) &&
-           sasl_configured_user(m->cfg, c->name.p);
-}
-
 static int16_t check(struct meta *m, const struct meta_alter_users *a, struct meta_user_change *c)
 {
     if (!meta_active(m))
@@ -65,11 +57,8 @@ static int16_t check(struct meta *m, const struct meta_alter_users *a, struct me
     if (c->twice)
         return refuse(c, KERR_DUPLICATE_RESOURCE,
                       "A user credential cannot be altered twice in the same request");
-    if (c->remove && revives_password(m, c))
-        return refuse(
-            c, KERR_POLICY_VIOLATION,
-            "The user's first password in sluice.users would work again: remove the user from that setting "
-            "and restart the nodes, or set a new password");
+    if (c->remove && sasl_deletion_revives(m->cfg, m->image->pub.credentials, c->name.p, c->mechanism))
+        return refuse(c, KERR_POLICY_VIOLATION, SASL_REVIVES);
     return KERR_NONE;
 }
 

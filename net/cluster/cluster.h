@@ -19,6 +19,8 @@ bool req_passes_through(const struct req *r);
 
 // ---- forward.c ----------------------------------------------------------------------------------------------------------
 void forward_start(struct req *r);
+// For it, in net/api: the controller cannot know this broker's sluice.users. True: the decoded request has got its response.
+bool users_refused_by_broker(struct req *r, const void *request);
 // A request of the broker's making. `done` runs when the answer is there and, as a rule, this broker's image shows its effect.
 struct forward {
     struct net *net;

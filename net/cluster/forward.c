@@ -197,7 +197,10 @@ static void passed(struct forward *f)
 void forward_start(struct req *r)
 {
     const struct kp_message *k = kp_message_find(KP_KIND_REQUEST, r->key);
-    if (!req_decode(r, req_alloc(r, k->struct_size), k->decode))
+    void *decoded = req_alloc(r, k->struct_size);
+    if (!req_decode(r, decoded, k->decode))
+        return;
+    if (r->key == KEY_ALTER_USER_SCRAM_CREDENTIALS && users_refused_by_broker(r, decoded))
         return;
     struct forward *f = req_alloc(r, sizeof(*f));
     struct kp_bytes *bodies = req_alloc_array(r, 2, sizeof(*bodies));

@@ -54,10 +54,10 @@ static void count(struct tls_listener *l, bool renewed, bool rejected)
     pthread_mutex_unlock(&l->lock);
 }
 
-static void keep_old(struct tls_listener *l, const struct tls_settings *s, const struct tls_stores *next,
-                     const char *err)
+// `now`: before the stores were tried.
+static void keep_old(struct tls_listener *l, int64_t now, const struct tls_settings *s,
+                     const struct tls_stores *next, const char *err)
 {
-    int64_t now = time(NULL);
     l->retry = next->not_before > now ? SL_MIN(next->not_before, now + RETRY_S) : now + RETRY_S;
     if (l->refused == s->fingerprint)
         return;
@@ -128,8 +128,9 @@ static int renew(const struct look *k, struct tls_listener *l)
     struct tls_settings s;
     struct tls_stores next = {0};
     tls_settings_read(&s, l, k->dynamic, k->n);
+    int64_t now = time(NULL);
     bool same = s.fingerprint == l->in_force;
-    bool due = !same && (s.fingerprint != l->refused || k->how != TLS_APPLY || time(NULL) >= l->retry);
+    bool due = !same && (s.fingerprint != l->refused || k->how != TLS_APPLY || now >= l->retry);
     int rc = due ? try_stores(&s, k->how, &next, k->err, k->cap) : 0;
     if (due && !rc)
         rc = follow_nodes(k, &s);
@@ -140,7 +141,7 @@ static int renew(const struct look *k, struct tls_listener *l)
         l->refused = 0;
         count(l, false, false);
     } else if (decided && rc) {
-        keep_old(l, &s, &next, k->err);
+        keep_old(l, now, &s, &next, k->err);
     } else if (decided) {
         install(l, &next, &s);
         count(l, k->how == TLS_APPLY, false);

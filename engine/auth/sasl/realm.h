@@ -42,8 +42,13 @@ int sasl_file_options(const char *path, const char *const sections[2], enum sasl
                       const struct jaas_option **out, char *err, size_t cap);
 // -EINVAL with `err` if the JAAS text of `key` still has a placeholder, which would be a password that anybody can read; else 0.
 int sasl_check_resolved(const char *key, const char *text, char *err, size_t cap);
-// Whether sluice.users, of the node or of one of its listeners, has a password for this name.
-bool sasl_configured_user(const struct config *cfg, const char *name);
+// Whether this is the last SCRAM credential of a name in sluice.users, of the node or of a listener: that password would count again.
+struct credentials;
+bool sasl_deletion_revives(const struct config *cfg, const struct credentials *c, const char *name,
+                           int mechanism);
+#define SASL_REVIVES                                                                                         \
+    "The user's first password in sluice.users would work again: remove the user from that setting "         \
+    "and restart the nodes, or set a new password"
 enum { SASL_JAAS_KEY_MAX = 128 };
 void sasl_jaas_key(const char *listener, enum sasl_mechanism m, char out[SASL_JAAS_KEY_MAX]);
 

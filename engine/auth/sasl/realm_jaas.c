@@ -1,6 +1,7 @@
 // Where the JAAS options of a listener or a client stand: realm.h.
 #include "engine/auth/sasl/realm.h"
 
+#include "engine/auth/sasl/credentials.h"
 #include "engine/base/config_providers.h"
 
 #include <ctype.h>
@@ -104,8 +105,12 @@ static bool has_user(const char *users, const char *name)
     return found;
 }
 
-bool sasl_configured_user(const struct config *cfg, const char *name)
+bool sasl_deletion_revives(const struct config *cfg, const struct credentials *c, const char *name,
+                           int mechanism)
 {
+    enum sasl_mechanism other = mechanism == SASL_SCRAM_256 ? SASL_SCRAM_512 : SASL_SCRAM_256;
+    if (!sasl_is_scram(mechanism) || !credentials_has(c, name) || credentials_user(c, name, other))
+        return false;
     size_t n;
     const struct cfg_listener *l = cfg_listeners(cfg, &n);
     bool found = has_user(cfg_str(cfg, CFG_SLUICE_USERS), name);

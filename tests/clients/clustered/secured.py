@@ -197,6 +197,22 @@ def open_controller_port(ctx):
         node.kill()
 
 
+def first_user_of_a_broker(ctx):
+    """Only the broker has it in sluice.users, and its first password must not come back."""
+    c = cluster(ctx, [(CONTROLLER, "sluice"), (BROKER, "sluice")], {})
+    c.config |= {"sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN"}
+    c.node(2).config["sluice.users"] = 'first="old"'
+    c.start()
+    admin = c.node(2).as_admin()
+    for user in ("first", "other"):
+        admin.add_user(user)
+    check("remove the user from that setting" in command(c, "admin", "user", "delete", "first", "--yes").stderr, "the user is deleted")
+    works(command(c, "admin", "user", "delete", "other", "--yes"))
+    same(["first"], list(admin.users()), "users")
+    check(c.node(2).session().scram("first", SHA512, "old")["ErrorCode"], "the first password works")
+    c.stop()
+
+
 def beside_upstream(ctx, nodes):
     c = cluster(ctx, nodes, {"sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN"})
     c.config |= {"connections.max.reauth.ms": 10_000, "sluice.cluster.enable": "true"}
@@ -215,5 +231,5 @@ def over_upstream(ctx):
     beside_upstream(ctx, [(BOTH, "sluice"), (BROKER, "upstream")])
 
 
-CASES = [scram, open_controller_port]
+CASES = [scram, open_controller_port, first_user_of_a_broker]
 LONG = [certificates_and_oauth, nodes_change_their_password, under_upstream, over_upstream]
