@@ -1,5 +1,5 @@
-// Key stores as openssl and keytool write them (tests/golden/keystores): one key, and its certificate with two issuers, CN=leaf,
-// CN=middle and CN=root, in every form.
+// Keystores in every form, each with a key and its certificate with two issuers: CN=leaf, CN=middle and CN=root. Those that only old
+// or foreign tools write are in tests/golden/keystores, and protect nothing; the others are made here.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,9 +14,28 @@
 #include "engine/base/rand.h"
 #include "engine/auth/keystore_formats.h"
 #include "jks_seal.h"
+#include "made_keys.h"
 #include "tests/unit/base/sample.h"
 
+#include <openssl/pkcs12.h>
+
 #define AT(name) SLUICE_GOLDEN_DIR "/keystores/" name
+
+static char pem[MADE_PATH], locked[MADE_PATH], p12[MADE_PATH];
+
+static int make_stores(void **state)
+{
+    struct keystore ks = made_keystore();
+    PKCS12 *packed = PKCS12_create("store-password", "leaf", ks.key, ks.cert, ks.chain, 0, 0, 0, 0, 0);
+    BIO *out = made_file(p12);
+    assert_int_equal(i2d_PKCS12_bio(out, packed), 1);
+    made_pem(&ks, NULL, pem);
+    made_pem(&ks, "key-password", locked);
+    BIO_free(out);
+    PKCS12_free(packed);
+    keystore_free(&ks);
+    return 0;
+}
 
 static void name_is(X509 *x, const char *want)
 {
@@ -27,19 +46,19 @@ static void name_is(X509 *x, const char *want)
 
 static void opens(const struct keystore_source *s)
 {
-    struct keystore ks, plain;
+    struct keystore ks;
     char err[400] = "";
-    struct keystore_source known = {.location = AT("store.pem")};
     if (keystore_load(s, &ks, err, sizeof(err)))
         fail_msg("%s", err);
-    assert_int_equal(keystore_load(&known, &plain, err, sizeof(err)), 0);
-    assert_int_equal(EVP_PKEY_eq(ks.key, plain.key), 1);
+    EVP_PKEY_CTX *pair = EVP_PKEY_CTX_new(ks.key, NULL);
+    assert_int_equal(EVP_PKEY_pairwise_check(pair), 1);
+    assert_int_equal(X509_check_private_key(ks.cert, ks.key), 1);
+    EVP_PKEY_CTX_free(pair);
     name_is(ks.cert, "/CN=leaf");
     assert_int_equal(sk_X509_num(ks.chain), 2);
     name_is(sk_X509_value(ks.chain, 0), "/CN=middle");
     name_is(sk_X509_value(ks.chain, 1), "/CN=root");
     keystore_free(&ks);
-    keystore_free(&plain);
 }
 
 static void refused(const struct keystore_source *s, const char *why)
@@ -54,9 +73,9 @@ static void refused(const struct keystore_source *s, const char *why)
 
 static void test_files(void **state)
 {
-    opens(&(struct keystore_source){.location = AT("store.pem")});
-    opens(&(struct keystore_source){.location = AT("locked.pem"), .key_password = "key-password"});
-    opens(&(struct keystore_source){.location = AT("store.p12"), .password = "store-password"});
+    opens(&(struct keystore_source){.location = pem});
+    opens(&(struct keystore_source){.location = locked, .key_password = "key-password"});
+    opens(&(struct keystore_source){.location = p12, .password = "store-password"});
     opens(&(struct keystore_source){.location = AT("old.p12"), .password = "store-password"});
     opens(&(struct keystore_source){
         .location = AT("store.jks"), .password = "st\xc3\xb6re-password", .key_password = "key-password"});
@@ -66,12 +85,12 @@ static void test_refusals(void **state)
 {
     refused(&(struct keystore_source){0}, "needs a key store");
     refused(&(struct keystore_source){.location = AT("none")}, "No such file");
-    refused(&(struct keystore_source){.location = AT("store.p12")}, "ssl.keystore.password");
-    refused(&(struct keystore_source){.location = AT("store.p12"), .password = "x-password"}, "does not fit");
+    refused(&(struct keystore_source){.location = p12}, "ssl.keystore.password");
+    refused(&(struct keystore_source){.location = p12, .password = "x-password"}, "does not fit");
     refused(&(struct keystore_source){.location = AT("store.jks"), .password = "x-password"}, "does not fit");
     refused(&(struct keystore_source){.location = AT("store.jks"), .password = "st\xc3\xb6re-password"},
             "ssl.key.password");
-    refused(&(struct keystore_source){.location = AT("locked.pem")}, "ssl.key.password");
+    refused(&(struct keystore_source){.location = locked}, "ssl.key.password");
     refused(&(struct keystore_source){.location = "/proc/self/status", .password = "a-password"},
             "no JKS, PKCS12 or PEM");
     refused(&(struct keystore_source){.key = "x", .certificates = "y"}, "no private key in PEM");
@@ -95,7 +114,7 @@ static uint8_t *slurp(const char *path, size_t *n)
 static void test_joined_lines(void **state)
 {
     size_t n, k = 0;
-    char *text = (char *)slurp(AT("store.pem"), &n);
+    char *text = (char *)slurp(pem, &n);
     opens(&(struct keystore_source){.key = text, .certificates = text});
     for (size_t i = 0; i < n; i++)
         if (text[i] != '\n')
@@ -138,5 +157,5 @@ int main(void)
         cmocka_unit_test(test_joined_lines),
         cmocka_unit_test(test_damaged),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, make_stores, NULL);
 }

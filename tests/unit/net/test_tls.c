@@ -15,6 +15,7 @@
 #include "engine/base/rand.h"
 #include "net/tls/tls_private.h"
 #include "net/wire.h"
+#include "tests/unit/auth/made_keys.h"
 #include "tests/unit/base/sample.h"
 
 #include <errno.h>
@@ -117,12 +118,16 @@ static int32_t arrive(struct play *p, uint8_t *out, uint32_t cap)
 static struct tls_listeners *listeners_new(struct config **cfg)
 {
     static const char *const pairs[] = {"listeners=SSL://127.0.0.1:9093", "log.dirs=/tmp/none",
-                                        "listener.name.ssl.ssl.keystore.location=" SLUICE_GOLDEN_DIR
-                                        "/keystores/store.pem",
                                         "security.inter.broker.protocol=SSL"};
+    struct keystore ks = made_keystore();
     struct tls_listeners *all;
-    char err[600];
+    char err[600], path[MADE_PATH];
     *cfg = config_new();
+    made_pem(&ks, NULL, path);
+    keystore_free(&ks);
+    assert_int_equal(
+        config_set(*cfg, "listener.name.ssl.ssl.keystore.location", path, CFG_FROM_FILE, err, sizeof(err)),
+        0);
     for (size_t i = 0; i < SL_ARRAY_LEN(pairs); i++)
         assert_int_equal(config_set_pair(*cfg, pairs[i], CFG_FROM_COMMAND_LINE, err, sizeof(err)), 0);
     if (config_finish(*cfg, err, sizeof(err)) || tls_listeners_load(*cfg, NULL, &all, err, sizeof(err)))
