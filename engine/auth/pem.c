@@ -6,6 +6,7 @@
 
 #include <ctype.h>
 #include <openssl/pem.h>
+#include <openssl/pkcs12.h>
 #include <string.h>
 
 #define BEGIN  "-----BEGIN "
@@ -87,6 +88,27 @@ static int give_password(char *buf, int size, int rwflag, void *arg)
     return (int)n;
 }
 
+// Not by PEM_read_bio_PrivateKey, which leaks its password prompt under the library context for old ciphers.
+static EVP_PKEY *read_key(BIO *text, struct keystore_content *c)
+{
+    const char *password = c->key_password ? c->key_password : c->password;
+    uint8_t *der = NULL;
+    char *label = NULL;
+    long n = 0;
+    if (PEM_bytes_read_bio(&der, &n, &label, PEM_STRING_EVP_PKEY, text, give_password, c) != 1)
+        return NULL;
+    const uint8_t *at = der;
+    bool pkcs8 = strcmp(label, PEM_STRING_PKCS8) == 0;
+    X509_SIG *box = pkcs8 && password ? d2i_X509_SIG(NULL, &at, n) : NULL;
+    PKCS8_PRIV_KEY_INFO *info = box ? PKCS8_decrypt(box, password, (int)strlen(password)) : NULL;
+    EVP_PKEY *key = info ? EVP_PKCS82PKEY(info) : pkcs8 ? NULL : d2i_AutoPrivateKey(NULL, &at, n);
+    PKCS8_PRIV_KEY_INFO_free(info);
+    X509_SIG_free(box);
+    OPENSSL_clear_free(der, (size_t)n);
+    OPENSSL_free(label);
+    return key;
+}
+
 static void read_block(const char *p, const char *end, struct keystore_content *c)
 {
     struct block b;
@@ -98,7 +120,7 @@ static void read_block(const char *p, const char *end, struct keystore_content *
             keystore_add_cert(c, x);
         c->damaged += !x;
     } else if (text && !c->trust && find(b.label, label_end, "PRIVATE KEY")) {
-        EVP_PKEY *key = PEM_read_bio_PrivateKey(text, NULL, give_password, c);
+        EVP_PKEY *key = read_key(text, c);
         if (key || find(p, b.body + b.body_n, "ENCRYPTED"))
             keystore_add_key(c, key);
     }
