@@ -3,6 +3,9 @@
 // the others from it.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/must.h"
+#include "engine/base/sort.h"
+
 #include "proto/gen/clear_elr_record.h"
 #include "proto/gen/config_record.h"
 
@@ -38,13 +41,29 @@ __attribute__((format(printf, 3, 4))) static int16_t refuse(struct meta_alter_re
 }
 
 // ---- the request by itself ----------------------------------------------------------------------------------
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static bool keys_repeat(const struct meta_alter_entry *entries, uint32_t n)
+{
+    const char **keys = must_calloc(n, sizeof(*keys));
+    bool repeat = false;
+    for (uint32_t i = 0; i < n; i++)
+        keys[i] = entries[i].key;
+    sl_sort(keys, n, sizeof(*keys), by_text);
+    for (uint32_t i = 1; i < n && !repeat; i++)
+        repeat = !strcmp(keys[i - 1], keys[i]);
+    free(keys);
+    return repeat;
+}
+
 static int16_t check_entries(struct meta_alter_resource *r)
 {
     char nulls[256] = "";
-    for (uint32_t i = 0; i < r->entries_n; i++)
-        for (uint32_t k = i + 1; k < r->entries_n; k++)
-            if (!strcmp(r->entries[i].key, r->entries[k].key))
-                return refuse(r, KERR_INVALID_REQUEST, "Error due to duplicate config keys");
+    if (keys_repeat(r->entries, r->entries_n))
+        return refuse(r, KERR_INVALID_REQUEST, "Error due to duplicate config keys");
     for (uint32_t i = 0; i < r->entries_n; i++)
         if (!r->entries[i].value && r->entries[i].op != META_DELETE) {
             size_t n = strlen(nulls);
@@ -369,15 +388,25 @@ static void alter_one(struct meta *m, const struct meta_alter *a, struct meta_al
     add_records(&c, rs);
 }
 
+static int by_resource(const void *a, const void *b)
+{
+    const struct meta_alter_resource *x = *(struct meta_alter_resource *const *)a,
+                                     *y = *(struct meta_alter_resource *const *)b;
+    return x->type != y->type ? x->type - y->type : strcmp(x->name, y->name);
+}
+
 static void mark_repeated(struct meta_alter *a)
 {
+    struct meta_alter_resource **sorted = must_calloc(a->n, sizeof(struct meta_alter_resource *));
     for (uint32_t i = 0; i < a->n; i++)
-        for (uint32_t k = i + 1; k < a->n; k++)
-            if (a->resources[i].type == a->resources[k].type &&
-                !strcmp(a->resources[i].name, a->resources[k].name)) {
-                refuse(&a->resources[i], KERR_INVALID_REQUEST, "Each resource must appear at most once.");
-                refuse(&a->resources[k], KERR_INVALID_REQUEST, "Each resource must appear at most once.");
-            }
+        sorted[i] = &a->resources[i];
+    sl_sort(sorted, a->n, sizeof(struct meta_alter_resource *), by_resource);
+    for (uint32_t i = 1; i < a->n; i++)
+        if (!by_resource(&sorted[i - 1], &sorted[i])) {
+            refuse(sorted[i - 1], KERR_INVALID_REQUEST, "Each resource must appear at most once.");
+            refuse(sorted[i], KERR_INVALID_REQUEST, "Each resource must appear at most once.");
+        }
+    free(sorted);
 }
 
 void op_alter_configs(struct meta *m, struct meta_alter *a)

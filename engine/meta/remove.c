@@ -30,7 +30,7 @@ static void find(struct meta *m, struct meta_delete_topic *t)
 // One topic by name and by id, which the handler cannot tell if it is newer than its image.
 static void mark_twice(struct meta_delete_topic *a, struct meta_delete_topic *b)
 {
-    if (sl_uuid_is_zero(&a->out_id) || !sl_uuid_eq(&a->out_id, &b->out_id))
+    if (!sl_uuid_eq(&a->out_id, &b->out_id))
         return;
     const char *text = "The provided topic name maps to an ID that was already supplied.";
     refuse(a, KERR_INVALID_REQUEST, text);
@@ -50,7 +50,7 @@ static void check(struct meta *m, struct meta_delete *d)
             find(m, t);
     }
     for (uint32_t i = 0; i < d->n; i++)
-        for (uint32_t k = i + 1; k < d->n; k++)
+        for (uint32_t k = i + 1; k < d->n && !sl_uuid_is_zero(&d->topics[i].out_id); k++)
             mark_twice(&d->topics[i], &d->topics[k]);
 }
 

@@ -91,7 +91,8 @@ static int16_t check_assignments(struct meta *m, struct meta_create_topic *t)
         int32_t id = t->assignment_ids ? t->assignment_ids[i] : (int32_t)i;
         bool in_range = id >= 0 && (uint32_t)id < n;
         bool twice = in_range && seen[id];
-        for (uint32_t k = 0; k < i && !in_range && !twice; k++)
+        // An id out of range is refused anyway; only the message depends on this search, so it is short.
+        for (uint32_t k = 0; k < SL_MIN(i, 100u) && !in_range && !twice; k++)
             twice = t->assignment_ids[k] == id;
         if (in_range)
             seen[id] = true;

@@ -115,10 +115,11 @@ static void plan(struct req *r, struct state *st)
 static void entity_fill(struct req *r, const in_entry *in, out_entry *o)
 {
     o->entity = req_alloc_array(r, (size_t)SL_MAX(in->entity_n, 0), sizeof(*o->entity));
+    struct api_set types;
+    api_set_init(r, &types, (uint32_t)SL_MAX(in->entity_n, 0));
     for (int32_t i = 0; i < in->entity_n; i++) {
-        int32_t k = 0;
-        while (k < o->entity_n && !kp_str_eq(o->entity[k].entity_type, in->entity[i].entity_type))
-            k++;
+        struct kp_str type = in->entity[i].entity_type;
+        int32_t k = (int32_t)api_set_put(&types, type.p, (size_t)SL_MAX(type.n, 0), (uint32_t)o->entity_n);
         o->entity[k] = (struct kp_alter_client_quotas_response_entity_data){in->entity[i].entity_type,
                                                                             in->entity[i].entity_name};
         o->entity_n = SL_MAX(o->entity_n, k + 1);

@@ -70,14 +70,15 @@ static void logger_entry(struct req *r, struct alter_item *it, const struct meta
                      e->value));
 }
 
-static bool entries_sound(struct alter_item *it)
+static bool entries_sound(struct req *r, struct alter_item *it)
 {
+    struct api_set seen;
+    api_set_init(r, &seen, it->entries_n);
     for (uint32_t i = 0; i < it->entries_n; i++)
-        for (uint32_t k = i + 1; k < it->entries_n; k++)
-            if (!strcmp(it->entries[i].key, it->entries[k].key)) {
-                refuse(it, KERR_INVALID_REQUEST, KP_STR_LIT("Error due to duplicate config keys"));
-                return false;
-            }
+        if (api_set_put(&seen, it->entries[i].key, strlen(it->entries[i].key), i) != i) {
+            refuse(it, KERR_INVALID_REQUEST, KP_STR_LIT("Error due to duplicate config keys"));
+            return false;
+        }
     return true;
 }
 
@@ -86,7 +87,7 @@ static void alter_logger(struct req *r, struct alter_item *it, bool validate_onl
     const char *name = api_cstr(r, it->name);
     char *end;
     enum sl_log_level level = SL_INFO;
-    if (!entries_sound(it))
+    if (!entries_sound(r, it))
         return;
     for (uint32_t i = 0; i < it->entries_n; i++)
         if (!it->entries[i].value && it->entries[i].op != META_DELETE) {

@@ -2,6 +2,7 @@
 #include "engine/coord/groups/group.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/format/textfiles.h"
 #include "proto/gen/offset_commit_key.h"
 #include "proto/gen/offset_commit_request.h"
 #include "proto/gen/offset_commit_response.h"
@@ -217,9 +218,10 @@ static void fetch_asked(struct coord_req *q, const struct group *g, const fetch_
         o->topic_id = t->topic_id;
         o->partitions_n = SL_MAX(t->partition_indexes_n, 0);
         o->partitions = req_zalloc(q, (size_t)o->partitions_n * sizeof(*o->partitions));
+        bool possible = g && t->name.n <= TEXT_TOPIC_MAX; // a longer name is not hashed for each partition
         for (int32_t k = 0; k < o->partitions_n; k++) {
             int32_t part = t->partition_indexes[k];
-            fetched(q, &o->partitions[k], part, g ? offsets_find(&g->offsets, t->name, part) : NULL);
+            fetched(q, &o->partitions[k], part, possible ? offsets_find(&g->offsets, t->name, part) : NULL);
         }
     }
 }
