@@ -19,14 +19,15 @@
 #define HOLD_MAX_NS (2000 * MS)
 #define WANTED_NS   (1500 * MS) // longer than a tick, so that every net service sees it
 
-enum { SESSIONS_PART = 8 };
+enum { SESSIONS_PART = 8, OVERSIZED_PART = 4 };
 
 static const char EXHAUSTED[] = "response memory exhausted";
 
-void net_budget_init(struct net_budget *b, uint64_t bytes)
+void net_budget_init(struct net_budget *b, uint64_t responses, uint64_t memory)
 {
-    *b = (struct net_budget){.requests.limit = bytes - bytes / SESSIONS_PART,
-                             .sessions.limit = bytes / SESSIONS_PART};
+    *b = (struct net_budget){.requests.limit = responses - responses / SESSIONS_PART,
+                             .sessions.limit = responses / SESSIONS_PART,
+                             .oversized_max = memory / OVERSIZED_PART};
 }
 
 static void report(const struct req *r, uint64_t bytes, const char *reason)

@@ -15,7 +15,8 @@
 // Who finds no memory waits on net->mem_waiters, first come, first served: nobody behind the first is tried
 // before it. So that parts of frames which use up all memory cannot wait for each other, and frames larger
 // than the limits still come in, the first in line gets the grant, if nobody has it: it may exceed the limits
-// until its frame is answered (or it stalls: net.c).
+// until its frame is answered (or it stalls: net.c). Every service has a grant, so the large frames of all of them together have a
+// limit of their own, which only a frame that is alone may exceed.
 #include "net/login/login.h"
 #include "net/net_private.h"
 
@@ -64,6 +65,25 @@ static uint8_t *pool_alloc(struct net *n, size_t size, enum frame_class k)
     return p;
 }
 
+// Only a whole frame counts, so nobody holds some of this while it waits for more.
+static bool oversized_take(struct net *n, struct frame_mem *m, uint32_t want)
+{
+    struct net_budget *b = n->cfg.budget;
+    if (!b || want <= 2 * BUF_POOL_SLAB)
+        return true;
+    uint64_t others = __atomic_fetch_add(&b->oversized, m->cap, __ATOMIC_RELAXED);
+    m->oversized = !others || others + m->cap <= b->oversized_max;
+    if (!m->oversized)
+        __atomic_fetch_sub(&b->oversized, m->cap, __ATOMIC_RELAXED);
+    return m->oversized;
+}
+
+static void oversized_give(struct net *n, const struct frame_mem *m)
+{
+    if (m->oversized)
+        __atomic_fetch_sub(&n->cfg.budget->oversized, m->cap, __ATOMIC_RELAXED);
+}
+
 // While others wait for such memory, whoever comes now waits behind them. `need`: the frame's length, 0 if it is not known.
 static bool frame_alloc(struct conn *c, uint32_t want, uint32_t need, struct frame_mem *m)
 {
@@ -80,7 +100,9 @@ static bool frame_alloc(struct conn *c, uint32_t want, uint32_t need, struct fra
         return m->p;
     m->cap = (uint32_t)SL_MAX(size, BUF_POOL_SLAB + FRAME_MIN);
     m->kind = FRAME_IS_LARGE;
-    m->p = map(n, m->cap);
+    m->p = oversized_take(n, m, want) ? map(n, m->cap) : NULL;
+    if (!m->p)
+        oversized_give(n, m);
     return m->p;
 }
 
@@ -105,6 +127,7 @@ void frame_free(struct net *n, const struct frame_mem *m)
     if (m->kind == FRAME_IS_LARGE) {
         munmap(m->p, m->cap);
         n->large_bytes -= m->cap;
+        oversized_give(n, m);
     } else {
         buf_pool_free(n->frames, m->p, m->cap);
         n->big_bytes -= m->kind == FRAME_IS_BIG ? m->cap : 0;
@@ -321,6 +344,8 @@ static bool frame_take(struct conn *c, uint32_t size)
         if (move) {
             need = rest < 4 ? 0 : frame_need_at(c, c->in + at + size);
             want = need > rest ? frame_want(c, need, rest) : rest;
+            if (c->mem.oversized) // room for all of the next one would have to wait for this one
+                want = SL_MAX(SL_MIN(want, (uint32_t)BUF_POOL_SLAB), rest);
         }
         if (!frame_alloc(c, want, need, &other)) {
             frame_wait(c, other.kind);
@@ -351,7 +376,8 @@ bool frame_take_all(struct conn *c)
             conn_end(c,
                      tls ? "it speaks TLS on a PLAINTEXT listener: it needs one that speaks SSL, or "
                            "security.protocol=PLAINTEXT or SASL_PLAINTEXT"
-                         : "a frame length out of range (socket.request.max.bytes)",
+                         : "a frame length out of range (socket.request.max.bytes, by default at most a "
+                           "quarter of the memory limit)",
                      false);
             return false;
         }

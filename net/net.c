@@ -222,6 +222,8 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
     n->r = r;
     n->cfg = *cfg;
     n->frame_max = (uint32_t)cfg_int(cfg->cfg, CFG_SOCKET_REQUEST_MAX_BYTES);
+    if (cfg->budget && cfg_value_from(cfg->cfg, CFG_SOCKET_REQUEST_MAX_BYTES) == CFG_FROM_DEFAULT)
+        n->frame_max = (uint32_t)SL_MIN((uint64_t)n->frame_max, cfg->budget->oversized_max);
     n->zc_min = (uint64_t)cfg_int(cfg->cfg, CFG_SLUICE_ZERO_COPY_MIN_BYTES);
     n->large_limit = cfg->frame_pool_bytes;
     n->frame_share = cfg->frame_pool_bytes / 2;

@@ -13,13 +13,15 @@
 
 struct net;
 
-// The memory that clients can make the broker use beyond their frames (budget.c).
+// The memory that clients can make the broker use beyond its pools (budget.c).
 struct net_budget {
     struct budget requests; // what is decoded and built for requests, and responses that are not sent yet
     struct budget sessions; // fetch sessions
+    // Frames beyond their service's limits (frame.c): bytes now, and at most. Also the default's cap on one frame.
+    uint64_t oversized, oversized_max;
 };
-// Divides `bytes` between the two.
-void net_budget_init(struct net_budget *b, uint64_t bytes);
+// Divides `responses` bytes between requests and sessions. `memory`: the broker's limit, in bytes.
+void net_budget_init(struct net_budget *b, uint64_t responses, uint64_t memory);
 
 struct net_config {
     const struct config *cfg; // outlives the service

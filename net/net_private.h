@@ -81,6 +81,7 @@ struct frame_mem {
     uint8_t *p;
     uint32_t cap;
     enum frame_class kind;
+    bool oversized; // it counts in net_budget.oversized
 };
 
 enum req_budget_state {

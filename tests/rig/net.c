@@ -217,7 +217,7 @@ void rig_up(struct rig *g, const struct rig_opts *o)
     g->failures = login_failures_create((uint32_t)cfg_int(g->cfg, CFG_SLUICE_LOGIN_FAILURES_PER_IP));
     if (!g->limits || sasl_realms_load(g->cfg, &g->realms, err, sizeof(err)))
         fail_msg("%s", err);
-    net_budget_init(&g->budget, o->budget ? o->budget : 256u << 20);
+    net_budget_init(&g->budget, o->budget ? o->budget : 256u << 20, o->memory ? o->memory : 8ull << 30);
     struct net_config nc = {.cfg = g->cfg,
                             .budget = &g->budget,
                             .placement = &g->pl,
@@ -266,7 +266,7 @@ void rig_down(struct rig *g)
         assert_int_equal(st.in_use, 0);
     }
     assert_int_equal(g->pins, 0);
-    assert_int_equal(g->budget.requests.used, 0);
+    assert_int_equal(g->budget.requests.used + g->budget.oversized, 0);
     assert_int_equal(g->budget.requests.holders, 0);
     rig_free(g);
 }

@@ -158,6 +158,31 @@ static void a_stop_does_not_wait_for_memory(void **state)
     rig_down(&g);
 }
 
+static bool frames_within_limit(void *arg)
+{
+    const struct rig *g = arg;
+    assert_true(g->nets[0]->large_bytes + g->nets[1]->large_bytes <= g->budget.oversized_max + (8 << 20));
+    return g->appends == 8;
+}
+
+// Each service may let one frame in beyond its own limits, but not all at once.
+static void large_frames_follow_the_memory_limit(void **state)
+{
+    enum { MEMORY = 48 << 20 };
+    struct rig g;
+    rig_up(&g, &(struct rig_opts){.seed = 6, .pool = 2 << 20, .memory = MEMORY});
+    for (int i = 0; i < 4; i++)
+        client_up(&g);
+    for (int i = 0; i < 8; i++)
+        client_produce(g.clients[i % 4], -1, 0, MEMORY / 4 - 1000);
+    assert_true(sim_run(g.w, 20 * SEC, frames_within_limit, &g));
+    uint8_t length[4];
+    be32_store(length, MEMORY / 4 + 1);
+    client_send(g.clients[0], length, sizeof(length));
+    assert_true(client_wait_end(g.clients[0], SEC));
+    rig_down(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +190,7 @@ int main(void)
         cmocka_unit_test(a_crowd_that_reads_is_served_in_turn),
         cmocka_unit_test(unread_responses_go_when_others_need_the_memory),
         cmocka_unit_test(no_produce_overtakes_one_that_waits),
+        cmocka_unit_test(large_frames_follow_the_memory_limit),
         cmocka_unit_test(a_stop_does_not_wait_for_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
