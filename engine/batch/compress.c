@@ -220,6 +220,16 @@ static bool at_end(const struct decompressor *d)
     return d->codec != BATCH_CODEC_SNAPPY || d->block_given == d->block_len;
 }
 
+/* A window or block takes memory as it is filled, so a small stream may declare a large one. */
+static bool too_much_memory(const struct decompressor *d)
+{
+    const struct decompress_ctx *ctx = d->ctx;
+    if (!ctx->memory_max || d->produced <= ctx->memory_max)
+        return false;
+    return d->codec == BATCH_CODEC_ZSTD ? ZSTD_sizeof_DCtx(ctx->zstd) > ctx->memory_max
+                                        : d->block_have > ctx->memory_max;
+}
+
 ssize_t decompressor_next(struct decompressor *d, uint8_t *dst, size_t cap)
 {
     SL_ASSERT(cap > 0 && d->ctx->busy);
@@ -233,7 +243,7 @@ ssize_t decompressor_next(struct decompressor *d, uint8_t *dst, size_t cap)
         n = codec_next(d, dst, cap);
     }
     d->produced += n > 0 ? (uint64_t)n : 0;
-    if (n > 0 && d->produced > d->limit)
+    if (n > 0 && (d->produced > d->limit || too_much_memory(d)))
         n = -EFBIG;
     if (n <= 0)
         d->done = true;

@@ -33,6 +33,8 @@ struct decompress_ctx {
     uint8_t *scratch; /* uncompressed snappy block */
     size_t scratch_cap;
     uint8_t *window; /* COMPRESS_WINDOW bytes for whoever reads through slices, see decompress_ctx_window */
+    uint64_t
+        memory_max; /* set by the owner: bytes of a zstd window or snappy block that a stream may fill; 0: any */
     bool busy;
     bool trim_lz4, trim_zstd; /* grew beyond what is kept: free after use */
 };
@@ -78,8 +80,8 @@ int decompressor_init(struct decompressor *d, struct decompress_ctx *ctx, unsign
                       size_t n, uint64_t limit);
 
 /* Writes up to cap > 0 bytes to dst. Returns how many; 0 at the end of the stream, which is then whole;
- * -EBADMSG when the stream is corrupt, cut short or followed by other bytes; -EFBIG when it passes the limit;
- * -ENOMEM. After an error every further call returns an error. */
+ * -EBADMSG when the stream is corrupt, cut short or followed by other bytes; -EFBIG when it passes the limit or
+ * the context's memory_max; -ENOMEM. After an error every further call returns an error. */
 ssize_t decompressor_next(struct decompressor *d, uint8_t *dst, size_t cap);
 
 /* Ends the use of the context; the stream may be unfinished. */

@@ -482,6 +482,7 @@ static void slice_begin(struct shard *s, struct part *p)
     }
     s->slice.out.error = validate_header(&s->slice.rules, ap->records, (size_t)ap->bytes, &s->slice.out);
     s->slice.walking = !s->slice.out.error;
+    s->slice.ctx.memory_max = s->cfg.compactor.batch_bytes;
     if (s->slice.walking)
         s->slice.out.error = validator_begin(&s->slice.v, &s->slice.rules, &s->slice.ctx,
                                              ap->records + BATCH_RECORDS, &s->slice.out);

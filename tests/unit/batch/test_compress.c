@@ -242,6 +242,35 @@ static void test_limit(void **state)
     decompress_ctx_destroy(&d);
 }
 
+/* Only what must lie in memory at once counts: a long stream with a small window or small blocks passes. */
+static void test_memory_max(void **state)
+{
+    struct compress_ctx c = {0};
+    struct decompress_ctx d = {.memory_max = 3u << 20};
+    size_t n = 6u << 20, raw = 2 * n;
+    uint8_t *zeros = calloc(1, n), *packed = malloc(2 * n), *out = malloc(n + 4096);
+    for (unsigned codec = 1; codec < BATCH_CODEC_COUNT; codec++) {
+        ssize_t m = compress_all(&c, codec, codec == BATCH_CODEC_ZSTD ? 1 : COMPRESS_LEVEL_DEFAULT, zeros, n,
+                                 packed, 2 * n);
+        assert_int_equal(read_all(&d, codec, packed, (size_t)m, 4096, 0, out, n + 4096), n);
+    }
+    assert_int_equal(snappy_compress((const char *)zeros, n, (char *)packed, &raw), SNAPPY_OK);
+    assert_int_equal(read_all(&d, BATCH_CODEC_SNAPPY, packed, raw, 4096, 0, out, n + 4096), -EFBIG);
+    /* RFC 8878: a frame with a window of 128 MiB, then blocks that each repeat a byte 128 Ki times. */
+    for (size_t blocks = 8; blocks <= 40; blocks += 32) {
+        memcpy(packed, (uint8_t[]){0x28, 0xb5, 0x2f, 0xfd, 0, 17 << 3}, 6);
+        for (size_t i = 0; i < blocks; i++)
+            le32_store(packed + 6 + 4 * i, (128u << 10) << 3 | 1 << 1 | (i == blocks - 1));
+        assert_int_equal(read_all(&d, BATCH_CODEC_ZSTD, packed, 6 + 4 * blocks, 4096, 0, out, n + 4096),
+                         blocks == 8 ? 1 << 20 : -EFBIG);
+    }
+    free(zeros);
+    free(packed);
+    free(out);
+    compress_ctx_destroy(&c);
+    decompress_ctx_destroy(&d);
+}
+
 /* Cuts at every length, and every byte flipped: an error or other bytes, never a read outside (ASan), never
  * a hang. */
 static void test_damage(void **state)
@@ -427,6 +456,7 @@ int main(void)
         cmocka_unit_test(test_snappy_far_copy),
         cmocka_unit_test(test_snappy_lies),
         cmocka_unit_test(test_limit),
+        cmocka_unit_test(test_memory_max),
         cmocka_unit_test(test_damage),
         cmocka_unit_test(test_lz4_frames),
         cmocka_unit_test(test_concatenated),
