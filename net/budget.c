@@ -7,17 +7,18 @@
 // A step of a handler that finds no room is abandoned (req_attempt). Then:
 // - A request that needs more than one holder may have closes its connection.
 // - Any other goes back to its connection's backlog, holds nothing but its frame, and starts again when there is room,
-//   the smallest first. If it cannot start again, or has waited for WAIT_MAX_NS, it closes its connection.
+//   the smallest first. If it cannot start again, or has waited too long, it closes its connection.
 // - While requests wait, every net service closes the connections that have held more than the average for HOLD_MAX_NS,
 //   in responses that their clients do not read or in fetches that wait. The average is the whole broker's, so that the
 //   largest go first without any message between reactors.
 #include "net/net_private.h"
 
-#define MS          1000000ull
-#define RETRY_NS    (10 * MS) // memory comes back on other reactors too, which send no notice
-#define WAIT_MAX_NS (10000 * MS)
-#define HOLD_MAX_NS (2000 * MS)
-#define WANTED_NS   (1500 * MS) // longer than a tick, so that every net service sees it
+#define MS              1000000ull
+#define RETRY_NS        (10 * MS) // memory comes back on other reactors too, which send no notice
+#define WAIT_MAX_NS     (10000 * MS)
+#define WAIT_PRESSED_NS (3500 * MS) // long enough for those who do not read to be closed
+#define HOLD_MAX_NS     (2000 * MS)
+#define WANTED_NS       (1500 * MS) // longer than a tick, so that every net service sees it
 
 enum { SESSIONS_PART = 8, OVERSIZED_PART = 4 };
 
@@ -124,6 +125,14 @@ static void give_up(struct req *r)
     req_close(r, EXHAUSTED);
 }
 
+// While it waits it keeps its frame, and perhaps the grant (frame.c), for which others may be waiting.
+static uint64_t patience(const struct req *r)
+{
+    if (r->granted && !list_empty(&r->net->mem_waiters[FRAME_IS_SMALL]))
+        return 0;
+    return frame_pressed(r->net) && r->frame.kind != FRAME_IS_SMALL ? WAIT_PRESSED_NS : WAIT_MAX_NS;
+}
+
 // Room is taken only to find out how many fit together: a request's memory lies in several arenas, which take it again.
 static void retry(struct timer *t)
 {
@@ -138,7 +147,7 @@ static void retry(struct timer *t)
             admitted++;
             unlist(r);
             conn_wake(r->conn);
-        } else if (reactor_now(n->r) - r->starved_since > WAIT_MAX_NS) {
+        } else if (reactor_now(n->r) - r->starved_since >= patience(r)) {
             give_up(r); // a connection has one that waits, so no other leaves the list
         }
     }
@@ -217,7 +226,7 @@ void net_budget_tick(struct net *n)
         return;
     struct budget *b = &n->cfg.budget->requests;
     uint64_t now = reactor_now(n->r), wanted = __atomic_load_n(&b->wanted_at, __ATOMIC_RELAXED);
-    uint64_t average = budget_average(b);
+    uint64_t average = budget_average(b), large = SL_MAX(average - average / 4, (uint64_t)ARENA_UNCOUNTED);
     bool pressed = (wanted && wanted + WANTED_NS > now) || budget_used(b) > b->limit;
     int64_t bytes = 0, holders = 0;
     list_foreach(node, &n->conns)
@@ -227,8 +236,7 @@ void net_budget_tick(struct net *n)
         if (!h.oldest || c->closing)
             continue;
         uint64_t all = h.charged + h.uncounted;
-        if (pressed && all >= average - average / 4 && h.since + HOLD_MAX_NS < now &&
-            !c->listener->controller) {
+        if (pressed && all >= large && h.since + HOLD_MAX_NS < now && !c->listener->controller) {
             report(h.oldest, all,
                    h.oldest->done ? "the client does not read its responses;"
                                   : "a waiting request holds it;");

@@ -74,8 +74,9 @@ static bool overdue(const struct conn *c, uint64_t now, uint64_t pressed_since, 
     bool partial = c->in_len > c->in_at;
     if (c->granted && now - SL_MAX(c->frame_since, c->last_active) > GRANT_QUIET_NS)
         return true;
-    return (partial && now - c->frame_since > HOLD_MAX_NS) ||
-           (!list_empty(&c->backlog) && quiet > HOLD_MAX_NS);
+    // One that was quiet because it waited for memory has a frame of just now.
+    return now - c->frame_since > HOLD_MAX_NS &&
+           (partial || (!list_empty(&c->backlog) && quiet > HOLD_MAX_NS));
 }
 
 // Since when the first waits for frame memory; 0: nobody does.

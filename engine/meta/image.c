@@ -1,6 +1,8 @@
 // Frozen topics and images.
 #include "engine/meta/meta_private.h"
 
+#include "engine/log/format/textfiles.h"
+
 #include "engine/base/vec.h"
 
 #include <stdlib.h>
@@ -383,7 +385,9 @@ void image_free_topics(struct meta *m)
 // ---- looking up -------------------------------------------------------------------------------------------
 const struct meta_topic *meta_find_topic(const struct meta_image *img, const char *name, size_t len)
 {
-    return table_find_name(&((const struct image *)img->index)->names, name, len);
+    // Requests have a name looked up for each of its partitions: one of 32 KiB must not be hashed each time.
+    return len > TEXT_TOPIC_MAX ? NULL
+                                : table_find_name(&((const struct image *)img->index)->names, name, len);
 }
 
 const struct meta_topic *meta_find_topic_id(const struct meta_image *img, const struct sl_uuid *id)

@@ -65,9 +65,7 @@ const char *api_topic_name_error(struct req *r, struct kp_str name)
 const struct meta_topic *api_topic(const struct req *r, struct kp_str name)
 {
     const struct meta_image *img = net_image(r->net);
-    // Handlers look a name up for each of its partitions: one of 32 KiB must not be hashed each time.
-    return img && name.n > 0 && name.n <= TEXT_TOPIC_MAX ? meta_find_topic(img, name.p, (size_t)name.n)
-                                                         : NULL;
+    return img && name.n > 0 ? meta_find_topic(img, name.p, (size_t)name.n) : NULL;
 }
 
 const struct meta_topic *api_topic_by_id(const struct req *r, const struct sl_uuid *id)

@@ -58,7 +58,8 @@ static out_part answer_one(struct decision *d, struct meta_control *c, struct kp
         o.error_code = KERR_INVALID_REQUEST;
         o.error_message = control_text(c->arena, "Unknown election type %d", type);
     } else if (!t) {
-        o.error_message = control_text(c->arena, "No such topic as %.*s", name.n, name.p);
+        o.error_message =
+            control_text(c->arena, "No such topic as %.*s", SL_MIN(name.n, META_MESSAGE_MAX), name.p);
     } else if (!decision_partition(d, t, index)) {
         o.error_message = control_text(c->arena, "No such partition as %s-%d", t->name, index);
     } else {

@@ -63,7 +63,8 @@ static out_part answer_one(struct decision *d, struct meta_control *ask, struct 
     char why[META_MESSAGE_MAX] = "";
     struct change c;
     if (!t) {
-        snprintf(why, sizeof(why), "Unable to find a topic named %.*s.", name.n, name.p);
+        snprintf(why, sizeof(why), "Unable to find a topic named %.*s.", SL_MIN(name.n, META_MESSAGE_MAX),
+                 name.p);
     } else if (!decision_partition(d, t, in->partition_index)) {
         snprintf(why, sizeof(why), "Unable to find partition %s:%d.", t->name, in->partition_index);
     } else {

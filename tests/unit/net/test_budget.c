@@ -147,6 +147,23 @@ static void no_produce_overtakes_one_that_waits(void **state)
     }
 }
 
+static void those_who_wait_do_not_keep_frame_memory_for_long(void **state)
+{
+    struct rig g;
+    rig_up(&g, &(struct rig_opts){.seed = 7, .budget = BUDGET, .pool = 2 << 20});
+    budget_force(&g.budget.requests, 0, g.budget.requests.limit);
+    for (int i = 0; i < 16; i++)
+        not_reading(&g, 900000);
+    sim_run(g.w, 500 * MSEC, NULL, NULL);
+    for (int i = 0; i < 8; i++) {
+        struct client *small = client_up(&g);
+        client_produce(small, -1, 0, 100);
+        assert_true(client_wait(small, 1, 500 * MSEC));
+    }
+    budget_release(&g.budget.requests, g.budget.requests.limit);
+    rig_down(&g);
+}
+
 static void a_stop_does_not_wait_for_memory(void **state)
 {
     struct rig g;
@@ -191,6 +208,7 @@ int main(void)
         cmocka_unit_test(unread_responses_go_when_others_need_the_memory),
         cmocka_unit_test(no_produce_overtakes_one_that_waits),
         cmocka_unit_test(large_frames_follow_the_memory_limit),
+        cmocka_unit_test(those_who_wait_do_not_keep_frame_memory_for_long),
         cmocka_unit_test(a_stop_does_not_wait_for_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
