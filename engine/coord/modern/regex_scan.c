@@ -14,7 +14,7 @@ struct scan {
     char *out;
     bool ascii;
     bool folds; // (?i) may be in force
-    uint32_t classes, copies, depth;
+    uint32_t classes, sets, copies, depth;
     uint32_t repeats;           // so far
     uint32_t last;              // of them, those within the last item, which a {n,m} multiplies
     uint32_t before[DEPTH_MAX]; // `repeats` at each open parenthesis
@@ -96,8 +96,10 @@ static bool named_class(struct scan *s)
         return false;
     for (p += 2; p < s->end && (*p == '^' || isalpha((uint8_t)*p));)
         p++;
-    if (s->end - p < 2 || p[0] != ':' || p[1] != ']')
+    if (s->end - p < 2 || p[0] != ':' || p[1] != ']') {
+        s->classes++; // RE2 searches the rest of the pattern for its end
         return false;
+    }
     copy(s, (size_t)(p + 2 - s->p));
     return true;
 }
@@ -167,6 +169,7 @@ static bool item(struct scan *s)
     }
     s->last = c == ')' && s->depth ? s->repeats - s->before[--s->depth] : 0;
     s->repeats += c == '?' || c == '*' || c == '+' || at(s, "||") || at(s, "|)") || at(s, "(|");
+    s->sets += c == '.' || c == '[' || (c == '\\' && s->end - s->p > 1 && strchr("dDsSwW", s->p[1]));
     if (c == '(')
         return open_group(s);
     if (c == '[')
@@ -184,8 +187,8 @@ ssize_t regex_scan(const char *pattern, size_t n, bool ascii, char *out)
     if (n > REGEX_SCAN_BYTES_MAX)
         return -E2BIG;
     while (s.p < s.end)
-        if (!item(&s) || s.classes > REGEX_SCAN_CLASSES_MAX || s.copies > REGEX_SCAN_COPIES_MAX ||
-            s.repeats > REGEX_SCAN_REPEATS_MAX)
+        if (!item(&s) || s.classes > REGEX_SCAN_CLASSES_MAX || s.sets > REGEX_SCAN_SETS_MAX ||
+            s.copies > REGEX_SCAN_COPIES_MAX || s.repeats > REGEX_SCAN_REPEATS_MAX)
             return -E2BIG;
     return s.out - out;
 }

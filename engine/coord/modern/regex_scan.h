@@ -13,6 +13,7 @@ enum {
     REGEX_SCAN_CLASSES_MAX = 100,     /* Unicode classes, and with (?i) ranges that end beyond ASCII */
     REGEX_SCAN_REPEATS_MAX =
         5000, /* ?, * and + and empty alternatives, after {n,m} is written out as n..m copies */
+    REGEX_SCAN_SETS_MAX = 10000,    /* ., [...], \d and its kin */
     REGEX_SCAN_COPIES_MAX = 100000, /* the sum of the m of all {n,m}; more than RE2 compiles */
     REGEX_SCAN_GROWTH = 2,
 };

@@ -71,6 +71,9 @@ static void expensive_patterns_do_not_reach_re2(void **state)
     assert_int_equal(scan_repeated("", "a{1000}b{1000}", 2000), -E2BIG);
     assert_int_equal(scan_repeated("", "a?", 30000), -E2BIG);
     assert_int_equal(scan_repeated("", "(a?b?c?d?e?f?){1000}", 2), -E2BIG);
+    assert_int_equal(scan_repeated("", ".", 100000), -E2BIG);
+    assert_int_equal(scan_repeated("(?i)", "\\W", 60000), -E2BIG);
+    assert_int_equal(scan_repeated("", "[[:", 40000), -E2BIG);
     assert_int_equal(scan_repeated("", "(", 2000), -E2BIG);
     assert_int_equal(scan_repeated("", "a", REGEX_SCAN_BYTES_MAX + 1), -E2BIG);
     assert_true(scan_repeated("x", "|orders\\.region-[0-9]+\\..*", 1500) > 0);
