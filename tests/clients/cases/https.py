@@ -9,7 +9,7 @@ from lib.certs import Authority
 from lib.console import Console, fetch, served
 from lib.logins import Session, logged, password_of, secured
 from lib.results import check, same
-from lib.wait import free_port, wait_until
+from lib.wait import ever_longer, free_port, wait_until
 
 
 def serial(port, context):
@@ -50,6 +50,19 @@ def both_ports(ctx, ca):
     with socket.create_connection(("127.0.0.1", port), 60) as unfinished:
         unfinished.sendall(b"\x16\x03\x01")
         b.stop()
+
+
+def bench_reads_metrics(ctx):
+    """At the address as the broker has it, without a host."""
+    address = f":{free_port()}"
+    b = ctx.broker({"sluice.metrics.listener": address}, "measured")
+    for seconds in ever_longer(0.3, "a produce between two scrapes"):
+        keys = [f"brokers={b.bootstrap}", f"metrics={address}", f"duration.s={seconds}", "producers=1", "rate=200"]
+        done = subprocess.run([ctx.build / "sluice", "bench", *keys], capture_output=True, text=True, check=False, timeout=180)
+        check(not done.returncode and "no metrics" not in done.stderr, done.stderr)
+        if "broker     produce" in done.stdout:
+            break
+    b.stop()
 
 
 def no_keystore(ctx):
@@ -128,5 +141,5 @@ def run(ctx):
     ca = Authority(ctx.tmp / "certificates")
     for test in (both_ports, console_alone):
         ctx.results.run(f"https/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, ca), ctx.logs)
-    for test in (no_keystore, while_booting, without_quorum, deleted_user):
+    for test in (bench_reads_metrics, no_keystore, while_booting, without_quorum, deleted_user):
         ctx.results.run(f"https/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx), ctx.logs)
