@@ -630,7 +630,7 @@ void append_fail_all(struct part *p, int16_t error)
     bool refused = error == KERR_KAFKA_STORAGE_ERROR && !p->s->env.failed;
     struct list_node *n;
     if (p->replica && p->replica->follow.bytes)
-        follower_fail(p, -ENOSPC);
+        follower_fail(p, shortage_now(p->s->r) ? shortage_now(p->s->r) : -ENOSPC);
     if (p->slicing && p->s->slice.part == p) { // a walk in progress reads the head's bytes: it ends first
         slice_end(p->s);
     } else if (p->slicing) {

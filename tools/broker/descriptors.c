@@ -3,8 +3,8 @@
 
 #include "engine/io/descriptors.h"
 
-// For listeners, rings, journals, locks and connections to other nodes.
-enum { OWN = 64, OWN_PER_REACTOR = 16 };
+// For listeners, rings, journals (which add files under load), locks and connections to other nodes.
+enum { OWN = 64, OWN_PER_REACTOR = 28 };
 enum { STORAGE_MIN = 16, SHARD_MIN = 8 };
 
 static int64_t own_share(const struct broker *b)

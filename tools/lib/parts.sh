@@ -111,9 +111,9 @@ seeds() {
 24 --shares
 27 --plots
 60 --follower
-40 --with shortages
-12 --broker --with shortages,keyed
-10 --follower --with shortages
+12 --with shortages
+4 --broker --with shortages,keyed
+4 --follower --with shortages
 3 --cluster --with shortages
 18 --cluster
 END

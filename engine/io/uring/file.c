@@ -39,8 +39,8 @@ int32_t up_file_error(const struct up_op *o, int32_t err)
         return io_file_error(IO_CALL_NAME, err);
     case IORING_OP_CLOSE: // the descriptor is gone (close(2)): it must not look like one to close again
         return io_file_error(shortage_is_awaited(err) ? IO_CALL_SYNC : IO_CALL_DATA, err);
-    default:
-        return io_file_error(IO_CALL_DATA, err);
+    default: // writers repeat an -EAGAIN at once, and take many in a row for a disk that does nothing
+        return io_file_error(IO_CALL_DATA, err == -EAGAIN ? -ENOMEM : err);
     }
 }
 

@@ -394,8 +394,8 @@ static int ring_enter(struct uring *u, uint64_t wait_ns)
     } else {
         return 0;
     }
-    // EAGAIN, EBUSY: the kernel is short of memory or wants completions reaped; what is staged goes next time.
-    if (rc == -ETIME || rc == -EINTR || rc == -EAGAIN || rc == -EBUSY)
+    // EAGAIN, ENOMEM, EBUSY: the kernel is short of memory or wants completions reaped; what is staged goes next time.
+    if (rc == -ETIME || rc == -EINTR || rc == -EAGAIN || rc == -ENOMEM || rc == -EBUSY)
         rc = 0;
     return rc < 0 ? rc : 0;
 }

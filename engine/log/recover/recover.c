@@ -165,7 +165,10 @@ void recover_set_end(struct log *l, int64_t end)
 static int read_block(struct layer *y, struct segment *s, uint32_t pos, uint8_t *out)
 {
     memset(out, 0, IO_BLOCK);
-    int rc = fio_read(s->file, out, IO_BLOCK, pos);
+    int rc = segment_open(s, false); // again, if it was closed for another
+    if (rc)
+        return rc;
+    rc = fio_read(s->file, out, IO_BLOCK, pos);
     if (rc >= 0)
         return rc;
     memset(out, 0, IO_BLOCK);
@@ -186,7 +189,9 @@ static int layer_write(struct layer *y, uint32_t upto)
     struct segment *s = y->seg;
     if (upto == y->start)
         return 0;
-    int rc = segment_allocate(s, upto, SL_MAX(s->log->cfg.segment_bytes, upto));
+    int rc = segment_open(s, false);
+    if (!rc)
+        rc = segment_allocate(s, upto, SL_MAX(s->log->cfg.segment_bytes, upto));
     if (!rc)
         rc = fio_write(s->file, y->buf, upto - y->start, y->start, 0);
     return rc;

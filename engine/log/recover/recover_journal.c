@@ -260,7 +260,7 @@ static int check_length(struct recovery *r, const struct segment *s)
 // If it has a file that was opened for its entries.
 static int sync_active(const struct recovery *r, struct segment *s)
 {
-    int rc = r->paused ? segment_try_open(s) : 0;
+    int rc = r->paused || s->evicted ? segment_try_open(s) : 0;
     if (rc)
         return rc == -ENOENT ? 0 : rc;
     return s->file >= 0 ? fio_fsync(s->file, false) : 0;

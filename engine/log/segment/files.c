@@ -18,7 +18,7 @@ void files_init(struct files *f, uint32_t max, bool (*in_use)(const struct segme
 }
 
 // ---- the limit ----------------------------------------------------------------------------------------------------------
-// Each file is looked at once at most. Recovery, which runs without a journal, closes its files itself.
+// Each file is looked at once at most. Without a journal, logs are being recovered: see files_close_siblings.
 static void close_down_to(struct log_env *env, uint32_t target)
 {
     struct files *f = &env->files;
@@ -58,6 +58,28 @@ void files_open_begin(struct log_env *env)
 void files_open_end(struct log_env *env)
 {
     env->files.opening--;
+}
+
+static struct segment *open_sibling(const struct segment *s)
+{
+    list_foreach(n, &s->log->env->files.open)
+    {
+        struct segment *other = list_entry(n, struct segment, files_node);
+        if (other->log == s->log && !other->users)
+            return other;
+    }
+    return NULL;
+}
+
+void files_close_siblings(struct segment *s)
+{
+    const struct log_env *env = s->log->env;
+    if (env->journal || !env->files.max || env->files.n < env->files.max)
+        return;
+    for (struct segment *other; (other = open_sibling(s));) {
+        other->evicted = true;
+        (void)segment_close(other);
+    }
 }
 
 bool files_allow_spare(const struct files *f)

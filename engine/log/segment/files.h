@@ -34,6 +34,8 @@ void files_init(struct files *f, uint32_t max, bool (*in_use)(const struct segme
 // Fiber. Around the opening of a segment's file: the first makes a place for it, which the second gives back.
 void files_open_begin(struct log_env *env);
 void files_open_end(struct log_env *env);
+// Fiber. During recovery, which holds nothing and has one fiber for a log: at the limit, closes the other files of the log of `s`.
+void files_close_siblings(struct segment *s);
 // A segment's file was opened; closed (harmless if it is not on the list); used.
 void files_opened(struct segment *s);
 void files_closed(struct segment *s);

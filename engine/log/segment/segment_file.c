@@ -49,6 +49,7 @@ static int open_file(struct segment *s, bool create)
 {
     if (s->file >= 0)
         return 0;
+    files_close_siblings(s);
     files_open_begin(s->log->env);
     int rc = s->file >= 0 ? 0 : open_now(s, create);
     files_open_end(s->log->env);

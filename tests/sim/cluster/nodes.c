@@ -7,6 +7,8 @@
 
 #include "engine/base/log.h"
 #include "engine/base/memory_plan.h"
+#include "engine/shard/health.h"
+#include "tests/sim/shortages.h"
 
 void machine_set(struct config *cfg, const char *key, const char *fmt, ...)
 {
@@ -215,6 +217,15 @@ static void destroy(struct cluster *c, struct machine *m)
     config_free(m->cfg);
 }
 
+static void check_not_full(struct cluster *c, struct machine *m)
+{
+    for (uint32_t k = 0; k < m->reactors; k++) {
+        const struct health *h = health_on(reactor_group_get(broker_group(m->b), k));
+        if (h && health_count_dirs(h, DIR_FULL))
+            run_fail(c->r, "node %d takes a lack of memory for a full disk", m->id);
+    }
+}
+
 void machine_tend(struct cluster *c, struct machine *m, bool may_start)
 {
     const char *text = "";
@@ -231,6 +242,8 @@ void machine_tend(struct cluster *c, struct machine *m, bool may_start)
         machine_crash(c, m, false, run_below(c->r, 1000) * MS);
         return;
     }
+    if (shortages_on(c->r) && !m->ailed)
+        check_not_full(c, m);
     if (rc || disks_need_restart(m))
         machine_stop(c, m);
     if (m->state != MACHINE_UP && sim_now_ns(c->r->w) >= m->due)
