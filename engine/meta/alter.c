@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { VALUE_MAX = 32767 };
+enum { VALUE_MAX = 32767, ENTRIES_MAX = 10000 }; // upstream writes no more records for one request
 #define MIN_ISR "min.insync.replicas"
 
 // One resource on its way: what is set now, and what is to be set. Strings are the request's, the state's or the
@@ -64,6 +64,9 @@ static int16_t check_entries(struct meta_alter_resource *r)
     char nulls[256] = "";
     if (keys_repeat(r->entries, r->entries_n))
         return refuse(r, KERR_INVALID_REQUEST, "Error due to duplicate config keys");
+    if (r->entries_n > ENTRIES_MAX)
+        return refuse(r, KERR_POLICY_VIOLATION, "One request may alter at most %d configs of a resource.",
+                      ENTRIES_MAX);
     for (uint32_t i = 0; i < r->entries_n; i++)
         if (!r->entries[i].value && r->entries[i].op != META_DELETE) {
             size_t n = strlen(nulls);
