@@ -3,13 +3,15 @@
 //   MetricsData 1 > ResourceMetrics 1 > Resource 1 > KeyValue
 //                                   2 > ScopeMetrics 2 > Metric: 1 name, 5 Gauge, 7 Sum
 //   Gauge, Sum: 1 NumberDataPoint; of a Sum also 2 temporality (1: delta), 3 monotonic
-//   NumberDataPoint: 4 double, 6 int64, 7 KeyValue          KeyValue: 1 key, 2 AnyValue > 1 string
+//   NumberDataPoint: 4 double, 6 int64, 7 KeyValue          KeyValue: 1 key, 2 AnyValue > 1 string, 2 bool, 3 int64, 4 double
 //
 // Fields come in any order, so a message is walked once for each field that is wanted of it.
 #include "net/telemetry/otlp.h"
 
+#include <stdio.h>
+
 enum wire_type { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_BYTES = 2, WIRE_FIXED32 = 5 };
-enum { TEMPORALITY_DELTA = 1 };
+enum { TEMPORALITY_DELTA = 1, NUMBER_BYTES = 32 };
 
 struct field {
     const uint8_t *p, *end; // of bytes; also what is left of a message
@@ -18,6 +20,7 @@ struct field {
 struct reader {
     bool broken;
     struct otlp_point point;
+    char numbers[OTLP_ATTRIBUTES_MAX + 1][NUMBER_BYTES]; // by attribute; the last for those beyond the limit
     void (*take)(void *arg, const struct otlp_point *point);
     void *arg;
 };
@@ -71,13 +74,30 @@ static struct kp_str text(struct field f)
     return f.p ? (struct kp_str){(const char *)f.p, (int32_t)(f.end - f.p)} : KP_STR_LIT("");
 }
 
+// An AnyValue as text, which for a number lies in `room`. p is NULL for other types.
+static struct kp_str value_text(struct reader *r, struct field any, char room[NUMBER_BYTES])
+{
+    struct field string = one(r, any, 1, WIRE_BYTES), truth = one(r, any, 2, WIRE_VARINT),
+                 whole = one(r, any, 3, WIRE_VARINT), real = one(r, any, 4, WIRE_FIXED64);
+    double d;
+    memcpy(&d, &real.number, sizeof(d));
+    if (string.p)
+        return text(string);
+    if (truth.p)
+        return kp_str_of(truth.number ? "true" : "false");
+    if (whole.p)
+        return (struct kp_str){room, snprintf(room, NUMBER_BYTES, "%lld", (long long)whole.number)};
+    return real.p ? (struct kp_str){room, snprintf(room, NUMBER_BYTES, "%.16g", d)} : KP_STR_NULL;
+}
+
 static void read_attributes(struct reader *r, struct field m, unsigned number)
 {
     for (struct field pair; next(r, &m, number, WIRE_BYTES, &pair);) {
-        struct field key = one(r, pair, 1, WIRE_BYTES),
-                     value = one(r, one(r, pair, 2, WIRE_BYTES), 1, WIRE_BYTES);
-        if (value.p && r->point.attributes_n < OTLP_ATTRIBUTES_MAX)
-            r->point.attributes[r->point.attributes_n++] = (struct otlp_attribute){text(key), text(value)};
+        uint32_t n = r->point.attributes_n;
+        struct kp_str key = text(one(r, pair, 1, WIRE_BYTES)),
+                      value = value_text(r, one(r, pair, 2, WIRE_BYTES), r->numbers[n]);
+        if (value.p && n < OTLP_ATTRIBUTES_MAX)
+            r->point.attributes[r->point.attributes_n++] = (struct otlp_attribute){key, value};
     }
 }
 

@@ -1,5 +1,5 @@
 // A reader of OpenTelemetry's MetricsData, version 1, in protobuf's encoding: what Kafka's clients push (KIP-714). They send gauges
-// and sums; other kinds of metrics, and attributes that are no strings, are passed over. Pure, without memory of its own.
+// and sums; other kinds of metrics, and attributes that are arrays, maps or bytes, are passed over. Pure, without memory of its own.
 #ifndef SLUICE_NET_TELEMETRY_OTLP_H
 #define SLUICE_NET_TELEMETRY_OTLP_H
 
@@ -18,8 +18,8 @@ struct otlp_point {
     uint32_t attributes_n;
 };
 
-// Calls `take`, unless it is NULL, for each point; texts lie in the n < 2 GiB bytes at p and may be any bytes. 0, or -EBADMSG,
-// perhaps after some points.
+// Calls `take`, unless it is NULL, for each point; texts, also those of numbers and booleans, last for that call and may be any
+// bytes. n < 2 GiB. 0, or -EBADMSG, perhaps after some points.
 int otlp_read(const uint8_t *p, size_t n, void (*take)(void *arg, const struct otlp_point *point), void *arg);
 
 #endif

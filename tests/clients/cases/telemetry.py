@@ -29,9 +29,17 @@ def field(number, *parts):
     return bytes([number << 3 | 2]) + length + body
 
 
+def any_value(v):
+    if isinstance(v, bytes):
+        return field(1, v)
+    if isinstance(v, float):
+        return b"\x21" + struct.pack("<d", v)
+    return bytes([0x10 if isinstance(v, bool) else 0x18]) + (bytes([v]) if v >= 0 else bytes([v & 255]) + b"\xff" * 8 + b"\x01")
+
+
 def delta(name, value, *attributes):
     """MetricsData with one point of a monotonic sum."""
-    labels = [field(7, field(1, k), field(2, field(1, v))) for k, v in attributes]
+    labels = [field(7, field(1, k), field(2, any_value(v))) for k, v in attributes]
     points = field(1, b"\x21" + struct.pack("<d", value), *labels)
     return field(1, field(2, field(2, field(1, name), field(7, points, b"\x10\x01\x18\x01"))))
 
@@ -75,6 +83,14 @@ def rules(c, address):
     same([f"kafka_client_a_sent__1_up{{{labels}}} 6"], lines, "the page")
 
 
+def numbers(c, address):
+    """librdkafka sends node.id as an integer: the latencies to several brokers are series of their own."""
+    values = {0: "0", 2: "2", -1: "-1", 0.5: "0.5", True: "true"}
+    same(0, push(c, ask(c), b"".join(delta(b"a.latency", 7, (b"node.id", v)) for v in values)), "the push")
+    lines = [line for line in get(address, PAGE)[1].splitlines() if line.startswith("kafka_client_a_latency")]
+    same([f'kafka_client_a_latency{{node_id="{v}"' for v in values.values()], [line.split(",")[0] for line in lines], "the series")
+
+
 def real(address, client_id, command):
     def shown():
         lines = [x for x in get(address, PAGE)[1].splitlines() if f'client_id="{client_id}"' in x]
@@ -94,6 +110,7 @@ def run(ctx):
     broker = ctx.broker({"sluice.metrics.listener": address})
     c = Caller(Apis(f"{ctx.deps}/jars"), broker.host, broker.port, "raw-1")
     ctx.results.run("telemetry/rules", lambda: rules(c, address), ctx.logs)
+    ctx.results.run("telemetry/numbers", lambda: numbers(c, address), ctx.logs)
     c.close()
     java = drivers.tool(ctx.deps, "org.apache.kafka.tools.ProducerPerformance", "--topic", "pushed", "--num-records", "1000")
     java += ["--throughput", "5", "--record-size", "9", "--command-property", f"bootstrap.servers={broker.bootstrap}"]
