@@ -112,6 +112,11 @@ static int take_batches(struct lane *l, struct reader_part *p, answer *a)
             return client_fail(r->client, -EBADMSG,
                                "%s-%d: offset %lld is not in the record format that this program reads (v2)",
                                p->topic, p->partition, (long long)p->at);
+        if (!batch_crc_ok(batch))
+            return client_fail(
+                r->client, -EBADMSG,
+                "%s-%d: the batch at offset %lld is corrupt (wrong CRC); the next begins at offset %lld",
+                p->topic, p->partition, (long long)b.base_offset, (long long)batch_info_last_offset(&b) + 1);
         bool hidden = r->committed && batch_info_is_transactional(&b) && is_aborted(a, &b);
         if (!hidden && !batch_info_is_control(&b))
             rc = take_records(l, p, batch, &b);

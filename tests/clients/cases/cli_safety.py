@@ -117,7 +117,27 @@ def jsonl(cli):
     check(status == 1 and "UTF-16" in err, f"input that was not sent: status {status}, {err}")
 
 
+def corrupt_batch(ctx):
+    """A byte of a value changes on disk: the record is neither shown nor copied."""
+    broker = ctx.broker(name="corrupt")
+    cli = Cli(ctx, broker.bootstrap)
+    cli.run("topic", "create", "money")
+    for value in (b"first\n", b"amount=100\n", b"last\n"):
+        cli.run("produce", "money", data=value)
+    broker.stop()
+    (segment,) = broker.segments("money")
+    segment.write_bytes(segment.read_bytes().replace(b"amount=100", b"amount=900"))
+    broker.start()
+    out, err = cli.run("consume", "money", "--to", "end", status=1)
+    same(b"first\n", out, "records before the corrupt batch")
+    check("offset 1 is corrupt" in err and "offset 2" in err, f"the message: {err}")
+    same("last\n", cli.text("consume", "money", "--from", 2, "--to", "end"), "records after it")
+    check("is corrupt" in cli.error("copy", "money", "--as", "copied"), "a corrupt record is copied under a new CRC")
+    broker.stop()
+
+
 def run(ctx):
+    ctx.results.run("cli_safety/corrupt-batch", lambda: corrupt_batch(ctx), ctx.logs)
     broker = ctx.broker({"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "1"})
     cli = Cli(ctx, broker.bootstrap)
     cli.run("topic", "create", "t")
