@@ -71,6 +71,8 @@ enum health_verdict {
     HEALTH_DEGRADED, // it has stepped aside where it could, and is still worth a client's connection
     HEALTH_UNREADY,
 };
+// Precedes the text of HEALTH_UNREADY in DescribeCluster's ErrorMessage, for `sluice ready`.
+#define HEALTH_NOT_READY "not ready: "
 // The worst that is wrong, and in `text` what that is; empty if nothing. `paths`: the text may name directories. `h` may be NULL.
 enum health_verdict health_describe(const struct health *h, bool paths, char text[HEALTH_TEXT_MAX]);
 

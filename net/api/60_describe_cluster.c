@@ -51,9 +51,10 @@ static int16_t check_endpoint(struct req *r, int8_t type, int8_t own, struct kp_
 
 static struct kp_str trouble(struct req *r)
 {
-    char text[HEALTH_TEXT_MAX];
+    char text[sizeof(HEALTH_NOT_READY) + HEALTH_TEXT_MAX] = HEALTH_NOT_READY, *reason = text + strlen(text);
     bool paths = auth_sees(r, ACL_DESCRIBE, AUTH_CLUSTER); // as for DescribeLogDirs
-    return health_describe(r->net->cfg.health, paths, text) == HEALTH_GOOD ? KP_STR_NULL : api_copy(r, text);
+    enum health_verdict verdict = health_describe(r->net->cfg.health, paths, reason);
+    return verdict == HEALTH_GOOD ? KP_STR_NULL : api_copy(r, verdict == HEALTH_UNREADY ? text : reason);
 }
 
 static void start(struct req *r)

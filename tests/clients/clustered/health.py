@@ -134,9 +134,17 @@ def await_aside(c, node):
     c.until(lambda: all(node.id not in p.isr for p in c.partitions(TOPIC, other(c, node))), f"node {node.id} to leave the ISRs")
 
 
+def is_ready(c, node):
+    done = subprocess.run([c.ctx.build / "sluice", "ready", "-b", node.bootstrap, "--timeout", "30s"], capture_output=True, text=True,
+                          check=False, timeout=LIMIT)
+    check(done.returncode == 0 or "not ready: " in done.stderr, f"sluice ready says {done.stderr}")
+    return done.returncode == 0
+
+
 def reports(c, node, status, words):
     """The probe and `sluice cluster` name this node alone, with the reason."""
     c.until(lambda: (got := get(node, "/readyz"))[0] == status and words in got[1], f"/readyz to say {status} and {words!r}")
+    same(status == 200, is_ready(c, node), "the verdict of sluice ready")
     command = [c.ctx.build / "sluice", "cluster", "-b", other(c, node).bootstrap]
     done = subprocess.run([*command, "--json"], capture_output=True, text=True, check=False, timeout=LIMIT)
     sick = {r["node"]: r["reason"] for r in map(json.loads, done.stdout.splitlines()) if r["state"] == "sick"}
@@ -231,7 +239,9 @@ def frozen_standalone(ctx):
             with frozen(disk):
                 c.until(lambda: get(node, "/readyz")[0] == 503, "/readyz to fail")
                 same(1, metric(node, "sluice_stalled_log_dirs"), "stalled directories")
+                check(not is_ready(c, node), "sluice ready succeeds with a stalled disk")
             comes_back(c, node)
+            check(is_ready(c, node), "sluice ready fails after the stall")
         c.stop()
         check(not (node.data / "sluice.probe").exists(), "a probe has left its file")
 

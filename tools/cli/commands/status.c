@@ -5,6 +5,9 @@
 
 #include "engine/base/config_env.h"
 #include "engine/base/sort.h"
+#include "engine/shard/health.h"
+#include "proto/gen/describe_cluster_request.h"
+#include "proto/gen/describe_cluster_response.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
 #include "tools/cli/commands.h"
@@ -15,13 +18,13 @@
 enum { TOP_ROWS = 30 };
 
 // ---- status -----------------------------------------------------------------------------------------------------------
-struct health {
+struct tally {
     int32_t topics, partitions, offline, lagging; // lagging: with fewer replicas in sync than there are
 };
 
-static struct health health_of(const struct kp_metadata_response *m)
+static struct tally health_of(const struct kp_metadata_response *m)
 {
-    struct health h = {.topics = m->topics_n};
+    struct tally h = {.topics = m->topics_n};
     for (int32_t t = 0; t < m->topics_n; t++) {
         h.partitions += m->topics[t].partitions_n;
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
@@ -65,7 +68,7 @@ int status_show(struct cli *c)
     struct kp_metadata_response m;
     if (!topic_metadata(c, NULL, 0, &m))
         return CLI_FAILED;
-    struct health h = health_of(&m);
+    struct tally h = health_of(&m);
     const char *id = cli_text(c, m.cluster_id);
     if (c->out.form == OUT_TABLE) {
         out_say(&c->out, "cluster %s: %s\n%d topic%s, %d partition%s", id ? id : "-",
@@ -92,11 +95,27 @@ int status_show(struct cli *c)
 }
 
 // ---- ready --------------------------------------------------------------------------------------------------------------
-// It serves when it answers ApiVersions and knows of a broker.
+// What fails /readyz. A broker that cannot be asked, or denies the question, is taken to be healthy.
+static bool is_healthy(struct cli *c)
+{
+    const struct kp_describe_cluster_request req = {.endpoint_type = 1};
+    const struct kp_str mark = KP_STR_LIT(HEALTH_NOT_READY);
+    struct kp_describe_cluster_response resp;
+    struct arena a;
+    arena_init(&a, 0);
+    int rc = client_ask(c->client, (struct client_to){.once = true}, KEY_DESCRIBE_CLUSTER, &req, &resp, &a);
+    bool sick = !rc && resp.error_message.n > mark.n && !memcmp(resp.error_message.p, mark.p, (size_t)mark.n);
+    if (sick)
+        client_fail(c->client, -EAGAIN, "%.*s", resp.error_message.n, resp.error_message.p);
+    arena_free(&a);
+    return !sick;
+}
+
+// It serves when it answers ApiVersions, knows of a broker, and is healthy.
 static bool serves(struct cli *c)
 {
     return client_version(c->client, (struct client_to){0}, KEY_METADATA) >= 0 &&
-           !client_learn_nodes(c->client) && client_nodes_n(c->client) > 0;
+           !client_learn_nodes(c->client) && client_nodes_n(c->client) > 0 && is_healthy(c);
 }
 
 // A broker's listeners open when it serves: that has to do where we cannot log in.
