@@ -19,6 +19,7 @@ struct http {
     uint32_t fibers;
     struct fiber_mutex looking; // at topics and groups, one page at a time
     struct overview_times times;
+    struct overview_counters counters;
     struct pushed_store series;
 };
 
@@ -146,7 +147,7 @@ static int kafka_page(struct http *h, struct sbuf *body)
     struct metrics *sum = metrics_create(1);
     if (!sum)
         return -ENOMEM;
-    int rc = overview_gather(n, &h->times, &o);
+    int rc = overview_gather(n, &h->times, &h->counters, &o);
     metrics_snapshot(n->cfg.metrics, n->cfg.metrics_n, sum);
     if (!rc)
         rc = http_kafka_print(&o, sum, (uint32_t)cfg_int(n->cfg.cfg, CFG_SLUICE_METRICS_PARTITIONS_MAX), body,
@@ -276,6 +277,7 @@ void http_destroy(struct net *n)
     http_stop(n);
     pushed_expire(&n->http->series, UINT64_MAX);
     free(n->http->times.v);
+    free(n->http->counters.v);
     free(n->http);
     n->http = NULL;
 }

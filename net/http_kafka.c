@@ -260,10 +260,31 @@ static void group_topics(struct page *p)
     }
 }
 
+// In place of a line for each partition: the greatest value of each topic. Only partitions that are here have one.
+static void group_maxima(struct page *p)
+{
+    const struct overview *o = p->o;
+    for (uint32_t i = 0; i < o->groups_n; i++) {
+        const struct overview_group *g = &o->groups[i];
+        for (uint32_t k = g->first; k < g->first + g->n;) {
+            uint32_t topic = o->parts[o->offsets[k].part].topic;
+            double most = -1;
+            for (; k < g->first + g->n && o->parts[o->offsets[k].part].topic == topic; k++)
+                if (o->parts[o->offsets[k].part].here)
+                    most = SL_MAX(most, of_offset(o, &o->offsets[k], p->id));
+            if (most >= 0)
+                line(p, g->id, o->topics[topic].name, -1, most);
+        }
+    }
+}
+
 static void group_parts(struct page *p)
 {
     const struct overview *o = p->o;
-    for (uint32_t i = 0; i < o->groups_n && p->parts && !o->offsets_summed; i++) {
+    bool each = p->parts && !o->offsets_summed;
+    if (!each && p->id == KAFKA_GROUP_LAG_S)
+        group_maxima(p);
+    for (uint32_t i = 0; i < o->groups_n && each; i++) {
         const struct overview_group *g = &o->groups[i];
         for (uint32_t k = g->first; k < g->first + g->n; k++) {
             const struct overview_part *x = &o->parts[o->offsets[k].part];

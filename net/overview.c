@@ -304,7 +304,8 @@ static const struct overview_offset *timed(const struct overview *o, uint32_t i,
     const struct overview_offset *worst = &o->offsets[i];
     uint32_t topic = o->parts[worst->part].topic;
     for (i++; o->offsets_summed && i < end && o->parts[o->offsets[i].part].topic == topic; i++)
-        if (o->offsets[i].lag > worst->lag)
+        if (o->parts[o->offsets[i].part].here &&
+            (o->offsets[i].lag > worst->lag || !o->parts[worst->part].here))
             worst = &o->offsets[i];
     *next = i;
     return worst->lag > 0 ? worst : NULL;
@@ -402,7 +403,8 @@ static int gather_lag(struct net *n, struct overview_times *known, struct overvi
     return rc;
 }
 
-int overview_gather(struct net *n, struct overview_times *known, struct overview *o)
+int overview_gather(struct net *n, struct overview_times *known, struct overview_counters *counters,
+                    struct overview *o)
 {
     const struct meta_image *img = net_image(n);
     *o = (struct overview){.now_ms = reactor_wall_ms(n->r)};
@@ -415,6 +417,7 @@ int overview_gather(struct net *n, struct overview_times *known, struct overview
     o->offsets_summed =
         o->offsets_n > cfg_int(n->cfg.cfg, CFG_SLUICE_METRICS_PARTITIONS_MAX) * OFFSETS_A_PARTITION;
     rc = rc ? rc : gather_parts(n, o);
+    rc = rc ? rc : overview_carry_counters(counters, o);
     if (!rc && cfg_clustered(n->cfg.cfg))
         rc = overview_ends_elsewhere(n, o);
     return rc ? rc : gather_lag(n, known, o);

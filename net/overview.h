@@ -69,8 +69,18 @@ struct overview_times {
     uint32_t n;
 };
 
+// A topic's counters are sums over its partitions here, and fall when one leaves. Prometheus would take that for a restart, and
+// the rest of the sum for new traffic. So they are carried on from one look to the next. Zeroed at first.
+struct overview_counters {
+    struct overview_counted *v; // by topic id; the owner frees it
+    uint32_t n;
+};
+// Makes the `use` of o's topics never fall. To be called with each look, in their order. 0 or -ENOMEM.
+int overview_carry_counters(struct overview_counters *c, struct overview *o);
+
 // Fiber. Fills *o, to be freed whatever the result. 0; -EAGAIN: the metadata is not there yet; -ENOMEM.
-int overview_gather(struct net *n, struct overview_times *known, struct overview *o);
+int overview_gather(struct net *n, struct overview_times *known, struct overview_counters *counters,
+                    struct overview *o);
 void overview_free(struct overview *o);
 const struct overview_topic *overview_topic(const struct overview *o,
                                             struct kp_str name); // NULL: there is none

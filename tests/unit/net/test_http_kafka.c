@@ -123,8 +123,30 @@ static void sums_alone_beyond_the_bound(void **state)
     print(2, &page);
     assert_null(strstr(sbuf_cstr(&page), "partition=\""));
     has(&page, "kafka_consumergroup_lag_sum{consumergroup=\"done\",topic=\"orders\"} 0");
+    has(&page, "kafka_consumergroup_lag_seconds{consumergroup=\"done\",topic=\"orders\"} 0");
+    assert_non_null(strstr(sbuf_cstr(&page), "\",topic=\"orders\"} 1.5\n"));
     has(&page, "kafka_server_replicamanager_partitioncount 2");
     sbuf_free(&page);
+}
+
+// A partition with 600 of the topic's bytes leaves; later the topic is created again, under another id.
+static void counters_never_fall(void **state)
+{
+    static const uint64_t looks[][3] = {// topic id, sum over the partitions here, shown
+                                        {7, 1000, 1000},
+                                        {7, 1100, 1100},
+                                        {7, 500, 1100},
+                                        {7, 550, 1150},
+                                        {8, 20, 20}};
+    struct overview_counters c = {0};
+    for (size_t i = 0; i < SL_ARRAY_LEN(looks); i++) {
+        struct overview_topic t[] = {{.id = {{9}}, .use = {.bytes_in = i}},
+                                     {.id = {{(uint8_t)looks[i][0]}}, .use = {.bytes_in = looks[i][1]}}};
+        assert_int_equal(overview_carry_counters(&c, &(struct overview){.topics = t, .topics_n = 2}), 0);
+        assert_int_equal(t[0].use.bytes_in, i);
+        assert_int_equal(t[1].use.bytes_in, looks[i][2]);
+    }
+    free(c.v);
 }
 
 int main(void)
@@ -133,6 +155,7 @@ int main(void)
         cmocka_unit_test(names_and_values),
         cmocka_unit_test(labels_of_any_text),
         cmocka_unit_test(sums_alone_beyond_the_bound),
+        cmocka_unit_test(counters_never_fall),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
