@@ -69,7 +69,7 @@ groups:
         annotations:
           summary: "The io_uring completion queue of {{ $labels.instance }} overflowed, which is a bug"
       - alert: SluiceLimitNear
-        expr: sluice_limit_used / sluice_limit_max > 0.8
+        expr: sluice_limit_used / (sluice_limit_max > 0) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -79,6 +79,56 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses groups or transactions at its limit {{ $labels.limit }}: its log names the key to raise"
+      - alert: SluiceDiskAtLimit
+        expr: sluice_disks_at_limit > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A volume of {{ $labels.instance }} is at its {{ $labels.limit }} limit, which holds producers back: provision more, or add disks or brokers"
+      - alert: SluiceFileDescriptorsLow
+        expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) sluice_open_segments_max
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors: raise ulimit -n (LimitNOFILE= in systemd)"
+      - alert: SluiceResourceShortage
+        expr: increase(sluice_file_shortages_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "File operations of {{ $labels.instance }} wait for lack of descriptors, memory or threads: see its log"
+      - alert: SluiceResponseMemoryLow
+        expr: sluice_response_memory_bytes / (sluice_response_memory_limit_bytes > 0) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for responses: look for clients that do not read"
+      - alert: SluiceResponseMemoryExhausted
+        expr: increase(sluice_response_memory_closed_connections_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} closed connections for lack of response memory: fix the client that its log names, or add memory"
+      - alert: SluiceKeystoreRejected
+        expr: sluice_tls_rejected_stores > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} rejected a renewed keystore or truststore: its log says why. Correct it before a restart"
+      - alert: SluiceCertificateExpiresSoon
+        expr: (sluice_tls_certificate_expiry_seconds > 0) - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires within 14 days: see Rotating certificates in SECURITY.md"
+      - alert: SluiceCertificateExpires
+        expr: (sluice_tls_certificate_expiry_seconds > 0) - time() < 2 * 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires within 2 days, or has expired: see Rotating certificates in SECURITY.md"
+      - alert: SluiceOAuthKeysMissing
+        expr: sluice_oauth_listeners_without_keys > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no signing keys from its OAuth provider, and rejects every token"
       - alert: SluiceWithoutUring
         expr: sluice_io_info{name="threads"} == 1
         for: 10m

@@ -84,16 +84,34 @@ uint64_t metrics_hist_percentile(const struct metrics *m, enum metric_id id, dou
     return UINT64_MAX;
 }
 
+/* The buckets that are printed, by unit: all from that of `low` to that of `high`, whether empty or not. Prometheus interpolates
+ * between neighbouring bounds, and loses the first samples of a series that appears later. */
+static void metrics_hist_range(const struct metric_info *info, uint32_t *first, uint32_t *last)
+{
+    static const struct {
+        const char *unit;
+        uint64_t low, high;
+    } ranges[] = {{"ns", 1000, 34000000000}, {"bytes", 4095, (128 << 20) - 1}, {"entries", 1, 65535}};
+    *first = 0;
+    *last = METRIC_BUCKETS - 2;
+    for (size_t i = 0; i < SL_ARRAY_LEN(ranges); i++)
+        if (strcmp(ranges[i].unit, info->unit) == 0) {
+            *first = metric_bucket(ranges[i].low);
+            *last = metric_bucket(ranges[i].high);
+        }
+}
+
 static void metrics_print_hist(const struct metric_info *info, const uint64_t *w, struct sbuf *out)
 {
     const char *comma = info->labels[0] ? "," : "";
     const char *open = info->labels[0] ? "{" : "";
     const char *close = info->labels[0] ? "}" : "";
     uint64_t seen = 0;
-    /* Only buckets that hold something: they are cumulative, so none is missed. */
+    uint32_t first, last;
+    metrics_hist_range(info, &first, &last);
     for (uint32_t i = 0; i < METRIC_BUCKETS - 1; i++) {
         seen += w[i];
-        if (w[i])
+        if (i >= first && i <= last)
             sbuf_printf(out, "%s_bucket{%s%sle=\"%llu\"} %llu\n", info->name, info->labels, comma,
                         (unsigned long long)metric_bucket_high(i), (unsigned long long)seen);
     }
@@ -104,6 +122,12 @@ static void metrics_print_hist(const struct metric_info *info, const uint64_t *w
                 (unsigned long long)w[METRIC_BUCKETS]);
     sbuf_printf(out, "%s_count%s%s%s %llu\n", info->name, open, info->labels, close,
                 (unsigned long long)seen);
+}
+
+/* One reactor may add to a gauge what another takes off, and a snapshot can see the second without the first. */
+static uint64_t metrics_shown(const struct metric_info *info, uint64_t v)
+{
+    return info->kind == METRIC_GAUGE && (int64_t)v < 0 ? 0 : v;
 }
 
 /* Rows that differ only in labels share one head. */
@@ -124,7 +148,7 @@ int metrics_print(const struct metrics *m, struct sbuf *out)
             metrics_print_hist(info, w, out);
         else
             sbuf_printf(out, "%s%s%s%s %llu\n", info->name, info->labels[0] ? "{" : "", info->labels,
-                        info->labels[0] ? "}" : "", (unsigned long long)w[0]);
+                        info->labels[0] ? "}" : "", (unsigned long long)metrics_shown(info, w[0]));
     }
     return sbuf_reserve(out, 0);
 }
@@ -155,7 +179,8 @@ static void metrics_print_kafka_docs(struct sbuf *out)
         "out, except in counts. What these\nexporters tell of a JVM is not there. With more partitions than "
         "`sluice.metrics.partitions.max` there are sums by topic and\ngroup only; the same goes for the "
         "groups' "
-        "offsets when there are more than 100 times as many.\n\n"
+        "offsets when there are more than 100 times as many. `kafka_consumergroup_lag_seconds` then has no "
+        "`partition` label, and is the greatest of the topic.\n\n"
         "| name | labels | kind | what |\n|---|---|---|---|\n");
     for (size_t i = 0; i < SL_ARRAY_LEN(table); i++)
         sbuf_printf(out, "| `%s` | %s | %s | %s. |\n", table[i].name, labels[table[i].scope],
@@ -164,9 +189,12 @@ static void metrics_print_kafka_docs(struct sbuf *out)
 
 int metrics_print_docs(struct sbuf *out)
 {
-    sbuf_puts(out, "# Metrics\n\n`GET /metrics` on `sluice.metrics.listener` has these. Each value is the "
-                   "sum over reactors, unless its row says otherwise.\n\n"
-                   "| name | labels | kind | unit | what |\n|---|---|---|---|---|\n");
+    sbuf_puts(out,
+              "# Metrics\n\n`GET /metrics` on `sluice.metrics.listener` has these. Each value is the "
+              "sum over reactors, unless its row says otherwise.\n\n"
+              "Histograms have fixed buckets, four for each doubling, so `histogram_quantile` is within 25 % "
+              "of the true value: from 1 µs to 34 s,\nfrom 4 KiB to 128 MiB, and up to 65,535 entries.\n\n"
+              "| name | labels | kind | unit | what |\n|---|---|---|---|---|\n");
     for (size_t i = 0; i < METRIC_COUNT; i++) {
         const struct metric_info *info = &rows[i];
         sbuf_printf(out, "| `%s` | %s%s%s | %s | %s | %s. |\n", info->name, info->labels[0] ? "`" : "",

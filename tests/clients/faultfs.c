@@ -2,11 +2,12 @@
  *
  * Rules are written to the file /.faults of the mounted file system, which no listing shows; each write replaces them all:
  *
- *   OP ERRNO COUNT TEXT [lose | from=POSITION]
+ *   OP ERRNO COUNT TEXT [lose | from=POSITION | delay=MS]
  *
  * OP is one of OPS below. COUNT operations on paths that contain TEXT fail, all of them when it is negative. `from`: only
  * reads and writes that reach beyond that position. `lose`: an fsync that fails zeros what was written to the file since its last good
- * one, and the next one succeeds: what fsync(2) warns of. Reading /.faults gives "OP HITS" for each rule.
+ * one, and the next one succeeds: what fsync(2) warns of.
+ * `delay`: a write takes that long, and succeeds if ERRNO is 0. Reading /.faults gives "OP HITS" for each rule.
  *
  * Files are opened without O_DIRECT below and nothing is synced there: it is fast, and only for processes that end.
  */
@@ -44,7 +45,7 @@ static const char *const op_names[] = {
 
 struct rule {
     enum op op;
-    int err, count, hits;
+    int err, count, hits, delay_ms;
     char text[200];
     bool lose;
     off_t from;
@@ -81,14 +82,16 @@ static bool parse_number(char **line, long long *out)
 static bool parse_rule(char *line, struct rule *r)
 {
     char *save, *op = strtok_r(line, " ", &save);
-    long long err, count, from = -1;
+    long long err, count, from = -1, delay = 0;
     if (!op || !parse_number(&save, &err) || !parse_number(&save, &count))
         return false;
     const char *text = strtok_r(NULL, " ", &save), *more = strtok_r(NULL, " =", &save);
     bool lose = more && strcmp(more, "lose") == 0;
-    if (!text || (more && !lose && (strcmp(more, "from") != 0 || !parse_number(&save, &from))))
+    long long *number = !more ? NULL : !strcmp(more, "from") ? &from : !strcmp(more, "delay") ? &delay : NULL;
+    if (!text || (more && !lose && (!number || !parse_number(&save, number))))
         return false;
-    *r = (struct rule){.err = (int)err, .count = (int)count, .lose = lose, .from = from};
+    *r = (struct rule){
+        .err = (int)err, .count = (int)count, .delay_ms = (int)delay, .lose = lose, .from = from};
     snprintf(r->text, sizeof(r->text), "%s", text);
     while (r->op < OP_COUNT && strcmp(op, op_names[r->op]) != 0)
         r->op++;
@@ -241,7 +244,9 @@ static int on_write(const char *path, const char *buf, size_t n, off_t at, struc
     if (fi->fh == CONTROL)
         return set_rules(buf, n);
     const struct rule *r = hit(OP_WRITE, path, at + (off_t)n);
-    if (r)
+    if (r && r->delay_ms)
+        usleep((useconds_t)r->delay_ms * 1000);
+    if (r && r->err)
         return -r->err;
     int rc = result(pwrite((int)fi->fh, buf, n, at));
     if (rc > 0)

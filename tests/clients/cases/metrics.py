@@ -6,14 +6,14 @@ import re
 import shutil
 import subprocess
 import urllib.error
-import urllib.parse
 import urllib.request
 
-from lib import debian, wire
+from lib import alerts, debian, prometheus, wire
+from lib.prometheus import MONITORING
 from lib.results import check, same
 from lib.wait import free_port, wait_until
 
-MONITORING = pathlib.Path(__file__).resolve().parents[3] / "docs" / "monitoring"
+ALERT_TESTS = sorted((pathlib.Path(__file__).resolve().parents[1] / "monitoring").glob("*_test.yaml"))
 SERIES = re.compile(r'^(\w+)(?:\{(.*)\})? (\S+)$')
 
 
@@ -80,50 +80,46 @@ def page_is_sound(promtool, address, path):
     check(done.returncode in (0, 3), f"promtool check metrics of {path}: {done.returncode} {done.stderr}")
 
 
-def alerts(promtool, directory):
-    test = pathlib.Path(__file__).resolve().parents[1] / "monitoring" / "alerts_test.yaml"
-    for f in (MONITORING / "alerts.yaml", test):
+def alert_cases(promtool, directory):
+    for f in (MONITORING / "alerts.yaml", *ALERT_TESTS):
         shutil.copy(f, directory)
-    done = subprocess.run([promtool, "test", "rules", test.name], cwd=directory, text=True, capture_output=True, check=False)
+    command = [promtool, "test", "rules", *(f.name for f in ALERT_TESTS)]
+    done = subprocess.run(command, cwd=directory, text=True, capture_output=True, check=False)
     same(0, done.returncode, f"promtool test rules: {done.stdout}{done.stderr}")
 
 
-def ask(server, path, **query):
-    status, text = get(server, f"/api/v1/{path}?{urllib.parse.urlencode(query)}")
-    return json.loads(text)["data"] if status == 200 else {"result": [], "status": text}
+def alerts_are_covered(address):
+    """Every alert has both cases in tests/clients/monitoring, and its metrics exist. A planted alert shows that this can fail."""
+    pages = get(address, "/metrics")[1] + get(address, "/metrics/kafka")[1]
+    rules, tests = (MONITORING / "alerts.yaml").read_text(), [f.read_text() for f in ALERT_TESTS]
+    same([], alerts.faults(rules, tests, pages), "faults of the alerts")
+    planted = '      - alert: Planted\n        expr: sum by (le) (rate(sluice_nothing[5m])) > 1e8 or\n          sluice_io_info{name="x"}\n'
+    vacuous = "\ntests:\n  - input_series:\n      - series: up\n    alert_rule_test:\n      - eval_time: 1m\n        alertname: Planted\n"
+    want = ["has no case that fires", "has no case that is silent", "names sluice_nothing, which no page has"]
+    want += ['names sluice_io_info name="x", which no page has']
+    same([f"Planted {w}" for w in want], alerts.faults(rules + planted, [*tests, vacuous], pages), "faults of a planted alert")
 
 
 def dashboard(ctx, broker, address, program):
     """Prometheus scrapes with our configuration; every panel of the dashboard has something to show."""
-    directory = ctx.tmp / "prometheus"
-    directory.mkdir()
-    shutil.copy(MONITORING / "alerts.yaml", directory)
-    config = (MONITORING / "prometheus.yaml").read_text().replace("localhost:9308", address)
-    (directory / "prometheus.yaml").write_text("global: {scrape_interval: 1s, evaluation_interval: 1s}\n" + config)
-    server = f"127.0.0.1:{free_port()}"
-    command = [program, "--config.file=prometheus.yaml", f"--storage.tsdb.path={directory}/data", f"--web.listen-address={server}"]
-    with open(directory / "log", "wb") as log, subprocess.Popen(command, cwd=directory, stdout=log, stderr=log) as p:
-        try:
-            wait_until(lambda: len(up(server)) == 2, 60, "both pages scraped")
-            panels = json.loads((MONITORING / "grafana.json").read_text())["panels"]
-            for panel in panels:
-                query = panel["targets"][0]["expr"].replace("$__rate_interval", "1m")
-                cli(ctx, broker, "produce", "orders", data=b"more\n")
-                wait_until(lambda q=query: ask(server, "query", query=q).get("result"), 60, f"data of the panel {panel['title']}")
-            wait_until(lambda: health_of_alerts(server) == {"ok"}, 60, "every alert to be evaluated without an error")
-        finally:
-            p.terminate()
+    with prometheus.scraping(program, ctx.tmp / "prometheus", address) as server:
+        for panel in json.loads((MONITORING / "grafana.json").read_text())["panels"]:
+            query = panel["targets"][0]["expr"].replace("$__rate_interval", "1m")
+            cli(ctx, broker, "produce", "orders", data=b"more\n")
+            wait_until(lambda q=query: server.values(q), 60, f"data of the panel {panel['title']}")
+        wait_until(lambda: {r["health"] for r in server.rules().values()} == {"ok"}, 60, "every alert to be evaluated without an error")
 
 
-def health_of_alerts(server):
-    return {r["health"] for g in ask(server, "rules")["groups"] for r in g["rules"]}
-
-
-def up(server):
-    try:
-        return [r for r in ask(server, "query", query="up == 1").get("result", [])]
-    except OSError:
-        return []
+def lag_beyond_the_bound(ctx):
+    """Without a line for each partition, KafkaConsumerGroupBehind still has its metric."""
+    address = f"127.0.0.1:{free_port()}"
+    config = {"sluice.metrics.listener": address, "group.initial.rebalance.delay.ms": "0", "sluice.metrics.partitions.max": 1}
+    broker = ctx.broker(config, "bounded")
+    fill(ctx, broker)
+    lags = {k[1:]: v for k, v in series(address).items() if k[0] == "kafka_consumergroup_lag_seconds"}
+    same([(("consumergroup", "billing"), ("topic", "orders"))], list(lags), "series of the lag in seconds")
+    check(0 < max(lags.values()) < 600, f"the lag: {lags}")
+    broker.stop()
 
 
 def run(ctx):
@@ -133,11 +129,13 @@ def run(ctx):
     broker = ctx.broker({"sluice.metrics.listener": address, "group.initial.rebalance.delay.ms": "0"})
     ctx.results.run("metrics/health", lambda: health(address), ctx.logs)
     ctx.results.run("metrics/names", lambda: names(ctx, broker, address), ctx.logs)
+    ctx.results.run("metrics/lag-beyond-the-bound", lambda: lag_beyond_the_bound(ctx), ctx.logs)
+    ctx.results.run("metrics/alerts-are-covered", lambda: alerts_are_covered(address))
     promtool, program = (debian.program(p, "prometheus", ctx.deps) for p in ("promtool", "prometheus"))
     if promtool and program:
         for path in ("/metrics", "/metrics/kafka"):
             ctx.results.run(f"metrics/promtool{path}", lambda p=path: page_is_sound(promtool, address, p))
-        ctx.results.run("metrics/alerts", lambda: alerts(promtool, ctx.tmp))
+        ctx.results.run("metrics/alerts", lambda: alert_cases(promtool, ctx.tmp))
         ctx.results.run("metrics/dashboard", lambda: dashboard(ctx, broker, address, program), ctx.logs)
     else:
         ctx.results.skip("metrics in Prometheus", "Debian's package prometheus cannot be downloaded")

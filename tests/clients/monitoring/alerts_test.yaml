@@ -90,3 +90,329 @@ tests:
           - exp_labels: {severity: critical, dir: /data}
             exp_annotations:
               summary: "/data has 30B left"
+  - interval: 1m
+    input_series:
+      - series: 'up{instance="a",job="sluice"}'
+        values: "1x5 0 1x5 0x10"
+      - series: 'up{instance="b",job="other"}'
+        values: "0x30"
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: SluiceDown
+      - eval_time: 20m
+        alertname: SluiceDown
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, job: sluice}
+            exp_annotations:
+              summary: "a is not responding"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_log_dir_volume_bytes{instance="a",dir="/data"}'
+        values: "1000x120"
+      - series: 'sluice_log_dir_free_bytes{instance="a",dir="/data"}'
+        values: "450-1x120"
+      - series: 'sluice_log_dir_volume_bytes{instance="a",dir="/steady"}'
+        values: "1000x120"
+      - series: 'sluice_log_dir_free_bytes{instance="a",dir="/steady"}'
+        values: "100x120"
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: SluiceDiskFullSoon
+      - eval_time: 90m
+        alertname: SluiceDiskFullSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, dir: /data}
+            exp_annotations:
+              summary: "/data will be full within a day: `sluice topic size` names the largest topics, retention.ms and retention.bytes bound them"
+  # 2 % of a's writes take 120 ms, and 0.5 % of b's.
+  - interval: 1m
+    input_series:
+      - series: 'sluice_commit_ns_bucket{instance="a",le="5242879"}'
+        values: "0+980x30"
+      - series: 'sluice_commit_ns_bucket{instance="a",le="117440511"}'
+        values: "0+980x30"
+      - series: 'sluice_commit_ns_bucket{instance="a",le="134217727"}'
+        values: "0+1000x30"
+      - series: 'sluice_commit_ns_bucket{instance="a",le="+Inf"}'
+        values: "0+1000x30"
+      - series: 'sluice_commit_ns_bucket{instance="b",le="5242879"}'
+        values: "0+995x30"
+      - series: 'sluice_commit_ns_bucket{instance="b",le="117440511"}'
+        values: "0+995x30"
+      - series: 'sluice_commit_ns_bucket{instance="b",le="134217727"}'
+        values: "0+1000x30"
+      - series: 'sluice_commit_ns_bucket{instance="b",le="+Inf"}'
+        values: "0+1000x30"
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: SluiceSlowCommits
+      - eval_time: 15m
+        alertname: SluiceSlowCommits
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "The p99 of synced writes on a is above 100 ms: check its disk"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_reactor_stalls_busy_total{instance="a"}'
+        values: "0+1x20 20+30x30"
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: SluiceStalls
+      - eval_time: 45m
+        alertname: SluiceStalls
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a has event loop stalls; its log names the phase"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_cq_overflows_total{instance="a"}'
+        values: "0x10 1x40"
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SluiceCompletionsOverflow
+      - eval_time: 14m
+        alertname: SluiceCompletionsOverflow
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "The io_uring completion queue of a overflowed, which is a bug"
+  # A limit of 0 is not in use.
+  - interval: 1m
+    input_series:
+      - series: 'sluice_limit_used{instance="a",limit="connections"}'
+        values: "70x15 90x20"
+      - series: 'sluice_limit_max{instance="a",limit="connections"}'
+        values: "100x35"
+      - series: 'sluice_limit_used{instance="a",limit="fetch_sessions"}'
+        values: "1x35"
+      - series: 'sluice_limit_max{instance="a",limit="fetch_sessions"}'
+        values: "0x35"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: SluiceLimitNear
+      - eval_time: 30m
+        alertname: SluiceLimitNear
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, limit: connections}
+            exp_annotations:
+              summary: "a uses 90% of its limit connections: see Limits in OPERATIONS.md"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_coordinator_refusals_total{instance="a",limit="groups_bytes"}'
+        values: "3x10 5x20"
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: SluiceCoordinatorRefusing
+      - eval_time: 14m
+        alertname: SluiceCoordinatorRefusing
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, limit: groups_bytes}
+            exp_annotations:
+              summary: "a refuses groups or transactions at its limit groups_bytes: its log names the key to raise"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_disks_at_limit{instance="a",limit="iops"}'
+        values: "1x10 0 1x30"
+      - series: 'sluice_disks_at_limit{instance="a",limit="throughput"}'
+        values: "0x40"
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: SluiceDiskAtLimit
+      - eval_time: 30m
+        alertname: SluiceDiskAtLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, limit: iops}
+            exp_annotations:
+              summary: "A volume of a is at its iops limit, which holds producers back: provision more, or add disks or brokers"
+  # b is some other program.
+  - interval: 1m
+    input_series:
+      - series: 'process_open_fds{instance="a"}'
+        values: "700x10 900x20"
+      - series: 'process_max_fds{instance="a"}'
+        values: "1000x30"
+      - series: 'sluice_open_segments_max{instance="a"}'
+        values: "500x30"
+      - series: 'process_open_fds{instance="b"}'
+        values: "999x30"
+      - series: 'process_max_fds{instance="b"}'
+        values: "1000x30"
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: SluiceFileDescriptorsLow
+      - eval_time: 20m
+        alertname: SluiceFileDescriptorsLow
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a uses 90% of its file descriptors: raise ulimit -n (LimitNOFILE= in systemd)"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_file_shortages_total{instance="a"}'
+        values: "0x10 1x40"
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: SluiceResourceShortage
+      - eval_time: 13m
+        alertname: SluiceResourceShortage
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "File operations of a wait for lack of descriptors, memory or threads: see its log"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_response_memory_bytes{instance="a"}'
+        values: "70x10 90x20"
+      - series: 'sluice_response_memory_limit_bytes{instance="a"}'
+        values: "100x30"
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: SluiceResponseMemoryLow
+      - eval_time: 20m
+        alertname: SluiceResponseMemoryLow
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a uses 90% of its memory for responses: look for clients that do not read"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_response_memory_closed_connections_total{instance="a"}'
+        values: "0x10 1x40"
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: SluiceResponseMemoryExhausted
+      - eval_time: 14m
+        alertname: SluiceResponseMemoryExhausted
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a closed connections for lack of response memory: fix the client that its log names, or add memory"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_tls_rejected_stores{instance="a"}'
+        values: "0x10 1x40"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: SluiceKeystoreRejected
+      - eval_time: 25m
+        alertname: SluiceKeystoreRejected
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a rejected a renewed keystore or truststore: its log says why. Correct it before a restart"
+  # The clock begins at 0. b has no TLS.
+  - interval: 1m
+    input_series:
+      - series: 'sluice_tls_certificate_expiry_seconds{instance="a"}'
+        values: "1210200x30"
+      - series: 'sluice_tls_certificate_expiry_seconds{instance="b"}'
+        values: "0x30"
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SluiceCertificateExpiresSoon
+      - eval_time: 15m
+        alertname: SluiceCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "A certificate of a expires within 14 days: see Rotating certificates in SECURITY.md"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_tls_certificate_expiry_seconds{instance="a"}'
+        values: "173400x30"
+      - series: 'sluice_tls_certificate_expiry_seconds{instance="b"}'
+        values: "0x30"
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SluiceCertificateExpires
+      - eval_time: 15m
+        alertname: SluiceCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "A certificate of a expires within 2 days, or has expired: see Rotating certificates in SECURITY.md"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_oauth_listeners_without_keys{instance="a"}'
+        values: "0x10 1x40"
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: SluiceOAuthKeysMissing
+      - eval_time: 15m
+        alertname: SluiceOAuthKeysMissing
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "a has no signing keys from its OAuth provider, and rejects every token"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_io_info{instance="a",name="threads"}'
+        values: "1x30"
+      - series: 'sluice_io_info{instance="b",name="threads"}'
+        values: "0x30"
+      - series: 'sluice_io_info{instance="b",name="io_uring"}'
+        values: "1x30"
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SluiceWithoutUring
+      - eval_time: 15m
+        alertname: SluiceWithoutUring
+        exp_alerts:
+          - exp_labels: {severity: info, instance: a, name: threads}
+            exp_annotations:
+              summary: "io_uring is blocked on a, so it uses more CPU"
+  - interval: 1m
+    input_series:
+      - series: 'kafka_controller_kafkacontroller_offlinepartitionscount{instance="a"}'
+        values: "0x10 1x40"
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: KafkaPartitionsOffline
+      - eval_time: 14m
+        alertname: KafkaPartitionsOffline
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "1 partitions have no leader"
+  - interval: 1m
+    input_series:
+      - series: 'kafka_server_replicamanager_underreplicatedpartitions{instance="a"}'
+        values: "0x10 1x40"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: KafkaPartitionsUnderReplicated
+      - eval_time: 25m
+        alertname: KafkaPartitionsUnderReplicated
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "1 partitions are under-replicated"
+  - interval: 1m
+    input_series:
+      - series: 'kafka_server_replicamanager_partitionswithlatetransactionscount{instance="a"}'
+        values: "0x10 1x40"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: KafkaTransactionHanging
+      - eval_time: 25m
+        alertname: KafkaTransactionHanging
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "1 partitions of a have a hanging transaction: run kafka-transactions.sh find-hanging"
+  # Above sluice.metrics.partitions.max there is no partition label.
+  - interval: 1m
+    input_series:
+      - series: 'kafka_consumergroup_lag_seconds{consumergroup="slow",topic="orders"}'
+        values: "0+60x30"
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: KafkaConsumerGroupBehind
+      - eval_time: 20m
+        alertname: KafkaConsumerGroupBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, consumergroup: slow, topic: orders}
+            exp_annotations:
+              summary: "slow lags 20m 0s behind on orders"

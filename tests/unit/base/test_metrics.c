@@ -126,8 +126,8 @@ static void test_print(void **state)
     assert_non_null(strstr(t, "# TYPE sluice_messages_total counter\nsluice_messages_total 12345678901\n"));
     assert_non_null(strstr(t, "\nsluice_reactor_stalls_total{phase=\"ready\"} 3\n"));
     assert_int_equal(count_of(t, "# TYPE sluice_reactor_stalls_total"), 1);
-    assert_non_null(strstr(t, "\nsluice_commit_group_bytes_bucket{le=\"3\"} 1\n"));
-    assert_int_equal(count_of(t, "\nsluice_commit_group_bytes_bucket{"), 2); /* empty ones are left out */
+    assert_non_null(strstr(t, "\nsluice_commit_group_bytes_bucket{le=\"4095\"} 1\n"));
+    assert_non_null(strstr(t, "\nsluice_commit_group_bytes_bucket{le=\"134217727\"} 1\n"));
     assert_non_null(strstr(t, "\nsluice_commit_group_bytes_bucket{le=\"+Inf\"} 2\n"));
     assert_non_null(strstr(t, "\nsluice_commit_group_bytes_count 2\n"));
     assert_non_null(strstr(t, "\nsluice_commit_group_bytes_sum 1125899906842627\n"));
@@ -136,6 +136,72 @@ static void test_print(void **state)
     /* Two tables: a head, a rule, and a line for each row. */
     assert_int_equal(count_of(sbuf_cstr(&b), "\n| "), METRIC_COUNT + KAFKA_METRICS_N + 2);
     assert_non_null(strstr(sbuf_cstr(&b), "| `sluice_fsyncs_total` |  | counter | calls | "));
+    sbuf_free(&b);
+    metrics_destroy(m);
+}
+
+/* histogram_quantile as Prometheus documents it: linear between the printed bounds around the rank. */
+static double quantile_of_page(const char *page, double rank)
+{
+    static const char head[] = "\nsluice_commit_ns_bucket{le=\"";
+    double low = 0, below = 0;
+    for (const char *p = page; (p = strstr(p, head)); p++) {
+        char *end;
+        double high = strtod(p + strlen(head), &end), count = strtod(end + 2, NULL);
+        if (count >= rank)
+            return low + (high - low) * (rank - below) / (count - below);
+        low = high;
+        below = count;
+    }
+    return -1;
+}
+
+/* Whatever lies between the many fast samples and the few slow ones, and the series are the same for any samples. */
+static void test_quantiles_of_the_page(void **state)
+{
+    struct sbuf b;
+    size_t lines = 0;
+    sbuf_init(&b);
+    for (uint64_t slow = 1100; slow < 34000000000; slow += slow / 3) {
+        struct metrics *m = metrics_create(1);
+        for (int i = 1; i <= 1000; i++)
+            metric_observe(m, METRIC_COMMIT_NS, i % 50 ? 900 : slow);
+        sbuf_reset(&b);
+        assert_int_equal(metrics_print(m, &b), 0);
+        for (int rank = 981; rank <= 1000; rank += 19) {
+            double got = quantile_of_page(sbuf_cstr(&b), rank);
+            assert_true(got > 0.75 * (double)slow && got < 1.25 * (double)slow);
+        }
+        lines = lines ? lines : count_of(sbuf_cstr(&b), "\n");
+        assert_int_equal(count_of(sbuf_cstr(&b), "\n"), lines);
+        assert_true(b.len < 200 << 10);
+        metrics_destroy(m);
+    }
+    sbuf_free(&b);
+}
+
+/* What Prometheus assumes: a name's rows are together and of one type, only counters end in _total, no gauge wraps around. */
+static void test_types(void **state)
+{
+    for (enum metric_id id = 0; id < METRIC_COUNT; id++) {
+        const struct metric_info *a = metric_describe(id);
+        size_t n = strlen(a->name);
+        assert_int_equal(a->kind == METRIC_COUNTER, strcmp(a->name + n - strlen("_total"), "_total") == 0);
+        for (enum metric_id k = 0; k < id; k++) {
+            const struct metric_info *earlier = metric_describe(k);
+            if (strcmp(a->name, earlier->name) != 0)
+                continue;
+            assert_string_equal(a->name, metric_describe(id - 1)->name);
+            assert_string_not_equal(a->labels, earlier->labels);
+            assert_int_equal(a->kind == METRIC_HISTOGRAM, earlier->kind == METRIC_HISTOGRAM);
+        }
+    }
+    struct metrics *m = metrics_create(1);
+    struct sbuf b;
+    sbuf_init(&b);
+    metric_add(m, METRIC_NET_CONNECTIONS, (uint64_t)-1);
+    assert_int_equal(metrics_print(m, &b), 0);
+    assert_non_null(strstr(sbuf_cstr(&b), "\nsluice_net_connections 0\n"));
     sbuf_free(&b);
     metrics_destroy(m);
 }
@@ -176,8 +242,10 @@ static void test_threads(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_table),   cmocka_unit_test(test_values), cmocka_unit_test(test_histogram),
-        cmocka_unit_test(test_buckets), cmocka_unit_test(test_print),  cmocka_unit_test(test_threads),
+        cmocka_unit_test(test_table),     cmocka_unit_test(test_values),
+        cmocka_unit_test(test_histogram), cmocka_unit_test(test_buckets),
+        cmocka_unit_test(test_print),     cmocka_unit_test(test_quantiles_of_the_page),
+        cmocka_unit_test(test_types),     cmocka_unit_test(test_threads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
