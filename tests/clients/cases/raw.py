@@ -221,13 +221,13 @@ def created_by_metadata(c):
 
 
 def repeated_groups(ctx, broker, c):
-    """A small request cannot ask for the same large answer again and again."""
+    """Every mention of a group gets its response."""
     c.wait_for_coordinator("g")
     caller = Caller(Apis(ctx.deps / "jars"), broker.host, broker.port)
     asked = {f"{kind}GroupDescribe": (int(kind != "Streams"), {"GroupIds": ["g"] * 100}) for kind in ("Consumer", "Share", "Streams")}
     asked |= {"DescribeGroups": (5, {"Groups": ["g"] * 100}), "OffsetFetch": (8, {"Groups": [{"GroupId": "g", "Topics": None}] * 100})}
     for api, (version, body) in asked.items():
-        same(4, sum(g["ErrorCode"] != 42 for g in caller.call(api, version, body)["Groups"]), f"mentions that {api} answers")
+        same(100, sum(g["ErrorCode"] != 42 for g in caller.call(api, version, body)["Groups"]), f"mentions that {api} answers")
     caller.close()
 
 
