@@ -195,7 +195,7 @@ static void admit_due(struct timer *t)
     n->admit_set = false;
     close_turned_away(n, reactor_now(n->r));
     for (uint32_t i = 0; i < n->listeners_n; i++)
-        if (n->listeners[i].held_n)
+        if (n->listeners[i].held_n || (!n->listeners[i].armed && !n->stopping))
             serve_held(&n->listeners[i]);
 }
 
@@ -206,6 +206,8 @@ void listeners_room(struct net *n)
 }
 
 // ---- accepting -----------------------------------------------------------------------------------------------------------------
+enum { ACCEPT_AGAIN_NS = 20 * 1000 * 1000 };
+
 static void accept_one(struct listener *l, io_sock sock)
 {
     struct net *n = l->net;
@@ -230,9 +232,12 @@ static void accepted(struct io_op *op, int32_t res)
     else if (res != -ECANCELED && res != -ECONNABORTED)
         SL_LOG_EVERY(1000, SL_WARN, "net", "accept failed: %s%s", strerror(-res),
                      res == -EMFILE ? " (raise the limit of open files, ulimit -n)" : "");
-    // After an error the tick arms it again: at once, it might fail at once.
-    if (!l->armed && !n->stopping && !l->held_n && (res >= 0 || res == -ECANCELED))
-        listener_arm(l);
+    if (!l->armed && !n->stopping && !l->held_n) {
+        if (res >= 0 || res == -ECANCELED)
+            listener_arm(l);
+        else // at once it might fail at once; a whole tick for each error would let the queue grow
+            admit_at(n, reactor_now(n->r) + ACCEPT_AGAIN_NS);
+    }
     if (!l->armed && n->stopping)
         listener_close(l);
     net_maybe_stopped(n);
