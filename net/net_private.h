@@ -339,7 +339,9 @@ struct conn {
     struct list_node requests; // struct req: started, not answered; answers leave in this order
     // Produce requests that wait for their transaction's coordinator (api/00_produce.c)
     struct list_node in_txns;
-    uint32_t requests_n;  // on both
+    uint32_t requests_n; // on both
+    // The most that there were at a Produce of late, and how many Produces ago
+    uint8_t window, window_age;
     uint64_t frame_bytes; // frame memory of its requests
     struct ready go;      // starts requests, reads on, closes
     uint64_t throttled;   // until then (ns) nothing is read or started: quotas

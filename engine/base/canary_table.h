@@ -18,10 +18,17 @@
     X(DIRECT_UNNAMED, "S9: a direct write goes to a segment whose name is not durable")                      \
     X(NAME_NOT_SYNCED, "S9: a checkpoint counts on the name of a segment that began in a spare file")        \
     X(RECYCLE_EARLY, "S5: a journal file is recycled before its logs' segments are synced")                  \
+    X(CHECKPOINT_SKIPS_DIRTY, "S5: a checkpoint only syncs a log of which its journal files hold more")      \
+    X(PART_BEFORE_FINISH, "S9: a checkpoint's part passes over a sealed segment that is not finished")       \
+    X(LAZY_GROUP, "S12: a group waits for a producer that is in a hurry, not for the commit interval")       \
+    X(PREPARE_STARVED, "scheduling: appends wait until a journal file is filled with zeros")                 \
+    X(FLOOR_ONLY, "scheduling: write-back that appends wait for has no more than its floor")                 \
     X(DIRECT_NOT_AWAITED, "S7: the durable end does not wait for the segment's own bytes")                   \
     X(DIRECT_OVER_BLOCK, "S5: a direct write goes over a block that write-back wrote before")                \
     X(HEAD_NOWHERE, "S2: the journal leaves out the head of a batch that its direct write does not include") \
     X(REPLAY_REWRITES_HEAD, "S5: replay rewrites a block with a head that the journal does not have")        \
+    X(RUN_OPEN_AT_SEAL, "S2: a group is sealed without the last edge of a run")                              \
+    X(INLINE_INSIDE_RUN, "S5: the journal leaves out the edge in front of an inline batch")                  \
     X(CONFIRM_EARLY, "S2: direct bytes are confirmed before they are synced")                                \
     X(FENCE_LATE, "S3: files are deleted before the fence is durable")                                       \
     X(CRC_NOT_CHECKED, "S2: replay takes a group of this life without looking at its CRCs")                  \

@@ -59,15 +59,15 @@
     X(SLUICE_JOURNAL_SLOTS, "sluice.journal.slots", INT, "0", RANGE(0, 4), MEDIUM, READ_ONLY, USED, \
       0, "Commit groups that may be in flight at a time per shard and log directory. 0: one, and more on a disk with " \
       "a long round trip, as long as that does not slow them down.") \
-    X(SLUICE_COMMIT_INTERVAL_US, "sluice.commit.interval.us", INT, "-1", RANGE(-1, 100000), MEDIUM, READ_ONLY, ACCEPTED, \
+    X(SLUICE_COMMIT_INTERVAL_US, "sluice.commit.interval.us", INT, "-1", RANGE(-1, 100000), MEDIUM, READ_ONLY, USED, \
       0, "Least time between the fsyncs of small commit groups whose producers send further requests meanwhile. " \
       "A producer that waits for each response is never delayed. -1: 400, and up to 1000 while the disk is slow. 0: none.") \
     X(SLUICE_DISK_BYTES_PER_SECOND, "sluice.disk.bytes.per.second", LONG, "0", RANGE(0, INT64_C(1) << 40), MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, \
+      READ_ONLY, USED, 0, \
       "Throughput limit of each data volume, reads and writes together, as its provider states it. Background work " \
       "stays below it. 0: it is learned from the disk's latency.") \
     X(SLUICE_DISK_REQUESTS_PER_SECOND, "sluice.disk.requests.per.second", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "IOPS limit of each data volume, in the same way. 0: it is learned.") \
+      READ_ONLY, USED, 0, "IOPS limit of each data volume, in the same way. 0: it is learned.") \
     X(SLUICE_COMMIT_MAX_BYTES, "sluice.commit.max.bytes", INT, "4194304", RANGE(65536, 67108864), \
       MEDIUM, READ_ONLY, USED, 0, "Most bytes of one commit group.") \
     X(SLUICE_DIRECT_MIN_BYTES, "sluice.direct.min.bytes", INT, "65536", RANGE(0, 1073741824), MEDIUM, \

@@ -25,6 +25,7 @@ struct direct {
     bool flying, done;
     bool waits;           // for space
     uint64_t short_since; // when it first found none; 0: it did
+    struct io_transfer transfer;
     struct io_op op;
     struct iovec iov[DIRECT_IOV_MAX];
 };
@@ -70,6 +71,11 @@ static struct direct *range_open(const struct log *l, const struct segment *s)
     return x && !x->flying && !x->done && x->s == s && x->to - x->from < DIRECT_RANGE_MAX ? x : NULL;
 }
 
+bool direct_joins(const struct log *l, const struct segment *s)
+{
+    return range_open(l, s) != NULL;
+}
+
 // Where a new range begins.
 static uint32_t range_from(const struct segment *s, uint32_t pos)
 {
@@ -111,7 +117,7 @@ uint8_t direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t b
         return JE_INLINE; // until its name is durable (S9)
     if (s->file < 0 || files_over_limit(&l->env->files))
         return JE_INLINE; // a range needs the file, and keeps it open
-    bool joins = range_open(l, s) != NULL;
+    bool joins = direct_joins(l, s);
     if (!joins && (s->cov_n == DIRECT_COV_MAX || d->pool.in_use == DIRECT_OPEN_MAX))
         return JE_INLINE;
     bool head_in_range = joins || range_from(s, pos) < pos || SL_CANARY(HEAD_NOWHERE);
@@ -171,8 +177,7 @@ static void range_write(struct direct *x)
     uint32_t n = segment_iov(x->s, x->at, x->to, x->iov, DIRECT_IOV_MAX);
     SL_ASSERT(n > 0 && x->to <= x->s->allocated);
     x->op = (struct io_op){.done = range_done};
-    uint32_t flags = IO_WRITE_DSYNC | (journal_disk_is_busy(env->journal) ? IO_WRITE_BUSY : 0);
-    io_writev(reactor_io(env->r), &x->op, x->s->file, x->iov, n, x->at, flags);
+    io_writev(reactor_io(env->r), &x->op, x->s->file, x->iov, n, x->at, journal_write_flags(env->journal));
 }
 
 static void range_start(struct direct *x)
@@ -180,6 +185,7 @@ static void range_start(struct direct *x)
     list_remove(&x->queue);
     x->flying = true;
     x->l->env->direct.flying++;
+    x->transfer = iosched_begin(&x->l->env->sched, IO_COMMIT, x->to - x->from);
     range_write(x);
 }
 
@@ -222,6 +228,7 @@ static void range_over(struct direct *x, int rc)
     x->flying = false;
     x->done = true;
     d->flying--;
+    iosched_end(&l->env->sched, &x->transfer);
     x->short_since = 0;
     if (rc && rc != -EAGAIN && !l->env->failed)
         d->failed(d->ctx, rc);
@@ -357,6 +364,11 @@ int64_t direct_confirmed(const struct log *l)
     return x ? x->end : l->direct_end;
 }
 
+static void poll_pause(const struct log_env *env)
+{
+    fiber_sleep(SL_MAX(disk_round_trip(env->sched.disk), (uint64_t)POLL_NS));
+}
+
 int direct_wait(struct log *l)
 {
     const struct direct *x = newest(l);
@@ -364,7 +376,7 @@ int direct_wait(struct log *l)
     struct list_node *n;
     while ((n = list_first(&l->directs)) && list_entry(n, struct direct, node)->number <= upto &&
            !l->env->failed)
-        fiber_sleep(POLL_NS);
+        poll_pause(l->env);
     return l->env->failed;
 }
 
@@ -374,7 +386,7 @@ int direct_drain(struct log_env *env)
     struct list_node *n;
     while (env->direct.cfg.min && (n = list_first(&env->direct.all)) &&
            list_entry(n, struct direct, all)->number <= upto && !env->failed)
-        fiber_sleep(POLL_NS);
+        poll_pause(env);
     return env->failed;
 }
 

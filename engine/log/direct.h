@@ -9,7 +9,8 @@
 //                         a    from (or the block of a)   to   b
 //
 // Where the range includes the block of `a`, as it does for all but the first batch of a steady stream, the entry leaves the first
-// edge out (JE_HEADLESS). That halves what a 16 KB batch costs the journal, to an eighth of its size.
+// edge out (JE_HEADLESS). Where the next batch follows in the same commit group and lengthens the same range, the entry leaves
+// the last edge out (JE_TAILLESS). So the journal has only the two ends of such a *run*.
 //
 // How an acknowledged record could be lost, and why it is not:
 // - Told before it is there. A log's durable end passes a direct batch when its entry's group *and* its range are durable: the
@@ -22,6 +23,8 @@
 // - Recovery lays the edge before a headless batch over the block that they share, and a second power cut tears the head, which the
 //   journal does not have. Recovery does not write a last, partial block that already holds the journal's bytes (layer_flush). If it
 //   does not hold them, the range never ended, and the headless batch was not acknowledged.
+// - A batch is acknowledged while its last block is in memory only. A run has one group and one range, and that range includes the
+//   block. When the group is sealed, the range starts or an inline batch comes, the run ends with its edge (journal_run.c).
 // - Write-back rewrites a range whose only copy is in the file, or writes an older version of its first block over it: it
 //   leaves out the blocks of segment->cov, the ranges opened and not yet passed by `flushed`, whole or in flight.
 // - A checkpoint recycles the journal's entries of batches that it did not write because the durable end stood before an
@@ -62,6 +65,8 @@ uint64_t direct_short_since(const struct direct_env *d);
 // Counts the published batch at [pos, pos + bytes) and chooses its way; once for every batch that is not a control
 // batch. Returns the flags of its journal entry; with JE_EDGES, direct_add follows.
 uint8_t direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes);
+// Whether the segment's last range has not started yet, so that direct_add would lengthen it.
+bool direct_joins(const struct log *l, const struct segment *s);
 // `before`: the log's end before the batch; `end`: behind it.
 void direct_add(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes, int64_t before, int64_t end);
 // Once a turn: starts what may start. True if something was started.

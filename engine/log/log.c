@@ -41,7 +41,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
     l->leader_epoch = -1;
     fiber_mutex_init(&l->life_lock);
     producer_state_init(&l->producers, 0);
-    list_init(&l->dirty_node);
+    dirty_init(&l->dirty);
     list_init(&l->confirm_node);
     list_init(&l->directs);
     list_init(&l->streams);
@@ -72,7 +72,7 @@ void log_destroy(struct log *l)
     ahead_forget(l);
     for (uint32_t i = 0; i < l->segments_n; i++)
         segment_free(l->segments[i]);
-    log_mark_written(l, l->dirty_bytes);
+    log_mark_written(l, l->dirty.bytes);
     list_remove(&l->confirm_node);
     producer_state_destroy(&l->producers);
     aborted_list_free(&l->aborted);
@@ -97,7 +97,9 @@ void log_env_init(struct log_env *env, struct reactor *r, struct store *store)
 {
     *env = (struct log_env){.r = r, .store = store, .trash_step = TRASH_STEP};
     list_init(&env->dirty);
+    list_init(&env->ripe);
     list_init(&env->lru);
+    list_init(&env->kept);
     list_init(&env->trash);
     list_init(&env->streams);
     list_init(&env->idle);
@@ -106,7 +108,7 @@ void log_env_init(struct log_env *env, struct reactor *r, struct store *store)
     later_init(&env->names, 2);
     later_init(&env->seals, 2);
     later_init(&env->grows, 2);
-    pace_init(&env->pace);
+    iosched_init(&env->sched, r);
 }
 
 void log_env_destroy(struct log_env *env)
@@ -118,7 +120,7 @@ void log_env_destroy(struct log_env *env)
 
 void log_adopt(struct log *l, struct log_env *env)
 {
-    SL_ASSERT(!list_linked(&l->dirty_node));
+    SL_ASSERT(!l->dirty.bytes);
     l->env = env;
 }
 
@@ -252,98 +254,6 @@ int log_set_leader_epoch(struct log *l, int32_t epoch)
     return SL_MIN(rc, 0);
 }
 
-// ---- dirty bytes ------------------------------------------------------------------------------------------------------------
-void log_mark_dirty(struct log *l, uint32_t bytes)
-{
-    l->env->dirty_bytes += bytes;
-    l->dirty_bytes += bytes;
-    if (!list_linked(&l->dirty_node)) {
-        l->dirty_since = reactor_now(l->env->r);
-        list_push_back(&l->env->dirty, &l->dirty_node);
-    }
-}
-
-void log_mark_written(struct log *l, uint64_t bytes)
-{
-    SL_ASSERT(l->env->dirty_bytes >= l->dirty_bytes && l->dirty_bytes >= bytes);
-    l->env->dirty_bytes -= bytes;
-    l->dirty_bytes -= bytes;
-    if (!l->dirty_bytes)
-        list_remove(&l->dirty_node);
-}
-
-// It was looked at: what is still dirty has its turn again after the others.
-void log_dirty_later(struct log *l)
-{
-    if (!l->dirty_bytes)
-        return;
-    list_remove(&l->dirty_node);
-    l->dirty_since = reactor_now(l->env->r);
-    list_push_back(&l->env->dirty, &l->dirty_node);
-}
-
-bool log_is_dirty(const struct log *l)
-{
-    return l->dirty_bytes > 0;
-}
-
-uint32_t log_env_count_dirty(const struct log_env *env)
-{
-    uint32_t n = 0;
-    list_foreach(x, &env->dirty)
-    {
-        n++;
-    }
-    return n;
-}
-
-struct log *log_env_oldest(const struct log_env *env)
-{
-    list_foreach(n, &env->dirty)
-    {
-        struct log *l = list_entry(n, struct log, dirty_node);
-        if (!l->io_lock.held)
-            return l;
-    }
-    return NULL;
-}
-
-uint64_t log_env_oldest_dirty(const struct log_env *env)
-{
-    const struct log *l = log_env_oldest(env);
-    return l ? l->dirty_since : UINT64_MAX;
-}
-
-static uint64_t reclaim_pass(struct log_env *env, uint64_t bytes)
-{
-    uint64_t freed = 0;
-    list_foreach_safe(n, &env->lru)
-    {
-        struct extent *e = list_entry(n, struct extent, lru);
-        struct segment *s = e->seg;
-        uint32_t cap = e->cap;
-        if (freed >= bytes)
-            break;
-        if (!segment_may_leave(s, e))
-            continue;
-        // Memory leaves a segment from the front only; an extent behind another waits for it.
-        if (list_first(&s->extents) != &e->node) {
-            list_remove(&e->lru);
-            continue;
-        }
-        bool dropped = segment_drop_first(s, &env->lru);
-        SL_ASSERT(dropped);
-        freed += cap;
-    }
-    return freed;
-}
-
-void log_env_reclaim(struct log_env *env, uint64_t bytes)
-{
-    for (uint64_t freed = 1; bytes && freed; bytes -= SL_MIN(bytes, freed))
-        freed = reclaim_pass(env, bytes);
-}
-
 // ---- append -----------------------------------------------------------------------------------------------------------------
 // segment.ms; of a compacted log its records also get closed, so that they can be compacted, within max.compaction.lag.ms.
 static bool is_old(const struct log *l, const struct segment *s, int64_t max_timestamp)
@@ -380,6 +290,7 @@ bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp)
     struct segment *s = log_active(l);
     if (l->env->failed)
         return true; // the append itself will say so
+    log_env_trim(l->env);
     if (l->rolling || log_wants_roll(l, bytes, max_timestamp) || (s->file < 0 && !s->evicted) ||
         !s->index_loaded || !segment_tail_in_memory(s))
         return false;
@@ -493,12 +404,13 @@ static uint64_t journal_batch(struct log *l, struct segment *s, uint32_t pos, co
                        .producer_epoch = b->producer_epoch,
                        .max_timestamp = b->max_timestamp,
                        .leader_epoch = b->leader_epoch,
-                       .record_count = b->record_count};
+                       .record_count = b->record_count,
+                       .patient = a->patient && flags == JE_INLINE};
     uint32_t head = a->bytes, tail = 0;
     bool direct = jentry_held_edges(&e, &head, &tail);
     struct iovec iov[2] = {{.iov_base = a->batch, .iov_len = head},
                            {.iov_base = a->batch + a->bytes - tail, .iov_len = tail}};
-    return journal_add(l->env->journal, &e, iov, direct ? 2 : 1);
+    return journal_add_batch(l->env->journal, &l->run, direct_joins(l, s), &e, iov, direct ? 2 : 1);
 }
 
 // Indexes and timestamps of a batch that now lies at `pos`. Also used by recovery.
@@ -564,7 +476,7 @@ int log_append(struct log *l, struct log_append *a)
     l->appended = (struct log_mark){.offset = a->last_offset + 1, .seg = s, .pos = s->size};
     marks_push(l, &l->appended);
     log_index_batch(l, s, pos, &b);
-    log_mark_dirty(l, a->bytes);
+    log_mark_dirty(l, a->bytes, a->sequence);
     apply_state(l, a->batch, &b);
     journal_confirm_others(l->env); // not before the batch: nothing may part it from its prefix
     if (s->allocated - s->size < SL_MIN(s->allocated / 2, (uint32_t)LOG_AHEAD))
@@ -608,6 +520,8 @@ uint64_t log_durable_to(struct log *l, int64_t end_offset)
     SL_ASSERT(l->durable.offset == end_offset || !bytes);
     if (bytes && l->durable.seg->cov_n)
         log_pass_direct(l, l->durable.seg);
+    if (bytes)
+        log_check_ripe(l);
     return bytes;
 }
 

@@ -15,6 +15,8 @@
 #include "engine/base/pool.h"
 #include "engine/batch/batch.h"
 #include "engine/log/direct.h"
+#include "engine/log/dirty.h"
+#include "engine/log/recent.h"
 #include "engine/log/segment/env.h"
 #include "engine/log/format/epoch.h"
 #include "engine/log/segment/extent.h"
@@ -145,6 +147,7 @@ struct log_append {
     struct batch_info info; // as parsed
     bool check_crc;         // compute CRC during the copy and compare with info.crc
     bool as_is;             // keep base offset and epoch (followers)
+    bool patient;           // its commit may wait a moment for further batches (jentry.patient)
     // out
     int64_t base_offset, last_offset;
     uint64_t sequence; // journal group that carries it: durable when owner->durable(sequence) ran
@@ -213,18 +216,11 @@ int log_offset_of_max_time(struct log *l, int64_t *offset, int64_t *timestamp,
 // ---- background -----------------------------------------------------------------------------------------------------------
 // Fiber. Writes durable bytes back; `sync`: then fdatasyncs what was written. Nothing happens once the log is being closed.
 int log_write_back(struct log *l, bool sync);
-// Fiber. The same for the log that has been dirty for the longest time, of those whose files nobody is at (seals, checkpoints).
-int log_env_write_oldest(struct log_env *env);
-bool log_is_dirty(const struct log *l);                  // it has bytes that are not written back
-uint32_t log_env_count_dirty(const struct log_env *env); // so many logs are
-// Fiber. Writes back, syncs, finishes sealed segments, and then appends this log's part of a checkpoint to `out` (ckpt_add)
-// at its present appended end. Nothing for a log that is being closed: its fence comes. 0 or -errno.
-int log_checkpoint(struct log *l, struct sbuf *out);
+// Fiber. Makes all that commit groups up to `through` have of the log durable in its files, finishes sealed segments, and then
+// appends this log's part of a checkpoint to `out` (ckpt_add) at its present appended end. Nothing for a log that is being closed:
+// its fence comes. 0 or -errno.
+int log_checkpoint(struct log *l, uint64_t through, struct sbuf *out);
 // The part alone, of a log that was just recovered: nothing of it is in memory only.
 int log_describe_checkpoint(struct log *l, struct sbuf *out);
-// Drops clean extents, oldest first, until `bytes` are free in the tail pool.
-void log_env_reclaim(struct log_env *env, uint64_t bytes);
-// Since when the log that log_env_write_oldest would write has been dirty (reactor_now's clock); UINT64_MAX: there is none.
-uint64_t log_env_oldest_dirty(const struct log_env *env);
 
 #endif

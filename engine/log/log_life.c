@@ -233,7 +233,7 @@ int log_delete(struct log *l, bool stray)
     (void)ahead_drop(l); // its name is gone
     if (!rc && !stray)
         trash_add_dir(l->env, gone);
-    log_mark_written(l, l->dirty_bytes);
+    log_mark_written(l, l->dirty.bytes);
     fiber_unlock(&l->io_lock);
     return rc;
 }

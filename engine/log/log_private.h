@@ -53,15 +53,15 @@ struct log {
     struct log_mark hint;     // where the last read ended
     struct list_node streams; // sequential readers of its files (stream.h)
     uint32_t streams_n;
-    struct list_node directs;      // ranges of direct writes, in order (direct.h)
+    struct list_node directs; // ranges of direct writes, in order (direct.h)
+    struct journal_run run;
     int64_t direct_end;            // all ranges below are whole and synced...
     int64_t confirmed;             // ...and the journal was told so
     struct list_node confirm_node; // on direct_env.unconfirmed, where it was not
     uint64_t backlog;              // bytes that were not durable at its recent appends: a moving average
     bool direct;                   // large batches go direct now
-    struct list_node dirty_node;
-    uint64_t dirty_since;
-    uint64_t dirty_bytes;
+    struct dirty dirty;
+    struct log_reader readers[LOG_READERS];
     struct fiber_mutex io_lock; // one write-back, checkpoint, seal or close at a time
     // One roll, opening or growth of the active segment at a time, beside a write-back: appends wait for this one only.
     // Nobody waits for memory while holding either.
@@ -96,12 +96,6 @@ struct segment *log_segment_next(const struct log *l, struct segment *s, int64_t
 int log_push_segment(struct log *l, struct segment *s);
 // The segment that holds `offset`: the last whose base is at or below it. NULL: none.
 struct segment *log_segment_for(const struct log *l, int64_t offset, uint32_t *index);
-void log_mark_dirty(struct log *l, uint32_t bytes);
-void log_mark_written(struct log *l, uint64_t bytes);
-void log_dirty_later(struct log *l);
-// The log that has been dirty for the longest time, or NULL. One whose files are being sealed or checkpointed may be at that for
-// long, and what it has is written there: it is passed over.
-struct log *log_env_oldest(const struct log_env *env);
 // Takes what direct writes brought into the file as written back, as far as it is durable.
 void log_pass_direct(struct log *l, struct segment *s);
 // Space ahead of the appends got short: more is allocated in the background.

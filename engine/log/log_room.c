@@ -80,9 +80,10 @@ static int roll(struct log *l, uint32_t bytes)
         return -ENOMEM;
     s->jitter_ms = jitter(l);
     bool made = false;
-    int rc = old ? log_hold_tail(l, old, true) : 0;
-    if (!rc)
-        rc = roll_file(l, s, bytes, &made);
+    int rc = roll_file(l, s, bytes, &made);
+    // Nothing may suspend from here on: a checkpoint would take `old` for the active segment, and free the entry with its tail.
+    if (!rc && old)
+        rc = log_hold_tail(l, old, true);
     if (!rc)
         rc = log_push_segment(l, s);
     if (rc)
@@ -154,12 +155,15 @@ static int make_room(struct room_run *run)
         if (rc != -ENOMEM)
             break;
         log_env_reclaim(l->env, (uint64_t)run->bytes + (2u << 20));
-        l->env->pace.short_of_memory++;
-        int e = log_env_write_oldest(l->env);
-        l->env->pace.short_of_memory--;
+        struct log *oldest = log_env_oldest(l->env);
+        l->env->short_of_memory++;
+        iosched_pump(&l->env->sched);
+        int e = oldest ? log_write_back(oldest, false) : 0;
+        if (!e || e == -ENOMEM)
+            fiber_sleep(MEMORY_WAIT_NS);
+        l->env->short_of_memory--;
         if (e && e != -ENOMEM)
             return e;
-        fiber_sleep(MEMORY_WAIT_NS);
     }
     return rc;
 }

@@ -47,11 +47,14 @@ bool log_must_retry(struct log *l, int rc, uint32_t *tries, const char *what)
 // ---- write-back ---------------------------------------------------------------------------------------------------------
 void log_pass_direct(struct log *l, struct segment *s)
 {
-    uint32_t n = direct_pass(s, log_durable_position(l, s));
+    uint32_t durable = log_durable_position(l, s), n = direct_pass(s, durable);
     if (!n)
         return;
     log_mark_written(l, n);
-    segment_mark_clean(s, &l->env->lru);
+    segment_mark_clean(s, s->flushed - n);
+    // The next range takes the last block along, unless write-back gets to it first.
+    if (durable - s->flushed < IO_BLOCK && s == l->segments[l->finished_n])
+        log_dirty_later(l);
 }
 
 int log_wait_durable(struct log *l, int64_t offset)
@@ -76,7 +79,7 @@ static int flush_segment(struct log *l, struct segment *s)
         if (rc)
             break;
         log_mark_written(l, to - from);
-        segment_mark_clean(s, &l->env->lru);
+        segment_mark_clean(s, from);
     }
     return rc;
 }
@@ -150,6 +153,18 @@ int log_write_locked(struct log *l, bool sync, bool finish)
     return rc;
 }
 
+// Without ranges under way, the log's durable end is where the journal's is.
+static int write_durable(struct log *l, bool sync)
+{
+    const struct log_mark upto = l->durable;
+    bool exact = l->env->journal && list_empty(&l->directs) && upto.seg;
+    uint64_t sequence = exact ? journal_durable_sequence(l->env->journal) : 0;
+    int rc = log_write_locked(l, sync, false);
+    if (!rc && exact && upto.seg == l->segments[l->finished_n] && upto.seg->flushed >= upto.pos)
+        l->dirty.written_through = SL_MAX(l->dirty.written_through, sequence);
+    return rc;
+}
+
 // Names that come a few at a time are not asked for out of turn: what waits for one is written in the next run.
 int log_write_back(struct log *l, bool sync)
 {
@@ -159,17 +174,11 @@ int log_write_back(struct log *l, bool sync)
     log_dirty_later(l);
     int rc = l->env->failed;
     if (!rc && (sync || !ahead_is_naming(l)))
-        rc = log_write_locked(l, sync, false);
+        rc = write_durable(l, sync);
     fiber_unlock(&l->io_lock);
     files_trim(l->env);
     gate_leave(&l->gate);
     return rc;
-}
-
-int log_env_write_oldest(struct log_env *env)
-{
-    struct log *l = log_env_oldest(env);
-    return l ? log_write_back(l, false) : 0;
 }
 
 // ---- sealing --------------------------------------------------------------------------------------------------------------
@@ -306,16 +315,41 @@ static int write_for_checkpoint(struct log *l)
     return rc;
 }
 
+// Whether the groups up to `through` have nothing of the log that its files lack, so that a sync will do. The part says that all
+// segments before the active one are finished, and a start lays no bytes there.
+static bool is_written_through(const struct log *l, uint64_t through)
+{
+    const struct segment *s = log_active(l);
+    if (!s || s->name != SEG_NAMED || s->cov_n || !list_empty(&l->directs))
+        return false;
+    if (l->finished_n + 1 < l->segments_n && !SL_CANARY(PART_BEFORE_FINISH))
+        return false;
+    return l->dirty.bytes && (l->dirty.written_through >= through || SL_CANARY(CHECKPOINT_SKIPS_DIRTY));
+}
+
+static int sync_for_checkpoint(struct log *l)
+{
+    int rc = segment_sync(log_active(l));
+    if (!rc)
+        rc = log_aborted_write(l);
+    if (rc == -EIO) // before the lock goes: its next holder's sync would succeed (S8)
+        log_broken(l, rc);
+    return rc;
+}
+
 // A failed write of the indexes' new entries costs time after a crash, nothing else, unless the disk is broken.
-static int checkpoint_locked(struct log *l, struct sbuf *out, bool write)
+static int checkpoint_locked(struct log *l, uint64_t through, struct sbuf *out, bool write)
 {
     int rc = 0;
     while (write && !rc) {
-        rc = write_for_checkpoint(l);
+        bool written = is_written_through(l, through);
+        rc = written ? sync_for_checkpoint(l) : write_for_checkpoint(l);
         struct segment *s = log_active(l);
         if (!rc && s && (rc = segment_write_indexes(s, l->durable.offset)) != -EIO)
             rc = 0;
         // A roll that came meanwhile left one more segment to finish: the part says that all below the active one are.
+        if (written && SL_CANARY(PART_BEFORE_FINISH))
+            break;
         if (l->finished_n + 1 >= l->segments_n) {
             SL_ASSERT(rc || !s || s->name == SEG_NAMED);
             break;
@@ -324,12 +358,12 @@ static int checkpoint_locked(struct log *l, struct sbuf *out, bool write)
     return rc ? rc : encode_checkpoint(l, out);
 }
 
-int log_checkpoint(struct log *l, struct sbuf *out)
+int log_checkpoint(struct log *l, uint64_t through, struct sbuf *out)
 {
     if (!gate_enter(&l->gate))
         return 0;
     fiber_lock(&l->io_lock);
-    int rc = l->env->failed ? l->env->failed : checkpoint_locked(l, out, !SL_CANARY(RECYCLE_EARLY));
+    int rc = l->env->failed ? l->env->failed : checkpoint_locked(l, through, out, !SL_CANARY(RECYCLE_EARLY));
     fiber_unlock(&l->io_lock);
     gate_leave(&l->gate);
     return rc;

@@ -221,6 +221,7 @@ void acks_on_durable(void *ctx, uint64_t sequence)
         part_advance_durable(f.part);
         shard_part_unref(f.part);
     }
+    writeback_look(s);
 }
 
 // A direct write of the log has ended.

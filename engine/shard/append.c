@@ -177,6 +177,9 @@ static void append_store(struct part *p, struct shard_append_part *ap, struct va
     struct shard *s = p->s;
     struct log_append la = {
         .batch = batch_of(ap), .bytes = res->info.size, .info = res->info, .check_crc = true};
+    // Followers and the end of a transaction wait for the commit, whatever the producer does.
+    la.patient = (ap->req->patient || log_get_config(p->log)->write_caching) && p->replicated == INT64_MAX &&
+                 !is_transactional(ap);
     if (res->header_changed) {
         if (validate_crc(res, crc_of(batch_of(ap), la.bytes))) {
             append_finish(s, ap, res->error, res->reason);
@@ -339,7 +342,12 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
         log_make_room(p->log, bytes, max_timestamp, append_room_made, p);
         return false;
     }
-    if (!journal_room(s->journal, bytes)) {
+    bool slowed = writeback_is_behind(s);
+    if (slowed) {
+        s->writeback.holds_appends = true;
+        reactor_count(s->r, METRIC_APPENDS_SLOWED, 1);
+    }
+    if (slowed || !journal_room(s->journal, bytes)) {
         p->waiting_journal = true;
         if (list_empty(&s->journal_waiters))
             s->journal_waits_since = reactor_now(s->r);

@@ -1,6 +1,7 @@
-// What a shard does beside serving: write-back by age and amount, checkpoints that free journal files, the clean stop.
+// What a shard does beside serving: checkpoints that free journal files, time limits on appends that wait, the clean stop.
 //
-// Checkpoint of generation g: log by log, what is durable is written back and synced, sealed segments are finished, and
+// A checkpoint normally comes when write-back (writeback.c) has passed some files, and then only has to sync.
+// Checkpoint of generation g: log by log, what those up to g hold is written back and synced, sealed segments are finished, and
 // the log's part is serialized at its appended end; when the journal has made all of that durable the file replaces the
 // old one durably, and the journal may recycle generations <= g. (A part never runs ahead of durable_end: S6.) A log that is
 // created meanwhile has its entries in later generations.
@@ -21,8 +22,6 @@ enum {
 static const uint64_t MS = 1000 * 1000;
 static const uint64_t BACKGROUND_NS = 50 * MS;        // how often write-back looks
 static const uint64_t CHECKPOINT_RETRY_NS = 500 * MS; // after ENOSPC
-static const uint64_t PACED_GAP_MAX_NS = 2 * MS;      // between one log and the next
-static const uint64_t PACED_LOOK_NS = 5 * MS;
 static const uint64_t HELD_NS =
     10000 * MS; // how long an append waits for room: in the journal, its log, memory
 
@@ -75,28 +74,10 @@ void background_direct_failed(void *ctx, int err)
 }
 
 // ---- all logs, several at a time --------------------------------------------------------------------------------------------
-// A paced sweep (pace.h): while there is room one worker goes on alone, with gaps between logs that have something to write,
-// so that the sweep takes half of the time in which the next journal file fills. True: the worker looks again.
-static bool sweep_waits(struct sweep *w, bool first)
-{
-    if (!w->paced || pace_hurry(&w->s->env))
-        return false;
-    if (!first) {
-        fiber_sleep(PACED_LOOK_NS);
-        return true;
-    }
-    if (w->gap_ns && log_is_dirty(w->parts[w->next]->log))
-        fiber_sleep(w->gap_ns);
-    return false;
-}
-
 static void sweep_worker(void *arg)
 {
     struct sweep *w = arg;
-    bool first = w->started++ == 0;
     while (w->next < w->n && !w->rc) {
-        if (sweep_waits(w, first) || w->next == w->n) // others may have gone on meanwhile
-            continue;
         struct part *p = w->parts[w->next++];
         int rc = p->closing ? 0 : w->fn(w, p);
         if (rc && !w->rc)
@@ -109,11 +90,9 @@ static void sweep_worker(void *arg)
 
 // In so many fibers.
 static int sweep(struct shard *s, uint32_t flushers, int (*fn)(struct sweep *w, struct part *p),
-                 struct sbuf *image, bool paced)
+                 struct sbuf *image)
 {
-    struct sweep w = {.s = s, .fn = fn, .image = image, .paced = paced};
-    if (paced)
-        w.gap_ns = SL_MIN(s->fill_ns / 2 / SL_MAX(log_env_count_dirty(&s->env), 1u), PACED_GAP_MAX_NS);
+    struct sweep w = {.s = s, .fn = fn, .image = image};
     struct part *p, *tmp;
     w.parts = malloc((HASH_COUNT(s->parts) + 1) * sizeof(struct part *));
     if (!w.parts)
@@ -137,7 +116,7 @@ static int sweep(struct shard *s, uint32_t flushers, int (*fn)(struct sweep *w, 
 
 int shard_sweep(struct shard *s, int (*fn)(struct sweep *w, struct part *p), struct sbuf *image)
 {
-    return sweep(s, FLUSHERS, fn, image, false);
+    return sweep(s, FLUSHERS, fn, image);
 }
 
 void shard_spawn(struct shard *s, fiber_fn fn, void *arg)
@@ -147,36 +126,7 @@ void shard_spawn(struct shard *s, fiber_fn fn, void *arg)
     s->fibers++;
 }
 
-// ---- write-back -----------------------------------------------------------------------------------------------------
-static bool writeback_due(struct shard *s)
-{
-    if (s->env.dirty_bytes == 0 || s->env.failed)
-        return false;
-    return s->env.dirty_bytes >= s->cfg.dirty_bytes ||
-           log_env_oldest_dirty(&s->env) + s->cfg.writeback_age_ms * MS <= reactor_now(s->r);
-}
-
-// Oldest first. Each log is looked at once in a run at most: one whose bytes are not durable yet has its turn in the next. After
-// a shortage what is not written stays in memory and in the journal, and is tried again (S8).
-static void writeback_worker(void *arg)
-{
-    struct shard *s = arg;
-    int rc = 0;
-    while (!rc && s->writeback_left && writeback_due(s)) {
-        s->writeback_left--;
-        rc = log_env_write_oldest(&s->env);
-        if (reactor_turn_spent(s->r))
-            fiber_yield();
-    }
-    if (io_is_shortage(rc) && rc != -ENOMEM && !s->env.failed)
-        SL_LOG_EVERY(10000, SL_ERROR, "shard", "shard=%u dir=%s write-back waits: %s", s->cfg.shard,
-                     s->cfg.dir, strerror(-rc));
-    else if (rc && !io_is_shortage(rc) && !s->env.failed)
-        background_fail(s, "write-back", rc);
-    s->writing_back--;
-    s->fibers--;
-}
-
+// ---- the tick -----------------------------------------------------------------------------------------------------------
 uint64_t background_short_since(const struct shard *s)
 {
     uint64_t journal = s->journal ? journal_short_since(s->journal) : 0,
@@ -259,14 +209,12 @@ static void background_tick(struct timer *t)
     short_check(s);
     if (!s->env.failed && store_failed(s->store))
         background_fail(s, "another shard of the directory", store_failed(s->store));
-    if (!s->writing_back && writeback_due(s)) {
-        s->writeback_left = HASH_COUNT(s->parts);
-        s->writing_back = files_workers(&s->env.files, SL_MIN((uint32_t)FLUSHERS, s->writeback_left));
-        for (uint32_t i = 0; i < s->writing_back; i++)
-            shard_spawn(s, writeback_worker, s);
-    }
+    writeback_look(s);
+    background_check_checkpoint(s);
+    bool again = log_env_release_kept(&s->env);
+    again |= iosched_report(&s->env.sched);
     // An idle shard does not tick: appends arm the timer again.
-    if (!s->stopping && !s->env.failed && appends_wait(s))
+    if (!s->stopping && !s->env.failed && (again || appends_wait(s)))
         timer_set(s->r, t, reactor_now(s->r) + BACKGROUND_NS);
 }
 
@@ -306,7 +254,7 @@ int background_first_image(struct shard *s, const struct sl_uuid *life, struct s
 
 static int checkpoint_one(struct sweep *w, struct part *p)
 {
-    return log_checkpoint(p->log, w->image);
+    return log_checkpoint(p->log, w->s->checkpoint_through, w->image);
 }
 
 static int settle_one(struct sweep *w, struct part *p)
@@ -326,9 +274,10 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
     struct sbuf image;
     char path[1200];
     sbuf_init(&image);
+    s->checkpoint_through = journal_last_sequence(s->journal, generation);
     int rc = image_begin(s, &image, &s->cfg.journal.life, generation + 1);
     if (!rc)
-        rc = sweep(s, checkpoint_flushers(s), checkpoint_one, &image, true);
+        rc = sweep(s, checkpoint_flushers(s), checkpoint_one, &image);
     if (!rc)
         rc = ckpt_finish(&image);
     if (!rc)
@@ -346,11 +295,25 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
     return rc;
 }
 
+// The generation to checkpoint now; 0: none. A checkpoint visits every log, so it waits until it frees an eighth of write-back's
+// span, or all there is. When files run out it takes that much without waiting, and writes what is missing itself.
+static uint64_t checkpoint_due(const struct shard *s)
+{
+    uint64_t full = s->journal ? journal_generation_through(s->journal, UINT64_MAX) : 0;
+    if (!full || s->env.failed || s->stopping)
+        return 0;
+    const struct log *l = log_env_oldest(&s->env);
+    uint64_t written = l ? journal_generation_through(s->journal, log_dirty_age(l)->sequence) : full;
+    uint64_t enough = journal_generation_freeing(s->journal, writeback_span(s) / 8);
+    return written >= enough ? written : journal_is_short(s->journal) ? enough : 0;
+}
+
 static void checkpoint_fiber(void *arg)
 {
     struct shard *s = arg;
-    while (s->checkpoint_wanted && !s->env.failed && !s->stopping) {
-        uint64_t generation = s->checkpoint_wanted, begun = reactor_now(s->r);
+    uint64_t generation;
+    while ((generation = checkpoint_due(s))) {
+        uint64_t begun = reactor_now(s->r);
         int rc = checkpoint_once(s, generation);
         if (io_is_shortage(rc) && !s->env.failed) {
             SL_LOG_EVERY(10000, SL_ERROR, "shard",
@@ -362,8 +325,6 @@ static void checkpoint_fiber(void *arg)
         }
         if (rc)
             background_fail(s, "checkpoint", rc);
-        if (s->checkpoint_wanted == generation)
-            s->checkpoint_wanted = 0;
         reactor_count(s->r, METRIC_CHECKPOINTS, 1);
         if (reactor_metrics(s->r))
             metric_observe(reactor_metrics(s->r), METRIC_CHECKPOINT_NS, reactor_now(s->r) - begun);
@@ -372,17 +333,17 @@ static void checkpoint_fiber(void *arg)
     s->fibers--;
 }
 
-void background_on_full(void *ctx, uint64_t generation)
+void background_check_checkpoint(struct shard *s)
 {
-    struct shard *s = ctx;
-    uint64_t now = reactor_now(s->r);
-    s->fill_ns = s->full_at ? now - s->full_at : 0;
-    s->full_at = now;
-    s->checkpoint_wanted = generation;
-    if (s->checkpointing || s->stopping)
+    if (s->checkpointing || !checkpoint_due(s))
         return;
     s->checkpointing = true;
     shard_spawn(s, checkpoint_fiber, s);
+}
+
+void background_on_full(void *ctx, uint64_t generation)
+{
+    background_check_checkpoint(ctx);
 }
 
 // ---- clean stop -----------------------------------------------------------------------------------------------------------
@@ -414,7 +375,7 @@ static int close_all(struct shard *s)
     struct bulk b;
     bulk_begin(&b, s->cfg.dir, HASH_COUNT(s->parts), s->cfg.bulk_logs);
     s->closing_in_bulk = b.on;
-    int rc = sweep(s, FLUSHERS_STOP, close_one, NULL, false);
+    int rc = sweep(s, FLUSHERS_STOP, close_one, NULL);
     if (!rc)
         return bulk_end(&b);
     bulk_drop(&b);

@@ -147,8 +147,8 @@ static void probe_fiber(void *arg)
 // ---- the clock --------------------------------------------------------------------------------------------------------------
 static bool has_writes(const struct shard *s)
 {
-    return s->inflight_n || s->env.direct.flying || s->env.pace.writes || s->front->manage.held ||
-           !list_empty(&s->room_waiters) || !list_empty(&s->journal_waiters);
+    return s->inflight_n || s->env.direct.flying || s->env.sched.queues[IO_WRITEBACK].transfers ||
+           s->front->manage.held || !list_empty(&s->room_waiters) || !list_empty(&s->journal_waiters);
 }
 
 // Time in which this process stood still does not count: it did not look for completions.

@@ -275,6 +275,8 @@ static void fetch_go(struct fetch_run *run)
         if (!p)
             continue;
         p->use.fetches++;
+        if (f->who.id)
+            log_note_reader(p->log, f->who.id, fp->fetch_offset);
         int64_t limit = part_limit(f, p, &e);
         uint32_t max = fp->max_bytes > 0 ? (uint32_t)fp->max_bytes : 0;
         bool first = f->min_one && f->total == 0;

@@ -195,7 +195,8 @@ static void start_fiber(void *arg)
                                   .durable = acks_on_durable,
                                   .full = background_on_full,
                                   .room = append_on_room,
-                                  .failed = background_on_failed};
+                                  .failed = background_on_failed,
+                                  .sched = &s->env.sched};
     int err = io_lock_register(reactor_io(s->r), store_lock(s->store));
     if (!err) {
         s->journal = journal_open(s->r, &s->cfg.journal, &owner, &err);
@@ -284,6 +285,10 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     upkeep_init(s);
     log_env_init(&s->env, r, store);
     s->env.files.max = cfg->files_max;
+    s->env.recent_bytes = cfg->recent_bytes;
+    if (cfg->disk)
+        s->env.sched.disk = cfg->disk;
+    writeback_init(s);
     direct_env_init(&s->env, &cfg->direct);
     s->env.direct.ctx = s;
     s->env.direct.settled = acks_on_direct_done;

@@ -89,6 +89,7 @@ struct shard_append {
     int16_t acks;        // 0, 1, -1
     int16_t api_version; // of Produce: zstd from 7
     bool internal;       // coordinators and metadata: control batches allowed, producer sequences not checked
+    bool patient;        // its sender does not wait for the response before it sends more
     // When a part is not appended those behind it are not either, unless it was refused for what its producer is or did.
     bool in_order;
     bool fenced; // in a cluster: NOT_LEADER_OR_FOLLOWER unless the partition leads in just this epoch
@@ -153,6 +154,7 @@ struct shard_reader {
     int32_t broker;   // of a follower,
     int64_t broker_epoch; // and -1 if it does not say
     uint64_t rack;        // of a consumer: shard_rack
+    uint64_t id;          // the same in each of its fetches, for which recent records are kept; 0: none are
 };
 // A rack by its name; 0: none.
 static inline uint64_t shard_rack(const char *name, size_t n)
@@ -331,6 +333,8 @@ struct shard_config {
     void (*offline)(void *arg,
                     struct shard *s); // its directory failed: on its reactor, at most once; NULL: nobody asks
     uint64_t tail_pool_bytes, read_pool_bytes;
+    uint64_t recent_bytes; // of the tail pool, for records that no reader waits for (recent.h); 0: all
+    struct disk *disk;     // shared by the shards on its volume, and outlives them; NULL: it has one alone
     // The largest batch that may come. What the journal's files or the pools have too little for makes them grow when it
     // comes, and they stay so. 0: what they have is the limit.
     uint32_t largest_batch;
@@ -342,7 +346,8 @@ struct shard_config {
     uint32_t cold_reads,
         cold_low;               // reads of it in flight, and beside appends; 0: CACHE_READS, CACHE_READS_LOW
     uint64_t dirty_bytes;       // write-back starts above it
-    uint32_t writeback_age_ms;  // and for bytes older than this
+    uint32_t writeback_age_ms;  // and for bytes older than this,
+    uint32_t writeback_gap_ms;  // but beside commits only when no log was written back for so long
     int64_t producer_check_ms;  // how often producers are looked for that were idle for too long; 0: never
     int64_t retention_check_ms; // how often segments are looked for that may go; 0: never
     int64_t cleaner_backoff_ms; // pause between two looks for logs to compact; 0: never

@@ -118,6 +118,22 @@ struct disk_watch {
     uint64_t stuck_ns;               // and for so long none has completed
 };
 
+// writeback.c
+struct writeback_account {
+    int64_t credit;   // bytes
+    uint64_t writing; // bytes that were paid for and are under way
+};
+struct writeback {
+    struct writeback_account oldest, ripe;
+    uint64_t journal_bytes; // for which credit was given
+    uint64_t aged_at;       // when a log was last taken
+    uint64_t retry_at;      // after a shortage
+    uint32_t workers;
+    uint32_t left;      // logs that may be taken before the next look
+    bool starting;      // a worker has not run yet
+    bool holds_appends; // some are among the shard's journal_waiters for its sake
+};
+
 struct shard {
     struct service svc; // the front's is in use
     struct reactor *r;
@@ -161,14 +177,12 @@ struct shard {
     uint32_t deletes_held;              // its share of METRIC_TOMBSTONES_HELD
     uint64_t cleaner_looked;            // when it last had, ns
     bool retaining, emptying, cleaning; // their fibers
-    uint32_t writing_back;              // workers
-    uint32_t writeback_left;            // logs that this run may still look at
+    struct writeback writeback;
     bool checkpointing, stopping;
     bool closing_in_bulk;
-    uint64_t full_at, fill_ns;  // when a journal file was last full, and how long after the one before
-    struct fiber_mutex manage;  // the front's: one creation or deletion at a time
-    uint64_t checkpoint_wanted; // generation
-    uint32_t fibers;            // background fibers alive
+    struct fiber_mutex manage;   // the front's: one creation or deletion at a time
+    uint64_t checkpoint_through; // the last group that the checkpoint under way frees
+    uint32_t fibers;             // background fibers alive
     int stop_error;
 };
 
@@ -250,10 +264,7 @@ struct sweep {
     uint32_t n, next;
     int (*fn)(struct sweep *w, struct part *p);
     struct sbuf *image;
-    bool paced; // one log at a time while there is room (pace.h), and so long between one and the next
-    uint64_t gap_ns;
-    uint32_t started; // workers
-    int rc;           // the first error
+    int rc; // the first error
     struct fiber_wait wait;
 };
 // Fiber. Runs fn over every partition; stops at the first error and returns it.
@@ -274,7 +285,16 @@ void cleaner_stop(struct shard *s);
 // disk_watch.c
 void disk_watch_start(struct shard *s);          // a write may be outstanding
 void disk_watch_error(struct shard *s, int err); // the result of one that allocates; any may be passed
+// writeback.c
+void writeback_init(struct shard *s);
+void writeback_look(struct shard *s);  // a commit has ended, or time has passed
+void writeback_start(struct shard *s); // of a further worker, if a log is due
+// Bytes of journal after which a log that is not ripe is written, in the steady state.
+uint64_t writeback_span(const struct shard *s);
+// Whether appends have to wait. Who holds one back for that sets writeback.holds_appends, and gets append_on_room.
+bool writeback_is_behind(const struct shard *s);
 // background.c
+void background_check_checkpoint(struct shard *s); // starts one if it is due
 uint64_t
 background_short_since(const struct shard *s); // since when appended records find no space; 0: they do
 void background_init(struct shard *s);

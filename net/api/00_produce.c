@@ -348,8 +348,22 @@ static void appended(struct call *c)
         finish(c->req);
 }
 
+// Whether the client will send more before it has this response: it lately had more requests in flight than it has now. An
+// idempotent producer never has more than five.
+static bool is_patient(struct conn *c)
+{
+    enum { WINDOW_MAX = 5, WINDOW_MEMORY = 16 };
+    uint8_t n = (uint8_t)SL_MIN(c->requests_n, (uint32_t)WINDOW_MAX);
+    if (n >= c->window || ++c->window_age > WINDOW_MEMORY) {
+        c->window = n;
+        c->window_age = 0;
+    }
+    return n < c->window;
+}
+
 static void send_all(struct req *r, struct state *st)
 {
+    bool patient = !st->m.acks || is_patient(r->conn);
     st->pending = 1;
     req_stamp(r, REQ_PARSED);
     for (uint32_t s = 0; s < net_shards(r->net); s++) {
@@ -357,6 +371,7 @@ static void send_all(struct req *r, struct state *st)
         if (!a->n)
             continue;
         a->acks = st->m.acks;
+        a->patient = patient;
         a->api_version = r->version;
         a->timeout_ms = st->m.timeout_ms;
         a->t_received = r->t_received;

@@ -6,6 +6,7 @@
 // Deviations from upstream 4.3:
 // - Our own keys (sluice.*, write.caching) are listed as well; documentation is in our words.
 // - inter.broker.protocol.version is listed as in Kafka 3, and the other keys of Kafka 3 when they are set.
+// - sluice.disk.limit.reached, a state and no setting, is described when it is asked for by name.
 // - There is one logger, "root".
 // - A resource that is named twice is answered once.
 #include "net/api/common.h"
@@ -149,6 +150,35 @@ static void add_strangers(struct req *r, const struct kp_describe_configs_reques
     }
 }
 
+static uint64_t gauge(const struct net *n, enum metric_id id)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < n->cfg.metrics_n; i++)
+        sum += metric_get(&n->cfg.metrics[i], id);
+    return sum;
+}
+
+// For `sluice doctor`, which reaches nothing but this protocol. Empty while no disk is at a limit.
+static void add_disk_limit(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
+                           out_resource *out)
+{
+    char text[128] = "";
+    const struct cfg_view v = {.name = "sluice.disk.limit.reached",
+                               .value = text,
+                               .doc = "The limit that a data volume is at.",
+                               .type = CFG_STRING,
+                               .origin = CFG_ORIGIN_DEFAULT,
+                               .read_only = true};
+    if (gauge(r->net, METRIC_DISK_AT_BYTES))
+        snprintf(text, sizeof(text), "throughput limit, about %llu MB/s",
+                 (unsigned long long)gauge(r->net, METRIC_DISK_LIMIT_BYTES) / 1000000);
+    else if (gauge(r->net, METRIC_DISK_AT_REQUESTS))
+        snprintf(text, sizeof(text), "IOPS limit, about %llu requests/s",
+                 (unsigned long long)gauge(r->net, METRIC_DISK_LIMIT_REQUESTS));
+    if (in->configuration_keys_n > 0)
+        config_add(r, m, in, &v, out);
+}
+
 static void describe_broker(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
                             out_resource *out)
 {
@@ -165,7 +195,7 @@ static void describe_broker(struct req *r, const struct kp_describe_configs_requ
     struct cfg_view v;
     for (size_t i = 0; config_listener_view(net_config(r->net), i, &v); i++)
         more++;
-    out->configs = req_alloc_array(r, CFG_KEY_COUNT + more, sizeof(*out->configs));
+    out->configs = req_alloc_array(r, CFG_KEY_COUNT + more + 1, sizeof(*out->configs));
     for (int k = 0; k < CFG_KEY_COUNT; k++) {
         config_view(net_config(r->net), (enum cfg_key)k, &v);
         config_add(r, m, in, &v, out);
@@ -175,6 +205,7 @@ static void describe_broker(struct req *r, const struct kp_describe_configs_requ
             config_add(r, m, in, &v, out);
     add_strangers(r, m, in, own, c, out);
     add_strangers(r, m, in, c, NULL, out);
+    add_disk_limit(r, m, in, out);
 }
 
 static const char *log_level(void)

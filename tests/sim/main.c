@@ -12,6 +12,7 @@
 //   sluice-sim --cluster ...                      three to five whole nodes, whose links break and whose power goes
 //   sluice-sim --cluster --origin NAME ...        every cluster has that origin (cluster/origins.c)
 //   sluice-sim --plots ...                        a cluster's rare histories, step by step: the seed picks one
+//   sluice-sim --saturated ...                    one shard on a disk with rate limits, at full load
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
 //   sluice-sim --canary NAME ...                  with one rule broken: exit 0 if a seed notices, 1 if none does
 //   sluice-sim --canaries [--seeds A..B]          every canary in turn, each with those seeds at most, or with as many as it
@@ -37,6 +38,7 @@
 #include "tests/sim/cluster/plots/plots.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/run.h"
+#include "tests/sim/saturated.h"
 
 enum { MAX_JOBS = 64, SEED_SECONDS = 120 };
 
@@ -46,7 +48,7 @@ struct options {
     bool broker, groups, shares, txns, several, verbose, trace, replay_check, canaries, keep_going;
     bool follower, cluster;
     bool ranged; // seeds were given
-    bool quorum, plots;
+    bool quorum, plots, saturated;
     enum sl_canary canary;
     uint32_t without, with, origin;
 };
@@ -92,6 +94,8 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .sum = sum};
     if (o->quorum)
         story_quorum(&r);
+    else if (o->saturated)
+        story_saturated(&r);
     else if (o->plots)
         story_plot(&r);
     else
@@ -261,7 +265,7 @@ static int run_seeds(const struct options *o)
 }
 
 // ---- canaries ----------------------------------------------------------------------------------------------------------
-enum { STORAGE_RULES = 14 };
+enum { STORAGE_RULES = 14, SATURATED_SEEDS = 8 };
 
 // What a story must be like for the rule to matter, and within how many seeds it is noticed. The first seed that notices
 // moves with every change of the code or of the stories, so there is room.
@@ -308,6 +312,8 @@ static struct canary_story story_of(enum sl_canary c)
         return (struct canary_story){.with = WITHOUT_FAULTS, .within = 1000};
     case SL_CANARY_DIRECT_OVER_BLOCK:
     case SL_CANARY_HEAD_NOWHERE:
+    case SL_CANARY_RUN_OPEN_AT_SEAL:
+    case SL_CANARY_INLINE_INSIDE_RUN:
     case SL_CANARY_CONFIRM_EARLY:
     case SL_CANARY_DIRECT_NOT_AWAITED:
     case SL_CANARY_DIRECT_UNNAMED:
@@ -416,6 +422,7 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     uint64_t ran;
     with.canary = sl_canary_active = c;
     with.quorum = !o->cluster && !strncmp(sl_canary_text(c), "quorum:", 7);
+    with.saturated = !strncmp(sl_canary_text(c), "scheduling:", 11);
     with.plots = !o->cluster && plot_seed_of(c) != 0;
     with.broker |= story.broker;
     with.groups |= story.groups;
@@ -431,7 +438,7 @@ static bool run_canary(const struct options *o, enum sl_canary c)
         with.from = with.to = with.plots ? plot_seed_of(c) : LIKELY_SEED[c];
         bad = with.from ? play(&with, &sum, &ran) : 0;
         with.from = 1;
-        with.to = story.within;
+        with.to = with.saturated ? SATURATED_SEEDS : story.within;
     }
     if (!bad)
         bad = play(&with, &sum, &ran);
@@ -478,7 +485,7 @@ static int usage(void)
     fprintf(stderr,
             "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
             "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
-            "                  [--cluster [--origin NAME]] [--plots]\n"
+            "                  [--cluster [--origin NAME]] [--plots] [--saturated]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
             "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
@@ -556,6 +563,8 @@ static bool parse(struct options *o, int argc, char **argv)
             o->quorum = true;
         else if (strcmp(a, "--plots") == 0)
             o->plots = true;
+        else if (strcmp(a, "--saturated") == 0)
+            o->saturated = true;
         else if (strcmp(a, "--canaries") == 0)
             o->canaries = true;
         else if (!v)

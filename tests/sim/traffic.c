@@ -256,6 +256,7 @@ static void send_batch(struct traffic *t, struct reactor *r, struct prod_part *p
         .topic_id = pp->p->topic->id, .partition = pp->p->n, .records = bytes, .bytes = (int32_t)a->bytes};
     f->a = (struct shard_append){
         .parts = &f->part, .n = 1, .acks = acks, .api_version = 9, .timeout_ms = 30000, .owner = f};
+    f->a.patient = f->att->id % 4 != 0;
     pp->in_flight++;
     t->in_flight++;
     t->appends++;

@@ -15,6 +15,7 @@
 #include <string.h>
 
 enum { JOURNAL_PART = 8 }; // of a volume, one in so many
+enum { WRITEBACK_GAP_MS = 20 };
 
 int boot_fail(struct broker *b, int rc, const char *fmt, ...)
 {
@@ -39,20 +40,37 @@ static uint64_t journal_file_bytes(const struct broker *b, uint64_t least)
     return bytes;
 }
 
+static bool is_default(const struct config *c, enum cfg_key key)
+{
+    return cfg_value_from(c, key) == CFG_FROM_DEFAULT;
+}
+
+// The files that are added on demand stay within the same part of the volume.
+static uint64_t journal_bytes_most(const struct broker *b)
+{
+    uint64_t most = UINT64_MAX, total, usable;
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        if (!io_space(b->dirs[i].path, &total, &usable))
+            most = SL_MIN(most, total / JOURNAL_PART / b->placement.shards);
+    return is_default(b->cfg, CFG_SLUICE_JOURNAL_FILES) ? most : 0;
+}
+
 static struct journal_config journal_settings(const struct broker *b)
 {
     const struct config *c = b->cfg;
+    int64_t interval = cfg_int(c, CFG_SLUICE_COMMIT_INTERVAL_US);
     struct journal_config j = {.files = (uint32_t)cfg_int(c, CFG_SLUICE_JOURNAL_FILES),
-                               .slots = (uint32_t)SL_MAX(cfg_int(c, CFG_SLUICE_JOURNAL_SLOTS), 1),
+                               .slots = (uint32_t)cfg_int(c, CFG_SLUICE_JOURNAL_SLOTS),
+                               .interval_us = interval < 0 ? JOURNAL_INTERVAL_BY_DISK : (uint32_t)interval,
                                .max_group = (uint32_t)cfg_int(c, CFG_SLUICE_COMMIT_MAX_BYTES),
                                .clustered = cfg_clustered(c),
-                               .late_us = 2000,
                                .large_group = 256 << 10};
     // A small first file keeps the start short; the others are zero-filled in the background. It must hold a largest batch.
     uint64_t largest = SL_MIN((uint64_t)cfg_int(c, CFG_MESSAGE_MAX_BYTES), journal_most_bytes());
     uint64_t first = SL_ALIGN_UP(largest * 2 + (4u << 20), (uint64_t)4096);
     j.file_bytes = journal_file_bytes(b, first);
     j.first_file_bytes = SL_MIN(first, j.file_bytes);
+    j.bytes_most = journal_bytes_most(b);
     return j;
 }
 
@@ -91,15 +109,18 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
     for (uint32_t i = 0; i < b->dirs_n; i++)
         n += dir_up(&b->dirs[i]) ? b->dirs[i].shards_n : 0;
     uint64_t pool = (uint64_t)cfg_int(c, CFG_SLUICE_POOL_BYTES) / n;
+    const struct memory_plan plan = memory_plan_of(c);
     struct shard_config sc = {
-        .tail_pool_bytes = pool / 2,
+        .tail_pool_bytes = plan.recent / n,
+        .recent_bytes = pool / 2,
         .read_pool_bytes = pool / 4,
         .largest_batch = (uint32_t)cfg_int(c, CFG_SOCKET_REQUEST_MAX_BYTES), // none comes in a larger request
-        .growth_bytes = memory_plan_of(c).growth / 2 / n,
+        .growth_bytes = plan.growth / 2 / n,
         .prefault = b->prefault,
         .read_ahead = (uint32_t)cfg_int(c, CFG_SLUICE_READ_AHEAD_BYTES),
-        .dirty_bytes = (uint64_t)cfg_int(c, CFG_SLUICE_WRITEBACK_DIRTY_BYTES) / n,
+        .dirty_bytes = plan.dirty / n,
         .writeback_age_ms = (uint32_t)cfg_int(c, CFG_SLUICE_WRITEBACK_AGE_MS),
+        .writeback_gap_ms = is_default(c, CFG_SLUICE_WRITEBACK_AGE_MS) ? WRITEBACK_GAP_MS : 0,
         .producer_check_ms = cfg_int(c, CFG_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
         .retention_check_ms = cfg_int(c, CFG_LOG_RETENTION_CHECK_INTERVAL_MS),
         .cleaner_now = cleaner_now,
@@ -110,7 +131,6 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .files_max = broker_segment_files(b, n),
         .journal = journal_settings(b),
         .direct = {.min = (uint32_t)cfg_int(c, CFG_SLUICE_DIRECT_MIN_BYTES), .flying = DIRECT_FLYING}};
-    sc.dirty_bytes = SL_MIN(sc.dirty_bytes, pool / 8);
     b->shards_n = n;
     cleaner_settings(b, c, &sc);
     return dirs_make_shards(b, &sc, ready);

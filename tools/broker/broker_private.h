@@ -25,6 +25,8 @@ struct bdir {
     struct sl_uuid id;
     struct shard *shards[REACTOR_MAX];
     uint32_t shards_n;
+    uint64_t device;      // of its file system
+    struct disk disk;     // in use if no directory before it is on that device
     bool given_up;        // its recovery failed
     _Atomic bool offline; // it failed while the broker ran
 };

@@ -393,12 +393,27 @@ static void went_offline(void *arg, struct shard *s)
     reactor_group_stop(b->group);
 }
 
+// Directories on one file system share its limits.
+static struct disk *disk_of(struct broker *b, struct bdir *d)
+{
+    struct io_stat st;
+    d->device = fio_stat(d->path, &st) ? 0 : st.device;
+    for (struct bdir *other = b->dirs; other < d; other++)
+        if (d->device && other->device == d->device)
+            return &other->disk;
+    disk_init(&d->disk, (uint64_t)cfg_int(b->cfg, CFG_SLUICE_DISK_BYTES_PER_SECOND),
+              (uint64_t)cfg_int(b->cfg, CFG_SLUICE_DISK_REQUESTS_PER_SECOND));
+    return &d->disk;
+}
+
 int dirs_make_shards(struct broker *b, const struct shard_config *common, void (*ready)(void *, int))
 {
     for (uint32_t k = 0; k < b->dirs_n; k++) {
         struct bdir *d = &b->dirs[k];
+        struct disk *disk = dir_up(d) ? disk_of(b, d) : NULL;
         for (uint32_t i = 0; i < d->shards_n && dir_up(d); i++) {
             struct shard_config sc = *common;
+            sc.disk = disk;
             uint32_t place = d->data ? i : meta_place(b);
             sc.shard = sc.journal.shard = i;
             sc.shards = d->shards_n;

@@ -115,6 +115,7 @@ seeds() {
 4 --broker --with shortages,keyed
 4 --follower --with shortages
 3 --cluster --with shortages
+12 --saturated
 18 --cluster
 END
 }

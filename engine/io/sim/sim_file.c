@@ -97,11 +97,27 @@ static void land_unless_frozen(struct sim_event *e)
         o->land(e);
 }
 
+// How long a transfer queues for the disk's rate limits.
+static uint64_t queue_ns(struct sim_op *o)
+{
+    const struct sim_config *c = &o->w->cfg;
+    const uint64_t now = o->w->now, second = 1000000000;
+    if ((o->kind != SIM_READ && o->kind != SIM_WRITE) || (!c->disk_bytes_per_s && !c->disk_requests_per_s))
+        return 0;
+    struct sim_disk *d = &o->io->p->host->disk;
+    uint64_t start = SL_MAX(SL_MAX(d->bytes_at, d->requests_at), now);
+    d->bytes_at =
+        SL_MAX(d->bytes_at, now) + (c->disk_bytes_per_s ? o->len * second / c->disk_bytes_per_s : 0);
+    d->requests_at =
+        SL_MAX(d->requests_at, now) + (c->disk_requests_per_s ? second / c->disk_requests_per_s : 0);
+    return SL_MAX(start, d->bytes_at) - now;
+}
+
 static void launch(struct sim_op *o, const struct sim_latency *l, void (*land)(struct sim_event *))
 {
     o->land = land;
     o->changes = drive_changed_by(o);
-    uint64_t ns = sim_latency(o->w, l) + (o->changes ? o->changes->slow_ns : 0);
+    uint64_t ns = queue_ns(o) + sim_latency(o->w, l) + (o->changes ? o->changes->slow_ns : 0);
     sim_event_at(o->w, &o->ev, o->w->now + ns, land_unless_frozen);
 }
 

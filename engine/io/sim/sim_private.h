@@ -76,7 +76,8 @@ struct sim_drive {
 
 struct sim_disk {
     struct sim_world *w;
-    uint32_t seq; // of changes; a sync covers what is <= its submission's
+    uint64_t bytes_at, requests_at; // until when its rate limits are spent
+    uint32_t seq;                   // of changes; a sync covers what is <= its submission's
     // changes up to here are in the drive's cache: the next sync of anything makes them durable
     uint32_t cached_names;
     uint64_t next_inode;

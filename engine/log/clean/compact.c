@@ -96,9 +96,11 @@ static int load(struct compact_reader *rd, uint32_t pos, uint32_t need)
         if (!c->in)
             return -ENOMEM;
     }
+    struct io_transfer t = iosched_wait(&s->log->env->sched, IO_COMPACTION, SL_MIN(want, s->size - from));
     int rc = segment_open(s, false);
     if (!rc)
         rc = fio_read(s->file, c->in, want, from);
+    iosched_end(&s->log->env->sched, &t);
     if (rc < 0)
         return rc;
     rd->pos = from;

@@ -66,7 +66,9 @@ static int out_flush(struct compact_out *o, uint32_t n)
     if (rc)
         return rc;
     s->allocated = SL_MAX(s->allocated, at + n);
+    struct io_transfer t = iosched_wait(&o->l->env->sched, IO_COMPACTION, n);
     rc = fio_write(s->file, o->buf, n, at, 0);
+    iosched_end(&o->l->env->sched, &t);
     s->flushed += n;
     compactor_pace(o->c, n);
     return rc;

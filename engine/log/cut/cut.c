@@ -243,7 +243,7 @@ static int cut_taken(struct cut *c, int64_t offset, bool anew)
         rc = journal_cut(c);
     if (rc)
         return rc;
-    SL_ASSERT(!l->dirty_bytes && !l->marks_n);
+    SL_ASSERT(!l->dirty.bytes && !l->marks_n);
     uint32_t had = l->segments_n;
     struct segment *old = switch_memory(c);
     if (old)

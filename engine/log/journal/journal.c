@@ -42,7 +42,7 @@ void journal_room_maybe(struct journal *j)
 static struct jfile *next_full(struct journal *j)
 {
     struct jfile *best = NULL;
-    for (uint32_t i = 0; i < j->cfg.files; i++) {
+    for (uint32_t i = 0; i < j->files_n; i++) {
         struct jfile *f = &j->files[i];
         if (f->state == JF_USED && f != j->cur && !f->full_told && f->last_sequence <= j->durable &&
             (!best || f->generation < best->generation))
@@ -74,6 +74,12 @@ void journal_fail(struct journal *j, int err)
         return;
     SL_ASSERT(err < 0);
     j->failed = err;
+    list_foreach(n, &j->in_flight) // those that wait for space have no completion to come
+    {
+        const struct jgrp *g = list_entry(n, struct jgrp, node);
+        if (g->waits)
+            iosched_end(j->sched, &g->transfer);
+    }
     sl_log(SL_ERROR, "journal", "write failed, the directory goes offline dir=%s shard=%u error=%s",
            j->cfg.dir, j->cfg.shard, strerror(-err));
     journal_wake(j);
@@ -86,8 +92,7 @@ static bool config_ok(const struct journal_config *c)
     return c->file_bytes % JOURNAL_BLOCK == 0 && c->first_file_bytes % JOURNAL_BLOCK == 0 &&
            c->file_bytes >= 8 * JOURNAL_BLOCK && c->first_file_bytes >= 8 * JOURNAL_BLOCK &&
            c->first_file_bytes <= c->file_bytes && c->file_bytes <= UINT32_MAX && c->files >= 3 &&
-           c->files <= JOURNAL_FILES_MAX && c->slots >= 1 && c->slots <= JOURNAL_SLOTS_MAX &&
-           c->max_group > 0;
+           c->files <= JOURNAL_FILES_MAX && c->slots <= JOURNAL_SLOTS_MAX && c->max_group > 0;
 }
 
 uint64_t journal_max_bytes(const struct journal_config *cfg)
@@ -110,8 +115,12 @@ static void journal_init(struct journal *j, struct reactor *r, const struct jour
     j->cfg = *cfg;
     j->cfg.max_group = SL_MIN(cfg->max_group, (uint32_t)JOURNAL_GROUP_MAX);
     j->owner = *owner;
-    j->keep_chunks = (cfg->slots + 1) * (j->cfg.max_group / JOURNAL_CHUNK + 2);
+    j->files_n = cfg->files;
+    iosched_init(&j->own_sched, r);
+    j->sched = owner->sched ? owner->sched : &j->own_sched;
+    j->keep_chunks = (SL_MAX(cfg->slots, 1u) + 1) * (j->cfg.max_group / JOURNAL_CHUNK + 2);
     list_init(&j->free_files);
+    list_init(&j->held);
     list_init(&j->pending);
     list_init(&j->in_flight);
     list_init(&j->spare);
@@ -120,7 +129,7 @@ static void journal_init(struct journal *j, struct reactor *r, const struct jour
     timer_init(&j->idle, on_idle);
     timer_init(&j->again, on_again);
     j->notify.run = on_notify;
-    for (uint32_t i = 0; i < cfg->files; i++) {
+    for (uint32_t i = 0; i < j->files_most; i++) {
         j->files[i] = (struct jfile){.state = JF_MISSING, .n = i, .f = -1};
         list_init(&j->files[i].node);
     }
@@ -142,7 +151,8 @@ static int first_file_open(struct journal *j)
     struct jfile *first = &j->files[0];
     first->state = JF_USED;
     first->f = f;
-    first->bytes = j->cfg.first_file_bytes;
+    first->bytes = first->written = j->cfg.first_file_bytes;
+    reactor_count(j->r, METRIC_JOURNAL_FILE_BYTES, first->bytes);
     first->generation = 1;
     j->cur = first;
     return 0;
@@ -158,7 +168,8 @@ struct journal *journal_open(struct reactor *r, const struct journal_config *cfg
     struct journal *j = calloc(1, sizeof(*j));
     if (!j)
         return NULL;
-    j->files = calloc(cfg->files, sizeof(*j->files));
+    j->files_most = SL_MIN(cfg->files + JOURNAL_ADDED_MAX, (uint32_t)JOURNAL_FILES_MAX);
+    j->files = calloc(j->files_most, sizeof(*j->files));
     if (!j->files)
         goto err;
     journal_init(j, r, cfg, owner);
@@ -183,6 +194,7 @@ err:
 // ---- adding --------------------------------------------------------------------------------------------------------
 void journal_seal(struct journal *j)
 {
+    journal_release_held(j);
     struct jgrp *g = j->open;
     struct jgrp *next = group_get(j, g->sequence + 1);
     if (!next) {
@@ -198,16 +210,11 @@ void journal_seal(struct journal *j)
     (void)journal_place(j);
 }
 
-// Entry and payload with its padding.
-static uint64_t entry_need(uint64_t payload)
-{
-    return JOURNAL_ENTRY + SL_ALIGN_UP(payload, (uint64_t)8);
-}
-
 static bool open_fits(const struct journal *j, uint64_t need, bool reserve)
 {
     const struct jgrp *g = j->open;
-    return g->file && jfile_fits(g->file, g->position, g->len + need, reserve ? jfile_reserve(g->file) : 0);
+    return g->file &&
+           jfile_fits(g->file, g->position, g->len + g->held + need, reserve ? jfile_reserve(g->file) : 0);
 }
 
 // Moves the open group, or what comes after it, to a file where `need` more fits.
@@ -219,6 +226,9 @@ static bool room_by_rotation(struct journal *j, uint64_t need)
     if (!moves && !list_empty(&j->pending))
         return false;
     struct jfile *next = jfile_find_free(j, (moves ? g->len : JOURNAL_HEADER) + need, true);
+    j->no_file = !next;
+    if (!next && !j->preparing) // a short one that went back unused is never recycled
+        journal_grow_one(j);
     if (!next)
         return false;
     if (!moves) {
@@ -236,7 +246,7 @@ static bool room_by_rotation(struct journal *j, uint64_t need)
 static bool room_find(struct journal *j, uint64_t need)
 {
     struct jgrp *g = j->open;
-    if (g->count > 0 && (g->len >= j->cfg.max_group || g->len + need > JOURNAL_GROUP_MAX))
+    if (g->count > 0 && (g->len >= j->cfg.max_group || g->len + g->held + need > JOURNAL_GROUP_MAX))
         return false;
     if (JOURNAL_HEADER + need > JOURNAL_GROUP_MAX || !journal_place(j))
         return false;
@@ -250,7 +260,7 @@ bool journal_room(struct journal *j, uint32_t bytes)
 {
     if (j->failed)
         return false;
-    uint64_t need = entry_need(JOURNAL_BLOCK) + entry_need(0) + entry_need(bytes);
+    uint64_t need = journal_entry_need(JOURNAL_BLOCK) + journal_entry_need(0) + journal_entry_need(bytes);
     if (!journal_short_since(j) && room_find(j, need))
         return true;
     if (!j->stalled && !j->failed) {
@@ -287,26 +297,18 @@ static uint32_t payload_crc(const struct iovec *payload, uint32_t n)
     return crc;
 }
 
-uint64_t journal_add(struct journal *j, const struct jentry *entry, const struct iovec *payload, uint32_t n)
+void journal_put(struct journal *j, const struct jentry *entry, const struct iovec *payload, uint32_t n)
 {
     struct jentry e = *entry;
-    SL_ASSERT(e.type >= JE_BATCH && e.type <= (j->cfg.clustered ? JE_WATERMARK : JE_EPOCH));
-    bool is_reserved = e.type == JE_FENCE || e.type == JE_CONFIRMED || e.type == JE_EPOCH;
-    uint64_t need = entry_need(jentry_payload_len(&e));
     if (e.type != JE_BATCH) {
         SL_ASSERT(e.bytes == 0 || (e.flags & JE_INLINE));
         e.crc = e.bytes ? payload_crc(payload, n) : 0;
     } else if (e.flags & JE_EDGES) {
         e.edges_crc = payload_crc(payload, n);
     }
-    if (is_reserved && !j->failed)
-        reserve_place(j, need);
-    if (j->failed)
-        return j->open->sequence;
-    SL_ASSERT(is_reserved || open_fits(j, need, false));
     if (!group_append(j, j->open, &e, payload, n)) {
         journal_fail(j, -ENOMEM);
-        return j->open->sequence;
+        return;
     }
     j->stats.entries++;
     uint64_t inl = jentry_payload_len(&e);
@@ -316,6 +318,26 @@ uint64_t journal_add(struct journal *j, const struct jentry *entry, const struct
         reactor_count(j->r, METRIC_JOURNAL_INLINE_BYTES, inl);
         reactor_count(j->r, METRIC_JOURNAL_DIRECT_BYTES, e.bytes - inl);
     }
+}
+
+uint64_t journal_add(struct journal *j, const struct jentry *e, const struct iovec *payload, uint32_t n)
+{
+    SL_ASSERT(e->type >= JE_BATCH && e->type <= (j->cfg.clustered ? JE_WATERMARK : JE_EPOCH));
+    bool is_reserved = e->type == JE_FENCE || e->type == JE_CONFIRMED || e->type == JE_EPOCH;
+    // These come with batches, and mean the same before or behind one that is held.
+    bool incidental = e->type == JE_PREFIX || e->type == JE_CONFIRMED || e->type == JE_WATERMARK;
+    uint64_t need = journal_entry_need(jentry_payload_len(e));
+    if (e->type != JE_BATCH && !incidental)
+        journal_release_held(j);
+    if (is_reserved && !j->failed)
+        reserve_place(j, need);
+    if (j->failed)
+        return j->open->sequence;
+    SL_ASSERT(is_reserved || open_fits(j, need, false));
+    journal_put(j, e, payload, n);
+    if (j->failed)
+        return j->open->sequence;
+    j->open->urgent |= e->type == JE_BATCH ? !e->patient : !incidental;
     // A group of reserved entries without a place gets one as soon as it can.
     if (!j->open->file)
         (void)journal_place(j);
@@ -342,10 +364,10 @@ uint64_t journal_started_ns(const struct journal *j)
     return j->last_started_ns;
 }
 
-bool journal_disk_is_busy(const struct journal *j)
+uint32_t journal_write_flags(const struct journal *j)
 {
     static const uint64_t BUSY_NS = 8ull * 1000 * 1000;
-    return j->last_done_ns > j->last_started_ns + BUSY_NS;
+    return IO_WRITE_DSYNC | (j->last_done_ns > j->last_started_ns + BUSY_NS ? IO_WRITE_BUSY : 0);
 }
 
 const struct journal_stats *journal_get_stats(const struct journal *j)
@@ -354,23 +376,34 @@ const struct journal_stats *journal_get_stats(const struct journal *j)
 }
 
 // ---- writing -------------------------------------------------------------------------------------------------------
-// Whether the open group may start beside what is in flight: measured, small groups side by side make the
-// tail longer.
-static bool open_may_start(const struct journal *j)
+static uint32_t slots(const struct journal *j)
 {
-    if (j->in_flight_n == 0 || j->open->len >= j->cfg.large_group)
-        return true;
-    const struct jgrp *newest = list_entry(list_last(&j->in_flight), struct jgrp, node);
-    return reactor_now(j->r) >= newest->started_ns + j->cfg.late_us * 1000ull;
+    return j->cfg.slots ? j->cfg.slots : disk_commit_overlap(j->sched->disk);
+}
+
+// From when the open group may start, if it has a slot. Small groups that start together would also end together, so those in
+// flight are spread over a round trip.
+static uint64_t open_starts_at(const struct journal *j)
+{
+    enum { WORTH_A_SYNC = 64 << 10 };
+    const struct disk *d = j->sched->disk;
+    const struct jgrp *g = j->open;
+    uint64_t gap = 0;
+    if (!g->urgent && g->len < WORTH_A_SYNC)
+        gap = j->cfg.interval_us == JOURNAL_INTERVAL_BY_DISK ? disk_commit_interval(d)
+                                                             : j->cfg.interval_us * 1000ull;
+    if (j->in_flight_n && g->len < j->cfg.large_group)
+        gap = SL_MAX(gap, j->cfg.late_us ? j->cfg.late_us * 1000ull : disk_round_trip(d) / slots(j));
+    return gap ? j->newest_ns + gap : 0;
 }
 
 static bool start_next(struct journal *j)
 {
-    if (j->failed || j->closing || j->in_flight_n >= j->cfg.slots)
+    if (j->failed || j->closing || j->in_flight_n >= slots(j))
         return false;
     (void)journal_place(j);
     if (list_empty(&j->pending)) {
-        if (j->open->count == 0 || !j->open->file || !open_may_start(j))
+        if (j->open->count == 0 || !j->open->file || open_starts_at(j) > reactor_now(j->r))
             return false;
         journal_seal(j);
         if (j->failed)
@@ -383,20 +416,22 @@ static bool start_next(struct journal *j)
     return group_start(j, g);
 }
 
-// Nobody else may call when the group in flight becomes late.
+// Nobody else may call when the open group's time comes.
 static void late_arm(struct journal *j)
 {
     bool waits = j->open->count > 0 && j->open->file && list_empty(&j->pending);
-    if (j->failed || j->late.armed || !waits || j->in_flight_n == 0 || j->in_flight_n >= j->cfg.slots)
-        return;
-    const struct jgrp *newest = list_entry(list_last(&j->in_flight), struct jgrp, node);
-    timer_set(j->r, &j->late, newest->started_ns + j->cfg.late_us * 1000ull);
+    if (!j->failed && !j->closing && waits && j->in_flight_n < slots(j))
+        timer_set(j->r, &j->late, open_starts_at(j));
+    else if (j->late.armed)
+        timer_cancel(j->r, &j->late);
 }
 
 bool journal_flush(struct journal *j)
 {
     bool started = false;
     if (SL_CANARY(CACHING_NOT_SUBMITTED) && reactor_now(j->r) < j->last_done_ns + 3000000000ull)
+        return false;
+    if (SL_CANARY(LAZY_GROUP) && !j->open->urgent && list_empty(&j->pending))
         return false;
     while (start_next(j))
         started = true;
@@ -476,6 +511,7 @@ static void complete_in_sequence(struct journal *j)
     if (j->durable == before)
         return;
     j->last_done_ns = reactor_now(j->r);
+    j->usual_ns = (j->usual_ns * 7 + SL_MAX(j->last_done_ns, j->last_started_ns) - j->last_started_ns) / 8;
     idle_arm(j);
     if (next_full(j))
         ready_push(j->r, &j->notify);
@@ -573,6 +609,7 @@ void journal_write_done(struct io_op *op, int32_t res)
         group_write(j, g);
         return;
     }
+    iosched_end(j->sched, &g->transfer);
     if (rc == 0 && !j->failed) {
         g->written = true;
         bool was_short = g->short_since != 0;
@@ -611,6 +648,7 @@ static uint64_t last_placed(struct journal *j)
 int journal_drain(struct journal *j)
 {
     uint64_t target = last_placed(j);
+    j->open->urgent |= j->open->sequence == target;
     while (!j->failed && j->durable < target) {
         (void)journal_flush(j);
         if (!j->failed && j->durable < target)
@@ -644,7 +682,7 @@ int journal_close(struct journal *j)
         wait_change(j);
     while (j->notify.queued)
         fiber_yield();
-    for (uint32_t i = 0; i < j->cfg.files; i++) {
+    for (uint32_t i = 0; i < j->files_n; i++) {
         if (j->files[i].f < 0)
             continue;
         int rc2 = fio_close(j->files[i].f);
@@ -665,6 +703,8 @@ void journal_destroy(struct journal *j)
 {
     if (!j)
         return;
+    j->failed = -ECANCELED;
+    journal_release_held(j);
     groups_destroy(&j->pending);
     groups_destroy(&j->in_flight);
     groups_destroy(&j->spare);

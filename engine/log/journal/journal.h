@@ -2,7 +2,7 @@
 //
 // Files live in <log.dir>/sluice.journal.d/:
 //   current                       names the life in force (see store.h); switched by rename
-//   <life8>-s<shard>-f<n>.journal a few fixed-size files per shard, zero-filled, recycled in turn
+//   <life8>-s<shard>-f<n>.journal fixed-size files, a few per shard and more on demand, recycled in turn
 //   <life8>-s<shard>.checkpoint   the shard's last checkpoint (checkpoint.h)
 // where <life8> is the first 8 hex digits of the life id.
 //
@@ -32,7 +32,7 @@
 //   0  u8   type (enum jentry_type)
 //   1  u8   flags (1: inline, the payload follows; 0: the bytes are in the segment ("direct"); 2: direct, and what the batch
 //           has of its first and its last 4 KiB block, where it does not fill them, follows as the payload: see direct.h;
-//           6: the same, but only what it has of its last block follows)
+//           with 4 the first of these is left out, with 8 the last)
 //   2  u16  batch attributes
 //   4  u32  crc: BATCH: the batch's own CRC32C (its bytes 21..end; bytes 0..20 are verified field by field against this
 //           entry); other types: CRC32C of the payload bytes (0 when there are none)
@@ -64,17 +64,19 @@
 
 #include "engine/base/uuid.h"
 #include "engine/io/fiber.h"
+#include "engine/io/iosched.h"
 
 enum {
     JOURNAL_BLOCK = 4096,
     JOURNAL_HEADER = 128,
     JOURNAL_ENTRY = 128,
     JOURNAL_VERSION = 1,
-    JOURNAL_DATA_FORMAT = 3, // in the file `current` (store.h); each format can read those before it
+    JOURNAL_DATA_FORMAT = 4, // in the file `current` (store.h); each format can read those before it
     JOURNAL_SLOTS_MAX =
         4, // groups in flight at most: a group's sequence is at most this much beyond its durable-through
     JOURNAL_FILES_MAX = 64,
-    JOURNAL_IDLE_MS = 50, // an idle shard writes its closing header this long after its last group
+    JOURNAL_ADDED_MAX = 12, // files beyond journal_config.files
+    JOURNAL_IDLE_MS = 50,   // an idle shard writes its closing header this long after its last group
 };
 enum { JGROUP_CLOSING = 1u << 0 };
 enum jentry_type {
@@ -93,6 +95,7 @@ enum {
     JE_INLINE = 1u << 0,
     JE_EDGES = 1u << 1,
     JE_HEADLESS = 1u << 2, // data format 3; only with JE_EDGES
+    JE_TAILLESS = 1u << 3, // data format 4; only with JE_EDGES
 };
 
 struct jentry {
@@ -111,6 +114,8 @@ struct jentry {
     int64_t producer_id;
     int32_t base_sequence;
     int16_t producer_epoch;
+    bool
+        patient; // not stored. Of a batch: its group may wait for the commit interval, since more is likely to come
     int64_t max_timestamp;
     int32_t leader_epoch;
     int32_t record_count;
@@ -119,17 +124,24 @@ struct jentry {
 
 struct journal;
 
+#define JOURNAL_INTERVAL_BY_DISK UINT32_MAX
+
 struct journal_config {
     char dir[1024]; // the journal directory: <log.dir>/sluice.journal.d
     uint32_t shard;
     struct sl_uuid life;
     uint64_t file_bytes; // size of a file, a multiple of 4096; the first file of a life may be smaller
     uint64_t first_file_bytes;
-    uint32_t files; // at least 3
-    uint32_t slots; // groups in flight at most (1..4)
+    uint32_t files;      // at least 3
+    uint64_t bytes_most; // of all files, up to which more are added (journal_want)
+    uint32_t
+        slots; // groups in flight at most (1..4); 0: as many as the disk takes well (disk_commit_overlap)
+    // between the starts of small groups that have only patient batches; JOURNAL_INTERVAL_BY_DISK: disk_commit_interval
+    uint32_t interval_us;
     // bytes after which an open group takes no more entries (a single larger batch still fits)
     uint32_t max_group;
-    uint32_t late_us;     // a second small group starts beside one in flight that is older than this
+    // a further small group starts beside one in flight that is older than this; 0: a round trip divided by the slots
+    uint32_t late_us;
     uint32_t large_group; // bytes from which a second group may start at once
     bool clustered;       // of a cluster's node: it may have the entries of data format 2
 };
@@ -150,6 +162,7 @@ struct journal_owner {
     journal_full_fn full;
     journal_room_fn room;
     journal_failed_fn failed;
+    struct iosched *sched; // of the journal's disk; outlives the journal. NULL: it has one of its own
 };
 
 // Fiber, any reactor. Creates one zero-filled journal file durably (contents and size synced; not its directory).
@@ -167,8 +180,12 @@ struct journal *journal_open(struct reactor *r, const struct journal_config *cfg
 // the append back (its order kept) until owner->room. May move on to the next file. More than journal_max_bytes never
 // fits: the caller checks its largest batch against it when it is configured.
 bool journal_room(struct journal *j, uint32_t bytes);
-// Whether fewer than half of its files are free to go on to: those that wait for a checkpoint should soon be recycled.
+// Whether no file is free to go on to, or about to be: appends will soon wait for a checkpoint, or do.
 bool journal_is_short(const struct journal *j);
+// Bytes that its files may come to have together.
+uint64_t journal_capacity(const struct journal *j);
+// Files are added, as they are needed and as far as the volume has space to spare, until they have `bytes` together.
+void journal_want(struct journal *j, uint64_t bytes);
 // The largest payload that journal_room can ever accept with this configuration. Pure.
 uint64_t journal_max_bytes(const struct journal_config *cfg);
 // The most that files of any size take.
@@ -184,12 +201,23 @@ void journal_allow(struct journal *j, uint32_t bytes);
 // the next free file. After a failure nothing is kept; the sequence returned never becomes durable.
 uint64_t journal_add(struct journal *j, const struct jentry *e, const struct iovec *payload, uint32_t n);
 
+// What a log keeps for journal_add_batch; zero at first. It needs no cleaning up.
+struct journal_run {
+    struct jheld *held;
+    uint64_t round;
+};
+// As journal_add, for all batches of a log. `joins`: a direct write of this batch would lengthen the range that has the log's
+// previous direct batch. If the two are neighbours in one group, the journal leaves out the edge between them (JE_TAILLESS).
+uint64_t journal_add_batch(struct journal *j, struct journal_run *run, bool joins, const struct jentry *e,
+                           const struct iovec *payload, uint32_t n);
+
 // The generation that the open group will be written to: compare with the log's last touched generation to know
 // whether a PREFIX entry is due *before* the batch. Stable between journal_room(true) and the following journal_adds of
 // one append (a PREFIX and its batch never part).
 uint64_t journal_open_generation(const struct journal *j);
 
-// Once per turn: closes the open group if work waits and a slot is free (self-clocking). True if a write was started.
+// Once per turn: closes the open group if work waits and a slot is free (self-clocking), unless the group is small and waits for
+// the commit interval. True if a write was started.
 bool journal_flush(struct journal *j);
 
 // Asks for a closing header when idle (durable-through of the last acknowledged group); the journal does it by itself
@@ -198,8 +226,8 @@ uint64_t journal_open_sequence(const struct journal *j);
 uint64_t journal_durable_sequence(const struct journal *j);
 // When the write of the last durable group began: monotonic ns.
 uint64_t journal_started_ns(const struct journal *j);
-// Whether that write took so long that the disk must have a queue (IO_WRITE_BUSY).
-bool journal_disk_is_busy(const struct journal *j);
+// The flags for a synced write now: with IO_WRITE_BUSY if that one took so long that the disk must have a queue.
+uint32_t journal_write_flags(const struct journal *j);
 
 // Since when (monotonic ns) written blocks cannot be written again for want of space, as on file systems that copy on write; 0: they
 // can. What was added stays, and becomes durable when there is space. From when the program is asked to stop, or journal_expect_end, that
@@ -213,6 +241,12 @@ void journal_expect_end(struct journal *j);
 void journal_recycle(struct journal *j, uint64_t generation);
 // Generations in use: [oldest, current].
 uint64_t journal_oldest_generation(const struct journal *j);
+// The newest generation that owner->full was called for and whose groups are all at or below `sequence`; 0: none in use is.
+uint64_t journal_generation_through(const struct journal *j, uint64_t sequence);
+// The oldest such generation whose checkpoint would free `bytes` of files, else the newest; 0: there is none.
+uint64_t journal_generation_freeing(const struct journal *j, uint64_t bytes);
+// The last group of such a generation.
+uint64_t journal_last_sequence(const struct journal *j, uint64_t generation);
 
 // Fiber: waits until everything added is durable, but for fences and the like that wait for a file to be recycled (the
 // checkpoint that recycles it may be the caller). 0 or -errno.

@@ -2,6 +2,9 @@
 //
 // Each file keeps a reserve at its end that batches may not use, so that fences and confirmations, which a
 // checkpoint may wait for, find room while every other file waits to be checkpointed.
+//
+// A synced write to blocks that are only allocated also commits the file system's journal, which about triples the time of a small
+// group. So files are filled with zeros before their first use. But appends never wait for that, and a saturated disk gets none.
 #include "engine/log/journal/journal_private.h"
 
 #include <errno.h>
@@ -9,7 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/io/space.h"
 
 enum {
     ZERO_PIECE =
@@ -17,6 +22,10 @@ enum {
     RESERVE_MIN = 2 * JOURNAL_BLOCK,
     RESERVE_MAX = 1024 * 1024,
     RETRY_MS = 100,
+    SATURATED = 8,   // round trips that a group takes
+    ADDED_MAX = 4,   // an added file is at most so many times as large as the others
+    FILES_AHEAD = 2, // free files to have while more may be added
+    ADD_RETRY_MS = 10000,
     ALLOW_MORE = RESERVE_MAX + 64 * 1024, // beside a payload: the reserve, headers, a prefix
 };
 
@@ -28,24 +37,21 @@ void journal_file_path(const struct journal_config *cfg, uint32_t n, char *out, 
     SL_ASSERT(len > 0 && (size_t)len < cap);
 }
 
-// Zeros in [from, to) of an open file, and their sync.
-static int zero_fill(io_file f, uint64_t from, uint64_t to)
+static void *zeros_new(void)
 {
     void *zeros = aligned_alloc(JOURNAL_BLOCK, ZERO_PIECE);
-    if (!zeros)
-        return -ENOMEM;
-    memset(zeros, 0, ZERO_PIECE);
-    // Allocation first: a full disk says so here, not half-way, and the blocks lie together.
-    int rc = fio_fallocate(f, from, to - from);
-    for (uint64_t at = from; rc == 0 && at < to;) {
-        size_t n = (size_t)SL_MIN(to - at, (uint64_t)ZERO_PIECE);
-        rc = fio_write(f, zeros, n, at, 0);
-        at += n;
-    }
-    if (rc == 0)
-        rc = fio_fsync(f, false);
+    return zeros ? memset(zeros, 0, ZERO_PIECE) : NULL;
+}
+
+// Allocation first: a full disk says so here, not half-way, and the blocks lie together.
+static int zero_fill(io_file f, uint64_t bytes)
+{
+    void *zeros = zeros_new();
+    int rc = zeros ? fio_fallocate(f, 0, bytes) : -ENOMEM;
+    for (uint64_t at = 0; rc == 0 && at < bytes; at += ZERO_PIECE)
+        rc = fio_write(f, zeros, (size_t)SL_MIN(bytes - at, (uint64_t)ZERO_PIECE), at, 0);
     free(zeros);
-    return rc;
+    return rc ? rc : fio_fsync(f, false);
 }
 
 io_file journal_file_open(const char *path)
@@ -59,7 +65,7 @@ int journal_file_create(const char *path, uint64_t bytes)
     io_file f = fio_open(path, IO_RDWR | IO_CREATE | IO_TRUNC | IO_DIRECT, 0600);
     if (f < 0)
         return f;
-    int rc = zero_fill(f, 0, bytes);
+    int rc = zero_fill(f, bytes);
     int rc2 = fio_close(f);
     rc = rc ? rc : rc2;
     if (rc)
@@ -92,12 +98,31 @@ struct jfile *jfile_find_free(struct journal *j, uint64_t len, bool reserve)
 
 bool journal_is_short(const struct journal *j)
 {
-    uint32_t free_files = 0;
-    list_foreach(n, &j->free_files)
-    {
-        free_files++;
-    }
-    return free_files < j->cfg.files / 2;
+    return j->no_file || (list_empty(&j->free_files) && !j->filling);
+}
+
+// With those that are being made or grown.
+static uint64_t files_bytes(const struct journal *j)
+{
+    uint64_t bytes = 0;
+    for (const struct jfile *f = j->files; f < j->files + j->files_n; f++)
+        bytes += SL_MAX(f->bytes, j->cfg.file_bytes);
+    return bytes;
+}
+
+uint64_t journal_capacity(const struct journal *j)
+{
+    uint64_t bytes = files_bytes(j),
+             more = (uint64_t)(j->files_most - j->files_n) * ADDED_MAX * j->cfg.file_bytes;
+    return reactor_now(j->r) < j->add_at ? bytes : SL_MAX(bytes, SL_MIN(bytes + more, j->cfg.bytes_most));
+}
+
+void journal_want(struct journal *j, uint64_t bytes)
+{
+    bool more = bytes > j->wanted && bytes > j->cfg.files * j->cfg.file_bytes;
+    j->wanted = bytes;
+    if (more)
+        journal_prepare(j);
 }
 
 void jfile_rotate(struct journal *j, struct jfile *next, uint64_t sequence)
@@ -107,6 +132,8 @@ void jfile_rotate(struct journal *j, struct jfile *next, uint64_t sequence)
     list_remove(&next->node);
     next->state = JF_USED;
     next->full_told = false;
+    cur->written = SL_MAX(cur->written, j->cursor);
+    j->no_file = false;
     if (j->cursor == 0) {
         // Nothing was placed there: it goes back unused, and its generation with it.
         next->generation = cur->generation;
@@ -120,6 +147,7 @@ void jfile_rotate(struct journal *j, struct jfile *next, uint64_t sequence)
     j->cur = next;
     j->cursor = 0;
     ready_push(j->r, &j->notify); // the full one may be durable already
+    journal_prepare(j);
 }
 
 static bool group_place(struct journal *j, struct jgrp *g, bool may_rotate)
@@ -154,35 +182,65 @@ bool journal_place(struct journal *j)
     return true;
 }
 
-static void file_free(struct journal *j, struct jfile *f)
+static void give_free(struct journal *j, struct jfile *f)
 {
-    if (f->bytes < j->cfg.file_bytes) {
-        f->state = JF_GROW;
-        journal_prepare(j);
-        return;
-    }
     f->state = JF_FREE;
     list_push_back(&j->free_files, &f->node);
+    j->no_file = false; // until journal_room has looked again
+}
+
+static bool zeros_wanted(const struct journal *j)
+{
+    if (j->closing || j->failed)
+        return false;
+    if (SL_CANARY(PREPARE_STARVED))
+        return true;
+    bool needed =
+        j->no_file || (list_empty(&j->free_files) && j->cursor + j->cfg.file_bytes / 2 > j->cur->bytes);
+    const struct disk *d = j->sched->disk;
+    bool saturated = j->usual_ns > SATURATED * disk_round_trip(d) && disk_has_commits(d, reactor_now(j->r));
+    return !needed && !saturated;
+}
+
+static void file_free(struct journal *j, struct jfile *f)
+{
+    bool to_fill =
+        f->written + 2 * jfile_reserve(f) < f->bytes && !list_empty(&j->free_files) && zeros_wanted(j);
+    if (f->bytes >= j->cfg.file_bytes && !to_fill) {
+        give_free(j, f);
+        return;
+    }
+    f->state = JF_GROW;
+    journal_prepare(j);
+}
+
+void journal_grow_one(struct journal *j)
+{
+    list_foreach(n, &j->free_files)
+    {
+        struct jfile *f = list_entry(n, struct jfile, node);
+        if (f->bytes < j->cfg.file_bytes) {
+            list_remove(n);
+            file_free(j, f);
+            return;
+        }
+    }
 }
 
 // One free file grows at once; the others take appends meanwhile, and grow when they are recycled.
 void journal_allow(struct journal *j, uint32_t bytes)
 {
     uint64_t want = SL_ALIGN_UP((uint64_t)bytes + ALLOW_MORE, (uint64_t)JOURNAL_BLOCK);
-    struct list_node *n = list_first(&j->free_files);
     SL_ASSERT(bytes <= journal_most_bytes());
     if (want <= j->cfg.file_bytes || bytes <= journal_max_bytes(&j->cfg))
         return;
     j->cfg.file_bytes = want;
-    if (n)
-        list_remove(n);
-    if (n)
-        file_free(j, list_entry(n, struct jfile, node));
+    journal_grow_one(j);
 }
 
 void journal_recycle(struct journal *j, uint64_t generation)
 {
-    for (uint32_t i = 0; i < j->cfg.files && !j->failed; i++) {
+    for (uint32_t i = 0; i < j->files_n && !j->failed; i++) {
         struct jfile *f = &j->files[i];
         if (f->state != JF_USED || f == j->cur || f->generation > generation)
             continue;
@@ -196,55 +254,151 @@ void journal_recycle(struct journal *j, uint64_t generation)
 uint64_t journal_oldest_generation(const struct journal *j)
 {
     uint64_t oldest = j->cur->generation;
-    for (uint32_t i = 0; i < j->cfg.files; i++)
+    for (uint32_t i = 0; i < j->files_n; i++)
         if (j->files[i].state == JF_USED)
             oldest = SL_MIN(oldest, j->files[i].generation);
     return oldest;
 }
 
-// ---- the background fiber ------------------------------------------------------------------------------------------
-static int file_make(struct journal *j, struct jfile *f)
+// Of a full one.
+static const struct jfile *file_of(const struct journal *j, uint64_t generation)
 {
-    char path[1280];
-    uint64_t bytes = j->cfg.file_bytes; // more may be allowed meanwhile
-    journal_file_path(&j->cfg, f->n, path, sizeof(path));
-    int rc = journal_file_create(path, bytes);
-    // The name must be durable before a group in the file may count.
+    const struct jfile *f = j->files;
+    while (f < j->files + j->files_n && (f->state != JF_USED || f->generation != generation))
+        f++;
+    SL_ASSERT(f < j->files + j->files_n && f->full_told);
+    return f;
+}
+
+uint64_t journal_generation_through(const struct journal *j, uint64_t sequence)
+{
+    uint64_t newest = 0;
+    for (const struct jfile *f = j->files; f < j->files + j->files_n; f++)
+        if (f->state == JF_USED && f->full_told && f->last_sequence <= sequence)
+            newest = SL_MAX(newest, f->generation);
+    return newest;
+}
+
+uint64_t journal_generation_freeing(const struct journal *j, uint64_t bytes)
+{
+    uint64_t generation = journal_oldest_generation(j), full = journal_generation_through(j, UINT64_MAX);
+    for (uint64_t freed = 0; generation < full; generation++)
+        if ((freed += file_of(j, generation)->bytes) >= bytes)
+            break;
+    return SL_MIN(generation, full);
+}
+
+uint64_t journal_last_sequence(const struct journal *j, uint64_t generation)
+{
+    return file_of(j, generation)->last_sequence;
+}
+
+// ---- the background fiber ------------------------------------------------------------------------------------------
+// Beside commits zeros only have to stay ahead of them, and go in step with them.
+static void zeros_pause(struct journal *j)
+{
+    enum { PAUSE_MAX_MS = 25 };
+    uint64_t until = j->stats.bytes + ZERO_PIECE / 3 * 2;
+    for (int ms = 0; ms < PAUSE_MAX_MS && j->stats.bytes < until && zeros_wanted(j); ms++) {
+        if (!disk_has_commits(j->sched->disk, reactor_now(j->r)))
+            return;
+        fiber_sleep(1000ull * 1000);
+    }
+}
+
+// Makes it `bytes` long, durably, with as many zeros as there is time for.
+static int file_extend(struct journal *j, struct jfile *f, io_file h, uint64_t bytes)
+{
+    void *zeros = zeros_new();
+    uint64_t at = f->written;
+    int rc = !zeros ? -ENOMEM : bytes > f->bytes ? fio_fallocate(h, f->bytes, bytes - f->bytes) : 0;
+    j->filling = rc == 0;
+    while (rc == 0 && at < bytes && zeros_wanted(j)) {
+        size_t n = (size_t)SL_MIN(bytes - at, (uint64_t)ZERO_PIECE);
+        struct io_transfer t = iosched_wait(j->sched, IO_PREPARATION, n);
+        rc = fio_write(h, zeros, n, at, 0);
+        iosched_end(j->sched, &t);
+        at += n;
+        if (at < bytes)
+            zeros_pause(j);
+    }
+    free(zeros);
     if (rc == 0)
-        rc = fio_sync_dir(j->cfg.dir);
-    if (rc)
-        return rc;
-    io_file h = journal_file_open(path);
+        rc = fio_fsync(h, false);
+    if (rc == 0)
+        f->written = at;
+    return rc;
+}
+
+// Under another name until its zeros are synced: a start would wait for each block that a power cut left unreadable.
+static int file_make(struct journal *j, struct jfile *f, uint64_t bytes)
+{
+    char path[1280], unfinished[1300];
+    journal_file_path(&j->cfg, f->n, path, sizeof(path));
+    snprintf(unfinished, sizeof(unfinished), "%s.new", path);
+    io_file h = fio_open(unfinished, IO_RDWR | IO_CREATE | IO_TRUNC | IO_DIRECT, 0600);
     if (h < 0)
         return h;
-    f->f = h;
-    f->bytes = bytes;
-    return 0;
+    f->written = 0;
+    int rc = file_extend(j, f, h, bytes), closed = fio_close(h);
+    rc = rc ? rc : closed;
+    rc = rc ? rc : fio_rename(unfinished, path);
+    if (rc) {
+        (void)fio_unlink(unfinished, false);
+        return rc;
+    }
+    // The name must be durable before a group in the file may count.
+    rc = fio_sync_dir(j->cfg.dir);
+    h = rc ? rc : journal_file_open(path);
+    if (h >= 0)
+        f->f = h;
+    return SL_MIN(h, 0);
+}
+
+// Each file begins each of its logs with a prefix, so many logs get larger files.
+static uint64_t added_bytes(const struct journal *j)
+{
+    uint64_t file = j->cfg.file_bytes;
+    return file * SL_MAX(SL_MIN(SL_MIN(j->wanted / 8 / file, (uint64_t)ADDED_MAX), UINT32_MAX / file), 1u);
+}
+
+// A file beyond the configured number only saves work, so it takes none of the volume's last tenth.
+static bool may_add(struct journal *j)
+{
+    uint32_t ahead = 0;
+    uint64_t total, usable, bytes = files_bytes(j);
+    if (j->files_n == j->files_most || bytes >= j->wanted || bytes + added_bytes(j) > j->cfg.bytes_most ||
+        reactor_now(j->r) < j->add_at)
+        return false;
+    for (uint32_t i = 0; i < j->files_n; i++)
+        ahead += j->files[i].state != JF_USED;
+    if (ahead >= FILES_AHEAD)
+        return false;
+    if (io_space(j->cfg.dir, &total, &usable) || usable >= total / 10 + added_bytes(j))
+        return true;
+    j->add_at = reactor_now(j->r) + ADD_RETRY_MS * 1000000ull;
+    return false;
 }
 
 static struct jfile *next_to_prepare(struct journal *j)
 {
-    for (uint32_t i = 0; i < j->cfg.files; i++)
+    for (uint32_t i = 0; i < j->files_n; i++)
         if (j->files[i].state == JF_MISSING || j->files[i].state == JF_GROW)
             return &j->files[i];
-    return NULL;
+    return may_add(j) ? &j->files[j->files_n++] : NULL;
 }
 
 static int prepare_one(struct journal *j, struct jfile *f)
 {
-    if (f->state == JF_MISSING)
-        return file_make(j, f);
-    uint64_t bytes = j->cfg.file_bytes;
-    int rc = zero_fill(f->f, f->bytes, bytes);
-    if (rc == 0)
-        f->bytes = bytes;
-    return rc;
-}
-
-static void give_free(struct journal *j, struct jfile *f)
-{
-    f->state = JF_FREE;
-    list_push_back(&j->free_files, &f->node);
+    uint64_t bytes = SL_MAX(f->bytes, j->cfg.file_bytes); // more may be allowed meanwhile
+    if (!f->bytes && f->n >= j->cfg.files)
+        bytes = added_bytes(j);
+    int rc = f->state == JF_MISSING ? file_make(j, f, bytes) : file_extend(j, f, f->f, bytes);
+    if (rc)
+        return rc;
+    reactor_count(j->r, METRIC_JOURNAL_FILE_BYTES, bytes - f->bytes);
+    f->bytes = bytes;
+    return 0;
 }
 
 // There is no space for larger files: those that were to grow take appends as they are, and after a while one of them is to grow
@@ -252,7 +406,7 @@ static void give_free(struct journal *j, struct jfile *f)
 static void grow_later(struct journal *j)
 {
     bool any = false;
-    for (uint32_t i = 0; i < j->cfg.files; i++)
+    for (uint32_t i = 0; i < j->files_n; i++)
         if (j->files[i].state == JF_GROW) {
             give_free(j, &j->files[i]);
             any = true;
@@ -260,15 +414,7 @@ static void grow_later(struct journal *j)
     if (any)
         journal_room_maybe(j);
     fiber_sleep(RETRY_MS * 1000000ull);
-    list_foreach_safe(n, &j->free_files)
-    {
-        struct jfile *f = list_entry(n, struct jfile, node);
-        if (f->bytes < j->cfg.file_bytes) {
-            list_remove(n);
-            f->state = JF_GROW;
-            return;
-        }
-    }
+    journal_grow_one(j);
 }
 
 static void prepare_fiber(void *arg)
@@ -277,8 +423,12 @@ static void prepare_fiber(void *arg)
     struct jfile *f;
     while (!j->closing && !j->failed && (f = next_to_prepare(j))) {
         int rc = prepare_one(j, f);
+        j->filling = false;
         if (rc && !io_is_shortage(rc)) {
             journal_fail(j, rc); // a broken disk, or an io that is shut down
+        } else if (rc && f->state == JF_MISSING && f->n >= j->cfg.files) {
+            j->files_n--;
+            j->add_at = reactor_now(j->r) + ADD_RETRY_MS * 1000000ull;
         } else if (rc) {
             // No space, no descriptors: the journal goes on with the files it has, and this is tried again.
             SL_LOG_EVERY(10000, SL_ERROR, "journal", "cannot prepare a file dir=%s file=%u error=%s",

@@ -186,6 +186,8 @@ bool jentry_held_edges(const struct jentry *e, uint32_t *head, uint32_t *tail)
         return false;
     if (e->flags & JE_HEADLESS)
         *head = 0;
+    if (e->flags & JE_TAILLESS)
+        *tail = 0;
     return true;
 }
 
@@ -215,7 +217,7 @@ static bool entry_ok(const struct jentry *e, const uint8_t *payload)
 {
     bool is_inline = (e->flags & JE_INLINE) != 0;
     uint32_t head, tail;
-    unsigned known = e->flags & JE_EDGES ? JE_EDGES | JE_HEADLESS : JE_INLINE;
+    unsigned known = e->flags & JE_EDGES ? JE_EDGES | JE_HEADLESS | JE_TAILLESS : JE_INLINE;
     if (e->type < JE_BATCH || e->type > JE_WATERMARK || (e->flags & ~known))
         return false;
     if (e->flags & JE_EDGES)

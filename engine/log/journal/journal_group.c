@@ -103,7 +103,7 @@ void group_destroy(struct jgrp *g)
 bool group_reserve(struct journal *j, const struct jgrp *g, uint64_t bytes)
 {
     uint64_t have = g->first ? SL_ALIGN_UP(g->len, (uint64_t)JOURNAL_CHUNK) : 0;
-    uint64_t want = SL_ALIGN_UP(g->len + bytes, (uint64_t)JOURNAL_CHUNK);
+    uint64_t want = SL_ALIGN_UP(g->len + g->held + bytes, (uint64_t)JOURNAL_CHUNK);
     while (j->free_chunks_n < (want - have) / JOURNAL_CHUNK)
         if (!chunk_add(j))
             return false;
@@ -206,7 +206,8 @@ bool group_start(struct journal *j, struct jgrp *g)
     // The last chunk's block is padded with zeros: chunks are recycled and hold older bytes.
     memset(g->last->data + (g->len - 1) % JOURNAL_CHUNK + 1, 0, g->length - g->len);
     encode_header(j, g);
-    g->started_ns = io_now_ns(reactor_io(j->r));
+    g->transfer = iosched_begin(j->sched, IO_COMMIT, g->length);
+    j->newest_ns = g->started_ns = g->transfer.began;
     list_push_back(&j->in_flight, &g->node);
     j->in_flight_n++;
     j->last_closing = g->count == 0;
@@ -231,6 +232,5 @@ void group_write(struct journal *j, struct jgrp *g)
     }
     SL_ASSERT(at == g->length && n > 0);
     g->op = (struct io_op){.done = journal_write_done};
-    uint32_t flags = IO_WRITE_DSYNC | (journal_disk_is_busy(j) ? IO_WRITE_BUSY : 0);
-    io_writev(reactor_io(j->r), &g->op, g->file->f, g->iov, n, g->position + g->done, flags);
+    io_writev(reactor_io(j->r), &g->op, g->file->f, g->iov, n, g->position + g->done, journal_write_flags(j));
 }

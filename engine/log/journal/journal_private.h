@@ -3,6 +3,7 @@
 //   journal.c         the interface: room, add, flush, completion in sequence, failure, drain, close
 //   journal_group.c   one group: its stream of aligned chunks, header and CRC, the write
 //   journal_file.c    the ring of files: creation, placement, rotation, recycling
+//   journal_run.c     entries of direct batches, held until it is known which edges they need
 //   journal_format.c  bytes
 //
 // A group's way:   open --seal--> pending --start--> in flight --written, and all before it--> durable
@@ -43,7 +44,7 @@ struct jchunk {
 
 enum jfile_state {
     JF_MISSING, // to be created by the background fiber
-    JF_GROW,    // recycled, but shorter than the others: to be grown by the background fiber
+    JF_GROW,    // recycled, but shorter than the others, or not written to its end: for the background fiber
     JF_FREE,
     JF_USED,
 };
@@ -52,7 +53,8 @@ struct jfile {
     uint32_t n;
     io_file f;
     uint64_t bytes;
-    uint64_t generation;    // while JF_USED
+    uint64_t written;    // from its start; the rest is only allocated, and a synced write there takes longer
+    uint64_t generation; // while JF_USED
     uint64_t last_sequence; // while JF_USED and no longer the current one: its last group
     bool full_told;
     struct list_node node; // journal.free_files
@@ -64,12 +66,15 @@ struct jgrp {
     uint64_t sequence;
     struct jfile *file; // NULL: not placed
     uint64_t position;
-    uint64_t len; // bytes of the stream so far, header included
-    uint32_t count;
+    uint64_t len;   // bytes of the stream so far, header included
+    uint64_t held;  // bytes more that it may get from journal.held, while it is open
+    uint32_t count; // with those
     uint32_t flags;
     uint32_t entries_crc; // of the entries' 128 bytes, combined with the header's at the end
     struct jchunk *first, *last;
+    bool urgent; // somebody waits for it who has nothing to add
     // in flight
+    struct io_transfer transfer;
     struct io_op op;
     uint64_t started_ns;
     uint32_t length; // padded
@@ -91,11 +96,18 @@ struct journal {
     struct reactor *r;
     struct journal_config cfg;
     struct journal_owner owner;
-    struct jfile *files; // cfg.files of them
+    struct iosched *sched;
+    struct jfile *files;          // room for files_most
+    uint32_t files_most, files_n; // that there are, or are being made
+    uint64_t wanted;              // bytes: journal_want
+    uint64_t add_at;              // no file is added before, after the volume was short of space
+    bool no_file;                 // journal_room found none to go on to
     struct list_node free_files;
     struct jfile *cur;
     uint64_t cursor; // in cur: where the next group goes that is not placed yet
     struct jgrp *open;
+    struct list_node held;      // entries of the open group that are not in its stream yet
+    uint64_t held_round;        // +1 when all were released
     struct list_node pending;   // sealed, in sequence order
     struct list_node in_flight; // started, in sequence order; a written one waits here for those before it
     uint32_t in_flight_n;
@@ -106,6 +118,8 @@ struct journal {
     uint64_t durable;         // sequence
     uint64_t last_started_ns; // when the write of the last durable group began
     uint64_t last_done_ns;    // when the last group became durable
+    uint64_t newest_ns;       // when the write of the newest group began
+    uint64_t usual_ns;        // that a group takes: a moving average
     uint32_t last_crc;
     bool last_closing; // the last started group is a closing header
     bool stalled;      // journal_room said no since the last room callback
@@ -113,6 +127,7 @@ struct journal {
     bool starved; // it said so for lack of memory
     bool closing;
     bool preparing; // the background fiber runs
+    bool filling;   // and has the space for a file, which will be free when it is needed
     int failed;
     bool ending;
     struct timer late, idle, again;
@@ -120,6 +135,7 @@ struct journal {
     struct ready notify;
     struct list_node waiters;
     struct journal_stats stats;
+    struct iosched own_sched;
 };
 
 // journal_group.c
@@ -151,10 +167,22 @@ void jfile_rotate(struct journal *j, struct jfile *next, uint64_t sequence);
 // Places what is not placed yet, in sequence order, rotating where needed. True if every pending group has
 // its place.
 bool journal_place(struct journal *j);
-// Starts the background fiber if a file is to be made or grown.
+// Lets a free file grow that is shorter than the others, if there is one.
+void journal_grow_one(struct journal *j);
+// Starts the background fiber if a file is to be made, added or grown.
 void journal_prepare(struct journal *j);
 
+// journal_run.c
+void journal_release_held(struct journal *j); // with all their edges
+
 // journal.c
+// Entry and payload with its padding.
+static inline uint64_t journal_entry_need(uint64_t payload)
+{
+    return JOURNAL_ENTRY + SL_ALIGN_UP(payload, (uint64_t)8);
+}
+// Into the open group's stream, which has the space. The journal fails without memory.
+void journal_put(struct journal *j, const struct jentry *e, const struct iovec *payload, uint32_t n);
 void journal_seal(struct journal *j);
 void journal_fail(struct journal *j, int err);
 void journal_write_done(struct io_op *op, int32_t res);

@@ -37,7 +37,6 @@ struct cache *cache_create(struct log_env *env, const struct cache_config *cfg)
     list_init(&c->ahead);
     list_init(&c->all);
     timer_init(&c->pause, pause_over);
-    cold_pace_init(&c->pace);
     return c;
 }
 
@@ -246,8 +245,7 @@ static void read_done(struct io_op *op, int32_t res)
         return;
     }
     c->flying--;
-    uint64_t now = reactor_now(c->env->r);
-    c->pause_until = now + cold_pace_pause(&c->pace, now - e->began);
+    iosched_end(&c->env->sched, &e->transfer);
     count(c, METRIC_COLD_READ_BYTES, e->got);
     finish(e, res < 0 ? res : e->got < e->want ? -EIO : 0);
     pump(c);
@@ -271,42 +269,21 @@ static bool take_memory(struct cache_entry *e)
     return true;
 }
 
-// Commit groups of all reactors: their journals are on this disk as well.
-static bool journal_busy(struct cache *c, uint64_t now)
-{
-    struct reactor_group *g = reactor_get_group(c->env->r);
-    struct cold_pace_totals t = {0};
-    if (cold_pace_due(&c->pace, now)) {
-        for (uint32_t i = 0; i < reactor_group_size(g); i++) {
-            const struct metrics *m = reactor_metrics(reactor_group_get(g, i));
-            t.groups += m ? metric_get(m, METRIC_COMMIT_GROUPS) : 0;
-            t.commit_ns += m ? metrics_hist_sum(m, METRIC_COMMIT_NS) : 0;
-            t.appended += m ? metric_get(m, METRIC_APPEND_BYTES) : 0;
-            t.read += m ? metric_get(m, METRIC_COLD_READ_BYTES) : 0;
-        }
-        cold_pace_look(&c->pace, now, &t);
-    }
-    return cold_pace_busy(&c->pace, now);
-}
-
 static void pause_over(struct timer *t)
 {
     pump(SL_CONTAINER_OF(t, struct cache, pause));
 }
 
-// Beside appends there are few reads at a time, and the disk gets at least as much time without them as with them.
 static bool may_start(struct cache *c)
 {
+    struct iosched *sched = &c->env->sched;
     uint64_t now = reactor_now(c->env->r);
-    if (!journal_busy(c, now))
-        return c->flying < c->cfg.in_flight;
-    if (c->flying >= c->cfg.in_flight_low)
+    if (c->flying >= (disk_has_commits(sched->disk, now) ? c->cfg.in_flight_low : c->cfg.in_flight))
         return false;
-    if (now >= c->pause_until)
-        return true;
-    if (!c->pause.armed)
-        timer_set(c->env->r, &c->pause, c->pause_until);
-    return false;
+    uint64_t at = iosched_when(sched, IO_READ);
+    if (at > now)
+        timer_set(c->env->r, &c->pause, at);
+    return at <= now;
 }
 
 // Starts what may start.
@@ -325,7 +302,7 @@ static void pump(struct cache *c)
         }
         e->state = CACHE_READING;
         c->flying++;
-        e->began = reactor_now(c->env->r);
+        e->transfer = iosched_begin(&c->env->sched, IO_READ, e->want);
         read_go(e);
     }
 }

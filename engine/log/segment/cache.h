@@ -9,8 +9,8 @@
 //
 // Whoever wants what is queued or being read waits for that read: a region is read once however many want it.
 //
-// Reads in flight are bounded, and those that somebody waits for go first. While a journal of any reactor is at work, there are
-// fewer, with pauses (cold_pace.h): it shares the disk, and its writes are answers.
+// Reads in flight are bounded, and those that somebody waits for go first. Beside commits there are fewer, and they
+// start when the I/O scheduler allows (engine/io/iosched.h).
 //
 // What goes first when memory is wanted: extents that were read through once, oldest first (a long scan so takes the place of
 // its own past only); then those read ahead and not yet used; last those that were read through again, of which half the pool
@@ -21,8 +21,7 @@
 #define SLUICE_ENGINE_LOG_SEGMENT_CACHE_H
 
 #include "engine/base/table.h"
-#include "engine/io/reactor.h"
-#include "engine/log/segment/cold_pace.h"
+#include "engine/io/iosched.h"
 #include "engine/log/segment/extent.h"
 
 struct segment;
@@ -55,7 +54,7 @@ struct cache_entry {
     struct list_node waiters;
     struct io_op op;
     uint32_t want, got; // bytes to read, and read
-    uint64_t began;
+    struct io_transfer transfer;
     int err;
     enum cache_state state;
     enum cache_class cls;
@@ -76,8 +75,6 @@ struct cache {
     uint64_t ahead_bytes; // bytes read ahead, or about to be, that nobody came for so far
     uint64_t kept_bytes;
     uint32_t flying;
-    struct cold_pace pace;
-    uint64_t pause_until; // no read begins before, while appends are at work
     struct timer pause;
 };
 

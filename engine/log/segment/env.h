@@ -2,11 +2,11 @@
 #ifndef SLUICE_ENGINE_LOG_SEGMENT_ENV_H
 #define SLUICE_ENGINE_LOG_SEGMENT_ENV_H
 
+#include "engine/io/iosched.h"
 #include "engine/log/segment/direct_env.h"
 #include "engine/log/segment/files.h"
 #include "engine/log/segment/gate.h"
 #include "engine/log/segment/later.h"
-#include "engine/log/segment/pace.h"
 
 struct journal;
 struct store;
@@ -44,11 +44,15 @@ struct log_env {
     struct buf_pool *read_pool; // cold reads; apart from the tail (S13)
     struct journal *journal;    // NULL during recovery
     struct store *store;
-    uint64_t next_file_id;  // extent cache keys are never reused
-    uint64_t dirty_bytes;   // appended, not yet written back, over all logs
-    struct list_node dirty; // logs with dirty bytes, oldest first
-    struct list_node lru;   // extents that are clean and may be dropped, oldest first
-    struct cache *cache;    // cold reads; its memory is read_pool
+    uint64_t next_file_id; // extent cache keys are never reused
+    uint64_t dirty_bytes;  // appended, not yet written back, over all logs
+    uint32_t dirty_logs;
+    struct list_node dirty, ripe; // logs with dirty bytes, oldest first (dirty.h)
+    uint32_t short_of_memory;     // fibers that wait for memory which write-back frees
+    struct list_node lru, kept;   // extents that are clean and may be dropped, oldest first (recent.h)
+    uint64_t cleaned;             // bytes of all extents that were put on `lru`
+    uint64_t recent_bytes;        // of the tail pool that may be used without a reader; 0: all
+    struct cache *cache;          // cold reads; its memory is read_pool
     // sequential readers of all logs (stream.h), the one that was here last at the end
     struct list_node streams;
     uint32_t streams_n;
@@ -61,7 +65,7 @@ struct log_env {
     bool stopping;          // a clean stop is under way: fibers that wait for a fence give up
     int failed;             // -errno once the directory is offline
     struct direct_env direct;
-    struct pace pace; // of write-back
+    struct iosched sched;
     struct files files;
     struct later spares, names, seals, grows; // what is done for logs a few at a time: ahead.h, log_room.c
 };

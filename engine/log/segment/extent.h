@@ -13,7 +13,8 @@
 struct cache;
 struct extent {
     struct list_node node; // on its segment's list, by position
-    struct list_node lru;  // on log_env.lru when clean
+    struct list_node lru;  // on log_env.lru or log_env.kept when clean
+    uint64_t cleaned_at;   // log_env.cleaned when it became clean
     struct segment *seg;   // NULL once it left the segment, and for extents of the cold cache
     struct cache *cache;   // of the cold cache (cache.h): NULL for the tail's
     struct buf_pool *pool;

@@ -78,8 +78,8 @@ bool segment_tail_in_memory(const struct segment *s)
 // stays short: extents also grow with what is in memory.
 static uint32_t extent_size(const struct segment *s, uint32_t need)
 {
-    uint32_t want = SL_MAX(SL_MAX(need, s->size - s->flushed), (s->size - s->mem_start) / 8),
-             cap = EXTENT_MIN;
+    uint32_t dirty = s->size - s->flushed, cap = EXTENT_MIN;
+    uint32_t want = SL_MAX(SL_MAX(need, dirty / 4 > need ? dirty / 2 : dirty), (s->size - s->mem_start) / 8);
     while (cap < want && cap < EXTENT_MAX)
         cap *= 2;
     return cap;
@@ -211,29 +211,31 @@ bool segment_peek(struct segment *s, uint32_t pos, void *dst, uint32_t n)
 }
 
 // An extent is clean when all it holds is on disk; one with room left is clean too. The lru holds clean extents only.
-void segment_mark_clean(struct segment *s, struct list_node *lru)
+void segment_mark_clean(struct segment *s, uint32_t from)
 {
-    list_foreach(n, &s->extents)
-    {
-        struct extent *e = list_entry(n, struct extent, node);
-        if (e->len == 0 || e->pos + e->len > s->flushed)
-            break;
-        if (!list_linked(&e->lru))
-            list_push_back(lru, &e->lru);
+    struct log_env *env = s->log->env;
+    // The one that ends at `from` too: it may have been passed over while its last block was written again.
+    struct extent *e = from > s->mem_start ? extent_at(s, from - 1) : first_extent(s);
+    for (; e && e->len && e->pos + e->len <= s->flushed; e = e == last_extent(s) ? NULL : next_extent(e)) {
+        if (list_linked(&e->lru))
+            continue;
+        e->cleaned_at = env->cleaned += e->cap;
+        list_push_back(&env->lru, &e->lru);
     }
 }
 
-bool segment_may_leave(const struct segment *s, const struct extent *e)
+// Whether the extent is clean, and below the block at which a write-back that is under way began.
+static bool may_leave(const struct segment *s, const struct extent *e)
 {
     if (e->len == 0 || e->pos + e->len > s->flushed)
         return false;
     return !s->writing || e->pos + e->cap <= SL_ALIGN_DOWN(s->flushed, (uint32_t)IO_BLOCK);
 }
 
-bool segment_drop_first(struct segment *s, struct list_node *lru)
+bool segment_drop_first(struct segment *s)
 {
     struct extent *e = first_extent(s);
-    if (!e || !segment_may_leave(s, e))
+    if (!e || !may_leave(s, e))
         return false;
     s->mem_start = e->pos + e->len;
     extent_leave(e);
@@ -243,6 +245,6 @@ bool segment_drop_first(struct segment *s, struct list_node *lru)
     // The next one was passed over while it was not the first.
     e = first_extent(s);
     if (e && e->len && e->pos + e->len <= s->flushed && !list_linked(&e->lru))
-        list_push_front(lru, &e->lru);
+        list_push_front(&s->log->env->lru, &e->lru);
     return true;
 }

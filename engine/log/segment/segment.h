@@ -155,12 +155,10 @@ struct iovec;
 uint32_t segment_iov(struct segment *s, uint32_t from, uint32_t to, struct iovec *out, uint32_t max);
 // Copies [pos, pos + n) out of memory. False if it is not all there.
 bool segment_peek(struct segment *s, uint32_t pos, void *dst, uint32_t n);
-// The extents below `flushed` go on the lru.
-void segment_mark_clean(struct segment *s, struct list_node *lru);
-// Whether the extent is clean, and below the block at which a write-back that is under way began.
-bool segment_may_leave(const struct segment *s, const struct extent *e);
+// `flushed` has moved on from `from`: the extents below it go on the lru.
+void segment_mark_clean(struct segment *s, uint32_t from);
 // Drops its first extent from memory, if that may leave. The next one may go on the lru.
-bool segment_drop_first(struct segment *s, struct list_node *lru);
+bool segment_drop_first(struct segment *s);
 // Reads [pos, pos + n) of the file through aligned memory into dst (n bytes, any alignment). Fiber.
 int segment_read_file(struct segment *s, uint32_t pos, void *dst, uint32_t n);
 

@@ -13,7 +13,8 @@
 enum {
     ALLOC_MIN = 64 << 10,
     ALLOC_MAX = 8 << 20,
-    WRITES_IN_FLIGHT = 4, // of one segment
+    WRITES_IN_FLIGHT = 8, // of one segment
+    WRITE_IOV_MAX = 64,
     WRITE_STUCK_MAX = 64,
     IDLE_MAX = 32 // open files of finished segments that nobody reads
 };
@@ -190,20 +191,23 @@ int segment_load_tail(struct segment *s, struct buf_pool *pool)
 }
 
 // ---- write-back -------------------------------------------------------------------------------------------------------
+// One segment_write: whole blocks out of extents up to `whole`, then `last`, a block at that position, if there is one.
 struct wb {
     struct fiber *f;
+    struct segment *s;
+    uint32_t whole;
+    const uint8_t *last;
     uint32_t in_flight;
     int rc;
 };
 struct wb_op {
     struct io_op op;
     struct wb *wb;
-    struct segment *s;
-    const uint8_t *mem;
-    uint32_t len, pos;
-    uint32_t paced; // bytes that it counts for in pace.h
+    uint32_t pos, end;
+    struct io_transfer transfer;
     uint32_t stuck; // writes in a row that moved less than a block
     bool busy;
+    struct iovec iov[WRITE_IOV_MAX];
 };
 
 static void wb_start(struct wb_op *w);
@@ -216,14 +220,12 @@ static bool wb_goes_on(struct wb_op *w, int32_t res)
         return false;
     }
     uint32_t whole = res > 0 ? SL_ALIGN_DOWN((uint32_t)res, (uint32_t)IO_BLOCK) : 0;
-    SL_ASSERT(whole <= w->len);
-    w->mem += whole;
+    SL_ASSERT(whole <= w->end - w->pos);
     w->pos += whole;
-    w->len -= whole;
     w->stuck = whole ? 0 : w->stuck + 1;
-    if (w->len && w->stuck >= WRITE_STUCK_MAX)
+    if (w->stuck >= WRITE_STUCK_MAX)
         w->wb->rc = w->wb->rc ? w->wb->rc : -EIO;
-    return w->len && w->stuck < WRITE_STUCK_MAX;
+    return w->pos < w->end && w->stuck < WRITE_STUCK_MAX;
 }
 
 static void wb_done(struct io_op *op, int32_t res)
@@ -234,15 +236,21 @@ static void wb_done(struct io_op *op, int32_t res)
         return;
     }
     w->busy = false;
-    pace_leave(w->s->log->env, w->paced);
+    iosched_end(&w->wb->s->log->env->sched, &w->transfer);
     w->wb->in_flight--;
     fiber_wake(w->wb->f);
 }
 
+// Of a piece in more extents than one write takes, the rest follows as after a short write.
 static void wb_start(struct wb_op *w)
 {
+    const struct wb *wb = w->wb;
+    uint32_t to = SL_MIN(w->end, wb->whole);
+    uint32_t n = w->pos < to ? segment_iov(wb->s, w->pos, to, w->iov, WRITE_IOV_MAX) : 0;
+    if (w->end > wb->whole && n < WRITE_IOV_MAX)
+        w->iov[n++] = (struct iovec){.iov_base = (void *)wb->last, .iov_len = IO_BLOCK};
     w->op = (struct io_op){.done = wb_done};
-    io_write(reactor_io(w->s->log->env->r), &w->op, w->s->file, w->mem, w->len, w->pos, 0);
+    io_writev(reactor_io(wb->s->log->env->r), &w->op, wb->s->file, w->iov, n, w->pos, 0);
 }
 
 static struct wb_op *wb_slot(struct wb_op *ops)
@@ -255,37 +263,23 @@ static struct wb_op *wb_slot(struct wb_op *ops)
     }
 }
 
-static void wb_write(struct wb *wb, struct wb_op *ops, struct segment *s, const uint8_t *mem, uint32_t len,
-                     uint32_t pos)
-{
-    struct wb_op *w = wb_slot(ops);
-    SL_ASSERT(pos + len <= s->allocated);
-    pace_enter(s->log->env, len);
-    *w = (struct wb_op){.wb = wb, .s = s, .mem = mem, .len = len, .pos = pos, .paced = len, .busy = true};
-    wb->in_flight++;
-    wb_start(w);
-}
-
-// [from, to), whole blocks out of extents, then `last`, a block at `to`, if there is one. Several pieces in flight, as the pace
-// allows. The extents cannot leave: s->writing holds them.
+// In as few writes as the scheduler allows, several in flight. The extents cannot leave: s->writing holds them.
 static int write_range(struct segment *s, uint32_t from, uint32_t to, const uint8_t *last)
 {
-    struct wb wb = {.f = fiber_current()};
+    struct iosched *sched = &s->log->env->sched;
+    struct wb wb = {.f = fiber_current(), .s = s, .whole = to, .last = last};
     struct wb_op ops[WRITES_IN_FLIGHT] = {0};
-    list_foreach(n, &s->extents)
-    {
-        struct extent *e = list_entry(n, struct extent, node);
-        uint32_t a = SL_MAX(from, e->pos), b = SL_MIN(to, e->pos + e->cap);
-        while (a < b && !wb.rc) {
-            uint32_t piece = SL_MIN(b - a, pace_write_max(s->log->env));
-            wb_write(&wb, ops, s, e->mem + (a - e->pos), piece, a);
-            a += piece;
-        }
-        if (e->pos >= to)
-            break;
+    uint32_t end = last ? to + IO_BLOCK : to;
+    SL_ASSERT(end <= s->allocated);
+    while (from < end && !wb.rc) {
+        struct wb_op *w = wb_slot(ops);
+        uint32_t piece = SL_MIN(end - from, iosched_write_max(sched));
+        *w = (struct wb_op){.wb = &wb, .pos = from, .end = from + piece, .busy = true};
+        w->transfer = iosched_wait(sched, IO_WRITEBACK, piece);
+        wb.in_flight++;
+        wb_start(w);
+        from += piece;
     }
-    if (last && !wb.rc)
-        wb_write(&wb, ops, s, last, IO_BLOCK, to);
     while (wb.in_flight)
         fiber_park();
     return wb.rc;

@@ -139,10 +139,14 @@ static void cut(struct log_env *env, io_file f, uint64_t size, uint64_t due)
 {
     uint64_t at = (size - 1) / env->trash_step * env->trash_step;
     for (; at && !env->stopping && !env->failed; at -= env->trash_step) {
-        uint64_t begun = reactor_now(env->r);
-        if (fio_ftruncate(f, at))
+        // The disk must not fill with what is late. The file system's own writes for a step are not known.
+        bool late = reactor_now(env->r) > due + LATE_NS / 3;
+        struct io_transfer t = (late ? iosched_begin : iosched_wait)(&env->sched, IO_DELETION, 0);
+        int rc = fio_ftruncate(f, at);
+        iosched_end(&env->sched, &t);
+        if (rc)
             break;
-        uint64_t pause = pause_after(env, reactor_now(env->r) - begun, due);
+        uint64_t pause = pause_after(env, reactor_now(env->r) - SL_MIN(t.began, reactor_now(env->r)), due);
         if (pause)
             fiber_sleep(pause);
     }

@@ -668,7 +668,8 @@ static void bad_configurations(void *arg)
     int err = 0;
     for (int i = 0; i < 6; i++) {
         struct journal_config c = b->cfg;
-        c.slots = i == 0 ? 5 : i == 1 ? 0 : c.slots;
+        c.slots = i == 0 ? 5 : c.slots;
+        c.max_group = i == 1 ? 0 : c.max_group;
         c.files = i == 2 ? 2 : c.files;
         c.file_bytes += i == 3 ? 512 : 0;
         c.first_file_bytes += i == 4 ? JOURNAL_BLOCK : 0;

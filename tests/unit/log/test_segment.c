@@ -79,7 +79,7 @@ static bool append(struct rig *x, uint32_t bytes)
     segment_publish(s, bytes);
     assert_int_equal(batch_parse(batch, bytes, &b), 0);
     log_index_batch(x->l, s, pos, &b);
-    log_mark_dirty(x->l, bytes);
+    log_mark_dirty(x->l, bytes, 1);
     x->next++;
     x->l->appended = x->l->durable = (struct log_mark){.offset = x->next, .seg = s, .pos = s->size};
     free(batch);
@@ -142,7 +142,7 @@ static void turns(void *arg)
             uint32_t from = s->flushed;
             assert_int_equal(segment_write(s, upto), 0);
             log_mark_written(x->l, s->flushed - from);
-            segment_mark_clean(s, &x->env.lru);
+            segment_mark_clean(s, from);
             assert_int_equal(s->flushed, SL_MAX(upto, from));
             check_file(x);
         }

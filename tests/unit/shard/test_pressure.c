@@ -344,6 +344,9 @@ static void fill_up(struct broker *b)
     struct log_config c = t_log_config();
     c.segment_bytes = 256 << 10;
     assert_int_equal(t_open(b, 0, "start", 2, &c), 0);
+    // More offsets than the journal's files have room for fences.
+    assert_int_equal(t_produce(b, 0, 0, &(struct t_spec){.records = 300, .value = 1, .timestamp = 1}, NULL),
+                     0);
     assert_int_equal(storm(b, 10, 5000, false, 0, 0), 0);
     fiber_sleep(2 * T_SECOND); // the ballast is there
     sim_disk_set_capacity(b->host, sim_disk_used(b->host) + (300 << 10));
@@ -388,7 +391,7 @@ static void start_on_full_disk(void **state)
     }
 }
 
-// Records are deleted one by one on a disk that stays full, until the one journal file that there is has no room to say so:
+// Records are deleted one by one on a disk that stays full, until the journal has no room to say so:
 // each request is answered all the same, and what was not done in time is done once there is space.
 static void trim_for_ever(struct broker *b)
 {

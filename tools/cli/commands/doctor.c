@@ -104,25 +104,52 @@ static void show_memory_plan(struct cli *c, const char *where,
     out_text(&c->out, plan);
 }
 
-// Reports nothing about Apache Kafka, or to a user who may not describe the broker.
-static void check_settings(struct cli *c, int32_t node, const char *where)
+// All of them, or only `key`. NULL for a user who may not describe the broker.
+static const struct kp_describe_configs_response_describe_configs_result *
+describe(struct cli *c, int32_t node, const char *key)
 {
     char id[16];
     snprintf(id, sizeof(id), "%d", node);
-    struct kp_describe_configs_request_describe_configs_resource broker = {
-        .resource_type = RESOURCE_BROKER, .resource_name = kp_str_of(id), .configuration_keys_n = -1};
+    struct kp_str keys = kp_str_of(key ? key : "");
+    struct kp_describe_configs_request_describe_configs_resource broker = {.resource_type = RESOURCE_BROKER,
+                                                                           .resource_name = kp_str_of(id),
+                                                                           .configuration_keys = &keys,
+                                                                           .configuration_keys_n =
+                                                                               key ? 1 : -1};
     struct kp_describe_configs_request req = {.resources = &broker, .resources_n = 1};
     struct kp_describe_configs_response resp;
     struct client_to to = {.route = CLIENT_NODE, .node = node};
     if (client_ask(c->client, to, KEY_DESCRIBE_CONFIGS, &req, &resp, &c->arena) || resp.results_n != 1)
-        return;
+        return NULL;
+    return resp.results;
+}
+
+// Reports nothing about Apache Kafka.
+static void check_settings(struct cli *c, int32_t node, const char *where)
+{
+    const struct kp_describe_configs_response_describe_configs_result *all = describe(c, node, NULL);
     bool sluice = false;
-    for (int32_t i = 0; i < resp.results[0].configs_n; i++)
-        sluice |= kp_str_eq(resp.results[0].configs[i].name, KP_STR_LIT("sluice.placement"));
-    for (int32_t i = 0; sluice && i < resp.results[0].configs_n; i++) {
-        show_memory_plan(c, where, &resp.results[0].configs[i]);
-        warn_of_setting(c, where, &resp.results[0].configs[i]);
+    for (int32_t i = 0; all && i < all->configs_n; i++)
+        sluice |= kp_str_eq(all->configs[i].name, KP_STR_LIT("sluice.placement"));
+    for (int32_t i = 0; sluice && i < all->configs_n; i++) {
+        show_memory_plan(c, where, &all->configs[i]);
+        warn_of_setting(c, where, &all->configs[i]);
     }
+}
+
+static void check_disk(struct cli *c, int32_t node, const char *where)
+{
+    const struct kp_describe_configs_response_describe_configs_result *r =
+        describe(c, node, "sluice.disk.limit.reached");
+    char said[300];
+    if (!r || r->configs_n != 1 || r->configs[0].value.n <= 0)
+        return;
+    snprintf(said, sizeof(said), "a data volume is at its %s: producers wait for the disk",
+             cli_text(c, r->configs[0].value));
+    out_text(&c->out, "disk");
+    out_text(&c->out, where);
+    out_text(&c->out, "warning");
+    out_text(&c->out, said);
 }
 
 static void check_broker(struct cli *c, const struct kp_metadata_response *m, int32_t i,
@@ -148,8 +175,10 @@ static void check_broker(struct cli *c, const struct kp_metadata_response *m, in
         sbuf_printf(&said, "broker %d answers in %.1f ms", b->node_id, there.ms);
     finding(c, "advertised address", where, same, sbuf_cstr(&said));
     sbuf_free(&said);
-    if (same)
-        check_settings(c, b->node_id, where);
+    if (!same)
+        return;
+    check_settings(c, b->node_id, where);
+    check_disk(c, b->node_id, where);
 }
 
 static void check_partitions(struct cli *c, const struct kp_metadata_response *m)

@@ -1,0 +1,237 @@
+#include "engine/io/disk.h"
+
+#define LOAD(x)     atomic_load_explicit(&(x), memory_order_relaxed)
+#define STORE(x, v) atomic_store_explicit(&(x), v, memory_order_relaxed)
+#define ADD(x, v)   atomic_fetch_add_explicit(&(x), v, memory_order_relaxed)
+
+static const uint64_t US = 1000, MS = 1000 * US, SECOND = 1000 * MS;
+// A window ends after WINDOW_NS if it has enough commits for a mean, else after WINDOW_MAX_NS.
+static const uint64_t WINDOW_NS = 20 * MS, WINDOW_MAX_NS = 100 * MS;
+static const uint64_t COMMITS_NS = 50 * MS;
+static const uint64_t SAVED_NS = 2 * MS;  // of the allowed rate that was not used
+static const uint64_t SPENT_NS = 20 * MS; // that commits may run ahead of it
+static const uint64_t NOISE_NS = 200 * US;
+static const uint64_t INTERVAL_NS = 400 * US, INTERVAL_MAX_NS = 1 * MS;
+static const uint64_t STAGGER_NS = 500 * US; // overlapping commits start about so far apart, at least
+static const uint64_t BACKOFF_NS = 50 * MS, BACKOFF_MAX_NS = 10 * SECOND;
+static const uint64_t ALLOWED_MIN[DISK_UNITS] = {4 << 20, 100};
+enum {
+    WINDOW_COMMITS = 8,
+    FIRST_SAMPLES = 16, // windows in which the round trip is still being found
+    SMALL_COMMIT = 64 << 10,
+    // Volumes reach both limits at once with requests of 16 to 64 KiB.
+    KNEE_BYTES = 32 << 10,
+};
+
+void disk_init(struct disk *d, uint64_t bytes, uint64_t requests)
+{
+    *d = (struct disk){.configured = {bytes, requests},
+                       .allowed = {bytes - bytes / 10, requests - requests / 10},
+                       .interval_ns = INTERVAL_NS,
+                       .overlap = 1,
+                       .readers_behind = true,
+                       .learner.backoff_ns = BACKOFF_NS};
+}
+
+// ---- learning -----------------------------------------------------------------------------------------------------------
+// What was completed in some time.
+struct period {
+    struct disk_totals did;
+    uint64_t ns;
+    uint64_t rate[DISK_UNITS];
+    enum disk_unit binding; // the limit that this mix of requests meets first
+};
+
+// Since `*was` at `*was_at`; both move on to now.
+static struct period period_end(const struct disk *d, uint64_t now, struct disk_totals *was, uint64_t *was_at)
+{
+    const struct disk_totals t = {.done = {LOAD(d->done[DISK_BYTES]), LOAD(d->done[DISK_REQUESTS])},
+                                  .commits = LOAD(d->commits),
+                                  .commit_ns = LOAD(d->commit_ns),
+                                  .commit_bytes = LOAD(d->commit_bytes),
+                                  .background = LOAD(d->background),
+                                  .read_bytes = LOAD(d->read_bytes)};
+    struct period p = {.did = {.commits = t.commits - was->commits,
+                               .commit_ns = t.commit_ns - was->commit_ns,
+                               .commit_bytes = t.commit_bytes - was->commit_bytes,
+                               .background = t.background - was->background,
+                               .read_bytes = t.read_bytes - was->read_bytes},
+                       .ns = now - *was_at};
+    for (int u = 0; u < DISK_UNITS; u++) {
+        p.did.done[u] = t.done[u] - was->done[u];
+        p.rate[u] = (uint64_t)((double)p.did.done[u] * (double)SECOND / (double)p.ns);
+    }
+    p.binding = p.did.done[DISK_BYTES] >= p.did.done[DISK_REQUESTS] * KNEE_BYTES ? DISK_BYTES : DISK_REQUESTS;
+    *was = t;
+    *was_at = now;
+    return p;
+}
+
+// It follows a faster disk at once. A slower one counts only when nothing but single, small commits was on it; at first any small
+// ones do, since a broker may start into its load.
+static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t mean)
+{
+    uint64_t usual = SL_MAX(LOAD(d->usual_ns), US);
+    bool small = p->did.commit_bytes < p->did.commits * SMALL_COMMIT;
+    bool early = small && d->learner.samples < FIRST_SAMPLES;
+    bool alone = small && !p->did.background && p->did.commit_ns <= p->ns + p->ns / 8;
+    d->learner.samples += early;
+    if (mean < usual)
+        usual -= (usual - mean) / 4;
+    else if (early || alone)
+        usual += SL_MIN(mean - usual, usual) / (early ? 2 : 64);
+    STORE(d->usual_ns, usual);
+    return usual;
+}
+
+static void follow_allowed(struct disk *d, const struct period *p, bool slow)
+{
+    bool held = atomic_exchange_explicit(&d->held, false, memory_order_relaxed);
+    if (p->ns > 2 * WINDOW_MAX_NS || p->did.commits < 2) // its rate says nothing of the moment of a commit
+        return;
+    for (enum disk_unit u = 0; u < DISK_UNITS; u++) {
+        uint64_t allowed = LOAD(d->allowed[u]);
+        if (d->configured[u])
+            continue;
+        if (slow && u == p->binding && p->did.background)
+            allowed = SL_MAX((allowed ? SL_MIN(allowed, p->rate[u]) : p->rate[u]) / 8 * 7, ALLOWED_MIN[u]);
+        else if (!slow && allowed)
+            allowed = SL_MAX(allowed + (held ? allowed / 100 : 0), p->rate[u] / 8 * 7);
+        STORE(d->allowed[u], allowed);
+    }
+}
+
+static bool near_configured(const struct disk *d, const struct period *p, enum disk_unit u)
+{
+    return d->configured[u] && p->rate[u] >= d->configured[u] - d->configured[u] / 8;
+}
+
+// Overlap shortens the wait for a commit by less than half a round trip, so it must not lengthen the commit by much. A disk that
+// does one sync at a time is tried ever more rarely.
+static void follow_overlap(struct disk *d, uint64_t now, uint64_t usual, bool queues)
+{
+    struct disk_learner *l = &d->learner;
+    if (queues && LOAD(d->overlap) > 1) {
+        if (now > l->overlap_at + 8 * WINDOW_NS)
+            l->backoff_ns = BACKOFF_NS;
+        l->overlap_at = now + l->backoff_ns;
+        l->backoff_ns = SL_MIN(2 * l->backoff_ns, BACKOFF_MAX_NS);
+    } else if (queues) {
+        l->overlap_at = SL_MAX(l->overlap_at, now);
+    }
+    bool off = queues || now < l->overlap_at || l->samples < FIRST_SAMPLES;
+    uint64_t n = off ? 1 : (usual + STAGGER_NS / 4) / STAGGER_NS;
+    STORE(d->overlap, (uint32_t)SL_MAX(SL_MIN(n, (uint64_t)DISK_OVERLAP_MAX), 1u));
+}
+
+static void look_at_second(struct disk *d, uint64_t now)
+{
+    struct disk_learner *l = &d->learner;
+    struct period p = period_end(d, now, &l->second, &l->second_at);
+    bool saturated = l->slow_ns >= p.ns / 4 * 3 && p.did.commit_ns >= p.ns / 4 * 3;
+    l->slow_ns = 0;
+    STORE(d->readers_behind, p.did.read_bytes < p.did.commit_bytes + p.did.commit_bytes / 2);
+    bool stated = near_configured(d, &p, DISK_BYTES) || near_configured(d, &p, DISK_REQUESTS);
+    for (enum disk_unit u = 0; u < DISK_UNITS; u++) {
+        bool there = stated ? near_configured(d, &p, u) : saturated && u == p.binding;
+        STORE(d->reached[u], there ? now + 2 * SECOND : 0);
+        if (there)
+            STORE(d->limit[u], p.rate[u]);
+    }
+}
+
+static void look(struct disk *d, uint64_t now)
+{
+    struct disk_learner *l = &d->learner;
+    uint64_t commits = LOAD(d->commits) - l->window.commits;
+    if (now < l->window_at + (commits < WINDOW_COMMITS ? WINDOW_MAX_NS : WINDOW_NS) || !commits)
+        return;
+    struct period p = period_end(d, now, &l->window, &l->window_at);
+    uint64_t mean = p.did.commit_ns / p.did.commits, usual = follow_usual(d, &p, mean);
+    bool slow = mean > 2 * usual + NOISE_NS, scarce = near_configured(d, &p, DISK_REQUESTS);
+    uint64_t interval = LOAD(d->interval_ns);
+    interval = slow || scarce ? interval + interval / 8 : interval - interval / 16;
+    STORE(d->interval_ns, SL_MAX(SL_MIN(interval, INTERVAL_MAX_NS), INTERVAL_NS));
+    follow_allowed(d, &p, slow);
+    follow_overlap(d, now, usual, scarce || mean > usual + usual / 2);
+    STORE(d->slow, slow);
+    l->slow_ns += slow ? p.ns : 0;
+    if (now >= l->second_at + SECOND)
+        look_at_second(d, now);
+    STORE(d->look_at, now + WINDOW_NS);
+}
+
+// ---- counting -----------------------------------------------------------------------------------------------------------
+static void spend(struct disk *d, uint64_t now, enum disk_unit u, uint64_t amount)
+{
+    uint64_t allowed = LOAD(d->allowed[u]), clock = LOAD(d->clock[u]), next;
+    if (!allowed)
+        return;
+    do
+        next = SL_MIN(SL_MAX(clock + SAVED_NS, now) - SAVED_NS + amount * SECOND / allowed, now + SPENT_NS);
+    while (!atomic_compare_exchange_weak_explicit(&d->clock[u], &clock, next, memory_order_relaxed,
+                                                  memory_order_relaxed));
+}
+
+void disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes)
+{
+    if (cls == IO_COMMIT)
+        ADD(d->committing, 1);
+    spend(d, now, DISK_BYTES, bytes);
+    spend(d, now, DISK_REQUESTS, disk_requests_of(bytes));
+}
+
+void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, uint64_t took_ns)
+{
+    ADD(d->done[DISK_BYTES], bytes);
+    ADD(d->done[DISK_REQUESTS], disk_requests_of(bytes));
+    if (cls == IO_READ)
+        ADD(d->read_bytes, bytes);
+    if (cls != IO_COMMIT) {
+        ADD(d->background, 1);
+        return;
+    }
+    STORE(d->commit_at, now);
+    ADD(d->committing, -1u);
+    ADD(d->commit_bytes, bytes);
+    ADD(d->commit_ns, took_ns);
+    if (ADD(d->commits, 1) == 0) // it may be a large one, or have waited
+        STORE(d->usual_ns, SL_MIN(took_ns, 1 * MS));
+    if (now < LOAD(d->look_at) || atomic_exchange_explicit(&d->looking, true, memory_order_acquire))
+        return;
+    look(d, now);
+    atomic_store_explicit(&d->looking, false, memory_order_release);
+}
+
+bool disk_has_commits(const struct disk *d, uint64_t now)
+{
+    uint64_t at = LOAD(d->commit_at);
+    return LOAD(d->committing) || (at && now < at + COMMITS_NS);
+}
+
+bool disk_is_slow(const struct disk *d, uint64_t now)
+{
+    return LOAD(d->slow) && disk_has_commits(d, now);
+}
+
+// A learned rate only protects commits. A configured one holds without them too: the next commit would pay for an overrun.
+uint64_t disk_room_at(struct disk *d, uint64_t now)
+{
+    uint64_t at = 0;
+    for (enum disk_unit u = 0; u < DISK_UNITS; u++)
+        if (d->configured[u] || disk_has_commits(d, now))
+            at = SL_MAX(at, LOAD(d->clock[u]));
+    if (at > now)
+        STORE(d->held, true);
+    return at;
+}
+
+uint64_t disk_limit(const struct disk *d, enum disk_unit unit)
+{
+    return d->configured[unit] ? d->configured[unit] : LOAD(d->limit[unit]);
+}
+
+bool disk_at_limit(const struct disk *d, uint64_t now, enum disk_unit unit)
+{
+    return now < LOAD(d->reached[unit]);
+}

@@ -1,0 +1,112 @@
+// What is known about one data volume: how much it takes, and whether commits queue on it. Shared by all reactors that use it.
+//
+// Commits are never held back; they are the measure. While they take twice their usual time the disk is *slow*, and the rate that
+// is allowed for all I/O together falls; while they do not, it rises (as in congestion control). Background work gets what commits
+// leave of that rate (iosched.h). A configured limit takes the place of the learned one.
+//
+// The same observations pace small commits: how far apart they start, and how many may overlap.
+//
+// Plain arithmetic, without I/O or a clock of its own; times are monotonic ns. Any thread may call any function, and none waits.
+#ifndef SLUICE_ENGINE_IO_DISK_H
+#define SLUICE_ENGINE_IO_DISK_H
+
+#include "engine/base/err.h"
+
+#include <stdatomic.h>
+
+// The two limits of a rented volume, per second. Reads and writes share them.
+enum disk_unit { DISK_BYTES, DISK_REQUESTS, DISK_UNITS };
+
+enum {
+    DISK_REQUEST_BYTES = 256 << 10, // a larger transfer counts as several requests
+    DISK_OVERLAP_MAX = 4,
+};
+
+// Who asks for I/O, the most urgent first.
+enum io_class {
+    IO_COMMIT,      // journal groups and direct writes: producers wait for them
+    IO_WRITEBACK,   // from memory to segments
+    IO_READ,        // of records that have left memory
+    IO_COMPACTION,  // its reads and writes
+    IO_DELETION,    // truncating and unlinking removed segments
+    IO_PREPARATION, // zeros for journal files
+    IO_CLASSES
+};
+
+// Totals of completed I/O; they only grow.
+struct disk_totals {
+    uint64_t done[DISK_UNITS];
+    uint64_t commits, commit_ns, commit_bytes;
+    uint64_t background, read_bytes;
+};
+
+// Belongs to whoever holds disk.looking.
+struct disk_learner {
+    struct disk_totals window, second; // at their beginnings
+    uint64_t window_at, second_at;
+    uint32_t samples;                // of the round trip
+    uint64_t slow_ns;                // of this second
+    uint64_t overlap_at, backoff_ns; // when commits may overlap again, and the next such pause
+};
+
+struct disk {
+    uint64_t configured[DISK_UNITS]; // 0: learned
+    _Atomic uint64_t done[DISK_UNITS], commits, commit_ns, commit_bytes, background, read_bytes;
+    _Atomic uint32_t committing;          // commits in flight
+    _Atomic uint64_t commit_at;           // when one last ended
+    _Atomic uint64_t clock[DISK_UNITS];   // until when the allowed rate is spent
+    _Atomic uint64_t allowed[DISK_UNITS]; // 0: anything
+    _Atomic bool held;                    // that rate made background work wait in this window
+    _Atomic uint64_t usual_ns;            // a small commit on the idle disk; 0: not known
+    _Atomic bool slow;                    // in the last window
+    _Atomic uint64_t interval_ns;
+    _Atomic uint32_t overlap;
+    _Atomic bool readers_behind;               // less than half as much again is read as is committed
+    _Atomic uint64_t limit[DISK_UNITS];        // the rate at which it was last saturated; 0: it never was
+    _Atomic uint64_t reached[DISK_UNITS];      // until when it counts as being there
+    _Atomic uint64_t reported[2 * DISK_UNITS]; // what the gauges have of both
+    _Atomic uint64_t look_at;
+    _Atomic bool looking;
+    struct disk_learner learner;
+};
+
+// Limits per second as the provider states them; 0: to be learned. Before other threads know `d`.
+void disk_init(struct disk *d, uint64_t bytes, uint64_t requests);
+
+static inline uint64_t disk_requests_of(uint64_t bytes)
+{
+    return bytes ? (bytes + DISK_REQUEST_BYTES - 1) / DISK_REQUEST_BYTES : 1;
+}
+
+// A transfer of `bytes` is submitted; it has completed, `took_ns` after that.
+void disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes);
+void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, uint64_t took_ns);
+
+// Whether commits were under way in the last 50 ms.
+bool disk_has_commits(const struct disk *d, uint64_t now);
+// Whether they queue: they took more than twice their usual time.
+bool disk_is_slow(const struct disk *d, uint64_t now);
+// From when the allowed rate has room for background work; at most `now` if it has. A later time is noted as a reason to probe
+// for a higher rate.
+uint64_t disk_room_at(struct disk *d, uint64_t now);
+
+// The least time between small commits that nobody urges: 0.4 ms, and up to 1 ms while the disk is slow.
+static inline uint64_t disk_commit_interval(const struct disk *d)
+{
+    return atomic_load_explicit(&d->interval_ns, memory_order_relaxed);
+}
+// How many commits of one journal may be in flight: more than one if the round trip is long and overlap does not lengthen it.
+static inline uint32_t disk_commit_overlap(const struct disk *d)
+{
+    return atomic_load_explicit(&d->overlap, memory_order_relaxed);
+}
+static inline uint64_t disk_round_trip(const struct disk *d)
+{
+    return atomic_load_explicit(&d->usual_ns, memory_order_relaxed);
+}
+
+// The configured or learned limit per second (0: not known), and whether the disk was at it for most of the last second.
+uint64_t disk_limit(const struct disk *d, enum disk_unit unit);
+bool disk_at_limit(const struct disk *d, uint64_t now, enum disk_unit unit);
+
+#endif

@@ -1,0 +1,65 @@
+// The I/O scheduler: when a reactor's background work may use a disk. What it knows of the disk is shared (disk.h).
+//
+// A commit queues behind whatever the disk has already been given. So beside commits each class of background work has little in
+// flight, and starts only while the disk's allowed rate has room. Two rules keep that from starving anything:
+// - A floor. A class with nothing in flight may always start after a pause of a few times its last transfer's duration.
+// - Work takes the rank of its waiter. Write-back that appends wait for, or soon will, is not held back (`urgency`).
+//
+// Belongs to one reactor's thread.
+#ifndef SLUICE_ENGINE_IO_IOSCHED_H
+#define SLUICE_ENGINE_IO_IOSCHED_H
+
+#include "engine/io/disk.h"
+#include "engine/io/reactor.h"
+
+enum {
+    IOSCHED_CALM_TRANSFERS = 2, // of a class, in flight
+    IOSCHED_CALM_BYTES = DISK_REQUEST_BYTES,
+    IOSCHED_URGENT_TRANSFERS = 32,
+    IOSCHED_URGENT_BYTES = 8 << 20,
+};
+
+struct iosched_queue {
+    struct list_node waiters;
+    uint64_t bytes; // in flight
+    uint32_t transfers;
+    uint64_t floor_at; // from when it may start regardless of the allowed rate
+};
+
+struct iosched {
+    struct reactor *r;
+    struct disk *disk;
+    // Bytes of write-back that may be in flight regardless of the allowed rate, up to IOSCHED_URGENT_BYTES. NULL or 0: none.
+    uint64_t (*urgency)(const struct iosched *s);
+    struct iosched_queue queues[IO_CLASSES];
+    struct timer timer;
+    struct disk own;
+};
+
+// One transfer between its begin and its end.
+struct io_transfer {
+    enum io_class cls;
+    uint64_t bytes, began;
+};
+
+// It has a disk of its own, with no configured limits, until `disk` is pointed at a shared one. Needs no destruction once nobody
+// waits in it.
+void iosched_init(struct iosched *s, struct reactor *r);
+
+// Counts a transfer that starts now, unasked: a commit, or one that iosched_when has allowed.
+struct io_transfer iosched_begin(struct iosched *s, enum io_class cls, uint64_t bytes);
+// Fiber. Waits for its turn, in the order of its class, and begins.
+struct io_transfer iosched_wait(struct iosched *s, enum io_class cls, uint64_t bytes);
+// It has ended, well or not. Outside of fibers too.
+void iosched_end(struct iosched *s, const struct io_transfer *t);
+
+// For a caller with a queue and a depth of its own: from when (monotonic ns) the class may start a further transfer.
+uint64_t iosched_when(struct iosched *s, enum io_class cls);
+// The largest write-back to ask for now, in bytes.
+uint32_t iosched_write_max(const struct iosched *s);
+// The urgency has risen: starts what may start.
+void iosched_pump(struct iosched *s);
+// Brings the gauges of the disk's limits up to date. True while it is at one: call again then, or the gauge stays.
+bool iosched_report(struct iosched *s);
+
+#endif

@@ -1,0 +1,216 @@
+// When a shard writes its logs' dirty bytes to their segments: rarely, in large pieces, and evenly.
+//
+// The journal is the clock. Each byte that it takes earns write-back some credit, and a log is written when there is credit for
+// it. So write-back has no bursts of its own, and on a saturated disk it gets its share in step with the commits.
+//
+// - A ripe log (dirty.h) is written as soon as the credit allows.
+// - Others wait until they have gathered a useful amount. That takes a *span* of journal: LOG_BYTES for each dirty log. The
+//   oldest log earns nothing until it is 0.6 spans old, so a burst runs at the journal's full rate. At one span it
+//   earns a byte for a byte, which is the steady state, and beyond that more.
+// - Credit that stays unspent means that write-back is falling behind. It may then keep more in flight, and in the end appends
+//   wait for it a few milliseconds at a time, long before the journal or memory is full.
+// - Whatever the credit, logs are written when they are too old in time, or when there are too many dirty bytes.
+#include "engine/shard/shard_private.h"
+
+#include "engine/base/canary.h"
+
+#include <errno.h>
+#include <string.h>
+
+enum {
+    LOG_BYTES = 512 << 10,
+    WORKERS = IOSCHED_URGENT_TRANSFERS,
+    WORKERS_CALM = 4,
+    BEHIND_GROUPS = 4, // unspent credit, in largest commit groups, from which appends wait
+};
+static const uint64_t MS = 1000ull * 1000, REST_NS = 100 * MS;
+static const double RIPE_RATE = 1.25;
+
+// ---- credit -------------------------------------------------------------------------------------------------------------
+// The oldest log gets 1.75 spans old after a rest, and files are freed and filled a quarter of a span at a time.
+static uint64_t journal_for_span(const struct shard *s, uint64_t span)
+{
+    return 2 * span + span / 4 + s->cfg.journal.file_bytes;
+}
+
+uint64_t writeback_span(const struct shard *s)
+{
+    uint64_t file = s->cfg.journal.file_bytes, room = journal_capacity(s->journal) - file;
+    uint64_t span = SL_MAX((uint64_t)s->env.dirty_logs * LOG_BYTES, file);
+    return SL_MAX(SL_MIN(SL_MIN(span, room / 9 * 4), s->cfg.dirty_bytes), 1u);
+}
+
+// Bytes of credit for a byte of journal, when the oldest log is `age` spans old.
+static double rate_at(double age)
+{
+    if (age > 1.75)
+        return SL_MIN(1.5 + 10 * (age - 1.75), 8.0);
+    return SL_MAX(SL_MIN(2.5 * (age - 0.6), 1.5), 0.0);
+}
+
+// Nothing is saved up for later, nor beyond what there is to write.
+static void earn(const struct shard *s, struct writeback_account *a, uint64_t bytes, double rate, bool any)
+{
+    int64_t most = any ? (int64_t)s->env.dirty_bytes : 0;
+    a->credit = SL_MIN(a->credit + (int64_t)((double)bytes * rate), most);
+}
+
+static void earn_all(struct shard *s)
+{
+    struct writeback *w = &s->writeback;
+    uint64_t at = journal_get_stats(s->journal)->bytes, bytes = at - w->journal_bytes,
+             span = writeback_span(s);
+    const struct log *oldest = log_env_oldest(&s->env);
+    double rate = oldest ? rate_at((double)(at - log_dirty_age(oldest)->journal_bytes) / (double)span) : 0;
+    w->journal_bytes = at;
+    earn(s, &w->oldest, bytes, rate, rate > 0);
+    earn(s, &w->ripe, bytes, RIPE_RATE, !list_empty(&s->env.ripe));
+    journal_want(s->journal, journal_for_span(s, span));
+}
+
+// What was earned and is not written yet.
+static uint64_t backlog(const struct writeback_account *a)
+{
+    return (uint64_t)SL_MAX(a->credit + (int64_t)a->writing, 0);
+}
+
+bool writeback_is_behind(const struct shard *s)
+{
+    const struct writeback *w = &s->writeback;
+    return w->oldest.writing && backlog(&w->oldest) > (uint64_t)BEHIND_GROUPS * s->cfg.journal.max_group;
+}
+
+static uint64_t urgency(const struct iosched *sched)
+{
+    const struct shard *s = SL_CONTAINER_OF(sched, struct shard, env.sched);
+    if (s->env.stopping || s->env.short_of_memory || !s->journal || journal_is_short(s->journal))
+        return IOSCHED_URGENT_BYTES;
+    uint64_t bytes = SL_MAX(backlog(&s->writeback.oldest), backlog(&s->writeback.ripe)) / 2;
+    return bytes > IOSCHED_CALM_BYTES || writeback_is_behind(s) ? SL_MAX(bytes, 1u) : 0;
+}
+
+// ---- which log ----------------------------------------------------------------------------------------------------------
+static bool is_too_old(const struct shard *s, const struct log *l)
+{
+    uint64_t now = reactor_now(s->r);
+    if (now < log_dirty_age(l)->ns + s->cfg.writeback_age_ms * MS)
+        return false;
+    if (!s->cfg.writeback_gap_ms || (!s->inflight_n && now >= s->durable_ns + REST_NS))
+        return true;
+    return now >= s->writeback.aged_at + s->cfg.writeback_gap_ms * MS &&
+           !disk_is_slow(s->env.sched.disk, now);
+}
+
+// NULL: none is due. *account: the one that pays for it; NULL if it is due without credit.
+static struct log *due(struct shard *s, struct writeback_account **account)
+{
+    struct writeback *w = &s->writeback;
+    struct log *l;
+    *account = NULL;
+    if (!w->left || s->env.failed || s->stopping)
+        return NULL;
+    if (w->ripe.credit >= 0 && (l = log_env_ripest(&s->env))) {
+        *account = &w->ripe;
+        return l;
+    }
+    if (!(l = log_env_oldest(&s->env)))
+        return NULL;
+    if (w->oldest.credit > 0) {
+        *account = &w->oldest;
+        return l;
+    }
+    bool wanted = s->env.dirty_bytes >= s->cfg.dirty_bytes || is_too_old(s, l);
+    return wanted && w->workers <= WORKERS_CALM ? l : NULL;
+}
+
+// Any write uses up credit of both accounts, but only the one that pays for it goes into debt.
+static void spend(struct writeback_account *a, uint64_t bytes, bool pays)
+{
+    int64_t left = a->credit - (int64_t)bytes;
+    a->credit = pays ? left : SL_MAX(left, SL_MIN(a->credit, 0));
+    a->writing += pays ? bytes : 0;
+}
+
+static int write_one(struct shard *s, struct log *l, struct writeback_account *account)
+{
+    struct writeback *w = &s->writeback;
+    uint64_t bytes = SL_MAX(log_unwritten_bytes(l), (uint64_t)IO_BLOCK);
+    w->left--;
+    w->aged_at = reactor_now(s->r);
+    spend(&w->oldest, bytes, account == &w->oldest);
+    spend(&w->ripe, bytes, account == &w->ripe);
+    log_dirty_later(l);
+    writeback_start(s);
+    int rc = log_write_back(l, false);
+    if (account)
+        account->writing -= bytes;
+    return rc;
+}
+
+static void resume_appends(struct shard *s)
+{
+    if (!s->writeback.holds_appends || writeback_is_behind(s))
+        return;
+    s->writeback.holds_appends = false;
+    append_on_room(s);
+}
+
+// After a shortage what is not written stays in memory and in the journal, and is tried again (S8).
+static void worker(void *arg)
+{
+    struct shard *s = arg;
+    struct writeback *w = &s->writeback;
+    struct writeback_account *account;
+    struct log *l;
+    int rc = 0;
+    w->starting = false;
+    while (!rc && (l = due(s, &account))) {
+        rc = write_one(s, l, account);
+        resume_appends(s);
+        if (reactor_turn_spent(s->r))
+            fiber_yield();
+    }
+    if (io_is_shortage(rc)) {
+        w->left = 0;
+        w->retry_at = reactor_now(s->r) + REST_NS / 2;
+    }
+    if (io_is_shortage(rc) && rc != -ENOMEM && !s->env.failed)
+        SL_LOG_EVERY(10000, SL_ERROR, "shard", "shard=%u dir=%s write-back waits: %s", s->cfg.shard,
+                     s->cfg.dir, strerror(-rc));
+    else if (rc && !io_is_shortage(rc) && !s->env.failed)
+        background_fail(s, "write-back", rc);
+    w->workers--;
+    background_check_checkpoint(s);
+    s->fibers--;
+}
+
+// One worker at a time: each starts the next when it has taken its log.
+void writeback_start(struct shard *s)
+{
+    struct writeback *w = &s->writeback;
+    struct writeback_account *account;
+    if (w->starting || w->workers >= files_workers(&s->env.files, WORKERS) || !due(s, &account))
+        return;
+    w->starting = true;
+    w->workers++;
+    shard_spawn(s, worker, s);
+}
+
+void writeback_look(struct shard *s)
+{
+    struct writeback *w = &s->writeback;
+    if (!s->journal || s->env.failed)
+        return;
+    earn_all(s);
+    // Each log once at most: one that has nothing durable yet must wait for the next commit.
+    if (reactor_now(s->r) >= w->retry_at)
+        w->left = s->env.dirty_logs;
+    iosched_pump(&s->env.sched);
+    writeback_start(s);
+    resume_appends(s);
+}
+
+void writeback_init(struct shard *s)
+{
+    s->env.sched.urgency = urgency;
+}

@@ -1,0 +1,207 @@
+// All sizes are a quarter of a broker's on a default cloud volume, or thereabouts, but for the disk's largest request.
+#include "tests/sim/saturated.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/batch/record.h"
+#include "engine/shard/start.h"
+
+enum {
+    PARTITIONS_MAX = 96,
+    WINDOW = 400,
+    CREDITS = 512,
+    VALUE_BYTES = 6000, // too small to go direct
+    BATCH_MAX = VALUE_BYTES + 100,
+    DISK_BYTES_PER_S = 32 << 20,
+    BATCHES = 16000,
+    BURST = 2500,          // of these, the first ones after a rest
+    BURST_PARTITIONS = 48, // from which write-back waits for a burst
+    WARM = 8000,           // of these, until write-back is in its steady state
+};
+static const uint64_t MS = 1000ull * 1000, SECOND = 1000 * MS;
+
+struct flight {
+    struct shard_append a;
+    struct shard_append_part part;
+    uint64_t sent;
+    uint8_t batch[BATCH_MAX];
+};
+
+struct story {
+    struct run *r;
+    struct reactor *re;
+    struct service net;
+    struct shard *shard;
+    struct sl_uuid topic;
+    uint32_t partitions;
+    uint8_t batch[BATCH_MAX];
+    uint32_t batch_bytes;
+    struct flight flights[WINDOW];
+    uint32_t sent, acked;
+    uint64_t began, burst_ns, warm_at, warm_written, longest;
+};
+
+static void send_next(struct story *x, struct flight *f)
+{
+    memcpy(f->batch, x->batch, x->batch_bytes);
+    f->part = (struct shard_append_part){.topic_id = x->topic,
+                                         .partition = (int32_t)(x->sent++ % x->partitions),
+                                         .records = f->batch,
+                                         .bytes = (int32_t)x->batch_bytes};
+    f->a = (struct shard_append){.parts = &f->part, .n = 1, .acks = -1, .api_version = 9, .owner = f};
+    f->sent = sim_now_ns(x->r->w);
+    reactor_request(x->re, 0, SHARD_APPEND, SVC_NET)->u[0] = (uint64_t)(uintptr_t)&f->a;
+}
+
+static void on_response(struct service *svc, uint32_t from, const struct spsc_msg *m)
+{
+    struct story *x = SL_CONTAINER_OF(svc, struct story, net);
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): messages carry pointers as numbers
+    struct flight *f = ((struct shard_append *)(uintptr_t)m->u[0])->owner;
+    uint64_t now = sim_now_ns(x->r->w);
+    if (f->part.error)
+        run_fail(x->r, "saturated: a batch was refused: %s", kerr_name(f->part.error));
+    x->longest = SL_MAX(x->longest, now - f->sent);
+    if (++x->acked == BURST)
+        x->burst_ns = now - x->began;
+    if (x->acked == WARM) {
+        x->warm_at = now;
+        x->warm_written = sim_world_stats(x->r->w)->bytes_written;
+    }
+    if (x->sent < BATCHES)
+        send_next(x, f);
+}
+
+static void shard_ready(void *arg, int err)
+{
+    struct story *x = arg;
+    SL_ASSERT(!err && reactor_credit_take(x->re, 0, WINDOW));
+    fiber_sleep(2 * SECOND);
+    x->began = sim_now_ns(x->r->w);
+    for (uint32_t i = 0; i < WINDOW; i++)
+        send_next(x, &x->flights[i]);
+}
+
+static void make_batch(struct story *x)
+{
+    static const uint8_t value[VALUE_BYTES];
+    const struct batch_options options = BATCH_OPTIONS_DEFAULT;
+    struct batch_builder b = {0};
+    const uint8_t *out;
+    size_t n;
+    SL_ASSERT(!batch_builder_append(&b, 1, RECORD_NULL, record_bytes_make(value, sizeof(value)), NULL, 0));
+    SL_ASSERT(!batch_builder_finish(&b, &options, NULL, &out, &n) && n <= sizeof(x->batch));
+    memcpy(x->batch, out, n);
+    x->batch_bytes = (uint32_t)n;
+    batch_builder_destroy(&b);
+}
+
+static void boot(void *arg)
+{
+    struct story *x = arg;
+    struct store *store;
+    struct start st;
+    char err[600] = "";
+    struct shard_config c = {.shards = 1,
+                             .tail_pool_bytes = 64 << 20,
+                             .recent_bytes = 2 << 20,
+                             .read_pool_bytes = 2 << 20,
+                             .dirty_bytes = 24 << 20,
+                             .writeback_age_ms = 1000,
+                             .writeback_gap_ms = 20,
+                             .dir = "/data",
+                             .journal = {.dir = "/data/sluice.journal.d",
+                                         .file_bytes = 4 << 20,
+                                         .first_file_bytes = 1 << 20,
+                                         .files = 3,
+                                         .bytes_most = 128 << 20,
+                                         .max_group = 1 << 20,
+                                         .large_group = 64 << 10,
+                                         .interval_us = JOURNAL_INTERVAL_BY_DISK}};
+    const struct log_config config = {.segment_bytes = 1 << 30,
+                                      .segment_ms = INT64_MAX,
+                                      .index_interval_bytes = 4096,
+                                      .segment_index_bytes = 1 << 20,
+                                      .max_message_bytes = 1 << 20,
+                                      .timestamp_before_max_ms = INT64_MAX,
+                                      .timestamp_after_max_ms = INT64_MAX};
+    const struct store_identity id = {.node_id = 1, .cluster_id = "AAAAAAAAAAAAAAAAAAAAAA"};
+    int rc = start_open(c.dir, &(struct start_options){0}, &store, err, sizeof(err));
+    rc = rc ? rc : store_mark_dirty(store);
+    rc = rc ? rc : store_write_identity(store, &id);
+    SL_ASSERT(!rc && (x->shard = shard_create(x->re, store, &c, shard_ready, x)));
+    start_begin(&st, store, x->partitions, 1);
+    struct start_log log = {.shard = x->shard, .topic = "t", .topic_id = &x->topic, .config = &config};
+    for (; log.partition < (int32_t)x->partitions && !rc; log.partition++)
+        rc = start_create(&st, &log, 0);
+    rc = rc ? rc : start_end(&st, false);
+    rc = rc ? rc : shards_begin_life(store, &x->shard, 1, &c.journal, err, sizeof(err));
+    if (rc)
+        run_fail(x->r, "saturated: no start: %s %s", strerror(-rc), err);
+    reactor_add_service(x->re, shard_service(x->shard));
+    SL_ASSERT(!shard_start(x->shard));
+}
+
+static bool is_done(void *arg)
+{
+    return ((struct story *)arg)->acked == BATCHES;
+}
+
+// Each byte is written twice, so half of the disk is the producers' share.
+static void judge(struct story *x)
+{
+    struct run *r = x->r;
+    double produced = (double)(BATCHES - WARM) * x->batch_bytes;
+    double share = produced / ((double)(sim_now_ns(r->w) - x->warm_at) / (double)SECOND) / DISK_BYTES_PER_S;
+    double amplification = (double)(sim_world_stats(r->w)->bytes_written - x->warm_written) / produced;
+    uint64_t usual = 2 * SECOND * WINDOW * x->batch_bytes / DISK_BYTES_PER_S;
+    double burst = (double)BURST * x->batch_bytes / ((double)x->burst_ns / (double)SECOND) / DISK_BYTES_PER_S;
+    run_say(r,
+            "%u partitions: %.2f of the disk at first, then %.2f, amplification %.2f, longest wait %.1f "
+            "times the usual",
+            x->partitions, burst, share, amplification, (double)x->longest / (double)usual);
+    if (x->partitions >= BURST_PARTITIONS && burst < 0.7)
+        run_fail(r, "saturated: a burst had %.2f of the disk", burst);
+    if (share < 0.44 || amplification > 2.4)
+        run_fail(r, "saturated: producers had %.2f of the disk, with an amplification of %.2f", share,
+                 amplification);
+    if (x->longest > 3 * usual)
+        run_fail(r, "saturated: a batch waited %llu ms, and %llu are usual",
+                 (unsigned long long)(x->longest / MS), (unsigned long long)(usual / MS));
+    r->sum->batches_acked += BATCHES;
+    r->sum->virtual_ns += sim_now_ns(r->w);
+    r->sum->hash = sim_trace_hash(r->w);
+}
+
+void story_saturated(struct run *r)
+{
+    static struct story story; // one run per process, which ends with it
+    struct story *x = &story;
+    struct sim_config c;
+    sim_config_default(&c, r->seed);
+    c.disk_write = c.disk_read = (struct sim_latency){MS, MS + MS / 4, 0, 0};
+    c.disk_sync = (struct sim_latency){MS / 10, MS / 5, 0, 0};
+    c.disk_bytes_per_s = DISK_BYTES_PER_S;
+    c.disk_requests_per_s = 1000;
+    r->w = sim_world_create(&c);
+    SL_ASSERT(r->w);
+    r->rng = sim_rand(r->w);
+    r->host = sim_host_create(r->w);
+    struct sim_process *p = sim_process_create(r->w, r->host);
+    struct io *io = sim_io_create(p);
+    struct reactor_group *g = reactor_group_create(1, &io, CREDITS, NULL);
+    SL_ASSERT(g);
+    x->r = r;
+    x->re = reactor_group_get(g, 0);
+    x->net = (struct service){.kind = SVC_NET, .name = "producers", .on_msg = on_response};
+    x->partitions = 1 + run_below(r, PARTITIONS_MAX);
+    sl_rand_bytes(r->rng, x->topic.b, sizeof(x->topic.b));
+    make_batch(x);
+    reactor_add_service(x->re, &x->net);
+    sim_attach(p, g);
+    SL_ASSERT(fiber_spawn(x->re, boot, x, 256 << 10));
+    if (!sim_run(r->w, 600 * SECOND, is_done, x))
+        run_fail(r, "saturated: only %u of %u batches were acknowledged", x->acked, BATCHES);
+    judge(x);
+}

@@ -1,0 +1,190 @@
+// What is learned about a disk from its commits, against a model of a volume with two limits and a fixed round trip.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "engine/io/disk.h"
+
+#define MS     1000000ull
+#define SECOND (1000 * MS)
+enum { STEP_NS = 20000, FLYING_MAX = 64 };
+
+struct transfer {
+    uint64_t began, due, bytes; // due 0: free
+    enum io_class cls;
+};
+
+struct world {
+    struct disk d;
+    uint64_t now;
+    uint64_t round_trip, bytes_per_s, requests_per_s, bytes_clock, requests_clock;
+    struct transfer flying[FLYING_MAX];
+    // The load: so many commits in flight (0: as disk_commit_overlap allows), and two reads whenever there is room.
+    uint32_t commits;
+    uint64_t commit_bytes, read_bytes;
+    uint64_t read, commit_count, commit_ns, overlapped_ns; // of the last run
+};
+
+static void world_init(struct world *w, uint64_t round_trip, uint64_t bytes_per_s, uint64_t requests_per_s)
+{
+    *w = (struct world){.now = SECOND,
+                        .round_trip = round_trip,
+                        .bytes_per_s = bytes_per_s,
+                        .requests_per_s = requests_per_s,
+                        .commits = 1,
+                        .commit_bytes = 8192};
+    disk_init(&w->d, 0, 0);
+}
+
+static void submit(struct world *w, enum io_class cls, uint64_t bytes)
+{
+    struct transfer *t = w->flying;
+    while (t->due)
+        t++;
+    uint64_t saved = w->now - w->round_trip;
+    w->bytes_clock = SL_MAX(w->bytes_clock, saved) + bytes * SECOND / w->bytes_per_s;
+    w->requests_clock =
+        SL_MAX(w->requests_clock, saved) + disk_requests_of(bytes) * SECOND / w->requests_per_s;
+    uint64_t due = SL_MAX(SL_MAX(w->bytes_clock, w->requests_clock), w->now + w->round_trip);
+    *t = (struct transfer){.began = w->now, .due = due, .bytes = bytes, .cls = cls};
+    disk_begin(&w->d, w->now, cls, bytes);
+}
+
+static void run(struct world *w, uint64_t ns)
+{
+    w->read = w->commit_count = w->commit_ns = w->overlapped_ns = 0;
+    for (uint64_t end = w->now + ns; w->now < end; w->now += STEP_NS) {
+        uint32_t flying[IO_CLASSES] = {0};
+        for (struct transfer *t = w->flying; t < w->flying + FLYING_MAX; t++) {
+            if (t->due && t->due <= w->now) {
+                disk_end(&w->d, w->now, t->cls, t->bytes, w->now - t->began);
+                w->read += t->cls == IO_READ ? t->bytes : 0;
+                w->commit_count += t->cls == IO_COMMIT;
+                w->commit_ns += t->cls == IO_COMMIT ? w->now - t->began : 0;
+                t->due = 0;
+            }
+            flying[t->cls] += t->due != 0;
+        }
+        w->overlapped_ns += disk_commit_overlap(&w->d) > 1 ? STEP_NS : 0;
+        if (w->commit_bytes && flying[IO_COMMIT] < (w->commits ? w->commits : disk_commit_overlap(&w->d)))
+            submit(w, IO_COMMIT, w->commit_bytes);
+        if (w->read_bytes && flying[IO_READ] < 2 && disk_room_at(&w->d, w->now) <= w->now)
+            submit(w, IO_READ, w->read_bytes);
+    }
+}
+
+static void background_gets_what_commits_leave(void **state)
+{
+    struct world w;
+    world_init(&w, MS, 131000000, 3000);
+    run(&w, SECOND);
+    w.read_bytes = 256 << 10;
+    run(&w, 2 * SECOND);
+    run(&w, 4 * SECOND);
+    assert_in_range(w.read / 4, 85000000, 131000000);
+    assert_in_range(w.commit_ns / w.commit_count, MS, 5 * MS / 2); // behind two reads it would be 4 ms
+
+    w.commit_bytes = 0; // and without commits everything
+    run(&w, SECOND);
+    assert_in_range(w.read, 125000000, 132000000);
+}
+
+static void a_configured_limit_is_never_overrun(void **state)
+{
+    struct world w;
+    world_init(&w, MS, 1000000000, 100000);
+    disk_init(&w.d, 100000000, 3000);
+    w.read_bytes = 256 << 10;
+    w.commit_bytes = 0;
+    run(&w, 2 * SECOND);
+    assert_in_range(w.read / 2, 88000000, 91000000);
+    w.read_bytes = 4096;
+    w.commit_bytes = 8192;
+    run(&w, 2 * SECOND);
+    assert_in_range((w.read / 4096 + w.commit_count) / 2, 2600, 2750);
+    assert_int_equal(disk_limit(&w.d, DISK_REQUESTS), 3000);
+}
+
+static void the_limit_that_is_reached_is_named(void **state)
+{
+    for (enum disk_unit u = 0; u < DISK_UNITS; u++) {
+        static const uint64_t LIMITS[] = {131000000, 3000};
+        struct world w;
+        world_init(&w, MS, LIMITS[DISK_BYTES], LIMITS[DISK_REQUESTS]);
+        run(&w, 2 * SECOND);
+        assert_false(disk_at_limit(&w.d, w.now, DISK_BYTES) || disk_at_limit(&w.d, w.now, DISK_REQUESTS));
+        assert_int_equal(disk_limit(&w.d, u), 0);
+        w.commits = 16;
+        w.commit_bytes = u == DISK_BYTES ? 256 << 10 : 4096;
+        run(&w, 30 * SECOND);
+        assert_true(disk_at_limit(&w.d, w.now, u));
+        assert_false(disk_at_limit(&w.d, w.now, u == DISK_BYTES ? DISK_REQUESTS : DISK_BYTES));
+        assert_in_range(disk_limit(&w.d, u), LIMITS[u] / 100 * 97, LIMITS[u] / 100 * 103);
+        assert_int_equal(disk_commit_interval(&w.d), MS);
+        assert_false(disk_at_limit(&w.d, w.now + 2 * SECOND, u));
+        w.commits = 1;
+        w.commit_bytes = 4096;
+        run(&w, 3 * SECOND);
+        assert_false(disk_at_limit(&w.d, w.now, u));
+        assert_int_equal(disk_commit_interval(&w.d), 2 * MS / 5);
+    }
+}
+
+static void commits_overlap_only_where_it_pays(void **state)
+{
+    static const struct {
+        uint64_t round_trip, requests_per_s;
+        uint32_t overlap;
+    } disks[] = {{MS / 5, 100000, 1}, {MS, 3000, 2}, {4 * MS, 3000, 4}, {4 * MS, 250, 1}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(disks); i++) {
+        struct world w;
+        world_init(&w, disks[i].round_trip, 131000000, disks[i].requests_per_s);
+        w.commits = 0;
+        run(&w, 20 * SECOND);
+        run(&w, 10 * SECOND);
+        assert_in_range(w.commit_ns / w.commit_count, w.round_trip, w.round_trip + w.round_trip / 8);
+        if (disks[i].overlap > 1)
+            assert_int_equal(disk_commit_overlap(&w.d), disks[i].overlap);
+        else
+            assert_in_range(w.overlapped_ns, 0, SECOND / 4);
+    }
+}
+
+static void a_start_under_load_finds_the_round_trip(void **state)
+{
+    struct world w;
+    world_init(&w, 4 * MS, 131000000, 3000);
+    w.commits = 3;
+    run(&w, SECOND);
+    assert_in_range(disk_round_trip(&w.d), 39 * MS / 10, 41 * MS / 10);
+    assert_false(disk_is_slow(&w.d, w.now));
+}
+
+static void one_slow_commit_after_a_rest_sets_no_limit(void **state)
+{
+    struct world w;
+    world_init(&w, MS, 131000000, 3000);
+    run(&w, SECOND);
+    w.commit_bytes = 0;
+    submit(&w, IO_WRITEBACK, 4096);
+    run(&w, 10 * SECOND);
+    submit(&w, IO_COMMIT, 1 << 20);
+    run(&w, 20 * MS);
+    w.commit_bytes = 4096;
+    w.read_bytes = 4096;
+    run(&w, SECOND / 2);
+    assert_in_range(w.read / 4096 * 2, 1500, 2000);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(background_gets_what_commits_leave),
+                                       cmocka_unit_test(a_configured_limit_is_never_overrun),
+                                       cmocka_unit_test(the_limit_that_is_reached_is_named),
+                                       cmocka_unit_test(commits_overlap_only_where_it_pays),
+                                       cmocka_unit_test(a_start_under_load_finds_the_round_trip),
+                                       cmocka_unit_test(one_slow_commit_after_a_rest_sets_no_limit)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
