@@ -136,14 +136,22 @@ static bool metrics_same_name(size_t i)
     return i > 0 && strcmp(rows[i].name, rows[i - 1].name) == 0;
 }
 
+/* Of a head that several rows share: what follows a colon describes the first row alone. */
+static int metrics_help_length(size_t i)
+{
+    bool differs =
+        i + 1 < METRIC_COUNT && metrics_same_name(i + 1) && strcmp(rows[i].prose, rows[i + 1].prose) != 0;
+    return (int)strcspn(rows[i].prose, differs ? ":" : "");
+}
+
 int metrics_print(const struct metrics *m, struct sbuf *out)
 {
     for (size_t i = 0; i < METRIC_COUNT; i++) {
         const struct metric_info *info = &rows[i];
         const uint64_t *w = &m->words[info->at];
         if (!metrics_same_name(i))
-            sbuf_printf(out, "# HELP %s %s.\n# TYPE %s %s\n", info->name, info->prose, info->name,
-                        kind_names[info->kind]);
+            sbuf_printf(out, "# HELP %s %.*s.\n# TYPE %s %s\n", info->name, metrics_help_length(i),
+                        info->prose, info->name, kind_names[info->kind]);
         if (info->kind == METRIC_HISTOGRAM)
             metrics_print_hist(info, w, out);
         else

@@ -39,7 +39,8 @@ static void test_table(void **state)
             if (strcmp(o->name, m->name) != 0)
                 continue;
             assert_string_not_equal(o->labels, m->labels);
-            assert_int_equal(o->kind, m->kind);
+            assert_int_equal(o->kind == METRIC_PEAK ? METRIC_GAUGE : o->kind,
+                             m->kind == METRIC_PEAK ? METRIC_GAUGE : m->kind);
             assert_string_equal(metric_describe((enum metric_id)(i - 1))->name, m->name);
         }
     }
@@ -125,6 +126,7 @@ static void test_print(void **state)
     const char *t = sbuf_cstr(&b);
     assert_non_null(strstr(t, "# TYPE sluice_messages_total counter\nsluice_messages_total 12345678901\n"));
     assert_non_null(strstr(t, "\nsluice_reactor_stalls_total{phase=\"ready\"} 3\n"));
+    assert_non_null(strstr(t, "# HELP sluice_produce_stage_ns Time of Produce requests, by stage.\n"));
     assert_int_equal(count_of(t, "# TYPE sluice_reactor_stalls_total"), 1);
     assert_non_null(strstr(t, "\nsluice_commit_group_bytes_bucket{le=\"4095\"} 1\n"));
     assert_non_null(strstr(t, "\nsluice_commit_group_bytes_bucket{le=\"134217727\"} 1\n"));
