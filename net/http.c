@@ -96,7 +96,7 @@ static const char *unready(const struct net *n)
         return "the metadata is not loaded yet";
     const struct meta_broker *self = meta_find_broker(img, img->node_id);
     if (img->clustered && cfg_is_broker(n->cfg.cfg) && (!self || self->fenced))
-        return "the broker is fenced";
+        return HEALTH_FENCED;
     for (uint32_t i = 0; i < img->dirs_n; i++)
         online |= img->dirs[i].data && img->dirs[i].online;
     return online || !img->dirs_n ? NULL : "every log directory is offline";
@@ -114,6 +114,14 @@ static bool note_missing_keys(const struct net *n, struct sbuf *out)
         useless |= r->offered_n == 1;
     }
     return useless;
+}
+
+bool http_not_ready(const struct net *n, struct sbuf *why)
+{
+    const char *reason = unready(n);
+    if (reason)
+        sbuf_puts(why, reason);
+    return reason || note_missing_keys(n, why);
 }
 
 static void page_ready(const struct net *n, struct endpoint_call *c)

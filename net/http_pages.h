@@ -11,5 +11,7 @@ int http_kafka_print(const struct overview *o, const struct metrics *sum, uint32
                      struct sbuf *out, void (*breathe)(void *arg), void *arg);
 // Appends name="text", escaped; what is no UTF-8 becomes U+FFFD.
 void http_label(struct sbuf *out, const char *name, const char *text);
+// Whether /readyz fails for a reason that health_describe does not know; then it is in `why`, an empty buffer. On n's reactor.
+bool http_not_ready(const struct net *n, struct sbuf *why);
 
 #endif

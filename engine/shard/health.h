@@ -73,6 +73,8 @@ enum health_verdict {
 };
 // Precedes the text of HEALTH_UNREADY in DescribeCluster's ErrorMessage, for `sluice ready`.
 #define HEALTH_NOT_READY "not ready: "
+// The reason that follows it where the image shows the broker as fenced, which `sluice cluster` has a state of its own for.
+#define HEALTH_FENCED "the broker is fenced"
 // The worst that is wrong, and in `text` what that is; empty if nothing. `paths`: the text may name directories. `h` may be NULL.
 enum health_verdict health_describe(const struct health *h, bool paths, char text[HEALTH_TEXT_MAX]);
 

@@ -4,10 +4,12 @@
 // A controller's listener names the controllers instead.
 //
 // Deviations from upstream 4.3: a broker names itself as the controller, where upstream names a random live broker.
-// A node that is not healthy says why in ErrorMessage, with ErrorCode NONE: `sluice cluster` shows that, other clients ignore it.
+// A node that is not healthy says why in ErrorMessage, with ErrorCode NONE: `sluice cluster` and `sluice ready` read that, other
+// clients ignore it.
 #include "net/api/common.h"
 
 #include "engine/shard/health.h"
+#include "net/http_pages.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
 
@@ -54,6 +56,13 @@ static struct kp_str trouble(struct req *r)
     char text[sizeof(HEALTH_NOT_READY) + HEALTH_TEXT_MAX] = HEALTH_NOT_READY, *reason = text + strlen(text);
     bool paths = auth_sees(r, ACL_DESCRIBE, AUTH_CLUSTER); // as for DescribeLogDirs
     enum health_verdict verdict = health_describe(r->net->cfg.health, paths, reason);
+    struct sbuf why = {0};
+    if (verdict != HEALTH_UNREADY && http_not_ready(r->net, &why)) {
+        size_t n = strlen(reason);
+        snprintf(reason + n, HEALTH_TEXT_MAX - n, "%s%s", n ? "; " : "", sbuf_cstr(&why));
+        verdict = HEALTH_UNREADY;
+    }
+    sbuf_free(&why);
     return verdict == HEALTH_GOOD ? KP_STR_NULL : api_copy(r, verdict == HEALTH_UNREADY ? text : reason);
 }
 

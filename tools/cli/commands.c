@@ -236,8 +236,8 @@ const struct cli_command cli_commands[] = {
      "sluice spread --without 4",
      SPREAD, spread_run, 0, -1, CLI_TOPIC},
     {"ready", "", "exit with status 0 if the broker is ready for clients",
-     "Fails, as /readyz does, if the broker is isolated, has stale metadata or has a stalled disk. For "
-     "health checks: HEALTHCHECK CMD sluice ready --from-env",
+     "Fails when /readyz does, for example for a fenced broker or a stalled disk. For health checks: "
+     "HEALTHCHECK CMD sluice ready --from-env",
      READY, status_ready, 0, 0, CLI_WORD},
     {"top", "[TOPIC...]", "show throughput in records per second by topic", NULL, TOP, status_top, 0, -1,
      CLI_TOPIC},

@@ -10,6 +10,7 @@ import threading
 import time
 import urllib.parse
 
+from cases.cli import Cli
 from lib.certs import Authority
 from lib.console import fetch
 from lib.logins import FAILED, OAUTH, Session, logged, secured, sluice
@@ -120,6 +121,7 @@ def withdrawn_keys(ctx, p):
     wait_until(lambda: Session(b, "SASL").bearer(token)["ErrorCode"], 60, "the end of the keys")
     same((503, "503 Service Unavailable: listener SASL has no signing keys from its OAuth provider\n"), page(b, "/readyz"), "/readyz")
     same(200, page(b, "/healthz")[0], "/healthz")
+    check("no signing keys" in Cli(ctx, b.bootstrap).error("ready", "--timeout", "30s"), "sluice ready does not name the reason")
     p.pages["/changing"] = (200, {}, {"keys": p.published})
     admits(b, "SASL", token)
     same(200, page(b, "/readyz")[0], "/readyz with keys again")

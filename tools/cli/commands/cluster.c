@@ -1,6 +1,7 @@
 // sluice cluster: every node, as the brokers' metadata and the quorum's leader know it, and what each broker says of its own health.
 #include "engine/base/sort.h"
 #include "engine/io/fiber.h"
+#include "engine/shard/health.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
 #include "proto/gen/describe_quorum_request.h"
@@ -91,7 +92,8 @@ static void checkup_fiber(void *arg)
     if (client &&
         !client_ask(client, (struct client_to){.once = true}, KEY_DESCRIBE_CLUSTER, &req, &resp,
                     &k->c->arena) &&
-        !resp.error_code && resp.error_message.n > 0)
+        !resp.error_code && resp.error_message.n > 0 &&
+        !kp_str_eq(resp.error_message, KP_STR_LIT(HEALTH_NOT_READY HEALTH_FENCED)))
         k->row->sickness = cli_text(k->c, resp.error_message);
     if (client)
         client_destroy(client);
