@@ -83,7 +83,7 @@
     X(SLUICE_OPEN_SEGMENTS_MAX, "sluice.open.segments.max", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
       READ_ONLY, USED, 0, \
       "File descriptors for segments: three quarters for open segment files, the rest for indexes and " \
-      "directories. 0: three eighths of what `ulimit -n` leaves.") \
+      "directories. 0: three eighths of `ulimit -n`, less 64 and 28 per reactor.") \
     X(SLUICE_UNREADABLE_IS_TORN, "sluice.unreadable.is.torn", BOOLEAN, "false", ANY, LOW, READ_ONLY, USED, 0, \
       "For one start after damage: what the disk cannot read counts as a write that was torn and never " \
       "acknowledged, and logs end there. Otherwise such a start is refused.") \

@@ -154,7 +154,7 @@
     X(OPEN_SEGMENTS_MAX, "sluice_open_segments_max", "", GAUGE, "files", \
       "Segment files that may be open (sluice.open.segments.max)") \
     X(SEGMENT_OPEN_WAITS, "sluice_segment_open_waits_total", "", COUNTER, "waits", \
-      "Times that an append or a read waited for another segment file to be closed") \
+      "Times that an append or a read waited for its turn at the segment files") \
     X(SHORTAGES, "sluice_file_shortages_total", "", COUNTER, "calls", \
       "File operations that the kernel refused for lack of descriptors, memory or threads") \
     X(NET_CONNECTIONS, "sluice_net_connections", "", GAUGE, "connections", \
