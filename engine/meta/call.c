@@ -65,7 +65,7 @@ int16_t meta_error_of(int rc)
 {
     if (rc == -ENOLINK)
         return KERR_NOT_CONTROLLER;
-    return rc == 0 ? KERR_NONE : rc == -ENOMEM ? KERR_UNKNOWN_SERVER_ERROR : KERR_KAFKA_STORAGE_ERROR;
+    return rc == 0 ? KERR_NONE : KERR_KAFKA_STORAGE_ERROR; // also for lack of memory: clients retry that
 }
 
 // ---- appends ----------------------------------------------------------------------------------------------

@@ -261,6 +261,7 @@ void story_faults_off(struct run *r)
     sim_disk_set_capacity(r->host, 0);
     shortages_end(r->host);
     sim_run(r->w, 100 * MS, NULL, NULL); // answers of a life with faults are still under way
+    shortages_end(r->host);              // one that was due meanwhile
     r->calm = true;
 }
 
