@@ -86,7 +86,8 @@ static const struct key KEYS[] = {
     {"stamp", FLAG, AT(stamp), 0, 1, "0", NULL,
      "time and sequence inside each record, for end-to-end latency"},
     {"metrics", TEXT, AT(metrics), 0, 0, "", NULL,
-     "host:port or URL of the broker's metrics endpoint (sluice.metrics.listener): its stages beside our view"},
+     "host:port or URL of the broker's metrics endpoint (sluice.metrics.listener): its stages beside our "
+     "view"},
     {"from", CHOICE, AT(from), 0, 0, "latest", "latest|earliest", "where consumers begin"},
     {"fetch.min.bytes", SIZE, AT(fetch_min), 0, 1 << 30, "1", NULL, "a fetch waits for so much"},
     {"fetch.wait.ms", COUNT, AT(fetch_wait_ms), 0, 60000, "500", NULL, "but not longer"},

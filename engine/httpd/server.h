@@ -1,8 +1,8 @@
 // An HTTP/1.1 server with or without TLS, for the metrics endpoint and the console. docs/ARCHITECTURE.md says why it is not libmicrohttpd.
 //
-// A server belongs to one reactor's thread, which its TLS handshakes keep busy: not one of the broker's. Each connection is a fiber. Memory
-// is bounded by twice `connections` heads, and by what the handler allocates. When all places are taken, the connection that has been silent
-// for longest is closed, so that idle connections cannot lock a health check out.
+// A server belongs to one reactor's thread, which its TLS handshakes keep busy: not one of the broker's. Each connection is a fiber.
+// Memory is bounded by twice `connections` heads, and by what the handler allocates. When all places are taken, the connection that has
+// been silent for longest is closed, so that idle connections cannot lock a health check out.
 #ifndef SLUICE_ENGINE_HTTPD_SERVER_H
 #define SLUICE_ENGINE_HTTPD_SERVER_H
 

@@ -1,5 +1,5 @@
-// The parts of the console. A connection is a fiber of the HTTP server (server.c). Its requests find out who asks (access.c) and go to a handler
-// (routes.c), which answers from that principal's view of the cluster (view.c, pages.c) or asks the cluster in its name (call.c,
+// The parts of the console. A connection is a fiber of the HTTP server (server.c). Its requests find out who asks (access.c) and go to a
+// handler (routes.c), which answers from that principal's view of the cluster (view.c, pages.c) or asks the cluster in its name (call.c,
 // records.c).
 #ifndef SLUICE_TOOLS_CONSOLE_CONSOLE_PRIVATE_H
 #define SLUICE_TOOLS_CONSOLE_CONSOLE_PRIVATE_H
