@@ -3,6 +3,7 @@
 #include <setjmp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "engine/base/asan.h"
 #include "engine/base/budget.h"
@@ -191,12 +192,24 @@ char *arena_strndup(struct arena *a, const char *s, size_t n)
     return p;
 }
 
+/* malloc keeps what is freed, for seconds and for each thread apart. Of a small budget that would be a multiple. */
+static void arena_drop_pages(const struct arena *a, struct arena_chunk *c)
+{
+    enum { PAGE = 64 << 10, LARGE_PART = 32 }; /* a multiple of every page size */
+    if (!a->budget || a->charged < a->budget->limit / LARGE_PART)
+        return;
+    size_t skip = -(uintptr_t)c->data % PAGE;
+    if (c->size >= skip + PAGE)
+        (void)madvise(c->data + skip, SL_ALIGN_DOWN(c->size - skip, (size_t)PAGE), MADV_DONTNEED);
+}
+
 static void arena_free_chain(struct arena *a, struct arena_chunk *c)
 {
     while (c) {
         struct arena_chunk *next = c->next;
         a->reserved -= sizeof(*c) + c->size;
         SL_ASAN_UNPOISON(c->data, c->size);
+        arena_drop_pages(a, c);
         free(c);
         c = next;
     }
