@@ -125,10 +125,12 @@ static void give_up(struct req *r)
     req_close(r, EXHAUSTED);
 }
 
-// While it waits it keeps its frame, and perhaps the grant (frame.c), for which others may be waiting.
+// While it waits it keeps its frame, and perhaps the grant (frame.c), for which others may be waiting. Smaller ones go first.
 static uint64_t patience(const struct req *r)
 {
-    if (r->granted && !list_empty(&r->net->mem_waiters[FRAME_IS_SMALL]))
+    const struct list_node *waiters = r->net->mem_waiters;
+    if ((r->granted || r->frame.kind == FRAME_IS_LARGE) &&
+        !(list_empty(&waiters[FRAME_IS_SMALL]) && list_empty(&waiters[FRAME_IS_BIG])))
         return 0;
     return frame_pressed(r->net) && r->frame.kind != FRAME_IS_SMALL ? WAIT_PRESSED_NS : WAIT_MAX_NS;
 }
