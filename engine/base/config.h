@@ -205,7 +205,8 @@ const char *config_key_of_listener(const char *key, const char *listener);
  * that has no value (cfg_is_null). */
 
 bool cfg_bool(const struct config *c, enum cfg_key key);
-int64_t cfg_int(const struct config *c, enum cfg_key key); /* INT, SHORT, LONG */
+/* INT, SHORT, LONG. A key that ends in .ms counts as 100 years at most, so that it fits in nanoseconds. */
+int64_t cfg_int(const struct config *c, enum cfg_key key);
 double cfg_double(const struct config *c, enum cfg_key key);
 const char *cfg_str(const struct config *c, enum cfg_key key); /* STRING, CLASS, PASSWORD; NULL when null */
 const struct cfg_list *cfg_list(const struct config *c, enum cfg_key key); /* empty when null */

@@ -115,45 +115,39 @@ static const struct {
     {"Transactions", 0 CFG_TABLE_TXN(COUNT_ROW_)},
     {"Security", 0 CFG_TABLE_SECURITY(COUNT_ROW_)},
     {"Tiered storage", 0 CFG_TABLE_REMOTE(COUNT_ROW_)},
-    {"Keys of Sluice alone", 0 CFG_TABLE_OWN(COUNT_ROW_)},
+    {"Sluice-specific keys", 0 CFG_TABLE_OWN(COUNT_ROW_)},
 #undef COUNT_ROW_
 };
 
 static const char docs_head[] =
     "# Configuration\n\n"
-    "Printed from the tables in `engine/base/config_table*.h` by `build/sluice docs config`; do not edit.\n\n"
-    "Every broker key of Kafka 4.3 is known. *Effect* says whether a key does anything here: the others are\n"
-    "checked and shown to clients, and setting one logs a notice at start. A value given with `--set "
-    "key=value`\n"
-    "wins over the file's; of a key that a file has twice the last value counts.\n\n"
-    "*Update* says how a key changes: by a `restart`, or at runtime with `kafka-configs` or `sluice config "
-    "set`, for one\n"
-    "broker (`per-broker`), for one or all (`cluster-wide`), or `per-topic`. A change at runtime also "
-    "applies to existing\n"
-    "topics and groups.\n\n"
-    "Files are Java properties files, in UTF-8, UTF-16 or ISO-8859-1. Numbers have no units and no quotes:\n"
-    "`log.retention.ms=604800000`. Quotes around a text are part of it.\n\n"
-    "**Unknown keys** have no effect, and the start warns of each by its name, with the nearest known one. "
-    "One\n"
-    "with `ssl`, `sasl`, `listener`, `security`, `authorizer`, `acl`, `super` or `principal` in its name or "
-    "in that\n"
-    "of the nearest known one ends the start: without it the broker could be open to more than it should. "
-    "Keys of older\n"
-    "brokers, of upstream's authorizer, of ZooKeeper and of common plugins (`confluent.`, `cruise.control.` "
-    "and\n"
-    "the like) are known, and logged as without effect. `listener.name.NAME.KEY` must name a listener of\n"
-    "`listener.security.protocol.map` and a known key; keys that begin with `ssl.` then hold for that "
-    "listener.\n\n"
-    "**Placeholders** are filled in at the start where `config.providers` names what does it, as in\n"
+    "Generated from `engine/base/config_table*.h` by `build/sluice docs config`; do not edit.\n\n"
+    "Sluice accepts every broker key of Kafka 4.3. *Effect* says whether a key does anything. The others\n"
+    "are validated and shown to clients, and setting one logs a notice at startup. `--set key=value`\n"
+    "overrides the file; if a file has a key twice, the last value counts.\n\n"
+    "*Update* says how a key changes: by a `restart`, or dynamically with `kafka-configs` or\n"
+    "`sluice config set`, for one broker (`per-broker`), for one or all (`cluster-wide`), or `per-topic`.\n"
+    "A dynamic change also applies to existing topics and groups.\n\n"
+    "Files are Java properties files in UTF-8, UTF-16 or ISO-8859-1. Numbers have no units and no quotes:\n"
+    "`log.retention.ms=604800000`. Quotes around a string are part of its value.\n\n"
+    "**Unknown keys** have no effect. The broker warns about each at startup and suggests the nearest\n"
+    "known key. Startup fails if the name of either contains `ssl`, `sasl`, `listener`, `security`,\n"
+    "`authorizer`, `acl`, `super` or `principal`, because the broker could be less secure than intended.\n"
+    "Keys of older Kafka versions, of Kafka's authorizer, of ZooKeeper and of common plugins\n"
+    "(`confluent.`, `cruise.control.` and others) are recognized and logged as having no effect, except for\n"
+    "[these](COMPATIBILITY.md#settings-of-kafka-2-and-3). `listener.name.NAME.KEY` must name a listener\n"
+    "in `listener.security.protocol.map` and a known key; `ssl.` keys then apply to that listener.\n\n"
+    "**Placeholders** are resolved at startup by the providers in `config.providers`, for example\n"
     "`config.providers=env,file,dir`:\n\n"
-    "| Placeholder | Stands for |\n|---|---|\n"
-    "| `${env:NAME}` | a variable of the environment |\n"
-    "| `${file:PATH:KEY}` | a key of a properties file |\n"
-    "| `${dir:PATH:FILE}` | the text of a file |\n\n"
-    "Upstream's `config.providers.NAME.class` and the parameters `allowlist.pattern` and `allowed.paths` "
-    "hold. What\n"
-    "does not exist ends the start. Values that clients set are text, except for the passwords, keys and\n"
-    "certificates of a listener's [stores](SECURITY.md#rotating-certificates).\n";
+    "| Placeholder | Value |\n"
+    "|---|---|\n"
+    "| `${env:NAME}` | an environment variable |\n"
+    "| `${file:PATH:KEY}` | a key in a properties file |\n"
+    "| `${dir:PATH:FILE}` | the content of a file |\n\n"
+    "Kafka's `config.providers.NAME.class` and the parameters `allowlist.pattern` and `allowed.paths` are\n"
+    "supported. Startup fails if a placeholder cannot be resolved. Placeholders in values that clients set\n"
+    "are not resolved, except in the passwords, keys and certificates of a listener's\n"
+    "[stores](SECURITY.md#rotating-certificates).\n";
 
 void config_print_docs(FILE *out)
 {
@@ -165,7 +159,7 @@ void config_print_docs(FILE *out)
             print_row(out, &cfg_rows[key].spec, update_mode(&cfg_rows[key]));
     }
     SL_ASSERT(key == CFG_KEY_COUNT);
-    print_head(out, "Topics' own keys");
+    print_head(out, "Topic configs");
     for (int i = 0; i < TOPIC_KEY_COUNT; i++)
         print_row(out, &topic_rows[i].spec, "per-topic");
 }
