@@ -4,18 +4,19 @@ A subject that syncs is measured in a window of one continuous load, after its w
 catch up on write-back. One that does not sync is measured from a clean page cache to the end of a final sync.
 """
 
-import dataclasses
 import json
 import os
-import pathlib
 import re
+import statistics
 import subprocess
 import tempfile
-import time
+import threading
 from collections.abc import Callable
 from typing import Any
 
-from . import report, steps
+from . import clients, plots, report, steps
+from .device import Sample, costs, rest, sample, sync
+from .lib_clients import wire
 from .subjects import Subject, is_upstream
 
 Result = dict[str, Any]
@@ -27,40 +28,9 @@ WARM_SHARE = 0.6  # of the measured time
 PROGRESS = re.compile(r" *\d+ s( warm-up)?  produce")
 
 
-@dataclasses.dataclass
-class Sample:
-    """Counters of the device and the broker at one moment; all 0 for a file system that has no single block device."""
-
-    at: float
-    cpu_s: float
-    writes: int = 0
-    written: int = 0
-    flushes: int = 0
-
-
-def sample(subject: Subject) -> Sample:
-    now = Sample(time.monotonic(), subject.reading().cpu_s)
-    device = subject.broker.dir.stat().st_dev
-    path = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
-    if path.exists():
-        fields = [int(n) for n in path.read_text().split()]  # the kernel's Documentation/block/stat.rst
-        now.flushes = fields[15] if len(fields) > 15 else 0
-        now.writes, now.written = fields[4] - now.flushes, fields[6] * 512
-    return now
-
-
-def sync(subject: Subject) -> None:
-    subprocess.run(["sync", "--file-system", subject.broker.dir], check=True, timeout=300)
-
-
-def rest(subject: Subject) -> None:
-    """Waits, 10 s at most, until the device is nearly idle: the previous step's write-back must not count for this one."""
-    sync(subject)
-    for _ in range(40):
-        before = sample(subject)
-        time.sleep(0.25)
-        if sample(subject).written - before.written < 1 << 20:
-            return
+def model_rate() -> int:
+    """Bytes a second of the modelled volume; 0 on a real disk."""
+    return int(os.environ.get("BYTES_PER_S", 131072000)) if "SLUICE_VOLUME_MODEL" in os.environ else 0
 
 
 def sampled_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float) -> tuple[Result, list[tuple[bool, Sample]]]:
@@ -87,17 +57,8 @@ def sampled_load(run: steps.Runner, subject: Subject, args: list[str], seconds: 
         return json.load(out), samples
 
 
-def costs(first: Sample, last: Sample, produced: int) -> Result:
-    seconds, written = last.at - first.at, last.written - first.written
-    result = {"cores": (last.cpu_s - first.cpu_s) / seconds}
-    if written and produced:
-        result |= {"writes_per_s": max(last.writes - first.writes, 0) / seconds, "flushes_per_s": (last.flushes - first.flushes) / seconds,
-                   "device_mb_per_s": written / 1e6 / seconds, "amplification": written / produced}
-    return result
-
-
-def synced_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float) -> Result:
-    warm = seconds * WARM_SHARE
+def synced_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float, least_warm: float) -> Result:
+    warm = max(seconds * WARM_SHARE, least_warm)
     raw, samples = sampled_load(run, subject, [*args, f"warmup.s={warm}", f"duration.s={seconds}"], warm + seconds)
     first = [s for in_warm_up, s in samples if in_warm_up][-1]
     return steps.summary(raw) | costs(first, samples[-1][1], raw["produced"]["bytes"])
@@ -106,8 +67,7 @@ def synced_load(run: steps.Runner, subject: Subject, args: list[str], seconds: f
 def unsynced_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float, paced: bool) -> Result:
     def limited(to_s: float) -> list[str]:
         # The page cache takes many times what the model does, and the sync would last that much longer.
-        model_rate = int(os.environ.get("BYTES_PER_S", 131072000)) if "SLUICE_VOLUME_MODEL" in os.environ and not paced else 0
-        return [*args, f"duration.s={to_s}", f"records={int(model_rate * to_s / 1000)}"]
+        return [*args, f"duration.s={to_s}", f"records={0 if paced else int(model_rate() * to_s / 1000)}"]
 
     sampled_load(run, subject, limited(seconds * WARM_SHARE / 3), seconds)
     sync(subject)
@@ -122,18 +82,67 @@ def unsynced_load(run: steps.Runner, subject: Subject, args: list[str], seconds:
     return result
 
 
-def load(partitions: int, rate: int = 0, linger_ms: int = 0) -> Step:
+def prepared(run: steps.Runner, subject: Subject, topic: str, partitions: int, extra: list[str]) -> list[str]:
+    """The arguments of a load on a topic whose partitions all have a segment, after a rest."""
+    args = ["produce", *BATCHES, f"topic={topic}", f"partitions={partitions}", "timeout.ms=60000", *extra]
+    sampled_load(run, subject, [*args, "producers=1", "rate=0", f"records={16 * partitions}"], 1)
+    rest(subject)
+    return args
+
+
+def load(partitions: int, rate: int = 0, linger_ms: int = 0, extra: tuple[str, ...] = (), share: float = 1.0) -> Step:
     def step(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
-        args = ["produce", *BATCHES, f"topic=sustained-{partitions}", f"partitions={partitions}", "timeout.ms=60000",
-                f"producers={1 if rate else 4}", f"rate={rate}", f"linger.ms={linger_ms}"]
-        seconds = run.scale * (0.6 if rate else 1)
-        sampled_load(run, subject, [*args, "records=1"], 1)  # creates the topic
-        rest(subject)
-        if subject.durability == "synced":
-            return synced_load(run, subject, args, seconds)
-        return unsynced_load(run, subject, args, seconds, bool(rate))
+        args = prepared(run, subject, f"sustained-{partitions}", partitions,
+                        [f"producers={1 if rate else 4}", f"rate={rate}", f"linger.ms={linger_ms}", *extra])
+        seconds = run.scale * (0.6 if rate else share)
+        if subject.durability != "synced":
+            return unsynced_load(run, subject, args, seconds, bool(rate))
+        # Write-back is in its steady state once it has been round all partitions: after 2 MB of the disk's work for each.
+        rounds = partitions >= 1000 and not rate and subject.name == "sluice"
+        return synced_load(run, subject, args, seconds, partitions * 2e6 / (model_rate() or 400e6) if rounds else 0)
 
     return step
+
+
+def burst(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
+    args = prepared(run, subject, "sustained-1000", 1000, ["producers=4"])
+    first = sample(subject)
+    raw, _ = sampled_load(run, subject, [*args, "records=500000", "duration.s=0"], 15)
+    result = steps.summary(raw) | costs(first, sample(subject), raw["produced"]["bytes"])
+    if subject.durability != "synced":
+        acknowledged = sample(subject).at
+        sync(subject)
+        megabytes = raw["produced"]["bytes"] / 1e6
+        result["mb_per_s"] = megabytes / (megabytes / result["mb_per_s"] + sample(subject).at - acknowledged)
+    return result
+
+
+def behind(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
+    """A consumer stays at the beginning, and keeps fetching, while 1 GB is produced. Then all of that is read."""
+    args, done = prepared(run, subject, "behind", 12, ["producers=4"]), threading.Event()
+
+    def linger() -> None:
+        with wire.Connection(subject.broker.host, subject.broker.port) as c:
+            while not done.wait(0.1):
+                for partition in range(12):
+                    c.fetch("behind", partition, 0, max_bytes=1)
+
+    reader = threading.Thread(target=linger)
+    reader.start()
+    try:
+        sampled_load(run, subject, [*args, "records=1000000", "duration.s=0"], 30)
+        first = sample(subject)
+        raw = run.bench(subject, ["consume", "topic=behind"], 20)
+    finally:
+        done.set()
+        reader.join()
+    return steps.summary(raw) | {"device_read_percent": 100 * (sample(subject).read - first.read) / raw["consumed"]["wire_bytes"]}
+
+
+def transactions(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
+    raw = run.bench(subject, ["txn", "topic=txn", "partitions=8", "txn.partitions=8", "transactors=1", "warmup.s=1",
+                              f"duration.s={run.scale * 0.4}"], run.scale + 5)
+    return {"per_s": raw["produced"]["records_per_s"] / 8}
 
 
 def warm(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
@@ -151,7 +160,17 @@ PACED = {
     "steady-1000": ("10 MB/s, 1,000 partitions, linger 5 ms", load(1000, 10000, 5)),
 }
 FULL = {f"full-{n}": (f"full rate, {n:,} partitions", load(n)) for n in (12, 100, 1000)}
-STEPS = [(name, step) for name, (_, step) in (PACED | FULL).items()]
+OTHERS = {
+    "burst-1000": ("the first 500 MB after a rest, 1,000 partitions", burst),
+    "synchronous": ("one record at a time", load(12, extra=("producers=1", "inflight=1", "batch.bytes=1100", "request.bytes=1100"), share=0.4)),
+    "large": ("full rate, 8 partitions, 256 KiB batches", load(8, extra=("batch.bytes=256k",), share=0.6)),
+    "java": ("`kafka-producer-perf-test` with its defaults", clients.java),
+    "librdkafka": ("librdkafka (`kcat`) with its defaults", clients.kcat),
+    "java-group": ("`kafka-producer-perf-test` with a consumer group", clients.java_with_group),
+}
+# The light loads first, and full-1000 after the burst: a step should not inherit a large journal that it has not made.
+ORDER = ["synchronous", *PACED, "burst-1000", *FULL, "large", "java", "librdkafka", "java-group"]
+STEPS = [*((name, (PACED | FULL | OTHERS)[name][1]) for name in ORDER), ("behind", behind), ("transactions", transactions)]
 
 
 def row(results: report.Results, subject: str, step: str) -> list[str]:
@@ -173,7 +192,7 @@ def tables(data: Result) -> str:
     results = report.Results(data)
     head = ["load", "broker", "MB/s on disk", "p50 ms", "p99 ms", "device writes/s", "flushes/s", "device MB/s", "write amplification",
             "broker cores", "steal %"]
-    rows = [[title, *row(results, subject, step)] for step, (title, _) in (FULL | PACED).items() for subject in results.subjects()
+    rows = [[title, *row(results, subject, step)] for step, (title, _) in (FULL | PACED | OTHERS).items() for subject in results.subjects()
             if results.rows(subject, step)]
     if not rows:
         return ""
@@ -181,6 +200,35 @@ def tables(data: Result) -> str:
     return (f"## Batches of 16 KB at steady state\n\nOn {where}. Medians of the rounds, with the lowest and the highest in brackets. "
             "Kafka (`upstream`) acknowledges from the page cache: its latencies include no sync, and its MB/s include the final one.\n\n"
             + report.table(head, rows))
+
+
+HEADLINE = {"full-12": "12 partitions", "full-100": "100", "full-1000": "1,000", "java": "Kafka's perf test", "librdkafka": "librdkafka"}
+NAMES = {"sluice": "Sluice, synced", "upstream": "Kafka, not synced"}
+
+
+def at_start(data: Result, subject: str, key: str) -> float:
+    return float(statistics.median(start[key] for start in data["starts"] if start["subject"] == subject))
+
+
+def headline(data: Result) -> str:
+    """The README's table."""
+    r = report.Results(data)
+    return str(report.table(
+        ["Broker", "MB/s on disk, 12 / 100 / 1,000 partitions", "`kafka-producer-perf-test`, MB/s", "librdkafka, MB/s",
+         "Cores at 100 partitions", "p50 / p99 ms at 10 MB/s", "Idle RSS MiB", "Startup s"],
+        [[name, " / ".join(report.show(r.median(s, step, "mb_per_s")) for step in FULL),
+          *(report.show(r.median(s, step, "mb_per_s")) for step in ("java", "librdkafka")), report.show(r.median(s, "full-100", "cores"), 2),
+          " / ".join(report.show(r.median(s, "steady-12", "latency", p), 1, 1e-3) for p in ("p50", "p99")),
+          report.show(at_start(data, s, "rss_idle"), 0, 2**-20), report.show(at_start(data, s, "start_s"), 2)]
+         for s, name in NAMES.items()]))
+
+
+def plot(data: Result) -> str | None:
+    r = report.Results(data)
+    groups = {title: {s: r.median(s, step, "mb_per_s") for s in r.subjects()} for step, title in HEADLINE.items()}
+    where = "a model of a cloud volume" if data["machine"].get("volume") else "the machine's own disk"
+    svg: str | None = plots.bars(f"Default batches on {where}", "MB/s on disk", groups)
+    return svg
 
 
 def markdown(data: Result) -> str:
@@ -191,6 +239,13 @@ def markdown(data: Result) -> str:
              f"load average {machine['load_before'][0]:.1f} before the run; {machine['limits']}; Kafka {machine['upstream']}"]
     if results.rows("sluice", "write"):
         lines.append(f"A synced 4 KiB write without a broker: {report.percentiles(results, 'sluice', 'write')} ms (p50 / p99 / p99.9)")
+    for s in results.subjects():
+        more = [f"starts in {at_start(data, s, 'start_s'):.2f} s", f"idles in {at_start(data, s, 'rss_idle') / 2**20:.1f} MiB"]
+        if results.rows(s, "transactions"):
+            more.append(f"one producer commits {results.median(s, 'transactions', 'per_s'):.0f} transactions a second")
+        if results.rows(s, "behind"):
+            more.append(f"a live consumer 1 GB behind reads {results.median(s, 'behind', 'device_read_percent'):.0f} % from the device")
+        lines.append(f"{s}: {', '.join(more)}")
     for step in data["steps"]:
         result = step.get("result", {})
         problems = [step.get("error") or step.get("skipped"), result.get("unanswered") and f"{result['unanswered']} records unacknowledged",

@@ -1,0 +1,59 @@
+"""What the block device under a broker did, by the kernel's counters."""
+
+import dataclasses
+import os
+import pathlib
+import subprocess
+import time
+from typing import Any
+
+from .subjects import Subject
+
+Result = dict[str, Any]
+
+
+@dataclasses.dataclass
+class Sample:
+    """Counters of the device and the broker at one moment; all 0 for a file system that has no single block device."""
+
+    at: float
+    cpu_s: float
+    writes: int = 0
+    written: int = 0
+    flushes: int = 0
+    read: int = 0
+
+
+def sample(subject: Subject) -> Sample:
+    now = Sample(time.monotonic(), subject.reading().cpu_s)
+    device = subject.broker.dir.stat().st_dev
+    path = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    if path.exists():
+        fields = [int(n) for n in path.read_text().split()]  # the kernel's Documentation/block/stat.rst
+        now.flushes = fields[15] if len(fields) > 15 else 0
+        now.writes, now.written = fields[4] - now.flushes, fields[6] * 512
+        now.read = fields[2] * 512
+    return now
+
+
+def sync(subject: Subject) -> None:
+    subprocess.run(["sync", "--file-system", subject.broker.dir], check=True, timeout=300)
+
+
+def rest(subject: Subject) -> None:
+    """Waits, 10 s at most, until the device is nearly idle: the previous step's write-back must not count for this one."""
+    sync(subject)
+    for _ in range(40):
+        before = sample(subject)
+        time.sleep(0.25)
+        if sample(subject).written - before.written < 1 << 20:
+            return
+
+
+def costs(first: Sample, last: Sample, produced: int) -> Result:
+    seconds, written = last.at - first.at, last.written - first.written
+    result = {"cores": (last.cpu_s - first.cpu_s) / seconds}
+    if written and produced:
+        result |= {"writes_per_s": max(last.writes - first.writes, 0) / seconds, "flushes_per_s": (last.flushes - first.flushes) / seconds,
+                   "device_mb_per_s": written / 1e6 / seconds, "amplification": written / produced}
+    return result
