@@ -90,7 +90,7 @@ bool disk_is_slow(const struct disk *d, uint64_t now);
 // for a higher rate.
 uint64_t disk_room_at(struct disk *d, uint64_t now);
 
-// The least time between small commits that nobody urges: 0.4 ms, and up to 1 ms while the disk is slow.
+// The least time between small commits that nobody urges: 0.6 ms, and up to 1 ms while the disk is slow.
 static inline uint64_t disk_commit_interval(const struct disk *d)
 {
     return atomic_load_explicit(&d->interval_ns, memory_order_relaxed);

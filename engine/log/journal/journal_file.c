@@ -195,8 +195,8 @@ static bool zeros_wanted(const struct journal *j)
         return false;
     if (SL_CANARY(PREPARE_STARVED))
         return true;
-    bool needed =
-        j->no_file || (list_empty(&j->free_files) && j->cursor + j->cfg.file_bytes / 2 > j->cur->bytes);
+    bool needed = j->no_file || (list_empty(&j->free_files) &&
+                                 j->cursor + SL_MIN(j->cfg.file_bytes, j->cur->bytes) / 3 > j->cur->bytes);
     const struct disk *d = j->sched->disk;
     bool saturated = j->usual_ns > SATURATED * disk_round_trip(d) && disk_has_commits(d, reactor_now(j->r));
     return !needed && !saturated;
@@ -294,13 +294,13 @@ uint64_t journal_last_sequence(const struct journal *j, uint64_t generation)
 }
 
 // ---- the background fiber ------------------------------------------------------------------------------------------
-// Beside commits zeros only have to stay ahead of them, and go in step with them.
+// While there is a free file, zeros only have to stay ahead of the commits, and go in step with them.
 static void zeros_pause(struct journal *j)
 {
     enum { PAUSE_MAX_MS = 25 };
     uint64_t until = j->stats.bytes + ZERO_PIECE / 3 * 2;
     for (int ms = 0; ms < PAUSE_MAX_MS && j->stats.bytes < until && zeros_wanted(j); ms++) {
-        if (!disk_has_commits(j->sched->disk, reactor_now(j->r)))
+        if (list_empty(&j->free_files) || !disk_has_commits(j->sched->disk, reactor_now(j->r)))
             return;
         fiber_sleep(1000ull * 1000);
     }

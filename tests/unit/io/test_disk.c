@@ -128,7 +128,7 @@ static void the_limit_that_is_reached_is_named(void **state)
         w.commit_bytes = 4096;
         run(&w, 3 * SECOND);
         assert_false(disk_at_limit(&w.d, w.now, u));
-        assert_int_equal(disk_commit_interval(&w.d), 2 * MS / 5);
+        assert_int_equal(disk_commit_interval(&w.d), 3 * MS / 5);
     }
 }
 
