@@ -11,6 +11,7 @@ import statistics
 import subprocess
 import tempfile
 import threading
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -139,6 +140,26 @@ def behind(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
     return steps.summary(raw) | {"device_read_percent": 100 * (sample(subject).read - first.read) / raw["consumed"]["wire_bytes"]}
 
 
+def restart(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
+    """`kill -9` at full load on 1,000 partitions, when the journal is at its largest. Last, since the broker is another afterwards."""
+    args = prepared(run, subject, "sustained-1000", 1000, ["producers=4"])
+    seconds = 1000 * 1.4e6 / (model_rate() or 400e6)
+    with subprocess.Popen([run.sluice, "bench", "--quiet", f"brokers={subject.address}", *args, "duration.s=600"],
+                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as producers:
+        try:
+            time.sleep(seconds)
+            subject.broker.kill()
+        finally:
+            producers.kill()
+    begin, logged = time.monotonic(), subject.broker.log_path.stat().st_size
+    subject.broker.start()
+    took = time.monotonic() - begin
+    with subject.broker.log_path.open("rb") as log:
+        log.seek(logged)
+        journal = sum(int(kib) << 10 for kib in re.findall(rb"read\.kib=(\d+)", log.read()))
+    return {"restart_s": took, "journal_mb": journal / 1e6}
+
+
 def transactions(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
     raw = run.bench(subject, ["txn", "topic=txn", "partitions=8", "txn.partitions=8", "transactors=1", "warmup.s=1",
                               f"duration.s={run.scale * 0.4}"], run.scale + 5)
@@ -170,7 +191,8 @@ OTHERS = {
 }
 # The light loads first, and full-1000 after the burst: a step should not inherit a large journal that it has not made.
 ORDER = ["synchronous", *PACED, "burst-1000", *FULL, "large", "java", "librdkafka", "java-group"]
-STEPS = [*((name, (PACED | FULL | OTHERS)[name][1]) for name in ORDER), ("behind", behind), ("transactions", transactions)]
+STEPS = [*((name, (PACED | FULL | OTHERS)[name][1]) for name in ORDER), ("behind", behind), ("transactions", transactions),
+         ("restart", restart)]
 
 
 def row(results: report.Results, subject: str, step: str) -> list[str]:
@@ -245,6 +267,9 @@ def markdown(data: Result) -> str:
             more.append(f"one producer commits {results.median(s, 'transactions', 'per_s'):.0f} transactions a second")
         if results.rows(s, "behind"):
             more.append(f"a live consumer 1 GB behind reads {results.median(s, 'behind', 'device_read_percent'):.0f} % from the device")
+        if results.rows(s, "restart"):
+            more.append(f"after `kill -9` at full load on 1,000 partitions it serves in {results.median(s, 'restart', 'restart_s'):.1f} s, "
+                        f"with {results.median(s, 'restart', 'journal_mb'):.0f} MB of journal")
         lines.append(f"{s}: {', '.join(more)}")
     for step in data["steps"]:
         result = step.get("result", {})

@@ -8,6 +8,7 @@
 
 #include "engine/io/shortage.h"
 #include "engine/shard/start.h"
+#include "tests/sim/formats.h"
 #include "tests/sim/keyed.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/traffic.h"
@@ -312,6 +313,8 @@ static void life_ended(struct life *l)
     sim_disk_walk(l->r->host, LIFE_DIR, count_spare, l->r);
     if (!l->serving)
         l->r->sum->boots_broken++;
+    else if (l->no == 1)
+        formats_check(l->r);
     l->over = true;
     sim_detach(l->p);
     traffic_life_over(l->t);

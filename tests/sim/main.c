@@ -312,6 +312,7 @@ static struct canary_story story_of(enum sl_canary c)
         return (struct canary_story){.with = WITHOUT_FAULTS, .within = 1000};
     case SL_CANARY_DIRECT_OVER_BLOCK:
     case SL_CANARY_HEAD_NOWHERE:
+    case SL_CANARY_FORMAT_NOT_RAISED:
     case SL_CANARY_RUN_OPEN_AT_SEAL:
     case SL_CANARY_INLINE_INSIDE_RUN:
     case SL_CANARY_CONFIRM_EARLY:

@@ -1,0 +1,50 @@
+#include "tests/sim/formats.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/bytes.h"
+#include "tests/sim/life.h"
+
+enum { CURRENT_FORMAT_AT = 10 }; // store.h
+
+// What each format brought, as it was released. A new entry type or flag needs a new row.
+static const struct {
+    uint8_t last_type, flags;
+} KNOWN[] = {[1] = {5, 0x3}, [2] = {7, 0x3}, [3] = {7, 0x7}, [4] = {7, 0xf}};
+
+struct check {
+    struct run *r;
+    uint16_t format;
+};
+
+static int check_entry(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload)
+{
+    const struct check *c = arg;
+    if (e->type > KNOWN[c->format].last_type || e->flags & ~KNOWN[c->format].flags)
+        run_fail(c->r, "an entry of type %u with flags %u is unknown to data format %u", e->type, e->flags,
+                 c->format);
+    return 0;
+}
+
+static void check_file(void *arg, const char *path, uint64_t size)
+{
+    const struct check *c = arg;
+    uint8_t *data = strstr(path, ".journal.d/") && size ? malloc(size) : NULL;
+    struct jgroup g;
+    if (data && sim_disk_read(c->r->host, path, 0, data, size) == (int64_t)size)
+        for (uint64_t at = 0; at < size && !jgroup_decode(&g, data + at, size - at, NULL, at); at += g.length)
+            (void)jgroup_walk(&g, data + at, check_entry, arg);
+    free(data);
+}
+
+void formats_check(struct run *r)
+{
+    uint8_t field[2];
+    if (sim_disk_read(r->host, LIFE_DIR "/sluice.journal.d/current", CURRENT_FORMAT_AT, field, 2) != 2)
+        return;
+    struct check c = {.r = r, .format = le16_load(field)};
+    if (!c.format || c.format >= SL_ARRAY_LEN(KNOWN))
+        run_fail(r, "data format %u has no row in the simulator's table", c.format);
+    sim_disk_walk(r->host, LIFE_DIR, check_file, &c);
+}
