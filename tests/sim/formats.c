@@ -31,10 +31,13 @@ static void check_file(void *arg, const char *path, uint64_t size)
 {
     const struct check *c = arg;
     uint8_t *data = strstr(path, ".journal.d/") && size ? malloc(size) : NULL;
+    uint64_t n = 0;
     struct jgroup g;
-    if (data && sim_disk_read(c->r->host, path, 0, data, size) == (int64_t)size)
-        for (uint64_t at = 0; at < size && !jgroup_decode(&g, data + at, size - at, NULL, at); at += g.length)
-            (void)jgroup_walk(&g, data + at, check_entry, arg);
+    while (data && n + JOURNAL_BLOCK <= size &&
+           sim_disk_read(c->r->host, path, n, data + n, JOURNAL_BLOCK) == JOURNAL_BLOCK)
+        n += JOURNAL_BLOCK; // up to a block that the power cut has left unreadable
+    for (uint64_t at = 0; at < n && !jgroup_decode(&g, data + at, n - at, NULL, at); at += g.length)
+        (void)jgroup_walk(&g, data + at, check_entry, arg);
     free(data);
 }
 

@@ -313,7 +313,7 @@ static void life_ended(struct life *l)
     sim_disk_walk(l->r->host, LIFE_DIR, count_spare, l->r);
     if (!l->serving)
         l->r->sum->boots_broken++;
-    else if (l->no == 1)
+    else if (l->r->seed % 3 == 2)
         formats_check(l->r);
     l->over = true;
     sim_detach(l->p);

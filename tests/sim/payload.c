@@ -75,6 +75,8 @@ uint8_t *payload_make(struct run *r, const struct payload_spec *s, uint32_t *byt
     uint32_t n = run_chance(r, 1, 3) ? 1 + run_below(r, 5) : 1;
     uint32_t room = s->max_bytes - BATCH_HEADER_SIZE - n * 24;
     uint32_t total = (uint32_t)run_skewed(r, 8 * n, SL_MAX(room, 8 * n));
+    if (r->k.runs && room > 9000 && run_chance(r, 4, 5))
+        total = 6000 + run_below(r, 3000);
     uint8_t *b = malloc(BATCH_HEADER_SIZE + total + n * 24);
     SL_ASSERT(b);
     uint8_t *p = b + BATCH_RECORDS;

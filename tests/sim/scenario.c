@@ -127,6 +127,13 @@ static void torn_knobs(struct run *r)
     k->max_group = 4096;
     k->large_group = 1024;
     k->pause_us = 1000;
+    if (r->seed % 3 != 2 || r->broker)
+        return;
+    // Many batches of one log in a group: runs (journal_run.c).
+    k->runs = true;
+    k->partitions = k->topics = k->slots = 1;
+    k->max_group = 32768;
+    k->pause_us = 100;
 }
 
 static void knobs_make(struct run *r)

@@ -103,6 +103,7 @@ seeds() {
 150 --with keyed
 45 --broker --with keyed
 60 --with direct
+12 --follower --with direct
 45 --broker
 60 --groups
 60 --quorum
