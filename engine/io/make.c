@@ -1,6 +1,5 @@
 #include "engine/io/make.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "engine/io/threads/threads.h"
@@ -44,19 +43,13 @@ static int make_threads(const struct io_config *cfg, struct io **ios, uint32_t n
     return make_all(threads_create, cfg, ios, n, out);
 }
 
-// Forbidden, unknown to the system, or without the memory that it takes: threads do without all of it.
-static bool is_refusal(int rc)
-{
-    return rc == -EPERM || rc == -EACCES || rc == -ENOSYS || rc == -ENOMEM || rc == -EOPNOTSUPP;
-}
-
 int io_make(const struct io_config *cfg, struct io **ios, uint32_t n, struct io_made *out)
 {
     *out = (struct io_made){0};
     if (cfg->kind == IO_THREADS)
         return make_threads(cfg, ios, n, out);
     int rc = make_uring(cfg, ios, n, out);
-    if (cfg->kind == IO_URING || !is_refusal(rc))
+    if (cfg->kind == IO_URING || !rc)
         return rc;
     snprintf(out->warn, sizeof(out->warn),
              "threads do the work of io_uring, which takes more processor time for the same: %s", out->err);

@@ -5,7 +5,7 @@
 #include "engine/io/io.h"
 
 enum io_kind {
-    IO_AUTO,    // io_uring, or threads where it is refused
+    IO_AUTO,    // io_uring, or threads where it cannot be set up
     IO_URING,   // engine/io/uring
     IO_THREADS, // engine/io/threads
 };
@@ -25,7 +25,7 @@ struct io_config {
 struct io_made {
     enum io_kind kind; // IO_URING or IO_THREADS
     char line[512];    // what the ios are, for the log
-    char warn[1024];   // IO_AUTO found io_uring refused: why, what it costs, what allows it; or ""
+    char warn[1024];   // IO_AUTO could not use io_uring: why, what it costs, what allows it; or ""
     char err[512];     // if it failed: what is missing and what to do about it
 };
 

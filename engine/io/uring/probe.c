@@ -60,10 +60,15 @@ void up_explain_setup(int err, int disabled, uint64_t memlock, const char *kerne
     switch (err) {
     case ENOSYS:
         snprintf(out, cap,
-                 "kernel %s has no io_uring: Linux %d.%d or later with CONFIG_IO_URING is needed (a sandbox "
-                 "such as "
-                 "gVisor, or a seccomp profile that answers ENOSYS, looks the same)",
+                 "a seccomp profile or sandbox hides io_uring (Podman's default profile and gVisor do), or "
+                 "kernel %s has no io_uring: "
+                 "allow io_uring_setup, io_uring_enter and io_uring_register, on Linux %d.%d or later with "
+                 "CONFIG_IO_URING",
                  kernel, UP_KERNEL_MAJOR, UP_KERNEL_MINOR);
+        break;
+    case EINVAL:
+        snprintf(out, cap, "io_uring on kernel %s is too old: Linux %d.%d or later is needed", kernel,
+                 UP_KERNEL_MAJOR, UP_KERNEL_MINOR);
         break;
     case EPERM:
     case EACCES:
@@ -216,13 +221,28 @@ static int probe_describe(struct uring_probe *p, int missing)
     return p->why[0] ? -EOPNOTSUPP : 0;
 }
 
+// A filter may allow a ring to be made, and not to be used. 0 or -errno.
+static int try_submit(void)
+{
+    struct io_uring ring;
+    int rc = io_uring_queue_init(2, &ring, 0);
+    if (rc < 0)
+        return rc;
+    io_uring_prep_nop(io_uring_get_sqe(&ring));
+    rc = io_uring_submit(&ring);
+    io_uring_queue_exit(&ring);
+    return rc < 0 ? rc : 0;
+}
+
 int uring_probe(struct uring_probe *p)
 {
     struct io_uring ring;
     uint32_t flags;
     memset(p, 0, sizeof(*p));
     kernel_version(p->kernel, sizeof(p->kernel));
-    int rc = up_ring_setup(&ring, 8, 64, &flags);
+    int rc = try_submit();
+    if (!rc)
+        rc = up_ring_setup(&ring, 8, 64, &flags);
     if (rc < 0) {
         up_explain_setup_here(-rc, p->why, sizeof(p->why));
         return rc;

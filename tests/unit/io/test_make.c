@@ -35,12 +35,12 @@ static void test_allowed(void **state)
     destroy(ios, 3);
 }
 
-// With a filter that answers `error` to io_uring_setup. The line that failed, or 0.
-static int refused(int error, const char *word)
+// With a filter that answers `error` to the system call `call`. The line that failed, or 0.
+static int refused(unsigned call, int error, const char *word)
 {
     struct sock_filter filter[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_io_uring_setup, 0, 1),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | (unsigned)error),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
     };
@@ -51,7 +51,7 @@ static int refused(int error, const char *word)
     struct test_op t;
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &prog) < 0)
         return 77;
-    if (make(IO_URING, ios, 2, &made) != -error || !made.err[0])
+    if (make(IO_URING, ios, 2, &made) >= 0 || !made.err[0])
         return 1;
     if (make(IO_AUTO, ios, 2, &made) || made.kind != IO_THREADS || !strstr(made.warn, word))
         return 2;
@@ -63,9 +63,16 @@ static int refused(int error, const char *word)
 static void test_refused(void **state)
 {
     static const struct {
+        unsigned call;
         int error;
         const char *word;
-    } cases[] = {{EPERM, "seccomp"}, {ENOSYS, "no io_uring"}, {ENOMEM, "memory"}};
+    } cases[] = {{SYS_io_uring_setup, EPERM, "seccomp"},
+                 {SYS_io_uring_setup, ENOSYS, "no io_uring"},
+                 {SYS_io_uring_setup, ENOMEM, "memory"},
+                 {SYS_io_uring_setup, EINVAL, "too old"}, // what Linux 5.1 to 5.17 say to newer flags
+                 {SYS_io_uring_setup, EIO, "Input/output error"},
+                 {SYS_io_uring_enter, EPERM, "seccomp"},
+                 {SYS_io_uring_register, EPERM, "lacks"}};
     if (!test_has_ring())
         skip(); // by another filter
     for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++) {
@@ -73,7 +80,7 @@ static void test_refused(void **state)
         fflush(NULL);
         pid_t pid = fork();
         if (pid == 0)
-            _exit(refused(cases[i].error, cases[i].word));
+            _exit(refused(cases[i].call, cases[i].error, cases[i].word));
         assert_int_equal(waitpid(pid, &status, 0), pid);
         assert_true(WIFEXITED(status));
         if (WEXITSTATUS(status) == 77)
