@@ -13,7 +13,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-enum { PAGE = 4096, STACK = 256 << 10, NODES_MAX = 1024 };
+#include "engine/base/page.h"
+
+enum { STACK = 256 << 10, NODES_MAX = 1024 };
 enum { SLICE_NS = 100000 };
 enum { POLICY_DEFAULT = 0, POLICY_PREFERRED = 1 }; /* linux/mempolicy.h */
 #define NO_NODE UINT32_MAX
@@ -64,7 +66,7 @@ static void prefault_run(struct prefault *f, struct prefault_job *job)
                                     __ATOMIC_RELAXED)) {
         volatile uint8_t *p = job->addr;
         prefault_at_node(f, job->node);
-        for (size_t i = 0; i < job->len; i += PAGE)
+        for (size_t i = 0; i < job->len; i += page_size())
             p[i] = 0;
         __atomic_store_n(&job->state, PREFAULT_READY, __ATOMIC_RELEASE);
     } else {
@@ -156,7 +158,7 @@ void prefault_push(struct prefault *f, struct prefault_job *job)
 {
     unsigned node = NO_NODE;
     SL_ASSERT(__atomic_load_n(&job->state, __ATOMIC_ACQUIRE) == PREFAULT_NONE);
-    SL_DASSERT((uintptr_t)job->addr % PAGE == 0 && job->len % PAGE == 0);
+    SL_DASSERT((uintptr_t)job->addr % page_size() == 0 && job->len % page_size() == 0);
     (void)getcpu(NULL, &node);
     job->node = node;
     job->state = PREFAULT_QUEUED;

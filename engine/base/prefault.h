@@ -36,7 +36,7 @@ enum prefault_state {
 /* Embedded in what its owner knows of the memory; starts as zeros. */
 struct prefault_job {
     struct prefault_job *next;
-    void *addr; /* private and writable; aligned to 4 KiB, as is len */
+    void *addr; /* private and writable; aligned to a page, as is len */
     size_t len;
     uint32_t node;  /* NUMA node of the thread that pushed it: its memory comes from there */
     uint32_t state; /* enum prefault_state */

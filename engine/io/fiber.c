@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 
 #include "engine/base/asan.h"
+#include "engine/base/page.h"
 #include "engine/io/fiber_ctx.h"
 #include "engine/io/fiber_watch.h"
 #include "engine/io/reactor_private.h"
@@ -25,7 +26,6 @@
 enum {
     FIBER_STACK = 128 * 1024,
     FIBER_STACK_MIN = 16 * 1024,
-    FIBER_GUARD = 4096,
     FIBER_CACHE = 64, // stacks of the default size that a reactor keeps
 };
 
@@ -78,7 +78,7 @@ static void arrived_in_fiber(struct fiber *f, bool first)
 static void switch_to_fiber(struct fiber *f)
 {
 #ifdef SL_ASAN
-    __sanitizer_start_switch_fiber(&sched.fake_stack, f->map + FIBER_GUARD, f->map_len - FIBER_GUARD);
+    __sanitizer_start_switch_fiber(&sched.fake_stack, f->map + page_size(), f->map_len - page_size());
 #endif
 #ifdef SL_TSAN
     sched.tsan = __tsan_get_current_fiber();
@@ -119,7 +119,7 @@ static void fiber_entry(void)
 
 static void fiber_unmap(struct fiber *f)
 {
-    SL_ASAN_UNPOISON(f->map + FIBER_GUARD, f->map_len - FIBER_GUARD);
+    SL_ASAN_UNPOISON(f->map + page_size(), f->map_len - page_size());
     munmap(f->map, f->map_len);
     free(f);
 }
@@ -131,7 +131,7 @@ static void fiber_free(struct reactor *r, struct fiber *f)
 #ifdef SL_TSAN
     __tsan_destroy_fiber(f->tsan);
 #endif
-    if (f->map_len != FIBER_STACK + FIBER_GUARD || r->fiber_cached >= FIBER_CACHE) {
+    if (f->map_len != FIBER_STACK + page_size() || r->fiber_cached >= FIBER_CACHE) {
         fiber_unmap(f);
         return;
     }
@@ -153,11 +153,11 @@ static struct fiber *fiber_map(size_t stack)
     struct fiber *f = calloc(1, sizeof(*f));
     if (!f)
         return NULL;
-    f->map_len = SL_ALIGN_UP(stack, (size_t)4096) + FIBER_GUARD;
+    f->map_len = SL_ALIGN_UP(stack, page_size()) + page_size();
     // Pages get memory when they are touched; the lowest one never: an overflow faults.
     f->map = mmap(NULL, f->map_len, PROT_READ | PROT_WRITE,
                   MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
-    if (f->map == MAP_FAILED || mprotect(f->map, FIBER_GUARD, PROT_NONE) < 0) {
+    if (f->map == MAP_FAILED || mprotect(f->map, page_size(), PROT_NONE) < 0) {
         if (f->map != MAP_FAILED)
             munmap(f->map, f->map_len);
         free(f);
@@ -173,7 +173,7 @@ static struct fiber *fiber_recycle(struct reactor *r)
         return NULL;
     struct fiber *f = list_entry(n, struct fiber, node);
     r->fiber_cached--;
-    SL_ASAN_UNPOISON(f->map + FIBER_GUARD, f->map_len - FIBER_GUARD);
+    SL_ASAN_UNPOISON(f->map + page_size(), f->map_len - page_size());
     uint8_t *map = f->map;
     size_t map_len = f->map_len;
     *f = (struct fiber){.map = map, .map_len = map_len};
@@ -194,7 +194,7 @@ struct fiber *fiber_spawn(struct reactor *r, fiber_fn fn, void *arg, size_t stac
 #ifdef SL_TSAN
     f->tsan = __tsan_create_fiber(0);
 #endif
-    fiber_ctx_make(&f->ctx, f->map + FIBER_GUARD, f->map_len - FIBER_GUARD, fiber_entry);
+    fiber_ctx_make(&f->ctx, f->map + page_size(), f->map_len - page_size(), fiber_entry);
     list_push_back(&r->fibers, &f->node);
     r->fiber_n++;
     ready_push(r, &f->ready);
@@ -224,7 +224,7 @@ void fiber_abandon_all(struct reactor *r)
     for (struct list_node *n; (n = list_first(&r->fibers));) {
         struct fiber *f = list_entry(n, struct fiber, node);
         ready_cancel(r, &f->ready);
-        SL_ASAN_UNPOISON(f->map + FIBER_GUARD, f->map_len - FIBER_GUARD);
+        SL_ASAN_UNPOISON(f->map + page_size(), f->map_len - page_size());
         fiber_free(r, f);
     }
 }

@@ -22,8 +22,8 @@ static void *map_pages(size_t len)
 int up_buffers_create(struct uring *u, uint32_t n, uint32_t size)
 {
     SL_ASSERT(size > 0);
-    u->br_bytes = SL_ALIGN_UP((size_t)n * sizeof(struct io_uring_buf), (size_t)4096);
-    u->bufs_bytes = SL_ALIGN_UP((size_t)n * size, (size_t)4096);
+    u->br_bytes = (size_t)n * sizeof(struct io_uring_buf);
+    u->bufs_bytes = (size_t)n * size;
     u->br = map_pages(u->br_bytes);
     u->bufs = map_pages(u->bufs_bytes);
     if (!u->br || !u->bufs)

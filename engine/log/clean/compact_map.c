@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <sys/mman.h>
 
-enum { RECORD_LEAST = 8, DROP_BYTES = 4 << 20, PAGE = 4096 };
+#include "engine/base/page.h"
+
+enum { RECORD_LEAST = 8, DROP_BYTES = 4 << 20 };
 
 static double share(double load_factor)
 {
@@ -26,7 +28,7 @@ int compact_map_init(struct compact_map *m, uint64_t n, double load_factor, cons
     *m = (struct compact_map){.n = n, .seed = {seed[0], seed[1]}, .latest = -1};
     m->most = SL_MAX((uint64_t)((double)n * share(load_factor)), (uint64_t)1);
     SL_ASSERT(m->most < n);
-    size_t bytes = SL_ALIGN_UP(n * sizeof(*m->slots), (size_t)PAGE);
+    size_t bytes = SL_ALIGN_UP(n * sizeof(*m->slots), page_size());
     void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (p == MAP_FAILED)
         return -ENOMEM;

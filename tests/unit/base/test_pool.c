@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 
 #include "engine/base/asan.h"
+#include "engine/base/page.h"
 #include "engine/base/pool.h"
 #include "engine/base/rand.h"
 
@@ -193,9 +194,9 @@ static size_t resident(void *base, size_t len)
 {
     static unsigned char vec[4096];
     size_t n = 0;
-    assert_true(len / 4096 <= sizeof(vec));
+    assert_true(len / page_size() <= sizeof(vec));
     assert_int_equal(mincore(base, len, vec), 0);
-    for (size_t i = 0; i < len / 4096; i++)
+    for (size_t i = 0; i < len / page_size(); i++)
         n += vec[i] & 1;
     return n;
 }
@@ -255,7 +256,7 @@ static void test_registration(void **state)
     size_t pages = 0;
     for (int i = 0; i < 8; i++)
         pages += resident(b[i], 2 * MIB);
-    assert_int_equal(pages, 512);
+    assert_int_equal(pages, 2 * MIB / page_size());
     assert_int_equal(buf_pool_trim(p, 0), 2 * MIB);
     assert_int_equal(stats(p).slabs, 0);
     /* They come back registered anew, and empty. */

@@ -9,6 +9,7 @@
 
 #include <sys/mman.h>
 
+#include "engine/base/page.h"
 #include "engine/base/pool.h"
 #include "engine/base/rand.h"
 
@@ -64,7 +65,7 @@ static bool in_memory(void *base)
 {
     unsigned char in[512];
     assert_int_equal(mincore(base, 2 * MIB, in), 0);
-    for (int i = 0; i < 512; i++)
+    for (size_t i = 0; i < 2 * MIB / page_size(); i++)
         if (!(in[i] & 1))
             return false;
     return true;

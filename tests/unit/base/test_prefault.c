@@ -13,10 +13,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "engine/base/page.h"
 #include "engine/base/prefault.h"
 #include "engine/base/rand.h"
 
-enum { PAGE = 4096, PAGES = 16, LEN = PAGE * PAGES };
+enum { PAGES = 16 };
+#define LEN (PAGES * page_size())
 
 static struct prefault_job job_map(void)
 {
@@ -151,7 +153,7 @@ enum { OWNERS = 3, JOBS = 4, ROUNDS = 3000 };
 static void own(struct owner *o, struct prefault_job *job, bool ready)
 {
     uint8_t *p = job->addr;
-    for (size_t i = 0; i < job->len; i += PAGE) {
+    for (size_t i = 0; i < job->len; i += page_size()) {
         o->wrong += ready && p[i] != 0;
         p[i] = 0xee;
     }

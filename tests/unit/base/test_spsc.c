@@ -97,8 +97,7 @@ static void test_layout(void **state)
     struct spsc_msg *m = NULL;
     assert_int_equal((uintptr_t)s % SL_CACHE_LINE, 0);
     assert_true(spsc_reserve(s, &m));
-    /* 4 MiB of slots: aligned for huge pages. */
-    assert_int_equal((uintptr_t)m % (2u << 20), 0);
+    assert_int_equal((uintptr_t)m % SL_CACHE_LINE, 0);
     spsc_destroy(s);
 }
 

@@ -82,13 +82,25 @@ static void given_back_in_parts(void **state)
     assert_int_equal(steps, 2 * 16);
 }
 
+// Parts are counted from the end, which must lie on a page boundary whatever the page size is.
+static void any_size_is_given_back(void **state)
+{
+    struct compact_map m;
+    (void)state;
+    for (uint64_t n = 400000; n < 403000; n += 100) {
+        assert_int_equal(compact_map_init(&m, n, 0.9, seed), 0);
+        while (compact_map_drop_some(&m))
+            ;
+        assert_null(m.slots);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(newest_of_each_key),
-        cmocka_unit_test(no_more_slots_than_records),
-        cmocka_unit_test(all_keys_fit_at_any_load),
-        cmocka_unit_test(given_back_in_parts),
+        cmocka_unit_test(newest_of_each_key),       cmocka_unit_test(no_more_slots_than_records),
+        cmocka_unit_test(all_keys_fit_at_any_load), cmocka_unit_test(given_back_in_parts),
+        cmocka_unit_test(any_size_is_given_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
