@@ -131,13 +131,13 @@ void crc32c_init(bool allow_hardware)
     impl_mul = crc32c_mul;
     impl_name = "portable";
     int64_t bias = 0;
-#if defined(__x86_64__)
-    if (allow_hardware && crc32c_x86_init()) {
-        impl = crc32c_x86;
-        impl_copy = crc32c_x86_copy;
-        impl_mul = crc32c_x86_mul;
-        impl_name = "sse4.2+pclmul";
-        bias = CRC32C_X86_MUL_BIAS;
+#ifdef CRC32C_HARDWARE
+    if (allow_hardware && crc32c_hardware_init()) {
+        impl = crc32c_hardware;
+        impl_copy = crc32c_hardware_copy;
+        impl_mul = crc32c_hardware_mul;
+        impl_name = CRC32C_HARDWARE;
+        bias = CRC32C_HARDWARE_MUL_BIAS;
     }
 #endif
     crc32c_init_shifts(bias);

@@ -3,7 +3,8 @@
  *
  * `crc` is always a finished checksum, 0 for no bytes at all, so that results chain:
  * crc32c(crc32c(0, a), b) == crc32c(0, ab). The plain names run on the processor's own instructions where it
- * has them (SSE4.2 and PCLMULQDQ, chosen before main starts), on tables otherwise. Pure; any thread.
+ * has them (SSE4.2 and PCLMULQDQ, or arm64's CRC32 and PMULL; chosen before main starts), on tables otherwise.
+ * Pure; any thread.
  */
 #ifndef SLUICE_BASE_CRC32C_H
 #define SLUICE_BASE_CRC32C_H
@@ -25,7 +26,7 @@ uint32_t crc32c_copy_portable(uint32_t crc, void *dst, const void *src, size_t n
 /* The checksum of A followed by B from those of A and of B, and B's length in bytes. O(log len_b). */
 uint32_t crc32c_combine(uint32_t crc_a, uint32_t crc_b, uint64_t len_b);
 
-/* "sse4.2+pclmul" or "portable": what crc32c runs on, for the start-up log and benchmarks. */
+/* "sse4.2+pclmul", "crc32+pmull" or "portable": what crc32c runs on, for the start-up log and benchmarks. */
 const char *crc32c_implementation(void);
 
 SL_EXTERN_C_END

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include <stdlib.h>
+#include <sys/auxv.h>
 
 #include "engine/base/crc32c.h"
 #include "engine/base/crc32c_private.h"
@@ -83,6 +84,19 @@ static void check(const uint8_t *area, uint8_t *out, uint32_t seed, size_t off, 
     assert_memory_equal(d, p, n);
 }
 
+/* Else the comparisons below would hold the tables against themselves. */
+static void test_hardware_is_chosen(void **state)
+{
+#if defined(__x86_64__)
+    bool has = __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul");
+#elif defined(__aarch64__)
+    bool has = (getauxval(AT_HWCAP) & HWCAP_CRC32) && (getauxval(AT_HWCAP) & HWCAP_PMULL);
+#else
+    bool has = false;
+#endif
+    assert_int_equal(strcmp(crc32c_implementation(), "portable") != 0, has);
+}
+
 static void test_against_portable(void **state)
 {
     uint8_t *area = malloc(AREA), *out = malloc(AREA + 512);
@@ -150,8 +164,11 @@ static void test_without_hardware(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_vectors),          cmocka_unit_test(test_long_copies),
-        cmocka_unit_test(test_against_portable), cmocka_unit_test(test_chain_and_combine),
+        cmocka_unit_test(test_vectors),
+        cmocka_unit_test(test_long_copies),
+        cmocka_unit_test(test_against_portable),
+        cmocka_unit_test(test_chain_and_combine),
+        cmocka_unit_test(test_hardware_is_chosen),
         cmocka_unit_test(test_without_hardware),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
