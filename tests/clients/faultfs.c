@@ -1,4 +1,5 @@
-/* A pass-through file system that fails when it is told to: faultfs BACKING MOUNTPOINT, in the foreground, as root.
+/* A pass-through file system that fails when it is told to: faultfs BACKING MOUNTPOINT [flock | all], in the foreground, as root.
+ * The last argument names the locks that it grants to everybody.
  *
  * Rules are written to the file /.faults of the mounted file system, which no listing shows; each write replaces them all:
  *
@@ -335,9 +336,23 @@ static int on_readdir(const char *path, void *buf, fuse_fill_dir_t fill, off_t a
     return 0;
 }
 
+static int grant_flock(const char *path, struct fuse_file_info *fi, int op)
+{
+    (void)path;
+    (void)fi;
+    (void)op;
+    return 0;
+}
+
+static int grant_lock(const char *path, struct fuse_file_info *fi, int op, struct flock *range)
+{
+    (void)range;
+    return grant_flock(path, fi, op);
+}
+
 int main(int argc, char **argv)
 {
-    static const struct fuse_operations ops = {
+    struct fuse_operations ops = {
         .getattr = on_getattr,
         .open = on_open,
         .create = on_create,
@@ -355,8 +370,10 @@ int main(int argc, char **argv)
         .statfs = on_statfs,
         .readdir = on_readdir,
     };
-    if (argc != 3)
-        return fprintf(stderr, "usage: faultfs BACKING MOUNTPOINT\n"), 2;
+    if (argc != 3 && argc != 4)
+        return fprintf(stderr, "usage: faultfs BACKING MOUNTPOINT [flock | all]\n"), 2;
+    ops.flock = argc == 4 ? grant_flock : NULL;
+    ops.lock = argc == 4 && strcmp(argv[3], "all") == 0 ? grant_lock : NULL;
     backing = argv[1];
     char *args[] = {argv[0], "-f", "-s", argv[2], NULL};
     return fuse_main(4, args, &ops, NULL);

@@ -1,5 +1,5 @@
-/* For LD_PRELOAD: makes faultfs look like a local file system, so that a broker without io_uring accepts it. The reason for which
- * FUSE is refused does not hold there: faultfs does one operation after the other, so no write of a dead broker passes the next one's. */
+/* For LD_PRELOAD: makes faultfs look like a local file system, so that a broker without io_uring does not wait after each kill.
+ * It need not: faultfs does one operation after the other, so no write of a dead broker passes the next one's. */
 #include <linux/magic.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>

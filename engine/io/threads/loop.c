@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/syscall.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -172,7 +173,8 @@ static int wait_events(struct th_io *t, struct epoll_event *ev, uint64_t wait_ns
                           .tv_nsec = (long)(wait_ns % 1000000000u)};
     const struct timespec *until = wait_ns == UINT64_MAX ? NULL : &ts;
     if (wait_ns && !atomic_load_explicit(&old, memory_order_relaxed)) {
-        int n = epoll_pwait2(t->ep, ev, EVENTS, until, NULL);
+        int n =
+            (int)syscall(SYS_epoll_pwait2, t->ep, ev, EVENTS, until, NULL, 0ul); // glibc has it since 2.35
         if (n >= 0 || (errno != ENOSYS && errno != EPERM))
             return n;
         atomic_store_explicit(&old, true, memory_order_relaxed);
@@ -290,7 +292,7 @@ static const struct io_vtable th_vtable = {
     .listdir = sys_listdir,
     .lock_file = th_dir_lock,
     .lock_register = th_lock_register,
-    .unlock = sys_unlock,
+    .unlock = th_dir_unlock,
     .listen = sys_listen,
     .accept = th_accept,
     .connect = th_connect,

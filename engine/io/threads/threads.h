@@ -18,8 +18,8 @@
 //     the first error of a write or a sync is noted for the directory before it is reported, and is then the result of
 //     every write and sync there that has not been reported yet, until the directory is locked again.
 //   - Only operations that had not begun end with -ECANCELED.
-//   - io_lock_file refuses file systems where a killed thread leaves a write behind that lands later (storage rule S1).
-//     Elsewhere a lock needs no registration: a thread inside pwrite(2) keeps its process's files open until it returns.
+//   - A lock needs no registration (storage rule S1): a thread inside pwrite(2) keeps its process's files open until it returns.
+//     Where a server may write later than that, io_lock_file waits or refuses: lock.c.
 #ifndef SLUICE_ENGINE_IO_THREADS_THREADS_H
 #define SLUICE_ENGINE_IO_THREADS_THREADS_H
 

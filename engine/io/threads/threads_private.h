@@ -178,7 +178,9 @@ bool th_lane_cancel(struct io_op *op); // true: it had not begun, and is the cal
 
 // dir.c
 struct th_dir *th_dir_of(const char *path);
+struct th_dir *th_dir_get(const char *path, size_t len); // of exactly that name; NULL on lack of memory
 int th_dir_lock(struct io *, const char *path, bool java_lock, uint32_t wait_ms);
+void th_dir_unlock(struct io *, int lock);
 struct th_file *th_file_of(int fd); // NULL on lack of memory
 void th_dirs_forget(void);          // in a child of fork(2), which has none of the threads
 
