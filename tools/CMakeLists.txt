@@ -1,3 +1,13 @@
+# sluice_link(PROGRAM STATIC DEPS...). STATIC: with the archives of its libraries. libgcc stays shared: every system has it, and
+# its archive needs glibc 2.35.
+function(sluice_link name static)
+  target_link_libraries(${name} PRIVATE ${ARGN} $<TARGET_NAME_IF_EXISTS:Lib::JEMALLOC>)
+  if(static) # snappy and jemalloc are C++
+    set_target_properties(${name} PROPERTIES SLUICE_STATIC ON LINKER_LANGUAGE CXX)
+    target_link_options(${name} PRIVATE -static-libstdc++ -Wl,--gc-sections)
+  endif()
+endfunction()
+
 # Programs land at the top of the build directory.
 # sluice_program(NAME DIR DEPS...)
 function(sluice_program name dir)
@@ -7,22 +17,37 @@ function(sluice_program name dir)
   endif()
   add_executable(${name} ${srcs})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
-  target_link_libraries(${name} PRIVATE ${ARGN})
-  if(SLUICE_STATIC) # snappy and jemalloc are C++
-    set_target_properties(${name} PROPERTIES LINKER_LANGUAGE CXX)
-  endif()
-  if(TARGET PkgConfig::JEMALLOC)
-    target_link_libraries(${name} PRIVATE PkgConfig::JEMALLOC)
-  endif()
+  sluice_link(${name} "${SLUICE_STATIC}" ${ARGN})
 endfunction()
+
+# sluice_shipped(NAME DIR DEPS...): a program, and the targets NAME-deb and NAME-tarball, which link its objects statically. The
+# Debian package takes OpenSSL from the system, and so gets its security updates.
+function(sluice_shipped name dir)
+  sluice_program(${name} ${dir} ${ARGN})
+  foreach(package deb tarball)
+    add_executable(${name}-${package} EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${name}>)
+    set_target_properties(${name}-${package} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/${package})
+    sluice_link(${name}-${package} ON ${ARGN})
+  endforeach()
+  set_target_properties(${name}-deb PROPERTIES SLUICE_SHARED SSL)
+endfunction()
+
 # A library of its own, so that a new commit relinks two programs and not every test.
 add_custom_target(read-commit BYPRODUCTS commit.c VERBATIM COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR}
                   -DOUT=${CMAKE_CURRENT_BINARY_DIR}/commit.c -P ${CMAKE_CURRENT_SOURCE_DIR}/cmake/commit.cmake)
 add_library(sluice_commit STATIC ${CMAKE_CURRENT_BINARY_DIR}/commit.c)
 target_link_libraries(sluice_commit PRIVATE sluice_flags)
 sluice_room(broker ${CMAKE_CURRENT_SOURCE_DIR}/broker sluice_net sluice_repl)
-sluice_room(zookeeper ${CMAKE_CURRENT_SOURCE_DIR}/zookeeper sluice_meta ${ZOOKEEPER_LIB} m)
-sluice_program(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_zookeeper sluice_console sluice_commit)
+sluice_room(zookeeper ${CMAKE_CURRENT_SOURCE_DIR}/zookeeper sluice_meta $<TARGET_NAME_IF_EXISTS:Lib::ZOOKEEPER> m)
+# Without ZooKeeper's client, absent.c takes the place of the files that use it.
+get_target_property(srcs sluice_zookeeper SOURCES)
+if(ZOOKEEPER_LIB)
+  list(FILTER srcs EXCLUDE REGEX "/absent\\.c$")
+else()
+  list(FILTER srcs INCLUDE REGEX "/(absent|unused|znodes|import/(scan|write))\\.c$")
+endif()
+set_target_properties(sluice_zookeeper PROPERTIES SOURCES "${srcs}")
+sluice_shipped(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_zookeeper sluice_console sluice_commit)
 # The commands over a cluster.
 sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_console sluice_zookeeper)
 sluice_room(console ${CMAKE_CURRENT_SOURCE_DIR}/console sluice_client sluice_httpd)
@@ -31,7 +56,7 @@ add_custom_command(OUTPUT web_files.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURR
                    DEPENDS codegen/embed.py ${web} VERBATIM)
 target_sources(sluice_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
 # Grows with its subcommands; what it links, the lint part of tools/test waits for.
-sluice_program(sluice  ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raft sluice_cli sluice_commit)
+sluice_shipped(sluice ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raft sluice_cli sluice_commit)
 # The simulator compiles the files that have canaries a second time, with them: nowhere else can a rule be broken. Its own objects
 # take the place of those in the rooms' archives.
 sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_client)

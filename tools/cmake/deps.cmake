@@ -1,26 +1,44 @@
 # Libraries that come from the distribution.
-if(SLUICE_STATIC)
-  set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
-  add_link_options(-static-libgcc -static-libstdc++)
-endif()
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
-find_package(ZLIB REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
-pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
-pkg_check_modules(SSL REQUIRED IMPORTED_TARGET openssl>=3.0)
-pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
-pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
+
+# sluice_library(NAME SHARED ARCHIVES): the target Lib::NAME. It links the files SHARED, or the archives named ARCHIVES if the
+# program's property SLUICE_STATIC is set and its SLUICE_SHARED does not list NAME. So the programs of the packages are only linked again.
+function(sluice_library name shared archives)
+  list(TRANSFORM archives REPLACE "^(m|dl|rt|pthread|atomic|stdc\\+\\+)$" "-l\\1") # these come with the C library and the compiler
+  list(TRANSFORM archives REPLACE "^([^-].*)$" "-l:lib\\1.a")
+  set(static "$<AND:$<BOOL:$<TARGET_PROPERTY:SLUICE_STATIC>>,$<NOT:$<IN_LIST:${name},$<TARGET_PROPERTY:SLUICE_SHARED>>>>")
+  list(TRANSFORM archives REPLACE ".+" "$<${static}:\\0>")
+  list(TRANSFORM shared REPLACE ".+" "$<$<NOT:${static}>:\\0>")
+  add_library(Lib::${name} INTERFACE IMPORTED)
+  target_link_libraries(Lib::${name} INTERFACE ${archives} ${shared})
+endfunction()
+
+# sluice_module(NAME MODULE): the same for a module of pkg-config.
+function(sluice_module name module)
+  pkg_check_modules(${name} REQUIRED ${module})
+  sluice_library(${name} "${${name}_LINK_LIBRARIES}" "${${name}_STATIC_LIBRARIES}")
+  target_include_directories(Lib::${name} INTERFACE ${${name}_INCLUDE_DIRS})
+  target_compile_options(Lib::${name} INTERFACE ${${name}_CFLAGS_OTHER})
+  target_link_directories(Lib::${name} INTERFACE $<$<BOOL:$<TARGET_PROPERTY:SLUICE_STATIC>>:${${name}_STATIC_LIBRARY_DIRS}>)
+endfunction()
+
+sluice_module(URING liburing)
+sluice_module(ZLIB zlib)
+sluice_module(ZSTD libzstd)
+sluice_module(LZ4 liblz4)
+sluice_module(SSL openssl>=3.0)
+sluice_module(RE2 re2)
+sluice_module(XXHASH libxxhash)
 find_path(CURL_HEADERS curl/curl.h REQUIRED) # libcurl4-openssl-dev; the library is loaded at run time (engine/http/client.h)
 find_library(SNAPPY_LIB snappy REQUIRED)
-find_library(ZOOKEEPER_LIB zookeeper_st REQUIRED)
+sluice_library(SNAPPY ${SNAPPY_LIB} snappy)
 if(SLUICE_JEMALLOC AND NOT SLUICE_SANITIZE)
-  pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+  sluice_module(JEMALLOC jemalloc)
 endif()
 
-# Libraries that only tests and benchmarks need.
+# Libraries that the broker can do without.
 # sluice_optional(NAME FOUND HEADER PACKAGE): without the library, configuring fails if SLUICE_REQUIRE names it. Otherwise the
 # target missing-NAME fails and names the package: targets that cannot be built depend on it, so that none succeeds by doing nothing.
 function(sluice_optional name found header package)
@@ -43,4 +61,12 @@ sluice_optional(cmocka "${CMOCKA_FOUND}" cmocka.h libcmocka-dev)
 if(SLUICE_BENCH)
   find_package(benchmark QUIET)
   sluice_optional(benchmark "${benchmark_FOUND}" benchmark/benchmark.h libbenchmark-dev)
+endif()
+unset(ZOOKEEPER_LIB CACHE)
+if(SLUICE_ZOOKEEPER)
+  find_library(ZOOKEEPER_LIB zookeeper_st)
+endif()
+sluice_optional(zookeeper "${ZOOKEEPER_LIB}" zookeeper/zookeeper.h libzookeeper-st-dev)
+if(ZOOKEEPER_LIB)
+  sluice_library(ZOOKEEPER ${ZOOKEEPER_LIB} "zookeeper_st;m")
 endif()

@@ -1,4 +1,4 @@
-# `cmake --install`, and packages of it: `cpack -G DEB`, `cpack -G TGZ` in the build directory.
+# `cmake --install`, and what tools/package makes of it: the component Unspecified with the programs of the component deb or tarball.
 include(GNUInstallDirs)
 set(P ${CMAKE_SOURCE_DIR}/packaging)
 set(OUT ${CMAKE_BINARY_DIR}/packaging)
@@ -12,7 +12,10 @@ endforeach()
 add_custom_command(OUTPUT ${OUT}/sluice.1 DEPENDS sluice COMMAND sluice docs man > ${OUT}/sluice.1 VERBATIM)
 add_custom_target(printed ALL DEPENDS ${PRINTED} ${OUT}/sluice.1)
 
-install(TARGETS sluice sluiced RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(TARGETS sluice sluiced RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
+foreach(package deb tarball)
+  install(TARGETS sluice-${package} sluiced-${package} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${package} EXCLUDE_FROM_ALL)
+endforeach()
 install(FILES ${OUT}/sluice.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${OUT}/completion.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME sluice)
 install(FILES ${OUT}/completion.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions RENAME _sluice)
@@ -34,6 +37,9 @@ install(CODE "
   if(NOT EXISTS \"\$ENV{DESTDIR}\${SETTINGS}/server.properties\")
     file(INSTALL ${P}/server.properties DESTINATION \"\${SETTINGS}\")
   endif()")
+# It may hold passwords; postinst gives it to the service's group.
+install(CODE "file(CHMOD \$ENV{DESTDIR}/etc/sluice/server.properties PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ)"
+        COMPONENT deb EXCLUDE_FROM_ALL)
 install(FILES README.md LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/docs)
 
@@ -47,8 +53,7 @@ set(CPACK_STRIP_FILES ON)
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION net)
-set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "passwd, libcurl4") # libcurl is loaded at run time, so dpkg-shlibdeps does not see it
+set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};sluice;Unspecified;/;${CMAKE_BINARY_DIR};sluice;deb;/")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA

@@ -9,14 +9,12 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 #include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "engine/log/format/textfiles.h"
-
-#define MARK "sluice.zookeeper"
+#include "tools/zookeeper/unused.h"
 
 enum {
     GLANCE_MS = 3000,
@@ -53,9 +51,9 @@ static int write_mark(const struct keeper *k)
     znode_print_cluster(&text, &k->cluster);
     errno = ENOSPC; // what a short write means
     int dir = open(path_of(k, "", path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int fd = dir < 0 ? -1 : openat(dir, MARK ".tmp", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    int fd = dir < 0 ? -1 : openat(dir, KEEPER_MARK ".tmp", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     bool done = fd >= 0 && !text.failed && write(fd, text.data, text.len) == (ssize_t)text.len &&
-                !fsync(fd) && !renameat(dir, MARK ".tmp", dir, MARK) && !fsync(dir);
+                !fsync(fd) && !renameat(dir, KEEPER_MARK ".tmp", dir, KEEPER_MARK) && !fsync(dir);
     int rc = done ? 0 : -errno;
     if (fd >= 0)
         close(fd);
@@ -94,7 +92,7 @@ static bool has_log(const struct keeper *k)
 static int read_mark(struct keeper *k, char *err, size_t cap)
 {
     char path[PATH_BYTES], text[FILE_MAX];
-    if (access(path_of(k, MARK, path), F_OK))
+    if (access(path_of(k, KEEPER_MARK, path), F_OK))
         return 0;
     int n = read_file(path, text);
     k->clustered = true;
@@ -107,24 +105,13 @@ static int read_mark(struct keeper *k, char *err, size_t cap)
 }
 
 // ---- asking ZooKeeper -----------------------------------------------------------------------------------------------------
-static bool one_of_several(const struct config *cfg)
-{
-    static const enum cfg_key factors[] = {CFG_DEFAULT_REPLICATION_FACTOR,
-                                           CFG_OFFSETS_TOPIC_REPLICATION_FACTOR,
-                                           CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR};
-    bool several = cfg_int(cfg, CFG_NODE_ID) > 1 || cfg_bool(cfg, CFG_SLUICE_CLUSTER_ENABLE);
-    for (size_t i = 0; i < SL_ARRAY_LEN(factors); i++)
-        several |= cfg_value_from(cfg, factors[i]) != CFG_FROM_DEFAULT && cfg_int(cfg, factors[i]) > 1;
-    return several;
-}
-
 // How long an empty directory waits for a ZooKeeper that does not answer, before it begins alone. Files of a single broker often
 // name one that is gone.
 static uint64_t patience_ms(const struct keeper *k)
 {
     if (cfg_bool(k->cfg, CFG_SLUICE_CLUSTER_ENABLE))
         return UINT64_MAX / 2;
-    if (!one_of_several(k->cfg))
+    if (!keeper_one_of_several(k->cfg))
         return 0;
     return (uint64_t)SL_MAX(cfg_is_null(k->cfg, CFG_ZOOKEEPER_CONNECTION_TIMEOUT_MS)
                                 ? k->session.timeout_ms
@@ -232,51 +219,11 @@ static int decide(struct keeper *k, struct config *cfg, char *err, size_t cap)
     return rc || !k->clustered ? rc : config_join_zookeeper(cfg, k->cluster.id, err, cap);
 }
 
-// Under the rule of a majority, brokers that ZooKeeper has left behind could elect each other.
-static int check_unmarked(const struct config *cfg, char *err, size_t cap)
-{
-    char path[PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/" MARK, cfg_str(cfg, CFG_METADATA_LOG_DIR));
-    if (access(path, F_OK))
-        return 0;
-    snprintf(
-        err, cap,
-        "%s: this directory is of a cluster with ZooKeeper, and starts only with zookeeper.connect in force",
-        path);
-    return -EINVAL;
-}
-
-// A secured ZooKeeper is not used. That suits a standalone broker, but each of several new ones would found a cluster.
-static int check_secured(const struct config *cfg, char *err, size_t cap)
-{
-    static const enum cfg_key keys[] = {CFG_ZOOKEEPER_SSL_CLIENT_ENABLE, CFG_ZOOKEEPER_SET_ACL};
-    char path[PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/meta.properties", cfg_str(cfg, CFG_METADATA_LOG_DIR));
-    bool kraft = cfg_list(cfg, CFG_CONTROLLER_QUORUM_VOTERS)->count ||
-                 cfg_list(cfg, CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)->count ||
-                 cfg_value_from(cfg, CFG_CONTROLLER_LISTENER_NAMES) != CFG_FROM_DEFAULT;
-    if (!*cfg_str(cfg, CFG_ZOOKEEPER_CONNECT) || kraft || !one_of_several(cfg) || !access(path, F_OK))
-        return 0;
-    for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++) {
-        if (strcasecmp(cfg_str(cfg, keys[i]), "true") != 0)
-            continue;
-        snprintf(
-            err, cap,
-            "%s=true is not supported, and this new broker would found a cluster of its own; unset it, use "
-            "controller.quorum.voters, or remove zookeeper.connect for a standalone broker",
-            cfg_key_name(keys[i]));
-        return -EINVAL;
-    }
-    return 0;
-}
-
 int keeper_open(struct config *cfg, void (*waiting)(void), struct keeper **out, char *err, size_t cap)
 {
     *out = NULL;
-    if (!cfg_uses_zookeeper(cfg)) {
-        int rc = check_unmarked(cfg, err, cap);
-        return rc ? rc : check_secured(cfg, err, cap);
-    }
+    if (!cfg_uses_zookeeper(cfg))
+        return keeper_check_unused(cfg, err, cap);
     struct keeper *k = calloc(1, sizeof(*k));
     if (!k || !(k->bridge = bridge_create(k)))
         sl_panic("out of memory for ZooKeeper's client");
@@ -313,9 +260,9 @@ int keeper_start(struct keeper *k, struct reactor *r, char *err, size_t cap)
     if (!k)
         return 0;
     k->r = r;
-    int rc = !read_identity(k)                                      ? -EIO
-             : k->clustered && access(path_of(k, MARK, path), F_OK) ? write_mark(k)
-                                                                    : 0;
+    int rc = !read_identity(k)                                             ? -EIO
+             : k->clustered && access(path_of(k, KEEPER_MARK, path), F_OK) ? write_mark(k)
+                                                                           : 0;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     rc = rc ? rc : -pthread_create(&k->thread, NULL, keeper_thread, k);
@@ -349,7 +296,7 @@ bool keeper_close(struct keeper *k, bool clean)
     bool ended = end_thread(k), grows = k->grows && clean;
     int rc = grows ? write_mark(k) : 0;
     if (rc)
-        sl_log(SL_ERROR, "zookeeper", MARK " cannot be written: %s", strerror(-rc));
+        sl_log(SL_ERROR, "zookeeper", KEEPER_MARK " cannot be written: %s", strerror(-rc));
     bridge_destroy(k->bridge);
     if (ended) {
         zk_disconnect(&k->session);

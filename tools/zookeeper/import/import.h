@@ -44,7 +44,7 @@ bool import_lock(struct import *im);
 /* ask.c: what ZooKeeper says of it. False where going on would lose or open something: other brokers, replicas elsewhere,
  * access control lists, users. */
 bool import_ask(struct import *im, const char *servers);
-/* Without ZooKeeper: settings with which nothing of the topics is deleted. */
+/* scan.c, without ZooKeeper: settings with which nothing of the topics is deleted. */
 bool import_keep_all(struct import *im);
 
 /* write.c: the metadata log, then meta.properties, which makes it one of KRaft mode's. The old one stays beside it. */

@@ -162,3 +162,24 @@ bool import_scan(struct import *im)
         closedir(d);
     return ok;
 }
+
+bool import_keep_all(struct import *im)
+{
+    static struct cfg_pair kept[] = {{"cleanup.policy", "delete"},
+                                     {"retention.ms", "-1"},
+                                     {"retention.bytes", "-1"}},
+                           internal[] = {
+                               {"cleanup.policy", "compact"}}; /* the broker's own are never anything else */
+    for (uint32_t i = 0; i < im->topics_n; i++) {
+        struct import_topic *t = &im->topics[i];
+        bool own = strcmp(t->name, "__consumer_offsets") == 0 || strcmp(t->name, "__transaction_state") == 0;
+        for (int32_t p = 0; p < t->partitions; p++)
+            if (t->epochs[p] < 0)
+                return import_refuse(im,
+                                     "%s-%d is not in %s, but a later partition is: others had a part of it",
+                                     t->name, p, im->dir);
+        t->settings = own ? internal : kept;
+        t->settings_n = own ? SL_ARRAY_LEN(internal) : SL_ARRAY_LEN(kept);
+    }
+    return true;
+}

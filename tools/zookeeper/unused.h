@@ -1,0 +1,16 @@
+// What a start must check although it does not use ZooKeeper. Needs no client library.
+#ifndef SLUICE_TOOLS_ZOOKEEPER_UNUSED_H
+#define SLUICE_TOOLS_ZOOKEEPER_UNUSED_H
+
+#include "engine/base/config.h"
+
+// A directory with this file belongs to a cluster with ZooKeeper.
+#define KEEPER_MARK "sluice.zookeeper"
+
+// Whether the configuration looks like that of one broker among several.
+bool keeper_one_of_several(const struct config *cfg);
+
+// 0, or -EINVAL with a sentence in `err`: the broker must not start without ZooKeeper. Reads the metadata directory; main thread.
+int keeper_check_unused(const struct config *cfg, char *err, size_t cap);
+
+#endif
