@@ -9,9 +9,12 @@ jdk17() { have javac && [ "$(javac -version 2>&1 | sed 's/[^0-9]*\([0-9]*\).*/\1
 # Node's headers, to compile a client's native part.
 node_headers() { have node && [ -f "$(dirname "$(dirname "$(readlink -f "$(command -v node)")")")/include/node/node.h" ]; }
 venv() { have python3 && python3 -c 'import ensurepip, venv' 2>/dev/null; }
-# LeakSanitizer's and libFuzzer's archives of clang 14.
-clang_runtime() { [ -f "$(clang-14 --print-resource-dir 2>/dev/null)/lib/linux/libclang_rt.fuzzer-x86_64.a" ] ||
-    compgen -G '/usr/lib/llvm-14/lib/clang/*/lib/linux/libclang_rt.fuzzer-*.a' >/dev/null; }
+# The sanitizers' and libFuzzer's archives.
+clang_runtime() { have clang && compgen -G "$(clang --print-resource-dir)/lib/*/libclang_rt.fuzzer*.a" >/dev/null; }
+authorities() { [ -f /etc/ssl/certs/ca-certificates.crt ] || [ -f /etc/pki/tls/certs/ca-bundle.crt ]; }
+debian_release() { sed -n 's/^VERSION_CODENAME=//p' /etc/os-release; }
+# Other versions format and warn differently. Debian 13 has no clang 14, so need_clang_14 unpacks that of Debian 12.
+packages_clang_14() { [ "$(debian_release)" != trixie ]; }
 
 # group -> lines "package probe...". A probe that succeeds makes the package unnecessary.
 packages_of() {
@@ -35,7 +38,7 @@ uthash-dev header uthash.h
 libre2-dev module re2
 libssl-dev module openssl
 libcurl4-openssl-dev header curl/curl.h
-ca-certificates test -f /etc/ssl/certs/ca-certificates.crt
+ca-certificates authorities
 libxxhash-dev module libxxhash
 libzookeeper-st-dev header zookeeper/zookeeper.h
 END
@@ -46,18 +49,25 @@ END
     lint) cat <<'END' ;;
 python3 have python3
 python3-venv venv
-clang-format-14 have clang-format-14
-clang-tidy-14 have clang-tidy-14
 mypy have mypy
 nodejs have node
 node-typescript have tsc
 shellcheck have shellcheck
 git have git
 END
+    clang-14)
+        if packages_clang_14; then
+            printf '%s\n' 'clang-format-14 have clang-format-14' 'clang-tidy-14 have clang-tidy-14'
+        else
+            printf '%s dpkg -s %s\n' libedit2{,} libffi8{,} libxml2{,} libz3-4{,}
+        fi
+        ;;
+    cross) printf '%s\n' 'g++-aarch64-linux-gnu have aarch64-linux-gnu-g++' 'qemu-user have qemu-aarch64' ;;
+    guest) printf '%s\n' 'qemu-system-arm have qemu-system-aarch64' 'cpio have cpio' 'e2fsprogs have mkfs.ext4' ;;
     test) echo "libcmocka-dev module cmocka" ;;
     fuzz) cat <<'END' ;;
-clang-14 have clang-14
-libclang-rt-14-dev clang_runtime
+clang have clang
+libclang-rt-dev clang_runtime
 END
     clients) cat <<'END' ;;
 default-jdk-headless jdk17
@@ -85,7 +95,7 @@ aardvark-dns test -x /usr/lib/podman/aardvark-dns
 iptables have iptables
 podman-compose have podman-compose
 END
-    deb) printf '%s\n' 'dpkg-dev have dpkg-shlibdeps' 'file have file' ;;
+    deb) printf '%s\n' 'binutils have readelf' 'file have file' ;;
     packages) printf '%s\n' 'debootstrap have debootstrap' 'iproute2 have ip' ;;
     browser) printf '%s\n' 'chromium have chromium' 'fonts-liberation test -d /usr/share/fonts/truetype/liberation' ;;
     zookeeper) echo "libzookeeper-java test -f /usr/share/java/zookeeper.jar" ;;
@@ -108,23 +118,83 @@ need_ruff() {
     "$BUILD/lint/bin/pip" install -q --disable-pip-version-check "ruff==$RUFF" || die "pip could not install ruff $RUFF"
 }
 
-# need GROUP...: installs what is missing from the groups.
+# The broker builds without these, more slowly or without zookeeper.connect. Tests and packages need them.
+OPTIONAL=(ccache libzookeeper-st-dev)
+
+# need GROUP...: installs what is missing from the groups. Where it cannot, it ends with the command that does.
 need() {
     (flock 9 && need_locked "$@" 9>&-) 9>"$BUILD/.lock-packages"
 }
 need_locked() {
-    local group lines package probe missing=()
+    local group lines package probe missing=() spare=true
     lines=$(for group in "$@"; do packages_of "$group"; done)
     while read -r package probe; do
-        $probe </dev/null || missing+=("$package")
+        $probe </dev/null >/dev/null 2>&1 && continue
+        missing+=("$package")
+        [ "$*" = build ] && [[ " ${OPTIONAL[*]} " == *" $package "* ]] || spare=false
     done < <(sort -u <<<"$lines")
     [ ${#missing[@]} -gt 0 ] || return 0
-    say "installing: ${missing[*]}"
-    [ "$(id -u)" = 0 ] || die "not root; run this first: sudo apt-get install --no-install-recommends ${missing[*]}"
+    if [ "$(id -u)" = 0 ] && have apt-get; then
+        apt_install "${missing[@]}" || $spare || die "apt-get could not install: ${missing[*]}"
+    elif $spare; then
+        say "building without the optional ${missing[*]}"
+    else
+        die "packages are missing; $(how_to_install "${missing[@]}")"
+    fi
+}
+
+apt_install() {
+    say "installing: $*"
     export DEBIAN_FRONTEND=noninteractive
     local apt=(apt-get install -y -q --no-install-recommends)
     # Package lists may be absent or old: refresh them only when the first try fails.
-    "${apt[@]}" "${missing[@]}" >"$BUILD/apt.log" 2>&1 ||
-        { apt-get update -q && "${apt[@]}" "${missing[@]}"; } >"$BUILD/apt.log" 2>&1 ||
-        { tail -20 "$BUILD/apt.log" >&2; die "apt-get could not install: ${missing[*]}"; }
+    "${apt[@]}" "$@" >"$BUILD/apt.log" 2>&1 || { apt-get update -q && "${apt[@]}" "$@"; } >"$BUILD/apt.log" 2>&1 ||
+        { tail -20 "$BUILD/apt.log" >&2; return 1; }
+}
+
+# The packages of the group build under other names: Debian's, dnf's, pacman's. '-': there is none.
+other_names() {
+    cat <<'END'
+g++ gcc-c++ gcc
+libc6-dev glibc-devel glibc
+ninja-build ninja-build ninja
+pkg-config pkgconf-pkg-config pkgconf
+python3 python3 python
+liburing-dev liburing-devel liburing
+libzstd-dev libzstd-devel zstd
+liblz4-dev lz4-devel lz4
+libjemalloc-dev jemalloc-devel jemalloc
+libsnappy-dev snappy-devel snappy
+zlib1g-dev zlib-devel zlib
+uthash-dev uthash-devel uthash
+libre2-dev re2-devel re2
+libssl-dev openssl-devel openssl
+libcurl4-openssl-dev libcurl-devel curl
+libxxhash-dev xxhash-devel xxhash
+libzookeeper-st-dev - -
+END
+}
+
+# renamed COLUMN PACKAGE...
+renamed() {
+    local column=$1
+    shift
+    other_names | awk -v c="$column" -v list="$*" '
+        { name[$1] = $c }
+        END { n = split(list, p); for (i = 1; i <= n; i++) { q = p[i] in name ? name[p[i]] : p[i]; if (q != "-" && !seen[q]++) printf " %s", q } }'
+}
+
+# how_to_install PACKAGE...: a sentence whose last line is the command for this machine's package manager.
+how_to_install() {
+    local sudo='sudo '
+    [ "$(id -u)" != 0 ] || sudo=
+    if have apt-get; then
+        printf 'run this first:\n%s\n' "${sudo}apt-get update && ${sudo}apt-get install --no-install-recommends $*"
+    elif have dnf; then
+        printf 'run this first (RHEL and its relatives need the CRB and EPEL repositories):\n%s\n' "${sudo}dnf install$(renamed 2 "$@")"
+    elif have pacman; then
+        printf 'run this first:\n%s\n' "${sudo}pacman -S --needed$(renamed 3 "$@")"
+    else
+        printf 'install what Debian calls:\n%s\n' "$*"
+    fi
 }

@@ -2,9 +2,15 @@
 # SLUICE_LONG is 1 for the long form. Sourced by tools/test and tools/lib/part.
 # shellcheck shell=bash
 
+# shellcheck source=tools/lib/foreign.sh
+source "$ROOT/tools/lib/foreign.sh"
+
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
-PARTS=(lint unit micro tsan fuzz proto sim machine clients hostile kill9 cluster noring interop containers packages bare)
+PARTS=(lint unit micro tsan fuzz proto sim machine clients hostile kill9 cluster noring interop containers packages arm64 bare)
+# Those that run only with --long or when named: they take long, or install heavy tools.
+# shellcheck disable=SC2034
+LONG_ONLY=(arm64 bare)
 # Those of --quick.
 # shellcheck disable=SC2034
 QUICK=(lint unit)
@@ -15,14 +21,15 @@ TALKING=("clients" "machine kill9 cluster interop" "packages containers hostile 
 # The package groups (packages.sh) that each part needs besides `build`. All are installed before any part starts: a build that is
 # configured while another part installs would lack what comes later.
 declare -A NEEDS=(
-    [lint]="lint test faults" [unit]="test" [micro]="micro" [tsan]="test" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
+    [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
     [machine]="clients" [clients]="test clients browser zookeeper" [hostile]="test clients" [kill9]="test clients"
     [cluster]="test clients zookeeper" [noring]="test clients browser zookeeper" [interop]="clients" [containers]="clients"
-    [packages]="deb" [bare]="clients"
+    [packages]="deb" [arm64]="deb clients" [bare]="clients"
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(
     [kill9]="disks faults" [cluster]="disks network" [containers]="containers" [packages]="packages" [bare]="packages"
+    [arm64]="cross guest"
 )
 
 # install_for PART...
@@ -34,7 +41,7 @@ install_for() {
     done
     # shellcheck disable=SC2086
     need $groups
-    [[ " $* " != *" lint "* ]] || need_ruff
+    [[ " $* " != *" lint "* ]] || { need_ruff; need_clang_14; }
 }
 
 long() { [ "${SLUICE_LONG:-0}" = 1 ]; }
@@ -211,11 +218,30 @@ part_containers() {
     counted tests/clients/containers "$BUILD"
 }
 
-# The Debian package in a bare Debian; in the long form the tarball too, which is one more build of everything.
+# The packages in a bare Debian 12, and tools/install. The long form adds Debian 13, and a clone, which is one more build of everything.
 part_packages() {
-    if long; then tools/package; else tools/package deb; fi
-    counted tests/packages/run "$BUILD"
-    checked tests/packages/install
+    local all=() clone=()
+    long && all=(--long) clone=(--clone)
+    tools/package
+    counted tests/packages/run "$BUILD" "${all[@]}"
+    counted tests/packages/portable "$BUILD"
+    checked tests/packages/install "${clone[@]}"
+}
+
+# The cross build under emulation. The unit tests are those of code that depends on the processor, the page size or the sign of char.
+part_arm64() {
+    local tool programs=(unit_base_test_{crc32c,pool,pool_ahead,prefault,spsc} unit_io_test_fiber unit_log_test_compact_map
+        unit_batch_test_{compress,validate_upstream})
+    for tool in apt-get aarch64-linux-gnu-g++ qemu-aarch64; do
+        have "$tool" || { echo "skip  arm64: $tool is not installed"; return; }
+    done
+    tools/package --arch arm64
+    build arm64 sluiced sluice "${programs[@]}" unit_io_test_{make,uring_file,uring_sock} # qemu-user has no io_uring: for the guest
+    QEMU_LD_PREFIX=$ARM64_SYSROOT counted tools/lib/units.py --jobs "$JOBS" --emulator qemu-aarch64 "$BUILD/arm64/bin" "${programs[@]}"
+    build release sluiced sluice
+    tests/clients/setup "$BUILD" python
+    ! have qemu-system-aarch64 || arm64_kernel
+    counted tests/arm64/run "$BUILD"
 }
 
 # One directory, ours and upstream's in turn; the metadata log and the controller's answers beside upstream's.

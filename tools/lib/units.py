@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs cmocka programs side by side and ends with 'N passed, N failed', in tests.
 
-    tools/lib/units.py [--jobs N] [--timeout SECONDS] DIR PATTERN...
+    tools/lib/units.py [--jobs N] [--timeout SECONDS] [--emulator PROGRAM] DIR PATTERN...
 
 A program that crashes, hangs, leaks under a sanitizer or reports no test counts as one failure more.
 """
@@ -16,12 +16,12 @@ import sys
 import time
 
 
-def run_one(program, timeout):
+def run_one(program, timeout, emulator):
     """Returns (program, seconds, passed, failed, text to show)."""
     begin = time.monotonic()
     env = dict(os.environ, CMOCKA_MESSAGE_OUTPUT="TAP")
     try:
-        done = subprocess.run([program], env=env, text=True, errors="replace", stdout=subprocess.PIPE,
+        done = subprocess.run([*emulator, program], env=env, text=True, errors="replace", stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, timeout=timeout, check=False)
         output, status = done.stdout, done.returncode
     except subprocess.TimeoutExpired as e:
@@ -41,11 +41,12 @@ def main():
     parser.add_argument("patterns", nargs="+")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--timeout", type=float, default=600)
+    parser.add_argument("--emulator", nargs=1, default=[])
     args = parser.parse_args()
     programs = sorted(p for pattern in args.patterns for p in args.dir.glob(pattern) if os.access(p, os.X_OK) and p.is_file())
     total = [0, 0]
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
-        for program, seconds, passed, failed, text in pool.map(lambda p: run_one(p, args.timeout), programs):
+        for program, seconds, passed, failed, text in pool.map(lambda p: run_one(p, args.timeout, args.emulator), programs):
             if text:
                 print(text)
             print(f"{'FAIL' if failed else 'ok'}  {program.name}: {passed} passed, {failed} failed ({seconds:.1f} s)")

@@ -1,6 +1,7 @@
 """Real files through kcat and back: a package log line by line, a source tree as a tar in 512 KiB chunks."""
 
 import hashlib
+import os
 import pathlib
 import shutil
 import subprocess
@@ -10,7 +11,7 @@ from lib.results import Failure, check, same
 
 CHUNK = 512 * 1024
 CODECS = ("none", "zstd")
-TREES = ("/usr/include/linux", "/usr/include/c++", "/usr/include/x86_64-linux-gnu", "/usr/lib/python3")
+TREES = ("/usr/include/linux", "/usr/include/c++", f"/usr/include/{os.uname().machine}-linux-gnu", "/usr/lib/python3")
 
 
 def log_file(ctx):
