@@ -84,8 +84,7 @@ static int take_over(int lock, const char *path, const char *dir, const char *fs
         while (nanosleep(&left, &left) < 0 && errno == EINTR) {
         }
     }
-    errno = ENOSPC; // what a short write means
-    return pwrite(lock, "\n", 1, 0) == 1 && fdatasync(lock) == 0 ? 0 : -errno;
+    return ftruncate(lock, 1) == 0 ? 0 : -errno; // unlike a write, it works on a full disk
 }
 
 int th_dir_lock(struct io *io, const char *path, bool java_lock, uint32_t wait_ms)
