@@ -4,7 +4,8 @@ function(sluice_link name static)
   target_link_libraries(${name} PRIVATE ${ARGN} $<TARGET_NAME_IF_EXISTS:Lib::JEMALLOC>)
   if(static) # snappy and jemalloc are C++
     set_target_properties(${name} PROPERTIES SLUICE_STATIC ON LINKER_LANGUAGE CXX)
-    target_link_options(${name} PRIVATE -static-libstdc++ -Wl,--gc-sections)
+    # Unused code of libstdc++ calls arc4random, of glibc 2.36. This linker drops the reference with the code.
+    target_link_options(${name} PRIVATE -static-libstdc++ -fuse-ld=bfd -Wl,--gc-sections)
   endif()
 endfunction()
 
