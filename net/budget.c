@@ -13,6 +13,10 @@
 //   largest go first without any message between reactors.
 #include "net/net_private.h"
 
+#include "engine/io/fiber.h"
+
+#include <errno.h>
+
 #define MS              1000000ull
 #define RETRY_NS        (10 * MS) // memory comes back on other reactors too, which send no notice
 #define WAIT_MAX_NS     (10000 * MS)
@@ -158,6 +162,28 @@ static void retry(struct timer *t)
         return;
     note_wanted(n);
     timer_set(n->r, t, reactor_now(n->r) + RETRY_NS);
+}
+
+int req_reserve(struct req *r, struct arena *a, size_t bytes, bool wait)
+{
+    uint64_t since = reactor_now(r->net->r);
+    while (!arena_reserve(a, bytes)) {
+        bool too_large = bytes > budget_holder_max(a->budget);
+        if (wait && !too_large && !r->conn->closing && reactor_now(r->net->r) - since < patience(r)) {
+            note_wanted(r->net);
+            fiber_sleep(RETRY_NS);
+            continue;
+        }
+        if (wait && !r->conn->closing)
+            SL_LOG_EVERY(1000, SL_WARN, "net",
+                         "%s, records cannot be converted for an old client: api=%s version=%d address=%s "
+                         "bytes=%zu used=%llu limit=%llu client=%s",
+                         EXHAUSTED, kp_api_find(r->key)->name, r->version, r->conn->peer, bytes,
+                         (unsigned long long)budget_used(a->budget), (unsigned long long)a->budget->limit,
+                         r->client);
+        return too_large ? -EFBIG : -ENOBUFS;
+    }
+    return 0;
 }
 
 // ---- responses -----------------------------------------------------------------------------------------------------------

@@ -491,7 +491,7 @@ static bool may_start(const struct conn *c, const struct req *r)
         return true;
     // Behind others: only a pipelined API behind the same API, and not behind one that was dropped, whose records it would overtake.
     const struct req *last = list_entry(c->requests.prev, struct req, node);
-    return r->api->pipelined && last->api == r->api && !last->close_why;
+    return r->api->pipelined && last->api == r->api && !last->close_why && !c->converting;
 }
 
 // Its time counts for a quota on requests, if there is one.

@@ -252,6 +252,16 @@ uint32_t frame_need(const struct conn *c)
 }
 
 // ---- requests ----------------------------------------------------------------------------------------------------------
+// Every version of the header begins with the fields of version 1, so the client can be named.
+static int unsupported(struct req *r, const uint8_t *p, uint32_t n, const char *why)
+{
+    int32_t id_len = n >= 10 ? (int16_t)be16_load(p + 8) : -1;
+    if (id_len > 0 && (uint32_t)id_len <= n - 10)
+        r->client_id = (struct kp_str){.p = (const char *)p + 10, .n = id_len};
+    req_note_unsupported(r, why);
+    return -EPROTONOSUPPORT;
+}
+
 static int parse_header(struct req *r, const uint8_t *p, uint32_t n)
 {
     struct kp_request_header h;
@@ -262,12 +272,12 @@ static int parse_header(struct req *r, const uint8_t *p, uint32_t n)
     r->correlation_id = (int32_t)be32_load(p + 4);
     r->api = api_find(r->key);
     if (!r->api || !api_served(r->conn, r->key))
-        return -EPROTONOSUPPORT;
+        return unsupported(r, p, n, "this listener does not serve the API, closing the connection");
     if (api_too_early(r->conn, r->key))
         return -EAGAIN;
     bool known = r->version >= r->api->min && r->version <= r->api->max;
     if (!known && r->key != KEY_API_VERSIONS)
-        return -EPROTONOSUPPORT;
+        return unsupported(r, p, n, "this version of the API is not served, closing the connection");
     if (!known) { // ApiVersions of the future: its body is not looked at
         r->client_id = KP_STR_NULL;
         r->body = p + n;

@@ -2,6 +2,7 @@
 #include "engine/coord/runtime/coord.h"
 #include "net/auth/auth.h"
 #include "net/login/login.h"
+#include "net/conversion.h"
 #include "net/net_private.h"
 #include "net/share/share.h"
 #include "net/renew.h"
@@ -278,6 +279,7 @@ void net_destroy(struct net *n)
     timer_cancel(n->r, &n->tick);
     net_budget_stop(n);
     fetch_sessions_destroy(n);
+    conversions_destroy(n);
     auth_destroy(n);
     quota_destroy(n);
     buf_pool_destroy(n->frames);

@@ -130,8 +130,7 @@ struct req {
 // ---- handlers ----------------------------------------------------------------------------------------------------------
 struct api_handler {
     int16_t key;
-    int16_t min, max;      // versions accepted
-    int16_t advertise_min; // as ApiVersions says (Produce: 0, trap 1)
+    int16_t min, max; // versions served
     void (*start)(struct req *r);
     bool pipelined; // may start behind unanswered requests of the same API
 };
@@ -190,6 +189,8 @@ void req_keep_body(struct req *r);
 // Bad input: the connection closes without an answer, but earlier requests are answered first. `why`: static
 // text.
 void req_close(struct req *r, const char *why);
+// Counts a request that is refused for its API or version, and names its client in the log. `why`: one clause, with the remedy.
+void req_note_unsupported(const struct req *r, const char *why);
 // Zeroed, from the arena, never NULL. Outside of an attempt it overdraws the budget, so there bound n by a small constant
 // times what the request has already.
 void *req_alloc(struct req *r, size_t n);
@@ -213,6 +214,9 @@ void req_expect(struct req *r, size_t bytes);
 // Ends a request that found no room, as req_close does; or, if it is `repeatable` because it has changed nothing, has it start
 // again later.
 void req_no_room(struct req *r, bool repeatable);
+// Fiber. Reserves `bytes` in all for `a`, which serves `r`; with `wait`, as patiently as a request waits to start. 0; -EFBIG: no
+// request may have so much; -ENOBUFS: others hold it. With `wait` a failure is logged.
+int req_reserve(struct req *r, struct arena *a, size_t bytes, bool wait);
 // A large request is done. Its handler may still look at its state, so net_budget_flush frees that, at the end of the turn.
 void req_shrink_later(struct req *r);
 void net_budget_flush(struct net *n);
@@ -342,6 +346,7 @@ struct conn {
     uint32_t requests_n; // on both
     // The most that there were at a Produce of late, and how many Produces ago
     uint8_t window, window_age;
+    bool converting;      // a Produce of it is being converted, and no other may overtake that one
     uint64_t frame_bytes; // frame memory of its requests
     struct ready go;      // starts requests, reads on, closes
     uint64_t throttled;   // until then (ns) nothing is read or started: quotas
@@ -442,9 +447,10 @@ struct net {
     struct peers *peers;       // net_peers; NULL: never needed
     struct enlisted *enlisted; // net/cluster/txn_verify.c
     struct fetch_sessions *sessions;
-    struct share_home *share; // NULL: no share group was ever met
-    struct quotas *quotas;    // quota.c; NULL: none was ever met
-    struct req *busy;         // its handler starts, since busy_since
+    struct conversions *conversions; // conversion.c; NULL: no old client has come yet
+    struct share_home *share;        // NULL: no share group was ever met
+    struct quotas *quotas;           // quota.c; NULL: none was ever met
+    struct req *busy;                // its handler starts, since busy_since
     uint64_t busy_since;
     struct http *http; // the metrics endpoint, on one reactor
 };

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SPLICES_INLINE = 64, HEAD_MAX = 16 };
+enum { SPLICES_INLINE = 64, HEAD_MAX = 16, CLIENT_LOGGED = 200 };
 // Of a body, that other services may make: records and their batch, or an envelope and the buffer that sends it.
 enum { BODY_COPIES = 2 };
 
@@ -171,6 +171,17 @@ void req_respond_bare(struct req *r, const void *p, size_t n)
     be32_store(it->buf, (uint32_t)n);
     memcpy(it->buf + 4, p, n);
     req_finish(r);
+}
+
+void req_note_unsupported(const struct req *r, const char *why)
+{
+    const struct kp_api *api = kp_api_find(r->key);
+    reactor_count(r->net->r, METRIC_UNSUPPORTED_REQUESTS, 1);
+    SL_LOG_EVERY(1000, SL_WARN, "net",
+                 "unsupported request: %s: api=%s key=%d version=%d listener=%s address=%s client=%.*s", why,
+                 api ? api->name : "unknown", r->key, r->version, r->conn->listener->name, r->conn->peer,
+                 SL_MIN(SL_MAX(r->client_id.n, 0), (int32_t)CLIENT_LOGGED),
+                 r->client_id.n > 0 ? r->client_id.p : "");
 }
 
 void req_close(struct req *r, const char *why)

@@ -297,6 +297,7 @@ struct topic_config {
     uint8_t cleanup_policy;  /* CFG_CLEANUP_ bits */
     bool unclean_leader_election_enable;
     bool timestamp_after_set; /* by the topic or the broker, not by default */
+    bool downconversion;      /* for Fetch versions 0 to 3 */
     bool preallocate;
     bool remote_storage_enable;
     bool remote_log_copy_disable;

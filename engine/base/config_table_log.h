@@ -192,7 +192,8 @@
     X(LOG_MESSAGE_FORMAT_VERSION, "log.message.format.version", STRING, NULL, ANY, MEDIUM, CLUSTER_WIDE, \
       ACCEPTED, OPTIONAL, "Kafka 3 key. As in Kafka 3, records are always written in message format 2.") \
     X(LOG_MESSAGE_DOWNCONVERSION_ENABLE, "log.message.downconversion.enable", BOOLEAN, NULL, ANY, LOW, \
-      CLUSTER_WIDE, ACCEPTED, OPTIONAL, "Kafka 3 key. No supported Fetch version needs down-conversion.") \
+      CLUSTER_WIDE, USED, OPTIONAL, \
+      "Kafka 3 key. If false, Fetch versions 0 to 3, which need down-conversion, get UNSUPPORTED_VERSION. Unset means true.") \
     X(LOG_LOCAL_RETENTION_BYTES, "log.local.retention.bytes", LONG, "-2", AT_LEAST(-2), MEDIUM, \
       CLUSTER_WIDE, ACCEPTED, 0, "Local bytes kept when a topic is tiered. Tiered storage is not supported.") \
     X(LOG_LOCAL_RETENTION_MS, "log.local.retention.ms", LONG, "-2", AT_LEAST(-2), MEDIUM, \

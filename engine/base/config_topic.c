@@ -76,6 +76,7 @@ void topic_config_init(struct topic_config *t, const struct config *c)
     SL_ASSERT(c->finished);
     memset(t, 0, sizeof(*t));
     t->timestamp_difference_max_ms = -1;
+    t->downconversion = true;
     t->timestamp_after_set = c->values[CFG_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS].from != CFG_FROM_DEFAULT;
     t->producer_expiration_ms = c->values[CFG_PRODUCER_ID_EXPIRATION_MS].number;
     for (int i = 0; i < TOPIC_KEY_COUNT; i++) {

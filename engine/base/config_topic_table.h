@@ -60,9 +60,9 @@
       "Maximum time that a record stays ineligible for compaction.") \
     X(MAX_MESSAGE_BYTES, "max.message.bytes", INT, "1048588", AT_LEAST(0), USED, 0, \
       NUMBER(max_message_bytes), SYNONYM(MESSAGE_MAX_BYTES), "Maximum size of a record batch after compression.") \
-    X(MESSAGE_DOWNCONVERSION_ENABLE, "message.downconversion.enable", BOOLEAN, NULL, ANY, ACCEPTED, OPTIONAL, \
-      NONE, SYNONYM(LOG_MESSAGE_DOWNCONVERSION_ENABLE), \
-      "Kafka 3 key. No supported Fetch version needs down-conversion.") \
+    X(MESSAGE_DOWNCONVERSION_ENABLE, "message.downconversion.enable", BOOLEAN, NULL, ANY, USED, OPTIONAL, \
+      FLAG(downconversion), SYNONYM(LOG_MESSAGE_DOWNCONVERSION_ENABLE), \
+      "Kafka 3 key. If false, Fetch versions 0 to 3, which need down-conversion, get UNSUPPORTED_VERSION. Unset means true.") \
     X(MESSAGE_FORMAT_VERSION, "message.format.version", STRING, NULL, NOT_EMPTY, ACCEPTED, OPTIONAL, NONE, \
       SYNONYM(LOG_MESSAGE_FORMAT_VERSION), \
       "Kafka 3 key. As in Kafka 3, records are always written in message format 2.") \

@@ -165,6 +165,12 @@
       "The limit of that memory") \
     X(RESPONSE_MEMORY_CLOSED, "sluice_response_memory_closed_connections_total", "", COUNTER, "connections", \
       "Connections closed because a request or its unread response did not fit in that limit") \
+    X(UNSUPPORTED_REQUESTS, "sluice_unsupported_requests_total", "", COUNTER, "requests", \
+      "Requests refused for their API or its version; the log names the client") \
+    X(PRODUCE_CONVERSIONS, "sluice_message_conversions_total", "request=\"produce\"", COUNTER, "records", \
+      "Records converted from or to message formats 0 and 1, for old clients") \
+    X(FETCH_CONVERSIONS, "sluice_message_conversions_total", "request=\"fetch\"", COUNTER, "records", \
+      "Records converted from or to message formats 0 and 1, for old clients") \
     X(DENIED_REQUESTS, "sluice_denied_requests_total", "", COUNTER, "requests", \
       "Requests of which the authorizer refused all or a part") \
     X(TLS_HANDSHAKES, "sluice_tls_handshakes_total", "result=\"ok\"", COUNTER, "handshakes", \

@@ -1,4 +1,4 @@
-#include "engine/batch/legacy.h"
+#include "engine/batch/legacy_private.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -60,13 +60,6 @@ bool stored_crc_ok(const uint8_t *p)
 }
 
 /* ---- taking apart ---- */
-struct message {
-    int64_t offset, timestamp;
-    const uint8_t *key, *value;
-    int32_t key_n, value_n; /* -1: null */
-    uint8_t magic, codec;
-};
-
 static int take_bytes(const uint8_t **p, const uint8_t *end, const uint8_t **out, int32_t *n)
 {
     if (end - *p < 4)
@@ -79,37 +72,42 @@ static int take_bytes(const uint8_t **p, const uint8_t *end, const uint8_t **out
     return 0;
 }
 
-/* The message at *p, moved behind it. */
-static int take_message(const uint8_t **p, const uint8_t *end, struct message *m)
+int legacy_take_message(const uint8_t **p, const uint8_t *end, struct legacy_message *m)
 {
     struct batch_info b;
     if (legacy_parse(*p, (size_t)(end - *p), &b))
         return -EBADMSG;
     const uint8_t *at = *p + LEGACY_TIMESTAMP + (b.magic ? 8 : 0);
-    *m = (struct message){.offset = b.base_offset,
-                          .timestamp = b.max_timestamp,
-                          .magic = b.magic,
-                          .codec = (uint8_t)batch_attr_codec(b.attributes)};
+    *m = (struct legacy_message){.p = *p,
+                                 .append_time = b.attributes & BATCH_ATTR_LOG_APPEND_TIME,
+                                 .offset = b.base_offset,
+                                 .timestamp = b.max_timestamp,
+                                 .magic = b.magic,
+                                 .codec = (uint8_t)batch_attr_codec(b.attributes)};
     *p += b.size;
     if (take_bytes(&at, *p, &m->key, &m->key_n) || take_bytes(&at, *p, &m->value, &m->value_n) || at != *p)
         return -EBADMSG;
     return 0;
 }
 
-/* Clients of format 0 computed the checksum of an LZ4 frame's descriptor over its magic, too: it is put right in a copy. */
-static int mend_lz4(const struct message *w, uint8_t **copy)
+void legacy_lz4_set_checksum(uint8_t *frame, size_t n, bool format0)
 {
-    size_t n = (size_t)w->value_n, at = 6;
+    size_t from = format0 ? 0 : 4, at = n > 4 && (frame[4] & 0x08) ? 14 : 6; /* behind its content's size */
+    if (at < n)
+        frame[at] = (uint8_t)(XXH32(frame + from, at - from, 0) >> 8);
+}
+
+/* The checksum of format 0 is put right in a copy. */
+static int mend_lz4(const struct legacy_message *w, uint8_t **copy)
+{
+    size_t n = (size_t)w->value_n;
     if (w->magic > 0 || w->codec != BATCH_CODEC_LZ4 || n < 7)
         return 0;
-    at += w->value[4] & 0x08 ? 8 : 0; /* its content's size */
-    if (at >= n)
-        return -EBADMSG;
     *copy = malloc(n);
     if (!*copy)
         return -ENOMEM;
     memcpy(*copy, w->value, n);
-    (*copy)[at] = (uint8_t)(XXH32(*copy + 4, at - 4, 0) >> 8);
+    legacy_lz4_set_checksum(*copy, n, false);
     return 0;
 }
 
@@ -135,7 +133,7 @@ static int inflate_all(const struct legacy_unpack *u, struct decompressor *d, ui
 }
 
 /* The messages in a wrapper, in memory of their own. */
-static int unwrap(const struct legacy_unpack *u, const struct message *w, uint8_t **out, size_t *n)
+static int unwrap(const struct legacy_unpack *u, const struct legacy_message *w, uint8_t **out, size_t *n)
 {
     struct decompressor d;
     uint8_t *copy = NULL;
@@ -171,7 +169,7 @@ static uint8_t *put_bytes(uint8_t *p, const uint8_t *from, int32_t n)
     return p + SL_MAX(n, 0);
 }
 
-static int put_message(struct maker *k, const struct message *m)
+static int put_message(struct maker *k, const struct legacy_message *m)
 {
     uint8_t head[1 + SL_VARINT64_MAX + SL_VARINT32_MAX];
     int64_t offset;
@@ -225,9 +223,9 @@ static void finish(const struct maker *k, const struct batch_info *w)
 static int find_shift(const struct batch_info *w, const uint8_t *p, const uint8_t *end, size_t *count,
                       int64_t *shift)
 {
-    struct message m = {0};
+    struct legacy_message m = {0};
     for (*count = 0; p < end; ++*count)
-        if (take_message(&p, end, &m))
+        if (legacy_take_message(&p, end, &m))
             return -EBADMSG;
     if (!*count || m.offset < 0 || w->base_offset < m.offset)
         return -EBADMSG;
@@ -240,8 +238,8 @@ static int make(struct maker *k, const struct batch_info *w, const uint8_t *p, c
     const uint8_t *paused = p;
     int rc = 0;
     while (p < end && !rc) {
-        struct message m;
-        rc = take_message(&p, end, &m);
+        struct legacy_message m;
+        rc = legacy_take_message(&p, end, &m);
         rc = rc ? rc : put_message(k, &m);
         if (k->u->pause && p - paused > SLICE) {
             k->u->pause(k->u->arg);
@@ -257,13 +255,13 @@ static int make(struct maker *k, const struct batch_info *w, const uint8_t *p, c
 int legacy_to_batch(const struct legacy_unpack *u, const uint8_t *p, uint8_t **out, size_t *cap)
 {
     struct batch_info w;
-    struct message m;
+    struct legacy_message m;
     struct maker k = {.u = u};
     const uint8_t *from = p, *at = p;
     uint8_t *own = NULL;
     size_t n = batch_size(p), count = 1;
     int rc = legacy_parse(p, n, &w);
-    rc = rc ? rc : take_message(&at, p + n, &m);
+    rc = rc ? rc : legacy_take_message(&at, p + n, &m);
     if (!rc && m.codec) {
         rc = unwrap(u, &m, &own, &n);
         from = own;

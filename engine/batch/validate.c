@@ -11,6 +11,8 @@
 #define MIN_LENGTH_ANY_MAGIC 14
 
 #define FIRST_PRODUCE_WITH_ZSTD 7
+/* What comes by an older version may have been converted to the topic's codec already. */
+#define FIRST_PRODUCE_CHECKED 3
 
 int16_t validate_fail(struct validate_result *out, int16_t error, const char *reason)
 {
@@ -81,7 +83,8 @@ int16_t validate_header(const struct validate_rules *r, const uint8_t *p, size_t
     out->attributes = out->info.attributes;
     bool client = r->origin == VALIDATE_CLIENT;
     if (client && r->produce_version < FIRST_PRODUCE_WITH_ZSTD &&
-        batch_attr_codec(out->info.attributes) == BATCH_CODEC_ZSTD)
+        batch_attr_codec(out->info.attributes) == BATCH_CODEC_ZSTD &&
+        r->produce_version >= FIRST_PRODUCE_CHECKED)
         return validate_fail(out, KERR_UNSUPPORTED_COMPRESSION_TYPE, "zstd needs Produce version 7");
     rc = check_trailing(p, n, out);
     if (rc != KERR_NONE)

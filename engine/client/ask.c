@@ -87,3 +87,21 @@ void ask_free(struct ask *a)
     arena_free(&a->arena);
     link_request_free(&a->request);
 }
+
+int16_t ask_oldest_version(const struct kp_api *api)
+{
+    static const int16_t OLDEST[] = {
+        [KEY_PRODUCE] = 3,
+        [KEY_FETCH] = 4,
+        [KEY_LIST_OFFSETS] = 1,
+        [KEY_OFFSET_COMMIT] = 2,
+        [KEY_OFFSET_FETCH] = 1,
+        [KEY_CREATE_TOPICS] = 2,
+        [KEY_OFFSET_FOR_LEADER_EPOCH] = 2,
+        [KEY_DESCRIBE_ACLS] = 1,
+        [KEY_CREATE_ACLS] = 1,
+        [KEY_DELETE_ACLS] = 1,
+        [KEY_DESCRIBE_CONFIGS] = 1,
+    };
+    return (size_t)api->key < SL_ARRAY_LEN(OLDEST) ? SL_MAX(OLDEST[api->key], api->min) : api->min;
+}

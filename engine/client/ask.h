@@ -35,6 +35,10 @@ int ask_wait(struct link *l, struct ask *a, int16_t api, int16_t version, const 
 int ask_into(struct link *l, struct ask *a, int16_t api, int16_t version, const void *req, void *resp,
              struct arena *into, uint32_t timeout_ms);
 
+// The oldest version of an API that this client sends. The codec has older ones, for the broker, which mean something else.
+struct kp_api;
+int16_t ask_oldest_version(const struct kp_api *api);
+
 // Gives the answer back.
 void ask_free(struct ask *a);
 

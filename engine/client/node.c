@@ -260,7 +260,7 @@ int client_node_version(struct client_node *n, int16_t api, int16_t below)
     int16_t v = SL_MIN(ours->max, n->max[api]);
     if (below)
         v = SL_MIN(v, (int16_t)(below - 1));
-    if (v >= ours->min && v >= n->min[api])
+    if (v >= ask_oldest_version(ours) && v >= n->min[api])
         return v;
     if (n->max[api] < 0)
         return client_fail(n->c, -EPROTONOSUPPORT, "%s:%u does not serve %s", n->at.host, n->at.port,

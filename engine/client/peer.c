@@ -100,7 +100,7 @@ int peer_version(const struct peer *p, int16_t api)
     const struct kp_api *ours = kp_api_find(api);
     SL_ASSERT(ours && api < PEER_KEYS);
     int16_t v = SL_MIN(ours->max, p->max[api]);
-    return v >= ours->min && v >= p->min[api] ? v : -EPROTONOSUPPORT;
+    return v >= ask_oldest_version(ours) && v >= p->min[api] ? v : -EPROTONOSUPPORT;
 }
 
 int peer_ask(struct peer *p, int16_t api, const void *req, void *resp, struct arena *a, uint32_t timeout_ms)

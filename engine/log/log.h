@@ -212,6 +212,11 @@ int log_offset_for_time(struct log *l, int64_t ts, int64_t limit, int64_t *offse
                         int32_t *epoch);
 int log_offset_of_max_time(struct log *l, int64_t *offset, int64_t *timestamp,
                            int32_t *epoch); // ListOffsets -3; fiber
+// Fiber. Where the last segment starts whose records are all from `ts` (ms) or before. -ENOENT: there is none.
+int log_segment_before(struct log *l, int64_t ts, int64_t *offset);
+// Writes `from`, and then the offsets below it at which segments start, in descending order down to the log start offset.
+// Returns how many, at most `max`.
+uint32_t log_segment_bounds(const struct log *l, int64_t from, int64_t *out, uint32_t max);
 
 // ---- background -----------------------------------------------------------------------------------------------------------
 // Fiber. Writes durable bytes back; `sync`: then fdatasyncs what was written. Nothing happens once the log is being closed.

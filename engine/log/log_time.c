@@ -245,3 +245,34 @@ int log_time_of(struct log *l, int64_t offset, int64_t *timestamp)
         *timestamp = b.base_timestamp;
     return rc;
 }
+
+int log_segment_before(struct log *l, int64_t ts, int64_t *offset)
+{
+    int found = -ENOENT;
+    for (struct segment *s = l->segments_n ? l->segments[0] : NULL, *next; s; s = next) {
+        int64_t end = log_segment_end(l, s), newest = s->created_ms;
+        segment_hold(s);
+        int rc = s->size ? segment_newest_ms(s, &newest) : 0;
+        if (!rc && newest <= ts) {
+            *offset = s->base_offset;
+            found = 0;
+        }
+        next = log_segment_next(l, s, end);
+        if (rc && rc != -ENOENT) // it may have been deleted meanwhile
+            return rc;
+    }
+    return found;
+}
+
+uint32_t log_segment_bounds(const struct log *l, int64_t from, int64_t *out, uint32_t max)
+{
+    uint32_t n = 0;
+    if (max)
+        out[n++] = SL_MAX(from, l->log_start);
+    for (uint32_t i = l->segments_n; i-- > 0 && n < max;) {
+        int64_t base = SL_MAX(l->segments[i]->base_offset, l->log_start);
+        if (base < out[n - 1])
+            out[n++] = base;
+    }
+    return n;
+}

@@ -47,6 +47,33 @@ static int16_t check_offsets(const struct shard *s, const struct part *p, const 
     return shard_check_serves(s, p, o->current_leader_epoch, q->who.any_replica);
 }
 
+static void bounds_from(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q,
+                        int64_t from)
+{
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    o->bounds_n = log_segment_bounds(p->log, SL_MIN(from, offsets_limit(q, &e)), o->bounds, o->bounds_max);
+}
+
+// The log's end counts as a segment of this moment.
+static bool bounds_at_once(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q)
+{
+    if (o->timestamp >= 0 && o->timestamp < reactor_wall_ms(p->s->r))
+        return false;
+    bounds_from(p, o, q, o->timestamp == TS_EARLIEST ? 0 : INT64_MAX);
+    return true;
+}
+
+static void bounds_from_log(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q)
+{
+    int64_t from = 0;
+    int rc = log_segment_before(p->log, o->timestamp, &from);
+    if (!rc)
+        bounds_from(p, o, q, from);
+    else if (rc != -ENOENT)
+        o->error = KERR_KAFKA_STORAGE_ERROR;
+}
+
 // True when the answer needs no look into the log.
 static bool offset_at_once(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q)
 {
@@ -55,6 +82,8 @@ static bool offset_at_once(struct part *p, struct shard_offset_part *o, const st
     o->leader_epoch = -1;
     o->offset = -1;
     o->found_timestamp = -1;
+    if (o->bounds)
+        return bounds_at_once(p, o, q);
     switch (o->timestamp) {
     case TS_LATEST:
         if (end_unknown(p, q, &e))
@@ -115,7 +144,7 @@ static void offsets_job(struct files_job *job)
             continue;
         p->refs++;
         p->readers++;
-        offset_from_log(p, o, run->q);
+        (o->bounds ? bounds_from_log : offset_from_log)(p, o, run->q);
         p->readers--;
         shard_part_unref(p);
     }

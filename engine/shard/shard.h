@@ -214,6 +214,9 @@ struct shard_offset_part {
     int16_t error;
     int64_t offset, found_timestamp; // -1, -1: none
     int32_t leader_epoch;
+    // ListOffsets 0. If not NULL, it gets up to `bounds_max` offsets in place of `offset`: see log_segment_bounds.
+    int64_t *bounds;
+    uint32_t bounds_max, bounds_n;
 };
 struct shard_offsets {
     struct shard_offset_part *parts;

@@ -1,11 +1,14 @@
-// Produce (key 0), versions 3-13; advertised from 0 (librdkafka drops compression otherwise), 0-2 close the
-// connection. One message per shard concerned with a vector of its partitions; the answer leaves when every shard
+// Produce (key 0), versions 0-13.
+// One message per shard concerned with a vector of its partitions; the answer leaves when every shard
 // has answered. Of a partition that is named twice the last data counts, and it is answered once, as upstream does;
 // topics without partitions are left out of the answer.
 //
 // With a transactional id its coordinator is asked first: up to version 11 whether the partitions are part of the transaction,
 // from version 12 on to make them so (transaction.version 2). A connection's requests of that kind go to the shards in the order
 // in which they came, however long each had to wait.
+//
+// Versions 0-2 may bring message sets of formats 0 and 1, which become record batches before the shards see them (conversion.h).
+// A set without one whole message is CORRUPT_MESSAGE, where Kafka 3.9 stores nothing and reports success.
 //
 // Deviations from upstream 4.3:
 // - Null records are INVALID_RECORD; upstream never answers them.
@@ -16,9 +19,11 @@
 #include "engine/base/canary.h"
 #include "engine/batch/batch.h"
 #include "engine/batch/validate.h"
+#include "net/conversion.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
+#include <errno.h>
 #include <string.h>
 
 typedef struct kp_produce_request_topic_produce_data in_topic;
@@ -52,7 +57,7 @@ struct state {
     bool answered;         // its coordinator did
 };
 
-enum { ABORTABLE_SINCE = 11, ADDS_SINCE = 12 };
+enum { BATCHES_SINCE = 3, ABORTABLE_SINCE = 11, ADDS_SINCE = 12 };
 
 // ---- the answer --------------------------------------------------------------------------------------------------
 // Errors that upstream finds before it has a log whose start it could tell.
@@ -484,6 +489,91 @@ static void txn_ask(struct req *r, struct state *st)
     groups_send(r, txn_answered);
 }
 
+// ---- message sets ----------------------------------------------------------------------------------------------------
+static int16_t conversion_error(int rc)
+{
+    switch (rc) {
+    case 0:
+        return KERR_NONE;
+    case -EBADMSG:
+        return KERR_CORRUPT_MESSAGE;
+    case -EINVAL:
+        return KERR_INVALID_RECORD;
+    case -ERANGE:
+        return KERR_INVALID_TIMESTAMP;
+    case -EFBIG:
+        return KERR_MESSAGE_TOO_LARGE;
+    case -ENOBUFS: // the producer retries
+        return KERR_REQUEST_TIMED_OUT;
+    default:
+        return KERR_UNKNOWN_SERVER_ERROR;
+    }
+}
+
+static int16_t convert_part(struct conversion *c, struct transcoder *t, struct part *p)
+{
+    const struct meta_topic *topic = api_topic_by_id(c->r, &p->topic_id);
+    const struct kp_records *set = &p->in->records;
+    struct log_config log;
+    uint8_t *batch = NULL;
+    if (set->n > BATCH_MAGIC &&
+        batch_magic(set->p) == BATCH_MAGIC_V2) // some clients send that in any version
+        return KERR_NONE;
+    if (!topic)
+        return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    meta_log_config(net_config(c->r->net), topic, p->in->index, &log);
+    // For a stream of unknown size, zstd's high levels take hundreds of megabytes.
+    bool own_level = log.converts && log.codec != BATCH_CODEC_ZSTD;
+    struct transcode_up to = {.max_bytes = log.max_message_bytes,
+                              .codec = log.converts ? log.codec : TRANSCODE_SAME_CODEC,
+                              .level = own_level ? log.codec_level : COMPRESS_LEVEL_DEFAULT};
+    int rc =
+        transcode_up(t, &to, (uint8_t *)(uintptr_t)set->p, (size_t)set->n); // the frame is ours to change
+    if (!rc)
+        rc = conversion_keep(c, t, &batch);
+    if (rc) {
+        c->wait &= rc != -ENOBUFS; // one wait in vain is enough for a request
+        return conversion_error(rc);
+    }
+    in_part *in = req_alloc(c->r, sizeof(*in));
+    *in = (in_part){.index = p->in->index, .records = {.p = batch, .n = (int32_t)t->out.len}};
+    p->in = in;
+    return KERR_NONE;
+}
+
+static void convert_all(struct conversion *c, struct transcoder *t)
+{
+    struct state *st = c->r->state;
+    uint32_t n = 0;
+    for (uint32_t k = 0; k < st->parts_n; k++) {
+        struct part *p = &st->parts[k];
+        if (!p->out->error_code && !p->in->records.n)
+            continue; // an empty set succeeds, without a shard
+        if (!p->out->error_code)
+            p->out->error_code = convert_part(c, t, p);
+        st->parts[n++] = *p;
+    }
+    st->parts_n = n;
+}
+
+static void converted(struct conversion *c)
+{
+    struct req *r = c->r;
+    r->conn->converting = false;
+    conn_wake(r->conn);
+    plan(r, r->state);
+    send_all(r, r->state);
+}
+
+static void convert(struct req *r, const struct state *st)
+{
+    struct conversion *c = req_alloc(r, sizeof(*c));
+    *c = (struct conversion){.r = r, .run = convert_all, .done = converted, .wait = true};
+    req_expect(r, st->parts_n * (sizeof(struct shard_append_part) + sizeof(in_part)));
+    conversion_submit(c);
+    r->conn->converting = true;
+}
+
 static void start(struct req *r)
 {
     struct state *st = req_alloc(r, sizeof(*st));
@@ -504,11 +594,12 @@ static void start(struct req *r)
         finish(r);
     } else if (st->txn_parts) {
         txn_ask(r, st);
+    } else if (sl_unlikely(r->version < BATCHES_SINCE)) {
+        convert(r, st);
     } else {
         plan(r, st);
         send_all(r, st);
     }
 }
 
-const struct api_handler api_produce = {
-    .key = 0, .min = 3, .max = 13, .advertise_min = 0, .start = start, .pipelined = true};
+const struct api_handler api_produce = {.key = 0, .min = 0, .max = 13, .start = start, .pipelined = true};

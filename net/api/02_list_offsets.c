@@ -1,8 +1,12 @@
-// ListOffsets (key 2), versions 1-11: offsets by time, earliest (-2), latest (-1), of the largest timestamp (-3, from
+// ListOffsets (key 2), versions 0-11: offsets by time, earliest (-2), latest (-1), of the largest timestamp (-3, from
 // version 7), earliest local (-4, from 8), and of tiered storage (-5 from 9, -6 from 11), which there is none of: no
 // offset. Answers never pass the high watermark, or the last stable offset for read_committed.
 //
+// Version 0 returns a list: offsets at which segments start, downwards from the end, or from the last segment before a time.
+//
 // Deviations from upstream 4.3: none known. The timeout (from version 10) is for remote storage and has no use here.
+// From Kafka 3.9, in version 0: a segment's time is that of its newest record, as for retention, and not its file's; the list has
+// at most BOUNDS_MAX offsets; a partition that is named twice is refused, as in later versions.
 #include "net/api/common.h"
 
 #include "proto/gen/list_offsets_request.h"
@@ -12,6 +16,8 @@ typedef struct kp_list_offsets_request_list_offsets_topic in_topic;
 typedef struct kp_list_offsets_request_list_offsets_partition in_part;
 typedef struct kp_list_offsets_response_list_offsets_topic_response out_topic;
 typedef struct kp_list_offsets_response_list_offsets_partition_response out_part;
+
+enum { BOUNDS_MAX = 1024 };
 
 struct part { // a distinct partition of the request, in the order of the answer
     const in_part *in;
@@ -33,9 +39,9 @@ struct state {
 // From which version on each special timestamp may be asked for; -1: never.
 static int timestamp_since(int64_t ts)
 {
-    static const int8_t SINCE[] = {[1] = 1, [2] = 1, [3] = 7, [4] = 8, [5] = 9, [6] = 11};
+    static const int8_t SINCE[] = {[1] = 0, [2] = 0, [3] = 7, [4] = 8, [5] = 9, [6] = 11};
     if (ts >= 0)
-        return 1;
+        return 0;
     return ts >= -6 ? SINCE[-ts] : INT16_MAX;
 }
 
@@ -51,6 +57,8 @@ static void finish(struct req *r)
                 o->error_code = KERR_LEADER_NOT_AVAILABLE;
             if (p->error)
                 continue;
+            o->old_style_offsets = p->bounds;
+            o->old_style_offsets_n = (int32_t)p->bounds_n;
             o->timestamp = p->found_timestamp;
             o->offset = p->offset;
             o->leader_epoch = r->version >= 4 ? p->leader_epoch : -1;
@@ -80,6 +88,11 @@ static void add_part(struct req *r, struct state *st, const struct meta_topic *t
                                                   .partition = in->partition_index,
                                                   .timestamp = in->timestamp,
                                                   .current_leader_epoch = in->current_leader_epoch};
+    if (r->version == 0) {
+        struct shard_offset_part *p = &a->parts[a->n - 1];
+        p->bounds_max = (uint32_t)SL_MIN(SL_MAX(in->max_num_offsets, 0), (int32_t)BOUNDS_MAX);
+        p->bounds = req_alloc_array(r, p->bounds_max + 1, sizeof(*p->bounds));
+    }
 }
 
 static int16_t check_part(const struct req *r, const struct meta_topic *t, const in_part *in)
@@ -186,5 +199,4 @@ static void start(struct req *r)
         finish(r);
 }
 
-const struct api_handler api_list_offsets = {
-    .key = 2, .min = 1, .max = 11, .advertise_min = 1, .start = start};
+const struct api_handler api_list_offsets = {.key = 2, .min = 0, .max = 11, .start = start};

@@ -256,4 +256,4 @@ static void start(struct req *r)
         answer(r);
 }
 
-const struct api_handler api_metadata = {.key = 3, .min = 0, .max = 13, .advertise_min = 0, .start = start};
+const struct api_handler api_metadata = {.key = 3, .min = 0, .max = 13, .start = start};

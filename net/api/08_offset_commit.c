@@ -1,5 +1,7 @@
-// OffsetCommit (key 8), versions 2-10. Topics are checked here against the metadata image (by id from version 10); the
+// OffsetCommit (key 8), versions 0-10. Topics are checked here against the metadata image (by id from version 10); the
 // coordinator gets those that exist, and answers when the records are durable.
+//
+// Version 0 commits to ZooKeeper, and gets UNSUPPORTED_VERSION as from Kafka 3.9 in KRaft mode.
 //
 // Deviations from upstream 4.3: topics and partitions are answered in request order, where upstream puts those that it
 // refused first.
@@ -95,6 +97,8 @@ static void start(struct req *r)
     st->ask.topics_n = 0;
     st->ask.topics = req_alloc_array(r, n, sizeof(*st->ask.topics));
     int16_t denied = auth_group(r, st->m.group_id);
+    if (!denied && r->version == 0)
+        denied = groups_refuse_zookeeper(r);
     for (size_t i = 0; i < n; i++)
         check_topic(r, st, (int32_t)i, denied);
     groups_init(r, 1);
@@ -105,5 +109,4 @@ static void start(struct req *r)
         REQ_RESPOND(r, &st->out, offset_commit_response);
 }
 
-const struct api_handler api_offset_commit = {
-    .key = 8, .min = 2, .max = 10, .advertise_min = 2, .start = start};
+const struct api_handler api_offset_commit = {.key = 8, .min = 0, .max = 10, .start = start};

@@ -1,5 +1,5 @@
-// OffsetFetch (key 9), versions 1-10: one group, from version 8 several; all topics when none are given; topics by id from
-// version 10.
+// OffsetFetch (key 9), versions 0-10: one group, from version 8 several; all topics when none are given; topics by id from
+// version 10. Version 0 reads from ZooKeeper, and gets UNSUPPORTED_VERSION as from Kafka 3.9 in KRaft mode.
 #include "net/api/groups.h"
 
 #include "proto/gen/offset_fetch_request.h"
@@ -194,6 +194,8 @@ static void start(struct req *r)
         return;
     for (uint32_t i = 0; i < st->n; i++) {
         groups_ask(r, i, st->given[i].group_id, &st->groups[i]);
+        if (r->version == 0 && groups_answer(r, i)->error != KERR_GROUP_AUTHORIZATION_FAILED)
+            groups_answer(r, i)->error = groups_refuse_zookeeper(r);
         if (!groups_answer(r, i)->error)
             st->errors[i] = resolve(r, &st->given[i], &st->groups[i]);
         groups_answer(r, i)->require_stable = st->m.require_stable;
@@ -201,5 +203,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_offset_fetch = {
-    .key = 9, .min = 1, .max = 10, .advertise_min = 1, .start = start};
+const struct api_handler api_offset_fetch = {.key = 9, .min = 0, .max = 10, .start = start};

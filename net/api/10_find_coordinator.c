@@ -163,5 +163,4 @@ static void start(struct req *r)
         answer(r);
 }
 
-const struct api_handler api_find_coordinator = {
-    .key = 10, .min = 0, .max = 6, .advertise_min = 0, .start = start};
+const struct api_handler api_find_coordinator = {.key = 10, .min = 0, .max = 6, .start = start};

@@ -63,4 +63,4 @@ static void start(struct req *r)
     }
 }
 
-const struct api_handler api_join_group = {.key = 11, .min = 0, .max = 9, .advertise_min = 0, .start = start};
+const struct api_handler api_join_group = {.key = 11, .min = 0, .max = 9, .start = start};

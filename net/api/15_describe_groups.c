@@ -53,5 +53,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_describe_groups = {
-    .key = 15, .min = 0, .max = 6, .advertise_min = 0, .start = start};
+const struct api_handler api_describe_groups = {.key = 15, .min = 0, .max = 6, .start = start};

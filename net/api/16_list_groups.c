@@ -51,5 +51,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_list_groups = {
-    .key = 16, .min = 0, .max = 5, .advertise_min = 0, .start = start};
+const struct api_handler api_list_groups = {.key = 16, .min = 0, .max = 5, .start = start};

@@ -11,5 +11,4 @@ static void start(struct req *r)
         login_handshake(r, m.mechanism);
 }
 
-const struct api_handler api_sasl_handshake = {
-    .key = 17, .min = 0, .max = 1, .advertise_min = 0, .start = start};
+const struct api_handler api_sasl_handshake = {.key = 17, .min = 0, .max = 1, .start = start};

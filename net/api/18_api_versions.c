@@ -20,7 +20,7 @@ static void add(struct req *r, struct kp_api_versions_response *out, const struc
         entry_t *e = &out->api_keys[out->api_keys_n++];
         kp_api_versions_response_api_version_init(e);
         e->api_key = all[i]->key;
-        e->min_version = all[i]->advertise_min;
+        e->min_version = all[i]->min;
         e->max_version = all[i]->max;
     }
 }
@@ -119,5 +119,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, api_versions_response);
 }
 
-const struct api_handler api_api_versions = {
-    .key = 18, .min = 0, .max = 4, .advertise_min = 0, .start = start};
+const struct api_handler api_api_versions = {.key = 18, .min = 0, .max = 4, .start = start};

@@ -1,4 +1,4 @@
-// CreateTopics (key 19), versions 2-7. The controller validates and creates; the answer comes when the records are durable
+// CreateTopics (key 19), versions 0-7. The controller validates and creates; the answer comes when the records are durable
 // and every reactor has the new image. From version 5 the answer shows partitions, replication factor and configs.
 // Partitions count for the client's quota on changes (KIP-599): who owes is refused from version 6 on, before it he is
 // throttled only.
@@ -198,5 +198,4 @@ static void start(struct req *r)
         REQ_RESPOND(r, &st->out, create_topics_response);
 }
 
-const struct api_handler api_create_topics = {
-    .key = 19, .min = 2, .max = 7, .advertise_min = 2, .start = start};
+const struct api_handler api_create_topics = {.key = 19, .min = 0, .max = 7, .start = start};

@@ -1,4 +1,4 @@
-// DeleteTopics (key 20), versions 1-6: by name, and from version 6 by id as well. The answer comes when the deletion is
+// DeleteTopics (key 20), versions 0-6: by name, and from version 6 by id as well. The answer comes when the deletion is
 // durable and every reactor has the new image.
 // Partitions count for the client's quota on changes (KIP-599): who owes is refused from version 5 on, before it he is
 // throttled only.
@@ -191,5 +191,4 @@ static void start(struct req *r)
         REQ_RESPOND(r, &st->out, delete_topics_response);
 }
 
-const struct api_handler api_delete_topics = {
-    .key = 20, .min = 1, .max = 6, .advertise_min = 1, .start = start};
+const struct api_handler api_delete_topics = {.key = 20, .min = 0, .max = 6, .start = start};

@@ -145,5 +145,4 @@ static void start(struct req *r)
         finish(r);
 }
 
-const struct api_handler api_delete_records = {
-    .key = 21, .min = 0, .max = 2, .advertise_min = 0, .start = start};
+const struct api_handler api_delete_records = {.key = 21, .min = 0, .max = 2, .start = start};

@@ -86,5 +86,4 @@ static void start(struct req *r)
         pids_take(r, &st->pid, got_pid);
 }
 
-const struct api_handler api_init_producer_id = {
-    .key = 22, .min = 0, .max = 5, .advertise_min = 0, .start = start};
+const struct api_handler api_init_producer_id = {.key = 22, .min = 0, .max = 5, .start = start};

@@ -1,4 +1,4 @@
-// OffsetForLeaderEpoch (key 23), versions 2-4: where a leader epoch ended, up to the high watermark.
+// OffsetForLeaderEpoch (key 23), versions 0-4: where a leader epoch ended, up to the high watermark.
 //
 // Deviations from upstream 4.3: none known for consumers; followers (a replica id, from version 3) are answered alike.
 #include "net/api/common.h"
@@ -117,5 +117,4 @@ static void start(struct req *r)
         finish(r);
 }
 
-const struct api_handler api_offset_for_leader_epoch = {
-    .key = 23, .min = 2, .max = 4, .advertise_min = 2, .start = start};
+const struct api_handler api_offset_for_leader_epoch = {.key = 23, .min = 0, .max = 4, .start = start};

@@ -130,5 +130,4 @@ static void start(struct req *r)
     txns_send(r, answered);
 }
 
-const struct api_handler api_add_partitions_to_txn = {
-    .key = 24, .min = 0, .max = 5, .advertise_min = 0, .start = start};
+const struct api_handler api_add_partitions_to_txn = {.key = 24, .min = 0, .max = 5, .start = start};

@@ -52,5 +52,4 @@ static void start(struct req *r)
     txns_send(r, answered);
 }
 
-const struct api_handler api_add_offsets_to_txn = {
-    .key = 25, .min = 0, .max = 4, .advertise_min = 0, .start = start};
+const struct api_handler api_add_offsets_to_txn = {.key = 25, .min = 0, .max = 4, .start = start};

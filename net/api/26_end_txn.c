@@ -55,4 +55,4 @@ static void start(struct req *r)
         ask(r, KERR_NONE, -1);
 }
 
-const struct api_handler api_end_txn = {.key = 26, .min = 0, .max = 5, .advertise_min = 0, .start = start};
+const struct api_handler api_end_txn = {.key = 26, .min = 0, .max = 5, .start = start};

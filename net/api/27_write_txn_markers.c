@@ -165,5 +165,4 @@ static void start(struct req *r)
     finish(r);
 }
 
-const struct api_handler api_write_txn_markers = {
-    .key = 27, .min = 1, .max = 2, .advertise_min = 1, .start = start};
+const struct api_handler api_write_txn_markers = {.key = 27, .min = 1, .max = 2, .start = start};

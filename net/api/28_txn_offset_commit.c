@@ -154,5 +154,4 @@ static void start(struct req *r)
     txns_send(r, enlisted);
 }
 
-const struct api_handler api_txn_offset_commit = {
-    .key = 28, .min = 0, .max = 5, .advertise_min = 0, .start = start};
+const struct api_handler api_txn_offset_commit = {.key = 28, .min = 0, .max = 5, .start = start};

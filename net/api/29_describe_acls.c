@@ -1,4 +1,4 @@
-// DescribeAcls (key 29), versions 1-3: the ACLs that match a filter, by resource pattern.
+// DescribeAcls (key 29), versions 0-3: the ACLs that match a filter, by resource pattern.
 //
 // Deviations from upstream 4.3: the answer is sorted.
 #include "net/api/acls.h"
@@ -58,5 +58,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, describe_acls_response);
 }
 
-const struct api_handler api_describe_acls = {
-    .key = 29, .min = 1, .max = 3, .advertise_min = 1, .start = start};
+const struct api_handler api_describe_acls = {.key = 29, .min = 0, .max = 3, .start = start};

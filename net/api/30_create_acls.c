@@ -1,4 +1,4 @@
-// CreateAcls (key 30), versions 1-3. The answer comes when the records are durable and every reactor has the new image.
+// CreateAcls (key 30), versions 0-3. The answer comes when the records are durable and every reactor has the new image.
 //
 // Deviations from upstream 4.3: ANY or MATCH in an ACL is INVALID_REQUEST for that one, where upstream fails all of them with
 // UNKNOWN_SERVER_ERROR.
@@ -67,5 +67,4 @@ static void start(struct req *r)
     acls_send(r, answer);
 }
 
-const struct api_handler api_create_acls = {
-    .key = 30, .min = 1, .max = 3, .advertise_min = 1, .start = start};
+const struct api_handler api_create_acls = {.key = 30, .min = 0, .max = 3, .start = start};

@@ -1,4 +1,4 @@
-// DeleteAcls (key 31), versions 1-3: each filter is answered with the ACLs that it matched. The answer comes when the records are
+// DeleteAcls (key 31), versions 0-3: each filter is answered with the ACLs that it matched. The answer comes when the records are
 // durable and every reactor has the new image.
 //
 // Deviations from upstream 4.3: a request has at most 10,000 filters.
@@ -73,5 +73,4 @@ static void start(struct req *r)
     acls_send(r, answer);
 }
 
-const struct api_handler api_delete_acls = {
-    .key = 31, .min = 1, .max = 3, .advertise_min = 1, .start = start};
+const struct api_handler api_delete_acls = {.key = 31, .min = 0, .max = 3, .start = start};

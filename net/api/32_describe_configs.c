@@ -1,10 +1,11 @@
-// DescribeConfigs (key 32), versions 1-4: topics, this broker, its loggers, client metrics.
+// DescribeConfigs (key 32), versions 0-4: topics, this broker, its loggers, client metrics.
 //
 // Values come from the configuration in force: topics' own, dynamic configs of this broker and of all brokers, static ones,
 // defaults. A broker's empty name asks for the dynamic configs of all brokers.
 //
 // Deviations from upstream 4.3:
 // - Our own keys (sluice.*, write.caching) are listed as well; documentation is in our words.
+// - Version 0 says which values are defaults; Kafka 3.9 says so of none.
 // - inter.broker.protocol.version is listed as in Kafka 3, and the other keys of Kafka 3 when they are set.
 // - sluice.disk.limit.reached, a state and no setting, is described when it is asked for by name.
 // - There is one logger, "root".
@@ -53,6 +54,7 @@ static void config_add(struct req *r, const struct kp_describe_configs_request *
     o->value = v->sensitive ? KP_STR_NULL : api_copy(r, v->value); // the view's scratch does not stay
     o->read_only = v->read_only;
     o->config_source = (int8_t)v->origin;
+    o->is_default = v->origin == CFG_ORIGIN_DEFAULT;
     o->is_sensitive = v->sensitive;
     o->config_type = (int8_t)v->type;
     o->documentation = m->include_documentation ? kp_str_of(v->doc) : KP_STR_NULL;
@@ -338,5 +340,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, describe_configs_response);
 }
 
-const struct api_handler api_describe_configs = {
-    .key = 32, .min = 1, .max = 4, .advertise_min = 1, .start = start};
+const struct api_handler api_describe_configs = {.key = 32, .min = 0, .max = 4, .start = start};

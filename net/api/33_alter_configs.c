@@ -46,5 +46,4 @@ static void start(struct req *r)
     alter_go(r, st, false, m.validate_only, answer);
 }
 
-const struct api_handler api_alter_configs = {
-    .key = 33, .min = 0, .max = 2, .advertise_min = 0, .start = start};
+const struct api_handler api_alter_configs = {.key = 33, .min = 0, .max = 2, .start = start};

@@ -1,4 +1,4 @@
-// AlterReplicaLogDirs (key 34), versions 1-2: moving partitions between log directories. A move to where the partition is
+// AlterReplicaLogDirs (key 34), versions 0-2: moving partitions between log directories. A move to where the partition is
 // already is done.
 //
 // Deviations from upstream 4.3: a move to another directory is refused with UNSUPPORTED_VERSION: there are no future replicas.
@@ -95,5 +95,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, alter_replica_log_dirs_response);
 }
 
-const struct api_handler api_alter_replica_log_dirs = {
-    .key = 34, .min = 1, .max = 2, .advertise_min = 1, .start = start};
+const struct api_handler api_alter_replica_log_dirs = {.key = 34, .min = 0, .max = 2, .start = start};

@@ -1,4 +1,4 @@
-// DescribeLogDirs (key 35), versions 1-5: the log directories, their space, and the sizes of the partitions in them. Sizes
+// DescribeLogDirs (key 35), versions 0-5: the log directories, their space, and the sizes of the partitions in them. Sizes
 // come from the shards.
 //
 // Deviations from upstream 4.3: none known.
@@ -185,5 +185,4 @@ static void start(struct req *r)
         respond(r);
 }
 
-const struct api_handler api_describe_log_dirs = {
-    .key = 35, .min = 1, .max = 5, .advertise_min = 1, .start = start};
+const struct api_handler api_describe_log_dirs = {.key = 35, .min = 0, .max = 5, .start = start};

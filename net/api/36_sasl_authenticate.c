@@ -12,5 +12,4 @@ static void start(struct req *r)
         login_authenticate(r, m.auth_bytes);
 }
 
-const struct api_handler api_sasl_authenticate = {
-    .key = 36, .min = 0, .max = 2, .advertise_min = 0, .start = start};
+const struct api_handler api_sasl_authenticate = {.key = 36, .min = 0, .max = 2, .start = start};

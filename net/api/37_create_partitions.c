@@ -94,5 +94,4 @@ static void start(struct req *r)
         REQ_RESPOND(r, &st->out, create_partitions_response);
 }
 
-const struct api_handler api_create_partitions = {
-    .key = 37, .min = 0, .max = 3, .advertise_min = 0, .start = start};
+const struct api_handler api_create_partitions = {.key = 37, .min = 0, .max = 3, .start = start};

@@ -1,4 +1,4 @@
-// CreateDelegationToken (key 38), versions 1-3 (KIP-48, KIP-373).
+// CreateDelegationToken (key 38), versions 0-3 (KIP-48, KIP-373).
 //
 // Deviations from upstream 4.3: an owner must be a User with a name that can log in; upstream lets the token of Group:x in as
 // User:x. POLICY_VIOLATION beyond the limits of engine/meta/tokens.c.
@@ -60,5 +60,4 @@ static void start(struct req *r)
     tokens_ask(r, a, respond);
 }
 
-const struct api_handler api_create_delegation_token = {
-    .key = 38, .min = 1, .max = 3, .advertise_min = 1, .start = start};
+const struct api_handler api_create_delegation_token = {.key = 38, .min = 0, .max = 3, .start = start};

@@ -1,4 +1,4 @@
-// RenewDelegationToken (key 39), versions 1-2 (KIP-48).
+// RenewDelegationToken (key 39), versions 0-2 (KIP-48).
 #include "net/api/tokens.h"
 
 #include "proto/gen/renew_delegation_token_request.h"
@@ -21,5 +21,4 @@ static void start(struct req *r)
             respond);
 }
 
-const struct api_handler api_renew_delegation_token = {
-    .key = 39, .min = 1, .max = 2, .advertise_min = 1, .start = start};
+const struct api_handler api_renew_delegation_token = {.key = 39, .min = 0, .max = 2, .start = start};

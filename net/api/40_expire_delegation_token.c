@@ -1,4 +1,4 @@
-// ExpireDelegationToken (key 40), versions 1-2 (KIP-48).
+// ExpireDelegationToken (key 40), versions 0-2 (KIP-48).
 #include "net/api/tokens.h"
 
 #include "proto/gen/expire_delegation_token_request.h"
@@ -21,5 +21,4 @@ static void start(struct req *r)
                    respond);
 }
 
-const struct api_handler api_expire_delegation_token = {
-    .key = 40, .min = 1, .max = 2, .advertise_min = 1, .start = start};
+const struct api_handler api_expire_delegation_token = {.key = 40, .min = 0, .max = 2, .start = start};

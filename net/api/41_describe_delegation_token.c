@@ -1,4 +1,4 @@
-// DescribeDelegationToken (key 41), versions 1-3 (KIP-48, KIP-373).
+// DescribeDelegationToken (key 41), versions 0-3 (KIP-48, KIP-373).
 //
 // Deviations from upstream 4.3: the HMAC is the token's password, so only its owner, its requester and its renewers get it. Who
 // sees a token by a right to describe gets an empty one.
@@ -85,5 +85,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, describe_delegation_token_response);
 }
 
-const struct api_handler api_describe_delegation_token = {
-    .key = 41, .min = 1, .max = 3, .advertise_min = 1, .start = start};
+const struct api_handler api_describe_delegation_token = {.key = 41, .min = 0, .max = 3, .start = start};

@@ -51,5 +51,4 @@ static void start(struct req *r)
     groups_send(r, asked);
 }
 
-const struct api_handler api_delete_groups = {
-    .key = 42, .min = 0, .max = 2, .advertise_min = 0, .start = start};
+const struct api_handler api_delete_groups = {.key = 42, .min = 0, .max = 2, .start = start};

@@ -48,5 +48,4 @@ static void start(struct req *r)
     alter_go(r, st, true, m.validate_only, answer);
 }
 
-const struct api_handler api_incremental_alter_configs = {
-    .key = 44, .min = 0, .max = 1, .advertise_min = 0, .start = start};
+const struct api_handler api_incremental_alter_configs = {.key = 44, .min = 0, .max = 1, .start = start};

@@ -4,4 +4,4 @@
 #include "net/cluster/cluster.h"
 
 const struct api_handler api_alter_partition_reassignments = {
-    .key = 45, .min = 0, .max = 1, .advertise_min = 0, .start = duty_start};
+    .key = 45, .min = 0, .max = 1, .start = duty_start};

@@ -54,5 +54,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, list_partition_reassignments_response);
 }
 
-const struct api_handler api_list_partition_reassignments = {
-    .key = 46, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_list_partition_reassignments = {.key = 46, .min = 0, .max = 0, .start = start};

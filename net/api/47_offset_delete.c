@@ -80,5 +80,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_offset_delete = {
-    .key = 47, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_offset_delete = {.key = 47, .min = 0, .max = 0, .start = start};

@@ -129,5 +129,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, describe_client_quotas_response);
 }
 
-const struct api_handler api_describe_client_quotas = {
-    .key = 48, .min = 0, .max = 1, .advertise_min = 0, .start = start};
+const struct api_handler api_describe_client_quotas = {.key = 48, .min = 0, .max = 1, .start = start};

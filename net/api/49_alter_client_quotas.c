@@ -166,5 +166,4 @@ static void start(struct req *r)
         respond(r, st);
 }
 
-const struct api_handler api_alter_client_quotas = {
-    .key = 49, .min = 0, .max = 1, .advertise_min = 0, .start = start};
+const struct api_handler api_alter_client_quotas = {.key = 49, .min = 0, .max = 1, .start = start};

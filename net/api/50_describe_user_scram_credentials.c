@@ -73,4 +73,4 @@ static void start(struct req *r)
 }
 
 const struct api_handler api_describe_user_scram_credentials = {
-    .key = 50, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+    .key = 50, .min = 0, .max = 0, .start = start};

@@ -103,5 +103,4 @@ bool users_refused_by_broker(struct req *r, const void *request)
     return true;
 }
 
-const struct api_handler api_alter_user_scram_credentials = {
-    .key = 51, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_alter_user_scram_credentials = {.key = 51, .min = 0, .max = 0, .start = start};

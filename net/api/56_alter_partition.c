@@ -3,5 +3,4 @@
 // Deviations from upstream 4.3: a replica in an offline directory is ineligible, too.
 #include "net/cluster/cluster.h"
 
-const struct api_handler api_alter_partition = {
-    .key = 56, .min = 2, .max = 3, .advertise_min = 2, .start = duty_start};
+const struct api_handler api_alter_partition = {.key = 56, .min = 2, .max = 3, .start = duty_start};

@@ -50,5 +50,4 @@ static void start(struct req *r)
     call_send(&st->call, r, net_controller_reactor(r->net), META_UPDATE_FEATURES, &st->ask, updated);
 }
 
-const struct api_handler api_update_features = {
-    .key = 57, .min = 0, .max = 2, .advertise_min = 0, .start = start};
+const struct api_handler api_update_features = {.key = 57, .min = 0, .max = 2, .start = start};

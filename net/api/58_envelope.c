@@ -3,5 +3,4 @@
 // Deviations from upstream 4.3: principals are of the type User.
 #include "net/cluster/cluster.h"
 
-const struct api_handler api_envelope = {
-    .key = 58, .min = 0, .max = 0, .advertise_min = 0, .start = envelope_open};
+const struct api_handler api_envelope = {.key = 58, .min = 0, .max = 0, .start = envelope_open};

@@ -1,5 +1,4 @@
 // FetchSnapshot (key 59), versions 0-1: between the nodes of a cluster; see engine/raft/serve.c.
 #include "net/api/quorum.h"
 
-const struct api_handler api_fetch_snapshot = {
-    .key = 59, .min = 0, .max = 1, .advertise_min = 0, .start = quorum_start};
+const struct api_handler api_fetch_snapshot = {.key = 59, .min = 0, .max = 1, .start = quorum_start};

@@ -92,5 +92,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, describe_cluster_response);
 }
 
-const struct api_handler api_describe_cluster = {
-    .key = 60, .min = 0, .max = 2, .advertise_min = 0, .start = start};
+const struct api_handler api_describe_cluster = {.key = 60, .min = 0, .max = 2, .start = start};

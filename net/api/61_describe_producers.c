@@ -157,5 +157,4 @@ static void start(struct req *r)
         REQ_RESPOND(r, &st->out, describe_producers_response);
 }
 
-const struct api_handler api_describe_producers = {
-    .key = 61, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_describe_producers = {.key = 61, .min = 0, .max = 0, .start = start};

@@ -3,5 +3,4 @@
 // Deviations from upstream 4.3: the successor of a broker that has shut down need not wait for the end of its session.
 #include "net/cluster/cluster.h"
 
-const struct api_handler api_broker_registration = {
-    .key = 62, .min = 0, .max = 4, .advertise_min = 0, .start = duty_start};
+const struct api_handler api_broker_registration = {.key = 62, .min = 0, .max = 4, .start = duty_start};

@@ -3,5 +3,4 @@
 // Deviations from upstream 4.3: a broker without an online directory is fenced.
 #include "net/cluster/cluster.h"
 
-const struct api_handler api_broker_heartbeat = {
-    .key = 63, .min = 0, .max = 2, .advertise_min = 0, .start = duty_start};
+const struct api_handler api_broker_heartbeat = {.key = 63, .min = 0, .max = 2, .start = duty_start};

@@ -32,5 +32,4 @@ static void start(struct req *r)
     call_send(&st->call, r, net_controller_reactor(r->net), META_UNREGISTER, &st->ask, unregistered);
 }
 
-const struct api_handler api_unregister_broker = {
-    .key = 64, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_unregister_broker = {.key = 64, .min = 0, .max = 0, .start = start};

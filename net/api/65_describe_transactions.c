@@ -58,5 +58,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_describe_transactions = {
-    .key = 65, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_describe_transactions = {.key = 65, .min = 0, .max = 0, .start = start};

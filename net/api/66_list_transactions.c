@@ -111,5 +111,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_list_transactions = {
-    .key = 66, .min = 0, .max = 2, .advertise_min = 0, .start = start};
+const struct api_handler api_list_transactions = {.key = 66, .min = 0, .max = 2, .start = start};

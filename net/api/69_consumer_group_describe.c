@@ -76,5 +76,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_consumer_group_describe = {
-    .key = 69, .min = 0, .max = 1, .advertise_min = 0, .start = start};
+const struct api_handler api_consumer_group_describe = {.key = 69, .min = 0, .max = 1, .start = start};

@@ -37,5 +37,4 @@ static void start(struct req *r)
     telemetry_ask(r, ask, answer);
 }
 
-const struct api_handler api_get_telemetry_subscriptions = {
-    .key = 71, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_get_telemetry_subscriptions = {.key = 71, .min = 0, .max = 0, .start = start};

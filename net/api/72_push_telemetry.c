@@ -28,5 +28,4 @@ static void start(struct req *r)
         telemetry_ask(r, ask, taken);
 }
 
-const struct api_handler api_push_telemetry = {
-    .key = 72, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_push_telemetry = {.key = 72, .min = 0, .max = 0, .start = start};

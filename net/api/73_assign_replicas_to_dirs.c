@@ -3,5 +3,4 @@
 // Deviations from upstream 4.3: none known.
 #include "net/cluster/cluster.h"
 
-const struct api_handler api_assign_replicas_to_dirs = {
-    .key = 73, .min = 0, .max = 0, .advertise_min = 0, .start = duty_start};
+const struct api_handler api_assign_replicas_to_dirs = {.key = 73, .min = 0, .max = 0, .start = duty_start};

@@ -73,5 +73,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, list_config_resources_response);
 }
 
-const struct api_handler api_list_config_resources = {
-    .key = 74, .min = 0, .max = 1, .advertise_min = 0, .start = start};
+const struct api_handler api_list_config_resources = {.key = 74, .min = 0, .max = 1, .start = start};

@@ -183,5 +183,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &p.out, describe_topic_partitions_response);
 }
 
-const struct api_handler api_describe_topic_partitions = {
-    .key = 75, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_describe_topic_partitions = {.key = 75, .min = 0, .max = 0, .start = start};

@@ -66,5 +66,4 @@ static void start(struct req *r)
         ask(r);
 }
 
-const struct api_handler api_share_group_heartbeat = {
-    .key = 76, .min = 1, .max = 1, .advertise_min = 1, .start = start};
+const struct api_handler api_share_group_heartbeat = {.key = 76, .min = 1, .max = 1, .start = start};

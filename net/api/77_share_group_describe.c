@@ -58,5 +58,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_share_group_describe = {
-    .key = 77, .min = 1, .max = 1, .advertise_min = 1, .start = start};
+const struct api_handler api_share_group_describe = {.key = 77, .min = 1, .max = 1, .start = start};

@@ -78,5 +78,4 @@ static void start(struct req *r)
     share_job_send(j);
 }
 
-const struct api_handler api_share_fetch = {
-    .key = 78, .min = 1, .max = 2, .advertise_min = 1, .start = start};
+const struct api_handler api_share_fetch = {.key = 78, .min = 1, .max = 2, .start = start};

@@ -37,5 +37,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, add_raft_voter_response);
 }
 
-const struct api_handler api_add_raft_voter = {
-    .key = 80, .min = 0, .max = 1, .advertise_min = 0, .start = start};
+const struct api_handler api_add_raft_voter = {.key = 80, .min = 0, .max = 1, .start = start};

@@ -37,5 +37,4 @@ static void start(struct req *r)
     REQ_RESPOND(r, &out, remove_raft_voter_response);
 }
 
-const struct api_handler api_remove_raft_voter = {
-    .key = 81, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_remove_raft_voter = {.key = 81, .min = 0, .max = 0, .start = start};

@@ -116,5 +116,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_streams_group_heartbeat = {
-    .key = 88, .min = 0, .max = 0, .advertise_min = 0, .start = start};
+const struct api_handler api_streams_group_heartbeat = {.key = 88, .min = 0, .max = 0, .start = start};

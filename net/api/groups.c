@@ -265,3 +265,10 @@ struct kp_str groups_client_host(struct req *r)
 {
     return api_text(r, "/%s", r->conn->peer);
 }
+
+int16_t groups_refuse_zookeeper(const struct req *r)
+{
+    req_note_unsupported(r,
+                         "version 0 keeps offsets in ZooKeeper; configure the client to store them in Kafka");
+    return KERR_UNSUPPORTED_VERSION;
+}

@@ -83,5 +83,7 @@ struct kp_str groups_client_host(struct req *r);
 bool groups_protocol(const struct req *r, const char *name, const char *feature);
 // Partitions of __consumer_offsets; 0: there is none yet.
 int32_t groups_partitions(const struct req *r);
+// Reports a request of OffsetCommit 0 or OffsetFetch 0, and returns its error.
+int16_t groups_refuse_zookeeper(const struct req *r);
 
 #endif

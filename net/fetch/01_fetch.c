@@ -1,4 +1,5 @@
-// Fetch (key 1), versions 4-18: topics by name up to 12, by id from 13; sessions (KIP-227) from 7.
+// Fetch (key 1), versions 0-18: topics by name up to 12, by id from 13; sessions (KIP-227) from 7. Up to version 3 the records
+// are down-converted (fetch_convert.c).
 //
 // A fetch runs in rounds: one SHARD_FETCH to every shard concerned, gathered in request order. When a round brings less
 // than min_bytes and no error, the shards keep one-shot watches under the connection's key, and the fetch waits. A shard never
@@ -22,7 +23,7 @@
 #include "net/fetch/fetch.h"
 
 #include "engine/shard/health.h"
-enum { MIN_BYTES_MAX = 2 << 20, RACKS_SINCE = 11 };
+enum { MIN_BYTES_MAX = 2 << 20, BATCHES_SINCE = 4, RACKS_SINCE = 11 };
 
 // ---- pins --------------------------------------------------------------------------------------------------------------
 // Gives back the pins of the shard's last answer, and the credit that was kept for it.
@@ -48,6 +49,8 @@ static void release_answer(struct req *r)
 }
 
 // ---- the end -----------------------------------------------------------------------------------------------------------
+static void converted(struct fetch_state *st, enum fetch_next next);
+
 static void fetch_finish(struct fetch_state *st)
 {
     struct req *r = st->r;
@@ -67,7 +70,10 @@ static void fetch_finish(struct fetch_state *st)
         req_respond_none(r);
         return;
     }
-    fetch_answer(st);
+    if (sl_unlikely(r->version < BATCHES_SINCE))
+        fetch_convert(st, converted);
+    else
+        fetch_answer(st);
 }
 
 // ---- rounds ------------------------------------------------------------------------------------------------------------
@@ -320,6 +326,32 @@ static void limits_set(struct fetch_state *st, const struct kp_fetch_request *m)
     st->read_committed = m->isolation_level == API_READ_COMMITTED;
 }
 
+static inline void rounds_begin(struct fetch_state *st, bool may_wait)
+{
+    struct req *r = st->r;
+    if (!may_wait) {
+        round_start(st, FETCH_ANSWERS);
+        return;
+    }
+    r->conn->on_close = conn_closed;
+    r->conn->close_arg = st;
+    timer_set(r->net->r, &st->deadline, st->wait_until);
+    round_start(st, st->min_bytes == 0 || r->conn->eof ? FETCH_ANSWERS : FETCH_ASKS);
+}
+
+static void converted(struct fetch_state *st, enum fetch_next next)
+{
+    release_answer(st->r);
+    if (next == FETCH_RESPOND) {
+        fetch_answer(st);
+        return;
+    }
+    st->keep = NULL;
+    st->groups_n = st->total = 0;
+    fetch_groups_make(st, watch_fired);
+    rounds_begin(st, next == FETCH_WAIT_AGAIN && st->wait_until > reactor_now(st->r->net->r));
+}
+
 static void start(struct req *r)
 {
     struct kp_fetch_request m;
@@ -345,14 +377,9 @@ static void start(struct req *r)
     timer_init(&st->deadline, deadline_passed);
     st->go.run = interrupted;
     list_init(&st->go.node);
-    if (m.max_wait_ms <= 0 || st->misled || st->groups_n == 0) {
-        round_start(st, FETCH_ANSWERS);
-        return;
-    }
-    r->conn->on_close = conn_closed;
-    r->conn->close_arg = st;
-    timer_set(r->net->r, &st->deadline, reactor_now(r->net->r) + (uint64_t)m.max_wait_ms * 1000000);
-    round_start(st, st->min_bytes == 0 || r->conn->eof ? FETCH_ANSWERS : FETCH_ASKS);
+    if (m.max_wait_ms > 0 && !st->misled && st->groups_n)
+        st->wait_until = reactor_now(r->net->r) + (uint64_t)m.max_wait_ms * 1000000;
+    rounds_begin(st, st->wait_until != 0);
 }
 
-const struct api_handler api_fetch = {.key = 1, .min = 4, .max = 18, .advertise_min = 4, .start = start};
+const struct api_handler api_fetch = {.key = 1, .min = 0, .max = 18, .start = start};

@@ -74,6 +74,13 @@ enum fetch_phase {
     FETCH_WAITS,   // every shard watches
     FETCH_ANSWERS, // whatever the round brings is the answer
 };
+// What follows a down-conversion.
+enum fetch_next {
+    FETCH_RESPOND,
+    FETCH_READ_AGAIN, // some offsets have moved on: a last round for the parts without an error
+    FETCH_WAIT_AGAIN, // the same, but there is nothing to send yet: it may wait until its deadline
+};
+enum { FETCH_PART_CONVERTED = INT16_MIN }; // as a part's error during such a round: it has its records
 struct fetch_state {
     struct req *r;
     struct fetch_begin begin;
@@ -94,6 +101,8 @@ struct fetch_state {
     enum fetch_phase phase;
     struct timer deadline;
     struct ready go;
+    uint64_t wait_until;                 // monotonic ns; 0: it does not wait
+    struct fetch_conversion *conversion; // fetch_convert.c
 };
 
 // Divides the parts among their shards, in request order: makes the groups.
@@ -118,6 +127,8 @@ void fetch_replan(struct fetch_state *st);
 // With an authorizer (fetch_auth.c): takes the parts out that may not be read, before the first round, and again before the answer
 // if the ACLs have changed.
 void fetch_authorize(struct fetch_state *st);
+// Down-converts what the last round brought, and calls `done`, at once or later. The pins must last until then.
+void fetch_convert(struct fetch_state *st, void (*done)(struct fetch_state *st, enum fetch_next next));
 // Answers the request with what the last round brought; the session, if any, is let go.
 void fetch_answer(struct fetch_state *st);
 void fetch_answer_error(struct fetch_state *st, int16_t error);

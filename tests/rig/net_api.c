@@ -2,6 +2,7 @@
 #include "tests/rig/net_api.h"
 
 #include "engine/meta/control/control.h"
+#include "net/conversion.h"
 
 static void rig_io_bell(struct io *from, struct io *to) {}
 
@@ -563,6 +564,7 @@ void rig_free(struct rig *t)
         fetch_keep_free(&t->conns[i], true);
     rig_turns(t);
     fetch_sessions_destroy(&t->n);
+    conversions_destroy(&t->n);
     obj_pool_destroy(&t->n.reqs);
     reactor_group_destroy(t->g);
     metrics_destroy(t->m);

@@ -250,8 +250,10 @@ static void ask_ends(struct taking *k, struct survey_node *n, const struct slice
         topics[i] = (struct kp_list_offsets_request_list_offsets_topic){c->topics[i].topic, next,
                                                                         c->topics[i].partitions_n};
         for (int32_t j = 0; j < topics[i].partitions_n; j++)
-            *next++ = (struct kp_list_offsets_request_list_offsets_partition){c->topics[i].partitions[j], -1,
-                                                                              which};
+            *next++ = (struct kp_list_offsets_request_list_offsets_partition){.partition_index =
+                                                                                  c->topics[i].partitions[j],
+                                                                              .current_leader_epoch = -1,
+                                                                              .timestamp = which};
     }
     if (!ask_node(k, n, KEY_LIST_OFFSETS, 0, &q, &m))
         return;

@@ -65,7 +65,7 @@ static struct offset_value value_of(const struct groups *gs, const struct kp_off
 {
     return (struct offset_value){
         .offset = p->committed_offset,
-        .commit_ms = gs->x->wall_ms,
+        .commit_ms = p->commit_timestamp > 0 ? p->commit_timestamp : gs->x->wall_ms, // version 1 may give it
         .expire_ms = m->retention_time_ms == -1 ? -1 : gs->x->wall_ms + m->retention_time_ms,
         .leader_epoch = p->committed_leader_epoch,
         .topic_id = t->topic_id,

@@ -174,7 +174,7 @@ def closing(broker):
     """Requests that upstream answers by closing the connection, and ApiVersions that it answers in v0."""
     with wire.Connection(broker.host, broker.port) as c:
         frames = {
-            "Produce v2": c.frame(0, 2, b""),
+            "Produce v99": c.frame(0, 99, b""),
             "unknown API 999": c.frame(999, 0, b""),
             "controller's API 52": c.frame(52, 0, b""),
             "length 0": b"\0\0\0\0",

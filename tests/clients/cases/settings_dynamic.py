@@ -91,6 +91,20 @@ def rejects(value, error, records=((b"key", b"value"),), age=0):
     return test
 
 
+def downconversion(s):
+    def error_of_fetch_3():
+        asked = struct.pack(">iiiii", -1, 0, 0, 1000, 1) + wire.string(s.name) + struct.pack(">iiqi", 1, 0, 0, 1000)
+        r = s.conn.call(wire.FETCH, 3, asked)
+        r.take(8 + len(wire.string(s.name)) + 8)
+        return r.num("h")
+
+    s.create()
+    s.write()
+    same(0, error_of_fetch_3(), "error of Fetch 3")
+    s.change("false")
+    eventually(lambda: error_of_fetch_3() == 35, "UNSUPPORTED_VERSION")
+
+
 def stores(value, mask, attributes):
     def test(s):
         s.create()
@@ -607,6 +621,7 @@ TOPIC_KEYS = [
     ("index.interval.bytes", "log.index.interval.bytes", rolls(0, {"segment.index.bytes": 36})),
     ("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", compacts(1, {**COMPACTED, "min.cleanable.dirty.ratio": 1})),
     ("max.message.bytes", "message.max.bytes", rejects(1000, wire.MESSAGE_TOO_LARGE, [bytes(2000)])),
+    ("message.downconversion.enable", "log.message.downconversion.enable", downconversion),
     ("message.timestamp.after.max.ms", "log.message.timestamp.after.max.ms", rejects(1000, INVALID_TIMESTAMP, age=-HOUR // 2)),
     ("message.timestamp.before.max.ms", "log.message.timestamp.before.max.ms", rejects(1000, INVALID_TIMESTAMP, age=HOUR)),
     ("message.timestamp.difference.max.ms", None, timestamp_difference),

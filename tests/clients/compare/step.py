@@ -17,8 +17,8 @@ class Side:
     """A broker, the connections to it, and what earlier answers of it said: `seen` by name. `named`: what stands for a text
     of this broker's, or for a pair of a field's name and its value."""
 
-    def __init__(self, caller, broker):
-        self.caller, self.broker = caller, broker
+    def __init__(self, caller, broker, deps):
+        self.caller, self.broker, self.deps = caller, broker, deps
         self.callers = {None: caller}
         self.apis = {}
         self.seen, self.named = {}, {}

@@ -56,12 +56,14 @@ final class Images {
         return buf.array();
     }
 
-    static void check(Path file) throws IOException, ReflectiveOperationException {
+    static void check(Path file, Generation generation) throws IOException, ReflectiveOperationException {
         try (DataInputStream in = new DataInputStream(new BufferedInputStream(Files.newInputStream(file)))) {
             while (in.available() > 0) {
                 String name = new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8);
                 short version = in.readShort();
-                checkOne(name, version, in.readNBytes(in.readInt()));
+                byte[] image = in.readNBytes(in.readInt());
+                if (generation.has(name, version))
+                    checkOne(name, version, image);
             }
         }
     }
@@ -89,12 +91,13 @@ final class Images {
     }
 
     static void write(JsonNode ours, Map<String, JsonNode> specs, Path file, long seed, int rounds) throws Exception {
+        Generation generation = new Generation(specs);
         try (DataOutputStream out = new DataOutputStream(new BufferedOutputStream(Files.newOutputStream(file)))) {
             for (JsonNode def : ours) {
                 String name = def.get("name").asText();
                 RandomMessage random = new RandomMessage(specs.get(name), seed ^ name.hashCode());
                 for (int v = def.get("versions").get(0).asInt(); v <= def.get("versions").get(1).asInt(); v++) {
-                    for (int i = 0; i < rounds; i++)
+                    for (int i = 0; i < rounds && generation.has(name, v); i++)
                         writeOne(out, name, (short) v, random.next(v));
                 }
             }

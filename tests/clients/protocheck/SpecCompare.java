@@ -1,21 +1,24 @@
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** Compares definitions field by field, in the order of the wire, within the versions that we define. */
+/** Compares definitions field by field, in the order of the wire, within the versions of one generation. */
 final class SpecCompare {
     private final Map<String, JsonNode> specs;
+    private final Generation generation;
     private final Set<String> seen = new HashSet<>();
     private List<String> faults;
     private JsonNode upstream;
     private JsonNode ours;
     private Specs.Range all;
 
-    SpecCompare(Map<String, JsonNode> specs) {
+    SpecCompare(Map<String, JsonNode> specs) throws IOException {
         this.specs = specs;
+        this.generation = new Generation(specs);
     }
 
     void run(JsonNode definitions) {
@@ -25,6 +28,8 @@ final class SpecCompare {
             String name = def.get("name").asText();
             upstream = specs.get(name);
             seen.add(name);
+            if (generation.of(name) == null)
+                continue;
             if (upstream == null)
                 faults.add("is not in upstream's jars");
             else
@@ -33,11 +38,16 @@ final class SpecCompare {
                 ProtoCheck.pass();
             faults.forEach(f -> ProtoCheck.fail(name + ": " + f));
         }
-        complete();
+        if (!Generation.OLD)
+            complete();
     }
 
     private static Specs.Range range(JsonNode pair) {
         return pair == null ? null : new Specs.Range(pair.get(0).asInt(), pair.get(1).asInt());
+    }
+
+    private Specs.Range within(JsonNode field, String key) {
+        return all.and(range(field.get(key)));
     }
 
     private void same(String what, Object mine, Object theirs) {
@@ -56,15 +66,17 @@ final class SpecCompare {
     }
 
     private void message() {
-        all = range(ours.get("versions"));
+        all = generation.of(name()).and(range(ours.get("versions")));
         Specs.Range valid = Specs.Range.of(upstream, "validVersions");
         if (unstable(name()))
             valid = new Specs.Range(valid.lo(), valid.hi() - 1);
-        same("versions", all, valid);
+        same("versions", all, generation.of(name()).and(valid));
+        if (all == null)
+            return;
         Specs.Range flexible = Specs.Range.of(upstream, "flexibleVersions");
         flexible = flexible == null ? null : flexible.and(all);
         JsonNode flex = ours.get("flexible");
-        same("flexible versions", flex.isNull() ? null : new Specs.Range(Math.max(flex.asInt(), all.lo()), all.hi()), flexible);
+        same("flexible versions", flex.isNull() ? null : all.and(new Specs.Range(flex.asInt(), Short.MAX_VALUE)), flexible);
         same("key", ours.get("key").asInt(), upstream.path("apiKey").asInt(-1));
         same("kind", ours.get("kind").asText().replaceFirst("^(group|txn|share)-", "coordinator-"), upstream.get("type").asText());
         struct("", ours.get("top"), upstream.get("fields"), all);
@@ -84,7 +96,13 @@ final class SpecCompare {
             if (Specs.versions(f).and(outer) != null)
                 live.add(f);
         }
-        JsonNode fields = mine.get("fields");
+        List<JsonNode> fields = new ArrayList<>();
+        for (JsonNode f : mine.get("fields")) {
+            if (within(f, "versions") != null)
+                fields.add(f);
+            else if (range(f.get("versions")).hi() < all.lo() && !f.get("ignorable").asBoolean())
+                faults.add(path + f.get("name") + " is of removed versions alone, so newer ones must ignore it");
+        }
         for (int i = 0; i < Math.max(live.size(), fields.size()); i++) {
             if (i >= live.size())
                 faults.add(path + fields.get(i).get("name") + " is ours alone");
@@ -105,11 +123,12 @@ final class SpecCompare {
         String type = theirs.get("type").asText();
         same(at + " type", mine.get("type").asText(), type);
         Specs.Range versions = Specs.versions(theirs).and(outer);
-        same(at + " versions", range(mine.get("versions")), versions);
+        same(at + " versions", within(mine, "versions"), versions);
         Specs.Range nullable = Specs.Range.of(theirs, "nullableVersions");
-        same(at + " nullable", range(mine.get("nullable")), nullable == null ? null : nullable.and(versions));
+        same(at + " nullable", within(mine, "nullable"), nullable == null ? null : nullable.and(versions));
         same(at + " default", mine.has("default") ? mine.get("default").asText() : null, defaultOf(theirs, type));
-        same(at + " ignorable", mine.get("ignorable").asBoolean(), theirs.path("ignorable").asBoolean(false));
+        if (!Generation.OLD) // it is one for all versions, and does not show on the wire
+            same(at + " ignorable", mine.get("ignorable").asBoolean(), theirs.path("ignorable").asBoolean(false));
         same(at + " inflexible", mine.get("inflexible").asBoolean(), theirs.path("flexibleVersions").asText("").equals("none"));
         tag(at, mine, theirs, versions);
         String base = type.replace("[]", "");
@@ -122,7 +141,7 @@ final class SpecCompare {
         tagged = tagged == null ? null : tagged.and(versions);
         same(at + " tag", mine.has("tag") ? mine.get("tag").asInt() : null, tagged == null ? null : theirs.get("tag").asInt());
         if (tagged != null)
-            same(at + " tagged versions", range(mine.get("versions")), tagged);
+            same(at + " tagged versions", within(mine, "versions"), tagged);
     }
 
     /** A default as our dump writes it; null when it is the type's own zero. */

@@ -32,7 +32,7 @@ final class Specs {
                     add(specs, jar, files.nextElement());
             }
         }
-        if (specs.size() < 200)
+        if (specs.size() < (Generation.OLD ? 150 : 200))
             throw new IllegalStateException("only " + specs.size() + " specifications on the class path");
         return specs;
     }

@@ -93,7 +93,7 @@ static void unknown_apis(void **state)
 {
     static const struct {
         int16_t key, version;
-    } bad[] = {{0, 2}, {0, 14}, {1, 3}, {999, 0}, {-1, 0}, {52, 0}, {3, 14}};
+    } bad[] = {{0, -1}, {0, 14}, {1, 19}, {27, 0}, {999, 0}, {-1, 0}, {52, 0}, {3, 14}};
     for (size_t i = 0; i < SL_ARRAY_LEN(bad); i++) {
         struct rig g;
         rig_up(&g, &(struct rig_opts){.seed = 5 + i});

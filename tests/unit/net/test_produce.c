@@ -356,7 +356,7 @@ static void versions(void **state)
         all -= 12 + 2; // those between nodes, and telemetry without a metrics listener
         assert_int_equal(m.api_keys_n, all);
         assert_int_equal(m.api_keys[0].api_key, 0);
-        assert_int_equal(m.api_keys[0].min_version, 0); // served from 3
+        assert_int_equal(m.api_keys[0].min_version, 0);
         assert_int_equal(m.api_keys[0].max_version, 13);
         for (uint32_t i = 1; i < all; i++) {
             const struct kp_api *k = kp_api_find(m.api_keys[i].api_key);

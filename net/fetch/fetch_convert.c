@@ -1,0 +1,220 @@
+// Down-conversion for Fetch 0-3: what the last round brought becomes message sets, of format 0 up to version 1 and else of
+// format 1, in the request's memory. The shards' pins are not needed afterwards.
+//
+// Transaction markers, and batches that compaction has emptied, have no equivalent in these formats. A consumer that got only
+// those would ask for the same offset for ever, so such a partition is read again from behind them.
+//
+// Deviations from Kafka 3.9:
+// - There that consumer gets a truncated message, and fails.
+// - A response ends with a whole message, and is not padded to the size of the stored batches.
+// - The first message is returned whole even above the limits, as from version 3 on; there versions 0-2 get nothing.
+#include "net/fetch/fetch.h"
+
+#include "engine/batch/legacy.h"
+#include "net/conversion.h"
+
+#include <errno.h>
+
+enum { FORMAT_1_SINCE = 2, READS_MAX = 64 };
+
+struct converted { // of a partition
+    struct shard_fetch_part in;
+    struct log_piece piece;
+    bool done; // `in` is its response
+};
+
+struct fetch_conversion {
+    struct conversion job;
+    struct fetch_state *st;
+    void (*done)(struct fetch_state *st, enum fetch_next next);
+    struct converted *parts;
+    size_t total;
+    uint32_t reads;
+    bool skipped, failed; // some partition, in this round
+};
+
+// A position in the pieces of a partition.
+struct cursor {
+    const struct log_piece *piece;
+    size_t at, left;
+};
+
+// Moves on by n <= left bytes, and copies them unless `to` is NULL.
+static void cursor_take(struct cursor *c, uint8_t *to, size_t n)
+{
+    c->left -= n;
+    for (size_t done = 0, k; done < n; done += k) {
+        if (c->at == c->piece->len) {
+            c->piece++;
+            c->at = 0;
+        }
+        k = SL_MIN(n - done, c->piece->len - c->at);
+        if (to)
+            memcpy(to + done, c->piece->p + c->at, k);
+        c->at += k;
+    }
+}
+
+// The next batch in one piece. -ENOENT: there is no whole one.
+static int next_batch(struct transcoder *t, struct cursor *c, const uint8_t **batch)
+{
+    uint8_t head[BATCH_LOG_OVERHEAD], *copy = NULL;
+    struct cursor ahead = *c;
+    if (c->left < sizeof(head))
+        return -ENOENT;
+    cursor_take(&ahead, head, sizeof(head));
+    if (batch_length(head) < LEGACY_MIN_LENGTH_V0)
+        return -EBADMSG;
+    size_t n = batch_size(head);
+    if (n > c->left)
+        return -ENOENT;
+    int rc = n > c->piece->len - c->at ? transcode_input(t, n, &copy) : 0;
+    *batch = copy ? copy : c->piece->p + c->at;
+    for (size_t at = 0; at < n && !rc; at += TRANSCODE_SLICE) {
+        cursor_take(c, copy ? copy + at : NULL, SL_MIN(n - at, (size_t)TRANSCODE_SLICE));
+        rc = t->host.pause(t->host.arg);
+    }
+    return rc;
+}
+
+// Into t->out. *next: the offset that was asked for, which in->fetch_offset is not if a watch brought the records; it moves behind
+// the batches that are dealt with.
+static int convert_batches(struct fetch_conversion *x, struct transcoder *t,
+                           const struct shard_fetch_part *in, size_t room, int64_t *next)
+{
+    struct transcode_down to = {.magic = x->st->r->version >= FORMAT_1_SINCE,
+                                .offset = *next,
+                                .limit = SL_MIN((size_t)SL_MAX(in->max_bytes, 0), room)};
+    struct cursor c = {.piece = in->pieces, .left = in->bytes};
+    const uint8_t *batch = NULL;
+    struct batch_info b;
+    int rc;
+    while (!(rc = next_batch(t, &c, &batch))) {
+        rc = stored_parse(batch, batch_size(batch), &b) ? -EBADMSG : transcode_down(t, &to, batch);
+        if (rc)
+            break;
+        *next = SL_MAX(*next, batch_info_last_offset(&b) + 1);
+        x->job.wait = !x->total && !t->out.len;
+    }
+    return rc;
+}
+
+// The error of a partition of which nothing could be converted.
+static int16_t error_of(const struct req *r, int rc)
+{
+    switch (rc) {
+    case -EOPNOTSUPP:
+        req_note_unsupported(r, "records compressed with zstd cannot be down-converted; upgrade the client");
+        return KERR_UNSUPPORTED_COMPRESSION_TYPE;
+    case -EBADMSG:
+        return KERR_CORRUPT_MESSAGE;
+    case -EFBIG:
+    case -EIO:
+        return KERR_UNKNOWN_SERVER_ERROR;
+    default: // the consumer comes again
+        return KERR_NONE;
+    }
+}
+
+static void convert_part(struct fetch_conversion *x, struct transcoder *t, struct fetch_part *p,
+                         struct converted *c)
+{
+    size_t max = SL_MIN((size_t)x->st->max_bytes, conversion_output_max(x->st->r->net));
+    int64_t next = p->want.offset;
+    uint8_t *kept = NULL;
+    t->out.len = 0;
+    x->job.wait = !x->total;
+    int rc = x->total && x->total >= max ? -ENOSPC : convert_batches(x, t, &c->in, max - x->total, &next);
+    c->in.bytes = c->in.pieces_n = 0;
+    x->job.wait = !x->total;
+    if (t->out.len)
+        rc = conversion_keep(&x->job, t, &kept);
+    if (t->out.len && !rc) {
+        c->piece = (struct log_piece){.p = kept, .len = (uint32_t)t->out.len};
+        c->in.pieces = &c->piece;
+        c->in.pieces_n = 1;
+        c->in.bytes = c->piece.len;
+        c->in.max_bytes = INT32_MAX; // the stored batch was within the limit
+        x->total += t->out.len;
+    } else if (rc == -ENOENT && next > p->want.offset && !x->st->who.follower) {
+        p->want.offset = next;
+        c->done = false;
+        x->skipped = true;
+    } else if (rc != -EFBIG || !x->total) { // alone it may fit
+        c->in.error = error_of(x->st->r, rc);
+    }
+}
+
+// What the topic's configuration forbids, whether or not there are records.
+static int16_t check_topic(const struct fetch_state *st, const struct fetch_part *p)
+{
+    const struct meta_topic *t = api_topic_by_id(st->r, &p->want.id);
+    if (t && t->config->compression_type == CFG_COMPRESSION_ZSTD)
+        return error_of(st->r, -EOPNOTSUPP);
+    if (!t || t->config->downconversion || st->who.follower)
+        return KERR_NONE;
+    req_note_unsupported(st->r, "the topic has message.downconversion.enable=false; upgrade the client");
+    return KERR_UNSUPPORTED_VERSION;
+}
+
+static void run(struct conversion *job, struct transcoder *t)
+{
+    struct fetch_conversion *x = SL_CONTAINER_OF(job, struct fetch_conversion, job);
+    for (uint32_t i = 0; i < x->st->parts_n; i++) {
+        struct converted *c = &x->parts[i];
+        if (!x->st->parts[i].in || c->done)
+            continue;
+        c->done = c->in.bytes && !c->in.error;
+        if (c->done)
+            convert_part(x, t, &x->st->parts[i], c);
+        x->failed |= c->in.error != KERR_NONE;
+    }
+}
+
+static void converted(struct conversion *job)
+{
+    struct fetch_conversion *x = SL_CONTAINER_OF(job, struct fetch_conversion, job);
+    struct fetch_state *st = x->st;
+    if (!x->skipped || ++x->reads == READS_MAX || st->r->conn->closing) {
+        x->done(st, FETCH_RESPOND);
+        return;
+    }
+    for (uint32_t i = 0; i < st->parts_n; i++) // an error keeps a partition out of the next round
+        if (x->parts[i].done && !st->parts[i].error)
+            st->parts[i].error = FETCH_PART_CONVERTED;
+    x->done(st, x->total || x->failed ? FETCH_READ_AGAIN : FETCH_WAIT_AGAIN);
+}
+
+void fetch_convert(struct fetch_state *st, void (*done)(struct fetch_state *st, enum fetch_next next))
+{
+    struct req *r = st->r;
+    struct fetch_conversion *x = st->conversion;
+    bool records = false;
+    if (!x) {
+        x = st->conversion = req_alloc(r, sizeof(*x));
+        *x =
+            (struct fetch_conversion){.job = {.r = r, .run = run, .done = converted}, .st = st, .done = done};
+        x->parts = req_alloc_array(r, st->parts_n, sizeof(*x->parts));
+    }
+    x->skipped = false;
+    for (uint32_t i = 0; i < st->parts_n; i++) {
+        struct fetch_part *p = &st->parts[i];
+        struct shard_fetch_part *in = &x->parts[i].in;
+        if (p->error == FETCH_PART_CONVERTED)
+            p->error = KERR_NONE;
+        if (!p->in || x->parts[i].done)
+            continue;
+        *in = *p->in; // the connection's watches may overwrite that from now on
+        p->in = in;
+        int16_t refused = check_topic(st, p);
+        if (refused || in->error == KERR_KAFKA_STORAGE_ERROR) // which these clients do not know
+            in->error = refused ? refused : (int16_t)KERR_NOT_LEADER_OR_FOLLOWER;
+        if (in->error)
+            in->bytes = 0;
+        records |= in->bytes > 0;
+    }
+    if (records)
+        conversion_submit(&x->job);
+    else
+        done(st, FETCH_RESPOND);
+}
