@@ -198,6 +198,12 @@ static int prepare(struct transfer *t)
 static int failure(struct transfer *t, CURLcode code)
 {
     const char *detail = *t->detail ? t->detail : curl.easy_strerror(code);
+    // libcurl quotes a proxy URL that it cannot use, password included, and may cut it anywhere.
+    if (strcasestr(detail, "proxy") && strpbrk(detail, "'@"))
+        return FAIL(
+            t, -EIO,
+            "the proxy URL is malformed or its scheme is not supported: check https_proxy, http_proxy and "
+            "all_proxy, and percent-encode special characters in a password");
     if (t->too_long)
         return FAIL(t, -EFBIG, "the response exceeds %zu KiB", t->q->response_max >> 10);
     if (code == CURLE_OPERATION_TIMEDOUT)
