@@ -73,9 +73,10 @@ static int put_users(const struct config *c, int which, struct sbuf *out, char *
 {
     const char *name = c->env.logins[which], *password = c->env.logins[which + 1],
                *between = which == CLIENTS ? ",; " : "";
-    if (password && config_find_placeholder(password) == password)
+    if (password && config_find_placeholder(password))
         return config_fail(err, err_len,
-                           "%s is a placeholder that nothing has resolved: set the password itself",
+                           "%s has an unresolved placeholder: set the password itself. One that really has "
+                           "${...} in it can come from a config provider, through sluice.users",
                            variables[which + 1]);
     for (name = name ? name : "", password = password ? password : ""; *name && *password;) {
         size_t name_n = strcspn(name, between), password_n = strcspn(password, between);

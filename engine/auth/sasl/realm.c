@@ -171,6 +171,16 @@ static int read_offered(struct reading *x)
     return 0;
 }
 
+// What a provider gave may have ${...} inside by chance. At its start that is rather a template that nothing filled in.
+static bool is_unresolved(const struct reading *x, enum cfg_key key, const char *secret)
+{
+    const char *written = config_listener_source(x->cfg, x->realm->listener, key);
+    for (const char *p = secret; (p = config_find_placeholder(p)); p++)
+        if (p == secret || !written || memmem(written, strlen(written), p, strcspn(p, "}") + 1))
+            return true;
+    return false;
+}
+
 static int read_realm(struct reading *x)
 {
     struct sasl_realm *r = x->realm;
@@ -178,9 +188,9 @@ static int read_realm(struct reading *x)
     char why[200];
     r->token_secret = value(x, CFG_DELEGATION_TOKEN_SECRET_KEY);
     r->frame_max = (uint32_t)SL_MAX(number(x, CFG_SASL_SERVER_MAX_RECEIVE_SIZE), (int64_t)FRAME_MIN);
-    if (r->token_secret && config_find_placeholder(r->token_secret) == r->token_secret)
+    if (r->token_secret && is_unresolved(x, CFG_DELEGATION_TOKEN_SECRET_KEY, r->token_secret))
         return REFUSE(
-            x, "delegation.token.secret.key is an unresolved placeholder, with which anybody could forge "
+            x, "delegation.token.secret.key has an unresolved placeholder, with which anybody could forge "
                "tokens: name its provider in config.providers, or set the secret itself");
     if (users && sasl_check_resolved("sluice.users", users, x->why, sizeof(x->why)))
         return -EINVAL;

@@ -104,6 +104,9 @@ static void test_unsafe_names(void **state)
     expect_refused(ENV("KAFKA_ADVERTISED_LISTENERS=SASL_SSL://a:9093", "KAFKA_CLIENT_USERS=a,b",
                        "KAFKA_CLIENT_PASSWORDS=x"),
                    "a password for each name");
+    expect_refused(ENV("KAFKA_ADVERTISED_LISTENERS=SASL_SSL://a:9093", "KAFKA_CLIENT_USERS=a,b",
+                       "KAFKA_CLIENT_PASSWORDS=x,${B_PASSWORD}"),
+                   "KAFKA_CLIENT_PASSWORDS has an unresolved placeholder");
     expect_refused(ENV("KAFKA_NUM_PARTITIONS=many"), "KAFKA_NUM_PARTITIONS: num.partitions=many: must be");
 }
 
