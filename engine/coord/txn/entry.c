@@ -144,6 +144,13 @@ void txn_free(struct txn_meta *m)
     txn_clear_parts(m);
 }
 
+bool txn_used_once(const struct txn_meta *m)
+{
+    bool ended = m->state == TXN_COMPLETE_COMMIT || m->state == TXN_COMPLETE_ABORT;
+    bool changed_over = m->prev_pid >= 0 && m->prev_pid != m->pid;
+    return !changed_over && m->epoch <= (ended && m->version >= 2 ? 1 : 0);
+}
+
 // Every change takes note of the producer id that was in force before it.
 static void turn_to(struct txn_meta *m, enum txn_state s, int64_t now)
 {
@@ -159,7 +166,7 @@ static struct txn_step refused(int16_t error)
 
 // ---- InitProducerId -------------------------------------------------------------------------------------------------------
 // Whether the producer is the one that the entry knows: by its present id, or by the one before if its epochs were used up and
-// it has not heard the answer.
+// it has not heard the answer. A new entry knows nobody, and believes any claim (KIP-360); see idle.c.
 static bool known(const struct txn_meta *m, const struct txn_claim *c)
 {
     return c->pid < 0 || m->epoch < 0 || c->pid == m->pid ||

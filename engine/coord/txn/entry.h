@@ -78,6 +78,10 @@ static inline bool txn_undecided(const struct txn_meta *m)
     return m->state == TXN_PREPARE_COMMIT || m->state == TXN_PREPARE_ABORT;
 }
 
+// Its epoch shows that it was initialized once, so no producer of this producer id was replaced by another. False also where
+// that cannot be seen: version 2 raises the epoch with every transaction.
+bool txn_used_once(const struct txn_meta *m);
+
 // InitProducerId. `fresh`: a producer id that nobody has, taken if the epochs of this one are used up. While a transaction is
 // open: CONCURRENT_TRANSACTIONS, and the caller ends it by txn_fence. Never while txn_undecided.
 struct txn_step txn_init(struct txn_meta *m, const struct txn_claim *c, int32_t timeout_ms, int64_t fresh,

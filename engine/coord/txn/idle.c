@@ -1,7 +1,11 @@
 // Idle transactional ids: they expire after transactional.id.expiration.ms, or earlier when new ids need their memory.
 //
-// The producer of a forgotten id gets INVALID_PRODUCER_ID_MAPPING, which is fatal. So an id with a transaction is never evicted,
-// nor a recent one: Flink repeats the commits of its last checkpoint when it restores a job.
+// The producer of a forgotten id gets INVALID_PRODUCER_ID_MAPPING. So an id with a transaction is never evicted, nor a recent
+// one: Flink repeats the commits of its last checkpoint when it restores a job.
+//
+// Some clients recover from that error by InitProducerId with their old producer id and epoch (KIP-360). A forgotten id cannot
+// tell its last producer from one that was fenced, which would then fence its successor. So ids that were used once go first:
+// they have fenced nobody, and they are what Flink leaves behind. The others go only where a new id would be refused otherwise.
 #include "engine/coord/txn/txns.h"
 
 #include "engine/base/log.h"
@@ -20,10 +24,21 @@ static int64_t now_ms(const struct txns *ts)
     return (int64_t)(ts->x->now_ns / 1000000);
 }
 
+static struct txn_entry *first_idle(const struct txns *ts, enum txn_idle_kind kind)
+{
+    struct list_node *n = list_first(&ts->idle[kind]);
+    return n ? list_entry(n, struct txn_entry, idle) : NULL;
+}
+
+// Either may be NULL.
+static struct txn_entry *older(struct txn_entry *a, struct txn_entry *b)
+{
+    return !a || (b && b->idle_since_ms < a->idle_since_ms) ? b : a;
+}
+
 static struct txn_entry *longest_idle(const struct txns *ts)
 {
-    struct list_node *n = list_first(&ts->idle);
-    return n ? list_entry(n, struct txn_entry, idle) : NULL;
+    return older(first_idle(ts, TXN_IDLE_USED_ONCE), first_idle(ts, TXN_IDLE_REUSED));
 }
 
 static void drop(void *co, void *entry)
@@ -36,7 +51,7 @@ static void drop(void *co, void *entry)
 void txns_idle(struct txn_entry *e, int64_t for_ms)
 {
     list_remove(&e->idle);
-    list_push_back(&e->of->idle, &e->idle);
+    list_push_back(&e->of->idle[txn_used_once(&e->m) ? TXN_IDLE_USED_ONCE : TXN_IDLE_REUSED], &e->idle);
     e->idle_since_ms = now_ms(e->of) - for_ms;
 }
 
@@ -68,19 +83,23 @@ static uint64_t used(const struct txns_env *env)
     return env->memory + env->elsewhere;
 }
 
-// The longest idle id among this reactor's partitions that can write, unless it is a recent one.
-static struct txn_entry *victim(const struct txns *asker)
+// The longest idle id of a kind among this reactor's partitions that can write, unless it is a recent one.
+static struct txn_entry *victim_of(const struct txns *asker, enum txn_idle_kind kind)
 {
     struct txn_entry *oldest = NULL;
     for (const struct txns *ts = asker->env->partitions; ts; ts = ts->next) {
         const struct crt_part *p = ts->part;
-        struct txn_entry *e =
-            !p || (p->state == CRT_ACTIVE && !p->too_few && !p->held) ? longest_idle(ts) : NULL;
-        if (e && (!oldest || e->idle_since_ms < oldest->idle_since_ms))
-            oldest = e;
+        if (!p || (p->state == CRT_ACTIVE && !p->too_few && !p->held))
+            oldest = older(oldest, first_idle(ts, kind));
     }
     int64_t recent = now_ms(asker) - setting(asker, CFG_SLUICE_TRANSACTIONAL_ID_MIN_IDLE_MS);
     return oldest && oldest->idle_since_ms <= recent ? oldest : NULL;
+}
+
+static struct txn_entry *victim(const struct txns *asker)
+{
+    struct txn_entry *e = victim_of(asker, TXN_IDLE_USED_ONCE);
+    return e ? e : victim_of(asker, TXN_IDLE_REUSED);
 }
 
 static void evict(struct txns *asker, struct txn_entry *e)

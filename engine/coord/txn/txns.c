@@ -174,7 +174,8 @@ static void *on_create(struct crt_part *p, struct coord_ctx *x, void *arg)
     ts->next = ts->env->partitions;
     ts->env->partitions = ts;
     ts->expiry.fire = txns_expire;
-    list_init(&ts->idle);
+    for (int k = 0; k < TXN_IDLE_KINDS; k++)
+        list_init(&ts->idle[k]);
     return ts;
 }
 

@@ -44,7 +44,7 @@ struct txn_entry {
     coord_mark mark;
     struct txn_meta m;
     struct txn_work *work; // NULL: idle
-    struct list_node idle; // on of->idle
+    struct list_node idle; // on one of of->idle
     int64_t idle_since_ms; // monotonic; negative if that was before the clock began
     char id[];             // terminated
 };
@@ -73,14 +73,17 @@ struct txns_env {
     uint64_t count, evicted, refused; // ids
 };
 
+// In the order of their eviction (idle.c).
+enum txn_idle_kind { TXN_IDLE_USED_ONCE, TXN_IDLE_REUSED, TXN_IDLE_KINDS };
+
 struct txns {
     struct coord_ctx *x;
     struct txns_env *env;
     struct crt_part *part;   // NULL in unit tests
     struct txn_entry *table; // hash by id
     struct txns *next;
-    struct list_node idle;     // struct txn_entry, the longest idle first
-    struct coord_timer expiry; // of the first of them
+    struct list_node idle[TXN_IDLE_KINDS]; // struct txn_entry, the longest idle first
+    struct coord_timer expiry;             // of the longest idle of all
     uint64_t last_ticket;
     // of markers: this partition's leader epoch, or above it when a log has seen a higher one
     int32_t coordinator_epoch;

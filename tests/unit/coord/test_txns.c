@@ -411,7 +411,8 @@ static void too_many_ids(void **s)
     rig_down(t);
 }
 
-// Against a model: a new id takes the place of the one that has been idle longest, if that was for an hour, or is refused.
+// Against a model: a new id takes the place of one that has been idle for an hour, or is refused. Of those that were
+// initialized once, or else of the others, it is the longest idle.
 enum { MODEL_IDS = 12, MODEL_ROOM = 6, HOUR_MS = 3600 * 1000 };
 struct model_id {
     char name[4];
@@ -420,13 +421,18 @@ struct model_id {
     struct txn_claim claim;
 };
 
+static bool model_goes_before(const struct model_id *a, const struct model_id *b)
+{
+    return !a->claim.epoch == !b->claim.epoch ? a->used_ms < b->used_ms : !a->claim.epoch;
+}
+
 static bool model_admits(struct model_id *ids, int64_t ms)
 {
     struct model_id *oldest = NULL;
     uint32_t n = 0;
     for (struct model_id *m = ids; m < ids + MODEL_IDS; m++) {
         n += m->there;
-        if (m->there && !m->open && ms - m->used_ms >= HOUR_MS && (!oldest || m->used_ms < oldest->used_ms))
+        if (m->there && !m->open && ms - m->used_ms >= HOUR_MS && (!oldest || model_goes_before(m, oldest)))
             oldest = m;
     }
     if (n >= MODEL_ROOM && oldest)
@@ -484,6 +490,36 @@ static void the_longest_idle_id_makes_room(void **s)
     assert_true(evicted > 100 && refused > 100);
 }
 
+// Ids as Flink takes them pass through a full table for hours, also over a load.
+static void a_fenced_producer_stays_fenced_while_ids_are_evicted(void **s)
+{
+    for (int16_t version = 0; version <= 2; version += 2) {
+        struct rig *t = rig_up(version);
+        char names[MODEL_IDS][2] = {0};
+        t->env.memory_max = 3 * txns_cost(KP_STR_LIT("a"));
+        struct txn_claim fenced = inited(ask_new(t, "z")), successor = inited(ask_new(t, "z"));
+        for (int i = 0; i < MODEL_IDS; i++) {
+            names[i][0] = (char)('a' + i);
+            pass(t, HOUR_MS);
+            struct txn_claim c = inited(ask_new(t, names[i]));
+            answered(ask(t, ADD, c.pid, c.epoch, 1), 0);
+            answered(ask(t, END, c.pid, c.epoch, 1), 0);
+            marked(t);
+            if (i == MODEL_IDS / 2) {
+                unload(t);
+                load(t);
+            }
+        }
+        assert_int_equal(t->env.evicted, MODEL_IDS - 2);
+        t->id = "z";
+        answered(ask(t, INIT, fenced.pid, fenced.epoch, 0), KERR_PRODUCER_FENCED);
+        assert_int_equal(inited(ask(t, INIT, successor.pid, successor.epoch, 0)).pid, successor.pid);
+        t->id = names[0]; // evicted: its producer recovers
+        assert_int_equal(inited(ask(t, INIT, 7, version ? 1 : 0, 0)).epoch, 0);
+        rig_down(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -496,6 +532,7 @@ int main(void)
         cmocka_unit_test(too_many_ids),
         cmocka_unit_test(a_timeout_at_the_last_epoch),
         cmocka_unit_test(the_longest_idle_id_makes_room),
+        cmocka_unit_test(a_fenced_producer_stays_fenced_while_ids_are_evicted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
