@@ -27,6 +27,7 @@
 enum { SESSIONS_PART = 8, OVERSIZED_PART = 4 };
 
 static const char EXHAUSTED[] = "response memory exhausted";
+static const char WAITED[] = "the request waited too long for it;";
 
 void net_budget_init(struct net_budget *b, uint64_t responses, uint64_t memory)
 {
@@ -80,13 +81,17 @@ void req_no_room(struct req *r, bool repeatable)
     bool too_large = !b || bytes > budget_holder_max(b);
     if (!too_large)
         note_wanted(r->net);
+    // The budget may admit it again and again, while malloc fails or others take the room first.
+    bool overdue = r->starved_since && reactor_now(r->net->r) - r->starved_since >= WAIT_MAX_NS;
     // Without its frame it has no body to start from, and an envelope has become the request inside it.
-    if (!too_large && repeatable && r->frame.p && !r->who && !r->conn->muted) {
+    if (!too_large && !overdue && repeatable && r->frame.p && !r->who && !r->conn->muted) {
         wait_for_room(r, bytes);
         return;
     }
     report(r, bytes,
-           too_large ? "the request needs more than one request may have;" : "other requests hold it;");
+           too_large ? "the request needs more than one request may have;"
+           : overdue ? WAITED
+                     : "other requests hold it;");
     req_close(r, EXHAUSTED);
 }
 
@@ -125,7 +130,7 @@ static void give_up(struct req *r)
     unlist(r);
     list_remove(&r->node);
     list_push_back(&r->conn->requests, &r->node);
-    report(r, r->wants, "the request waited too long for it;");
+    report(r, r->wants, WAITED);
     req_close(r, EXHAUSTED);
 }
 

@@ -16,7 +16,8 @@
 // before it. So that parts of frames which use up all memory cannot wait for each other, and frames larger
 // than the limits still come in, the first in line gets the grant, if nobody has it: it may exceed the limits
 // until its frame is answered (or it stalls: net.c). Every service has a grant, so the large frames of all of them together have a
-// limit of their own, which only a frame that is alone may exceed.
+// limit of their own, which only a frame that is alone may exceed. Who stalls with a part of that is closed for the waiters
+// of any service.
 #include "net/login/login.h"
 #include "net/net_private.h"
 
@@ -171,6 +172,7 @@ static int frame_wait(struct conn *c, enum frame_class kind)
     SL_ASSERT(!list_linked(&c->mem_wait) && kind < FRAME_CLASSES);
     list_push_back(&c->net->mem_waiters[kind], &c->mem_wait);
     c->mem_since = reactor_now(c->net->r);
+    c->mem_line = kind;
     if (!c->net->mem_serving) // or it would be tried again in every turn
         waiters_wake(c->net); // the grant may be free
     return -ENOMEM;
@@ -179,21 +181,25 @@ static int frame_wait(struct conn *c, enum frame_class kind)
 // True if it need not wait any more.
 static bool serve_one(struct conn *c, struct list_node *waiters)
 {
-    uint64_t since = c->mem_since;
+    uint64_t since = c->mem_since, now = reactor_now(c->net->r);
+    enum frame_class line = c->mem_line;
     list_remove(&c->mem_wait);
     conn_read_more(c);
     if (list_linked(&c->mem_wait) && !c->net->granted) {
         list_remove(&c->mem_wait);
         c->granted = c->net->granted = true;
-        c->frame_since = reactor_now(c->net->r); // from now on it has no excuse
+        c->frame_since = now; // from now on it has no excuse
         conn_read_more(c);
     }
     conn_wake(c); // it may have been the last thing that an ended connection waited for
-    if (!list_linked(&c->mem_wait))
+    if (!list_linked(&c->mem_wait)) {
+        c->frame_since = SL_MIN(c->frame_since + (now - since), now); // the wait does not count against it
         return true;
+    }
     list_remove(&c->mem_wait); // still short: it keeps its place
     list_push_front(waiters, &c->mem_wait);
     c->mem_since = since;
+    c->mem_line = line;
     return false;
 }
 
@@ -363,6 +369,9 @@ static bool frame_take(struct conn *c, uint32_t size)
         }
     }
     c->frame_since = reactor_now(n->r);
+    if (c->mem_since)
+        n->mem_moved_at[c->mem_line] = c->frame_since;
+    c->mem_since = 0;
     if (!move) {
         memcpy(other.p, c->in + at, size);
         c->in_at += size;

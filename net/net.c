@@ -17,9 +17,10 @@
 #define RELAX_NS         (1000 * MS) // an idle direct receive gives its buffer back...
 #define RELAX_PRESSED_NS (100 * MS)  // ...sooner then
 #define PRESSED_NS       (2000 * MS) // someone waits for so long: those who keep memory and do not move...
-#define HOLD_MAX_NS      (10 * 1000 * MS) // ...for so long are closed
-#define GRANT_QUIET_NS   (2000 * MS)      // and who has the grant is closed when nothing comes for so long
-#define MEM_WAIT_MAX_NS  (20 * 1000 * MS)
+#define HOLD_MAX_NS      (10 * 1000 * MS)  // ...for so long are closed
+#define GRANT_QUIET_NS   (2000 * MS)       // and who has the grant is closed when nothing comes for so long
+#define MEM_WAIT_MAX_NS  (20 * 1000 * MS)  // in a line that does not move
+#define WANTED_NS        (1500 * MS)       // longer than a tick, so that every net service sees it
 #define ABORT_NS         (1000 * MS)       // closing has so long to bring what was sent home...
 #define ABORT_STOP_NS    (100 * MS)        // ...or so long at a stop
 #define OUT_STALL_MAX_NS (600 * 1000 * MS) // a peer that reads nothing of its answers
@@ -53,6 +54,34 @@ static bool first_waiter(const struct net *n, const struct list_node *wait)
     return false;
 }
 
+static bool holds_oversized(const struct conn *c)
+{
+    list_foreach(node, &c->backlog)
+    {
+        const struct req *r = list_entry(node, struct req, node);
+        if (r->frame.p && r->frame.oversized)
+            return true;
+    }
+    return c->mem.oversized;
+}
+
+// Whether others have waited long for frame memory that it may have. That of oversized frames is the whole broker's.
+static bool in_demand(const struct conn *c, uint64_t now, uint64_t pressed_since)
+{
+    const struct net_budget *b = c->net->cfg.budget;
+    uint64_t wanted = b ? __atomic_load_n(&b->oversized_wanted_at, __ATOMIC_RELAXED) : 0;
+    return (pressed_since && now - pressed_since >= PRESSED_NS) ||
+           (wanted && wanted + WANTED_NS > now && holds_oversized(c));
+}
+
+// Who has the grant and still waits, waits for the oversized frames of other services.
+static void note_wanted(const struct conn *c, uint64_t now)
+{
+    struct net_budget *b = c->net->cfg.budget;
+    if (b && c->granted && list_linked(&c->mem_wait) && now - c->mem_since >= PRESSED_NS)
+        __atomic_store_n(&b->oversized_wanted_at, now, __ATOMIC_RELAXED);
+}
+
 // Why a connection is closed by the tick; false: it goes on.
 static bool overdue(const struct conn *c, uint64_t now, uint64_t pressed_since, const char **why)
 {
@@ -68,9 +97,10 @@ static bool overdue(const struct conn *c, uint64_t now, uint64_t pressed_since, 
         return true;
     *why = "it waited too long for frame memory (sluice.pool.bytes)";
     if (list_linked(&c->mem_wait)) // the first only: what it kept may serve the next
-        return now - c->mem_since > MEM_WAIT_MAX_NS && first_waiter(n, &c->mem_wait);
+        return now - SL_MAX(c->mem_since, n->mem_moved_at[c->mem_line]) > MEM_WAIT_MAX_NS &&
+               first_waiter(n, &c->mem_wait);
     *why = "it kept frame memory that others need (sluice.pool.bytes)";
-    if (!pressed_since || now - pressed_since < PRESSED_NS || !list_empty(&c->requests))
+    if (!list_empty(&c->requests) || !in_demand(c, now, pressed_since))
         return false;
     bool partial = c->in_len > c->in_at;
     if (c->granted && now - SL_MAX(c->frame_since, c->last_active) > GRANT_QUIET_NS)
@@ -112,6 +142,7 @@ static void net_tick(struct timer *t)
             login_tick(c);
         if (c->closing)
             continue;
+        note_wanted(c, now);
         if (overdue(c, now, pressed, &why))
             conn_close(c, why);
         else if (now - c->last_active > (pressed ? RELAX_PRESSED_NS : RELAX_NS))

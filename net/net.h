@@ -19,6 +19,7 @@ struct net_budget {
     struct budget sessions; // fetch sessions
     // Frames beyond their service's limits (frame.c): bytes now, and at most. Also the default's cap on one frame.
     uint64_t oversized, oversized_max;
+    uint64_t oversized_wanted_at; // when a frame had last waited long for that, monotonic ns; 0: never
 };
 // Divides `responses` bytes between requests and sessions. `memory`: the broker's limit, in bytes.
 void net_budget_init(struct net_budget *b, uint64_t responses, uint64_t memory);

@@ -336,7 +336,8 @@ struct conn {
     struct held_buf *held;   // received after them
     uint32_t held_at, held_n, held_cap;
     struct list_node mem_wait; // on net->mem_waiters
-    uint64_t mem_since;
+    uint64_t mem_since;        // when it began to wait; 0 once it has completed a frame since
+    enum frame_class mem_line; // in which of net->mem_waiters
     bool granted;
     // requests
     struct list_node backlog;  // struct req: read, not started
@@ -419,8 +420,9 @@ struct net {
     uint64_t big_bytes, big_limit; // of the pool: the rest is for small frames
     bool mem_serving, granted;     // granted: some connection or request has the grant (frame.c)
     uint32_t mem_turn;
-    uint32_t frame_max;  // socket.request.max.bytes
-    struct ready mem_go; // frame memory was given back: serves the waiters
+    uint64_t mem_moved_at[FRAME_CLASSES]; // when one that had waited in that line last completed a frame
+    uint32_t frame_max;                   // socket.request.max.bytes
+    struct ready mem_go;                  // frame memory was given back: serves the waiters
     struct list_node flush;
     struct net_watch *watches;
     uint64_t kept_bytes,

@@ -200,6 +200,89 @@ static void large_frames_follow_the_memory_limit(void **state)
     rig_down(&g);
 }
 
+// The client's next batch, but for its last `missing` bytes.
+static void produce_partly(struct client *c, uint32_t bytes, size_t missing)
+{
+    size_t len;
+    uint8_t *f = client_batch(c, -1, 0, bytes, &len);
+    client_send(c, f, len - missing);
+    free(f);
+}
+
+static struct client *client_of(struct rig *g, uint32_t reactor)
+{
+    for (;;) {
+        uint32_t before = g->nets[reactor]->conns_n;
+        struct client *c = client_up(g);
+        sim_run(g->w, 10 * MSEC, NULL, NULL);
+        if (g->nets[reactor]->conns_n > before)
+            return c;
+    }
+}
+
+static void a_stalled_large_frame_does_not_block_other_reactors(void **state)
+{
+    enum { MEMORY = 32 << 20, LARGE = 6 << 20 };
+    struct rig g;
+    rig_up(&g, &(struct rig_opts){.seed = 8, .pool = 2 << 20, .memory = MEMORY});
+    struct client *stalled = client_of(&g, 0), *idle = client_of(&g, 0), *other = client_of(&g, 1);
+    produce_partly(stalled, LARGE, 1000);
+    produce_partly(idle, 100, 10);
+    assert_false(client_wait_end(stalled, 30 * SEC)); // nobody needs it yet
+    assert_true(g.budget.oversized);
+    client_produce(other, -1, 0, LARGE);
+    assert_true(client_wait(other, 1, 5 * SEC));
+    assert_true(client_wait_end(stalled, SEC));
+    assert_false(idle->ended);
+    rig_down(&g);
+}
+
+// As when malloc fails, which the budget does not see.
+static void find_no_memory(struct req *r)
+{
+    req_no_room(r, true);
+}
+
+static void a_request_is_not_retried_for_ever(void **state)
+{
+    struct rig g;
+    up(&g, 9);
+    struct client *c = client_of(&g, 0);
+    budget_force(&g.budget.requests, 0, g.budget.requests.limit);
+    ask_names(c, BUDGET / 8);
+    sim_run(g.w, SEC, NULL, NULL);
+    assert_false(list_empty(&g.nets[0]->starved));
+    struct req *r = list_entry(list_first(&g.nets[0]->starved), struct req, budget_node);
+    struct api_handler failing = *r->api;
+    failing.start = find_no_memory;
+    r->api = &failing;
+    budget_release(&g.budget.requests, g.budget.requests.limit);
+    assert_false(client_wait_end(c, 5 * SEC));
+    assert_true(client_wait_end(c, 10 * SEC));
+    rig_down(&g);
+}
+
+// What they have written ahead fills the pool, and is served one request at a time: the line is slow, but it moves.
+static void clients_that_write_far_ahead_are_not_closed(void **state)
+{
+    enum { N = 80, REQUESTS = 100 };
+    struct rig g;
+    rig_up(&g, &(struct rig_opts){.seed = 10, .pool = 2 << 20});
+    g.delay_min = g.delay_max = 500 * MSEC;
+    for (int i = 0; i < N; i++)
+        client_up(&g);
+    for (uint32_t i = 0; i < g.clients_n; i++)
+        for (int k = 0; k < REQUESTS; k++)
+            client_fetch(g.clients[i], 0);
+    sim_run(g.w, 60 * SEC, NULL, NULL);
+    g.delay_min = g.delay_max = MSEC;
+    for (uint32_t i = 0; i < g.clients_n; i++) {
+        assert_false(g.clients[i]->ended);
+        assert_true(client_wait(g.clients[i], REQUESTS, 600 * SEC));
+    }
+    rig_down(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +293,9 @@ int main(void)
         cmocka_unit_test(large_frames_follow_the_memory_limit),
         cmocka_unit_test(those_who_wait_do_not_keep_frame_memory_for_long),
         cmocka_unit_test(a_stop_does_not_wait_for_memory),
+        cmocka_unit_test(a_stalled_large_frame_does_not_block_other_reactors),
+        cmocka_unit_test(a_request_is_not_retried_for_ever),
+        cmocka_unit_test(clients_that_write_far_ahead_are_not_closed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
