@@ -22,7 +22,8 @@ static const struct route {
     uint64_t wait_ns; // for the broker's reactor
 } ROUTES[] = {{"/metrics", PAGE_METRICS, 30 * SECOND},         {"/metrics/kafka", PAGE_KAFKA, 60 * SECOND},
               {"/metrics/clients", PAGE_CLIENTS, 60 * SECOND}, {"/slow", PAGE_SLOW, 30 * SECOND},
-              {"/healthz", PAGE_HEALTH, 30 * SECOND},          {"/readyz", PAGE_READY, 30 * SECOND}};
+              {"/healthz", PAGE_HEALTH, 30 * SECOND},          {"/readyz", PAGE_READY, 30 * SECOND},
+              {"/insyncz", PAGE_IN_SYNC, 30 * SECOND}};
 
 struct endpoint {
     const char *address;
@@ -174,7 +175,8 @@ static void serve(void *arg, struct httpd_request *q)
     if (strcmp(q->head.method, "GET") != 0 && strcmp(q->head.method, "HEAD") != 0)
         respond(q, 405, NULL, NULL);
     else if (!to)
-        respond(q, 404, "there are /metrics, /metrics/kafka, /metrics/clients, /slow, /healthz and /readyz",
+        respond(q, 404,
+                "there are /metrics, /metrics/kafka, /metrics/clients, /slow, /healthz, /readyz and /insyncz",
                 NULL);
     else
         serve_page(arg, q, to);

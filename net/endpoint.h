@@ -6,6 +6,7 @@
 //   GET /slow             the slowest requests of the last two minutes with what each stage took, one a line
 //   GET /healthz          200 while the broker starts, runs or stops
 //   GET /readyz           200 when clients are served, else 503 with the reason; the body of a 200 names lesser trouble
+//   GET /insyncz          as /readyz, and 503 until the broker's replicas have been in sync once since it started
 //
 // Its server runs on a reactor of its own, so it can open before the broker has booted. Once the broker's reactors run, the first net
 // service makes every response (http.c), so a reactor that is stuck fails /healthz. One request a connection.
@@ -28,7 +29,15 @@ void endpoint_close(struct endpoint *e);
 void endpoint_destroy(struct endpoint *e);
 
 // ---- for the net service, on its thread ---------------------------------------------------------------------------------
-enum endpoint_page { PAGE_METRICS, PAGE_KAFKA, PAGE_CLIENTS, PAGE_SLOW, PAGE_HEALTH, PAGE_READY };
+enum endpoint_page {
+    PAGE_METRICS,
+    PAGE_KAFKA,
+    PAGE_CLIENTS,
+    PAGE_SLOW,
+    PAGE_HEALTH,
+    PAGE_READY,
+    PAGE_IN_SYNC
+};
 
 // Belongs to the net service from endpoint_take to endpoint_reply.
 struct endpoint_call {

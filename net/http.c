@@ -124,6 +124,33 @@ bool http_not_ready(const struct net *n, struct sbuf *why)
     return reason || note_missing_keys(n, why);
 }
 
+// A replica that a reassignment adds stands in for none yet. One without a leader cannot catch up: to wait for it would take the
+// remaining brokers out of service over one offline partition, so it counts only when it has a leader again.
+bool http_not_in_sync(const struct net *n, struct sbuf *why)
+{
+    const struct meta_image *img = net_image(n);
+    struct health *h = n->cfg.health;
+    uint32_t behind = 0, leaderless = 0;
+    if (!img->clustered || (h && h->was_in_sync))
+        return false;
+    for (uint32_t t = 0; t < img->topics_n; t++) {
+        for (uint32_t i = 0; i < img->topics[t]->partitions_n; i++) {
+            const struct meta_partition *p = &img->topics[t]->partitions[i];
+            if (meta_role_of(p, img->node_id) != META_FOLLOWER ||
+                meta_ids_have(p->isr, p->isr_n, img->node_id) ||
+                meta_ids_have(p->adding, p->adding_n, img->node_id))
+                continue;
+            behind += p->leader >= 0;
+            leaderless += p->leader < 0;
+        }
+    }
+    if (behind)
+        sbuf_printf(why, "%sreplicas that are not in sync yet: %u", why->len ? "; " : "", behind);
+    else if (h && !leaderless)
+        h->was_in_sync = true;
+    return behind;
+}
+
 static void page_ready(const struct net *n, struct endpoint_call *c)
 {
     char text[HEALTH_TEXT_MAX];
@@ -133,6 +160,8 @@ static void page_ready(const struct net *n, struct endpoint_call *c)
     bool useless = note_missing_keys(n, &trouble);
     c->why = unready(n);
     c->status = c->why || useless || verdict == HEALTH_UNREADY ? 503 : 200;
+    if (c->status == 200 && c->page == PAGE_IN_SYNC && http_not_in_sync(n, &trouble))
+        c->status = 503;
     if (c->status == 200)
         sbuf_puts(&c->body, "200 OK");
     else
@@ -206,7 +235,7 @@ static void serve(struct http *h, struct endpoint_call *c)
                                              "or is catching up with the metadata"
                                            : "the broker is starting";
         reply(h, c, -EAGAIN);
-    } else if (c->page == PAGE_READY) {
+    } else if (c->page == PAGE_READY || c->page == PAGE_IN_SYNC) {
         page_ready(n, c);
         endpoint_reply(h->endpoint, c);
     } else if (c->page == PAGE_METRICS || c->page == PAGE_SLOW) {

@@ -13,5 +13,7 @@ int http_kafka_print(const struct overview *o, const struct metrics *sum, uint32
 void http_label(struct sbuf *out, const char *name, const char *text);
 // Whether /readyz fails for a reason that health_describe does not know; then it is in `why`, an empty buffer. On n's reactor.
 bool http_not_ready(const struct net *n, struct sbuf *why);
+// Whether /insyncz fails where /readyz does not; then the reason is appended to `why`. It names no topic. On n's reactor, with an image.
+bool http_not_in_sync(const struct net *n, struct sbuf *why);
 
 #endif

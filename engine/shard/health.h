@@ -38,8 +38,9 @@ struct health {
     _Atomic uint32_t version; // +1 when the state of a directory or the membership changes
     _Atomic enum membership membership;
     _Atomic bool metadata_stalled;
-    _Atomic bool unreachable;                      // its followers' fetches do not arrive
-    _Atomic uint64_t metadata_waiting_since;       // as dir_health.waiting_since
+    _Atomic bool unreachable;                // its followers' fetches do not arrive
+    _Atomic bool was_in_sync;                // since this start; net services write it (http_not_in_sync)
+    _Atomic uint64_t metadata_waiting_since; // as dir_health.waiting_since
     _Atomic uint64_t fetched_at[HEALTH_FOLLOWERS]; // by health_follower: a broker's last replica fetch
     struct dir_health dirs[SHARD_DIRS_MAX];        // by shard_config.dir_no
 };
@@ -75,6 +76,10 @@ enum health_verdict {
 #define HEALTH_NOT_READY "not ready: "
 // The reason that follows it where the image shows the broker as fenced, which `sluice cluster` has a state of its own for.
 #define HEALTH_FENCED "the broker is fenced"
+// With this client id (`sluice ready --in-sync`), DescribeCluster's ErrorMessage is the verdict of /insyncz: HEALTH_IN_SYNC, or
+// HEALTH_NOT_READY and the reason. Other clients must not get it: they take any text for a fault.
+#define HEALTH_IN_SYNC_CLIENT "sluice-in-sync"
+#define HEALTH_IN_SYNC        "in sync"
 // The worst that is wrong, and in `text` what that is; empty if nothing. `paths`: the text may name directories. `h` may be NULL.
 enum health_verdict health_describe(const struct health *h, bool paths, char text[HEALTH_TEXT_MAX]);
 

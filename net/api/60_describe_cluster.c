@@ -57,12 +57,16 @@ static struct kp_str trouble(struct req *r)
     bool paths = auth_sees(r, ACL_DESCRIBE, AUTH_CLUSTER); // as for DescribeLogDirs
     enum health_verdict verdict = health_describe(r->net->cfg.health, paths, reason);
     struct sbuf why = {0};
-    if (verdict != HEALTH_UNREADY && http_not_ready(r->net, &why)) {
+    bool sync = kp_str_eq(r->client_id, KP_STR_LIT(HEALTH_IN_SYNC_CLIENT));
+    if (verdict != HEALTH_UNREADY &&
+        (http_not_ready(r->net, &why) || (sync && http_not_in_sync(r->net, &why)))) {
         size_t n = strlen(reason);
         snprintf(reason + n, HEALTH_TEXT_MAX - n, "%s%s", n ? "; " : "", sbuf_cstr(&why));
         verdict = HEALTH_UNREADY;
     }
     sbuf_free(&why);
+    if (sync && verdict != HEALTH_UNREADY)
+        return KP_STR_LIT(HEALTH_IN_SYNC);
     return verdict == HEALTH_GOOD ? KP_STR_NULL : api_copy(r, verdict == HEALTH_UNREADY ? text : reason);
 }
 

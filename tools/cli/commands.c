@@ -86,6 +86,8 @@ static const struct cli_option RESET[] = {
 static const struct cli_option READY[] = {
     {"wait", 'w', "TIME", "Wait up to this long for the broker to become ready", CLI_WORD},
     {"from-env", 0, NULL, "Check the broker that `sluiced --from-env` runs on this host", CLI_WORD},
+    {"in-sync", 0, NULL,
+     "Also fail until its replicas have been in sync once since it started, as /insyncz does", CLI_WORD},
     END};
 static const struct cli_option TOP[] = {{"interval", 'i', "TIME", "Refresh interval (default: 2s)", CLI_WORD},
                                         {"rounds", 'n', "N", "Exit after N refreshes", CLI_WORD},
@@ -237,7 +239,8 @@ const struct cli_command cli_commands[] = {
      SPREAD, spread_run, 0, -1, CLI_TOPIC},
     {"ready", "", "exit with status 0 if the broker is ready for clients",
      "Fails when /readyz does, for example for a fenced broker or a stalled disk. For health checks: "
-     "HEALTHCHECK CMD sluice ready --from-env",
+     "HEALTHCHECK CMD sluice ready --from-env\n\n"
+     "In a rolling restart, before the next broker: sluice ready -b HOST:PORT --in-sync --wait 1h",
      READY, status_ready, 0, 0, CLI_WORD},
     {"top", "[TOPIC...]", "show throughput in records per second by topic", NULL, TOP, status_top, 0, -1,
      CLI_TOPIC},

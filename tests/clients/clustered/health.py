@@ -158,6 +158,27 @@ def comes_back(c, node):
     c.until(lambda: get(node, "/readyz") == (200, "200 OK\n"), f"node {node.id} to be ready")
 
 
+def catching_up(ctx):
+    """A broker that has restarted is ready at once, and in sync only when it has caught up."""
+    c = cluster(ctx)
+    c.start()
+    node, command = c.node(3), [c.ctx.build / "sluice", "ready", "--in-sync", "--timeout", "30s", "-b", c.node(3).bootstrap]
+    c.create("slow", replicas=[c.node(1), node], config={"follower.replication.throttled.replicas": "*", "min.insync.replicas": 1})
+    c.sluice("config", "set", "broker", "3", "follower.replication.throttled.rate=1000")
+    node.stop()
+    for _ in range(10):
+        c.write("slow", bytes(500_000))
+    node.spawn()
+    c.until(lambda: get(node, "/insyncz") == (503, "503 Service Unavailable: replicas that are not in sync yet: 1\n"), "one slow replica")
+    same((200, True), (get(node, "/readyz")[0], is_ready(c, node)), "/readyz and sluice ready")
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=LIMIT)
+    check(done.returncode == 1 and "not in sync yet: 1" in done.stderr, f"sluice ready --in-sync says {done.stdout}{done.stderr}")
+    c.sluice("config", "set", "broker", "3", "--unset", "follower.replication.throttled.rate")
+    subprocess.run([*command, "--quiet", "--wait", f"{LIMIT}s"], check=True, timeout=2 * LIMIT)
+    check(node.id in c.partitions("slow", node)[0].isr, "it is said to be in sync, and is not")
+    same((200, "200 OK\n"), get(node, "/insyncz"), "/insyncz")
+
+
 def full(ctx):
     """The metadata log is on the full disk too. The node stays up, starts again while it is full, and a deleted topic frees it."""
     c = cluster(ctx)
@@ -373,6 +394,6 @@ def transactions(ctx):
     each_fault(ctx, under_load, "source", [LIMIT] * 3)
 
 
-CASES = [full]
+CASES = [catching_up, full]
 LONG = [frozen_data, frozen_metadata, frozen_broker, frozen_controller, frozen_standalone, slow]
 LONG += [cut_off, blocked_port, full_under_kafka, java, transactions]

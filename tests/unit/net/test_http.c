@@ -185,6 +185,51 @@ static void readiness(void **state)
     down(&g);
 }
 
+static void in_sync_once_since_the_start(void **state)
+{
+    static const char probe[] = "GET /insyncz HTTP/1.1\r\n\r\n", ok[] = "HTTP/1.1 200 ",
+                      behind[] = "HTTP/1.1 503 ";
+    static const int32_t both[] = {2, 1};
+    static struct health h;
+    struct rig g;
+    up(&g, &(struct rig_opts){.seed = 11, .cfg = http_cfg});
+    struct meta_topic *t =
+        rig_meta_topic(g.meta, "copied", (struct sl_uuid){{0x40}}, &(struct rig_leader){2, 1}, 1);
+    const struct meta_partition *own = t->partitions;
+    struct meta_partition p = {.leader = 2, .replicas = both, .replicas_n = 2, .isr = both, .isr_n = 1};
+    t->partitions = &p;
+    image.clustered = true;
+    g.nets[0]->cfg.health = &h;
+    starts(ask(&g, "GET /readyz HTTP/1.1\r\n\r\n"), ok);
+    starts(ask(&g, probe), behind);
+    assert_non_null(strstr(ask(&g, probe), "replicas that are not in sync yet: 1\n"));
+
+    p.leader = -1; // nothing to catch up with, for now
+    starts(ask(&g, probe), ok);
+    p.leader = 2;
+    starts(ask(&g, probe), behind);
+
+    p.isr_n = 2;
+    h.membership = MEMBERSHIP_FENCED; // its image may be old
+    starts(ask(&g, probe), behind);
+    assert_false(h.was_in_sync);
+    h.membership = MEMBERSHIP_BY_IMAGE;
+    starts(ask(&g, probe), ok);
+    p.isr_n = 1; // falling behind later does not take it out of service
+    starts(ask(&g, probe), ok);
+    h.membership = MEMBERSHIP_FENCED;
+    starts(ask(&g, probe), behind);
+
+    h = (struct health){0};
+    starts(ask(&g, probe), behind);
+    p.adding = &both[1];
+    p.adding_n = 1;
+    starts(ask(&g, probe), ok);
+    image.clustered = false;
+    t->partitions = own;
+    down(&g);
+}
+
 // Also on a listener without a host.
 static void trouble_is_reported(void **state)
 {
@@ -286,6 +331,7 @@ int main(void)
         cmocka_unit_test(before_and_after_the_broker),
         cmocka_unit_test(a_stuck_reactor_is_not_healthy),
         cmocka_unit_test(readiness),
+        cmocka_unit_test(in_sync_once_since_the_start),
         cmocka_unit_test(trouble_is_reported),
         cmocka_unit_test(who_says_nothing_is_closed),
         cmocka_unit_test(a_stop_does_not_wait),

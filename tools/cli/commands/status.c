@@ -118,6 +118,35 @@ static bool serves(struct cli *c)
            !client_learn_nodes(c->client) && client_nodes_n(c->client) > 0 && is_healthy(c);
 }
 
+// With a client of its own, which has the id that asks for this verdict and knows no broker but the given one.
+static bool is_in_sync(struct cli *c)
+{
+    const struct client_config cfg = {.brokers = c->brokers,
+                                      .id = HEALTH_IN_SYNC_CLIENT,
+                                      .timeout_ms = c->timeout_ms,
+                                      .resolve = client_resolve,
+                                      .security = c->security};
+    const struct kp_describe_cluster_request req = {.endpoint_type = 1};
+    struct kp_describe_cluster_response resp;
+    struct arena a;
+    char err[256];
+    struct client *own = client_create(reactor_current(), &cfg, err, sizeof(err));
+    if (!own)
+        return !client_fail(c->client, -EINVAL, "%s", err);
+    arena_init(&a, 0);
+    int rc = client_ask(own, (struct client_to){.once = true}, KEY_DESCRIBE_CLUSTER, &req, &resp, &a);
+    if (rc)
+        client_fail(c->client, rc, "%s", client_error(own));
+    else if (resp.error_message.n <= 0)
+        rc = client_fail(c->client, -EPROTONOSUPPORT,
+                         "the broker does not support --in-sync: use `sluice cluster`");
+    else if (!kp_str_eq(resp.error_message, KP_STR_LIT(HEALTH_IN_SYNC)))
+        rc = client_fail(c->client, -EAGAIN, "%.*s", resp.error_message.n, resp.error_message.p);
+    arena_free(&a);
+    client_destroy(own);
+    return !rc;
+}
+
 // A broker's listeners open when it serves: that has to do where we cannot log in.
 static bool listens(struct cli *c, const struct cfg_listener *l)
 {
@@ -181,7 +210,13 @@ int status_ready(struct cli *c)
     struct cfg_listener beside = {0};
     if ((cli_option(c, "from-env") && !find_beside(c, &beside)) || !cli_connect(c))
         return CLI_FAILED;
-    while (!(beside.controller || beside.protocol != CFG_PLAINTEXT ? listens(c, &beside) : serves(c))) {
+    bool closed = beside.controller || beside.protocol != CFG_PLAINTEXT, sync = cli_option(c, "in-sync");
+    if (sync && closed)
+        return cli_wrong(
+            c, "--in-sync --from-env needs a PLAINTEXT listener for clients: use -b and -X, or /insyncz");
+    if (sync && strchr(c->brokers, ','))
+        return cli_wrong(c, "--in-sync checks one broker, not %s: name it with -b HOST:PORT", c->brokers);
+    while (!(sync ? is_in_sync(c) : closed ? listens(c, &beside) : serves(c))) {
         if (reactor_now(reactor_current()) >= until) {
             if (c->quiet)
                 return CLI_FAILED;
