@@ -118,6 +118,14 @@ need_ruff() {
     "$BUILD/lint/bin/pip" install -q --disable-pip-version-check "ruff==$RUFF" || die "pip could not install ruff $RUFF"
 }
 
+# Debian has neither Helm nor Kubernetes' servers. Without micromamba the tests that need them are listed as skipped.
+need_kubernetes() {
+    [ ! -x "$BUILD/kubernetes/bin/helm" ] && have micromamba || return 0
+    say "installing: helm, kubernetes-server, etcd"
+    micromamba create -y -q -p "$BUILD/kubernetes" -c conda-forge kubernetes-helm=4.2 kubernetes-server=1.34 etcd ||
+        die "micromamba could not install them"
+}
+
 # The broker builds without these, more slowly or without zookeeper.connect. Tests and packages need them.
 OPTIONAL=(ccache libzookeeper-st-dev)
 

@@ -7,16 +7,16 @@ source "$ROOT/tools/lib/foreign.sh"
 
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
-PARTS=(lint unit micro tsan fuzz proto sim machine clients hostile kill9 cluster noring interop containers packages arm64 bare)
+PARTS=(lint unit micro tsan fuzz proto sim machine clients hostile kill9 cluster noring interop containers helm packages arm64 bare)
 # Those that run only with --long or when named: they take long, or install heavy tools.
 # shellcheck disable=SC2034
-LONG_ONLY=(arm64 bare)
+LONG_ONLY=(helm arm64 bare)
 # Those of --quick.
 # shellcheck disable=SC2034
 QUICK=(lint unit)
 # Those that talk to brokers, and so wait much of the time, by lane.
 # shellcheck disable=SC2034
-TALKING=("clients" "machine kill9 cluster interop" "packages containers hostile noring")
+TALKING=("clients" "machine kill9 cluster interop" "packages containers helm hostile noring")
 
 # The package groups (packages.sh) that each part needs besides `build`. All are installed before any part starts: a build that is
 # configured while another part installs would lack what comes later.
@@ -24,12 +24,12 @@ declare -A NEEDS=(
     [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
     [machine]="clients" [clients]="test clients browser zookeeper" [hostile]="test clients" [kill9]="test clients"
     [cluster]="test clients zookeeper" [noring]="test clients browser zookeeper" [interop]="clients" [containers]="clients"
-    [packages]="deb" [arm64]="deb clients" [bare]="clients"
+    [helm]="clients" [packages]="deb" [arm64]="deb clients" [bare]="clients"
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(
     [kill9]="disks faults" [cluster]="disks network" [containers]="containers" [packages]="packages" [bare]="packages"
-    [arm64]="cross guest"
+    [helm]="containers" [arm64]="cross guest"
 )
 
 # install_for PART...
@@ -216,6 +216,14 @@ part_containers() {
     build release sluiced sluice
     tests/clients/setup "$BUILD" node jars java
     counted tests/clients/containers "$BUILD"
+}
+
+# The Helm chart against a real API server, with its pods in podman.
+part_helm() {
+    need_kubernetes
+    build release sluiced sluice
+    tests/clients/setup "$BUILD" python
+    counted tests/clients/helm "$BUILD"
 }
 
 # The packages in a bare Debian 12, and tools/install. The long form adds Debian 13, and a clone, which is one more build of everything.

@@ -1,0 +1,112 @@
+{{- include "sluice.checks" . }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "sluice.name" . }}
+  labels: {{- include "sluice.labels" . | nindent 4 }}
+  annotations: # for the checks of the next upgrade
+    sluice/controllers: {{ include "sluice.controllers" . | quote }}
+    sluice/tls: {{ not (empty .Values.tls.secretName) | quote }}
+spec:
+  replicas: {{ int .Values.replicas }}
+  serviceName: {{ include "sluice.name" . }}-nodes
+  # A new cluster waits for all of its voters, and a stopped one for a majority. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate}
+  selector:
+    matchLabels: {{- include "sluice.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{ merge (include "sluice.selector" . | fromYaml) .Values.podLabels | toJson }}
+      {{- $sum := print (include "sluice.properties" .) (include "sluice.start" .) | sha256sum }}
+      annotations: {{ merge (dict "sluice/config" $sum) .Values.podAnnotations | toJson }}
+    spec:
+      {{- include "sluice.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      topologySpreadConstraints:
+        {{- range $key, $when := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" .Values.spread.hosts }}
+        - topologyKey: {{ $key }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $when }}
+          labelSelector:
+            matchLabels: {{- include "sluice.selector" $ | nindent 14 }}
+        {{- end }}
+      containers:
+        - name: sluice
+          {{- include "sluice.container" . | nindent 10 }}
+          command: [sh, /etc/sluice/start]
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: HOST_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - name: ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - name: CPU_REQUEST
+              valueFrom: {resourceFieldRef: {resource: requests.cpu, divisor: "1"}}
+            - {name: XDG_CONFIG_HOME, value: /etc} # the `sluice` command reads /etc/sluice/config
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - {name: internal, containerPort: 9091}
+            - {name: client, containerPort: 9092}
+            - {name: controller, containerPort: 9093}
+            - {name: metrics, containerPort: 9308}
+            {{- if .Values.external.enabled }}
+            - {name: external, containerPort: 9094}
+            {{- end }}
+            {{- if .Values.console.enabled }}
+            - {name: console, containerPort: 8080}
+            {{- end }}
+          # /healthz is 200 during recovery and the wait for a quorum, however long they take, so there is no startup probe.
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 12
+          # Not /readyz: a rolling restart or a drain would stop the next node while this one is still catching up.
+          readinessProbe:
+            httpGet: {path: /insyncz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kafka/data}
+            {{- include "sluice.mounts" . | nindent 12 }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+      volumes:
+        {{- include "sluice.volumes" . | nindent 8 }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote .Values.storage.size }}}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "sluice.name" . }}
+  labels: {{- include "sluice.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "sluice.selector" . | nindent 6 }}

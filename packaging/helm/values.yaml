@@ -1,0 +1,118 @@
+# docs/KUBERNETES.md explains the tasks; values.schema.json checks these values.
+
+image:
+  # Where you pushed the image of `docker build`.
+  repository: sluice
+  # Empty: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# Nodes: 1, or 3 and more. All are brokers, and node.id is the pod's number.
+replicas: 3
+# The first so many nodes are KRaft controllers too: 3 or 5.
+controllers: 3
+
+# The name of the Service for clients, and the prefix of all other names. Empty: the release's name.
+name: ""
+# Empty: derived from the namespace and the name, so that upgrades and `helm template` keep it.
+clusterId: ""
+clusterDomain: cluster.local
+
+# Any key of docs/CONFIG.md, such as `num.partitions: 6`. A change restarts the nodes one by one. Not for passwords: use
+# ${env:NAME} with extraEnv, or ${dir:PATH:FILE} with extraVolumes.
+config: {}
+
+# Kubernetes does not let these change after the installation.
+storage:
+  size: 20Gi
+  # Empty: the default StorageClass.
+  className: ""
+
+# A node runs one reactor thread for each requested CPU, and sizes its caches by the memory limit.
+resources:
+  requests: {cpu: 1, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. Encrypts all Kafka listeners; nodes use mTLS.
+  secretName: ""
+  # The certificate's common name. With auth, it is a super user.
+  commonName: node
+
+auth:
+  # A Secret with one key for each user, which holds the password. Turns on SCRAM-SHA-512 and ACLs, and needs tls.
+  secretName: ""
+  # A super user. `helm test` and the `sluice` command in the pods use it.
+  admin: admin
+  # Further keys of the Secret. These users need ACLs.
+  users: []
+
+# Access from outside Kubernetes: a Service and an advertised address for each pod.
+external:
+  enabled: false
+  # LoadBalancer or NodePort.
+  type: LoadBalancer
+  # One name or address for each pod. With NodePort, empty means the IP address of the pod's host.
+  hosts: []
+  # Of each load balancer.
+  port: 9094
+  # With NodePort, pod N has this port plus N.
+  firstNodePort: 31090
+  # Of each Service. {host} stands for the pod's entry in hosts.
+  annotations: {}
+  loadBalancerSourceRanges: []
+  # Allows outside access without auth.secretName.
+  withoutPasswords: false
+
+# For the Prometheus Operator.
+monitoring:
+  serviceMonitor: false
+  # The alerts of docs/monitoring. They cover all releases, so enable them in one.
+  alerts: false
+  interval: 30s
+  # Those by which your Prometheus selects both.
+  labels: {}
+
+# The web console, in pod 0.
+console:
+  enabled: false
+  # What visitors may do without signing in: none, read or write.
+  anonymous: none
+  # Names that browsers use, besides localhost, the Service and the Ingress.
+  hosts: []
+  ingress:
+    # Empty: no Ingress.
+    host: ""
+    className: ""
+    tlsSecretName: ""
+    annotations: {}
+
+# broker.rack of each pod. Empty: the pod's label topology.kubernetes.io/zone, if it has one.
+racks: []
+# ScheduleAnyway prefers an even spread, DoNotSchedule requires it.
+spread:
+  zones: ScheduleAnyway
+  hosts: ScheduleAnyway
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  # RuntimeDefault usually blocks io_uring, and the broker uses threads. For a profile that allows it:
+  # {type: Localhost, localhostProfile: FILE}
+  seccompProfile: {type: RuntimeDefault}
+
+terminationGracePeriodSeconds: 300
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
