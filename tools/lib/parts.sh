@@ -238,13 +238,14 @@ part_packages() {
 
 # The cross build under emulation. The unit tests are those of code that depends on the processor, the page size or the sign of char.
 part_arm64() {
-    local tool programs=(unit_base_test_{crc32c,pool,pool_ahead,prefault,spsc} unit_io_test_fiber unit_log_test_compact_map
+    local tool programs=(unit_base_test_{crc32c,pool,pool_ahead,spsc} unit_io_test_fiber unit_log_test_compact_map
         unit_batch_test_{compress,validate_upstream})
     for tool in apt-get aarch64-linux-gnu-g++ qemu-aarch64; do
         have "$tool" || { echo "skip  arm64: $tool is not installed"; return; }
     done
     tools/package --arch arm64
-    build arm64 sluiced sluice "${programs[@]}" unit_io_test_{make,uring_file,uring_sock} # qemu-user has no io_uring: for the guest
+    # The others are for the guest: qemu-user has no io_uring, and changes the threads' signal masks.
+    build arm64 sluiced sluice "${programs[@]}" unit_io_test_{make,uring_file,uring_sock} unit_base_test_prefault
     QEMU_LD_PREFIX=$ARM64_SYSROOT counted tools/lib/units.py --jobs "$JOBS" --emulator qemu-aarch64 "$BUILD/arm64/bin" "${programs[@]}"
     build release sluiced sluice
     tests/clients/setup "$BUILD" python
