@@ -16,6 +16,8 @@ struct prod_part {
     struct attempt *q[MAX_IN_FLIGHT]; // idempotent: not acknowledged, in order
     uint32_t q_n;
     uint32_t in_flight;
+    // Responses that came before q[0] had one. On a connection they would wait behind it, so they still fill the window.
+    uint32_t overtaken;
     bool resend;
     struct prod_part *next;
 };
@@ -53,6 +55,7 @@ static void q_remove(struct prod_part *pp, const struct attempt *a)
     for (uint32_t k = 0; k < pp->q_n; k++) {
         if (pp->q[k] != a)
             continue;
+        pp->overtaken = k ? pp->overtaken + !pp->resend : 0;
         memmove(&pp->q[k], &pp->q[k + 1], (pp->q_n - k - 1) * sizeof(pp->q[0]));
         pp->q_n--;
         return;
@@ -372,7 +375,7 @@ static void produce_once(struct traffic *t, struct producer *pr)
         produce_again(t, pp);
         return;
     }
-    uint32_t waiting = pr->m.idempotent ? pp->q_n : pp->in_flight;
+    uint32_t waiting = pr->m.idempotent ? pp->q_n + pp->overtaken : pp->in_flight;
     if (waiting >= MAX_IN_FLIGHT || !reactor_credit_take(here(), to, 1))
         return;
     produce_new(t, pr, pp);
