@@ -183,7 +183,8 @@ PACED = {
 FULL = {f"full-{n}": (f"full rate, {n:,} partitions", load(n)) for n in (12, 100, 1000)}
 OTHERS = {
     "burst-1000": ("the first 500 MB after a rest, 1,000 partitions", burst),
-    "synchronous": ("one record at a time", load(12, extra=("producers=1", "inflight=1", "batch.bytes=1100", "request.bytes=1100"), share=0.4)),
+    "synchronous": ("one record at a time",
+                    load(12, extra=("producers=1", "inflight=1", "batch.bytes=1100", "request.bytes=1100"), share=0.4)),
     "large": ("full rate, 8 partitions, 256 KiB batches", load(8, extra=("batch.bytes=256k",), share=0.6)),
     "java": ("`kafka-producer-perf-test` with its defaults", clients.java),
     "librdkafka": ("librdkafka (`kcat`) with its defaults", clients.kcat),
@@ -239,7 +240,8 @@ def headline(data: Result) -> str:
         ["Broker", "MB/s on disk, 12 / 100 / 1,000 partitions", "`kafka-producer-perf-test`, MB/s", "librdkafka, MB/s",
          "Cores at 100 partitions", "p50 / p99 ms at 10 MB/s", "Idle RSS MiB", "Startup s"],
         [[name, " / ".join(report.show(r.median(s, step, "mb_per_s")) for step in FULL),
-          *(report.show(r.median(s, step, "mb_per_s")) for step in ("java", "librdkafka")), report.show(r.median(s, "full-100", "cores"), 2),
+          *(report.show(r.median(s, step, "mb_per_s")) for step in ("java", "librdkafka")),
+          report.show(r.median(s, "full-100", "cores"), 2),
           " / ".join(report.show(r.median(s, "steady-12", "latency", p), 1, 1e-3) for p in ("p50", "p99")),
           report.show(at_start(data, s, "rss_idle"), 0, 2**-20), report.show(at_start(data, s, "start_s"), 2)]
          for s, name in NAMES.items()]))
