@@ -15,7 +15,8 @@
  * format 0. The magic lies where record batches (batch.h) have theirs, so a segment may hold all three.
  *
  * Such bytes are kept and served as they are. Whoever looks into them gets the same records as a record batch (legacy_to_batch).
- * Logs get nothing new in these formats; transcode.h converts for old clients. Everything here is pure and may be called from any thread. */
+ * Logs get nothing new in these formats; transcode.h converts for old clients.
+ * Everything here is pure and may be called from any thread. */
 #ifndef SLUICE_ENGINE_BATCH_LEGACY_H
 #define SLUICE_ENGINE_BATCH_LEGACY_H
 
