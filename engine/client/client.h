@@ -19,7 +19,7 @@ int client_resolve(const char *host, char out[CLIENT_ADDRESSES][CLIENT_HOST_MAX]
 struct client_config {
     // A broker that is reached here whatever it advertises; lives as long as the client. NULL: none.
     const struct client_address *home;
-    // host:port,host:port; [::1]:9092; without a port 9092. Needed during client_create only
+    // host:port,host:port; [::1]:9092; without a port 9092, without a host localhost. Needed during client_create only
     const char *brokers;
     const char *id;            // of each request; at most LINK_ID_MAX bytes that live as long as the client
     uint32_t timeout_ms;       // of a request with all its tries; 0: 30000

@@ -58,6 +58,10 @@ static int parse_one(struct client *c, const char *one)
         if (!isdigit((unsigned char)colon[1]) || *rest || port < 1 || port > 65535)
             return client_fail(c, -EINVAL, "%s: the port must be between 1 and 65535", one);
     }
+    if (host == colon) { // ":9092", as Java resolves an empty name
+        host = "localhost";
+        end = host + strlen(host);
+    }
     if (end == host || end - host > 255)
         return client_fail(c, -EINVAL, "%s: must be host:port", *one ? one : "an empty address");
     client_node_add(c, -1, host, (size_t)(end - host), (uint16_t)port);

@@ -93,6 +93,13 @@ static bool read_letters(struct args *a, const char *p, int argc, char **argv, i
     return true;
 }
 
+// Kafka's tools take -list for --list.
+static bool is_long_with_one_dash(const struct args *a, const char *text)
+{
+    bool clash;
+    return a->exact && find_long(a, text, strcspn(text, "="), &clash);
+}
+
 bool args_read(struct args *a, int argc, char **argv)
 {
     bool options = true;
@@ -106,6 +113,8 @@ bool args_read(struct args *a, int argc, char **argv)
             options = false;
         else if (options && s[0] == '-' && s[1] == '-')
             ok = read_long(a, s + 2, argc, argv, &i);
+        else if (options && s[0] == '-' && is_long_with_one_dash(a, s + 1))
+            ok = read_long(a, s + 1, argc, argv, &i);
         else if (options && s[0] == '-' && s[1])
             ok = read_letters(a, s + 1, argc, argv, &i);
         else if (a->rest_n == ARGS_MAX)

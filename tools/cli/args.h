@@ -15,7 +15,7 @@ struct args {
     uint32_t given_n;
     const char *rest[ARGS_MAX + 1]; // arguments that are no options, and a NULL
     uint32_t rest_n;
-    bool exact;          // set by the caller: long options are not shortened
+    bool exact;          // set by the caller: long options are not shortened, and may have one dash
     bool first;          // set by the caller: end before the first argument that is no option
     int used;            // of argv
     const char *unknown; // the option that there is not, when that is what is wrong

@@ -42,6 +42,7 @@ kafka-topics --create --if-not-exists --topic tools
 kafka-topics --create
 kafka-topics --list --describe
 kafka-topics --list
+kafka-topics -list -topic=tools
 kafka-topics --list --topic t.*
 kafka-topics --describe --topic tools
 kafka-topics --describe --topic nowhere

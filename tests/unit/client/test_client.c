@@ -271,7 +271,7 @@ static void test_addresses(void **state)
                  {"kafka:0", NULL, 0},
                  {"kafka:65536", NULL, 0},
                  {"kafka:9092x", NULL, 0},
-                 {":9092", NULL, 0},
+                 {":9092", "localhost", 9092},
                  {"[::1", NULL, 0},
                  {"", NULL, 0},
                  {" , ", NULL, 0}};
