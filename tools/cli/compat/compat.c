@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "engine/client/program.h"
+#include "proto/gen/describe_cluster_request.h"
+#include "proto/gen/keys.h"
 #include "tools/cli/profile.h"
 #include "engine/base/text.h"
 
@@ -40,7 +42,34 @@ static const struct name NAMES[] = {
     {"kafka-console-consumer",
      "This tool helps to read data from Kafka topics and outputs it to standard output.",
      kafka_console_consumer_options, kafka_console_consumer, false},
+    {"kafka-cluster", "The Kafka cluster tool: cluster-id, list-endpoints or unregister.",
+     kafka_cluster_options, kafka_cluster_run, false},
+    {"kafka-features",
+     "This tool manages feature flags: describe, upgrade, downgrade, disable or version-mapping.",
+     kafka_features_options, kafka_features_run, true},
+    {"kafka-metadata-quorum",
+     "This tool manages the KRaft quorum: describe, add-controller or remove-controller.",
+     kafka_quorum_options, kafka_quorum_run, false},
+    {"kafka-reassign-partitions", "This tool helps to move topic partitions between replicas.",
+     kafka_reassign_options, kafka_reassign_run, false},
+    {"kafka-leader-election", "This tool attempts to elect a new leader for a set of topic partitions.",
+     kafka_partitions_election_options, kafka_partitions_election, false},
+    {"kafka-delete-records", "This tool helps to delete records of partitions down to the specified offset.",
+     kafka_partitions_delete_options, kafka_partitions_delete, false},
     {"kafka-storage", "random-uuid, and format, which is `sluice format`.", NULL, kafka_info_storage, true},
+};
+
+// Options that stand for another one.
+static const struct {
+    const char *tool, *name; // tool NULL: each that has the option
+    struct cli_option means;
+    bool deprecated;
+} ALIASES[] = {
+    {"kafka-console-producer", "broker-list", {.name = "bootstrap-server"}, false},
+    {"kafka-get-offsets", "broker-list", {.name = "bootstrap-server"}, false},
+    {NULL, "bootstrap-controller", {.name = "bootstrap-server"}, false},
+    {"kafka-cluster", "config", {.name = "command-config"}, true},
+    {"kafka-leader-election", "admin.config", {.name = "command-config"}, true},
 };
 
 // ---- words ------------------------------------------------------------------------------------------------------------
@@ -80,6 +109,30 @@ int compat_usage(struct cli *c, const char *fmt, ...)
     return 1;
 }
 
+int compat_fail(struct cli *c, FILE *to, const char *fmt, ...)
+{
+    char text[2048];
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    fflush(stdout);
+    fprintf(to, "%s\n", compat_safe(c, text));
+    return 1;
+}
+
+bool compat_is_command(const struct cli *c, const char *word)
+{
+    return c->args->rest_n == 1 && strcmp(c->args->rest[0], word) == 0;
+}
+
+void *compat_array(struct cli *c, size_t n, size_t size)
+{
+    void *p = arena_array(&c->arena, n + 1, size);
+    SL_ASSERT(p);
+    return memset(p, 0, (n + 1) * size);
+}
+
 bool compat_number(struct cli *c, const char *option, int64_t none, int64_t *out)
 {
     const char *text = cli_option(c, option);
@@ -101,6 +154,8 @@ static const struct {
     const char *class, *text; // class NULL: as the error's name says
 } ERRORS[] = {
     {KERR_UNKNOWN_TOPIC_OR_PARTITION, NULL, "This server does not host this topic-partition."},
+    {KERR_OFFSET_OUT_OF_RANGE, NULL,
+     "The requested offset is not within the range of offsets maintained by the server."},
     {KERR_GROUP_ID_NOT_FOUND, NULL, "The group id does not exist."},
     {KERR_NON_EMPTY_GROUP, "GroupNotEmptyException", "The group is not empty."},
     {KERR_CLUSTER_AUTHORIZATION_FAILED, "ClusterAuthorizationException", "Cluster authorization failed."},
@@ -150,6 +205,64 @@ bool compat_ask(struct cli *c, struct client_to to, int16_t api, const void *req
     if (rc)
         cli_lost(c, rc);
     return rc == 0;
+}
+
+int compat_refused(struct cli *c, int16_t error, struct kp_str message)
+{
+    return compat_fail(c, stderr, "%s: %s", compat_class(c, error), compat_text(c, error, message));
+}
+
+// ---- connecting ---------------------------------------------------------------------------------------------------------
+bool compat_describe_cluster(struct cli *c, bool fenced, struct kp_describe_cluster_response *out)
+{
+    const struct kp_describe_cluster_request req = {
+        .endpoint_type = cli_flag(c, "bootstrap-controller") ? 2 : 1, .include_fenced_brokers = fenced};
+    return compat_ask(c, (struct client_to){0}, KEY_DESCRIBE_CLUSTER, &req, out) &&
+           (!out->error_code || !compat_refused(c, out->error_code, out->error_message));
+}
+
+struct client_to compat_controller(const struct cli *c)
+{
+    return (struct client_to){.route = cli_flag(c, "bootstrap-controller") ? CLIENT_ANY : CLIENT_CONTROLLER};
+}
+
+const char *compat_address(struct cli *c, struct kp_str host, int32_t port)
+{
+    char text[300];
+    const char *name = compat_str(c, host);
+    bool v6 = strchr(name, ':');
+    snprintf(text, sizeof(text), "%s%s%s:%d", v6 ? "[" : "", name, v6 ? "]" : "", port);
+    return arena_strndup(&c->arena, text, strlen(text));
+}
+
+// Controllers serve no Metadata and forward nothing, so the client starts again at the active one.
+static bool go_to_active_controller(struct cli *c)
+{
+    struct kp_describe_cluster_response cluster;
+    char err[512];
+    if (!compat_describe_cluster(c, false, &cluster))
+        return false;
+    for (int32_t i = 0; i < cluster.brokers_n; i++) {
+        if (cluster.brokers[i].broker_id != cluster.controller_id)
+            continue;
+        c->brokers = compat_address(c, cluster.brokers[i].host, cluster.brokers[i].port);
+        const struct client_config cfg = {
+            .brokers = c->brokers, .id = "sluice", .resolve = client_resolve, .security = c->security};
+        client_destroy(c->client);
+        c->client = client_create(reactor_current(), &cfg, err, sizeof(err));
+        return c->client || !compat_fail(c, stderr, "%s", err);
+    }
+    return true;
+}
+
+bool compat_connect(struct cli *c)
+{
+    if (!cli_option(c, "bootstrap-server"))
+        return !compat_usage(c, cli_flag(c, "zookeeper")
+                                    ? "zookeeper is not a recognized option"
+                                    : "Missing required argument \"[bootstrap-server]\"");
+    return profile_brokers(c) && cli_connect(c) &&
+           (!cli_flag(c, "bootstrap-controller") || go_to_active_controller(c));
 }
 
 // ---- filters ------------------------------------------------------------------------------------------------------------
@@ -209,12 +322,30 @@ struct named {
 static int run(void *arg)
 {
     struct named *n = arg;
-    if (!n->name->offline && !cli_connect(&n->c))
-        return 1;
-    int status = n->name->run(&n->c);
+    int status = n->name->offline || compat_connect(&n->c) ? n->name->run(&n->c) : 1;
     if (n->c.client)
         client_destroy(n->c.client);
     return status;
+}
+
+// False: an option was given under both names, which is reported.
+static bool resolve_aliases(struct cli *c, const char *tool)
+{
+    struct args *a = c->args;
+    for (size_t i = 0; i < SL_ARRAY_LEN(ALIASES); i++) {
+        const char *name = ALIASES[i].name, *means = ALIASES[i].means.name, *value = cli_option(c, name);
+        if (!value || (ALIASES[i].tool && strcmp(ALIASES[i].tool, tool) != 0) || a->given_n == ARGS_MAX)
+            continue;
+        if (cli_flag(c, means))
+            return !compat_usage(c, "--%s and --%s cannot be specified together.", name, means);
+        if (ALIASES[i].deprecated)
+            printf("Option --%s has been deprecated and will be removed in a future version. Use --%s "
+                   "instead.\n",
+                   name, means);
+        a->given[a->given_n].option = &ALIASES[i].means;
+        a->given[a->given_n++].value = value;
+    }
+    return true;
 }
 
 static int run_named(struct named *n, int argc, char **argv)
@@ -236,10 +367,7 @@ static int run_named(struct named *n, int argc, char **argv)
     }
     if (cli_flag(c, "help") || argc == 0)
         return compat_usage(c, "%s", n->name->doc);
-    if (!n->name->offline && !cli_option(c, "bootstrap-server"))
-        return cli_flag(c, "zookeeper") ? compat_usage(c, "zookeeper is not a recognized option")
-                                        : compat_usage(c, "Missing required argument \"[bootstrap-server]\"");
-    int status = n->name->offline || profile_brokers(c) ? client_program(run, n, err, sizeof(err)) : 1;
+    int status = resolve_aliases(c, n->name->name) ? client_program(run, n, err, sizeof(err)) : 1;
     link_security_free(c->security);
     if (status < 0)
         fprintf(stderr, "%s\n", err);

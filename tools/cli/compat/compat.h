@@ -5,6 +5,7 @@
 
 #include <regex.h>
 
+#include "proto/gen/describe_cluster_response.h"
 #include "tools/cli/cli.h"
 
 struct name {
@@ -12,7 +13,7 @@ struct name {
     const char *doc;                  // what --help begins with
     const struct cli_option *options; // beside --help and --version
     int (*run)(struct cli *c);
-    bool offline; // needs no --bootstrap-server
+    bool offline; // needs no --bootstrap-server, or calls compat_connect itself
 };
 
 // The exit status, if the program's name is one of upstream's; else -1.
@@ -24,6 +25,16 @@ void compat_list(FILE *to);
 // ---- for the tools ------------------------------------------------------------------------------------------------------
 // The command is wrong: the sentence and the usage, on standard error; returns 1.
 __attribute__((format(printf, 2, 3))) int compat_usage(struct cli *c, const char *fmt, ...);
+// The command failed: one line, on the stream where Kafka's tool prints it; returns 1.
+__attribute__((format(printf, 3, 4))) int compat_fail(struct cli *c, FILE *to, const char *fmt, ...);
+// The same for an error in a response, on standard error.
+int compat_refused(struct cli *c, int16_t error, struct kp_str message);
+// Whether `word` is the only argument that is no option.
+bool compat_is_command(const struct cli *c, const char *word);
+// Zeroed, in the arena; never NULL.
+void *compat_array(struct cli *c, size_t n, size_t size);
+// "host:port" or "[address]:port", in the arena.
+const char *compat_address(struct cli *c, struct kp_str host, int32_t port);
 // `text` with control characters made visible, in the arena.
 const char *compat_safe(struct cli *c, const char *text);
 const char *compat_str(struct cli *c, struct kp_str s); // the same; "null" for null
@@ -47,10 +58,25 @@ void compat_filter_free(struct compat_filter *f);
 // Asks as cli_ask; a failure is told as upstream's tools tell it, "`what`: reason".
 bool compat_ask(struct cli *c, struct client_to to, int16_t api, const void *req, void *resp);
 
+// Makes c->client, for --bootstrap-server or for the active one of --bootstrap-controller. False: reported.
+bool compat_connect(struct cli *c);
+// The route of a request for the active controller.
+struct client_to compat_controller(const struct cli *c);
+// The brokers, or with --bootstrap-controller the controllers. False: reported.
+bool compat_describe_cluster(struct cli *c, bool fenced, struct kp_describe_cluster_response *out);
+
 extern const struct cli_option kafka_topics_options[], kafka_configs_options[], kafka_groups_options[],
     kafka_info_offsets_options[], kafka_info_dirs_options[], kafka_info_versions_options[],
     kafka_console_producer_options[], kafka_console_consumer_options[];
-extern const struct cli_option kafka_acls_options[];
+extern const struct cli_option kafka_acls_options[], kafka_cluster_options[], kafka_features_options[],
+    kafka_quorum_options[], kafka_reassign_options[], kafka_partitions_election_options[],
+    kafka_partitions_delete_options[];
+int kafka_cluster_run(struct cli *c);
+int kafka_features_run(struct cli *c);
+int kafka_quorum_run(struct cli *c);
+int kafka_reassign_run(struct cli *c);
+int kafka_partitions_election(struct cli *c);
+int kafka_partitions_delete(struct cli *c);
 int kafka_acls_run(struct cli *c);
 int kafka_topics_run(struct cli *c);
 int kafka_configs_run(struct cli *c);

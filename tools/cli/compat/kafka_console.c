@@ -82,6 +82,7 @@ static bool is_true(const struct properties *p, const char *key, bool none)
 // ---- the producer ---------------------------------------------------------------------------------------------------------
 const struct cli_option kafka_console_producer_options[] = {
     {"bootstrap-server", 0, "server to connect to", "REQUIRED: The server(s) to connect to.", CLI_WORD},
+    {"broker-list", 0, "servers", "Older name of --bootstrap-server.", CLI_WORD},
     {"topic", 0, "topic", "REQUIRED: The topic name to produce messages to.", CLI_TOPIC},
     {"compression-codec", 0, "[codec", "none, gzip, snappy, lz4 or zstd; without a value gzip.", CLI_WORD},
     {"reader-property", 0, "prop",

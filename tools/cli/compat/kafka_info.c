@@ -16,6 +16,7 @@
 // ---- kafka-get-offsets --------------------------------------------------------------------------------------------------
 const struct cli_option kafka_info_offsets_options[] = {
     {"bootstrap-server", 0, "HOST1:PORT1,...", "REQUIRED. The server(s) to connect to.", CLI_WORD},
+    {"broker-list", 0, "servers", "Older name of --bootstrap-server.", CLI_WORD},
     {"topic", 0, "topic", "The topic, or a regular expression; without it all are asked for.", CLI_TOPIC},
     {"partitions", 0, "partition ids", "Comma separated list of partition ids.", CLI_WORD},
     {"topic-partitions", 0, "topic1:1,topic2:0-3,...",

@@ -1,0 +1,90 @@
+// kafka-cluster: the cluster's id and endpoints, and unregistering a broker.
+#include "engine/base/sort.h"
+#include "proto/gen/keys.h"
+#include "proto/gen/unregister_broker_request.h"
+#include "proto/gen/unregister_broker_response.h"
+#include "tools/cli/compat/compat.h"
+
+typedef struct kp_describe_cluster_response_describe_cluster_broker endpoint;
+
+const struct cli_option kafka_cluster_options[] = {
+    {"bootstrap-server", 'b', "servers", "The brokers to connect to.", CLI_WORD},
+    {"bootstrap-controller", 'C', "servers", "The controllers to connect to, in place of brokers.", CLI_WORD},
+    {"command-config", 'c', "file", "A client's properties file.", CLI_FILE},
+    {"config", 0, "file", "Older name of --command-config.", CLI_FILE},
+    {"id", 'i', "id", "unregister: the broker.", CLI_WORD},
+    {"include-fenced-brokers", 0, NULL, "list-endpoints: also list fenced brokers.", CLI_WORD},
+    {0}};
+
+static int show_id(struct cli *c)
+{
+    struct kp_describe_cluster_response cluster;
+    if (!compat_describe_cluster(c, false, &cluster))
+        return 1;
+    printf("Cluster ID: %s\n", compat_str(c, cluster.cluster_id));
+    return 0;
+}
+
+static int unregister(struct cli *c)
+{
+    struct kp_unregister_broker_response resp;
+    int64_t id;
+    if (!compat_number(c, "id", -1, &id))
+        return 1;
+    if (id < 0 || id > INT32_MAX)
+        return compat_usage(c, "unregister needs --id with a broker's id");
+    const struct kp_unregister_broker_request req = {.broker_id = (int32_t)id};
+    if (!compat_ask(c, compat_controller(c), KEY_UNREGISTER_BROKER, &req, &resp))
+        return 1;
+    if (resp.error_code)
+        return compat_refused(c, resp.error_code, resp.error_message);
+    printf("Broker %d is no longer registered.\n", req.broker_id);
+    return 0;
+}
+
+static int by_id(const void *a, const void *b)
+{
+    const endpoint *x = a, *y = b;
+    return (x->broker_id > y->broker_id) - (x->broker_id < y->broker_id);
+}
+
+static int list_endpoints(struct cli *c)
+{
+    struct kp_describe_cluster_response cluster;
+    bool controllers = cli_flag(c, "bootstrap-controller"), fenced = cli_flag(c, "include-fenced-brokers");
+    int host = 0, rack = -1;
+    if (controllers && fenced)
+        return compat_fail(
+            c, stderr,
+            "The option --include-fenced-brokers is only supported with --bootstrap-server option");
+    if (!compat_describe_cluster(c, fenced, &cluster))
+        return 1;
+    sl_sort(cluster.brokers, (size_t)cluster.brokers_n, sizeof(endpoint), by_id);
+    for (int32_t i = 0; i < cluster.brokers_n; i++) {
+        host = SL_MAX(host, cluster.brokers[i].host.n);
+        rack = SL_MAX(rack, cluster.brokers[i].rack.n);
+    }
+    rack = rack < 0 ? 10 : rack;
+    printf("%-10s %-*s %-10s %-*s %s%-15s\n", "ID", host, "HOST", "PORT", rack, "RACK",
+           controllers ? "" : "STATE      ", "ENDPOINT_TYPE");
+    for (int32_t i = 0; i < cluster.brokers_n; i++) {
+        const endpoint *e = &cluster.brokers[i];
+        printf("%-10d %-*s %-10d %-*s ", e->broker_id, host, compat_str(c, e->host), e->port, rack,
+               compat_str(c, e->rack));
+        if (!controllers)
+            printf("%-10s ", e->is_fenced ? "fenced" : "unfenced");
+        printf("%-15s\n", controllers ? "controller" : "broker");
+    }
+    return 0;
+}
+
+int kafka_cluster_run(struct cli *c)
+{
+    if (compat_is_command(c, "cluster-id"))
+        return show_id(c);
+    if (compat_is_command(c, "unregister"))
+        return unregister(c);
+    if (compat_is_command(c, "list-endpoints"))
+        return list_endpoints(c);
+    return compat_usage(c, "Give exactly one of cluster-id, list-endpoints and unregister.");
+}
