@@ -13,6 +13,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/base/config_env.h"
 #include "engine/auth/sasl/realm.h"
 #include "engine/io/fiber.h"
 
@@ -214,6 +215,10 @@ static void accept_one(struct listener *l, io_sock sock)
     struct arrival a = {.sock = sock};
     uint64_t until = reactor_now(n->r);
     uint16_t port;
+    if (l->cfg->controller && !cfg_clustered(n->cfg.cfg)) { // see listen_for_probes
+        conn_discard(n, sock);
+        return;
+    }
     if (n->stopping || io_sock_name(reactor_io(n->r), sock, true, a.peer, sizeof(a.peer), &port)) {
         conn_discard(n, sock); // it has gone again
         return;
@@ -352,13 +357,24 @@ int net_listen_controller(struct net *n, char *err, size_t cap)
     return listen_kind(n, true, err, cap);
 }
 
+// Health checks written for Kafka's images connect to the controller port. A standalone broker has no quorum, and has set up
+// neither TLS nor SASL for that listener, so it closes each connection at once. It does without the port if that is taken.
+static void listen_for_probes(struct net *n)
+{
+    char err[512];
+    if (!cfg_clustered(n->cfg.cfg) && config_has_env(n->cfg.cfg) && listen_kind(n, true, err, sizeof(err)))
+        SL_LOG_EVERY(1000, SL_INFO, "net", "the controller port stays closed: %s", err);
+}
+
 int net_listen(struct net *n, char *err, size_t cap)
 {
     n->admitted = true;
     int rc = listen_kind(n, false, err, cap);
-    if (!rc)
-        http_serve(n);
-    return rc;
+    if (rc)
+        return rc;
+    http_serve(n);
+    listen_for_probes(n);
+    return 0;
 }
 
 // ---- now and then, and the end --------------------------------------------------------------------------------------------------

@@ -220,14 +220,31 @@ static const char *thread_hint(int rc)
                                              : "";
 }
 
+// The owner of a directory or, if it does not exist, of its parent. 0: root, or unknown.
+static uid_t owner_of(const char *dir)
+{
+    char parent[PATH_MAX];
+    struct stat st;
+    const char *slash = strrchr(dir, '/');
+    snprintf(parent, sizeof(parent), "%.*s", slash ? (int)(slash - dir) : 0, dir);
+    return stat(dir, &st) == 0 || stat(parent, &st) == 0 ? st.st_uid : 0;
+}
+
 // A directory that somebody else made, as a container's volume often is: with what gives it to this user.
 static void say_whose(const struct config *cfg, int rc)
 {
     const struct cfg_list *dirs = cfg_list(cfg, CFG_LOG_DIRS);
-    if (rc == -EACCES)
-        sl_log_plain("sluiced: this is user %u of group %u; `chown -R %u:%u %s` gives it the director%s",
-                     geteuid(), getegid(), geteuid(), getegid(), dirs->count == 1 ? dirs->items[0] : "DIR...",
-                     dirs->count == 1 ? "y" : "ies");
+    if (rc != -EACCES)
+        return;
+    sl_log_plain("sluiced: this is user %u of group %u; `chown -R %u:%u %s` gives it the director%s",
+                 geteuid(), getegid(), geteuid(), getegid(), dirs->count == 1 ? dirs->items[0] : "DIR...",
+                 dirs->count == 1 ? "y" : "ies");
+    uid_t owner = config_has_env(cfg) ? owner_of(dirs->items[0]) : 0;
+    if (owner && owner != geteuid())
+        sl_log_plain(
+            "sluiced: or run the container as the owner of the volume: `user: \"%u\"` in a compose file, "
+            "`docker run --user %u`",
+            owner, owner);
 }
 
 static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, struct metrics *metrics,
