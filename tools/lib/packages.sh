@@ -94,6 +94,7 @@ netavark test -x /usr/lib/podman/netavark
 aardvark-dns test -x /usr/lib/podman/aardvark-dns
 iptables have iptables
 podman-compose have podman-compose
+debootstrap have debootstrap
 END
     deb) printf '%s\n' 'binutils have readelf' 'file have file' ;;
     packages) printf '%s\n' 'debootstrap have debootstrap' 'iproute2 have ip' ;;

@@ -215,7 +215,9 @@ part_noring() {
 part_containers() {
     build release sluiced sluice
     tests/clients/setup "$BUILD" node jars java
-    counted tests/clients/containers "$BUILD"
+    local all=()
+    long && all=(--long)
+    counted tests/clients/containers "$BUILD" "${all[@]}"
 }
 
 # The Helm chart against a real API server, with its pods in podman.

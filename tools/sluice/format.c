@@ -7,7 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "engine/base/config_env.h"
 #include "engine/client/program.h"
 #include "engine/io/fiber.h"
 #include "engine/log/journal/store.h"
@@ -21,7 +23,7 @@ enum { DIRS_MAX = 64, USERS_MAX = 256, PATH_BYTES = 1400 };
 struct format {
     const char *cluster_id, *file;
     char *controllers;
-    bool standalone, no_controllers, ignore_formatted;
+    bool standalone, no_controllers, ignore_formatted, from_env;
     struct config *cfg;
     struct raft_format quorum;
     struct sl_uuid directory;       // of the metadata log
@@ -38,6 +40,7 @@ struct format {
 static const struct argp_option OPTIONS[] = {
     {"cluster-id", 't', "ID", 0, "The same on all nodes; `kafka-storage random-uuid` makes one", 0},
     {"config", 'c', "FILE", 0, "The node's server.properties", 0},
+    {"from-env", 'E', NULL, 0, "In place of --config: the settings that `sluiced --from-env` reads", 0},
     {"ignore-formatted", 'g', NULL, 0, "Pass over directories that have this id already", 0},
     {"standalone", 's', NULL, 0, "This controller is the first and only voter", 0},
     {"initial-controllers", 'I', "LIST", 0, "The first voters, as id@host:port:directory-id,...", 0},
@@ -55,6 +58,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'c':
         f->file = arg;
+        return 0;
+    case 'E':
+        f->from_env = true;
         return 0;
     case 'g':
         f->ignore_formatted = true;
@@ -75,7 +81,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
             argp_error(state, "%s", f->err);
         return 0;
     case ARGP_KEY_END:
-        if (!f->cluster_id || !*f->cluster_id || !f->file)
+        if (!f->cluster_id || !*f->cluster_id || (!f->file && !f->from_env))
             argp_error(state, "needs --cluster-id and --config");
         if (f->standalone + !!f->controllers + f->no_controllers > 1)
             argp_error(state, "only one of --standalone, --initial-controllers and --no-initial-controllers");
@@ -257,7 +263,8 @@ int command_format(int argc, char **argv)
     argp_err_exit_status = 2;
     argp_parse(&argp, argc, argv, 0, NULL, &f);
     f.cfg = config_new();
-    int rc = config_load_file(f.cfg, f.file, f.err, sizeof(f.err));
+    int rc = f.from_env ? config_load_container(f.cfg, "", (const char *const *)environ, f.err, sizeof(f.err))
+                        : config_load_file(f.cfg, f.file, f.err, sizeof(f.err));
     rc = rc ? rc
             : config_set(f.cfg, "sluice.cluster.id", f.cluster_id, CFG_FROM_COMMAND_LINE, f.err,
                          sizeof(f.err));
