@@ -108,6 +108,8 @@ bool lines_next(struct lines *l, const char **line, size_t *n)
 
 bool lines_all(struct lines *l, const char **text, size_t *n)
 {
+    if (!l->begun)
+        begin(l);
     while (!l->over && !l->error)
         more(l);
     *text = l->buf ? l->buf + l->at : "";

@@ -6,7 +6,7 @@ import re
 import subprocess
 
 from lib import drivers
-from lib.cluster import BOTH, Cluster
+from lib.cluster import three
 from lib.results import check, same
 
 from .quorum import directory_id, voters
@@ -108,7 +108,7 @@ class Session:
 
     def completes(self):
         verify = "kafka-reassign-partitions {servers} --reassignment-json-file {file} --verify --preserve-throttles"
-        self.c.until(lambda: self.ask(verify)[1].count("completed") == 2, "the move to a broker and its directory")
+        self.c.until(lambda: self.ask(verify)[1].count("completed") == 2, "the reassignment")
         self.c.whole()
 
     def throttles(self, count):
@@ -146,12 +146,15 @@ def reassignments(s):
     s.reassign("--cancel")
     s.throttles(0)
     s.reassign("--cancel --preserve-throttles")
-    s.file({"partition": 1, "replicas": [2, 1], "log_dirs": [str(c.nodes[1].dir / "second"), "any"]})
+    s.file({"partition": 1, "replicas": [2, 1], "log_dirs": ["any", str(c.nodes[0].data)]})
     s.reassign("--execute --replica-alter-log-dirs-throttle 9000000 --timeout 60000")
     s.throttles(1)
     s.completes()
     s.reassign("--verify")
     s.throttles(0)
+    s.file({"partition": 1, "replicas": [2, 1], "log_dirs": ["any", "/nowhere"]})
+    s.reassign("--verify --preserve-throttles")
+    s.reassign("--execute")
     s.run("kafka-leader-election {servers} --election-type preferred --path-to-json-file {file}")
     s.run("kafka-leader-election {servers} --election-type preferred --topic {topic} --partition 1")
     for offset in (2, 99):
@@ -203,10 +206,7 @@ def bad_files(s):
 
 
 def beside_kafkas(ctx):
-    c = Cluster(ctx, {"min.insync.replicas": 1, "auto.leader.rebalance.enable": "false"})
-    for node in [c.add(BOTH) for _ in range(3)]:
-        node.config["log.dirs"] = f"{node.data},{node.dir / 'second'}" if node.id == 2 else node.data
-    c.start()
+    c = three(ctx, {"min.insync.replicas": 1, "auto.leader.rebalance.enable": "false"})
     c.settled_voters(3)
     java = drivers.java(ctx.deps, ctx.tmp / "tools.log")
     try:

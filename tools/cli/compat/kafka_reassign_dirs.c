@@ -81,7 +81,7 @@ static struct dir_move *moves_of(struct reassign *r, size_t *n)
     return v;
 }
 
-// Kafka's error code; -1: reported.
+// Kafka's error code; UNKNOWN_SERVER_ERROR without a response.
 static int16_t request_move(struct cli *c, struct dir_move *m)
 {
     struct kp_alter_replica_log_dirs_request_alter_replica_log_dir_topic topic = {kp_str_of(m->name.topic),
@@ -91,10 +91,18 @@ static int16_t request_move(struct cli *c, struct dir_move *m)
     struct kp_alter_replica_log_dirs_response resp;
     if (!compat_ask(c, (struct client_to){.route = CLIENT_NODE, .node = m->broker},
                     KEY_ALTER_REPLICA_LOG_DIRS, &req, &resp))
-        return -1;
+        return KERR_UNKNOWN_SERVER_ERROR;
     if (resp.results_n < 1 || resp.results[0].partitions_n < 1)
-        return -1;
+        return KERR_UNKNOWN_SERVER_ERROR;
     return resp.results[0].partitions[0].error_code;
+}
+
+static bool report_failure(struct cli *c, const struct dir_move *m, int16_t error)
+{
+    compat_fail(c, stdout, "Error: Failed to alter dir for %s-%d-%d", m->name.topic, m->name.partition,
+                m->broker);
+    compat_fail(c, stdout, "Caused by: %s: %s", compat_class(c, error), compat_text(c, error, KP_STR_NULL));
+    return false;
 }
 
 // A broker that has only just been given the replica does not know it yet. It notes the directory all the same, so every move is
@@ -111,8 +119,7 @@ static bool start_all(struct cli *c, struct dir_move *v, size_t n)
             if (error == KERR_REPLICA_NOT_AVAILABLE)
                 v[left++] = *m;
             else if (error)
-                return !compat_fail(c, stdout, "Error: Failed to alter dir for %s-%d-%d: %s", m->name.topic,
-                                    m->name.partition, m->broker, kerr_text(error));
+                return report_failure(c, m, error);
             else
                 printf("Successfully started moving log directory to %s for replica %s-%d with broker %d \n",
                        compat_safe(c, m->dir), compat_safe(c, m->name.topic), m->name.partition, m->broker);
