@@ -16,14 +16,26 @@ struct outcome {
     const char *text;
 };
 
-static struct outcome may_change(const struct raft *q, struct kp_str cluster_id, const struct raft_key *key)
+// In Kafka's words, as on a standalone broker.
+static const char *other_cluster(const struct raft *q, struct raft_inbound *in, struct kp_str cluster_id)
+{
+    char text[256];
+    snprintf(text, sizeof(text), "The given id \"%.*s\" doesn't match the cluster id \"%s\"",
+             SL_MIN(cluster_id.n, 128), cluster_id.p, q->cluster_id);
+    const char *copy = arena_strndup(&in->arena, text, strlen(text));
+    return copy ? copy : "The given id doesn't match the cluster id";
+}
+
+// `invalid`: the text for a key that names no voter.
+static struct outcome may_change(const struct raft *q, struct kp_str cluster_id, const struct raft_key *key,
+                                 const char *invalid)
 {
     if (raft_refusal(q, cluster_id, true))
-        return (struct outcome){KERR_INCONSISTENT_CLUSTER_ID, "The request names another cluster."};
+        return (struct outcome){.error = KERR_INCONSISTENT_CLUSTER_ID};
     if (q->role != ROLE_LEADER || q->leaving)
         return (struct outcome){KERR_NOT_LEADER_OR_FOLLOWER, "This node does not lead the quorum."};
     if (key->id < 0 || sl_uuid_is_zero(&key->dir))
-        return (struct outcome){KERR_INVALID_REQUEST, "A voter needs a node id and a directory id."};
+        return (struct outcome){KERR_INVALID_REQUEST, invalid};
     if (!q->sets_n)
         return (struct outcome){KERR_UNSUPPORTED_VERSION,
                                 "The voters of this quorum are fixed: its kraft.version is 0."};
@@ -60,7 +72,9 @@ static struct outcome add(struct raft *q, struct raft_inbound *in, const struct 
 {
     struct voter_set s = *voters_now(q);
     struct voter v = {.key = {m->voter_id, m->voter_directory_id}};
-    struct outcome o = may_change(q, m->cluster_id, &v.key);
+    struct outcome o = may_change(q, m->cluster_id, &v.key, "Add voter request didn't include a valid voter");
+    if (o.error == KERR_INCONSISTENT_CLUSTER_ID)
+        o.text = other_cluster(q, in, m->cluster_id);
     if (o.error)
         return o;
     memcpy(v.listener, q->self.listener, sizeof(v.listener));
@@ -99,8 +113,11 @@ static struct outcome take_out(struct raft *q, struct raft_inbound *in,
 {
     struct voter_set s = *voters_now(q);
     struct raft_key key = {m->voter_id, m->voter_directory_id};
-    struct outcome o = may_change(q, m->cluster_id, &key);
+    struct outcome o =
+        may_change(q, m->cluster_id, &key, "Remove voter request didn't include a valid voter");
     uint32_t fetching = 0;
+    if (o.error == KERR_INCONSISTENT_CLUSTER_ID)
+        o.text = other_cluster(q, in, m->cluster_id);
     if (o.error)
         return o;
     if (q->o.arbiter)
@@ -114,7 +131,7 @@ static struct outcome take_out(struct raft *q, struct raft_inbound *in,
         fetching += raft_now(q) < raft_heard_at(q, &s.v[i].key) + q->fetch_ns;
     if (fetching <= s.n / 2)
         return (struct outcome){KERR_REQUEST_TIMED_OUT,
-                                "Without this voter, those that are up would be no majority."};
+                                "Without this voter, the running voters would not be a majority."};
     return propose(q, in, &s);
 }
 
@@ -132,7 +149,7 @@ static int16_t update(struct raft *q, const struct kp_update_raft_voter_request 
     struct voter_set s = *voters_now(q);
     struct raft_key key = {m->voter_id, m->voter_directory_id};
     struct raft_address address = {.port = 0};
-    int16_t error = may_change(q, m->cluster_id, &key).error;
+    int16_t error = may_change(q, m->cluster_id, &key, NULL).error;
     if (error != KERR_INCONSISTENT_CLUSTER_ID && m->current_leader_epoch != q->epoch)
         return m->current_leader_epoch < q->epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
     if (error) // fixed voters of Kafka's report their addresses too

@@ -122,7 +122,7 @@ static int16_t part_check(const struct fetch_run *run, const struct part *p,
     if (p && p->s->env.failed)
         return KERR_KAFKA_STORAGE_ERROR;
     int16_t error = shard_check_serves(run->s, p, fp->current_leader_epoch, who->any_replica);
-    return error || !who->follower ? error : leader_check_follower(p, who);
+    return error || !who->follower ? error : leader_check_follower(p, who, fp->current_leader_epoch);
 }
 
 // Offsets from there on are not for this reader now.

@@ -326,11 +326,11 @@ bool leader_awaits_resends(const struct part *p)
 }
 
 // ---- fetches ----------------------------------------------------------------------------------------------------------------
-int16_t leader_check_follower(const struct part *p, const struct shard_reader *who)
+int16_t leader_check_follower(const struct part *p, const struct shard_reader *who, int32_t epoch)
 {
     const struct progress *f = p->replica ? find(&p->replica->lead, who->broker) : NULL;
-    if (!f)
-        return p->replica ? KERR_UNKNOWN_LEADER_EPOCH : KERR_NOT_LEADER_OR_FOLLOWER;
+    if (!f) // as Kafka: with a matching epoch, it may be a new replica that this leader does not know yet
+        return epoch >= 0 ? KERR_UNKNOWN_LEADER_EPOCH : KERR_NOT_LEADER_OR_FOLLOWER;
     if (who->broker_epoch < 0 || who->broker_epoch == f->is.broker_epoch) // before Fetch 15 it is not told
         return KERR_NONE;
     return who->broker_epoch < f->is.broker_epoch ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_LEADER_EPOCH;

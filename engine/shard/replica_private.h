@@ -78,8 +78,8 @@ bool leader_awaits_resends(const struct part *p);
 bool leader_awaits_first_batches(const struct part *p);
 void leader_expect_resends(struct part *p); // it has refused a batch, and may take the next in the same epoch
 void leader_end(struct part *p);
-// 0, or the error for a fetch of this follower.
-int16_t leader_check_follower(const struct part *p, const struct shard_reader *who);
+// 0, or the error for a fetch of this follower. `epoch`: the leader epoch in its request, or -1.
+int16_t leader_check_follower(const struct part *p, const struct shard_reader *who, int32_t epoch);
 // A fetch that has neither an error nor a divergence says what its follower has.
 void leader_on_fetch(struct part *p, const struct shard_reader *who, const struct shard_fetch_part *fp);
 // After leader_on_fetch. True: fetches like this one would change nothing, and the session gets a report when that ends.

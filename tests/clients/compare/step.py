@@ -43,23 +43,29 @@ class Side:
         """Texts that are this broker's alone, and what stands for them."""
         b = self.broker
         out = [(str(b.data), "<data>"), (b.bootstrap, "<address>"), (str(b.port), "<port>")] + [(self.cluster, "<cluster>")] * bool(self.cluster)
+        out += [(f":{b.controller_port}", ":<controller port>")] if hasattr(b, "controller_port") else []
         return out + [(v, "<member>") for k, v in self.seen.items() if k.endswith("-id") and len(v) > 20]
+
+
+def applied(side):
+    return side.caller.call("ApiVersions", 4, GREETING)["FinalizedFeaturesEpoch"]
+
+
+def caught_up(side):
+    """Waits until the broker of a KRaft node has applied all that its controller has committed."""
+    asked = {"Topics": [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]}
+    for topic in side.caller.call("DescribeQuorum", 0, asked)["Topics"]:
+        wait_until(lambda topic=topic: applied(side) >= topic["Partitions"][0]["HighWatermark"] - 1, 60, f"{side.broker.kind}'s image")
 
 
 def settle(upstream, new_logs):
     """Upstream answers a change before its broker has taken it over. ApiVersions tells the offset of the broker's image, which
     is set before logs are made or reconfigured: that is over when the next image has come, of a record written when idle."""
-
-    def applied():
-        return upstream.caller.call("ApiVersions", 4, GREETING)["FinalizedFeaturesEpoch"]
-
     time.sleep(SETTLE)
-    asked = {"Topics": [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]}
-    for topic in upstream.caller.call("DescribeQuorum", 0, asked)["Topics"]:
-        wait_until(lambda topic=topic: applied() >= topic["Partitions"][0]["HighWatermark"] - 1, 60, "upstream's image")
+    caught_up(upstream)
     if new_logs:
-        seen = applied()
-        wait_until(lambda: applied() > seen, 60, "upstream's new logs")
+        seen = applied(upstream)
+        wait_until(lambda: applied(upstream) > seen, 60, "upstream's new logs")
 
 
 class Restart:

@@ -24,8 +24,8 @@ CONFIG |= LONG_SESSIONS
 
 
 def configure(broker, long):
-    GUARDED[broker.kind] = r.Guarded(broker)
-    GUARDED[broker.kind].long = long
+    GUARDED[broker] = GUARDED[broker.kind] = r.Guarded(broker)
+    GUARDED[broker].long = long
 
 
 def worlds():
@@ -93,7 +93,7 @@ def managing(g, version):
 
 
 def answers(side):
-    g, served = GUARDED[side.broker.kind], GUARDED["sluice"].served()
+    g, served = GUARDED[side.broker], GUARDED["sluice"].served()
     g.served = lambda: served
     names, bob, root = g.furnish("one"), g.user("bob"), g.user("root")
     g.furnish("two")

@@ -123,6 +123,7 @@ def followers():
     for v in (4, 9, 12, 14, 15, 18):
         for node in (1, 2, -2, -3):
             yield fetch(f"replica {node}", [of("f", part(0))], [v], **replica(v, node))
+            yield fetch(f"replica {node} with leader epoch", [of("f", part(0, CurrentLeaderEpoch=0))], [v], **replica(v, node))
     for epoch in (0, 7):
         yield fetch(f"replica of epoch {epoch}", [of("f", part(0))], [15, 18], **replica(15, 2, epoch))
 
