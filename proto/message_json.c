@@ -222,8 +222,7 @@ static bool read_value(struct reading *r, const struct json *j, const struct kp_
         return j->type == JSON_NUMBER || wrong(r, "%s: must be a number", f->name);
     case KP_TYPE_UUID:
         return (j->type == JSON_STRING && !sl_uuid_from_text(j->text, j->text_n, p)) ||
-               wrong(r, "%s: must be an id of %d characters, as answers have them", f->name,
-                     SL_UUID_TEXT_LEN);
+               wrong(r, "%s: must be an id of %d characters, as in responses", f->name, SL_UUID_TEXT_LEN);
     case KP_TYPE_STRING:
         *(struct kp_str *)p = null ? KP_STR_NULL : (struct kp_str){j->text, (int32_t)j->text_n};
         return j->type == JSON_STRING || null || wrong(r, "%s: must be a string", f->name);

@@ -225,7 +225,7 @@ static bool served(struct transactor *t)
     const int16_t *versions = t->w->run->cluster.versions;
     if (versions[KEY_PRODUCE] >= ADDS_SINCE && versions[KEY_END_TXN] >= ENDS_SINCE)
         return true;
-    stats_error(&t->w->now, "the brokers do not serve transaction.version 2");
+    stats_error(&t->w->now, "the brokers do not support transaction.version 2");
     return false;
 }
 

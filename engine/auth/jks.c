@@ -89,7 +89,7 @@ static void digest(const struct utf16 *pw, const void *a, size_t a_n, const void
     if (!x || EVP_DigestInit_ex(x, EVP_sha1(), NULL) != 1 || EVP_DigestUpdate(x, pw->b, pw->n) != 1 ||
         EVP_DigestUpdate(x, a, a_n) != 1 || EVP_DigestUpdate(x, b, b_n) != 1 ||
         EVP_DigestFinal_ex(x, out, NULL) != 1)
-        sl_panic("SHA-1 is not to be had from this OpenSSL");
+        sl_panic("this OpenSSL does not provide SHA-1");
     EVP_MD_CTX_free(x);
 }
 
@@ -102,7 +102,7 @@ static int unlock(const struct utf16 *pw, const uint8_t *p, size_t n, EVP_PKEY *
     size_t len = n - 2 * (size_t)SHA;
     uint8_t *plain = malloc(len);
     if (!plain)
-        sl_panic("out of memory for a key store");
+        sl_panic("out of memory for a keystore");
     memcpy(d, p, SHA);
     for (size_t i = 0; i < len; i++) {
         if (i % SHA == 0)

@@ -142,19 +142,18 @@ const char *keystore_fault_text(int fault)
 {
     switch (fault) {
     case KEYSTORE_PASSWORD:
-        return "ssl.keystore.password does not fit, or the file is damaged";
+        return "ssl.keystore.password is wrong, or the file is damaged";
     case KEYSTORE_KEY_PASSWORD:
         return "ssl.key.password does not open its private key";
     case KEYSTORE_NO_LEGACY:
-        return "it is damaged, or enciphered as old Javas did it, for which OpenSSL's legacy.so is not "
-               "installed";
+        return "it is damaged, or uses the encryption of old Java versions, which needs OpenSSL's legacy.so";
     case KEYSTORE_NO_KEY:
         return "it has no private key";
     case KEYSTORE_SECRET_KEY:
         return "it is a JCEKS file with a secret key: convert it with keytool -importkeystore -deststoretype "
                "PKCS12";
     default:
-        return "it is no JKS, PKCS12 or PEM file, or is damaged";
+        return "it is not a JKS, PKCS12 or PEM file, or is damaged";
     }
 }
 
@@ -241,13 +240,14 @@ static int load_text(const struct keystore_source *s, struct keystore_content *c
         return fail(err, cap, "ssl.keystore.key", NULL,
                     "only one of it and ssl.keystore.location can be set");
     if (!s->key)
-        return fail(err, cap, "ssl.keystore.certificate.chain", NULL, "needs ssl.keystore.key beside it");
+        return fail(err, cap, "ssl.keystore.certificate.chain", NULL, "needs ssl.keystore.key as well");
     if (!s->certificates)
-        return fail(err, cap, "ssl.keystore.key", NULL, "needs ssl.keystore.certificate.chain beside it");
+        return fail(err, cap, "ssl.keystore.key", NULL, "needs ssl.keystore.certificate.chain as well");
     int rc = keystore_read((const uint8_t *)s->key, strlen(s->key), c);
     if (rc)
         return fail(err, cap, "ssl.keystore.key", NULL,
-                    rc == KEYSTORE_KEY_PASSWORD ? keystore_fault_text(rc) : "it is no private key in PEM");
+                    rc == KEYSTORE_KEY_PASSWORD ? keystore_fault_text(rc)
+                                                : "it is not a private key in PEM format");
     struct keystore_content chain = {.trust = true};
     (void)pem_read((const uint8_t *)s->certificates, strlen(s->certificates), &chain);
     sk_X509_pop_free(c->certs, X509_free);
@@ -267,7 +267,7 @@ int keystore_load(const struct keystore_source *s, struct keystore *out, char *e
     else if (s->location)
         rc = load_file(s->location, &c, err, cap);
     else
-        rc = fail(err, cap, "ssl.keystore.location", NULL, "a listener that speaks SSL needs a key store");
+        rc = fail(err, cap, "ssl.keystore.location", NULL, "an SSL listener needs a keystore");
     if (!rc) {
         entries_make(&c, out);
         keystore_warn(&c, key, s->location, err, cap);

@@ -65,7 +65,8 @@ static const char *read_rule(const char *p, struct rule *r, char *why, size_t ca
     }
     r->replacement = strndup(middle + 1, (size_t)(end - middle) - 1);
     if (!r->replacement || !replacement_ok(r->replacement, capture_groups(r->pattern))) {
-        snprintf(why, cap, "a $ in its replacement needs the number of a group behind it, or a \\ before it");
+        snprintf(why, cap,
+                 "a $ in its replacement must be followed by a group number, or have a \\ before it");
         return NULL;
     }
     if (end[1] == 'L' || end[1] == 'U')

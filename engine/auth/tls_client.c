@@ -83,7 +83,7 @@ static int use_keystore(SSL_CTX *ctx, const struct keystore_source *source, char
     warn(err);
     if (SSL_CTX_use_cert_and_key(ctx, ks.cert, ks.key, ks.chain, 1) != 1) {
         const char *why = ERR_reason_error_string(ERR_peek_last_error());
-        rc = sasl_refuse(err, cap, "the key store's certificate cannot be used: %s",
+        rc = sasl_refuse(err, cap, "the keystore's certificate cannot be used: %s",
                          why ? why : "OpenSSL refuses it");
     }
     keystore_free(&ks);
@@ -164,17 +164,17 @@ static const char *advice(int reason)
 {
     switch (reason) {
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-        return "; it wants a certificate of the client: set ssl.keystore.location";
+        return "; it requires a client certificate: set ssl.keystore.location";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
-        return "; ssl.keystore.location needs a client's certificate from an authority in the broker's trust "
-               "store";
+        return "; ssl.keystore.location needs a client's certificate from an authority in the broker's "
+               "truststore";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
         return "; renew the certificate in ssl.keystore.location";
     case SSL_R_WRONG_VERSION_NUMBER:
-        return "; what listens there does not speak TLS";
+        return "; that port does not use TLS";
     default:
         return "";
     }

@@ -23,7 +23,7 @@ static const char *load_file(const char *path, struct keystore_content *c)
     OPENSSL_cleanse(p, n);
     free(p);
     if (rc == KEYSTORE_PASSWORD)
-        return c->password ? "ssl.truststore.password does not fit, or the file is damaged"
+        return c->password ? "ssl.truststore.password is wrong, or the file is damaged"
                            : "its password is not set (ssl.truststore.password)";
     if (rc || c->certs)
         return rc ? keystore_fault_text(rc) : NULL;

@@ -204,7 +204,7 @@ static int listener_key(struct config *c, const struct cfg_setting *s, char *err
     if (k < 0) {
         config_fail(
             err, err_len,
-            "%.*s: must be listener.name.NAME.KEY, with NAME in lower case and a known KEY behind it%s",
+            "%.*s: must be listener.name.NAME.KEY, with NAME in lower case and a known KEY after it%s",
             (int)config_key_span(s->key), s->key,
             s->from == CFG_FROM_ENVIRONMENT ? "; a variable has __ for each _ of NAME" : "");
         return -ENOENT;
@@ -237,7 +237,7 @@ int config_unknown_key(struct config *c, const struct cfg_setting *s, char *err,
     }
     const char *where = s->where ? s->where : "", *colon = s->where ? ": " : "";
     if (!is_name(s)) {
-        config_note(c, true, "%s%sa line that is no setting has no effect", where, colon);
+        config_note(c, true, "%s%sa line that is not a setting has no effect", where, colon);
         return 0;
     }
     const char *near = nearest(s->key);

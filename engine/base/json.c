@@ -208,7 +208,7 @@ static bool items(struct reader *r, struct json *out, char close)
             r->p++;
             blanks(r);
             if (r->p < r->end && *r->p == close)
-                return wrong(r, "a comma with nothing behind it");
+                return wrong(r, "a trailing comma");
         } else if (r->p < r->end && *r->p != close) {
             return wrong(r, "a comma is missing");
         }
@@ -261,7 +261,7 @@ const struct json *json_parse(const char *text, size_t n, struct arena *a, char 
         return NULL;
     blanks(&r);
     if (r.p < r.end)
-        return wrong(&r, "something behind the value") ? out : NULL;
+        return wrong(&r, "extra text after the value") ? out : NULL;
     return out;
 }
 

@@ -44,7 +44,7 @@ static void queue_tell_dropped(void)
     char line[256];
     size_t n = log_format_head(line, sizeof(line), SL_WARN, "log");
     n += (size_t)snprintf(line + n, sizeof(line) - n,
-                          "lines were dropped, nobody read them in time lines=%llu\n",
+                          "lines were dropped because stderr was not read in time lines=%llu\n",
                           (unsigned long long)queue.dropped);
     if (queue_add(line, n))
         queue.dropped = 0;

@@ -100,7 +100,7 @@ void link_refuse(struct link *l, int why, const char *fmt, ...)
     vsnprintf(l->said, sizeof(l->said), fmt, ap);
     va_end(ap);
     if (l->security->listener && why != -ECONNRESET)
-        SL_LOG_EVERY(5000, SL_ERROR, "login", "towards listener %s of %s:%u: %s", l->security->listener,
+        SL_LOG_EVERY(5000, SL_ERROR, "login", "connecting to listener %s of %s:%u: %s", l->security->listener,
                      l->host, l->port, l->said);
     break_now(l, why);
 }

@@ -68,7 +68,7 @@ static void refuse_mechanism(struct link *l, const struct kp_sasl_handshake_resp
         link_refuse(l, -EACCES, "it does not offer %s: sasl.mechanism must be one of %s",
                     sasl_name(l->security->who.mechanism), sbuf_cstr(&offered));
     else
-        link_refuse(l, -EACCES, "this listener has no logins (%s): security.protocol must be %s",
+        link_refuse(l, -EACCES, "this listener does not use SASL (%s): security.protocol must be %s",
                     kerr_name(m->error_code), l->tls ? "SSL" : "PLAINTEXT");
     sbuf_free(&offered);
 }
@@ -94,10 +94,10 @@ static void challenged(struct link_login *g, const struct kp_sasl_authenticate_r
     struct link *l = g->link;
     if (m->error_code) {
         struct kp_str text = m->error_message.n > 0 ? m->error_message : kp_str_of(kerr_name(m->error_code));
-        link_refuse(
-            l, -EACCES,
-            "the login was refused: %.*s; check user, password and mechanism, the broker's log says which",
-            text.n, text.p);
+        link_refuse(l, -EACCES,
+                    "the authentication was rejected: %.*s; check user, password and mechanism, the broker's "
+                    "log says which",
+                    text.n, text.p);
         return;
     }
     enum sasl_step step = sasl_client_step(&g->sasl, m->auth_bytes.p, (size_t)SL_MAX(m->auth_bytes.n, 0));

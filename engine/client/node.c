@@ -141,14 +141,14 @@ static const char *why_closed(const struct client_node *n)
     if (n->c->served)
         return "the connection was closed";
     if (n->greeted && !cfg_protocol_sasl(ours))
-        return "the connection was closed; if this listener wants a login, the client's settings (-X FILE) "
-               "need security.protocol=SASL_PLAINTEXT or SASL_SSL";
+        return "the connection was closed; if this listener requires authentication, the client's settings "
+               "(-X FILE) need security.protocol=SASL_PLAINTEXT or SASL_SSL";
     if (n->link.bytes_in)
         return "the connection was closed";
     if (ours == CFG_SSL || ours == CFG_SASL_SSL)
         return "the connection was closed; if this listener has no TLS, security.protocol must be PLAINTEXT "
                "or SASL_PLAINTEXT";
-    return "the connection was closed; if this listener speaks TLS, the client's settings (-X FILE) need "
+    return "the connection was closed; if this listener uses TLS, the client's settings (-X FILE) need "
            "security.protocol=SSL or SASL_SSL";
 }
 
@@ -156,9 +156,8 @@ static int why(struct client_node *n, int rc)
 {
     const char *said = n->link.said[0]     ? n->link.said
                        : rc == -ECONNRESET ? why_closed(n)
-                       : rc == -ETIMEDOUT  ? "no answer in time"
-                       : rc == -EBADMSG
-                           ? "what answers there does not speak Kafka's protocol, or TLS is needed"
+                       : rc == -ETIMEDOUT  ? "no response in time"
+                       : rc == -EBADMSG    ? "that port does not use the Kafka protocol, or requires TLS"
                        : rc == -EADDRNOTAVAIL || rc == -ENOENT || rc == -ENXIO ? "the name cannot be resolved"
                                                                                : strerror(-rc);
     return client_fail(n->c, rc, "%s:%u: %s", n->at.host, n->at.port, said);
@@ -198,7 +197,8 @@ static int greet(struct client_node *n, uint64_t deadline)
                                kerr_name(error));
         version = SL_MAX(SL_MIN(n->max[KEY_API_VERSIONS], version), (int16_t)0);
     }
-    return client_fail(n->c, -EPROTO, "%s:%u: no version of ApiVersions is served", n->at.host, n->at.port);
+    return client_fail(n->c, -EPROTO, "%s:%u: no version of ApiVersions is supported", n->at.host,
+                       n->at.port);
 }
 
 // False: the address has neither accepted nor refused within its share of the time that is left.
@@ -267,9 +267,10 @@ int client_node_version(struct client_node *n, int16_t api, int16_t below)
     if (v >= ask_oldest_version(ours) && v >= n->min[api])
         return v;
     if (n->max[api] < 0)
-        return client_fail(n->c, -EPROTONOSUPPORT, "%s:%u does not serve %s", n->at.host, n->at.port,
+        return client_fail(n->c, -EPROTONOSUPPORT, "%s:%u does not support %s", n->at.host, n->at.port,
                            ours->name);
-    return client_fail(n->c, -EPROTONOSUPPORT, "%s:%u serves %s in versions %d to %d, of which we know none",
+    return client_fail(n->c, -EPROTONOSUPPORT,
+                       "%s:%u supports %s in versions %d to %d, and this client supports none of them",
                        n->at.host, n->at.port, ours->name, n->min[api], n->max[api]);
 }
 

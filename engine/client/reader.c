@@ -121,9 +121,9 @@ static int take_batches(struct lane *l, struct reader_part *p, answer *a)
         if (!hidden && !batch_info_is_control(&b))
             rc = take_records(l, p, batch, &b);
         if (rc == -EFBIG)
-            return client_fail(r->client, rc, "%s-%d: the batch at offset %lld unpacks to more than %u MiB",
-                               p->topic, p->partition, (long long)b.base_offset,
-                               (r->plain_max ? r->plain_max : PLAIN_MAX) >> 20);
+            return client_fail(
+                r->client, rc, "%s-%d: the batch at offset %lld decompresses to more than %u MiB", p->topic,
+                p->partition, (long long)b.base_offset, (r->plain_max ? r->plain_max : PLAIN_MAX) >> 20);
         if (rc)
             return client_fail(r->client, rc, "%s-%d: the batch at offset %lld cannot be read", p->topic,
                                p->partition, (long long)b.base_offset);

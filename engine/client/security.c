@@ -96,8 +96,9 @@ static int find_mechanism(const char *key, const char *name, enum sasl_mechanism
     for (*out = SASL_PLAIN; name && *out < SASL_MECHANISMS; (*out)++)
         if (!strcasecmp(name, sasl_name(*out)))
             return 0;
-    return sasl_refuse(
-        err, cap, "%s: must be one of " SASL_SERVED "; its default, GSSAPI (Kerberos), is not served", key);
+    return sasl_refuse(err, cap,
+                       "%s: must be one of " SASL_SERVED "; its default, GSSAPI (Kerberos), is not supported",
+                       key);
 }
 
 static int read_options(struct link_security *s, char *err, size_t cap)
@@ -155,7 +156,7 @@ static int read_identity(struct link_security *s, char *err, size_t cap)
     if (s->listener)
         sasl_jaas_key(s->listener, s->who.mechanism, key);
     return sasl_refuse(err, cap,
-                       "a login by %s needs %s=%s required username=\"NAME\" password=\"PASSWORD\";",
+                       "authentication with %s needs %s=%s required username=\"NAME\" password=\"PASSWORD\";",
                        sasl_name(s->who.mechanism), key, sasl_module(s->who.mechanism));
 }
 
@@ -297,5 +298,5 @@ int link_security_of_node(const struct config *cfg, const struct cfg_listener *l
         return 0;
     link_security_free(*out);
     *out = NULL;
-    return sasl_refuse(err, cap, "towards listener %s of other nodes: %s", listener->name, why);
+    return sasl_refuse(err, cap, "connecting to listener %s of other nodes: %s", listener->name, why);
 }

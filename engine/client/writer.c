@@ -164,7 +164,7 @@ static int halve(struct writer *w, int32_t partition)
     int rc = 0;
     if (n == 1)
         return client_fail(w->client, -EMSGSIZE,
-                           "a record of %zu bytes is more than topic %s takes: raise its max.message.bytes",
+                           "a record of %zu bytes is too large for topic %s: raise its max.message.bytes",
                            batch_builder_size(&whole) - BATCH_HEADER_SIZE, w->topic);
     p->b = (struct batch_builder){0};
     p->sent = false;

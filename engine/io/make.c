@@ -51,7 +51,7 @@ int io_make(const struct io_config *cfg, struct io **ios, uint32_t n, struct io_
     int rc = make_uring(cfg, ios, n, out);
     if (cfg->kind == IO_URING || !rc)
         return rc;
-    snprintf(out->warn, sizeof(out->warn),
-             "threads do the work of io_uring, which takes more processor time for the same: %s", out->err);
+    snprintf(out->warn, sizeof(out->warn), "using threads instead of io_uring, which costs more CPU: %s",
+             out->err);
     return make_threads(cfg, ios, n, out);
 }

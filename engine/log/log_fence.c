@@ -106,8 +106,8 @@ int log_fence_all(struct log *l)
     uint64_t until = reactor_now(l->env->r) + LOG_FENCE_WAIT_NS;
     l->last_sequence = log_add_fence(l, INT64_MAX, 0); // floor: nothing of the log remains
     if (!SL_CANARY(FENCE_LATE) && wait_journal(l, l->last_sequence, until, false) && !l->env->failed)
-        sl_log(SL_WARN, "log", "%s-%d is deleted before its fence is durable: the journal has no room",
-               l->topic, l->partition);
+        sl_log(SL_WARN, "log", "%s-%d is deleted before its fence is durable: the journal is full", l->topic,
+               l->partition);
     return l->env->failed;
 }
 

@@ -21,7 +21,7 @@ static const char *vote(struct raft *q, const struct kp_vote_request_partition_d
     struct rlog_point ours = rlog_end(&q->log);
     (void)raft_observe(q, p->replica_epoch, -1, NULL);
     if (!q->controller)
-        return "this node is no controller";
+        return "this node is not a controller";
     // It may be meant for the disk that this node had before.
     if (sl_uuid_is_zero(&p->voter_directory_id) && !q->is_static)
         return "the request names no directory id";

@@ -205,10 +205,10 @@ static const char *reason_to_resign(struct raft *q)
     if (q->leaving && !voters_only_self(q))
         return "it stops";
     if (voters_committed(q) && !voters_have(s, &q->self.key))
-        return "it is no voter any more";
+        return "it is no longer a voter";
     for (uint32_t i = 0; i < s->n; i++)
         fetching += !raft_due(q, raft_heard_at(q, &s->v[i].key) + q->fetch_ns * 3 / 2);
-    return q->o.arbiter || fetching >= voters_needed(q) ? NULL : "most voters do not fetch";
+    return q->o.arbiter || fetching >= voters_needed(q) ? NULL : "a majority of the voters is not fetching";
 }
 
 void raft_step_down(struct raft *q, const char *why)

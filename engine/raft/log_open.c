@@ -148,11 +148,11 @@ static int scan_segment(struct opening *o, struct rlog_segment *s, bool may_be_t
     int rc = l->file < 0 ? l->file : fio_stat(o->path, &st);
     rc = rc ? rc : scan_batches(o, s, st.size);
     if (!rc && s->size < st.size && !may_be_torn) {
-        snprintf(o->why, sizeof(o->why), "no sound batch at position %llu", (unsigned long long)s->size);
+        snprintf(o->why, sizeof(o->why), "no valid batch at position %llu", (unsigned long long)s->size);
         return -EUCLEAN;
     }
     if (!rc && s->size < st.size) {
-        sl_log(SL_WARN, "quorum", "cutting off a torn end path=%s position=%llu", o->path,
+        sl_log(SL_WARN, "quorum", "truncating an incomplete write path=%s position=%llu", o->path,
                (unsigned long long)s->size);
         rc = fio_ftruncate(l->file, s->size);
     }

@@ -22,9 +22,9 @@ static void set_back(struct followed *t, const char *why)
         t->failing_since = reactor_now(t->f->x->r);
     t->not_before = reactor_now(t->f->x->r) + fetcher_backoff(t->f, t->failures++);
     if (t->failures > REPL_QUIET_FAILURES)
-        SL_LOG_EVERY(
-            10000, SL_WARN, "repl", "%s-%d does not get on at offset %lld with its leader, broker %d: %s",
-            log_topic(replica_log(t->part)), t->key.partition, (long long)t->sent.offset, t->f->leader, why);
+        SL_LOG_EVERY(10000, SL_WARN, "repl", "replica fetch failed partition=%s-%d offset=%lld leader=%d: %s",
+                     log_topic(replica_log(t->part)), t->key.partition, (long long)t->sent.offset,
+                     t->f->leader, why);
 }
 
 // ---- the request ------------------------------------------------------------------------------------------------------------
@@ -177,7 +177,7 @@ static bool in_doubt(struct followed *t, int64_t committed)
     struct replicator *x = t->f->x;
     if (!t->electable || committed <= t->sent.offset || SL_CANARY(OLD_DISK_TRUSTED))
         return false;
-    set_back(t, "it lacks committed records, and waits for the controller's word");
+    set_back(t, "it lacks committed records, and waits for the controller's decision");
     if (!x->doubting) {
         x->doubting = true;
         x->doubt = (struct node_doubt){t->key.topic_id, t->key.partition, t->partition_epoch};

@@ -171,7 +171,7 @@ static void repair_ended(struct part *p, const struct log_damage *at, int rc)
     } else if (rc < 0 && rc != -ECANCELED) {
         SL_LOG_EVERY(10000, SL_ERROR, "shard",
                      "repair of a damaged segment failed partition=%s-%d file=%s error=%s", log_topic(p->log),
-                     p->key.partition, path, rc == -ENODATA ? "the leader has no sound copy" : strerror(-rc));
+                     p->key.partition, path, rc == -ENODATA ? "the leader has no valid copy" : strerror(-rc));
     }
     if (d->at.segment != at->segment) // another one was found meanwhile
         return;

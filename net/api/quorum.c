@@ -39,7 +39,7 @@ static void answered(struct call *c)
 void quorum_start(struct req *r)
 {
     if (!cfg_clustered(r->net->cfg.cfg)) {
-        req_close(r, "a lone broker has no quorum");
+        req_close(r, "a standalone broker has no quorum");
         return;
     }
     struct quorum_call *c = req_alloc(r, sizeof(*c));

@@ -172,7 +172,7 @@ bool auth_is_node(struct req *r)
         return false;
     r->from_node = !r->who && (l->controller || strcasecmp(l->name, r->net->auth->inter_broker) == 0);
     if (!r->from_node)
-        note_refusal(r, ACL_CLUSTER_ACTION, "served on the inter-broker and controller listeners only");
+        note_refusal(r, ACL_CLUSTER_ACTION, "available on the inter-broker and controller listeners only");
     return r->from_node;
 }
 
@@ -215,7 +215,7 @@ bool auth_gate(struct req *r)
     }
     if (acl_is_super(auth_acls(r->net), auth_who(r).user))
         return true;
-    note_refusal(r, ACL_ALL, "this API is served to super.users only");
-    req_close(r, "a request that is served to super.users only");
+    note_refusal(r, ACL_ALL, "this API is available to super.users only");
+    req_close(r, "a request that is available to super.users only");
     return false;
 }

@@ -123,7 +123,7 @@ static void returned(struct call *c)
     if (!f->error && f->req)
         f->error = unwrap(t);
     if (f->error && t->ask.rc != -ECANCELED)
-        SL_LOG_EVERY(5000, SL_WARN, "net", "%s could not be passed on to the controller: %s",
+        SL_LOG_EVERY(5000, SL_WARN, "net", "%s could not be forwarded to the controller: %s",
                      kp_api_find(f->api)->name, t->ask.rc ? strerror(-t->ask.rc) : kerr_name(f->error));
     if (f->error || f->api == KEY_DESCRIBE_QUORUM || f->api == KEY_LIST_PARTITION_REASSIGNMENTS)
         f->done(f);
@@ -186,7 +186,7 @@ void forward_send(struct forward *f)
 static void passed(struct forward *f)
 {
     if (f->error) { // clients then ask again, another broker perhaps
-        req_close(f->req, "its request could not be passed on to the controller");
+        req_close(f->req, "its request could not be forwarded to the controller");
         return;
     }
     (void)req_throttle(f->req);

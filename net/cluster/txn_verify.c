@@ -143,8 +143,8 @@ static void answered(struct peer_call *c)
     struct net *n = e->r->net;
     bool adds = !e->request.transactions->verify_only;
     if (!c->err && e->response.error_code)
-        SL_LOG_EVERY(10000, SL_WARN, "net", "broker %d does not answer for its transactions: %s", c->node,
-                     kerr_name(e->response.error_code));
+        SL_LOG_EVERY(10000, SL_WARN, "net", "broker %d does not respond to transaction verification: %s",
+                     c->node, kerr_name(e->response.error_code));
     if (c->err || e->response.error_code || e->response.results_by_transaction_n != 1 ||
         sum_of_epochs(e) != e->epochs) {
         e->q->error = KERR_COORDINATOR_NOT_AVAILABLE;

@@ -132,7 +132,7 @@ static void refuse(struct login *g, int16_t error)
 static const char *session_over(struct conn *c)
 {
     reactor_count(c->net->r, METRIC_SESSIONS_EXPIRED, 1);
-    return "its session has ended, and it did not log in again (connections.max.reauth.ms, or its token's "
+    return "its session has ended, and it did not re-authenticate (connections.max.reauth.ms, or its token's "
            "end)";
 }
 
@@ -221,11 +221,11 @@ bool login_admits(struct req *r)
         return false;
     }
     if (g->phase == LOGIN_REFUSED) {
-        req_close(r, "a request after its login was refused");
+        req_close(r, "a request after its authentication failed");
         return false;
     }
     if (g->phase == LOGIN_OPENS && ++g->openings > OPENINGS_MAX) {
-        req_close(r, "it asks for versions again and again, and does not log in");
+        req_close(r, "it keeps sending ApiVersions and does not authenticate");
         return false;
     }
     r->counted = true; // it has no user whose quota it could use up
@@ -233,11 +233,11 @@ bool login_admits(struct req *r)
                                 : r->key == KEY_SASL_AUTHENTICATE)
         return true;
     SL_LOG_EVERY(1000, SL_WARN, "login",
-                 "%s asked %s before it logged in on listener %s: it needs security.protocol=%s, a "
+                 "%s sent %s before authenticating on listener %s: it needs security.protocol=%s, a "
                  "sasl.mechanism and credentials; client=%s",
                  c->peer, kp_api_find(r->key)->name, c->listener->name,
                  c->wire.tls ? "SASL_SSL" : "SASL_PLAINTEXT", r->client);
-    req_close(r, "a request before its login");
+    req_close(r, "a request before authentication");
     return false;
 }
 
@@ -262,8 +262,8 @@ void login_handshake(struct req *r, struct kp_str mechanism)
     struct login *g = c->login;
     if (!g)
         SL_LOG_EVERY(1000, SL_WARN, "login",
-                     "%s wants to log in on listener %s, which has no SASL: it needs security.protocol=%s, "
-                     "or another listener; client=%s",
+                     "%s tries to authenticate on listener %s, which has no SASL: it needs "
+                     "security.protocol=%s, or another listener; client=%s",
                      c->peer, c->listener->name, c->wire.tls ? "SSL" : "PLAINTEXT", r->client);
     if (!g || (g->phase == LOGIN_SESSION && !may_renew(g, r))) {
         answer_handshake(r, KERR_ILLEGAL_SASL_STATE, NULL);
@@ -291,7 +291,7 @@ static enum sasl_step check_same(struct login *g)
     bool same_user = !strcmp(c->user, s->user.data);
     if (same_user && !strcmp(c->mechanism, sasl_name(s->mechanism)))
         return SASL_DONE;
-    s->why = "it logged in again as another user or by another mechanism";
+    s->why = "it re-authenticated as another user or with another mechanism";
     sbuf_reset(&s->out);
     if (same_user)
         sbuf_printf(&s->out,

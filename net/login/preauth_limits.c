@@ -55,7 +55,7 @@ bool login_room(struct listener *l, uint64_t *until)
         struct login *g = list_entry(node, struct login, stranger);
         if (dawdles(g, now)) {
             leave_place(g);
-            conn_close(g->conn, "it did not log in, and others wait for its place");
+            conn_close(g->conn, "it did not authenticate, and other connections are waiting");
             return true;
         }
     }
@@ -80,7 +80,9 @@ static void patience_over(struct timer *t)
     else if (g->pending)
         timer_set(n->r, t, now + QUIET_NS);
     else
-        conn_close(g->conn, "it did not finish its TLS handshake or its login in sluice.login.timeout.ms");
+        conn_close(
+            g->conn,
+            "it did not finish its TLS handshake or its authentication within sluice.login.timeout.ms");
 }
 
 static struct login_source address_of(const struct conn *c)
@@ -107,7 +109,7 @@ void login_open(struct conn *c, struct listener *l)
              wait = crowded ? login_failures_turn(n->cfg.failures, address_of(c), now) : 0;
     struct login *g = c->login = malloc(sizeof(*g));
     if (!g)
-        sl_panic("out of memory for a login");
+        sl_panic("out of memory for an authentication");
     *g = (struct login){.conn = c, .listener = l, .waits = true, .has_turn = wait && wait != LOGIN_NO_TURN};
     list_init(&g->stranger);
     timer_init(&g->patience, patience_over);
@@ -154,10 +156,10 @@ bool login_may_receive(struct conn *c)
     uint32_t held = SL_MAX(most, c->in_cap);
     hold_bytes(g, held > SMALL_FRAME ? held : 0);
     if (most > realm->frame_max + 4)
-        conn_end(c, "a frame before its login is longer than sasl.server.max.receive.size", true);
+        conn_end(c, "a frame before authentication is longer than sasl.server.max.receive.size", true);
     else if (g->large_bytes > before &&
              c->net->stranger_bytes > SL_MAX(c->net->cfg.frame_pool_bytes / POOL_PART, (uint64_t)held))
-        conn_end(c, "large frames of connections that have not logged in take too much memory", true);
+        conn_end(c, "large frames of unauthenticated connections take too much memory", true);
     else
         return true;
     hold_bytes(g, 0);

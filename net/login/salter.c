@@ -61,7 +61,7 @@ void login_salt(struct login *g)
     if (!n->salter) {
         n->salter = calloc(1, sizeof(*n->salter));
         if (!n->salter)
-            sl_panic("out of memory for a login");
+            sl_panic("out of memory for an authentication");
         n->salter->r = n->r;
         timer_init(&n->salter->next, turn);
         list_init(&n->salter->line);

@@ -188,8 +188,8 @@ void pushed_print(struct pushed_store *s, struct sbuf *out, void (*breathe)(void
     s->printing = true;
     sbuf_printf(
         out,
-        "# HELP sluice_client_points_dropped_total Points of clients that found no room.\n"
-        "# TYPE sluice_client_points_dropped_total counter\nsluice_client_points_dropped_total %llu\n",
+        "# HELP sluice_client_points_dropped_total Data points of clients that were dropped at a limit.\n# "
+        "TYPE sluice_client_points_dropped_total counter\nsluice_client_points_dropped_total %llu\n",
         (unsigned long long)s->dropped);
     for (struct pushed_family *f = s->families; f; f = f->hh.next) {
         sbuf_printf(out, "# TYPE %s %s\n", f->name, f->counter ? "counter" : "gauge");

@@ -213,7 +213,7 @@ static int set_trust(struct door *d)
     // A resumed session shows no certificate, so it would outlive one that has expired.
     SSL_CTX_set_options(d->ctx, SSL_OP_NO_TICKET);
     (void)SSL_CTX_set_num_tickets(d->ctx, 0);
-    return ok ? 0 : refuse(d, "no memory for its trust store");
+    return ok ? 0 : refuse(d, "no memory for its truststore");
 }
 
 // ---- a listener ------------------------------------------------------------------------------------------------------------
@@ -223,7 +223,7 @@ static int make(struct door *d)
     if (!d->ctx)
         return refuse(d, "no memory for TLS");
     if (value(d, CFG_SSL_ENGINE_FACTORY_CLASS))
-        return refuse(d, "ssl.engine.factory.class: Java classes do not run here");
+        return refuse(d, "ssl.engine.factory.class: Java classes are not supported");
     SSL_CTX_set_options(d->ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                     SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
     SSL_CTX_set_mode(d->ctx, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);

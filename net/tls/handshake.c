@@ -19,10 +19,9 @@ static const char *advice(unsigned long e)
 {
     switch (ERR_GET_LIB(e) == ERR_LIB_SSL ? ERR_GET_REASON(e) : 0) {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-        return "ssl.client.auth=required, and the client has no certificate from an issuer in our trust "
-               "store";
+        return "ssl.client.auth=required, and the client has no certificate from an issuer in our truststore";
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
-        return "the client's certificate does not pass our trust store";
+        return "the client's certificate is rejected by our truststore";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
         return "the client does not trust the issuer of our certificate";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
@@ -31,11 +30,11 @@ static const char *advice(unsigned long e)
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
         return "our certificate has expired, by the client's clock";
     case SSL_R_UNSUPPORTED_PROTOCOL:
-        return "the client speaks none of ssl.enabled.protocols";
+        return "the client supports none of ssl.enabled.protocols";
     case SSL_R_NO_SHARED_CIPHER:
         return "the client offers no cipher suite that fits ssl.cipher.suites and our key";
     default:
-        return "the handshake broke off";
+        return "the handshake was interrupted";
     }
 }
 

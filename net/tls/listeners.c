@@ -40,7 +40,7 @@ static void install(struct tls_listener *l, struct tls_stores *stores, const str
     if (stores->server)
         tls_ctx_tell(l, stores->server);
     if (stores->client && old.client)
-        sl_log(SL_INFO, "login", "towards listener %s of other nodes the renewed stores are in use",
+        sl_log(SL_INFO, "login", "connections to listener %s of other nodes use the renewed stores",
                l->l->name);
     *stores = old;
 }
@@ -63,8 +63,8 @@ static void keep_old(struct tls_listener *l, int64_t now, const struct tls_setti
         return;
     l->refused = s->fingerprint;
     count(l, false, true);
-    sl_log(SL_ERROR, "net",
-           "%s; it goes on with the stores that it has, but a restart would use the rejected ones", err);
+    sl_log(SL_ERROR, "net", "%s; the previous stores stay in use, but a restart would use the rejected ones",
+           err);
 }
 
 static int try_stores(const struct tls_settings *s, enum tls_renewal how, struct tls_stores *next, char *err,

@@ -291,7 +291,7 @@ const char *tls_why(const struct tls *t)
     if (!t->ready)
         return t->shake->why;
     const char *text = ERR_reason_error_string(ERR_peek_last_error());
-    return text ? text : "the connection broke off";
+    return text ? text : "the connection was lost";
 }
 
 bool tls_pending(const struct tls *t)

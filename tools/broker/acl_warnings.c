@@ -58,7 +58,7 @@ void doors_tell(const struct config *cfg)
     for (size_t i = 0; i < n; i++)
         if (admits_anonymous(cfg, &l[i]) && (!l[i].controller || cfg_clustered(cfg)) &&
             (super || policy.allow_if_none))
-            sl_log(SL_WARN, "net", "listener %s asks for no login, and %s", l[i].name,
+            sl_log(SL_WARN, "net", "listener %s does not authenticate clients, and %s", l[i].name,
                    super ? "super.users has User:ANONYMOUS: whoever reaches it may do everything"
                          : "allow.everyone.if.no.acl.found=true: whoever reaches it may do everything with "
                            "what has no ACL");

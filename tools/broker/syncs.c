@@ -13,7 +13,7 @@
 static const char *of_mount(const struct mntent *m)
 {
     if (!strcmp(m->mnt_type, "tmpfs") || !strcmp(m->mnt_type, "ramfs"))
-        return "the file system lies in memory";
+        return "the file system is in memory";
     if (hasmntopt(m, "nobarrier") || hasmntopt(m, "barrier=0") || hasmntopt(m, "fsync_mode=nobarrier"))
         return "it is mounted with nobarrier, so the drive's cache is never flushed";
     if (hasmntopt(m, "volatile") || hasmntopt(m, "fsync=volatile"))
@@ -73,6 +73,6 @@ void syncs_warn(const char *dir)
     char *path = realpath(dir, NULL);
     const char *why = path && !stat(path, &st) ? syncs_doubt(path, st.st_dev, "") : NULL;
     if (why)
-        sl_log(SL_WARN, "machine", "a power cut can lose acknowledged records of dir=%s: %s", dir, why);
+        sl_log(SL_WARN, "machine", "a power failure can lose acknowledged records of dir=%s: %s", dir, why);
     free(path);
 }

@@ -43,31 +43,20 @@ static const struct argp_option OPTIONS[] = {
     {"html", OPT_HTML, "FILE", 0, "Write a self-contained report with plots", 1},
     {0}};
 
-static const char HELP[] = "Puts load on a Kafka cluster and measures it.\v"
-                           "Modes, which set keys: produce, consume, e2e, mixed, commit, txn, ramp. `--keys` "
-                           "lists the keys. The topic (default: bench) "
-                           "is created if it is missing, and stays. An existing one is refused if it "
-                           "contradicts partitions, replication or topic.config.\n"
-                           "\n"
-                           "`compare` runs the same load on two clusters in turn. A and B are bootstrap "
-                           "servers or profiles; -X applies to both. Without a "
-                           "mode or a workload it measures latency at 10,000 records a second (rate=), then "
-                           "the highest throughput, which can write many "
-                           "GB. It creates topics of its own, and deletes them afterwards.\n"
-                           "\n"
-                           "Times in the result, in ms:\n"
-                           "  latency     from when a record was due to its acknowledgement\n"
-                           "  service     from when its request was sent: latency without the\n"
-                           "              wait in the producer (linger, a full window)\n"
-                           "  late        how far the generator itself fell behind its schedule;\n"
-                           "              part of latency, and not the broker's doing\n"
-                           "  end-to-end  from when a record was due until a consumer has it\n"
-                           "\n"
-                           "Examples:\n"
-                           "  sluice bench produce -b kafka1:9092 topic=t12 partitions=12 producers=4\n"
-                           "  sluice bench e2e -P staging rate=5000 duration.s=30\n"
-                           "  sluice bench -w omb-simple duration.s=10\n"
-                           "  sluice bench compare old:9092 new:9092 replication=3 --html report.html";
+static const char HELP[] =
+    "Benchmarks a Kafka cluster's throughput and latency.\vModes, which set keys: produce, consume, e2e, "
+    "mixed, commit, txn, ramp. `--keys` lists the keys. The topic (default: bench) is created if it is "
+    "missing, and stays. An existing one is refused if it contradicts partitions, replication or "
+    "topic.config.\n\n`compare` runs the same load on two clusters in turn. A and B are bootstrap servers or "
+    "profiles; -X applies to both. Without a mode or a workload it measures latency at 10,000 records a "
+    "second (rate=), then the highest throughput, which can write many GB. It creates topics of its own, and "
+    "deletes them afterwards.\n\nTimes in the result, in ms:\n  latency     from when a record was due to "
+    "its acknowledgement\n  service     from when its request was sent: latency without the\n              "
+    "wait in the producer (linger, a full window)\n  late        how far the generator itself fell behind "
+    "its schedule;\n              part of latency, and not caused by the broker\n  end-to-end  from when a "
+    "record was due until a consumer has it\n\nExamples:\n  sluice bench produce -b kafka1:9092 topic=t12 "
+    "partitions=12 producers=4\n  sluice bench e2e -P staging rate=5000 duration.s=30\n  sluice bench -w "
+    "omb-simple duration.s=10\n  sluice bench compare old:9092 new:9092 replication=3 --html report.html";
 
 static int take_word(struct options *o, const char *word)
 {

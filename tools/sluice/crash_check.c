@@ -31,13 +31,13 @@ enum { KEY_SLUICED = 0x100, ROUNDS_MAX = 100000, SETS_MAX = 64, BATCH_MIN = 64, 
 
 static const struct argp_option OPTIONS[] = {
     {"rounds", KEY_ROUNDS, "N", 0, "Kills (20)", 0},
-    {"seconds", KEY_SECONDS, "S", 0, "Load before a kill: random, at most this long (2)", 0},
+    {"seconds", KEY_SECONDS, "S", 0, "Maximum duration of the load before each kill (default: 2)", 0},
     {"partitions", KEY_PARTITIONS, "N", 0, "Partitions, and producers (8)", 0},
-    {"batch", KEY_BATCH, "BYTES", 0, "Largest batch; most are smaller (262144)", 0},
-    {"dirs", KEY_DIRS, "N", 0, "Log directories, side by side (1)", 0},
-    {"set", KEY_SET, "KEY=VALUE", 0, "A setting of the broker (repeatable)", 0},
-    {"seed", KEY_SEED, "N", 0, "Of sizes and moments (the clock)", 0},
-    {"sluiced", KEY_SLUICED, "FILE", 0, "The broker's program (beside this one)", 0},
+    {"batch", KEY_BATCH, "BYTES", 0, "Largest batch; most are smaller (default: 262144)", 0},
+    {"dirs", KEY_DIRS, "N", 0, "Number of log directories (default: 1)", 0},
+    {"set", KEY_SET, "KEY=VALUE", 0, "Set a broker configuration key (repeatable)", 0},
+    {"seed", KEY_SEED, "N", 0, "Random seed for sizes and kill times (default: the clock)", 0},
+    {"sluiced", KEY_SLUICED, "FILE", 0, "Path of sluiced (default: next to this program)", 0},
     {0}};
 
 static double number(struct argp_state *state, const char *name, const char *arg, double lo, double hi)
@@ -222,16 +222,16 @@ static const char *beside(char *out, size_t cap)
 
 int command_crash_check(int argc, char **argv)
 {
-    static const struct argp argp = {OPTIONS,
-                                     parse,
-                                     "DIRECTORY",
-                                     "Produces to a broker of its own with its data below DIRECTORY, kills "
-                                     "it again and again, and verifies that every "
-                                     "acknowledged record is there, once and in order. Exit status: 0 it "
-                                     "was, 1 it was not, 2 it could not be told.",
-                                     NULL,
-                                     NULL,
-                                     NULL};
+    static const struct argp argp = {
+        OPTIONS,
+        parse,
+        "DIRECTORY",
+        "Starts a broker with its data below DIRECTORY, produces to it, kills it repeatedly, and verifies "
+        "that every acknowledged record survives, once and in order. Exit status: 0 passed, 1 failed, 2 the "
+        "check could not be completed.",
+        NULL,
+        NULL,
+        NULL};
     const char *sets[SETS_MAX];
     char program[1024];
     struct crash_options o = {

@@ -38,15 +38,17 @@ struct format {
 #define REFUSE(f, ...) (snprintf((f)->err, sizeof((f)->err), __VA_ARGS__), -EINVAL)
 
 static const struct argp_option OPTIONS[] = {
-    {"cluster-id", 't', "ID", 0, "The same on all nodes; `kafka-storage random-uuid` makes one", 0},
+    {"cluster-id", 't', "ID", 0, "The same on all nodes; `kafka-storage random-uuid` generates one", 0},
     {"config", 'c', "FILE", 0, "The node's server.properties", 0},
     {"from-env", 'E', NULL, 0, "In place of --config: the settings that `sluiced --from-env` reads", 0},
-    {"ignore-formatted", 'g', NULL, 0, "Pass over directories that have this id already", 0},
+    {"ignore-formatted", 'g', NULL, 0, "Skip directories that are already formatted with this id", 0},
     {"standalone", 's', NULL, 0, "This controller is the first and only voter", 0},
-    {"initial-controllers", 'I', "LIST", 0, "The first voters, as id@host:port:directory-id,...", 0},
-    {"no-initial-controllers", 'N', NULL, 0, "This controller joins a quorum that exists", 0},
+    {"initial-controllers", 'I', "LIST", 0, "The initial voters, as id@host:port:directory-id,...", 0},
+    {"no-initial-controllers", 'N', NULL, 0, "This controller joins an existing quorum", 0},
     {"add-scram", 'S', "USER", 0,
-     "A first user, the same on all controllers: SCRAM-SHA-512=[name=NAME,password=@FILE] (repeatable)", 0},
+     "An initial SCRAM user, the same on all controllers: SCRAM-SHA-512=[name=NAME,password=@FILE] "
+     "(repeatable)",
+     0},
     {0}};
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -145,9 +147,9 @@ static int choose_voters(struct format *f)
                          "--initial-controllers or --no-initial-controllers");
     }
     if (!cfg_is_controller(f->cfg))
-        return REFUSE(f, "only a controller has first voters, and process.roles is broker");
+        return REFUSE(f, "only a controller has initial voters, and process.roles is broker");
     if (named > 1)
-        return REFUSE(f, "controller.quorum.voters names the first voters already");
+        return REFUSE(f, "controller.quorum.voters already names the initial voters");
     int rc = f->controllers ? read_controllers(f, id) : 0;
     if (!rc && !cfg_clustered(f->cfg)) { // it makes itself the voter
         if (f->quorum.voters_n > 1)
@@ -190,8 +192,7 @@ static int open_dir(struct format *f, const char *dir)
         return 0;
     if (strcmp(id.cluster_id, f->cluster_id) != 0 || id.node_id != cfg_int(f->cfg, CFG_NODE_ID))
         return REFUSE(f, "%s belongs to node %d of cluster %s", dir, id.node_id, id.cluster_id);
-    return f->ignore_formatted ? 0
-                               : REFUSE(f, "%s is formatted already; --ignore-formatted passes over it", dir);
+    return f->ignore_formatted ? 0 : REFUSE(f, "%s is formatted already; --ignore-formatted skips it", dir);
 }
 
 static int write_first_snapshot(const struct format *f, const char *dir)
@@ -255,7 +256,7 @@ static int run(void *arg)
 
 int command_format(int argc, char **argv)
 {
-    const struct argp argp = {OPTIONS, parse, NULL, "Gives a node's log directories their cluster id.",
+    const struct argp argp = {OPTIONS, parse, NULL, "Formats a node's log directories with a cluster id.",
                               NULL,    NULL,  NULL};
     struct format f = {0};
     arena_init(&f.arena, 0);

@@ -48,7 +48,7 @@ static int set_salted(const struct parts *x, struct user_credential *u, char *er
                                  scram_size(u->mechanism));
     if (x->in_file && !(password = line = config_read_text(password + 1, err, cap)))
         return sasl_refuse(err, cap,
-                           "--add-scram: the file behind password=@ cannot be read; a password that begins "
+                           "--add-scram: the file named by password=@ cannot be read; a password that begins "
                            "with @ needs quotes");
     if (line)
         line[strcspn(line, "\r\n")] = 0;

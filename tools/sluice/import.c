@@ -15,8 +15,8 @@ struct options {
 static const struct argp_option OPTIONS[] = {
     {"zookeeper", KEY_ZOOKEEPER, "HOST:PORT,...", 0, "Kafka's zookeeper.connect; /chroot may follow", 0},
     {"without-zookeeper", KEY_WITHOUT, NULL, 0,
-     "ZooKeeper is gone, and this was the cluster's only broker: nothing of a topic is deleted until you set "
-     "its retention.ms",
+     "Convert without ZooKeeper; this was the only broker. No records are deleted until you set each topic's "
+     "retention.ms",
      0},
     {0}};
 
@@ -67,9 +67,8 @@ int command_import_zookeeper(int argc, char **argv)
         OPTIONS,
         parse,
         "DIRECTORY",
-        "Takes over a directory that Kafka left in ZooKeeper mode. It is refused where other brokers, access "
-        "control lists or users "
-        "would be lost. There is no way back to ZooKeeper mode: make a copy first.",
+        "Migrates a log directory of Kafka in ZooKeeper mode. It refuses if other brokers, ACLs or users "
+        "would be lost. The conversion is irreversible: make a backup first.",
         NULL,
         NULL,
         NULL};

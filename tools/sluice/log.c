@@ -7,15 +7,11 @@
 
 int log_usage(void)
 {
-    fputs("usage: sluice log dump [--records | --values] FILE...\n"
-          "       sluice log check [--repair] DIR...\n"
-          "\n"
-          "dump   prints what segments, indexes, snapshots, checkpoints and journals hold\n"
-          "check  verifies a stopped broker's log directories: every batch, index, snapshot and journal; "
-          "exit status\n"
-          "       0: sound, 1: something is wrong, 2: it could not be checked. --repair writes damaged "
-          "indexes\n"
-          "       anew from the batches; it never removes a batch\n",
+    fputs("usage: sluice log dump [--records | --values] FILE...\n       sluice log check [--repair] "
+          "DIR...\n\ndump   prints the contents of segments, indexes, snapshots, checkpoints and "
+          "journals\ncheck  verifies a stopped broker's log directories: every batch, index, snapshot and "
+          "journal; exit status\n       0: valid, 1: corruption found, 2: it could not be checked. --repair "
+          "rebuilds damaged indexes\n       from the batches; it never removes a batch\n",
           stderr);
     return 2;
 }

@@ -25,7 +25,7 @@ static bool ask_patiently(struct import *im, const char *servers)
 static bool take(struct import *im, const struct config *cfg, const char *servers)
 {
     if (cfg_int(cfg, CFG_NODE_ID) != im->node)
-        return import_refuse(im, "it is of broker %d, and this is node %lld", im->node,
+        return import_refuse(im, "it belongs to broker %d, and this is node %lld", im->node,
                              (long long)cfg_int(cfg, CFG_NODE_ID));
     if (!import_lock(im) || !import_scan(im) || !ask_patiently(im, servers) || !import_write(im))
         return false;

@@ -52,7 +52,6 @@ int daemon_zookeeper_again(char **argv)
     fflush(NULL);
     sl_log_drain(1000);
     execv((const char *)getauxval(AT_EXECFN), argv);
-    sl_log_plain("sluiced: cannot start itself again (%s); the next start joins the cluster",
-                 strerror(errno));
+    sl_log_plain("sluiced: cannot restart itself (%s); the next start joins the cluster", strerror(errno));
     return 1;
 }

@@ -198,7 +198,7 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
     }
     if (empty)
         sl_log(SL_WARN, "zookeeper",
-               "%s does not answer: this broker begins a cluster of its own (sluice.cluster.enable=true "
+               "%s does not respond: this broker creates a cluster of its own (sluice.cluster.enable=true "
                "would make it wait)",
                z->connect);
     return 0;

@@ -19,7 +19,8 @@ static const char *obstacle(const struct keeper *k)
     if (s->rival)
         return "another running broker is registered there with this broker.id";
     if (!ours && !imported && !keeper_vacant(k))
-        return "it holds another cluster; a path behind zookeeper.connect gives this one a place of its own";
+        return "it holds another cluster; add a chroot to zookeeper.connect to give this cluster its own "
+               "path";
     if (s->ruling_node.exists && !k->clustered)
         return "its cluster has several brokers, and this directory is from before that";
     return s->ruling_node.exists && !s->ruling_sound ? ZK_RULING
@@ -48,8 +49,7 @@ static void grow(struct keeper *k)
         SL_LOG_EVERY(WARN_MS, SL_ERROR, "zookeeper",
                      "no other broker can join: inter.broker.listener.name is not set");
     } else if (!reactor_group_stopping(reactor_get_group(k->r))) {
-        sl_log(SL_INFO, "zookeeper", "starting again, as a node of a cluster: other_brokers=%u",
-               k->sight.others);
+        sl_log(SL_INFO, "zookeeper", "restarting as a cluster node: other_brokers=%u", k->sight.others);
         k->grows = true;
         reactor_group_stop(reactor_get_group(k->r));
     }

@@ -24,10 +24,10 @@ static int check_unmarked(const struct config *cfg, char *err, size_t cap)
     snprintf(path, sizeof(path), "%s/" KEEPER_MARK, cfg_str(cfg, CFG_METADATA_LOG_DIR));
     if (access(path, F_OK))
         return 0;
-    snprintf(
-        err, cap,
-        "%s: this directory is of a cluster with ZooKeeper, and starts only with zookeeper.connect in force",
-        path);
+    snprintf(err, cap,
+             "%s: this directory belongs to a cluster with ZooKeeper, and starts only with zookeeper.connect "
+             "in force",
+             path);
     return -EINVAL;
 }
 

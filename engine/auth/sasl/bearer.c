@@ -39,7 +39,7 @@ static char *fetch(const struct bearer *b, char *err, size_t cap)
         if (span_within(word, '!', '~'))
             token = strndup(word.p, word.n);
         else
-            sasl_refuse(err, cap, "it gives no access token");
+            sasl_refuse(err, cap, "the response has no access token");
     }
     arena_free(&a);
     sbuf_free(&body);
@@ -60,7 +60,7 @@ static int64_t refresh(void *arg)
     }
     pthread_mutex_unlock(&b->lock);
     if (!token && b->token && !b->stopping)
-        SL_LOG_EVERY(60000, SL_WARN, "login", KEY ": %s; the token from before is used", why);
+        SL_LOG_EVERY(60000, SL_WARN, "login", KEY ": %s; the previous token stays in use", why);
     if (!token)
         return RETRY_MS;
     int64_t end = jwt_expiry_ms(token, strlen(token)),

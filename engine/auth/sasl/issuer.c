@@ -48,7 +48,8 @@ static int64_t refresh(void *arg)
         i->failures++;
         if (!i->stopping && (sl_log_every_due(&i->warned, WARN_MS, &(uint64_t){0}) || withdrawn))
             sl_log(SL_WARN, "login", KEY ": %s; meanwhile %s", why,
-                   jwks_count(i->keys) ? "the previous keys stay in use" : "every OAUTHBEARER login fails");
+                   jwks_count(i->keys) ? "the previous keys stay in use"
+                                       : "every OAUTHBEARER authentication fails");
         i->pause_ms = SL_MAX(SL_MIN(i->pause_ms ? 2 * i->pause_ms : i->cfg.retry_ms, i->cfg.retry_max_ms),
                              PAUSE_MIN_MS);
         return i->pause_ms;

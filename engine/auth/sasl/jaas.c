@@ -112,7 +112,7 @@ static void *room(struct reader *r, size_t n)
 {
     void *p = arena_zalloc(r->arena, n);
     if (!p)
-        sl_panic("out of memory for a JAAS text");
+        sl_panic("out of memory for a JAAS configuration");
     return p;
 }
 
@@ -132,8 +132,7 @@ static int read_options(struct reader *r, const struct jaas_option **out)
         struct jaas_option *o = room(r, sizeof(*o));
         *o = (struct jaas_option){.next = *out, .key = r->word};
         if (next(r) != '=')
-            return expected(r,
-                            "= behind a key (a key with @ or a blank in it needs quotes around all of it)");
+            return expected(r, "= after a key (quote a key that contains @ or a space)");
         if (next(r) != WORD)
             return expected(r, "a value in quotes");
         o->value = r->word;
@@ -158,14 +157,14 @@ static int read_modules(struct reader *r, int until, const struct jaas_module **
         struct jaas_module *m = room(r, sizeof(*m));
         m->name = r->word;
         if (next(r) != WORD || !is_flag(r->word))
-            return expected(r, "the word required behind the class of the login module");
+            return expected(r, "the word required after the class of the login module");
         next(r);
         int rc = read_options(r, &m->options);
         if (rc)
             return rc;
         if (r->token != ';')
             return expected(r, r->token == OTHER ? "key=\"value\", with the value in quotes"
-                                                 : "; behind the last option");
+                                                 : "; after the last option");
         *out = m;
         out = &m->next;
     }
@@ -210,7 +209,7 @@ int jaas_parse_options(const char *text, struct arena *a, const struct jaas_opti
     int rc = read_options(&r, out);
     if (!rc && r.token == ';')
         next(&r);
-    return rc || r.token == END ? rc : expected(&r, "name=\"password\", with a blank before the next");
+    return rc || r.token == END ? rc : expected(&r, "name=\"password\", with a space before the next");
 }
 
 const char *jaas_find(const struct jaas_option *options, const char *prefix, const char *name)

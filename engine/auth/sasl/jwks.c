@@ -156,7 +156,7 @@ struct jwks *jwks_parse(const char *text, size_t n, char *err, size_t cap)
     const struct json *all = json_parse(text, n, &set->arena, why, sizeof(why));
     const struct json *keys = all && all->type == JSON_OBJECT ? json_member(all, "keys") : NULL;
     if (!keys || keys->type != JSON_ARRAY) {
-        sasl_refuse(err, cap, "it is no key set, {\"keys\":[...]}: the provider's jwks_uri names one");
+        sasl_refuse(err, cap, "it is not a key set, {\"keys\":[...]}: the provider's jwks_uri names one");
         jwks_unref(set);
         return NULL;
     }

@@ -63,12 +63,12 @@ static const char *check_claims(const struct json *claims, const struct jwt_rule
             return "it has a claim twice";
     *expires_ms = time_ms(claims, "exp");
     if (*expires_ms < 0 || time_ms(claims, "iat") < 0)
-        return "it must say when it was issued and when it ends (iat, exp)";
+        return "it lacks an issue or expiration time (iat, exp)";
     if (*expires_ms + rules->skew_ms <= now_ms)
         return "it has expired: get a new one, or compare the clocks";
     const struct json *begins = json_member(claims, "nbf");
     if (begins && begins->type != JSON_NUMBER && begins->type != JSON_NULL)
-        return "the time from which it is valid (nbf) is no number";
+        return "the time from which it is valid (nbf) is not a number";
     if (time_ms(claims, "nbf") - rules->skew_ms > now_ms)
         return "it is not valid yet (nbf): compare the clocks";
     const struct json *audience = json_member(claims, "aud");
@@ -88,7 +88,7 @@ static const char *check_claims(const struct json *claims, const struct jwt_rule
 const char *jwt_check(const struct jwks *set, const struct jwt_rules *rules, const char *token, size_t n,
                       int64_t now_ms, struct sbuf *user, int64_t *expires_ms)
 {
-    static const char no_jwt[] = "it is no signed JWT of at most 64 KiB";
+    static const char no_jwt[] = "it is not a signed JWT of at most 64 KiB";
     struct span rest = {token, n};
     struct span head = span_field(&rest, '.'), body = span_field(&rest, '.');
     struct arena a;

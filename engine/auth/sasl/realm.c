@@ -45,8 +45,8 @@ static int check_classes(struct reading *x)
         const char *name = value(x, keys[i]);
         if (name && strncmp(name, UPSTREAM, strlen(UPSTREAM)) != 0)
             return REFUSE(x,
-                          "%s=%s: Java classes do not run here; without this key users come from JAAS texts, "
-                          "SCRAM credentials or an OAuth provider",
+                          "%s=%s: Java classes are not supported; without this key users come from JAAS "
+                          "configurations, SCRAM credentials or an OAuth provider",
                           cfg_key_name(keys[i]), name);
     }
     return 0;
@@ -100,8 +100,8 @@ static int read_oauth(struct reading *x, const struct jaas_option *options)
         r->rules.audiences = "";
     if (!r->rules.audiences)
         return REFUSE(x, "OAUTHBEARER needs sasl.oauthbearer.expected.audience: without it the provider's "
-                         "tokens for every other application would log in. For tokens without an audience, "
-                         "set sluice.oauthbearer.require.audience=false");
+                         "tokens for every other application would be accepted. For tokens without an "
+                         "audience, set sluice.oauthbearer.require.audience=false");
     if (!r->rules.subject)
         return REFUSE(x, "sasl.oauthbearer.sub.claim.name: must name a claim");
     if (!r->rules.issuer)
@@ -111,8 +111,8 @@ static int read_oauth(struct reading *x, const struct jaas_option *options)
                r->listener);
     if (!strncmp(issuer.endpoint.url, "http:", strlen("http:")))
         sl_log(SL_WARN, "login",
-               "listener %s: sasl.oauthbearer.jwks.endpoint.url has no TLS: who can answer in the provider's "
-               "place can log in",
+               "listener %s: sasl.oauthbearer.jwks.endpoint.url has no TLS: anybody who can impersonate the "
+               "provider can authenticate",
                r->listener);
     r->issuer = issuer_start(&issuer, x->why, sizeof(x->why));
     return r->issuer ? 0 : -EINVAL;
@@ -139,8 +139,8 @@ static int read_mechanism(struct reading *x, enum sasl_mechanism m)
     r->session_ms[m] = number(x, CFG_CONNECTIONS_MAX_REAUTH_MS);
     if (r->session_ms[m] > 0 && r->session_ms[m] < KAFKAJS_AHEAD_MS)
         SL_LOG_EVERY(1000, SL_WARN, "login",
-                     "listener %s: connections.max.reauth.ms is below 15000: kafkajs, which logs in again 10 "
-                     "s before the end, does so too often and is refused",
+                     "listener %s: connections.max.reauth.ms is below 15000: kafkajs, which re-authenticates "
+                     "10 s before the session expires, does so too often and is refused",
                      r->listener);
     int rc = check_classes(x);
     if (!rc)
@@ -160,11 +160,12 @@ static int read_offered(struct reading *x)
         struct span name = span_field(&rest, ',');
         int m = sasl_find(name.p, name.n);
         if (span_is(name, "GSSAPI"))
-            return REFUSE(x, "GSSAPI (Kerberos), the default of sasl.enabled.mechanisms, is not served: set "
-                             "that key to some of " SASL_SERVED);
+            return REFUSE(x, "GSSAPI (Kerberos), the default of sasl.enabled.mechanisms, is not supported: "
+                             "set that key to some of " SASL_SERVED);
         if (m < 0)
-            return REFUSE(x, "sasl.enabled.mechanisms has '%.*s': served are " SASL_SERVED ", in capitals",
-                          (int)name.n, name.p);
+            return REFUSE(
+                x, "sasl.enabled.mechanisms has '%.*s': the supported ones are " SASL_SERVED ", in capitals",
+                (int)name.n, name.p);
         if (!sasl_realm_offers(r, m))
             r->offered[r->offered_n++] = (enum sasl_mechanism)m;
     }
@@ -203,8 +204,8 @@ static int read_realm(struct reading *x)
         if (!sasl_realm_offers(r, (int)m) &&
             cfg_mechanism_str(x->cfg, r->listener, sasl_name(m), CFG_SASL_JAAS_CONFIG))
             sl_log(SL_WARN, "login",
-                   "listener %s has a JAAS text for %s, which is not in sasl.enabled.mechanisms", r->listener,
-                   sasl_name(m));
+                   "listener %s has a JAAS configuration for %s, which is not in sasl.enabled.mechanisms",
+                   r->listener, sasl_name(m));
     return rc;
 }
 

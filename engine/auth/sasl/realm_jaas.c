@@ -41,7 +41,7 @@ int sasl_text_options(const char *key, const char *text, enum sasl_mechanism m, 
     if (module->next)
         return sasl_refuse(err, cap, "%s: must have one login module, and ; only at its end", key);
     if (!will_do(module, m))
-        return sasl_refuse(err, cap, "%s: the login module of %s is %s; other Java classes do not run here",
+        return sasl_refuse(err, cap, "%s: the login module of %s is %s; other Java classes are not supported",
                            key, sasl_name(m), sasl_module(m));
     *out = module->options;
     return 0;
@@ -75,7 +75,8 @@ int sasl_file_options(const char *path, const char *const sections[2], enum sasl
     *out = module ? module->options : NULL;
     if (has_property(*out))
         return sasl_refuse(
-            err, cap, "%s: ${...} stands for a property of Java, which is not here: write the value itself",
+            err, cap,
+            "%s: ${...} refers to a Java system property, which is not supported: write the value itself",
             path);
     return 0;
 }

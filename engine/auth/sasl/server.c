@@ -72,11 +72,13 @@ static enum sasl_step plain(struct sasl_server *s, const struct sasl_world *w, s
     s->known = right;
     right = right ? right : "";
     if (!sasl_same_secret(right, strlen(right), password.p, password.n))
-        return sasl_server_fail(
-            s, s->known ? "wrong password" : "no such user in the listener's JAAS text or in sluice.users",
-            "Authentication failed: Invalid username or password");
+        return sasl_server_fail(s,
+                                s->known
+                                    ? "wrong password"
+                                    : "no such user in the listener's JAAS configuration or in sluice.users",
+                                "Authentication failed: Invalid username or password");
     if (acts_for.n && !span_is(acts_for, sbuf_cstr(&s->user)))
-        return sasl_server_fail(s, "it wants to act for another user", SASL_OTHER_ID);
+        return sasl_server_fail(s, "the authorization id differs from the user name", SASL_OTHER_ID);
     return sasl_server_done(s);
 }
 
@@ -125,7 +127,7 @@ static enum sasl_step bearer_check(struct sasl_server *s, const struct sasl_worl
     if (s->expires_ms <= w->now_ms) // let in for the clocks' difference, so it has that time
         s->expires_ms += s->realm->rules.skew_ms;
     if (acts_for->len && strcmp(acts_for->data, s->user.data) != 0)
-        return sasl_server_fail(s, "it wants to act for another user", SASL_OTHER_ID);
+        return sasl_server_fail(s, "the authorization id differs from the user name", SASL_OTHER_ID);
     return sasl_server_done(s);
 }
 

@@ -73,7 +73,7 @@ static enum sasl_step first(struct sasl_server *s, const struct sasl_world *w, s
     if (!sound)
         return sasl_server_fail(s, "a malformed first message", NULL);
     if (other)
-        return sasl_server_fail(s, "it wants to act for another user", SASL_OTHER_ID);
+        return sasl_server_fail(s, "the authorization id differs from the user name", SASL_OTHER_ID);
     make_up_salt(s, w); // for everybody: it takes its time
     const struct scram_user *u = stored_user(s, w);
     if (u) {

@@ -218,7 +218,7 @@ static int send_request(const struct web_request *q, const struct http_tls *tls,
         return status == 200 ? 0 : describe_status(status, body, err, cap);
     if (status == -EKEYREJECTED)
         return sasl_refuse(err, cap,
-                           "%s; the broker connection's trust store does not apply to the provider: put "
+                           "%s; the broker connection's truststore does not apply to the provider: put "
                            "ssl.truststore.location=\"FILE\" inside sasl.jaas.config%s",
                            why, q->form ? ", or set https.ca.location for the command line" : "");
     return sasl_refuse(

@@ -93,7 +93,7 @@ struct sg *sg_for(struct groups *gs, struct coord_req *q, bool make)
         req_fail(gs, q, KERR_GROUP_ID_NOT_FOUND, "Group %.*s %s.", q->group.n, q->group.p,
                  g ? "is not a share group" : "not found");
     } else if (groups_full(gs, false)) {
-        req_fail(gs, q, KERR_COORDINATOR_NOT_AVAILABLE, "The coordinator holds as many groups as it may.");
+        req_fail(gs, q, KERR_COORDINATOR_NOT_AVAILABLE, "The coordinator has reached its limit for groups.");
     } else if (!sg_record_fits(gs, q->group, 0)) {
         req_fail(gs, q, KERR_INVALID_GROUP_ID, "The group id is too long for message.max.bytes.");
     } else {

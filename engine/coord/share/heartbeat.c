@@ -106,7 +106,7 @@ static const char *invalid(const request *m)
 {
     if (!group_text_ok(m->member_id) ||
         !group_texts_ok(m->subscribed_topic_names, m->subscribed_topic_names_n))
-        return "A text of the request has a zero byte.";
+        return "A string in the request contains a zero byte.";
     if (group_text_blank(m->member_id))
         return "MemberId can't be empty.";
     if (group_text_blank(m->group_id))
@@ -175,7 +175,7 @@ static struct sg_member *take_news(struct sg *s, struct sg_member *m, struct coo
         req_fail(s->gs, q, KERR_INVALID_REQUEST, "The subscription is too large for message.max.bytes.");
     else if (topics && groups_full(s->gs, true))
         req_fail(s->gs, q, KERR_COORDINATOR_NOT_AVAILABLE,
-                 "The coordinator holds as many members as it may.");
+                 "The coordinator has reached its limit for members.");
     if (q->answered)
         return NULL;
     if (!s->members) // nobody is disturbed by a new target

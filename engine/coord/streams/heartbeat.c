@@ -123,7 +123,7 @@ static bool find_member(struct beat *b)
         return REFUSE(b, KERR_GROUP_MAX_SIZE_REACHED,
                       "The streams group has reached its maximum capacity of %d members.", (int)most);
     if (groups_full(b->gs, g && g->type))
-        return REFUSE(b, KERR_COORDINATOR_NOT_AVAILABLE, "The coordinator holds as many groups as it may.");
+        return REFUSE(b, KERR_COORDINATOR_NOT_AVAILABLE, "The coordinator has reached its limit for groups.");
     return true;
 }
 
@@ -196,7 +196,7 @@ static bool merge_meta(struct beat *b)
         return REFUSE(b, KERR_INVALID_REQUEST, "The member's metadata cannot be stored.");
     if (b->m && size > b->m->meta.n && groups_full(b->gs, true))
         return REFUSE(b, KERR_COORDINATOR_NOT_AVAILABLE,
-                      "The coordinator holds as much of groups as it may.");
+                      "The coordinator has reached its memory limit for groups.");
     b->meta_changed = !b->m || !kp_str_eq(b->m->meta, (struct kp_str){(const char *)w.buf, (int32_t)size});
     return true;
 }

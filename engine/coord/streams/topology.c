@@ -53,7 +53,7 @@ static bool check_subtopology(struct topology *t, const subtopology *s)
         return topology_fail(t, STREAMS_INVALID, "A subtopology's id has more than %d bytes.",
                              STREAMS_ID_MAX);
     if (s > t->value.subtopologies && kp_str_eq(id, s[-1].subtopology_id))
-        return topology_fail(t, STREAMS_INVALID, "Subtopology %.*s is there twice.", id.n, id.p);
+        return topology_fail(t, STREAMS_INVALID, "Subtopology %.*s is defined twice.", id.n, id.p);
     if (s->source_topics_n + s->repartition_source_topics_n == 0)
         return topology_fail(t, STREAMS_INVALID, "No source topics found for subtopology %.*s", id.n, id.p);
     for (int32_t i = 0; i < s->state_changelog_topics_n; i++) {

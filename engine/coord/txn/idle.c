@@ -106,7 +106,7 @@ static void evict(struct txns *asker, struct txn_entry *e)
 {
     struct txns_env *env = asker->env;
     SL_LOG_EVERY(60000, SL_WARN, "coord",
-                 "a transactional id is forgotten early to make room: transactional.id=%s idle_ms=%" PRId64
+                 "a transactional id is evicted early to free memory: transactional.id=%s idle_ms=%" PRId64
                  " limit=%" PRIu64 "; raise sluice.transactional.ids.max.bytes or lower "
                  "transactional.id.expiration.ms, which needs no restart",
                  e->id, now_ms(asker) - e->idle_since_ms, env->memory_max);

@@ -32,7 +32,7 @@ static int16_t check_dirs(const struct decision *d, const registration *in)
         }
         if (taken)
             return refuse(in, KERR_INVALID_REGISTRATION,
-                          "a directory.id is reserved, doubled or another broker's", "");
+                          "a directory.id is reserved, duplicated or another broker's", "");
     }
     return KERR_NONE;
 }
@@ -85,7 +85,7 @@ static int16_t check(struct decision *d, const struct meta_broker *old, const re
     if (!well_formed(in))
         return refuse(in, KERR_INVALID_REGISTRATION, "its id, listeners or lists are out of range", "");
     if (old && incarnation_descends(&old->incarnation, &in->incarnation_id))
-        return refuse(in, KERR_DUPLICATE_BROKER_REGISTRATION, "a later life of it has registered", "");
+        return refuse(in, KERR_DUPLICATE_BROKER_REGISTRATION, "a later incarnation of it has registered", "");
     if (id_in_use(d, old, in))
         return refuse(in, KERR_DUPLICATE_BROKER_REGISTRATION,
                       "another process with its node.id has a session", "");

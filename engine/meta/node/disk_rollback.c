@@ -31,7 +31,7 @@ void doubt_settle(struct node *n, const struct node_doubt *d)
     if (present && node_admitted(n) && t &&
         t->partitions[d->partition].partition_epoch == d->partition_epoch) {
         sl_log(SL_ERROR, "node",
-               "%s-%d lacks records that it had: the disk went back in time, and the broker registers anew",
+               "%s-%d lacks records that it had: the disk went back in time, and the broker registers again",
                t->name, d->partition);
         n->went_back = true;
     }

@@ -42,7 +42,7 @@ static bool in_image(const struct node *n)
 // Results of requests here are 0, -errno, or a Kafka error.
 static const char *reason(int rc)
 {
-    return rc == -ETIMEDOUT ? "no active controller answers"
+    return rc == -ETIMEDOUT ? "no active controller responds"
            : rc < 0         ? strerror(-rc)
                             : kerr_name((int16_t)rc);
 }
@@ -129,9 +129,9 @@ static void await_metadata(struct node *n)
         if (!node_past(n, warn))
             continue;
         sl_log(SL_WARN, "node", "waiting for the metadata: %s",
-               n->status->leader_id < 0
-                   ? "no active controller is known; most of the voters have to run and reach each other"
-                   : "it is being fetched");
+               n->status->leader_id < 0 ? "no active controller is known; a majority of the voters must be "
+                                          "running and reach each other"
+                                        : "it is being fetched");
         warn = node_in(n, WARN_MS);
     }
 }
@@ -227,9 +227,10 @@ static void enter(struct node *n)
         if (rc < 0 || !give_up)
             give_up = node_in(n, cfg_int(n->m->cfg, CFG_INITIAL_BROKER_REGISTRATION_TIMEOUT_MS));
         if (node_past(n, give_up))
-            node_fail(n, -EPERM, "node.id=%d was not let in: %s", n->m->id.node_id, refusal(rc));
+            node_fail(n, -EPERM, "broker registration failed node.id=%d: %s", n->m->id.node_id, refusal(rc));
         if (node_past(n, warn)) {
-            sl_log(SL_WARN, "node", "node.id=%d is not let in yet: %s", n->m->id.node_id, refusal(rc));
+            sl_log(SL_WARN, "node", "broker registration failed, retrying node.id=%d: %s", n->m->id.node_id,
+                   refusal(rc));
             warn = node_in(n, WARN_MS);
         }
     }
@@ -274,9 +275,9 @@ static void check_dirs_told(struct node *n, bool answered)
     if (answered && !n->beat_due)
         n->dir_failed_at = 0;
     if (n->dir_failed_at && (int64_t)((reactor_now(n->m->r) - n->dir_failed_at) / 1000000) > limit)
-        node_fail(
-            n, -EIO,
-            "a log directory is offline, and no controller could be told within log.dir.failure.timeout.ms");
+        node_fail(n, -EIO,
+                  "a log directory is offline, and no controller could be notified within "
+                  "log.dir.failure.timeout.ms");
 }
 
 static bool logs_open(const struct node *n)

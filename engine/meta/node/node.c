@@ -147,8 +147,8 @@ static int open_log(struct node *n, char *err, size_t cap)
         .arg = n};
     if (store_find_log(m->store, &meta_topic_uuid, 0))
         return meta_fail(err, cap, -EINVAL,
-                         "%s is of a lone broker that was not stopped cleanly: start it alone and stop it, "
-                         "before it becomes part of a cluster",
+                         "%s belongs to a standalone broker that was not shut down cleanly: start it "
+                         "standalone and stop it before it joins a cluster",
                          m->dir);
     int rc = raft_open(&o, &n->raft, err, cap);
     if (rc)

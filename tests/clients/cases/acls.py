@@ -188,7 +188,7 @@ def audit(g, _):
     ]
     same(want, [line.split(" audit ")[1] for line in log_lines(g, "principal=User:carl")], "audit lines")
     check(log_lines(g, 'acl="DENY User:carl from * ALL on TOPIC:PREFIXED:t" how=created'), "the change of ACLs is not logged")
-    check(log_lines(g, "listener PLAINTEXT asks for no login, and super.users has User:ANONYMOUS"), "no warning of the open listener")
+    check(log_lines(g, "listener PLAINTEXT does not authenticate clients, and super.users has User:ANONYMOUS"), "no warning of it")
 
 
 def fixed_settings(g, _):

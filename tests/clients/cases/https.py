@@ -45,7 +45,7 @@ def both_ports(ctx, ca):
     ca.issue("broker")
     renewed = wait_until(lambda: (now := serial(c.port, ca.client())) != old and now, 60, "the renewed certificate")
     (ca.dir / "broker.pem").write_text("half a file")
-    wait_until(lambda: serial(c.port, ca.client()) and "goes on with the stores" in b.log_path.read_text(), 60, "the rejection")
+    wait_until(lambda: serial(c.port, ca.client()) and "the previous stores stay in use" in b.log_path.read_text(), 60, "the rejection")
     same(renewed, serial(c.port, ca.client()), "the certificate beside a broken file")
     with socket.create_connection(("127.0.0.1", port), 60) as unfinished:
         unfinished.sendall(b"\x16\x03\x01")

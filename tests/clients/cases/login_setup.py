@@ -35,21 +35,21 @@ BEARER = {"sasl.enabled.mechanisms": "OAUTHBEARER"}
 KEYS = {**BEARER, "sasl.oauthbearer.jwks.endpoint.url": "file:absent.json"}
 # What is wrong with a broker's settings, and what it says instead of starting.
 STARTS = {
-    "kerberos-by-default": ({"sasl.enabled.mechanisms": None}, "GSSAPI (Kerberos), the default of sasl.enabled.mechanisms, is not served"),
-    "mechanism-mistyped": ({"sasl.enabled.mechanisms": "plain"}, "has 'plain': served are PLAIN, SCRAM-SHA-256"),
-    "jaas-without-semicolon": ({JAAS: f'{PLAIN} user_a="{SECRET}"'}, f"{JAAS}: line 1, column 81: expected ; behind the last option"),
+    "kerberos-by-default": ({"sasl.enabled.mechanisms": None}, "(Kerberos), the default of sasl.enabled.mechanisms, is not supported"),
+    "mechanism-mistyped": ({"sasl.enabled.mechanisms": "plain"}, "has 'plain': the supported ones are PLAIN, SCRAM-SHA-256"),
+    "jaas-without-semicolon": ({JAAS: f'{PLAIN} user_a="{SECRET}"'}, f"{JAAS}: line 1, column 81: expected ; after the last option"),
     "jaas-without-quotes": ({JAAS: f"{PLAIN} user_a=1{SECRET};"}, "column 73: expected a value in quotes"),
-    "jaas-with-an-address": ({JAAS: f'{PLAIN} user_a@b="{SECRET}";'}, "needs quotes around all of it"),
+    "jaas-with-an-address": ({JAAS: f'{PLAIN} user_a@b="{SECRET}";'}, "quote a key that contains @"),
     "jaas-without-prefix": (
         {JAAS: None, "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": f'{PLAIN} user_a="{SECRET}";'},
         f"PLAIN has no users: set {JAAS}=",
     ),
     "jaas-for-no-listener": ({"listener.name.sals.plain.sasl.jaas.config": f'{PLAIN} a="{SECRET}";'}, "protocol.map has no SALS"),
     "key-mistyped": ({"listener.name.sasl.plain.sasl.jass.config": SECRET}, "must be listener.name.NAME.KEY"),
-    "foreign-module": ({JAAS: f'com.example.Ldap required bind="{SECRET}";'}, "other Java classes do not run here"),
-    "foreign-handler": ({"listener.name.sasl.plain.sasl.server.callback.handler.class": "com.example.Ldap"}, "classes do not run here"),
+    "foreign-module": ({JAAS: f'com.example.Ldap required bind="{SECRET}";'}, "other Java classes are not supported"),
+    "foreign-handler": ({"listener.name.sasl.plain.sasl.server.callback.handler.class": "com.example.Ldap"}, "classes are not supported"),
     "jaas-file-missing": ({**NO_TEXTS, "sluice.jaas.file": "absent.conf"}, "the JAAS file absent.conf"),
-    "users-with-commas": ({"sluice.users": f'a="{SECRET}",b="{SECRET}"'}, "with a blank before the next"),
+    "users-with-commas": ({"sluice.users": f'a="{SECRET}",b="{SECRET}"'}, "with a space before the next"),
     "placeholder-without-provider": ({"sluice.users": 'admin="${file:/etc/sluice/secrets:admin}"'}, "sluice.users has an unresolved"),
     "placeholder-of-a-shell": ({JAAS: f'{PLAIN} user_admin="${{ADMIN_PASSWORD}}";'}, f"{JAAS} has an unresolved placeholder"),
     "placeholder-of-another-provider": ({"config.providers": "env", "sluice.users": 'a="${vault:kafka:a}"'}, "has an unresolved"),
@@ -207,7 +207,7 @@ def client_mistakes(d, provider):
         "broker-not-trusted": ("MUTUAL", {"security.protocol": "SSL"}, "ssl.truststore.location must have its authority", ""),
         "other-name": ("ELSEWHERE", tls, "its certificate is for other names", ""),
         "no-certificate": ("MUTUAL", tls, "set ssl.keystore.location", ""),
-        "client-not-trusted": ("MUTUAL", {**tls, **stores(d, "stranger")}, "from an authority in the broker's trust store", ""),
+        "client-not-trusted": ("MUTUAL", {**tls, **stores(d, "stranger")}, "from an authority in the broker's truststore", ""),
         "other-audience": ("BOTH", {**bearer, url: f"file:{d}/token"}, "sasl.oauthbearer.expected.audience", "for another audience"),
         "wrong-client-secret": (
             "BOTH",
@@ -258,7 +258,7 @@ def profiles(ctx, b):
     works(run("topic", "create", "a", "b"))
     works(run("copy", "a", "--to", b.bootstrap, "--as", "b"))
     works(run("copy", "a", "-b", b.bootstrap, "--to", "safe", "--as", "b"))
-    says(run("topic", "list", "-b", address), "wants a login")
+    says(run("topic", "list", "-b", address), "requires authentication")
 
 
 def bench(ctx, b, d):

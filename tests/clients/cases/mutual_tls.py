@@ -122,7 +122,7 @@ def borrowed_names(s):
 def words(s):
     """What the operator reads of each failure."""
     check(s.logged("listener OWNP12: trusts the certificates of clients from CN=own"), "the start does not name the anchors")
-    for pem, text in ((None, "the client has no certificate"), (s.ca.dir / "expired.pem", "our trust store (certificate has expired)")):
+    for pem, text in ((None, "the client has no certificate"), (s.ca.dir / "expired.pem", "our truststore (certificate has expired)")):
         wait_until(lambda pem=pem, text=text: not s.admits("TEXT", pem) and s.logged(text), 60, f"the line '{text}'")
 
 
@@ -201,7 +201,7 @@ def renewal_by_files(s):
     first, stranger = s.serial(), s.other.issue("stranger")
     with load(s):
         (s.ca.dir / "renewed.pem").write_text("half a file")
-        wait_until(lambda: s.logged("it goes on with the stores that it has"), 60, "the broken file to be noticed")
+        wait_until(lambda: s.logged("the previous stores stay in use"), 60, "the broken file to be noticed")
         same(first, s.serial(), "the certificate beside a broken file")
         s.trusted.write_text(s.ca.crt.read_text() + s.other.crt.read_text())
         s.ca.issue("renewed")

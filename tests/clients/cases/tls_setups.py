@@ -145,7 +145,7 @@ def truststores(s):
     same({door: want for door, (_, want) in bundles.items()}, got, "who gets in")
     logged(s.broker, "DAMAGED: 2 of its certificates cannot be read")
     s.file("INDENTED", ca + other[:200])
-    logged(s.broker, "INDENTED: 1 of its certificates cannot be read: damaged PEM; it goes on with the stores that it has")
+    logged(s.broker, "INDENTED: 1 of its certificates cannot be read: damaged PEM; the previous stores stay in use")
     check(s.shake("INDENTED", s.stranger), "half a file has replaced the truststore")
     s.broker.stop()
 

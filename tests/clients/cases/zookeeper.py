@@ -84,7 +84,7 @@ def taken(ctx):
     check((data / "meta.properties.zookeeper").exists(), "the old meta.properties is gone")
     whole(ctx, data, "cleanup.policy\tcompact", "segment.bytes\t104857600")
     done = take_over(ctx, data, {})
-    check(done.returncode == 1 and "is not of ZooKeeper mode" in done.stderr, f"it is taken over twice: {done.stderr}")
+    check(done.returncode == 1 and "is not in ZooKeeper mode" in done.stderr, f"it is taken over twice: {done.stderr}")
 
 
 class Nameless(Sluice):
@@ -111,7 +111,7 @@ def first_start(ctx):
             done = subprocess.run(broker.command(), capture_output=True, text=True, check=False, timeout=60)
         check(done.returncode == 1 and why in done.stderr and files(data) == before, f"want '{why}' and no change: {done.stderr}")
     broker.spawn()
-    wait_until(lambda: "ZooKeeper does not answer" in broker.log_tail(), 60, "the broker to wait")
+    wait_until(lambda: "ZooKeeper does not respond" in broker.log_tail(), 60, "the broker to wait")
     with ZooKeeper(port, nodes):
         broker.wait_serving()
     broker.stop()
@@ -137,8 +137,8 @@ def refused(ctx):
         "topic payments is not in": {"/brokers/topics/payments": {**topic, "topic_id": "AAAAAAAAQAAAAAAAAAAAAQ"}},
         "has no settings": {"/config/topics/orders": {"version": 1}},
         "topic orders is tiered": {"/config/topics/orders": {"version": 1, "config": {"remote.storage.enable": "true"}}},
-        "access control lists": {"/kafka-acl/Topic/orders": {}},
-        "access control lists (/kafka-acl-extended/prefixed/Topic/o": {"/kafka-acl-extended/prefixed/Topic/o": {}},
+        "ACLs": {"/kafka-acl/Topic/orders": {}},
+        "ACLs (/kafka-acl-extended/prefixed/Topic/o": {"/kafka-acl-extended/prefixed/Topic/o": {}},
         "settings of users": {"/config/users/alice": {"version": 1, "config": {"SCRAM-SHA-256": "salt="}}},
     }
     for why, changed in cases.items():

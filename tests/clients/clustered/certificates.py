@@ -21,7 +21,7 @@ from lib.wait import free_port
 from .secured import SecuredNode
 
 EXAMPLE = "packaging/secure-cluster"
-REJECTED = "it goes on with the stores that it has"
+REJECTED = "the previous stores stay in use"
 
 
 class ExampleNode(SecuredNode):
@@ -155,7 +155,7 @@ def rejects(c, node, pem, words):
     node.install(pem)
 
     def lines(listener):
-        return [line for line in node.said()[seen:].splitlines() if re.search(f"(net|towards) listener {listener}.*stores", line)]
+        return [line for line in node.said()[seen:].splitlines() if re.search(f"(net|to) listener {listener}.*stores", line)]
 
     for listener in ("CONTROLLER", "INTERNAL"):
         said = c.until(lambda listener=listener: lines(listener), f"node {node.id} to judge {pem.name}")

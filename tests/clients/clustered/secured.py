@@ -118,7 +118,7 @@ def scram(ctx):
     works(command(c, "shop", "produce", "orders", text="after\n"))
     gone.config["listener.name.controller.scram-sha-512.sasl.jaas.config"] = f'{SCRAM} username="node" password="wrong";'
     gone.spawn()
-    c.until(lambda: "the login was refused" in gone.said(), "a node with a wrong password to say so")
+    c.until(lambda: "the authentication was rejected" in gone.said(), "a node with a wrong password to say so")
     gone.kill()
     gone.config.clear()
     c.start()
@@ -135,7 +135,7 @@ def replace_authority(c):
         (c.ca.dir / "next").replace(c.ca.dir / name)
         for n in c.nodes:
             want = step * (2 if BROKER in n.roles else 1)
-            c.until(lambda n=n, want=want: n.said().count("the renewed stores are in use") == want, f"step {step} on node {n.id}")
+            c.until(lambda n=n, want=want: n.said().count("use the renewed stores") == want, f"step {step} on node {n.id}")
 
 
 def certificates_and_oauth(ctx):

@@ -83,17 +83,17 @@ static void test_files(void **state)
 
 static void test_refusals(void **state)
 {
-    refused(&(struct keystore_source){0}, "needs a key store");
+    refused(&(struct keystore_source){0}, "needs a keystore");
     refused(&(struct keystore_source){.location = AT("none")}, "No such file");
     refused(&(struct keystore_source){.location = p12}, "ssl.keystore.password");
-    refused(&(struct keystore_source){.location = p12, .password = "x-password"}, "does not fit");
-    refused(&(struct keystore_source){.location = AT("store.jks"), .password = "x-password"}, "does not fit");
+    refused(&(struct keystore_source){.location = p12, .password = "x-password"}, "is wrong");
+    refused(&(struct keystore_source){.location = AT("store.jks"), .password = "x-password"}, "is wrong");
     refused(&(struct keystore_source){.location = AT("store.jks"), .password = "st\xc3\xb6re-password"},
             "ssl.key.password");
     refused(&(struct keystore_source){.location = locked}, "ssl.key.password");
     refused(&(struct keystore_source){.location = "/proc/self/status", .password = "a-password"},
-            "no JKS, PKCS12 or PEM");
-    refused(&(struct keystore_source){.key = "x", .certificates = "y"}, "no private key in PEM");
+            "not a JKS, PKCS12 or PEM");
+    refused(&(struct keystore_source){.key = "x", .certificates = "y"}, "not a private key in PEM");
     refused(&(struct keystore_source){.key = "x"}, "ssl.keystore.certificate.chain");
     refused(&(struct keystore_source){.certificates = "x"}, "needs ssl.keystore.key");
     refused(&(struct keystore_source){.key = "x", .location = "y"}, "only one of it");

@@ -171,7 +171,7 @@ static void test_stray_lines_are_not_told(void **state)
     for (size_t i = 0; (text = config_notice(c, i, &warning)); i++)
         if (strstr(text, "MII") || strstr(text, "hunter2"))
             fail_msg("%s", text);
-    assert_string_equal(config_notice(c, 0, &warning), "f:3: a line that is no setting has no effect");
+    assert_string_equal(config_notice(c, 0, &warning), "f:3: a line that is not a setting has no effect");
     assert_string_equal(config_notice(c, 2, &warning), "f:6: blue.whale: unknown key, which has no effect");
     config_free(c);
 }

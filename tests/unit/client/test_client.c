@@ -75,7 +75,7 @@ static int no_groups(struct script *s)
 {
     s->max[LIST_GROUPS] = -1;
     int rc = list_groups(s, false);
-    assert_non_null(strstr(client_error(s->client), "does not serve ListGroups"));
+    assert_non_null(strstr(client_error(s->client), "does not support ListGroups"));
     return rc;
 }
 

@@ -153,7 +153,7 @@ static void add_quorum(struct cli *c, struct rows *all)
     int rc = client_ask(c->client, (struct client_to){0}, KEY_DESCRIBE_QUORUM, &req, &resp, &c->arena);
     if (rc) {
         if (rc != -EPROTONOSUPPORT) // Kafka with ZooKeeper has no quorum
-            cli_error(c, "no active controller answers: %s", client_error(c->client));
+            cli_error(c, "no active controller responds: %s", client_error(c->client));
         return;
     }
     const struct kp_describe_quorum_response_partition_data *q =

@@ -67,9 +67,8 @@ static void advise(struct sbuf *b, const struct look *there, const struct client
     else
         sbuf_puts(b, there->error);
     sbuf_printf(b,
-                ". The broker sends its clients there: set advertised.listeners to an address that they "
-                "reach (you came by "
-                "%s:%u), or use a listener made for this side",
+                ". The broker advertises this address: set advertised.listeners to one that clients can "
+                "reach (you connected to %s:%u), or add a listener for this network",
                 first->host, first->port);
 }
 
@@ -167,12 +166,10 @@ static void check_broker(struct cli *c, const struct kp_metadata_response *m, in
     if (!there.answers)
         advise(&said, &there, first);
     else if (!same)
-        sbuf_puts(
-            &said,
-            "another cluster answers there: records would go into it. Set advertised.listeners to an address "
-            "that leads here from every client");
+        sbuf_puts(&said, "another cluster responds there, and would receive the records. Set "
+                         "advertised.listeners to an address of this broker that every client can reach");
     else
-        sbuf_printf(&said, "broker %d answers in %.1f ms", b->node_id, there.ms);
+        sbuf_printf(&said, "broker %d responds in %.1f ms", b->node_id, there.ms);
     finding(c, "advertised address", where, same, sbuf_cstr(&said));
     sbuf_free(&said);
     if (!same)
@@ -191,8 +188,8 @@ static void check_partitions(struct cli *c, const struct kp_metadata_response *m
             lagging += m->topics[t].partitions[i].isr_nodes_n < m->topics[t].partitions[i].replica_nodes_n;
         }
     }
-    snprintf(said, sizeof(said), "%d in %d topics: %d without a leader, %d with replicas that are behind",
-             all, m->topics_n, offline, lagging);
+    snprintf(said, sizeof(said), "%d in %d topics: %d without a leader, %d under-replicated", all,
+             m->topics_n, offline, lagging);
     finding(c, "partitions", "cluster", !offline && !lagging, said);
 }
 
@@ -213,11 +210,11 @@ int doctor(struct cli *c)
         snprintf(where, sizeof(where), "%s:%u", a->host, a->port);
         look_at(c, a->host, a->port, &l);
         if (l.answers)
-            sbuf_printf(&said, "answers in %.1f ms", l.ms);
+            sbuf_printf(&said, "responds in %.1f ms", l.ms);
         else
             sbuf_printf(&said,
-                        "%s. Is the broker running there, and does a firewall or a container's port mapping "
-                        "let you in?",
+                        "%s. Is the broker running there, and do the firewall and the container's port "
+                        "mapping allow the connection?",
                         l.resolved[0] ? l.error : "this machine cannot resolve the name");
         finding(c, "bootstrap address", where, l.answers, sbuf_cstr(&said));
         sbuf_free(&said);

@@ -19,7 +19,7 @@ static bool failed(const struct ask *q, const char *path, int rc)
 {
     return import_refuse(q->im, "ZooKeeper, %s: %s", path,
                          rc == ZNONODE ? "there is no such node; is a chroot missing, as in HOST:PORT/kafka?"
-                         : rc == ZNOAUTH ? "may not be read without a login, and what it says must be known"
+                         : rc == ZNOAUTH ? "cannot be read without authentication, and its content is needed"
                                          : zerror(rc));
 }
 
@@ -79,8 +79,8 @@ static bool check_acls(const struct ask *q, const char *root)
         if (!names_at(q, path, &names))
             return false;
         if (names.count)
-            return import_refuse(q->im, "the cluster has access control lists (%s/%s), which would be lost",
-                                 path, names.data[0]);
+            return import_refuse(q->im, "the cluster has ACLs (%s/%s), which would be lost", path,
+                                 names.data[0]);
     }
     return true;
 }
@@ -179,7 +179,7 @@ static bool take_settings(const struct ask *q, struct import_topic *t)
         if (topic_key_find(value->name) >= 0)
             t->settings[t->settings_n++] = (struct cfg_pair){value->name, value->text};
         else
-            printf("%s of %s is no setting any more\n", value->name, t->name);
+            printf("%s of %s is no longer a setting\n", value->name, t->name);
     }
     if (t->settings)
         t->settings_n = (uint32_t)topic_config_to_stored(t->settings, t->settings_n);
@@ -237,7 +237,7 @@ bool import_ask(struct import *im, const char *servers)
         count += *p == ',';
     if (!zk_connect(&session, LIMIT_MS * count)) {
         im->passes = true;
-        return import_refuse(im, "ZooKeeper does not answer at %s", servers);
+        return import_refuse(im, "ZooKeeper does not respond at %s", servers);
     }
     arena_init(&session.arena, 0);
     im->passes = false;

@@ -47,7 +47,7 @@ static int take_identity(void *arg, char *key, char *value, unsigned line)
     else if (strcmp(key, "cluster.id") == 0)
         snprintf(im->cluster, sizeof(im->cluster), "%s", value);
     else if (strcmp(key, "version") == 0 && strcmp(value, "0") != 0)
-        return import_refuse(im, "%s is not of ZooKeeper mode: a broker opens it as it is", im->dir) - 1;
+        return import_refuse(im, "%s is not in ZooKeeper mode: a broker opens it as it is", im->dir) - 1;
     return 0;
 }
 
