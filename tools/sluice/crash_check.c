@@ -30,9 +30,9 @@ enum {
 enum { KEY_SLUICED = 0x100, ROUNDS_MAX = 100000, SETS_MAX = 64, BATCH_MIN = 64, BATCH_MAX = 900 << 10 };
 
 static const struct argp_option OPTIONS[] = {
-    {"rounds", KEY_ROUNDS, "N", 0, "Kills (20)", 0},
+    {"rounds", KEY_ROUNDS, "N", 0, "Number of kills (default: 20)", 0},
     {"seconds", KEY_SECONDS, "S", 0, "Maximum duration of the load before each kill (default: 2)", 0},
-    {"partitions", KEY_PARTITIONS, "N", 0, "Partitions, and producers (8)", 0},
+    {"partitions", KEY_PARTITIONS, "N", 0, "Partitions, each with one producer (default: 8)", 0},
     {"batch", KEY_BATCH, "BYTES", 0, "Largest batch; most are smaller (default: 262144)", 0},
     {"dirs", KEY_DIRS, "N", 0, "Number of log directories (default: 1)", 0},
     {"set", KEY_SET, "KEY=VALUE", 0, "Set a broker configuration key (repeatable)", 0},
