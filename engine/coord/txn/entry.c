@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/hash.h"
+#include "engine/base/vec.h"
 
 enum { TOPICS_FEW = 32 };
 
@@ -81,22 +82,13 @@ bool txn_has(const struct txn_meta *m, struct kp_str topic, int32_t partition)
     return t && i < t->n && t->parts[i] == partition;
 }
 
-static void *grown(void *p, int32_t *cap, size_t size)
-{
-    *cap = *cap ? *cap * 2 : 4;
-    p = realloc(p, (size_t)*cap * size);
-    if (!p)
-        sl_panic("coordinator: out of memory for a transaction's partitions");
-    return p;
-}
-
 static struct txn_topic *topic_make(struct txn_meta *m, struct kp_str name)
 {
     struct txn_topic *t = topic_find(m, name);
     if (t)
         return t;
-    if (m->topics_n == m->topics_cap)
-        m->topics = grown(m->topics, &m->topics_cap, sizeof(*m->topics));
+    if (!VEC_ROOM(m->topics, m->topics_n, m->topics_cap))
+        sl_panic("coordinator: out of memory for a transaction's topics");
     t = &m->topics[m->topics_n++];
     *t = (struct txn_topic){.name = malloc((size_t)name.n + 1), .name_len = name.n};
     if (!t->name)
@@ -111,8 +103,8 @@ static void part_add(struct txn_meta *m, struct kp_str topic, int32_t partition)
 {
     struct txn_topic *t = topic_make(m, topic);
     int32_t i = part_at(t, partition);
-    if (t->n == t->cap)
-        t->parts = grown(t->parts, &t->cap, sizeof(*t->parts));
+    if (!VEC_ROOM(t->parts, t->n, t->cap))
+        sl_panic("coordinator: out of memory for a transaction's partitions");
     memmove(&t->parts[i + 1], &t->parts[i], (size_t)(t->n - i) * sizeof(*t->parts));
     t->parts[i] = partition;
     t->n++;
