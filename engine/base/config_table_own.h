@@ -14,9 +14,8 @@
       "How a produced batch is validated: full checks every record, also compressed ones; header checks only the " \
       "batch header.") \
     X(SLUICE_REACTORS, "sluice.reactors", INT, "0", RANGE(0, 256), HIGH, READ_ONLY, USED, 0, \
-      "Number of reactors, each one thread. 0 is one for each core that affinity and the CPU quota allow, " \
-      "but a machine of 2 to 4 cores keeps one free for the kernel's workers and for clients: 1 on 2 cores " \
-      "(measured), 3 on 4, 8 on 8, 16 on 16 (reasoned). Beside busy programs, take fewer than there are cores. " \
+      "Number of reactors (event loop threads); at most 64 start. 0: one for each core that affinity and the CPU " \
+      "quota allow, but a machine with 2 to 4 cores leaves one free. Use fewer if busy programs share the machine. " \
       "A memory limit may allow fewer than are asked for: see sluice.memory.plan.") \
     X(SLUICE_IO, "sluice.io", STRING, "auto", ONE_OF("auto|uring|threads"), MEDIUM, READ_ONLY, USED, 0, \
       "I/O interface. uring: io_uring. threads: epoll and threads, which need no permission but use more CPU. auto: " \
@@ -30,7 +29,8 @@
       HIGH, READ_ONLY, USED, 0, \
       "Memory for requests and cached records across all reactors, reserved at startup and used on demand. Half " \
       "holds the newest records, and a quarter caches records read from disk. A batch larger than a reactor's share " \
-      "grows that share permanently. Under a memory limit below about 610 MiB the default is smaller: see " \
+      "grows that share permanently. Unless this is set, unread recent records may also take up to a quarter of the " \
+      "memory limit. Under a memory limit below about 610 MiB the default is smaller: see " \
       "sluice.memory.plan.") \
     X(SLUICE_MEMORY_PLAN, "sluice.memory.plan", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "Shows how the broker divided its memory limit at startup. A value that is set here is ignored.") \
@@ -76,7 +76,8 @@
       "directly to the segment, bypassing the journal; 0: never.") \
     X(SLUICE_WRITEBACK_DIRTY_BYTES, "sluice.writeback.dirty.bytes", LONG, "67108864", \
       RANGE(65536, INT64_C(1) << 40), MEDIUM, READ_ONLY, USED, 0, \
-      "Bytes that are only in the journal after which they are written back to the segments.") \
+      "Limit of the bytes that are only in the journal, and await write-back to the segments. Unless this is set, " \
+      "the limit follows the broker's memory, up to 512 MiB.") \
     X(SLUICE_WRITEBACK_AGE_MS, "sluice.writeback.age.ms", INT, "1000", RANGE(1, 3600000), MEDIUM, \
       READ_ONLY, USED, 0, "Age of such bytes after which segments are written. Unless this is set, a busy shard writes " \
       "at most 50 partitions a second for their age alone.") \

@@ -8,13 +8,13 @@
 /* clang-format off */
 #define METRICS_TABLE(X) \
     X(COMMIT_GROUPS, "sluice_commit_groups_total", "", COUNTER, "groups", \
-      "Commit groups made durable, one journal write each") \
+      "Group commits completed, each one synced write to the journal") \
     X(COMMIT_GROUP_BYTES, "sluice_commit_group_bytes", "", HISTOGRAM, "bytes", \
       "Size of a commit group's journal write") \
     X(COMMIT_GROUP_ENTRIES, "sluice_commit_group_entries", "", HISTOGRAM, "entries", \
       "Journal entries in one commit group, most of them a record batch each") \
     X(COMMIT_NS, "sluice_commit_ns", "", HISTOGRAM, "ns", \
-      "Time from closing a commit group to its being durable") \
+      "Latency of a commit group's synced write, the equivalent of fsync time") \
     X(JOURNAL_BYTES, "sluice_journal_bytes_total", "", COUNTER, "bytes", \
       "Bytes written to the journal, padding included") \
     X(JOURNAL_INLINE_BYTES, "sluice_journal_inline_bytes_total", "", COUNTER, "bytes", \
@@ -68,27 +68,27 @@
     X(REPLICATION_OUT_BYTES, "sluice_replication_out_bytes_total", "", COUNTER, "bytes", \
       "Batch bytes read for followers") \
     X(REPLICA_FETCHES, "sluice_replica_fetches_total", "", COUNTER, "requests", \
-      "Fetches that this broker sent to leaders") \
+      "Replica fetch requests that this broker sent to leaders") \
     X(LOG_CUTS, "sluice_log_cuts_total", "", COUNTER, "cuts", \
-      "Logs that were cut, or began anew, to fit their leaders") \
+      "Logs that were truncated, partly or fully, to match their leaders") \
     X(ISR_SHRINKS, "sluice_isr_shrinks_total", "", COUNTER, "replicas", \
-      "Followers that fell out of sync, of partitions that this broker leads") \
+      "Replicas removed from the ISR of partitions that this broker leads") \
     X(ISR_EXPANDS, "sluice_isr_expands_total", "", COUNTER, "replicas", \
-      "Followers that came into sync") \
+      "Replicas added to the ISR of partitions that this broker leads") \
     X(ISR_REFUSED, "sluice_isr_refused_total", "", COUNTER, "proposals", \
-      "Changes of the replicas in sync that the controller refused") \
+      "ISR changes (AlterPartition) that the controller rejected") \
     X(RESIGNATIONS, "sluice_isr_resignations_total", "", COUNTER, "replicas", \
       "Times that this broker left an ISR at its own request, handing over the leadership if it had that") \
     X(SUSPENDED, "sluice_broker_suspended", "", GAUGE, "brokers", \
       "1 while this broker serves no partition because it is fenced or isolated, and its metadata is stale") \
     X(SEGMENTS_ROLLED, "sluice_segments_rolled_total", "", COUNTER, "segments", \
-      "Segments that logs began") \
+      "Segment rolls") \
     X(SEGMENTS_AHEAD, "sluice_segments_ahead_total", "", COUNTER, "segments", \
-      "Segments that logs began in a file made ahead, so that no append waited for it") \
+      "Segment rolls that used a preallocated file, so that no append waited") \
     X(SEGMENTS_REMOVED, "sluice_segments_removed_total", "", COUNTER, "segments", \
       "Segments that retention or DeleteRecords removed") \
     X(COMPACTIONS, "sluice_compactions_total", "", COUNTER, "passes", \
-      "Passes of compaction over a log that ended well") \
+      "Log compaction passes that completed") \
     X(TOMBSTONES_HELD, "sluice_tombstones_held_partitions", "", GAUGE, "partitions", \
       "Compacted partitions that keep tombstones past delete.retention.ms, because a replica has been out of sync for longer") \
     X(SEGMENTS_DAMAGED, "sluice_segments_damaged_total", "", COUNTER, "segments", \
@@ -98,19 +98,19 @@
     X(FSYNCS, "sluice_fsyncs_total", "", COUNTER, "calls", \
       "fsync and fdatasync calls") \
     X(DSYNC_WRITES, "sluice_dsync_writes_total", "", COUNTER, "writes", \
-      "Writes that were durable when they ended") \
+      "Synced writes: the data is durable when the write completes") \
     X(LINKED_SYNCS, "sluice_linked_syncs_total", "", COUNTER, "writes", \
-      "Of these, writes that were followed by an fdatasync, as other programs kept the disk's own way waiting") \
+      "Synced writes made as a write plus fdatasync, because other programs' I/O delayed O_DSYNC writes") \
     X(IO_URING, "sluice_io_info", "name=\"io_uring\"", GAUGE, "flag", \
       "1 if the broker does its I/O through io_uring") \
     X(IO_THREADS, "sluice_io_info", "name=\"threads\"", GAUGE, "flag", \
-      "1 if it does without: epoll, and threads for files") \
+      "1 if the broker uses epoll and threads instead of io_uring") \
     X(RING_OPERATIONS, "sluice_ring_operations_total", "", COUNTER, "operations", \
-      "Operations handed to the kernel") \
+      "I/O operations submitted to the kernel") \
     X(RING_ENTERS, "sluice_ring_enters_total", "", COUNTER, "calls", \
-      "System calls that handed them over or waited") \
+      "System calls that submitted I/O operations or waited for them") \
     X(RING_COMPLETIONS, "sluice_ring_completions_total", "", COUNTER, "completions", \
-      "Completions taken from the kernel") \
+      "I/O completions received from the kernel") \
     X(PRODUCE_REQUESTS, "sluice_produce_requests_total", "", COUNTER, "requests", \
       "Produce requests handled") \
     X(FETCH_REQUESTS, "sluice_fetch_requests_total", "", COUNTER, "requests", \
@@ -124,15 +124,15 @@
     X(FETCH_BYTES, "sluice_fetch_bytes_total", "", COUNTER, "bytes", \
       "Bytes of record batches read for consumers") \
     X(LOGINS, "sluice_logins_total", "result=\"ok\"", COUNTER, "logins", \
-      "SASL logins, re-authentications among them, by their result") \
+      "SASL authentications, including re-authentications, by result") \
     X(LOGINS_FAILED, "sluice_logins_total", "result=\"failed\"", COUNTER, "logins", \
-      "SASL logins, re-authentications among them, by their result") \
+      "SASL authentications, including re-authentications, by result") \
     X(OAUTH_WITHOUT_KEYS, "sluice_oauth_listeners_without_keys", "", GAUGE, "listeners", \
       "Listeners that have no signing key from their OAuth provider, and so reject every token") \
     X(OAUTH_REFRESH_FAILURES, "sluice_oauth_key_refresh_failures_total", "", COUNTER, "requests", \
       "Failed attempts to fetch an OAuth provider's signing keys") \
     X(SESSIONS_EXPIRED, "sluice_sessions_expired_total", "", COUNTER, "connections", \
-      "Connections closed because their session or their token had ended") \
+      "Connections closed because their SASL session or token expired") \
     X(NET_BYTES_IN, "sluice_net_received_bytes_total", "", COUNTER, "bytes", \
       "Bytes received from clients") \
     X(NET_BYTES_OUT, "sluice_net_sent_bytes_total", "", COUNTER, "bytes", \
@@ -154,17 +154,17 @@
     X(OPEN_SEGMENTS_MAX, "sluice_open_segments_max", "", GAUGE, "files", \
       "Segment files that may be open (sluice.open.segments.max)") \
     X(SEGMENT_OPEN_WAITS, "sluice_segment_open_waits_total", "", COUNTER, "waits", \
-      "Times that an append or a read waited for its turn at the segment files") \
+      "Times that an append or a read waited because too many segment files were open") \
     X(SHORTAGES, "sluice_file_shortages_total", "", COUNTER, "calls", \
       "File operations that the kernel refused for lack of descriptors, memory or threads") \
     X(NET_CONNECTIONS, "sluice_net_connections", "", GAUGE, "connections", \
       "Open client connections") \
     X(RESPONSE_MEMORY, "sluice_response_memory_bytes", "", GAUGE, "bytes", \
-      "Memory of decoded requests, of what is built for them, and of responses that are not sent yet") \
+      "Memory used by decoded requests, their handlers and unsent responses") \
     X(RESPONSE_MEMORY_LIMIT, "sluice_response_memory_limit_bytes", "", GAUGE, "bytes", \
-      "The limit of that memory") \
+      "Limit of sluice_response_memory_bytes") \
     X(RESPONSE_MEMORY_CLOSED, "sluice_response_memory_closed_connections_total", "", COUNTER, "connections", \
-      "Connections closed because a request or its unread response did not fit in that limit") \
+      "Connections closed because a request or its unread response exceeded the response memory limit") \
     X(UNSUPPORTED_REQUESTS, "sluice_unsupported_requests_total", "", COUNTER, "requests", \
       "Requests refused for their API or its version; the log names the client") \
     X(PRODUCE_CONVERSIONS, "sluice_message_conversions_total", "request=\"produce\"", COUNTER, "records", \
@@ -172,55 +172,55 @@
     X(FETCH_CONVERSIONS, "sluice_message_conversions_total", "request=\"fetch\"", COUNTER, "records", \
       "Records converted from or to message formats 0 and 1, for old clients") \
     X(DENIED_REQUESTS, "sluice_denied_requests_total", "", COUNTER, "requests", \
-      "Requests of which the authorizer refused all or a part") \
+      "Requests that the authorizer denied, fully or in part") \
     X(TLS_HANDSHAKES, "sluice_tls_handshakes_total", "result=\"ok\"", COUNTER, "handshakes", \
-      "TLS handshakes with clients, by their result") \
+      "TLS handshakes with clients, by result") \
     X(TLS_HANDSHAKES_FAILED, "sluice_tls_handshakes_total", "result=\"failed\"", COUNTER, "handshakes", \
-      "TLS handshakes with clients, by their result") \
+      "TLS handshakes with clients, by result") \
     X(TLS_EXPIRY, "sluice_tls_certificate_expiry_seconds", "", GAUGE, "seconds", \
-      "When the first of the listeners' certificates expires, since 1970; 0 without TLS") \
+      "Earliest expiry of the listeners' certificates, as a Unix timestamp; 0 without TLS") \
     X(TLS_RENEWALS, "sluice_tls_renewals_total", "result=\"ok\"", COUNTER, "renewals", \
-      "Changes of a listener's keystore or truststore, by their result") \
+      "Reloads of a listener's keystore or truststore (certificate rotations), by result") \
     X(TLS_RENEWALS_REJECTED, "sluice_tls_renewals_total", "result=\"rejected\"", COUNTER, "renewals", \
-      "Changes of a listener's keystore or truststore, by their result") \
+      "Reloads of a listener's keystore or truststore (certificate rotations), by result") \
     X(TLS_REJECTED, "sluice_tls_rejected_stores", "", GAUGE, "listeners", \
       "Listeners that keep their previous stores because the present ones were rejected; correct them before a restart") \
     X(THROTTLED_REQUESTS, "sluice_throttled_requests_total", "", COUNTER, "requests", \
-      "Requests whose answers named a throttle time, by a client quota") \
+      "Requests throttled by a client quota") \
     X(PRODUCE_PARSED, "sluice_produce_stage_ns", "stage=\"parsed\"", HISTOGRAM, "ns", \
-      "Time of Produce requests, by stage: decoding and planning") \
+      "Produce request latency, by stage: decoding and planning") \
     X(PRODUCE_QUEUED, "sluice_produce_stage_ns", "stage=\"queued\"", HISTOGRAM, "ns", \
-      "Time of Produce requests, by stage: the way to the shard") \
+      "Produce request latency, by stage: queued for the partition's shard") \
     X(PRODUCE_APPENDED, "sluice_produce_stage_ns", "stage=\"appended\"", HISTOGRAM, "ns", \
-      "Time of Produce requests, by stage: validation, checks and the append in memory") \
+      "Produce request latency, by stage: validation, checks and the append in memory") \
     X(PRODUCE_WRITTEN, "sluice_produce_stage_ns", "stage=\"written\"", HISTOGRAM, "ns", \
-      "Time of Produce requests, by stage: waiting for its commit group to be closed") \
+      "Produce request latency, by stage: waiting for its commit group to be closed") \
     X(PRODUCE_DURABLE, "sluice_produce_stage_ns", "stage=\"durable\"", HISTOGRAM, "ns", \
-      "Time of Produce requests, by stage: the write of its commit group") \
+      "Produce request latency, by stage: the write of its commit group") \
     X(PRODUCE_ANSWERED, "sluice_produce_stage_ns", "stage=\"answered\"", HISTOGRAM, "ns", \
-      "Time of Produce requests, by stage: the way back, and answers before it") \
+      "Produce request latency, by stage: returning from the shard, and waiting for earlier responses") \
     X(PRODUCE_SENT, "sluice_produce_stage_ns", "stage=\"sent\"", HISTOGRAM, "ns", \
-      "Time of Produce requests, by stage: until the socket took the answer") \
+      "Produce request latency, by stage: sending the response") \
     X(PRODUCE_TOTAL, "sluice_produce_stage_ns", "stage=\"total\"", HISTOGRAM, "ns", \
-      "Time of Produce requests, by stage: from the whole frame to the answer sent") \
+      "Produce request latency, by stage: total, from request received to response sent") \
     X(FETCH_PARSED, "sluice_fetch_stage_ns", "stage=\"parsed\"", HISTOGRAM, "ns", \
-      "Time of Fetch requests, by stage: decoding and planning") \
+      "Fetch request latency, by stage: decoding and planning") \
     X(FETCH_WAITED, "sluice_fetch_stage_ns", "stage=\"waited\"", HISTOGRAM, "ns", \
-      "Time of Fetch requests, by stage: waiting for records (min.bytes, max.wait.ms)") \
+      "Fetch request latency, by stage: waiting for records (min.bytes, max.wait.ms)") \
     X(FETCH_READ, "sluice_fetch_stage_ns", "stage=\"read\"", HISTOGRAM, "ns", \
-      "Time of Fetch requests, by stage: the shards' look-up, cold reads too") \
+      "Fetch request latency, by stage: reading the records, from memory or disk") \
     X(FETCH_ANSWERED, "sluice_fetch_stage_ns", "stage=\"answered\"", HISTOGRAM, "ns", \
-      "Time of Fetch requests, by stage: gathering and encoding") \
+      "Fetch request latency, by stage: gathering and encoding") \
     X(FETCH_SENT, "sluice_fetch_stage_ns", "stage=\"sent\"", HISTOGRAM, "ns", \
-      "Time of Fetch requests, by stage: until the socket took the answer") \
+      "Fetch request latency, by stage: sending the response") \
     X(FETCH_TOTAL, "sluice_fetch_stage_ns", "stage=\"total\"", HISTOGRAM, "ns", \
-      "Time of Fetch requests, by stage: from the whole frame to the answer sent") \
+      "Fetch request latency, by stage: total, from request received to response sent") \
     X(USED_GROUPS, "sluice_limit_used", "limit=\"groups_bytes\"", GAUGE, "bytes", \
       "Use of a limit: groups, their offsets and share state") \
     X(USED_TXN_IDS, "sluice_limit_used", "limit=\"transactional_ids_bytes\"", GAUGE, "bytes", \
       "Use of a limit: transactional ids") \
     X(USED_GROUP_RECORD, "sluice_limit_used", "limit=\"group_record_bytes\"", PEAK, "bytes", \
-      "Use of a limit: the largest write of a group within the last hour or two") \
+      "Use of a limit: the largest write of a group in the last one to two hours") \
     X(USED_CONNECTIONS, "sluice_limit_used", "limit=\"connections\"", GAUGE, "connections", \
       "Use of a limit: connections") \
     X(USED_UNAUTHENTICATED, "sluice_limit_used", "limit=\"unauthenticated_connections\"", PEAK, "connections", \
@@ -240,83 +240,83 @@
     X(USED_CLIENT_METRICS, "sluice_limit_used", "limit=\"client_metrics_bytes\"", PEAK, "bytes", \
       "Use of a limit: metrics that clients have pushed") \
     X(MAX_GROUPS, "sluice_limit_max", "limit=\"groups_bytes\"", PEAK, "bytes", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_TXN_IDS, "sluice_limit_max", "limit=\"transactional_ids_bytes\"", PEAK, "bytes", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_GROUP_RECORD, "sluice_limit_max", "limit=\"group_record_bytes\"", PEAK, "bytes", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_CONNECTIONS, "sluice_limit_max", "limit=\"connections\"", PEAK, "connections", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_UNAUTHENTICATED, "sluice_limit_max", "limit=\"unauthenticated_connections\"", PEAK, "connections", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_WAITING_FETCHES, "sluice_limit_max", "limit=\"waiting_fetches\"", PEAK, "requests", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_FETCH_SESSIONS, "sluice_limit_max", "limit=\"fetch_sessions\"", PEAK, "sessions", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_SHARE_SESSIONS, "sluice_limit_max", "limit=\"share_sessions\"", PEAK, "sessions", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_SHARE_PARTITIONS, "sluice_limit_max", "limit=\"share_partitions\"", PEAK, "partitions", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_SHARE_LINKS, "sluice_limit_max", "limit=\"share_session_partitions\"", PEAK, "partitions", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_QUOTA_ENTITIES, "sluice_limit_max", "limit=\"quota_entities\"", PEAK, "entities", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(MAX_CLIENT_METRICS, "sluice_limit_max", "limit=\"client_metrics_bytes\"", PEAK, "bytes", \
-      "The limit in force") \
+      "Current value of the limit") \
     X(GROUPS, "sluice_groups", "", GAUGE, "groups", \
       "Groups of all types that this broker coordinates") \
     X(TXN_IDS, "sluice_transactional_ids", "", GAUGE, "ids", \
       "Transactional ids that this broker coordinates") \
     X(TXN_IDS_EVICTED, "sluice_transactional_ids_evicted_total", "", COUNTER, "ids", \
-      "Idle transactional ids that were forgotten before their expiration, to make room for new ones") \
+      "Idle transactional ids evicted before their expiration, to free memory for new ones") \
     X(REFUSED_GROUPS, "sluice_coordinator_refusals_total", "limit=\"groups_bytes\"", COUNTER, "refusals", \
-      "Refusals of the group and transaction coordinators, by the limit that was reached") \
+      "Requests that the group and transaction coordinators rejected, by the limit reached") \
     X(REFUSED_TXN_IDS, "sluice_coordinator_refusals_total", "limit=\"transactional_ids_bytes\"", COUNTER, "refusals", \
-      "Refusals of the group and transaction coordinators, by the limit that was reached") \
+      "Requests that the group and transaction coordinators rejected, by the limit reached") \
     X(REFUSED_RECORD, "sluice_coordinator_refusals_total", "limit=\"record_bytes\"", COUNTER, "refusals", \
-      "Refusals of the group and transaction coordinators, by the limit that was reached") \
+      "Requests that the group and transaction coordinators rejected, by the limit reached") \
     X(SHARE_SESSIONS, "sluice_share_sessions", "", GAUGE, "sessions", \
-      "Sessions of members of share groups") \
+      "Open share sessions") \
     X(SHARE_ACQUIRED, "sluice_share_records_total", "event=\"acquired\"", COUNTER, "records", \
-      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
+      "Records of share groups, by event; given_up: the delivery count limit was reached") \
     X(SHARE_ACCEPTED, "sluice_share_records_total", "event=\"accepted\"", COUNTER, "records", \
-      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
+      "Records of share groups, by event; given_up: the delivery count limit was reached") \
     X(SHARE_RELEASED, "sluice_share_records_total", "event=\"released\"", COUNTER, "records", \
-      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
+      "Records of share groups, by event; given_up: the delivery count limit was reached") \
     X(SHARE_REJECTED, "sluice_share_records_total", "event=\"rejected\"", COUNTER, "records", \
-      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
+      "Records of share groups, by event; given_up: the delivery count limit was reached") \
     X(SHARE_GIVEN_UP, "sluice_share_records_total", "event=\"given_up\"", COUNTER, "records", \
-      "Records of share groups, by what happened to them; given_up: at the delivery limit") \
+      "Records of share groups, by event; given_up: the delivery count limit was reached") \
     X(COLD_HITS, "sluice_cold_hits_total", "", COUNTER, "extents", \
-      "Extents of segments that a reader of old records found in the cache") \
+      "Read cache hits: segment extents that a fetch of older records found in memory") \
     X(COLD_JOINED, "sluice_cold_joined_total", "", COUNTER, "extents", \
-      "Extents that were being read already when a reader wanted them") \
+      "Read cache lookups that joined a disk read already in progress") \
     X(COLD_MISSES, "sluice_cold_misses_total", "", COUNTER, "extents", \
-      "Extents that were read because a reader waited for them") \
+      "Read cache misses: extents for which a fetch waited on the disk") \
     X(COLD_READ_BYTES, "sluice_cold_read_bytes_total", "", COUNTER, "bytes", \
-      "Bytes of segments read from disk for readers, read-ahead included") \
+      "Bytes of segments read from disk for consumers and followers, read-ahead included") \
     X(COLD_EVICTIONS, "sluice_cold_evictions_total", "", COUNTER, "extents", \
-      "Extents that left the cache for others") \
+      "Extents evicted from the read cache") \
     X(COLD_WASTED, "sluice_cold_wasted_bytes_total", "", COUNTER, "bytes", \
-      "Bytes read ahead for a reader that did not come") \
+      "Read-ahead bytes that no fetch used") \
     X(COLD_HELD, "sluice_cold_bytes", "", GAUGE, "bytes", \
-      "Bytes in the cache of old records") \
+      "Bytes in the read cache") \
     X(CQ_OVERFLOWS, "sluice_cq_overflows_total", "", COUNTER, "events", \
       "Completion queue overflows; must stay 0") \
     X(TURNS, "sluice_reactor_turns_total", "", COUNTER, "turns", \
-      "Reactor turns") \
+      "Event loop iterations (reactor turns)") \
     X(STALLS_MESSAGES, "sluice_reactor_stalls_total", "phase=\"messages\"", COUNTER, "turns", \
-      "Turns over the stall threshold, by the phase that took longest") \
+      "Reactor turns longer than sluice.stall.warn.ms, by the phase that took longest") \
     X(STALLS_COMPLETIONS, "sluice_reactor_stalls_total", "phase=\"completions\"", COUNTER, "turns", \
-      "Turns over the stall threshold, by the phase that took longest") \
+      "Reactor turns longer than sluice.stall.warn.ms, by the phase that took longest") \
     X(STALLS_READY, "sluice_reactor_stalls_total", "phase=\"ready\"", COUNTER, "turns", \
-      "Turns over the stall threshold, by the phase that took longest") \
+      "Reactor turns longer than sluice.stall.warn.ms, by the phase that took longest") \
     X(STALLS_FLUSH, "sluice_reactor_stalls_total", "phase=\"flush\"", COUNTER, "turns", \
-      "Turns over the stall threshold, by the phase that took longest") \
+      "Reactor turns longer than sluice.stall.warn.ms, by the phase that took longest") \
     X(STALLS_PUBLISH, "sluice_reactor_stalls_total", "phase=\"publish\"", COUNTER, "turns", \
-      "Turns over the stall threshold, by the phase that took longest") \
+      "Reactor turns longer than sluice.stall.warn.ms, by the phase that took longest") \
     X(STALLS_BUSY, "sluice_reactor_stalls_busy_total", "", COUNTER, "turns", \
-      "Turns over the stall threshold in which the thread itself ran that long; in others it waited for a CPU or the kernel") \
+      "Reactor turns longer than sluice.stall.warn.ms in which the thread itself ran that long; in others it waited for a CPU or the kernel") \
     X(DOORBELLS, "sluice_doorbells_total", "", COUNTER, "doorbells", \
       "Wake-ups sent to sleeping reactors") \
     X(MESSAGES, "sluice_messages_total", "", COUNTER, "messages", \

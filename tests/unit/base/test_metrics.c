@@ -126,7 +126,7 @@ static void test_print(void **state)
     const char *t = sbuf_cstr(&b);
     assert_non_null(strstr(t, "# TYPE sluice_messages_total counter\nsluice_messages_total 12345678901\n"));
     assert_non_null(strstr(t, "\nsluice_reactor_stalls_total{phase=\"ready\"} 3\n"));
-    assert_non_null(strstr(t, "# HELP sluice_produce_stage_ns Time of Produce requests, by stage.\n"));
+    assert_non_null(strstr(t, "# HELP sluice_produce_stage_ns Produce request latency, by stage.\n"));
     assert_int_equal(count_of(t, "# TYPE sluice_reactor_stalls_total"), 1);
     assert_non_null(strstr(t, "\nsluice_commit_group_bytes_bucket{le=\"4095\"} 1\n"));
     assert_non_null(strstr(t, "\nsluice_commit_group_bytes_bucket{le=\"134217727\"} 1\n"));
