@@ -73,7 +73,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}: see Limits in OPERATIONS.md"
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}: see Limits in SIZING.md"
       - alert: SluiceCoordinatorRefusing
         expr: increase(sluice_coordinator_refusals_total[10m]) > 0
         labels: {severity: critical}

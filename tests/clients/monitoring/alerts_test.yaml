@@ -197,7 +197,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, limit: connections}
             exp_annotations:
-              summary: "a uses 90% of its limit connections: see Limits in OPERATIONS.md"
+              summary: "a uses 90% of its limit connections: see Limits in SIZING.md"
   - interval: 1m
     input_series:
       - series: 'sluice_coordinator_refusals_total{instance="a",limit="groups_bytes"}'
