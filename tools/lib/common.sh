@@ -39,6 +39,9 @@ build_locked() {
         cmake --preset "$preset" >"$BUILD/configure-$preset.log" 2>&1 ||
             { cat "$BUILD/configure-$preset.log" >&2; die "cmake --preset $preset failed"; }
     fi
+    if [ "${SLUICE_WERROR:-0}" != 0 ] && [ -f "$dir/warned" ]; then # see tools/cmake/compile
+        (cd "$dir" && xargs -d '\n' -a warned rm -f warned)
+    fi
     if [ "${SHOW_PROGRESS:-0}" = 0 ]; then
         ninja -C "$dir" --quiet -j "$JOBS" "$@" >&2
     else
