@@ -106,11 +106,18 @@ def forwarding(ctx):
 def new_authority(c):
     """Stores that were named by a request also count where a node is the client, at once and after a start."""
     fresh = certs.Authority(c.ca.dir, "fresh")
-    stores = {"keystore": fresh.issue("fresh-root", "/CN=root"), "truststore": fresh.crt}
-    configs = [{"Name": f"listener.name.nodes.ssl.{k}.location", "Value": str(v)} for k, v in stores.items()]
-    for n in c.brokers:
-        got = n.call("IncrementalAlterConfigs", 1, {"Resources": [{"ResourceType": 4, "ResourceName": str(n.id), "Configs": configs}]})
-        same([], r.errors(got), f"errors in {got}")
+    keystore, both = fresh.issue("fresh-root", "/CN=root"), c.ca.dir / "both.crt"
+    both.write_text(c.ca.crt.read_text() + fresh.crt.read_text())
+
+    def alter(n, stores):
+        configs = [{"Name": f"listener.name.nodes.ssl.{k}.location", "Value": str(v)} for k, v in stores.items()]
+        return n.call("IncrementalAlterConfigs", 1, {"Resources": [{"ResourceType": 4, "ResourceName": str(n.id), "Configs": configs}]})
+
+    # As in Kafka, the old and the new stores of the listener between brokers must accept each other.
+    same([42], r.errors(alter(c.node(1), {"keystore": keystore, "truststore": fresh.crt})), "errors of a new CA in one step")
+    for stores in ({"truststore": both}, {"keystore": keystore}, {"truststore": fresh.crt}):
+        for n in c.brokers:
+            c.until(lambda n=n, stores=stores: not r.errors(alter(n, stores)), f"node {n.id} to accept {stores}")
     c.node(2).stop()
     c.start()
     for replicas in (c.nodes, c.nodes[::-1]):
