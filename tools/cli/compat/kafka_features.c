@@ -49,6 +49,7 @@ static int level_of_release(struct cli *c, const char *text)
     struct sbuf all = {0};
     int found = 0;
     for (int i = 0; i < (int)SL_ARRAY_LEN(RELEASES); i++) {
+        // NOLINTNEXTLINE(bugprone-not-null-terminated-result): n is at most the length of text
         if (strncmp(RELEASES[i], text, n) == 0 &&
             (!RELEASES[i][n] || (RELEASES[i][n] == '-' && FIRST_LEVEL + i <= STABLE_LEVEL)))
             found = FIRST_LEVEL + i;
