@@ -284,7 +284,8 @@ bool story_may_heal(struct run *r)
 // ---- the parts of a life --------------------------------------------------------------------------------------------------
 static void wait_or_fail(struct run *r, struct life *l, bool (*done)(void *), void *arg, const char *what)
 {
-    if (sim_run(r->w, 120 * SEC, done, arg))
+    // A start retries every block of the journal that cannot be read for several seconds.
+    if (sim_run(r->w, (done == life_booted ? 600 : 120) * SEC, done, arg))
         return;
     char text[200];
     traffic_describe(l->t, text, sizeof(text));
