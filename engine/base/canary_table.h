@@ -29,7 +29,7 @@
     X(REPLAY_REWRITES_HEAD, "S5: replay rewrites a block with a head that the journal does not have")        \
     X(RUN_OPEN_AT_SEAL, "S2: a group is sealed without the last edge of a run")                              \
     X(INLINE_INSIDE_RUN, "S5: the journal leaves out the edge in front of an inline batch")                  \
-    X(FORMAT_NOT_RAISED, "S4: the journal names a data format whose builds do not know all its entries")    \
+    X(FORMAT_NOT_RAISED, "S4: the journal names a data format whose builds do not know all its entries")     \
     X(CONFIRM_EARLY, "S2: direct bytes are confirmed before they are synced")                                \
     X(FENCE_LATE, "S3: files are deleted before the fence is durable")                                       \
     X(CRC_NOT_CHECKED, "S2: replay takes a group of this life without looking at its CRCs")                  \
