@@ -145,7 +145,7 @@
       "Serve the console over HTTPS, with the broker's `ssl.keystore.*` or with `listener.name.console.ssl.*`.") \
     X(SLUICE_METRICS_LISTENER, "sluice.metrics.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "host:port of an HTTP endpoint with metrics for Prometheus (/metrics; /metrics/kafka by Kafka's names), the slowest " \
-      "requests (/slow) and health (/healthz, /readyz); empty: none.") \
+      "requests (/slow) and health (/healthz, /readyz, /insyncz); empty: none.") \
     X(SLUICE_METRICS_SSL_ENABLE, "sluice.metrics.ssl.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Serve the metrics endpoint over HTTPS, with the broker's `ssl.keystore.*` or with `listener.name.metrics.ssl.*`.") \
     X(SLUICE_METRICS_PARTITIONS_MAX, "sluice.metrics.partitions.max", INT, "10000", RANGE(0, INT32_MAX), LOW, \

@@ -316,7 +316,7 @@
     X(STALLS_PUBLISH, "sluice_reactor_stalls_total", "phase=\"publish\"", COUNTER, "turns", \
       "Reactor turns longer than sluice.stall.warn.ms, by the phase that took longest") \
     X(STALLS_BUSY, "sluice_reactor_stalls_busy_total", "", COUNTER, "turns", \
-      "Reactor turns longer than sluice.stall.warn.ms in which the thread itself ran that long; in others it waited for a CPU or the kernel") \
+      "Reactor turns longer than sluice.stall.warn.ms in which the thread ran that long; in others it waited for a CPU or the kernel") \
     X(DOORBELLS, "sluice_doorbells_total", "", COUNTER, "doorbells", \
       "Wake-ups sent to sleeping reactors") \
     X(MESSAGES, "sluice_messages_total", "", COUNTER, "messages", \
