@@ -60,12 +60,13 @@ static bool fio_may_start(struct fio *x)
     return x->res == 0;
 }
 
-// `start` starts an operation on x; its result is x.res.
+// `start` starts an operation on x; its result is x.res. It is repeated when it was interrupted: overlayfs waits interruptibly for
+// another thread's copy-up, and io_uring's workers are interrupted by the ring's own notifications.
 #define FIO(start)                                                                                           \
     struct fio x;                                                                                            \
     for (struct shortage_wait wait = {0}; fio_may_start(&x);) {                                              \
         start;                                                                                               \
-        if (!fio_again(&x, &wait))                                                                           \
+        if (!fio_again(&x, &wait) && x.res != -EINTR)                                                        \
             break;                                                                                           \
     }
 
@@ -104,22 +105,14 @@ int fio_close(io_file f)
 
 int fio_fsync(io_file f, bool datasync)
 {
-    int32_t res;
-    do {
-        FIO(io_fsync(x.io, &x.op, f, datasync));
-        res = x.res;
-    } while (res == -EINTR);
-    return res;
+    FIO(io_fsync(x.io, &x.op, f, datasync));
+    return x.res;
 }
 
 int fio_syncfs(io_file f)
 {
-    int32_t res;
-    do {
-        FIO(io_syncfs(x.io, &x.op, f));
-        res = x.res;
-    } while (res == -EINTR);
-    return res;
+    FIO(io_syncfs(x.io, &x.op, f));
+    return x.res;
 }
 
 static int allocate_once(io_file f, uint64_t pos, uint64_t len)
@@ -195,7 +188,7 @@ int fio_read_once(io_file f, void *buf, size_t len, uint64_t pos)
         uint32_t n = (uint32_t)SL_MIN(len - got, (size_t)FIO_CHUNK);
         FIO(io_read(x.io, &x.op, f, (uint8_t *)buf + got, n, pos + got));
         int32_t res = x.res;
-        if (res == -EINTR || res == -EAGAIN)
+        if (res == -EAGAIN)
             continue;
         // An IO_DIRECT file whose end is not on a block: the read that found it left an odd position, and asking again
         // from there is refused.
@@ -227,7 +220,7 @@ int fio_write(io_file f, const void *buf, size_t len, uint64_t pos, uint32_t fla
         uint32_t n = (uint32_t)SL_MIN(len - put, (size_t)FIO_CHUNK);
         FIO(io_write(x.io, &x.op, f, (const uint8_t *)buf + put, n, pos + put, flags));
         int32_t res = x.res;
-        if (res == -EINTR || res == -EAGAIN)
+        if (res == -EAGAIN)
             continue;
         if (res < 0)
             return res;

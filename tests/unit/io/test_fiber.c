@@ -434,6 +434,74 @@ static void test_files(void **state)
     run_to_end(files_run);
 }
 
+// Every other call of these kinds is interrupted before it has done anything.
+static const struct io_vtable *real;
+static struct io_op *interrupted_op;
+static unsigned calls;
+
+static void report_interruption(struct io_op *op, int32_t res)
+{
+    interrupted_op->done(interrupted_op, -EINTR);
+}
+
+static bool is_interrupted(struct io_op *op)
+{
+    static struct io_op instead;
+    static struct io_stat st;
+    if (calls++ % 2)
+        return false;
+    interrupted_op = op;
+    instead = (struct io_op){.done = report_interruption};
+    real->stat(io, &instead, "/", &st);
+    return true;
+}
+
+static void interrupted_open(struct io *i, struct io_op *op, const char *path, uint32_t flags, uint32_t mode)
+{
+    if (!is_interrupted(op))
+        real->open(i, op, path, flags, mode);
+}
+
+static void interrupted_rename(struct io *i, struct io_op *op, const char *from, const char *to)
+{
+    if (!is_interrupted(op))
+        real->rename(i, op, from, to);
+}
+
+static void interrupted_fsync(struct io *i, struct io_op *op, io_file f, bool datasync)
+{
+    if (!is_interrupted(op))
+        real->fsync(i, op, f, datasync);
+}
+
+static void interrupted_run(void *arg)
+{
+    char path[256];
+    uint8_t *buf;
+    size_t len;
+    snprintf(path, sizeof(path), "%s/interrupted", dir);
+    assert_int_equal(fio_write_file(path, "new", 3), 0);
+    assert_int_equal(fio_read_file(path, 100, &buf, &len), 0);
+    assert_int_equal(len, 3);
+    assert_memory_equal(buf, "new", 3);
+    free(buf);
+    assert_int_equal(fio_unlink(path, false), 0);
+    *(bool *)arg = true;
+}
+
+static void test_interrupted_calls_are_repeated(void **state)
+{
+    real = io->vt;
+    struct io_vtable vt = *real;
+    vt.open = interrupted_open;
+    vt.rename = interrupted_rename;
+    vt.fsync = interrupted_fsync;
+    io->vt = &vt;
+    run_to_end(interrupted_run);
+    io->vt = real;
+    assert_true(calls >= 8);
+}
+
 // Cutting a file frees blocks, and a file system that discards them waits for the disk: other fibers run meanwhile.
 static void ran(void *arg)
 {
@@ -587,6 +655,7 @@ int main(void)
         FIBER_TEST(test_float_control),
         FIBER_TEST(test_abandon),
         FIBER_TEST(test_files),
+        FIBER_TEST(test_interrupted_calls_are_repeated),
         FIBER_TEST(test_truncation_yields),
         FIBER_TEST(test_names),
         FIBER_TEST(test_direct_end),
