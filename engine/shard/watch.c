@@ -42,25 +42,19 @@ static void watch_unlink(struct watch *w)
         list_remove(&w->nodes[i].node);
 }
 
-// Without the reactor, which may be gone.
-static void watch_discard(struct shard *s, struct watch *w)
+static void watch_free(struct shard *s, struct watch *w)
 {
     watch_unlink(w);
     list_remove(&w->fired_node);
     HASH_DEL(s->watches, w);
     s->watches_n--;
+    reactor_count(s->r, METRIC_USED_WAITING_FETCHES, UINT64_MAX); // -1
     if (w->state == WATCH_READING) {
         w->state = WATCH_DROPPED; // freed when its read ends
         return;
     }
     answer_free(s, w->f);
     free(w);
-}
-
-static void watch_free(struct shard *s, struct watch *w)
-{
-    reactor_count(s->r, METRIC_USED_WAITING_FETCHES, UINT64_MAX); // -1
-    watch_discard(s, w);
 }
 
 // With a question it stays linked, to learn what else is to be read.
@@ -350,7 +344,7 @@ void watch_destroy_all(struct shard *s)
     struct watch *w, *tmp;
     HASH_ITER(hh, s->watches, w, tmp)
     {
-        watch_discard(s, w);
+        watch_free(s, w);
     }
     for (uint32_t i = 0; i < 2 * REACTOR_MAX; i++) {
         struct shard_fired *f = &s->fired[i / 2].out[i % 2];

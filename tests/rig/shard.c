@@ -265,9 +265,9 @@ void t_boot_ok(struct broker *b)
 static void t_free_life(struct broker *b)
 {
     fiber_abandon_all(b->r);
-    reactor_group_destroy(b->g);
     io_destroy(b->io);
     shard_destroy(b->s);
+    reactor_group_destroy(b->g);
     metrics_destroy(b->metrics);
     if (b->p)
         sim_process_free(b->p);
