@@ -120,9 +120,9 @@ seeds() {
 27 --plots
 60 --follower
 12 --with shortages
-4 --broker --with shortages,keyed
-4 --follower --with shortages
-3 --cluster --with shortages
+12 --broker --with shortages,keyed
+12 --follower --with shortages
+12 --cluster --with shortages
 12 --saturated
 18 --cluster
 END
