@@ -25,8 +25,12 @@ class Sample:
 
 
 def sample(subject: Subject) -> Sample:
-    now = Sample(time.monotonic(), subject.reading().cpu_s)
-    device = subject.broker.dir.stat().st_dev
+    return sample_directory(subject.broker.dir, subject.reading().cpu_s)
+
+
+def sample_directory(directory: pathlib.Path, cpu_s: float) -> Sample:
+    now = Sample(time.monotonic(), cpu_s)
+    device = directory.stat().st_dev
     path = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
     if path.exists():
         fields = [int(n) for n in path.read_text().split()]  # the kernel's Documentation/block/stat.rst
