@@ -28,6 +28,7 @@
 #include "engine/base/config_table_own.h"
 #include "engine/base/config_table_security.h"
 #include "engine/base/config_table_server.h"
+#include "engine/base/config_table_tier.h"
 #include "engine/base/config_topic_table.h"
 
 #define CFG_TABLE(X)                                                                                         \

@@ -1,4 +1,4 @@
-/* Rows of the configuration table: keys of security and tiered storage. Columns: config_table.h. */
+/* Rows of the configuration table: keys of security. Columns: config_table.h. */
 #ifndef SLUICE_BASE_CONFIG_TABLE_SECURITY_H
 #define SLUICE_BASE_CONFIG_TABLE_SECURITY_H
 
@@ -184,77 +184,6 @@
       USED, 0, "Password of the truststore.") \
     X(SSL_TRUSTSTORE_TYPE, "ssl.truststore.type", STRING, "JKS", ANY, MEDIUM, PER_BROKER, ACCEPTED, \
       0, "Format of the truststore. Sluice detects it from the content.")
-
-/* Tiered storage. */
-#define CFG_TABLE_REMOTE(X) \
-    X(REMOTE_LOG_STORAGE_SYSTEM_ENABLE, "remote.log.storage.system.enable", BOOLEAN, "false", ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
-      "Tiered storage is not supported: the broker starts without it, and no key of this section has an effect.") \
-    X(REMOTE_FETCH_MAX_WAIT_MS, "remote.fetch.max.wait.ms", INT, "500", AT_LEAST(1), MEDIUM, \
-      CLUSTER_WIDE, ACCEPTED, 0, "How long a fetch waits for remote data.") \
-    X(REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS, "remote.list.offsets.request.timeout.ms", LONG, \
-      "30000", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
-      "How long an offset lookup waits for remote data.") \
-    X(REMOTE_LOG_INDEX_FILE_CACHE_TOTAL_SIZE_BYTES, "remote.log.index.file.cache.total.size.bytes", \
-      LONG, "1073741824", AT_LEAST(1), LOW, CLUSTER_WIDE, ACCEPTED, 0, "Space for cached remote indexes.") \
-    X(REMOTE_LOG_INDEX_FILE_CACHE_TTL_MS, "remote.log.index.file.cache.ttl.ms", LONG, "900000", \
-      AT_LEAST(-1), LOW, READ_ONLY, ACCEPTED, INTERNAL, "How long a cached remote index is kept.") \
-    X(REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE, "remote.log.manager.copier.thread.pool.size", INT, \
-      "10", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, "Threads that copy segments out.") \
-    X(REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND, "remote.log.manager.copy.max.bytes.per.second", \
-      LONG, "9223372036854775807", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
-      "Throttle for copying segments to remote storage, in bytes per second.") \
-    X(REMOTE_LOG_MANAGER_COPY_QUOTA_WINDOW_NUM, "remote.log.manager.copy.quota.window.num", INT, \
-      "11", AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Samples kept for the copy quota.") \
-    X(REMOTE_LOG_MANAGER_COPY_QUOTA_WINDOW_SIZE_SECONDS, \
-      "remote.log.manager.copy.quota.window.size.seconds", INT, "1", AT_LEAST(1), MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Length of one copy quota sample.") \
-    X(REMOTE_LOG_MANAGER_EXPIRATION_THREAD_POOL_SIZE, \
-      "remote.log.manager.expiration.thread.pool.size", INT, "10", AT_LEAST(1), MEDIUM, \
-      CLUSTER_WIDE, ACCEPTED, 0, "Threads that remove expired remote segments.") \
-    X(REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND, \
-      "remote.log.manager.fetch.max.bytes.per.second", LONG, "9223372036854775807", AT_LEAST(1), \
-      MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, "Throttle for reading from remote storage, in bytes per second.") \
-    X(REMOTE_LOG_MANAGER_FETCH_QUOTA_WINDOW_NUM, "remote.log.manager.fetch.quota.window.num", INT, \
-      "11", AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Samples kept for the remote read quota.") \
-    X(REMOTE_LOG_MANAGER_FETCH_QUOTA_WINDOW_SIZE_SECONDS, \
-      "remote.log.manager.fetch.quota.window.size.seconds", INT, "1", AT_LEAST(1), MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Length of one remote read quota sample.") \
-    X(REMOTE_LOG_MANAGER_FOLLOWER_THREAD_POOL_SIZE, "remote.log.manager.follower.thread.pool.size", \
-      INT, "2", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, "Threads that follow remote metadata.") \
-    X(REMOTE_LOG_MANAGER_TASK_INTERVAL_MS, "remote.log.manager.task.interval.ms", LONG, "30000", \
-      AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, 0, "Interval of remote log tasks.") \
-    X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MS, "remote.log.manager.task.retry.backoff.ms", LONG, \
-      "500", AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, INTERNAL, "Initial backoff before a remote log task is retried.") \
-    X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MAX_MS, "remote.log.manager.task.retry.backoff.max.ms", \
-      LONG, "30000", AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, INTERNAL, \
-      "Maximum backoff before a remote log task is retried.") \
-    X(REMOTE_LOG_MANAGER_TASK_RETRY_JITTER, "remote.log.manager.task.retry.jitter", DOUBLE, "0.2", \
-      REALS(0, 0.5), LOW, READ_ONLY, ACCEPTED, INTERNAL, "Random jitter of that backoff.") \
-    X(REMOTE_LOG_MANAGER_THREAD_POOL_SIZE, "remote.log.manager.thread.pool.size", INT, "2", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Threads of the remote log manager.") \
-    X(REMOTE_LOG_METADATA_CUSTOM_METADATA_MAX_BYTES, \
-      "remote.log.metadata.custom.metadata.max.bytes", INT, "128", AT_LEAST(0), LOW, READ_ONLY, \
-      ACCEPTED, 0, "Maximum size of the custom metadata of a remote segment.") \
-    X(REMOTE_LOG_METADATA_MANAGER_CLASS_NAME, "remote.log.metadata.manager.class.name", STRING, \
-      "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager", \
-      NOT_EMPTY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Java class that keeps remote metadata.") \
-    X(REMOTE_LOG_METADATA_MANAGER_CLASS_PATH, "remote.log.metadata.manager.class.path", STRING, \
-      NULL, ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Where that class is loaded from.") \
-    X(REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX, "remote.log.metadata.manager.impl.prefix", STRING, \
-      "rlmm.config.", NOT_EMPTY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Prefix of that class's own keys.") \
-    X(REMOTE_LOG_METADATA_MANAGER_LISTENER_NAME, "remote.log.metadata.manager.listener.name", \
-      STRING, NULL, NOT_EMPTY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Listener that it connects to.") \
-    X(REMOTE_LOG_READER_MAX_PENDING_TASKS, "remote.log.reader.max.pending.tasks", INT, "100", \
-      AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Remote reads that may wait.") \
-    X(REMOTE_LOG_READER_THREADS, "remote.log.reader.threads", INT, "10", AT_LEAST(1), MEDIUM, \
-      CLUSTER_WIDE, ACCEPTED, 0, "Threads that read remote segments.") \
-    X(REMOTE_LOG_STORAGE_MANAGER_CLASS_NAME, "remote.log.storage.manager.class.name", STRING, NULL, \
-      NOT_EMPTY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Java class that stores remote segments.") \
-    X(REMOTE_LOG_STORAGE_MANAGER_CLASS_PATH, "remote.log.storage.manager.class.path", STRING, NULL, \
-      ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Where that class is loaded from.") \
-    X(REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX, "remote.log.storage.manager.impl.prefix", STRING, \
-      "rsm.config.", NOT_EMPTY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Prefix of that class's own keys.")
 
 /* clang-format on */
 

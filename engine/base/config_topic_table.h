@@ -51,10 +51,10 @@
       "Leader replicas whose replication is throttled.") \
     X(LOCAL_RETENTION_BYTES, "local.retention.bytes", LONG, "-2", AT_LEAST(-2), ACCEPTED, 0, \
       NUMBER(local_retention_bytes), SYNONYM(LOG_LOCAL_RETENTION_BYTES), \
-      "Local bytes kept when the topic is tiered. Tiered storage is not supported.") \
+      "Local bytes kept when the topic is tiered.") \
     X(LOCAL_RETENTION_MS, "local.retention.ms", LONG, "-2", AT_LEAST(-2), ACCEPTED, 0, \
       NUMBER(local_retention_ms), SYNONYM(LOG_LOCAL_RETENTION_MS), \
-      "Local time kept when the topic is tiered. Tiered storage is not supported.") \
+      "Local time kept when the topic is tiered.") \
     X(MAX_COMPACTION_LAG_MS, "max.compaction.lag.ms", LONG, "9223372036854775807", AT_LEAST(1), \
       USED, 0, NUMBER(max_compaction_lag_ms), SYNONYM(LOG_CLEANER_MAX_COMPACTION_LAG_MS), \
       "Maximum time that a record stays ineligible for compaction.") \
@@ -93,12 +93,13 @@
       "Whether Kafka preallocates new segments. Sluice always allocates space ahead of the writer.") \
     X(REMOTE_LOG_COPY_DISABLE, "remote.log.copy.disable", BOOLEAN, "false", ANY, ACCEPTED, 0, \
       FLAG(remote_log_copy_disable), NO_SYNONYM, \
-      "Whether tiering of the topic is paused. Tiered storage is not supported.") \
+      "Whether tiering of the topic is paused.") \
     X(REMOTE_LOG_DELETE_ON_DISABLE, "remote.log.delete.on.disable", BOOLEAN, "false", ANY, ACCEPTED, \
       0, FLAG(remote_log_delete_on_disable), NO_SYNONYM, \
-      "Whether tiered data is deleted when tiering ends. Tiered storage is not supported.") \
+      "Whether tiered data is deleted when tiering ends.") \
     X(REMOTE_STORAGE_ENABLE, "remote.storage.enable", BOOLEAN, "false", ANY, ACCEPTED, 0, \
-      FLAG(remote_storage_enable), NO_SYNONYM, "Whether the topic uses tiered storage. true is rejected.") \
+      FLAG(remote_storage_enable), NO_SYNONYM, \
+      "Whether the topic uses tiered storage. The broker needs remote.log.storage.system.enable.") \
     X(RETENTION_BYTES, "retention.bytes", LONG, "-1", ANY, USED, 0, NUMBER(retention_bytes), \
       SYNONYM(LOG_RETENTION_BYTES), "Bytes retained per partition; -1: unlimited.") \
     X(RETENTION_MS, "retention.ms", LONG, "604800000", AT_LEAST(-1), USED, 0, NUMBER(retention_ms), \

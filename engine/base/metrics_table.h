@@ -33,6 +33,10 @@
       "Bytes that the I/O scheduler passed to the disks, by class") \
     X(DISK_BYTES_PREPARATION, "sluice_disk_bytes_total", "class=\"preparation\"", COUNTER, "bytes", \
       "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_UPLOAD, "sluice_disk_bytes_total", "class=\"upload\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_MOVE, "sluice_disk_bytes_total", "class=\"move\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
     X(DISK_REQUESTS_COMMIT, "sluice_disk_requests_total", "class=\"commit\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_REQUESTS_WRITEBACK, "sluice_disk_requests_total", "class=\"writeback\"", COUNTER, "requests", \
@@ -44,6 +48,10 @@
     X(DISK_REQUESTS_DELETION, "sluice_disk_requests_total", "class=\"deletion\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_REQUESTS_PREPARATION, "sluice_disk_requests_total", "class=\"preparation\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_UPLOAD, "sluice_disk_requests_total", "class=\"upload\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_MOVE, "sluice_disk_requests_total", "class=\"move\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_AT_BYTES, "sluice_disks_at_limit", "limit=\"throughput\"", GAUGE, "disks", \
       "Disks that were at a limit for most of the last second") \
@@ -301,6 +309,44 @@
       "Read-ahead bytes that no fetch used") \
     X(COLD_HELD, "sluice_cold_bytes", "", GAUGE, "bytes", \
       "Bytes in the read cache") \
+    X(TIER_REQUESTS_PUT, "sluice_tier_requests_total", "op=\"put\"", COUNTER, "requests", \
+      "Requests to the remote store, by operation") \
+    X(TIER_REQUESTS_GET, "sluice_tier_requests_total", "op=\"get\"", COUNTER, "requests", \
+      "Requests to the remote store, by operation") \
+    X(TIER_REQUESTS_LIST, "sluice_tier_requests_total", "op=\"list\"", COUNTER, "requests", \
+      "Requests to the remote store, by operation") \
+    X(TIER_REQUESTS_DELETE, "sluice_tier_requests_total", "op=\"delete\"", COUNTER, "requests", \
+      "Requests to the remote store, by operation") \
+    X(TIER_ERRORS_PUT, "sluice_tier_errors_total", "op=\"put\"", COUNTER, "requests", \
+      "Requests to the remote store that failed, by operation") \
+    X(TIER_ERRORS_GET, "sluice_tier_errors_total", "op=\"get\"", COUNTER, "requests", \
+      "Requests to the remote store that failed, by operation") \
+    X(TIER_ERRORS_LIST, "sluice_tier_errors_total", "op=\"list\"", COUNTER, "requests", \
+      "Requests to the remote store that failed, by operation") \
+    X(TIER_ERRORS_DELETE, "sluice_tier_errors_total", "op=\"delete\"", COUNTER, "requests", \
+      "Requests to the remote store that failed, by operation") \
+    X(TIER_UPLOADED, "sluice_tier_uploaded_bytes_total", "", COUNTER, "bytes", \
+      "Bytes of objects that were uploaded to the remote store") \
+    X(TIER_DOWNLOADED, "sluice_tier_downloaded_bytes_total", "", COUNTER, "bytes", \
+      "Bytes downloaded from the remote store, read-ahead and indexes included") \
+    X(TIER_SERVED, "sluice_tier_served_bytes_total", "", COUNTER, "bytes", \
+      "Bytes of remote records that were sent to consumers") \
+    X(TIER_HOLES, "sluice_tier_holes_total", "", COUNTER, "reads", \
+      "Reads of remote records that found their object missing or damaged") \
+    X(TIER_LAG_BYTES, "sluice_tier_upload_lag_bytes", "", GAUGE, "bytes", \
+      "Bytes of closed segments that await upload, in partitions that this broker leads") \
+    X(TIER_REMOTE_BYTES, "sluice_tier_remote_bytes", "", GAUGE, "bytes", \
+      "Bytes of records in the remote store, of partitions that this broker leads") \
+    X(TIER_HALTED, "sluice_tier_halted_partitions", "", GAUGE, "partitions", \
+      "Partitions whose tiering has stopped because the store holds objects that another history of them wrote") \
+    X(TIER_CACHE_BYTES, "sluice_tier_cache_bytes", "", GAUGE, "bytes", \
+      "Memory that holds remote records and their indexes") \
+    X(TIER_TOMBSTONES, "sluice_tier_pending_deletions", "", GAUGE, "topics", \
+      "Deleted topics whose deletion has not reached the remote store yet") \
+    X(DIR_MOVES, "sluice_log_dir_moves", "", GAUGE, "partitions", \
+      "Partitions that are being moved to another log directory") \
+    X(DIR_MOVED_BYTES, "sluice_log_dir_moved_bytes_total", "", COUNTER, "bytes", \
+      "Bytes copied between log directories") \
     X(CQ_OVERFLOWS, "sluice_cq_overflows_total", "", COUNTER, "events", \
       "Completion queue overflows; must stay 0") \
     X(TURNS, "sluice_reactor_turns_total", "", COUNTER, "turns", \

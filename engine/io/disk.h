@@ -30,6 +30,8 @@ enum io_class {
     IO_COMPACTION,  // its reads and writes
     IO_DELETION,    // truncating and unlinking removed segments
     IO_PREPARATION, // zeros for journal files
+    IO_UPLOAD,      // reads of segments for the remote store
+    IO_MOVE,        // copying a partition to another log directory
     IO_CLASSES
 };
 

@@ -185,6 +185,7 @@ int32_t log_partition(const struct log *l)
 void log_get_ends(const struct log *l, struct log_ends *out)
 {
     *out = (struct log_ends){.log_start = l->log_start,
+                             .local_start = l->log_start,
                              .appended_end = l->appended.offset,
                              .durable_end = l->durable.offset,
                              .high_watermark = l->visible.offset,

@@ -33,6 +33,7 @@ struct log;
 
 struct log_ends {
     int64_t log_start, appended_end, durable_end, high_watermark, last_stable;
+    int64_t local_start; // records from log_start up to here are only in the remote store
     int32_t leader_epoch;
 };
 

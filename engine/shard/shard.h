@@ -24,6 +24,7 @@
 #include "engine/log/log.h"
 
 struct shard;
+struct tier_host;
 
 enum shard_op {
     SHARD_APPEND = MSG_OP(SVC_SHARD, 1),  // u[0]: struct shard_append *
@@ -129,6 +130,8 @@ struct shard_fetch_part {
     int64_t high_watermark, last_stable, log_start;
     int64_t log_end;    // the durable one; with `to_end` the appended one, which it is about to reach
     bool under_min_isr; // the high watermark stands still
+    bool downloading;   // its records are on their way from the remote store, and their arrival fires the watch
+    uint32_t arrivals;  // the shard's: how many there had been
     bool urgent;        // worth an answer without records
     int32_t preferred;  // the follower to read from instead (KIP-392); -1: none
     int32_t leader_epoch;
@@ -223,6 +226,7 @@ struct shard_offsets {
     uint32_t n;
     struct shard_reader who;
     bool read_committed;
+    uint64_t remote_until; // monotonic ns: lookups in the remote store end then, with REQUEST_TIMED_OUT
     void *owner;
     struct asker from;
 };
@@ -312,6 +316,7 @@ struct shard_describe_part {
     uint32_t dir; // out: shard_config.dir_no of the directory where it is
     struct log_ends ends;
     uint64_t size, at_risk; // bytes
+    uint64_t remote_size;   // bytes in the remote store, as far as this replica has listed them
     struct shard_use use;
     int64_t lag;           // of a follower: records that it lacks below its leader's high watermark
     int64_t oldest_txn_ms; // when the producer of the oldest open transaction last wrote; -1: none is open
@@ -359,6 +364,7 @@ struct shard_config {
     uint32_t fetch_window; // bytes that one fetch request pins at most; its first batch may exceed it
     uint32_t bulk_logs; // so many logs made or closed together are made durable together (bulk.h); 0: never
     uint32_t files_max; // open segment files, about (files.h); 0: without limit
+    struct tier_host *tier; // outlives the shard; NULL: no log is tiered, or ever was
     struct journal_config journal;
     struct direct_config direct;
     char dir[1024]; // the log directory

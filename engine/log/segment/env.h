@@ -10,6 +10,7 @@
 
 struct journal;
 struct store;
+struct tier_env;
 
 // The settings of one log, resolved from topic and broker configuration by the owner; copied.
 struct log_config {
@@ -35,6 +36,10 @@ struct log_config {
     bool compacted;       // cleanup.policy contains compact
     bool write_caching;
     bool validate_records; // record.validation=full
+    bool provisional;      // the topic's settings are not known yet
+    // Tiered storage (tier/tier.h).
+    bool tiered, copy_disabled;
+    int64_t local_retention_ms, local_retention_bytes; // -1: without limit
 };
 
 // What all logs of a shard share. Owned by the shard.
@@ -64,6 +69,7 @@ struct log_env {
     uint32_t trash_step;    // bytes that are freed at once
     bool stopping;          // a clean stop is under way: fibers that wait for a fence give up
     int failed;             // -errno once the directory is offline
+    struct tier_env *tier;  // NULL: its logs cannot be tiered
     struct direct_env direct;
     struct iosched sched;
     struct files files;

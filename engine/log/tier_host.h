@@ -1,0 +1,36 @@
+// What tiered logs need from the broker around them. One for the process, made before its shards; see tier/tier.h.
+#ifndef SLUICE_ENGINE_LOG_TIER_HOST_H
+#define SLUICE_ENGINE_LOG_TIER_HOST_H
+
+#include "engine/log/log.h"
+
+struct bucket;
+
+// What the metadata says of a log now.
+struct tier_facts {
+    int32_t partitions;   // of its topic
+    int32_t leader_epoch; // of the partition
+    bool leads;           // this broker does
+    bool all_tier;        // the broker of every replica can follow a log that has remote records (T14)
+};
+
+enum tier_direction { TIER_UP, TIER_DOWN, TIER_DIRECTIONS };
+
+// The functions are called on a shard's reactor.
+struct tier_host {
+    struct bucket *bucket; // NULL: this broker tiers nothing
+    char cluster_id[64];
+    bool clustered;
+    bool read_only;        // towards the store
+    bool restored;         // from the store, and not taken over: producers are refused
+    uint64_t memory_bytes; // for remote reads, of each shard
+    uint64_t interval_ns;  // between two looks at a log
+    // False: the metadata has no such partition. `settings`, unless NULL, gets the topic's own, as in tier_footer.h.
+    bool (*facts)(struct reactor *r, const struct log *l, struct tier_facts *out, struct sbuf *settings);
+    // Fiber. True: the reactor's metadata, and its logs' settings, have all that was committed before the call.
+    bool (*await_present)(struct tier_host *h, struct reactor *r);
+    uint64_t (*rate)(struct reactor *r, enum tier_direction d); // bytes a second of the broker; 0: no limit
+    _Atomic uint64_t paid_until[TIER_DIRECTIONS];               // monotonic ns, for these rates
+};
+
+#endif
