@@ -1,5 +1,6 @@
 // An object store: a directory, an S3 bucket, or the simulator's. Objects are written whole, never change, and are listed in the
-// byte order of their keys. Keys are relative to the configured URL, and made of letters, digits and "._-/".
+// byte order of their keys. Keys are relative to the configured URL, and made of letters, digits and "._-/". They are
+// shorter than BUCKET_KEY_MAX, and no part is "", "." or "..". Listings leave out whatever else the store holds.
 //
 // A bucket is shared by all threads. Each reactor uses it through a port of its own; there a call suspends the calling fiber while
 // a thread of the bucket does the work. Offline tools use a port without a reactor, whose calls block.
@@ -16,6 +17,7 @@ struct bucket_port;
 
 // Opens the store that the sluice.tier.* keys of `cfg` name, without a request and without a thread. If sluice.tier.url is empty, that is
 // the directory `embedded`, which the first put creates, and which is empty until then. `cfg` outlives the bucket.
+// Its threads will run where the caller may: call it before that is pinned. With sluice.tier.read.only, puts and deletes get -EACCES.
 // 0; -EINVAL or -ENOMEM with a message that names the key.
 int bucket_open(const struct config *cfg, const char *embedded, struct bucket **out, char *err, size_t cap);
 void bucket_close(struct bucket *b);             // after its ports; may be NULL
@@ -23,11 +25,11 @@ const char *bucket_name(const struct bucket *b); // its URL, for messages
 
 // `r` NULL: calls block the calling thread. NULL on lack of memory.
 struct bucket_port *bucket_port_create(struct bucket *b, struct reactor *r);
-// No call is under way, unless the simulator has killed their fibers. May be NULL.
+// No call is under way, unless the simulator has killed their fibers. Before its reactor and that one's io are destroyed. May be NULL.
 void bucket_port_destroy(struct bucket_port *p);
 // From a service's on_flush: wakes the fibers whose calls have ended. True: there were some.
 bool bucket_port_flush(struct bucket_port *p);
-// Calls that are under way end within a second, and later ones at once, with -ECANCELED.
+// Calls that are under way end within a second, and later ones at once, with -ECANCELED. Flushes must go on until then.
 void bucket_port_cancel(struct bucket_port *p);
 
 // Each request returns 0, or one of these with a sentence in `why` that names the cause and no secret:
