@@ -171,7 +171,12 @@
     X(TXN_BATCHES_OVERTAKE, "batches that waited for their coordinator reach the log in another order")      \
     X(TXN_REFUSAL_FORGOTTEN, "a log takes the batch behind one that its coordinator has refused")            \
     X(COORD_EPOCH_KEPT, "markers have the same coordinator epoch in every life")                             \
-    X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")
+    X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")      \
+    X(TIER_TOMBSTONE_BY_ABSENCE, "T8: a topic that the metadata merely lacks gets a tombstone")              \
+    X(TIER_NOTE_LATE, "T8: a topic's deletion is not durable on the broker before its logs go")              \
+    X(TIER_MOVE_DELETES, "T8: a replica that moves away makes a tombstone")                                  \
+    X(TIER_IDS_REUSED, "T12: a restored broker uses leader epochs and producer ids again")                   \
+    X(TIER_MOVE_UNCHECKED, "T14: a replica of a tiered topic goes to a broker that does not tier")
 
 enum sl_canary {
     SL_CANARY_NONE,

@@ -377,6 +377,8 @@ int config_dynamic_check(const struct config *now, const struct cfg_pair *pairs,
         rc = check_listeners(next, err, err_len);
     if (!rc)
         rc = check_cordons(now, next, err, err_len);
+    if (!rc)
+        rc = config_tier_check_dynamic(now, next, err, err_len);
     config_free(next);
     return rc;
 }

@@ -155,6 +155,10 @@ int config_env_logins(struct config *c, char *err, size_t err_len);
 /* As cfg_listener_str, while the configuration is being finished. */
 const char *config_listener_text(const struct config *c, const char *listener, enum cfg_key key);
 
+/* config_tier.c: warnings and checks of tiered storage, at the very end of config_finish and for a dynamic change. */
+int config_finish_tier(struct config *c, char *err, size_t err_len);
+int config_tier_check_dynamic(const struct config *now, const struct config *next, char *err, size_t err_len);
+
 /* Like snprintf into err, and returns -EINVAL: `return config_fail(err, n, "...")`. */
 __attribute__((format(printf, 3, 4))) int config_fail(char *err, size_t err_len, const char *fmt, ...);
 

@@ -109,19 +109,13 @@ int topic_config_set(struct topic_config *t, const char *key, const char *value,
     int rc = config_value_read(&row->spec, value, &v, err, err_len);
     if (rc)
         return rc;
-    if (i == TOPIC_REMOTE_STORAGE_ENABLE && v.number)
-        rc = config_fail(err, err_len,
-                         "Tiered Storage functionality is disabled in the broker. Topic cannot be configured "
-                         "with remote log storage.");
-    if (rc == 0) {
-        store_field(t, row, &v, 1);
-        t->overridden |= UINT64_C(1) << i;
-        t->timestamp_after_set |= i == TOPIC_MESSAGE_TIMESTAMP_AFTER_MAX_MS;
-        if (t->internal_segment_bytes > 0)
-            t->segment_bytes = t->internal_segment_bytes;
-    }
+    store_field(t, row, &v, 1);
+    t->overridden |= UINT64_C(1) << i;
+    t->timestamp_after_set |= i == TOPIC_MESSAGE_TIMESTAMP_AFTER_MAX_MS;
+    if (t->internal_segment_bytes > 0)
+        t->segment_bytes = t->internal_segment_bytes;
     config_value_clear(&v);
-    return rc;
+    return 0;
 }
 
 int topic_config_check(const struct topic_config *t, char *err, size_t err_len)

@@ -34,8 +34,6 @@ static const struct {
     {"metric.reporters", "", NO_REPORTERS},
     {"quota.consumer.default", "9223372036854775807", NO_DEFAULT_QUOTA},
     {"quota.producer.default", "9223372036854775807", NO_DEFAULT_QUOTA},
-    {"remote.log.storage.system.enable", "false",
-     "tiered storage is not supported; all records stay on local disks"},
     {"security.providers", "", "Java security providers do not run; TLS uses OpenSSL"},
     {"transaction.partition.verification.enable", "true",
      "verification stays on, so a transactional produce to a partition that was not added to the transaction "

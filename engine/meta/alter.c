@@ -3,9 +3,11 @@
 // the others from it.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/config_tier.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 
+#include "engine/meta/tier_brokers.h"
 #include "proto/gen/clear_elr_record.h"
 #include "proto/gen/config_record.h"
 
@@ -264,6 +266,16 @@ static int16_t work_out(struct change *c, bool incremental)
 }
 
 // ---- whether it may be -----------------------------------------------------------------------------------------
+static bool replicas_tier(const struct change *c)
+{
+    const struct meta_topic *t = c->topic->frozen;
+    for (uint32_t i = 0; i < t->partitions_n; i++)
+        if (!tier_brokers_allow(&c->m->image->pub, t->partitions[i].replicas, t->partitions[i].replicas_n,
+                                c->r->message, sizeof(c->r->message)))
+            return false;
+    return true;
+}
+
 static int16_t check_topic(struct change *c)
 {
     struct meta_alter_resource *r = c->r;
@@ -277,7 +289,11 @@ static int16_t check_topic(struct change *c)
     for (size_t i = 0; i < c->now_n; i++)
         if (topic_config_set(&tc, c->now[i].key, c->now[i].value, r->message, sizeof(r->message)))
             return r->error = KERR_INVALID_CONFIG;
-    if (topic_config_check(&tc, r->message, sizeof(r->message)))
+    bool was_tiered = c->topic && c->topic->frozen->config->remote_storage_enable;
+    if (topic_config_check(&tc, r->message, sizeof(r->message)) ||
+        topic_config_check_tier(c->m->cfg, &tc, was_tiered, r->message, sizeof(r->message)))
+        return r->error = KERR_INVALID_CONFIG;
+    if (c->topic && tc.remote_storage_enable && !was_tiered && !replicas_tier(c))
         return r->error = KERR_INVALID_CONFIG;
     r->message[0] = 0;
     if (!c->topic)

@@ -10,8 +10,10 @@
 //   clean stop:  BrokerRegistrationChange (fence)
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/config_tier.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/meta/tier_brokers.h"
 #include "proto/gen/begin_transaction_record.h"
 #include "proto/gen/broker_registration_change_record.h"
 #include "proto/gen/config_record.h"
@@ -187,7 +189,7 @@ static void add_controller(struct meta *m, struct recs *rs)
 static void add_broker(struct meta *m, struct recs *rs)
 {
     struct kp_register_broker_record r;
-    struct kp_register_broker_record_broker_feature f[8];
+    struct kp_register_broker_record_broker_feature f[9];
     size_t n;
     const struct cfg_listener *l = cfg_advertised(m->cfg, &n);
     int16_t version = version_register_broker(m);
@@ -216,6 +218,9 @@ static void add_broker(struct meta *m, struct recs *rs)
             f[r.features_n].min_supported_version = meta_supported[i].min;
             f[r.features_n++].max_supported_version = supported_max(m, &meta_supported[i]);
         }
+    if (cfg_tiers(m->cfg))
+        f[r.features_n++] = (struct kp_register_broker_record_broker_feature){
+            .name = KP_STR_LIT(META_FEATURE_TIER), .max_supported_version = 1};
     if (version >= 3) {
         r.log_dirs = arena_array(&rs->arena, SHARD_DIRS_MAX, sizeof(*r.log_dirs));
         r.log_dirs_n = r.log_dirs ? (int32_t)dirs_online(m, r.log_dirs) : 0;

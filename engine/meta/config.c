@@ -1,9 +1,15 @@
 // From topic settings to what a log needs.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/config_tier.h"
 #include "engine/batch/compress.h"
 
 #include <string.h>
+
+static bool is_of_tiering(const char *key)
+{
+    return !strncmp(key, "local.retention.", 16) || !strncmp(key, "remote.", 7);
+}
 
 // If the stored value of such a key is not understood, the default in its place could delete records that were to be kept.
 static bool limits_deletion(const char *key)
@@ -13,14 +19,14 @@ static bool limits_deletion(const char *key)
     for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++)
         if (strcmp(keys[i], key) == 0)
             return true;
-    return false;
+    return is_of_tiering(key);
 }
 
 void meta_resolve_config(const struct meta *m, const struct meta_config_entry *own, uint32_t n,
                          const char *topic, struct topic_config *out)
 {
     char err[256];
-    bool unknown_retention = false;
+    bool unknown_retention = false, unknown_switch = false;
     *out = m->base;
     for (uint32_t i = 0; i < n; i++) {
         struct topic_config probe = *out;
@@ -30,11 +36,18 @@ void meta_resolve_config(const struct meta *m, const struct meta_config_entry *o
         }
         sl_log(SL_WARN, "meta", "a setting of topic %s has no effect here: %s", topic, err);
         unknown_retention |= limits_deletion(own[i].key);
+        // False would mean that tiering was switched off, which deletes the remote records.
+        unknown_switch |= !strcmp(own[i].key, "remote.storage.enable");
     }
+    if (unknown_switch)
+        out->remote_storage_enable = out->remote_log_copy_disable = true;
+    if (meta_topic_is_internal(topic, strlen(topic)) || !strcmp(topic, "__remote_log_metadata"))
+        out->remote_storage_enable = false;
     if (unknown_retention) {
         sl_log(SL_WARN, "meta",
                "retention and compaction are suspended until that setting is corrected topic=%s", topic);
         out->cleanup_policy = 0;
+        out->local_retention_ms = out->local_retention_bytes = -1;
     }
 }
 
@@ -78,10 +91,20 @@ static bool caches_writes(const struct meta_topic *t)
     return c->write_caching && !t->internal && c->flush_messages > 1 && c->flush_ms > 0;
 }
 
+// Without copying, local retention would only ever remove what is in the store already: Kafka applies the total one then.
+static int64_t local_retention(const struct topic_config *c, int64_t local, int64_t total)
+{
+    if (local != -2 && !c->remote_log_copy_disable)
+        return local;
+    return c->cleanup_policy & CFG_CLEANUP_DELETE ? SL_MAX(total, INT64_C(-1)) : -1;
+}
+
 void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32_t partition,
                      struct log_config *out)
 {
     const struct topic_config *c = t->config;
+    // A broker default may add compaction to a tiered topic. It stays tiered, since the end of tiering deletes records.
+    bool tiered = c->remote_storage_enable && cfg_tiers(cfg);
     *out = (struct log_config){
         .segment_bytes = clamp32(c->segment_bytes),
         .segment_ms = c->segment_ms,
@@ -105,8 +128,12 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
         .codec_level = codec_level(c),
         .log_append_time = c->timestamp_type == CFG_LOG_APPEND_TIME,
         .deletes = (c->cleanup_policy & CFG_CLEANUP_DELETE) != 0,
-        .compacted = (c->cleanup_policy & CFG_CLEANUP_COMPACT) != 0,
+        .compacted = (c->cleanup_policy & CFG_CLEANUP_COMPACT) != 0 && !tiered,
         .write_caching = caches_writes(t),
         .validate_records = !strcmp(cfg_str(cfg, CFG_RECORD_VALIDATION), "full"),
+        .tiered = tiered,
+        .copy_disabled = c->remote_log_copy_disable,
+        .local_retention_ms = local_retention(c, c->local_retention_ms, c->retention_ms),
+        .local_retention_bytes = local_retention(c, c->local_retention_bytes, c->retention_bytes),
     };
 }

@@ -4,6 +4,7 @@
 
 #include "engine/log/format/textfiles.h"
 
+#include "engine/meta/tier_brokers.h"
 #include "proto/gen/partition_record.h"
 
 #include <stdio.h>
@@ -53,16 +54,27 @@ static bool serves(const struct broker_state *b)
 }
 
 // Fenced brokers of a cluster count: a topic can be made while one of its brokers restarts.
-int16_t replication_check(struct meta *m, int16_t factor, char *msg, size_t cap)
+int16_t replication_check(struct meta *m, int16_t factor, bool tiered, char *msg, size_t cap)
 {
+    int32_t untiered = -1;
     uint32_t n = 0, leaders = 0;
     for (uint32_t i = 0; i < m->brokers_n; i++) {
         const struct meta_broker *b = &m->brokers[i].b;
         bool takes = m->node ? place_takes(b) : b->id == m->id.node_id && !dirs_all_cordoned(m);
+        if (takes && tiered && m->node && !meta_broker_tiers(b)) {
+            untiered = b->id;
+            continue;
+        }
         n += takes;
         leaders += takes && !b->fenced;
     }
-    if (leaders == 0)
+    if ((leaders == 0 || (uint32_t)factor > n) && untiered >= 0)
+        snprintf(
+            msg, cap,
+            "Unable to replicate the partition %d time(s): Too few brokers have tiered storage. Broker "
+            "%d, for one, must run Sluice with remote.log.storage.system.enable=true and sluice.tier.url.",
+            factor, untiered);
+    else if (leaders == 0)
         snprintf(msg, cap,
                  "Unable to replicate the partition %d time(s): All brokers are currently fenced, or have "
                  "all their log "
@@ -87,7 +99,7 @@ static int id_cmp(const void *a, const void *b)
 }
 
 const int32_t *replicas_choose(struct meta *m, struct recs *rs, struct placer **pl,
-                               const struct meta_topic *t, uint32_t n, uint32_t factor)
+                               const struct meta_topic *t, uint32_t n, uint32_t factor, bool tiered)
 {
     uint64_t seed;
     if (!m->node) {
@@ -102,6 +114,7 @@ const int32_t *replicas_choose(struct meta *m, struct recs *rs, struct placer **
         io_random(reactor_io(m->r), &seed, sizeof(seed));
         *pl = placer_make(&m->image->pub, &rs->arena, seed);
     }
+    placer_restrict(*pl, tiered);
     return placer_place(*pl, &rs->arena, t, n, factor);
 }
 
@@ -131,12 +144,14 @@ int16_t assignment_form(const struct meta_image *img, const int32_t *ids, int32_
 }
 
 int16_t assignment_check(struct meta *m, const int32_t *ids, int32_t n, int32_t expected, int32_t partition,
-                         char *msg, size_t cap)
+                         bool tiered, char *msg, size_t cap)
 {
     bool usable = false;
     int16_t error = assignment_form(&m->image->pub, ids, n, msg, cap);
     if (error)
         return error;
+    if (tiered && !tier_brokers_allow(&m->image->pub, ids, (uint32_t)n, msg, cap))
+        return KERR_INVALID_REPLICA_ASSIGNMENT;
     for (int32_t i = 0; i < n; i++)
         usable |= serves(state_broker(m, ids[i]));
     if (expected >= 0 && n != expected)

@@ -112,7 +112,8 @@ static int check_dir(const struct topics *topics, const char *dir, char *err, si
             rc = meta_fail(
                 err, cap, -EINVAL,
                 "topic %s is tiered: offsets %lld to %lld of partition %d exist only in remote storage, "
-                "which is not supported. Nothing was changed. Start Apache Kafka on this directory, save the "
+                "where Sluice cannot read what Kafka's plugin wrote. Nothing was changed. Start Apache Kafka "
+                "on this directory, save the "
                 "records that you need (`sluice copy`), then delete the topic or set "
                 "remote.storage.enable=false and remote.log.delete.on.disable=true on it, which deletes its "
                 "remote segments. dir=%s",

@@ -2,6 +2,7 @@
 // same errors, the same words.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/config_tier.h"
 #include "proto/gen/config_record.h"
 #include "proto/gen/producer_ids_record.h"
 #include "proto/gen/topic_record.h"
@@ -42,7 +43,7 @@ static int16_t check_name(struct meta *m, struct meta_create_topic *t)
     return e;
 }
 
-static int16_t check_configs(struct meta *m, struct meta_create_topic *t)
+static int16_t check_configs(struct meta *m, struct meta_create_topic *t, bool *tiered)
 {
     struct topic_config tc;
     char nulls[256] = "";
@@ -66,13 +67,15 @@ static int16_t check_configs(struct meta *m, struct meta_create_topic *t)
         if (topic_config_set(&tc, t->configs[i].key, t->configs[i].value, t->message, sizeof(t->message)))
             return t->error = KERR_INVALID_CONFIG;
     }
-    if (topic_config_check(&tc, t->message, sizeof(t->message)))
+    if (topic_config_check(&tc, t->message, sizeof(t->message)) ||
+        topic_config_check_tier(m->cfg, &tc, false, t->message, sizeof(t->message)))
         return t->error = KERR_INVALID_CONFIG;
+    *tiered = tc.remote_storage_enable;
     t->message[0] = 0;
     return KERR_NONE;
 }
 
-static int16_t check_assignments(struct meta *m, struct meta_create_topic *t)
+static int16_t check_assignments(struct meta *m, struct meta_create_topic *t, bool tiered)
 {
     uint32_t n = t->assignments_n;
     int32_t factor = -1;
@@ -102,8 +105,8 @@ static int16_t check_assignments(struct meta *m, struct meta_create_topic *t)
                      "Found multiple manual partition assignments for partition %d", id);
             t->error = KERR_INVALID_REPLICA_ASSIGNMENT;
         } else {
-            t->error = assignment_check(m, t->assignments[i], t->assignment_n[i], factor, id, t->message,
-                                        sizeof(t->message));
+            t->error = assignment_check(m, t->assignments[i], t->assignment_n[i], factor, id, tiered,
+                                        t->message, sizeof(t->message));
             factor = t->assignment_n[i];
         }
     }
@@ -118,7 +121,7 @@ static int16_t check_assignments(struct meta *m, struct meta_create_topic *t)
 
 // `own`: the factor is from this broker's settings. These are often those of a cluster; a lone broker has one replica of each
 // partition, which is what min.insync.replicas counts, too. What a client asks for is made as asked, or refused.
-static int16_t check_numbers(struct meta *m, struct meta_create_topic *t, bool own)
+static int16_t check_numbers(struct meta *m, struct meta_create_topic *t, bool own, bool tiered)
 {
     if (t->replication_factor < -1 || t->replication_factor == 0)
         return refuse(t, KERR_INVALID_REPLICATION_FACTOR,
@@ -132,7 +135,7 @@ static int16_t check_numbers(struct meta *m, struct meta_create_topic *t, bool o
                              : t->replication_factor;
     if (!m->node && (own || t->replication_factor == -1))
         t->out_replication = SL_MIN(t->out_replication, (int16_t)1);
-    return t->error = replication_check(m, t->out_replication, t->message, sizeof(t->message));
+    return t->error = replication_check(m, t->out_replication, tiered, t->message, sizeof(t->message));
 }
 
 static void add_configs(const struct meta_create_topic *t, struct recs *rs)
@@ -154,7 +157,8 @@ static void add_configs(const struct meta_create_topic *t, struct recs *rs)
     }
 }
 
-static void add_records(struct meta *m, struct meta_create_topic *t, struct recs *rs, struct placer **pl)
+static void add_records(struct meta *m, struct meta_create_topic *t, bool tiered, struct recs *rs,
+                        struct placer **pl)
 {
     struct kp_topic_record r = {.name = {t->name, t->name_len}, .topic_id = t->id};
     recs_add(rs, REC_TOPIC, 0, &r);
@@ -166,7 +170,7 @@ static void add_records(struct meta *m, struct meta_create_topic *t, struct recs
         rs->rc = -ENOMEM;
     const int32_t *placed = t->assignments ? NULL
                                            : replicas_choose(m, rs, pl, NULL, (uint32_t)t->out_partitions,
-                                                             (uint32_t)t->out_replication);
+                                                             (uint32_t)t->out_replication, tiered);
     for (int32_t p = 0; p < t->out_partitions && !rs->rc; p++) {
         if (t->assignments)
             recs_add_partition(m, rs, &t->id, p, t->assignments[at[p]], t->assignment_n[at[p]]);
@@ -181,6 +185,7 @@ static void create_one(struct meta *m, struct meta_create *c, struct meta_create
                        struct placer **pl)
 {
     struct meta_internal d;
+    bool tiered = false;
     if (t->name && t->name_len == sizeof(META_TOPIC_NAME) - 1 &&
         !memcmp(t->name, META_TOPIC_NAME, (size_t)t->name_len)) {
         refuse(t, KERR_INVALID_REQUEST, "Creation of internal topic __cluster_metadata is prohibited.");
@@ -190,8 +195,8 @@ static void create_one(struct meta *m, struct meta_create *c, struct meta_create
         return;
     if (c->auto_create)
         meta_fill_internal(m->cfg, t, &d);
-    if (check_configs(m, t) ||
-        (t->assignments ? check_assignments(m, t) : check_numbers(m, t, c->auto_create)))
+    if (check_configs(m, t, &tiered) ||
+        (t->assignments ? check_assignments(m, t, tiered) : check_numbers(m, t, c->auto_create, tiered)))
         return;
     if (mutations_count(m, &c->quota,
                         (uint32_t)t->out_partitions)) { // also of what is only validated, as upstream
@@ -200,7 +205,7 @@ static void create_one(struct meta *m, struct meta_create *c, struct meta_create
     }
     meta_random_id(m, &t->id);
     if (!c->validate_only)
-        add_records(m, t, rs, pl);
+        add_records(m, t, tiered, rs, pl);
 }
 
 // The topics are in the log: opens their partitions. The frozen topics exist only once the image does.

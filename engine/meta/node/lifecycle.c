@@ -5,6 +5,8 @@
 // to be shut down: that would stick to the incarnation.
 #include "engine/meta/node/node_private.h"
 
+#include "engine/base/config_tier.h"
+#include "engine/meta/tier_brokers.h"
 #include "proto/gen/broker_heartbeat_request.h"
 #include "proto/gen/broker_heartbeat_response.h"
 #include "proto/gen/broker_registration_request.h"
@@ -108,6 +110,9 @@ static int send_registration(struct node *n)
                                                              .port = l[i].port,
                                                              .security_protocol = (int16_t)l[i].protocol};
     NODE_FILL_FEATURES(&r, features);
+    if (cfg_tiers(m->cfg))
+        features[r.features_n++] = (struct kp_broker_registration_request_feature){
+            .name = KP_STR_LIT(META_FEATURE_TIER), .max_supported_version = 1};
     int rc = channel_ask(n, KEY_BROKER_REGISTRATION, &r, &out, ASK_MS);
     free(listeners);
     if (rc || out.error_code)
@@ -138,9 +143,7 @@ static void await_metadata(struct node *n)
 
 static bool is_tiered_here(const struct meta_topic *t, int32_t broker)
 {
-    const struct meta_resource set = {.configs = t->configs, .configs_n = t->configs_n};
-    const char *tiered = meta_resource_config(&set, "remote.storage.enable");
-    for (uint32_t i = 0; tiered && !strcasecmp(tiered, "true") && i < t->partitions_n; i++)
+    for (uint32_t i = 0; t->config->remote_storage_enable && i < t->partitions_n; i++)
         if (meta_role_of(&t->partitions[i], broker) != META_ABSENT)
             return true;
     return false;
@@ -151,11 +154,12 @@ static void check_metadata(struct node *n)
 {
     const struct meta_image *img = &n->m->image->pub;
     char err[400];
-    for (uint32_t i = 0; i < img->topics_n; i++)
+    for (uint32_t i = 0; i < img->topics_n && !cfg_tiers(n->m->cfg); i++)
         if (is_tiered_here(img->topics[i], img->node_id))
             node_fail(n, -EINVAL,
                       "topic %s is tiered, and its older records could not be read here: move it off this "
-                      "broker first",
+                      "broker first or, if Sluice has tiered it, set remote.log.storage.system.enable=true "
+                      "and sluice.tier.url",
                       img->topics[i]->name);
     if (dirs_check_version(n->m, err, sizeof(err)) || acls_check_enforced(n->m, err, sizeof(err)))
         node_fail(n, -EINVAL, "%s", err);

@@ -193,7 +193,9 @@ void node_log_config(const struct meta *m, struct log_config *out)
     meta_log_config(m->cfg, &t, 0, out);
     out->deletes = out->compacted = false;
     out->retention_ms = out->retention_bytes = -1;
+    out->local_retention_ms = out->local_retention_bytes = -1;
     out->producer_expiration_ms = INT64_MAX;
+    out->provisional = true;
 }
 
 int node_store_incarnation(struct node *n)

@@ -24,7 +24,6 @@ UNSUPPORTED = {
     "alter.config.policy.class.name": "com.example.Configs",
     "client.quota.callback.class": "com.example.Quotas",
     "metric.reporters": "com.example.Reporter",
-    "remote.log.storage.system.enable": "true",
     "message.max.bytes": 200_000_000,
 }
 CONFIG = {

@@ -36,15 +36,15 @@ def refused(ctx, state, clustered):
 
 
 def served(ctx, state):
-    """No record is in remote storage alone: a warning is enough, also after a restart."""
-    broker = broker_on(ctx, state, state)
+    """No record is in remote storage alone: a warning about Kafka's plugin is enough, also after a restart."""
+    broker = broker_on(ctx, state, state, {"remote.log.storage.manager.class.name": "Discard"})
     for _ in range(2):
         broker.start()
         got = Cli(ctx, broker.bootstrap).text("consume", "orders", "--to", "end", "-f", "%o\\n").split()
         same("3999", got[-1], "last offset")
         same(state == "local", got[0] == "0", "whether the log starts at 0")
         broker.stop()
-    check(any("WARN" in line.upper() and "tiered storage is not supported" in line for line in broker.log_path.read_text().splitlines()),
+    check(any("WARN" in line.upper() and "set sluice.tier.url" in line for line in broker.log_path.read_text().splitlines()),
           "no warning")
 
 

@@ -153,10 +153,6 @@ static void test_errors(void **state)
                  "Invalid value [1:x] for configuration leader.replication.throttled.replicas: "
                  "leader.replication.throttled.replicas must be the literal '*' or a list of replicas in the "
                  "following format: [partitionId]:[brokerId],[partitionId]:[brokerId],...");
-    expect_error(
-        "remote.storage.enable", "true", -EINVAL,
-        "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote "
-        "log storage.");
     expect_error("write.caching", "maybe", -EINVAL,
                  "Invalid value maybe for configuration write.caching: Expected value to be either true or "
                  "false");

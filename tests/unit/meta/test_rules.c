@@ -2,6 +2,7 @@
 #include "tests/unit/meta/rules_rig.h"
 
 #include "engine/meta/node/incarnation.h"
+#include "engine/meta/tier_brokers.h"
 
 static int make(void **state)
 {
@@ -322,6 +323,40 @@ static void test_cordoned_and_fenced_brokers_come_last(void **state)
         assert_true(all[i] + all[i + 1] == 1 + 3 && all[i + 2] == 2);
 }
 
+static void join_tiering(int32_t id)
+{
+    struct kp_broker_registration_request q = registration(id, -1);
+    struct kp_broker_registration_request_feature features[] = {
+        q.features[0], q.features[1], {.name = KP_STR_LIT(META_FEATURE_TIER), .max_supported_version = 1}};
+    q.features = features;
+    q.features_n = SL_ARRAY_LEN(features);
+    assert_int_equal(enrol(q), 0);
+    beat(id, SERVE);
+}
+
+static void test_tiered_replicas_go_to_brokers_that_tier(void **state)
+{
+    char why[META_MESSAGE_MAX];
+    join_tiering(5);
+    join_tiering(6);
+    put_record(REC_CONFIG, 0,
+               &(struct kp_config_record){.resource_type = META_RES_TOPIC,
+                                          .resource_name = KP_STR_LIT("t"),
+                                          .name = KP_STR_LIT("remote.storage.enable"),
+                                          .value = KP_STR_LIT("true")});
+    assert_int_equal(reassign(0, LIST(4, 2, 3)), KERR_INVALID_REPLICA_ASSIGNMENT);
+    assert_int_equal(reassign(0, LIST(5, 2, 3)), 0); // those that have a replica may keep it
+    assert_int_equal(assignment_check(m, (int32_t[]){5, 4}, 2, 2, 1, true, why, sizeof(why)),
+                     KERR_INVALID_REPLICA_ASSIGNMENT);
+    assert_non_null(strstr(why, "Broker 4 "));
+    assert_int_equal(assignment_check(m, (int32_t[]){5, 6}, 2, 2, 1, true, why, sizeof(why)), 0);
+    struct placer *pl = placer_make(image(), &answers, 1);
+    placer_restrict(pl, true);
+    const int32_t *all = placer_place(pl, &answers, NULL, 10, 2);
+    for (size_t i = 0; i < 20; i += 2)
+        assert_true(SL_MIN(all[i], all[i + 1]) == 5 && all[i] + all[i + 1] == 11);
+}
+
 static void test_producer_ids(void **state)
 {
     struct kp_allocate_producer_ids_request q = {.broker_id = 1, .broker_epoch = broker(1)->epoch};
@@ -355,6 +390,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_elections_that_change_nothing, make, end),
         cmocka_unit_test_setup_teardown(test_directories_and_unregistering, make, end),
         cmocka_unit_test_setup_teardown(test_cordoned_and_fenced_brokers_come_last, make, end),
+        cmocka_unit_test_setup_teardown(test_tiered_replicas_go_to_brokers_that_tier, make, end),
         cmocka_unit_test_setup_teardown(test_producer_ids, make, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
