@@ -81,6 +81,14 @@ static uint32_t size_draw(const struct prep_sizes *s, struct sl_rand *r)
     return (uint32_t)sl_rand_range(r, s->lo[i], s->hi[i]);
 }
 
+static size_t size_largest(const struct prep_sizes *s)
+{
+    uint32_t largest = s->hi[0];
+    for (uint32_t i = 1; i < s->n; i++)
+        largest = SL_MAX(largest, s->hi[i]);
+    return largest;
+}
+
 // ---- making -------------------------------------------------------------------------------------------------------
 // Letters and digits at random, then, for the compressible share, one phrase again and again.
 static void fill_value(uint8_t *p, uint32_t n, uint32_t compressible, struct sl_rand *r)
@@ -162,7 +170,7 @@ struct prep *prep_make(const struct prep_spec *spec)
 {
     struct batch_builder b = {0};
     struct prep *p = calloc(1, sizeof(*p));
-    uint8_t *scratch = malloc(2 * (size_t)SIZE_MAX_BYTES);
+    uint8_t *scratch = malloc(size_largest(&spec->keys) + size_largest(&spec->values) + 1);
     SL_ASSERT(spec->key_space > 0);
     bool ok = p && scratch && fill(p, spec, &b, scratch);
     if (ok) {
