@@ -1,4 +1,5 @@
 # The definitions become C in the build tree: include "proto/gen/<message>.h" or "proto/gen/all.h".
+sluice_compile_quickly()
 set(KP_GEN ${CMAKE_BINARY_DIR}/gen/proto/gen)
 set(KP_TOOL ${CMAKE_SOURCE_DIR}/tools/codegen)
 file(GLOB kp_defs CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/defs/*.def)

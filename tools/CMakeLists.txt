@@ -1,3 +1,5 @@
+sluice_compile_quickly()
+
 # sluice_link(PROGRAM STATIC DEPS...). STATIC: with the archives of its libraries. libgcc stays shared: every system has it, and
 # its archive needs glibc 2.35.
 function(sluice_link name static)
@@ -58,10 +60,10 @@ add_custom_command(OUTPUT web_files.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURR
 target_sources(sluice_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
 # Grows with its subcommands; what it links, the lint part of tools/test waits for.
 sluice_shipped(sluice ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raft sluice_cli sluice_commit)
-# The simulator compiles the files that have canaries a second time, with them: nowhere else can a rule be broken. Its own objects
-# take the place of those in the rooms' archives.
+# The simulator compiles the files that have canaries a second time, with them: in a release build no rule can be broken. Its own
+# objects take the place of those in the rooms' archives.
 sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_client)
-if(TARGET sluice-sim)
+if(TARGET sluice-sim AND NOT SLUICE_SANITIZE MATCHES address)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/engine/base/canary_table.h)
   # log_hit_holds has its canary in a header.
   execute_process(COMMAND grep -rlE --include=*.c "SL_CANARY|log_hit_holds" engine net tools/broker

@@ -1,4 +1,4 @@
-/* The list of canaries (canary.h). Only the simulator's build includes it, so a new canary recompiles nothing else. */
+/* The list of canaries (canary.h). Only the simulator's and AddressSanitizer's builds include it. */
 #ifndef SLUICE_ENGINE_BASE_CANARY_TABLE_H
 #define SLUICE_ENGINE_BASE_CANARY_TABLE_H
 

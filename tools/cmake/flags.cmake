@@ -9,7 +9,8 @@ target_compile_options(sluice_flags INTERFACE
   $<$<C_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # With sanitizers -O1 compiles in two thirds of the time, and the programs run nearly as fast; their reports need no more than -g1.
 if(SLUICE_SANITIZE)
-  target_compile_options(sluice_flags INTERFACE -O${SLUICE_SANITIZE_LEVEL} -g1 -fsanitize=${SLUICE_SANITIZE} -fno-sanitize-recover=all)
+  add_compile_options(-O${SLUICE_SANITIZE_LEVEL})
+  target_compile_options(sluice_flags INTERFACE -g1 -fsanitize=${SLUICE_SANITIZE} -fno-sanitize-recover=all)
   target_link_options(sluice_flags INTERFACE -fsanitize=${SLUICE_SANITIZE})
   target_compile_definitions(sluice_flags INTERFACE SLUICE_SANITIZED=1)
   find_program(GOLD ld.gold) # for the many test programs: it takes half the time
@@ -17,6 +18,20 @@ if(SLUICE_SANITIZE)
     target_link_options(sluice_flags INTERFACE -fuse-ld=gold)
   endif()
 endif()
+if(SLUICE_SANITIZE MATCHES address)
+  # The sanitizers' tables hold half a million addresses, which a position-independent program relocates at every start.
+  target_link_options(sluice_flags INTERFACE -no-pie)
+  # So the simulator compiles no file a second time. No other program can switch a canary on.
+  target_compile_definitions(sluice_flags INTERFACE SLUICE_CANARIES=1)
+endif()
+# For a directory whose code takes longer to compile with sanitizers than to run: -Og saves a fifth of the time, in long tests much more.
+# It knows less about the ranges of values, so its guesses about buffer sizes are no errors.
+macro(sluice_compile_quickly)
+  if(SLUICE_SANITIZE AND NOT SLUICE_FUZZ AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+    add_compile_options(-Og -Wno-error=format-truncation -Wno-error=format-overflow -Wno-error=stringop-overflow
+                        -Wno-error=stringop-overread -Wno-error=stringop-truncation)
+  endif()
+endmacro()
 if(SLUICE_FUZZ)
   target_compile_options(sluice_flags INTERFACE -fsanitize=fuzzer-no-link)
 endif()
