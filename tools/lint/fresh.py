@@ -13,6 +13,7 @@ import re
 import shlex
 import shutil
 import subprocess
+import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 OLD_FILES = "tools/lint/old-files"
@@ -111,7 +112,7 @@ def tidy(tree, selection):
         if any(text is None and name.startswith("proto/gen/") for name, text in texts.items()):
             print(f"skip  clang-tidy of {path}: proto/gen has not been built")
             return []
-        command = [program, "--quiet", f"--config-file={config}", path, "--", "-xc", "-w", *own]
+        command = [program, "--quiet", f"--config-file={config}", path, "--", "-xc", "-Wno-everything", *own]
         key = [config.read_text(), *own, *(f"{name}\n{texts[name]}" for name in sorted(texts))]
         pattern = r"^(\S+?):(\d+):\d+: (?:warning|error): (.*)$"
         return remembered(tree, key, lambda: findings(tree, command, pattern))
@@ -142,16 +143,17 @@ def mypy(tree, selection):
     if not program:
         return found
 
-    def run(path):
+    def run(path, cache):
         home = path.rsplit("/", 1)[0]
         beside = [f for f in tree.files if f.startswith(home + "/") and f.endswith(".py")]
         command = [program, "--check-untyped-defs", "--ignore-missing-imports", "--follow-imports=silent",
-                   "--no-error-summary", "--cache-dir=/dev/null", path]
+                   "--no-error-summary", f"--cache-dir={cache}", path]
         env = dict(os.environ, MYPYPATH=str(tree.root / home))
         return remembered(tree, ["mypy", path, tree.text(path), *(tree.text(f) for f in beside)],
                           lambda: findings(tree, command, r"^(.+?):(\d+): error: (.*)$", env=env))
 
-    found.extend(tuple(f) for f in in_parallel(run, paths))
+    with tempfile.TemporaryDirectory() as cache:  # reading the standard library's types is most of a run
+        found.extend(tuple(f) for path in paths for f in run(path, cache))
     return found
 
 
