@@ -19,7 +19,7 @@ have() { command -v "$1" >/dev/null 2>&1; }
 use_build_caches() {
     mkdir -p "$BUILD/cache"
     export PIP_CACHE_DIR=$BUILD/cache/pip npm_config_cache=$BUILD/cache/npm
-    export MAVEN_OPTS="${MAVEN_OPTS:-} -Dmaven.repo.local=$BUILD/cache/maven"
+    export MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1 -Dmaven.repo.local=$BUILD/cache/maven"
 }
 
 # shellcheck source=tools/lib/packages.sh

@@ -16,7 +16,7 @@ LONG_ONLY=(helm arm64 bare)
 QUICK=(lint unit)
 # Those that talk to brokers, and so wait much of the time, by lane.
 # shellcheck disable=SC2034
-TALKING=("clients" "machine kill9 cluster interop" "packages containers helm hostile noring")
+TALKING=("clients" "machine interop" "kill9 cluster" "packages containers helm hostile noring")
 
 # The package groups (packages.sh) that each part needs besides `build`. All are installed before any part starts: a build that is
 # configured while another part installs would lack what comes later.
@@ -128,21 +128,23 @@ seeds() {
 END
 }
 
-# Compiling is most of what the sample costs, so it is not optimised.
+# Compiling is most of what the sample costs: it compiles only the parsers (tools/cmake/fuzz_sample.cmake), and does not optimise them.
 part_fuzz() {
     local seconds=1 runs=10000 preset=fuzz-sample
     long && seconds=100 runs=0 preset=fuzz
+    long || build asan sluiced sluice
     build "$preset" fuzzers
     counted tools/lib/fuzz.py --jobs "$JOBS" --seconds "$seconds" --runs "$runs" "$BUILD/$preset/bin" tests/fuzz "$BUILD/$preset/work"
 }
 
 part_proto() {
+    long || export SLUICE_ROUNDS=5
     build release proto-roundtrip group-cases auth-check
     counted tests/clients/protocheck/run "$BUILD"
     counted tests/clients/groupcheck/run "$BUILD"
     build release sasl-check
     counted tests/clients/saslcheck/run "$BUILD" "$(long && echo 100000 || echo 20000)"
-    counted tests/clients/authcheck/run "$BUILD"
+    counted tests/clients/authcheck/run "$BUILD" "$(long && echo 100000 || echo 20000)"
 }
 
 # The broker as an ordinary user with little locked memory has it, and where the machine refuses it something.
@@ -160,8 +162,9 @@ part_machine() {
 part_clients() {
     local args=()
     long && args+=(--long)
+    tests/clients/setup "$BUILD" # while other parts compile
     build asan sluiced sluice
-    counted tests/clients/run "$BUILD/asan" --deps "$BUILD" "${args[@]}"
+    counted tests/clients/run "$BUILD/asan" --deps "$BUILD" --jobs 2 "${args[@]}"
     counted tests/clients/manual "$BUILD/asan" "$BUILD"
 }
 
@@ -178,11 +181,11 @@ part_hostile() {
 # Killed under load, again and again, and on full, broken or failing disks; what was acknowledged or read must be there. The
 # long form also times a restart over 2 GB and lets 100 members of a group come and go, with the program that users run.
 part_kill9() {
-    local rounds=10
-    long && rounds=60
+    local rounds=10 all=()
+    long && rounds=60 all=(--long)
     build asan sluiced
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds "$rounds"
-    counted tests/clients/diskfull "$BUILD/asan"
+    counted tests/clients/diskfull "$BUILD/asan" "${all[@]}"
     counted tests/clients/diskfaults "$BUILD/asan"
     long || return 0
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds 20 --tls

@@ -170,10 +170,7 @@ def dump(ctx, broker, kinds):
 
 def kinds_here(ctx):
     """The clients that could be installed."""
-    missing = drivers.native_missing(ctx.deps)
-    if missing:
-        ctx.results.skip("kafka-javascript", missing)
-    return [k for k in KINDS if not (missing and k == "kafka-javascript")]
+    return [k for k in KINDS if k != "kafka-javascript" or drivers.have_native(ctx)]
 
 
 def together(ctx, name, body, kinds, case="groups"):

@@ -75,7 +75,7 @@ class Matrix:
         self.kafkapython = drivers.python(ctx.deps, "kafkapython", tmp / "kafkapython.log")
         self.aiokafka = drivers.python(ctx.deps, "aio", tmp / "aiokafka.log")
         self.kafkajs = drivers.node(ctx.deps, tmp / "kafkajs.log")
-        self.native = None if drivers.native_missing(ctx.deps) else drivers.native(ctx.deps, tmp / "native.log")
+        self.native = drivers.native(ctx.deps, tmp / "native.log") if drivers.have_native(ctx) else None
         full = records.Traits()
         self.producers = [
             DriverProducer("java", self.java, full),

@@ -201,6 +201,7 @@ class Upstream(Broker):
 
     kind = "upstream"
     start_limit = 180.0
+    formats = {}  # by installation: the files of a newly formatted directory
 
     def __init__(self, build, deps, directory, config=None, wrapper=()):
         del build
@@ -234,12 +235,22 @@ class Upstream(Broker):
         conf.update(self.config)
         self.properties.write_text("".join(f"{k}={v}\n" for k, v in conf.items()))
         if not formatted:
-            cmd = self.java(
-                "kafka.tools.StorageTool", "format", "-t", "AAAAAAAAAAAAAAAAAAAAAQ", "-c", str(self.properties)
-            )
-            done = subprocess.run(cmd, stdin=subprocess.DEVNULL, capture_output=True, check=False, cwd=self.dir)
-            if done.returncode != 0:
-                raise BrokerDied("format failed: " + done.stdout.decode() + done.stderr.decode())
+            self.format()
+
+    def format(self):
+        """Kafka's tool formats. Its files are used again for a broker whose own settings would not change them."""
+        usual = not any(re.match(r"log\.dir|metadata\.|node\.|broker\.id|process\.|controller\.|unstable\.", key) for key in self.config)
+        if usual and self.deps in self.formats:
+            self.data.mkdir(exist_ok=True)
+            for name, content in self.formats[self.deps].items():
+                (self.data / name).write_bytes(content)
+            return
+        cmd = self.java("kafka.tools.StorageTool", "format", "-t", "AAAAAAAAAAAAAAAAAAAAAQ", "-c", str(self.properties))
+        done = subprocess.run(cmd, stdin=subprocess.DEVNULL, capture_output=True, check=False, cwd=self.dir)
+        if done.returncode != 0:
+            raise BrokerDied("format failed: " + done.stdout.decode() + done.stderr.decode())
+        if usual and {f.name for f in self.data.iterdir()} == {"meta.properties", "bootstrap.checkpoint"}:
+            self.formats[self.deps] = {f.name: f.read_bytes() for f in self.data.iterdir()}
 
     def command(self):
         return self.java("kafka.Kafka", str(self.properties))

@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 import threading
 
-from .jvm import SHORT_LIVED, java_command
+from .jvm import ERRORS_ONLY, SHORT_LIVED, java_command
 
 HERE = pathlib.Path(__file__).resolve().parent.parent
 
@@ -62,7 +62,7 @@ class Driver:
 
 def tool(deps, name, *args, heap="192m"):
     """The command line of one of upstream's tools, or of a class of ours."""
-    return java_command(deps, [f"-Xmx{heap}", *SHORT_LIVED, "-Dsluice.log.level=ERROR"], name, *args)
+    return java_command(deps, [f"-Xmx{heap}", *SHORT_LIVED, ERRORS_ONLY], name, *args)
 
 
 def java(deps, log_path, name="java", heap="512m"):
@@ -93,10 +93,9 @@ def node(deps, log_path):
     return Driver("kafkajs", ["node", str(HERE / "node" / "driver.js"), str(deps / "node")], log_path)
 
 
-def native_missing(deps):
-    """Why kafka-javascript could not be installed, or None."""
-    note = deps / "native" / "missing"
-    return note.read_text().strip() if note.exists() else None
+def have_native(ctx):
+    """kafka-javascript takes a minute to compile, so it joins the other clients with --long. Says why where it cannot."""
+    return ctx.long and have(ctx, "native", "kafka-javascript")
 
 
 def native(deps, log_path):
@@ -108,13 +107,17 @@ def install(deps, part):
     subprocess.run([str(HERE / "setup"), str(deps), part], check=True)
 
 
-def have_franz(ctx):
-    """Builds franz-go's driver if need be; says why where it cannot."""
-    install(ctx.deps, "franz")
-    note = ctx.deps / "franz" / "missing"
+def have(ctx, part, client):
+    """Builds a client if need be; says why where it cannot."""
+    install(ctx.deps, part)
+    note = ctx.deps / part / "missing"
     if note.exists():
-        ctx.results.skip("franz-go", note.read_text().strip())
+        ctx.results.skip(client, note.read_text().strip())
     return not note.exists()
+
+
+def have_franz(ctx):
+    return have(ctx, "franz", "franz-go")
 
 
 def of_kind(kind, deps, log_path, heap="192m"):

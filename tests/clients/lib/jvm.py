@@ -1,6 +1,8 @@
 """Command lines for programs in upstream's jars and in tests/clients/java."""
 
 SHORT_LIVED = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
+# Errors to standard error, without starting Log4j's core, which is two fifths of what a tool's start costs.
+ERRORS_ONLY = "-Dlog4j2.provider=org.apache.logging.log4j.simple.internal.SimpleProvider"
 ARCHIVE = "jars/classes.jsa"  # below the clients' installation; tests/clients/jvmarchive makes it
 
 

@@ -55,6 +55,16 @@ class Results:
     def report(self):
         return {"passed": self.names, "failed": self.failed, "notes": self.notes}
 
+    def add(self, output, report, skipped):
+        """Takes over what another process printed and reported."""
+        self.say(output.rstrip("\n"))
+        with self.lock:
+            self.passed += len(report["passed"])
+            self.names += report["passed"]
+            self.failed += report["failed"]
+            self.notes |= report["notes"]
+            self.skipped += skipped
+
     def fail(self, name, detail):
         with self.lock:
             self.failed.append(name)

@@ -46,14 +46,25 @@ def ever_longer(seconds, what):
 _given = {}  # port: when it was handed out last
 
 
+def _ports():
+    low, high = (int(x) for x in os.environ.get("SLUICE_TEST_PORTS", "19200-19299").split("-"))
+    return list(range(low, high + 1))
+
+
+def share_ports(place, places):
+    """Restricts this process and its children to one of so many equal parts of its ports."""
+    ports = _ports()
+    size = len(ports) // places
+    os.environ["SLUICE_TEST_PORTS"] = f"{ports[place * size]}-{ports[(place + 1) * size - 1]}"
+
+
 def free_port():
     """A port of 127.0.0.1 that nothing listens on and that this process has not handed out before, or longest ago.
 
     SLUICE_TEST_PORTS=LOW-HIGH restricts the choice. Without it the range lies below the kernel's
     ephemeral ports, so that an outgoing connection cannot take the port of a broker that is down.
     """
-    low, high = (int(x) for x in os.environ.get("SLUICE_TEST_PORTS", "19200-19299").split("-"))
-    ports = list(range(low, high + 1))
+    ports = _ports()
     random.shuffle(ports)
     for port in sorted(ports, key=lambda p: _given.get(p, 0)):
         with socket.socket() as s:
@@ -64,4 +75,4 @@ def free_port():
                 continue
         _given[port] = time.monotonic()
         return port
-    raise OSError(f"no free port in {low}-{high}")
+    raise OSError(f"no free port in {min(ports)}-{max(ports)}")

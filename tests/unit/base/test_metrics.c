@@ -107,9 +107,10 @@ static void test_buckets(void **state)
 
 static size_t count_of(const char *text, const char *what)
 {
-    size_t n = 0;
-    for (const char *p = text; (p = strstr(p, what)); p++)
-        n++;
+    size_t n = 0, len = strlen(what);
+    // No strstr: a sanitizer checks the whole rest of the text at each call.
+    for (const char *p = text; *p; p++)
+        n += *p == *what && !strncmp(p, what, len);
     return n;
 }
 

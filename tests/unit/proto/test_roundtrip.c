@@ -6,9 +6,10 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/base/sample.h"
 #include "tests/unit/proto/fill.h"
 
-#define ROUNDS 8
+#define ROUNDS sample_of(3, 8)
 #define GUARD  0xa5
 
 struct image {

@@ -1,6 +1,7 @@
 // A damaged segment is found, and repaired from another copy of the log.
 #include "engine/log/clean/repair.h"
 #include "tests/rig/shard.h"
+#include "tests/unit/base/sample.h"
 
 enum { BATCHES = 60, RECORDS = 4, SEGMENT_BATCHES = 24 };
 
@@ -107,7 +108,7 @@ static void play(struct flip f, void (*fn)(struct broker *b))
 
 static void repairs_any_byte(void **state)
 {
-    for (uint32_t byte = 0; byte < BATCH_HEADER_SIZE + 2; byte++)
+    for (uint32_t byte = 0; byte < BATCH_HEADER_SIZE + 2; byte += sample_of(4, 1))
         if (byte != 15) // a lower or slightly higher leader epoch passes for sound
             play((struct flip){.batch = 1 + byte % 40, .byte = byte, .mask = 0x10}, repair_soundly);
     play((struct flip){.batch = 23, .byte = 200, .mask = 1}, repair_soundly); // the last of its segment
