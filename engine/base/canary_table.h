@@ -171,7 +171,32 @@
     X(TXN_BATCHES_OVERTAKE, "batches that waited for their coordinator reach the log in another order")      \
     X(TXN_REFUSAL_FORGOTTEN, "a log takes the batch behind one that its coordinator has refused")            \
     X(COORD_EPOCH_KEPT, "markers have the same coordinator epoch in every life")                             \
-    X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")      \
+    X(TIER_ABOVE_HW, "T1: a segment is uploaded before it is replicated")                                    \
+    X(TIER_ABOVE_LSO, "T1: a segment is uploaded while a transaction in it is open")                         \
+    X(TIER_OWN_ABORTS_ONLY, "T1: a footer lists only the transactions whose markers its object has")         \
+    X(TIER_NO_SUM, "T2: the CRC of a downloaded block is not checked")                                       \
+    X(TIER_DROP_UNLISTED, "T3: local segments go without a listing that shows their records")                \
+    X(TIER_OTHER_STORE, "T3: local segments go although the store lacks the object before them")             \
+    X(TIER_FIT_BY_OFFSET, "T4: an object counts whatever its epoch")                                         \
+    X(TIER_DROP_INSIDE, "T4: the local start moves into the middle of an object")                            \
+    X(TIER_START_BY_LOCAL, "T5: a truncation below the local start makes that offset the log start")         \
+    X(TIER_CUT_KEEPS_START, "T5: a log that begins anew keeps its log start")                                \
+    X(TIER_FILE_LATE, "T5: the log start moves before sluice.tier says so")                                  \
+    X(TIER_STALE_EXPIRY, "T6: a leader expires records without present metadata")                            \
+    X(TIER_COUNTS_TWICE, "T6: objects that overlap count twice for retention.bytes")                         \
+    X(TIER_MARK_NO_EPOCH, "T7: a mark covers records of any epoch")                                          \
+    X(TIER_DELETE_UNFIT, "T7: a leader deletes objects that do not fit it")                                  \
+    X(TIER_DELETE_UNMARKED, "T7: a leader deletes by its log start, without a mark")                         \
+    X(TIER_SWEEP_ONCE, "T7: a mark is swept only once")                                                      \
+    X(TIER_HOLE_SKIPPED, "T9: a read in a hole goes on at the next object")                                  \
+    X(TIER_HALF_LISTING, "T9: a listing that broke off counts as whole")                                     \
+    X(TIER_NO_PRODUCERS, "T10: a follower begins at the tiered end without producers")                       \
+    X(TIER_CUT_FORGETS, "T10: a truncation to the local start forgets all before it")                        \
+    X(TIER_EMPTY_LEADS, "T11: an empty log leads without a look at the store")                               \
+    X(TIER_TXN_HANGS, "T11: a transaction whose marker is lost stays open")                                  \
+    X(TIER_FUTURE_FITS, "T13: names of any epoch count")                                                     \
+    X(TIER_MIXED_DROPS, "T14: local segments go although a replica cannot tier")                             \
+    X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")               \
     X(TIER_TOMBSTONE_BY_ABSENCE, "T8: a topic that the metadata merely lacks gets a tombstone")              \
     X(TIER_NOTE_LATE, "T8: a topic's deletion is not durable on the broker before its logs go")              \
     X(TIER_MOVE_DELETES, "T8: a replica that moves away makes a tombstone")                                  \

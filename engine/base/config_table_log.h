@@ -91,7 +91,7 @@
       "alter.log.dirs.replication.quota.window.size.seconds", INT, "1", AT_LEAST(1), LOW, READ_ONLY, \
       ACCEPTED, 0, "Length of one sample of the quota on moves between directories.") \
     X(FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE, "follower.fetch.last.tiered.offset.enable", BOOLEAN, \
-      "false", ANY, MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
+      "false", ANY, MEDIUM, CLUSTER_WIDE, USED, 0, \
       "Whether a new follower starts at the last tiered offset.")
 
 /* Logs on disk. */
@@ -195,9 +195,9 @@
       CLUSTER_WIDE, USED, OPTIONAL, \
       "Kafka 3 key. If false, Fetch versions 0 to 3, which need down-conversion, get UNSUPPORTED_VERSION. Unset means true.") \
     X(LOG_LOCAL_RETENTION_BYTES, "log.local.retention.bytes", LONG, "-2", AT_LEAST(-2), MEDIUM, \
-      CLUSTER_WIDE, ACCEPTED, 0, "Local bytes kept when a topic is tiered.") \
+      CLUSTER_WIDE, USED, 0, "Local bytes kept when a topic is tiered.") \
     X(LOG_LOCAL_RETENTION_MS, "log.local.retention.ms", LONG, "-2", AT_LEAST(-2), MEDIUM, \
-      CLUSTER_WIDE, ACCEPTED, 0, "Local time kept when a topic is tiered.") \
+      CLUSTER_WIDE, USED, 0, "Local time kept when a topic is tiered.") \
     X(NUM_RECOVERY_THREADS_PER_DATA_DIR, "num.recovery.threads.per.data.dir", INT, "2", AT_LEAST(1), \
       HIGH, CLUSTER_WIDE, ACCEPTED, 0, \
       "Kafka's recovery threads. Here the first reactor recovers all logs.") \

@@ -5,12 +5,12 @@
 /* clang-format off */
 #define CFG_TABLE_REMOTE(X) \
     X(REMOTE_LOG_STORAGE_SYSTEM_ENABLE, "remote.log.storage.system.enable", BOOLEAN, "false", ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "Turns tiered storage on for the broker. Topics opt in with remote.storage.enable.") \
     X(REMOTE_FETCH_MAX_WAIT_MS, "remote.fetch.max.wait.ms", INT, "500", AT_LEAST(1), MEDIUM, \
-      CLUSTER_WIDE, ACCEPTED, 0, "How long a fetch that has nothing else to return waits for records from the remote store.") \
+      CLUSTER_WIDE, USED, 0, "How long a fetch that has nothing else to return waits for records from the remote store.") \
     X(REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS, "remote.list.offsets.request.timeout.ms", LONG, \
-      "30000", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
+      "30000", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, USED, 0, \
       "How long an offset lookup waits for remote data.") \
     X(REMOTE_LOG_INDEX_FILE_CACHE_TOTAL_SIZE_BYTES, "remote.log.index.file.cache.total.size.bytes", \
       LONG, "1073741824", AT_LEAST(1), LOW, CLUSTER_WIDE, ACCEPTED, 0, "Space for cached remote indexes.") \
@@ -19,7 +19,7 @@
     X(REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE, "remote.log.manager.copier.thread.pool.size", INT, \
       "10", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, "Threads that copy segments out.") \
     X(REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND, "remote.log.manager.copy.max.bytes.per.second", \
-      LONG, "9223372036854775807", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, \
+      LONG, "9223372036854775807", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, USED, 0, \
       "Throttle for copying segments to remote storage, in bytes per second.") \
     X(REMOTE_LOG_MANAGER_COPY_QUOTA_WINDOW_NUM, "remote.log.manager.copy.quota.window.num", INT, \
       "11", AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Samples kept for the copy quota.") \
@@ -31,7 +31,7 @@
       CLUSTER_WIDE, ACCEPTED, 0, "Threads that remove expired remote segments.") \
     X(REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND, \
       "remote.log.manager.fetch.max.bytes.per.second", LONG, "9223372036854775807", AT_LEAST(1), \
-      MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, "Throttle for reading from remote storage, in bytes per second.") \
+      MEDIUM, CLUSTER_WIDE, USED, 0, "Throttle for reading from remote storage, in bytes per second.") \
     X(REMOTE_LOG_MANAGER_FETCH_QUOTA_WINDOW_NUM, "remote.log.manager.fetch.quota.window.num", INT, \
       "11", AT_LEAST(1), MEDIUM, READ_ONLY, ACCEPTED, 0, "Samples kept for the remote read quota.") \
     X(REMOTE_LOG_MANAGER_FETCH_QUOTA_WINDOW_SIZE_SECONDS, \
@@ -40,7 +40,7 @@
     X(REMOTE_LOG_MANAGER_FOLLOWER_THREAD_POOL_SIZE, "remote.log.manager.follower.thread.pool.size", \
       INT, "2", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, "Threads that follow remote metadata.") \
     X(REMOTE_LOG_MANAGER_TASK_INTERVAL_MS, "remote.log.manager.task.interval.ms", LONG, "30000", \
-      AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, 0, "How often tiered partitions are checked for segments to upload, to remove locally, or to expire.") \
+      AT_LEAST(1), LOW, READ_ONLY, USED, 0, "How often tiered partitions are checked for segments to upload, to remove locally, or to expire.") \
     X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MS, "remote.log.manager.task.retry.backoff.ms", LONG, \
       "500", AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, INTERNAL, "Initial backoff before a remote log task is retried.") \
     X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MAX_MS, "remote.log.manager.task.retry.backoff.max.ms", \
@@ -67,24 +67,24 @@
     X(REMOTE_LOG_READER_THREADS, "remote.log.reader.threads", INT, "10", AT_LEAST(1), MEDIUM, \
       CLUSTER_WIDE, ACCEPTED, 0, "Threads that read remote segments.") \
     X(REMOTE_LOG_STORAGE_MANAGER_CLASS_NAME, "remote.log.storage.manager.class.name", STRING, NULL, \
-      NOT_EMPTY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Java class that stores remote segments.") \
+      NOT_EMPTY, MEDIUM, READ_ONLY, USED, 0, "Java class that stores remote segments.") \
     X(REMOTE_LOG_STORAGE_MANAGER_CLASS_PATH, "remote.log.storage.manager.class.path", STRING, NULL, \
       ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Where that class is loaded from.") \
     X(REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX, "remote.log.storage.manager.impl.prefix", STRING, \
       "rsm.config.", NOT_EMPTY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Prefix of that class's own keys.") \
     X(SLUICE_TIER_URL, "sluice.tier.url", STRING, "", ANY, \
-      HIGH, READ_ONLY, ACCEPTED, 0, \
+      HIGH, READ_ONLY, USED, 0, \
       "The remote store: file:///path or s3://bucket/prefix. The directory or bucket must exist. Empty: a standalone " \
       "broker uses sluice.tier.d/store in its first log directory, and a cluster node tiers nothing.") \
     X(SLUICE_TIER_MEMORY_BYTES, "sluice.tier.memory.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "Memory for records that are read from the remote store, taken as needed. 0: half of sluice.pool.bytes, or less " \
       "under a small memory limit.") \
     X(SLUICE_TIER_CONNECTIONS, "sluice.tier.connections", INT, "48", RANGE(2, 1024), \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "Requests to the remote store in flight at a time. Uploads take a quarter of them at most.") \
     X(SLUICE_TIER_READ_ONLY, "sluice.tier.read.only", BOOLEAN, "false", ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "The broker reads from the remote store, but uploads and deletes nothing there.") \
     X(SLUICE_TIER_S3_ENDPOINT, "sluice.tier.s3.endpoint", STRING, "", ANY, \
       MEDIUM, READ_ONLY, ACCEPTED, 0, \

@@ -49,10 +49,10 @@
     X(LEADER_REPLICATION_THROTTLED_REPLICAS, "leader.replication.throttled.replicas", LIST, "", \
       THROTTLED, USED, 0, NONE, NO_SYNONYM, \
       "Leader replicas whose replication is throttled.") \
-    X(LOCAL_RETENTION_BYTES, "local.retention.bytes", LONG, "-2", AT_LEAST(-2), ACCEPTED, 0, \
+    X(LOCAL_RETENTION_BYTES, "local.retention.bytes", LONG, "-2", AT_LEAST(-2), USED, 0, \
       NUMBER(local_retention_bytes), SYNONYM(LOG_LOCAL_RETENTION_BYTES), \
       "Local bytes kept when the topic is tiered.") \
-    X(LOCAL_RETENTION_MS, "local.retention.ms", LONG, "-2", AT_LEAST(-2), ACCEPTED, 0, \
+    X(LOCAL_RETENTION_MS, "local.retention.ms", LONG, "-2", AT_LEAST(-2), USED, 0, \
       NUMBER(local_retention_ms), SYNONYM(LOG_LOCAL_RETENTION_MS), \
       "Local time kept when the topic is tiered.") \
     X(MAX_COMPACTION_LAG_MS, "max.compaction.lag.ms", LONG, "9223372036854775807", AT_LEAST(1), \
@@ -91,13 +91,13 @@
     X(PREALLOCATE, "preallocate", BOOLEAN, "false", ANY, ACCEPTED, 0, FLAG(preallocate), \
       SYNONYM(LOG_PREALLOCATE), \
       "Whether Kafka preallocates new segments. Sluice always allocates space ahead of the writer.") \
-    X(REMOTE_LOG_COPY_DISABLE, "remote.log.copy.disable", BOOLEAN, "false", ANY, ACCEPTED, 0, \
+    X(REMOTE_LOG_COPY_DISABLE, "remote.log.copy.disable", BOOLEAN, "false", ANY, USED, 0, \
       FLAG(remote_log_copy_disable), NO_SYNONYM, \
       "Whether tiering of the topic is paused.") \
     X(REMOTE_LOG_DELETE_ON_DISABLE, "remote.log.delete.on.disable", BOOLEAN, "false", ANY, ACCEPTED, \
       0, FLAG(remote_log_delete_on_disable), NO_SYNONYM, \
       "Whether tiered data is deleted when tiering ends.") \
-    X(REMOTE_STORAGE_ENABLE, "remote.storage.enable", BOOLEAN, "false", ANY, ACCEPTED, 0, \
+    X(REMOTE_STORAGE_ENABLE, "remote.storage.enable", BOOLEAN, "false", ANY, USED, 0, \
       FLAG(remote_storage_enable), NO_SYNONYM, \
       "Whether the topic uses tiered storage. The broker needs remote.log.storage.system.enable.") \
     X(RETENTION_BYTES, "retention.bytes", LONG, "-1", ANY, USED, 0, NUMBER(retention_bytes), \

@@ -1,6 +1,7 @@
 #include "engine/base/memory_plan.h"
 
 #include "engine/base/config_private.h"
+#include "engine/base/config_tier.h"
 #include "engine/base/machine.h"
 
 #include <inttypes.h>
@@ -70,13 +71,19 @@ static uint64_t plan_records(struct memory_plan *p, const struct config *cfg, ui
     bool set = is_set(cfg, CFG_SLUICE_POOL_BYTES);
     p->pool = set ? bytes_of(cfg, CFG_SLUICE_POOL_BYTES)
                   : SL_MIN(SL_MAX(SL_ALIGN_DOWN(share, MIB), POOL_LEAST), POOL_MOST);
+    if (cfg_tiers(cfg)) {
+        uint64_t asked = bytes_of(cfg, CFG_SLUICE_TIER_MEMORY_BYTES);
+        p->tier = asked ? asked : SL_MIN(p->pool / 2, share / 4);
+        share = less(share, p->tier);
+        p->pool = set ? p->pool : SL_MIN(p->pool, SL_MAX(SL_ALIGN_DOWN(share, MIB), POOL_LEAST));
+    }
     p->recent = p->pool / 2;
     if (!set)
         p->recent = SL_MAX(p->recent, SL_MIN(p->limit / 4, SL_ALIGN_DOWN(less(share, p->pool / 2), MIB)));
     p->dirty = SL_MIN(p->recent / 4, is_set(cfg, CFG_SLUICE_WRITEBACK_DIRTY_BYTES)
                                          ? bytes_of(cfg, CFG_SLUICE_WRITEBACK_DIRTY_BYTES)
                                          : DIRTY_MOST);
-    return p->pool / 2 + p->recent;
+    return p->pool / 2 + p->recent + p->tier;
 }
 
 struct memory_plan memory_plan_make(const struct machine *m, const struct config *cfg, uint32_t reactors)

@@ -31,6 +31,7 @@ struct memory_plan {
         pool; /* sluice.pool.bytes: half for recent records, a quarter each for the read cache and requests */
     uint64_t recent;       /* recent records: the pool's half, or more if sluice.pool.bytes is not set */
     uint64_t dirty;        /* the part of `recent` that may await write-back */
+    uint64_t tier;         /* records from the remote store; 0 without tiered storage */
     uint64_t responses;    /* what handlers build, and responses that are not sent yet */
     uint64_t coordinators; /* groups, offsets and transactional ids together */
     uint64_t compaction;   /* the cleaner's maps */

@@ -77,6 +77,7 @@ void log_destroy(struct log *l)
     producer_state_destroy(&l->producers);
     aborted_list_free(&l->aborted);
     epoch_cache_destroy(&l->epochs);
+    free(l->tier);
     free(l->segments);
     free(l->marks);
     free(l->topic);
@@ -184,13 +185,13 @@ int32_t log_partition(const struct log *l)
 
 void log_get_ends(const struct log *l, struct log_ends *out)
 {
-    *out = (struct log_ends){.log_start = l->log_start,
-                             .local_start = l->log_start,
+    *out = (struct log_ends){.log_start = log_start_offset(l),
+                             .local_start = log_local_start(l),
                              .appended_end = l->appended.offset,
                              .durable_end = l->durable.offset,
                              .high_watermark = l->visible.offset,
                              .leader_epoch = l->leader_epoch};
-    out->last_stable = producer_state_last_stable(&l->producers, l->visible.offset, l->log_start);
+    out->last_stable = producer_state_last_stable(&l->producers, l->visible.offset, out->log_start);
 }
 
 const struct log_config *log_get_config(const struct log *l)

@@ -51,7 +51,7 @@ void log_move_start(struct log *l, int64_t offset)
         return;
     SL_ASSERT(offset <= l->visible.offset);
     l->log_start = offset;
-    (void)epoch_cache_truncate_start(&l->epochs, offset);
+    log_trim_epochs(l);
     producer_state_on_log_start(&l->producers, offset);
     log_aborted_cut_start(l, offset);
 }

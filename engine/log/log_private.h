@@ -10,6 +10,7 @@
 #include "engine/log/log.h"
 #include "engine/log/segment/segment.h"
 #include "engine/log/segment/trash.h"
+#include "engine/log/tier_state.h"
 
 // Space ahead of the writer below which more is allocated, at most; a small segment's is half of what it has.
 enum { LOG_AHEAD = 4 << 20 };
@@ -34,7 +35,8 @@ struct log {
     int32_t partition;
     uint32_t incarnation;
     int32_t leader_epoch;
-    int64_t log_start;
+    int64_t log_start;       // of a tiered log: the local start
+    struct tier_state *tier; // NULL: it never was tiered
     // of the last fence that was asked for: the log start once it is durable, and of checkpoints
     int64_t floor;
     uint64_t floor_sequence; // the group of that fence
@@ -173,6 +175,18 @@ int log_find_cached(struct segment *s, int64_t offset, uint32_t *pos, struct bat
 void log_seal_later(struct log *l, struct segment *s);
 // Fiber. A new active segment, though the present one has room.
 int log_roll(struct log *l);
+// How many segments from the first on lie below the log start or are beyond these limits (-1: none), as retention.c counts; the active
+// one may be among them. `local`: a time in the future counts as that of the file. Fiber; holds life_lock. 0 or -errno.
+struct retention_rule {
+    int64_t ms, bytes;
+    bool local;
+};
+int log_count_expired(struct log *l, const struct retention_rule *rule, uint32_t *n);
+// Fiber; holds life_lock. Removes the segments below the start. Returns how many, or -errno.
+int log_remove_below_start(struct log *l);
+// Fiber. The first record of the whole stored batch at `raw` that is at or after `ts` and at or behind offset `start`. 0, -ENOENT, -errno.
+int log_batch_find_time(const uint8_t *raw, const struct batch_info *b, int64_t ts, int64_t start,
+                        int64_t *offset, int64_t *timestamp);
 // The log starts at `offset`, in memory: its fence is durable.
 void log_move_start(struct log *l, int64_t offset);
 // Moves the start to where a durable fence says that it is: whoever asked for it may have waited no longer.

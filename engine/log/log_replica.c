@@ -43,7 +43,7 @@ bool log_note_high_watermark(struct log *l)
 
 void log_restore_high_watermark(struct log *l, int64_t offset)
 {
-    offset = SL_MAX(offset, l->log_start);
+    offset = SL_MAX(offset, log_local_start(l));
     if (l->clustered && offset < l->visible.offset)
         l->visible = (struct log_mark){.offset = offset};
     l->noted = l->visible.offset;

@@ -102,35 +102,21 @@ static void breathe(void *arg)
         fiber_yield();
 }
 
-// Puts the record batch that says the same in the place of a message or wrapper.
-static int from_legacy(struct decompress_ctx *ctx, uint8_t **raw, struct batch_info *b)
-{
-    const struct legacy_unpack u = {.ctx = ctx, .limit = DECOMPRESSED_MAX, .pause = breathe};
-    uint8_t *batch = NULL;
-    size_t cap = 0;
-    int rc = legacy_to_batch(&u, *raw, &batch, &cap);
-    free(*raw);
-    *raw = batch;
-    return rc ? rc : batch_parse(batch, batch_size(batch), b);
-}
-
-// The first record of the batch at or after `ts`.
-static int record_at_time(struct segment *s, uint32_t pos, const struct batch_info *b, int64_t ts,
-                          struct found *f)
+int log_batch_find_time(const uint8_t *raw, const struct batch_info *b, int64_t ts, int64_t start,
+                        int64_t *offset, int64_t *timestamp)
 {
     struct decompress_ctx ctx = {0};
-    int64_t start = log_of(s->log)->log_start;
+    const struct legacy_unpack how = {.ctx = &ctx, .limit = DECOMPRESSED_MAX, .pause = breathe};
     struct batch_info made;
-    if (b->magic == BATCH_MAGIC_V2 && (b->attributes & BATCH_ATTR_LOG_APPEND_TIME) &&
-        b->record_count == b->last_offset_delta + 1) {
-        *f = (struct found){.offset = SL_MAX(b->base_offset, start), .timestamp = b->max_timestamp};
-        return 0;
-    }
-    uint8_t *raw = malloc(b->size);
+    struct found f = {0};
+    uint8_t *converted = NULL;
+    size_t cap = 0;
     struct time_reader *st = malloc(sizeof(*st));
-    int rc = raw && st ? segment_read_bytes(s, pos, raw, b->size) : -ENOMEM;
+    int rc = st ? 0 : -ENOMEM;
     if (!rc && b->magic < BATCH_MAGIC_V2) {
-        rc = from_legacy(&ctx, &raw, &made);
+        rc = legacy_to_batch(&how, raw, &converted, &cap);
+        rc = rc ? rc : batch_parse(converted, batch_size(converted), &made);
+        raw = converted;
         b = &made;
     }
     if (!rc)
@@ -138,11 +124,31 @@ static int record_at_time(struct segment *s, uint32_t pos, const struct batch_in
                                b->size - BATCH_RECORDS, DECOMPRESSED_MAX);
     if (!rc) {
         st->at = st->n = 0;
-        rc = search_records(st, b, ts, start, f);
+        rc = search_records(st, b, ts, start, &f);
         decompressor_destroy(&st->d);
     }
     decompress_ctx_destroy(&ctx);
     free(st);
+    free(converted);
+    *offset = f.offset;
+    *timestamp = f.timestamp;
+    return rc;
+}
+
+// The first record of the batch at or after `ts`.
+static int record_at_time(struct segment *s, uint32_t pos, const struct batch_info *b, int64_t ts,
+                          struct found *f)
+{
+    int64_t start = log_local_start(log_of(s->log));
+    if (b->magic == BATCH_MAGIC_V2 && (b->attributes & BATCH_ATTR_LOG_APPEND_TIME) &&
+        b->record_count == b->last_offset_delta + 1) {
+        *f = (struct found){.offset = SL_MAX(b->base_offset, start), .timestamp = b->max_timestamp};
+        return 0;
+    }
+    uint8_t *raw = malloc(b->size);
+    int rc = raw ? segment_read_bytes(s, pos, raw, b->size) : -ENOMEM;
+    if (!rc)
+        rc = log_batch_find_time(raw, b, ts, start, &f->offset, &f->timestamp);
     free(raw);
     return rc;
 }
@@ -179,7 +185,7 @@ static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct 
             rc = e ? e : -ENOENT;
             break;
         }
-        if (b.max_timestamp >= ts && batch_info_last_offset(&b) >= log_of(s->log)->log_start)
+        if (b.max_timestamp >= ts && batch_info_last_offset(&b) >= log_local_start(log_of(s->log)))
             rc = record_at_time(s, pos, &b, ts, f);
         if (reactor_turn_spent(fiber_reactor(fiber_current())))
             fiber_yield();
@@ -268,11 +274,14 @@ uint32_t log_segment_bounds(const struct log *l, int64_t from, int64_t *out, uin
 {
     uint32_t n = 0;
     if (max)
-        out[n++] = SL_MAX(from, l->log_start);
+        out[n++] = SL_MAX(from, log_start_offset(l));
     for (uint32_t i = l->segments_n; i-- > 0 && n < max;) {
-        int64_t base = SL_MAX(l->segments[i]->base_offset, l->log_start);
+        int64_t base = SL_MAX(l->segments[i]->base_offset, log_local_start(l));
         if (base < out[n - 1])
             out[n++] = base;
     }
+    if (n < max &&
+        log_start_offset(l) < SL_MIN(out[n - 1], l->log_start)) // remote records count as one segment
+        out[n++] = log_start_offset(l);
     return n;
 }

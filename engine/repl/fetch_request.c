@@ -12,7 +12,8 @@ typedef struct kp_fetch_request_fetch_partition out_part;
 typedef struct kp_fetch_request_forgotten_topic out_forgotten;
 typedef struct kp_fetch_response_partition_data in_part;
 
-enum { BUSY_LOOK_MS = 5, REPAIR_LOOK_MS = 100, RANGES_MAX = 16, OFFSET_LATEST = -1, OFFSET_EARLIEST = -2 };
+enum { BUSY_LOOK_MS = 5, REPAIR_LOOK_MS = 100, RANGES_MAX = 16 };
+enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, OFFSET_LATEST_TIERED = -5 };
 // How often a request visits the parked partitions too: for a log start that local retention has moved, and a repair that is due again.
 enum { REFRESH_MS = 1000 };
 
@@ -237,11 +238,23 @@ static bool ends_unverified(const struct followed *t, int64_t leader_start)
     return e.high_watermark < leader_start && !can_be_elected(t);
 }
 
+// KIP-1023: a new replica leaves to the store even what its leader still has.
+static bool skips_local(struct followed *t, const in_part *in)
+{
+    const struct log *l = replica_log(t->part);
+    if (in->error_code || t->electable || t->tried_tier || !log_get_config(l)->tiered || log_size_bytes(l) ||
+        in->high_watermark <= t->sent.offset)
+        return false;
+    t->tried_tier = true;
+    return cfg_bool(meta_image_get(t->f->x->r)->config, CFG_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE);
+}
+
 static void take_part(struct followed *t, const in_part *in)
 {
     if (!SL_CANARY(FOLLOWER_STAYS_PARKED))
         followed_unpark(t);
-    t->out_of_range = in->error_code == KERR_OFFSET_OUT_OF_RANGE;
+    t->tiered = in->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE || skips_local(t, in);
+    t->out_of_range = t->tiered || in->error_code == KERR_OFFSET_OUT_OF_RANGE;
     t->f->out_of_range |= t->out_of_range;
     if (t->out_of_range)
         return;
@@ -275,7 +288,7 @@ bool round_take(struct fetcher *f, const struct kp_fetch_response *m)
 
 // ---- out of range -----------------------------------------------------------------------------------------------------------
 // If it still follows as it did afterwards, it has the offset.
-static int list_offset(struct followed *t, int64_t which, int64_t *offset)
+static int list_offset(struct followed *t, int64_t which, int64_t *offset, int32_t *epoch)
 {
     struct fetcher *f = t->f;
     if (!t->asked)
@@ -292,11 +305,20 @@ static int list_offset(struct followed *t, int64_t which, int64_t *offset)
     if (rc || m.topics_n != 1 || m.topics[0].partitions_n != 1)
         return rc ? rc : -EBADMSG;
     *offset = m.topics[0].partitions[0].offset;
+    *epoch = m.topics[0].partitions[0].leader_epoch;
     if (t->asked && m.topics[0].partitions[0].error_code) {
         t->asked = false;
         set_back(t, kerr_name(m.topics[0].partitions[0].error_code));
     }
     return 0;
+}
+
+static void take_tiered_end(struct followed *t, int64_t start, int64_t last, int32_t epoch)
+{
+    if (last < t->sent.offset || last == INT64_MAX)
+        set_back(t, "the leader has not listed the remote store yet");
+    else if (!in_doubt(t, last + 1))
+        follower_join(t->part, start, last + 1, epoch);
 }
 
 // A few in each round: the others' producers wait meanwhile.
@@ -310,10 +332,13 @@ int round_find_ranges(struct fetcher *f)
         if (!t->out_of_range)
             continue;
         left--;
-        rc = list_offset(t, OFFSET_LATEST, &end);
+        int32_t end_epoch = -1, start_epoch;
+        rc = list_offset(t, t->tiered ? OFFSET_LATEST_TIERED : OFFSET_LATEST, &end, &end_epoch);
         if (!rc)
-            rc = list_offset(t, OFFSET_EARLIEST, &start);
-        if (!rc && t->asked && !in_doubt(t, start))
+            rc = list_offset(t, OFFSET_EARLIEST, &start, &start_epoch);
+        if (!rc && t->asked && t->tiered)
+            take_tiered_end(t, start, end, end_epoch);
+        else if (!rc && t->asked && !in_doubt(t, start))
             follower_out_of_range(t->part, start, end);
     }
     return rc;

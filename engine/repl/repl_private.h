@@ -72,6 +72,8 @@ struct followed {
     bool asked;             // the request under way has it, and it still follows in that epoch
     bool awaited;           // it appends what the last answer brought
     bool out_of_range;      // the last answer said so
+    bool tiered;            // or that the records have moved to the remote store, where it is to begin
+    bool tried_tier;        // it has asked for that unprompted (KIP-1023)
     uint32_t failures;      // in a row
     uint64_t failing_since; // the first of them
     uint64_t not_before;

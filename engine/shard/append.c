@@ -587,8 +587,17 @@ static bool append_try(struct part *p, struct shard_append_part *ap)
         return true;
     }
     int16_t refusal = p->replica ? replica_check_append(p, ap->req) : (int16_t)KERR_NONE;
+    if (!refusal && !tier_is_ready(p->log))
+        refusal = KERR_NOT_LEADER_OR_FOLLOWER;
+    if (!refusal && !ap->req->internal && tier_refuses_producers(p->log)) {
+        append_finish(
+            s, ap, KERR_POLICY_VIOLATION,
+            "the topic was restored read-only: run `sluice tier restore --take-over` to write to it");
+        return true;
+    }
     if (refusal) {
-        leader_expect_resends(p);
+        if (p->replica)
+            leader_expect_resends(p);
         note_refusal(p, ap);
         append_finish(s, ap, refusal, NULL);
         checked_drop(p);

@@ -361,7 +361,7 @@ static void wait_idle(struct shard *s)
         append_fail_all(p, KERR_NOT_LEADER_OR_FOLLOWER);
         acks_fail_all(p, KERR_NOT_LEADER_OR_FOLLOWER);
     }
-    while (s->fibers)
+    while (s->fibers || (s->env.tier && tier_env_is_busy(&s->env)))
         fiber_sleep(MS);
     HASH_ITER(hh, s->parts, p, tmp)
     {

@@ -146,13 +146,14 @@ static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch
     fp->high_watermark = fp->last_stable = fp->log_start = -1;
     fp->leader_epoch = -1;
     fp->log_end = fp->preferred = -1;
-    fp->diverging = fp->urgent = fp->under_min_isr = fp->parked = false;
+    fp->downloading = fp->diverging = fp->urgent = fp->under_min_isr = fp->parked = false;
     struct part *p = shard_find(run->s, &fp->topic_id, fp->partition);
     fp->error = part_check(run, p, fp);
     if (!p)
         return NULL;
     log_get_ends(p->log, e);
     fp->leader_epoch = e->leader_epoch;
+    fp->arrivals = tier_arrivals(p->log);
     if (fp->error)
         return NULL;
     fp->high_watermark = e->high_watermark;
@@ -166,6 +167,10 @@ static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch
         fp->error = KERR_OFFSET_OUT_OF_RANGE;
         fp->high_watermark = fp->last_stable = -1;
     }
+    if (run->f->who.follower && !fp->error && !fp->diverging && fp->fetch_offset < e->local_start) {
+        fp->error = KERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+        fp->last_stable = -1;
+    }
     if (p->replica && !fp->error && (!fp->diverging || SL_CANARY(COUNT_DIVERGING)))
         part_of_replica(run, p, fp, e);
     return fp->error || fp->diverging || fp->preferred >= 0 ? NULL : p;
@@ -176,12 +181,16 @@ static void part_went(struct shard *s, struct shard_fetch_part *fp)
 {
     struct part *p = shard_find(s, &fp->topic_id, fp->partition);
     struct log_ends e;
+    if (p) {
+        log_get_ends(p->log, &e);
+        fp->log_start = e.log_start;
+    }
+    if (p && fp->fetch_offset >= e.log_start && fp->fetch_offset < e.local_start) {
+        fp->arrivals--; // it has only left the disk: the watch fires, and the next read finds it in the store
+        return;
+    }
     fp->error = p ? KERR_OFFSET_OUT_OF_RANGE : KERR_UNKNOWN_TOPIC_OR_PARTITION;
     fp->high_watermark = fp->last_stable = -1;
-    if (!p)
-        return;
-    log_get_ends(p->log, &e);
-    fp->log_start = e.log_start;
 }
 
 // Without an error the client would come again for ever.
@@ -206,7 +215,8 @@ static void part_without_memory(const struct fetch_run *run, struct shard_fetch_
             log_topic(run->part->log), fp->partition, (long long)fp->fetch_offset);
 }
 
-static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp)
+// `remote`: the aborted transactions of records that came from the store; NULL: they are local ones.
+static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, const struct pin *remote)
 {
     struct log_read *rd = &run->rd;
     if (rd->err == -ERANGE)
@@ -218,7 +228,8 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp)
     else if (rd->err)
         fp->error = KERR_KAFKA_STORAGE_ERROR;
     run->part->use.fetches_failed += fp->error == KERR_UNKNOWN_SERVER_ERROR;
-    damage_on_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd);
+    if (!remote)
+        damage_on_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd);
     if (run->f->who.follower) {
         leader_on_sent(run->part, rd->bytes);
     } else {
@@ -235,7 +246,10 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp)
     run->f->total += rd->bytes;
     run->left = rd->bytes < run->left ? run->left - rd->bytes : 0;
     struct pin pin = {.pieces = rd->pieces, .n = rd->pieces_n};
-    if (run->f->read_committed) // what was read is below the last stable offset: its transactions are decided
+    if (remote)
+        pin.aborted = remote->aborted;
+    else if (
+        run->f->read_committed) // what was read is below the last stable offset: its transactions are decided
         fp->aborted_n = log_aborted_read(run->part->log, rd, &pin.aborted);
     fp->aborted = pin.aborted;
     pins_add(run, &pin);
@@ -251,11 +265,23 @@ static void fetch_again(struct ready *w)
 static void fetch_read_done(struct log_read *rd)
 {
     struct fetch_run *run = rd->arg;
-    fetch_part_done(run, &run->f->parts[run->at]);
+    fetch_part_done(run, &run->f->parts[run->at], NULL);
     run->part->readers--;
     shard_part_unref(run->part);
     run->at++;
     fetch_go(run);
+}
+
+// False: the records are local after all.
+static bool read_remote(struct fetch_run *run, struct shard_fetch_part *fp)
+{
+    struct pin pin = {0};
+    enum tier_read got =
+        tier_read(run->part->log, &run->rd, run->f->read_committed ? &pin.aborted : NULL, &fp->aborted_n);
+    fp->downloading = got == TIER_READ_PENDING;
+    if (got == TIER_READ_DONE)
+        fetch_part_done(run, fp, &pin);
+    return got != TIER_READ_LOCAL;
 }
 
 // Reads parts until the end, or until one has to wait for the disk. A loop, not recursion: most parts end at once.
@@ -275,7 +301,7 @@ static void fetch_go(struct fetch_run *run)
         if (!p)
             continue;
         p->use.fetches++;
-        if (f->who.id)
+        if (f->who.id && fp->fetch_offset >= e.local_start)
             log_note_reader(p->log, f->who.id, fp->fetch_offset);
         int64_t limit = part_limit(f, p, &e);
         uint32_t max = fp->max_bytes > 0 ? (uint32_t)fp->max_bytes : 0;
@@ -289,12 +315,14 @@ static void fetch_go(struct fetch_run *run)
                                     .done = fetch_read_done,
                                     .arg = run};
         run->part = p;
+        if (fp->fetch_offset < e.local_start && read_remote(run, fp))
+            continue;
         if (log_read_start(p->log, &run->rd) == -EINPROGRESS) {
             p->refs++; // until it is done
             p->readers++;
             return;
         }
-        fetch_part_done(run, fp);
+        fetch_part_done(run, fp, NULL);
     }
     fetch_reply(run);
 }

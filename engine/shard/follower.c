@@ -16,13 +16,18 @@ bool follower_busy(const struct part *p)
     struct log_ends e;
     log_get_ends(p->log, &e);
     bool writes = e.durable_end < e.appended_end && !p->s->env.failed && !SL_CANARY(REPORT_APPENDED);
-    return writes || p->replica->cutting || p->replica->follow.bytes;
+    return writes || p->replica->cutting || p->replica->joining || p->replica->follow.bytes;
 }
 
 void follower_tell_idle(struct part *p)
 {
     if (p->replica->role == REPLICA_FOLLOWS && !follower_busy(p))
         part_owner(p)->idle(part_owner(p), p);
+}
+
+void follower_follow_start(struct part *p, int64_t leader_start)
+{
+    (tier_is_on(p->log) ? tier_follow_start : log_follow_start)(p->log, leader_start);
 }
 
 int follower_position(struct part *p, struct follower_position *out)
@@ -35,7 +40,7 @@ int follower_position(struct part *p, struct follower_position *out)
     x->error = 0;
     if (rc)
         return rc;
-    log_follow_start(p->log, x->leader_start);
+    follower_follow_start(p, x->leader_start);
     log_get_ends(p->log, &e);
     *out = (struct follower_position){.offset = e.appended_end,
                                       .log_start = e.log_start,
@@ -84,7 +89,13 @@ static void cut_fiber(void *arg)
     while (p->readers)
         fiber_sleep(READERS_LOOK_NS);
     log_get_ends(p->log, &was);
-    int rc = x->cut_anew ? log_begin_anew(p->log, x->cut_at) : log_cut(p->log, x->cut_at);
+    int rc = x->cut_after  ? log_begin_after(p->log, x->cut_after)
+             : x->cut_anew ? log_begin_anew(p->log, x->cut_at)
+                           : log_cut(p->log, x->cut_at);
+    if (x->cut_after)
+        tier_history_free(x->cut_after);
+    free(x->cut_after);
+    x->cut_after = NULL;
     x->cutting = false;
     if (rc) {
         follower_fail(p, rc);
@@ -117,6 +128,12 @@ static void cut_begin(struct part *p, int64_t offset, bool anew)
 void follower_begin_anew(struct part *p, int64_t offset)
 {
     cut_begin(p, offset, true);
+}
+
+void follower_begin_after(struct part *p, struct log_history *h)
+{
+    p->replica->cut_after = h;
+    cut_begin(p, h->end, true);
 }
 
 void follower_out_of_range(struct part *p, int64_t start, int64_t end)
@@ -237,6 +254,7 @@ void follower_append(struct part *p, const uint8_t *records, uint32_t bytes, int
     struct following *x = &p->replica->follow;
     SL_ASSERT(p->replica->role == REPLICA_FOLLOWS && !follower_busy(p));
     *x = (struct following){.records = records, .bytes = bytes, .leader_start = log_start};
+    tier_confirm(p->log);
     acks_replicated(p, high_watermark);
     follower_resume(p);
 }

@@ -34,14 +34,23 @@ struct open_all {
     struct fiber_wait wait;
 };
 
+// A standalone broker leads a partition once its epoch of this run is durable in the metadata.
+static int lead_alone(struct part *p, int32_t epoch)
+{
+    int rc = log_set_leader_epoch(p->log, epoch);
+    if (!rc)
+        tier_lead(p->log, true);
+    return rc;
+}
+
 static int open_one(struct open_all *w, int32_t partition)
 {
     const struct shard_open *o = w->o;
     struct part *p = shard_find(w->s, &o->topic_id, partition);
     int rc = 0;
     if (p) {
-        log_set_config(p->log, &o->config);
-        return p->replica ? 0 : log_set_leader_epoch(p->log, o->leader_epoch);
+        part_configure(p, &o->config);
+        return p->replica ? 0 : lead_alone(p, o->leader_epoch);
     }
     struct log *l = log_create(&w->s->env, w->s->cfg.dir, o->topic, &o->topic_id, partition,
                                w->s->cfg.clustered ? -1 : o->leader_epoch, &o->config, w->bulk.on, &rc);
@@ -94,8 +103,8 @@ static void open_fiber(void *arg)
     for (uint32_t i = 0; i < n; i++) {
         if (rc || shard_find(s, &o->topic_id, log_partition(made[i])))
             log_destroy(made[i]); // refused, or named twice
-        else
-            shard_add_part(s, made[i]);
+        else if (!shard_add_part(s, made[i])->replica)
+            tier_lead(made[i], true);
     }
     fiber_unlock(&s->front->manage);
     free(made);
@@ -143,10 +152,13 @@ void manage_config(struct shard *s, struct asker from, struct shard_open *o)
     o->error = 0;
     for (uint32_t i = 0; i < o->n; i++) {
         struct part *p = shard_find(s, &o->topic_id, o->partitions[i]);
-        if (p)
-            log_set_config(p->log, &o->config);
-        else
+        if (!p) {
             o->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+            continue;
+        }
+        part_configure(p, &o->config);
+        if (!p->replica)
+            tier_lead(p->log, true);
     }
     shard_reply(s, from, SHARD_CONFIG, o);
 }

@@ -20,7 +20,7 @@ static int gather_log(void *arg, struct log *l)
     if (g->skip && sl_uuid_eq(log_topic_id(l), g->skip))
         return 0;
     log_get_ends(l, &e);
-    const int64_t offsets[] = {e.appended_end, e.high_watermark, e.log_start, log_first_dirty(l)};
+    const int64_t offsets[] = {e.appended_end, e.high_watermark, e.local_start, log_first_dirty(l)};
     int64_t offset = offsets[g->which];
     if ((g->which == LOG_STARTS || g->which == FIRST_DIRTY) && offset == 0)
         return 0;

@@ -1,6 +1,8 @@
 // ListOffsets, OffsetForLeaderEpoch and descriptions of partitions. Answers never pass the durable end (S6).
 #include "engine/shard/shard_private.h"
 
+#include "engine/base/must.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -13,10 +15,19 @@ enum {
     TS_EARLIEST_PENDING_UPLOAD = -6,
 };
 
+// What the remote store has for one part.
+struct remote_offset {
+    struct tier_lookup *lookup; // while it is under way
+    int rc;                     // of tier_lookup_end; -ENOENT also where nothing was asked
+    struct tier_found found;
+};
+
 struct offsets_run {
     struct files_job job;
     struct shard *s;
     struct shard_offsets *q;
+    bool again; // records left the disk between the two searches
+    struct remote_offset remote[];
 };
 
 static int64_t offsets_limit(const struct shard_offsets *q, const struct log_ends *e)
@@ -74,6 +85,20 @@ static void bounds_from_log(struct part *p, struct shard_offset_part *o, const s
         o->error = KERR_KAFKA_STORAGE_ERROR;
 }
 
+// As Kafka: none at or above the end that the asker may see, and none where the leader has not listed the store yet.
+static void tiered_offset(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q,
+                          const struct log_ends *e)
+{
+    struct tier_extent x = tier_get_extent(p->log);
+    int64_t offset = x.end > 0 ? x.end - 1 : -1;
+    if (o->timestamp == TS_EARLIEST_PENDING_UPLOAD)
+        offset = x.listed && log_get_config(p->log)->tiered ? SL_MAX(x.end, e->log_start) : -1;
+    if (offset < 0 || offset >= offsets_limit(q, e))
+        return;
+    o->offset = offset;
+    o->leader_epoch = epoch_cache_for_offset(log_epochs(p->log), offset);
+}
+
 // True when the answer needs no look into the log.
 static bool offset_at_once(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q)
 {
@@ -94,11 +119,12 @@ static bool offset_at_once(struct part *p, struct shard_offset_part *o, const st
         return true;
     case TS_EARLIEST:
     case TS_EARLIEST_LOCAL:
-        o->offset = e.log_start;
-        o->leader_epoch = epoch_cache_for_offset(log_epochs(p->log), e.log_start);
+        o->offset = o->timestamp == TS_EARLIEST ? e.log_start : e.local_start;
+        o->leader_epoch = epoch_cache_for_offset(log_epochs(p->log), o->offset);
         return true;
     case TS_LATEST_TIERED:
     case TS_EARLIEST_PENDING_UPLOAD:
+        tiered_offset(p, o, q, &e);
         return true;
     case TS_MAX_TIMESTAMP:
         return false;
@@ -109,27 +135,49 @@ static bool offset_at_once(struct part *p, struct shard_offset_part *o, const st
     }
 }
 
-static void offset_from_log(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q)
+// A remote record comes before every local one, so it wins unless a local one is newer and the newest is asked for.
+static int search_both(struct log *l, struct shard_offset_part *o, int64_t limit,
+                       const struct remote_offset *remote)
 {
-    struct log_ends e;
-    log_get_ends(p->log, &e);
-    int64_t limit = offsets_limit(q, &e);
-    int rc;
+    int rc = remote->rc;
+    if (rc && rc != -ENOENT)
+        return rc;
     if (o->timestamp == TS_MAX_TIMESTAMP)
-        rc = log_offset_of_max_time(p->log, &o->offset, &o->found_timestamp, &o->leader_epoch);
-    else
-        rc = log_offset_for_time(p->log, o->timestamp, limit, &o->offset, &o->found_timestamp,
-                                 &o->leader_epoch);
+        rc = log_offset_of_max_time(l, &o->offset, &o->found_timestamp, &o->leader_epoch);
+    else if (rc)
+        rc = log_offset_for_time(l, o->timestamp, limit, &o->offset, &o->found_timestamp, &o->leader_epoch);
+    if (remote->rc || (rc && rc != -ENOENT) || (!rc && o->found_timestamp > remote->found.timestamp))
+        return rc;
+    o->offset = remote->found.offset;
+    o->found_timestamp = remote->found.timestamp;
+    o->leader_epoch = epoch_cache_for_offset(log_epochs(l), o->offset);
+    return 0;
+}
+
+static void offset_from_log(struct offsets_run *run, struct part *p, struct shard_offset_part *o)
+{
+    const struct remote_offset *remote = &run->remote[o - run->q->parts];
+    struct log_ends e, after;
+    log_get_ends(p->log, &e);
+    int64_t limit = offsets_limit(run->q, &e);
+    int rc = search_both(p->log, o, limit, remote);
+    log_get_ends(p->log, &after);
+    if ((!rc || rc == -ENOENT) && after.local_start > SL_MAX(after.log_start, remote->found.searched)) {
+        run->again = reactor_now(p->s->r) < run->q->remote_until;
+        rc = run->again ? -ENOENT : -ETIMEDOUT;
+    }
     if (rc == 0 && o->offset < limit)
         return;
     o->offset = -1;
     o->found_timestamp = -1;
     o->leader_epoch = -1;
     if (rc && rc != -ENOENT)
-        o->error = KERR_KAFKA_STORAGE_ERROR;
-    else if (end_unknown(p, q, &e))
+        o->error = rc == -ETIMEDOUT ? KERR_REQUEST_TIMED_OUT : KERR_KAFKA_STORAGE_ERROR;
+    else if (end_unknown(p, run->q, &e))
         o->error = KERR_OFFSET_NOT_AVAILABLE;
 }
+
+static void offsets_begin(struct offsets_run *run);
 
 static void offsets_job(struct files_job *job)
 {
@@ -144,13 +192,63 @@ static void offsets_job(struct files_job *job)
             continue;
         p->refs++;
         p->readers++;
-        (o->bounds ? bounds_from_log : offset_from_log)(p, o, run->q);
+        if (o->bounds)
+            bounds_from_log(p, o, run->q);
+        else
+            offset_from_log(run, p, o);
         p->readers--;
         shard_part_unref(p);
     }
-    shard_reply(s, run->q->from, SHARD_LIST_OFFSETS, run->q);
+    if (run->again) {
+        struct offsets_run *next = must_calloc(1, sizeof(*next) + run->q->n * sizeof(next->remote[0]));
+        *next = (struct offsets_run){.s = s, .q = run->q};
+        offsets_begin(next);
+    } else {
+        shard_reply(s, run->q->from, SHARD_LIST_OFFSETS, run->q);
+    }
     s->fibers--;
     free(run);
+}
+
+static void search_locally(struct offsets_run *run)
+{
+    files_submit(&run->s->env, FILES_READS, &run->job, offsets_job);
+    run->s->fibers++;
+}
+
+static void await_lookups(void *arg)
+{
+    struct offsets_run *run = arg;
+    for (struct remote_offset *x = run->remote; x < run->remote + run->q->n; x++)
+        if (x->lookup)
+            x->rc = tier_lookup_end(x->lookup, run->q->remote_until, &x->found);
+    run->s->fibers--;
+    search_locally(run);
+}
+
+// The store is asked first, for all parts at a time, and with nothing of their logs held (T15).
+static void offsets_begin(struct offsets_run *run)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < run->q->n; i++) {
+        const struct shard_offset_part *o = &run->q->parts[i];
+        struct remote_offset *x = &run->remote[i];
+        struct part *p = shard_find(run->s, &o->topic_id, o->partition);
+        struct log_ends e;
+        x->rc = -ENOENT;
+        if (!p || o->error || o->bounds || (o->timestamp < 0 && o->timestamp != TS_MAX_TIMESTAMP))
+            continue;
+        log_get_ends(p->log, &e);
+        if (e.log_start == e.local_start)
+            continue;
+        x->lookup = tier_lookup_begin(p->log, o->timestamp < 0 ? TIER_NEWEST : o->timestamp);
+        x->rc = -ETIMEDOUT;
+        any = true;
+    }
+    if (any)
+        shard_spawn(run->s, await_lookups, run);
+    else
+        search_locally(run);
 }
 
 void query_offsets(struct shard *s, struct asker from, struct shard_offsets *q)
@@ -170,12 +268,9 @@ void query_offsets(struct shard *s, struct asker from, struct shard_offsets *q)
         shard_reply(s, from, SHARD_LIST_OFFSETS, q);
         return;
     }
-    struct offsets_run *run = malloc(sizeof(*run));
-    if (!run)
-        sl_panic("shard %u: out of memory for an offset query", s->cfg.shard);
+    struct offsets_run *run = must_calloc(1, sizeof(*run) + q->n * sizeof(run->remote[0]));
     *run = (struct offsets_run){.s = s, .q = q};
-    files_submit(&s->env, FILES_READS, &run->job, offsets_job);
-    s->fibers++;
+    offsets_begin(run);
 }
 
 struct times_run {
@@ -196,7 +291,10 @@ static void times_job(struct files_job *job)
             continue;
         p->refs++;
         p->readers++;
-        if (log_time_of(p->log, o->offset, &o->timestamp))
+        struct log_ends e;
+        log_get_ends(p->log, &e);
+        bool remote = SL_MAX(o->offset, e.log_start) < e.local_start;
+        if ((remote ? tier_time_of : log_time_of)(p->log, o->offset, &o->timestamp))
             o->timestamp = -1;
         p->readers--;
         shard_part_unref(p);
@@ -251,6 +349,7 @@ void query_describe(struct shard *s, struct asker from, struct shard_describe *q
         o->dir = p->s->cfg.dir_no;
         log_get_ends(p->log, &o->ends);
         o->size = log_size_bytes(p->log);
+        o->remote_size = tier_get_extent(p->log).bytes;
         o->at_risk = log_at_risk_bytes(p->log);
         o->use = p->use;
         o->oldest_txn_ms = producer_state_oldest_txn_timestamp(log_producers(p->log));

@@ -74,6 +74,9 @@ void replica_free(struct part *p)
 {
     free(p->replica->lead.peers);
     free(p->replica->follow.kept);
+    if (p->replica->cut_after)
+        tier_history_free(p->replica->cut_after);
+    free(p->replica->cut_after);
     free(p->replica);
 }
 
@@ -117,7 +120,9 @@ static void end_role(struct part *p)
         return;
     x->resigning_until = 0;
     x->role = REPLICA_RESTS;
+    x->joining = 0;
     p->replicated = -1;
+    tier_lead(p->log, false);
     leader_end(p);
     follower_fail(p, 0);
     answer_all(p);
@@ -178,6 +183,7 @@ void replica_lead(struct part *p, const struct replica_lead *lead)
         log_role(p, was, REPLICA_LEADS, lead->leader_epoch);
     x->role = REPLICA_LEADS;
     x->epoch = lead->leader_epoch;
+    tier_lead(p->log, true);
     leader_update(p, lead, begins);
     if (begins)
         watch_fire_part(p);
@@ -209,7 +215,7 @@ void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, in
     struct part *p = shard_find(front, topic_id, partition);
     if (p && p->replica->role == REPLICA_FOLLOWS && p->replica->epoch == leader_epoch && !follower_busy(p) &&
         !p->s->env.failed)
-        log_follow_start(p->log, start);
+        follower_follow_start(p, start);
 }
 
 static bool is_handing_over(const struct part *p)

@@ -117,6 +117,9 @@ void follower_diverged(struct part *p, int32_t epoch, int64_t end);
 void follower_out_of_range(struct part *p, int64_t start, int64_t end);
 // Drops all that the log has; it starts and ends at `offset` then.
 void follower_begin_anew(struct part *p, int64_t offset);
+// The same at its leader's tiered end, with what the remote store says of the records from `log_start` to `end`, of which the last has
+// `epoch`. If the store does not, follower_position returns -EREMOTEIO.
+void follower_join(struct part *p, int64_t log_start, int64_t end, int32_t epoch);
 
 // Consumers with a client.rack are sent to this broker, the leader; -1: they are served here.
 void follower_redirect(struct part *p, int32_t leader);

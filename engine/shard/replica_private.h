@@ -6,6 +6,8 @@
 #include "engine/shard/damage.h"
 #include "engine/shard/replica.h"
 
+struct log_history;
+
 enum replica_role { REPLICA_RESTS, REPLICA_FOLLOWS, REPLICA_LEADS };
 
 // What a leader knows of a follower.
@@ -55,8 +57,10 @@ struct replica {
     int32_t redirect_to;
     bool cutting, cut_anew; // a fiber is at it, whatever the role has become
     int64_t cut_at;
-    uint64_t resigning_until;  // replica_resign
-    uint64_t incomplete_since; // the cleaner has seen a replica out of sync since then; 0: it has not
+    struct log_history *cut_after; // not NULL: it begins anew behind these remote records
+    uint64_t joining;              // follower_join is under way, with this number
+    uint64_t resigning_until;      // replica_resign
+    uint64_t incomplete_since;     // the cleaner has seen a replica out of sync since then; 0: it has not
 };
 
 // replica.c
@@ -96,5 +100,7 @@ int64_t leader_low_watermark(const struct part *p);
 void follower_resume(struct part *p);          // there may be room now
 void follower_fail(struct part *p, int error); // forgets what is still to be appended
 void follower_tell_idle(struct part *p);
+void follower_begin_after(struct part *p, struct log_history *h); // takes `h`, which is on malloc
+void follower_follow_start(struct part *p, int64_t leader_start);
 
 #endif

@@ -50,6 +50,8 @@ struct part *shard_add_part(struct shard *s, struct log *l)
     list_init(&p->slice_node);
     log_set_user(l, p);
     HASH_ADD(hh, s->parts, key, sizeof(p->key), p);
+    if (s->env.tier)
+        tier_open(l, false);
     if (s->cfg.clustered)
         replica_open(p);
     return p;
@@ -61,6 +63,7 @@ static void part_free(struct part *p)
         replica_free(p);
     refusals_free(&p->refusals);
     free(p->damage);
+    tier_close(p->log);
     log_destroy(p->log);
     free(p->checked);
     free(p);
@@ -97,6 +100,8 @@ int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t 
         return s->cfg.clustered ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_TOPIC_OR_PARTITION;
     const struct replica *x = p->replica;
     if (x && (x->role == REPLICA_RESTS || x->cutting || part_owner(p)->suspended))
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+    if (!tier_is_ready(p->log))
         return KERR_NOT_LEADER_OR_FOLLOWER;
     int16_t error = check_epoch(p, current);
     if (!error && x && x->role != REPLICA_LEADS && !any_replica)
@@ -164,6 +169,7 @@ static bool shard_on_flush(struct service *svc)
     for (uint32_t i = 0; i < front->row_n; i++) {
         struct shard *s = front->row[i];
         did |= direct_flush(&s->env);
+        did |= s->env.tier && tier_env_flush(&s->env);
         if (s->journal)
             did |= journal_flush(s->journal);
     }
@@ -299,7 +305,8 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     s->env.read_pool = pool_make(s, cfg->read_pool_bytes, most, false);
     if (s->env.read_pool)
         s->env.cache = cache_make(s);
-    if (s->env.tail_pool && s->env.cache)
+    if (s->env.tail_pool && s->env.cache &&
+        !(cfg->tier && tier_env_create(&s->env, cfg->tier, &shard_tier_owner)))
         return s;
     shard_destroy(s);
     return NULL;
@@ -421,6 +428,7 @@ void shard_destroy(struct shard *s)
         HASH_DEL(s->parts, p);
         part_free(p);
     }
+    tier_env_destroy(&s->env);
     if (s->journal)
         journal_destroy(s->journal);
     decompress_ctx_destroy(&s->ctx);

@@ -7,6 +7,7 @@
 #include "engine/base/table.h"
 #include "engine/batch/convert.h"
 #include "engine/log/segment/trash.h"
+#include "engine/log/tier/tier.h"
 #include "engine/shard/health.h"
 #include "engine/shard/producers.h"
 #include "engine/shard/refusals.h"
@@ -142,6 +143,7 @@ struct shard {
     uint32_t row_n, row_stopping;
     struct replica_owner *owner; // the front's, in a cluster
     struct list_node proposals;  // the front's: struct replica
+    uint64_t joins;              // the front's: how often a follower began to join its leader's remote log
     struct shard_config cfg;
     struct store *store;
     struct log_env env;
@@ -253,6 +255,9 @@ void query_times(struct shard *s, struct asker from, struct shard_times *q);
 void query_epochs(struct shard *s, struct asker from, struct shard_epochs *q);
 void query_describe(struct shard *s, struct asker from, struct shard_describe *q);
 void query_producers(struct shard *s, struct asker from, struct shard_producers *q);
+// tier.c
+extern const struct tier_owner shard_tier_owner;
+void part_configure(struct part *p, const struct log_config *cfg);
 // manage.c
 void manage_open(struct shard *front, struct asker from, struct shard_open *o);
 void manage_config(struct shard *s, struct asker from, struct shard_open *o);

@@ -131,6 +131,8 @@ static void trash_tick(struct timer *t)
 }
 
 // ---- DeleteRecords ----------------------------------------------------------------------------------------------------------
+static const uint64_t TIERED = UINT64_MAX; // for a sequence: no fence was asked for
+
 struct trim_run {
     struct shard *s;
     struct shard_trim *t;
@@ -165,7 +167,11 @@ static void trim_begin(struct shard *s, struct shard_trim_part *tp)
     log_get_ends(p->log, &e);
     if (tp->offset == -1)
         tp->offset = e.high_watermark;
-    tp->error = trim_error(s, log_fence_start(p->log, tp->offset, &tp->sequence));
+    tp->sequence = TIERED;
+    if (tier_is_on(p->log))
+        tp->error = tp->offset < 0 || tp->offset > e.high_watermark ? KERR_OFFSET_OUT_OF_RANGE : KERR_NONE;
+    else
+        tp->error = trim_error(s, log_fence_start(p->log, tp->offset, &tp->sequence));
     if (tp->error)
         return;
     tp->part = p;
@@ -178,7 +184,9 @@ static void trim_end(struct shard *s, struct shard_trim_part *tp, bool remove, u
     struct log_ends e;
     if (!tp->part)
         return;
-    tp->error = trim_error(s, log_start_fenced(tp->part->log, tp->offset, tp->sequence, until));
+    struct log *l = tp->part->log;
+    tp->error = trim_error(s, tp->sequence == TIERED ? tier_move_start(l, tp->offset, until)
+                                                     : log_start_fenced(l, tp->offset, tp->sequence, until));
     if (!tp->error) {
         log_get_ends(tp->part->log, &e);
         tp->low_watermark = e.log_start;
@@ -248,6 +256,8 @@ void upkeep_start_timers(struct shard *s)
     retention_again(s);
     expiry_again(s);
     cleaner_start(s);
+    if (s->env.tier && !s->stopping)
+        tier_env_start(&s->env);
 }
 
 void upkeep_stop(struct shard *s)
@@ -257,4 +267,6 @@ void upkeep_stop(struct shard *s)
     timer_cancel(s->r, &s->expiry);
     timer_cancel(s->r, &s->trash);
     cleaner_stop(s);
+    if (s->env.tier)
+        tier_env_stop(&s->env);
 }

@@ -87,7 +87,7 @@ void watch_drop(struct shard *s, uint32_t from, uint64_t key)
 static bool watch_missed(const struct watch *w, const struct part *p, const struct shard_fetch_part *fp)
 {
     struct log_ends e;
-    if (!p)
+    if (!p || tier_arrivals(p->log) != fp->arrivals)
         return true;
     log_get_ends(p->log, &e);
     if (w->follower && e.durable_end > fp->log_end)

@@ -1,10 +1,10 @@
 // ListOffsets (key 2), versions 0-11: offsets by time, earliest (-2), latest (-1), of the largest timestamp (-3, from
-// version 7), earliest local (-4, from 8), and of tiered storage (-5 from 9, -6 from 11), which there is none of: no
-// offset. Answers never pass the high watermark, or the last stable offset for read_committed.
+// version 7), earliest local (-4, from 8), and of tiered storage (-5 from 9, -6 from 11).
+// Responses never pass the high watermark, or the last stable offset for read_committed.
 //
 // Version 0 returns a list: offsets at which segments start, downwards from the end, or from the last segment before a time.
 //
-// Deviations from upstream 4.3: none known. The timeout (from version 10) is for remote storage and has no use here.
+// Deviations from upstream 4.3: -3 sees remote records too.
 // From Kafka 3.9, in version 0: a segment's time is that of its newest record, as for retention, and not its file's; the list has
 // at most BOUNDS_MAX offsets; a partition that is named twice is refused, as in later versions.
 #include "net/api/common.h"
@@ -184,10 +184,15 @@ static void start(struct req *r)
         return;
     }
     plan(r, st);
+    int64_t remote_ms = r->version >= 10 && st->m.timeout_ms > 0
+                            ? st->m.timeout_ms
+                            : cfg_int(net_config(r->net), CFG_REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS);
     st->pending = 1;
     for (uint32_t s = 0; s < net_shards(r->net); s++) {
         if (!st->asks[s].n)
             continue;
+        st->asks[s].remote_until =
+            reactor_now(r->net->r) + (uint64_t)SL_MIN(remote_ms, (int64_t)INT32_MAX) * 1000000;
         st->asks[s].read_committed = st->m.isolation_level == API_READ_COMMITTED;
         if (net_image(r->net)->clustered)
             st->asks[s].who = (struct shard_reader){.follower = st->m.replica_id >= 0,

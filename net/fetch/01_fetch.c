@@ -78,6 +78,7 @@ static void fetch_finish(struct fetch_state *st)
 
 // ---- rounds ------------------------------------------------------------------------------------------------------------
 static void gathered(struct fetch_state *st);
+static inline void rounds_begin(struct fetch_state *st, bool may_wait);
 static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_key *f);
 
 static bool part_empty(const struct fetch_state *st, const struct shard_fetch_part *p)
@@ -201,11 +202,39 @@ static bool all_watch(const struct fetch_state *st)
     return true;
 }
 
+// A response with nothing in it waits for records from the remote store, even beyond the request's own time. True: it does so now.
+static bool await_download(struct fetch_state *st)
+{
+    struct req *r = st->r;
+    bool downloading = false;
+    if (st->total || !st->min_bytes || st->phase != FETCH_ANSWERS || r->conn->closing || r->conn->eof ||
+        st->misled)
+        return false;
+    for (uint32_t i = 0; i < st->groups_n; i++)
+        for (uint32_t k = 0; k < st->groups[i].kept->f.n; k++) {
+            if (shard_fetch_urgent(&st->groups[i].kept->f.parts[k]))
+                return false;
+            downloading |= st->groups[i].kept->f.parts[k].downloading;
+        }
+    if (!downloading)
+        return false;
+    uint64_t until =
+        st->began + (uint64_t)cfg_int(net_config(r->net), CFG_REMOTE_FETCH_MAX_WAIT_MS) * 1000000;
+    if (until <= SL_MAX(reactor_now(r->net->r), st->wait_until))
+        return false;
+    release_answer(r);
+    st->wait_until = until;
+    rounds_begin(st, true);
+    return true;
+}
+
 static void gathered(struct fetch_state *st)
 {
     st->total = 0;
     for (uint32_t i = 0; i < st->groups_n; i++)
         st->total += st->groups[i].kept->f.total;
+    if (await_download(st))
+        return;
     if (st->r->conn->closing || worth_answering(st)) {
         req_stamp(st->r, REQ_STORED);
         fetch_finish(st);
@@ -358,6 +387,7 @@ static void start(struct req *r)
     struct fetch_state *st = req_alloc(r, sizeof(*st));
     r->state = st;
     st->r = r;
+    st->began = reactor_now(r->net->r);
     if (!REQ_DECODE(r, &m, fetch_request) || quorum_fetch(r, &m))
         return;
     if (m.isolation_level != API_READ_UNCOMMITTED && m.isolation_level != API_READ_COMMITTED) {

@@ -101,6 +101,7 @@ struct fetch_state {
     enum fetch_phase phase;
     struct timer deadline;
     struct ready go;
+    uint64_t began;
     uint64_t wait_until;                 // monotonic ns; 0: it does not wait
     struct fetch_conversion *conversion; // fetch_convert.c
 };

@@ -129,9 +129,11 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .fetch_window = 4u << 20,
         .bulk_logs = BROKER_BULK_LOGS,
         .files_max = broker_segment_files(b, n),
+        .tier = &b->tier,
         .journal = journal_settings(b),
         .direct = {.min = (uint32_t)cfg_int(c, CFG_SLUICE_DIRECT_MIN_BYTES), .flying = DIRECT_FLYING}};
     b->shards_n = n;
+    b->tier.memory_bytes = plan.tier / n;
     cleaner_settings(b, c, &sc);
     return dirs_make_shards(b, &sc, ready);
 }
@@ -302,6 +304,8 @@ static int boot(struct broker *b)
         rc = dirs_open(b, &id);
     }
     if (!rc && cfg_is_broker(b->cfg))
+        rc = tier_host_make(b, id.cluster_id);
+    if (!rc && cfg_is_broker(b->cfg))
         rc = shards_make(b, shard_ready);
     if (rc)
         return rc;
@@ -309,6 +313,7 @@ static int boot(struct broker *b)
     struct journal_config jc = journal_settings(b);
     if (!rc && cfg_is_broker(b->cfg))
         rc = recover_partitions(b);
+    rc = rc ? rc : tier_check_logs(b);
     if (!rc && cfg_clustered(b->cfg))
         cluster_make_room(b, &jc);
     if (!rc)

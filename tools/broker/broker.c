@@ -98,6 +98,7 @@ void broker_destroy(struct broker *b)
     if (b->meta)
         meta_destroy(b->meta);
     dirs_destroy(b);
+    tier_host_destroy(b);
     reactor_group_destroy(b->group);
     peer_security_free(&b->security);
     free(b);

@@ -21,6 +21,10 @@ void broker_set_prefault(struct broker *b, struct prefault *f);
 void broker_set_census(struct broker *b, struct census *c);
 // Before broker_boot: the metrics endpoint (net/endpoint.h), which outlives the broker; NULL: none.
 void broker_set_endpoint(struct broker *b, struct endpoint *e);
+// Before broker_boot, for the simulator: a store in place of the configured one, which outlives the broker; and smaller blocks.
+struct bucket;
+void broker_set_bucket(struct broker *b, struct bucket *bucket);
+void broker_set_tier_block_bytes(struct broker *b, uint32_t bytes);
 struct reactor_group *broker_group(struct broker *b);
 // Before the boot: who takes the place of the quorum's votes. It runs on the metadata's reactor, and outlives the reactors.
 struct raft_arbiter;

@@ -2,6 +2,7 @@
 #ifndef SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 #define SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 
+#include "engine/log/tier_host.h"
 #include "engine/client/peer.h"
 #include "engine/auth/sasl/realm.h"
 #include "engine/base/log.h"
@@ -45,6 +46,8 @@ struct broker {
     int64_t clean_epoch; // in a cluster: the broker epoch of the last stop, if that was clean; else -1
     struct health health;
     struct meta *meta;
+    struct tier_host tier;
+    struct bucket *lent_bucket; // broker_set_bucket
     struct raft_arbiter *arbiter;
     struct repl *repl;                 // of a broker in a cluster
     struct coord *coords[REACTOR_MAX]; // by shard
@@ -99,6 +102,10 @@ void cluster_make_room(struct broker *b, const struct journal_config *jc); // Fi
 extern const struct coord_topics broker_coord_topics;
 // recover.c: every partition of the image that lives here. Fiber.
 int recover_partitions(struct broker *b);
+// tier.c. Fibers, but for the last.
+int tier_host_make(struct broker *b, const char *cluster_id); // after dirs_open
+int tier_check_logs(struct broker *b); // after recovery: refuses remote records without a store
+void tier_host_destroy(struct broker *b);
 // finish.c
 void finish_fiber(void *arg);
 

@@ -58,7 +58,7 @@ static int remove_first(struct log *l)
 }
 
 // Nothing of one that goes may be under way to the disk. Where there is no space to write the last of them, those before go.
-static int remove_below_start(struct log *l)
+int log_remove_below_start(struct log *l)
 {
     int rc = 0, write_rc = 0, removed = 0;
     fiber_lock(&l->io_lock);
@@ -92,10 +92,10 @@ static bool may_go(const struct log *l, uint32_t i)
 }
 
 // What counts as kept is what a power cut would leave: a batch under way does not stand in for a segment that goes.
-static uint32_t count_too_many(const struct log *l, uint32_t from)
+static uint32_t count_too_many(const struct log *l, const struct retention_rule *rule, uint32_t from)
 {
-    uint64_t size = 0, keep = (uint64_t)l->cfg.retention_bytes;
-    if (l->cfg.retention_bytes < 0)
+    uint64_t size = 0, keep = (uint64_t)rule->bytes;
+    if (rule->bytes < 0)
         return from;
     for (uint32_t i = from; i < l->segments_n; i++)
         size += log_durable_position(l, l->segments[i]);
@@ -105,25 +105,27 @@ static uint32_t count_too_many(const struct log *l, uint32_t from)
 }
 
 // Whether the newest record of a segment is too old. Negative: -errno.
-static int too_old(struct log *l, struct segment *s, int64_t now)
+static int too_old(const struct retention_rule *rule, struct segment *s, int64_t now)
 {
     int64_t newest;
     int rc = segment_newest_ms(s, &newest);
-    return rc ? rc : s->size && newest >= 0 && newest < now && now - newest > l->cfg.retention_ms;
+    if (!rc && rule->local && newest > now)
+        rc = segment_modified_ms(s, &newest);
+    return rc ? rc : s->size && newest >= 0 && newest < now && now - newest > rule->ms;
 }
 
 // One that compaction emptied is as old as what follows it: a reader that stands in front is not told that it is out of range
 // while the next record is there.
-static int count_too_old(struct log *l, uint32_t from, uint32_t *n)
+static int count_too_old(struct log *l, const struct retention_rule *rule, uint32_t from, uint32_t *n)
 {
     int64_t now = reactor_wall_ms(l->env->r);
     int rc = 0;
     *n = from;
-    while (l->cfg.retention_ms >= 0 && may_go(l, *n)) {
+    while (rule->ms >= 0 && may_go(l, *n)) {
         uint32_t i = *n;
         while (l->segments[i]->size == 0 && may_go(l, i + 1))
             i++;
-        rc = too_old(l, l->segments[i], now);
+        rc = too_old(rule, l->segments[i], now);
         if (rc <= 0)
             return rc;
         *n = i + 1;
@@ -131,11 +133,18 @@ static int count_too_old(struct log *l, uint32_t from, uint32_t *n)
     return 0;
 }
 
-// How many segments go, by the log start, size and time. Other fibers append meanwhile, but none removes segments (life_lock).
+// Other fibers append meanwhile, but none removes segments (life_lock).
+int log_count_expired(struct log *l, const struct retention_rule *rule, uint32_t *n)
+{
+    return count_too_old(l, rule, count_too_many(l, rule, count_below_start(l)), n);
+}
+
+// A tiered log expires by its leader's decision alone (T6).
 static int count_expired(struct log *l, uint32_t *n)
 {
+    const struct retention_rule rule = {.ms = l->cfg.retention_ms, .bytes = l->cfg.retention_bytes};
     *n = count_below_start(l);
-    return l->cfg.deletes ? count_too_old(l, count_too_many(l, *n), n) : 0;
+    return l->cfg.deletes && !l->tier ? log_count_expired(l, &rule, n) : 0;
 }
 
 // On a full disk what can go does: the active segment stays if there is no space for the next one, and what lies below the start
@@ -163,7 +172,7 @@ static int retain_locked(struct log *l)
     }
     if (rc && rc != -ETIMEDOUT)
         return rc;
-    int removed = remove_below_start(l);
+    int removed = log_remove_below_start(l);
     return removed ? removed : rc;
 }
 

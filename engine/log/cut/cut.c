@@ -53,18 +53,23 @@ static int drop_index_files(struct cut *c)
 // ---- the entry --------------------------------------------------------------------------------------------------------------
 static int64_t high_watermark(const struct cut *c)
 {
-    return SL_MAX(SL_MIN(c->l->visible.offset, c->end), c->start);
+    return SL_MAX(SL_MIN(c->l->visible.offset, c->end), SL_MAX(c->start, c->log_start));
+}
+
+static bool has_remote(const struct cut *c)
+{
+    return c->log_start < c->start;
 }
 
 static void cut_epochs(const struct cut *c, struct epoch_cache *epochs)
 {
     if (!SL_CANARY(CUT_KEEPS_EPOCHS))
-        (void)epoch_cache_truncate_end(epochs, c->last ? c->end : 0);
+        (void)epoch_cache_truncate_end(epochs, c->last || has_remote(c) ? c->end : 0);
 }
 
 static int encode(const struct cut *c, struct sbuf *out)
 {
-    struct epoch_cache epochs = c->l->epochs; // only its count changes
+    struct epoch_cache epochs = *c->epochs; // only its count changes
     cut_epochs(c, &epochs);
     struct log_state state = {.start = c->start,
                               .end = c->end,
@@ -152,8 +157,17 @@ static struct segment *switch_memory(struct cut *c)
     if (!SL_CANARY(CUT_NO_PREFIX))
         l->touched = 0; // the next append logs the head of its block (S5)
     stream_drop_all(l);
+    struct epoch_cache before = l->epochs;
+    l->epochs = *c->epochs;
+    *c->epochs = before;
+    if (l->tier) {
+        l->tier->cuts++;
+        l->tier->unknown &= has_remote(c) && c->epochs == &l->epochs;
+        if (!SL_CANARY(TIER_CUT_KEEPS_START))
+            l->tier->file.log_start = c->log_start;
+    }
     cut_epochs(c, &l->epochs);
-    (void)epoch_cache_truncate_start(&l->epochs, c->start);
+    log_trim_epochs(l);
     log_aborted_cut_end(l, s ? c->end : 0);
     log_aborted_cut_start(l, c->start);
     producer_state_destroy(&l->producers);
@@ -196,6 +210,8 @@ static int switch_files(struct cut *c, uint32_t *left)
         rc = log_aborted_rewrite_active(l);
     if (!rc && s)
         rc = segment_write_indexes(s, c->end);
+    if (!rc && !s && has_remote(c))
+        rc = tier_state_keep_producers(l);
     return rc ? rc : fio_sync_dir(l->dir);
 }
 
@@ -227,6 +243,19 @@ static int plan(struct cut *c, int64_t offset)
     return rc;
 }
 
+// The entry and sluice.tier are not one write. A log start that is too low loses nothing, so the file has the lower of the two until
+// the entry is durable (T5).
+static int lower_log_start(const struct cut *c)
+{
+    const struct tier_state *t = c->l->tier;
+    struct tier_file next = t->file;
+    next.log_start =
+        SL_MIN(log_start_offset(c->l), SL_CANARY(TIER_CUT_KEEPS_START) ? INT64_MAX : c->log_start);
+    next.remote |= has_remote(c);
+    bool differs = next.log_start < t->file.log_start || next.remote != t->file.remote;
+    return differs ? tier_state_write(c->l, next) : 0;
+}
+
 static int cut_taken(struct cut *c, int64_t offset, bool anew)
 {
     struct log *l = c->l;
@@ -239,6 +268,8 @@ static int cut_taken(struct cut *c, int64_t offset, bool anew)
         rc = plan(c, offset);
     if (!rc && c->keep)
         rc = drop_index_files(c);
+    if (!rc && l->tier)
+        rc = lower_log_start(c);
     if (!rc && !SL_CANARY(CUT_UNFENCED))
         rc = journal_cut(c);
     if (rc)
@@ -248,12 +279,22 @@ static int cut_taken(struct cut *c, int64_t offset, bool anew)
     struct segment *old = switch_memory(c);
     if (old)
         segment_retire(old);
-    return switch_files_surely(c, had);
+    rc = switch_files_surely(c, had);
+    if (!rc && l->tier && !c->keep && !l->tier->unknown)
+        (void)tier_state_write(l, l->tier->file); // else the leader reports the log start again after a crash
+    return rc;
 }
 
-static int cut(struct log *l, int64_t offset, bool anew)
+// `h`: NULL, unless it begins anew behind remote records.
+static int cut(struct log *l, int64_t offset, bool anew, struct log_history *h)
 {
-    struct cut c = {.l = l, .start = offset, .end = offset};
+    struct cut c = {.l = l, .start = offset, .end = offset, .log_start = offset, .epochs = &l->epochs};
+    if (h) {
+        c.log_start = h->log_start;
+        c.epochs = &h->epochs;
+        c.producers = h->producers;
+        producer_state_init(&h->producers, 0);
+    }
     SL_ASSERT(offset >= 0 && !l->cutting);
     l->cutting = true;
     int rc = take_log(l);
@@ -273,10 +314,16 @@ static int cut(struct log *l, int64_t offset, bool anew)
 
 int log_cut(struct log *l, int64_t offset)
 {
-    return offset >= l->appended.offset ? 0 : cut(l, offset, false);
+    return offset >= l->appended.offset ? 0 : cut(l, offset, false, NULL);
 }
 
 int log_begin_anew(struct log *l, int64_t offset)
 {
-    return cut(l, offset, true);
+    return cut(l, offset, true, NULL);
+}
+
+int log_begin_after(struct log *l, struct log_history *h)
+{
+    SL_ASSERT(l->tier && h->log_start <= h->end);
+    return cut(l, h->end, true, h);
 }

@@ -13,14 +13,26 @@
 
 #include "engine/log/log.h"
 
-// Fibers of the log's shard, whose journal is that of a cluster's node. The caller sees to it that no append, read or move of the
+// Fibers of the log's shard; a standalone broker calls only log_begin_after. The caller sees to it that no append, read or move of the
 // log start is under way or begins meanwhile. 0; -EAGAIN: the journal has no room now; -ECANCELED: the log is being closed, or
 // its shard stops; another -errno. After an error the log is as it was, or its directory is offline.
 
 // Removes every batch that has a record at `offset` or above. If that leaves nothing above the log start, the log begins anew at
-// the lower of the two.
+// the lower of the two. A tiered log keeps what is remote if `offset` is its local start, and begins anew at 0 below that (T5).
 int log_cut(struct log *l, int64_t offset);
 // Removes everything: the log starts and ends at `offset` (0 or more), and knows no producer and no epoch.
 int log_begin_anew(struct log *l, int64_t offset);
+
+// What came before `end` in a log whose records up to there are in the remote store.
+struct log_history {
+    int64_t log_start, end;
+    struct epoch_cache epochs;
+    struct producer_state producers;
+};
+// As log_begin_anew at h->end, of a tiered log, which knows all that afterwards (T10). `h` is left to be destroyed.
+int log_begin_after(struct log *l, struct log_history *h);
+
+// Fiber; holds life_lock. Writes the producer snapshot of `base`, where a finished segment ends, unless there is a sound one.
+int log_ensure_snapshot(struct log *l, int64_t base);
 
 #endif

@@ -138,23 +138,63 @@ static int find_producers(struct cut *c)
     return SL_MIN(rc, 0);
 }
 
+// No local record is left.
+static int plan_empty(struct cut *c, int64_t offset)
+{
+    bool remote = c->log_start < c->start;
+    if (remote && offset >= c->start && !SL_CANARY(TIER_CUT_FORGETS)) {
+        c->end = c->start;
+        return find_producers(c);
+    }
+    // Its log start may be of a history that has ended: the leader will say where the log starts.
+    bool below = c->l->tier && (remote || offset < c->log_start) && !SL_CANARY(TIER_START_BY_LOCAL) &&
+                 !SL_CANARY(TIER_CUT_FORGETS);
+    c->log_start = c->start = c->end = below ? 0 : SL_MIN(offset, c->start);
+    return 0;
+}
+
 int cut_plan(struct cut *c, int64_t offset)
 {
     struct log *l = c->l;
     uint32_t at = 0;
     c->start = SL_MAX(l->log_start, l->floor);
+    c->log_start =
+        l->tier && l->tier->file.remote ? log_start_offset(l) : SL_MAX(log_start_offset(l), c->start);
     c->end = offset;
     struct segment *s = offset > c->start ? log_segment_for(l, offset, &at) : NULL;
     int rc = s ? find_end(c, s) : 0;
     if (rc)
         return rc;
-    if (s && c->end > c->start) {
+    if (s && c->end > c->start && c->end >= c->log_start) {
         c->keep = at + 1;
         return find_producers(c);
     }
     if (c->last)
         segment_free(c->last);
     c->last = NULL;
-    c->start = c->end = SL_MIN(offset, c->start);
-    return 0;
+    return plan_empty(c, offset);
+}
+
+int log_ensure_snapshot(struct log *l, int64_t base)
+{
+    struct cut c = {.l = l, .end = base};
+    int64_t from = 0;
+    int rc = log_read_snapshot(l, base, &c.producers);
+    if (rc != -ENOENT && rc != -EBADMSG) {
+        producer_state_destroy(&c.producers);
+        return rc;
+    }
+    rc = recover_list(l, &c.dir);
+    rc = rc ? rc : load_snapshot(&c, &from);
+    rc = rc ? rc : walk(&c, from, apply_batch);
+    size_t n = producer_state_snapshot_size(&c.producers);
+    uint8_t *image = rc < 0 ? NULL : malloc(n);
+    if (image)
+        producer_state_snapshot_encode(&c.producers, image);
+    if (rc >= 0)
+        rc = image ? log_write_snapshot(l, base, image, n) : -ENOMEM;
+    free(image);
+    producer_state_destroy(&c.producers);
+    recover_dir_free(&c.dir);
+    return rc;
 }

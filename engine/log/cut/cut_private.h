@@ -7,10 +7,12 @@
 // What a log will be.
 struct cut {
     struct log *l;
-    struct recover_dir dir; // its files before
-    int64_t start, end;
-    uint32_t keep;        // segments
-    struct segment *last; // takes the place of the last of them; NULL: none is kept
+    struct recover_dir dir;     // its files before
+    int64_t start, end;         // of its local records
+    int64_t log_start;          // below `start` if it has remote ones
+    struct epoch_cache *epochs; // the log's, or those that take their place
+    uint32_t keep;              // segments
+    struct segment *last;       // takes the place of the last of them; NULL: none is kept
     struct producer_state producers;
 };
 

@@ -263,6 +263,8 @@ static struct text_token token_of(const char *s)
     return (struct text_token){.p = s, .n = strlen(s)};
 }
 
+enum { TIERED_VERSION = 5 };
+
 int meta_properties_parse(const char *p, size_t n, struct meta_properties *out)
 {
     const char *end = p + n;
@@ -282,9 +284,9 @@ int meta_properties_parse(const char *p, size_t n, struct meta_properties *out)
         return -EPROTONOSUPPORT;
     if (text_int(token_of(m.version), 0, INT32_MAX, &version) < 0)
         return -EBADMSG;
-    if (version != 1)
+    if (version != 1 && version != TIERED_VERSION)
         return -EPROTONOSUPPORT;
-    *out = (struct meta_properties){0};
+    *out = (struct meta_properties){.tiered = version == TIERED_VERSION};
     if (text_int(token_of(m.node), 0, INT32_MAX, &node) < 0 || m.cluster[0] == '\0')
         return -EBADMSG;
     out->node_id = (int32_t)node;
@@ -315,6 +317,6 @@ int meta_properties_print(struct sbuf *out, const struct meta_properties *m)
         sl_uuid_to_text(&m->directory_id, directory);
         property_print(out, "directory.id", directory);
     }
-    sbuf_printf(out, "node.id=%d\nversion=1\n", m->node_id);
+    sbuf_printf(out, "node.id=%d\nversion=%d\n", m->node_id, m->tiered ? TIERED_VERSION : 1);
     return out->failed ? -ENOMEM : 0;
 }

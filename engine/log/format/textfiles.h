@@ -45,6 +45,8 @@ struct meta_properties {
     char cluster_id[TEXT_CLUSTER_ID_MAX + 1];
     bool has_directory_id;
     struct sl_uuid directory_id;
+    bool
+        tiered; /* version=5, data format 5: some records of the directory's logs are only in the remote store */
 };
 
 struct quorum_state {

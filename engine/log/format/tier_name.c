@@ -40,7 +40,7 @@ void tier_object_print(char out[TIER_NAME_MAX], const struct tier_object *o)
 
 void tier_mark_print(char out[TIER_NAME_MAX], const struct tier_mark *m)
 {
-    snprintf(out, TIER_NAME_MAX, "start-%020" PRId64 "-%d", m->offset, m->epoch);
+    snprintf(out, TIER_NAME_MAX, "start-%020" PRId64 "-%010d", m->offset, m->epoch);
 }
 
 void tier_end_print(char out[TIER_NAME_MAX], int64_t end)

@@ -4,8 +4,9 @@
 //   CLUSTER/topics/NAME/TOPICID/PARTITION/start-OFFSET-EPOCH                     a mark, empty
 //   CLUSTER/deleted/NAME/TOPICID                                                 a tombstone, empty
 //
-// Offsets have 20 digits, so a partition's objects sort by END, and its marks behind them. Other numbers are decimal without leading
-// zeros, and MD5 is in lower-case hex. Pure; any thread.
+// Offsets have 20 digits and a mark's epoch 10, so a partition's objects sort by END, and its marks behind them, each behind those that
+// it supersedes. Other numbers are decimal without leading zeros, and MD5 is in lower-case hex.
+// Pure; any thread.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_TIER_NAME_H
 #define SLUICE_ENGINE_LOG_FORMAT_TIER_NAME_H
 

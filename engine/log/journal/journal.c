@@ -322,7 +322,7 @@ void journal_put(struct journal *j, const struct jentry *entry, const struct iov
 
 uint64_t journal_add(struct journal *j, const struct jentry *e, const struct iovec *payload, uint32_t n)
 {
-    SL_ASSERT(e->type >= JE_BATCH && e->type <= (j->cfg.clustered ? JE_WATERMARK : JE_EPOCH));
+    SL_ASSERT(e->type >= JE_BATCH && e->type <= (j->cfg.clustered ? JE_WATERMARK : JE_CUT));
     bool is_reserved = e->type == JE_FENCE || e->type == JE_CONFIRMED || e->type == JE_EPOCH;
     // These come with batches, and mean the same before or behind one that is held.
     bool incidental = e->type == JE_PREFIX || e->type == JE_CONFIRMED || e->type == JE_WATERMARK;

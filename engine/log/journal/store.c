@@ -83,6 +83,7 @@ static int read_identity(struct store *s, char *err, size_t cap)
     if (rc)
         return store_error(rc, err, cap, "%s is malformed", path);
     s->has_identity = true;
+    s->tiered = m.tiered;
     s->identity.node_id = m.node_id;
     snprintf(s->identity.cluster_id, sizeof(s->identity.cluster_id), "%s", m.cluster_id);
     if (m.has_directory_id)
@@ -276,12 +277,12 @@ bool store_get_identity(const struct store *s, struct store_identity *out)
     return s->has_identity;
 }
 
-int store_write_identity(struct store *s, const struct store_identity *id)
+static int write_properties(const struct store *s, const struct store_identity *id, bool tiered)
 {
     char path[STORE_PATH_MAX];
     struct sbuf text;
     struct meta_properties m = {
-        .node_id = id->node_id, .has_directory_id = true, .directory_id = id->directory_id};
+        .node_id = id->node_id, .has_directory_id = true, .directory_id = id->directory_id, .tiered = tiered};
     _Static_assert(sizeof(m.cluster_id) == sizeof(id->cluster_id), "copied whole");
     memcpy(m.cluster_id, id->cluster_id, sizeof(m.cluster_id));
     sbuf_init(&text);
@@ -290,11 +291,38 @@ int store_write_identity(struct store *s, const struct store_identity *id)
     if (rc == 0)
         rc = fio_write_file(path, text.data, text.len);
     sbuf_free(&text);
+    return rc;
+}
+
+int store_write_identity(struct store *s, const struct store_identity *id)
+{
+    int rc = write_properties(s, id, s->tiered);
     if (rc == 0) {
         s->identity = *id;
         s->has_identity = true;
     }
     return rc;
+}
+
+bool store_is_tiered(const struct store *s)
+{
+    return s->tiered;
+}
+
+int store_mark_tiered(struct store *s)
+{
+    while (!s->tiered) {
+        if (atomic_exchange(&s->marking, true)) { // another shard does it
+            fiber_sleep(UINT64_C(1000) * 1000);
+            continue;
+        }
+        int rc = s->tiered ? 0 : write_properties(s, &s->identity, true);
+        s->tiered = !rc;
+        s->marking = false;
+        if (rc)
+            return rc;
+    }
+    return 0;
 }
 
 int store_mark_dirty(struct store *s)

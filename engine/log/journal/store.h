@@ -55,6 +55,11 @@ bool store_get_identity(const struct store *s, struct store_identity *out);
 // Fiber. Writes meta.properties durably (format of an empty directory).
 int store_write_identity(struct store *s, const struct store_identity *id);
 
+// Whether the directory has data format 5: a log there may have records that are only in the remote store. Any thread.
+bool store_is_tiered(const struct store *s);
+// Fiber, on any reactor. Gives it that format, durably. 0 or -errno.
+int store_mark_tiered(struct store *s);
+
 // Before step 2: the operator's word for one start (docs/OPERATIONS.md, "Going on after damage") that what the disk cannot read is
 // a write that was torn, never acknowledged. Without it such bytes refuse the start: they may read well another time.
 void store_take_unreadable(struct store *s);

@@ -29,6 +29,7 @@ struct store {
     struct store_memory memory;
     struct sl_uuid first; // store_limit_memory
     uint64_t first_generations[REACTOR_MAX];
+    _Atomic bool tiered, marking; // store_mark_tiered
     _Atomic int failed;
 };
 

@@ -37,6 +37,7 @@ static int list_entry_of_dir(void *arg, const struct io_dirent *e)
     struct recover_dir *d = arg;
     char *end;
     int64_t base = strtoll(e->name, &end, 10);
+    d->tiered |= !strcmp(e->name, TIER_FILE_NAME);
     if (end - e->name != 20 || e->is_dir)
         return 0;
     if (ahead_parse_name(e->name, &base))
@@ -390,6 +391,8 @@ static int survey(struct log *l, struct recover_dir *d)
         rc = recover_leftovers(l);
         rc = rc ? rc : recover_list(l, d);
     }
+    if (!rc && d->tiered)
+        rc = tier_state_load(l);
     if (!rc)
         rc = log_aborted_load(l, d->txnindexes.v, d->txnindexes.n);
     l->aborted.lost |= lost;
@@ -525,6 +528,8 @@ int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t 
         rc = journal_failed(l, rc ? rc : recover_journal_end(&x->journal), err, cap);
     }
     rc = rc ? rc : log_aborted_recovered(l);
+    if (!rc && l->tier)
+        rc = tier_state_recovered(l);
     if (!rc) {
         if (x->high_watermark >= 0)
             log_restore_high_watermark(l, x->high_watermark);

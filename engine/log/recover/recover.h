@@ -17,6 +17,7 @@ struct recover_dir {
     struct offsets txnindexes, indexes, timeindexes;
     struct offsets spares; // files made ahead (ahead.h)
     bool transactions;     // there is, or was, a .txnindex file
+    bool tiered;           // there is a TIER_FILE_NAME
     bool leftovers;        // there are names for recover_leftovers
 };
 int recover_list(struct log *l, struct recover_dir *d);

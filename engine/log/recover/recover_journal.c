@@ -352,7 +352,7 @@ static void begin_at(struct recovery *r)
     struct log *l = r->l;
     // With write caching the fence may have outlived the records that it deletes: the log goes on behind them.
     r->end = SL_MAX(r->end, l->log_start);
-    (void)epoch_cache_truncate_start(&l->epochs, l->log_start);
+    log_trim_epochs(l);
     producer_state_on_log_start(&l->producers, l->log_start);
     recover_drop_below_start(l);
     // Nothing of the last segment counts, and it need not be whole: entries of settled segments lay no bytes.

@@ -33,6 +33,10 @@ void extent_unref(struct extent *e)
     }
     if (--e->refs)
         return;
+    if (e->release) {
+        e->release(e);
+        return;
+    }
     SL_ASSERT(!list_linked(&e->node) && !list_linked(&e->lru));
     buf_pool_free(e->pool, e->mem, e->cap);
     free(e);

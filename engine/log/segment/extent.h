@@ -12,11 +12,12 @@
 
 struct cache;
 struct extent {
-    struct list_node node; // on its segment's list, by position
-    struct list_node lru;  // on log_env.lru or log_env.kept when clean
-    uint64_t cleaned_at;   // log_env.cleaned when it became clean
-    struct segment *seg;   // NULL once it left the segment, and for extents of the cold cache
-    struct cache *cache;   // of the cold cache (cache.h): NULL for the tail's
+    struct list_node node;             // on its segment's list, by position
+    struct list_node lru;              // on log_env.lru or log_env.kept when clean
+    uint64_t cleaned_at;               // log_env.cleaned when it became clean
+    struct segment *seg;               // NULL once it left the segment, and for extents of the cold cache
+    struct cache *cache;               // of the cold cache (cache.h): NULL for the tail's
+    void (*release)(struct extent *e); // not NULL: it is of no pool, and this frees it
     struct buf_pool *pool;
     uint8_t *mem;
     uint64_t file_id;

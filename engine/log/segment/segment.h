@@ -137,6 +137,8 @@ int segment_load_index(struct segment *s);
 int segment_first_ms(struct segment *s, int64_t *ms);
 // Fiber. When its newest record was written, by the record's timestamp; of records without one (-1), by the file's: 0 or -errno.
 int segment_newest_ms(struct segment *s, int64_t *ms);
+// Fiber. When its file was last written; now, if some of it is still to be.
+int segment_modified_ms(struct segment *s, int64_t *ms);
 // From the batches alone.
 int segment_rebuild_index(struct segment *s);
 

@@ -318,22 +318,25 @@ int segment_first_ms(struct segment *s, int64_t *ms)
     return rc;
 }
 
-int segment_newest_ms(struct segment *s, int64_t *ms)
+int segment_modified_ms(struct segment *s, int64_t *ms)
 {
     char path[1300];
-    struct io_stat st = {0};
+    struct io_stat st = {.modified_ms = reactor_wall_ms(s->log->env->r)};
+    segment_path(s, SEG_LOG, path, sizeof(path));
+    int rc = s->flushed < s->size || s->name != SEG_NAMED ? 0 : fio_stat(path, &st);
+    *ms = st.modified_ms;
+    return rc;
+}
+
+int segment_newest_ms(struct segment *s, int64_t *ms)
+{
     int rc = 0;
     segment_hold(s);
     if (s->max_timestamp < 0)
         rc = segment_load_index(s);
     *ms = s->max_timestamp;
-    if (!rc && *ms < 0 && s->flushed < s->size) {
-        *ms = reactor_wall_ms(s->log->env->r);
-    } else if (!rc && *ms < 0 && s->size) {
-        segment_path(s, SEG_LOG, path, sizeof(path));
-        rc = fio_stat(path, &st);
-        *ms = st.modified_ms;
-    }
+    if (!rc && *ms < 0 && s->size)
+        rc = segment_modified_ms(s, ms);
     segment_release(s);
     return rc;
 }

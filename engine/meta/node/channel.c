@@ -113,8 +113,9 @@ int channel_ask(struct node *n, int16_t api, const void *request, void *response
 
 // ---- for other services -----------------------------------------------------------------------------------
 enum {
-    META_DOUBT = MSG_OP(SVC_META, 101),  // struct meta_ask *, whose request is a struct node_doubt
-    META_RESIGN = MSG_OP(SVC_META, 102), // the same with a struct node_resignation
+    META_DOUBT = MSG_OP(SVC_META, 101),   // struct meta_ask *, whose request is a struct node_doubt
+    META_RESIGN = MSG_OP(SVC_META, 102),  // the same with a struct node_resignation
+    META_PRESENT = MSG_OP(SVC_META, 103), // struct meta_ask *, without a request
 };
 
 struct errand {
@@ -133,6 +134,8 @@ static void errand_fiber(void *arg)
         ((struct meta_ask *)e.req)->rc = channel_call(e.n, e.req);
     else if (e.op == META_DOUBT)
         doubt_settle(e.n, ((struct meta_ask *)e.req)->request);
+    else if (e.op == META_PRESENT)
+        ((struct meta_ask *)e.req)->rc = node_await_present(e.n) ? 0 : -ETIMEDOUT;
     else if (e.op == META_RESIGN)
         resign_wish(e.n, ((struct meta_ask *)e.req)->request);
     else
@@ -144,7 +147,8 @@ static void errand_fiber(void *arg)
 bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg)
 {
     void *req = (void *)(uintptr_t)msg->u[0]; // NOLINT(performance-no-int-to-ptr): messages carry pointers
-    if (msg->op != META_ASK && msg->op != META_DOUBT && msg->op != META_RESIGN && msg->op != META_ALLOC_PIDS)
+    if (msg->op != META_ASK && msg->op != META_DOUBT && msg->op != META_RESIGN && msg->op != META_PRESENT &&
+        msg->op != META_ALLOC_PIDS)
         return false;
     if (msg->flags & MSG_REPLY) {
         reactor_credit_give(a->r, from, 1);
@@ -179,6 +183,13 @@ int meta_ask_wait(struct reactor *r, struct meta_ask *a)
 void node_doubt_wait(struct reactor *r, const struct node_doubt *d)
 {
     errand_wait(r, META_DOUBT, &(struct meta_ask){.request = d});
+}
+
+bool node_present_wait(struct reactor *r)
+{
+    struct meta_ask a = {0};
+    errand_wait(r, META_PRESENT, &a);
+    return !a.rc;
 }
 
 void node_resign_wait(struct reactor *r, const struct node_resignation *what)

@@ -44,6 +44,9 @@ struct node_doubt {
 // Fiber, on any reactor. Returns when the node has found out which, or could not. If it is the disk, the broker registers anew.
 void node_doubt_wait(struct reactor *r, const struct node_doubt *d);
 
+// Fiber, on any reactor. True: its image has all that was committed before the call. False: that could not be established in some seconds.
+bool node_present_wait(struct reactor *r);
+
 struct node_resignation {
     struct node_replica {
         struct sl_uuid topic_id;

@@ -1,0 +1,61 @@
+#include "engine/log/format/tier_file.h"
+
+#include "engine/base/bytes.h"
+#include "engine/base/crc32c.h"
+
+#include <errno.h>
+
+static const uint64_t MAGIC = 0x534c554943455453; // "SLUICETS"
+enum { VERSION = 1, REMOTE = 1, HALTED = 2 };
+enum {
+    AT_VERSION = 8,
+    AT_CRC = 12,
+    AT_SEQUENCE = 16,
+    AT_START = 24,
+    AT_EPOCH = 32,
+    AT_FLAGS = 36,
+    USED = 40
+};
+
+void tier_file_encode(const struct tier_file *f, uint8_t slot[TIER_FILE_SLOT])
+{
+    memset(slot, 0, TIER_FILE_SLOT);
+    be64_store(slot, MAGIC);
+    be16_store(slot + AT_VERSION, VERSION);
+    be64_store(slot + AT_SEQUENCE, f->sequence);
+    be64_store(slot + AT_START, (uint64_t)f->log_start);
+    be32_store(slot + AT_EPOCH, (uint32_t)f->epoch);
+    be32_store(slot + AT_FLAGS, (f->remote ? REMOTE : 0) | (f->halted ? HALTED : 0));
+    be32_store(slot + AT_CRC, crc32c(0, slot + AT_SEQUENCE, USED - AT_SEQUENCE));
+}
+
+static int decode_slot(const uint8_t *p, struct tier_file *out)
+{
+    if (be64_load(p) != MAGIC || be32_load(p + AT_CRC) != crc32c(0, p + AT_SEQUENCE, USED - AT_SEQUENCE))
+        return -EBADMSG;
+    uint32_t flags = be32_load(p + AT_FLAGS);
+    if (be16_load(p + AT_VERSION) != VERSION || flags > (REMOTE | HALTED))
+        return -EPROTONOSUPPORT;
+    *out = (struct tier_file){.sequence = be64_load(p + AT_SEQUENCE),
+                              .log_start = (int64_t)be64_load(p + AT_START),
+                              .epoch = (int32_t)be32_load(p + AT_EPOCH),
+                              .remote = (flags & REMOTE) != 0,
+                              .halted = (flags & HALTED) != 0};
+    return out->log_start < 0 ? -EBADMSG : 0;
+}
+
+int tier_file_decode(const uint8_t *p, size_t n, struct tier_file *out)
+{
+    int found = -EBADMSG;
+    for (size_t i = 0; i < 2 && n == TIER_FILE_BYTES; i++) {
+        struct tier_file f;
+        int rc = decode_slot(p + i * TIER_FILE_SLOT, &f);
+        if (rc == -EPROTONOSUPPORT)
+            return rc;
+        if (!rc && f.sequence % 2 == i && (found || f.sequence > out->sequence)) {
+            *out = f;
+            found = 0;
+        }
+    }
+    return found;
+}

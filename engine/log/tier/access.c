@@ -1,0 +1,87 @@
+// How tiering gets at the log and at the store.
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+bool tier_lock(struct tier *t, uint32_t cuts)
+{
+    if (!tier_same(t, cuts))
+        return false;
+    struct log *l = t->log;
+    gate_join(&l->gate);
+    fiber_lock(&l->life_lock);
+    if (tier_alive(t) && tier_cuts(t) == cuts)
+        return true;
+    tier_unlock(l);
+    return false;
+}
+
+void tier_unlock(struct log *l)
+{
+    fiber_unlock(&l->life_lock);
+    gate_leave(&l->gate);
+}
+
+void tier_object_key(const struct tier *t, const struct tier_object *o, char out[BUCKET_KEY_MAX])
+{
+    char name[TIER_NAME_MAX];
+    tier_object_print(name, o);
+    snprintf(out, BUCKET_KEY_MAX, "%s%s", tier_prefix(t), name);
+}
+
+void tier_pace(struct tier *t, enum tier_direction d, uint64_t bytes)
+{
+    struct tier_env *env = t->env;
+    uint64_t rate = env->host->rate(env->r, d);
+    if (!rate)
+        return;
+    uint64_t cost = (uint64_t)((double)bytes * 1e9 / (double)rate), paid = env->host->paid_until[d], turn;
+    do
+        turn = SL_MAX(paid, reactor_now(env->r));
+    while (!atomic_compare_exchange_weak(&env->host->paid_until[d], &paid, turn + cost));
+    while (reactor_now(env->r) < turn && tier_alive(t) && env->host->rate(env->r, d) == rate)
+        fiber_sleep(SL_MIN(turn - reactor_now(env->r), 100 * TIER_MS));
+    if (env->host->rate(env->r, d) != rate) // what is owed at a rate that was too low is forgiven
+        env->host->paid_until[d] = 0;
+}
+
+int tier_damaged(const struct tier *t, const struct tier_object *o, const char *how)
+{
+    char key[BUCKET_KEY_MAX];
+    tier_object_key(t, o, key);
+    reactor_count(t->env->r, METRIC_TIER_HOLES, 1);
+    SL_LOG_EVERY(10000, SL_ERROR, "tier", "a remote object is damaged: %s partition=%s store=%s object=%s",
+                 how, t->name, bucket_name(t->env->host->bucket), key);
+    return -EBADMSG;
+}
+
+int tier_get(struct tier *t, const struct tier_object *o, uint32_t pos, void *dst, uint32_t n)
+{
+    char key[BUCKET_KEY_MAX];
+    struct bucket_why why;
+    tier_object_key(t, o, key);
+    tier_pace(t, TIER_DOWN, n);
+    int rc = tier_alive(t) ? bucket_get(t->env->port, key, pos, dst, n, &why) : -ECANCELED;
+    if (!tier_alive(t))
+        return -ECANCELED;
+    if (rc == -ERANGE)
+        return tier_damaged(t, o, "it is shorter than it was listed");
+    return rc == -ENOENT ? rc : tier_failed(t, rc, "reading from the remote store", why.text);
+}
+
+int tier_get_footer(struct tier *t, const struct tier_object *o, struct tier_footer *out)
+{
+    uint8_t *image = malloc(o->footer_bytes);
+    *out = (struct tier_footer){0};
+    if (!image)
+        return tier_failed(t, -ENOMEM, "reading from the remote store", NULL);
+    int rc = tier_get(t, o, o->bytes, image, o->footer_bytes);
+    int decoded = rc ? 0 : tier_footer_decode(image, o, out);
+    free(image);
+    if (decoded == -EBADMSG)
+        return tier_damaged(t, o, "its footer does not match its CRC or its name");
+    const char *why = decoded == -EPROTONOSUPPORT ? "a newer version wrote the object" : NULL;
+    return rc ? rc : tier_failed(t, decoded, "reading from the remote store", why);
+}

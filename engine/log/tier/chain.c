@@ -1,0 +1,59 @@
+#include "engine/log/tier/chain.h"
+
+#include "engine/base/canary.h"
+
+int32_t chain_epoch_at(const struct epoch_cache *epochs, int64_t offset)
+{
+    uint32_t low = 0, high = epochs->count;
+    while (low < high) {
+        uint32_t mid = low + (high - low) / 2;
+        if (epochs->e[mid].start_offset <= offset)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return low ? epochs->e[low - 1].epoch : 0;
+}
+
+bool chain_fits(const struct chain *c, const struct tier_object *o)
+{
+    return o->end <= c->end &&
+           (chain_epoch_at(c->epochs, o->end - 1) == o->epoch || SL_CANARY(TIER_FIT_BY_OFFSET));
+}
+
+uint32_t chain_behind(const struct chain *c, int64_t offset)
+{
+    uint32_t low = 0, high = c->n;
+    while (low < high) {
+        uint32_t mid = low + (high - low) / 2;
+        if (c->objects[mid].end <= offset)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return low;
+}
+
+const struct tier_object *chain_find(const struct chain *c, int64_t offset)
+{
+    for (uint32_t i = chain_behind(c, offset); i < c->n; i++)
+        if (c->objects[i].base <= offset && chain_fits(c, &c->objects[i]))
+            return &c->objects[i];
+    return NULL;
+}
+
+int64_t chain_end(const struct chain *c, int64_t from, int64_t limit)
+{
+    for (uint32_t i = chain_behind(c, from); i < c->n && c->objects[i].end <= limit; i++)
+        if (c->objects[i].base <= from && chain_fits(c, &c->objects[i]))
+            from = c->objects[i].end;
+    return from;
+}
+
+int64_t chain_expired(const struct epoch_cache *epochs, const struct tier_mark *m)
+{
+    for (uint32_t i = 0; i < epochs->count && !SL_CANARY(TIER_MARK_NO_EPOCH); i++)
+        if (epochs->e[i].epoch > m->epoch)
+            return SL_MIN(m->offset, epochs->e[i].start_offset);
+    return m->offset;
+}

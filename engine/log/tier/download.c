@@ -1,0 +1,360 @@
+// Remote records in memory. A chunk is made for an offset, and its fiber finds the object and the blocks, waits for memory, and makes
+// one GET. Chunks take three quarters of the shard's memory for remote reads, in the order of their arrival; one that was served to
+// its end gives way at once, and any other after UNUSED_MS.
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+
+enum {
+    UNUSED_MS = 10000,
+    INDEX_UNUSED_MS = 60000,
+    FAILED_MS = 1000, // after which a download is tried again
+    AGING_MS = 250,
+    GET_MAX = 8 << 20,
+    AHEAD_MAX = 64 << 20,
+    READS_MAX = 4096, // of a shard
+    CHUNKS_MAX = 256, // of a log
+};
+
+// ---- memory -------------------------------------------------------------------------------------------------------------------
+static uint64_t memory_of(const struct tier_env *env)
+{
+    return env->host->memory_bytes / 4 * 3;
+}
+
+static void drop(struct chunk *c)
+{
+    struct tier *t = c->t;
+    bool starves = list_linked(&c->starving);
+    list_remove(&c->of_log);
+    list_remove(&c->by_use);
+    list_remove(&c->starving);
+    c->env->readers -= --t->chunks_n == 0;
+    c->t = NULL;
+    if (starves)
+        fiber_wake(c->fiber);
+    extent_unref(&c->ext);
+}
+
+// Whether `bytes` more fit within `limit`, if need be without chunks that have been served.
+static bool make_room(struct tier_env *env, uint64_t bytes, uint64_t limit)
+{
+    list_foreach_safe(n, &env->chunks)
+    {
+        struct chunk *c = list_entry(n, struct chunk, by_use);
+        if (env->chunk_bytes + bytes <= limit)
+            break;
+        if (c->served && c->state == CHUNK_READY)
+            drop(c);
+    }
+    return env->chunk_bytes + bytes <= limit || !env->chunk_bytes;
+}
+
+static void admit(struct tier_env *env)
+{
+    struct list_node *n;
+    while ((n = list_first(&env->starved))) {
+        struct chunk *c = list_entry(n, struct chunk, starving);
+        if (!make_room(env, c->index.bytes, memory_of(env)))
+            break;
+        list_remove(n);
+        c->admitted = true;
+        c->used_at = reactor_now(env->r);
+        env->chunk_bytes += c->index.bytes;
+        reactor_count(env->r, METRIC_TIER_CACHE_BYTES, c->index.bytes);
+        fiber_wake(c->fiber);
+    }
+}
+
+static void give_back(struct chunk *c)
+{
+    if (c->admitted) {
+        c->env->chunk_bytes -= c->index.bytes;
+        reactor_count(c->env->r, METRIC_TIER_CACHE_BYTES, -(uint64_t)c->index.bytes);
+    }
+    c->admitted = false;
+    free(c->ext.mem);
+    c->ext.mem = NULL;
+    tier_footer_free(&c->index);
+}
+
+// Lists of chunks may be being walked: those that wait are admitted by the next turn's work.
+static void release(struct extent *e)
+{
+    struct chunk *c = SL_CONTAINER_OF(e, struct chunk, ext);
+    give_back(c);
+    if (!list_empty(&c->env->starved))
+        ready_push(c->env->r, &c->env->admission);
+    free(c);
+}
+
+static void admit_later(struct ready *w)
+{
+    admit(SL_CONTAINER_OF(w, struct tier_env, admission));
+}
+
+// A fetch that waits for a chunk which goes has to ask again.
+static void age(struct timer *timer)
+{
+    struct tier_env *env = SL_CONTAINER_OF(timer, struct tier_env, aging);
+    uint64_t now = reactor_now(env->r);
+    list_foreach_safe(n, &env->chunks)
+    {
+        struct chunk *c = list_entry(n, struct chunk, by_use);
+        struct tier *t = c->t;
+        bool reported = c->state == CHUNK_FAILED && c->served, waited_for = c->state != CHUNK_READY;
+        if (now - c->used_at < (reported ? FAILED_MS : UNUSED_MS) * TIER_MS ||
+            (c->fiber && !list_linked(&c->starving)))
+            continue;
+        drop(c);
+        t->arrivals += waited_for;
+        if (waited_for)
+            tier_changed(t);
+    }
+    index_age(env, now > INDEX_UNUSED_MS * TIER_MS ? now - INDEX_UNUSED_MS * TIER_MS : 0);
+    if (!env->stopping && (!list_empty(&env->chunks) || !list_empty(&env->indexes)))
+        timer_set(env->r, timer, now + AGING_MS * TIER_MS);
+}
+
+// ---- one chunk ----------------------------------------------------------------------------------------------------------------
+static void read_ahead(struct chunk *c);
+
+static struct chunk *find_chunk(struct tier *t, int64_t offset, const struct chunk *except)
+{
+    struct chunk *found = NULL;
+    list_foreach(n, &t->chunks)
+    {
+        struct chunk *c = list_entry(n, struct chunk, of_log);
+        if (c != except && c->first <= offset && offset < c->end && c->cuts == tier_cuts(t) &&
+            (!found || c->state == CHUNK_READY))
+            found = c;
+    }
+    return found;
+}
+
+// Copies what the chunk needs of its object's index. Returns its position in the object.
+static uint32_t take_blocks(struct chunk *c, const struct tier_footer *f)
+{
+    uint32_t first = tier_block_for(f, c->first), last = first, pos = f->blocks[first].position;
+    while (last + 1 < f->blocks_n && tier_block_end_position(f, last + 1) - pos <= c->want)
+        last++;
+    struct tier_footer *x = &c->index;
+    *x = (struct tier_footer){.base = f->blocks[first].offset,
+                              .end = tier_block_end(f, last),
+                              .bytes = tier_block_end_position(f, last) - pos,
+                              .blocks = must_calloc(last - first + 1, sizeof(*x->blocks))};
+    for (uint32_t i = first; i <= last; i++) {
+        x->blocks[x->blocks_n] = f->blocks[i];
+        x->blocks[x->blocks_n++].position -= pos;
+    }
+    for (uint32_t i = 0, cap = 0; i < f->aborted_n; i++)
+        if (f->aborted[i].last_offset >= x->base && f->aborted[i].first_offset < x->end) {
+            MUST_ROOM(x->aborted, x->aborted_n, cap);
+            x->aborted[x->aborted_n++] = f->aborted[i];
+        }
+    c->first = SL_MIN(c->first, x->base);
+    c->end = x->end;
+    return pos;
+}
+
+static int await_memory(struct chunk *c)
+{
+    list_push_back(&c->env->starved, &c->starving);
+    admit(c->env);
+    while (c->t && !c->admitted)
+        fiber_park();
+    if (!c->t)
+        return -ECANCELED;
+    return (c->ext.mem = malloc(c->index.bytes))
+               ? 0
+               : tier_failed(c->t, -ENOMEM, "reading from the remote store", NULL);
+}
+
+static int check_blocks(struct tier *t, const struct chunk *c, const struct tier_object *o)
+{
+    for (uint32_t i = 0; i < c->index.blocks_n && !SL_CANARY(TIER_NO_SUM); i++) {
+        if (!tier_block_is_sound(&c->index, i, c->ext.mem + c->index.blocks[i].position))
+            return tier_damaged(t, o, "a block does not match its CRC");
+        if (reactor_turn_spent(t->env->r))
+            fiber_yield();
+    }
+    return 0;
+}
+
+// -EALREADY: another chunk has come to hold the offset.
+static int load(struct tier *t, struct chunk *c, int64_t offset, bool relist)
+{
+    struct tier_object o;
+    const struct tier_footer *f = NULL;
+    int rc = tier_locate(t, offset, relist, &o);
+    if (!rc && o.bytes)
+        rc = tier_get_index(t, &o, &f);
+    if (rc || !c->t || !tier_same(t, c->cuts))
+        return rc ? rc : -ECANCELED;
+    const struct chunk *other = find_chunk(t, offset, c);
+    if (other && other->state != CHUNK_PLANNED && other->state != CHUNK_FAILED)
+        return -EALREADY;
+    c->state = CHUNK_LOADING;
+    c->first = offset;
+    c->end = o.end;
+    if (!f)
+        return 0;
+    uint32_t pos = take_blocks(c, f);
+    rc = await_memory(c);
+    if (rc)
+        return rc;
+    read_ahead(c);
+    rc = tier_get(t, &o, pos, c->ext.mem, c->index.bytes);
+    return rc ? rc : check_blocks(t, c, &o);
+}
+
+// A missing or damaged object is not believed before a new listing: it may have expired meanwhile (T9).
+static void chunk_fiber(void *arg)
+{
+    struct chunk *c = arg;
+    struct tier *t = c->owner;
+    int64_t offset = c->first;
+    c->fiber = fiber_current();
+    int rc = c->t && tier_alive(t) ? load(t, c, offset, false) : -ECANCELED;
+    if ((rc == -ENOENT || rc == -EBADMSG) && c->t && tier_alive(t)) {
+        give_back(c);
+        rc = load(t, c, offset, true);
+    }
+    c->fiber = NULL;
+    c->state = rc ? CHUNK_FAILED : CHUNK_READY;
+    c->used_at = reactor_now(t->env->r);
+    if (rc) {
+        give_back(c);
+        c->first = offset;
+        c->end = offset + 1;
+        admit(t->env);
+    }
+    if (c->t && (rc == -ECANCELED || rc == -EALREADY || rc == -ERANGE))
+        drop(c);
+    extent_unref(&c->ext);
+    t->arrivals++;
+    tier_changed(t);
+    t->env->reads--;
+    t->env->fibers--;
+    tier_unref(t);
+}
+
+static struct chunk *begin(struct tier *t, int64_t offset)
+{
+    struct tier_env *env = t->env;
+    if (t->chunks_n == CHUNKS_MAX) {
+        list_foreach_safe(n, &t->chunks)
+        {
+            struct chunk *old = list_entry(n, struct chunk, of_log);
+            if (old->served && old->state == CHUNK_READY)
+                drop(old);
+        }
+    }
+    if (env->reads == READS_MAX || t->chunks_n == CHUNKS_MAX || !tier_alive(t))
+        return NULL;
+    struct chunk *c = must_calloc(1, sizeof(*c));
+    *c = (struct chunk){.ext = {.refs = 2, .release = release}, // the second is its fiber's
+                        .env = env,
+                        .t = t,
+                        .owner = t,
+                        .cuts = tier_cuts(t),
+                        .first = offset,
+                        .end = offset + 1,
+                        .used_at = reactor_now(env->r)};
+    list_init(&c->starving);
+    list_push_back(&t->chunks, &c->of_log);
+    list_push_back(&env->chunks, &c->by_use);
+    env->readers += t->chunks_n++ == 0;
+    env->reads++;
+    tier_ref(t);
+    tier_spawn(env, chunk_fiber, c);
+    if (!env->aging.armed)
+        timer_set(env->r, &env->aging, reactor_now(env->r) + AGING_MS * TIER_MS);
+    return c;
+}
+
+struct chunk *download_find(struct tier *t, int64_t offset)
+{
+    return find_chunk(t, offset, NULL);
+}
+
+struct chunk *download_chunk(struct tier *t, int64_t offset)
+{
+    struct chunk *c = find_chunk(t, offset, NULL);
+    if (c && c->state != CHUNK_FAILED)
+        download_used(c, false);
+    return c ? c : begin(t, offset);
+}
+
+void download_used(struct chunk *c, bool to_end)
+{
+    c->used_at = reactor_now(c->env->r);
+    c->served |= to_end;
+    list_remove(&c->by_use);
+    list_push_back(&c->env->chunks, &c->by_use);
+    if (to_end && !list_empty(&c->env->starved))
+        ready_push(c->env->r, &c->env->admission);
+}
+
+// ---- reading ahead ------------------------------------------------------------------------------------------------------------
+void download_reader_at(struct chunk *c)
+{
+    const struct tier_env *env = c->env;
+    uint64_t share = memory_of(env) / 4 * 3 / SL_MAX(env->readers, 1u), had = c->run + c->index.bytes;
+    if (!c->t)
+        return;
+    if (c->run || c->served) // else it may be a single look
+        c->ahead = SL_MIN(SL_MIN(4 * had, (uint64_t)AHEAD_MAX), share);
+    read_ahead(c);
+}
+
+static void read_ahead(struct chunk *c)
+{
+    struct tier *t = c->t;
+    struct tier_env *env = c->env;
+    uint64_t left = c->ahead, run = c->run, block = env->host->block_bytes;
+    uint64_t want = SL_MIN(SL_MAX(SL_MAX(c->ahead / 8, (uint64_t)c->want), block), (uint64_t)GET_MAX);
+    while (c && (c->state == CHUNK_LOADING || c->state == CHUNK_READY)) {
+        int64_t next = c->end;
+        run += c->index.bytes;
+        if (left < c->index.bytes + block || next >= t->log->log_start)
+            return;
+        left -= c->index.bytes;
+        want = SL_MIN(want, left);
+        if ((c = find_chunk(t, next, NULL))) {
+            c->used_at = c->state == CHUNK_FAILED ? c->used_at : reactor_now(env->r);
+            c->run = SL_MAX(c->run, run);
+        } else if (list_empty(&env->starved) && make_room(env, want, memory_of(env) / 4 * 3) &&
+                   (c = begin(t, next))) {
+            c->want = (uint32_t)want;
+            c->run = run;
+            c->ahead = left;
+        }
+    }
+}
+
+// ---- beginning and end --------------------------------------------------------------------------------------------------------
+void download_init(struct tier_env *env)
+{
+    list_init(&env->chunks);
+    list_init(&env->starved);
+    list_init(&env->indexes);
+    list_init(&env->admission.node);
+    env->admission.run = admit_later;
+    timer_init(&env->aging, age);
+}
+
+void download_drop_all(struct tier *t)
+{
+    list_foreach_safe(n, &t->chunks)
+    {
+        drop(list_entry(n, struct chunk, of_log));
+    }
+    index_drop_all(t);
+}
+
+void download_destroy(struct tier_env *env)
+{
+    timer_cancel(env->r, &env->aging);
+    ready_cancel(env->r, &env->admission);
+}

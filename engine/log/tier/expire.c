@@ -1,0 +1,217 @@
+// Retention of a tiered log: what the leader lets expire (T6), and what each replica removes from its own disk (T3).
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+
+// ---- sizes --------------------------------------------------------------------------------------------------------------------
+// Of the fitting objects in [from, upto). One that overlaps its predecessor, or the range's end, counts as empty.
+static uint64_t bytes_between(const struct tier *t, int64_t from, int64_t upto)
+{
+    struct chain c = tier_chain(t);
+    uint64_t bytes = 0;
+    int64_t counted = -1;
+    for (uint32_t i = chain_behind(&c, from); i < c.n && c.objects[i].end <= upto; i++) {
+        const struct tier_object *o = &c.objects[i];
+        if (!chain_fits(&c, o))
+            continue;
+        if (o->base >= counted || SL_CANARY(TIER_COUNTS_TWICE)) {
+            bytes += o->bytes;
+            counted = o->end;
+        }
+    }
+    return bytes;
+}
+
+static int64_t segment_end(const struct log *l, uint32_t i)
+{
+    return i + 1 < l->segments_n ? l->segments[i + 1]->base_offset : l->appended.offset;
+}
+
+// Of the segments that begin at `from` or behind it, up to the one before `n`.
+static uint64_t local_bytes(const struct log *l, int64_t from, uint32_t n)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < n; i++)
+        if (l->segments[i]->base_offset >= from)
+            bytes += log_durable_position(l, l->segments[i]);
+    return bytes;
+}
+
+void tier_measure(struct tier *t)
+{
+    static const enum metric_id GAUGES[TIER_GAUGES] = {METRIC_TIER_LAG_BYTES, METRIC_TIER_REMOTE_BYTES,
+                                                       METRIC_TIER_HALTED};
+    const struct log *l = t->log;
+    uint64_t now[TIER_GAUGES] = {0};
+    if (l) {
+        t->remote_bytes = bytes_between(t, log_start_offset(l), INT64_MAX);
+        bool uploads = t->leads && l->cfg.tiered && !l->cfg.copy_disabled && !t->env->host->read_only;
+        now[TIER_LAG] = uploads && l->segments_n ? local_bytes(l, tier_end(t), l->segments_n - 1) : 0;
+        now[TIER_BYTES] = t->leads ? t->remote_bytes : 0;
+        now[TIER_HALTED] = t->halted;
+    }
+    for (int i = 0; i < TIER_GAUGES; i++) {
+        reactor_count(t->env->r, GAUGES[i], now[i] - t->reported[i]);
+        t->reported[i] = now[i];
+    }
+}
+
+// ---- expiry -------------------------------------------------------------------------------------------------------------------
+// Where the first `n` segments end, but for the active one.
+static int64_t boundary(const struct log *l, uint32_t n)
+{
+    n = SL_MIN(n, l->segments_n ? l->segments_n - 1 : 0);
+    return n ? l->segments[n]->base_offset : 0;
+}
+
+// Objects go while what follows them is retention.bytes or more, and then while they are too old.
+static int64_t expire_remote(const struct tier *t, int64_t start)
+{
+    const struct log *l = t->log;
+    const struct log_config *cfg = &l->cfg;
+    struct chain c = tier_chain(t);
+    int64_t local = log_local_start(l), now = reactor_wall_ms(t->env->r), counted = -1;
+    uint64_t behind = bytes_between(t, start, local) + local_bytes(l, local, l->segments_n);
+    for (uint32_t i = chain_behind(&c, start); cfg->retention_bytes >= 0 && i < c.n; i++) {
+        const struct tier_object *o = &c.objects[i];
+        if (o->end > local || !chain_fits(&c, o) || (o->base < counted && !SL_CANARY(TIER_COUNTS_TWICE)))
+            continue;
+        behind -= o->bytes;
+        counted = o->end;
+        if (behind < (uint64_t)cfg->retention_bytes)
+            break;
+        start = o->end;
+    }
+    while (cfg->retention_ms >= 0 && start < local) {
+        const struct tier_object *o = chain_find(&c, start);
+        if (!o || o->newest_ms >= now || now - o->newest_ms <= cfg->retention_ms)
+            break;
+        start = SL_MIN(o->end, local);
+    }
+    return start;
+}
+
+// Holds life_lock.
+static int decide_expiry(struct tier *t, int64_t *start)
+{
+    struct log *l = t->log;
+    const struct retention_rule by_size = {.ms = -1, .bytes = l->cfg.retention_bytes},
+                                by_both = {.ms = l->cfg.retention_ms, .bytes = l->cfg.retention_bytes};
+    uint32_t n = 0;
+    *start =
+        l->cfg.tiered ? log_start_offset(l) : log_local_start(l); // switching off deletes what is only remote
+    if (!l->cfg.deletes)
+        return 0;
+    *start = expire_remote(t, *start);
+    if (l->cfg.retention_bytes >= 0 &&
+        local_bytes(l, log_local_start(l), l->segments_n) >= (uint64_t)l->cfg.retention_bytes)
+        *start = SL_MAX(*start, log_local_start(l));
+    int rc = log_count_expired(l, *start >= log_local_start(l) ? &by_both : &by_size, &n);
+    if (!rc && boundary(l, n) > log_local_start(l))
+        *start = SL_MAX(*start, boundary(l, n));
+    return rc;
+}
+
+// ---- local retention ----------------------------------------------------------------------------------------------------------
+static bool trims(const struct tier *t)
+{
+    const struct log_config *c = &t->log->cfg;
+    return t->env->port && c->tiered && !c->copy_disabled;
+}
+
+// Holds life_lock. *n: the segments that need not stay on the disk.
+static int count_unwanted(struct tier *t, uint32_t *n)
+{
+    const struct log_config *c = &t->log->cfg;
+    struct retention_rule rule = {.ms = c->retention_ms, .bytes = c->retention_bytes};
+    if (trims(t))
+        rule = (struct retention_rule){
+            .ms = c->local_retention_ms, .bytes = c->local_retention_bytes, .local = true};
+    *n = 0;
+    return c->deletes || trims(t) ? log_count_expired(t->log, &rule, n) : 0;
+}
+
+// As Kafka, only once all before it is uploaded or expired: a store that is away does not make many small segments.
+static int roll_if_unwanted(struct tier *t, uint32_t n)
+{
+    struct log *l = t->log;
+    if (!n || n < l->segments_n || tier_end(t) < log_active(l)->base_offset)
+        return 0;
+    int rc = log_roll(l);
+    if (rc == -EIO)
+        log_broken(l, rc);
+    return rc == -ENOSPC || rc == -EAGAIN ? 0 : rc;
+}
+
+int tier_decide(struct tier *t)
+{
+    struct log *l = t->log;
+    uint32_t n = 0, changes = t->changes;
+    int64_t start = 0;
+    t->expire_to = 0;
+    if (l->cfg.provisional || !tier_is_ready(l) || !tier_lock(t, tier_cuts(t)))
+        return 0;
+    log_settle_start(l);
+    int rc = count_unwanted(t, &n);
+    rc = rc ? rc : roll_if_unwanted(t, n);
+    t->trim_due = trims(t) && n && segment_end(l, n - 1) > log_local_start(l);
+    if (!rc && t->leads && !l->tier->unknown)
+        rc = decide_expiry(t, &start);
+    if (!rc && start > log_start_offset(l)) {
+        t->expire_to = SL_MIN(start, l->visible.offset);
+        t->decided_at = changes;
+    }
+    tier_unlock(l);
+    return rc;
+}
+
+// Holds life_lock, after a listing.
+static int trim_locked(struct tier *t)
+{
+    struct log *l = t->log;
+    struct tier_facts now;
+    uint32_t n = 0;
+    int rc = trims(t) ? count_unwanted(t, &n) : 0;
+    if (rc || t->halted || l->tier->unknown || !t->env->host->facts(t->env->r, l, &now, NULL))
+        return rc;
+    struct chain c = tier_chain(t);
+    int64_t from = log_local_start(l),
+            limit = SL_MIN(boundary(l, n), SL_MIN(l->visible.offset, l->durable.offset));
+    int64_t to = SL_CANARY(TIER_DROP_UNLISTED) ? limit : chain_end(&c, from, limit);
+    if (SL_CANARY(TIER_DROP_INSIDE) && chain_end(&c, from, INT64_MAX) > limit)
+        to = limit;
+    if (to <= from ||
+        (from > log_start_offset(l) && !chain_find(&c, from - 1) && !SL_CANARY(TIER_OTHER_STORE)))
+        return 0;
+    if (!now.all_tier && !SL_CANARY(TIER_MIXED_DROPS)) {
+        SL_LOG_EVERY(600000, SL_WARN, "tier",
+                     "local segments are kept: a broker with a replica has no tiered storage partition=%s",
+                     t->name);
+        return 0;
+    }
+    struct tier_file next = l->tier->file;
+    next.log_start = log_start_offset(l);
+    next.remote = true;
+    rc = log_ensure_snapshot(l, log_segment_for(l, to, NULL)->base_offset);
+    if (rc == -ENOSPC) // removing segments is what makes space, and only a truncation would miss the snapshot
+        rc = 0;
+    if (!rc && (!l->tier->file.remote || !l->tier->has_file))
+        rc = tier_state_write(l, next);
+    return rc ? rc : tier_remove_local(l, to, reactor_now(t->env->r) + 1000 * TIER_MS);
+}
+
+int tier_trim(struct tier *t)
+{
+    struct log *l = t->log;
+    uint32_t cuts = tier_cuts(t);
+    int rc = tier_list(t, log_local_start(l));
+    if (rc)
+        return rc;
+    if (!tier_lock(t, cuts))
+        return -ECANCELED;
+    rc = trim_locked(t);
+    t->trim_due = rc != 0 || tier_upload_is_due(t);
+    tier_unlock(l);
+    tier_changed(t);
+    return tier_failed(t, rc, "removing local segments", NULL);
+}

@@ -1,0 +1,190 @@
+// A log that begins behind the records in the store: a follower that lacks them (T10), or an empty leader (T11).
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+
+void tier_history_free(struct log_history *h)
+{
+    epoch_cache_destroy(&h->epochs);
+    producer_state_destroy(&h->producers);
+}
+
+// Its log start is the footer's, or as much higher as listed marks say.
+static int load_history(struct tier *t, struct tier_object o, struct log_history *out)
+{
+    struct tier_footer f;
+    *out = (struct log_history){.end = o.end};
+    producer_state_init(&out->producers, o.end);
+    int rc = tier_get_footer(t, &o, &f);
+    if (rc == -ENOENT)
+        return tier_failed(t, rc, "reading from the remote store", "an object that was just listed is gone");
+    if (!rc && !SL_CANARY(TIER_NO_PRODUCERS))
+        rc = producer_state_snapshot_load(&out->producers, f.producers, f.producers_bytes, o.end, 0,
+                                          INT64_MAX);
+    out->log_start = f.log_start;
+    out->epochs = f.epochs;
+    f.epochs = (struct epoch_cache){0};
+    for (uint32_t i = 0; i < t->marks_n; i++)
+        out->log_start = SL_MAX(out->log_start, SL_MIN(chain_expired(&out->epochs, &t->marks[i].is), o.end));
+    tier_footer_free(&f);
+    if (rc)
+        tier_history_free(out);
+    return rc;
+}
+
+int tier_load_history(struct log *l, int64_t log_start, int64_t end, int32_t epoch, struct log_history *out)
+{
+    struct tier *t = tier_of(l);
+    if (!t || !t->env->port) {
+        SL_LOG_EVERY(
+            10000, SL_ERROR, "tier",
+            "a replica cannot catch up: its leader has records in a remote store, and this broker does "
+            "not tier the topic partition=%s-%d",
+            l->topic, l->partition);
+        return -ENOTSUP;
+    }
+    tier_ref(t);
+    t->env->fibers++;
+    int rc = tier_list(t, end);
+    const struct tier_object *found = NULL;
+    for (uint32_t i = 0; !rc && i < t->objects_n; i++)
+        if (t->objects[i].end == end && t->objects[i].epoch == SL_MAX(epoch, 0))
+            found = &t->objects[i];
+    if (!rc && !found)
+        rc = tier_failed(t, -ENOENT, "catching up from the remote store",
+                         "it lacks the leader's last object. Do all brokers have the same sluice.tier.url?");
+    if (found && !(rc = load_history(t, *found, out)))
+        out->log_start = SL_MIN(SL_MAX(log_start, (int64_t)0), end);
+    t->env->fibers--;
+    tier_unref(t);
+    return rc;
+}
+
+// ---- a leader -----------------------------------------------------------------------------------------------------------------
+void tier_confirm(struct log *l)
+{
+    struct tier *t = tier_of(l);
+    if (!t || (t->confirmed && t->confirm_cuts == tier_cuts(t)))
+        return;
+    t->confirmed = true;
+    t->confirm_cuts = tier_cuts(t);
+    if (!l->tier->has_file)
+        tier_queue(t, TIER_LOCAL);
+}
+
+static bool is_unsure(const struct tier *t)
+{
+    const struct log *l = t->log;
+    return !l->appended.offset && (!l->tier->has_file || l->tier->file.remote) && t->env->port &&
+           !(t->confirmed && t->confirm_cuts == tier_cuts(t)) && !SL_CANARY(TIER_EMPTY_LEADS);
+}
+
+// Whatever is uploaded was decided (T1), so a transaction that is open below the local start has lost its marker. If its producer has
+// written since, those records may be of the next one, and only the coordinator can end that.
+static const struct producer_txn *first_orphan(const struct tier *t)
+{
+    const struct log *l = t->log;
+    const struct producer_txns *open = &l->producers.ongoing;
+    if (log_start_offset(l) >= l->log_start || !t->env->port || l->tier->unknown || SL_CANARY(TIER_TXN_HANGS))
+        return NULL;
+    for (uint32_t i = 0; i < open->count && open->t[i].first_offset < l->log_start; i++) {
+        const struct producer_entry *e = producer_state_find(&l->producers, open->t[i].producer_id);
+        uint32_t last =
+            (e->batch_first + e->batch_count + PRODUCER_BATCHES_KEPT - 1u) % PRODUCER_BATCHES_KEPT;
+        if (!e->batch_count || e->batches[last].last_offset < l->log_start)
+            return &open->t[i];
+    }
+    return NULL;
+}
+
+// The producer's next transaction would merge with an orphan.
+bool tier_is_ready(const struct log *l)
+{
+    const struct tier *t = tier_of(l);
+    return !t || !t->leads || !(t->joining || is_unsure(t) || first_orphan(t));
+}
+
+bool tier_join_is_due(const struct tier *t)
+{
+    bool has_role = t->leads || (t->env->host->clustered && t->log->leader_epoch >= 0);
+    return (t->log->tier->unknown && t->env->port && has_role) || !tier_is_ready(t->log);
+}
+
+static bool is_later(int32_t epoch, int64_t end, int32_t than_epoch, int64_t than_end)
+{
+    return epoch != than_epoch ? epoch > than_epoch : end > than_end;
+}
+
+// Where the newest history in the store ends: with an object, or with a mark behind its objects. *out is left alone if nowhere.
+static int load_last(struct tier *t, struct log_history *out)
+{
+    struct tier_object last = {.epoch = -1};
+    struct tier_mark mark = {.epoch = -1};
+    for (uint32_t i = 0; i < t->objects_n; i++)
+        if (is_later(t->objects[i].epoch, t->objects[i].end, last.epoch, last.end))
+            last = t->objects[i];
+    for (uint32_t i = 0; i < t->marks_n; i++)
+        if (t->marks[i].is.epoch >= last.epoch && t->marks[i].is.offset > mark.offset)
+            mark = t->marks[i].is;
+    if (last.end > mark.offset)
+        return load_history(t, last, out);
+    out->log_start = out->end = mark.offset;
+    return 0;
+}
+
+static int go_on_at_end(struct tier *t)
+{
+    struct log_history h = {0};
+    uint32_t cuts = tier_cuts(t);
+    if (!t->listed)
+        return -EAGAIN;
+    int rc = load_last(t, &h);
+    if (!rc && !(tier_same(t, cuts) && t->leads && is_unsure(t)))
+        rc = -ECANCELED;
+    if (!rc && h.end) {
+        sl_log(SL_WARN, "tier",
+               "the local log is empty, and goes on at the end of the remote one partition=%s log_start=%lld "
+               "log_end=%lld",
+               t->name, (long long)h.log_start, (long long)h.end);
+        t->joining = true;
+        rc = tier_failed(t, t->env->owner->begin_after(t->log, &h), "continuing the remote log", NULL);
+        t->joining = false;
+    }
+    if (!rc && t->log)
+        tier_confirm(t->log);
+    tier_history_free(&h);
+    return rc;
+}
+
+static int end_orphans(struct tier *t)
+{
+    struct tier_object o;
+    struct tier_footer f = {0};
+    uint32_t cuts = tier_cuts(t);
+    int rc = tier_locate(t, t->log->log_start - 1, false, &o);
+    rc = rc ? rc : tier_get_footer(t, &o, &f);
+    for (const struct producer_txn *txn; !rc && tier_same(t, cuts) && t->leads && (txn = first_orphan(t));) {
+        bool commit = true;
+        for (uint32_t i = 0; i < f.aborted_n; i++)
+            commit &= f.aborted[i].producer_id != txn->producer_id ||
+                      f.aborted[i].first_offset != txn->first_offset;
+        sl_log(
+            SL_WARN, "tier",
+            "a transaction's marker was lost, and is written again partition=%s producer_id=%lld result=%s",
+            t->name, (long long)txn->producer_id, commit ? "commit" : "abort");
+        rc = t->env->owner->end_transaction(t->log, txn->producer_id, commit);
+    }
+    tier_footer_free(&f);
+    return rc;
+}
+
+int tier_join(struct tier *t)
+{
+    int rc = tier_join_is_due(t) ? tier_list(t, 0) : 0;
+    if (!rc && t->leads && is_unsure(t))
+        rc = go_on_at_end(t);
+    if (!rc && tier_alive(t) && t->leads && first_orphan(t))
+        rc = end_orphans(t);
+    tier_changed(t);
+    return rc;
+}

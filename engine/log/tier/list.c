@@ -1,0 +1,185 @@
+// Listing a partition's names, and what a listing changes.
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+
+struct listing {
+    struct tier *t;
+    struct tier_object *objects;
+    struct listed_mark *marks;
+    uint32_t objects_n, objects_cap, marks_n, marks_cap;
+    int32_t highest; // epoch
+};
+
+// Other names are left to `sluice tier check`.
+static int on_name(void *arg, const char *name, uint64_t bytes)
+{
+    struct listing *x = arg;
+    struct tier_object o;
+    struct tier_mark m;
+    if (tier_object_parse(name, bytes, &o)) {
+        if (x->objects_n && o.end < x->objects[x->objects_n - 1].end)
+            return -EPROTO;
+        if (!VEC_ROOM(x->objects, x->objects_n, x->objects_cap))
+            return -ENOMEM;
+        x->objects[x->objects_n++] = o;
+        x->highest = SL_MAX(x->highest, o.epoch);
+    } else if (tier_mark_parse(name, &m)) {
+        if (!VEC_ROOM(x->marks, x->marks_n, x->marks_cap))
+            return -ENOMEM;
+        x->marks[x->marks_n++] = (struct listed_mark){.is = m, .seen_at = reactor_now(x->t->env->r)};
+        x->highest = SL_MAX(x->highest, m.epoch);
+    }
+    return tier_alive(x->t) ? 0 : -ECANCELED;
+}
+
+// ---- names of another history (T13) -------------------------------------------------------------------------------------------
+static int note_halt(struct tier *t, bool halted, int32_t epoch)
+{
+    if (halted)
+        SL_LOG_EVERY(
+            60000, SL_ERROR, "tier",
+            "tiering has stopped: the remote store has objects of leader epochs above %d, which this "
+            "partition never had. Its disk was restored from a backup, or a copy of it writes to the same "
+            "store. See \"Tiering has stopped\" in docs/TIERED.md partition=%s store=%s",
+            epoch, t->name, bucket_name(t->env->host->bucket));
+    t->halted = halted;
+    if (!t->env->host->clustered || t->log->tier->file.halted == halted)
+        return 0;
+    struct log *l = t->log;
+    if (!tier_lock(t, tier_cuts(t)))
+        return -ECANCELED;
+    struct tier_file next = l->tier->file;
+    next.halted = halted;
+    next.epoch = epoch;
+    int rc = tier_state_write(l, next);
+    tier_unlock(l);
+    return tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
+}
+
+// *trusted: the highest epoch that a name of this log may have. -EAGAIN: there are higher ones, and the controller does not say why.
+static int judge(struct tier *t, int32_t highest, bool whole, int32_t *trusted)
+{
+    struct tier_env *env = t->env;
+    struct tier_facts now;
+    bool by_file = !env->host->clustered || t->log->tier->file.halted;
+    *trusted = SL_CANARY(TIER_FUTURE_FITS) ? INT32_MAX
+               : by_file                   ? t->log->tier->file.epoch
+                                           : t->log->leader_epoch;
+    if (highest > *trusted && !by_file) {
+        bool present = env->host->await_present(env->host, env->r);
+        if (!tier_alive(t))
+            return -ECANCELED;
+        if (!present || !env->host->facts(env->r, t->log, &now, NULL))
+            return -EAGAIN;
+        *trusted = now.leader_epoch;
+    }
+    bool halted = highest > *trusted || (!whole && (t->halted || t->log->tier->file.halted));
+    return note_halt(t, halted, *trusted);
+}
+
+int tier_begin_write(struct tier *t)
+{
+    struct log *l = t->log;
+    if (!t->leads || !t->listed || t->halted || t->env->host->read_only || l->tier->unknown)
+        return -EPERM;
+    if (t->env->host->clustered || (l->tier->has_file && l->tier->file.epoch >= l->leader_epoch))
+        return 0;
+    if (!tier_lock(t, tier_cuts(t)))
+        return -ECANCELED;
+    struct tier_file next = l->tier->file;
+    next.epoch = l->leader_epoch;
+    int rc = tier_state_write(l, next);
+    tier_unlock(l);
+    return !tier_alive(t) ? -ECANCELED : tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
+}
+
+// ---- the table ----------------------------------------------------------------------------------------------------------------
+static int take_objects(struct tier *t, const struct listing *x, int64_t from, int32_t trusted)
+{
+    struct chain c = tier_chain(t);
+    uint32_t n = chain_behind(&c, from - 1);
+    struct tier_object *all = reallocarray(t->objects, (size_t)SL_MAX(n + x->objects_n, 1u), sizeof(*all));
+    if (!all)
+        return -ENOMEM;
+    for (uint32_t i = 0; i < x->objects_n; i++)
+        if (x->objects[i].epoch <= trusted && x->objects[i].end >= from)
+            all[n++] = x->objects[i];
+    t->objects = all;
+    t->objects_n = n;
+    return 0;
+}
+
+static void take_marks(struct tier *t, struct listing *x, int32_t trusted)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < x->marks_n; i++) {
+        struct listed_mark m = x->marks[i];
+        for (uint32_t k = 0; k < t->marks_n; k++)
+            if (t->marks[k].is.offset == m.is.offset && t->marks[k].is.epoch == m.is.epoch)
+                m = t->marks[k];
+        if (m.is.epoch <= trusted)
+            x->marks[n++] = m;
+    }
+    free(t->marks);
+    t->marks = x->marks;
+    t->marks_n = n;
+    x->marks = NULL;
+}
+
+static int follow_marks(struct tier *t)
+{
+    const struct log *l = t->log;
+    int64_t start = 0;
+    for (uint32_t i = 0; i < t->marks_n; i++)
+        start = SL_MAX(start, chain_expired(&l->epochs, &t->marks[i].is));
+    start = SL_MIN(start, l->visible.offset);
+    if (start <= log_start_offset(l) || l->tier->unknown)
+        return 0;
+    int rc = tier_advance(t, tier_cuts(t), start, reactor_now(t->env->r) + 1000 * TIER_MS);
+    return tier_failed(t, rc, "moving the log start offset", NULL);
+}
+
+static int list_now(struct tier *t, int64_t from)
+{
+    struct listing x = {.t = t, .highest = -1};
+    struct bucket_why why = {{0}};
+    char after[TIER_NAME_MAX] = "";
+    uint64_t number = ++t->listings;
+    uint32_t changes = t->changes;
+    int32_t trusted = -1;
+    if (from > 0)
+        tier_end_print(after, from);
+    int rc = bucket_list(t->env->port, tier_prefix(t), after, on_name, &x, &why);
+    rc = !tier_alive(t) ? -ECANCELED : SL_CANARY(TIER_HALF_LISTING) ? 0 : rc;
+    const char *cause = rc == -EPROTO ? "its keys are not in order" : why.text[0] ? why.text : NULL;
+    (void)tier_failed(t, rc, "listing the remote store", cause);
+    int judged = rc ? rc : judge(t, x.highest, !from, &trusted);
+    if (!rc && !tier_alive(t))
+        judged = -ECANCELED;
+    bool usable = !rc && judged != -ECANCELED;
+    if (usable && !(rc = take_objects(t, &x, from, trusted))) {
+        take_marks(t, &x, trusted);
+        t->last_listing = number;
+        t->last_from = from;
+        t->listed = !judged && (t->listed || (!from && t->changes == changes));
+    }
+    free(x.objects);
+    free(x.marks);
+    return rc ? rc : judged == -EAGAIN ? 0 : judged;
+}
+
+int tier_list(struct tier *t, int64_t from)
+{
+    uint64_t begun = t->listings;
+    fiber_lock(&t->listing);
+    int rc = tier_alive(t) ? 0 : -ECANCELED;
+    if (!rc && (t->last_listing <= begun || t->last_from > from))
+        rc = list_now(t, from);
+    if (!rc && !from)
+        rc = tier_recover(t);
+    if (!rc)
+        rc = follow_marks(t);
+    fiber_unlock(&t->listing);
+    return tier_alive(t) ? rc : -ECANCELED;
+}

@@ -1,0 +1,287 @@
+// Fetches and searches by time among remote records.
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+
+enum { POLL_NS = 1000 * 1000, LOOKUPS_MAX = 4096 };
+
+// The first batch of a ready chunk that has `offset` or lies behind it. False: there is none.
+static bool seek(const struct chunk *c, int64_t offset, uint32_t *pos, struct batch_info *b)
+{
+    if (!c->index.blocks_n)
+        return false;
+    *pos = c->index.blocks[tier_block_for(&c->index, offset)].position;
+    for (; *pos < c->index.bytes && !stored_parse(c->ext.mem + *pos, c->index.bytes - *pos, b);
+         *pos += b->size)
+        if (batch_info_last_offset(b) >= offset)
+            return true;
+    return false;
+}
+
+// ---- fetches ------------------------------------------------------------------------------------------------------------------
+// Adds whole batches from `pos` on. Returns the offset behind them, which is the chunk's end if they reach it.
+static int64_t add_batches(struct chunk *c, uint32_t pos, struct log_read *rd, int64_t next)
+{
+    struct batch_info b;
+    uint32_t end = pos;
+    while (end < c->index.bytes && !stored_parse(c->ext.mem + end, c->index.bytes - end, &b) &&
+           batch_info_last_offset(&b) < rd->limit) {
+        bool first = rd->min_one && !rd->bytes && end == pos;
+        if (!first && (uint64_t)rd->bytes + (end - pos) + b.size > rd->max_bytes)
+            break;
+        end += b.size;
+        next = batch_info_last_offset(&b) + 1;
+    }
+    if (end > pos) {
+        rd->pieces = must_have(reallocarray(rd->pieces, rd->pieces_n + 1, sizeof(*rd->pieces)));
+        rd->pieces[rd->pieces_n++] = (struct log_piece){extent_ref(&c->ext), c->ext.mem + pos, end - pos};
+        rd->bytes += end - pos;
+    }
+    return end == c->index.bytes ? c->end : next;
+}
+
+struct aborted_set {
+    struct aborted_txn *v;
+    uint32_t n, cap;
+};
+
+// One that began below `from` is in the set already, if an earlier chunk was added.
+static void add_aborted(struct aborted_set *set, const struct chunk *c, int64_t from, int64_t upto,
+                        bool first)
+{
+    for (uint32_t i = 0; i < c->index.aborted_n; i++) {
+        const struct aborted_txn *a = &c->index.aborted[i];
+        if (a->last_offset < from || a->first_offset >= upto || (!first && a->first_offset < from))
+            continue;
+        MUST_ROOM(set->v, set->n, set->cap);
+        set->v[set->n++] = *a;
+    }
+}
+
+static enum tier_read report_failure(struct chunk *c, struct log_read *rd)
+{
+    if (c->served) // the consumer would ask again at once
+        return TIER_READ_PENDING;
+    download_used(c, true);
+    rd->err = -EIO;
+    return TIER_READ_DONE;
+}
+
+enum tier_read tier_read(struct log *l, struct log_read *rd, struct aborted_txn **aborted,
+                         uint32_t *aborted_n)
+{
+    struct tier *t = tier_of(l);
+    struct aborted_set set = {0};
+    int64_t offset = rd->offset;
+    *rd = (struct log_read){.offset = offset,
+                            .limit = rd->limit,
+                            .max_bytes = rd->max_bytes,
+                            .min_one = rd->min_one,
+                            .done = rd->done,
+                            .arg = rd->arg};
+    if (!t->env->port) {
+        rd->err = tier_failed(t, -EIO, "reading from the remote store", "this broker has none");
+        return TIER_READ_DONE;
+    }
+    while (offset < SL_MIN(l->log_start, rd->limit)) {
+        struct batch_info b;
+        uint32_t pos = 0;
+        struct chunk *c = rd->bytes ? download_find(t, offset) : download_chunk(t, offset);
+        if (!rd->bytes && c && c->state == CHUNK_FAILED)
+            return report_failure(c, rd);
+        if (!c || c->state != CHUNK_READY) {
+            if (!rd->bytes)
+                return TIER_READ_PENDING;
+            break;
+        }
+        bool first = !rd->bytes;
+        int64_t next = seek(c, offset, &pos, &b) ? add_batches(c, pos, rd, offset) : c->end, end = c->end;
+        if (aborted && rd->bytes && next > offset)
+            add_aborted(&set, c, offset, next, first);
+        extent_ref(&c->ext);
+        download_used(c, next == end);
+        download_reader_at(c);
+        extent_unref(&c->ext);
+        offset = next;
+        if (next < end)
+            break;
+    }
+    if (aborted) {
+        *aborted = set.v;
+        *aborted_n = set.n;
+    }
+    reactor_count(t->env->r, METRIC_TIER_SERVED, rd->bytes);
+    if (rd->bytes || offset < l->log_start)
+        return TIER_READ_DONE;
+    rd->offset = l->log_start;
+    return TIER_READ_LOCAL;
+}
+
+uint32_t tier_arrivals(const struct log *l)
+{
+    return tier_of(l) ? tier_of(l)->arrivals : 0;
+}
+
+int tier_time_of(struct log *l, int64_t offset, int64_t *timestamp)
+{
+    const struct chain c = tier_chain(tier_of(l));
+    const struct tier_object *o = chain_find(&c, SL_MAX(offset, log_start_offset(l)));
+    if (o)
+        *timestamp = o->newest_ms;
+    return o ? 0 : -ENOENT;
+}
+
+// ---- searches by time ---------------------------------------------------------------------------------------------------------
+struct tier_lookup {
+    struct tier *t;
+    struct reactor *r;
+    int64_t timestamp;
+    int64_t limit; // of the records that `timestamp` was chosen from
+    struct tier_found found;
+    int rc;
+    bool done, abandoned;
+};
+
+static bool goes_on(const struct tier_lookup *x)
+{
+    return !x->abandoned && tier_alive(x->t);
+}
+
+// In the records from *offset to the end of their chunk, which is where *offset is afterwards. 0, -ENOENT, -errno.
+static int search_chunk(struct tier_lookup *x, int64_t *offset)
+{
+    struct tier *t = x->t;
+    struct chunk *c;
+    struct batch_info b;
+    uint32_t pos = 0;
+    for (;; fiber_sleep(POLL_NS)) {
+        if (!goes_on(x))
+            return -ECANCELED;
+        if (*offset < log_start_offset(t->log))
+            return -ENOENT;
+        if ((c = download_chunk(t, *offset)) && c->state >= CHUNK_READY)
+            break;
+    }
+    int rc = c->state == CHUNK_READY ? -ENOENT : -EIO;
+    if (!c->served)
+        download_used(c, true);
+    extent_ref(&c->ext);
+    for (bool more = rc == -ENOENT && seek(c, *offset, &pos, &b); more && rc == -ENOENT;) {
+        if (b.max_timestamp >= x->timestamp)
+            rc = log_batch_find_time(c->ext.mem + pos, &b, x->timestamp, *offset, &x->found.offset,
+                                     &x->found.timestamp);
+        pos += b.size;
+        more = !stored_parse(c->ext.mem + pos, c->index.bytes - pos, &b);
+    }
+    *offset = c->end;
+    extent_unref(&c->ext);
+    return rc;
+}
+
+// Moves *offset to the first block of its object that is new enough, or to the object's end. True in *worth: there is one.
+static int skip_older(struct tier_lookup *x, int64_t *offset, bool *worth)
+{
+    struct tier_object o;
+    const struct tier_footer *f = NULL;
+    *worth = false;
+    int rc = tier_locate(x->t, *offset, false, &o);
+    if (!rc && o.newest_ms >= x->timestamp && o.bytes && (rc = tier_get_index(x->t, &o, &f)) == -ENOENT)
+        rc = tier_locate(x->t, *offset, true, &o) == -ERANGE ? -ERANGE : -EIO;
+    if (rc)
+        return rc == -ERANGE ? 0 : rc == -ENOENT ? -EIO : rc;
+    for (uint32_t i = f ? tier_block_for(f, *offset) : 0; f && i < f->blocks_n; i++)
+        if (f->blocks[i].newest_ms >= x->timestamp) {
+            *offset = SL_MAX(*offset, f->blocks[i].offset);
+            *worth = true;
+            return 0;
+        }
+    *offset = o.end;
+    return 0;
+}
+
+// Of the objects with remote records. It may be that of a record below the log start.
+static int find_newest(struct tier_lookup *x)
+{
+    struct tier *t = x->t;
+    struct tier_object o;
+    for (int64_t offset = 0; goes_on(x);) {
+        offset = SL_MAX(offset, log_start_offset(t->log));
+        if (offset >= t->log->log_start) {
+            x->limit = offset;
+            x->timestamp = SL_MAX(x->timestamp, (int64_t)0);
+            return 0;
+        }
+        int rc = tier_locate(t, offset, false, &o);
+        if (rc && rc != -ERANGE)
+            return rc == -ENOENT ? -EIO : rc;
+        if (!rc) {
+            x->timestamp = SL_MAX(x->timestamp, o.newest_ms);
+            offset = o.end;
+        }
+    }
+    return -ECANCELED;
+}
+
+static int search(struct tier_lookup *x)
+{
+    struct tier *t = x->t;
+    int rc = x->timestamp == TIER_NEWEST ? find_newest(x) : 0;
+    for (int64_t offset = 0; !rc;) {
+        bool worth;
+        if (!goes_on(x))
+            return -ECANCELED;
+        offset = SL_MAX(offset, log_start_offset(t->log));
+        x->found.searched = SL_MIN(offset, x->limit);
+        if (offset >= t->log->log_start)
+            return -ENOENT;
+        rc = skip_older(x, &offset, &worth);
+        if (!rc && worth && offset < t->log->log_start && (rc = search_chunk(x, &offset)) != -ENOENT) {
+            x->found.searched = x->limit;
+            return rc;
+        }
+        rc = rc == -ENOENT ? 0 : rc;
+        if (reactor_turn_spent(x->r))
+            fiber_yield();
+    }
+    return rc;
+}
+
+static void lookup_fiber(void *arg)
+{
+    struct tier_lookup *x = arg;
+    struct tier *t = x->t;
+    x->rc = t->env->port ? search(x) : -EIO;
+    x->done = true;
+    if (x->abandoned)
+        free(x);
+    t->env->lookups--;
+    t->env->fibers--;
+    tier_unref(t);
+}
+
+struct tier_lookup *tier_lookup_begin(struct log *l, int64_t timestamp)
+{
+    struct tier *t = tier_of(l);
+    if (t->env->stopping || t->env->lookups == LOOKUPS_MAX)
+        return NULL;
+    struct tier_lookup *x = must_calloc(1, sizeof(*x));
+    *x = (struct tier_lookup){.t = t, .r = t->env->r, .timestamp = timestamp, .limit = INT64_MAX};
+    tier_ref(t);
+    t->env->lookups++;
+    tier_spawn(t->env, lookup_fiber, x);
+    return x;
+}
+
+int tier_lookup_end(struct tier_lookup *x, uint64_t until, struct tier_found *out)
+{
+    const struct reactor_group *group = reactor_get_group(x->r);
+    while (!x->done && reactor_now(x->r) < until && !reactor_group_stopping(group))
+        fiber_sleep(POLL_NS);
+    x->abandoned = !x->done;
+    if (x->abandoned)
+        return -ETIMEDOUT;
+    int rc = x->rc;
+    *out = x->found;
+    free(x);
+    return rc;
+}

@@ -1,0 +1,178 @@
+// The log start of a tiered log (T5): how it moves, and how it is found again when sluice.tier or the epochs are lost.
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+
+int tier_remove_local(struct log *l, int64_t offset, uint64_t until)
+{
+    uint64_t sequence;
+    int rc = log_fence_start(l, offset, &sequence);
+    rc = rc < 0 ? rc : log_start_fenced(l, offset, sequence, until);
+    if (rc)
+        return rc;
+    rc = log_remove_below_start(l);
+    if (rc == -EIO)
+        log_broken(l, rc);
+    return rc == -EIO ? rc : 0; // retention removes what is left
+}
+
+// Without remote records the fence says it all, and needs no space. With write caching the records may not be durable yet.
+static int advance_locked(struct log *l, int64_t offset, uint64_t until)
+{
+    struct tier_file next = l->tier->file;
+    int rc = offset > l->visible.offset ? -ERANGE : 0;
+    if (!rc && next.remote && offset > next.log_start) {
+        while (l->durable.offset < offset && !l->env->failed && reactor_now(l->env->r) < until)
+            fiber_sleep(TIER_MS);
+        next.log_start = offset;
+        if (l->durable.offset < offset)
+            return l->env->failed ? l->env->failed : -ETIMEDOUT;
+        if (SL_CANARY(TIER_FILE_LATE))
+            l->tier->file.log_start = offset;
+        else
+            rc = tier_state_write(l, next);
+        log_trim_epochs(l);
+    }
+    return rc || offset <= l->log_start ? rc : tier_remove_local(l, offset, until);
+}
+
+int tier_advance(struct tier *t, uint32_t cuts, int64_t offset, uint64_t until)
+{
+    struct log *l = t->log;
+    if (!tier_lock(t, cuts))
+        return l && l->env->failed ? l->env->failed : -ECANCELED;
+    int rc = advance_locked(l, offset, until);
+    tier_unlock(l);
+    tier_changed(t);
+    if (tier_alive(t) && t->env->port && tier_sweep_is_due(t))
+        tier_queue(t, TIER_REMOTE);
+    return rc;
+}
+
+int tier_move_start(struct log *l, int64_t offset, uint64_t until)
+{
+    return tier_advance(tier_of(l), l->tier->cuts, offset, until);
+}
+
+void tier_follow_start(struct log *l, int64_t offset)
+{
+    struct tier *t = tier_of(l);
+    t->leader_start = SL_MIN(offset, l->visible.offset);
+    t->start_cuts = tier_cuts(t);
+    if (t->leader_start > log_start_offset(l) && !t->retry.armed)
+        tier_queue(t, TIER_LOCAL);
+}
+
+// A file is what tells a new partition from one whose disk was replaced (T11).
+static int create_file(struct tier *t)
+{
+    struct log *l = t->log;
+    bool has_role = t->env->host->clustered || t->leads;
+    if (l->tier->has_file || l->tier->unknown || !has_role || tier_join_is_due(t) ||
+        (!l->appended.offset && !t->confirmed))
+        return 0;
+    if (!tier_lock(t, tier_cuts(t)))
+        return -ECANCELED;
+    int rc = l->tier->has_file ? 0 : tier_state_write(l, l->tier->file);
+    tier_unlock(l);
+    return tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
+}
+
+// A crash may have come between the file and the fence, and the partition's directory may have been moved here by hand.
+int tier_settle(struct tier *t)
+{
+    struct log *l = t->log;
+    uint32_t cuts = tier_cuts(t);
+    int64_t start = SL_MAX(log_start_offset(l), t->start_cuts == cuts ? t->leader_start : 0);
+    int rc = 0;
+    if (l->cutting)
+        return 0;
+    if (start > log_start_offset(l) || start > l->log_start)
+        rc = tier_advance(t, cuts, start, reactor_now(t->env->r) + 1000 * TIER_MS);
+    if (!rc && tier_alive(t) && l->tier->file.remote && l->tier->has_file)
+        rc = store_mark_tiered(l->env->store);
+    if (rc || !tier_alive(t))
+        return tier_failed(t, rc, "moving the log start offset", NULL);
+    return create_file(t);
+}
+
+// ---- from footers -------------------------------------------------------------------------------------------------------------
+static int64_t first_with_epoch(const struct log *l)
+{
+    return l->epochs.count ? l->epochs.e[0].start_offset : l->appended.offset;
+}
+
+// An object of this log's history whose footer has the epochs before the first known one. NULL: there is none.
+static const struct tier_object *find_anchor(const struct tier *t)
+{
+    const struct log *l = t->log;
+    const struct tier_object *best = NULL;
+    struct chain c = tier_chain(t);
+    int32_t highest = l->epochs.count ? l->epochs.e[0].epoch : INT32_MAX;
+    for (uint32_t i = chain_behind(&c, first_with_epoch(l)); i < c.n; i++)
+        if (chain_fits(&c, &c.objects[i]))
+            return &c.objects[i];
+    for (uint32_t i = chain_behind(&c, l->log_start - 1); i < c.n && c.objects[i].end == l->log_start; i++)
+        if (c.objects[i].epoch <= highest && (!best || c.objects[i].epoch > best->epoch))
+            best = &c.objects[i];
+    return best;
+}
+
+static int prepend_epochs(struct log *l, const struct epoch_cache *older)
+{
+    struct epoch_cache all = {0};
+    int rc = 0;
+    for (uint32_t i = 0; i < older->count && older->e[i].start_offset < first_with_epoch(l) && rc >= 0; i++)
+        rc = epoch_cache_assign(&all, older->e[i].epoch, older->e[i].start_offset);
+    for (uint32_t i = 0; i < l->epochs.count && rc >= 0; i++)
+        rc = epoch_cache_assign(&all, l->epochs.e[i].epoch, l->epochs.e[i].start_offset);
+    epoch_cache_destroy(rc < 0 ? &all : &l->epochs);
+    if (rc >= 0)
+        l->epochs = all;
+    return SL_MIN(rc, 0);
+}
+
+static int adopt(struct tier *t, const struct tier_footer *f)
+{
+    struct log *l = t->log;
+    int rc = f ? prepend_epochs(l, &f->epochs) : 0;
+    if (!rc && l->tier->unknown) {
+        struct tier_file next = l->tier->file;
+        next.log_start = SL_MAX(next.log_start, f ? SL_MIN(f->log_start, l->log_start) : l->log_start);
+        for (uint32_t i = 0; i < t->marks_n; i++)
+            next.log_start =
+                SL_MAX(next.log_start, SL_MIN(chain_expired(&l->epochs, &t->marks[i].is), l->log_start));
+        rc = tier_state_write(l, next);
+        l->tier->unknown = rc != 0;
+        if (!rc)
+            sl_log(SL_WARN, "tier",
+                   TIER_FILE_NAME " was missing, and is restored partition=%s log_start=%lld", t->name,
+                   (long long)next.log_start);
+    }
+    log_trim_epochs(l);
+    return rc;
+}
+
+int tier_recover(struct tier *t)
+{
+    struct log *l = t->log;
+    struct tier_footer f = {0};
+    uint32_t cuts = tier_cuts(t);
+    int64_t start = log_start_offset(l);
+    if (!l->tier->unknown && (start >= l->log_start || first_with_epoch(l) <= start))
+        return 0;
+    if (l->tier->unknown && t->halted)
+        return -EPERM;
+    const struct tier_object *found = find_anchor(t);
+    struct tier_object anchor = found ? *found : (struct tier_object){0};
+    int rc = found ? tier_get_footer(t, &anchor, &f) : 0;
+    if (!rc && tier_lock(t, cuts)) {
+        rc = tier_failed(t, adopt(t, found ? &f : NULL), "restoring the log start offset", NULL);
+        tier_unlock(l);
+        tier_changed(t);
+    } else if (!rc) {
+        rc = -ECANCELED;
+    }
+    tier_footer_free(&f);
+    return tier_alive(t) ? rc : -ECANCELED;
+}

@@ -1,0 +1,146 @@
+// Deleting from the store (T7). The leader writes its log start as a mark, and only what a listed mark covers goes.
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+// After a mark, the whole partition is listed again so many rounds later: an upload that it covers may land behind its sweep.
+enum { DELAY_ROUNDS = 8 };
+
+static bool mark_covers_mark(const struct tier_mark *a, const struct tier_mark *b)
+{
+    return a->offset >= b->offset && a->epoch >= b->epoch;
+}
+
+static struct tier_mark own_mark(const struct tier *t)
+{
+    return (struct tier_mark){.offset = log_start_offset(t->log), .epoch = t->led_epoch};
+}
+
+static bool must_mark(const struct tier *t)
+{
+    const struct tier_mark own = own_mark(t);
+    for (uint32_t i = 0; i < t->marks_n; i++)
+        if (mark_covers_mark(&t->marks[i].is, &own))
+            return false;
+    return own.offset > 0 && (t->log->cfg.tiered || t->objects_n);
+}
+
+// Downloads that began before the mark may still be under way.
+static bool is_ripe(const struct tier *t, const struct listed_mark *m)
+{
+    uint64_t waited_ms = (reactor_now(t->env->r) - m->seen_at) / TIER_MS;
+    return waited_ms >= (uint64_t)SL_MAX(t->log->cfg.file_delete_delay_ms, (int64_t)0);
+}
+
+static const struct listed_mark *next_unswept(const struct tier *t)
+{
+    for (uint32_t i = t->marks_n; i-- > 0;)
+        if (!t->marks[i].swept && is_ripe(t, &t->marks[i]))
+            return &t->marks[i];
+    return NULL;
+}
+
+bool tier_sweep_is_due(const struct tier *t)
+{
+    return t->leads && t->listed && !t->halted && !t->env->host->read_only && !t->log->tier->unknown &&
+           (must_mark(t) || next_unswept(t));
+}
+
+static void mark_key(const struct tier *t, const struct tier_mark *m, char out[BUCKET_KEY_MAX])
+{
+    char name[TIER_NAME_MAX];
+    tier_mark_print(name, m);
+    snprintf(out, BUCKET_KEY_MAX, "%s%s", tier_prefix(t), name);
+}
+
+static int write_mark(struct tier *t)
+{
+    const struct tier_mark own = own_mark(t);
+    struct bucket_why why;
+    char key[BUCKET_KEY_MAX];
+    mark_key(t, &own, key);
+    int rc = bucket_put_empty(t->env->port, key, &why);
+    if (rc)
+        return tier_failed(t, rc, "writing the log start offset to the remote store", why.text);
+    t->relist_ns = 0;
+    t->relist_at = SL_MIN(t->relist_at, reactor_now(t->env->r) + DELAY_ROUNDS * t->env->host->interval_ns);
+    return tier_list(t, INT64_MAX);
+}
+
+struct sweep_run {
+    struct tier *t;
+    struct tier_mark mark;
+    struct bucket_why why;
+};
+
+static bool may_delete(const struct sweep_run *run, const struct tier_object *o)
+{
+    const struct chain c = tier_chain(run->t);
+    if (SL_CANARY(TIER_DELETE_UNFIT) && !chain_fits(&c, o))
+        return true;
+    if (SL_CANARY(TIER_DELETE_UNMARKED) && o->end <= log_start_offset(run->t->log))
+        return true;
+    return tier_mark_covers(&run->mark, o) || (SL_CANARY(TIER_MARK_NO_EPOCH) && o->end <= run->mark.offset);
+}
+
+static int on_name(void *arg, const char *name, uint64_t bytes)
+{
+    struct sweep_run *run = arg;
+    struct tier_object o;
+    char key[BUCKET_KEY_MAX];
+    if (!tier_alive(run->t) || run->t->halted)
+        return -ECANCELED;
+    if (!tier_object_parse(name, bytes, &o))
+        return 0;
+    if (!may_delete(run, &o))
+        return o.end > run->mark.offset && !SL_CANARY(TIER_DELETE_UNFIT);
+    tier_object_key(run->t, &o, key);
+    return bucket_delete(run->t->env->port, key, &run->why);
+}
+
+// Forgets the objects that the mark covers. Returns a mark that it supersedes, which is forgotten too; false: there is none.
+static bool forget_covered(struct tier *t, const struct tier_mark *mark, struct tier_mark *lower)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < t->objects_n; i++)
+        if (!tier_mark_covers(mark, &t->objects[i]))
+            t->objects[n++] = t->objects[i];
+    t->objects_n = n;
+    for (uint32_t i = 0; i < t->marks_n; i++) {
+        *lower = t->marks[i].is;
+        if (mark_covers_mark(mark, lower) && !mark_covers_mark(lower, mark)) {
+            memmove(&t->marks[i], &t->marks[i + 1], (--t->marks_n - i) * sizeof(*t->marks));
+            return true;
+        }
+    }
+    return false;
+}
+
+static int sweep_under(struct tier *t, struct tier_mark mark)
+{
+    struct sweep_run run = {.t = t, .mark = mark};
+    struct bucket_why why = {{0}};
+    struct tier_mark lower;
+    char key[BUCKET_KEY_MAX];
+    int rc = bucket_list(t->env->port, tier_prefix(t), "", on_name, &run, &why);
+    while (!rc && forget_covered(t, &mark, &lower)) {
+        mark_key(t, &lower, key);
+        rc = bucket_delete(t->env->port, key, &run.why);
+    }
+    for (uint32_t i = 0; i < t->marks_n && !rc; i++)
+        t->marks[i].swept |= mark_covers_mark(&mark, &t->marks[i].is);
+    return tier_failed(t, rc, "deleting expired objects", run.why.text[0] ? run.why.text : why.text);
+}
+
+int tier_sweep(struct tier *t)
+{
+    int rc = tier_begin_write(t);
+    if (!rc && SL_CANARY(TIER_DELETE_UNMARKED))
+        rc = sweep_under(t, (struct tier_mark){0});
+    if (!rc && tier_alive(t) && t->leads && must_mark(t))
+        rc = write_mark(t);
+    for (const struct listed_mark *m; !rc && tier_alive(t) && !t->halted && (m = next_unswept(t));)
+        rc = sweep_under(t, m->is);
+    return rc == -EPERM ? 0 : rc;
+}

@@ -1,0 +1,229 @@
+// The structures of tiered storage; see tier.h.
+//
+// A request to the store may take any time, so a fiber holds nothing of the log across one (T15). It holds a reference to the log's
+// struct tier, and looks afterwards whether the log is still there and has not been truncated: tier_alive and tier_same.
+#ifndef SLUICE_ENGINE_LOG_TIER_TIER_PRIVATE_H
+#define SLUICE_ENGINE_LOG_TIER_TIER_PRIVATE_H
+
+#include "engine/base/must.h"
+#include "engine/bucket/bucket.h"
+#include "engine/log/format/tier_footer.h"
+#include "engine/log/log_private.h"
+#include "engine/log/tier/chain.h"
+#include "engine/log/tier/tier.h"
+
+static const uint64_t TIER_MS = UINT64_C(1000) * 1000;
+
+// Each kind has its own workers, so that none waits behind a store that hangs, or behind uploads.
+enum tier_work {
+    TIER_LOCAL,  // sluice.tier and the log start
+    TIER_URGENT, // what the log cannot be served without
+    TIER_REMOTE, // listings, uploads, marks, sweeps, and removing local segments
+    TIER_WORKS,
+};
+struct tier_job {
+    struct list_node node;
+    struct tier *t;
+    bool running, again;
+};
+struct tier_queue {
+    struct tier_env *env;
+    struct list_node jobs;
+    uint32_t workers;
+};
+
+struct tier_env {
+    struct log_env *logs;
+    struct reactor *r;
+    struct tier_host *host;
+    const struct tier_owner *owner;
+    struct bucket_port *port; // NULL without a store
+    struct list_node tiers;
+    struct tier_queue queues[TIER_WORKS];
+    struct timer round;
+    uint32_t fibers;
+    bool started, stopping, in_round;
+    // download.c
+    struct list_node chunks, starved,
+        indexes; // the least recently used first; in order of arrival; as the chunks
+    uint64_t chunk_bytes, index_bytes;
+    struct ready admission;
+    uint32_t reads, lookups; // fibers
+    uint32_t readers;        // logs that have chunks
+    struct timer aging;
+};
+
+struct listed_mark {
+    struct tier_mark is;
+    uint64_t seen_at;
+    bool swept;
+};
+
+enum tier_gauge { TIER_LAG, TIER_BYTES, TIER_HALTED, TIER_GAUGES };
+
+struct tier {
+    struct tier_env *env;
+    struct log *log; // NULL once it is closed
+    struct list_node node;
+    uint32_t refs;
+    struct tier_job jobs[TIER_WORKS];
+    struct timer retry;
+    uint32_t failures; // in a row
+    bool leads;
+    int32_t led_epoch;
+    int64_t leader_start;  // of a follower: what its log start is to be
+    uint32_t start_cuts;   // as of so many truncations
+    bool confirmed;        // an empty log is known to have no records in the store,
+    uint32_t confirm_cuts; // as of so many
+    bool joining;          // it begins after the store's records just now
+    bool trim_due;         // local retention lets a segment go
+    int64_t expire_to;     // what the leader has decided in this round; 0: nothing
+    uint32_t decided_at;   // `changes` then
+    uint32_t changes;      // of settings and role
+    // list.c
+    struct fiber_mutex listing;
+    struct tier_object *objects; // by END; those of another history (T13) are left out
+    struct listed_mark *marks;
+    uint32_t objects_n, marks_n;
+    uint64_t listings, last_listing; // begun; the number of the last one that succeeded
+    int64_t last_from;               // where that began
+    bool listed;                     // from the beginning, since it leads
+    bool halted;
+    uint64_t relist_at, relist_ns;
+    // download.c
+    struct list_node chunks, indexes;
+    struct fiber_mutex indexing;
+    uint32_t chunks_n, arrivals;
+    uint64_t remote_bytes;
+    uint64_t reported[TIER_GAUGES];
+    char name[]; // TOPIC-N, a NUL, and the prefix of its keys
+};
+
+static inline struct tier *tier_of(const struct log *l)
+{
+    return l->tier ? l->tier->work : NULL;
+}
+static inline const char *tier_prefix(const struct tier *t)
+{
+    return t->name + strlen(t->name) + 1;
+}
+static inline bool tier_alive(const struct tier *t)
+{
+    return t->log && !t->log->gate.closed && !t->env->stopping && !t->log->env->failed;
+}
+// `cuts`: tier_cuts from before.
+static inline bool tier_same(const struct tier *t, uint32_t cuts)
+{
+    return tier_alive(t) && !t->log->cutting && t->log->tier->cuts == cuts;
+}
+static inline uint32_t tier_cuts(const struct tier *t)
+{
+    return t->log->tier->cuts;
+}
+// Valid until the next suspension.
+static inline struct chain tier_chain(const struct tier *t)
+{
+    return (struct chain){t->objects, t->objects_n, &t->log->epochs, t->log->appended.offset};
+}
+static inline int64_t tier_end(const struct tier *t)
+{
+    struct chain c = tier_chain(t);
+    return chain_end(&c, log_local_start(t->log), INT64_MAX);
+}
+
+// Functions with a struct tier are fibers unless they say otherwise. They return 0; -ECANCELED when the log was closed or truncated, or
+// the shard stops; or another -errno, whose cause they have logged.
+
+// work.c; no suspension
+void tier_ref(struct tier *t);
+void tier_unref(struct tier *t);
+void tier_spawn(struct tier_env *env, fiber_fn fn, void *arg); // which ends with env->fibers--
+void tier_queue(struct tier *t, enum tier_work work);
+void tier_changed(struct tier *t);
+// Logs that `what` failed, unless `rc` is 0 or -ECANCELED, and returns rc. `why` NULL: the text of `rc`.
+int tier_failed(const struct tier *t, int rc, const char *what, const char *why);
+
+// access.c
+// Enters the log's gate and takes its life_lock. False: it is closed, or was truncated since `cuts`.
+bool tier_lock(struct tier *t, uint32_t cuts);
+void tier_unlock(struct log *l);
+void tier_object_key(const struct tier *t, const struct tier_object *o, char out[BUCKET_KEY_MAX]);
+// Waits until the broker's rate allows so many more bytes.
+void tier_pace(struct tier *t, enum tier_direction d, uint64_t bytes);
+// -ENOENT and -EBADMSG: the object is missing, or damaged.
+int tier_get(struct tier *t, const struct tier_object *o, uint32_t pos, void *dst, uint32_t n);
+int tier_get_footer(struct tier *t, const struct tier_object *o, struct tier_footer *out);
+int tier_damaged(const struct tier *t, const struct tier_object *o, const char *how); // logs; -EBADMSG
+
+// list.c
+// Lists the objects that end at `from` or behind it, and the marks; a listing that begins later and covers that will do. Marks move
+// the log start.
+int tier_list(struct tier *t, int64_t from);
+// Whether it may write to the store now, and the epoch is noted (T13). -EPERM: no.
+int tier_begin_write(struct tier *t);
+
+// start.c
+int tier_advance(struct tier *t, uint32_t cuts, int64_t offset, uint64_t until); // of the log start
+// Holds life_lock. The local start moves to `offset`, and the segments below go.
+int tier_remove_local(struct log *l, int64_t offset, uint64_t until);
+int tier_settle(struct tier *t);  // TIER_LOCAL
+int tier_recover(struct tier *t); // after a whole listing: what a lost file or lost epochs had
+
+// expire.c
+int tier_decide(struct tier *t);   // sets expire_to and trim_due, and rolls an idle segment
+void tier_measure(struct tier *t); // no suspension: remote_bytes and the gauges
+int tier_trim(struct tier *t);
+
+// upload.c. 1: an object was uploaded.
+int tier_upload(struct tier *t);
+bool tier_upload_is_due(const struct tier *t); // no suspension
+
+// sweep.c
+bool tier_sweep_is_due(const struct tier *t); // no suspension
+int tier_sweep(struct tier *t);
+
+// join.c
+bool tier_join_is_due(const struct tier *t); // no suspension
+int tier_join(struct tier *t);
+
+// download.c; no suspension
+enum chunk_state { CHUNK_PLANNED, CHUNK_LOADING, CHUNK_READY, CHUNK_FAILED };
+// Whole blocks of one object, of one GET.
+struct chunk {
+    struct extent ext; // one reference is the log's
+    struct tier_env *env;
+    struct tier *t;     // NULL once it is dropped
+    struct tier *owner; // of which its fiber has a reference
+    struct list_node of_log, by_use, starving;
+    struct fiber *fiber; // until it is ready, or has failed
+    enum chunk_state state;
+    uint32_t cuts;
+    int64_t first, end;       // its offsets; while it is planned, only the one that was asked for
+    uint32_t want;            // bytes that it should have
+    uint64_t run;             // bytes that its reader has had in sequence before it
+    uint64_t ahead;           // bytes to read ahead from its beginning on
+    struct tier_footer index; // its blocks, from position 0, and the aborted transactions among them
+    uint64_t used_at;
+    bool served;   // to its end, or its failure was reported
+    bool admitted; // its memory is granted
+};
+void download_init(struct tier_env *env);
+void download_drop_all(struct tier *t);
+void download_destroy(struct tier_env *env);
+// The chunk with `offset`, which is begun if there is none. NULL: there are too many.
+struct chunk *download_chunk(struct tier *t, int64_t offset);
+void download_used(struct chunk *c, bool to_end);
+struct chunk *download_find(struct tier *t, int64_t offset); // the same, but begins none
+// A consumer reads it: what follows is read ahead, the further the longer it has read in sequence.
+void download_reader_at(struct chunk *c);
+
+// index.c
+// The fitting object with `offset`, after a new listing if need be. -ENOENT: a hole (T9); -ERANGE: the offset is not remote any more.
+int tier_locate(struct tier *t, int64_t offset, bool relist, struct tier_object *out);
+// The blocks and aborted transactions of an object, valid until the next suspension.
+int tier_get_index(struct tier *t, const struct tier_object *o, const struct tier_footer **out);
+// No suspension.
+void index_drop_all(struct tier *t);
+void index_age(struct tier_env *env, uint64_t unused_since);
+
+#endif

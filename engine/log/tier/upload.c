@@ -1,0 +1,297 @@
+// Uploading a closed segment from the tiered end on (T1, T2). One pass over it makes the footer and the MD5, and a second one sends.
+#include "engine/base/crc32c.h"
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+
+struct upload {
+    struct tier *t;
+    uint32_t cuts;
+    int64_t segment_base;
+    uint64_t file_id;
+    uint32_t first; // position in the segment of the object's first batch
+    uint64_t sent;  // bytes of the object
+    int64_t next;   // the offset behind the blocks so far
+    uint32_t blocks_cap;
+    struct tier_object o;
+    struct tier_footer f;
+    struct sbuf footer;
+    struct bucket_md5 *md5;
+    uint8_t *window; // bytes of the segment that the first pass has not made a block of yet
+    uint32_t window_n, window_cap;
+};
+
+// ---- what may go --------------------------------------------------------------------------------------------------------------
+static int64_t upload_limit(const struct log *l)
+{
+    struct log_ends e;
+    log_get_ends(l, &e);
+    if (SL_CANARY(TIER_ABOVE_HW))
+        return e.durable_end;
+    int64_t limit = SL_MIN(e.durable_end, e.high_watermark);
+    return SL_CANARY(TIER_ABOVE_LSO)
+               ? limit
+               : SL_MIN(SL_MIN(limit, e.last_stable), log_aborted_first_unreplicated(l));
+}
+
+// The segment with the tiered end, if all of it may go. Its index is in *at.
+static struct segment *next_segment(const struct tier *t, uint32_t *at)
+{
+    const struct log *l = t->log;
+    const struct log_config *c = &l->cfg;
+    if (!t->leads || !t->listed || t->halted || t->env->host->read_only || !c->tiered || c->copy_disabled ||
+        c->compacted || l->tier->unknown)
+        return NULL;
+    struct segment *s = log_segment_for(l, tier_end(t), at);
+    return s && *at < l->finished_n && l->segments[*at + 1]->base_offset <= upload_limit(l) ? s : NULL;
+}
+
+bool tier_upload_is_due(const struct tier *t)
+{
+    uint32_t at;
+    return next_segment(t, &at) != NULL;
+}
+
+// ---- the segment --------------------------------------------------------------------------------------------------------------
+// NULL: the upload has no point any more. Else the caller is inside the log's gate, and holds the segment.
+static struct segment *enter(const struct upload *u)
+{
+    struct tier *t = u->t;
+    if (!tier_same(t, u->cuts) || !t->leads || log_start_offset(t->log) >= u->o.end)
+        return NULL;
+    struct segment *s = log_segment_for(t->log, u->segment_base, NULL);
+    if (!s || s->file_id != u->file_id)
+        return NULL;
+    gate_join(&t->log->gate);
+    segment_hold(s);
+    return s;
+}
+
+static void leave(struct segment *s)
+{
+    struct log *l = log_of(s->log);
+    segment_release(s);
+    gate_leave(&l->gate);
+}
+
+// `pos`: within the object.
+static int read_bytes(const struct upload *u, uint32_t pos, uint8_t *dst, uint32_t n)
+{
+    struct iosched *sched = &u->t->env->logs->sched;
+    int rc = 0;
+    for (uint32_t done = 0, k = 0; done < n && !rc; done += k) {
+        uint32_t at = u->first + pos + done;
+        k = SL_MIN(n - done, IOSCHED_CALM_BYTES - at % IO_BLOCK);
+        struct io_transfer transfer = iosched_wait(sched, IO_UPLOAD, k);
+        struct segment *s = enter(u);
+        rc = s ? segment_read_file(s, at, dst + done, k) : -ECANCELED;
+        iosched_end(sched, &transfer);
+        if (s)
+            leave(s);
+    }
+    return rc;
+}
+
+// ---- the first pass -----------------------------------------------------------------------------------------------------------
+// Makes the window hold `n` bytes from `pos` on.
+static int fill(struct upload *u, uint32_t pos, uint32_t n)
+{
+    if (n <= u->window_n)
+        return 0;
+    if (n > u->window_cap) {
+        uint8_t *grown = realloc(u->window, n);
+        if (!grown)
+            return -ENOMEM;
+        u->window = grown;
+        u->window_cap = n;
+    }
+    uint32_t had = u->window_n;
+    u->window_n = n;
+    return read_bytes(u, pos + had, u->window + had, n - had);
+}
+
+// Whole batches from `pos` on, at least one. Returns their bytes, or -errno.
+static int64_t measure_block(struct upload *u, uint32_t pos, struct tier_block *block)
+{
+    uint32_t most = u->t->env->host->block_bytes, left = u->o.bytes - pos, n = 0;
+    int rc = fill(u, pos, SL_MIN(SL_MAX(most, (uint32_t)BATCH_HEADER_SIZE), left));
+    while (!rc && n < u->window_n) {
+        struct batch_info b = {0};
+        rc = stored_parse(u->window + n, u->window_n - n, &b);
+        if (n && (rc == -EAGAIN || (!rc && n + b.size > most)))
+            return n;
+        if (rc == -EAGAIN)
+            rc = b.size && b.size <= left ? fill(u, pos, b.size) : -EBADMSG;
+        if (rc)
+            break;
+        int64_t last = batch_info_last_offset(&b);
+        if (!stored_crc_ok(u->window + n) || last < u->next || last >= u->o.end)
+            return -EBADMSG;
+        block->newest_ms = SL_MAX(block->newest_ms, b.max_timestamp);
+        u->next = last + 1;
+        n += b.size;
+    }
+    return rc ? rc : (int64_t)n;
+}
+
+static int scan_blocks(struct upload *u)
+{
+    struct tier_footer *f = &u->f;
+    for (uint32_t pos = 0; pos < u->o.bytes;) {
+        struct tier_block block = {.offset = u->next, .position = pos, .newest_ms = -1};
+        int64_t n = measure_block(u, pos, &block);
+        if (n < 0)
+            return (int)n;
+        if (!VEC_ROOM(f->blocks, f->blocks_n, u->blocks_cap))
+            return -ENOMEM;
+        block.crc = crc32c(0, u->window, (size_t)n);
+        f->blocks[f->blocks_n++] = block;
+        int rc = bucket_md5_add(u->t->env->port, u->md5, u->window, (size_t)n);
+        if (rc)
+            return rc;
+        pos += (uint32_t)n;
+        u->window_n -= (uint32_t)n;
+        memmove(u->window, u->window + n, u->window_n);
+    }
+    return 0;
+}
+
+// ---- the footer ---------------------------------------------------------------------------------------------------------------
+static int take_producers(struct upload *u, struct log *l)
+{
+    struct producer_state state;
+    producer_state_init(&state, 0);
+    int rc = log_ensure_snapshot(l, u->o.end);
+    rc = rc ? rc : log_read_snapshot(l, u->o.end, &state);
+    u->f.producers_bytes = (uint32_t)producer_state_snapshot_size(&state);
+    if (!rc && !(u->f.producers = malloc(u->f.producers_bytes)))
+        rc = -ENOMEM;
+    if (!rc)
+        producer_state_snapshot_encode(&state, u->f.producers);
+    producer_state_destroy(&state);
+    return rc;
+}
+
+// No suspension.
+static int take_history(struct upload *u, struct log *l)
+{
+    struct tier_footer *f = &u->f;
+    struct tier_facts now;
+    struct sbuf settings;
+    int rc = 0;
+    f->log_start = SL_MIN(log_start_offset(l), f->end);
+    f->aborted_n = log_aborted_between(l, f->base, f->end, &f->aborted);
+    while (SL_CANARY(TIER_OWN_ABORTS_ONLY) && f->aborted_n &&
+           f->aborted[f->aborted_n - 1].last_offset >= f->end)
+        f->aborted_n--;
+    for (uint32_t i = 0; i < l->epochs.count && l->epochs.e[i].start_offset < f->end && rc >= 0; i++)
+        rc = epoch_cache_assign(&f->epochs, l->epochs.e[i].epoch, l->epochs.e[i].start_offset);
+    sbuf_init(&settings);
+    if (!u->t->env->host->facts(u->t->env->r, l, &now, &settings))
+        rc = -ECANCELED;
+    else
+        f->partitions = now.partitions;
+    f->settings_bytes = (uint32_t)settings.len;
+    f->settings = sbuf_steal(&settings);
+    return rc < 0 ? rc : f->settings ? 0 : -ENOMEM;
+}
+
+// Holds life_lock. 1: there is nothing to upload.
+static int prepare(struct upload *u)
+{
+    struct log *l = u->t->log;
+    struct batch_info b;
+    uint32_t at = 0;
+    struct segment *s = next_segment(u->t, &at);
+    if (!s)
+        return 1;
+    u->o = (struct tier_object){.base = tier_end(u->t), .end = l->segments[at + 1]->base_offset};
+    u->o.epoch = chain_epoch_at(&l->epochs, u->o.end - 1);
+    u->next = u->f.base = u->o.base;
+    u->f.end = u->o.end;
+    u->segment_base = s->base_offset;
+    u->file_id = s->file_id;
+    segment_hold(s);
+    int rc = u->o.base > s->base_offset ? log_find_batch(s, u->o.base, &u->first, &b) : 0;
+    if (rc == -ENOENT) { // compaction left nothing there
+        u->first = s->size;
+        rc = 0;
+    }
+    u->f.bytes = u->o.bytes = s->size - u->first;
+    rc = rc ? rc : segment_modified_ms(s, &u->o.newest_ms);
+    segment_release(s);
+    rc = rc ? rc : take_producers(u, l);
+    return rc ? rc : take_history(u, l);
+}
+
+static int finish_footer(struct upload *u)
+{
+    int64_t newest = -1;
+    for (uint32_t i = 0; i < u->f.blocks_n; i++)
+        newest = SL_MAX(newest, u->f.blocks[i].newest_ms);
+    u->o.newest_ms = newest >= 0 ? newest : SL_MAX(u->o.newest_ms, (int64_t)0);
+    int rc = tier_footer_encode(&u->f, &u->footer);
+    u->o.footer_bytes = (uint32_t)u->footer.len;
+    return rc ? rc : bucket_md5_add(u->t->env->port, u->md5, u->footer.data, u->footer.len);
+}
+
+// ---- the second pass ----------------------------------------------------------------------------------------------------------
+static int read_next(void *arg, uint8_t *dst, size_t n)
+{
+    struct upload *u = arg;
+    size_t batches = u->sent < u->o.bytes ? SL_MIN(n, u->o.bytes - u->sent) : 0;
+    tier_pace(u->t, TIER_UP, n);
+    int rc = read_bytes(u, (uint32_t)u->sent, dst, (uint32_t)batches);
+    if (n > batches)
+        memcpy(dst + batches, u->footer.data + (u->sent + batches - u->o.bytes), n - batches);
+    u->sent += n;
+    return rc;
+}
+
+static int upload(struct upload *u, struct bucket_why *why)
+{
+    struct log *l = u->t->log;
+    char key[BUCKET_KEY_MAX];
+    if (!tier_lock(u->t, u->cuts))
+        return -ECANCELED;
+    int rc = prepare(u);
+    tier_unlock(l);
+    if (rc)
+        return rc;
+    if (!(u->md5 = bucket_md5_begin()))
+        return -ENOMEM;
+    rc = scan_blocks(u);
+    rc = rc ? rc : finish_footer(u);
+    bucket_md5_end(u->md5, u->o.md5);
+    if (rc || !tier_same(u->t, u->cuts))
+        return rc ? rc : -ECANCELED;
+    struct bucket_source source = {
+        .bytes = (uint64_t)u->o.bytes + u->o.footer_bytes, .read = read_next, .arg = u};
+    memcpy(source.md5, u->o.md5, sizeof(source.md5));
+    tier_object_key(u->t, &u->o, key);
+    return bucket_put(u->t->env->port, key, &source, why);
+}
+
+int tier_upload(struct tier *t)
+{
+    struct upload u = {.t = t, .cuts = tier_cuts(t)};
+    struct bucket_why why = {{0}};
+    // A PUT that failed may have landed.
+    int rc = t->failures ? tier_list(t, log_local_start(t->log)) : 0;
+    rc = rc ? rc : tier_begin_write(t);
+    if (rc)
+        return rc == -EPERM ? 0 : rc;
+    sbuf_init(&u.footer);
+    rc = upload(&u, &why);
+    sbuf_free(&u.footer);
+    tier_footer_free(&u.f);
+    free(u.window);
+    if (rc) {
+        const char *cause = rc == -EBADMSG ? "the local segment is damaged" : why.text[0] ? why.text : NULL;
+        return rc > 0 ? 0 : tier_failed(t, rc, "uploading a segment", cause);
+    }
+    rc = tier_list(t, u.o.end);
+    if (!rc && tier_end(t) < u.o.end && tier_same(t, u.cuts))
+        rc = tier_failed(t, -EIO, "uploading a segment", "the store took the object, and does not list it");
+    return rc ? rc : 1;
+}

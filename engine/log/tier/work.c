@@ -1,0 +1,410 @@
+// The life of a shard's tiered logs, and who works on them when.
+#include "engine/log/tier/tier_private.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+enum { RETRY_FIRST_MS = 100, RETRY_MOST_MS = 20000 };
+static const uint32_t WORKERS[TIER_WORKS] = {[TIER_LOCAL] = 4, [TIER_URGENT] = 16, [TIER_REMOTE] = 12};
+static const uint64_t DAY_NS = UINT64_C(24) * 3600 * 1000 * 1000 * 1000;
+
+void tier_ref(struct tier *t)
+{
+    t->refs++;
+}
+
+static void tier_free(struct tier *t)
+{
+    list_remove(&t->node);
+    free(t->objects);
+    free(t->marks);
+    free(t);
+}
+
+void tier_unref(struct tier *t)
+{
+    SL_ASSERT(t->refs > 0);
+    if (--t->refs == 0)
+        tier_free(t);
+}
+
+void tier_spawn(struct tier_env *env, fiber_fn fn, void *arg)
+{
+    (void)must_have(fiber_spawn(env->r, fn, arg, 0));
+    env->fibers++;
+}
+
+void tier_changed(struct tier *t)
+{
+    if (t->log)
+        t->env->owner->changed(t->log);
+}
+
+int tier_failed(const struct tier *t, int rc, const char *what, const char *why)
+{
+    const struct bucket *b = t->env->host->bucket;
+    if (rc < 0 && rc != -ECANCELED && tier_alive(t))
+        SL_LOG_EVERY(5000, SL_ERROR, "tier", "%s failed: %s partition=%s store=%s", what,
+                     why ? why : strerror(-rc), t->name, b ? bucket_name(b) : "none");
+    return rc;
+}
+
+// ---- remote work ------------------------------------------------------------------------------------------------------------
+static bool must_relist(const struct tier *t)
+{
+    return t->leads && (!t->listed || reactor_now(t->env->r) >= t->relist_at);
+}
+
+static bool remote_is_due(const struct tier *t)
+{
+    return t->env->port && (must_relist(t) || tier_sweep_is_due(t) || tier_upload_is_due(t) || t->trim_due);
+}
+
+// A request of an earlier leader may land at any time, most likely soon.
+static int relist(struct tier *t)
+{
+    int rc = tier_list(t, 0);
+    if (rc)
+        return rc;
+    t->relist_ns = SL_MIN(SL_MAX(2 * t->relist_ns, t->env->host->interval_ns), DAY_NS);
+    t->relist_at = reactor_now(t->env->r) + t->relist_ns;
+    for (uint32_t i = 0; i < t->marks_n && !SL_CANARY(TIER_SWEEP_ONCE); i++)
+        t->marks[i].swept = false;
+    return 0;
+}
+
+// One object at a time: then the other partitions have their turn.
+static int work_remotely(struct tier *t)
+{
+    int rc = must_relist(t) ? relist(t) : 0;
+    if (rc)
+        return rc;
+    int swept = tier_sweep_is_due(t) ? tier_sweep(t) : 0;
+    int uploaded = tier_alive(t) && tier_upload_is_due(t) ? tier_upload(t) : 0;
+    int trimmed = tier_alive(t) && t->trim_due ? tier_trim(t) : 0;
+    if (!tier_alive(t))
+        return -ECANCELED;
+    tier_measure(t);
+    if (uploaded > 0)
+        tier_queue(t, TIER_REMOTE);
+    return swept ? swept : uploaded < 0 ? uploaded : trimmed;
+}
+
+// ---- queues -----------------------------------------------------------------------------------------------------------------
+static void wake(struct tier *t)
+{
+    tier_queue(t, TIER_LOCAL);
+    if (tier_join_is_due(t))
+        tier_queue(t, TIER_URGENT);
+    if (!t->retry.armed && remote_is_due(t))
+        tier_queue(t, TIER_REMOTE);
+}
+
+static void retry_due(struct timer *timer)
+{
+    struct tier *t = SL_CONTAINER_OF(timer, struct tier, retry);
+    if (tier_alive(t))
+        wake(t);
+}
+
+static void retry_later(struct tier *t)
+{
+    uint64_t most = SL_MIN((uint64_t)RETRY_FIRST_MS << SL_MIN(t->failures, 16u), (uint64_t)RETRY_MOST_MS),
+             dice;
+    io_random(reactor_io(t->env->r), &dice, sizeof(dice));
+    t->failures++;
+    uint64_t pause = SL_MIN((RETRY_FIRST_MS / 2 + dice % most) * TIER_MS, t->env->host->interval_ns);
+    if (!t->retry.armed)
+        timer_set(t->env->r, &t->retry, reactor_now(t->env->r) + pause);
+}
+
+static void run_job(struct tier_job *j, enum tier_work work)
+{
+    static int (*const RUN[TIER_WORKS])(struct tier *) = {tier_settle, tier_join, work_remotely};
+    struct tier *t = j->t;
+    tier_ref(t);
+    j->running = true;
+    int rc = tier_alive(t) ? RUN[work](t) : 0;
+    j->running = false;
+    if (!rc && work != TIER_LOCAL)
+        t->failures = 0;
+    if (rc && tier_alive(t))
+        retry_later(t);
+    if (j->again && !rc)
+        tier_queue(t, work);
+    j->again = false;
+    tier_unref(t);
+}
+
+static void worker(void *arg)
+{
+    struct tier_queue *q = arg;
+    struct list_node *n;
+    while ((n = list_pop_front(&q->jobs))) {
+        run_job(list_entry(n, struct tier_job, node), (enum tier_work)(q - q->env->queues));
+        if (reactor_turn_spent(q->env->r))
+            fiber_yield();
+    }
+    q->workers--;
+    q->env->fibers--;
+}
+
+void tier_queue(struct tier *t, enum tier_work work)
+{
+    struct tier_job *j = &t->jobs[work];
+    struct tier_queue *q = &t->env->queues[work];
+    if (!t->env->started || !tier_alive(t) || list_linked(&j->node))
+        return;
+    j->again = j->running;
+    if (j->running)
+        return;
+    list_push_back(&q->jobs, &j->node);
+    if (q->workers < WORKERS[work]) {
+        q->workers++;
+        tier_spawn(t->env, worker, q);
+    }
+}
+
+// ---- rounds -----------------------------------------------------------------------------------------------------------------
+// `fn` may suspend, and logs may come and go meanwhile.
+static void for_each(struct tier_env *env, void (*fn)(struct tier *t, bool *flag), bool *flag)
+{
+    struct list_node *n = env->tiers.next;
+    while (n != &env->tiers) {
+        struct tier *t = list_entry(n, struct tier, node);
+        tier_ref(t);
+        if (tier_alive(t))
+            fn(t, flag);
+        if (reactor_turn_spent(env->r))
+            fiber_yield();
+        n = n->next;
+        tier_unref(t);
+    }
+}
+
+static void decide(struct tier *t, bool *any)
+{
+    (void)tier_failed(t, tier_decide(t), "checking retention", NULL);
+    *any |= t->expire_to > 0;
+    if (!tier_alive(t))
+        return;
+    tier_measure(t);
+    wake(t);
+}
+
+// NOLINTNEXTLINE(readability-non-const-parameter): for_each's type
+static void expire(struct tier *t, bool *present)
+{
+    struct tier_facts now;
+    int64_t offset = t->expire_to;
+    t->expire_to = 0;
+    if (!offset)
+        return;
+    bool holds = *present && t->changes == t->decided_at &&
+                 t->env->host->facts(t->env->r, t->log, &now, NULL) && now.leads &&
+                 now.leader_epoch == t->led_epoch;
+    if (!holds && !(SL_CANARY(TIER_STALE_EXPIRY) && t->leads))
+        return;
+    sl_log(SL_INFO, "tier", "records expired partition=%s log_start=%lld", t->name, (long long)offset);
+    int rc = tier_advance(t, tier_cuts(t), offset, reactor_now(t->env->r) + 1000 * TIER_MS);
+    (void)tier_failed(t, rc, "expiring records", NULL);
+}
+
+static void round_arm(struct tier_env *env)
+{
+    if (env->started && !env->stopping && !env->in_round && !env->round.armed && !list_empty(&env->tiers))
+        timer_set(env->r, &env->round, reactor_now(env->r) + env->host->interval_ns);
+}
+
+static void round_fiber(void *arg)
+{
+    struct tier_env *env = arg;
+    bool any = false;
+    for_each(env, decide, &any);
+    if (any) {
+        bool present = !env->stopping && env->host->await_present(env->host, env->r);
+        for_each(env, expire, &present);
+    }
+    env->in_round = false;
+    round_arm(env);
+    env->fibers--;
+}
+
+static void round_due(struct timer *timer)
+{
+    struct tier_env *env = SL_CONTAINER_OF(timer, struct tier_env, round);
+    env->in_round = true;
+    tier_spawn(env, round_fiber, env);
+}
+
+// ---- a shard ----------------------------------------------------------------------------------------------------------------
+int tier_env_create(struct log_env *logs, struct tier_host *host, const struct tier_owner *owner)
+{
+    struct tier_env *env = malloc(sizeof(*env));
+    if (!env)
+        return -ENOMEM;
+    *env = (struct tier_env){.logs = logs, .r = logs->r, .host = host, .owner = owner};
+    list_init(&env->tiers);
+    for (int i = 0; i < TIER_WORKS; i++) {
+        env->queues[i].env = env;
+        list_init(&env->queues[i].jobs);
+    }
+    timer_init(&env->round, round_due);
+    download_init(env);
+    logs->tier = env;
+    return host->bucket && !(env->port = bucket_port_create(host->bucket, logs->r)) ? -ENOMEM : 0;
+}
+
+void tier_env_start(struct log_env *logs)
+{
+    struct tier_env *env = logs->tier;
+    env->started = true;
+    list_foreach(n, &env->tiers)
+    {
+        struct tier *t = list_entry(n, struct tier, node);
+        if (tier_alive(t))
+            wake(t);
+    }
+    round_arm(env);
+}
+
+bool tier_env_flush(struct log_env *logs)
+{
+    return logs->tier->port && bucket_port_flush(logs->tier->port);
+}
+
+void tier_env_stop(struct log_env *logs)
+{
+    struct tier_env *env = logs->tier;
+    env->stopping = true;
+    timer_cancel(env->r, &env->round);
+    list_foreach(n, &env->tiers)
+    {
+        struct tier *t = list_entry(n, struct tier, node);
+        timer_cancel(env->r, &t->retry);
+        download_drop_all(t);
+    }
+    if (env->port)
+        bucket_port_cancel(env->port);
+}
+
+bool tier_env_is_busy(const struct log_env *logs)
+{
+    return logs->tier->fibers > 0;
+}
+
+// Those that are left belong to fibers that the simulator has killed.
+void tier_env_destroy(struct log_env *logs)
+{
+    struct tier_env *env = logs->tier;
+    if (!env)
+        return;
+    timer_cancel(env->r, &env->round);
+    download_destroy(env);
+    list_foreach_safe(n, &env->tiers)
+    {
+        tier_free(list_entry(n, struct tier, node));
+    }
+    bucket_port_destroy(env->port);
+    free(env);
+    logs->tier = NULL;
+}
+
+// ---- a log ------------------------------------------------------------------------------------------------------------------
+static struct tier *tier_new(struct tier_env *env, struct log *l)
+{
+    char name[320], prefix[TIER_PREFIX_MAX];
+    size_t n = (size_t)snprintf(name, sizeof(name), "%.249s-%d", l->topic, l->partition) + 1;
+    tier_prefix_print(prefix, env->host->cluster_id, l->topic, &l->topic_id, l->partition);
+    struct tier *t = must_calloc(1, sizeof(*t) + n + strlen(prefix) + 1);
+    *t = (struct tier){.env = env, .log = l, .refs = 1, .led_epoch = -1};
+    memcpy(t->name, name, n);
+    memcpy(t->name + n, prefix, strlen(prefix) + 1);
+    for (int i = 0; i < TIER_WORKS; i++) {
+        t->jobs[i].t = t;
+        list_init(&t->jobs[i].node);
+    }
+    timer_init(&t->retry, retry_due);
+    fiber_mutex_init(&t->listing);
+    fiber_mutex_init(&t->indexing);
+    list_init(&t->chunks);
+    list_init(&t->indexes);
+    list_push_back(&env->tiers, &t->node);
+    return t;
+}
+
+void tier_open(struct log *l, bool known_local)
+{
+    struct tier_env *env = l->env->tier;
+    if (l->gate.closed)
+        return;
+    if (!l->tier && l->cfg.tiered && env->port)
+        tier_state_create(l, !known_local && l->log_start > 0 && store_is_tiered(l->env->store));
+    if (!l->tier)
+        return;
+    if (!l->tier->work) {
+        l->tier->work = tier_new(env, l);
+        if (known_local)
+            tier_confirm(l);
+    }
+    l->tier->work->changes++;
+    round_arm(env);
+    if (env->started)
+        wake(l->tier->work);
+}
+
+void tier_close(struct log *l)
+{
+    struct tier *t = tier_of(l);
+    if (!t)
+        return;
+    download_drop_all(t);
+    timer_cancel(t->env->r, &t->retry);
+    for (int i = 0; i < TIER_WORKS; i++)
+        list_remove(&t->jobs[i].node);
+    t->log = NULL;
+    l->tier->work = NULL;
+    tier_measure(t);
+    tier_unref(t);
+}
+
+bool tier_is_on(const struct log *l)
+{
+    return tier_of(l) != NULL;
+}
+
+void tier_lead(struct log *l, bool leads)
+{
+    struct tier *t = tier_of(l);
+    if (!t || (leads == t->leads && (!leads || t->led_epoch == l->leader_epoch)))
+        return;
+    if (t->led_epoch < 0 && !l->tier->has_file) // nothing was written in this epoch yet (T13)
+        l->tier->file.epoch = l->leader_epoch - 1;
+    t->leads = leads;
+    t->led_epoch = l->leader_epoch;
+    t->listed = false;
+    t->relist_ns = 0;
+    t->changes++;
+    if (leads && l->leader_epoch == 0)
+        tier_confirm(l);
+    if (t->env->started)
+        wake(t);
+}
+
+bool tier_refuses_producers(const struct log *l)
+{
+    return l->tier && l->env->tier->host->restored;
+}
+
+struct tier_extent tier_get_extent(const struct log *l)
+{
+    const struct tier *t = tier_of(l);
+    struct tier_extent e = {.end = -1};
+    if (!t)
+        return e;
+    e.bytes = t->remote_bytes;
+    e.listed = t->last_listing > 0;
+    if (e.listed && tier_end(t) > log_start_offset(l))
+        e.end = tier_end(t);
+    return e;
+}

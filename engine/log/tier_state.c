@@ -1,0 +1,118 @@
+#include "engine/log/tier_state.h"
+
+#include "engine/base/must.h"
+#include "engine/log/log_private.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+enum { PATH_BYTES = 1500 };
+
+int64_t log_start_offset(const struct log *l)
+{
+    const struct tier_state *t = l->tier;
+    if (!t)
+        return l->log_start;
+    return t->file.remote ? t->file.log_start : SL_MAX(t->file.log_start, l->log_start);
+}
+
+int64_t log_local_start(const struct log *l)
+{
+    return SL_MAX(l->log_start, log_start_offset(l));
+}
+
+void log_trim_epochs(struct log *l)
+{
+    (void)epoch_cache_truncate_start(&l->epochs, log_start_offset(l));
+}
+
+static void path_of(const struct log *l, char out[PATH_BYTES])
+{
+    snprintf(out, PATH_BYTES, "%s/" TIER_FILE_NAME, l->dir);
+}
+
+void tier_state_create(struct log *l, bool unknown)
+{
+    l->tier = must_calloc(1, sizeof(*l->tier));
+    l->tier->unknown = l->tier->file.remote = unknown;
+}
+
+int tier_state_load(struct log *l)
+{
+    char path[PATH_BYTES];
+    uint8_t *image = NULL;
+    size_t n = 0;
+    struct tier_file file;
+    path_of(l, path);
+    int rc = fio_read_file(path, TIER_FILE_BYTES, &image, &n);
+    if (!rc)
+        rc = tier_file_decode(image, n, &file);
+    free(image);
+    if (rc && rc != -EBADMSG && rc != -EFBIG)
+        return rc;
+    tier_state_create(l, rc != 0);
+    if (rc) {
+        sl_log(SL_WARN, "tier", "%s is damaged: the log start offset is taken from the remote store", path);
+        return 0;
+    }
+    l->tier->file = file;
+    l->tier->has_file = true;
+    return 0;
+}
+
+int tier_state_keep_producers(struct log *l)
+{
+    uint8_t *image = NULL;
+    size_t n = 0;
+    int rc = log_encode_snapshot(l, &image, &n);
+    if (!rc)
+        rc = log_write_snapshot(l, l->appended.offset, image, n);
+    free(image);
+    return rc;
+}
+
+int tier_state_recovered(struct log *l)
+{
+    struct tier_file *f = &l->tier->file;
+    f->log_start = SL_MIN(f->log_start, l->appended.offset); // the segments were removed by hand
+    log_trim_epochs(l);
+    int rc = f->remote && !l->segments_n ? tier_state_keep_producers(l) : 0;
+    return rc == -ENOSPC ? 0 : rc;
+}
+
+static int overwrite_slot(const char *path, const uint8_t *image, size_t at)
+{
+    io_file f = fio_open(path, IO_RDWR, 0);
+    if (f < 0)
+        return f;
+    int rc = fio_write(f, image + at, TIER_FILE_SLOT, at, 0);
+    if (!rc)
+        rc = fio_fsync(f, true);
+    int closed = fio_close(f);
+    return rc ? rc : closed;
+}
+
+int tier_state_write(struct log *l, struct tier_file next)
+{
+    struct tier_state *t = l->tier;
+    char path[PATH_BYTES];
+    // Older releases must refuse the directory before its first records leave.
+    int rc = l->env->failed ? l->env->failed : next.remote ? store_mark_tiered(l->env->store) : 0;
+    uint8_t *image = must_calloc(1, TIER_FILE_BYTES);
+    next.sequence = t->file.sequence + 1;
+    size_t at = (size_t)(next.sequence % 2) * TIER_FILE_SLOT;
+    tier_file_encode(&next, image + at);
+    path_of(l, path);
+    if (!rc)
+        rc = t->has_file ? overwrite_slot(path, image, at) : -ENOENT;
+    if (rc == -ENOENT)
+        rc = fio_write_file(path, image, TIER_FILE_BYTES);
+    free(image);
+    if (rc == -EIO)
+        log_broken(l, rc);
+    if (rc)
+        return rc;
+    t->file = next;
+    t->has_file = true;
+    return 0;
+}

@@ -1,0 +1,126 @@
+// The broker around tiered logs (engine/log/tier_host.h): their store, and what the metadata says of them.
+#include "tools/broker/broker_private.h"
+
+#include "engine/base/config_tier.h"
+#include "engine/base/memory_plan.h"
+#include "engine/bucket/bucket.h"
+#include "engine/log/format/tier_footer.h"
+#include "engine/meta/node/node.h"
+#include "engine/meta/tier_brokers.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+enum { PATH_BYTES = 1100 };
+
+static bool facts(struct reactor *r, const struct log *l, struct tier_facts *out, struct sbuf *settings)
+{
+    const struct meta_image *img = meta_image_get(r);
+    const struct meta_topic *t = img ? meta_find_topic_id(img, log_topic_id(l)) : NULL;
+    if (!t || (uint32_t)log_partition(l) >= t->partitions_n)
+        return false;
+    const struct meta_partition *p = &t->partitions[log_partition(l)];
+    *out = (struct tier_facts){.partitions = (int32_t)t->partitions_n,
+                               .leader_epoch = p->leader_epoch,
+                               .leads = p->leader == img->node_id,
+                               .all_tier = true};
+    for (uint32_t i = 0; i < p->replicas_n; i++) {
+        const struct meta_broker *b = meta_find_broker(img, p->replicas[i]);
+        out->all_tier &= p->replicas[i] == img->node_id || (b && meta_broker_tiers(b));
+    }
+    for (uint32_t i = 0; settings && i < t->configs_n; i++) {
+        (void)sbuf_append(settings, t->configs[i].key, strlen(t->configs[i].key) + 1);
+        (void)sbuf_append(settings, t->configs[i].value, strlen(t->configs[i].value) + 1);
+    }
+    return true;
+}
+
+// A standalone broker's logs have their settings before the change is acknowledged.
+static bool await_present(struct tier_host *h, struct reactor *r)
+{
+    return !reactor_group_stopping(reactor_get_group(r)) && (!h->clustered || node_present_wait(r));
+}
+
+static uint64_t rate(struct reactor *r, enum tier_direction d)
+{
+    const struct meta_image *img = meta_image_get(r);
+    if (!img)
+        return 0;
+    int64_t bytes = d == TIER_UP ? cfg_int(img->config, CFG_REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND)
+                                 : cfg_int(img->config, CFG_REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND);
+    return bytes == INT64_MAX ? 0 : (uint64_t)bytes;
+}
+
+void broker_set_bucket(struct broker *b, struct bucket *bucket)
+{
+    b->lent_bucket = bucket;
+}
+
+void broker_set_tier_block_bytes(struct broker *b, uint32_t bytes)
+{
+    b->tier.block_bytes = bytes;
+}
+
+static int open_store(struct broker *b)
+{
+    char path[PATH_BYTES], err[600];
+    struct io_stat st;
+    snprintf(path, sizeof(path), "%s/sluice.tier.d/restored", b->dirs[0].path);
+    int rc = dir_up(&b->dirs[0]) ? fio_stat(path, &st) : -ENOENT;
+    if (rc && rc != -ENOENT)
+        return boot_fail(b, rc, "cannot look for %s: %s", path, strerror(-rc));
+    b->tier.restored = !rc;
+    b->tier.read_only = b->tier.restored || cfg_bool(b->cfg, CFG_SLUICE_TIER_READ_ONLY);
+    b->tier.bucket = b->lent_bucket;
+    snprintf(path, sizeof(path), "%s/sluice.tier.d/store", b->dirs[0].path);
+    rc = b->lent_bucket ? 0 : bucket_open(b->cfg, path, &b->tier.bucket, err, sizeof(err));
+    if (rc)
+        return boot_fail(b, rc, "%s", err);
+    sl_log(SL_INFO, "tier", "tiered storage is on store=%s read_only=%s", bucket_name(b->tier.bucket),
+           b->tier.read_only ? "true" : "false");
+    return 0;
+}
+
+int tier_host_make(struct broker *b, const char *cluster_id)
+{
+    struct tier_host *h = &b->tier;
+    snprintf(h->cluster_id, sizeof(h->cluster_id), "%s", cluster_id);
+    h->clustered = cfg_clustered(b->cfg);
+    h->block_bytes = h->block_bytes ? h->block_bytes : TIER_BLOCK_BYTES;
+    h->interval_ns =
+        (uint64_t)SL_MIN(cfg_int(b->cfg, CFG_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS), (int64_t)INT32_MAX) *
+        1000000;
+    h->facts = facts;
+    h->await_present = await_present;
+    h->rate = rate;
+    return cfg_tiers(b->cfg) ? open_store(b) : 0;
+}
+
+static int check_log(void *arg, struct log *l)
+{
+    struct log_ends e;
+    log_get_ends(l, &e);
+    if (e.log_start == e.local_start)
+        return 0;
+    return boot_fail(
+        arg, -EINVAL,
+        "offsets %lld to %lld of %s-%d exist only in the remote store, and tiered storage is off: set "
+        "remote.log.storage.system.enable=true and sluice.tier.url as they were, or bring the records "
+        "back with `sluice tier recall`",
+        (long long)e.log_start, (long long)e.local_start - 1, log_topic(l), log_partition(l));
+}
+
+int tier_check_logs(struct broker *b)
+{
+    int rc = 0;
+    for (uint32_t k = 0; k < b->dirs_n && !b->tier.bucket; k++)
+        for (uint32_t i = 0; dir_up(&b->dirs[k]) && i < b->dirs[k].shards_n && !rc; i++)
+            rc = shard_each_log(b->dirs[k].shards[i], check_log, b);
+    return rc;
+}
+
+void tier_host_destroy(struct broker *b)
+{
+    if (!b->lent_bucket)
+        bucket_close(b->tier.bucket);
+}
