@@ -83,6 +83,11 @@ bool job_rewind(struct job *j);
 // The store has responded to something.
 void job_progress(struct job *j);
 
+int64_t bucket_clock_ms(void);               // monotonic
+void bucket_cond_init(pthread_cond_t *cond); // for that clock
+// Waits for `cond`, but briefly. False: the job is abandoned, or `until_ms` has come.
+bool job_wait(const struct job *j, pthread_cond_t *cond, pthread_mutex_t *lock, int64_t until_ms);
+
 // A driver with its store. It keeps no pointer into the configuration, since a thread that hangs outlives that.
 struct store {
     const struct driver *driver;

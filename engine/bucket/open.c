@@ -1,5 +1,5 @@
 // Chooses the store by sluice.tier.url.
-#include "engine/bucket/bucket_private.h"
+#include "engine/bucket/s3_private.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -23,6 +23,8 @@ int bucket_open(const struct config *cfg, const char *embedded, struct bucket **
         rc = dir_open(embedded, true, read_only, &store);
     else if (!strncasecmp(url, "file:///", 8))
         rc = dir_open(url + 7, false, read_only, &store);
+    else if (!strncasecmp(url, "s3://", 5))
+        rc = s3_open(cfg, &store, err, cap);
     if (!rc && !(*out = bucket_from_store(name, &store, (uint32_t)cfg_int(cfg, CFG_SLUICE_TIER_CONNECTIONS))))
         rc = -ENOMEM;
     if (rc == -ENOMEM)

@@ -16,7 +16,14 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-enum { IDLE_MS = 60000, CLOSE_MS = 2000, NICENESS = 5, STACK_BYTES = 1 << 20, PIECE_ALIGN = 4096 };
+enum {
+    IDLE_MS = 60000,
+    CLOSE_MS = 2000,
+    LOOK_MS = 200,
+    NICENESS = 5,
+    STACK_BYTES = 1 << 20,
+    PIECE_ALIGN = 4096
+};
 
 struct workers {
     struct store store;
@@ -39,6 +46,13 @@ struct idler {
     pthread_cond_t called;
 };
 
+int64_t bucket_clock_ms(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
+}
+
 static struct timespec in_ms(uint32_t ms)
 {
     struct timespec t;
@@ -52,7 +66,7 @@ static bool wait_until(struct workers *w, pthread_cond_t *cond, const struct tim
     return pthread_cond_timedwait(cond, &w->lock, deadline) != ETIMEDOUT;
 }
 
-static void cond_init(pthread_cond_t *cond)
+void bucket_cond_init(pthread_cond_t *cond)
 {
     pthread_condattr_t attr;
     pthread_condattr_init(&attr);
@@ -218,7 +232,7 @@ static void *serve(void *arg)
     (void)pthread_setname_np(pthread_self(), "tier");
     (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
     (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICENESS); // in Linux, of this thread
-    cond_init(&me.called);
+    bucket_cond_init(&me.called);
     pthread_mutex_lock(&w->lock);
     for (;;) {
         struct task *t = next_task(w, &me);
@@ -270,7 +284,7 @@ struct workers *workers_create(const struct store *s, uint32_t threads)
     w->uploads_max = SL_MAX(threads / 4, 1u);
     w->cpus = machine_affinity(&w->cpus_size);
     pthread_mutex_init(&w->lock, NULL);
-    cond_init(&w->none_left);
+    bucket_cond_init(&w->none_left);
     list_init(&w->waiting_uploads);
     list_init(&w->waiting_others);
     list_init(&w->idle);
@@ -317,7 +331,7 @@ struct task *task_create(struct workers *w, enum job_kind kind, const char *key)
     snprintf(t->job.key, sizeof(t->job.key), "%s", key);
     t->woken = true;
     pthread_mutex_init(&t->dst_lock, NULL);
-    cond_init(&t->changed);
+    bucket_cond_init(&t->changed);
     list_init(&t->queued);
     list_init(&t->news);
     timer_init(&t->timer, on_timer);
@@ -464,6 +478,14 @@ void job_progress(struct job *j)
     struct task *t = SL_CONTAINER_OF(j, struct task, job);
     t->progress++;
     t->workers->progress++;
+}
+
+bool job_wait(const struct job *j, pthread_cond_t *cond, pthread_mutex_t *lock, int64_t until_ms)
+{
+    struct timespec deadline =
+        in_ms((uint32_t)SL_MAX(SL_MIN(until_ms - bucket_clock_ms(), (int64_t)LOOK_MS), INT64_C(0)));
+    (void)pthread_cond_timedwait(cond, lock, &deadline);
+    return !j->abandoned && bucket_clock_ms() < until_ms;
 }
 
 bool job_deliver(struct job *j, uint64_t at, const void *data, size_t n)

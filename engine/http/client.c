@@ -1,11 +1,9 @@
 #include "engine/http/client.h"
 
-#define CURL_DISABLE_DEPRECATION // the library at run time may be older than CURLOPT_PROTOCOLS_STR
+#include "engine/http/libcurl_private.h"
+
 #include <arpa/inet.h>
-#include <curl/curl.h>
-#include <dlfcn.h>
 #include <errno.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -13,18 +11,6 @@
 #include <unistd.h>
 
 #define FAIL(t, rc, ...) (snprintf((t)->err, (t)->cap, __VA_ARGS__), (rc))
-
-// clang-format off
-#define FUNCTIONS(X) \
-    X(global_init) X(easy_init) X(easy_setopt) X(easy_perform) X(easy_getinfo) X(easy_cleanup) X(easy_strerror) \
-    X(slist_append) X(slist_free_all) X(url) X(url_set) X(url_get) X(url_cleanup) X(free)
-// clang-format on
-
-static struct {
-#define X(name) __typeof__(curl_##name) *(name);
-    FUNCTIONS(X)
-#undef X
-} curl;
 
 struct origin {
     char scheme[8], host[256], port[8];
@@ -49,35 +35,6 @@ struct transfer {
     size_t cap;
 };
 
-// ---- the library --------------------------------------------------------------------------------------------------------
-static const char *open_library(void)
-{
-    void *lib = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
-    if (!lib)
-        return dlerror();
-#define X(name)                                                                                              \
-    if (!(curl.name = (__typeof__(curl.name))dlsym(lib, "curl_" #name)))                                     \
-        return "it is older than 7.62";
-    FUNCTIONS(X)
-#undef X
-    return curl.global_init(CURL_GLOBAL_DEFAULT) ? "its initialization failed" : NULL;
-}
-
-static int load(struct transfer *t)
-{
-    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-    static bool loaded;
-    pthread_mutex_lock(&lock);
-    const char *why = loaded ? NULL : open_library();
-    loaded = !why;
-    pthread_mutex_unlock(&lock);
-    return why ? FAIL(t, -ENOPKG,
-                      "cannot load libcurl (%s): install the package libcurl4 (Debian, Ubuntu) or libcurl "
-                      "(RHEL, Fedora)",
-                      why)
-               : 0;
-}
-
 // ---- URLs ---------------------------------------------------------------------------------------------------------------
 bool http_url_ok(const char *url)
 {
@@ -93,20 +50,20 @@ static bool url_part(CURLU *url, CURLUPart part, char *out, size_t cap)
 {
     char *text = NULL;
     bool ok =
-        !curl.url_get(url, part, &text, CURLU_DEFAULT_PORT) && snprintf(out, cap, "%s", text) < (int)cap;
-    curl.free(text);
+        !libcurl.url_get(url, part, &text, CURLU_DEFAULT_PORT) && snprintf(out, cap, "%s", text) < (int)cap;
+    libcurl.free(text);
     return ok;
 }
 
 // By libcurl's own parser, so that this is where the request will go.
 static bool origin_of(const char *text, struct origin *o)
 {
-    CURLU *url = curl.url();
-    bool ok = url && !curl.url_set(url, CURLUPART_URL, text, 0) &&
+    CURLU *url = libcurl.url();
+    bool ok = url && !libcurl.url_set(url, CURLUPART_URL, text, 0) &&
               url_part(url, CURLUPART_SCHEME, o->scheme, sizeof(o->scheme)) &&
               url_part(url, CURLUPART_HOST, o->host, sizeof(o->host)) &&
               url_part(url, CURLUPART_PORT, o->port, sizeof(o->port));
-    curl.url_cleanup(url);
+    libcurl.url_cleanup(url);
     return ok && (!strcmp(o->scheme, "http") || !strcmp(o->scheme, "https"));
 }
 
@@ -155,41 +112,30 @@ static int set_tls(struct transfer *t)
     if (!rc && tls->identity)
         rc = pem_open(t, &t->identity, tls->identity);
     if (tls->authorities || tls->authorities_dir) {
-        curl.easy_setopt(t->easy, CURLOPT_CAINFO, tls->authorities ? t->authorities.path : NULL);
-        curl.easy_setopt(t->easy, CURLOPT_CAPATH, tls->authorities_dir);
+        libcurl.easy_setopt(t->easy, CURLOPT_CAINFO, tls->authorities ? t->authorities.path : NULL);
+        libcurl.easy_setopt(t->easy, CURLOPT_CAPATH, tls->authorities_dir);
     }
-    curl.easy_setopt(t->easy, CURLOPT_SSL_VERIFYHOST, tls->any_host_name ? 0L : 2L);
-    curl.easy_setopt(t->easy, CURLOPT_SSLVERSION,
-                     versions | (tls->no_tls13 ? CURL_SSLVERSION_MAX_TLSv1_2 : 0));
+    libcurl.easy_setopt(t->easy, CURLOPT_SSL_VERIFYHOST, tls->any_host_name ? 0L : 2L);
+    libcurl.easy_setopt(t->easy, CURLOPT_SSLVERSION,
+                        versions | (tls->no_tls13 ? CURL_SSLVERSION_MAX_TLSv1_2 : 0));
     return rc;
 }
 
 static int prepare(struct transfer *t)
 {
     const struct http_request *q = t->q;
-    t->easy = curl.easy_init();
-    if (!t->easy)
+    t->easy = libcurl.easy_init();
+    if (!t->easy || !libcurl_prepare(t->easy, q->headers, &t->headers, t->detail))
         return FAIL(t, -EIO, "out of memory");
-    for (const char *const *h = q->headers; h && *h; h++) {
-        struct curl_slist *longer = curl.slist_append(t->headers, *h);
-        if (!longer)
-            return FAIL(t, -EIO, "out of memory");
-        t->headers = longer;
-    }
-    curl.easy_setopt(t->easy, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
-    curl.easy_setopt(t->easy, CURLOPT_NOSIGNAL, 1L);
-    curl.easy_setopt(t->easy, CURLOPT_USERAGENT, "sluice");
-    curl.easy_setopt(t->easy, CURLOPT_HTTPHEADER, t->headers);
-    curl.easy_setopt(t->easy, CURLOPT_ERRORBUFFER, t->detail);
-    curl.easy_setopt(t->easy, CURLOPT_WRITEFUNCTION, on_body);
-    curl.easy_setopt(t->easy, CURLOPT_WRITEDATA, t);
-    curl.easy_setopt(t->easy, CURLOPT_XFERINFOFUNCTION, on_progress);
-    curl.easy_setopt(t->easy, CURLOPT_XFERINFODATA, t);
-    curl.easy_setopt(t->easy, CURLOPT_NOPROGRESS, 0L);
-    curl.easy_setopt(t->easy, CURLOPT_CONNECTTIMEOUT_MS, (long)q->connect_ms);
+    libcurl.easy_setopt(t->easy, CURLOPT_WRITEFUNCTION, on_body);
+    libcurl.easy_setopt(t->easy, CURLOPT_WRITEDATA, t);
+    libcurl.easy_setopt(t->easy, CURLOPT_XFERINFOFUNCTION, on_progress);
+    libcurl.easy_setopt(t->easy, CURLOPT_XFERINFODATA, t);
+    libcurl.easy_setopt(t->easy, CURLOPT_NOPROGRESS, 0L);
+    libcurl.easy_setopt(t->easy, CURLOPT_CONNECTTIMEOUT_MS, (long)q->connect_ms);
     if (q->body) {
-        curl.easy_setopt(t->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)q->body_n);
-        curl.easy_setopt(t->easy, CURLOPT_POSTFIELDS, q->body);
+        libcurl.easy_setopt(t->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)q->body_n);
+        libcurl.easy_setopt(t->easy, CURLOPT_POSTFIELDS, q->body);
     }
     return set_tls(t);
 }
@@ -197,20 +143,15 @@ static int prepare(struct transfer *t)
 // ---- requests -----------------------------------------------------------------------------------------------------------
 static int failure(struct transfer *t, CURLcode code)
 {
-    const char *detail = *t->detail ? t->detail : curl.easy_strerror(code);
-    // libcurl quotes a proxy URL that it cannot use, password included, and may cut it anywhere.
-    if (strcasestr(detail, "proxy") && strpbrk(detail, "'@"))
+    const char *detail = *t->detail ? t->detail : libcurl.easy_strerror(code);
+    if (libcurl_quotes_proxy(detail))
         return FAIL(
             t, -EIO,
             "the proxy URL is malformed or its scheme is not supported: check https_proxy, http_proxy and "
             "all_proxy, and percent-encode special characters in a password");
     if (t->too_long)
         return FAIL(t, -EFBIG, "the response exceeds %zu KiB", t->q->response_max >> 10);
-    if (code == CURLE_OPERATION_TIMEDOUT)
-        return FAIL(t, -ETIMEDOUT, "no response in time (%s)", detail);
-    if (code == CURLE_PEER_FAILED_VERIFICATION)
-        return FAIL(t, -EKEYREJECTED, "its certificate is not trusted (%s)", detail);
-    return FAIL(t, code == CURLE_ABORTED_BY_CALLBACK ? -ECANCELED : -EIO, "%s", detail);
+    return libcurl_failure(code, detail, t->err, t->cap);
 }
 
 // One request, without its redirects. Takes its time off *left_ms.
@@ -221,15 +162,15 @@ static int perform(struct transfer *t, const char *url, const struct origin *at,
     t->body->len = t->body_at;
     if (t->body->data)
         t->body->data[t->body->len] = 0;
-    curl.easy_setopt(t->easy, CURLOPT_URL, url);
-    curl.easy_setopt(t->easy, CURLOPT_PROXY, is_loopback(at->host) ? "" : t->q->proxy);
-    curl.easy_setopt(t->easy, CURLOPT_SSLCERT, home && t->q->tls.identity ? t->identity.path : NULL);
-    curl.easy_setopt(t->easy, CURLOPT_TIMEOUT_MS, (long)SL_MAX(*left_ms, INT64_C(1)));
-    CURLcode code = curl.easy_perform(t->easy);
+    libcurl.easy_setopt(t->easy, CURLOPT_URL, url);
+    libcurl.easy_setopt(t->easy, CURLOPT_PROXY, is_loopback(at->host) ? "" : t->q->proxy);
+    libcurl.easy_setopt(t->easy, CURLOPT_SSLCERT, home && t->q->tls.identity ? t->identity.path : NULL);
+    libcurl.easy_setopt(t->easy, CURLOPT_TIMEOUT_MS, (long)SL_MAX(*left_ms, INT64_C(1)));
+    CURLcode code = libcurl.easy_perform(t->easy);
     if (code)
         return failure(t, code);
-    curl.easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
-    curl.easy_getinfo(t->easy, CURLINFO_TOTAL_TIME_T, &took_us);
+    libcurl.easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
+    libcurl.easy_getinfo(t->easy, CURLINFO_TOTAL_TIME_T, &took_us);
     *left_ms -= took_us / 1000;
     return status > 0 ? (int)status : FAIL(t, -EIO, "the response is not HTTP");
 }
@@ -246,7 +187,8 @@ static int follow(struct transfer *t)
     at = home;
     for (int redirects = 0; redirects <= HTTP_REDIRECTS_MAX; redirects++) {
         int status = perform(t, url ? url : q->url, &at, same_origin(&at, &home), &left_ms);
-        if (status < 300 || status > 308 || curl.easy_getinfo(t->easy, CURLINFO_REDIRECT_URL, &url) || !url)
+        if (status < 300 || status > 308 || libcurl.easy_getinfo(t->easy, CURLINFO_REDIRECT_URL, &url) ||
+            !url)
             return status;
         if (!origin_of(url, &next))
             return FAIL(t, -EPERM, "it redirects to a URL that is not http:// or https://");
@@ -259,7 +201,7 @@ static int follow(struct transfer *t)
                         "the final URL",
                         next.scheme, next.host, next.port);
         if (status == 303)
-            curl.easy_setopt(t->easy, CURLOPT_HTTPGET, 1L);
+            libcurl.easy_setopt(t->easy, CURLOPT_HTTPGET, 1L);
         at = next;
     }
     return FAIL(t, -EPERM, "it redirects more than %d times", HTTP_REDIRECTS_MAX);
@@ -274,14 +216,14 @@ int http_send(const struct http_request *q, struct sbuf *body, char *err, size_t
                          .body_at = body->len,
                          .err = err,
                          .cap = cap};
-    int rc = load(&t);
+    int rc = libcurl_load(err, cap);
     if (rc)
         return rc;
     rc = prepare(&t);
     if (!rc)
         rc = follow(&t);
-    curl.easy_cleanup(t.easy);
-    curl.slist_free_all(t.headers);
+    libcurl.easy_cleanup(t.easy);
+    libcurl.slist_free_all(t.headers);
     if (t.authorities.fd >= 0)
         close(t.authorities.fd);
     if (t.identity.fd >= 0)

@@ -38,6 +38,7 @@ uthash-dev header uthash.h
 libre2-dev module re2
 libssl-dev module openssl
 libcurl4-openssl-dev header curl/curl.h
+libexpat1-dev header expat.h
 ca-certificates authorities
 libxxhash-dev module libxxhash
 libzookeeper-st-dev header zookeeper/zookeeper.h
@@ -179,6 +180,7 @@ uthash-dev uthash-devel uthash
 libre2-dev re2-devel re2
 libssl-dev openssl-devel openssl
 libcurl4-openssl-dev libcurl-devel curl
+libexpat1-dev expat-devel expat
 libxxhash-dev xxhash-devel xxhash
 libzookeeper-st-dev - -
 END

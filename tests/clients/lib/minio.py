@@ -1,10 +1,16 @@
-"""A real S3 server on loopback: MinIO, from conda-forge."""
+"""A real S3 server on loopback: MinIO, from conda-forge.
+
+As a program (`python3 -m lib.minio DEPS DIRECTORY` in tests/clients) it prints its endpoint, or an empty line if MinIO cannot be
+installed. It ends with its input.
+"""
 
 import fcntl
 import os
 import pathlib
 import shutil
+import socket
 import subprocess
+import sys
 
 from . import s3
 from .wait import free_port, wait_until
@@ -16,19 +22,21 @@ def install(deps):
     """The program, which is installed below `deps` unless it is there. None without micromamba: skip with the reason MISSING."""
     prefix = pathlib.Path(deps, "minio").resolve()
     program = prefix / "bin/minio"
+    prefix.parent.mkdir(parents=True, exist_ok=True)
     with open(f"{prefix}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not program.exists() and shutil.which("micromamba"):
-            subprocess.run(["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge", "minio-server"], check=True, timeout=900)
+            command = ["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge", "minio-server"]
+            subprocess.run(command, stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True, timeout=900)
     return program if program.exists() else None
 
 
 class Minio(s3.Server):
     """`with Minio(program, directory) as store:` runs it, with an empty bucket. After kill(), start() brings it back with its objects."""
 
-    def __init__(self, program, directory):
+    def __init__(self, program, directory, port=None):
         self.program, self.dir = program, pathlib.Path(directory)
-        self.port, self.process = free_port(), None
+        self.port, self.process = port or free_port(), None
 
     def __enter__(self):
         try:
@@ -68,3 +76,19 @@ class Minio(s3.Server):
             self.process.kill()
             self.process.wait()
         self.process = None
+
+
+def main():
+    program = install(sys.argv[1])
+    if not program:
+        print()
+        return
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    with Minio(program, sys.argv[2], port) as store:
+        print(store.endpoint, flush=True)
+        sys.stdin.read()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,5 +1,5 @@
-// What bucket.h promises of every store, through a port with a reactor and one without.
-#include "bucket_test.h"
+// What bucket.h promises of every store: a directory, the S3 mock and MinIO, through a port with a reactor and one without.
+#include "server_test.h"
 
 static char settings[2048];
 
@@ -238,11 +238,34 @@ static int run_contract(const char *name)
     return failed;
 }
 
+static void minio_needs_micromamba(void **state)
+{
+    skip();
+}
+
+// The prefix has characters that must be encoded, both in a path and in a query.
+static int run_on_server(const char *name)
+{
+    snprintf(settings, sizeof(settings),
+             "%s\nsluice.tier.url=s3://tier/a b+c=d&e/100%%\nsluice.tier.connections=8", server_settings());
+    return run_contract(name);
+}
+
 int main(void)
 {
+    const struct CMUnitTest without_minio[] = {cmocka_unit_test(minio_needs_micromamba)};
     scratch_make();
     snprintf(settings, sizeof(settings), "sluice.tier.url=file://%s\nsluice.tier.connections=8", rig.folder);
     int failed = run_contract("directory");
+
+    server_start("lib.s3mock", NULL, NULL);
+    tell("mock.page = 3");
+    failed += run_on_server("mock");
+    server_stop();
+
+    server_start("lib.minio", "../../build", rig.folder);
+    failed += *server.endpoint ? run_on_server("MinIO") : cmocka_run_group_tests(without_minio, NULL, NULL);
+    server_stop();
     scratch_remove();
     return failed;
 }
