@@ -85,7 +85,8 @@ static void bounds_from_log(struct part *p, struct shard_offset_part *o, const s
         o->error = KERR_KAFKA_STORAGE_ERROR;
 }
 
-// As Kafka: none at or above the end that the asker may see, and none where the leader has not listed the store yet.
+// As Kafka: none at or above the end that the asker may see, none where the leader has not listed the store yet, and none once
+// tiering is off. A follower may still need the tiered end until the remote records have expired.
 static void tiered_offset(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q,
                           const struct log_ends *e)
 {
@@ -93,7 +94,8 @@ static void tiered_offset(struct part *p, struct shard_offset_part *o, const str
     int64_t offset = x.end > 0 ? x.end - 1 : -1;
     if (o->timestamp == TS_EARLIEST_PENDING_UPLOAD)
         offset = x.listed && log_get_config(p->log)->tiered ? SL_MAX(x.end, e->log_start) : -1;
-    if (offset < 0 || offset >= offsets_limit(q, e))
+    if (offset < 0 || offset >= offsets_limit(q, e) ||
+        !(log_get_config(p->log)->tiered || e->log_start < e->local_start))
         return;
     o->offset = offset;
     o->leader_epoch = epoch_cache_for_offset(log_epochs(p->log), offset);

@@ -47,13 +47,23 @@ void tier_pace(struct tier *t, enum tier_direction d, uint64_t bytes)
         env->host->paid_until[d] = 0;
 }
 
-int tier_damaged(const struct tier *t, const struct tier_object *o, const char *how)
+bool tier_count_hole(struct tier *t)
+{
+    uint64_t now = reactor_now(t->env->r);
+    reactor_count(t->env->r, METRIC_TIER_HOLES, 1);
+    if (now < t->next_hole_report)
+        return false;
+    t->next_hole_report = now + 60000 * TIER_MS;
+    return true;
+}
+
+int tier_damaged(struct tier *t, const struct tier_object *o, const char *how)
 {
     char key[BUCKET_KEY_MAX];
     tier_object_key(t, o, key);
-    reactor_count(t->env->r, METRIC_TIER_HOLES, 1);
-    SL_LOG_EVERY(10000, SL_ERROR, "tier", "a remote object is damaged: %s partition=%s store=%s object=%s",
-                 how, t->name, bucket_name(t->env->host->bucket), key);
+    if (tier_count_hole(t))
+        sl_log(SL_ERROR, "tier", "a remote object is damaged: %s partition=%s store=%s object=%s", how,
+               t->name, bucket_name(t->env->host->bucket), key);
     return -EBADMSG;
 }
 

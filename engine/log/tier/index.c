@@ -119,10 +119,10 @@ int tier_locate(struct tier *t, int64_t offset, bool relist, struct tier_object 
         *out = *o;
         return 0;
     }
-    reactor_count(t->env->r, METRIC_TIER_HOLES, 1);
-    SL_LOG_EVERY(10000, SL_ERROR, "tier",
-                 "a remote object is missing: put it back, or delete the records up to the next one "
-                 "(`sluice tier check` names it) partition=%s offset=%lld store=%s",
-                 t->name, (long long)offset, bucket_name(t->env->host->bucket));
+    if (tier_count_hole(t))
+        sl_log(SL_ERROR, "tier",
+               "a remote object is missing: put it back, or delete the records up to the next one "
+               "(`sluice tier check` names it) partition=%s offset=%lld store=%s",
+               t->name, (long long)offset, bucket_name(t->env->host->bucket));
     return -ENOENT;
 }

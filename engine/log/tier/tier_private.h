@@ -94,6 +94,7 @@ struct tier {
     struct list_node chunks, indexes;
     struct fiber_mutex indexing;
     uint32_t chunks_n, arrivals;
+    uint64_t next_hole_report;
     uint64_t remote_bytes;
     uint64_t reported[TIER_GAUGES];
     char name[]; // TOPIC-N, a NUL, and the prefix of its keys
@@ -153,7 +154,9 @@ void tier_pace(struct tier *t, enum tier_direction d, uint64_t bytes);
 // -ENOENT and -EBADMSG: the object is missing, or damaged.
 int tier_get(struct tier *t, const struct tier_object *o, uint32_t pos, void *dst, uint32_t n);
 int tier_get_footer(struct tier *t, const struct tier_object *o, struct tier_footer *out);
-int tier_damaged(const struct tier *t, const struct tier_object *o, const char *how); // logs; -EBADMSG
+// Counts a missing or damaged object. True: it is time to log one. Each partition has its own turn, so that every one is named.
+bool tier_count_hole(struct tier *t);
+int tier_damaged(struct tier *t, const struct tier_object *o, const char *how); // logs; -EBADMSG
 
 // list.c
 // Lists the objects that end at `from` or behind it, and the marks; a listing that begins later and covers that will do. Marks move
