@@ -141,6 +141,9 @@
     X(SLUICE_CONSOLE_HOSTS, "sluice.console.hosts", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "Host names by which browsers may reach the console, separated by commas. localhost and IP addresses are " \
       "always allowed.") \
+    X(SLUICE_CONSOLE_SCHEMA_REGISTRY_URL, "sluice.console.schema.registry.url", PASSWORD, NULL, ANY, LOW, READ_ONLY, USED, 0, \
+      "URL of the schema registry by which the console decodes Avro, Protobuf and JSON Schema records. It may hold " \
+      "user:password@, and is therefore hidden. TLS settings and schema files go into sluice.console.client.config.") \
     X(SLUICE_CONSOLE_SSL_ENABLE, "sluice.console.ssl.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Serve the console over HTTPS, with the broker's `ssl.keystore.*` or with `listener.name.console.ssl.*`.") \
     X(SLUICE_METRICS_LISTENER, "sluice.metrics.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
