@@ -7,11 +7,13 @@
 // - Our own keys (sluice.*, write.caching) are listed as well; documentation is in our words.
 // - Version 0 says which values are defaults; Kafka 3.9 says so of none.
 // - inter.broker.protocol.version is listed as in Kafka 3, and the other keys of Kafka 3 when they are set.
-// - sluice.disk.limit.reached, a state and no setting, is described when it is asked for by name.
+// - sluice.disk.limit.reached and sluice.disk.shared.folders, states and no settings, are described when asked for by name.
 // - There is one logger, "root".
 // - A resource that is named twice is answered once.
 #include "net/api/common.h"
 
+#include "engine/base/sbuf.h"
+#include "engine/io/threads/threads.h"
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"
 
@@ -181,6 +183,25 @@ static void add_disk_limit(struct req *r, const struct kp_describe_configs_reque
         config_add(r, m, in, &v, out);
 }
 
+// Also for `sluice doctor`.
+static void add_shared_folders(struct req *r, const struct kp_describe_configs_request *m,
+                               const in_resource *in, out_resource *out)
+{
+    struct sbuf text;
+    sbuf_init(&text);
+    threads_shared_folders(&text);
+    const struct cfg_view v = {.name = "sluice.disk.shared.folders",
+                               .value = sbuf_cstr(&text),
+                               .doc =
+                                   "Log directories on FUSE, virtiofs or 9P that are used without io_uring.",
+                               .type = CFG_STRING,
+                               .origin = CFG_ORIGIN_DEFAULT,
+                               .read_only = true};
+    if (in->configuration_keys_n > 0)
+        config_add(r, m, in, &v, out);
+    sbuf_free(&text);
+}
+
 static void describe_broker(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
                             out_resource *out)
 {
@@ -197,7 +218,7 @@ static void describe_broker(struct req *r, const struct kp_describe_configs_requ
     struct cfg_view v;
     for (size_t i = 0; config_listener_view(net_config(r->net), i, &v); i++)
         more++;
-    out->configs = req_alloc_array(r, CFG_KEY_COUNT + more + 1, sizeof(*out->configs));
+    out->configs = req_alloc_array(r, CFG_KEY_COUNT + more + 2, sizeof(*out->configs));
     for (int k = 0; k < CFG_KEY_COUNT; k++) {
         config_view(net_config(r->net), (enum cfg_key)k, &v);
         config_add(r, m, in, &v, out);
@@ -208,6 +229,7 @@ static void describe_broker(struct req *r, const struct kp_describe_configs_requ
     add_strangers(r, m, in, own, c, out);
     add_strangers(r, m, in, c, NULL, out);
     add_disk_limit(r, m, in, out);
+    add_shared_folders(r, m, in, out);
 }
 
 static const char *log_level(void)

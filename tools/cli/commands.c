@@ -247,7 +247,8 @@ const struct cli_command cli_commands[] = {
     {"doctor", "", "troubleshoot client connections to the cluster",
      "Connects from this host to every address in the brokers' advertised.listeners, and reports those that "
      "are unreachable or belong to another cluster. Warns about settings that a Sluice broker accepts but "
-     "cannot honor, and shows each broker's memory plan.",
+     "cannot honor, a disk at its limit and a log directory on a laptop's bind mount, and shows each "
+     "broker's memory plan.",
      NULL, doctor, 0, 0, CLI_WORD},
     {"console serve", "", "run the web console for any Kafka cluster",
      "On a terminal it prints a sign-in link.", SERVE, console_serve_command, 0, 0, CLI_WORD},

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/log.h"
+#include "engine/base/sbuf.h"
 
 // ---- directories -------------------------------------------------------------------------------------------------------
 
@@ -51,6 +52,18 @@ struct th_dir *th_dir_of(const char *path)
     if (!best)
         sl_panic("out of memory for the threads of a directory");
     return best;
+}
+
+void threads_shared_folders(struct sbuf *out)
+{
+    const char *separator = "";
+    for (struct th_dir *d = atomic_load_explicit(&dirs, memory_order_acquire); d; d = d->next) {
+        const char *fs = atomic_load(&d->shared_by);
+        if (!fs)
+            continue;
+        sbuf_printf(out, "%s%s is on %s", separator, d->path, fs);
+        separator = ", ";
+    }
 }
 
 void th_dirs_forget(void)

@@ -114,8 +114,10 @@ int th_dir_lock(struct io *io, const char *path, bool java_lock, uint32_t wait_m
         return rc;
     }
     struct th_dir *d = id >= 0 && len ? th_dir_get(parent, len) : NULL;
-    if (d)
+    if (d) {
         atomic_store(&d->error, 0);
+        atomic_store(&d->shared_by, fs ? fs->name : NULL);
+    }
     return id;
 }
 

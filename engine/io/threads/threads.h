@@ -25,8 +25,14 @@
 
 #include "engine/io/make.h"
 
+struct sbuf;
+
 // Makes an io; cfg->entries and cfg->sockets are no limits here. To be called before threads are pinned to processors: those
 // that it makes later run where the caller may run now. 0, or -errno with `err` filled.
 int threads_create(const struct io_config *cfg, struct io **out, char *err, size_t err_cap);
+
+// Appends "DIR is on FILE SYSTEM", separated by ", ", for each directory that io_lock_file has warned about: those on FUSE, virtiofs
+// or 9P. Any thread may call it; it makes no system call.
+void threads_shared_folders(struct sbuf *out);
 
 #endif

@@ -84,7 +84,8 @@ struct th_lane {
 // A directory that was locked, or (path "") all the others. Never freed.
 struct th_dir {
     struct th_dir *next;
-    atomic_int error; // -errno of the first write or sync that failed since it was locked
+    atomic_int error;                // -errno of the first write or sync that failed since it was locked
+    _Atomic(const char *) shared_by; // the file system's name, if it is FUSE or 9P (lock.c)
     struct th_lane lanes[TL_COUNT];
     size_t path_len;
     char path[];

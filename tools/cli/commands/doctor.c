@@ -136,19 +136,31 @@ static void check_settings(struct cli *c, int32_t node, const char *where)
     }
 }
 
-static void check_disk(struct cli *c, int32_t node, const char *where)
+// A warning with the value of the broker's state `key` between two texts, unless that value is empty.
+static void warn_of_disk(struct cli *c, int32_t node, const char *where, const char *key, const char *before,
+                         const char *after)
 {
-    const struct kp_describe_configs_response_describe_configs_result *r =
-        describe(c, node, "sluice.disk.limit.reached");
-    char said[300];
+    const struct kp_describe_configs_response_describe_configs_result *r = describe(c, node, key);
+    struct sbuf said;
     if (!r || r->configs_n != 1 || r->configs[0].value.n <= 0)
         return;
-    snprintf(said, sizeof(said), "a data volume is at its %s: producers wait for the disk",
-             cli_text(c, r->configs[0].value));
+    sbuf_init(&said);
+    sbuf_printf(&said, "%s%s: %s", before, cli_text(c, r->configs[0].value), after);
     out_text(&c->out, "disk");
     out_text(&c->out, where);
     out_text(&c->out, "warning");
-    out_text(&c->out, said);
+    out_text(&c->out, sbuf_cstr(&said));
+    sbuf_free(&said);
+}
+
+static void check_disk(struct cli *c, int32_t node, const char *where)
+{
+    warn_of_disk(c, node, where, "sluice.disk.limit.reached", "a data volume is at its ",
+                 "producers wait for the disk");
+    warn_of_disk(c, node, where, "sluice.disk.shared.folders", "",
+                 "after a kill, a write that the file system delays can damage acknowledged records, and a "
+                 "broker outside this mount may not see the lock. For data that matters use a local file "
+                 "system or a named volume");
 }
 
 static void check_broker(struct cli *c, const struct kp_metadata_response *m, int32_t i,
