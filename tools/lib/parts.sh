@@ -250,7 +250,7 @@ part_arm64() {
     done
     tools/package --arch arm64
     # The others are for the guest: qemu-user has no io_uring, and changes the threads' signal masks.
-    build arm64 sluiced sluice "${programs[@]}" unit_io_test_{make,uring_file,uring_sock} unit_base_test_prefault
+    build arm64 sluiced sluice "${programs[@]}" unit_io_test_{make,mount,uring_file,uring_sock} unit_base_test_prefault
     QEMU_LD_PREFIX=$ARM64_SYSROOT counted tools/lib/units.py --jobs "$JOBS" --emulator qemu-aarch64 "$BUILD/arm64/bin" "${programs[@]}"
     build release sluiced sluice
     tests/clients/setup "$BUILD" python

@@ -5,10 +5,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/utsname.h>
 #include <sys/vfs.h>
 #include <time.h>
@@ -40,17 +42,37 @@ static bool syncfs_tells(void)
     return major > 5 || (major == 5 && *end == '.' && strtoul(end + 1, NULL, 10) >= 8);
 }
 
+int sys_is_9p(dev_t device)
+{
+    char wanted[32], found[32], *line = NULL;
+    size_t cap = 0;
+    bool is = false;
+    if (major(device)) // a block device
+        return 0;
+    FILE *f = fopen("/proc/self/mountinfo", "re");
+    if (!f)
+        return -errno;
+    snprintf(wanted, sizeof(wanted), "0:%u", minor(device));
+    while (!is && getline(&line, &cap, f) > 0) // proc(5): id parent device ... - type ...
+        is = sscanf(line, "%*s %*s %31s", found) == 1 && !strcmp(found, wanted) && strstr(line, " - 9p ");
+    int rc = is || feof(f) ? is : -EIO;
+    free(line);
+    (void)fclose(f);
+    return rc;
+}
+
 // By their magic numbers (statfs(2)): file systems whose sync_fs waits for data and names.
 bool sys_can_syncfs(struct io *io, io_file f)
 {
     static const uint32_t known[] = {0xEF53, 0x58465342, 0x9123683E, 0xF2F52010};
     struct statfs st;
+    struct stat file;
     (void)io;
-    if (!syncfs_tells() || fstatfs(f, &st) < 0)
+    if (!syncfs_tells() || fstatfs(f, &st) < 0 || fstat(f, &file) < 0)
         return false;
     for (size_t i = 0; i < SL_ARRAY_LEN(known); i++)
         if ((uint32_t)st.f_type == known[i])
-            return true;
+            return sys_is_9p(file.st_dev) == 0; // there syncfs(2) does not reach the server's disk
     return false;
 }
 

@@ -19,7 +19,7 @@
 
 #include "engine/base/log.h"
 
-enum { SETTLE_S = 5 };
+enum { SETTLE_S = 5, MAGIC_9P = 0x01021997 };
 
 // The magic numbers are those of statfs(2); the headers of Linux 5.14 lack some.
 static const struct served {
@@ -28,18 +28,23 @@ static const struct served {
     const char *name;
 } served[] = {{0x6969, true, "NFS"},     {0x517b, true, "SMB"},      {0xff534d42, true, "SMB"},
               {0xfe534d42, true, "SMB"}, {0x00c36400, true, "Ceph"}, {0x5346414f, true, "AFS"},
-              {0x6b414653, true, "AFS"}, {0x01021997, false, "9P"},  {0x65735546, false, "FUSE or virtiofs"}};
+              {0x6b414653, true, "AFS"}, {MAGIC_9P, false, "9P"},    {0x65735546, false, "FUSE or virtiofs"}};
+
+static const struct served *served_by(uint32_t magic)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(served); i++)
+        if (magic == served[i].magic)
+            return &served[i];
+    return NULL;
+}
 
 // NULL: a local file system.
 static const struct served *served_at(const char *dir)
 {
     struct statfs st;
-    if (statfs(dir, &st) < 0)
-        return NULL;
-    for (size_t i = 0; i < SL_ARRAY_LEN(served); i++)
-        if ((uint32_t)st.f_type == served[i].magic)
-            return &served[i];
-    return NULL;
+    struct stat file;
+    const struct served *fs = statfs(dir, &st) == 0 ? served_by((uint32_t)st.f_type) : NULL;
+    return !fs && stat(dir, &file) == 0 && sys_is_9p(file.st_dev) == 1 ? served_by(MAGIC_9P) : fs;
 }
 
 // Some servers grant every lock. A broker holds a flock and a record lock, so one kind that works is enough. 0 or -errno.
