@@ -183,7 +183,7 @@ part_hostile() {
 part_kill9() {
     local rounds=10 all=()
     long && rounds=60 all=(--long)
-    build asan sluiced
+    build asan sluiced sluice
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds "$rounds"
     counted tests/clients/diskfull "$BUILD/asan" "${all[@]}"
     counted tests/clients/diskfaults "$BUILD/asan"
