@@ -23,4 +23,14 @@ void principal_rules_free(struct principal_rules *rules);                       
 // Appends what the first rule that matches all of `dn` makes of it. 0, -ENOENT: none matches, -ENAMETOOLONG, or -ENOMEM.
 int principal_rules_apply(const struct principal_rules *rules, const char *dn, struct sbuf *out);
 
+// sasl.kerberos.principal.to.local.rules, with commas between them: DEFAULT, which takes the first component of a principal of the default
+// realm, and RULE:[components:format](pattern)s/from/to/[g][/L|/U]. Patterns are in RE2's syntax.
+struct kerberos_rules;
+struct kerberos_rules *kerberos_rules_parse(const char *text, char *err, size_t cap); // NULL: err says why
+void kerberos_rules_free(struct kerberos_rules *rules);                               // may be NULL
+// Replaces `out` by what the first rule that applies makes of NAME[/HOST]@REALM. 0; -ENOENT: none applies; -EINVAL: the principal is
+// malformed, or the name has / or @; -ENAMETOOLONG; -ENOMEM.
+int kerberos_rules_apply(const struct kerberos_rules *rules, const char *default_realm, const char *principal,
+                         struct sbuf *out);
+
 #endif

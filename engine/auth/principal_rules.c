@@ -4,7 +4,7 @@
 // find shorter matches and an empty one at the end. In a replacement \x is x, and $N is group N, or itself if there is no such group.
 #include "engine/auth/principal.h"
 
-#include "engine/auth/capture_private.h"
+#include "engine/auth/principal_rules_private.h"
 #include "engine/base/utf8.h"
 
 #include <ctype.h>
@@ -15,11 +15,6 @@
 
 #define BLANKS " \t\r\n\f\v"
 
-struct rule {
-    struct capture *pattern; // NULL: DEFAULT
-    char *replacement;
-    char letters; // 'L', 'U' or 0
-};
 struct principal_rules {
     size_t n;
     struct rule at[];
@@ -44,6 +39,18 @@ static bool replacement_ok(const char *p, int groups)
     return true;
 }
 
+struct capture *rule_compile(const char *pattern, size_t n, char *why, size_t cap)
+{
+    char fault[200] = "&&, the intersection of classes"; // RE2 would take it for two characters
+    struct capture *c =
+        memmem(pattern, n, "&&", 2) ? NULL : capture_compile(pattern, n, fault, sizeof(fault));
+    if (!c)
+        snprintf(why, cap,
+                 "its pattern is not in RE2's syntax, which has no lookaround and no backreferences: %s",
+                 fault);
+    return c;
+}
+
 // Returns what follows the rule; NULL with `why` set.
 static const char *read_rule(const char *p, struct rule *r, char *why, size_t cap)
 {
@@ -54,15 +61,8 @@ static const char *read_rule(const char *p, struct rule *r, char *why, size_t ca
                *end = middle ? part_end(middle + 1) : NULL;
     if (!end)
         return NULL;
-    size_t n = (size_t)(middle - p) - 5;
-    char fault[200] = "&&, the intersection of classes"; // RE2 would take it for two characters
-    r->pattern = memmem(p + 5, n, "&&", 2) ? NULL : capture_compile(p + 5, n, fault, sizeof(fault));
-    if (!r->pattern) {
-        snprintf(why, cap,
-                 "its pattern is not in RE2's syntax, which has no lookaround and no backreferences: %s",
-                 fault);
+    if (!(r->pattern = rule_compile(p + 5, (size_t)(middle - p) - 5, why, cap)))
         return NULL;
-    }
     r->replacement = strndup(middle + 1, (size_t)(end - middle) - 1);
     if (!r->replacement || !replacement_ok(r->replacement, capture_groups(r->pattern))) {
         snprintf(why, cap,
@@ -164,20 +164,22 @@ static int put_replacement(const struct rule *r, const char *dn, const struct ca
     return rc;
 }
 
-static int replace_all(const struct rule *r, const char *dn, size_t n, struct sbuf *out)
+int rule_substitute(const struct rule *r, const char *text, size_t n, bool all, struct sbuf *out)
 {
     struct capture_span spans[CAPTURE_GROUPS_MAX + 1];
     size_t done = 0;
     int rc = 0;
-    for (size_t from = 0; !rc && from <= n && capture_find(r->pattern, dn, n, from, spans);) {
+    for (size_t from = 0; !rc && r->pattern && from <= n && capture_find(r->pattern, text, n, from, spans);) {
         uint32_t c;
-        rc = put(r, dn + done, spans[0].at - done, out);
-        rc = rc ? rc : put_replacement(r, dn, spans, out);
+        rc = put(r, text + done, spans[0].at - done, out);
+        rc = rc ? rc : put_replacement(r, text, spans, out);
         from = done = spans[0].at + spans[0].n;
+        if (!all)
+            break;
         if (!spans[0].n)
-            from += from < n ? sl_utf8_next((const uint8_t *)dn + from, n - from, &c) : 1;
+            from += from < n ? sl_utf8_next((const uint8_t *)text + from, n - from, &c) : 1;
     }
-    return rc ? rc : put(r, dn + done, n - done, out);
+    return rc ? rc : put(r, text + done, n - done, out);
 }
 
 int principal_rules_apply(const struct principal_rules *rules, const char *dn, struct sbuf *out)
@@ -187,7 +189,7 @@ int principal_rules_apply(const struct principal_rules *rules, const char *dn, s
         if (!r->pattern)
             return put(r, dn, n, out);
         if (capture_matches(r->pattern, dn, n))
-            return replace_all(r, dn, n, out);
+            return rule_substitute(r, dn, n, true, out);
     }
     return -ENOENT;
 }

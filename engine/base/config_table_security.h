@@ -26,7 +26,7 @@
       "3600000", AT_LEAST(1), LOW, READ_ONLY, USED, 0, \
       "How long an expired token is still listed.") \
     X(SASL_ENABLED_MECHANISMS, "sasl.enabled.mechanisms", LIST, "GSSAPI", ANY, MEDIUM, PER_BROKER, \
-      USED, 0, "Enabled SASL mechanisms: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. GSSAPI is refused.") \
+      USED, 0, "Enabled SASL mechanisms: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI.") \
     X(SASL_MECHANISM_INTER_BROKER_PROTOCOL, "sasl.mechanism.inter.broker.protocol", STRING, \
       "GSSAPI", ANY, MEDIUM, PER_BROKER, USED, 0, "SASL mechanism for authentication between brokers.") \
     X(SASL_MECHANISM_CONTROLLER_PROTOCOL, "sasl.mechanism.controller.protocol", STRING, "GSSAPI", \
@@ -48,9 +48,9 @@
     X(SASL_KERBEROS_MIN_TIME_BEFORE_RELOGIN, "sasl.kerberos.min.time.before.relogin", LONG, "60000", \
       ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, "Minimum time between two Kerberos logins.") \
     X(SASL_KERBEROS_PRINCIPAL_TO_LOCAL_RULES, "sasl.kerberos.principal.to.local.rules", LIST, \
-      "DEFAULT", ANY, MEDIUM, PER_BROKER, ACCEPTED, 0, "Rules from Kerberos principals to short names.") \
+      "DEFAULT", ANY, MEDIUM, PER_BROKER, USED, 0, "Rules from Kerberos principals to short names.") \
     X(SASL_KERBEROS_SERVICE_NAME, "sasl.kerberos.service.name", STRING, NULL, ANY, MEDIUM, \
-      PER_BROKER, ACCEPTED, 0, "Kerberos service that the broker runs as.") \
+      PER_BROKER, USED, 0, "Kerberos service that the broker runs as.") \
     X(SASL_KERBEROS_TICKET_RENEW_JITTER, "sasl.kerberos.ticket.renew.jitter", DOUBLE, "0.05", ANY, \
       MEDIUM, PER_BROKER, ACCEPTED, 0, "Random jitter of the Kerberos ticket renewal time.") \
     X(SASL_KERBEROS_TICKET_RENEW_WINDOW_FACTOR, "sasl.kerberos.ticket.renew.window.factor", DOUBLE, \

@@ -87,36 +87,36 @@
       MEDIUM, READ_ONLY, USED, 0, \
       "The broker reads from the remote store, but uploads and deletes nothing there.") \
     X(SLUICE_TIER_S3_ENDPOINT, "sluice.tier.s3.endpoint", STRING, "", ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "URL of an S3-compatible server. Empty: AWS S3 in sluice.tier.s3.region.") \
     X(SLUICE_TIER_S3_REGION, "sluice.tier.s3.region", STRING, "", ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "Region of the bucket. Empty: the variable AWS_REGION, else us-east-1.") \
     X(SLUICE_TIER_S3_PATH_STYLE, "sluice.tier.s3.path.style", BOOLEAN, "false", ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "Whether the bucket is named in the path of a request, not in its host name. Unless this is set, it is if an " \
       "endpoint is given.") \
     X(SLUICE_TIER_S3_CA_FILE, "sluice.tier.s3.ca.file", STRING, "", ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "PEM file with the certificate authorities that are trusted for the store. Empty: the system's.") \
     X(SLUICE_TIER_S3_PROXY, "sluice.tier.s3.proxy", STRING, "", ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "URL of a proxy for the store. Proxy variables in the environment do not apply.") \
     X(SLUICE_TIER_S3_CREDENTIALS, "sluice.tier.s3.credentials", STRING, "static", ONE_OF("static|web-identity|container|instance"), \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "Where credentials come from. static: the keys below, else the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY " \
       "and AWS_SESSION_TOKEN. No metadata service is asked unless its mode is named here.") \
     X(SLUICE_TIER_S3_CREDENTIALS_ENDPOINT, "sluice.tier.s3.credentials.endpoint", STRING, "", ANY, \
-      LOW, READ_ONLY, ACCEPTED, 0, \
+      LOW, READ_ONLY, USED, 0, \
       "URL of the service that issues temporary credentials. Empty: AWS's default for the mode.") \
     X(SLUICE_TIER_S3_ACCESS_KEY, "sluice.tier.s3.access.key", STRING, "", ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "Access key id of static credentials.") \
     X(SLUICE_TIER_S3_SECRET_KEY, "sluice.tier.s3.secret.key", PASSWORD, NULL, ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "Secret access key of static credentials.") \
     X(SLUICE_TIER_S3_SESSION_TOKEN, "sluice.tier.s3.session.token", PASSWORD, NULL, ANY, \
-      MEDIUM, READ_ONLY, ACCEPTED, 0, \
+      MEDIUM, READ_ONLY, USED, 0, \
       "Session token of static credentials, if they have one.")
 /* clang-format on */
 

@@ -544,7 +544,8 @@ void link_secure(struct link *l, struct link_security *security, const char *nam
         return;
     SL_ASSERT(security->finished && l->connecting && !l->calls_n);
     l->security = security;
-    if (security->tls && !(l->tls = link_tls_new(security, name ? name : l->host)))
+    snprintf(l->name, sizeof(l->name), "%s", name ? name : l->host);
+    if (security->tls && !(l->tls = link_tls_new(security, l->name)))
         link_refuse(l, -EKEYREJECTED, "no certificate can be for this name");
     else if (security->sasl)
         link_login_begin(l);

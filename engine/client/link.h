@@ -52,6 +52,7 @@ struct link {
     void *owner;
     void (*on_broken)(struct link *l); // may be NULL
     char host[256];
+    char name[256];                // of the broker, for its Kerberos principal; `host` may be its address
     char address[SYS_ADDRESS_MAX]; // of `host`, being tried; empty: the io resolves it
     int untried;                   // further addresses
     bool refused;                  // by one that was tried

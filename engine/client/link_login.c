@@ -18,6 +18,11 @@ struct link_login {
     struct link_call call;
     struct link_request request;
     struct timer salting;
+    // With GSSAPI, in place of `sasl`, which only holds the next message:
+    struct kerberos_exchange *kerberos;
+    struct timer poll;
+    uint64_t asked_at;
+    int64_t lifetime_ms; // by the last response
 };
 
 static void answered(struct link_call *c, int rc, const uint8_t *body, uint32_t n);
@@ -32,7 +37,7 @@ static void ask(struct link_login *g, int16_t api, const void *message)
 static void say(struct link_login *g)
 {
     struct kp_sasl_authenticate_request m = {
-        .auth_bytes = {(const uint8_t *)g->sasl.out.data, (int32_t)g->sasl.out.len}};
+        .auth_bytes = {(const uint8_t *)sbuf_cstr(&g->sasl.out), (int32_t)g->sasl.out.len}};
     ask(g, KEY_SASL_AUTHENTICATE, &m);
 }
 
@@ -59,6 +64,37 @@ static void salt(struct timer *t)
     say(g);
 }
 
+static void logged_in(struct link *l, int64_t lifetime_ms)
+{
+    int64_t ms = SL_MIN(lifetime_ms, (int64_t)INT32_MAX);
+    l->login_again =
+        ms > 0 ? reactor_now(l->r) + (uint64_t)SL_MAX(ms * 3 / 4, (int64_t)AGAIN_MIN_MS) * 1000000 : 0;
+    link_login_free(l);
+    link_logged_in(l);
+}
+
+static void poll_kerberos(struct timer *t)
+{
+    struct link_login *g = SL_CONTAINER_OF(t, struct link_login, poll);
+    struct link *l = g->link;
+    enum sasl_step step = kerberos_result(g->kerberos, &g->sasl.out);
+    if (step == SASL_WAIT)
+        timer_set(l->r, t, reactor_now(l->r) + kerberos_pause_ns(reactor_now(l->r) - g->asked_at));
+    else if (step == SASL_MORE)
+        say(g);
+    else if (step == SASL_DONE)
+        logged_in(l, g->lifetime_ms);
+    else
+        link_refuse(l, -EACCES, "the login failed: %s", sbuf_cstr(&g->sasl.out));
+}
+
+static void ask_kerberos(struct link_login *g, const void *message, size_t n)
+{
+    g->asked_at = reactor_now(g->link->r);
+    kerberos_take(g->kerberos, message, n);
+    timer_set(g->link->r, &g->poll, g->asked_at + kerberos_pause_ns(0));
+}
+
 static void refuse_mechanism(struct link *l, const struct kp_sasl_handshake_response *m)
 {
     struct sbuf offered = {0};
@@ -82,6 +118,9 @@ static void shaken(struct link_login *g, const struct kp_sasl_handshake_response
         refuse_mechanism(g->link, m);
     } else if (s->bearer && !token) {
         link_refuse(g->link, -EACCES, "%s", why);
+    } else if (s->kerberos) {
+        g->kerberos = kerberos_begin(s->kerberos, g->link->name);
+        ask_kerberos(g, NULL, 0);
     } else {
         sasl_client_begin(&g->sasl, &s->who, token);
         say(g);
@@ -94,22 +133,22 @@ static void challenged(struct link_login *g, const struct kp_sasl_authenticate_r
     struct link *l = g->link;
     if (m->error_code) {
         struct kp_str text = m->error_message.n > 0 ? m->error_message : kp_str_of(kerr_name(m->error_code));
-        link_refuse(l, -EACCES,
-                    "the authentication was rejected: %.*s; check user, password and mechanism, the broker's "
-                    "log says which",
-                    text.n, text.p);
+        link_refuse(
+            l, -EACCES, "the authentication was rejected: %.*s; check %s, the broker's log says which",
+            text.n, text.p,
+            g->kerberos ? "clocks, the broker's keytab and its name rules" : "user, password and mechanism");
+        return;
+    }
+    if (g->kerberos) {
+        g->lifetime_ms = m->session_lifetime_ms;
+        ask_kerberos(g, m->auth_bytes.p, (size_t)SL_MAX(m->auth_bytes.n, 0));
         return;
     }
     enum sasl_step step = sasl_client_step(&g->sasl, m->auth_bytes.p, (size_t)SL_MAX(m->auth_bytes.n, 0));
     if (step == SASL_SALT) {
         salt(&g->salting);
     } else if (step == SASL_DONE) {
-        int64_t life_ms = SL_MIN(m->session_lifetime_ms, (int64_t)INT32_MAX);
-        l->login_again = life_ms > 0 ? reactor_now(l->r) +
-                                           (uint64_t)SL_MAX(life_ms * 3 / 4, (int64_t)AGAIN_MIN_MS) * 1000000
-                                     : 0;
-        link_login_free(l);
-        link_logged_in(l);
+        logged_in(l, m->session_lifetime_ms);
     } else {
         link_refuse(l, -EACCES, "the login failed: %s", sbuf_cstr(&g->sasl.out));
     }
@@ -143,6 +182,7 @@ void link_login_begin(struct link *l)
     l->login->link = l;
     l->login_again = 0;
     timer_init(&l->login->salting, salt);
+    timer_init(&l->login->poll, poll_kerberos);
     ask(l->login, KEY_SASL_HANDSHAKE, &m);
 }
 
@@ -151,6 +191,8 @@ void link_login_free(struct link *l)
     if (!l->login)
         return;
     timer_cancel(l->r, &l->login->salting);
+    timer_cancel(l->r, &l->login->poll);
+    kerberos_end(l->login->kerberos);
     sasl_client_free(&l->login->sasl);
     link_request_free(&l->login->request);
     free(l->login);

@@ -54,6 +54,7 @@ void link_security_free(struct link_security *s)
     if (!s)
         return;
     bearer_stop(s->bearer);
+    kerberos_stop(s->kerberos);
     SSL_CTX_free(s->ctx);
     arena_free(&s->arena);
     free(s);
@@ -96,17 +97,19 @@ static int find_mechanism(const char *key, const char *name, enum sasl_mechanism
     for (*out = SASL_PLAIN; name && *out < SASL_MECHANISMS; (*out)++)
         if (!strcasecmp(name, sasl_name(*out)))
             return 0;
-    return sasl_refuse(err, cap,
-                       "%s: must be one of " SASL_SERVED "; its default, GSSAPI (Kerberos), is not supported",
-                       key);
+    return sasl_refuse(err, cap, "%s: must be one of " SASL_SERVED, key);
 }
 
 static int read_options(struct link_security *s, char *err, size_t cap)
 {
     static const char *const sections[] = {"KafkaClient", "KafkaClient"};
     const char *text = value(s, "sasl.jaas.config"), *path = value(s, "sluice.jaas.file");
-    int rc = find_mechanism("sasl.mechanism", either(value(s, "sasl.mechanism"), value(s, "sasl.mechanisms")),
-                            &s->who.mechanism, err, cap);
+    const char *name = either(value(s, "sasl.mechanism"), value(s, "sasl.mechanisms"));
+    // The default is GSSAPI; but who says nothing of Kerberos has more likely forgotten the key.
+    if (!name && (value(s, "sasl.kerberos.service.name") || value(s, "sasl.kerberos.keytab") ||
+                  (text && strstr(text, sasl_module(SASL_GSSAPI)))))
+        name = sasl_name(SASL_GSSAPI);
+    int rc = find_mechanism("sasl.mechanism", name, &s->who.mechanism, err, cap);
     if (!rc && text)
         return sasl_text_options("sasl.jaas.config", text, s->who.mechanism, &s->arena, &s->who.options, err,
                                  cap);
@@ -141,6 +144,29 @@ static int start_bearer(struct link_security *s, char *err, size_t cap)
     return s->bearer ? 0 : -EINVAL;
 }
 
+static int start_kerberos(struct link_security *s, char *err, size_t cap)
+{
+    const struct jaas_option *o = s->who.options;
+    const char *name = cfg_key_name(CFG_SASL_KERBEROS_SERVICE_NAME);
+    const struct kerberos_config cfg = {
+        .principal = either(jaas_find(o, "", "principal"), value(s, "sasl.kerberos.principal")),
+        .keytab = either(jaas_find(o, "", "keyTab"), value(s, "sasl.kerberos.keytab")),
+        .ticket_cache = jaas_find(o, "", "ticketCache"),
+        .service = either(either(jaas_find(o, "", "serviceName"), value(s, name)), "kafka")};
+    char key[SASL_JAAS_KEY_MAX];
+    if (s->listener && !cfg.principal) {
+        sasl_jaas_key(s->listener, SASL_GSSAPI, key);
+        return sasl_refuse(
+            err, cap,
+            "GSSAPI (Kerberos), the default of sasl.mechanism.inter.broker.protocol and "
+            "sasl.mechanism.controller.protocol, needs a principal and a keyTab in %s; or set those "
+            "keys to one of " SASL_SERVED,
+            key);
+    }
+    s->kerberos = kerberos_start(&cfg, err, cap);
+    return s->kerberos ? 0 : -EINVAL;
+}
+
 static int read_identity(struct link_security *s, char *err, size_t cap)
 {
     char key[SASL_JAAS_KEY_MAX] = "sasl.username and sasl.password, or sasl.jaas.config";
@@ -149,6 +175,8 @@ static int read_identity(struct link_security *s, char *err, size_t cap)
         return rc;
     if (s->who.mechanism == SASL_OAUTHBEARER)
         return start_bearer(s, err, cap);
+    if (s->who.mechanism == SASL_GSSAPI)
+        return start_kerberos(s, err, cap);
     s->who.user = either(value(s, "sasl.username"), jaas_find(s->who.options, "", "username"));
     s->who.password = either(value(s, "sasl.password"), jaas_find(s->who.options, "", "password"));
     if (s->who.user && s->who.password)
@@ -224,6 +252,8 @@ struct link_security *link_security_as(const struct link_security *base, const c
     int rc = cfg_protocol_sasl(link_security_protocol(s))
                  ? link_security_finish(s, err, cap)
                  : sasl_refuse(err, cap, "security.protocol has no SASL: nobody would check the password");
+    if (!rc && s->kerberos) // it would log in with this process's ticket, whatever the password
+        rc = sasl_refuse(err, cap, "sasl.mechanism is GSSAPI, which checks no password");
     if (rc)
         link_security_free(s);
     return rc ? NULL : s;
@@ -265,7 +295,7 @@ static void take_listener_keys(struct link_security *s, const struct config *cfg
     for (enum cfg_key key = 0; key < CFG_KEY_COUNT; key++) {
         const char *name = cfg_key_name(key);
         if (strncmp(name, "ssl.", strlen("ssl.")) != 0 && !strstr(name, ".oauthbearer.") &&
-            !strstr(name, "sasl.login."))
+            !strstr(name, "sasl.login.") && key != CFG_SASL_KERBEROS_SERVICE_NAME)
             continue;
         const char *v = either(cfg_mechanism_str(cfg, s->listener, sasl_name(s->who.mechanism), key),
                                cfg_listener_str(cfg, s->listener, key));

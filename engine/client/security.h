@@ -3,7 +3,8 @@
 //
 // Settings have the names of Java's client or of librdkafka: security.protocol; those of engine/auth/tls_client.h; sasl.mechanism;
 // sasl.jaas.config, sluice.jaas.file (its section KafkaClient), or sasl.username and sasl.password;
-// sasl.oauthbearer.token.endpoint.url with a client's id, secret and scope; config.providers. Others are passed over.
+// sasl.oauthbearer.token.endpoint.url with a client's id, secret and scope; sasl.kerberos.service.name, .principal and .keytab;
+// config.providers. Others are passed over.
 #ifndef SLUICE_ENGINE_CLIENT_SECURITY_H
 #define SLUICE_ENGINE_CLIENT_SECURITY_H
 

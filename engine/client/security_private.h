@@ -5,6 +5,7 @@
 #include "engine/client/security.h"
 #include "engine/auth/sasl/bearer.h"
 #include "engine/auth/sasl/client.h"
+#include "engine/auth/sasl/kerberos.h"
 #include "engine/auth/tls_client.h"
 
 #include <pthread.h>
@@ -16,6 +17,7 @@ struct link_security {
     const char *listener; // of a node; NULL: a program's
     struct sasl_identity who;
     struct bearer *bearer;
+    struct kerberos *kerberos;
     pthread_mutex_t lock; // of what follows
     SSL_CTX *ctx;
     uint8_t salted_id[32],

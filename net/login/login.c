@@ -13,6 +13,7 @@
 // answered with what it has, and whatever else still waits is cut off a little later. A quiet connection stays, and may log in again.
 #include "net/login/login_private.h"
 
+#include "engine/auth/sasl/kerberos.h"
 #include "engine/base/hash.h"
 #include "net/login/failures.h"
 #include "proto/gen/keys.h"
@@ -271,9 +272,8 @@ void login_handshake(struct req *r, struct kp_str mechanism)
     }
     int m = sasl_find(mechanism.p, (size_t)mechanism.n);
     if (!sasl_realm_offers(g->listener->realm, m)) {
-        const char *other = kp_str_eq(mechanism, KP_STR_LIT("GSSAPI")) ? "GSSAPI" : "?";
         take_request(g, r);
-        note_failure(g, m < 0 ? other : sasl_name((enum sasl_mechanism)m),
+        note_failure(g, m < 0 ? "?" : sasl_name((enum sasl_mechanism)m),
                      "the client's sasl.mechanism is not in sasl.enabled.mechanisms");
         refuse(g, KERR_UNSUPPORTED_SASL_MECHANISM);
         return;
@@ -363,11 +363,11 @@ static void withhold(struct login *g, enum sasl_step outcome, uint64_t wait)
     timer_set(c->net->r, &g->name_turn, reactor_now(c->net->r) + wait);
 }
 
-// A token cannot be guessed, and a session that renews itself has proved its name before.
+// A token or ticket cannot be guessed, and a session that renews itself has proved its name before.
 static bool may_be_guess(const struct login *g, enum sasl_step step)
 {
-    return step != SASL_MORE && g->sasl.mechanism != SASL_OAUTHBEARER && g->sasl.user.len &&
-           (g->conn->logs_in || strcmp(g->conn->user, g->sasl.user.data) != 0);
+    return step != SASL_MORE && g->sasl.mechanism != SASL_OAUTHBEARER && g->sasl.mechanism != SASL_GSSAPI &&
+           g->sasl.user.len && (g->conn->logs_in || strcmp(g->conn->user, g->sasl.user.data) != 0);
 }
 
 static void go_on(struct login *g, enum sasl_step step)
@@ -394,6 +394,19 @@ void login_salted(struct login *g)
         go_on(g, sasl_server_salted(&g->sasl));
 }
 
+static void poll_kerberos(struct timer *t)
+{
+    struct login *g = SL_CONTAINER_OF(t, struct login, poll);
+    struct reactor *r = g->conn->net->r;
+    enum sasl_step step = sasl_server_poll(&g->sasl);
+    if (g->conn->closing)
+        req_respond_none(take_pending(g));
+    else if (step == SASL_WAIT)
+        timer_set(r, t, reactor_now(r) + kerberos_pause_ns(reactor_now(r) - g->asked_at));
+    else
+        go_on(g, step);
+}
+
 void login_authenticate(struct req *r, struct kp_bytes message)
 {
     struct login *g = r->conn->login;
@@ -411,6 +424,8 @@ void login_authenticate(struct req *r, struct kp_bytes message)
     explicit_bzero((void *)r->body, r->body_len); // the frame's memory serves others next
     if (step == SASL_SALT)
         login_salt(g);
+    else if (step == SASL_WAIT)
+        timer_set(r->net->r, &g->poll, g->asked_at + kerberos_pause_ns(0));
     else
         go_on(g, step);
 }
@@ -420,6 +435,7 @@ void login_sasl_init(struct login *g)
     g->conn->logs_in = g->listener->realm;
     list_init(&g->salting);
     timer_init(&g->delay, delay_over);
+    timer_init(&g->poll, poll_kerberos);
     timer_init(&g->name_turn, name_turn_came);
     timer_init(&g->expiry, expired);
 }
@@ -428,6 +444,7 @@ void login_sasl_free(struct login *g)
 {
     list_remove(&g->salting);
     timer_cancel(g->conn->net->r, &g->delay);
+    timer_cancel(g->conn->net->r, &g->poll);
     timer_cancel(g->conn->net->r, &g->name_turn);
     timer_cancel(g->conn->net->r, &g->expiry);
     sasl_server_free(&g->sasl);

@@ -33,6 +33,7 @@ struct login {
     struct list_node salting; // in the salter's line
     uint64_t asked_at;        // when `pending` began
     struct timer delay;
+    struct timer poll;      // for the result of Kerberos
     struct timer name_turn; // until it fires the outcome is withheld
     enum sasl_step outcome;
     // the session

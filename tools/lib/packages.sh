@@ -100,6 +100,8 @@ END
     deb) printf '%s\n' 'binutils have readelf' 'file have file' ;;
     packages) printf '%s\n' 'debootstrap have debootstrap' 'iproute2 have ip' ;;
     browser) printf '%s\n' 'chromium have chromium' 'fonts-liberation test -d /usr/share/fonts/truetype/liberation' ;;
+    kerberos) printf '%s\n' 'krb5-kdc test -x /usr/sbin/krb5kdc' 'krb5-admin-server test -x /usr/sbin/kadmin.local' 'krb5-user have kinit' \
+        'libsasl2-modules-gssapi-mit dpkg -s libsasl2-modules-gssapi-mit' 'libfaketime dpkg -s libfaketime' ;;
     zookeeper) echo "libzookeeper-java test -f /usr/share/java/zookeeper.jar" ;;
     disks) printf '%s\n' 'e2fsprogs have mkfs.ext4' 'xfsprogs have mkfs.xfs' 'btrfs-progs have mkfs.btrfs' 'mount have losetup' ;;
     faults) echo "libfuse3-dev module fuse3" ;;

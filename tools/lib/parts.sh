@@ -22,8 +22,8 @@ TALKING=("clients" "machine interop" "kill9 cluster" "packages containers helm h
 # configured while another part installs would lack what comes later.
 declare -A NEEDS=(
     [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
-    [machine]="clients" [clients]="test clients browser zookeeper" [hostile]="test clients" [kill9]="test clients"
-    [cluster]="test clients zookeeper" [noring]="test clients browser zookeeper" [interop]="clients" [containers]="clients"
+    [machine]="clients" [clients]="test clients browser zookeeper kerberos" [hostile]="test clients" [kill9]="test clients"
+    [cluster]="test clients zookeeper" [noring]="test clients browser zookeeper kerberos" [interop]="clients" [containers]="clients"
     [helm]="clients" [packages]="deb" [arm64]="deb clients" [bare]="clients"
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.

@@ -1,6 +1,8 @@
 #include "engine/auth/sasl/realm.h"
 
+#include "engine/auth/principal.h"
 #include "engine/auth/sasl/fields_private.h"
+#include "engine/auth/sasl/kerberos.h"
 #include "engine/base/config_providers.h"
 #include "engine/base/log.h"
 
@@ -118,6 +120,27 @@ static int read_oauth(struct reading *x, const struct jaas_option *options)
     return r->issuer ? 0 : -EINVAL;
 }
 
+static int read_kerberos(struct reading *x, const struct jaas_option *options)
+{
+    struct sasl_realm *r = x->realm;
+    const struct kerberos_config cfg = {.accepts = true,
+                                        .principal = jaas_find(options, "", "principal"),
+                                        .keytab = jaas_find(options, "", "keyTab")};
+    const char *rules = value(x, CFG_SASL_KERBEROS_PRINCIPAL_TO_LOCAL_RULES);
+    char key[SASL_JAAS_KEY_MAX];
+    sasl_jaas_key(r->listener, SASL_GSSAPI, key);
+    if (!cfg.principal || !*cfg.principal)
+        return REFUSE(
+            x,
+            "GSSAPI (Kerberos), the default of sasl.enabled.mechanisms, needs %s=%s required useKeyTab=true "
+            "storeKey=true keyTab=\"FILE\" principal=\"kafka/HOST@REALM\"; or set that key to other "
+            "mechanisms: " SASL_SERVED,
+            key, sasl_module(SASL_GSSAPI));
+    r->kerberos_rules = kerberos_rules_parse(rules ? rules : "DEFAULT", x->why, sizeof(x->why));
+    r->kerberos = r->kerberos_rules ? kerberos_start(&cfg, x->why, sizeof(x->why)) : NULL;
+    return r->kerberos ? 0 : -EINVAL;
+}
+
 // Controllers log in at each other before they can read the metadata log. So whom this one logs in as there, it lets in here.
 static void add_own_user(struct sasl_realm *r, const struct jaas_option *options)
 {
@@ -149,6 +172,8 @@ static int read_mechanism(struct reading *x, enum sasl_mechanism m)
         add_own_user(r, options);
     if (rc || sasl_is_scram((int)m))
         return rc;
+    if (m == SASL_GSSAPI)
+        return read_kerberos(x, options);
     return m == SASL_PLAIN ? read_plain(x, options) : read_oauth(x, options);
 }
 
@@ -159,9 +184,6 @@ static int read_offered(struct reading *x)
     for (struct span rest = {list ? list : "", list ? strlen(list) : 0}; rest.p;) {
         struct span name = span_field(&rest, ',');
         int m = sasl_find(name.p, name.n);
-        if (span_is(name, "GSSAPI"))
-            return REFUSE(x, "GSSAPI (Kerberos), the default of sasl.enabled.mechanisms, is not supported: "
-                             "set that key to some of " SASL_SERVED);
         if (m < 0)
             return REFUSE(
                 x, "sasl.enabled.mechanisms has '%.*s': the supported ones are " SASL_SERVED ", in capitals",
@@ -263,6 +285,8 @@ void sasl_realms_free(struct sasl_realm *all)
         struct sasl_realm *r = all;
         all = r->next;
         issuer_stop(r->issuer);
+        kerberos_stop(r->kerberos);
+        kerberos_rules_free(r->kerberos_rules);
         arena_free(&r->arena);
         free(r);
     }

@@ -18,6 +18,8 @@ struct sasl_realm {
     uint32_t frame_max;                  // before a login, bytes
     struct issuer *issuer;               // with OAUTHBEARER
     struct jwt_rules rules;
+    struct kerberos *kerberos; // with GSSAPI
+    struct kerberos_rules *kerberos_rules;
     struct arena arena;
 };
 

@@ -24,7 +24,7 @@ void sasl_jaas_key(const char *listener, enum sasl_mechanism m, char out[SASL_JA
 // The modules of PLAIN and SCRAM both hand over a name and a password, and upstream takes either for the other.
 static bool will_do(const struct jaas_module *module, enum sasl_mechanism m)
 {
-    if (m == SASL_OAUTHBEARER)
+    if (m == SASL_OAUTHBEARER || m == SASL_GSSAPI)
         return !strcmp(module->name, sasl_module(m));
     return !strcmp(module->name, sasl_module(SASL_PLAIN)) ||
            !strcmp(module->name, sasl_module(SASL_SCRAM_256));

@@ -10,7 +10,7 @@
 const char *sasl_name(enum sasl_mechanism m)
 {
     static const char *const names[SASL_MECHANISMS] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512",
-                                                       "OAUTHBEARER"};
+                                                       "OAUTHBEARER", "GSSAPI"};
     return names[m];
 }
 
@@ -26,6 +26,8 @@ const char *sasl_module(enum sasl_mechanism m)
 {
     if (m == SASL_PLAIN)
         return "org.apache.kafka.common.security.plain.PlainLoginModule";
+    if (m == SASL_GSSAPI)
+        return "com.sun.security.auth.module.Krb5LoginModule";
     if (m == SASL_OAUTHBEARER)
         return "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
     return "org.apache.kafka.common.security.scram.ScramLoginModule";

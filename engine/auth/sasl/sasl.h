@@ -5,14 +5,22 @@
 #include "engine/base/err.h"
 
 // The numbers of SCRAM are those of Kafka's requests and records.
-enum sasl_mechanism { SASL_PLAIN, SASL_SCRAM_256, SASL_SCRAM_512, SASL_OAUTHBEARER, SASL_MECHANISMS };
-#define SASL_SERVED "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER"
+enum sasl_mechanism {
+    SASL_PLAIN,
+    SASL_SCRAM_256,
+    SASL_SCRAM_512,
+    SASL_OAUTHBEARER,
+    SASL_GSSAPI,
+    SASL_MECHANISMS
+};
+#define SASL_SERVED "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and GSSAPI"
 
 enum sasl_step {
     SASL_MORE,   // there is a message to send, and another one is due from the other side
     SASL_DONE,   // logged in; a server still sends its last message, which may be empty
     SASL_FAILED, // for good
     SASL_SALT,   // a password has to be salted first, which takes milliseconds: struct scram_salting
+    SASL_WAIT,   // Kerberos works on the message, on a thread of its own: ask for the result again later
 };
 
 const char *sasl_name(enum sasl_mechanism m);

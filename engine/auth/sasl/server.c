@@ -8,6 +8,7 @@
 #include "engine/auth/sasl/server_private.h"
 
 #include "engine/auth/principal.h"
+#include "engine/auth/sasl/kerberos.h"
 
 #include <strings.h>
 
@@ -22,6 +23,8 @@ void sasl_server_free(struct sasl_server *s)
     for (size_t i = 0; i < SL_ARRAY_LEN(all); i++)
         sbuf_free(all[i]);
     scram_salting_end(&s->salting);
+    kerberos_end(s->kerberos);
+    s->kerberos = NULL;
 }
 
 enum sasl_step sasl_server_fail(struct sasl_server *s, const char *why, const char *told)
@@ -141,6 +144,35 @@ static enum sasl_step bearer(struct sasl_server *s, const struct sasl_world *w, 
     return step;
 }
 
+// ---- GSSAPI ------------------------------------------------------------------------------------------------------------
+static enum sasl_step gssapi(struct sasl_server *s, struct span message)
+{
+    if (!s->kerberos)
+        s->kerberos = kerberos_begin(s->realm->kerberos, NULL);
+    kerberos_take(s->kerberos, message.p, message.n);
+    return SASL_WAIT;
+}
+
+enum sasl_step sasl_server_poll(struct sasl_server *s)
+{
+    enum sasl_step step = kerberos_result(s->kerberos, &s->said);
+    const char *said = sbuf_cstr(&s->said);
+    if (step == SASL_MORE)
+        sbuf_append(&s->out, said, s->said.len);
+    if (step != SASL_DONE)
+        return step == SASL_FAILED ? sasl_server_fail(s, said, NULL) : step;
+    s->known = true;
+    if (strlen(said) == s->said.len &&
+        !kerberos_rules_apply(s->realm->kerberos_rules, kerberos_default_realm(s->realm->kerberos), said,
+                              &s->user))
+        return sasl_server_done(s);
+    sbuf_reset(&s->user);
+    s->known = principal_name_ok(said, s->said.len) && !sbuf_puts(&s->user, said);
+    return sasl_server_fail(
+        s, "no rule in sasl.kerberos.principal.to.local.rules makes a name without / and @ of the principal",
+        NULL);
+}
+
 enum sasl_step sasl_server_step(struct sasl_server *s, const struct sasl_world *w, const void *p, size_t n)
 {
     struct span message = {n ? p : "", n};
@@ -148,5 +180,7 @@ enum sasl_step sasl_server_step(struct sasl_server *s, const struct sasl_world *
     s->steps++;
     if (s->mechanism == SASL_PLAIN)
         return plain(s, w, message);
+    if (s->mechanism == SASL_GSSAPI)
+        return gssapi(s, message);
     return s->mechanism == SASL_OAUTHBEARER ? bearer(s, w, message) : sasl_server_scram(s, w, message);
 }

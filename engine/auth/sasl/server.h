@@ -19,7 +19,7 @@ struct sasl_server {
     const struct sasl_realm *realm;
     enum sasl_mechanism mechanism;
     struct sbuf out;  // for the client: the next message, or with SASL_FAILED the reason
-    const char *why;  // of a failure, for the log alone: static text
+    const char *why;  // of a failure, for the log alone: lasts as long as the exchange
     struct sbuf user; // proven only with SASL_DONE
     // somebody has this name. Else it may be a password typed in the wrong place, and is not for a log
     bool known;
@@ -33,6 +33,7 @@ struct sasl_server {
     size_t client_nonce_n;
     int32_t iterations;
     uint8_t proof[SCRAM_KEY_MAX];
+    struct kerberos_exchange *kerberos;
 };
 
 void sasl_server_init(struct sasl_server *s, const struct sasl_realm *realm, enum sasl_mechanism m);
@@ -41,5 +42,7 @@ void sasl_server_free(struct sasl_server *s); // also of one that is all zeros
 enum sasl_step sasl_server_step(struct sasl_server *s, const struct sasl_world *w, const void *p, size_t n);
 // After SASL_SALT, when s->salting has its result.
 enum sasl_step sasl_server_salted(struct sasl_server *s);
+// After SASL_WAIT, until it returns something else.
+enum sasl_step sasl_server_poll(struct sasl_server *s);
 
 #endif

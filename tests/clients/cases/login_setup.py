@@ -35,7 +35,7 @@ BEARER = {"sasl.enabled.mechanisms": "OAUTHBEARER"}
 KEYS = {**BEARER, "sasl.oauthbearer.jwks.endpoint.url": "file:absent.json"}
 # What is wrong with a broker's settings, and what it says instead of starting.
 STARTS = {
-    "kerberos-by-default": ({"sasl.enabled.mechanisms": None}, "(Kerberos), the default of sasl.enabled.mechanisms, is not supported"),
+    "kerberos-by-default": ({"sasl.enabled.mechanisms": None}, "(Kerberos), the default of sasl.enabled.mechanisms, needs"),
     "mechanism-mistyped": ({"sasl.enabled.mechanisms": "plain"}, "has 'plain': the supported ones are PLAIN, SCRAM-SHA-256"),
     "jaas-without-semicolon": ({JAAS: f'{PLAIN} user_a="{SECRET}"'}, f"{JAAS}: line 1, column 81: expected ; after the last option"),
     "jaas-without-quotes": ({JAAS: f"{PLAIN} user_a=1{SECRET};"}, "column 73: expected a value in quotes"),

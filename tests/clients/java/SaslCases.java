@@ -6,10 +6,13 @@ import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import javax.security.auth.callback.NameCallback;
 import javax.security.auth.login.Configuration;
+import org.apache.kafka.common.security.kerberos.KerberosName;
+import org.apache.kafka.common.security.kerberos.KerberosShortNamer;
 import org.apache.kafka.common.security.scram.ScramCredential;
 import org.apache.kafka.common.security.scram.ScramCredentialCallback;
 import org.apache.kafka.common.security.scram.internals.ScramFormatter;
@@ -154,11 +157,33 @@ public class SaslCases {
         }
     }
 
+    static String kerberosRule() {
+        int n = 1 + random.nextInt(2);
+        String rule = "RULE:[" + n + ":" + pick("$1", "$1@$0", "$" + n + "-$1", "x$" + n + "$0", "$1/$" + n) + "]"
+                + pick("", "", "(.*)", "(a.*)", "(.*@EX\\.ORG)", "([a-c]+)", "()", "(.*b|.*B)")
+                + pick("", "s/@.*//", "s/[@.]//g", "s/a/Zz/", "s/a/$0$0/g", "s/(.)(.)/$2$1/", "s/^(.*)@.*$/$1/", "s/b*/-/g", "s/a/\\$/")
+                + pick("", "", "/", "/L", "/U", "L", "U", "g");
+        return random.nextInt(4) == 0 ? "DEFAULT" : random.nextInt(40) == 0 ? rule + pick("x", "//L", "LU") : rule;
+    }
+
+    static void kerberos() {
+        String rules = kerberosRule() + pick("", "," + kerberosRule(), "," + kerberosRule() + "," + kerberosRule()), answer = "";
+        String principal = some("abcB\u00e4-", 1 + random.nextInt(4)) + pick("", "", "/" + some("abh.", 3), "/a/b")
+                + pick("@EX.ORG", "@EX.ORG", "@OTHER", "@ex.org");
+        try {
+            answer = hex(KerberosShortNamer.fromUnparsedRules("EX.ORG", List.of(rules.split(","))).shortName(KerberosName.parse(principal)));
+        } catch (Exception e) {
+            // refused
+        }
+        OUT.println("kerberos" + hex(rules) + hex(principal) + answer);
+    }
+
     public static void main(String[] args) throws Exception {
         random = new Random(Long.parseLong(args[0]));
         Scram[] both = {new Scram(ScramMechanism.SCRAM_SHA_256), new Scram(ScramMechanism.SCRAM_SHA_512)};
         for (int i = Integer.parseInt(args[1]); i > 0; i--) {
             jaas();
+            kerberos();
             both[i % 2].exchange();
         }
         OUT.flush();

@@ -4,6 +4,8 @@
 //   jaas  TEXT { MODULE NUMBER-OF-OPTIONS { KEY VALUE } }       without a module: refused
 //   user  MECHANISM NAME PASSWORD SALT ITERATIONS
 //   scram MECHANISM NONCE-SEED FIRST CHALLENGE LAST END USER    an empty answer: refused
+//   kerberos RULES PRINCIPAL [USER]                             without a user: refused
+#include "engine/auth/principal.h"
 #include "engine/auth/sasl/server.h"
 
 #include <openssl/crypto.h>
@@ -100,6 +102,18 @@ static bool scram_agrees(const struct word *w)
     return same;
 }
 
+static bool kerberos_agrees(const struct word *w, size_t n)
+{
+    char err[512];
+    struct sbuf user = {0};
+    struct kerberos_rules *rules = kerberos_rules_parse(w[0].p, err, sizeof(err));
+    bool taken = rules && !kerberos_rules_apply(rules, "EX.ORG", w[1].p, &user);
+    bool same = n == 2 ? !taken : taken && !strcmp(sbuf_cstr(&user), w[2].p);
+    sbuf_free(&user);
+    kerberos_rules_free(rules);
+    return same;
+}
+
 static void count(struct tally *t, bool agrees, bool taken, const struct word *w, size_t n)
 {
     ++*(!agrees ? &t->differ : taken ? &t->taken : &t->refused);
@@ -119,7 +133,7 @@ static int report(const char *what, const struct tally *t, long all)
 int main(int argc, char **argv)
 {
     static struct word w[WORDS_MAX];
-    struct tally jaas = {0}, scram = {0};
+    struct tally jaas = {0}, scram = {0}, kerberos = {0};
     struct arena a;
     char *line = NULL;
     size_t cap = 0;
@@ -130,6 +144,8 @@ int main(int argc, char **argv)
             count(&jaas, jaas_agrees(w, n, &a), n > 1, w, n);
         else if (line[0] == 's' && n == 7)
             count(&scram, scram_agrees(w), w[5].n, w + 2, n - 2);
+        else if (line[0] == 'k' && n >= 2)
+            count(&kerberos, kerberos_agrees(w, n), n > 2, w, n);
         else if (line[0] == 'u' && n == 5 && credentials.users_n < USERS_MAX)
             add_user(w);
         arena_reset(&a);
@@ -139,6 +155,7 @@ int main(int argc, char **argv)
     long all = argc > 1 ? strtol(argv[1], NULL, 10) : 0;
     int passed = report("JAAS texts", &jaas, all);
     passed += report("SCRAM exchanges", &scram, all);
-    printf("%d passed, %d failed\n", passed, 2 - passed);
-    return passed != 2;
+    passed += report("Kerberos name rules", &kerberos, all);
+    printf("%d passed, %d failed\n", passed, 3 - passed);
+    return passed != 3;
 }

@@ -19,6 +19,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         SL_ASSERT(strlen(sbuf_cstr(&dn)) == dn.len);
     if (rules && !principal_rules_apply(rules, name ? sbuf_cstr(&dn) : "CN=a,O=b", &user))
         SL_ASSERT(user.len <= PRINCIPAL_NAME_MAX && strlen(sbuf_cstr(&user)) == user.len);
+    struct kerberos_rules *kerberos = kerberos_rules_parse(text, err, sizeof(err));
+    if (kerberos && !kerberos_rules_apply(kerberos, "R", size % 2 ? "ab/c@R" : "ab@R", &user))
+        SL_ASSERT(user.len <= PRINCIPAL_NAME_MAX && !strpbrk(sbuf_cstr(&user), "/@"));
+    kerberos_rules_free(kerberos);
     sbuf_free(&dn);
     sbuf_free(&user);
     X509_NAME_free(name);

@@ -82,7 +82,7 @@ static void to_client(const uint8_t *p, const uint8_t *end)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    for (enum sasl_mechanism m = SASL_PLAIN; m < SASL_MECHANISMS; m++)
+    for (enum sasl_mechanism m = SASL_PLAIN; m < SASL_GSSAPI; m++) // whose messages the library parses
         to_server(m, data, data + size);
     to_client(data, data + size);
     return 0;
