@@ -191,8 +191,10 @@ int log_ensure_snapshot(struct log *l, int64_t base)
     uint8_t *image = rc < 0 ? NULL : malloc(n);
     if (image)
         producer_state_snapshot_encode(&c.producers, image);
+    fiber_lock(&l->io_lock); // the segment's seal may be writing the same file
     if (rc >= 0)
         rc = image ? log_write_snapshot(l, base, image, n) : -ENOMEM;
+    fiber_unlock(&l->io_lock);
     free(image);
     producer_state_destroy(&c.producers);
     recover_dir_free(&c.dir);
