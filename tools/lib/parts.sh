@@ -29,7 +29,7 @@ declare -A NEEDS=(
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(
     [kill9]="disks faults" [cluster]="disks network" [containers]="containers" [packages]="packages" [bare]="packages"
-    [helm]="containers" [arm64]="cross guest"
+    [helm]="containers" [arm64]="cross guest containers"
 )
 
 # install_for PART...
@@ -256,6 +256,7 @@ part_arm64() {
     tests/clients/setup "$BUILD" python
     ! have qemu-system-aarch64 || arm64_kernel
     counted tests/arm64/run "$BUILD"
+    counted tests/arm64/image "$BUILD"
 }
 
 # One directory, ours and upstream's in turn; the metadata log and the controller's answers beside upstream's.

@@ -13,34 +13,48 @@ import tempfile
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 MOUNT = "/packages"  # where a container expects the directory
 DOWNLOAD = """source tools/lib/common.sh && source tools/lib/foreign.sh && set -e
-arch=$(dpkg --print-architecture)
-foreign_update "$1" "$arch" "$(debian_release)"
-foreign_apt "$1" "$arch" install --download-only $({ packages_of build; packages_of deb; } | cut -d' ' -f1)
+state=$1 arch=${2:-$(dpkg --print-architecture)} && shift 2
+[ $# -gt 0 ] || set -- $({ packages_of build; packages_of deb; } | cut -d' ' -f1)
+foreign_update "$state" "$arch" "$(debian_release)"
+foreign_apt "$state" "$arch" install --download-only "$@"
 """
+
+
+def release():
+    """This machine's, such as bookworm."""
+    return next(x for x in pathlib.Path("/etc/os-release").read_text().splitlines() if x.startswith("VERSION_CODENAME=")).split("=")[1]
+
+
+def archive_of(build):
+    return build / f"image-{release()}.tar"
+
+
+def pack(tree, archive):
+    """A system that debootstrap has made, whose apt then knows only the directory of packages."""
+    shutil.rmtree(tree / "var/cache/apt/archives")
+    (tree / "etc/apt/sources.list").write_text(f"deb [trusted=yes] file:{MOUNT} ./\n")
+    subprocess.run(["tar", "-C", tree, "-cf", f"{archive}.new", "."], check=True)
+    os.rename(f"{archive}.new", archive)
 
 
 def system(build):
     """The path of an archive of this machine's Debian release, with no more than debootstrap's minimum."""
-    release = next(x for x in pathlib.Path("/etc/os-release").read_text().splitlines() if x.startswith("VERSION_CODENAME=")).split("=")[1]
-    archive = build / f"image-{release}.tar"
+    archive = archive_of(build)
     if not archive.exists():
         with tempfile.TemporaryDirectory(dir=build) as root:
             tree = pathlib.Path(root) / "tree"
-            subprocess.run(["debootstrap", "--variant=minbase", release, tree], capture_output=True, check=True)
-            shutil.rmtree(tree / "var/cache/apt/archives")
-            (tree / "etc/apt/sources.list").write_text(f"deb [trusted=yes] file:{MOUNT} ./\n")
-            subprocess.run(["tar", "-C", tree, "-cf", f"{archive}.new", "."], check=True)
-            os.rename(f"{archive}.new", archive)
+            subprocess.run(["debootstrap", "--variant=minbase", release(), tree], capture_output=True, check=True)
+            pack(tree, archive)
     return archive
 
 
-def packages(build):
-    """The path of a directory with the packages that the build needs, and all that they depend on."""
-    listed = hashlib.sha256((SOURCE / "tools/lib/packages.sh").read_bytes()).hexdigest()[:8]
+def packages(build, arch="", names=()):
+    """The path of a directory with packages and all that they depend on; by default those that the build needs on this machine."""
+    listed = hashlib.sha256((SOURCE / "tools/lib/packages.sh").read_bytes() + " ".join([arch, *names]).encode()).hexdigest()[:8]
     directory = build / f"image-packages-{listed}"
     if not directory.exists():
         with tempfile.TemporaryDirectory(dir=build) as state:
-            subprocess.run(["bash", "-c", DOWNLOAD, "download", state], cwd=SOURCE, capture_output=True, check=True)
+            subprocess.run(["bash", "-c", DOWNLOAD, "download", state, arch, *names], cwd=SOURCE, capture_output=True, check=True)
             archives, index = pathlib.Path(state) / "archives", []
             for number, found in enumerate(sorted(archives.glob("*.deb"))):
                 deb = found.rename(archives / f"{number}.deb")  # apt would decode the %3a of an epoch
