@@ -37,18 +37,34 @@ void tier_state_create(struct log *l, bool unknown)
     l->tier->unknown = l->tier->file.remote = unknown;
 }
 
+// A power cut may leave the slot that was being written unreadable. As elsewhere, the operator says whether that is believed (S5).
+static int read_slots(const struct log *l, const char *path, uint8_t *image)
+{
+    io_file f = fio_open(path, IO_RDONLY, 0);
+    int rc = SL_MIN(f, 0);
+    for (size_t at = 0; at < TIER_FILE_BYTES && rc >= 0; at += TIER_FILE_SLOT) {
+        rc = fio_read(f, image + at, TIER_FILE_SLOT, at);
+        if (rc == -EIO && store_takes_unreadable(l->env->store)) {
+            memset(image + at, 0, TIER_FILE_SLOT);
+            rc = 0;
+        }
+    }
+    if (f >= 0)
+        (void)fio_close(f);
+    return SL_MIN(rc, 0);
+}
+
 int tier_state_load(struct log *l)
 {
     char path[PATH_BYTES];
-    uint8_t *image = NULL;
-    size_t n = 0;
+    uint8_t *image = must_calloc(1, TIER_FILE_BYTES);
     struct tier_file file;
     path_of(l, path);
-    int rc = fio_read_file(path, TIER_FILE_BYTES, &image, &n);
+    int rc = read_slots(l, path, image);
     if (!rc)
-        rc = tier_file_decode(image, n, &file);
+        rc = tier_file_decode(image, TIER_FILE_BYTES, &file);
     free(image);
-    if (rc && rc != -EBADMSG && rc != -EFBIG)
+    if (rc && rc != -EBADMSG)
         return rc;
     tier_state_create(l, rc != 0);
     if (rc) {
