@@ -153,6 +153,27 @@ static int adopt(struct tier *t, const struct tier_footer *f)
     return rc;
 }
 
+static int on_any_name(void *arg, const char *name, uint64_t bytes)
+{
+    ((struct tier *)arg)->store_in_use = true;
+    return 1;
+}
+
+// The directory has had remote records, so a store without any name of the cluster is another one, and says nothing of the log start.
+// Never 0: only a listing from after this counts.
+static int probe_store(struct tier *t)
+{
+    char prefix[TIER_PREFIX_MAX];
+    struct bucket_why why = {{0}};
+    tier_area_print(prefix, t->env->host->cluster_id, "topics");
+    strchr(prefix, '/')[1] = 0;
+    int rc = bucket_list(t->env->port, prefix, "", on_any_name, t, &why);
+    if (!rc && t->store_in_use)
+        return -EAGAIN;
+    return tier_failed(t, rc ? rc : -ENOENT, "restoring " TIER_FILE_NAME,
+                       rc ? why.text : "the store is empty. Is it mounted, and sluice.tier.url as it was?");
+}
+
 int tier_recover(struct tier *t)
 {
     struct log *l = t->log;
@@ -164,6 +185,8 @@ int tier_recover(struct tier *t)
     if (l->tier->unknown && t->halted)
         return -EPERM;
     const struct tier_object *found = find_anchor(t);
+    if (l->tier->unknown && !found && !t->marks_n && !t->store_in_use)
+        return probe_store(t);
     struct tier_object anchor = found ? *found : (struct tier_object){0};
     int rc = found ? tier_get_footer(t, &anchor, &f) : 0;
     if (!rc && tier_lock(t, cuts)) {

@@ -89,6 +89,7 @@ struct tier {
     int64_t last_from;               // where that began
     bool listed;                     // from the beginning, since it leads
     bool halted;
+    bool store_in_use; // it was seen to have names of this cluster
     uint64_t relist_at, relist_ns;
     // download.c
     struct list_node chunks, indexes;
