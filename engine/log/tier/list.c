@@ -81,7 +81,9 @@ static int judge(struct tier *t, int32_t highest, bool whole, int32_t *trusted)
 int tier_begin_write(struct tier *t)
 {
     struct log *l = t->log;
-    if (!t->leads || !t->listed || t->halted || t->env->host->read_only || l->tier->unknown)
+    // With a file an empty log would count as new, and begin at offset 0 (T11).
+    if (!t->leads || !t->listed || t->halted || t->env->host->read_only || l->tier->unknown ||
+        !tier_is_ready(l))
         return -EPERM;
     if (t->env->host->clustered || (l->tier->has_file && l->tier->file.epoch >= l->leader_epoch))
         return 0;
