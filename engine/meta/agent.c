@@ -32,8 +32,9 @@ static void agent_switch(struct meta_agent *a, uint32_t from, const struct spsc_
 static bool agent_flush(struct service *svc)
 {
     struct meta_agent *a = SL_CONTAINER_OF(svc, struct meta_agent, svc);
+    bool worked = a->r == a->m->r && tombstones_flush(a->m);
     if (!a->switched)
-        return false;
+        return worked;
     if (a->turns++ == 0)
         return true; // another turn follows
     reactor_send(a->r, a->from, META_IMAGE_ACK)->u[0] = (uint64_t)(uintptr_t)a->switched;
@@ -59,6 +60,7 @@ static void configure_topics(struct meta *m)
 void meta_publish_begin(struct meta *m)
 {
     SL_ASSERT(!m->next_image);
+    (void)tombstones_save(m);
     m->next_image = meta_freeze(m);
     if (!m->next_image) // records are durable that no image shows: only a new start can go on
         sl_panic("meta: out of memory for an image");
@@ -266,6 +268,7 @@ static void agent_on_msg(struct service *svc, uint32_t from, const struct spsc_m
 static void stop_fiber(void *arg)
 {
     struct meta *m = arg;
+    tombstones_stop(m);
     while (m->beginning || m->working)
         fiber_sleep(1000 * 1000);
     if (m->begun && !m->node && meta_append_fence(m))

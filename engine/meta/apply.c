@@ -56,6 +56,7 @@ static int on_remove_topic(struct apply *x, const void *msg)
         return broken(x, "an unknown topic is removed");
     if (x->m->node)
         node_topic_removed(x->m->node, &t->id);
+    tombstones_note(x->m, t);
     state_remove_topic(x->m, t);
     return 0;
 }

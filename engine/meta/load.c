@@ -302,6 +302,7 @@ void meta_destroy(struct meta *m)
         free(list_entry(n, struct meta_job, node));
     if (m->log)
         log_destroy(m->log);
+    tombstones_destroy(m);
     node_destroy(m->node);
     image_free(m->image);
     image_free(m->next_image);

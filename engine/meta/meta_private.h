@@ -258,6 +258,7 @@ struct meta {
     bool dirs_waiting; // it could not be appended: tried again with the reopen timer
     struct sl_uuid incarnation;
     int64_t broker_epoch;
+    struct tombstones *tombstones; // NULL: no deletion was noted for the remote store
     // in a cluster
     struct node *node;       // NULL: a lone broker
     bool active;             // this node leads the quorum, and has applied the whole log
@@ -491,6 +492,14 @@ int meta_append_fence(struct meta *m);
 void snapshot_records(struct meta *m, struct recs *rs);
 int snapshot_write(struct meta *m);  // 0 or -errno, logged
 void snapshot_maybe(struct meta *m); // writes one when it is due
+
+// ---- tombstones.c: without effect on a node that does not tier ---------------------------------------------
+void tombstones_note(struct meta *m, const struct topic_state *s); // a RemoveTopicRecord names it
+// The controller's fiber. Makes the notes durable. False: that failed, and no snapshot may replace their records yet.
+bool tombstones_save(struct meta *m);
+bool tombstones_flush(struct meta *m); // each turn of the controller's reactor
+void tombstones_stop(struct meta *m);  // fiber, once m->stopping is set
+void tombstones_destroy(struct meta *m);
 
 // ---- load.c, replay.c -------------------------------------------------------------------------------------
 // An empty state; NULL: no memory.

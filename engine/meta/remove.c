@@ -58,6 +58,7 @@ static void check(struct meta *m, struct meta_delete *d)
 static void drop_deleted(struct meta *m, struct meta_delete *d, const uint32_t *parts)
 {
     struct meta_drop run = {.m = m};
+    (void)tombstones_save(m); // on a full disk the deletion goes on, and the record stays
     for (uint32_t i = 0; i < d->n; i++)
         if (parts[i])
             meta_drop_topic(&run, &d->topics[i].out_id, parts[i], &d->topics[i].error);

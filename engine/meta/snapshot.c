@@ -257,7 +257,7 @@ int snapshot_write(struct meta *m)
     SL_ASSERT(list_empty(&m->changed) && id.offset > 0);
     m->snapshot_bytes = 0;
     m->snapshot_ms = now;
-    if (m->beyond_snapshots || m->in_txn)
+    if (m->beyond_snapshots || m->in_txn || !tombstones_save(m))
         return 0;
     recs_init(&rs);
     sbuf_init(&f.bytes);

@@ -96,7 +96,7 @@ static void write_snapshot(struct node *n)
 {
     struct meta *m = n->m;
     struct recs rs;
-    if (m->in_txn || m->beyond_snapshots || !state_feature(m, "metadata.version"))
+    if (m->in_txn || m->beyond_snapshots || !state_feature(m, "metadata.version") || !tombstones_save(m))
         return;
     recs_init(&rs);
     snapshot_records(m, &rs);

@@ -131,6 +131,8 @@ static void remove_of_topic(struct node *n, struct meta_drop *run, struct held *
                 continue;
             h->parts[i].state = HELD_NONE;
             ids[count++] = (int32_t)i;
+            if (SL_CANARY(TIER_MOVE_DELETES) && t)
+                tombstones_note(n->m, state_find_id(n->m, &t->id));
         }
         if (count)
             meta_drop_parts(run, &h->id, ids, count, stray && !SL_CANARY(DELETE_BY_ABSENCE), &h->error);

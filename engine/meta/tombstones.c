@@ -1,0 +1,442 @@
+// See tombstones.h. All of it runs on the controller's reactor. Only the fiber removes notes, so it may hold one across a request.
+#include "engine/meta/tombstones.h"
+
+#include "engine/base/canary.h"
+#include "engine/base/config_tier.h"
+#include "engine/base/must.h"
+#include "engine/log/format/tier_name.h"
+#include "engine/meta/meta_private.h"
+#include "engine/meta/tier_brokers.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { ROUNDS_MAX = 120 }; // task intervals between two sweeps at most: an hour by default
+enum { FILE_MAX = 1 << 30 };
+static const int64_t KEEP_MS = INT64_C(7) * 24 * 3600 * 1000;
+static const uint64_t MS = 1000000;
+
+enum state {
+    PLAIN = 'p',   // it had no setting of tiering at its end, and gets a tombstone only if it has objects
+    DUE = 'd',     // its tombstone is to be written
+    WRITTEN = 'w', // that is done
+    FOUND = 'f',   // no record was seen here, only a tombstone
+};
+
+struct note {
+    UT_hash_handle hh;
+    struct sl_uuid id;
+    int64_t at_ms;
+    uint64_t due, pause; // ns. The next sweep; 0: not planned yet
+    enum state state;
+    bool swept, listed;
+    char topic[];
+};
+
+struct tombstones {
+    struct meta *m;
+    struct note *notes;
+    bool loaded, changed; // the file was read; it differs from `notes`
+    bool unsaved;         // a RemoveTopicRecord is not in it
+    struct fiber_mutex saving;
+    struct sbuf text;
+    struct bucket_port *port; // NULL: there is no fiber
+    struct fiber *fiber;
+    struct fiber_wait running;
+    struct timer timer;
+    bool asleep, woken;
+    uint64_t list_due;
+    struct bucket_why why;
+};
+
+// ---- names --------------------------------------------------------------------------------------------------------------
+void tombstone_key(char out[BUCKET_KEY_MAX], const char *cluster_id, const char *topic,
+                   const struct sl_uuid *id)
+{
+    char area[TIER_PREFIX_MAX], text[SL_UUID_TEXT_LEN + 1];
+    tier_area_print(area, cluster_id, "deleted");
+    sl_uuid_to_text(id, text);
+    snprintf(out, BUCKET_KEY_MAX, "%.100s%.249s/%s", area, topic, text);
+}
+
+const char *tier_topic_parse(const char *key, char topic[TEXT_TOPIC_MAX + 1], struct sl_uuid *id)
+{
+    size_t n = strcspn(key, "/");
+    char text[SL_UUID_TEXT_LEN + 1];
+    if (!key[n] || !topic_name_ok(key, n))
+        return NULL;
+    const char *at = key + n + 1;
+    if (strcspn(at, "/") != SL_UUID_TEXT_LEN || sl_uuid_from_text(at, SL_UUID_TEXT_LEN, id))
+        return NULL;
+    sl_uuid_to_text(id, text);
+    snprintf(topic, TEXT_TOPIC_MAX + 1, "%.*s", (int)n, key);
+    return strncmp(text, at, SL_UUID_TEXT_LEN) ? NULL : at + SL_UUID_TEXT_LEN;
+}
+
+// ---- notes --------------------------------------------------------------------------------------------------------------
+static struct note *note_get(struct tombstones *t, const char *topic, const struct sl_uuid *id,
+                             enum state state)
+{
+    struct note *x = NULL;
+    HASH_FIND(hh, t->notes, id, sizeof(*id), x);
+    if (x)
+        return x;
+    x = must_calloc(1, sizeof(*x) + strlen(topic) + 1);
+    memcpy(x->topic, topic, strlen(topic) + 1);
+    x->id = *id;
+    x->state = state;
+    x->at_ms = reactor_wall_ms(t->m->r);
+    HASH_ADD(hh, t->notes, id, sizeof(x->id), x);
+    t->changed = true;
+    return x;
+}
+
+static void note_drop(struct tombstones *t, struct note *x)
+{
+    HASH_DEL(t->notes, x); // NOLINT(clang-analyzer-unix.Malloc): the head of the table moves on
+    free(x);
+    t->changed = true;
+}
+
+static struct tombstones *of(struct meta *m)
+{
+    if (!m->tombstones && cfg_tiers(m->cfg)) {
+        m->tombstones = must_calloc(1, sizeof(*m->tombstones));
+        m->tombstones->m = m;
+        fiber_mutex_init(&m->tombstones->saving);
+    }
+    return m->tombstones;
+}
+
+static bool has_tier_settings(const struct topic_state *s)
+{
+    const struct meta_config_entry *v = s->draft ? s->draft->configs : s->frozen->configs;
+    for (uint32_t i = 0; i < (s->draft ? s->draft->configs_n : s->frozen->configs_n); i++)
+        if (!strncmp(v[i].key, "remote.", 7))
+            return true;
+    return false;
+}
+
+void tombstones_note(struct meta *m, const struct topic_state *s)
+{
+    struct tombstones *t = of(m);
+    if (!t || !topic_name_ok(s->name, s->name_len))
+        return;
+    struct note *x = note_get(t, s->name, &s->id, has_tier_settings(s) ? DUE : PLAIN);
+    if (x->state == FOUND) { // its tombstone came first
+        x->state = DUE;
+        x->at_ms = reactor_wall_ms(m->r);
+        t->changed = true;
+    }
+    t->unsaved = true;
+}
+
+// ---- the file -----------------------------------------------------------------------------------------------------------
+// A record that is replayed at a start has made a note already. The file knows better how far that has come.
+static void read_line(struct tombstones *t, char *line)
+{
+    char *rest;
+    const char *state = strtok_r(line, " ", &rest), *at = strtok_r(NULL, " ", &rest),
+               *text = strtok_r(NULL, " ", &rest), *topic = strtok_r(NULL, " \r", &rest);
+    struct sl_uuid id;
+    if (!topic || !strchr("pdwf", state[0]) || !topic_name_ok(topic, strlen(topic)) ||
+        sl_uuid_from_text(text, strlen(text), &id)) {
+        SL_LOG_EVERY(60000, SL_WARN, "tier", "a damaged line of %s/" TOMBSTONES_FILE " is ignored", t->m->dir);
+        return;
+    }
+    struct note *x = note_get(t, topic, &id, FOUND);
+    x->state = (enum state)state[0];
+    x->at_ms = SL_MAX(strtoll(at, NULL, 10), 0LL);
+}
+
+static int load(struct tombstones *t, const char *path)
+{
+    uint8_t *text = NULL;
+    size_t n;
+    char *rest;
+    int rc = fio_read_file(path, FILE_MAX, &text, &n);
+    for (char *line = rc ? NULL : strtok_r((char *)text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
+        read_line(t, line);
+    free(text);
+    t->loaded = !rc || rc == -ENOENT;
+    return t->loaded ? 0 : rc;
+}
+
+static int store(struct tombstones *t, const char *path)
+{
+    char id[SL_UUID_TEXT_LEN + 1];
+    for (const struct note *x = t->notes; x; x = x->hh.next) {
+        sl_uuid_to_text(&x->id, id);
+        sbuf_printf(&t->text, "%c %" PRId64 " %s %s\n", x->state, x->at_ms, id, x->topic);
+    }
+    t->changed = false;
+    int rc = t->text.failed ? -ENOMEM : fio_write_file(path, t->text.len ? t->text.data : "", t->text.len);
+    sbuf_free(&t->text);
+    sbuf_init(&t->text);
+    t->changed |= rc != 0;
+    return rc;
+}
+
+static bool save(struct tombstones *t)
+{
+    char path[1100];
+    snprintf(path, sizeof(path), "%s/" TOMBSTONES_FILE, t->m->dir);
+    fiber_lock(&t->saving);
+    int rc = t->loaded ? 0 : load(t, path);
+    if (!rc && t->changed && !SL_CANARY(TIER_NOTE_LATE))
+        rc = store(t, path);
+    fiber_unlock(&t->saving);
+    if (rc)
+        SL_LOG_EVERY(60000, SL_WARN, "tier", "deleted topics cannot be noted path=%s: %s", path,
+                     strerror(-rc));
+    return !rc;
+}
+
+static void wake(struct tombstones *t)
+{
+    if (t->asleep && !t->woken)
+        fiber_wake(t->fiber);
+    t->woken = true;
+}
+
+bool tombstones_save(struct meta *m)
+{
+    struct tombstones *t = m->tombstones;
+    if (!t || !t->unsaved)
+        return true;
+    t->unsaved = !save(t);
+    wake(t);
+    return !t->unsaved;
+}
+
+// ---- the store ----------------------------------------------------------------------------------------------------------
+static uint64_t interval(const struct tombstones *t)
+{
+    return (uint64_t)SL_MIN(cfg_int(t->m->cfg, CFG_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS), KEEP_MS) * MS;
+}
+
+// Until a broker is admitted, its metadata may lack topics that exist.
+static bool may_act(const struct tombstones *t)
+{
+    const struct meta *m = t->m;
+    return m->begun && !m->stopping && !m->broken && (!m->node || m->image->pub.broker_epoch >= 0);
+}
+
+static bool lives(const struct tombstones *t, const struct note *x)
+{
+    // The state is empty for a moment while a snapshot is read, and the image is not.
+    return (state_find_id(t->m, &x->id) || meta_find_topic_id(&t->m->image->pub, &x->id)) &&
+           !SL_CANARY(TIER_MOVE_DELETES);
+}
+
+static uint64_t first_delay(const struct tombstones *t)
+{
+    const struct meta_image *img = &t->m->image->pub;
+    uint64_t before = 0;
+    for (uint32_t i = 0; i < img->brokers_n && img->brokers[i].id < img->node_id; i++)
+        before += !img->brokers[i].fenced && meta_broker_tiers(&img->brokers[i]);
+    int64_t delay = SL_MIN(cfg_int(img->config, CFG_LOG_SEGMENT_DELETE_DELAY_MS), KEEP_MS);
+    return (uint64_t)SL_MAX(delay, INT64_C(0)) * MS + SL_MIN(before, (uint64_t)ROUNDS_MAX) * interval(t);
+}
+
+static int on_tombstone(void *arg, const char *name, uint64_t bytes)
+{
+    char topic[TEXT_TOPIC_MAX + 1];
+    struct sl_uuid id;
+    const char *rest = tier_topic_parse(name, topic, &id);
+    (void)bytes;
+    if (rest && (!*rest || SL_CANARY(TIER_TOMBSTONE_BY_ABSENCE)))
+        note_get(arg, topic, &id, *rest ? DUE : FOUND)->listed = true;
+    return 0;
+}
+
+// Those of `sluice tier purge`, and of brokers that are gone.
+static int find_tombstones(struct tombstones *t)
+{
+    char area[TIER_PREFIX_MAX];
+    for (struct note *x = t->notes; x; x = x->hh.next)
+        x->listed = false;
+    tier_area_print(area, t->m->id.cluster_id, SL_CANARY(TIER_TOMBSTONE_BY_ABSENCE) ? "topics" : "deleted");
+    int rc = bucket_list(t->port, area, "", on_tombstone, t, &t->why);
+    for (struct note *x = t->notes, *next; x && !rc; x = next) {
+        next = x->hh.next;
+        if (!x->listed && (x->state == FOUND || (x->state == WRITTEN && lives(t, x))))
+            note_drop(t, x); // somebody has removed the tombstone
+    }
+    if (!rc)
+        t->list_due = reactor_now(t->m->r) + ROUNDS_MAX * interval(t);
+    return rc;
+}
+
+static int put_tombstone(struct tombstones *t, struct note *x)
+{
+    char key[BUCKET_KEY_MAX];
+    tombstone_key(key, t->m->id.cluster_id, x->topic, &x->id);
+    int rc = bucket_put_empty(t->port, key, &t->why);
+    x->state = rc ? DUE : WRITTEN;
+    t->changed = true;
+    return rc;
+}
+
+struct sweep {
+    struct tombstones *t;
+    struct note *x;
+    char prefix[TIER_PREFIX_MAX];
+    uint64_t objects, bytes;
+};
+
+static int on_object(void *arg, const char *name, uint64_t bytes)
+{
+    struct sweep *s = arg;
+    char key[TIER_PREFIX_MAX + BUCKET_KEY_MAX];
+    int rc = s->x->state == PLAIN ? put_tombstone(s->t, s->x) : 0;
+    if (rc || !may_act(s->t) || lives(s->t, s->x))
+        return rc ? rc : -ECANCELED;
+    snprintf(key, sizeof(key), "%s%s", s->prefix, name);
+    s->objects++;
+    s->bytes += bytes;
+    return bucket_delete(s->t->port, key, &s->t->why);
+}
+
+// Frees `x` after its last one.
+static int sweep(struct tombstones *t, struct note *x)
+{
+    struct sweep s = {.t = t, .x = x};
+    char key[BUCKET_KEY_MAX];
+    uint64_t longest = ROUNDS_MAX * interval(t);
+    tier_prefix_print(s.prefix, t->m->id.cluster_id, x->topic, &x->id, -1);
+    int rc = bucket_list(t->port, s.prefix, "", on_object, &s, &t->why);
+    x->pause = SL_MIN(rc || s.objects || !x->pause ? interval(t) : 2 * x->pause, longest);
+    x->due = reactor_now(t->m->r) + x->pause;
+    if (rc)
+        return rc;
+    x->swept = true;
+    if (s.objects)
+        sl_log(SL_INFO, "tier", "removed a deleted topic from the remote store topic=%s objects=%" PRIu64
+               " bytes=%" PRIu64, x->topic, s.objects, s.bytes);
+    int64_t age = reactor_wall_ms(t->m->r) - x->at_ms;
+    if (s.objects || age < (x->state == PLAIN ? (int64_t)(longest / MS) : KEEP_MS))
+        return 0;
+    tombstone_key(key, t->m->id.cluster_id, x->topic, &x->id);
+    rc = x->state == PLAIN ? 0 : bucket_delete(t->port, key, &t->why);
+    if (!rc)
+        note_drop(t, x);
+    return rc;
+}
+
+static int look_at(struct tombstones *t, struct note *x)
+{
+    char key[BUCKET_KEY_MAX];
+    if (lives(t, x)) {
+        tombstone_key(key, t->m->id.cluster_id, x->topic, &x->id);
+        if (x->listed && !SL_CANARY(TIER_TOMBSTONE_BY_ABSENCE))
+            SL_LOG_EVERY(600000, SL_WARN, "tier",
+                         "topic %s exists, but the remote store marks it as deleted, and a restore would "
+                         "leave it out: delete the topic, or the object %s",
+                         x->topic, key);
+        x->due = 0;
+        return 0;
+    }
+    if (!x->due)
+        x->due = reactor_now(t->m->r) + first_delay(t);
+    int rc = x->state == DUE ? put_tombstone(t, x) : 0;
+    return rc || reactor_now(t->m->r) < x->due ? rc : sweep(t, x);
+}
+
+static void count(const struct tombstones *t)
+{
+    uint64_t n = 0;
+    for (const struct note *x = t->notes; x; x = x->hh.next)
+        n += !x->swept && (x->listed || !lives(t, x));
+    if (reactor_metrics(t->m->r))
+        metric_set(reactor_metrics(t->m->r), METRIC_TIER_TOMBSTONES, n);
+}
+
+static void complain(const struct tombstones *t, int rc)
+{
+    if (rc && rc != -ECANCELED)
+        SL_LOG_EVERY(60000, SL_WARN, "tier", "deleted topics cannot be removed from the remote store: %s",
+                     t->why.text);
+}
+
+// An object that the store will not delete holds up only its own topic.
+static void run_round(struct tombstones *t)
+{
+    if (!save(t) && !t->loaded)
+        return;
+    count(t);
+    if (reactor_now(t->m->r) >= t->list_due)
+        complain(t, find_tombstones(t));
+    for (struct note *x = t->notes, *next; x && may_act(t); x = next) {
+        next = x->hh.next;
+        complain(t, look_at(t, x));
+    }
+    count(t);
+    (void)save(t);
+}
+
+static void on_timer(struct timer *timer)
+{
+    wake(SL_CONTAINER_OF(timer, struct tombstones, timer));
+}
+
+static void run(void *arg)
+{
+    struct tombstones *t = arg;
+    struct reactor *r = t->m->r;
+    while (!t->m->stopping) {
+        bool acts = may_act(t);
+        t->woken = false;
+        if (acts)
+            run_round(t);
+        timer_set(r, &t->timer, reactor_now(r) + (acts ? interval(t) : SL_MIN(interval(t), 1000 * MS)));
+        t->asleep = true;
+        fiber_park_until(&t->woken);
+        t->asleep = false;
+        timer_cancel(r, &t->timer);
+    }
+    t->fiber = NULL;
+    fiber_wait_done(&t->running);
+}
+
+// ---- start and stop -----------------------------------------------------------------------------------------------------
+int tombstones_start(struct meta *m, struct bucket *b)
+{
+    struct tombstones *t = of(m);
+    if (!t)
+        return 0;
+    timer_init(&t->timer, on_timer);
+    t->port = bucket_port_create(b, m->r);
+    t->fiber = t->port ? fiber_spawn(m->r, run, t, 0) : NULL;
+    fiber_wait_add(&t->running, t->fiber != NULL);
+    return t->fiber ? 0 : -ENOMEM;
+}
+
+bool tombstones_flush(struct meta *m)
+{
+    return m->tombstones && m->tombstones->port && bucket_port_flush(m->tombstones->port);
+}
+
+void tombstones_stop(struct meta *m)
+{
+    struct tombstones *t = m->tombstones;
+    if (!t || !t->fiber)
+        return;
+    bucket_port_cancel(t->port);
+    wake(t);
+    fiber_wait(&t->running);
+}
+
+void tombstones_destroy(struct meta *m)
+{
+    struct tombstones *t = m->tombstones;
+    if (!t)
+        return;
+    while (t->notes)
+        note_drop(t, t->notes);
+    bucket_port_destroy(t->port);
+    sbuf_free(&t->text);
+    free(t);
+}

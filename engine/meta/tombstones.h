@@ -1,0 +1,30 @@
+// Carries the deletion of a topic to the remote store (T8).
+//
+// A broker that tiers notes every RemoveTopicRecord in a file, before the topic's logs go and before a snapshot replaces the record.
+// A fiber then writes the tombstone, and deletes the topic's objects. It looks again for seven days, since an upload may land late.
+// Every broker does so, each a little later than the one with the next lower id, so none depends on another's access to the store.
+// Nothing is deleted of a topic that the metadata has: a backup may have brought it back, or a tombstone may name the wrong id.
+//
+// The file, TOMBSTONES_FILE beside the metadata log's directory, has a line for each topic:
+//   STATE TIME TOPICID NAME     TIME: of the note, in ms since 1970; STATE: a letter, enum state in tombstones.c
+#ifndef SLUICE_ENGINE_META_TOMBSTONES_H
+#define SLUICE_ENGINE_META_TOMBSTONES_H
+
+#include "engine/bucket/bucket.h"
+#include "engine/log/format/textfiles.h"
+
+#define TOMBSTONES_FILE "sluice.tier.deleted"
+
+struct meta;
+
+// Boot, after meta_start, for a broker that may write to the store. Without this call deletions are only noted. `b` outlives `m`.
+// 0 or -ENOMEM.
+int tombstones_start(struct meta *m, struct bucket *b);
+
+// Pure. The key of a topic's tombstone.
+void tombstone_key(char out[BUCKET_KEY_MAX], const char *cluster_id, const char *topic,
+                   const struct sl_uuid *id);
+// Pure. Reads NAME/TOPICID, with which the keys of both areas go on. Returns what follows; NULL: `key` does not begin so.
+const char *tier_topic_parse(const char *key, char topic[TEXT_TOPIC_MAX + 1], struct sl_uuid *id);
+
+#endif
