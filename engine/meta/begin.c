@@ -89,7 +89,7 @@ static void add_feature(struct recs *rs, const struct meta_supported *s)
 }
 
 // metadata.version is the first, as upstream has it: it says how all that follows is to be read.
-static void add_own_features(struct recs *rs)
+void meta_add_own_features(struct recs *rs)
 {
     for (int others = 0; others < 2; others++)
         for (uint32_t i = 0; i < meta_supported_n; i++)
@@ -137,7 +137,7 @@ int meta_append_bootstrap(struct meta *m)
     kp_end_transaction_record_init(&end);
     recs_add(&rs, REC_BEGIN_TRANSACTION, 0, &begin);
     if (!m->has_bootstrap)
-        add_own_features(&rs);
+        meta_add_own_features(&rs);
     if (!m->has_bootstrap && m->node)
         recs_add(&rs, REC_FEATURE_LEVEL, 0,
                  &(struct kp_feature_level_record){KP_STR_LIT("eligible.leader.replicas.version"), 1});

@@ -24,7 +24,7 @@ int meta_fail(char *err, size_t cap, int rc, const char *fmt, ...)
 
 // Version 4, variant 2, as Java's UUID.randomUUID, which is never one of Kafka's reserved ids; and none whose text
 // starts with a dash, which upstream avoids for command lines' sake.
-static void random_id(struct io *io, struct sl_uuid *out)
+void meta_random_uuid(struct io *io, struct sl_uuid *out)
 {
     char text[SL_UUID_TEXT_LEN + 1];
     do {
@@ -38,7 +38,7 @@ static void random_id(struct io *io, struct sl_uuid *out)
 void meta_random_id(struct meta *m, struct sl_uuid *out)
 {
     do {
-        random_id(reactor_io(m->r), out);
+        meta_random_uuid(reactor_io(m->r), out);
     } while (state_find_id(m, out));
 }
 
@@ -46,7 +46,7 @@ int meta_format_more(struct store *st, const struct meta_identity *id, struct sl
                      size_t cap)
 {
     struct store_identity si = {.node_id = id->node_id};
-    random_id(reactor_io(fiber_reactor(fiber_current())), &si.directory_id);
+    meta_random_uuid(reactor_io(fiber_reactor(fiber_current())), &si.directory_id);
     _Static_assert(sizeof(si.cluster_id) == sizeof(id->cluster_id), "copied whole");
     memcpy(si.cluster_id, id->cluster_id, sizeof(si.cluster_id));
     int rc = store_write_identity(st, &si);
@@ -63,8 +63,8 @@ int meta_format(struct store *st, const struct config *cfg, struct meta_identity
     struct io *io = reactor_io(fiber_reactor(fiber_current()));
     struct store_identity si = {.node_id = (int32_t)cfg_int(cfg, CFG_NODE_ID)};
     struct sl_uuid cluster;
-    random_id(io, &cluster);
-    random_id(io, &si.directory_id);
+    meta_random_uuid(io, &cluster);
+    meta_random_uuid(io, &si.directory_id);
     sl_uuid_to_text(&cluster, si.cluster_id);
     if (*cfg_str(cfg, CFG_SLUICE_CLUSTER_ID))
         snprintf(si.cluster_id, sizeof(si.cluster_id), "%s", cfg_str(cfg, CFG_SLUICE_CLUSTER_ID));

@@ -486,6 +486,7 @@ bool node_on_msg(struct meta_agent *a, uint32_t from,
 // begin.c: the first records of a new log, and the record of a clean stop.
 int meta_append_bootstrap(struct meta *m);
 int meta_append_fence(struct meta *m);
+void meta_add_own_features(struct recs *rs); // what a new log finalizes
 
 // ---- snapshot.c: the controller's fiber, between operations ------------------------------------------------
 // The records that make the state, which the present image shows whole.
@@ -587,7 +588,8 @@ void recs_add_partition(struct meta *m, struct recs *rs, const struct sl_uuid *t
 // left out.
 void meta_resolve_config(const struct meta *m, const struct meta_config_entry *own, uint32_t n,
                          const char *topic, struct topic_config *out);
-void meta_random_id(struct meta *m, struct sl_uuid *out);
+void meta_random_uuid(struct io *io, struct sl_uuid *out);
+void meta_random_id(struct meta *m, struct sl_uuid *out); // which no topic has
 bool meta_topic_is_internal(const char *name, size_t len);
 
 // What this broker serves of a feature; 0: nothing, not listed.

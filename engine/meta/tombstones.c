@@ -143,7 +143,8 @@ static void read_line(struct tombstones *t, char *line)
     struct sl_uuid id;
     if (!topic || !strchr("pdwf", state[0]) || !topic_name_ok(topic, strlen(topic)) ||
         sl_uuid_from_text(text, strlen(text), &id)) {
-        SL_LOG_EVERY(60000, SL_WARN, "tier", "a damaged line of %s/" TOMBSTONES_FILE " is ignored", t->m->dir);
+        SL_LOG_EVERY(60000, SL_WARN, "tier", "a damaged line of %s/" TOMBSTONES_FILE " is ignored",
+                     t->m->dir);
         return;
     }
     struct note *x = note_get(t, topic, &id, FOUND);
@@ -157,7 +158,8 @@ static int load(struct tombstones *t, const char *path)
     size_t n;
     char *rest;
     int rc = fio_read_file(path, FILE_MAX, &text, &n);
-    for (char *line = rc ? NULL : strtok_r((char *)text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
+    for (char *line = rc ? NULL : strtok_r((char *)text, "\n", &rest); line;
+         line = strtok_r(NULL, "\n", &rest))
         read_line(t, line);
     free(text);
     t->loaded = !rc || rc == -ENOENT;
@@ -314,8 +316,9 @@ static int sweep(struct tombstones *t, struct note *x)
         return rc;
     x->swept = true;
     if (s.objects)
-        sl_log(SL_INFO, "tier", "removed a deleted topic from the remote store topic=%s objects=%" PRIu64
-               " bytes=%" PRIu64, x->topic, s.objects, s.bytes);
+        sl_log(SL_INFO, "tier",
+               "removed a deleted topic from the remote store topic=%s objects=%" PRIu64 " bytes=%" PRIu64,
+               x->topic, s.objects, s.bytes);
     int64_t age = reactor_wall_ms(t->m->r) - x->at_ms;
     if (s.objects || age < (x->state == PLAIN ? (int64_t)(longest / MS) : KEEP_MS))
         return 0;

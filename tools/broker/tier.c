@@ -7,6 +7,7 @@
 #include "engine/log/format/tier_footer.h"
 #include "engine/meta/node/node.h"
 #include "engine/meta/tier_brokers.h"
+#include "engine/meta/tier_restore.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -65,14 +66,14 @@ static int open_store(struct broker *b)
 {
     char path[PATH_BYTES], err[600];
     struct io_stat st;
-    snprintf(path, sizeof(path), "%s/sluice.tier.d/restored", b->dirs[0].path);
+    snprintf(path, sizeof(path), "%s/" TIER_RESTORED, b->dirs[0].path);
     int rc = dir_up(&b->dirs[0]) ? fio_stat(path, &st) : -ENOENT;
     if (rc && rc != -ENOENT)
         return boot_fail(b, rc, "cannot look for %s: %s", path, strerror(-rc));
     b->tier.restored = !rc;
     b->tier.read_only = b->tier.restored || cfg_bool(b->cfg, CFG_SLUICE_TIER_READ_ONLY);
     b->tier.bucket = b->lent_bucket;
-    snprintf(path, sizeof(path), "%s/sluice.tier.d/store", b->dirs[0].path);
+    snprintf(path, sizeof(path), "%s/" TIER_EMBEDDED, b->dirs[0].path);
     rc = b->lent_bucket ? 0 : bucket_open(b->cfg, path, &b->tier.bucket, err, sizeof(err));
     if (rc)
         return boot_fail(b, rc, "%s", err);
@@ -110,13 +111,28 @@ static int check_log(void *arg, struct log *l)
         (long long)e.log_start, (long long)e.local_start - 1, log_topic(l), log_partition(l));
 }
 
+// The logs of a restored broker are empty until it has listed the store. Without one they would begin at offset 0.
+static int check_restored(struct broker *b)
+{
+    const struct meta_image *img = meta_boot_image(b->meta);
+    for (uint32_t i = 0; i < img->topics_n && store_is_tiered(b->dirs[b->meta_dir].store); i++)
+        if (img->topics[i]->config->remote_storage_enable)
+            return boot_fail(
+                b, -EINVAL,
+                "topic %s has records in the remote store, and tiered storage is off: set "
+                "remote.log.storage.system.enable=true and sluice.tier.url as they were, or bring "
+                "the records back with `sluice tier recall`",
+                img->topics[i]->name);
+    return 0;
+}
+
 int tier_check_logs(struct broker *b)
 {
     int rc = 0;
     for (uint32_t k = 0; k < b->dirs_n && !b->tier.bucket; k++)
         for (uint32_t i = 0; dir_up(&b->dirs[k]) && i < b->dirs[k].shards_n && !rc; i++)
             rc = shard_each_log(b->dirs[k].shards[i], check_log, b);
-    return rc;
+    return rc || b->tier.bucket ? rc : check_restored(b);
 }
 
 void tier_host_destroy(struct broker *b)

@@ -15,6 +15,7 @@ int command_format(int argc, char **argv);           /* format.c */
 int command_import_zookeeper(int argc, char **argv); /* import.c */
 int command_log(int argc, char **argv);              /* log.c */
 int command_recover_quorum(int argc, char **argv);   /* recover_quorum.c */
+int command_tier(int argc, char **argv);             /* tier.c */
 int command_version(int argc, char **argv);          /* version.c */
 
 /* main.c: the table of these commands. */

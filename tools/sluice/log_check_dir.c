@@ -11,6 +11,7 @@
 #include "engine/log/format/producer_state.h"
 #include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/format/tier_file.h"
 #include "tools/sluice/log_check.h"
 
 struct bases {
@@ -48,6 +49,22 @@ static void check_producers(struct check_log *l, const char *name)
         check_problem(l->c, path, "%s", rc == -EBADMSG ? "its length or CRC is wrong" : strerror(-rc));
 }
 
+static void check_tier_file(struct check_log *l)
+{
+    char path[1400];
+    struct logfile f;
+    struct tier_file state;
+    snprintf(path, sizeof(path), "%s/" TIER_FILE_NAME, l->path);
+    int rc = logfile_open(&f, path);
+    if (!rc)
+        rc = tier_file_decode(f.data, f.len, &state);
+    logfile_close(&f);
+    if (rc)
+        check_problem(l->c, path, "%s",
+                      rc == -EBADMSG ? "damaged: the broker will take the log start from the remote store"
+                                     : strerror(-rc));
+}
+
 static void list_files(struct check_log *l, struct bases *segments)
 {
     DIR *d = opendir(l->path);
@@ -61,6 +78,8 @@ static void list_files(struct check_log *l, struct bases *segments)
             check_problem(l->c, l->path, "out of memory: not checked whole");
         if (logfile_number(e->d_name, ".snapshot") >= 0)
             check_producers(l, e->d_name);
+        if (strcmp(e->d_name, TIER_FILE_NAME) == 0)
+            check_tier_file(l);
     }
     closedir(d);
 }
@@ -282,7 +301,8 @@ static bool ends_with(const char *name, const char *suffix)
 static void check_entry(struct check *c, const char *name)
 {
     char path[1400];
-    if (name[0] == '.' || !is_directory(c, name) || strcmp(name, "sluice.journal.d") == 0)
+    if (name[0] == '.' || !is_directory(c, name) || strcmp(name, "sluice.journal.d") == 0 ||
+        strcmp(name, "sluice.tier.d") == 0)
         return;
     snprintf(path, sizeof(path), "%s/%s", c->dir, name);
     int32_t partition = partition_of(name);

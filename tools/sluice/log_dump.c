@@ -8,6 +8,7 @@
 
 #include "engine/log/format/index.h"
 #include "engine/log/format/producer_state.h"
+#include "engine/log/format/tier_file.h"
 #include "engine/log/format/timeindex.h"
 #include "engine/log/format/txnindex.h"
 #include "tools/sluice/log_command.h"
@@ -61,6 +62,16 @@ static int dump_producers(const struct logfile *f)
     return rc;
 }
 
+static int dump_tier(const struct logfile *f)
+{
+    struct tier_file t;
+    int rc = tier_file_decode(f->data, f->len, &t);
+    if (!rc)
+        printf("log_start=%" PRId64 " epoch=%d remote=%d halted=%d\n", t.log_start, t.epoch, t.remote,
+               t.halted);
+    return rc;
+}
+
 static int dump_file(const struct logfile *f, const struct log_dump_options *o)
 {
     switch (f->kind) {
@@ -78,6 +89,8 @@ static int dump_file(const struct logfile *f, const struct log_dump_options *o)
         return log_dump_journal(f, o);
     case LOGFILE_SHARD:
         return log_dump_shard_checkpoint(f);
+    case LOGFILE_TIER:
+        return dump_tier(f);
     case LOGFILE_TEXT:
         fwrite(f->data, 1, f->len, stdout);
         return 0;

@@ -18,6 +18,7 @@ enum logfile_kind {
     LOGFILE_PRODUCERS, /* NNN.snapshot */
     LOGFILE_JOURNAL,   /* <life>-sN-fN.journal */
     LOGFILE_SHARD,     /* <life>-sN.checkpoint: a shard's checkpoint */
+    LOGFILE_TIER,      /* sluice.tier */
     LOGFILE_TEXT,      /* checkpoint and properties files */
 };
 

@@ -26,6 +26,8 @@ const struct cli_program command_programs[] = {
     {"log", "dump|check", "dump log files, or check them for corruption", command_log},
     {"recover-quorum", "-c FILE", "make the surviving controller the only voter of a lost quorum",
      command_recover_quorum},
+    {"tier", "check|purge|recall|restore -c FILE",
+     "verify the remote store of tiered storage, or get records back from it", command_tier},
     {"version", "", "print the version and build information", command_version},
 };
 const size_t command_programs_n = SL_ARRAY_LEN(command_programs);

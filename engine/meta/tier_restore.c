@@ -1,0 +1,378 @@
+// See tier_restore.h.
+#include "engine/meta/tier_restore.h"
+
+#include "engine/base/canary.h"
+#include "engine/base/must.h"
+#include "engine/batch/record.h"
+#include "engine/log/format/producer_state.h"
+#include "engine/meta/meta_private.h"
+#include "proto/gen/config_record.h"
+#include "proto/gen/partition_record.h"
+#include "proto/gen/producer_ids_record.h"
+#include "proto/gen/topic_record.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+// The lost cluster went on after its last upload, and its clients remember epochs and producer ids that no footer has.
+enum { EPOCH_GAP = 1000000, PIDS_PER_MS = 1024 };
+static const int64_t PID_GAP = INT64_C(1) << 32;
+enum { PARTITIONS_MAX = 1000000, BATCH_BYTES = 256 << 10, LOCK_WAIT_MS = 1000, PATH_BYTES = 1200 };
+
+struct topic {
+    struct tier_restored pub;
+    int32_t epoch;               // the highest in the store
+    int64_t newest_ms;           // of its objects
+    struct tier_footer settings; // the footer of the partition with the newest object
+};
+
+struct run {
+    struct tier_restore *x;
+    struct reactor *r;
+    struct tier_survey survey;
+    struct topic *topics;
+    uint32_t topics_n;
+    int64_t pid; // the highest in the footers
+    uint64_t done, total;
+    struct store *stores[SHARD_DIRS_MAX + 1]; // the first log directory first
+    uint32_t stores_n;
+    struct store *meta; // one of them
+    struct recs rs;
+    struct bucket_why why;
+};
+
+#define FAIL(x, rc, ...) meta_fail((x)->err, sizeof((x)->err), rc, __VA_ARGS__)
+
+// ---- what the store says ------------------------------------------------------------------------------------------------
+static void note_producers(struct run *run, const struct tier_footer *f)
+{
+    struct producer_state s;
+    producer_state_init(&s, 0);
+    if (f->producers_bytes)
+        (void)producer_state_snapshot_load(&s, f->producers, f->producers_bytes, f->end, 0, INT64_MAX);
+    for (uint32_t i = 0; i < s.count; i++)
+        run->pid = SL_MAX(run->pid, s.entries[i].producer_id);
+    for (uint32_t i = 0; i < f->aborted_n; i++)
+        run->pid = SL_MAX(run->pid, f->aborted[i].producer_id);
+    producer_state_destroy(&s);
+}
+
+static int read_partition(struct run *run, struct topic *t, const struct survey_partition *p)
+{
+    char prefix[TIER_PREFIX_MAX];
+    struct tier_footer head;
+    int64_t newest = -1;
+    for (uint32_t i = 0; i < p->marks_n; i++)
+        t->epoch = SL_MAX(t->epoch, p->marks[i].epoch);
+    for (uint32_t i = 0; i < p->objects_n; i++) {
+        t->epoch = SL_MAX(t->epoch, p->objects[i].epoch);
+        newest = SL_MAX(newest, p->objects[i].newest_ms);
+        t->pub.bytes += survey_expired(p, &p->objects[i]) ? 0 : p->objects[i].bytes;
+    }
+    tier_prefix_print(prefix, run->x->cluster_id, t->pub.topic->name, &t->pub.topic->id, p->partition);
+    int rc = survey_head(run->x->port, prefix, p, &head, &run->why);
+    if (rc < 0)
+        return FAIL(run->x, rc, "%s", run->why.text);
+    t->pub.partitions = SL_MAX(t->pub.partitions, SL_MAX(head.partitions, p->partition + 1));
+    t->pub.records += SL_MAX(head.end - survey_log_start(p, &head), INT64_C(0));
+    note_producers(run, &head);
+    if (rc && newest >= t->newest_ms) {
+        tier_footer_free(&t->settings);
+        t->settings = head;
+        t->newest_ms = newest;
+    } else {
+        tier_footer_free(&head);
+    }
+    if (run->x->progress)
+        run->x->progress(run->x->arg, ++run->done, run->total);
+    return 0;
+}
+
+// A topic that was deleted while no broker could write its tombstone leaves two ids under one name.
+static void choose_among_namesakes(struct run *run, struct topic *t)
+{
+    for (struct topic *other = run->topics; other < t && !t->pub.left_out; other++)
+        if (!other->pub.left_out && !strcmp(other->pub.topic->name, t->pub.topic->name))
+            (other->newest_ms < t->newest_ms ? other : t)->pub.left_out =
+                "another topic of this name has newer records; name this id to restore it instead";
+}
+
+static int choose_topics(struct run *run)
+{
+    struct tier_restore *x = run->x;
+    const struct tier_survey *s = &run->survey;
+    run->topics = must_calloc(s->topics_n, sizeof(*run->topics));
+    for (const struct survey_topic *t = s->topics; t < s->topics + s->topics_n; t++)
+        if (survey_topic_named(t, x->topics, x->topics_n)) {
+            run->topics[run->topics_n++] = (struct topic){
+                .pub = {.topic = t, .left_out = t->deleted ? "it was deleted" : NULL}, .newest_ms = -1};
+            run->total += t->deleted ? 0 : t->parts_n;
+        }
+    for (size_t i = 0; i < x->topics_n; i++) {
+        bool found = false;
+        for (uint32_t k = 0; k < s->topics_n; k++)
+            found |= !s->topics[k].deleted && survey_topic_named(&s->topics[k], &x->topics[i], 1);
+        if (!found)
+            return FAIL(x, -ENOENT, "the store has no topic %s of cluster %s, or it was deleted",
+                        x->topics[i], x->cluster_id);
+    }
+    return run->total ? 0 : FAIL(x, -ENOENT, "the store has no topics of cluster %s", x->cluster_id);
+}
+
+static int read_store(struct run *run)
+{
+    struct tier_restore *x = run->x;
+    int rc = tier_survey_list(x->port, x->cluster_id, NULL, &run->survey, &run->why);
+    if (rc)
+        return FAIL(x, rc, "%s", run->why.text);
+    rc = choose_topics(run);
+    for (struct topic *t = run->topics; t < run->topics + run->topics_n && !rc; t++) {
+        for (uint32_t i = 0; i < t->pub.topic->parts_n && !t->pub.left_out && !rc; i++)
+            rc = read_partition(run, t, &t->pub.topic->parts[i]);
+        if (!rc && (t->pub.partitions > PARTITIONS_MAX || t->epoch > INT32_MAX - 2 * EPOCH_GAP))
+            rc = FAIL(x, -ERANGE, "topic %s has a partition number or a leader epoch that is too high",
+                      t->pub.topic->name);
+        choose_among_namesakes(run, t);
+    }
+    return rc;
+}
+
+// ---- records ------------------------------------------------------------------------------------------------------------
+static void add_config(struct run *run, const struct topic *t, const char *key, const char *value)
+{
+    struct kp_config_record r = {.resource_type = META_RES_TOPIC,
+                                 .resource_name = kp_str_of(t->pub.topic->name),
+                                 .name = kp_str_of(key),
+                                 .value = kp_str_of(value)};
+    recs_add(&run->rs, REC_CONFIG, 0, &r);
+}
+
+// Local retention that followed the total one keeps its limit.
+static void add_local(struct run *run, const struct topic *t, const char *key, int64_t local, int64_t total)
+{
+    char text[24];
+    snprintf(text, sizeof(text), "%" PRId64, total);
+    if (local == -2 && total >= 0)
+        add_config(run, t, key, text);
+}
+
+// Of a key that comes twice the later record counts. Throttles name the replicas of the old cluster.
+static void add_configs(struct run *run, struct topic *t)
+{
+    struct topic_config c;
+    char err[256];
+    const char *at = t->settings.settings;
+    topic_config_init(&c, run->x->cfg);
+    while (at && at < t->settings.settings + t->settings.settings_bytes) {
+        const char *key = at, *value = key + strlen(key) + 1;
+        at = value + strlen(value) + 1;
+        (void)topic_config_set(&c, key, value, err, sizeof(err));
+        if (!strstr(key, ".throttled.") && strcmp(key, "remote.log.copy.disable") != 0)
+            add_config(run, t, key, value);
+    }
+    t->pub.retention_ms = c.retention_ms;
+    t->pub.retention_bytes = c.retention_bytes;
+    add_local(run, t, "local.retention.ms", c.local_retention_ms, c.retention_ms);
+    add_local(run, t, "local.retention.bytes", c.local_retention_bytes, c.retention_bytes);
+    add_config(run, t, "remote.storage.enable", "true");
+    add_config(run, t, "retention.ms", "-1");
+    add_config(run, t, "retention.bytes", "-1");
+}
+
+static void add_topic(struct run *run, struct topic *t)
+{
+    const struct survey_topic *s = t->pub.topic;
+    int32_t self = (int32_t)cfg_int(run->x->cfg, CFG_NODE_ID);
+    struct sl_uuid anywhere = sl_uuid_make(0, DIR_UNASSIGNED);
+    recs_add(&run->rs, REC_TOPIC, 0,
+             &(struct kp_topic_record){.name = kp_str_of(s->name), .topic_id = s->id});
+    add_configs(run, t);
+    for (int32_t i = 0; i < t->pub.partitions; i++) {
+        struct kp_partition_record r;
+        kp_partition_record_init(&r);
+        r.partition_id = i;
+        r.topic_id = s->id;
+        r.replicas = r.isr = &self;
+        r.replicas_n = r.isr_n = r.directories_n = 1;
+        r.directories = &anywhere;
+        r.leader = self;
+        r.leader_epoch = t->epoch + EPOCH_GAP;
+        r.partition_epoch = 0;
+        recs_add(&run->rs, REC_PARTITION, version_partition_at(MV_LATEST), &r);
+    }
+}
+
+// Footers forget idle producers, so the clock keeps one restore's ids above those of the one before.
+static void add_producer_ids(struct run *run)
+{
+    int64_t next = SL_MAX(SL_MIN(run->pid, INT64_MAX / 2) + PID_GAP, reactor_wall_ms(run->r) * PIDS_PER_MS);
+    struct kp_producer_ids_record r = {.broker_id = (int32_t)cfg_int(run->x->cfg, CFG_NODE_ID),
+                                       .next_producer_id = next - next % PID_BLOCK};
+    if (!SL_CANARY(TIER_IDS_REUSED))
+        recs_add(&run->rs, REC_PRODUCER_IDS, 0, &r);
+}
+
+static int encode_log(const struct run *run, struct sbuf *out)
+{
+    const struct recs *rs = &run->rs;
+    int rc = rs->rc;
+    for (uint32_t i = 0; i < rs->n && !rc;) {
+        struct batch_builder b = {0};
+        struct batch_options o = BATCH_OPTIONS_DEFAULT;
+        const uint8_t *batch;
+        size_t n;
+        o.base_offset = i;
+        o.leader_epoch = 1;
+        for (; i < rs->n && !rc && batch_builder_size(&b) < BATCH_BYTES; i++)
+            rc = batch_builder_append(&b, reactor_wall_ms(run->r), RECORD_NULL,
+                                      record_bytes_make(rs->v[i].p, rs->v[i].n), NULL, 0);
+        rc = rc ? rc : batch_builder_finish(&b, &o, NULL, &batch, &n);
+        rc = rc ? rc : sbuf_append(out, batch, n);
+        batch_builder_destroy(&b);
+    }
+    return rc;
+}
+
+// ---- files --------------------------------------------------------------------------------------------------------------
+static int open_empty(struct run *run, const char *dir)
+{
+    struct tier_restore *x = run->x;
+    int rc = 0;
+    if (run->stores_n == SL_ARRAY_LEN(run->stores))
+        return FAIL(x, -EINVAL, "log.dirs: at most %d directories", SHARD_DIRS_MAX);
+    struct store *s = store_open(run->r, dir, LOCK_WAIT_MS, x->err, sizeof(x->err), &rc);
+    if (s)
+        run->stores[run->stores_n++] = s;
+    if (rc == -ENOTEMPTY || (s && store_kind(s) != STORE_EMPTY))
+        return FAIL(x, -ENOTEMPTY, "%s is not empty: a restore needs empty log directories", dir);
+    return rc;
+}
+
+static bool same_dir(const char *a, const char *b)
+{
+    struct io_stat x, y;
+    return !strcmp(a, b) ||
+           (!fio_stat(a, &x) && !fio_stat(b, &y) && x.inode && x.inode == y.inode && x.device == y.device);
+}
+
+static int open_dirs(struct run *run)
+{
+    const struct cfg_list *dirs = cfg_list(run->x->cfg, CFG_LOG_DIRS);
+    const char *meta = cfg_str(run->x->cfg, CFG_METADATA_LOG_DIR);
+    int rc = 0;
+    for (size_t i = 0; i < dirs->count && !rc; i++)
+        if (!(rc = open_empty(run, dirs->items[i])) && same_dir(dirs->items[i], meta))
+            run->meta = run->stores[i];
+    if (!rc && !run->meta && !(rc = open_empty(run, meta)))
+        run->meta = run->stores[run->stores_n - 1];
+    return rc;
+}
+
+// `bytes` NULL: a directory.
+static int put(struct run *run, const struct store *s, const char *name, const struct sbuf *bytes)
+{
+    char path[PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/%s", store_dir(s), name);
+    int rc = !bytes          ? fio_mkdir(path, 0700)
+             : bytes->failed ? -ENOMEM
+                             : fio_write_file(path, sbuf_cstr(bytes), bytes->len);
+    if (!rc && !bytes)
+        rc = fio_sync_parent(path);
+    return rc ? FAIL(run->x, rc, "%s: %s; empty the log directories before the next attempt", path,
+                     strerror(-rc))
+              : 0;
+}
+
+static int put_identity(struct run *run, const struct store *s)
+{
+    struct meta_properties m = {
+        .node_id = (int32_t)cfg_int(run->x->cfg, CFG_NODE_ID), .has_directory_id = true, .tiered = true};
+    struct sbuf text = {0};
+    meta_random_uuid(reactor_io(run->r), &m.directory_id);
+    snprintf(m.cluster_id, sizeof(m.cluster_id), "%s", run->x->cluster_id);
+    (void)meta_properties_print(&text, &m);
+    int rc = put(run, s, "meta.properties", &text);
+    sbuf_free(&text);
+    return rc;
+}
+
+static int write_dirs(struct run *run)
+{
+    struct sbuf log = {0}, identity = {0}, nothing = {0};
+    const struct store *first = run->stores[0];
+    int rc = encode_log(run, &log);
+    (void)partition_metadata_print(&identity, &meta_topic_uuid);
+    if (rc)
+        FAIL(run->x, rc, "the metadata log cannot be made: %s", strerror(-rc));
+    if (!rc && !run->x->take_over && !(rc = put(run, first, TIER_OWN_DIR, NULL)))
+        rc = put(run, first, TIER_RESTORED, &nothing);
+    rc = rc ? rc : put(run, run->meta, META_TOPIC_NAME "-0", NULL);
+    rc = rc ? rc : put(run, run->meta, META_TOPIC_NAME "-0/partition.metadata", &identity);
+    rc = rc ? rc : put(run, run->meta, META_TOPIC_NAME "-0/00000000000000000000.log", &log);
+    if (!rc && first != run->meta)
+        rc = put_identity(run, first);
+    sbuf_free(&log);
+    sbuf_free(&identity);
+    return rc ? rc : put_identity(run, run->meta);
+}
+
+static int restore(struct run *run)
+{
+    struct tier_restore *x = run->x;
+    int rc = open_dirs(run);
+    rc = rc ? rc : read_store(run);
+    if (rc)
+        return rc;
+    meta_add_own_features(&run->rs);
+    add_producer_ids(run);
+    for (uint32_t i = 0; i < run->topics_n; i++)
+        if (!run->topics[i].pub.left_out)
+            add_topic(run, &run->topics[i]);
+    rc = write_dirs(run);
+    for (uint32_t i = 0; i < run->topics_n && !rc && x->report; i++)
+        x->report(x->arg, &run->topics[i].pub);
+    return rc;
+}
+
+int tier_restore(struct tier_restore *x)
+{
+    struct run run = {.x = x, .r = fiber_reactor(fiber_current())};
+    if (cfg_clustered(x->cfg))
+        return FAIL(x, -EINVAL,
+                    "a restore makes a standalone broker, and this is the configuration of a cluster node: "
+                    "restore first, and grow the broker into a cluster afterwards");
+    recs_init(&run.rs);
+    int rc = restore(&run);
+    for (uint32_t i = 0; i < run.stores_n; i++)
+        store_close(run.stores[i]);
+    for (uint32_t i = 0; i < run.topics_n; i++)
+        tier_footer_free(&run.topics[i].settings);
+    free(run.topics);
+    tier_survey_free(&run.survey);
+    recs_free(&run.rs);
+    return rc;
+}
+
+int tier_take_over(struct tier_restore *x)
+{
+    const char *dir = cfg_list(x->cfg, CFG_LOG_DIRS)->items[0];
+    char path[PATH_BYTES];
+    struct io_stat st;
+    snprintf(path, sizeof(path), "%s/" TIER_RESTORED, dir);
+    int rc = fio_stat(path, &st);
+    if (rc)
+        return FAIL(x, rc, "%s: %s", path, strerror(-rc));
+    struct store *s =
+        store_open(fiber_reactor(fiber_current()), dir, LOCK_WAIT_MS, x->err, sizeof(x->err), &rc);
+    if (!s)
+        return rc;
+    rc = fio_unlink(path, false);
+    rc = rc ? rc : fio_sync_parent(path);
+    store_close(s);
+    if (rc)
+        return FAIL(x, rc, "%s: %s", path, strerror(-rc));
+    snprintf(path, sizeof(path), "%s/" TIER_OWN_DIR, dir);
+    (void)fio_unlink(path, true); // if it is empty
+    return 0;
+}

@@ -1,0 +1,153 @@
+// See tier_segment.h. The staged .log appears last and is renamed first, so it is there only with all of its other files.
+#include "tools/sluice/tier_segment.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "engine/base/must.h"
+#include "engine/batch/legacy.h"
+#include "engine/log/format/textfiles.h"
+
+enum { INTERVAL = 4096, INDEX_BYTES = 10 << 20 }; // Kafka's defaults
+
+// A snapshot is named by the offset behind its segment.
+static void final_path(char out[STAGED_PATH_BYTES], const struct staged *s, const char *suffix)
+{
+    text_segment_path(out, STAGED_PATH_BYTES, s->dir, strcmp(suffix, "snapshot") ? s->base : s->end, suffix);
+}
+
+static void staged_path(char out[STAGED_PATH_BYTES], const struct staged *s, const char *suffix)
+{
+    snprintf(out, STAGED_PATH_BYTES, "%s/%020" PRId64 ".%s" STAGED_INFIX "%" PRId64 "-%d", s->dir, s->base,
+             suffix, s->end, s->epoch);
+}
+
+bool staged_exists(const struct staged *s)
+{
+    char path[STAGED_PATH_BYTES];
+    struct io_stat st;
+    staged_path(path, s, "log");
+    return !fio_stat(path, &st);
+}
+
+int staging_begin(struct staging *w, const struct staged *s)
+{
+    char path[STAGED_PATH_BYTES];
+    *w = (struct staging){.id = *s, .newest_ms = BATCH_NO_TIMESTAMP, .newest_at = s->base};
+    offset_index_init(&w->index, s->base, INDEX_BYTES);
+    time_index_init(&w->times, s->base, INDEX_BYTES);
+    staged_path(path, s, "part");
+    w->file = fio_open(path, IO_RDWR | IO_CREATE | IO_TRUNC, 0644);
+    return w->file < 0 ? (int)w->file : 0;
+}
+
+static int index_batch(struct staging *w, const struct batch_info *b, uint32_t position)
+{
+    int64_t last = batch_info_last_offset(b);
+    if (b->max_timestamp > w->newest_ms) {
+        w->newest_ms = b->max_timestamp;
+        w->newest_at = last;
+    }
+    int rc = offset_index_on_batch(&w->index, INTERVAL, last, position, b->size);
+    if (rc == 1 && w->newest_ms >= 0)
+        rc = time_index_append(&w->times, w->newest_ms, w->newest_at, false);
+    return SL_MIN(rc, 0);
+}
+
+int staging_add(struct staging *w, const uint8_t *p, size_t n)
+{
+    size_t from = 0, at = 0;
+    struct batch_info b;
+    for (; at < n; at += b.size) {
+        if (stored_parse(p + at, n - at, &b))
+            return -EBADMSG;
+        if (batch_info_last_offset(&b) >= w->id.end)
+            break;
+        int rc = 0;
+        if (batch_info_last_offset(&b) < w->id.base)
+            from = at + b.size;
+        else
+            rc = stored_crc_ok(p + at) ? index_batch(w, &b, w->size + (uint32_t)(at - from)) : -EBADMSG;
+        if (rc)
+            return rc;
+    }
+    int rc = at > from ? fio_write(w->file, p + from, at - from, w->size, 0) : 0;
+    w->size += (uint32_t)(at - from);
+    return rc;
+}
+
+static int put(const struct staging *w, const char *suffix, const uint8_t *p, size_t n)
+{
+    char path[STAGED_PATH_BYTES];
+    staged_path(path, &w->id, suffix);
+    return fio_put_file(path, p, n, true);
+}
+
+int staging_snapshot(const struct staging *w, const uint8_t *p, size_t n)
+{
+    return put(w, "snapshot", p, n);
+}
+
+static int put_indexes(struct staging *w, const struct aborted_txn *aborted, uint32_t n)
+{
+    int rc =
+        w->newest_ms >= 0 ? SL_MIN(time_index_append(&w->times, w->newest_ms, w->newest_at, true), 0) : 0;
+    size_t offsets = (size_t)w->index.count * OFFSET_INDEX_ENTRY_SIZE, txns = 0;
+    size_t times = (size_t)w->times.count * TIME_INDEX_ENTRY_SIZE;
+    uint8_t *image = must_calloc(offsets + times + (size_t)n * TXN_INDEX_ENTRY_SIZE, 1);
+    offset_index_encode(&w->index, 0, w->index.count, image);
+    rc = rc ? rc : put(w, "index", image, offsets);
+    time_index_encode(&w->times, 0, w->times.count, image);
+    rc = rc ? rc : put(w, "timeindex", image, times);
+    for (uint32_t i = 0; i < n; i++)
+        if (aborted[i].last_offset >= w->id.base && aborted[i].last_offset < w->id.end) {
+            aborted_txn_encode(&aborted[i], image + txns);
+            txns += TXN_INDEX_ENTRY_SIZE;
+        }
+    if (!rc && txns)
+        rc = put(w, "txnindex", image, txns);
+    free(image);
+    return rc;
+}
+
+int staging_end(struct staging *w, int rc, const struct aborted_txn *aborted, uint32_t n, int64_t modified_ms)
+{
+    char part[STAGED_PATH_BYTES], whole[STAGED_PATH_BYTES];
+    const struct timespec at = {.tv_sec = modified_ms / 1000, .tv_nsec = modified_ms % 1000 * 1000000};
+    staged_path(part, &w->id, "part");
+    staged_path(whole, &w->id, "log");
+    rc = rc ? rc : put_indexes(w, aborted, n);
+    if (!rc && utimensat(AT_FDCWD, part, (struct timespec[]){at, at}, 0))
+        rc = -errno;
+    rc = rc ? rc : fio_fsync(w->file, false);
+    if (w->file >= 0)
+        (void)fio_close(w->file);
+    rc = rc ? rc : fio_sync_dir(w->id.dir);
+    rc = rc ? rc : fio_rename(part, whole);
+    if (rc)
+        (void)fio_unlink(part, false);
+    offset_index_destroy(&w->index);
+    time_index_destroy(&w->times);
+    return rc;
+}
+
+int staged_commit(const struct staged *s)
+{
+    static const char *const suffixes[] = {"log", "index", "timeindex", "txnindex", "snapshot"};
+    char from[STAGED_PATH_BYTES], to[STAGED_PATH_BYTES];
+    // The tail of a local segment is its only copy once its .log has the name: its other files must have theirs by then.
+    bool tail = s->end == INT64_MAX;
+    for (size_t k = 0; k < SL_ARRAY_LEN(suffixes); k++) {
+        size_t i = tail ? SL_ARRAY_LEN(suffixes) - 1 - k : k;
+        staged_path(from, s, suffixes[i]);
+        final_path(to, s, suffixes[i]);
+        int rc = tail && !i ? fio_sync_dir(s->dir) : 0;
+        rc = rc ? rc : fio_rename(from, to);
+        if (rc && (rc != -ENOENT || i < 3))
+            return rc;
+    }
+    return 0;
+}

@@ -1,0 +1,44 @@
+// Writes a closed segment, with its indexes, under names that no broker reads: BASE.log.recall-TAG and so on. Fiber.
+#ifndef SLUICE_TOOLS_SLUICE_TIER_SEGMENT_H
+#define SLUICE_TOOLS_SLUICE_TIER_SEGMENT_H
+
+#include "engine/io/fiber.h"
+#include "engine/log/format/index.h"
+#include "engine/log/format/timeindex.h"
+#include "engine/log/format/txnindex.h"
+
+#define STAGED_INFIX ".recall-"
+enum { STAGED_PATH_BYTES = 1600 };
+
+// The records [base, end) of a partition's directory. `epoch` tells one history of them from another. `end` is INT64_MAX for the
+// tail of a local segment, which is staged anew by each run.
+struct staged {
+    const char *dir;
+    int64_t base, end;
+    int32_t epoch;
+};
+
+struct staging {
+    struct staged id;
+    io_file file;
+    uint32_t size;
+    struct offset_index index;
+    struct time_index times;
+    int64_t newest_ms, newest_at;
+};
+
+// All return 0 or -errno.
+bool staged_exists(const struct staged *s); // whole, from this run or an earlier one
+int staging_begin(struct staging *w, const struct staged *s);
+// Of the whole batches at `p`, appends those in [base, end). -EBADMSG: they are not whole, or a CRC does not match.
+int staging_add(struct staging *w, const uint8_t *p, size_t n);
+// The producer snapshot at its end.
+int staging_snapshot(const struct staging *w, const uint8_t *p, size_t n);
+// Follows staging_begin in any case, and returns `rc` if that is not 0. Of `aborted` it takes those whose marker is in the segment.
+// `modified_ms` becomes the file's time, by which records without timestamps expire.
+int staging_end(struct staging *w, int rc, const struct aborted_txn *aborted, uint32_t n,
+                int64_t modified_ms);
+// Gives the files their real names. The caller syncs the directory.
+int staged_commit(const struct staged *s);
+
+#endif
