@@ -135,6 +135,37 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "io_uring is blocked on {{ $labels.instance }}, so it uses more CPU"
+      - alert: SluiceTierUploadsBehind
+        expr: >-
+          min_over_time(sluice_tier_upload_lag_bytes[5m]) > 16 * 2^30
+          or sluice_tier_upload_lag_bytes > 0 and increase(sluice_tier_uploaded_bytes_total[10m]) == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Closed segments of {{ $labels.instance }} wait for upload, and cannot leave its disks: see Troubleshooting in TIERED.md"
+      - alert: SluiceTierStoreErrors
+        expr: sum without (op) (rate(sluice_tier_errors_total[5m])) > 0.1 * sum without (op) (rate(sluice_tier_requests_total[5m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests of {{ $labels.instance }} to the remote store fail: its log names the cause"
+      - alert: SluiceTierRecordsMissing
+        expr: increase(sluice_tier_holes_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} found a remote object missing or damaged: run sluice tier check"
+      - alert: SluiceTierHalted
+        expr: sluice_tier_halted_partitions > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Tiering of {{ $value }} partitions of {{ $labels.instance }} has stopped: see Troubleshooting in TIERED.md"
+      - alert: SluiceTierDeletionsPending
+        expr: sluice_tier_pending_deletions > 0
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "Deleted topics remain in the remote store of {{ $labels.instance }}: its log names the cause"
   - name: kafka
     rules:
       - alert: KafkaPartitionsOffline

@@ -1,12 +1,13 @@
 // DescribeLogDirs (key 35), versions 0-5: the log directories, their space, and the sizes of the partitions in them. Sizes
 // come from the shards.
 //
-// Deviations from upstream 4.3: none known.
+// Deviations from upstream 4.3: on request the remote store is one more directory (proto/remote_dir.h).
 #include "net/api/common.h"
 
 #include "engine/io/space.h"
 #include "proto/gen/describe_log_dirs_request.h"
 #include "proto/gen/describe_log_dirs_response.h"
+#include "proto/remote_dir.h"
 
 typedef struct kp_describe_log_dirs_response_describe_log_dirs_topic out_topic;
 typedef struct kp_describe_log_dirs_response_describe_log_dirs_result out_dir;
@@ -98,13 +99,38 @@ static void topics_fill(struct req *r, struct state *st, uint32_t dir, out_dir *
     }
 }
 
+static bool wants_remote(const struct state *st)
+{
+    for (int32_t i = 0; i < st->m.topics_n; i++)
+        if (kp_str_eq(st->m.topics[i].topic, KP_STR_LIT(KP_REMOTE_DIR)))
+            return true;
+    return false;
+}
+
+// False: no partition is tiered.
+static bool remote_fill(struct req *r, const struct state *st, out_dir *d)
+{
+    struct state remote = {
+        .parts = req_alloc_array(r, st->n, sizeof(*st->parts)), .names = st->names, .n = st->n};
+    for (uint32_t i = 0; i < st->n; i++) {
+        const struct meta_topic *t = meta_find_topic_id(net_image(r->net), &st->parts[i].topic_id);
+        remote.parts[i] = st->parts[i];
+        remote.parts[i].size = st->parts[i].remote_size;
+        remote.parts[i].dir = !t || !t->config->remote_storage_enable;
+    }
+    kp_describe_log_dirs_response_describe_log_dirs_result_init(d);
+    d->log_dir = KP_STR_LIT(KP_REMOTE_DIR);
+    topics_fill(r, &remote, 0, d);
+    return d->topics_n > 0;
+}
+
 static void respond(struct req *r)
 {
     struct state *st = r->state;
     struct kp_describe_log_dirs_response out;
     const struct meta_image *img = net_image(r->net);
     kp_describe_log_dirs_response_init(&out);
-    out.results = req_alloc_array(r, img->dirs_n, sizeof(*out.results));
+    out.results = req_alloc_array(r, img->dirs_n + 1, sizeof(*out.results));
     for (uint32_t i = 0; i < img->dirs_n; i++) {
         const struct meta_dir *md = &img->dirs[i];
         uint64_t total, usable;
@@ -124,6 +150,8 @@ static void respond(struct req *r)
         d->is_cordoned = r->version >= 5 && cfg_dir_cordoned(net_config(r->net), md->path);
         topics_fill(r, st, i, d);
     }
+    if (wants_remote(st) && remote_fill(r, st, &out.results[out.results_n]))
+        out.results_n++;
     REQ_RESPOND(r, &out, describe_log_dirs_response);
 }
 

@@ -37,6 +37,7 @@ static void put_topic(struct sbuf *out, const char *name, const struct survey_to
     put_count(out, "groups", t->groups);
     put_count(out, "records", t->records);
     put_count(out, "size", t->size);
+    put_count(out, "remote", t->remote);
     put_count(out, "written", t->written_ms);
     put_real(out, "rate", t->rate);
     sbuf_putc(out, '}');
@@ -214,6 +215,7 @@ void serve_topic(struct exchange *x)
         put_count(&x->out, "begin", p->begin);
         put_count(&x->out, "end", p->end);
         put_count(&x->out, "size", p->size);
+        put_count(&x->out, "remote", p->remote);
         sbuf_putc(&x->out, '}');
     }
     sbuf_putc(&x->out, ']');

@@ -16,6 +16,7 @@
 #include "proto/gen/metadata_response.h"
 #include "proto/gen/offset_fetch_request.h"
 #include "proto/gen/offset_fetch_response.h"
+#include "proto/remote_dir.h"
 
 enum { SLICE = 128 }; // partitions or groups of a request
 
@@ -27,7 +28,7 @@ struct taking {
 
 // Some partitions of one broker, by topic.
 struct slice {
-    struct kp_describe_log_dirs_request_describable_log_dir_topic topics[SLICE];
+    struct kp_describe_log_dirs_request_describable_log_dir_topic topics[SLICE + 1]; // and KP_REMOTE_DIR
     int32_t parts[SLICE], topics_n;
     uint32_t next_topic;
     int32_t next_part;
@@ -104,8 +105,12 @@ static void take_part(struct survey *s, struct survey_topic *t,
     struct survey_part *p = part_of(t, m->partition_index);
     if (!p)
         return;
-    *p = (struct survey_part){
-        .leader = m->leader_id, .replicas_n = m->replica_nodes_n, .begin = -1, .end = -1, .size = -1};
+    *p = (struct survey_part){.leader = m->leader_id,
+                              .replicas_n = m->replica_nodes_n,
+                              .begin = -1,
+                              .end = -1,
+                              .size = -1,
+                              .remote = -1};
     p->replicas = array(s, p->replicas_n, sizeof(*p->replicas));
     t->replicas = SL_MAX(t->replicas, p->replicas_n);
     t->offline += p->leader < 0;
@@ -292,17 +297,36 @@ static void take_dir(struct survey *s, struct survey_node *n,
     }
 }
 
+// Only the leader's listing is sure to be current.
+static void take_remote(struct survey *s, const struct survey_node *n,
+                        const struct kp_describe_log_dirs_response_describe_log_dirs_result *m)
+{
+    for (int32_t i = 0; i < m->topics_n; i++) {
+        const struct survey_topic *t = survey_topic(s, m->topics[i].name);
+        for (int32_t j = 0; j < m->topics[i].partitions_n; j++) {
+            struct survey_part *p = part_of(t, m->topics[i].partitions[j].partition_index);
+            if (p && p->leader == n->id)
+                p->remote = m->topics[i].partitions[j].partition_size;
+        }
+    }
+}
+
 static void ask_sizes(struct taking *k, struct survey_node *n)
 {
     struct slice c = {0};
     slice_next(&c, k->s, n->id, false);
     do { // a broker without partitions has directories too
-        struct kp_describe_log_dirs_request q = {.topics = c.topics, .topics_n = c.topics_n};
+        struct kp_describe_log_dirs_request q = {.topics = c.topics, .topics_n = c.topics_n + 1};
         struct kp_describe_log_dirs_response m;
+        c.topics[c.topics_n].topic = KP_STR_LIT(KP_REMOTE_DIR);
+        c.topics[c.topics_n].partitions_n = 0;
         if (!ask_node(k, n, KEY_DESCRIBE_LOG_DIRS, 0, &q, &m) || m.error_code)
             return;
         for (int32_t i = 0; i < m.results_n; i++)
-            take_dir(k->s, n, &m.results[i]);
+            if (kp_str_eq(m.results[i].log_dir, KP_STR_LIT(KP_REMOTE_DIR)))
+                take_remote(k->s, n, &m.results[i]);
+            else
+                take_dir(k->s, n, &m.results[i]);
     } while (slice_next(&c, k->s, n->id, false));
 }
 
@@ -323,7 +347,10 @@ int64_t survey_lag(const struct survey_offset *o)
 static void sum_topic(struct survey *s, struct survey_topic *t, const struct survey *before)
 {
     const struct survey_topic *was = before ? survey_topic(before, t->name) : NULL;
+    t->remote = -1;
     for (const struct survey_part *p = t->parts; p < t->parts + t->parts_n; p++) {
+        if (p->remote >= 0)
+            t->remote = SL_MAX(t->remote, (int64_t)0) + p->remote;
         add(&t->ends, p->end);
         add(&t->records, p->begin < 0 ? -1 : p->end - p->begin);
         add(&t->size, p->size);

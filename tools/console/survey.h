@@ -21,6 +21,7 @@ struct survey_node {
 struct survey_part {
     int32_t leader, *replicas, replicas_n;
     int64_t begin, end, size; // size: bytes of the largest replica
+    int64_t remote;           // bytes in the remote store; -1: it is not tiered
 };
 struct survey_topic {
     struct kp_str name;
@@ -30,6 +31,7 @@ struct survey_topic {
     uint32_t offline, under; // partitions without a leader, and with replicas out of sync
     uint32_t groups;
     int64_t records, ends, size; // sums over partitions
+    int64_t remote;              // the same; -1: it is not tiered
     int64_t written_ms;          // when it was last seen to grow
     double rate;                 // records a second since the survey before
 };

@@ -402,6 +402,91 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "1 partitions of a have a hanging transaction: run kafka-transactions.sh find-hanging"
+  # Stuck, too slow, and busy but keeping up.
+  - interval: 1m
+    input_series:
+      - series: 'sluice_tier_upload_lag_bytes{instance="a"}'
+        values: "0x10 1000x60"
+      - series: 'sluice_tier_uploaded_bytes_total{instance="a"}'
+        values: "5x70"
+      - series: 'sluice_tier_upload_lag_bytes{instance="b"}'
+        values: "0x10 20000000000x60"
+      - series: 'sluice_tier_uploaded_bytes_total{instance="b"}'
+        values: "0+1000x70"
+      - series: 'sluice_tier_upload_lag_bytes{instance="c"}'
+        values: "2000000000x70"
+      - series: 'sluice_tier_uploaded_bytes_total{instance="c"}'
+        values: "0+1000x70"
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: SluiceTierUploadsBehind
+      - eval_time: 60m
+        alertname: SluiceTierUploadsBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Closed segments of a wait for upload, and cannot leave its disks: see Troubleshooting in TIERED.md"
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: "Closed segments of b wait for upload, and cannot leave its disks: see Troubleshooting in TIERED.md"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_tier_errors_total{instance="a",op="put"}'
+        values: "0x10 0+50x30"
+      - series: 'sluice_tier_requests_total{instance="a",op="put"}'
+        values: "0+50x41"
+      - series: 'sluice_tier_errors_total{instance="b",op="put"}'
+        values: "0+1x41"
+      - series: 'sluice_tier_requests_total{instance="b",op="put"}'
+        values: "0+50x41"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: SluiceTierStoreErrors
+      - eval_time: 35m
+        alertname: SluiceTierStoreErrors
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Requests of a to the remote store fail: its log names the cause"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_tier_holes_total{instance="a"}'
+        values: "0x10 1x30"
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SluiceTierRecordsMissing
+      - eval_time: 15m
+        alertname: SluiceTierRecordsMissing
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "a found a remote object missing or damaged: run sluice tier check"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_tier_halted_partitions{instance="a"}'
+        values: "0x10 2x30"
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: SluiceTierHalted
+      - eval_time: 20m
+        alertname: SluiceTierHalted
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "Tiering of 2 partitions of a has stopped: see Troubleshooting in TIERED.md"
+  - interval: 1m
+    input_series:
+      - series: 'sluice_tier_pending_deletions{instance="a"}'
+        values: "0x10 1x400"
+    alert_rule_test:
+      - eval_time: 2h
+        alertname: SluiceTierDeletionsPending
+      - eval_time: 6h30m
+        alertname: SluiceTierDeletionsPending
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Deleted topics remain in the remote store of a: its log names the cause"
   # Above sluice.metrics.partitions.max there is no partition label.
   - interval: 1m
     input_series:

@@ -9,6 +9,8 @@
 #include "proto/gen/describe_log_dirs_request.h"
 #include "proto/gen/describe_log_dirs_response.h"
 #include "proto/gen/metadata_request.h"
+#include "proto/remote_dir.h"
+#include "engine/base/must.h"
 #include "engine/base/text.h"
 #include "engine/base/sort.h"
 
@@ -205,19 +207,92 @@ static void describe_head(struct cli *c, const topic *t)
     describe_settings(c, t);
 }
 
-static void describe_rows(struct cli *c, const topic *t, const struct client_part *begin,
-                          const struct client_part *end)
+// Of a tiered partition's leader; -1: not known. Whoever may not ask for these still gets the rest.
+struct tiers {
+    int64_t local_start, local_bytes, remote_bytes;
+};
+
+static bool is_tiered(struct cli *c, const topic *t)
 {
-    out_begin(&c->out, "topic #partition #leader replicas in_sync #start #end #records");
+    struct kp_str key = KP_STR_LIT("remote.storage.enable");
+    struct kp_describe_configs_request_describe_configs_resource r = {.resource_type = RESOURCE_TOPIC,
+                                                                      .resource_name = t->name,
+                                                                      .configuration_keys = &key,
+                                                                      .configuration_keys_n = 1};
+    struct kp_describe_configs_request req = {.resources = &r, .resources_n = 1};
+    struct kp_describe_configs_response resp;
+    return !client_ask(c->client, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &req, &resp, &c->arena) &&
+           resp.results_n == 1 && resp.results[0].configs_n == 1 &&
+           kp_str_eq(resp.results[0].configs[0].value, KP_STR_LIT("true"));
+}
+
+static void sizes_of_leader(struct cli *c, const topic *t, int32_t node, struct tiers *all)
+{
+    int32_t *led = must_array(&c->arena, (size_t)t->partitions_n, sizeof(*led)), n = 0;
+    for (int32_t i = 0; i < t->partitions_n; i++)
+        if (t->partitions[i].leader_id == node)
+            led[n++] = t->partitions[i].partition_index;
+    struct kp_describe_log_dirs_request_describable_log_dir_topic topics[] = {
+        {.topic = t->name, .partitions = led, .partitions_n = n}, {.topic = KP_STR_LIT(KP_REMOTE_DIR)}};
+    struct kp_describe_log_dirs_request req = {.topics = topics, .topics_n = 2};
+    struct kp_describe_log_dirs_response resp;
+    struct client_to to = {.route = CLIENT_NODE, .node = node};
+    if (!n || client_ask(c->client, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp, &c->arena))
+        return;
+    for (int32_t d = 0; d < resp.results_n; d++) {
+        bool remote = kp_str_eq(resp.results[d].log_dir, KP_STR_LIT(KP_REMOTE_DIR));
+        for (int32_t i = 0; resp.results[d].topics_n == 1 && i < resp.results[d].topics[0].partitions_n;
+             i++) {
+            const struct kp_describe_log_dirs_response_describe_log_dirs_partition *p =
+                &resp.results[d].topics[0].partitions[i];
+            if (p->partition_index >= 0 && p->partition_index < t->partitions_n && !p->is_future_key)
+                *(remote ? &all[p->partition_index].remote_bytes : &all[p->partition_index].local_bytes) =
+                    p->partition_size;
+        }
+    }
+}
+
+// By partition; NULL: the topic is not tiered.
+static const struct tiers *tiers_of(struct cli *c, const struct kp_metadata_response *m, const topic *t)
+{
+    enum { EARLIEST_LOCAL = -4 };
+    uint32_t n;
+    if (!is_tiered(c, t))
+        return NULL;
+    struct client_part *parts =
+        topic_parts(c, &(struct kp_metadata_response){.topics = (topic *)t, .topics_n = 1}, &n);
+    struct tiers *all = must_array(&c->arena, n, sizeof(*all));
+    for (uint32_t i = 0; i < n; i++)
+        parts[i].time = EARLIEST_LOCAL;
+    int rc = client_list_offsets(c->client, parts, n, false);
+    for (uint32_t i = 0; i < n; i++)
+        all[i] = (struct tiers){rc || parts[i].error ? -1 : parts[i].offset, -1, -1};
+    for (int32_t i = 0; i < m->brokers_n; i++)
+        sizes_of_leader(c, t, m->brokers[i].node_id, all);
+    return all;
+}
+
+static void out_known(struct out *o, void (*put)(struct out *o, int64_t v), int64_t v)
+{
+    if (v < 0)
+        out_text(o, NULL);
+    else
+        put(o, v);
+}
+
+#define DESCRIBE_COLUMNS "topic #partition #leader replicas in_sync #start #end #records"
+
+static void describe_rows(struct cli *c, const topic *t, const struct client_part *begin,
+                          const struct client_part *end, const struct tiers *tiers)
+{
+    out_begin(&c->out,
+              tiers ? DESCRIBE_COLUMNS " #local_start #local_bytes #remote_bytes" : DESCRIBE_COLUMNS);
     for (int32_t i = 0; i < t->partitions_n; i++) {
         const partition *p = &t->partitions[i];
         bool known = !begin[i].error && !end[i].error;
         out_bytes(&c->out, t->name.p, t->name.n);
         out_int(&c->out, p->partition_index);
-        if (p->leader_id < 0)
-            out_text(&c->out, NULL);
-        else
-            out_int(&c->out, p->leader_id);
+        out_known(&c->out, out_int, p->leader_id);
         out_ints(&c->out, p->replica_nodes, p->replica_nodes_n);
         out_ints(&c->out, p->isr_nodes, p->isr_nodes_n);
         for (int k = 0; k < 3; k++) {
@@ -228,6 +303,11 @@ static void describe_rows(struct cli *c, const topic *t, const struct client_par
                                  : k == 1 ? end[i].offset
                                           : end[i].offset - begin[i].offset);
         }
+        if (!tiers)
+            continue;
+        out_known(&c->out, out_int, tiers[i].local_start);
+        out_known(&c->out, out_size, tiers[i].local_bytes);
+        out_known(&c->out, out_size, tiers[i].remote_bytes);
     }
     out_end(&c->out);
 }
@@ -249,7 +329,7 @@ int topic_describe(struct cli *c)
             out_say(&c->out, "\n");
         if (!c->quiet)
             describe_head(c, &m.topics[i]);
-        describe_rows(c, &m.topics[i], begin, end);
+        describe_rows(c, &m.topics[i], begin, end, tiers_of(c, &m, &m.topics[i]));
         begin += m.topics[i].partitions_n;
         end += m.topics[i].partitions_n;
     }

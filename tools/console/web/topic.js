@@ -32,6 +32,7 @@ function partitionsTab(name) {
         figure('Log start offset', p => p.begin),
         figure('End offset', p => p.end),
         figure('Size', p => p.size, bytes),
+        figure('Remote size', p => p.remote, bytes),
     ]);
     return {
         node: card('', table.node),
@@ -75,7 +76,8 @@ function grow({ topic: { name, partitions } }) {
 }
 
 /** @param {Topic} t */
-const loss = t => `${count(t.records)} records (${bytes(t.size)}) will be deleted. It is read by ${many(t.groups, 'group')}.`;
+const loss = t => `${count(t.records)} records (${bytes(t.size)}${t.remote ? `, and ${bytes(t.remote)} in the remote store` : ''}) will be deleted. `
+    + `It is read by ${many(t.groups, 'group')}.`;
 
 /** Up to the ends that the preview has counted.
  * @param {Answers['topic']} now @param {() => void} done */
@@ -116,7 +118,8 @@ export function topicPage(name, query) {
         async refresh() {
             const now = await load(), t = now.topic;
             fill(figures, tiles({
-                Records: count(t.records), Size: bytes(t.size), 'Records per second': short(t.rate), Partitions: count(t.partitions),
+                Records: count(t.records), Size: bytes(t.size), ...t.remote === null ? {} : { 'Remote size': bytes(t.remote) },
+                'Records per second': short(t.rate), Partitions: count(t.partitions),
                 Replicas: t.replicas, 'In sync': `${count(t.partitions - t.under - t.offline)} of ${count(t.partitions)}`,
             }));
             await content.refresh(now);

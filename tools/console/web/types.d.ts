@@ -12,7 +12,7 @@ type Past = { step: number } & Record<string, Count[]>;
 interface Session { right: 'none' | 'read' | 'write'; user: string; inside: boolean; token: boolean; password: boolean; }
 interface Topic {
     name: string; internal: boolean; partitions: number; replicas: number; offline: number; under: number; groups: number;
-    records: Count; size: Count; written: Count; rate: Count;
+    records: Count; size: Count; remote: Count; written: Count; rate: Count;
 }
 interface Offset { topic: string; partition: number; offset: number; end: Count; lag: Count; }
 interface Group { id: string; state: string; type: string; node: number; topics: number; lag: Count; worst?: Offset; }
@@ -42,7 +42,7 @@ interface Answers {
     logout: {};
     cluster: Cluster;
     topics: { topics: Topic[] };
-    topic: { topic: Topic; groups: Group[]; parts: { begin: Count; end: Count; size: Count }[] };
+    topic: { topic: Topic; groups: Group[]; parts: { begin: Count; end: Count; size: Count; remote: Count }[] };
     groups: { groups: Group[] };
     group: { group: Group; offsets: Offset[]; past?: Past };
     offsets: { offsets: Count[] };
