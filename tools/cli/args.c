@@ -19,6 +19,12 @@ static bool give(struct args *a, const struct cli_option *o, const char *value)
     return true;
 }
 
+// Kafka's names for options of ours are not shortened, so that --b and --fro stay unique.
+static bool is_synonym(const struct cli_option *o)
+{
+    return strcmp(o->name, "bootstrap-server") == 0 || strcmp(o->name, "from-beginning") == 0;
+}
+
 // The option of a name that is whole or, if `*clash` stays false, the only one that begins so.
 static const struct cli_option *find_long(const struct args *a, const char *name, size_t n, bool *clash)
 {
@@ -32,7 +38,7 @@ static const struct cli_option *find_long(const struct args *a, const char *name
                 *clash = false;
                 return o;
             }
-            if (a->exact)
+            if (a->exact || is_synonym(o))
                 continue;
             *clash |= found != NULL;
             found = o;

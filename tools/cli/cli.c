@@ -284,7 +284,7 @@ static int unknown(struct cli *c, const char *word)
 static int incomplete(struct cli *c, const char *first, const char *second)
 {
     size_t n = strlen(first);
-    bool any = false;
+    bool any = false, asked = strcmp(second, "--help") == 0 || strcmp(second, "-h") == 0;
     for (const struct cli_command *k = cli_commands; k->name; k++)
         any |= strncmp(k->name, first, n) == 0 && k->name[n] == ' ';
     if (!any)
@@ -293,8 +293,8 @@ static int incomplete(struct cli *c, const char *first, const char *second)
         cli_wrong(c, "%s %s: unknown command; available commands:", first, second);
     for (const struct cli_command *k = cli_commands; k->name; k++)
         if (strncmp(k->name, first, n) == 0 && k->name[n] == ' ')
-            fprintf(stderr, "  sluice %-18s %s\n", k->name, k->doc);
-    return CLI_WRONG;
+            fprintf(asked ? stdout : stderr, "  sluice %-20s %s\n", k->name, k->doc);
+    return asked ? CLI_OK : CLI_WRONG;
 }
 
 static int choose(struct cli *c, int argc, char **argv)
@@ -338,7 +338,7 @@ static int complete(struct cli *c, int argc, char **argv)
     arena_init(&c->arena, 0);
     take_common(c);
     for (int i = 0; i + 1 < argc; i++)
-        if (strcmp(argv[i], "-b") == 0 || strcmp(argv[i], "--brokers") == 0) {
+        if (strcmp(argv[i], "-b") == 0 || strcmp(argv[i], "--brokers") == 0 || strcmp(argv[i], "--bootstrap-server") == 0) {
             c->brokers = argv[i + 1];
             link_security_free(c->security); // a profile's password is for its own cluster
             c->security = NULL;

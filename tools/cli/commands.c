@@ -7,7 +7,9 @@
 #include "tools/cli/command.h"
 #include "tools/cli/commands/group.h"
 #include "tools/cli/profile.h"
+#include "tools/cli/commands/quota.h"
 #include "tools/cli/commands/topic.h"
+#include "tools/cli/commands/transaction.h"
 #include "tools/cli/commands/user.h"
 
 #define END                                                                                                  \
@@ -22,9 +24,10 @@
 const struct cli_option cli_common[] = {
     {"brokers", 'b', "HOST:PORT,...",
      "Bootstrap servers (default: SLUICE_BROKERS, then the current profile, then localhost:9092)", CLI_WORD},
+    {"bootstrap-server", 0, "HOST:PORT,...", "The same as --brokers", CLI_WORD},
     {"profile", 'P', "NAME", "Use this profile from the configuration file", CLI_PROFILE},
-    {"command-config", 'X', "FILE",
-     "Java or librdkafka client properties file: bootstrap.servers, security.protocol, ssl.*, sasl.*",
+    {"command-config", 'X', "FILE|KEY=VALUE",
+     "Java or librdkafka client properties, as a file or one by one (repeatable): bootstrap.servers, security.protocol, ssl.*, sasl.*",
      CLI_FILE},
     {"json", 0, NULL, "Print one JSON object per line", CLI_WORD},
     {"quiet", 'q', NULL, "Print only names or values, and no success messages", CLI_WORD},
@@ -53,7 +56,7 @@ static const struct cli_option TRIM[] = {
     END};
 static const struct cli_option PRODUCE[] = {
     {"key", 'k', "KEY", "The key of every record", CLI_WORD},
-    {"key-separator", 'K', "TEXT", "Split each line into key and value at the first TEXT", CLI_WORD},
+    {"key-separator", 'K', "TEXT", "Split each line into key and value at the first TEXT; \\t is a tab", CLI_WORD},
     {"header", 'H', "KEY=VALUE", "Add a header to every record (repeatable)", CLI_WORD},
     {"partition", 'p', "N",
      "Write to this partition (default: chosen by the key's hash, or any without a key)", CLI_WORD},
@@ -68,9 +71,10 @@ static const struct cli_option PRODUCE[] = {
 static const struct cli_option CONSUME[] = {
     {"format", 'f', "FORMAT", "Output format of a record (default: %v\\n)", CLI_WORD},
     {"from", 0, "PLACE", "Where to start: start, end, an offset, -N or a time (default: start)", CLI_WORD},
-    {"to", 0, "PLACE", "Where to stop (default: keep waiting for new records)", CLI_WORD},
+    {"from-beginning", 0, NULL, "The same as --from start", CLI_WORD},
+    {"to", 0, "PLACE", "Where to stop; with --group only end (default: keep waiting for new records)", CLI_WORD},
     {"number", 'n', "N", "Stop after N records", CLI_WORD},
-    {"partition", 'p', "N", "Read only this partition", CLI_WORD},
+    {"partition", 'p', "N,...", "Read only these partitions", CLI_WORD},
     {"group", 'g', "GROUP", "Join this consumer group and commit offsets", CLI_GROUP},
     {"grep", 0, "REGEX", "Print only records whose key or value matches this extended regular expression",
      CLI_WORD},
@@ -80,6 +84,7 @@ static const struct cli_option LAG[] = {{"watch", 'w', NULL, "Refresh every two 
 static const struct cli_option RESET[] = {
     {"to", 0, "PLACE", "start, end, an offset, a time, or +N or -N records from the committed offset",
      CLI_WORD},
+    {"partition", 'p', "N,...", "Reset only these partitions; for one topic, also TOPIC:N,...", CLI_WORD},
     {"dry-run", 'n', NULL, "Only show what would change", CLI_WORD},
     YES,
     END};
@@ -130,12 +135,12 @@ static const struct cli_option COPY[] = {
     "or @1767225600 (seconds or milliseconds since the epoch)."
 
 const struct cli_command cli_commands[] = {
-    {"topic list", "", "list topics", NULL, LIST, topic_list, 0, 0, CLI_WORD},
+    {"topic list", "[TOPIC...]", "list topics", NULL, LIST, topic_list, 0, -1, CLI_TOPIC},
     {"topic describe", "TOPIC...",
      "show a topic's partitions, leaders, in-sync replicas, offsets and configuration", NULL, NULL,
      topic_describe, 1, -1, CLI_TOPIC},
     {"topic create", "TOPIC...", "create topics",
-     "sluice topic create orders -p 12 -c retention.ms=604800000", CREATE, topic_create, 1, -1, CLI_WORD},
+     "sluice topic create orders -p 12 -c retention.ms=7d", CREATE, topic_create, 1, -1, CLI_WORD},
     {"topic alter", "TOPIC [KEY=VALUE...]", "change a topic's configuration, or add partitions",
      "Adding partitions does not move existing records, but new records with the same key may go to another "
      "partition.",
@@ -183,15 +188,38 @@ const struct cli_command cli_commands[] = {
     {"group list", "", "list consumer groups", NULL, NULL, group_list, 0, 0, CLI_WORD},
     {"group describe", "GROUP...", "show a group's members, assignments, committed offsets and lag", NULL,
      NULL, group_describe, 1, -1, CLI_GROUP},
-    {"group lag", "[GROUP...]", "show consumer lag by group and topic", NULL, LAG, group_lag, 0, -1,
+    {"group lag", "[GROUP...]", "show consumer lag by group and topic", "A partition that is assigned and has no committed offset counts with all its records.", LAG, group_lag, 0, -1,
      CLI_GROUP},
-    {"group reset", "GROUP [TOPIC...] --to PLACE", "reset a group's committed offsets",
+    {"group reset", "GROUP [TOPIC...] --to PLACE", "reset a group's committed offsets, or a share group's start offsets",
      "The group must have no active members. Without TOPIC, all topics with committed offsets are reset.\n\n"
      "sluice group reset billing orders --to 2026-01-31T08:00\n\n" PLACES
      " +N and -N count from the committed offset. An offset beyond the end of all partitions is rejected.",
      RESET, group_reset, 1, -1, CLI_GROUP},
     {"group delete", "GROUP...", "delete groups and their committed offsets", NULL, SURE, group_delete, 1, -1,
      CLI_GROUP},
+    {"transaction list", "", "list transactional ids and their states", NULL, transaction_list_options,
+     transaction_list, 0, 0, CLI_WORD},
+    {"transaction describe", "ID...", "show a transaction's producer, timeout, start and partitions", NULL, NULL,
+     transaction_describe, 1, -1, CLI_WORD},
+    {"transaction hanging", "[TOPIC]", "find hanging transactions",
+     "A hanging transaction is open in a partition, and no coordinator will end it. It holds back the last "
+     "stable offset, and so read_committed consumers and compaction.",
+     transaction_hanging_options, transaction_hanging, 0, 1, CLI_TOPIC},
+    {"transaction abort", "[ID]", "abort an open or a hanging transaction",
+     "With a transactional id, its coordinator aborts the transaction in all partitions and fences the producer. "
+     "A hanging transaction is named by its partition and start offset.\n\n"
+     "sluice transaction abort billing-7\n"
+     "sluice transaction abort -t orders -p 3 --start-offset 1200",
+     transaction_abort_options, transaction_abort, 0, 1, CLI_WORD},
+    {"quota list", "", "list client quotas", NULL, quota_options, quota_list, 0, 0, CLI_WORD},
+    {"quota set", "KEY=VALUE...", "set quotas of a user, a client id or an IP address",
+     "Keys: producer_byte_rate, consumer_byte_rate, request_percentage and controller_mutation_rate; for an "
+     "address, connection_creation_rate. Each broker applies them by itself.\n\n"
+     "sluice quota set --user alice producer_byte_rate=10MiB\n"
+     "sluice quota set --default client-id consumer_byte_rate=50MiB",
+     quota_options, quota_set, 1, -1, CLI_WORD},
+    {"quota delete", "[KEY...]", "delete quotas; without KEY, all of that user, client id or address", NULL,
+     quota_options, quota_delete, 0, -1, CLI_WORD},
     {"acl list", "[USER [OPERATION...]]", "list ACLs: all, a user's, or those that apply to a resource", NULL,
      acl_options, acl_show, 0, -1, CLI_WORD},
     {"acl allow", "USER OPERATION...", "add ACLs that allow a user operations",
@@ -283,10 +311,25 @@ const struct cli_command cli_commands[] = {
      NULL, completion, 1, 1, CLI_WORD},
     {0}};
 
+// What other tools call a word of ours.
+static const char *usual(const char *word)
+{
+    static const char *const synonyms[][2] = {{"ls", "list"}, {"rm", "delete"}, {"txn", "transaction"}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(synonyms); i++)
+        if (strcmp(word, synonyms[i][0]) == 0)
+            return synonyms[i][1];
+    return word;
+}
+
 const struct cli_command *cli_find(const char *first, const char *second, bool *two)
 {
     char both[64];
-    snprintf(both, sizeof(both), "%.30s %.30s", first, second);
+    snprintf(both, sizeof(both), "%.30s %.30s", usual(first), usual(second));
+    if (strcmp(both, "topic consume") == 0 || strcmp(both, "topic produce") == 0) {
+        const struct cli_command *k = cli_find(second, "", two);
+        *two = true;
+        return k;
+    }
     for (const struct cli_command *k = cli_commands; k->name; k++) {
         *two = strchr(k->name, ' ') != NULL;
         if (strcmp(k->name, *two ? both : first) == 0)

@@ -29,6 +29,18 @@ static int escape(const char **p)
     return (int)strtol(hex, NULL, 16);
 }
 
+bool format_unescape(const char *text, char *out)
+{
+    for (const char *p = text; *p;) {
+        int byte = *p++ == '\\' ? escape(&p) : (uint8_t)p[-1];
+        if (byte <= 0)
+            return false;
+        *out++ = (char)byte;
+    }
+    *out = 0;
+    return true;
+}
+
 bool format_check(const char *text, char *err, size_t err_cap)
 {
     for (const char *p = text; *p;) {

@@ -18,4 +18,7 @@ bool format_check(const char *text, char *err, size_t err_cap);
 
 void format_record(struct sbuf *out, const struct format *f, const struct reader_record *r);
 
+// `text` with its escapes (\t, \xHH) replaced, in `out`, which has as much room. False: one is unknown, or NUL.
+bool format_unescape(const char *text, char *out);
+
 #endif

@@ -92,10 +92,10 @@ void cli_help(FILE *to, const struct cli_command *c, const struct cli_program *p
           "Cluster commands:\n",
           to);
     for (const struct cli_command *k = cli_commands; k->name; k++)
-        fprintf(to, "  %-16s %s\n", k->name, k->doc);
+        fprintf(to, "  %-20s %s\n", k->name, k->doc);
     fputs("\nLocal commands:\n", to);
     for (size_t i = 0; i < programs_n; i++)
-        fprintf(to, "  %-16s %s\n", programs[i].name, programs[i].doc);
+        fprintf(to, "  %-20s %s\n", programs[i].name, programs[i].doc);
     fputs("\nOptions of all cluster commands:\n", to);
     options(to, cli_common);
     fputs("\nRun `sluice COMMAND --help` for details. Exit status: 0 success, 1 failure, 2 usage error.\n",
@@ -146,6 +146,12 @@ void cli_print_docs(FILE *to)
           "Errors and warnings go to standard error. Exit status: 0 success, 1 failure (including output "
           "that could not be written),\n"
           "2 usage error.\n\n"
+          "Where a command takes several topics, a pattern stands for those that match: `'orders.*'` as in a "
+          "shell, or a regular expression that\n"
+          "begins with `^`. Configuration values take units: `retention.ms=7d`, `retention.bytes=10GiB` (`G` "
+          "and `GiB` count in 1024, `GB` in 1000).\n"
+          "`ls` and `rm` stand for `list` and `delete`, `txn` for `transaction`, and `topic consume` and "
+          "`topic produce` for `consume` and `produce`.\n\n"
           "Options of all commands:\n\n",
           to);
     md_options(to, cli_common);

@@ -219,6 +219,21 @@ static int load_committed(struct member *m, struct reader *r)
     return rc;
 }
 
+static int set_ends(struct member *m, struct reader *r)
+{
+    struct client_part *p = arena_array(&m->arena, r->parts_n, sizeof(*p));
+    for (uint32_t k = 0; k < r->parts_n; k++)
+        p[k] = (struct client_part){
+            .topic = r->parts[k].topic, .partition = r->parts[k].partition, .time = CLIENT_LATEST};
+    int rc = client_list_offsets(m->c->client, p, r->parts_n, r->committed);
+    for (uint32_t k = 0; k < r->parts_n && !rc; k++) {
+        if (p[k].error)
+            return refused(m, p[k].error);
+        r->parts[k].until = SL_MAX(p[k].offset, r->parts[k].at);
+    }
+    return rc;
+}
+
 static int take_parts(struct member *m, const struct kp_consumer_protocol_assignment *a)
 {
     struct reader *r = m->r;
@@ -237,7 +252,8 @@ static int take_parts(struct member *m, const struct kp_consumer_protocol_assign
                                      .at = -1,
                                      .until = INT64_MAX};
     }
-    return r->parts_n ? load_committed(m, r) : 0;
+    int rc = r->parts_n ? load_committed(m, r) : 0;
+    return !rc && r->parts_n && (m->flags & MEMBER_TO_END) ? set_ends(m, r) : rc;
 }
 
 // What was printed is committed. An error means that the group changes: another member reads it again.
@@ -265,7 +281,7 @@ static void commit(struct member *m)
         q.topics[q.topics_n - 1].partitions_n++;
         kp_offset_commit_request_offset_commit_request_partition_init(&p[i]);
         p[i].partition_index = r->parts[i].partition;
-        p[i].committed_offset = r->parts[i].at;
+        p[i].committed_offset = SL_MIN(r->parts[i].at, r->parts[i].until);
     }
     struct client_to to = m->to;
     to.below = 10;
@@ -369,6 +385,8 @@ static int one_generation(struct member *m)
     SL_ASSERT(fiber_spawn(reactor_current(), beat_fiber, m, 0));
     if (m->r->parts_n)
         rc = reader_run(m->r);
+    if (!m->r->stop && (m->flags & MEMBER_TO_END))
+        m->ended = m->r->stop = true;
     while (!rc && !m->r->stop) // as many members as partitions: this one waits for its turn
         fiber_sleep(LOOK_MS * 1000000ull);
     m->ended |= m->r->done;

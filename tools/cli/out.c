@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <math.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -127,6 +128,13 @@ void out_int(struct out *o, int64_t v)
     char text[32];
     int n = snprintf(text, sizeof(text), "%" PRId64, v);
     put(o, text, text, (size_t)n);
+}
+
+void out_double(struct out *o, double v)
+{
+    char text[32];
+    int n = snprintf(text, sizeof(text), "%.15g", v);
+    put(o, isfinite(v) ? text : "null", text, (size_t)n);
 }
 
 void out_bool(struct out *o, bool v)

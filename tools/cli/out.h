@@ -32,6 +32,7 @@ void out_begin(struct out *o, const char *columns);
 void out_text(struct out *o, const char *s); // NULL: nothing is known
 void out_bytes(struct out *o, const void *p, int32_t n);
 void out_int(struct out *o, int64_t v);
+void out_double(struct out *o, double v);
 void out_bool(struct out *o, bool v);
 void out_ints(struct out *o, const int32_t *v, int32_t n); // 1,2,3; an array in JSON
 void out_size(struct out *o, int64_t bytes);               // 1.2 MiB for people, bytes for programs

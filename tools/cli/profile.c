@@ -77,6 +77,21 @@ static const char *find(const struct profiles *p, const char *name)
     return NULL;
 }
 
+// Whether a value of sluice's -X is KEY=VALUE, as kcat takes it, and not the name of a file.
+static bool is_property(const struct cli *c, const char *text)
+{
+    return c->command && text[strcspn(text, "/=")] == '=' && access(text, F_OK) != 0;
+}
+
+// The last file of this option, or NULL.
+static const char *file_of(const struct cli *c, const char *option)
+{
+    const char *file = NULL, *text;
+    for (uint32_t at = 0; (text = args_next(c->args, option, &at));)
+        file = is_property(c, text) ? file : text;
+    return file;
+}
+
 // ---- whom to ask --------------------------------------------------------------------------------------------------------
 static bool from_client_file(struct cli *c, const char *path)
 {
@@ -121,11 +136,28 @@ static bool settings_of(struct cli *c, const char *name, struct link_security *s
            !cli_error(c, "%s", err);
 }
 
+static void given_properties(struct cli *c)
+{
+    static const char *const used[] = {"security.", "ssl.", "sasl.", "enable.ssl.", "config.providers", "sluice.", &SERVERS[1]};
+    struct kp_str key, value;
+    const char *text;
+    for (uint32_t at = 0; (text = args_next(c->args, "command-config", &at));) {
+        size_t i = 0;
+        if (!is_property(c, text) || !cli_pair(c, text, &key, &value))
+            continue;
+        while (i < SL_ARRAY_LEN(used) && strncmp(key.p, used[i], strlen(used[i])) != 0)
+            i++;
+        if (i == SL_ARRAY_LEN(used))
+            cli_warn("-X %s has no effect: only bootstrap.servers, security.protocol, ssl.* and sasl.* are used", key.p);
+        link_security_set(c->security, key.p, value.p);
+    }
+}
+
 // Files and single properties, under all the names that upstream's tools have for them. False: told.
 static bool given_settings(struct cli *c)
 {
     static const char *const files[] = {"command-config", "producer.config", "consumer.config"};
-    static const char *const pairs[] = {"command-property", "producer-property", "consumer-property"};
+    static const char *const pairs[] = {"command-property", "producer-property", "consumer-property", "producer-props"};
     char err[1024], *jaas = config_jaas_file_of(getenv("KAFKA_OPTS"));
     struct kp_str key, value;
     const char *text;
@@ -133,24 +165,31 @@ static bool given_settings(struct cli *c)
         link_security_set(c->security, "sluice.jaas.file", jaas);
     free(jaas);
     for (size_t i = 0; i < SL_ARRAY_LEN(files); i++)
-        if ((text = cli_option(c, files[i])) && link_security_load(c->security, text, err, sizeof(err)))
+        if ((text = file_of(c, files[i])) && link_security_load(c->security, text, err, sizeof(err)))
             return !cli_error(c, "%s", err);
     for (size_t i = 0; i < SL_ARRAY_LEN(pairs); i++)
         for (uint32_t at = 0; (text = args_next(c->args, pairs[i], &at));)
             if (cli_pair(c, text, &key, &value))
                 link_security_set(c->security, cli_text(c, key), cli_text(c, value));
+    given_properties(c);
     return true;
 }
 
 // The password of the profile in use goes to its own brokers only; that of one that is named, to those that are given too.
 static bool find_brokers(struct cli *c)
 {
-    const char *file = cli_option(c, "command-config"), *name = cli_option(c, "profile"),
+    const char *file = file_of(c, "command-config"), *name = cli_option(c, "profile"),
                *set = getenv("SLUICE_BROKERS");
     struct profiles p;
     c->brokers = NULL;
     if (file && !from_client_file(c, file))
         return false;
+    static const char *const properties[] = {"command-config", "command-property", "producer-props"};
+    const char *text, *key = &SERVERS[1];
+    for (size_t i = 0; i < SL_ARRAY_LEN(properties); i++)
+        for (uint32_t at = 0; (text = args_next(c->args, properties[i], &at));)
+            if (strncmp(text, key, strlen(key)) == 0 && text[strlen(key)] == '=')
+                c->brokers = text + strlen(key) + 1;
     const char *brokers = cli_option(c, "brokers");
     brokers = brokers ? brokers : cli_option(c, "bootstrap-server"); // of upstream's names
     if (brokers)

@@ -43,6 +43,11 @@ int main(int argc, char **argv)
     int status = compat_main(argc, argv);
     if (status >= 0)
         return status;
+    if (argc > 1 && strcmp(argv[1], "help") == 0) { // help topic list is topic list --help
+        static char help[] = "--help";
+        memmove(argv + 1, argv + 2, (size_t)(argc - 2) * sizeof(*argv));
+        argv[argc - 1] = help;
+    }
     for (size_t i = 0; argc > 1 && i < command_programs_n; i++) {
         if (strcmp(command_programs[i].name, argv[1]) != 0)
             continue;

@@ -99,35 +99,21 @@ static bool option_place(struct cli *c, const char *name, const char *none, stru
     return false;
 }
 
-static uint32_t only_partition(struct client_part *p, uint32_t n, int64_t partition)
-{
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < n; i++)
-        if (partition < 0 || p[i].partition == partition)
-            p[kept++] = p[i];
-    return kept;
-}
-
 // The partitions to read, with both ends set. False: told.
 static bool plan(struct cli *c, struct reader *r)
 {
     struct kp_metadata_response m;
     struct when from, to = {0};
-    int64_t partition;
     uint32_t n;
     bool ends = cli_flag(c, "to");
-    if (!option_place(c, "from", "start", &from) || (ends && !option_place(c, "to", "end", &to)) ||
-        !cli_number(c, "partition", 0, INT32_MAX, -1, &partition))
+    if (!option_place(c, "from", "start", &from) || (ends && !option_place(c, "to", "end", &to)))
         return false;
     if (!topic_existing(c, c->args->rest, c->args->rest_n, &m) || c->failures)
         return false;
     struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
-    only_partition(end, n, partition);
-    n = only_partition(begin, n, partition);
-    if (!n) {
-        cli_error(c, "topic %s has no partition %lld", c->args->rest[0], (long long)partition);
+    if (!topic_keep_partitions(c, cli_option(c, "partition"), begin, &n))
         return false;
-    }
+    memcpy(end, begin, n * sizeof(*end));
     if (from.kind == WHEN_OFFSET && (!resolve(c, &(struct when){.kind = WHEN_END}, begin, n, false) ||
                                      !topic_has_offset(c, "from", from.n, begin, n)))
         return false;
@@ -178,22 +164,25 @@ int consume(struct cli *c)
     x.r = &r;
     if (!prepare(&x))
         return CLI_WRONG;
-    if (group && (cli_flag(c, "to") || cli_flag(c, "partition")))
-        return cli_wrong(
-            c, "--to and --partition cannot be combined with --group, which assigns the partitions");
+    if (cli_flag(c, "from") && cli_flag(c, "from-beginning"))
+        return cli_wrong(c, "--from and --from-beginning cannot be combined");
+    if (group && cli_flag(c, "partition"))
+        return cli_wrong(c, "--partition cannot be combined with --group, which assigns the partitions");
     if (group && !c->timeout_ms)
         c->timeout_ms = JOIN_MS;
-    if (!cli_connect(c))
+    if (!cli_connect(c) || !topic_expand(c, 0))
         return CLI_FAILED;
     r.client = c->client;
     if (group) {
-        struct when from;
+        struct when from, to;
+        if (!option_place(c, "to", "end", &to) || to.kind != WHEN_END)
+            return cli_wrong(c, "--to %s: must be end with --group", cli_option(c, "to"));
         if (!option_place(c, "from", "start", &from) || (from.kind != WHEN_START && from.kind != WHEN_END))
             return cli_wrong(c,
                              "--from %s: must be start or end with --group, and applies only to partitions "
                              "without a committed offset",
                              cli_option(c, "from"));
-        rc = member_run(c, group, from.kind == WHEN_END ? MEMBER_FROM_END : 0, &r);
+        rc = member_run(c, group, (from.kind == WHEN_END ? MEMBER_FROM_END : 0) | (cli_flag(c, "to") ? MEMBER_TO_END : 0), &r);
     } else if (!plan(c, &r)) {
         return c->failures ? CLI_FAILED : CLI_WRONG;
     } else {

@@ -47,6 +47,10 @@ int16_t group_find(struct cli *c, const char *name, bool lag, struct group_state
 // Commits `offset` of each partition for a group without members; they are sorted by topic. 0, Kafka's error, or -errno with
 // client_error.
 int group_commit(struct cli *c, const char *group, const struct client_part *p, uint32_t n);
+// The same for the start offsets of a share group.
+int group_commit_share(struct cli *c, const char *group, const struct client_part *p, uint32_t n);
+// For sorting structs that begin with a struct client_part.
+int group_by_part(const void *x, const void *y);
 
 int group_list(struct cli *c);
 int group_describe(struct cli *c);

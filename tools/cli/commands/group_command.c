@@ -82,6 +82,12 @@ int group_describe(struct cli *c)
 }
 
 // ---- lag --------------------------------------------------------------------------------------------------------------
+// Without a committed offset that is all of the partition: 0 would say that the group keeps up.
+static int64_t unread(const struct group_part *p)
+{
+    return SL_MAX(p->committed < 0 ? p->end - SL_MAX(p->begin, 0) : lag_of(p), 0);
+}
+
 static bool print_lag(struct cli *c, const char *const *names, uint32_t n)
 {
     out_begin(&c->out, "group topic #partitions #lag state #members");
@@ -93,7 +99,7 @@ static bool print_lag(struct cli *c, const char *const *names, uint32_t n)
             uint32_t first = k;
             int64_t sum = 0;
             for (; k < g.parts_n && strcmp(g.parts[k].topic, g.parts[first].topic) == 0; k++)
-                sum += SL_MAX(lag_of(&g.parts[k]), 0);
+                sum += unread(&g.parts[k]);
             out_text(&c->out, g.name);
             out_text(&c->out, g.parts[first].topic);
             out_int(&c->out, k - first);

@@ -3,25 +3,62 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/sort.h"
+#include "proto/gen/alter_share_group_offsets_request.h"
+#include "proto/gen/alter_share_group_offsets_response.h"
 #include "proto/gen/offset_commit_request.h"
 #include "proto/gen/offset_commit_response.h"
 #include "tools/cli/commands/group.h"
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/when.h"
 
-// The partitions to move: those that have offsets, of the topics that were named, or all partitions of these.
+int group_by_part(const void *x, const void *y)
+{
+    const struct client_part *a = x, *b = y;
+    int c = strcmp(a->topic, b->topic);
+    return c ? c : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+// The partitions of TOPIC or TOPIC:0,1 in `text`, behind `*n` others. False: reported.
+static bool add_named(struct cli *c, const char *text, struct client_part **all, uint32_t *n)
+{
+    const char *name = arena_strndup(&c->arena, text, strcspn(text, ":")), *colon = strchr(text, ':');
+    struct kp_metadata_response m;
+    uint32_t more;
+    if (!topic_existing(c, &name, 1, &m))
+        return false;
+    struct client_part *p = topic_parts(c, &m, &more);
+    if (!topic_keep_partitions(c, colon ? colon + 1 : cli_option(c, "partition"), p, &more))
+        return false;
+    struct client_part *grown = arena_array(&c->arena, (size_t)*n + more, sizeof(*grown));
+    memcpy(grown, *n ? *all : p, *n * sizeof(*p));
+    memcpy(grown + *n, p, more * sizeof(*p));
+    *all = grown;
+    *n += more;
+    return true;
+}
+
+// The partitions to move: of the topics that were named, or else those that have offsets. NULL: reported.
 static struct client_part *choose(struct cli *c, const struct group_state *g, uint32_t *n)
 {
-    const char *const *topics = c->args->rest + 1;
-    uint32_t topics_n = c->args->rest_n - 1;
-    if (topics_n) {
-        struct kp_metadata_response m;
-        return topic_existing(c, topics, topics_n, &m) && !c->failures ? topic_parts(c, &m, n) : NULL;
-    }
-    struct client_part *p = arena_zalloc(&c->arena, (g->parts_n + 1) * sizeof(*p));
-    for (*n = 0; *n < g->parts_n; (*n)++)
+    struct client_part *p = NULL;
+    uint32_t all = 0;
+    if (!topic_expand(c, 1))
+        return NULL;
+    for (uint32_t i = 1; i < c->args->rest_n; i++)
+        if (!add_named(c, c->args->rest[i], &p, &all))
+            return NULL;
+    sl_sort(p, all, sizeof(*p), group_by_part);
+    *n = 0;
+    for (uint32_t i = 0; i < all; i++)
+        if (!*n || group_by_part(&p[*n - 1], &p[i]))
+            p[(*n)++] = p[i];
+    if (p)
+        return p;
+    p = arena_zalloc(&c->arena, (g->parts_n + 1) * sizeof(*p));
+    for (; *n < g->parts_n; (*n)++)
         p[*n] = (struct client_part){.topic = g->parts[*n].topic, .partition = g->parts[*n].partition};
-    return p;
+    return !*n || topic_keep_partitions(c, cli_option(c, "partition"), p, n) ? p : NULL;
 }
 
 static const struct group_part *before(const struct group_state *g, const struct client_part *p)
@@ -117,9 +154,36 @@ int group_commit(struct cli *c, const char *group, const struct client_part *p, 
     return rc == KERR_UNKNOWN_MEMBER_ID || rc == KERR_ILLEGAL_GENERATION ? KERR_NON_EMPTY_GROUP : rc;
 }
 
-static bool commit(struct cli *c, const char *group, const struct client_part *p, uint32_t n)
+int group_commit_share(struct cli *c, const char *group, const struct client_part *p, uint32_t n)
 {
-    int rc = group_commit(c, group, p, n);
+    struct kp_alter_share_group_offsets_request req = {.group_id = kp_str_of(group)};
+    struct kp_alter_share_group_offsets_response resp;
+    struct kp_alter_share_group_offsets_request_alter_share_group_offsets_request_partition *parts =
+        arena_zalloc(&c->arena, n * sizeof(*parts));
+    req.topics = arena_zalloc(&c->arena, n * sizeof(*req.topics));
+    for (uint32_t i = 0; i < n; i++) {
+        if (!i || strcmp(p[i].topic, p[i - 1].topic) != 0) {
+            req.topics[req.topics_n].topic_name = kp_str_of(p[i].topic);
+            req.topics[req.topics_n++].partitions = &parts[i];
+        }
+        req.topics[req.topics_n - 1].partitions_n++;
+        parts[i].partition_index = p[i].partition;
+        parts[i].start_offset = p[i].offset;
+    }
+    struct client_to to = {.route = CLIENT_GROUP, .key = group};
+    int rc = client_ask(c->client, to, KEY_ALTER_SHARE_GROUP_OFFSETS, &req, &resp, &c->arena);
+    rc = rc ? rc : resp.error_code;
+    for (int32_t t = 0; !rc && t < resp.responses_n; t++)
+        for (int32_t i = 0; !rc && i < resp.responses[t].partitions_n; i++)
+            rc = resp.responses[t].partitions[i].error_code;
+    return rc;
+}
+
+static bool commit(struct cli *c, const struct group_state *g, const struct client_part *p, uint32_t n)
+{
+    const char *group = g->name;
+    bool share = g->type && strcmp(g->type, "share") == 0;
+    int rc = share ? group_commit_share(c, group, p, n) : group_commit(c, group, p, n);
     if (rc < 0)
         cli_lost(c, rc);
     else if (rc)
@@ -149,9 +213,6 @@ int group_reset(struct cli *c)
         return cli_refused(c, "group", name, KERR_GROUP_ID_NOT_FOUND, KP_STR_NULL);
     if (at < names_n && !group_load(c, name, false, &g))
         return CLI_FAILED;
-    if (g.type && !strcmp(g.type, "share"))
-        return cli_error(c, "group %s is a share group: use Kafka's kafka-share-groups to reset its offsets",
-                         name);
     if (g.members_n)
         return cli_refused(c, "group", name, KERR_NON_EMPTY_GROUP, KP_STR_NULL);
     struct client_part *p = choose(c, &g, &n);
@@ -165,7 +226,7 @@ int group_reset(struct cli *c)
     }
     if (!cli_flag(c, "yes"))
         print(c, &g, p, n);
-    if (!cli_sure(c, "the offsets of group %s will be reset as shown", name) || !commit(c, name, p, n))
+    if (!cli_sure(c, "the offsets of group %s will be reset as shown", name) || !commit(c, &g, p, n))
         return CLI_FAILED;
     if (cli_flag(c, "yes"))
         print(c, &g, p, n);

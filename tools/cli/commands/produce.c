@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "tools/cli/commands.h"
+#include "tools/cli/format.h"
 #include "engine/base/json.h"
 #include "tools/cli/lines.h"
 #include "proto/message_json.h"
@@ -34,9 +35,20 @@ static int64_t now(void)
 }
 
 // ---- one line -----------------------------------------------------------------------------------------------------------
+// -K '\t' is a tab, unless the first line has a backslash and a t before any tab.
+static void choose_separator(struct producing *p, const char *s, size_t n)
+{
+    char *plain = arena_alloc(&p->c->arena, strlen(p->separator) + 1);
+    const char *literal = memmem(s, n, p->separator, strlen(p->separator));
+    if (format_unescape(p->separator, plain) && memmem(s, literal ? (size_t)(literal - s) : n, plain, strlen(plain)))
+        p->separator = plain;
+}
+
 static int add_text(struct producing *p, const char *s, size_t n)
 {
     struct record_bytes key = p->key, value;
+    if (p->separator && p->line == 1)
+        choose_separator(p, s, n);
     const char *cut = p->separator ? memmem(s, n, p->separator, strlen(p->separator)) : NULL;
     if (p->separator && !cut) {
         cli_error(p->c, "%s: line %llu has no \"%s\" between key and value", p->file,

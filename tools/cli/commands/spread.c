@@ -184,7 +184,7 @@ int spread_run(struct cli *c)
     if (!cli_number(c, "replicas", 1, INT16_MAX, 0, &s.factor) ||
         !cli_number(c, "without", 0, INT32_MAX, -1, &s.without))
         return CLI_WRONG;
-    if (!cli_connect(c) || !look(&s) || !plan(&s))
+    if (!cli_connect(c) || !topic_expand(c, 0) || !look(&s) || !plan(&s))
         return CLI_FAILED;
     out_begin(&c->out, "topic #partition from to");
     for (int32_t t = 0, at = 0; t < s.m.topics_n && !c->failures; at += s.m.topics[t++].partitions_n)

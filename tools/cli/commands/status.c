@@ -309,6 +309,8 @@ int status_top(struct cli *c)
         return CLI_WRONG;
     if (every && (!when_duration(every, &ms) || ms < 100))
         return cli_wrong(c, "--interval %s: must be a duration of at least 100ms", every);
+    if (!topic_expand(c, 0))
+        return CLI_FAILED;
     uint32_t last_n = 0;
     struct flow *last = look(c, &last_n);
     uint64_t at = reactor_now(reactor_current());

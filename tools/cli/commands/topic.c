@@ -147,12 +147,12 @@ int topic_list(struct cli *c)
 {
     struct kp_metadata_response m;
     int32_t hidden = 0;
-    if (!topic_metadata(c, NULL, 0, &m))
+    if (!topic_expand(c, 0) || !(c->args->rest_n ? topic_existing(c, c->args->rest, c->args->rest_n, &m) : topic_metadata(c, NULL, 0, &m)))
         return CLI_FAILED;
     out_begin(&c->out, c->quiet ? "topic" : "topic #partitions #replicas");
     for (int32_t i = 0; i < m.topics_n; i++) {
         const topic *t = &m.topics[i];
-        if (t->is_internal && !cli_flag(c, "internal")) {
+        if (t->is_internal && !cli_flag(c, "internal") && !c->args->rest_n) {
             hidden++;
             continue;
         }
@@ -316,7 +316,7 @@ int topic_describe(struct cli *c)
 {
     struct kp_metadata_response m;
     uint32_t n;
-    if (!topic_existing(c, c->args->rest, c->args->rest_n, &m))
+    if (!topic_expand(c, 0) || !topic_existing(c, c->args->rest, c->args->rest_n, &m))
         return CLI_FAILED;
     struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
     int rc = topic_ends(c->client, begin, end, n);
@@ -384,7 +384,7 @@ int topic_size(struct cli *c)
 {
     struct kp_metadata_response m;
     int64_t sum = 0;
-    if (!topic_existing(c, c->args->rest, c->args->rest_n, &m))
+    if (!topic_expand(c, 0) || !topic_existing(c, c->args->rest, c->args->rest_n, &m))
         return CLI_FAILED;
     uint32_t n = (uint32_t)m.topics_n;
     struct sized *all = arena_zalloc(&c->arena, (n + 1) * sizeof(*all));

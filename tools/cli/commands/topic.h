@@ -13,6 +13,13 @@ enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_CLIENT_METRICS = 16, RE
 bool topic_metadata(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out);
 // The same, but topics that do not exist are told, with the name that may have been meant, and left out.
 bool topic_existing(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out);
+// Replaces patterns among the arguments from `first` on with the topics that match: orders.* as in a shell, or a regular
+// expression that begins with ^. Internal topics match only a pattern that begins with __. False: reported.
+bool topic_expand(struct cli *c, uint32_t first);
+// Keeps the partitions whose number is in `list`, "0,2"; NULL: all. False: reported, also if a number is of none of them.
+bool topic_keep_partitions(struct cli *c, const char *list, struct client_part *p, uint32_t *n);
+// The value that brokers take: 7d in milliseconds if `key` is a time, 1GiB in bytes if it is a size; any other as it is.
+const char *topic_plain_value(struct cli *c, const char *key, const char *value);
 // Says that there is no such topic, and which one may have been meant.
 int topic_missing(struct cli *c, const char *name);
 

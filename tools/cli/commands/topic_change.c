@@ -47,6 +47,7 @@ static bool create_settings(struct cli *c, struct kp_create_topics_request_creat
             cli_wrong(c, "--config %s: must be KEY=VALUE, for example retention.ms=86400000", pair);
             return false;
         }
+        k->value = kp_str_of(topic_plain_value(c, k->name.p, k->value.p));
         t->configs_n++;
     }
     return true;
@@ -100,7 +101,7 @@ struct topic_change *topic_changes(struct cli *c, uint32_t first, uint32_t *n)
             cli_wrong(c, "%s: must be KEY=VALUE, for example retention.ms=86400000", a->rest[i]);
             return NULL;
         }
-        out[(*n)++] = (struct topic_change){key.p, value.p};
+        out[(*n)++] = (struct topic_change){key.p, topic_plain_value(c, key.p, value.p)};
     }
     while ((gone = args_next(a, "unset", &at)))
         out[(*n)++] = (struct topic_change){gone, NULL};
@@ -192,7 +193,7 @@ int topic_delete(struct cli *c)
 {
     struct kp_metadata_response m;
     struct kp_delete_topics_response resp;
-    if (!topic_existing(c, c->args->rest, c->args->rest_n, &m) || c->failures)
+    if (!topic_expand(c, 0) || !topic_existing(c, c->args->rest, c->args->rest_n, &m) || c->failures)
         return CLI_FAILED;
     if (!cli_flag(c, "yes") && !preview(c, &m))
         return CLI_FAILED;

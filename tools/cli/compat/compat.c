@@ -45,7 +45,8 @@ static const struct name NAMES[] = {
     {"kafka-cluster", "The Kafka cluster tool: cluster-id, list-endpoints or unregister.",
      kafka_cluster_options, kafka_cluster_run, false},
     {"kafka-features",
-     "This tool manages feature flags: describe, upgrade, downgrade, disable or version-mapping.",
+     "This tool manages feature flags: describe, upgrade, downgrade, disable, version-mapping or "
+"feature-dependencies.",
      kafka_features_options, kafka_features_run, true},
     {"kafka-metadata-quorum",
      "This tool manages the KRaft quorum: describe, add-controller or remove-controller.",
@@ -56,6 +57,12 @@ static const struct name NAMES[] = {
      kafka_partitions_election_options, kafka_partitions_election, false},
     {"kafka-delete-records", "This tool helps to delete records of partitions down to the specified offset.",
      kafka_partitions_delete_options, kafka_partitions_delete, false},
+    {"kafka-transactions",
+     "This tool analyzes and ends transactions: list, describe, describe-producers, find-hanging, abort or "
+     "forceTerminateTransaction.",
+     kafka_transactions_options, kafka_transactions_run, false},
+    {"kafka-share-groups", "This tool helps to list, describe, reset and delete share groups.",
+     kafka_share_groups_options, kafka_share_groups_run, true},
     {"kafka-storage", "random-uuid, and format, which is `sluice format`.", NULL, kafka_info_storage, true},
 };
 
@@ -146,6 +153,43 @@ bool compat_number(struct cli *c, const char *option, int64_t none, int64_t *out
         return true;
     fprintf(stderr, "Cannot parse argument '%s' of option %s\n", compat_safe(c, text), option);
     return false;
+}
+
+bool compat_range(struct cli *c, const char *option, int64_t lo, int64_t hi, int64_t none, int64_t *out)
+{
+    return compat_number(c, option, none, out) &&
+           (!cli_flag(c, option) || (*out >= lo && *out <= hi) ||
+            !compat_fail(c, stderr, "--%s %lld: must be from %lld to %lld", option, (long long)*out,
+                         (long long)lo, (long long)hi));
+}
+
+static bool has_word(const char *words, const char *word)
+{
+    size_t n = strlen(word);
+    for (const char *p = words; (p = strstr(p, word)); p++)
+        if ((p == words || p[-1] == ' ') && (!p[n] || p[n] == ' '))
+            return true;
+    return false;
+}
+
+bool compat_takes(struct cli *c, const char *what, const char *required, const char *optional)
+{
+    for (const struct cli_option *o = c->args->own; o->name; o++) {
+        bool needed = has_word(required, o->name);
+        if (needed && !cli_flag(c, o->name))
+            return !compat_usage(c, "%s: argument --%s is required", what, o->name);
+        if (!needed && cli_flag(c, o->name) && !has_word(optional, o->name) &&
+            !has_word("bootstrap-server bootstrap-controller command-config", o->name))
+            return !compat_usage(c, "%s does not take --%s", what, o->name);
+    }
+    return true;
+}
+
+int compat_by_name(const void *a, const void *b)
+{
+    const struct kp_str *x = a, *y = b;
+    int order = x->n > 0 && y->n > 0 ? memcmp(x->p, y->p, (size_t)SL_MIN(x->n, y->n)) : 0;
+    return order ? order : x->n - y->n;
 }
 
 // ---- errors -----------------------------------------------------------------------------------------------------------

@@ -45,6 +45,13 @@ const char *compat_text(struct cli *c, int16_t error, struct kp_str message);
 
 // An option's whole number. False: told, as Java does.
 bool compat_number(struct cli *c, const char *option, int64_t none, int64_t *out);
+// The same within [lo, hi].
+bool compat_range(struct cli *c, const char *option, int64_t lo, int64_t hi, int64_t none, int64_t *out);
+// Whether all `required` options are given, and beside them only `optional` ones and those for the connection. Both are names
+// with blanks between them. False: reported, with `what` as the name of the command.
+bool compat_takes(struct cli *c, const char *what, const char *required, const char *optional);
+// For sorting structs that begin with a struct kp_str.
+int compat_by_name(const void *a, const void *b);
 
 // A list of topics as upstream's tools take it: names or regular expressions with commas between them, that fit as a whole.
 struct compat_filter {
@@ -71,6 +78,9 @@ extern const struct cli_option kafka_topics_options[], kafka_configs_options[], 
 extern const struct cli_option kafka_acls_options[], kafka_cluster_options[], kafka_features_options[],
     kafka_quorum_options[], kafka_reassign_options[], kafka_partitions_election_options[],
     kafka_partitions_delete_options[];
+extern const struct cli_option kafka_transactions_options[], kafka_share_groups_options[];
+int kafka_transactions_run(struct cli *c);
+int kafka_share_groups_run(struct cli *c);
 int kafka_cluster_run(struct cli *c);
 int kafka_features_run(struct cli *c);
 int kafka_quorum_run(struct cli *c);

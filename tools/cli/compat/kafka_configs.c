@@ -3,10 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/gen/alter_client_quotas_request.h"
-#include "proto/gen/alter_client_quotas_response.h"
-#include "proto/gen/describe_client_quotas_request.h"
-#include "proto/gen/describe_client_quotas_response.h"
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"
 #include "proto/gen/incremental_alter_configs_request.h"
@@ -17,6 +13,7 @@
 #include "engine/base/sort.h"
 #include "tools/cli/commands/group.h"
 #include "tools/cli/compat/compat.h"
+#include "tools/cli/commands/quota.h"
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/commands/user.h"
 
@@ -368,32 +365,32 @@ static int alter_settings(struct cli *c, const struct entity *e, const struct ch
 }
 
 // ---- quotas ---------------------------------------------------------------------------------------------------------------------
+static struct quota_entity quota_entity_of(const struct configs *x)
+{
+    struct quota_entity who = {.n = x->n};
+    for (uint32_t i = 0; i < x->n; i++) {
+        who.parts[i].type = TYPES[x->all[i].type].quota;
+        who.parts[i].name = x->all[i].name;
+    }
+    return who;
+}
+
 static int alter_quotas(struct configs *x, const struct changes *ch)
 {
     struct cli *c = x->c;
-    struct kp_alter_client_quotas_request_entity_data who[ENTITIES_MAX];
-    struct kp_alter_client_quotas_request_entry_data entry = {
-        .entity = who, .entity_n = (int32_t)x->n, .ops_n = (int32_t)ch->n};
-    struct kp_alter_client_quotas_request req = {.entries = &entry, .entries_n = 1};
-    struct kp_alter_client_quotas_response resp;
-    for (uint32_t i = 0; i < x->n; i++)
-        who[i] = (struct kp_alter_client_quotas_request_entity_data){
-            .entity_type = kp_str_of(TYPES[x->all[i].type].quota),
-            .entity_name = *x->all[i].name ? kp_str_of(x->all[i].name) : KP_STR_NULL};
-    entry.ops = arena_zalloc(&c->arena, ch->n * sizeof(*entry.ops));
+    const struct quota_entity who = quota_entity_of(x);
+    quota_change *ops = compat_array(c, ch->n, sizeof(*ops));
+    struct kp_str message;
     for (uint32_t i = 0; i < ch->n; i++) {
         char *end = NULL;
-        entry.ops[i].key = kp_str_of(ch->all[i].key);
-        entry.ops[i].remove = !ch->all[i].value;
-        entry.ops[i].value = ch->all[i].value ? strtod(ch->all[i].value, &end) : 0;
+        ops[i].key = kp_str_of(ch->all[i].key);
+        ops[i].remove = !ch->all[i].value;
+        ops[i].value = ch->all[i].value ? strtod(ch->all[i].value, &end) : 0;
         if (ch->all[i].value && (*end || end == ch->all[i].value))
             return wrong(c, "Cannot parse quota configuration value for ", ch->all[i].key);
     }
-    if (!compat_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_ALTER_CLIENT_QUOTAS, &req, &resp))
-        return 1;
-    return resp.entries_n == 1 && resp.entries[0].error_code
-               ? refused(c, resp.entries[0].error_code, resp.entries[0].error_message)
-               : 0;
+    int rc = quota_alter(c, &who, ops, ch->n, &message);
+    return rc > 0 ? refused(c, (int16_t)rc, message) : rc < 0;
 }
 
 // A double as Java prints it: 1000.0, 0.25, 1.0E7.
@@ -413,33 +410,15 @@ static void print_double(double v)
         printf("%.*f", SL_MAX(digits - (text[strlen(text) - 1] == '0') - exponent, 1), v);
 }
 
-static int by_key(const void *x, const void *y)
-{
-    const struct kp_describe_client_quotas_response_value_data *a = x, *b = y;
-    int c = memcmp(a->key.p, b->key.p, (size_t)SL_MIN(a->key.n, b->key.n));
-    return c ? c : (a->key.n > b->key.n) - (a->key.n < b->key.n);
-}
-
 static int describe_quotas(struct configs *x)
 {
     struct cli *c = x->c;
-    struct kp_describe_client_quotas_request_component_data who[ENTITIES_MAX];
-    struct kp_describe_client_quotas_request req = {
-        .components = who, .components_n = (int32_t)x->n, .strict = true};
+    const struct quota_entity who = quota_entity_of(x);
     struct kp_describe_client_quotas_response resp;
-    for (uint32_t i = 0; i < x->n; i++) {
-        const char *name = x->all[i].name;
-        who[i] = (struct kp_describe_client_quotas_request_component_data){
-            .entity_type = kp_str_of(TYPES[x->all[i].type].quota),
-            .match_type = !name   ? 2
-                          : *name ? 0
-                                  : 1, // any, this one, the default
-            .match = name && *name ? kp_str_of(name) : KP_STR_NULL};
-    }
-    if (!compat_ask(c, (struct client_to){0}, KEY_DESCRIBE_CLIENT_QUOTAS, &req, &resp))
-        return 1;
-    if (resp.error_code)
-        return refused(c, resp.error_code, resp.error_message);
+    struct kp_str message;
+    int rc = quota_find(c, &who, true, &resp, &message);
+    if (rc)
+        return rc > 0 ? refused(c, (int16_t)rc, message) : 1;
     for (int32_t i = 0; i < resp.entries_n; i++) {
         fputs("Quota configs for ", stdout);
         for (int32_t k = 0; k < resp.entries[i].entity_n; k++) {
@@ -450,8 +429,6 @@ static int describe_quotas(struct configs *x)
                    compat_str(c, e->entity_name));
         }
         fputs(" are ", stdout);
-        sl_sort(resp.entries[i].values, (size_t)SL_MAX(resp.entries[i].values_n, 0),
-                sizeof(*resp.entries[i].values), by_key);
         for (int32_t k = 0; k < resp.entries[i].values_n; k++) {
             printf("%s%s=", k ? ", " : "", compat_str(c, resp.entries[i].values[k].key));
             print_double(resp.entries[i].values[k].value);

@@ -21,13 +21,14 @@ static const char *const RELEASES[] = {
     "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2",
     "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0", "4.4-IV0"};
 
-// What a release turns on: `level` from metadata.version `since` on, 0 before.
+// What a release turns on: `level`, the highest, from metadata.version `since` on, 0 before. Levels above 0 depend on
+// metadata.version `needs`.
 static const struct {
     const char *name;
-    int level, since;
-} FEATURES[] = {{"kraft.version", 1, 21}, {"transaction.version", 2, 24},
-                {"group.version", 1, 22}, {"eligible.leader.replicas.version", 1, 26},
-                {"share.version", 1, 28}, {"streams.version", 1, 29}};
+    int level, since, needs;
+} FEATURES[] = {{"kraft.version", 1, 21, 0}, {"transaction.version", 2, 24, 0},
+                {"group.version", 1, 22, 0}, {"eligible.leader.replicas.version", 1, 26, 23},
+                {"share.version", 1, 28, 0}, {"streams.version", 1, 29, 0}};
 
 const struct cli_option kafka_features_options[] = {
     {"bootstrap-server", 0, "servers", "The brokers to connect to.", CLI_WORD},
@@ -80,15 +81,54 @@ static int version_mapping(struct cli *c)
     return 0;
 }
 
-// ---- describe ---------------------------------------------------------------------------------------------------------
-// For structs that begin with their name.
-static int by_name(const void *a, const void *b)
+static bool read_pair(struct cli *c, const char *text, struct kp_str *name, int *level)
 {
-    const struct kp_str *x = a, *y = b;
-    int order = x->n > 0 && y->n > 0 ? memcmp(x->p, y->p, (size_t)SL_MIN(x->n, y->n)) : 0;
-    return order ? order : x->n - y->n;
+    struct kp_str value;
+    char *end;
+    if (!cli_pair(c, text, name, &value))
+        return !compat_fail(c, stderr, "Can't parse feature=level string %s: equals sign not found.", text);
+    long n = strtol(value.p, &end, 10);
+    *level = (int)n;
+    return (end != value.p && !*end && n >= 0 && n <= INT16_MAX) ||
+           !compat_fail(c, stderr, "Can't parse feature=level string %s: unable to parse %s as a short.", text,
+                        value.p);
 }
 
+static int print_dependencies(struct cli *c, const char *name, int level)
+{
+    size_t i = 0;
+    if (strcmp(name, METADATA) == 0) {
+        if (level < FIRST_LEVEL || level >= FIRST_LEVEL + (int)SL_ARRAY_LEN(RELEASES))
+            return compat_fail(c, stderr, "Unknown " METADATA " %d", level);
+        printf(METADATA "=%d (%s) has no dependencies.\n", level, RELEASES[level - FIRST_LEVEL]);
+        return 0;
+    }
+    while (i < SL_ARRAY_LEN(FEATURES) && strcmp(FEATURES[i].name, name) != 0)
+        i++;
+    if (i == SL_ARRAY_LEN(FEATURES))
+        return compat_fail(c, stderr, "Unknown feature: %s", name);
+    if (level > FEATURES[i].level)
+        return compat_fail(c, stderr, "No feature:%s with feature level %d", name, level);
+    if (level && FEATURES[i].needs)
+        printf("%s=%d requires:\n    " METADATA "=%d (%s)\n", name, level, FEATURES[i].needs,
+               RELEASES[FEATURES[i].needs - FIRST_LEVEL]);
+    else
+        printf("%s=%d has no dependencies.\n", name, level);
+    return 0;
+}
+
+static int feature_dependencies(struct cli *c)
+{
+    const char *text;
+    struct kp_str name;
+    int level = 0;
+    for (uint32_t at = 0; (text = args_next(c->args, "feature", &at));)
+        if (!read_pair(c, text, &name, &level) || print_dependencies(c, name.p, level))
+            return 1;
+    return 0;
+}
+
+// ---- describe ---------------------------------------------------------------------------------------------------------
 static void print_level(const char *label, struct kp_str feature, int level)
 {
     char text[32];
@@ -118,7 +158,7 @@ static int describe(struct cli *c)
         to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)node};
     if (!compat_ask(c, to, KEY_API_VERSIONS, &req, &r))
         return 1;
-    sl_sort(r.supported_features, (size_t)r.supported_features_n, sizeof(*r.supported_features), by_name);
+    sl_sort(r.supported_features, (size_t)r.supported_features_n, sizeof(*r.supported_features), compat_by_name);
     for (int32_t i = 0; i < r.supported_features_n; i++) {
         struct kp_str name = r.supported_features[i].name;
         int finalized = 0;
@@ -163,18 +203,9 @@ static bool add(struct change *x, struct kp_str name, int level)
 
 static bool add_pair(struct change *x, const char *text)
 {
-    struct kp_str name, value;
-    char *end;
-    if (!cli_pair(x->c, text, &name, &value))
-        return !compat_fail(x->c, stderr, "Can't parse feature=level string %s: equals sign not found.",
-                            text);
-    const char *digits = cli_text(x->c, value);
-    long level = strtol(digits, &end, 10);
-    if (end == digits || *end || level < 0 || level > INT16_MAX)
-        return !compat_fail(x->c, stderr,
-                            "Can't parse feature=level string %s: unable to parse %s as a short.", text,
-                            digits);
-    return add(x, name, (int)level);
+    struct kp_str name;
+    int level;
+    return read_pair(x->c, text, &name, &level) && add(x, name, level);
 }
 
 static bool collect(struct change *x)
@@ -234,7 +265,7 @@ static int change(struct cli *c)
     x.req.feature_updates = compat_array(c, c->args->given_n + SL_ARRAY_LEN(FEATURES), sizeof(update));
     if (!collect(&x))
         return 1;
-    sl_sort(x.req.feature_updates, (size_t)x.req.feature_updates_n, sizeof(update), by_name);
+    sl_sort(x.req.feature_updates, (size_t)x.req.feature_updates_n, sizeof(update), compat_by_name);
     if (!compat_ask(c, compat_controller(c), KEY_UPDATE_FEATURES, &x.req, &resp))
         return 1;
     for (int32_t i = 0; i < x.req.feature_updates_n; i++)
@@ -247,11 +278,14 @@ static int change(struct cli *c)
 int kafka_features_run(struct cli *c)
 {
     if (compat_is_command(c, "version-mapping"))
-        return version_mapping(c);
+        return compat_takes(c, "version-mapping", "", "release-version") ? version_mapping(c) : 1;
+    if (compat_is_command(c, "feature-dependencies"))
+        return compat_takes(c, "feature-dependencies", "feature", "") ? feature_dependencies(c) : 1;
     if (compat_is_command(c, "describe"))
         return compat_connect(c) ? describe(c) : 1;
     if (compat_is_command(c, "upgrade") || compat_is_command(c, "downgrade") ||
         compat_is_command(c, "disable"))
         return compat_connect(c) ? change(c) : 1;
-    return compat_usage(c, "Give exactly one of describe, upgrade, downgrade, disable and version-mapping.");
+    return compat_usage(c, "Give exactly one of describe, upgrade, downgrade, disable, version-mapping and "
+"feature-dependencies.");
 }

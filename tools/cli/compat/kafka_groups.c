@@ -49,7 +49,8 @@ const struct cli_option kafka_groups_options[] = {
 
 int kafka_groups_failed(struct cli *c, int16_t error, struct kp_str message)
 {
-    printf("\nError: Executing consumer group command failed due to %s: %s\n", compat_class(c, error),
+    printf("\nError: Executing %s group command failed due to %s: %s\n",
+ c->args->own == kafka_groups_options ? "consumer" : "share", compat_class(c, error),
            compat_text(c, error, message));
     return 0; // as upstream
 }
@@ -91,8 +92,7 @@ static const char *capital(struct cli *c, const char *s)
     return copy;
 }
 
-// Whether `value` is in "a, b", whatever the case; "" has all.
-static bool is_listed(const char *list, const char *value)
+bool kafka_groups_is_listed(const char *list, const char *value)
 {
     if (!list || !*list)
         return true;
@@ -116,8 +116,8 @@ static int list(struct cli *c)
         return 1;
     for (uint32_t i = 0; i < n; i++) {
         bool consumer = !*g[i].protocol || strcmp(g[i].protocol, "consumer") == 0;
-        if (consumer && is_listed(cli_option(c, "type"), g[i].type ? g[i].type : "") &&
-            is_listed(cli_option(c, "state"), g[i].state ? g[i].state : ""))
+        if (consumer && kafka_groups_is_listed(cli_option(c, "type"), g[i].type ? g[i].type : "") &&
+            kafka_groups_is_listed(cli_option(c, "state"), g[i].state ? g[i].state : ""))
             g[kept++] = g[i];
     }
     for (uint32_t i = 0; i < kept; i++)
@@ -150,7 +150,7 @@ static bool say_state(struct cli *c, const struct group_state *g)
     return strcmp(g->state, "Dead") != 0;
 }
 
-static const char *number(struct cli *c, int64_t v)
+const char *kafka_groups_number(struct cli *c, int64_t v)
 {
     char text[32];
     int n = snprintf(text, sizeof(text), "%lld", (long long)v);
@@ -200,8 +200,8 @@ static void print_offsets(struct cli *c, const struct group_state *g)
         printf("\n%-*s %-*s %-10d ", (int)group, compat_safe(c, g->name), (int)topic,
                compat_safe(c, p->topic), p->partition);
         if (verbose)
-            printf("%-15s ", number(c, p->epoch));
-        printf("%-15s %-15s ", number(c, p->committed), number(c, p->end));
+            printf("%-15s ", kafka_groups_number(c, p->epoch));
+        printf("%-15s %-15s ", kafka_groups_number(c, p->committed), kafka_groups_number(c, p->end));
         if (known)
             printf("%-15lld ", (long long)(p->end - p->committed));
         else
@@ -248,7 +248,7 @@ static void print_member(struct cli *c, const struct group_state *g, const struc
     if (cli_flag(c, "verbose")) {
         const char *now = assignment(c, g, m);
         bool modern = m->epoch >= 0; // a classic group has no target apart
-        printf("%-15s %-*s %-15s %-*s", number(c, m->epoch), w->now, now, number(c, g->assignment_epoch),
+        printf("%-15s %-*s %-15s %-*s", kafka_groups_number(c, m->epoch), w->now, now, kafka_groups_number(c, g->assignment_epoch),
                w->target, modern ? now : "-");
     }
     putchar('\n');
@@ -297,7 +297,7 @@ static void print_state(struct cli *c, const struct group_state *g)
         printf("%-15s %-25s ", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH");
     printf("#MEMBERS\n%-*s %-*s %-20s %-20s ", group, compat_safe(c, g->name), where, at, assignor, g->state);
     if (verbose)
-        printf("%-15s %-25s ", number(c, g->epoch), number(c, g->assignment_epoch));
+        printf("%-15s %-25s ", kafka_groups_number(c, g->epoch), kafka_groups_number(c, g->assignment_epoch));
     printf("%u\n", g->members_n);
 }
 

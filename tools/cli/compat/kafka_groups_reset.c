@@ -10,13 +10,6 @@
 #include "tools/cli/when.h"
 #include "engine/base/sort.h"
 
-static int by_part(const void *x, const void *y)
-{
-    const struct client_part *a = x, *b = y;
-    int c = strcmp(a->topic, b->topic);
-    return c ? c : (a->partition > b->partition) - (a->partition < b->partition);
-}
-
 struct client_part *kafka_groups_reset_topics(struct cli *c, uint32_t *n)
 {
     struct kp_metadata_response m;
@@ -35,8 +28,9 @@ struct client_part *kafka_groups_reset_topics(struct cli *c, uint32_t *n)
             bool wanted = !colon;
             for (const char *p = colon; p && *p && !wanted; p = strchr(p + 1, ','))
                 wanted = strtol(p + 1, NULL, 10) == all[i].partition;
-            if (wanted)
+            if (wanted && !all[i].over) // each once, however often it is named
                 out[kept++] = all[i];
+            all[i].over |= wanted;
             any |= wanted;
         }
         if (!any) {
@@ -46,7 +40,7 @@ struct client_part *kafka_groups_reset_topics(struct cli *c, uint32_t *n)
     }
     *n = kept;
     if (kept)
-        sl_sort(out, kept, sizeof(*out), by_part);
+        sl_sort(out, kept, sizeof(*out), group_by_part);
     return out;
 }
 
@@ -140,7 +134,7 @@ static struct client_part *read_file(struct cli *c, uint32_t *n)
                            : "has no lines of topic,partition,offset");
     if (rc || unread || !*n)
         return NULL;
-    sl_sort(p, *n, sizeof(*p), by_part);
+    sl_sort(p, *n, sizeof(*p), group_by_part);
     return p;
 }
 
@@ -201,6 +195,28 @@ static void print(struct cli *c, const char *group, const struct client_part *p,
     }
 }
 
+bool kafka_groups_reset_place(struct cli *c, struct client_part *p, uint32_t n)
+{
+    struct when to;
+    return read_place(c, &to) && place(c, &(struct group_state){0}, &to, p, n);
+}
+
+void kafka_groups_reset_print(struct cli *c, const char *const *groups, struct client_part *const *parts,
+                              const uint32_t *counts, uint32_t n)
+{
+    int width = 15, topics = 15;
+    for (uint32_t i = 0; i < n; i++) {
+        width = SL_MAX(width, (int)strlen(groups[i]));
+        for (uint32_t k = 0; k < counts[i]; k++)
+            topics = SL_MAX(topics, (int)strlen(parts[i][k].topic));
+    }
+    if (!cli_flag(c, "export"))
+        printf("\n%-*s %-*s %-10s %s", width, "GROUP", topics, "TOPIC", "PARTITION", "NEW-OFFSET");
+    for (uint32_t i = 0; i < n; i++)
+        print(c, groups[i], parts[i], counts[i], width, topics, n > 1);
+    putchar('\n');
+}
+
 // One group's new offsets, committed with --execute. NULL: told.
 static struct client_part *reset(struct cli *c, const char *name, const struct when *to, uint32_t *n)
 {
@@ -242,7 +258,6 @@ int kafka_groups_reset(struct cli *c)
     const char **names;
     struct when to;
     uint32_t n;
-    int width = 15, topics = 15;
     if (cli_flag(c, "dry-run") && cli_flag(c, "execute"))
         return compat_usage(c, "Option [reset-offsets] only accepts one of [execute] and [dry-run]");
     if (!cli_flag(c, "dry-run") && !cli_flag(c, "execute"))
@@ -262,14 +277,7 @@ int kafka_groups_reset(struct cli *c)
         all[i] = reset(c, names[i], &to, &counts[i]);
         if (!all[i])
             return c->failures ? 1 : 0;
-        width = SL_MAX(width, (int)strlen(names[i]));
-        for (uint32_t k = 0; k < counts[i]; k++)
-            topics = SL_MAX(topics, (int)strlen(all[i][k].topic));
     }
-    if (!cli_flag(c, "export"))
-        printf("\n%-*s %-*s %-10s %s", width, "GROUP", topics, "TOPIC", "PARTITION", "NEW-OFFSET");
-    for (uint32_t i = 0; i < n; i++)
-        print(c, names[i], all[i], counts[i], width, topics, n > 1);
-    putchar('\n');
+    kafka_groups_reset_print(c, names, all, counts, n);
     return 0;
 }
