@@ -108,7 +108,7 @@ static void put_value(struct sbuf *out, const struct kp_field_info *f, const voi
     }
 }
 
-static void put_field(struct sbuf *out, const struct kp_field_info *f, const uint8_t *s, int16_t version)
+void message_print_field(struct sbuf *out, const struct kp_field_info *f, const uint8_t *s, int16_t version)
 {
     const uint8_t *at = s + f->offset;
     int32_t n;
@@ -149,7 +149,7 @@ void message_print(struct sbuf *out, const struct kp_struct_info *info, const vo
             sbuf_putc(out, ',');
         first = false;
         put_name(out, info->fields[i].name);
-        put_field(out, &info->fields[i], s, version);
+        message_print_field(out, &info->fields[i], s, version);
     }
     sbuf_putc(out, '}');
 }

@@ -8,6 +8,8 @@
 
 // Appends the fields that the version has.
 void message_print(struct sbuf *out, const struct kp_struct_info *info, const void *s, int16_t version);
+// Appends the value of one field of `s`.
+void message_print_field(struct sbuf *out, const struct kp_field_info *f, const uint8_t *s, int16_t version);
 
 // Sets the fields of `s`, which is initialised, from an object; those that are not named keep their defaults. Memory comes from
 // the arena and from `j`. False: `err` names the field, what it has and what it may have.

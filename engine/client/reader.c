@@ -218,7 +218,7 @@ static int32_t ask_for(struct lane *l, struct kp_fetch_request *q, struct arena 
         kp_fetch_request_fetch_partition_init(&parts[n]);
         parts[n].partition = p->partition;
         parts[n].fetch_offset = p->at;
-        parts[n++].partition_max_bytes = PART_BYTES;
+        parts[n++].partition_max_bytes = r->part_bytes ? r->part_bytes : PART_BYTES;
     }
     return n;
 }

@@ -27,14 +27,17 @@ struct reader {
     uint32_t parts_n;
     bool committed;      // leaves out what belongs to open and aborted transactions
     int32_t fetch_bytes; // of an answer; 0: 16 MiB
+    int32_t part_bytes;  // of one partition in it; 0: 1 MiB
     uint32_t plain_max;  // bytes of a batch once unpacked; 0: 1 GiB
     // Each record, in order within its partition. May wait; then another leader's may come meanwhile. False: enough.
     bool (*take)(void *arg, const struct reader_record *r);
     void (*pause)(void *arg); // after each answer's records, may wait; NULL: none
     void *arg;
-    bool stop; // may be set at any time: the reader ends within half a second
-    bool done; // beside stop: a member of a group leaves it, too
-    int rc;    // reader.c's
+    bool stop;           // may be set at any time: the reader ends within half a second
+    bool done;           // beside stop: a member of a group leaves it, too
+    bool joining;        // set by a member of a group while it waits for its partitions
+    uint64_t joining_ns; // and how long it has waited in all
+    int rc;              // reader.c's
     bool moved;
     uint32_t found;
     struct fiber_wait running;

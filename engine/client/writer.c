@@ -4,6 +4,10 @@
 #include <stdlib.h>
 
 #include "engine/base/kerr.h"
+#include "proto/gen/add_partitions_to_txn_request.h"
+#include "proto/gen/add_partitions_to_txn_response.h"
+#include "proto/gen/end_txn_request.h"
+#include "proto/gen/end_txn_response.h"
 #include "proto/gen/init_producer_id_request.h"
 #include "proto/gen/init_producer_id_response.h"
 #include "proto/gen/keys.h"
@@ -17,6 +21,7 @@ struct writer_part {
     int32_t sequence;
     int16_t error; // of the last try
     bool sent;
+    bool added; // to the open transaction
 };
 
 int32_t writer_partition(const uint8_t *key, size_t len, int32_t n)
@@ -95,6 +100,101 @@ void writer_close(struct writer *w)
     w->parts = NULL;
 }
 
+// ---- transactions -----------------------------------------------------------------------------------------------------
+// In the versions before KIP-890, which every broker takes. A step is one request, and returns Kafka's error or -errno.
+static int ask_coordinator(struct writer *w, int16_t api, int16_t below, const void *q, void *r,
+                           struct arena *a)
+{
+    struct client_to to = {.route = CLIENT_TXN, .key = w->transactional_id, .below = below};
+    return client_ask(w->client, to, api, q, r, a);
+}
+
+static int init_transactions(struct writer *w, struct arena *a)
+{
+    struct kp_init_producer_id_request q;
+    struct kp_init_producer_id_response r;
+    kp_init_producer_id_request_init(&q);
+    q.transactional_id = kp_str_of(w->transactional_id);
+    q.transaction_timeout_ms = 60000;
+    int rc = ask_coordinator(w, KEY_INIT_PRODUCER_ID, 0, &q, &r, a);
+    if (rc)
+        return rc;
+    w->producer_id = r.producer_id;
+    w->epoch = r.producer_epoch;
+    return r.error_code;
+}
+
+static int add_partitions(struct writer *w, struct arena *a)
+{
+    struct kp_add_partitions_to_txn_request_add_partitions_to_txn_topic t = {
+        .name = kp_str_of(w->topic), .partitions = arena_array(a, (size_t)w->parts_n, sizeof(int32_t))};
+    struct kp_add_partitions_to_txn_request q = {.v3_and_below_transactional_id =
+                                                     kp_str_of(w->transactional_id),
+                                                 .v3_and_below_producer_id = w->producer_id,
+                                                 .v3_and_below_producer_epoch = w->epoch,
+                                                 .v3_and_below_topics = &t,
+                                                 .v3_and_below_topics_n = 1};
+    struct kp_add_partitions_to_txn_response r;
+    for (int32_t i = 0; i < w->parts_n; i++)
+        if (w->parts[i].b.count && !w->parts[i].added)
+            t.partitions[t.partitions_n++] = i;
+    if (!t.partitions_n)
+        return 0;
+    int rc = ask_coordinator(w, KEY_ADD_PARTITIONS_TO_TXN, 4, &q, &r, a);
+    for (int32_t i = 0; !rc && i < r.results_by_topic_v3_and_below_n; i++)
+        for (int32_t k = 0; !rc && k < r.results_by_topic_v3_and_below[i].results_by_partition_n; k++)
+            rc = r.results_by_topic_v3_and_below[i].results_by_partition[k].partition_error_code;
+    for (int32_t i = 0; !rc && i < t.partitions_n; i++)
+        w->parts[t.partitions[i]].added = true;
+    return rc;
+}
+
+static int end_transaction(struct writer *w, struct arena *a)
+{
+    struct kp_end_txn_request q = {.transactional_id = kp_str_of(w->transactional_id),
+                                   .producer_id = w->producer_id,
+                                   .producer_epoch = w->epoch,
+                                   .committed = true};
+    struct kp_end_txn_response r;
+    int rc = ask_coordinator(w, KEY_END_TXN, 5, &q, &r, a);
+    return rc ? rc : r.error_code;
+}
+
+static int in_transaction(struct writer *w, int (*step)(struct writer *w, struct arena *a))
+{
+    uint64_t deadline = client_deadline(w->client);
+    for (uint32_t tries = 0;; tries++) {
+        struct arena a;
+        arena_init(&a, 0);
+        int rc = step(w, &a);
+        arena_free(&a);
+        if (rc <= 0)
+            return rc;
+        int16_t error = (int16_t)rc;
+        if ((error != KERR_CONCURRENT_TRANSACTIONS && !kerr_retriable(error)) ||
+            !client_pause(w->client, tries, deadline))
+            return client_fail(w->client, -EPROTO, "transactional id %s: %s: %s", w->transactional_id,
+                               kerr_name(error), kerr_text(error));
+    }
+}
+
+int writer_init_transactions(struct writer *w, const char *id)
+{
+    w->transactional_id = id;
+    return in_transaction(w, init_transactions);
+}
+
+int writer_commit(struct writer *w)
+{
+    bool open = false;
+    int rc = writer_flush(w);
+    for (int32_t i = 0; i < w->parts_n; i++) {
+        open |= w->parts[i].added;
+        w->parts[i].added = false;
+    }
+    return rc || !open ? rc : in_transaction(w, end_transaction);
+}
+
 // ---- sending ----------------------------------------------------------------------------------------------------------
 static int finish(struct writer *w, struct writer_part *p, struct kp_records *out)
 {
@@ -104,6 +204,7 @@ static int finish(struct writer *w, struct writer_part *p, struct kp_records *ou
     o.codec = (uint8_t)w->codec;
     o.producer_id = w->producer_id;
     o.producer_epoch = w->epoch;
+    o.transactional = w->transactional_id != NULL;
     o.base_sequence = w->producer_id < 0 ? BATCH_NO_SEQUENCE : p->sequence;
     int rc = batch_builder_finish(&p->b, &o, &w->pack, &bytes, &n);
     *out = (struct kp_records){.p = bytes, .n = (int32_t)n};
@@ -114,7 +215,7 @@ static int finish(struct writer *w, struct writer_part *p, struct kp_records *ou
 static int send_to(struct writer *w, int32_t leader, const int32_t *leaders)
 {
     struct kp_produce_request_topic_produce_data t = {.name = kp_str_of(w->topic)};
-    struct kp_produce_request q = {.transactional_id = KP_STR_NULL,
+    struct kp_produce_request q = {.transactional_id = kp_str_of(w->transactional_id),
                                    .acks = w->acks,
                                    .timeout_ms = 30000,
                                    .topic_data = &t,
@@ -133,7 +234,10 @@ static int send_to(struct writer *w, int32_t leader, const int32_t *leaders)
         w->parts[i].sent = true;
         w->parts[i].error = KERR_REQUEST_TIMED_OUT; // unless the answer names it
     }
-    struct client_to to = {.route = CLIENT_NODE, .node = leader, .below = 13, .once = w->producer_id < 0};
+    struct client_to to = {.route = CLIENT_NODE,
+                           .node = leader,
+                           .below = w->transactional_id ? 12 : 13,
+                           .once = w->producer_id < 0};
     rc = rc ? rc : client_ask(w->client, to, KEY_PRODUCE, &q, &r, &a);
     for (int32_t i = 0; !rc && r.responses_n == 1 && i < r.responses[0].partition_responses_n; i++) {
         const struct kp_produce_response_partition_produce_response *p =
@@ -235,7 +339,8 @@ static int send_all(struct writer *w)
 
 int writer_flush(struct writer *w)
 {
-    int rc = w->waiting ? send_all(w) : 0;
+    int rc = w->waiting && w->transactional_id ? in_transaction(w, add_partitions) : 0;
+    rc = !rc && w->waiting ? send_all(w) : rc;
     w->waiting = 0;
     w->sticky = (w->sticky + 1) % SL_MAX(w->parts_n, 1);
     return rc;

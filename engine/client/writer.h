@@ -15,6 +15,7 @@ struct writer {
     int16_t acks;   // -1: all, 1, 0
     struct writer_part *parts;
     int32_t parts_n;
+    const char *transactional_id; // NULL: no transactions
     int64_t producer_id;
     int16_t epoch;
     int32_t sticky;   // where records without a key go until the next flush
@@ -32,6 +33,12 @@ int writer_add(struct writer *w, int32_t partition, int64_t timestamp, struct re
 
 // Sends what waits; all of it is acknowledged when this returns 0.
 int writer_flush(struct writer *w);
+
+// After writer_open with acks -1: what is written from now on belongs to transactions, which begin by themselves and may last a
+// minute. Fences earlier producers of `id`, which lives as long as the writer. 0 or -errno with client_error.
+int writer_init_transactions(struct writer *w, const char *id);
+// Sends what waits, and commits the open transaction if there is one. As above.
+int writer_commit(struct writer *w);
 
 void writer_close(struct writer *w); // does not send
 

@@ -338,7 +338,8 @@ static int complete(struct cli *c, int argc, char **argv)
     arena_init(&c->arena, 0);
     take_common(c);
     for (int i = 0; i + 1 < argc; i++)
-        if (strcmp(argv[i], "-b") == 0 || strcmp(argv[i], "--brokers") == 0 || strcmp(argv[i], "--bootstrap-server") == 0) {
+        if (strcmp(argv[i], "-b") == 0 || strcmp(argv[i], "--brokers") == 0 ||
+            strcmp(argv[i], "--bootstrap-server") == 0) {
             c->brokers = argv[i + 1];
             link_security_free(c->security); // a profile's password is for its own cluster
             c->security = NULL;

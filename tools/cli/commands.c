@@ -27,7 +27,8 @@ const struct cli_option cli_common[] = {
     {"bootstrap-server", 0, "HOST:PORT,...", "The same as --brokers", CLI_WORD},
     {"profile", 'P', "NAME", "Use this profile from the configuration file", CLI_PROFILE},
     {"command-config", 'X', "FILE|KEY=VALUE",
-     "Java or librdkafka client properties, as a file or one by one (repeatable): bootstrap.servers, security.protocol, ssl.*, sasl.*",
+     "Java or librdkafka client properties, as a file or one by one (repeatable): bootstrap.servers, "
+     "security.protocol, ssl.*, sasl.*",
      CLI_FILE},
     {"json", 0, NULL, "Print one JSON object per line", CLI_WORD},
     {"quiet", 'q', NULL, "Print only names or values, and no success messages", CLI_WORD},
@@ -56,7 +57,8 @@ static const struct cli_option TRIM[] = {
     END};
 static const struct cli_option PRODUCE[] = {
     {"key", 'k', "KEY", "The key of every record", CLI_WORD},
-    {"key-separator", 'K', "TEXT", "Split each line into key and value at the first TEXT; \\t is a tab", CLI_WORD},
+    {"key-separator", 'K', "TEXT", "Split each line into key and value at the first TEXT; \\t is a tab",
+     CLI_WORD},
     {"header", 'H', "KEY=VALUE", "Add a header to every record (repeatable)", CLI_WORD},
     {"partition", 'p', "N",
      "Write to this partition (default: chosen by the key's hash, or any without a key)", CLI_WORD},
@@ -72,7 +74,8 @@ static const struct cli_option CONSUME[] = {
     {"format", 'f', "FORMAT", "Output format of a record (default: %v\\n)", CLI_WORD},
     {"from", 0, "PLACE", "Where to start: start, end, an offset, -N or a time (default: start)", CLI_WORD},
     {"from-beginning", 0, NULL, "The same as --from start", CLI_WORD},
-    {"to", 0, "PLACE", "Where to stop; with --group only end (default: keep waiting for new records)", CLI_WORD},
+    {"to", 0, "PLACE", "Where to stop; with --group only end (default: keep waiting for new records)",
+     CLI_WORD},
     {"number", 'n', "N", "Stop after N records", CLI_WORD},
     {"partition", 'p', "N,...", "Read only these partitions", CLI_WORD},
     {"group", 'g', "GROUP", "Join this consumer group and commit offsets", CLI_GROUP},
@@ -139,8 +142,8 @@ const struct cli_command cli_commands[] = {
     {"topic describe", "TOPIC...",
      "show a topic's partitions, leaders, in-sync replicas, offsets and configuration", NULL, NULL,
      topic_describe, 1, -1, CLI_TOPIC},
-    {"topic create", "TOPIC...", "create topics",
-     "sluice topic create orders -p 12 -c retention.ms=7d", CREATE, topic_create, 1, -1, CLI_WORD},
+    {"topic create", "TOPIC...", "create topics", "sluice topic create orders -p 12 -c retention.ms=7d",
+     CREATE, topic_create, 1, -1, CLI_WORD},
     {"topic alter", "TOPIC [KEY=VALUE...]", "change a topic's configuration, or add partitions",
      "Adding partitions does not move existing records, but new records with the same key may go to another "
      "partition.",
@@ -188,9 +191,11 @@ const struct cli_command cli_commands[] = {
     {"group list", "", "list consumer groups", NULL, NULL, group_list, 0, 0, CLI_WORD},
     {"group describe", "GROUP...", "show a group's members, assignments, committed offsets and lag", NULL,
      NULL, group_describe, 1, -1, CLI_GROUP},
-    {"group lag", "[GROUP...]", "show consumer lag by group and topic", "A partition that is assigned and has no committed offset counts with all its records.", LAG, group_lag, 0, -1,
-     CLI_GROUP},
-    {"group reset", "GROUP [TOPIC...] --to PLACE", "reset a group's committed offsets, or a share group's start offsets",
+    {"group lag", "[GROUP...]", "show consumer lag by group and topic",
+     "A partition that is assigned and has no committed offset counts with all its records.", LAG, group_lag,
+     0, -1, CLI_GROUP},
+    {"group reset", "GROUP [TOPIC...] --to PLACE",
+     "reset a group's committed offsets, or a share group's start offsets",
      "The group must have no active members. Without TOPIC, all topics with committed offsets are reset.\n\n"
      "sluice group reset billing orders --to 2026-01-31T08:00\n\n" PLACES
      " +N and -N count from the committed offset. An offset beyond the end of all partitions is rejected.",
@@ -199,14 +204,15 @@ const struct cli_command cli_commands[] = {
      CLI_GROUP},
     {"transaction list", "", "list transactional ids and their states", NULL, transaction_list_options,
      transaction_list, 0, 0, CLI_WORD},
-    {"transaction describe", "ID...", "show a transaction's producer, timeout, start and partitions", NULL, NULL,
-     transaction_describe, 1, -1, CLI_WORD},
+    {"transaction describe", "ID...", "show a transaction's producer, timeout, start and partitions", NULL,
+     NULL, transaction_describe, 1, -1, CLI_WORD},
     {"transaction hanging", "[TOPIC]", "find hanging transactions",
      "A hanging transaction is open in a partition, and no coordinator will end it. It holds back the last "
      "stable offset, and so read_committed consumers and compaction.",
      transaction_hanging_options, transaction_hanging, 0, 1, CLI_TOPIC},
     {"transaction abort", "[ID]", "abort an open or a hanging transaction",
-     "With a transactional id, its coordinator aborts the transaction in all partitions and fences the producer. "
+     "With a transactional id, its coordinator aborts the transaction in all partitions and fences the "
+     "producer. "
      "A hanging transaction is named by its partition and start offset.\n\n"
      "sluice transaction abort billing-7\n"
      "sluice transaction abort -t orders -p 3 --start-offset 1200",

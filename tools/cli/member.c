@@ -31,7 +31,7 @@ struct member {
     char id[256]; // "": none yet
     int32_t generation;
     unsigned flags;
-    bool joining, ended, over; // ended: the person, or `take`, had enough
+    bool ended, over; // ended: the person, or `take`, had enough
     struct reader *r;
     bool (*take)(void *arg, const struct reader_record *r);
     void (*pause)(void *arg);
@@ -362,7 +362,7 @@ static void watch_fiber(void *arg)
     struct member *m = arg;
     while (!m->over) {
         fiber_sleep(LOOK_MS * 1000000ull);
-        if ((asked_to_end || m->r->done) && m->joining)
+        if ((asked_to_end || m->r->done) && m->r->joining)
             leave_now(m);
     }
     fiber_wait_done(&m->watching);
@@ -372,9 +372,11 @@ static void watch_fiber(void *arg)
 static int one_generation(struct member *m)
 {
     struct kp_consumer_protocol_assignment a = {0};
-    m->joining = true;
+    uint64_t began = io_now_ns(reactor_io(reactor_current()));
+    m->r->joining = true;
     int rc = get_assignment(m, &a);
-    m->joining = false;
+    m->r->joining = false;
+    m->r->joining_ns += io_now_ns(reactor_io(reactor_current())) - began;
     if (rc)
         return SL_MIN(rc, 0);
     rc = take_parts(m, &a);

@@ -10,7 +10,7 @@ enum {
     MEMBER_FROM_END =
         1, // partitions without a committed offset start at their end, not at their first record
     MEMBER_NO_COMMIT = 2, // enable.auto.commit=false
-    MEMBER_TO_END = 4, // leaves once its partitions are read to where they ended when they were assigned
+    MEMBER_TO_END = 4,    // leaves once its partitions are read to where they ended when they were assigned
 };
 
 // Reads the command's topics as a member of `group`, through r->take, until that returns false, SIGINT or SIGTERM arrives, or

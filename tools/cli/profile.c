@@ -136,19 +136,27 @@ static bool settings_of(struct cli *c, const char *name, struct link_security *s
            !cli_error(c, "%s", err);
 }
 
+bool profile_is_connection_key(const char *key)
+{
+    static const char *const used[] = {"security.",        "ssl.",    "sasl.",    "enable.ssl.",
+                                       "config.providers", "sluice.", &SERVERS[1]};
+    for (size_t i = 0; i < SL_ARRAY_LEN(used); i++)
+        if (strncmp(key, used[i], strlen(used[i])) == 0)
+            return true;
+    return false;
+}
+
 static void given_properties(struct cli *c)
 {
-    static const char *const used[] = {"security.", "ssl.", "sasl.", "enable.ssl.", "config.providers", "sluice.", &SERVERS[1]};
     struct kp_str key, value;
     const char *text;
     for (uint32_t at = 0; (text = args_next(c->args, "command-config", &at));) {
-        size_t i = 0;
         if (!is_property(c, text) || !cli_pair(c, text, &key, &value))
             continue;
-        while (i < SL_ARRAY_LEN(used) && strncmp(key.p, used[i], strlen(used[i])) != 0)
-            i++;
-        if (i == SL_ARRAY_LEN(used))
-            cli_warn("-X %s has no effect: only bootstrap.servers, security.protocol, ssl.* and sasl.* are used", key.p);
+        if (!profile_is_connection_key(key.p))
+            cli_warn(
+                "-X %s has no effect: only bootstrap.servers, security.protocol, ssl.* and sasl.* are used",
+                key.p);
         link_security_set(c->security, key.p, value.p);
     }
 }
@@ -157,7 +165,8 @@ static void given_properties(struct cli *c)
 static bool given_settings(struct cli *c)
 {
     static const char *const files[] = {"command-config", "producer.config", "consumer.config"};
-    static const char *const pairs[] = {"command-property", "producer-property", "consumer-property", "producer-props"};
+    static const char *const pairs[] = {"command-property", "producer-property", "consumer-property",
+                                        "producer-props"};
     char err[1024], *jaas = config_jaas_file_of(getenv("KAFKA_OPTS"));
     struct kp_str key, value;
     const char *text;
@@ -182,6 +191,7 @@ static bool find_brokers(struct cli *c)
                *set = getenv("SLUICE_BROKERS");
     struct profiles p;
     c->brokers = NULL;
+    file = file ? file : cli_option(c, "producer.config");
     if (file && !from_client_file(c, file))
         return false;
     static const char *const properties[] = {"command-config", "command-property", "producer-props"};

@@ -15,6 +15,8 @@ bool profile_brokers(struct cli *c);
 // Calls `each` for every profile, in the order of the file. False: told.
 bool profile_each(struct cli *c, void (*each)(void *arg, const char *name, const char *brokers, bool in_use),
                   void *arg);
+// Whether a client property says where or how to connect.
+bool profile_is_connection_key(const char *key);
 
 int profile_list(struct cli *c);
 int profile_add(struct cli *c);

@@ -21,6 +21,9 @@ int log_command_check(int argc, char **argv);
 int log_dump_batches(const struct logfile *f, const struct log_dump_options *o);
 /* The records of one batch of n bytes, if the options ask for them. 0, or -EBADMSG when it or they cannot be read. */
 int log_dump_batch(const uint8_t *p, size_t n, const struct log_dump_options *o);
+/* The records of a batch of format 2 in one piece of new memory, which the caller frees in any case. 0 or a negative error. */
+struct batch_info;
+int log_inflate(const uint8_t *p, const struct batch_info *b, uint8_t **out, size_t *n);
 int log_dump_journal(const struct logfile *f, const struct log_dump_options *o);
 int log_dump_shard_checkpoint(const struct logfile *f);
 /* A producer snapshot's entries; its length and CRC were checked. */

@@ -58,8 +58,7 @@ static void print_record(const struct batch_info *b, const struct record *r, boo
     putchar('\n');
 }
 
-/* The batch's records in one piece of new memory. 0 or a negative error. */
-static int inflate(const uint8_t *p, const struct batch_info *b, uint8_t **out, size_t *n)
+int log_inflate(const uint8_t *p, const struct batch_info *b, uint8_t **out, size_t *n)
 {
     struct decompress_ctx ctx = {0};
     struct decompressor d;
@@ -94,7 +93,7 @@ static int print_records(const uint8_t *p, const struct batch_info *b, bool valu
     size_t n = 0;
     struct record_iter it;
     struct record r;
-    int rc = inflate(p, b, &mem, &n);
+    int rc = log_inflate(p, b, &mem, &n);
     if (!rc) {
         record_iter_init(&it, mem, n, b->record_count);
         while ((rc = record_iter_next(&it, &r)) == 1)

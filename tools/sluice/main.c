@@ -11,6 +11,7 @@
 #include "tools/cli/out.h"
 #include "tools/cli/signals.h"
 #include "tools/sluice/command.h"
+#include "tools/sluice/kafka_dump_log.h"
 
 const struct cli_program command_programs[] = {
     {"bench", "[compare A B] [MODE] [KEY=VALUE...]",
@@ -40,7 +41,7 @@ int main(int argc, char **argv)
     SL_ASSERT(atexit(out_check_at_exit) == 0);
     if (argc > 1 && strstr(basename(argv[0]), "kafka-storage") && strcmp(argv[1], "format") == 0)
         return command_format(argc - 1, argv + 1);
-    int status = compat_main(argc, argv);
+    int status = compat_main(argc, argv, &kafka_dump_log);
     if (status >= 0)
         return status;
     if (argc > 1 && strcmp(argv[1], "help") == 0) { // help topic list is topic list --help

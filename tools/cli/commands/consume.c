@@ -182,7 +182,9 @@ int consume(struct cli *c)
                              "--from %s: must be start or end with --group, and applies only to partitions "
                              "without a committed offset",
                              cli_option(c, "from"));
-        rc = member_run(c, group, (from.kind == WHEN_END ? MEMBER_FROM_END : 0) | (cli_flag(c, "to") ? MEMBER_TO_END : 0), &r);
+        rc = member_run(
+            c, group, (from.kind == WHEN_END ? MEMBER_FROM_END : 0) | (cli_flag(c, "to") ? MEMBER_TO_END : 0),
+            &r);
     } else if (!plan(c, &r)) {
         return c->failures ? CLI_FAILED : CLI_WRONG;
     } else {

@@ -40,7 +40,8 @@ static void choose_separator(struct producing *p, const char *s, size_t n)
 {
     char *plain = arena_alloc(&p->c->arena, strlen(p->separator) + 1);
     const char *literal = memmem(s, n, p->separator, strlen(p->separator));
-    if (format_unescape(p->separator, plain) && memmem(s, literal ? (size_t)(literal - s) : n, plain, strlen(plain)))
+    if (format_unescape(p->separator, plain) &&
+        memmem(s, literal ? (size_t)(literal - s) : n, plain, strlen(plain)))
         p->separator = plain;
 }
 

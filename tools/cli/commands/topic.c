@@ -147,7 +147,8 @@ int topic_list(struct cli *c)
 {
     struct kp_metadata_response m;
     int32_t hidden = 0;
-    if (!topic_expand(c, 0) || !(c->args->rest_n ? topic_existing(c, c->args->rest, c->args->rest_n, &m) : topic_metadata(c, NULL, 0, &m)))
+    if (!topic_expand(c, 0) || !(c->args->rest_n ? topic_existing(c, c->args->rest, c->args->rest_n, &m)
+                                                 : topic_metadata(c, NULL, 0, &m)))
         return CLI_FAILED;
     out_begin(&c->out, c->quiet ? "topic" : "topic #partitions #replicas");
     for (int32_t i = 0; i < m.topics_n; i++) {

@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <fnmatch.h>
 #include <regex.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tools/cli/commands/topic.h"
@@ -26,9 +27,11 @@ static bool add_once(struct cli *c, uint32_t first, const char *name)
     return true;
 }
 
-static bool add_matches(struct cli *c, uint32_t first, const char *pattern, const struct kp_metadata_response *m)
+static bool add_matches(struct cli *c, uint32_t first, const char *pattern,
+                        const struct kp_metadata_response *m)
 {
-    bool regular = *pattern == '^', internal = strncmp(pattern + regular, "__", 2) == 0, any = false, ok = true;
+    bool regular = *pattern == '^', internal = strncmp(pattern + regular, "__", 2) == 0, any = false,
+         ok = true;
     regex_t re;
     if (regular && regcomp(&re, pattern, REG_EXTENDED | REG_NOSUB))
         return !cli_error(c, "%s: is not a valid extended regular expression", pattern);

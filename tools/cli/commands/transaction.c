@@ -229,10 +229,11 @@ int transaction_producers(struct cli *c, struct transaction_scope where, struct 
     if (!cli_connect(c))
         return -1;
     uint64_t deadline = client_deadline(c->client);
-    int version = where.broker < 0
-                      ? 0
-                      : client_version(c->client, (struct client_to){.route = CLIENT_NODE, .node = where.broker},
-                                       KEY_DESCRIBE_PRODUCERS);
+    int version =
+        where.broker < 0
+            ? 0
+            : client_version(c->client, (struct client_to){.route = CLIENT_NODE, .node = where.broker},
+                             KEY_DESCRIBE_PRODUCERS);
     if (version < 0) { // a mistyped broker id must not look like a broker without transactions
         cli_lost(c, version);
         return -1;

@@ -140,7 +140,8 @@ static int abort_hanging(struct cli *c, struct transaction_scope where, int64_t 
     if (rc)
         return failed(c, "topic", where.topic, rc);
     if (!p)
-        return cli_error(c, "no open transaction starts at %s: `sluice transaction hanging` lists them", name);
+        return cli_error(c, "no open transaction starts at %s: `sluice transaction hanging` lists them",
+                         name);
     while (i < n && hanging[i].state.current_txn_start_offset != offset)
         i++;
     if (i == n)
@@ -168,5 +169,6 @@ int transaction_abort(struct cli *c)
     if (!cli_number(c, "partition", 0, INT32_MAX, 0, &partition) ||
         !cli_number(c, "start-offset", 0, INT64_MAX, 0, &offset))
         return CLI_WRONG;
-    return abort_hanging(c, (struct transaction_scope){cli_option(c, "topic"), (int32_t)partition, -1}, offset);
+    return abort_hanging(c, (struct transaction_scope){cli_option(c, "topic"), (int32_t)partition, -1},
+                         offset);
 }

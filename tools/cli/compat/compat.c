@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <math.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,7 +47,7 @@ static const struct name NAMES[] = {
      kafka_cluster_options, kafka_cluster_run, false},
     {"kafka-features",
      "This tool manages feature flags: describe, upgrade, downgrade, disable, version-mapping or "
-"feature-dependencies.",
+     "feature-dependencies.",
      kafka_features_options, kafka_features_run, true},
     {"kafka-metadata-quorum",
      "This tool manages the KRaft quorum: describe, add-controller or remove-controller.",
@@ -63,6 +64,10 @@ static const struct name NAMES[] = {
      kafka_transactions_options, kafka_transactions_run, false},
     {"kafka-share-groups", "This tool helps to list, describe, reset and delete share groups.",
      kafka_share_groups_options, kafka_share_groups_run, true},
+    {"kafka-producer-perf-test", "This tool measures the throughput and latency of a producer.",
+     kafka_producer_perf_options, kafka_producer_perf_run, true},
+    {"kafka-consumer-perf-test", "This tool measures the throughput of a consumer.",
+     kafka_consumer_perf_options, kafka_consumer_perf_run, true},
     {"kafka-storage", "random-uuid, and format, which is `sluice format`.", NULL, kafka_info_storage, true},
 };
 
@@ -183,6 +188,34 @@ bool compat_takes(struct cli *c, const char *what, const char *required, const c
             return !compat_usage(c, "%s does not take --%s", what, o->name);
     }
     return true;
+}
+
+bool compat_lacks(struct cli *c, const char *option)
+{
+    const struct cli_option *o = c->args->own;
+    while (strcmp(o->name, option) != 0)
+        o++;
+    return !cli_flag(c, option) || !compat_fail(c, stderr, "--%s: %s", option, o->doc);
+}
+
+const char *compat_double(char out[COMPAT_DOUBLE_MAX], double v)
+{
+    char text[32], *e;
+    int digits = 0;
+    do
+        snprintf(text, sizeof(text), "%.*e", ++digits, v); // the shortest that is this number
+    while (digits < 17 && strtod(text, NULL) != v);
+    e = strchr(text, 'e');
+    if (!e)
+        return isnan(v) ? "NaN" : v < 0 ? "-Infinity" : "Infinity";
+    int exponent = (int)strtol(e + 1, NULL, 10);
+    *e = 0;
+    if (v != 0 && (v < 1e-3 || v >= 1e7))
+        snprintf(out, COMPAT_DOUBLE_MAX, "%sE%d", text, exponent);
+    else
+        snprintf(out, COMPAT_DOUBLE_MAX, "%.*f",
+                 SL_MAX(digits - (text[strlen(text) - 1] == '0') - exponent, 1), v);
+    return out;
 }
 
 int compat_by_name(const void *a, const void *b)
@@ -352,7 +385,7 @@ void compat_list(FILE *to)
 {
     for (size_t i = 0; i < SL_ARRAY_LEN(NAMES); i++)
         fprintf(to, "`%s`%s", NAMES[i].name,
-                i + 1 == SL_ARRAY_LEN(NAMES) ? " (random-uuid, format).\n"
+                i + 1 == SL_ARRAY_LEN(NAMES) ? " (random-uuid, format), `kafka-dump-log`.\n"
                 : i % 4 == 3                 ? ",\n"
                                              : ", ");
 }
@@ -418,19 +451,20 @@ static int run_named(struct named *n, int argc, char **argv)
     return status < 0 ? 1 : status;
 }
 
-int compat_main(int argc, char **argv)
+int compat_main(int argc, char **argv, const struct name *extra)
 {
     const char *slash = strrchr(argv[0], '/'), *called = slash ? slash + 1 : argv[0];
     size_t n = strlen(called);
     if (n > 3 && strcmp(called + n - 3, ".sh") == 0)
         n -= 3;
-    for (size_t i = 0; i < SL_ARRAY_LEN(NAMES); i++) {
-        if (strlen(NAMES[i].name) != n || strncmp(NAMES[i].name, called, n) != 0)
+    for (size_t i = 0; i <= SL_ARRAY_LEN(NAMES); i++) {
+        const struct name *tool = i < SL_ARRAY_LEN(NAMES) ? &NAMES[i] : extra;
+        if (strlen(tool->name) != n || strncmp(tool->name, called, n) != 0)
             continue;
         struct args *a = calloc(1, sizeof(*a));
-        struct named x = {.c = {.args = a}, .name = &NAMES[i]};
+        struct named x = {.c = {.args = a}, .name = tool};
         SL_ASSERT(a);
-        a->own = NAMES[i].options;
+        a->own = tool->options;
         a->common = COMMON;
         a->exact = true;
         x.c.out = (struct out){.form = OUT_TABS, .to = stdout};

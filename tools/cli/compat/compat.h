@@ -16,8 +16,8 @@ struct name {
     bool offline; // needs no --bootstrap-server, or calls compat_connect itself
 };
 
-// The exit status, if the program's name is one of upstream's; else -1.
-int compat_main(int argc, char **argv);
+// The exit status, if the program's name is one of upstream's; else -1. `extra` is the one tool from a layer above.
+int compat_main(int argc, char **argv, const struct name *extra);
 
 // Their names, for documentation.
 void compat_list(FILE *to);
@@ -50,6 +50,11 @@ bool compat_range(struct cli *c, const char *option, int64_t lo, int64_t hi, int
 // Whether all `required` options are given, and beside them only `optional` ones and those for the connection. Both are names
 // with blanks between them. False: reported, with `what` as the name of the command.
 bool compat_takes(struct cli *c, const char *what, const char *required, const char *optional);
+// False if an option that is not supported was given, which is reported with the option's description.
+bool compat_lacks(struct cli *c, const char *option);
+// A double as Java prints it: 1000.0, 0.25, 1.0E7. In `out`, or a constant.
+enum { COMPAT_DOUBLE_MAX = 64 };
+const char *compat_double(char out[COMPAT_DOUBLE_MAX], double v);
 // For sorting structs that begin with a struct kp_str.
 int compat_by_name(const void *a, const void *b);
 
@@ -78,7 +83,10 @@ extern const struct cli_option kafka_topics_options[], kafka_configs_options[], 
 extern const struct cli_option kafka_acls_options[], kafka_cluster_options[], kafka_features_options[],
     kafka_quorum_options[], kafka_reassign_options[], kafka_partitions_election_options[],
     kafka_partitions_delete_options[];
-extern const struct cli_option kafka_transactions_options[], kafka_share_groups_options[];
+extern const struct cli_option kafka_transactions_options[], kafka_share_groups_options[],
+    kafka_producer_perf_options[], kafka_consumer_perf_options[];
+int kafka_producer_perf_run(struct cli *c);
+int kafka_consumer_perf_run(struct cli *c);
 int kafka_transactions_run(struct cli *c);
 int kafka_share_groups_run(struct cli *c);
 int kafka_cluster_run(struct cli *c);

@@ -393,23 +393,6 @@ static int alter_quotas(struct configs *x, const struct changes *ch)
     return rc > 0 ? refused(c, (int16_t)rc, message) : rc < 0;
 }
 
-// A double as Java prints it: 1000.0, 0.25, 1.0E7.
-static void print_double(double v)
-{
-    char text[64], *e;
-    int digits = 0;
-    do
-        snprintf(text, sizeof(text), "%.*e", ++digits, v); // the shortest that is this number
-    while (digits < 17 && strtod(text, NULL) != v);
-    e = strchr(text, 'e');
-    int exponent = (int)strtol(e + 1, NULL, 10);
-    *e = 0;
-    if (v != 0 && (v < 1e-3 || v >= 1e7))
-        printf("%sE%d", text, exponent);
-    else
-        printf("%.*f", SL_MAX(digits - (text[strlen(text) - 1] == '0') - exponent, 1), v);
-}
-
 static int describe_quotas(struct configs *x)
 {
     struct cli *c = x->c;
@@ -431,7 +414,8 @@ static int describe_quotas(struct configs *x)
         fputs(" are ", stdout);
         for (int32_t k = 0; k < resp.entries[i].values_n; k++) {
             printf("%s%s=", k ? ", " : "", compat_str(c, resp.entries[i].values[k].key));
-            print_double(resp.entries[i].values[k].value);
+            char text[COMPAT_DOUBLE_MAX];
+            fputs(compat_double(text, resp.entries[i].values[k].value), stdout);
         }
         putchar('\n');
     }

@@ -11,73 +11,10 @@
 #include "tools/cli/lines.h"
 #include "tools/cli/member.h"
 #include "tools/cli/compat/compat.h"
+#include "tools/cli/compat/properties.h"
 #include "tools/cli/commands/topic.h"
 #include "engine/client/writer.h"
 #include "tools/cli/signals.h"
-
-// What the options call properties, from a file and from the command line, which counts.
-struct property {
-    const char *key, *value;
-};
-struct properties {
-    struct cli *c;
-    struct property *all;
-    uint32_t n, cap;
-};
-
-static int take(void *arg, char *key, char *value, unsigned line)
-{
-    struct properties *p = arg;
-    (void)line;
-    if (p->n == p->cap) {
-        struct property *grown = arena_array(&p->c->arena, p->cap * 2ul + 16, sizeof(*grown));
-        memcpy(grown, p->all ? p->all : grown, p->n * sizeof(*grown));
-        p->all = grown;
-        p->cap = p->cap * 2 + 16;
-    }
-    p->all[p->n++] = (struct property){arena_strndup(&p->c->arena, key, strlen(key)),
-                                       arena_strndup(&p->c->arena, value, strlen(value))};
-    return 0;
-}
-
-// Those of `file` and `option`, or of the older names; using these is told on standard output, as upstream does. False: told.
-static bool load(struct properties *p, const char *file, const char *old_file, const char *option,
-                 const char *old)
-{
-    struct cli *c = p->c;
-    const char *path = cli_option(c, file) ? cli_option(c, file)
-                       : old_file          ? cli_option(c, old_file)
-                                           : NULL,
-               *text;
-    char err[1024];
-    if (path && config_each_pair(path, take, p, err, sizeof(err))) {
-        fprintf(stderr, "%s\n", err);
-        return false;
-    }
-    for (int i = 0; i < 2; i++) {
-        uint32_t at = 0;
-        while ((text = args_next(c->args, i ? old : option, &at))) {
-            const char *eq = strchr(text, '=');
-            char *key = arena_strndup(&c->arena, text, eq ? (size_t)(eq - text) : strlen(text)), none[] = "";
-            take(p, key, eq ? arena_strndup(&c->arena, eq + 1, strlen(eq + 1)) : none, 0);
-        }
-    }
-    return true;
-}
-
-static const char *property(const struct properties *p, const char *key, const char *none)
-{
-    for (uint32_t i = p->n; i-- > 0;)
-        if (strcmp(p->all[i].key, key) == 0)
-            return p->all[i].value;
-    return none;
-}
-
-static bool is_true(const struct properties *p, const char *key, bool none)
-{
-    const char *v = property(p, key, NULL);
-    return v ? strcasecmp(v + strspn(v, " "), "true") == 0 : none;
-}
 
 // ---- the producer ---------------------------------------------------------------------------------------------------------
 const struct cli_option kafka_console_producer_options[] = {
@@ -129,7 +66,7 @@ static bool cut(struct reading *r, const char **s, size_t *n, const char *separa
     size_t len = strlen(separator);
     const char *at = memmem(*s, *n, separator, len);
     *out = RECORD_NULL;
-    if (!at && is_true(&r->p, "ignore.error", false))
+    if (!at && properties_true(&r->p, "ignore.error", false))
         return true;
     if (!at) {
         fprintf(stderr, "No %s found on line number %llu: '%s'\n", what, (unsigned long long)r->line,
@@ -144,7 +81,7 @@ static bool cut(struct reading *r, const char **s, size_t *n, const char *separa
 
 static struct record_bytes unless_null(const struct reading *r, struct record_bytes b)
 {
-    const char *marker = property(&r->p, "null.marker", NULL);
+    const char *marker = properties_get(&r->p, "null.marker", NULL);
     bool null = marker && b.len == (int32_t)strlen(marker) && memcmp(b.p, marker, (size_t)b.len) == 0;
     return null ? RECORD_NULL : b;
 }
@@ -152,8 +89,8 @@ static struct record_bytes unless_null(const struct reading *r, struct record_by
 // "k:v,k:v". False: told.
 static bool read_headers(struct reading *r, struct record_bytes text)
 {
-    const char *s = (const char *)text.p, *comma = property(&r->p, "headers.separator", ",");
-    const char *colon = property(&r->p, "headers.key.separator", ":");
+    const char *s = (const char *)text.p, *comma = properties_get(&r->p, "headers.separator", ",");
+    const char *colon = properties_get(&r->p, "headers.key.separator", ":");
     size_t n = (size_t)SL_MAX(text.len, 0), step = strlen(comma);
     r->headers_n = 0;
     while (n && r->headers_n < HEADERS_MAX) {
@@ -163,7 +100,7 @@ static bool read_headers(struct reading *r, struct record_bytes text)
         n -= len + (end ? step : 0);
         struct record_header *h = &r->headers[r->headers_n++];
         const char *at = memmem(pair, len, colon, strlen(colon));
-        if (!at && !is_true(&r->p, "ignore.error", false)) {
+        if (!at && !properties_true(&r->p, "ignore.error", false)) {
             fprintf(stderr, "No header key separator found in pair '%s' on line number %llu\n",
                     compat_safe(r->c, arena_strndup(&r->c->arena, pair, len)), (unsigned long long)r->line);
             return false;
@@ -180,11 +117,11 @@ static int read_line(struct reading *r, const char *s, size_t n)
 {
     struct record_bytes headers = RECORD_NULL, key = RECORD_NULL;
     r->headers_n = 0;
-    if (is_true(&r->p, "parse.headers", false) &&
-        !cut(r, &s, &n, property(&r->p, "headers.delimiter", "\t"), "headers delimiter", &headers))
+    if (properties_true(&r->p, "parse.headers", false) &&
+        !cut(r, &s, &n, properties_get(&r->p, "headers.delimiter", "\t"), "headers delimiter", &headers))
         return -EINVAL;
-    if (is_true(&r->p, "parse.key", false) &&
-        !cut(r, &s, &n, property(&r->p, "key.separator", "\t"), "key separator", &key))
+    if (properties_true(&r->p, "parse.key", false) &&
+        !cut(r, &s, &n, properties_get(&r->p, "key.separator", "\t"), "key separator", &key))
         return -EINVAL;
     if (headers.len > 0 && unless_null(r, headers).len >= 0 && !read_headers(r, headers))
         return -EINVAL;
@@ -240,8 +177,8 @@ int kafka_console_producer(struct cli *c)
     r->c = r->p.c = c;
     if (!topic)
         return compat_usage(c, "Missing required argument \"[topic]\"");
-    if (!load(&r->p, "reader-config", NULL, "reader-property", "property") ||
-        !load(&own, "command-config", "producer.config", "command-property", "producer-property"))
+    if (!properties_load(&r->p, "reader-config", NULL, "reader-property", "property") ||
+        !properties_load(&own, "command-config", "producer.config", "command-property", "producer-property"))
         return 1;
     if (cli_flag(c, "producer-property"))
         puts("Warning: --producer-property is deprecated and will be removed in a future version. Use "
@@ -252,12 +189,12 @@ int kafka_console_producer(struct cli *c)
     if (cli_flag(c, "property"))
         puts("Warning: --property is deprecated and will be removed in a future version. Use "
              "--reader-property instead.");
-    codec = codec ? (*codec ? codec : "gzip") : property(&own, "compression.type", "none");
+    codec = codec ? (*codec ? codec : "gzip") : properties_get(&own, "compression.type", "none");
     int found = batch_codec_from_name(codec, strlen(codec));
     if (found < 0)
         return compat_usage(c, "Unknown compression name: %s", codec);
     acks = cli_option(c, "request-required-acks") ? cli_option(c, "request-required-acks")
-                                                  : property(&own, "acks", "all");
+                                                  : properties_get(&own, "acks", "all");
     make_topic(c, topic);
     lines_open(&in, NULL, false);
     int rc = writer_open(&r->w, c->client, topic, (unsigned)found,
@@ -331,7 +268,7 @@ static void on_signal(int sig)
 
 static void put(struct printing *x, struct record_bytes b)
 {
-    const char *null = property(&x->p, "null.literal", "null");
+    const char *null = properties_get(&x->p, "null.literal", "null");
     sbuf_append(&x->out, b.len < 0 ? (const void *)null : b.p, b.len < 0 ? strlen(null) : (size_t)b.len);
 }
 
@@ -347,7 +284,7 @@ static void put_headers(struct printing *x, const struct record *r)
     bool first = true;
     for (; record_header_next(r, &p, &h); first = false) {
         if (!first)
-            sbuf_puts(&x->out, property(&x->p, "headers.separator", ","));
+            sbuf_puts(&x->out, properties_get(&x->p, "headers.separator", ","));
         put(x, h.key);
         sbuf_putc(&x->out, ':');
         put(x, h.value);
@@ -406,7 +343,7 @@ static void flush(void *arg)
 static bool starts_at_beginning(const struct printing *x)
 {
     return cli_flag(x->c, "from-beginning") ||
-           strcmp(property(&x->p, "auto.offset.reset", ""), "earliest") == 0;
+           strcmp(properties_get(&x->p, "auto.offset.reset", ""), "earliest") == 0;
 }
 
 // Ends it when nothing came for --timeout-ms, or somebody says so.
@@ -472,18 +409,19 @@ static bool plan(struct printing *x)
 
 static bool read_format(struct printing *x)
 {
-    if (!load(&x->p, "command-config", "consumer.config", "command-property", "consumer-property") ||
-        !load(&x->p, "formatter-config", NULL, "formatter-property", "property"))
+    if (!properties_load(&x->p, "command-config", "consumer.config", "command-property",
+                         "consumer-property") ||
+        !properties_load(&x->p, "formatter-config", NULL, "formatter-property", "property"))
         return false;
-    x->time = is_true(&x->p, "print.timestamp", false);
-    x->partition = is_true(&x->p, "print.partition", false);
-    x->offset = is_true(&x->p, "print.offset", false);
-    x->epoch = is_true(&x->p, "print.epoch", false);
-    x->headers = is_true(&x->p, "print.headers", false);
-    x->key = is_true(&x->p, "print.key", false);
-    x->value = is_true(&x->p, "print.value", true);
-    x->between = property(&x->p, "key.separator", "\t");
-    x->end = property(&x->p, "line.separator", "\n");
+    x->time = properties_true(&x->p, "print.timestamp", false);
+    x->partition = properties_true(&x->p, "print.partition", false);
+    x->offset = properties_true(&x->p, "print.offset", false);
+    x->epoch = properties_true(&x->p, "print.epoch", false);
+    x->headers = properties_true(&x->p, "print.headers", false);
+    x->key = properties_true(&x->p, "print.key", false);
+    x->value = properties_true(&x->p, "print.value", true);
+    x->between = properties_get(&x->p, "key.separator", "\t");
+    x->end = properties_get(&x->p, "line.separator", "\n");
     return true;
 }
 
@@ -499,7 +437,7 @@ static int consume(struct printing *x, const char *group)
         c->args->rest_n = 1;
         rc = member_run(c, group,
                         (starts_at_beginning(x) ? 0u : MEMBER_FROM_END) |
-                            (is_true(&x->p, "enable.auto.commit", true) ? 0u : MEMBER_NO_COMMIT),
+                            (properties_true(&x->p, "enable.auto.commit", true) ? 0u : MEMBER_NO_COMMIT),
                         &x->r);
     } else {
         struct sigaction end = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
@@ -535,7 +473,8 @@ int kafka_console_consumer(struct cli *c)
     if (cli_flag(c, "property"))
         puts("Option --property is deprecated and will be removed in a future version. Use "
              "--formatter-property instead.");
-    const char *group = cli_option(c, "group") ? cli_option(c, "group") : property(&x->p, "group.id", NULL);
+    const char *group =
+        cli_option(c, "group") ? cli_option(c, "group") : properties_get(&x->p, "group.id", NULL);
     const char *level = cli_option(c, "isolation-level");
     if (group && cli_flag(c, "partition"))
         return compat_usage(c, "Options group and partition cannot be specified together.");
@@ -543,7 +482,8 @@ int kafka_console_consumer(struct cli *c)
         return compat_usage(c, "--include does not go together with a group here: name the topic");
     x->idle_ns = idle >= 0 ? (uint64_t)idle * 1000000 : 0;
     x->r = (struct reader){.client = c->client, .take = print, .pause = flush, .arg = x};
-    x->r.committed = strcmp(level ? level : property(&x->p, "isolation.level", ""), "read_committed") == 0;
+    x->r.committed =
+        strcmp(level ? level : properties_get(&x->p, "isolation.level", ""), "read_committed") == 0;
     if (!group && !plan(x))
         return 1;
     int rc = x->left ? consume(x, group) : 0;

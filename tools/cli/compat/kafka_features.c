@@ -90,8 +90,8 @@ static bool read_pair(struct cli *c, const char *text, struct kp_str *name, int 
     long n = strtol(value.p, &end, 10);
     *level = (int)n;
     return (end != value.p && !*end && n >= 0 && n <= INT16_MAX) ||
-           !compat_fail(c, stderr, "Can't parse feature=level string %s: unable to parse %s as a short.", text,
-                        value.p);
+           !compat_fail(c, stderr, "Can't parse feature=level string %s: unable to parse %s as a short.",
+                        text, value.p);
 }
 
 static int print_dependencies(struct cli *c, const char *name, int level)
@@ -158,7 +158,8 @@ static int describe(struct cli *c)
         to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)node};
     if (!compat_ask(c, to, KEY_API_VERSIONS, &req, &r))
         return 1;
-    sl_sort(r.supported_features, (size_t)r.supported_features_n, sizeof(*r.supported_features), compat_by_name);
+    sl_sort(r.supported_features, (size_t)r.supported_features_n, sizeof(*r.supported_features),
+            compat_by_name);
     for (int32_t i = 0; i < r.supported_features_n; i++) {
         struct kp_str name = r.supported_features[i].name;
         int finalized = 0;
@@ -287,5 +288,5 @@ int kafka_features_run(struct cli *c)
         compat_is_command(c, "disable"))
         return compat_connect(c) ? change(c) : 1;
     return compat_usage(c, "Give exactly one of describe, upgrade, downgrade, disable, version-mapping and "
-"feature-dependencies.");
+                           "feature-dependencies.");
 }

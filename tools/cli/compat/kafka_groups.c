@@ -50,7 +50,7 @@ const struct cli_option kafka_groups_options[] = {
 int kafka_groups_failed(struct cli *c, int16_t error, struct kp_str message)
 {
     printf("\nError: Executing %s group command failed due to %s: %s\n",
- c->args->own == kafka_groups_options ? "consumer" : "share", compat_class(c, error),
+           c->args->own == kafka_groups_options ? "consumer" : "share", compat_class(c, error),
            compat_text(c, error, message));
     return 0; // as upstream
 }
@@ -248,8 +248,8 @@ static void print_member(struct cli *c, const struct group_state *g, const struc
     if (cli_flag(c, "verbose")) {
         const char *now = assignment(c, g, m);
         bool modern = m->epoch >= 0; // a classic group has no target apart
-        printf("%-15s %-*s %-15s %-*s", kafka_groups_number(c, m->epoch), w->now, now, kafka_groups_number(c, g->assignment_epoch),
-               w->target, modern ? now : "-");
+        printf("%-15s %-*s %-15s %-*s", kafka_groups_number(c, m->epoch), w->now, now,
+               kafka_groups_number(c, g->assignment_epoch), w->target, modern ? now : "-");
     }
     putchar('\n');
 }

@@ -252,7 +252,8 @@ static const char *assignment_of(struct cli *c, const member *m, int *count)
     size_t n = 0;
     *count = 0;
     for (int32_t i = 0; i < m->assignment.topic_partitions_n; i++) {
-        const struct kp_share_group_describe_response_topic_partitions *t = &m->assignment.topic_partitions[i];
+        const struct kp_share_group_describe_response_topic_partitions *t =
+            &m->assignment.topic_partitions[i];
         sl_sort(t->partitions, (size_t)t->partitions_n, sizeof(*t->partitions), by_int32);
         for (int32_t k = 0; k < t->partitions_n; k++)
             sbuf_printf(&b, "%s%c%d", k ? "" : cli_text(c, t->topic_name), k ? ',' : ':', t->partitions[k]);
@@ -282,8 +283,8 @@ static void print_members(struct cli *c, const char *name, const description *d)
         host = wider(host, compat_str(c, m->client_host));
         client = wider(client, compat_str(c, m->client_id));
     }
-    printf("\n%-*s %-*s %-*s %-*s #PARTITIONS  %sASSIGNMENT\n", group, "GROUP", id, "CONSUMER-ID", host, "HOST",
-           client, "CLIENT-ID", cli_flag(c, "verbose") ? "MEMBER-EPOCH  " : "");
+    printf("\n%-*s %-*s %-*s %-*s #PARTITIONS  %sASSIGNMENT\n", group, "GROUP", id, "CONSUMER-ID", host,
+           "HOST", client, "CLIENT-ID", cli_flag(c, "verbose") ? "MEMBER-EPOCH  " : "");
     for (const member *m = d->members; m < end; m++) {
         int count;
         const char *assignment = assignment_of(c, m, &count);
@@ -302,8 +303,8 @@ static int describe(struct cli *c)
     if (!cli_flag(c, "group") && !cli_flag(c, "all-groups"))
         return compat_usage(c, "Option [describe] takes one of these options: [all-groups], [group]");
     if (cli_flag(c, "members") + cli_flag(c, "offsets") + (state != NULL) > 1)
-        return compat_usage(c,
-                            "Option [describe] takes at most one of these options: [members], [offsets], [state]");
+        return compat_usage(
+            c, "Option [describe] takes at most one of these options: [members], [offsets], [state]");
     if (state && *state)
         return compat_usage(c, "Option [describe] does not take a value for [state]");
     const char **names = chosen(c, &n);

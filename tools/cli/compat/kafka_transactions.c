@@ -67,7 +67,9 @@ __attribute__((format(printf, 3, 4))) static int failed(struct cli *c, int rc, c
     va_start(ap, fmt);
     (void)vsnprintf(what, sizeof(what), fmt, ap);
     va_end(ap);
-    return rc < 0 ? 1 : compat_fail(c, stderr, "Failed to %s: %s", what, compat_text(c, (int16_t)rc, KP_STR_NULL));
+    return rc < 0
+               ? 1
+               : compat_fail(c, stderr, "Failed to %s: %s", what, compat_text(c, (int16_t)rc, KP_STR_NULL));
 }
 
 static bool read_scope(struct cli *c, struct transaction_scope *out)
@@ -108,9 +110,10 @@ static int describe(struct cli *c)
         return failed(c, rc, "describe transaction state of transactional-id `%s`", id);
     const struct client_address *coordinator = client_coordinator(c->client, id);
     int64_t start = t.transaction_start_time_ms;
-    sbuf_puts(&rows,
-              "CoordinatorId\tTransactionalId\tProducerId\tProducerEpoch\tTransactionState\t"
-              "TransactionTimeoutMs\tCurrentTransactionStartTimeMs\tTransactionDurationMs\tTopicPartitions\t\n");
+    sbuf_puts(
+        &rows,
+        "CoordinatorId\tTransactionalId\tProducerId\tProducerEpoch\tTransactionState\t"
+        "TransactionTimeoutMs\tCurrentTransactionStartTimeMs\tTransactionDurationMs\tTopicPartitions\t\n");
     sbuf_printf(&rows, "%d\t%s\t%lld\t%d\t%s\t%d\t", coordinator ? coordinator->id : -1, compat_safe(c, id),
                 (long long)t.producer_id, t.producer_epoch, compat_str(c, t.transaction_state),
                 t.transaction_timeout_ms);
@@ -136,8 +139,8 @@ static int describe_producers(struct cli *c)
     sbuf_puts(&rows, "ProducerId\tProducerEpoch\tLatestCoordinatorEpoch\tLastSequence\tLastTimestamp\t"
                      "CurrentTransactionStartOffset\t\n");
     for (; n--; p++) {
-        sbuf_printf(&rows, "%lld\t%d\t%d\t%d\t%lld\t", (long long)p->state.producer_id, p->state.producer_epoch,
-                    SL_MAX(p->state.coordinator_epoch, -1), p->state.last_sequence,
+        sbuf_printf(&rows, "%lld\t%d\t%d\t%d\t%lld\t", (long long)p->state.producer_id,
+                    p->state.producer_epoch, SL_MAX(p->state.coordinator_epoch, -1), p->state.last_sequence,
                     (long long)p->state.last_timestamp);
         put_optional(&rows, p->state.current_txn_start_offset >= 0, p->state.current_txn_start_offset);
         sbuf_putc(&rows, '\n');
@@ -166,8 +169,8 @@ static int find_hanging(struct cli *c)
     sbuf_puts(&rows, "Topic\tPartition\tProducerId\tProducerEpoch\tCoordinatorEpoch\tStartOffset\t"
                      "LastTimestamp\tDuration(min)\t\n");
     for (; n--; p++)
-        sbuf_printf(&rows, "%s\t%d\t%lld\t%d\t%d\t%lld\t%lld\t%lld\t\n", compat_safe(c, p->topic), p->partition,
-                    (long long)p->state.producer_id, p->state.producer_epoch,
+        sbuf_printf(&rows, "%s\t%d\t%lld\t%d\t%d\t%lld\t%lld\t%lld\t\n", compat_safe(c, p->topic),
+                    p->partition, (long long)p->state.producer_id, p->state.producer_epoch,
                     SL_MAX(p->state.coordinator_epoch, -1), (long long)p->state.current_txn_start_offset,
                     (long long)p->state.last_timestamp,
                     (long long)((reactor_wall_ms(reactor_current()) - SL_MAX(p->state.last_timestamp, -1)) /

@@ -1,0 +1,239 @@
+// kafka-consumer-perf-test.
+#include <ctype.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "tools/cli/commands/topic.h"
+#include "tools/cli/compat/compat.h"
+#include "tools/cli/compat/properties.h"
+#include "tools/cli/member.h"
+
+enum { MS = 1000000, WATCH_MS = 50, JOIN_MS = 300000 };
+
+const struct cli_option kafka_consumer_perf_options[] = {
+    {"bootstrap-server", 0, "servers", "REQUIRED: The brokers to connect to.", CLI_WORD},
+    {"topic", 0, "topic", "The topic to read.", CLI_TOPIC},
+    {"include", 0, "regex", "Read the topics that match now.", CLI_WORD},
+    {"num-records", 0, "count", "REQUIRED: How many records.", CLI_WORD},
+    {"messages", 0, "count", "(DEPRECATED) as --num-records", CLI_WORD},
+    {"group", 0, "id", "The consumer group (default: a new one).", CLI_GROUP},
+    {"from-latest", 0, NULL, "Without a committed offset, start at the end.", CLI_WORD},
+    {"fetch-size", 0, "bytes", "Of one partition in a response (default: 1048576).", CLI_WORD},
+    {"timeout", 0, "ms", "End when no record came for this long (default: 10000).", CLI_WORD},
+    {"show-detailed-stats", 0, NULL, "A line for each reporting interval, in place of the summary.",
+     CLI_WORD},
+    {"reporting-interval", 0, "ms", "Default: 5000.", CLI_WORD},
+    {"date-format", 0, "format", "Of yyyy, MM, dd, HH, mm, ss, SSS and 'text'.", CLI_WORD},
+    {"hide-header", 0, NULL, "Do not print the names of the columns.", CLI_WORD},
+    {"command-property", 0, "key=value", "isolation.level, fetch.max.bytes, enable.auto.commit.", CLI_WORD},
+    {"command-config", 0, "file", "A file with such properties.", CLI_FILE},
+    {"consumer.config", 0, "file", "(DEPRECATED) as --command-config", CLI_FILE},
+    {"socket-buffer-size", 0, "bytes", "Not supported: the kernel sizes the buffer.", CLI_WORD},
+    {"print-metrics", 0, NULL, "Not supported: these are the Java client's metrics.", CLI_WORD},
+    {0}};
+
+// How far the test was at one moment.
+struct progress {
+    uint64_t at, joining_ns;
+    int64_t wall_ms, records, bytes;
+};
+
+struct test {
+    struct cli *c;
+    struct reader r;
+    const char *date_format;
+    int64_t records, timeout_ms, interval_ms;
+    struct progress now, reported;
+    bool over;
+    struct fiber_wait watching;
+};
+
+// Java's SimpleDateFormat, as far as it is numbers. False: `format` has other letters.
+static bool put_date(struct sbuf *out, const char *format, int64_t ms)
+{
+    static const char letters[] = "yMdHmsS";
+    const time_t seconds = ms / 1000;
+    struct tm tm = {0};
+    bool quoted = false;
+    localtime_r(&seconds, &tm);
+    const int fields[] = {tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday,      tm.tm_hour,
+                          tm.tm_min,         tm.tm_sec,     (int)(ms % 1000)};
+    for (const char *p = format; *p; p++) {
+        if (*p == '\'' && p[1] != '\'') {
+            quoted = !quoted;
+        } else if (quoted || !isalpha((unsigned char)*p)) {
+            p += *p == '\'';
+            sbuf_putc(out, *p);
+        } else {
+            const char *letter = strchr(letters, *p);
+            int n = (int)strspn(p, (char[]){*p, 0});
+            if (!letter || (*p == 'M' && n > 2))
+                return false;
+            sbuf_printf(out, "%0*d", n, *p == 'y' && n == 2 ? fields[0] % 100 : fields[letter - letters]);
+            p += n - 1;
+        }
+    }
+    return !quoted;
+}
+
+static void stamp(struct test *t)
+{
+    t->now.at = io_now_ns(reactor_io(reactor_current()));
+    t->now.wall_ms = reactor_wall_ms(reactor_current());
+    t->now.joining_ns = t->r.joining_ns;
+}
+
+// From t->reported to t->now: the summary, or one interval's line.
+static void report(struct test *t, bool summary)
+{
+    const struct progress *a = &t->reported, *b = &t->now;
+    const uint64_t all_ns = SL_MAX(b->at - a->at, 1u), joining_ns = b->joining_ns - a->joining_ns;
+    const double seconds = (double)all_ns / 1e9, fetching = (double)SL_MAX(all_ns - joining_ns, 1u) / 1e9;
+    const double mb = (double)(b->bytes - a->bytes) / (1 << 20), records = (double)(b->records - a->records);
+    struct sbuf times = {0};
+    put_date(&times, t->date_format, summary ? a->wall_ms : b->wall_ms);
+    sbuf_puts(&times, summary ? ", " : ", 0");
+    if (summary)
+        put_date(&times, t->date_format, b->wall_ms);
+    printf("%s, %.4f, %.4f, %lld, %.4f, %llu, %llu, %.4f, %.4f\n", sbuf_cstr(&times),
+           (double)b->bytes / (1 << 20), mb / seconds, (long long)b->records, records / seconds,
+           (unsigned long long)(joining_ns / MS), (unsigned long long)((all_ns - joining_ns) / MS),
+           mb / fetching, records / fetching);
+    (void)fflush(stdout);
+    sbuf_free(&times);
+    t->reported = t->now;
+}
+
+static bool take(void *arg, const struct reader_record *r)
+{
+    struct test *t = arg;
+    t->now.bytes += SL_MAX(r->r.key.len, 0) + SL_MAX(r->r.value.len, 0);
+    if (++t->now.records == t->records)
+        stamp(t); // leaving the group is not measured
+    return t->now.records < t->records;
+}
+
+static void after_response(void *arg)
+{
+    struct test *t = arg;
+    if (t->now.records == t->reported.records)
+        return;
+    if (t->now.records < t->records)
+        stamp(t);
+    if (cli_flag(t->c, "show-detailed-stats") &&
+        (t->now.at - t->reported.at) / MS >= (uint64_t)t->interval_ms)
+        report(t, false);
+}
+
+// Ends the test when no record came for --timeout. The time in which the group forms does not count.
+static void watch_fiber(void *arg)
+{
+    struct test *t = arg;
+    for (int64_t idle_ms = 0, seen = 0; !t->over; seen = t->now.records) {
+        fiber_sleep((uint64_t)WATCH_MS * MS);
+        idle_ms = t->r.joining || seen != t->now.records ? 0 : idle_ms + WATCH_MS;
+        if (idle_ms > t->timeout_ms)
+            t->r.stop = t->r.done = true;
+    }
+    fiber_wait_done(&t->watching);
+}
+
+// A member takes its topics from the arguments. False: reported.
+static bool choose_topics(struct cli *c)
+{
+    struct args *a = c->args;
+    struct kp_metadata_response m;
+    struct compat_filter f;
+    a->rest[0] = cli_option(c, "topic");
+    a->rest_n = a->rest[0] != NULL;
+    if (a->rest_n)
+        return topic_existing(c, a->rest, 1, &m);
+    if (!topic_metadata(c, NULL, 0, &m) || !compat_filter_make(c, &f, cli_option(c, "include")))
+        return false;
+    for (int32_t i = 0; i < m.topics_n && a->rest_n < ARGS_MAX; i++) {
+        const char *name = cli_text(c, m.topics[i].name);
+        if (name && !m.topics[i].is_internal && compat_filter_fits(&f, name))
+            a->rest[a->rest_n++] = name;
+    }
+    compat_filter_free(&f);
+    return (a->rest_n && a->rest_n < ARGS_MAX) ||
+           !compat_fail(c, stderr, "--include %s: must match from 1 to %d topics", cli_option(c, "include"),
+                        ARGS_MAX - 1);
+}
+
+static bool read_options(struct test *t, unsigned *flags)
+{
+    struct cli *c = t->c;
+    struct properties p = {.c = c};
+    struct sbuf date = {0};
+    int64_t part_bytes, fetch_bytes;
+    if (!compat_lacks(c, "print-metrics") || !compat_lacks(c, "socket-buffer-size"))
+        return false;
+    if (cli_flag(c, "topic") == cli_flag(c, "include"))
+        return !compat_usage(c, "Exactly one of the following arguments is required: [topic], [include]");
+    if (cli_flag(c, "messages") == cli_flag(c, "num-records"))
+        return !compat_usage(c,
+                             "Exactly one of the following arguments is required: [messages], [num-records]");
+    t->date_format = cli_flag(c, "date-format") ? cli_option(c, "date-format") : "yyyy-MM-dd HH:mm:ss:SSS";
+    bool readable = put_date(&date, t->date_format, 0);
+    sbuf_free(&date);
+    if (!readable)
+        return !compat_fail(c, stderr, "--date-format %s: only y, MM, d, H, m, s, S and 'text' are supported",
+                            t->date_format);
+    if (!compat_range(c, cli_flag(c, "messages") ? "messages" : "num-records", 1, INT64_MAX, 0,
+                      &t->records) ||
+        !compat_range(c, "timeout", 0, INT64_MAX, 10000, &t->timeout_ms) ||
+        !compat_range(c, "reporting-interval", 1, INT64_MAX, 5000, &t->interval_ms) ||
+        !compat_range(c, "fetch-size", 1, INT32_MAX, 0, &part_bytes) ||
+        !properties_load(&p, "command-config", "consumer.config", "command-property", "consumer-property") ||
+        !properties_number(&p, "fetch.max.bytes", 1, INT32_MAX, 0, &fetch_bytes))
+        return false;
+    t->r.part_bytes = (int32_t)part_bytes;
+    t->r.fetch_bytes = (int32_t)fetch_bytes;
+    t->r.committed = strcmp(properties_get(&p, "isolation.level", ""), "read_committed") == 0;
+    *flags = (cli_flag(c, "from-latest") ? MEMBER_FROM_END : 0) |
+             (properties_true(&p, "enable.auto.commit", true) ? 0 : MEMBER_NO_COMMIT);
+    properties_warn_unused(&p);
+    return true;
+}
+
+int kafka_consumer_perf_run(struct cli *c)
+{
+    struct test t = {.c = c, .r = {.take = take, .pause = after_response, .arg = &t}};
+    bool detailed = cli_flag(c, "show-detailed-stats");
+    unsigned flags = 0;
+    char group[64];
+    c->timeout_ms = JOIN_MS;
+    if (!read_options(&t, &flags) || !compat_connect(c) || !choose_topics(c))
+        return 1;
+    if (cli_flag(c, "messages"))
+        puts("Warning: --messages is deprecated. Use --num-records instead.");
+    if (cli_flag(c, "consumer.config"))
+        puts("Warning: --consumer.config is deprecated. Use --command-config instead.");
+    if (!cli_flag(c, "hide-header"))
+        printf("%s, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, "
+               "fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n",
+               detailed ? "time, threadId" : "start.time, end.time");
+    stamp(&t);
+    t.reported = t.now;
+    t.r.client = c->client;
+    (void)snprintf(group, sizeof(group), "perf-consumer-%lld-%d", (long long)t.now.wall_ms, getpid());
+    fiber_wait_add(&t.watching, 1);
+    SL_ASSERT(fiber_spawn(reactor_current(), watch_fiber, &t, 0));
+    int rc = member_run(c, cli_flag(c, "group") ? cli_option(c, "group") : group, flags, &t.r);
+    t.over = true;
+    if (t.now.records < t.records)
+        stamp(&t);
+    fiber_wait(&t.watching);
+    if (rc)
+        return compat_fail(c, stderr, "%s", client_error(c->client));
+    if (t.now.records < t.records && t.r.done)
+        printf(
+            "WARNING: Exiting before consuming the expected number of records: timeout (%lld ms) exceeded. "
+            "You can use the --timeout option to increase the timeout.\n",
+            (long long)t.timeout_ms);
+    if (!detailed)
+        report(&t, true);
+    return 0;
+}

@@ -1,0 +1,31 @@
+// What Kafka's tools call properties: from a file, and from the command line, which wins. All of it lives in the arena.
+#ifndef SLUICE_TOOLS_CLI_COMPAT_PROPERTIES_H
+#define SLUICE_TOOLS_CLI_COMPAT_PROPERTIES_H
+
+#include "tools/cli/cli.h"
+
+struct property {
+    const char *key, *value;
+    bool used;
+};
+struct properties {
+    struct cli *c; // set by the caller; the rest begins zeroed
+    struct property *all;
+    uint32_t n, cap;
+};
+
+// Adds those of the options `file` and `option`, or of their older names; `old_file` may be NULL. False: reported.
+bool properties_load(struct properties *p, const char *file, const char *old_file, const char *option,
+                     const char *old);
+
+// A key's value, or `none` without it.
+const char *properties_get(const struct properties *p, const char *key, const char *none);
+bool properties_true(const struct properties *p, const char *key, bool none);
+// False: it is no number in [lo, hi], which is reported.
+bool properties_number(const struct properties *p, const char *key, int64_t lo, int64_t hi, int64_t none,
+                       int64_t *out);
+
+// Warns of each key that nobody has asked for, and that is not for the connection.
+void properties_warn_unused(const struct properties *p);
+
+#endif

@@ -1,0 +1,24 @@
+// The records of internal topics and of the metadata log as JSON, in the form of Kafka's DumpLogSegments. Pure; any bytes may be given.
+#ifndef SLUICE_TOOLS_SLUICE_LOG_DECODE_H
+#define SLUICE_TOOLS_SLUICE_LOG_DECODE_H
+
+#include "engine/base/sbuf.h"
+#include "engine/batch/record.h"
+
+enum log_decoder {
+    LOG_DECODE_NONE,
+    LOG_DECODE_OFFSETS,
+    LOG_DECODE_TRANSACTIONS,
+    LOG_DECODE_SHARE_STATE,
+    LOG_DECODE_METADATA,
+};
+
+// Writes to the empty buffers `key` and `value`; one that stays empty has nothing to show. For a record that cannot be decoded one
+// of them says so, with `offset`.
+void log_decode(enum log_decoder decoder, const struct record *r, int64_t offset, struct sbuf *key,
+                struct sbuf *value);
+
+// Appends a blank and what a record of a control batch says.
+void log_decode_control(struct sbuf *out, const struct record *r);
+
+#endif
