@@ -185,7 +185,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions of {{ $labels.instance }} have a hanging transaction: run kafka-transactions.sh find-hanging"
+          summary: "{{ $value }} partitions of {{ $labels.instance }} have a hanging transaction: run sluice transaction hanging"
       - alert: KafkaConsumerGroupBehind
         expr: max by (consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
         for: 5m

@@ -160,7 +160,8 @@ void cli_print_docs(FILE *to)
           "and prints its output:\n",
           to);
     compat_list(to);
-    fputs("A symbolic link is enough: `ln -s sluice kafka-topics.sh`. Lines that Kafka prints in hash table "
+    fputs("The image has these names on its `PATH`, the packages in `/usr/lib/sluice/bin`; elsewhere, `ln -s "
+          "sluice kafka-topics.sh`.\nLines that Kafka prints in hash table "
           "order are sorted.\n\n",
           to);
     for (const struct cli_command *k = cli_commands; k->name; k++) {

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,7 +15,7 @@
 #include "engine/log/format/txnindex.h"
 #include "proto/gen/producer_snapshot.h"
 #include "tools/sluice/log_command.h"
-#include "tools/sluice/log_decode.h"
+#include "tools/cli/log_decode.h"
 
 enum { UNPACKED_MAX = 1 << 30, SNAPSHOT_CRC_FROM = 6 };
 

@@ -8,6 +8,8 @@ from lib.results import check, same
 from lib.wait import wait_until
 
 from cases import exactly_once
+from cases.cli import Cli
+from cases.tool_commands import tool
 
 FEATURES, TRANSACTIONS = "org.apache.kafka.tools.FeatureCommand", "org.apache.kafka.tools.TransactionsCommand"
 TOPIC = "held"
@@ -77,6 +79,9 @@ def administered(tools):
         same(("Ongoing", f"{TOPIC}-0"), (row["TransactionState"], row["TopicPartitions"]), "what describe says")
         producer = tools.row("describe-producers", "--topic", TOPIC, "--partition", "0")
         check(str(at) in tools.ask(TRANSACTIONS, "describe-producers", "--topic", TOPIC, "--partition", "0"), str(producer))
+        for words in ("list --transactional-id-pattern by-.*", f"describe-producers --topic {TOPIC} --partition 0"):
+            ours = tool(Cli(tools.ctx, broker.bootstrap), "transactions", words)[1]
+            same(sorted(tools.ask(TRANSACTIONS, *words.split()).splitlines()), sorted(ours.splitlines()), f"our {words}")
         end(str(at))
         wait_until(lambda: held_at(broker) is None, 60, f"{name}: readers to go on")
 

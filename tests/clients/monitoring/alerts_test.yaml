@@ -401,7 +401,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
-              summary: "1 partitions of a have a hanging transaction: run kafka-transactions.sh find-hanging"
+              summary: "1 partitions of a have a hanging transaction: run sluice transaction hanging"
   # Stuck, too slow, and busy but keeping up.
   - interval: 1m
     input_series:

@@ -198,7 +198,13 @@ static void print(struct cli *c, const char *group, const struct client_part *p,
 bool kafka_groups_reset_place(struct cli *c, struct client_part *p, uint32_t n)
 {
     struct when to;
-    return read_place(c, &to) && place(c, &(struct group_state){0}, &to, p, n);
+    if (!read_place(c, &to) || !place(c, &(struct group_state){0}, &to, p, n))
+        return false;
+    for (uint32_t i = 0; to.kind == WHEN_TIME && i < n; i++)
+        if (p[i].time < 0)
+            printf("\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n",
+                   p[i].partition, compat_safe(c, p[i].topic));
+    return true;
 }
 
 void kafka_groups_reset_print(struct cli *c, const char *const *groups, struct client_part *const *parts,

@@ -2,6 +2,7 @@
 // one batch for each partition, and each waits for its own response.
 #include <errno.h>
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

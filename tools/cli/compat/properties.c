@@ -1,5 +1,6 @@
 #include "tools/cli/compat/properties.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/config_env.h"

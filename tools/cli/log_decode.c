@@ -1,4 +1,4 @@
-#include "tools/sluice/log_decode.h"
+#include "tools/cli/log_decode.h"
 
 #include <ctype.h>
 #include <inttypes.h>

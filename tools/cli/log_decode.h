@@ -1,6 +1,6 @@
 // The records of internal topics and of the metadata log as JSON, in the form of Kafka's DumpLogSegments. Pure; any bytes may be given.
-#ifndef SLUICE_TOOLS_SLUICE_LOG_DECODE_H
-#define SLUICE_TOOLS_SLUICE_LOG_DECODE_H
+#ifndef SLUICE_TOOLS_CLI_LOG_DECODE_H
+#define SLUICE_TOOLS_CLI_LOG_DECODE_H
 
 #include "engine/base/sbuf.h"
 #include "engine/batch/record.h"
