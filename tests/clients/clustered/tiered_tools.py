@@ -1,0 +1,106 @@
+"""Tiered topics in a cluster: which brokers get them, their deletion, and the way back by `sluice tier recall`."""
+
+import json
+
+from lib import release, tiering
+from lib.cluster import BROKER, CONTROLLER, Cluster, run
+from lib.results import check, same
+
+INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG = 38, 39, 40
+
+
+def two_that_tier(ctx, controller="sluice"):
+    """A controller, and two brokers with a store."""
+    store = tiering.Directory(ctx.tmp / "store")
+    c = Cluster(ctx, {**tiering.CONFIG, "sluice.reactors": 1})
+    c.add(CONTROLLER, controller)
+    return c, store, c.add(BROKER, config=store.settings()), c.add(BROKER, config=store.settings())
+
+
+def archive(c, leader, follower):
+    c.create("t", replicas=[leader, follower], config=tiering.SMALL | {"segment.bytes": 1 << 20, "internal.segment.bytes": 16_384})
+    end = tiering.fill(leader, "t", 5)
+    for node in (leader, follower):
+        tiering.wait_remote(node, "t")
+    return end
+
+
+def delete(c, store):
+    c.sluice("topic", "delete", "t", "-y")
+    c.until(lambda: [k.split("/")[1] for k in store.list()] == ["deleted"], "only a tombstone to be left")
+
+
+def placement_and_deletion(ctx):
+    """The broker with the lowest id is down at the deletion."""
+    c, store, a, b = two_that_tier(ctx)
+    plain = c.add(BROKER)
+    c.start()
+    check("set sluice.tier.url" in plain.said(), "no warning of a broker without a store")
+    c.create("spread", 6, 2, tiering.SMALL)
+    c.sluice("topic", "alter", "spread", "-p", "9")
+    c.until(lambda: len(c.partitions("spread")) == 9, "the new partitions")
+    same({a.id, b.id}, {r for p in c.partitions("spread") for r in p.replicas}, "brokers with replicas")
+    wide = {"Name": "wide", "NumPartitions": 1, "ReplicationFactor": 3, "Configs": [{"Name": "remote.storage.enable", "Value": "true"}]}
+    created = a.call("CreateTopics", 7, {"Topics": [wide], "timeoutMs": 30000})["Topics"][0]
+    same(INVALID_REPLICATION_FACTOR, created["ErrorCode"], "more replicas than brokers that tier")
+    move = {"Topics": [{"Name": "spread", "Partitions": [{"PartitionIndex": 0, "Replicas": [a.id, plain.id]}]}]}
+    same(INVALID_REPLICA_ASSIGNMENT, a.call("AlterPartitionReassignments", 0, move)["Responses"][0]["Partitions"][0]["ErrorCode"], "a move")
+    c.create("untiered", replicas=[a, plain])
+    with a.connect() as connection:
+        same(INVALID_CONFIG, connection.alter_config("untiered", {"remote.storage.enable": "true"}), "turning tiering on")
+    archive(c, a, b)
+    check(json.loads(c.sluice("topic", "describe", "t", "--json"))["remote_bytes"] > 60_000, "remote bytes")
+    a.stop()
+    c.whole()
+    delete(c, store)
+    c.stop()
+
+
+def way_back(ctx):
+    """The steps of docs/TIERED.md. The brokers end without tiered storage, and with equal logs."""
+    c, _, a, b = two_that_tier(ctx)
+    c.start()
+    end = archive(c, a, b)
+    c.sluice("topic", "alter", "t", "remote.log.copy.disable=true", "local.retention.ms=-2", "local.retention.bytes=-2")
+    for node in (a, b):
+        node.stop()
+        run([ctx.build / "sluice", "tier", "recall", "-c", node.properties])
+        c.start()
+    c.sluice("topic", "alter", "t", "remote.storage.enable=false", "remote.log.delete.on.disable=true")
+    for node in (a, b):
+        node.stop()
+        check("version=1\n" in (node.data / "meta.properties").read_text(), f"the data format of node {node.id}")
+        node.config = {"remote.log.storage.system.enable": "false"}
+        c.start()
+    same([tiering.value(i).decode() for i in range(end)], c.sluice("consume", "t", "--to", "end").splitlines(), "the records")
+    c.stop()
+    c.same_replicas("t", 2)
+
+
+def under_kafka(ctx):
+    """Kafka's controller records the feature that lets segments leave the disks."""
+    c, store, a, b = two_that_tier(ctx, "upstream")
+    c.start()
+    archive(c, a, b)
+    delete(c, store)
+    c.stop()
+
+
+def under_an_old_controller(ctx):
+    """It has no tiered topics, but admits brokers that tier. Its successor knows them as such."""
+    c, _, a, b = two_that_tier(ctx)
+    controller, new = c.node(1), c.node(1).binary
+    controller.binary = release.build_of(release.FIRST_WITH_CLUSTERS, ctx.deps) / "sluiced"
+    c.start()
+    c.create("before", replicas=2)
+    c.write("before", b"record")
+    controller.stop()
+    controller.binary = new
+    c.start()
+    c.active()
+    archive(c, a, b)
+    c.stop()
+
+
+CASES = [placement_and_deletion]
+LONG = [way_back, under_kafka, under_an_old_controller]
