@@ -357,6 +357,41 @@ static void test_tiered_replicas_go_to_brokers_that_tier(void **state)
         assert_true(SL_MIN(all[i], all[i + 1]) == 5 && all[i] + all[i + 1] == 11);
 }
 
+static struct log_config log_config_of(const char *topic, const char *key, const char *value)
+{
+    const struct meta_config_entry own[] = {{"remote.storage.enable", "true"},
+                                            {"retention.ms", "9"},
+                                            {"local.retention.bytes", "5"},
+                                            {key, value}};
+    struct topic_config resolved;
+    struct log_config out;
+    struct config *tiers = config_new();
+    char err[256];
+    assert_int_equal(
+        config_set_pair(tiers, "remote.log.storage.system.enable=true", CFG_FROM_FILE, err, sizeof(err)), 0);
+    assert_int_equal(config_finish(tiers, err, sizeof(err)), 0);
+    meta_resolve_config(m, own, SL_ARRAY_LEN(own), topic, &resolved);
+    meta_log_config(tiers, &(struct meta_topic){.partitions = part(0), .config = &resolved}, 0, &out);
+    config_free(tiers);
+    return out;
+}
+
+static void test_stored_settings_of_tiering(void **state)
+{
+    struct log_config c = log_config_of("t", "cleanup.policy", "delete,compact");
+    assert_true(c.tiered && c.deletes && !c.compacted && c.local_retention_ms == 9 &&
+                c.local_retention_bytes == 5);
+    c = log_config_of("t", "remote.log.copy.disable", "true");
+    assert_true(c.tiered && c.copy_disabled && c.local_retention_bytes == -1);
+    assert_false(log_config_of("__consumer_offsets", "segment.ms", "1000").tiered);
+    static const char *const keys[] = {"remote.storage.enable", "local.retention.ms",
+                                       "remote.of.a.later.kafka"};
+    for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++) {
+        c = log_config_of("t", keys[i], "?");
+        assert_true(c.tiered && !c.deletes && c.local_retention_ms == -1 && c.local_retention_bytes == -1);
+    }
+}
+
 static void test_producer_ids(void **state)
 {
     struct kp_allocate_producer_ids_request q = {.broker_id = 1, .broker_epoch = broker(1)->epoch};
@@ -391,6 +426,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_directories_and_unregistering, make, end),
         cmocka_unit_test_setup_teardown(test_cordoned_and_fenced_brokers_come_last, make, end),
         cmocka_unit_test_setup_teardown(test_tiered_replicas_go_to_brokers_that_tier, make, end),
+        cmocka_unit_test_setup_teardown(test_stored_settings_of_tiering, make, end),
         cmocka_unit_test_setup_teardown(test_producer_ids, make, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
