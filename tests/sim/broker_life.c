@@ -11,6 +11,7 @@
 #include "tests/sim/people.h"
 #include "tests/sim/sharers.h"
 #include "tests/sim/shortages.h"
+#include "tests/sim/tier/tiering.h"
 
 static void set(struct config *c, const char *key, const char *fmt, long long v)
 {
@@ -115,6 +116,7 @@ static struct config *config_make(struct run *r)
         set(c, "transaction.state.log.num.partitions", "2", 0);
         set(c, "offsets.topic.num.partitions", "2", 0);
     }
+    tiering_configure(r->tiering, 1, c);
     if (config_finish(c, err, sizeof(err)))
         sl_panic("sim: %s", err);
     struct memory_plan plan = memory_plan_of(c);
@@ -141,6 +143,7 @@ struct blife *blife_start(struct run *r)
     sim_trace(r->w, "life", l->no, l->n, 0);
     r->sum->lives++;
     sim_attach(l->p, broker_group(l->b));
+    tiering_attach(r->tiering, 1, l->cfg, l->b, l->metrics, l->n);
     SL_ASSERT(broker_boot(l->b) == 0);
     return l;
 }
@@ -191,6 +194,7 @@ static void ended(struct blife *l)
     check_extending(l);
     l->r->sum->boots_broken += !l->boot_said;
     l->over = true;
+    tiering_detach(l->r->tiering, 1);
     sim_detach(l->p);
     model_crashed(l->r->model);
 }
@@ -226,6 +230,7 @@ bool blife_stopped(void *blife)
 
 void blife_finish(struct blife *l)
 {
+    tiering_detach(l->r->tiering, 1);
     SL_ASSERT(broker_finish(l->b) == 0);
 }
 

@@ -13,6 +13,7 @@
 #include "proto/gen/all.h"
 #include "tests/sim/dial.h"
 #include "tests/sim/people.h"
+#include "tests/sim/tier/tiering.h"
 
 enum { IDS = 3, INSTANCES = 2, TOPICS = 2, PARTS = 2, PLACES = TOPICS * PARTS };
 enum { TIMEOUT_MS = 1500, PRODUCERS_MAX = 512, PIECES = 5 };
@@ -608,6 +609,8 @@ static void instance_fiber(void *arg)
             since = sim_now_ns(c->r->w);
         }
         nap(c, 10, 10 * 1000);
+        if (c->r->tiering) // a few segments will do
+            fiber_sleep(run_below(c->r, 200) * 1000000ull);
         // A life that lasts mostly waits for its disk to heal: thousands of transactions would say no more there than dozens.
         if (sim_now_ns(c->r->w) - since > 1500 * 1000000ull)
             nap(c, 50 * 1000, 500 * 1000);
@@ -639,15 +642,20 @@ static bool make(struct instance *me)
     struct kp_create_topics_request_creatable_topic t[TOPICS];
     struct kp_create_topics_request req = {.topics = t, .topics_n = TOPICS, .timeout_ms = 30000};
     struct kp_create_topics_response resp;
-    struct kp_create_topics_request_creatable_topic_config cached = {.name = text("write.caching"),
-                                                                     .value = text("true")};
+    struct kp_create_topics_request_creatable_topic_config configs[2 + TIERING_TOPIC_CONFIGS];
     struct ask call;
+    int32_t n = tiering_topic_configs(me->cs->r->tiering, configs);
+    if (me->cs->r->tiering)
+        configs[n++] = (struct kp_create_topics_request_creatable_topic_config){
+            text("internal.segment.bytes"), text("1024")};
+    configs[n] =
+        (struct kp_create_topics_request_creatable_topic_config){text("write.caching"), text("true")};
     for (int k = 0; k < TOPICS; k++)
         t[k] = (struct kp_create_topics_request_creatable_topic){.name = text(topics[k]),
                                                                  .num_partitions = PARTS,
                                                                  .replication_factor = -1,
-                                                                 .configs = &cached,
-                                                                 .configs_n = k > 0};
+                                                                 .configs = configs,
+                                                                 .configs_n = n + (k > 0)};
     int rc = ask_wait(me->conn, &call, 19, 7, &req, &resp, 0);
     bool ok = !rc;
     for (int k = 0; ok && k < TOPICS; k++)

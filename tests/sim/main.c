@@ -11,6 +11,7 @@
 //   sluice-sim --follower ...                     storage alone, as a replica whose leader has it cut its logs
 //   sluice-sim --cluster ...                      three to five whole nodes, whose links break and whose power goes
 //   sluice-sim --cluster --origin NAME ...        every cluster has that origin (cluster/origins.c)
+//   sluice-sim --tier ...                         with tiered storage: the whole broker; or with --txns, or with --cluster
 //   sluice-sim --plots ...                        a cluster's rare histories, step by step: the seed picks one
 //   sluice-sim --saturated ...                    one shard on a disk with rate limits, at full load
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
@@ -46,7 +47,7 @@ struct options {
     uint64_t from, to;
     uint32_t jobs;
     bool broker, groups, shares, txns, several, verbose, trace, replay_check, canaries, keep_going;
-    bool follower, cluster;
+    bool follower, cluster, tiered;
     bool ranged; // seeds were given
     bool quorum, plots, saturated;
     enum sl_canary canary;
@@ -81,11 +82,13 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
     struct run r = {.seed = seed,
                     .verbose = o->verbose,
                     .trace = o->trace,
-                    .broker = o->broker,
+                    .broker = o->broker || (o->tiered && !o->cluster),
                     .groups = o->groups,
                     .txns = o->txns,
                     .shares = o->shares,
-                    .several = o->several || (o->txns && seed % 3 == 0),
+                    .several = o->several || (o->txns && seed % 3 == 0) ||
+                               (o->tiered && !o->cluster && seed % 6 == 0),
+                    .tiered = o->tiered,
                     .follower = o->follower,
                     .cluster = o->cluster,
                     .without = o->without,
@@ -230,6 +233,10 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
         printf("leaders elected %" PRIu64 ", partitions moved %" PRIu64 ", transactions committed %" PRIu64
                ", offsets %" PRIu64 "\n",
                s->elections, s->moves, s->commits, s->offsets);
+    if (s->objects_put)
+        printf("objects uploaded %" PRIu64 ", ranges downloaded %" PRIu64 ", objects deleted %" PRIu64
+               ", restores %" PRIu64 "\n",
+               s->objects_put, s->objects_read, s->objects_deleted, s->restores);
     if (s->cuts)
         printf("logs cut %" PRIu64 "\n", s->cuts);
     if (s->drives_broken)
@@ -272,7 +279,7 @@ enum { STORAGE_RULES = 14, SATURATED_SEEDS = 8 };
 struct canary_story {
     uint32_t with, without;
     bool broker, groups, shares, several, txns;
-    bool follower, cluster;
+    bool follower, cluster, tiered;
     uint64_t within;
 };
 
@@ -299,6 +306,11 @@ static struct canary_story story_of(enum sl_canary c)
 {
     if (c >= SL_CANARY_CUT_UNFENCED && c <= SL_CANARY_STALE_ROLE)
         return story_of_replicas(c);
+    if (!strncmp(sl_canary_name(c), "tier-", 5)) // most have plots
+        return (struct canary_story){.tiered = true,
+                                     .txns = c == SL_CANARY_TIER_ABOVE_LSO,
+                                     .cluster = c == SL_CANARY_TIER_ABOVE_HW,
+                                     .within = 100};
     switch (c) {
     case SL_CANARY_HELD_ON_FULL_DISK:
     case SL_CANARY_SHORT_JOURNAL_FAILS:
@@ -417,6 +429,8 @@ static const uint16_t LIKELY_SEED[SL_CANARY_COUNT] = {
     [SL_CANARY_TXN_LISTED_LATE] = 15,
     [SL_CANARY_TXN_OFFLINE_IS_DELETED] = 14,
     [SL_CANARY_TXN_EPOCH_FIRST] = 16,
+    [SL_CANARY_TIER_ABOVE_LSO] = 11,
+    [SL_CANARY_TIER_IDS_REUSED] = 2,
 };
 
 static bool run_canary(const struct options *o, enum sl_canary c)
@@ -436,6 +450,7 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     with.several |= story.several;
     with.follower |= story.follower;
     with.cluster |= story.cluster;
+    with.tiered |= story.tiered;
     with.with |= story.with;
     with.without |= story.without;
     uint64_t bad = 0;
@@ -490,7 +505,7 @@ static int usage(void)
     fprintf(stderr,
             "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
             "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
-            "                  [--cluster [--origin NAME]] [--plots] [--saturated]\n"
+            "                  [--cluster [--origin NAME]] [--tier] [--plots] [--saturated]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
             "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
@@ -517,7 +532,7 @@ static bool parse_parts(const char *s, uint32_t *parts)
         "cuts",          "direct",      "caching",         "front",          "keyed",
         "stops",         "wipes",       "pipelining",      "held-requests",  "full-leader",
         "frozen-leader", "slow-leader", "isolated-leader", "blocked-leader", "default-timeouts",
-        "shortages"};
+        "shortages",     "store-faults"};
     while (*s) {
         size_t n = strcspn(s, ","), k = 0;
         while (k < SL_ARRAY_LEN(names) && (strlen(names[k]) != n || strncmp(names[k], s, n) != 0))
@@ -562,6 +577,8 @@ static bool parse(struct options *o, int argc, char **argv)
             o->follower = true;
         else if (strcmp(a, "--cluster") == 0)
             o->cluster = true;
+        else if (strcmp(a, "--tier") == 0)
+            o->tiered = true;
         else if (strcmp(a, "--keep-going") == 0)
             o->keep_going = true;
         else if (strcmp(a, "--quorum") == 0)

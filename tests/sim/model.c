@@ -8,6 +8,7 @@
 #include "engine/base/hash.h"
 #include "engine/batch/batch.h"
 #include "tests/sim/keyed.h"
+#include "tests/sim/tier/tiering.h"
 
 static void *grow(void *p, size_t n)
 {
@@ -279,11 +280,13 @@ int64_t model_read(struct model *m, struct mpart *p, int64_t from, uint64_t aske
 
 void model_saw_start(struct model *m, struct mpart *p, int64_t known, int64_t start)
 {
+    if (!start && tiering_lost_file(m->r->tiering, p->topic->name, p->n))
+        return;
     if (start < known)
         run_fail(m->r, "%s-%d: the log start went back from %lld to %lld", p->topic->name, p->n,
                  (long long)known, (long long)start);
     bool retains = m->r->k.retention_bytes && (!p->topic->keyed || p->topic->policy.deletes);
-    if (start > p->start_asked && !retains)
+    if (start > p->start_asked && !retains && !m->r->tiering) // which has an oracle of its own for this
         run_fail(m->r, "%s-%d: the log starts at %lld, but deletion was asked up to %lld", p->topic->name,
                  p->n, (long long)start, (long long)p->start_asked);
     m->r->sum->starts += start > p->start_seen;

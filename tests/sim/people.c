@@ -24,6 +24,7 @@
 #include "tests/sim/dial.h"
 #include "tests/sim/keyed.h"
 #include "tests/sim/payload.h"
+#include "tests/sim/tier/tiering.h"
 
 enum { MAX_IN_FLIGHT = 5, MAX_WRITERS = 16 };
 enum {
@@ -412,7 +413,7 @@ static bool fetch(struct people *p, struct link *c, struct mpart *part, int64_t 
 // Retention moves the start of its log, and an answer of OFFSET_OUT_OF_RANGE does not say where to.
 static bool may_start_anywhere(const struct run *r, const struct mpart *part)
 {
-    return part->topic->policy.deletes && r->k.retention_bytes;
+    return (part->topic->policy.deletes && r->k.retention_bytes) || r->tiering;
 }
 
 static void check_error(struct people *p, struct mpart *part, int64_t offset, int64_t known,
@@ -423,7 +424,8 @@ static void check_error(struct people *p, struct mpart *part, int64_t offset, in
     bool fine = !g->error || not_now(p, g->error);
     if (g->error == KERR_OFFSET_OUT_OF_RANGE)
         fine = offset > known || model_weak(r->model, part->topic) || may_start_anywhere(r, part);
-    else if (unknown && part->topic->state != TOPIC_SERVING)
+    else if ((unknown && part->topic->state != TOPIC_SERVING) ||
+             (g->error == KERR_KAFKA_STORAGE_ERROR && tiering_may_fail(r->tiering)))
         fine = true;
     if (fine)
         return;
@@ -510,7 +512,7 @@ static void reader_fiber(void *arg)
     struct people *p = rd->pp;
     while (going(p)) {
         read_once(rd);
-        nap(p, 10, 10000);
+        nap(p, 10, p->r->tiering ? 100000 : 10000);
     }
     dial_end(&rd->conn);
     p->fibers--;
@@ -643,11 +645,12 @@ static void create_topic(struct people *p, struct link *c, struct mtopic *t)
     struct run *r = p->r;
     char bytes[16];
     struct keyed_setting more[KEYED_SETTINGS];
-    struct kp_create_topics_request_creatable_topic_config cfg[2 + KEYED_SETTINGS];
+    struct kp_create_topics_request_creatable_topic_config cfg[2 + KEYED_SETTINGS + TIERING_TOPIC_CONFIGS];
     int32_t n = 0;
     snprintf(bytes, sizeof(bytes), "%u", r->k.segment_bytes);
     cfg[n++] = (struct kp_create_topics_request_creatable_topic_config){KP_STR_LIT("internal.segment.bytes"),
                                                                         kp_str_of(bytes)};
+    n += tiering_topic_configs(r->tiering, cfg + n);
     if (t->caching)
         cfg[n++] = (struct kp_create_topics_request_creatable_topic_config){KP_STR_LIT("write.caching"),
                                                                             KP_STR_LIT("true")};
@@ -749,7 +752,7 @@ static void admin_fiber(void *arg)
     struct link *c = NULL;
     while (going(p)) {
         admin_once(p, &c);
-        nap(p, 100, 40000);
+        nap(p, p->r->tiering ? 10000 : 100, p->r->tiering ? 200000 : 40000);
     }
     dial_end(&c);
     p->fibers--;

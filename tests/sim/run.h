@@ -70,7 +70,8 @@ enum {
     WITHOUT_BLOCKED_LEADER = 1u << 18,
     WITHOUT_PROGRESS = 31u << 14,
     WITHOUT_DEFAULT_TIMEOUTS = 1u << 19,
-    WITHOUT_SHORTAGES = 1u << 20, // only with --with: shortages.h
+    WITHOUT_SHORTAGES = 1u << 20,    // only with --with: shortages.h
+    WITHOUT_STORE_FAULTS = 1u << 21, // of the remote store (tier/tiering.h)
 };
 
 // How a cluster came to be (cluster/origins.c).
@@ -108,6 +109,7 @@ struct totals {
         commits;      // of logs; of leaders; of partitions to other brokers; of transactions
     uint64_t offsets; // that a cluster has committed for a group
     uint64_t origins[ORIGINS], outage_wipes, progress_checks, requests_held; // of clusters
+    uint64_t objects_put, objects_read, objects_deleted, restores;           // of the remote store
     uint64_t hash;
 };
 
@@ -121,6 +123,7 @@ struct run {
     bool cluster;     // several whole nodes (cluster/cluster.h)
     bool shares;      // with members of share groups
     bool several;     // log directories, on drives of their own that may break
+    bool tiered;      // with tiered storage (tier/tiering.h)
     uint32_t without; // WITHOUT_*
     uint32_t with;    // the same, for parts that every seed is to have
     uint32_t origin;  // of the cluster, plus one; 0: the seed chooses
@@ -134,6 +137,7 @@ struct run {
     struct counters *counters;
     struct plots *plots;
     struct sharers *sharers;
+    struct tiering *tiering; // NULL: none
     struct totals *sum;
     uint32_t life_no;
     uint32_t dirs;          // of log.dirs: run_dirs[0..n)

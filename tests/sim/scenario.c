@@ -19,6 +19,7 @@
 #include "tests/sim/shortages.h"
 #include "tests/sim/story.h"
 #include "tests/sim/stray.h"
+#include "tests/sim/tier/tiering.h"
 #include "tests/sim/traffic.h"
 
 // ---- chance ----------------------------------------------------------------------------------------------------------
@@ -136,6 +137,23 @@ static void torn_knobs(struct run *r)
     k->pause_us = 100;
 }
 
+// Many small segments, and little else: what the disk can do to a log has its own stories.
+static void tier_knobs(struct run *r)
+{
+    struct knobs *k = &r->k;
+    k->keyed = k->front = k->imitate = false;
+    k->retention_bytes = 0;
+    k->segment_bytes = r->cluster ? ONE_OF(r, 2048, 4096) : ONE_OF(r, 4096, 4096, 16384);
+    k->max_batch = k->segment_bytes / ONE_OF(r, 2, 4);
+    k->topics = SL_MIN(k->topics, 2u);
+    k->partitions = SL_MIN(k->partitions, 2u);
+    k->producers = SL_MIN(k->producers, 2u);
+    k->consumers = SL_MIN(k->consumers, 1u);
+    k->lives = 2 + k->lives % 3;
+    k->pause_us = r->txns ? 250000 : 60000;
+    k->tight_disk &= r->seed % 16 == 1 || r->with & WITHOUT_TIGHT_DISK;
+}
+
 static void knobs_make(struct run *r)
 {
     struct knobs *k = &r->k;
@@ -200,6 +218,8 @@ static void knobs_make(struct run *r)
     }
     if (r->with & WITHOUT_DIRECT)
         torn_knobs(r);
+    if (r->tiered)
+        tier_knobs(r);
     if (shortages_on(r)) { // requests may fail, but the disk is sound
         k->faults = true;
         k->tight_disk = false;
@@ -467,9 +487,23 @@ static void same(struct run *r, uint64_t a, uint64_t b, const char *what)
 // ---- the files after a clean stop, without any code of the broker ------------------------------------------------------------
 struct file_walk {
     struct run *r;
+    const char *dir;
     bool begun;
     struct verify v;
 };
+
+static void check_remote_batch(void *arg, const uint8_t *batch, uint32_t bytes)
+{
+    struct file_walk *fw = arg;
+    model_verify_bytes(fw->r->model, &fw->v, model_now(fw->r->model), batch, bytes);
+}
+
+static void check_remote(struct file_walk *fw, int64_t upto)
+{
+    const struct mpart *p = fw->v.p;
+    tiering_walk(fw->r->tiering, fw->r->host, fw->dir,
+                 (struct tiering_range){p->topic->name, p->n, p->start_seen, upto}, check_remote_batch, fw);
+}
 
 static void check_segment(void *arg, const char *path, uint64_t size)
 {
@@ -487,6 +521,8 @@ static void check_segment(void *arg, const char *path, uint64_t size)
     int64_t base = strtoll(strrchr(path, '/') + 1, NULL, 10);
     if (!fw->begun && base <= fw->v.p->start_seen)
         fw->v.next = base; // the log starts somewhere in the first one
+    if (!fw->begun)
+        check_remote(fw, base);
     fw->begun = true;
     if (size && (fw->v.p->topic->policy.compacted ? base < fw->v.next : base != fw->v.next))
         run_fail(fw->r, "%s: offset %" PRId64 " was expected in its name", path, fw->v.next);
@@ -511,7 +547,10 @@ void story_check_files(struct run *r)
             model_verify_begin(r->model, &fw.v, &t->parts[k], t->parts[k].start_seen);
             for (uint32_t i = 0; i < r->dirs; i++) {
                 snprintf(path, sizeof(path), "%s/%s-%u", run_dirs[i], t->name, k);
+                fw.dir = path;
                 sim_disk_walk(r->host, path, check_segment, &fw);
+                if (!fw.begun && sim_disk_size(r->host, path) != -ENOENT)
+                    check_remote(&fw, t->parts[k].hw_seen);
             }
             model_verify_end(r->model, &fw.v, t->parts[k].hw_seen);
         }

@@ -14,6 +14,7 @@
 #include "tests/sim/sharers.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/stray.h"
+#include "tests/sim/tier/tiering.h"
 
 static void wait_or_fail(struct run *r, struct people *p, bool (*done)(void *), void *arg, const char *what)
 {
@@ -25,7 +26,7 @@ static void wait_or_fail(struct run *r, struct people *p, bool (*done)(void *), 
         members_describe(r->members, more, sizeof(more));
     if (r->counters)
         counters_describe(r->counters, more, sizeof(more));
-    run_fail(r, "%s does not end: %s%s", what, text, more);
+    run_fail(r, "%s does not end: %s%s %s", what, text, more, tiering_awaited(r->tiering));
 }
 
 // True: it serves. False: it ended while it started.
@@ -207,7 +208,10 @@ static void one_life(struct run *r, struct people *p)
     } else {
         sim_run(r->w, run_skewed(r, 1000, SEC), NULL, NULL);
     }
-    if (story_may_heal(r) && (!r->several || shortages_on(r))) // a drive that broke is not healed by space
+    if (r->tiering) // several steps of tiering take longer than most lives
+        sim_run(r->w, run_below(r, 500) * MS, NULL, NULL);
+    if (story_may_heal(r) && (!r->several || shortages_on(r)) &&
+        (!r->tiering || r->seed % 16 == 1)) // a drive that broke is not healed by space
         heal(r, p);
     if ((r->groups || r->shares) && run_chance(r, 1, 6))
         sim_run(r->w, run_skewed(r, SEC, 4 * SEC), NULL, NULL); // long enough for time-outs
@@ -232,7 +236,8 @@ static uint64_t verify(struct run *r, struct people *p)
         counters_verify(r->counters);
         wait_or_fail(r, p, counters_verified, r->counters, "verification of transactions");
         content ^= counters_content(r->counters);
-        plots_play(r);
+        if (!r->tiering)
+            plots_play(r);
     }
     if (r->sharers) {
         sharers_verify(r->sharers);
@@ -254,6 +259,40 @@ static void same(struct run *r, uint64_t a, uint64_t b, const char *what)
         run_fail(r, "the logs are not the same %s", what);
 }
 
+static bool is_probed(void *tiering)
+{
+    return tiering_probed(tiering);
+}
+
+static bool is_finished(void *tiering)
+{
+    return tiering_finished(tiering);
+}
+
+static bool is_expendable(const char *topic)
+{
+    return topic[0] == 't';
+}
+
+// Stops, starts, writes and local reads go on. Only an empty log may wait for the store.
+static struct blife *freeze_store(struct run *r, struct people *p, struct blife *l)
+{
+    tiering_freeze(r->tiering, true);
+    wait_or_fail(r, p, is_probed, r->tiering, "reading with a frozen store");
+    if (run_chance(r, 1, 2)) {
+        stop(r, p, l);
+        l = blife_start(r);
+        boot(r, p, l);
+    }
+    struct acks_wait w = {p, people_acks(p) + 1};
+    for (uint32_t waits = 0; tiering_has_records(r->tiering) && !sim_run(r->w, 100 * MS, acks_came, &w);
+         waits++)
+        if (waits == 100)
+            run_fail(r, "nothing is acknowledged while the store is frozen");
+    tiering_freeze(r->tiering, false);
+    return l;
+}
+
 static void calm_end(struct run *r, struct people *p)
 {
     run_say(r, "calm");
@@ -262,6 +301,9 @@ static void calm_end(struct run *r, struct people *p)
     struct blife *l = blife_start(r);
     boot(r, p, l);
     sim_run(r->w, run_skewed(r, MS, SEC), NULL, NULL);
+    tiering_calm(r->tiering);
+    if (r->tiering && run_chance(r, 1, 4))
+        l = freeze_store(r, p, l);
     if (r->members) {
         wait_or_fail(r, p, members_settled, r->members, "settling the groups");
         members_stop(r->members);
@@ -275,6 +317,10 @@ static void calm_end(struct run *r, struct people *p)
     people_stop(p);
     wait_or_fail(r, p, people_gone, p, "draining the clients");
     sim_run(r->w, SEC, NULL, NULL); // what clients that went away had sent becomes durable
+    if (r->tiering) {
+        tiering_finish(r->tiering);
+        wait_or_fail(r, p, is_finished, r->tiering, "the work on the remote store");
+    }
     uint64_t first = verify(r, p);
     if (run_chance(r, 1, 2) || (r->without & WITHOUT_CUTS))
         blife_kill(l);
@@ -282,16 +328,19 @@ static void calm_end(struct run *r, struct people *p)
         blife_power_cut(l);
     uint64_t again = look(r, p, &l);
     same(r, first, again, "after a recovery");
-    blife_kill(l);
-    uint64_t third = look(r, p, &l);
-    same(r, again, third, "after a second recovery");
+    if (!r->tiering) {
+        blife_kill(l);
+        same(r, again, look(r, p, &l), "after a second recovery");
+    }
     stop(r, p, l);
     story_check_files(r);
-    uint64_t clean = look(r, p, &l);
-    same(r, third, clean, "after a clean stop");
-    stop(r, p, l);
-    story_check_files(r);
+    if (!r->tiering || r->seed % 4 == 0) {
+        same(r, again, look(r, p, &l), "after a clean stop");
+        stop(r, p, l);
+        story_check_files(r);
+    }
     check_metadata(r);
+    tiering_restore(r->tiering);
 }
 
 void story_broker(struct run *r)
@@ -302,6 +351,9 @@ void story_broker(struct run *r)
     }
     if (r->txns && r->seed % 8) // likewise, but for some in which transactions compete with it
         r->k.pause_us = SL_MAX(r->k.pause_us, 20000u);
+    if (r->tiered)
+        r->tiering = tiering_create(r, r->k.max_batch, false);
+    tiering_start(r->tiering, is_expendable);
     struct people *p = people_create(r);
     people_start(p);
     if (r->groups) {
@@ -318,6 +370,7 @@ void story_broker(struct run *r)
         stray_plant(r);
         one_life(r, p);
         stray_keep(r);
+        tiering_lose_file(r->tiering, r->host, run_dirs[0]);
     }
     calm_end(r, p);
 }

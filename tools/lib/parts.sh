@@ -125,6 +125,9 @@ seeds() {
 12 --cluster --with shortages
 12 --saturated
 18 --cluster
+12 --tier
+12 --tier --txns
+12 --tier --cluster
 END
 }
 

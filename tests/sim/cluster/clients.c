@@ -109,7 +109,9 @@ int32_t visitor_fill(struct visitor *v, struct stamp stamp, const struct batch_o
     size_t size;
     batch_builder_reset(&v->batch);
     for (uint32_t n = 1 + run_below(r, 3); n; n--) {
-        size = v->c->rush ? 1 : run_skewed(r, 1, sizeof(value));
+        size = v->c->rush   ? 1
+               : r->tiering ? 1 + run_below(r, CLUSTER_TIERED_VALUE)
+                            : run_skewed(r, 1, sizeof(value));
         sl_rand_bytes(r->rng, value, size);
         SL_ASSERT(!batch_builder_append(&v->batch, sim_wall_ms(r->w),
                                         (struct record_bytes){(uint8_t *)&stamp, sizeof(stamp)},
@@ -211,6 +213,11 @@ uint32_t visitor_produce_all(struct visitor *v, struct history *h, int16_t acks,
             p->error = KERR_NOT_LEADER_OR_FOLLOWER;
         if (!p->error && acks < 0)
             acknowledged(h, p);
+        // The original is remote only, so its offset is not found. Clients take this as a success.
+        if (p->error == KERR_DUPLICATE_SEQUENCE_NUMBER && v->c->r->tiering) {
+            p->error = 0;
+            p->offset = 0;
+        }
         failed |= p->error != 0;
         ask_free(&calls[i].ask);
     }
@@ -363,6 +370,8 @@ static void reader(void *arg)
 void clients_attend(struct history *h)
 {
     bool pipelines = !h->unclean && cluster_has(h->c, WITHOUT_PIPELINING) && run_chance(h->c->r, 3, 4);
+    // Retention does not wait for batches that a producer may send again.
+    pipelines &= !h->c->r->tiering || h < h->c->parts + CLUSTER_PARTS;
     clients_spawn(h->c, pipelines ? producer_work : careful_writer, h);
     clients_spawn(h->c, run_chance(h->c->r, 1, 3) ? careful_writer : hasty_writer, h);
     clients_spawn(h->c, reader, h);

@@ -16,6 +16,7 @@
 #include "engine/batch/record.h"
 #include "engine/meta/meta.h"
 #include "tests/sim/story.h"
+#include "tests/sim/tier/tiering.h"
 #include "tools/broker/broker.h"
 
 enum {
@@ -34,6 +35,7 @@ enum {
     CLUSTER_WRITERS = 32,
     CLUSTER_TXNS = 4096, // of a writer
     CLUSTER_IN_FLIGHT = 5,
+    CLUSTER_TIERED_VALUE = 500,     // bytes of a record at most, with tiered storage; a batch has up to three
     CLUSTER_PRODUCER_IDS = 1 << 30, // from here on the cluster hands out none
 };
 #define CLUSTER_ID "c2x1aWNlLXNpbXVsYXRlZA"

@@ -1,6 +1,7 @@
 // What a cluster's clients were told, and what its files hold in the end; see cluster.h. The files are read without the broker.
 #include "tests/sim/cluster/cluster.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,7 +30,9 @@ void history_tell(struct history *h, int64_t offset, uint32_t crc)
 struct walk {
     struct history *h;
     const struct machine *m;
+    const char *dir;
     bool first;          // of its partition
+    bool local;          // a segment was seen
     int64_t next, found; // found: batches that were told
     uint64_t hash;
     struct {
@@ -87,12 +90,29 @@ static void see_batch(struct walk *w, const uint8_t *bytes, const struct batch_i
         (batch_info_is_control(b) ? see_marker : see_records)(w, bytes, b);
 }
 
+static void see_remote_batch(void *walk, const uint8_t *bytes, uint32_t size)
+{
+    struct batch_info b;
+    SL_ASSERT(!batch_parse(bytes, size, &b));
+    see_batch(walk, bytes, &b);
+}
+
+static void see_remote(struct walk *w, int64_t upto)
+{
+    const struct history *h = w->h;
+    tiering_walk(h->c->r->tiering, w->m->host, w->dir,
+                 (struct tiering_range){h->topic, h->partition, h->deleted, upto}, see_remote_batch, w);
+}
+
 static void see_file(void *arg, const char *path, uint64_t size)
 {
     struct walk *w = arg;
     struct batch_info b;
     if (strcmp(path + strlen(path) - 4, ".log") != 0)
         return;
+    if (!w->local)
+        see_remote(w, strtoll(strrchr(path, '/') + 1, NULL, 10));
+    w->local = true;
     uint8_t *bytes = malloc(size + 1);
     bool read = bytes && sim_disk_read(w->m->host, path, 0, bytes, size) == (int64_t)size;
     for (uint64_t at = 0; at < size; at += b.size) {
@@ -113,13 +133,16 @@ static void check_partition(struct history *h)
         told += h->told[i].is;
     cluster_each_node(m, h->c)
     {
-        struct walk w = {.h = h, .m = m, .first = first, .next = -1};
+        struct walk w = {.h = h, .m = m, .dir = path, .first = first, .next = -1};
         if (!(h->replicas & 1u << m->id))
             continue;
         for (uint32_t i = 0; i < CLUSTER_DRIVES; i++) {
             snprintf(path, sizeof(path), "%s/%s-%d", disks_paths[i], h->topic, h->partition);
-            if (!i || i == m->second_drive)
-                sim_disk_walk(m->host, path, see_file, &w);
+            if (i && i != m->second_drive)
+                continue;
+            sim_disk_walk(m->host, path, see_file, &w);
+            if (!w.local && sim_disk_size(m->host, path) != -ENOENT)
+                see_remote(&w, INT64_MAX);
         }
         if (w.found != told)
             HISTORY_FAIL(h, "node %d has %" PRId64 " of the %" PRId64 " batches that clients were told of",

@@ -106,6 +106,7 @@ static struct config *config_make(struct cluster *c, struct machine *m)
         machine_set(cfg, "metadata.log.max.record.bytes.between.snapshots", "2000");
         machine_set(cfg, "metadata.max.retention.bytes", "1");
     }
+    tiering_configure(r->tiering, m->id, cfg);
     if (c->configure)
         c->configure(c, m, cfg);
     if (config_finish(cfg, err, sizeof(err)) ||
@@ -148,6 +149,7 @@ void machine_new_disk(struct cluster *c, struct machine *m)
 static void start(struct cluster *c, struct machine *m)
 {
     struct run *r = c->r;
+    tiering_lose_file(r->tiering, m->host, disks_paths[0]);
     m->state = MACHINE_UP;
     m->ailed = m->ails;
     m->life = ++r->life_no;
@@ -165,6 +167,7 @@ static void start(struct cluster *c, struct machine *m)
     sim_attach(m->p, broker_group(m->b));
     if (joins_zookeeper(c))
         zookeeper_attach(c, m);
+    tiering_attach(r->tiering, m->id, m->cfg, m->b, m->metrics, m->reactors);
     SL_ASSERT(broker_boot(m->b) == 0);
 }
 
@@ -172,6 +175,7 @@ static void ended(struct cluster *c, struct machine *m, uint64_t down_ns)
 {
     for (uint32_t k = 0; k < m->reactors; k++)
         c->r->sum->cuts += metric_get(metrics_at(m->metrics, k), METRIC_LOG_CUTS);
+    tiering_detach(c->r->tiering, m->id);
     sim_detach(m->p);
     m->state = MACHINE_DOWN;
     m->due = sim_now_ns(c->r->w) + down_ns;
@@ -250,6 +254,7 @@ void machine_tend(struct cluster *c, struct machine *m, bool may_start)
         run_fail(c->r, "the stop of node %d does not end", m->id);
     if (m->state == MACHINE_STOPS && reactor_group_stopped(broker_group(m->b))) {
         m->state = MACHINE_FINISHES;
+        tiering_detach(c->r->tiering, m->id);
         SL_ASSERT(broker_finish(m->b) == 0);
     } else if (m->state == MACHINE_FINISHES && *broker_finished(m->b)) {
         destroy(c, m);

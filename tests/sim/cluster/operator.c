@@ -22,16 +22,18 @@
 static void create(struct visitor *v, const struct history *h)
 {
     struct run *r = v->c->r;
-    struct kp_create_topics_request_creatable_topic_config configs[] = {
+    char bytes[16];
+    snprintf(bytes, sizeof(bytes), "%u", r->tiering ? r->k.segment_bytes : 16384);
+    struct kp_create_topics_request_creatable_topic_config configs[3 + TIERING_TOPIC_CONFIGS] = {
         {KP_STR_LIT("min.insync.replicas"), kp_str_of(run_chance(r, 1, 2) ? "1" : "2")},
-        {KP_STR_LIT("internal.segment.bytes"), KP_STR_LIT("16384")},
+        {KP_STR_LIT("internal.segment.bytes"), kp_str_of(bytes)},
         {KP_STR_LIT("unclean.leader.election.enable"), kp_str_of(h->unclean ? "true" : "false")}};
     struct kp_create_topics_request_creatable_topic topic = {
         .name = kp_str_of(h->topic),
         .num_partitions = CLUSTER_PARTS,
         .replication_factor = (int16_t)SL_MIN(run_chance(r, 1, 4) ? 2u : 3u, v->c->n),
         .configs = configs,
-        .configs_n = SL_ARRAY_LEN(configs)};
+        .configs_n = 3 + tiering_topic_configs(r->tiering, configs + 3)};
     struct kp_create_topics_request request = {
         .topics = &topic, .topics_n = 1, .timeout_ms = CLUSTER_TIMEOUT_MS};
     struct kp_create_topics_response m;
@@ -137,7 +139,7 @@ static void act(struct visitor *v, bool moves)
         change_min_isr(v, h->topic, run_chance(c->r, 1, 2) ? "1" : "2");
     else if (what > 8 && c->remakes)
         make_anew(v);
-    else if (h >= c->parts + CLUSTER_PARTS && !h->unclean && h->leader > 0)
+    else if (h >= c->parts + CLUSTER_PARTS && !h->unclean && h->leader > 0 && !c->r->tiering)
         delete_records(v, h);
 }
 

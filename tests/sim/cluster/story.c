@@ -43,6 +43,10 @@ void cluster_pass(struct cluster *c, uint64_t ns)
         {
             machine_tend(c, m, !c->closing);
         }
+        cluster_each_part(h, c)
+        {
+            h->deleted = SL_MAX(h->deleted, tiering_log_start(c->r->tiering, h->topic, h->partition));
+        }
     }
 }
 
@@ -54,7 +58,7 @@ void cluster_await(struct cluster *c, bool (*done)(struct cluster *c), const cha
             {
                 machine_say_state(c, m);
             }
-            run_fail(c->r, "waited in vain until %s", what);
+            run_fail(c->r, "waited in vain until %s %s", what, tiering_awaited(c->r->tiering));
         }
 }
 
@@ -333,6 +337,31 @@ bool cluster_is_down(struct cluster *c)
     return true;
 }
 
+static bool is_expendable(const char *topic)
+{
+    return strcmp(topic, "t0") != 0;
+}
+
+static bool is_probed(struct cluster *c)
+{
+    return tiering_probed(c->r->tiering);
+}
+
+static bool store_rests(struct cluster *c)
+{
+    return tiering_finished(c->r->tiering);
+}
+
+static void freeze_store(struct cluster *c)
+{
+    tiering_calm(c->r->tiering);
+    cluster_calm(c);
+    tiering_freeze(c->r->tiering, true);
+    cluster_await(c, is_probed, "fetches end, with a frozen store");
+    cluster_calm(c);
+    tiering_freeze(c->r->tiering, false);
+}
+
 static void end(struct cluster *c)
 {
     struct sim_faults *f = sim_world_faults(c->r->w);
@@ -341,6 +370,8 @@ static void end(struct cluster *c)
     c->restless = false; // on slow disks followers could not keep up
     if (run_chance(c->r, 1, 2))
         origin_upgrade(c);
+    if (c->fault)
+        tiering_calm(c->r->tiering);
     cluster_calm(c);
     if (c->fault)
         progress_check(c);
@@ -350,10 +381,17 @@ static void end(struct cluster *c)
         troubles(c, 1, blackout);
         cluster_calm(c);
     }
+    if (c->r->tiering && run_chance(c->r, 1, 4))
+        freeze_store(c);
+    tiering_calm(c->r->tiering);
     run_say(c->r, "the clients go");
     c->ending = true;
     cluster_await(c, deserted, "the clients are through");
     cluster_await(c, level, "the replicas are level and no transaction is open");
+    if (c->r->tiering) {
+        tiering_finish(c->r->tiering);
+        cluster_await(c, store_rests, "the remote store is at rest:");
+    }
     c->closing = true;
     bool apart =
         run_chance(c->r, 7, 8); // else they ask each other for a controller all the while, which is dear
@@ -365,30 +403,38 @@ static void end(struct cluster *c)
     }
     cluster_await(c, cluster_is_down, "all have stopped");
     history_check_files(c);
+    tiering_restore(c->r->tiering);
 }
 
 static void choose_settings(struct cluster *c)
 {
     struct run *r = c->r;
     c->n = CLUSTER_VOTERS + run_below(r, CLUSTER_NODES - CLUSTER_VOTERS + 1);
+    if (r->tiered && run_chance(r, 3, 4))
+        c->n = CLUSTER_VOTERS;
     c->session_ms = 500u << run_below(r, 2);
     c->lag_ms = cluster_has_rush(r->seed) ? 400 : 200u << run_below(r, 4);
     c->pause_us = 50000u << run_below(r, 3);
     c->min_isr = 1 + run_chance(r, 1, 3);
-    c->restless = run_chance(r, 1, 32);
-    c->remakes = run_chance(r, 1, 5);
+    c->restless = run_chance(r, 1, 32) && !r->tiered;
+    c->remakes = run_chance(r, 1, 5) && cluster_has(c, WITHOUT_DELETES);
     c->compacts = run_chance(r, 1, 4);
     c->bad_disks = run_chance(r, 1, 4) || r->with & WITHOUT_TIGHT_DISK;
     c->bad_disks &= !(r->without & WITHOUT_TIGHT_DISK) && !shortages_on(r);
     c->racks = run_chance(r, 1, 4);
-    c->default_timeouts = sometimes(c, WITHOUT_DEFAULT_TIMEOUTS, 40) && !cluster_has_rush(r->seed);
+    c->default_timeouts =
+        sometimes(c, WITHOUT_DEFAULT_TIMEOUTS, 40) && !cluster_has_rush(r->seed) && !r->tiered;
     if (c->default_timeouts) {
         c->session_ms = 9000;
         c->lag_ms = 30000;
         c->pause_us = 400000;
         c->restless = false;
     }
-    if (sometimes(c, r->with & WITHOUT_PROGRESS, c->default_timeouts ? 1 : 4) && !cluster_has_rush(r->seed))
+    if (sometimes(c, r->with & WITHOUT_PROGRESS,
+                  c->default_timeouts ? 1
+                  : r->tiered         ? 16
+                                      : 4) &&
+        !cluster_has_rush(r->seed))
         progress_choose(c);
     origin_choose(c);
 }
@@ -414,13 +460,16 @@ void story_cluster(struct run *r)
                               .topic = {'t', (char)('0' + k / CLUSTER_PARTS)},
                               .partition = k % CLUSTER_PARTS,
                               .retained = INT64_MAX,
-                              .unclean = k >= CLUSTER_PARTS && r->seed % 5 == 0};
+                              .unclean = k >= CLUSTER_PARTS && r->seed % (r->tiered ? 2 : 5) == 0};
     }
     f->unreadable = 0; // such sectors need an operator
     if (r->verbose)
         machines_say_logs(c);
+    if (r->tiered)
+        r->tiering = tiering_create(r, 4 * CLUSTER_TIERED_VALUE, true);
+    tiering_start(r->tiering, is_expendable);
     origin_begin(c);
-    if (cluster_has_rush(r->seed))
+    if (cluster_has_rush(r->seed) && !r->tiered)
         rush(c);
     if (r->k.faults) {
         f->short_read = f->short_write = f->short_send = f->short_recv = 30000;
@@ -430,7 +479,7 @@ void story_cluster(struct run *r)
     if (run_chance(r, 9, 10))
         cluster_await(c, created, "the cluster has formed");
     if (!c->default_timeouts) { // with those it would take minutes: such a story is for the progress oracle
-        troubles(c, 4 + run_below(r, CLUSTER_TROUBLES - 4), trouble);
+        troubles(c, 4 + run_below(r, r->tiered ? 8 : CLUSTER_TROUBLES - 4), trouble);
         cluster_pass(c, cluster_a_while(c));
     }
     end(c);

@@ -131,7 +131,7 @@ void stage_set_config(struct stage *s, const char *topic, const char *key, const
     struct kp_incremental_alter_configs_request request = {.resources = &of, .resources_n = 1};
     struct kp_incremental_alter_configs_response m;
     run_say(s->r, "%s gets %s=%s", topic, key, value);
-    if (!stage_ask(s, STAGE_CONTROLLER, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &request, &m) ||
+    if (!stage_ask(s, stage_controller(s), KEY_INCREMENTAL_ALTER_CONFIGS, 1, &request, &m) ||
         m.responses[0].error_code)
         run_fail(s->r, "%s is not altered", topic);
 }

@@ -12,9 +12,8 @@ static void set(struct config *cfg, const char *key, const char *value)
         sl_panic("sim: %s", err);
 }
 
-static void configure(struct cluster *c, struct machine *m, struct config *cfg)
+static void configure_roles(const struct stage *s, const struct machine *m, struct config *cfg)
 {
-    const struct stage *s = SL_CONTAINER_OF(c, struct stage, c);
     bool clone = m->id == STAGE_SPARE && !s->two_voters, votes = m->id >= STAGE_CONTROLLER && !clone;
     char listener[64];
     snprintf(listener, sizeof(listener), "%s://10.0.0.%d:%d", votes ? "CONTROLLER" : "PLAINTEXT", m->id,
@@ -30,6 +29,13 @@ static void configure(struct cluster *c, struct machine *m, struct config *cfg)
     set(cfg, "metadata.log.max.record.bytes.between.snapshots", "1000000");
     if (clone)
         set(cfg, "node.id", "1");
+}
+
+static void configure(struct cluster *c, struct machine *m, struct config *cfg)
+{
+    const struct stage *s = SL_CONTAINER_OF(c, struct stage, c);
+    if (!c->standalone)
+        configure_roles(s, m, cfg);
     for (const char *const *at = s->settings; at && *at; at += 2)
         set(cfg, at[0], at[1]);
     if (s->one_reactor)
@@ -165,7 +171,7 @@ void stage_remove(struct stage *s, int32_t id, const char *directory)
 // ---- metadata ---------------------------------------------------------------------------------------------------------------
 const struct meta_image *stage_image(struct stage *s)
 {
-    return meta_image_get(broker_metadata_reactor(stage_node(s, STAGE_CONTROLLER)->b));
+    return meta_image_get(broker_metadata_reactor(stage_node(s, stage_controller(s))->b));
 }
 
 const struct meta_topic *stage_topic(struct stage *s, const char *topic)

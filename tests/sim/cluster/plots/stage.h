@@ -1,5 +1,5 @@
 // What plots are played with. Nodes 1 to 3 are brokers and node 4 is the controller, so any broker may be away. Topics have one
-// partition. Sets of nodes are strings of digits.
+// partition. Sets of nodes are strings of digits. With c.standalone there is only node 1.
 //
 // A plot runs outside of the world, which moves on while a call here waits. A wait in vain fails the seed.
 #ifndef SLUICE_TESTS_SIM_CLUSTER_PLOTS_STAGE_H
@@ -45,6 +45,10 @@ bool stage_waits(struct stage *s, uint64_t since);
 static inline struct machine *stage_node(struct stage *s, int32_t id)
 {
     return &s->c.nodes[id - 1];
+}
+static inline int32_t stage_controller(const struct stage *s)
+{
+    return s->c.standalone ? 1 : STAGE_CONTROLLER;
 }
 void stage_start(struct stage *s, int32_t id);
 void stage_up(struct stage *s, const char *ids); // starts those that are down, and waits until all serve
@@ -155,5 +159,26 @@ void plot_answer_before_image(struct stage *s);
 void plot_damaged_batch(struct stage *s);
 void plot_next_coordinator(struct stage *s);
 void plot_last_coordinator(struct stage *s);
+// ../../tier/plots.c
+void plot_tier_other_store(struct stage *s);
+void plot_tier_mixed(struct stage *s);
+void plot_tier_unclean(struct stage *s);
+void plot_tier_old_mark(struct stage *s);
+void plot_tier_stale_retention(struct stage *s);
+void plot_tier_overlaps(struct stage *s);
+void plot_tier_late_upload(struct stage *s);
+void plot_tier_deleted_in_outage(struct stage *s);
+void plot_tier_hole(struct stage *s);
+void plot_tier_joiner_leads(struct stage *s);
+void plot_tier_cut_to_local_start(struct stage *s);
+void plot_tier_new_disk_commits(struct stage *s);
+void plot_tier_new_disk_aborts(struct stage *s);
+void plot_tier_backup(struct stage *s);
+void plot_tier_deleted_after_backup(struct stage *s);
+void plot_tier_unmounted(struct stage *s);
+void plot_tier_unmounted_without_file(struct stage *s);
+void plot_tier_cut_inside_object(struct stage *s);
+void plot_tier_unheard_expiry(struct stage *s);
+void plot_tier_metadata_lost(struct stage *s);
 
 #endif

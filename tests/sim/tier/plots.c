@@ -1,0 +1,509 @@
+// Histories of tiered storage that chance hardly makes; see scene.h. The oracles of tiering.h watch all the time.
+#include "tests/sim/tier/scene.h"
+
+#include "proto/gen/alter_partition_reassignments_request.h"
+#include "proto/gen/alter_partition_reassignments_response.h"
+#include "proto/gen/end_txn_request.h"
+#include "proto/gen/end_txn_response.h"
+#include "proto/gen/find_coordinator_request.h"
+#include "proto/gen/find_coordinator_response.h"
+#include "proto/gen/init_producer_id_request.h"
+#include "proto/gen/init_producer_id_response.h"
+#include "proto/gen/unregister_broker_request.h"
+#include "proto/gen/unregister_broker_response.h"
+
+static const struct batch_options IDEMPOTENT = {.producer_id = 1 << 20, .leader_epoch = -1};
+
+static void restart(struct stage *s, const char *node)
+{
+    stage_stop(s, *node - '0');
+    stage_up(s, node);
+}
+
+static void await_rest(struct stage *s)
+{
+    STAGE_AWAIT(s, ledgers_at_rest(s->r->tiering), "%s", tiering_awaited(s->r->tiering));
+}
+
+// ---- T3, T14: replicas that must keep their segments ------------------------------------------------------------------------
+void plot_tier_other_store(struct stage *s)
+{
+    static struct objects other;
+    scene_init(s);
+    s->r->tiering->nodes[1].access.store = &other;
+    scene_begin(s, "12");
+    scene_fill(s, 10);
+    scene_await_trim(s, "1", 6);
+    scene_rounds(s);
+    scene_audit(s, 2);
+}
+
+// For one life the store's path is an empty directory, as if it were not mounted.
+static void unmount(struct stage *s, bool loses_file)
+{
+    static struct objects other;
+    s->c.standalone = true;
+    struct tiering *t = scene_begin(s, "1")->t;
+    scene_fill(s, 7);
+    scene_await_trim(s, "1", 6);
+    stage_stop(s, 1);
+    t->nodes[0].access.store = &other;
+    if (loses_file)
+        stage_remove(s, 1, "/data/t-0/sluice.tier");
+    stage_up(s, "1");
+    scene_fill(s, 7);
+    scene_rounds(s);
+    t->nodes[0].access.store = &t->store;
+    restart(s, "1");
+    await_rest(s);
+    scene_audit(s, 1);
+}
+
+void plot_tier_unmounted(struct stage *s)
+{
+    unmount(s, false);
+}
+
+void plot_tier_unmounted_without_file(struct stage *s)
+{
+    unmount(s, true);
+}
+
+static bool try_move(struct stage *s, int32_t node)
+{
+    int32_t ids[] = {1, node};
+    struct kp_alter_partition_reassignments_request_reassignable_partition part = {.replicas = ids,
+                                                                                   .replicas_n = 2};
+    struct kp_alter_partition_reassignments_request_reassignable_topic topic = {KP_STR_LIT("t"), &part, 1};
+    struct kp_alter_partition_reassignments_request request = {
+        .timeout_ms = 1000, .allow_replication_factor_change = true, .topics = &topic, .topics_n = 1};
+    struct kp_alter_partition_reassignments_response m;
+    return stage_ask(s, STAGE_CONTROLLER, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &m) &&
+           !m.error_code && !m.responses[0].partitions[0].error_code;
+}
+
+// Node 3 does not tier. Node 2 is unregistered, and may come back as any kind of broker.
+void plot_tier_mixed(struct stage *s)
+{
+    struct kp_unregister_broker_response m;
+    scene_init(s);
+    s->r->tiering->nodes[2].plain = true;
+    scene_begin(s, "12");
+    if (try_move(s, 3))
+        run_fail(s->r, "a tiered replica moves to a broker that does not tier");
+    stage_stop(s, 2);
+    if (!stage_ask(s, 1, KEY_UNREGISTER_BROKER, 0, &(struct kp_unregister_broker_request){2}, &m) ||
+        m.error_code)
+        run_fail(s->r, "node 2 is not unregistered");
+    scene_fill(s, 10);
+    scene_rounds(s);
+    if (scene_ends(s, 1).local_start)
+        run_fail(s->r, "local segments go, though a replica may be unable to follow");
+    stage_up(s, "2");
+    scene_await_trim(s, "12", 6);
+    scene_audit(s, 1);
+}
+
+// ---- T4, T5, T7: unclean elections ------------------------------------------------------------------------------------------
+// Node 2 has four records, and node 1 has tiered many more. Then node 2 leads, and those offsets get other records.
+static struct ledger *lose_history(struct stage *s, int64_t deleted)
+{
+    struct ledger *l = scene_begin(s, "12");
+    scene_fill(s, 4);
+    stage_stop(s, 2);
+    scene_fill(s, 12);
+    scene_await_trim(s, "1", 12);
+    if (deleted) {
+        scene_delete_records(s, deleted);
+        await_rest(s);
+    }
+    stage_stop(s, 1);
+    ledger_forget(scene_ledger(s), 4);
+    l->log_start = l->permits.asked = SL_MIN(deleted, (int64_t)4);
+    stage_up(s, "2");
+    scene_elect(s, 2);
+    scene_fill(s, 1);
+    stage_set_config(s, "t", "internal.segment.bytes", "1400");
+    scene_fill(s, 17);
+    scene_await_trim(s, "2", 14);
+    scene_rounds(s);
+    scene_audit(s, 2);
+    return l;
+}
+
+// At first node 1 hears nothing from its leader, and still needs the objects of its own history.
+static void rejoin(struct stage *s, struct ledger *l, int64_t deleted)
+{
+    l->log_start = l->permits.asked = deleted;
+    stage_cut(s, 1, "2", true);
+    stage_up(s, "1");
+    scene_rounds(s);
+    l->t->nodes[0].access.reach = REACH_FAILS; // it truncates, and cannot go on from the store yet
+    stage_cut(s, 1, "2", false);
+    STAGE_AWAIT(s, scene_ends(s, 1).appended_end <= 4, "node 1 does not truncate");
+    l->t->nodes[0].access.reach = REACH_WELL;
+    stage_await_sets(s, "t", "12", "");
+    l->log_start = l->permits.asked = scene_ends(s, 2).log_start;
+    stage_stop(s, 2);
+    scene_fill(s, 1);
+    scene_audit(s, 1);
+}
+
+void plot_tier_unclean(struct stage *s)
+{
+    rejoin(s, lose_history(s, 0), 0);
+}
+
+// The mark of the lost history is above offsets that the new one uses.
+void plot_tier_old_mark(struct stage *s)
+{
+    rejoin(s, lose_history(s, 10), 10);
+}
+
+// The first segment of node 2 ends inside an object, which becomes unfit when node 3 leads with five records.
+void plot_tier_cut_inside_object(struct stage *s)
+{
+    struct tiering *t = scene_begin(s, "123")->t;
+    stage_set_config(s, "t", "local.retention.bytes", "-2");
+    stage_stop(s, 2);
+    scene_fill(s, 5);
+    stage_stop(s, 3);
+    scene_fill(s, 2);
+    stage_set_config(s, "t", "internal.segment.bytes", "1400");
+    stage_up(s, "2");
+    stage_await_sets(s, "t", "12", "");
+    stage_set_config(s, "t", "local.retention.bytes", "1");
+    scene_await_trim(s, "12", 3);
+    stage_stop(s, 2);
+    stage_stop(s, 1);
+    ledger_forget(scene_ledger(s), 5);
+    t->nodes[2].access.reach = REACH_FAILS;
+    stage_up(s, "3");
+    scene_elect(s, 3);
+    stage_up(s, "2");
+    stage_await_sets(s, "t", "23", "");
+    t->nodes[2].access.reach = REACH_WELL;
+    scene_fill(s, 1);
+    scene_audit(s, 2);
+}
+
+// ---- T6 ---------------------------------------------------------------------------------------------------------------------
+// The leader does not hear that retention was raised, and its log grows past the old limit.
+void plot_tier_stale_retention(struct stage *s)
+{
+    scene_begin(s, "12");
+    stage_set_config(s, "t", "retention.bytes", "4000");
+    scene_fill(s, 10);
+    scene_await_trim(s, "1", 6);
+    stage_cut(s, 1, "4", true);
+    stage_set_config(s, "t", "retention.bytes", "-1");
+    stage_pass(s, 30 * MS);
+    scene_fill(s, 10);
+    scene_rounds(s);
+    stage_cut(s, 1, "4", false);
+    scene_rounds(s);
+    scene_fill(s, 1);
+    scene_audit(s, stage_leader(s, "t"));
+}
+
+// The uploads of node 1 land only when node 2, whose segments end at other offsets, has uploaded the same records.
+void plot_tier_overlaps(struct stage *s)
+{
+    static struct objects held;
+    scene_init(s);
+    struct tiering *t = s->r->tiering;
+    t->nodes[0].access.store = &held;
+    scene_begin(s, "12");
+    stage_stop(s, 2);
+    stage_set_config(s, "t", "local.retention.bytes", "-2");
+    scene_fill(s, 25);
+    scene_rounds(s);
+    stage_set_config(s, "t", "internal.segment.bytes", "1400");
+    stage_up(s, "2");
+    stage_await_sets(s, "t", "12", "");
+    stage_stop(s, 1);
+    scene_fill(s, 1);
+    scene_rounds(s);
+    for (uint32_t i = 0; i < held.n; i++)
+        objects_insert(&t->store, &held.v[i]);
+    t->nodes[0].access.store = &t->store;
+    stage_set_config(s, "t", "local.retention.bytes", "1");
+    restart(s, "2");
+    scene_await_trim(s, "2", 20);
+    stage_set_config(s, "t", "retention.bytes", "6000");
+    STAGE_AWAIT(s, scene_ends(s, 2).log_start, "nothing expires");
+    stage_up(s, "1");
+    await_rest(s);
+    scene_audit(s, 1);
+}
+
+// ---- T7, T8: what lands behind a sweep --------------------------------------------------------------------------------------
+void plot_tier_late_upload(struct stage *s)
+{
+    s->c.standalone = true;
+    scene_begin(s, "1");
+    scene_fill(s, 10);
+    scene_await_trim(s, "1", 6);
+    struct object first = *scene_object(s, OBJECT_RECORDS, 0);
+    scene_delete_records(s, 7);
+    await_rest(s);
+    scene_rounds(s);
+    objects_insert(&s->r->tiering->store, &first);
+    await_rest(s);
+    scene_audit(s, 1);
+}
+
+// Node 2 hears nothing of the expiry, and then leads.
+void plot_tier_unheard_expiry(struct stage *s)
+{
+    scene_begin(s, "12");
+    scene_delete_records(s, scene_put(s, &BATCH_OPTIONS_DEFAULT) + 1);
+    scene_fill(s, 15);
+    scene_await_trim(s, "12", 12);
+    stage_cut(s, 2, "1", true);
+    stage_set_config(s, "t", "retention.bytes", "2000");
+    STAGE_AWAIT(s, scene_object(s, OBJECT_RECORDS, 0)->records.base > 3, "nothing is deleted");
+    stage_set_config(s, "t", "retention.bytes", "-1");
+    stage_kill(s, 1);
+    scene_elect(s, 2);
+    scene_audit(s, 2);
+}
+
+// The broker dies before the store has heard of the deletion, and when a snapshot has taken the place of its record.
+void plot_tier_deleted_in_outage(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"metadata.log.max.record.bytes.between.snapshots", "1", NULL};
+    s->settings = SETTINGS;
+    s->c.standalone = true;
+    scene_begin(s, "1");
+    scene_fill(s, 10);
+    scene_await_trim(s, "1", 6);
+    s->r->tiering->nodes[0].access.reach = REACH_FAILS;
+    scene_delete_topic(s);
+    scene_rounds(s);
+    stage_power_cut(s, 1);
+    s->r->tiering->nodes[0].access.reach = REACH_WELL;
+    stage_up(s, "1");
+    await_rest(s);
+}
+
+// A broker with an empty disk and the old cluster id knows no topic.
+void plot_tier_metadata_lost(struct stage *s)
+{
+    s->c.standalone = true;
+    const struct tiering *t = scene_begin(s, "1")->t;
+    scene_fill(s, 4);
+    scene_await_trim(s, "1", 3);
+    stage_power_cut(s, 1);
+    machine_new_disk(&s->c, stage_node(s, 1));
+    stage_up(s, "1");
+    scene_rounds(s);
+    if (t->store.removals || scene_object(s, OBJECT_TOMBSTONE, 0))
+        run_fail(s->r, "a topic that nobody has deleted leaves the store");
+}
+
+// ---- T9 ---------------------------------------------------------------------------------------------------------------------
+static void expect_storage_error(struct stage *s, int64_t offset)
+{
+    STAGE_AWAIT(s, scene_read(s, 1, offset) == KERR_KAFKA_STORAGE_ERROR, "offset %lld gives no storage error",
+                (long long)offset);
+}
+
+// A lifecycle rule takes an object, and another one rots.
+void plot_tier_hole(struct stage *s)
+{
+    static uint8_t rotten[4 * SCENE_SEGMENT_BYTES];
+    s->c.standalone = true;
+    scene_begin(s, "1")->damaged = true;
+    scene_fill(s, 16);
+    scene_await_trim(s, "1", 12);
+    struct object *o = scene_object(s, OBJECT_RECORDS, 2);
+    o->data = memcpy(rotten, o->data, o->bytes);
+    rotten[BATCH_RECORDS + 100] ^= 1;
+    objects_remove(&s->r->tiering->store, scene_object(s, OBJECT_RECORDS, 1)->key);
+    for (int life = 0; life < 2; life++) {
+        expect_storage_error(s, 3);
+        expect_storage_error(s, 6);
+        scene_fill(s, 1);
+        restart(s, "1");
+    }
+    scene_delete_records(s, 9);
+    scene_audit(s, 1);
+}
+
+// ---- T10 --------------------------------------------------------------------------------------------------------------------
+static void expect_duplicate(struct stage *s, int64_t offset)
+{
+    if (scene_put(s, &IDEMPOTENT) != offset)
+        run_fail(s->r, "the batch of offset %lld is sent again, and stored twice", (long long)offset);
+}
+
+// Node 3 never had the producer's batch on its disk.
+void plot_tier_joiner_leads(struct stage *s)
+{
+    scene_begin(s, "12");
+    int64_t offset = scene_put(s, &IDEMPOTENT);
+    scene_fill(s, 10);
+    scene_await_trim(s, "1", 6);
+    stage_move(s, "t", "3");
+    stage_await_sets(s, "t", "3", "");
+    if (!scene_ends(s, 3).local_start)
+        run_fail(s->r, "a new replica has copied remote records");
+    expect_duplicate(s, offset);
+    stage_power_cut(s, 3);
+    stage_up(s, "3");
+    expect_duplicate(s, offset);
+    restart(s, "3");
+    expect_duplicate(s, offset);
+    scene_audit(s, 3);
+}
+
+// The only local record of node 1 is one that its successor does not have.
+void plot_tier_cut_to_local_start(struct stage *s)
+{
+    scene_begin(s, "12");
+    int64_t offset = scene_put(s, &IDEMPOTENT);
+    scene_fill(s, 4);
+    stage_set_config(s, "t", "local.retention.ms", "1");
+    scene_await_trim(s, "12", 5);
+    stage_set_config(s, "t", "local.retention.ms", "-2");
+    scene_rounds(s);
+    stage_cut(s, 1, "24", true);
+    STAGE_AWAIT(s, scene_try_put(s, &BATCH_OPTIONS_DEFAULT, 1) >= 0, "t takes no writes with acks=1");
+    stage_kill(s, 1);
+    scene_fill(s, 1);
+    stage_cut(s, 1, "24", false);
+    stage_up(s, "1");
+    stage_await_sets(s, "t", "12", "");
+    if (run_chance(s->r, 1, 2)) {
+        stage_power_cut(s, 1);
+        stage_up(s, "1");
+        stage_await_sets(s, "t", "12", "");
+    }
+    stage_stop(s, 2);
+    expect_duplicate(s, offset);
+    scene_audit(s, 1);
+}
+
+// ---- T11 --------------------------------------------------------------------------------------------------------------------
+static int32_t coordinator(struct stage *s)
+{
+    struct kp_find_coordinator_request find = {.key = KP_STR_LIT("txn"), .key_type = 1};
+    struct kp_find_coordinator_response m;
+    return stage_ask(s, 2, KEY_FIND_COORDINATOR, 3, &find, &m) && !m.error_code ? m.node_id : -1;
+}
+
+// Its record is the last one of the second segment, and its marker lies in the third.
+static void write_transaction(struct stage *s, bool commit)
+{
+    struct kp_init_producer_id_request init = {.transactional_id = KP_STR_LIT("txn"),
+                                               .transaction_timeout_ms = 60000,
+                                               .producer_id = -1,
+                                               .producer_epoch = -1};
+    struct kp_init_producer_id_response id = {0};
+    struct kp_end_txn_response ended;
+    STAGE_AWAIT(s, stage_ask(s, coordinator(s), KEY_INIT_PRODUCER_ID, 4, &init, &id) && !id.error_code,
+                "there is no producer id");
+    struct kp_end_txn_request end = {init.transactional_id, id.producer_id, id.producer_epoch, commit};
+    scene_fill(s, 5);
+    (void)scene_put(s, &(struct batch_options){.producer_id = id.producer_id,
+                                               .producer_epoch = id.producer_epoch,
+                                               .leader_epoch = -1,
+                                               .transactional = true});
+    scene_fill(s, 1);
+    STAGE_AWAIT(s, stage_ask(s, coordinator(s), KEY_END_TXN, 5, &end, &ended) && !ended.error_code,
+                "the transaction does not end");
+}
+
+// The only replica's disk is replaced, while the store is away.
+static void replace_disk(struct stage *s, bool commit)
+{
+    struct access *access = &scene_begin(s, "1")->t->nodes[0].access;
+    write_transaction(s, commit);
+    scene_await_trim(s, "1", 6);
+    scene_audit(s, 1);
+    stage_power_cut(s, 1);
+    machine_new_disk(&s->c, stage_node(s, 1));
+    ledger_forget(scene_ledger(s), 6);
+    access->reach = REACH_FAILS;
+    stage_up(s, "1");
+    scene_elect(s, 1);
+    scene_rounds(s);
+    (void)scene_try_put(s, &BATCH_OPTIONS_DEFAULT, -1);
+    access->reach = REACH_WELL;
+    scene_fill(s, 1);
+    STAGE_AWAIT(s, scene_ends(s, 1).last_stable == scene_ends(s, 1).appended_end, "a transaction stays open");
+    scene_audit(s, 1);
+    scene_fill(s, 6);
+    scene_await_trim(s, "1", 9);
+    scene_audit(s, 1);
+}
+
+void plot_tier_new_disk_commits(struct stage *s)
+{
+    replace_disk(s, true);
+}
+
+void plot_tier_new_disk_aborts(struct stage *s)
+{
+    replace_disk(s, false);
+}
+
+// ---- T13 --------------------------------------------------------------------------------------------------------------------
+static struct sim_host *take_backup(struct stage *s)
+{
+    s->c.standalone = true;
+    scene_begin(s, "1");
+    scene_fill(s, run_chance(s->r, 1, 2) ? 1 : 7);
+    scene_rounds(s);
+    stage_stop(s, 1);
+    struct sim_host *backup = stage_snapshot(s, 1);
+    stage_up(s, "1");
+    return backup;
+}
+
+static void put_back(struct stage *s, struct sim_host *backup, int64_t end)
+{
+    stage_stop(s, 1);
+    stage_restore(s, 1, backup);
+    s->r->tiering->metadata_offset = -1;
+    stage_up(s, "1");
+    ledger_forget(scene_ledger(s), end);
+}
+
+// The backup's next life has the epoch, and the offsets, of the one that is lost.
+void plot_tier_backup(struct stage *s)
+{
+    struct sim_host *backup = take_backup(s);
+    int64_t end = scene_ends(s, 1).appended_end;
+    scene_fill(s, 12);
+    scene_await_trim(s, "1", end + 6);
+    put_back(s, backup, end);
+    for (int life = 0; life < 2; life++) {
+        scene_fill(s, 12);
+        scene_rounds(s);
+        scene_audit(s, 1);
+        if (!stage_metric(s, 1, METRIC_TIER_HALTED))
+            run_fail(s->r, "objects of a lost history are not reported");
+        restart(s, "1");
+    }
+}
+
+// The backup has a topic whose tombstone is in the store.
+void plot_tier_deleted_after_backup(struct stage *s)
+{
+    struct sim_host *backup = take_backup(s);
+    struct ledger *l = scene_ledger(s);
+    int64_t end = scene_ends(s, 1).appended_end;
+    scene_delete_topic(s);
+    await_rest(s);
+    l->damaged = true;
+    put_back(s, backup, end);
+    scene_delete_records(s, end);
+    l->damaged = false;
+    scene_fill(s, 12);
+    scene_rounds(s);
+    restart(s, "1");
+    scene_rounds(s);
+    scene_audit(s, 1);
+}

@@ -1,0 +1,112 @@
+// An operator who changes what is tiered and for how long; see tiering.h.
+#include "tests/sim/tier/tiering_private.h"
+
+#include <stdio.h>
+
+#include "engine/io/fiber.h"
+#include "engine/meta/meta.h"
+#include "proto/gen/delete_records_request.h"
+#include "proto/gen/delete_records_response.h"
+#include "proto/gen/incremental_alter_configs_request.h"
+#include "proto/gen/incremental_alter_configs_response.h"
+#include "proto/gen/keys.h"
+
+enum { SETTINGS_MAX = 5 };
+
+// Keys and values in turn, and NULL.
+static void alter(struct caller *c, const struct ledger *l, const char *const *settings)
+{
+    struct kp_incremental_alter_configs_request_alterable_config configs[SETTINGS_MAX];
+    struct kp_incremental_alter_configs_request_alter_configs_resource resource = {
+        .resource_type = META_RES_TOPIC, .resource_name = kp_str_of(l->topic), .configs = configs};
+    struct kp_incremental_alter_configs_request request = {.resources = &resource, .resources_n = 1};
+    struct kp_incremental_alter_configs_response m;
+    for (; *settings; settings += 2) {
+        run_say(c->t->r, "%s is to have %s=%s", l->topic, settings[0], settings[1]);
+        configs[resource.configs_n++] = (struct kp_incremental_alter_configs_request_alterable_config){
+            .name = kp_str_of(settings[0]), .value = kp_str_of(settings[1])};
+    }
+    ledgers_look(c->t); // at what the old settings allow
+    if (caller_ask(c, l->leader, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &request, &m) &&
+        m.responses[0].error_code == KERR_INVALID_CONFIG)
+        LEDGER_FAIL(l, "its settings are refused: %.*s", m.responses[0].error_message.n,
+                    m.responses[0].error_message.p);
+}
+#define ALTER(c, l, ...) alter(c, l, (const char *const[]){__VA_ARGS__, NULL})
+
+static void change_retention(struct caller *c, const struct ledger *l)
+{
+    struct run *r = c->t->r;
+    char bytes[16] = "-1";
+    uint32_t what = run_below(r, 6);
+    if (what < 3)
+        snprintf(bytes, sizeof(bytes), "%u", r->k.segment_bytes << what);
+    ALTER(c, l, "retention.bytes", bytes, "retention.ms", what == 3 ? "400" : "-1", "local.retention.bytes",
+          "1", "local.retention.ms", "-2");
+}
+
+static void delete_records(struct caller *c, struct ledger *l)
+{
+    int64_t span = SL_MAX(l->high_watermark - l->log_start, (int64_t)0);
+    struct kp_delete_records_request_delete_records_partition part = {
+        .partition_index = l->partition, .offset = l->log_start + run_below(c->t->r, (uint32_t)span + 1)};
+    struct kp_delete_records_request_delete_records_topic topic = {
+        .name = kp_str_of(l->topic), .partitions = &part, .partitions_n = 1};
+    struct kp_delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = 500};
+    struct kp_delete_records_response m;
+    run_say(c->t->r, "%s-%d is to start at %lld", l->topic, l->partition, (long long)part.offset);
+    tiering_records_deleted(c->t, l->topic, l->partition, part.offset);
+    if (!caller_ask(c, l->leader, KEY_DELETE_RECORDS, 2, &request, &m) ||
+        m.topics[0].partitions[0].error_code)
+        return;
+    c->t->r->sum->trims++;
+    if (!l->t->placed) // in a cluster a replica that was away may lead with an older log start
+        l->acknowledged = SL_MAX(l->acknowledged, part.offset);
+}
+
+static void act(struct caller *c, struct ledger *l)
+{
+    struct run *r = c->t->r;
+    uint32_t what = run_below(r, 12);
+    if (!l->cfg.tiered && what < 8)
+        ALTER(c, l, "remote.storage.enable", "true");
+    else if (what == 0)
+        ALTER(c, l, "local.retention.bytes", run_chance(r, 1, 3) ? "-2" : "1", "local.retention.ms", "-2");
+    else if (what == 1) // the active segment rolls, and goes too
+        ALTER(c, l, "local.retention.ms", "100");
+    else if (!c->t->expendable(l->topic))
+        return;
+    else if (what == 2)
+        ALTER(c, l, "remote.storage.enable", "false", "remote.log.delete.on.disable", "true");
+    else if (what < 5)
+        delete_records(c, l);
+    else if (what < 8)
+        change_retention(c, l);
+}
+
+static bool is_steered(const struct ledger *l)
+{
+    return l->deleted || (l->cfg.retention_bytes < 0 && l->cfg.retention_ms < 0 &&
+                          l->cfg.local_retention_bytes == 1 && l->cfg.local_retention_ms < 0);
+}
+
+void steer_work(void *tiering)
+{
+    struct tiering *t = tiering;
+    struct caller c;
+    caller_init(&c, t);
+    while (!t->finishing) {
+        struct ledger *l = ledger_pick(t);
+        if (l && !t->calm)
+            act(&c, l);
+        fiber_sleep(run_below(t->r, t->placed ? 400 : 100) * MS);
+    }
+    for (struct ledger *l = t->ledgers; l; l = l->next)
+        for (uint32_t tries = 0; !is_steered(l); fiber_sleep(SL_MIN(tries++, 50u) * MS)) {
+            ALTER(&c, l, "retention.bytes", "-1", "retention.ms", "-1", "local.retention.bytes", "1",
+                  "local.retention.ms", "-2");
+            ledgers_look(t);
+        }
+    caller_end(&c);
+    t->steered = true;
+}
