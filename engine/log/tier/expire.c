@@ -204,7 +204,10 @@ int tier_trim(struct tier *t)
 {
     struct log *l = t->log;
     uint32_t cuts = tier_cuts(t);
-    int rc = tier_list(t, log_local_start(l));
+    int64_t from = log_local_start(l);
+    // Without the epoch before the local start no object fits there, and only a whole listing restores it.
+    bool whole = from > log_start_offset(l) && epoch_cache_for_offset(&l->epochs, from - 1) < 0;
+    int rc = tier_list(t, whole ? 0 : from);
     if (rc)
         return rc;
     if (!tier_lock(t, cuts))
