@@ -302,15 +302,19 @@ static struct canary_story story_of_replicas(enum sl_canary c)
     }
 }
 
+// Most have plots.
+static struct canary_story story_of_tiering(enum sl_canary c)
+{
+    return (struct canary_story){.tiered = true,
+                                 .txns = c == SL_CANARY_TIER_ABOVE_LSO,
+                                 .cluster = c == SL_CANARY_TIER_ABOVE_HW,
+                                 .within = 100};
+}
+
 static struct canary_story story_of(enum sl_canary c)
 {
     if (c >= SL_CANARY_CUT_UNFENCED && c <= SL_CANARY_STALE_ROLE)
         return story_of_replicas(c);
-    if (!strncmp(sl_canary_name(c), "tier-", 5)) // most have plots
-        return (struct canary_story){.tiered = true,
-                                     .txns = c == SL_CANARY_TIER_ABOVE_LSO,
-                                     .cluster = c == SL_CANARY_TIER_ABOVE_HW,
-                                     .within = 100};
     switch (c) {
     case SL_CANARY_HELD_ON_FULL_DISK:
     case SL_CANARY_SHORT_JOURNAL_FAILS:
@@ -435,7 +439,7 @@ static const uint16_t LIKELY_SEED[SL_CANARY_COUNT] = {
 
 static bool run_canary(const struct options *o, enum sl_canary c)
 {
-    struct canary_story story = story_of(c);
+    struct canary_story story = strncmp(sl_canary_name(c), "tier-", 5) ? story_of(c) : story_of_tiering(c);
     struct options with = *o;
     struct totals sum = {0};
     uint64_t ran;

@@ -218,8 +218,6 @@ static void knobs_make(struct run *r)
     }
     if (r->with & WITHOUT_DIRECT)
         torn_knobs(r);
-    if (r->tiered)
-        tier_knobs(r);
     if (shortages_on(r)) { // requests may fail, but the disk is sound
         k->faults = true;
         k->tight_disk = false;
@@ -725,6 +723,8 @@ void scenario_run(struct run *r)
     r->host = sim_host_create(r->w);
     r->model = model_create(r);
     knobs_make(r);
+    if (r->tiered)
+        tier_knobs(r);
     dirs_make(r);
     run_say(
         r,
