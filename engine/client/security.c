@@ -72,6 +72,11 @@ const char *link_security_get(const struct link_security *s, const char *key)
     return value(s, key);
 }
 
+const struct jaas_option *link_security_settings(const struct link_security *s)
+{
+    return s->settings;
+}
+
 static const char *either(const char *a, const char *b)
 {
     return a ? a : b;

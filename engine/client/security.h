@@ -10,6 +10,7 @@
 
 #include "engine/base/config.h"
 
+struct jaas_option;
 struct link_security;
 
 // Without settings yet; never NULL.
@@ -18,6 +19,8 @@ struct link_security *link_security_new(void);
 void link_security_set(struct link_security *s, const char *key, const char *value);
 // What was set, or NULL.
 const char *link_security_get(const struct link_security *s, const char *key);
+// All that was set, the latest first.
+const struct jaas_option *link_security_settings(const struct link_security *s);
 // All of a properties file. 0, or -errno with `err`.
 int link_security_load(struct link_security *s, const char *path, char *err, size_t cap);
 // Resolves the placeholders of the settings so far by their config.providers, once. Blocks. 0, or -EINVAL with `err`.

@@ -196,8 +196,22 @@ static int describe_status(int status, const struct sbuf *body, char *err, size_
     return rc;
 }
 
-static int send_request(const struct web_request *q, const struct http_tls *tls, struct sbuf *body, char *err,
-                        size_t cap)
+int web_send(const struct web_endpoint *to, struct http_request *q, struct sbuf *body, char *err, size_t cap)
+{
+    struct pem_texts pem = {BIO_new(BIO_s_mem()), BIO_new(BIO_s_secmem())};
+    SL_ASSERT(pem.authorities && pem.identity);
+    q->tls = (struct http_tls){0};
+    int rc = read_tls(to, &pem, &q->tls, err, cap);
+    if (!rc || !strncasecmp(to->url, "http:", strlen("http:"))) // it needs no stores
+        rc = http_send(q, body, err, cap);
+    q->tls = (struct http_tls){0};
+    BIO_free(pem.authorities);
+    BIO_free(pem.identity);
+    ERR_clear_error();
+    return rc;
+}
+
+static int send_request(const struct web_request *q, struct sbuf *body, char *err, size_t cap)
 {
     char why[512];
     struct sbuf authorization = {0};
@@ -209,10 +223,9 @@ static int send_request(const struct web_request *q, const struct http_tls *tls,
                                    .body_n = q->form ? strlen(q->form) : 0,
                                    .response_max = RESPONSE_MAX,
                                    .connect_ms = q->to->connect_ms > 0 ? q->to->connect_ms : CONNECT_MS,
-                                   .cancel = q->cancel,
-                                   .tls = *tls};
+                                   .cancel = q->cancel};
     request.total_ms = request.connect_ms + (q->to->read_ms > 0 ? q->to->read_ms : READ_MS);
-    int status = http_send(&request, body, why, sizeof(why));
+    int status = web_send(q->to, &request, body, why, sizeof(why));
     sbuf_free(&authorization);
     if (status > 0)
         return status == 200 ? 0 : describe_status(status, body, err, cap);
@@ -228,18 +241,5 @@ static int send_request(const struct web_request *q, const struct http_tls *tls,
 
 int web_fetch(const struct web_request *q, struct sbuf *body, char *err, size_t cap)
 {
-    if (web_is_file(q->to->url))
-        return read_file(q->to->url, body, err, cap);
-    struct http_tls tls = {0};
-    struct pem_texts pem = {BIO_new(BIO_s_mem()), BIO_new(BIO_s_secmem())};
-    SL_ASSERT(pem.authorities && pem.identity);
-    int rc = read_tls(q->to, &pem, &tls, err, cap);
-    if (rc && !strncasecmp(q->to->url, "http:", strlen("http:"))) // it needs no stores
-        rc = 0;
-    if (!rc)
-        rc = send_request(q, &tls, body, err, cap);
-    BIO_free(pem.authorities);
-    BIO_free(pem.identity);
-    ERR_clear_error();
-    return rc;
+    return web_is_file(q->to->url) ? read_file(q->to->url, body, err, cap) : send_request(q, body, err, cap);
 }

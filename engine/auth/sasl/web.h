@@ -28,6 +28,9 @@ bool web_url_ok(const char *url);
 bool web_is_file(const char *url);
 // Appends the response's body. 0 for status 200; else -EINVAL, with `err`, which quotes the provider's error (RFC 6749, 5.2).
 int web_fetch(const struct web_request *q, struct sbuf *body, char *err, size_t cap);
+// http_send, with the TLS settings of `to` in place of those of `q`: for other servers than providers. -EINVAL: they are unusable.
+struct http_request;
+int web_send(const struct web_endpoint *to, struct http_request *q, struct sbuf *body, char *err, size_t cap);
 // Appends text as a value of application/x-www-form-urlencoded. Pure.
 void web_form_encode(struct sbuf *out, const char *text);
 
