@@ -53,13 +53,23 @@ set_target_properties(sluice_zookeeper PROPERTIES SOURCES "${srcs}")
 sluice_shipped(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_zookeeper sluice_console sluice_commit)
 # The commands over a cluster.
 sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_console sluice_zookeeper)
-sluice_room(console ${CMAKE_CURRENT_SOURCE_DIR}/console sluice_client sluice_httpd)
+sluice_room(console ${CMAKE_CURRENT_SOURCE_DIR}/console sluice_decode sluice_httpd)
+sluice_room(decode ${CMAKE_CURRENT_SOURCE_DIR}/decode sluice_client)
 file(GLOB web CONFIGURE_DEPENDS console/web/*.html console/web/*.css console/web/*.js console/web/*.svg)
 add_custom_command(OUTPUT web_files.c COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/codegen/embed.py web_files.c ${web}
                    DEPENDS codegen/embed.py ${web} VERBATIM)
 target_sources(sluice_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
 # Grows with its subcommands; what it links, the lint part of tools/test waits for.
 sluice_shipped(sluice ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raft sluice_cli sluice_commit)
+# The only program that links the Avro and Protobuf libraries. Sanitized builds have none: its memory limit would stop them.
+if(DECODER_FOUND AND NOT SLUICE_SANITIZE)
+  sluice_shipped(sluice-decode ${CMAKE_CURRENT_SOURCE_DIR}/sluice-decode sluice_decode_protobuf sluice_decode Lib::AVRO m)
+  sluice_room(decode_protobuf ${CMAKE_CURRENT_SOURCE_DIR}/sluice-decode/protobuf sluice_base Lib::PROTOBUF)
+  target_compile_options(sluice_decode_protobuf PRIVATE -O0 -g0) # the library does the work
+  foreach(package "" -deb -tarball)
+    add_dependencies(sluice${package} sluice-decode${package})
+  endforeach()
+endif()
 # The simulator compiles the files that have canaries a second time, with them: in a release build no rule can be broken. Its own
 # objects take the place of those in the rooms' archives.
 sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_client)

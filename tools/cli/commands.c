@@ -82,6 +82,12 @@ static const struct cli_option CONSUME[] = {
     {"grep", 0, "REGEX", "Print only records whose key or value matches this extended regular expression",
      CLI_WORD},
     {"committed", 0, NULL, "Skip open and aborted transactions (isolation.level=read_committed)", CLI_WORD},
+    {"decode", 0, NULL, "Show Avro, Protobuf, JSON Schema and internal records as JSON", CLI_WORD},
+    {"registry", 0, "URL",
+     "Decode by this schema registry (default: schema.registry.url of -X or the profile)", CLI_WORD},
+    {"schema", 0, "FILE",
+     "Decode values by this .avsc, .json or .proto file; FILE.proto:NAME chooses a message", CLI_FILE},
+    {"key-schema", 0, "FILE", "The same for keys", CLI_FILE},
     END};
 static const struct cli_option LAG[] = {{"watch", 'w', NULL, "Refresh every two seconds", CLI_WORD}, END};
 static const struct cli_option RESET[] = {
@@ -101,6 +107,7 @@ static const struct cli_option TOP[] = {{"interval", 'i', "TIME", "Refresh inter
                                         {"rounds", 'n', "N", "Exit after N refreshes", CLI_WORD},
                                         END};
 static const struct cli_option SERVE[] = {
+    {"registry", 0, "URL", "Schema registry for Avro, Protobuf and JSON Schema records", CLI_WORD},
     {"listen", 'l', "HOST:PORT", "Listen address; :PORT listens on all addresses (default: 127.0.0.1:8080)",
      CLI_WORD},
     {"anonymous", 0, "RIGHT",
@@ -179,7 +186,14 @@ const struct cli_command cli_commands[] = {
      "FORMAT fields: %t topic, %p partition, %o offset, %k key, %v value, %h headers, %T timestamp in ms, %d "
      "timestamp as a date, %K and %S key and value size in bytes (-1 for null), %%, and the escapes \\n, "
      "\\t, \\0, \\xHH. On a terminal, control characters in keys and values are escaped; a pipe receives the "
-     "raw bytes.",
+     "raw bytes.\n\n"
+     "sluice consume orders --registry http://localhost:8081\n"
+     "sluice consume __consumer_offsets --decode -f '%k %v\\n'\n\n"
+     "With --decode, --registry or a schema file, %k, %v and --grep see the decoded JSON, and --json adds "
+     "key_decoded and value_decoded. "
+     "What cannot be decoded is printed as it is; the reason goes to standard error, and with --json into "
+     "key_error or value_error. "
+     "CONSOLE.md, under Schemas, has the registry's authentication and TLS settings.",
      CONSUME, consume, 1, -1, CLI_TOPIC},
     {"copy", "TOPIC", "copy a topic to another cluster or another name",
      "Copies the current records with their keys, headers, timestamps and partitions, skipping aborted "

@@ -101,8 +101,14 @@ static void put_date(struct sbuf *out, int64_t ms)
         sbuf_printf(out, ".%03dZ", (int)(ms % 1000));
 }
 
-static void put_field(struct sbuf *out, char c, bool safe, const struct reader_record *r)
+struct record_bytes format_shown(const struct decoded *d, struct record_bytes b)
 {
+    return d && d->json.len ? record_bytes_make(d->json.data, d->json.len) : b;
+}
+
+static void put_field(struct sbuf *out, char c, const struct format *f, const struct reader_record *r)
+{
+    bool safe = f->safe;
     switch (c) {
     case 't':
         sbuf_puts(out, r->part->topic);
@@ -114,11 +120,11 @@ static void put_field(struct sbuf *out, char c, bool safe, const struct reader_r
         sbuf_printf(out, "%" PRId64, r->offset);
         break;
     case 'k':
-        put_bytes(out, safe, r->r.key);
+        put_bytes(out, safe, format_shown(f->key, r->r.key));
         break;
     case 'v':
     case 's':
-        put_bytes(out, safe, r->r.value);
+        put_bytes(out, safe, format_shown(f->value, r->r.value));
         break;
     case 'h':
         put_headers(out, safe, &r->r);
@@ -155,7 +161,17 @@ static void put_json(struct sbuf *out, const char *name, struct record_bytes b)
     }
 }
 
-static void record_json(struct sbuf *out, const struct reader_record *r)
+static void put_decoded(struct sbuf *out, const char *name, const struct decoded *d)
+{
+    if (d && d->json.len)
+        sbuf_printf(out, ",\"%s_decoded\":%s", name, d->json.data);
+    if (d && *d->problem) {
+        sbuf_printf(out, ",\"%s_error\":", name);
+        text_json(out, d->problem, strlen(d->problem));
+    }
+}
+
+static void record_json(struct sbuf *out, const struct format *f, const struct reader_record *r)
 {
     const uint8_t *p = r->r.headers;
     struct record_header h;
@@ -166,6 +182,8 @@ static void record_json(struct sbuf *out, const struct reader_record *r)
     put_json(out, "key", r->r.key);
     sbuf_putc(out, ',');
     put_json(out, "value", r->r.value);
+    put_decoded(out, "key", f->key);
+    put_decoded(out, "value", f->value);
     sbuf_puts(out, ",\"headers\":[");
     for (bool first = true; record_header_next(&r->r, &p, &h); first = false) {
         sbuf_puts(out, first ? "{" : ",{");
@@ -180,13 +198,13 @@ static void record_json(struct sbuf *out, const struct reader_record *r)
 void format_record(struct sbuf *out, const struct format *f, const struct reader_record *r)
 {
     if (!f->text) {
-        record_json(out, r);
+        record_json(out, f, r);
         return;
     }
     for (const char *p = f->text; *p;) {
         char c = *p++;
         if (c == '%' && *p)
-            put_field(out, *p++, f->safe, r);
+            put_field(out, *p++, f, r);
         else if (c == '\\')
             sbuf_putc(out, (char)escape(&p));
         else

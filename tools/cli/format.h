@@ -7,15 +7,20 @@
 
 #include "engine/base/sbuf.h"
 #include "engine/client/reader.h"
+#include "tools/decode/decoder.h"
 
 struct format {
     const char *text; // with its escapes still in it; NULL: JSON
     bool safe; // for a terminal: control characters of keys and values are shown, but for new lines and tabs
+    // What the record's key and value decode to; both or neither may be NULL. %k and %v show that; JSON has it beside the bytes.
+    const struct decoded *key, *value;
 };
 
 // Whether `text` is a format; else `err` names what is wrong with it.
 bool format_check(const char *text, char *err, size_t err_cap);
 
+// A key or value as %k and %v show it. `d` may be NULL.
+struct record_bytes format_shown(const struct decoded *d, struct record_bytes b);
 void format_record(struct sbuf *out, const struct format *f, const struct reader_record *r);
 
 // `text` with its escapes (\t, \xHH) replaced, in `out`, which has as much room. False: one is unknown, or NUL.

@@ -71,3 +71,20 @@ sluice_optional(zookeeper "${ZOOKEEPER_LIB}" zookeeper/zookeeper.h libzookeeper-
 if(ZOOKEEPER_LIB)
   sluice_library(ZOOKEEPER ${ZOOKEEPER_LIB} "zookeeper_st;m")
 endif()
+
+# For sluice-decode. Protobuf 22 has another interface for errors.
+foreach(name AVRO_LIB JANSSON_LIB PROTOBUF_FOUND PROTOBUF_PARSER)
+  unset(${name} CACHE)
+endforeach()
+find_library(AVRO_LIB avro)
+find_library(JANSSON_LIB jansson)
+pkg_check_modules(PROTOBUF QUIET protobuf>=3.12 protobuf<4)
+find_path(PROTOBUF_PARSER google/protobuf/compiler/parser.h) # its code is in libprotobuf
+if(AVRO_LIB AND JANSSON_LIB AND PROTOBUF_FOUND AND PROTOBUF_PARSER)
+  set(DECODER_FOUND ON)
+  sluice_library(AVRO ${AVRO_LIB} "avro;jansson")
+  sluice_library(PROTOBUF "${PROTOBUF_LINK_LIBRARIES}" "protobuf;z")
+endif()
+sluice_optional(avro "${AVRO_LIB}" avro.h libavro-dev)
+sluice_optional(jansson "${JANSSON_LIB}" jansson.h libjansson-dev)
+sluice_optional(protobuf "${PROTOBUF_PARSER}" google/protobuf/compiler/parser.h libprotoc-dev)

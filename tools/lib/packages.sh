@@ -42,6 +42,9 @@ libexpat1-dev header expat.h
 ca-certificates authorities
 libxxhash-dev module libxxhash
 libzookeeper-st-dev header zookeeper/zookeeper.h
+libavro-dev header avro.h
+libjansson-dev header jansson.h
+libprotoc-dev test -f /usr/include/google/protobuf/compiler/parser.h
 END
     network) cat <<'END' ;;
 iproute2 have ip
@@ -130,8 +133,8 @@ need_kubernetes() {
         die "micromamba could not install them"
 }
 
-# The broker builds without these, more slowly or without zookeeper.connect. Tests and packages need them.
-OPTIONAL=(ccache libzookeeper-st-dev)
+# The broker builds without these, more slowly, without zookeeper.connect or without sluice-decode. Tests and packages need them.
+OPTIONAL=(ccache libzookeeper-st-dev libavro-dev libjansson-dev libprotoc-dev)
 
 # need GROUP...: installs what is missing from the groups. Where it cannot, it ends with the command that does.
 need() {
@@ -185,6 +188,9 @@ libcurl4-openssl-dev libcurl-devel curl
 libexpat1-dev expat-devel expat
 libxxhash-dev xxhash-devel xxhash
 libzookeeper-st-dev - -
+libavro-dev - -
+libjansson-dev - -
+libprotoc-dev - -
 END
 }
 

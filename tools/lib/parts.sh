@@ -166,6 +166,7 @@ part_clients() {
     local args=()
     long && args+=(--long)
     tests/clients/setup "$BUILD" # while other parts compile
+    build release sluice # with sluice-decode, which sanitized builds lack
     build asan sluiced sluice
     counted tests/clients/run "$BUILD/asan" --deps "$BUILD" --jobs 2 "${args[@]}"
     counted tests/clients/manual "$BUILD/asan" "$BUILD"

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tools/cli/commands.h"
+#include "tools/cli/decoding.h"
 #include "tools/cli/format.h"
 #include "tools/cli/member.h"
 #include "tools/cli/commands/topic.h"
@@ -16,6 +17,7 @@ enum { FLUSH_BYTES = 1 << 18, JOIN_MS = 300000 }; // a group forms when its slow
 struct consuming {
     struct cli *c;
     struct format format;
+    struct decoding *decoding;
     struct sbuf buf;
     struct reader *r;
     int64_t left; // records still to print; below 0: without end
@@ -42,7 +44,9 @@ static void flush(void *arg)
 static bool take(void *arg, const struct reader_record *r)
 {
     struct consuming *x = arg;
-    if (x->grepping && !matches(x, r->r.value) && !matches(x, r->r.key))
+    decoding_run(x->decoding, r, &x->format);
+    if (x->grepping && !matches(x, format_shown(x->format.value, r->r.value)) &&
+        !matches(x, format_shown(x->format.key, r->r.key)))
         return true;
     format_record(&x->buf, &x->format, r);
     if (x->buf.len > FLUSH_BYTES)
@@ -155,9 +159,9 @@ static bool prepare(struct consuming *x)
     return true;
 }
 
-int consume(struct cli *c)
+static int run(struct cli *c, struct decoding *decoding)
 {
-    struct consuming x = {.c = c};
+    struct consuming x = {.c = c, .decoding = decoding};
     const char *group = cli_option(c, "group");
     struct reader r = {.take = take, .pause = flush, .arg = &x, .committed = cli_flag(c, "committed")};
     int rc = 0;
@@ -199,4 +203,12 @@ int consume(struct cli *c)
     if (x.grepping)
         regfree(&x.grep);
     return cli_status(c);
+}
+
+int consume(struct cli *c)
+{
+    struct decoding decoding;
+    int status = decoding_open(&decoding, c) ? run(c, &decoding) : CLI_WRONG;
+    decoding_close(&decoding);
+    return status;
 }

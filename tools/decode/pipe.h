@@ -1,0 +1,31 @@
+// What passes between a decoder (decoder.h) and its process, sluice-decode, over the socket that is the latter's standard input and
+// output: a head in the machine's byte order, then three strings of the lengths that it states.
+//
+//   kind           first                    second                      third
+//   PIPE_SETTINGS  KEY\0VALUE\0...                                                       no response; of one key the first counts
+//   PIPE_CHECK     a schema file                                                         the response has a problem, or none
+//   PIPE_RECORD    a schema file, or empty  a schema id header's value  key or value
+//   PIPE_RESPONSE  the format's name        a problem, or empty         JSON, or empty
+//   PIPE_LAST      the same, from a process that holds too many schemas: its parent replaces it
+#ifndef SLUICE_TOOLS_DECODE_PIPE_H
+#define SLUICE_TOOLS_DECODE_PIPE_H
+
+#include <stdint.h>
+
+#define PIPE_PROGRAM  "sluice-decode"
+#define PIPE_ARGUMENT "--protocol-1"
+
+enum pipe_kind { PIPE_SETTINGS, PIPE_CHECK, PIPE_RECORD, PIPE_RESPONSE, PIPE_LAST };
+enum {
+    PIPE_PARTS = 3,
+    PIPE_PART_MAX = 16 << 20, // bytes
+    PIPE_MEMORY = 256 << 20,  // of the process
+    PIPE_CPU_SECONDS = 2,     // for one request; then SIGPROF ends the process
+    PIPE_REGISTRY_MS = 5000,  // for one request to the registry
+};
+
+struct pipe_head {
+    uint32_t kind, n[PIPE_PARTS];
+};
+
+#endif

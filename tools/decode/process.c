@@ -1,0 +1,226 @@
+#include "tools/decode/process_private.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SECOND UINT64_C(1000000000)
+enum { WAIT_SECONDS = 20, IDLE_TICKS = 300, BLOCK_MS = 2, SLEEP_NS = 3000000 };
+
+static uint64_t now(void)
+{
+    return io_now_ns(reactor_io(reactor_current()));
+}
+
+// ---- life ---------------------------------------------------------------------------------------------------------------
+static const char *program_path(char path[PATH_MAX])
+{
+    ssize_t n = readlink("/proc/self/exe", path, PATH_MAX - sizeof(PIPE_PROGRAM));
+    char *slash = n > 0 ? memrchr(path, '/', (size_t)n) : NULL;
+    if (!slash)
+        return PIPE_PROGRAM;
+    memcpy(slash + 1, PIPE_PROGRAM, sizeof(PIPE_PROGRAM));
+    return access(path, X_OK) ? PIPE_PROGRAM : path;
+}
+
+// It inherits no file of the broker. In its own process group Ctrl-C does not reach it: it ends with its socket.
+static int spawn(int socket, pid_t *pid)
+{
+    char path[PATH_MAX], name[] = PIPE_PROGRAM, argument[] = PIPE_ARGUMENT, *argv[] = {name, argument, NULL};
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    sigset_t none;
+    sigemptyset(&none);
+    posix_spawn_file_actions_init(&files);
+    posix_spawnattr_init(&attributes);
+    posix_spawnattr_setsigmask(&attributes, &none);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP);
+    int rc = posix_spawn_file_actions_adddup2(&files, socket, STDIN_FILENO);
+    rc = rc ? rc : posix_spawn_file_actions_adddup2(&files, socket, STDOUT_FILENO);
+    rc = rc ? rc : posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+    rc = rc ? rc : posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+    rc = rc ? rc : posix_spawnp(pid, program_path(path), &files, &attributes, argv, environ);
+    posix_spawnattr_destroy(&attributes);
+    posix_spawn_file_actions_destroy(&files);
+    return rc;
+}
+
+static bool start(struct process *p)
+{
+    int pair[2];
+    if (now() < p->next_start)
+        return false;
+    p->start_error = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) ? errno : 0;
+    if (!p->start_error) {
+        p->start_error = spawn(pair[1], &p->pid);
+        p->socket = pair[0];
+        close(pair[1]);
+        if (p->start_error)
+            close(pair[0]);
+    }
+    if (p->start_error) {
+        p->pid = 0;
+        p->next_start = now() + SECOND;
+    }
+    return p->pid;
+}
+
+// Its wait status. That of a process which was ending already is not changed by the signal.
+static int stop(struct process *p)
+{
+    int status = 0;
+    if (!p->pid)
+        return 0;
+    kill(p->pid, SIGKILL);
+    close(p->socket);
+    while (waitpid(p->pid, &status, 0) < 0 && errno == EINTR) {
+    }
+    p->pid = 0;
+    return status;
+}
+
+void process_init(struct process *p, bool yields, uint32_t json_max)
+{
+    *p = (struct process){.yields = yields, .json_max = json_max};
+    fiber_mutex_init(&p->busy);
+}
+
+void process_free(struct process *p)
+{
+    stop(p);
+    sbuf_free(&p->settings);
+}
+
+void process_tick(struct process *p)
+{
+    if (p->pid && !p->busy.held && ++p->idle_ticks > IDLE_TICKS)
+        stop(p);
+}
+
+// ---- requests -----------------------------------------------------------------------------------------------------------
+// Most responses take microseconds, so it blocks for a moment before it lets other fibers run. 0, -ETIMEDOUT or -EPIPE.
+static int transfer(struct process *p, bool sending, void *data, size_t n)
+{
+    for (char *at = data; n;) {
+        struct pollfd ready = {.fd = p->socket, .events = sending ? POLLOUT : POLLIN};
+        ssize_t done = sending ? send(p->socket, at, n, MSG_DONTWAIT | MSG_NOSIGNAL)
+                               : recv(p->socket, at, n, MSG_DONTWAIT);
+        if (done > 0) {
+            at += done;
+            n -= (size_t)done;
+        } else if (!done || (errno != EAGAIN && errno != EINTR)) {
+            return -EPIPE;
+        } else if (p->given_up || now() > p->deadline) {
+            return -ETIMEDOUT;
+        } else if (poll(&ready, 1, p->yields ? BLOCK_MS : 100) <= 0 && p->yields) {
+            fiber_sleep(SLEEP_NS);
+        }
+    }
+    return 0;
+}
+
+static int send_request(struct process *p, enum pipe_kind kind, const struct record_bytes parts[PIPE_PARTS])
+{
+    struct pipe_head head = {.kind = kind};
+    for (int i = 0; i < PIPE_PARTS; i++)
+        head.n[i] = (uint32_t)parts[i].len;
+    int rc = transfer(p, true, &head, sizeof(head));
+    for (int i = 0; i < PIPE_PARTS && !rc; i++)
+        rc = transfer(p, true, (void *)parts[i].p, head.n[i]);
+    return rc;
+}
+
+static int receive_response(struct process *p, struct decoded *out)
+{
+    struct pipe_head head;
+    int rc = transfer(p, false, &head, sizeof(head));
+    if (rc)
+        return rc;
+    if (head.n[2] > p->json_max)
+        return -EFBIG;
+    if ((head.kind != PIPE_RESPONSE && head.kind != PIPE_LAST) || head.n[0] >= sizeof(out->format) ||
+        head.n[1] >= sizeof(out->problem) || sbuf_reserve(&out->json, head.n[2]))
+        return -EPROTO;
+    rc = transfer(p, false, out->format, head.n[0]);
+    rc = rc ? rc : transfer(p, false, out->problem, head.n[1]);
+    rc = rc ? rc : transfer(p, false, out->json.data, head.n[2]);
+    out->format[rc ? 0 : head.n[0]] = 0;
+    out->problem[head.n[1]] = 0;
+    out->json.len = rc ? 0 : head.n[2];
+    out->json.data[out->json.len] = 0;
+    if (!rc && head.kind == PIPE_LAST)
+        stop(p);
+    return rc;
+}
+
+static void explain(struct process *p, int rc, struct decoded *out)
+{
+    char *to = out->problem;
+    size_t cap = sizeof(out->problem);
+    bool ran = p->pid;
+    int status = stop(p);
+    if (!ran && p->start_error == ENOENT)
+        (void)snprintf(to, cap, PIPE_PROGRAM " is not installed beside this program or on PATH");
+    else if (!ran)
+        (void)snprintf(to, cap, "cannot start " PIPE_PROGRAM ": %s", strerror(p->start_error));
+    else if (rc == -ETIMEDOUT)
+        (void)snprintf(to, cap, PIPE_PROGRAM " did not respond within %d s", WAIT_SECONDS);
+    else if (rc == -EFBIG)
+        (void)snprintf(to, cap, "its JSON is larger than %u MiB", p->json_max >> 20);
+    else if (rc == -EPROTO)
+        (void)snprintf(to, cap, PIPE_PROGRAM " sent an invalid response");
+    else if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF)
+        (void)snprintf(to, cap, "decoding took more than %d s of CPU time", PIPE_CPU_SECONDS);
+    else if (WIFSIGNALED(status))
+        (void)snprintf(
+            to, cap, PIPE_PROGRAM " died (%s): the record or its schema is malformed, too deep or too large",
+            strsignal(WTERMSIG(status)));
+    else
+        (void)snprintf(to, cap, PIPE_PROGRAM " exited with status %d: run it by hand to see why",
+                       WEXITSTATUS(status));
+}
+
+static int exchange(struct process *p, enum pipe_kind kind, const struct record_bytes parts[PIPE_PARTS],
+                    struct decoded *out)
+{
+    const struct record_bytes settings[PIPE_PARTS] = {
+        record_bytes_make(sbuf_cstr(&p->settings), p->settings.len)};
+    struct pollfd gone = {.fd = p->socket, .events = POLLIN};
+    int rc = 0;
+    p->deadline = now() + WAIT_SECONDS * SECOND;
+    p->idle_ticks = 0;
+    if (p->pid && poll(&gone, 1, 0) > 0) // it died between requests, which is not this record's fault
+        stop(p);
+    if (!p->pid)
+        rc = start(p) ? send_request(p, PIPE_SETTINGS, settings) : -ENOENT;
+    rc = rc ? rc : send_request(p, kind, parts);
+    return rc ? rc : receive_response(p, out);
+}
+
+bool process_ask(struct process *p, enum pipe_kind kind, const struct record_bytes parts[PIPE_PARTS],
+                 struct decoded *out)
+{
+    for (int i = 0; i < PIPE_PARTS; i++) {
+        if (parts[i].len > PIPE_PART_MAX) {
+            (void)snprintf(out->problem, sizeof(out->problem), "it is larger than %d MiB",
+                           PIPE_PART_MAX >> 20);
+            return false;
+        }
+    }
+    fiber_lock(&p->busy);
+    int rc = p->given_up ? -ECANCELED : exchange(p, kind, parts, out);
+    if (rc == -ECANCELED)
+        (void)snprintf(out->problem, sizeof(out->problem), "shutting down");
+    else if (rc)
+        explain(p, rc, out);
+    fiber_unlock(&p->busy);
+    return !rc;
+}
