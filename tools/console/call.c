@@ -19,6 +19,7 @@ static const struct allowed {
     {"DescribeQuorum", CONSOLE_READ, CLIENT_ANY, 0},
     {"DescribeClientQuotas", CONSOLE_READ, CLIENT_ANY, 0},
     {"DescribeAcls", CONSOLE_READ, CLIENT_ANY, 0},
+    {"DescribeUserScramCredentials", CONSOLE_READ, CLIENT_ANY, 0},
     {"DescribeGroups", CONSOLE_READ, CLIENT_ANY, 0},
     {"ConsumerGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0},
     {"ShareGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0},
@@ -31,6 +32,8 @@ static const struct allowed {
     {"IncrementalAlterConfigs", CONSOLE_WRITE, CLIENT_ANY, 0},
     {"OffsetCommit", CONSOLE_WRITE, CLIENT_ANY, 10},
     {"DeleteGroups", CONSOLE_WRITE, CLIENT_ANY, 0},
+    {"CreateAcls", CONSOLE_WRITE, CLIENT_ANY, 0},
+    {"DeleteAcls", CONSOLE_WRITE, CLIENT_ANY, 0},
 };
 
 static const struct allowed *find(const char *name, int16_t *key)
@@ -93,7 +96,7 @@ void serve_call(struct exchange *x)
         x_refuse(x, 403, "The console does not forward this request; use `sluice api`.");
         return;
     }
-    if (!x_may(x, api->needs))
+    if (!x_may(x, api->needs) || ((key == KEY_CREATE_ACLS || key == KEY_DELETE_ACLS) && !x_is_signed_in(x)))
         return;
     int32_t node = (int32_t)x_number(x->in, "node", 0, INT32_MAX, -1);
     bool changes = api->needs == CONSOLE_WRITE;

@@ -29,6 +29,7 @@ struct console_config {
     struct link_security *security;
     const char *mechanisms; // that passwords are tried with, with commas; NULL: that of `security`, else all
     const struct client_address *home; // as client_config's
+    const char *registry;              // a schema registry's URL; NULL: as the settings in `security` say
     // The broker that it runs in; metrics NULL: none.
     const struct metrics *metrics;
     struct census *census;

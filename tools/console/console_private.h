@@ -10,6 +10,7 @@
 #include "tools/console/series.h"
 #include "tools/console/survey.h"
 #include "tools/console/token.h"
+#include "tools/decode/decoder.h"
 #include "proto/message_json.h"
 #include "engine/base/text.h"
 
@@ -60,6 +61,7 @@ struct console {
     // of visitors and of who has the token; NULL: the cluster wants everybody to log in
     struct console_view *own;
     struct inside *inside;
+    struct decoder *decoder;
     struct fiber_mutex reading, logging_in;
     uint32_t logins; // that hold or wait for it
     // server.c
@@ -110,6 +112,8 @@ __attribute__((format(printf, 3, 4))) void x_refuse(struct exchange *x, int stat
 void x_lost(struct exchange *x);                         // with what the client says
 bool x_may(struct exchange *x, enum console_right need); // false: refused
 void x_changed(struct exchange *x, const char *what);    // the cluster was asked to change
+// False: refused. No setting lets an anonymous visitor change ACLs or users.
+bool x_is_signed_in(struct exchange *x);
 // Members of the request. A string is NULL if there is none or it has a NUL in it.
 const char *x_text(const struct exchange *x, const char *name);
 struct kp_str x_string(const struct json *object, const char *name);
@@ -143,7 +147,7 @@ const struct survey *view_survey(struct exchange *x);
 void view_print_totals(struct exchange *x);
 void view_print_lag(struct exchange *x, struct kp_str group);
 
-// pages.c, call.c, records.c
+// pages.c, call.c, records.c, users.c
 void serve_cluster(struct exchange *x);
 void serve_topics(struct exchange *x);
 void serve_topic(struct exchange *x);
@@ -153,6 +157,7 @@ void serve_call(struct exchange *x);
 void serve_offsets(struct exchange *x);
 void serve_records(struct exchange *x);
 void serve_produce(struct exchange *x);
+void serve_user(struct exchange *x);
 
 // inside.c: the broker that the console runs in
 struct inside *inside_create(void);

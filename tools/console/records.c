@@ -9,6 +9,7 @@
 #include "engine/base/kerr.h"
 #include "engine/client/reader.h"
 #include "engine/client/writer.h"
+#include "tools/console/search.h"
 
 enum {
     RECORDS_MAX = 5000,
@@ -80,26 +81,11 @@ void serve_offsets(struct exchange *x)
 struct reading {
     struct exchange *x;
     struct reader reader;
-    struct kp_str search;
+    struct search *search;
     int64_t left, shown, scanned, bytes;
+    int64_t unread; // records that did not match, but whose fields could not be read
     uint64_t until;
 };
-
-static bool holds(struct record_bytes b, struct kp_str text)
-{
-    return b.len >= text.n && memmem(b.p, (size_t)b.len, text.p, (size_t)text.n);
-}
-
-static bool matches(const struct record *r, struct kp_str text)
-{
-    struct record_header h;
-    if (text.n <= 0 || holds(r->key, text) || holds(r->value, text))
-        return true;
-    for (const uint8_t *at = r->headers; record_header_next(r, &at, &h);)
-        if (holds(h.key, text) || holds(h.value, text))
-            return true;
-    return false;
-}
 
 // null, or its size and at most `most` bytes of it.
 static void put_bytes(struct sbuf *out, const char *name, struct record_bytes b, int64_t most)
@@ -114,7 +100,30 @@ static void put_bytes(struct sbuf *out, const char *name, struct record_bytes b,
     sbuf_puts(out, "\"}");
 }
 
-static void put_record(struct sbuf *out, const struct reader_record *r, int64_t shown)
+static struct record_bytes json_or(const struct decoded *d, struct record_bytes b)
+{
+    return d->json.len ? record_bytes_make(d->json.data, d->json.len) : b;
+}
+
+// Its bytes, and what they decode to or why they do not.
+static void put_field(struct sbuf *out, const char *name, struct record_bytes b, const struct decoded *d,
+                      int64_t most)
+{
+    put_bytes(out, name, b, most);
+    if (b.len < 0 || out->failed)
+        return;
+    out->len--; // opens the object again
+    if (d->json.len) {
+        put_bytes(out, "decoded", json_or(d, b), most);
+        put_text(out, "format", kp_str_of(d->format));
+    }
+    if (*d->problem)
+        put_text(out, "problem", kp_str_of(d->problem));
+    sbuf_putc(out, '}');
+}
+
+static void put_record(struct sbuf *out, const struct reader_record *r, const struct decoded *key,
+                       const struct decoded *value, int64_t shown)
 {
     struct record_header h;
     const uint8_t *at = r->r.headers;
@@ -123,8 +132,8 @@ static void put_record(struct sbuf *out, const struct reader_record *r, int64_t 
     put_count(out, "partition", r->part->partition);
     put_count(out, "offset", r->offset);
     put_count(out, "time", r->timestamp);
-    put_bytes(out, "key", r->r.key, shown);
-    put_bytes(out, "value", r->r.value, shown);
+    put_field(out, "key", r->r.key, key, shown);
+    put_field(out, "value", r->r.value, value, shown);
     put_count(out, "headerCount", r->r.header_count);
     put_open(out, "headers", '[');
     for (int i = 0; i < HEADERS_MAX && record_header_next(&r->r, &at, &h); i++) {
@@ -136,16 +145,29 @@ static void put_record(struct sbuf *out, const struct reader_record *r, int64_t 
     sbuf_puts(out, "]}");
 }
 
+// It may wait for the decoder, and meanwhile be called for another leader's records.
 static bool take(void *arg, const struct reader_record *r)
 {
     struct reading *g = arg;
+    struct console *k = g->x->k;
+    struct decoded key = {0}, value = {0};
+    struct record shown = r->r;
+    decoder_run(k->decoder, r->part->topic, &r->r, true, &key);
+    decoder_run(k->decoder, r->part->topic, &r->r, false, &value);
+    shown.key = json_or(&key, r->r.key);
+    shown.value = json_or(&value, r->r.value);
+    enum search_verdict verdict = search_judge(g->search, &shown);
     g->scanned++;
     g->bytes += r->r.size;
-    if (matches(&r->r, g->search)) {
-        put_record(&g->x->out, r, g->shown);
+    g->unread += verdict == SEARCH_TOO_LARGE || (verdict == SEARCH_NO && *value.problem && !value.json.len);
+    if (verdict == SEARCH_YES) {
+        put_record(&g->x->out, r, &key, &value, g->shown);
         g->left--;
     }
-    return g->left > 0 && g->bytes < SCAN_BYTES && g->x->out.len < ANSWER_BYTES;
+    sbuf_free(&key.json);
+    sbuf_free(&value.json);
+    return g->left > 0 && g->bytes < SCAN_BYTES && g->x->out.len < ANSWER_BYTES &&
+           io_now_ns(reactor_io(k->r)) < g->until + SECOND;
 }
 
 static void after_answer(void *arg)
@@ -176,20 +198,21 @@ static bool take_parts(struct exchange *x, struct reader *r, int32_t partitions)
     return true;
 }
 
-void serve_records(struct exchange *x)
+static void read_records(struct exchange *x, struct search *search)
 {
     struct reading g = {.x = x,
-                        .search = x_string(x->in, "search"),
+                        .search = search,
                         .left = x_number(x->in, "limit", 1, RECORDS_MAX, RECORDS_MAX),
                         .shown = x_number(x->in, "bytes", 0, SHOWN_MAX, SHOWN)};
-    g.reader = (struct reader){
-        .client = x->view->client,
-        .committed = x_number(x->in, "committed", 0, 1, 0),
-        .take = take,
-        .pause = after_answer,
-        .arg = &g,
-        .plain_max = PLAIN_MAX,
-        .fetch_bytes = g.left == 1 && g.search.n <= 0 ? 1 : FETCH_BYTES}; // a first batch comes whole
+    g.reader = (struct reader){.client = x->view->client,
+                               .committed = x_number(x->in, "committed", 0, 1, 0),
+                               .take = take,
+                               .pause = after_answer,
+                               .arg = &g,
+                               .plain_max = PLAIN_MAX,
+                               .fetch_bytes = g.left == 1 && search_takes_all(search)
+                                                  ? 1
+                                                  : FETCH_BYTES}; // a first batch comes whole
     const struct client_topic *t = topic_found(x);
     if (!t)
         return;
@@ -211,10 +234,24 @@ void serve_records(struct exchange *x)
     sbuf_putc(&x->out, ']');
     put_count(&x->out, "scanned", g.scanned);
     put_count(&x->out, "bytes", g.bytes);
+    put_count(&x->out, "unread", g.unread);
     put_open(&x->out, "next", '[');
     for (uint32_t i = 0; i < g.reader.parts_n; i++)
         put_count(&x->out, NULL, g.reader.parts[i].at);
     sbuf_putc(&x->out, ']');
+}
+
+void serve_records(struct exchange *x)
+{
+    char err[256];
+    struct search *search =
+        search_new(x_string(x->in, "search"), x_string(x->in, "filter"), err, sizeof(err));
+    if (!search) {
+        x_refuse(x, 400, "%s", err);
+        return;
+    }
+    read_records(x, search);
+    search_free(search);
 }
 
 // ---- writing ------------------------------------------------------------------------------------------------------------

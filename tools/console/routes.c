@@ -19,6 +19,7 @@ static const struct route ROUTES[] = {
     {"/api/offsets", CONSOLE_READ, serve_offsets}, {"/api/records", CONSOLE_READ, serve_records},
     {"/api/broker", CONSOLE_READ, serve_broker},   {"/api/clients", CONSOLE_READ, serve_clients},
     {"/api/call", CONSOLE_READ, serve_call},       {"/api/produce", CONSOLE_WRITE, serve_produce},
+    {"/api/user", CONSOLE_WRITE, serve_user},
 };
 
 static void serve_file(struct exchange *x)
@@ -111,6 +112,13 @@ bool x_may(struct exchange *x, enum console_right need)
     if (x->right < need)
         x_refuse(x, 401, "Sign in to %s.", need == CONSOLE_WRITE ? "make changes" : "see this");
     return x->right >= need;
+}
+
+bool x_is_signed_in(struct exchange *x)
+{
+    if (!*x->user)
+        x_refuse(x, 401, "Sign in to change ACLs and users.");
+    return *x->user;
 }
 
 void x_changed(struct exchange *x, const char *what)

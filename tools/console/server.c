@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum { PEERS_MAX = 64, WORKING_MAX = 6 };
+enum { PEERS_MAX = 64, WORKING_MAX = 6, DECODED_MIB = 4 };
 #define PATIENCE (30 * SECOND) // for a whole head, a whole body, a whole answer
 
 #define GUARDS                                                                                               \
@@ -86,6 +86,7 @@ static void tick(struct timer *t)
     uint64_t now = reactor_now(k->r);
     access_expire(k, now);
     list_foreach(node, &k->views) view_tick(list_entry(node, struct console_view, node));
+    decoder_tick(k->decoder);
     if (k->inside)
         inside_tick(k);
     timer_set(k->r, t, (now / SECOND + 1) * SECOND);
@@ -155,7 +156,11 @@ struct console *console_open(struct reactor *r, const struct console_config *cfg
     fiber_mutex_init(&k->reading);
     fiber_mutex_init(&k->logging_in);
     timer_init(&k->tick, tick);
-    if (open_own(k, err, cap) && open_port(k, err, cap))
+    k->decoder = decoder_new(
+        &(struct decoder_config){
+            .url = cfg->registry, .settings = cfg->security, .json_mib = DECODED_MIB, .yields = true},
+        err, cap);
+    if (k->decoder && open_own(k, err, cap) && open_port(k, err, cap))
         return k;
     console_close(k);
     return NULL;
@@ -178,11 +183,14 @@ void console_close(struct console *k)
     k->stopping = true;
     timer_cancel(k->r, &k->tick);
     list_foreach(node, &k->views) client_give_up(list_entry(node, struct console_view, node)->client);
+    if (k->decoder)
+        decoder_give_up(k->decoder);
     httpd_close(k->server);
     fiber_wait(&k->running);
     access_expire(k, UINT64_MAX);
     view_release(k->own);
     fiber_wait(&k->running);
     inside_destroy(k->inside);
+    decoder_free(k->decoder);
     free(k);
 }

@@ -149,6 +149,7 @@ bool daemon_console_open(const struct config *cfg, const struct metrics *metrics
     the.config = (struct console_config){.listen = cfg_str(cfg, CFG_SLUICE_CONSOLE_LISTENER),
                                          .hosts = cfg_str(cfg, CFG_SLUICE_CONSOLE_HOSTS),
                                          .anonymous = cfg_str(cfg, CFG_SLUICE_CONSOLE_ANONYMOUS),
+                                         .registry = cfg_str(cfg, CFG_SLUICE_CONSOLE_SCHEMA_REGISTRY_URL),
                                          .guarded = authorizer && *authorizer,
                                          .metrics = metrics,
                                          .census = &the.census,

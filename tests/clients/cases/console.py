@@ -12,6 +12,7 @@ from lib.wait import free_port, wait_until
 
 READING = ["cluster", "topics", "topic", "groups", "group", "offsets", "records", "broker", "clients", "call"]
 CHANGING = ["CreateTopics", "CreatePartitions", "DeleteTopics", "DeleteRecords", "IncrementalAlterConfigs", "OffsetCommit", "DeleteGroups"]
+CHANGING += ["CreateAcls", "DeleteAcls"]
 ALL = [{"partition": 0, "at": 0, "until": 1}]
 
 

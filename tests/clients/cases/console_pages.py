@@ -10,6 +10,7 @@ from cases.cli import Cli
 from lib import batch, wire
 from lib.browser import Browser
 from lib.console import Console
+from lib.registry import Registry, framed, have_decoder
 from lib.results import check, same
 
 MARKUP = "\"'><img src=x onerror=window.owned=1></script><b id=owned>"
@@ -39,7 +40,8 @@ def fill(cli, broker):
 
 
 class Tour:
-    def __init__(self, ctx, browser, console, broker):
+    def __init__(self, ctx, browser, console, broker, registry):
+        self.registry = registry
         self.ctx, self.b, self.console, self.broker = ctx, browser, console, broker
         self.cli = Cli(ctx, broker.bootstrap)
         self.visits = 0
@@ -129,6 +131,78 @@ class Tour:
         self.b.enter("Start position", "Oldest first")
         self.keys([7, 107, 207])
 
+    def copied(self, label, within="document"):
+        self.b.run("navigator.clipboard.writeText('')")
+        self.b.run(f"[...{within}.querySelectorAll('button')].findLast(e => e.textContent === '{label}').click()")
+        return self.b.wait(lambda: self.b.run("navigator.clipboard.readText()"), f"the text of {label}")
+
+    def follow(self, link):
+        self.open("groups")
+        self.b.goto(link)
+
+    def exported(self, topic):
+        file = self.ctx.tmp / f"{topic}.jsonl"
+        self.b.click("Export")
+        self.b.wait(lambda: file.exists() and file.stat().st_size, "the exported file")
+        return [json.loads(line) for line in file.read_bytes().splitlines()]
+
+    def search(self):
+        b = self.b
+        self.open("topic", name="orders")
+        for search, condition, found in (('"ITEM":"Needle"', "", [207, 107, 7]), ("", "item != HAY and id > 7", [207, 107]),
+                                         ("NEEDLE", 'key ~ "-10"', [107])):  # fmt: skip
+            b.enter("Search", search)
+            b.enter("Field filter", condition)
+            b.click("Show")
+            self.keys(found)
+        self.follow(self.copied("Copy link"))
+        self.keys([107])
+        moment = self.cli.rows("consume", "orders", "--to", "end", "--grep", "order-296")[0]["timestamp"]
+        self.open("topic", name="orders", partition=2, at=moment, **{"from": "time"})
+        self.keys([296, 299])
+        self.open("topic", name="odd", search=MARKUP.upper(), filter=f"[{json.dumps(MARKUP)}].large = {2**63 + 1}")
+        self.follow(self.copied("Copy link"))
+        self.look("search", "1 record · 4 searched")
+        self.open("topic", name="odd", filter=f"a b {MARKUP}")
+        self.look("filter-refused", "Filter: expected")
+
+    def share(self):
+        b, value = self.b, "document.querySelector('[aria-label=Value]')"
+        self.open("topic", name="odd")
+        rows = self.cli.rows("consume", "odd", "--to", "end", "--registry", self.registry.url)
+        same(rows, self.exported("odd"), "the export beside sluice consume --json")
+        written = rows[3]["value"]
+        b.run("document.querySelector('tbody .opens').click()")
+        b.sees("offset 3")
+        self.follow(self.copied("Copy link"))
+        b.sees("Partition 0, offset 3")
+        same(json.loads(written), json.loads(b.run(f"{value}.querySelector('.tree').innerText")), "the JSON view")
+        b.run(f"[...{value}.querySelectorAll('button')].find(e => e.textContent === 'Raw').click()")
+        same([written] * 2, [b.run(f"{value}.querySelector('pre').textContent"), self.copied("Copy", value)], "the raw view and its copy")
+        self.look("record-raw")
+        self.open("topic", name="odd", record="0-4")
+        self.look("record-missing", "No record at this offset")
+
+    def decoded(self):
+        self.registry.not_found = MARKUP
+        known = self.registry.add({"type": "map", "values": "string"})
+        text = bytes([2 * len(MARKUP)]) + MARKUP.encode()
+        self.cli.run("topic", "create", "avro")
+        with wire.Connection(self.broker.host, self.broker.port, 60) as c:
+            same(0, c.produce("avro", 0, batch.encode([(None, framed(n, b"\2" + 2 * text + b"\0")) for n in (known, 99)])).error, "Produce")
+        self.open("topic", name="avro")
+        self.look("decoded", "not decoded", json.dumps({MARKUP: MARKUP}, separators=",:"))
+        same(self.cli.rows("consume", "avro", "--to", "end", "--registry", self.registry.url), self.exported("avro"), "the export")
+        self.open("topic", name="avro", record="0-0")
+        self.look("record-decoded", f"Avro, schema {known}", f"{json.dumps(MARKUP)}: ")
+        self.open("topic", name="avro", record="0-1")
+        self.look("record-not-decoded", f"Not decoded: schema registry: HTTP status 404 for schemas/ids/99: {MARKUP}", "00 00 00 00 63")
+
+    def internal(self):
+        self.open("topic", name="__consumer_offsets", filter=f"key.data.group = {json.dumps(MARKUP)}")
+        self.look("internal", "3 records", '"name":"OffsetCommitKey"', '"offset":40')
+        same([], self.b.run("[...document.querySelectorAll('header button')].map(e => e.textContent)"), "actions on an internal topic")
+
     def tail(self):
         """It goes on over a restart, and shows each record once."""
         self.open("topic", name="constructor")
@@ -210,10 +284,13 @@ def run(ctx):
     if ctx.upstream:
         return
     console = Console()
-    broker = ctx.broker({"sluice.console.listener": console.address, "group.initial.rebalance.delay.ms": "0",
-                         "offsets.topic.num.partitions": "2"})  # fmt: skip
-    with Browser(ctx.tmp / "chromium") as browser:
-        t = Tour(ctx, browser, console, broker)
-        for step in (t.empty, t.pages, t.hostile, t.records, t.tail, t.changes, t.groups):
+    decodes = have_decoder(ctx, "console_pages/decoded")
+    with Registry() as registry, Browser(ctx.tmp / "chromium") as browser:
+        broker = ctx.broker({"sluice.console.listener": console.address, "group.initial.rebalance.delay.ms": "0",
+                             "offsets.topic.num.partitions": "2", "sluice.console.schema.registry.url": registry.url})  # fmt: skip
+        browser.allow(ctx.tmp)
+        t = Tour(ctx, browser, console, broker, registry)
+        reading = (t.records, t.search, t.share, *[t.decoded] * decodes, t.internal, t.tail)
+        for step in (t.empty, t.pages, t.hostile, *reading, t.changes, t.groups):
             ctx.results.run(f"console_pages/{step.__name__}", step, ctx.logs)
         broker.stop()

@@ -4,6 +4,7 @@ import json
 
 from cases.cli import Cli
 from cases.console import ALL, READING, creation, token_of
+from cases.console_pages import MARKUP
 from lib import logins
 from lib.browser import Browser
 from lib.console import Console, served
@@ -45,7 +46,54 @@ def users(c, broker):
     check(logins.SECRET not in broker.log_path.read_text(), "a password is in the log")
 
 
-def form(ctx, c):
+def submit(b, opener, verb, **fields):
+    b.click(opener)
+    for label, value in fields.items():
+        b.enter(label, value)
+    b.click(verb)
+    b.wait(lambda: b.run("!document.querySelector('dialog')"), f"the end of the dialog after {verb}")
+
+
+def edit(b, c, cli):
+    """A user and an ACL whose names try to be markup; each change is seen by what that user can then do."""
+
+    def enters(password):
+        return c.ask("login", status=None, user=MARKUP, password=password).get("session")
+
+    before = cli.rows("acl", "list")
+    submit(b, "New user", "Save", Name=MARKUP, Password="pä ss,=1", Repeat="pä ss,=1")
+    b.sees(f"{MARKUP}\tSCRAM-SHA-256, SCRAM-SHA-512")
+    session = b.wait(lambda: enters("pä ss,=1"), "the new user's sign-in")
+    submit(b, "New ACL", "Add", Principal=f"User:{MARKUP}", Name="op", Pattern="Prefixed")
+    b.sees(f"User:{MARKUP}\tallow\tRead\tTopic\topprefix")
+    same(1, len(c.ask("records", session, topic="open", parts=ALL)["records"]), "records that the ACL allows")
+    b.enter("Filter", "onerror")
+    submit(b, "Remove", "Remove")
+    b.wait(lambda: cli.rows("acl", "list") == before, "the ACLs from before")
+    submit(b, "Set password", "Save", Password="second", Repeat="second")
+    b.wait(lambda: enters("second") and not enters("pä ss,=1"), "the new password alone")
+    submit(b, "Delete", "Delete", Type="delete")
+    b.wait(lambda: not cli.rows("user", "list"), "the user to go")
+    check(not b.run("Boolean(window.owned || document.querySelector('main img'))"), "text became markup")
+
+
+def refusals(ctx, c, broker):
+    """Neither a user without Alter on the cluster, nor a visitor whose console is a super user."""
+    acl = {"resourceType": 2, "resourceName": "*", "resourcePatternType": 3, "principal": "User:bob", "host": "*", "operation": 2,
+           "permissionType": 3}  # fmt: skip
+    grant, user = {"api": "CreateAcls", "request": {"creations": [acl]}}, {"user": "eve", "mechanism": 1, "password": "p"}
+    bob, alice = sign_in(c, "bob"), sign_in(c, "alice")
+    same("CLUSTER_AUTHORIZATION_FAILED", c.ask("call", bob, **grant)["refused"], "error of CreateAcls")
+    c.ask("user", bob, 403, **user)
+    c.ask("user", alice, 403, {"Origin": "null"}, **user)
+    c.ask("user", alice, 400, **{**user, "password": None})
+    with served(ctx.build / "sluice", broker.bootstrap, "--anonymous", "write") as open_to_all:
+        open_to_all.ask("user", status=401, **user)
+        open_to_all.ask("call", status=401, **grant)
+        open_to_all.ask("call", status=401, api="DeleteAcls")
+
+
+def form(ctx, c, cli):
     with Browser(ctx.tmp / "chromium") as b:
         b.goto(f"{c.url}#/access")
         b.enter("User", "alice")
@@ -53,6 +101,7 @@ def form(ctx, c):
         b.screenshot(ctx.build / "screenshots/sign-in.png")
         b.click("Sign in")
         b.sees("Signed in: alice", "User:bob\tallow\tRead\tTopic\topen")
+        edit(b, c, cli)
         same([], b.complaints, "complaints of the browser")
 
 
@@ -89,7 +138,8 @@ def run(ctx):
     for name, body in (
         ("strangers", lambda: strangers(c, broker)),
         ("users", lambda: users(c, broker)),
-        ("form", lambda: form(ctx, c)),
+        ("refusals", lambda: refusals(ctx, c, broker)),
+        ("form", lambda: form(ctx, c, cli)),
         ("own-login", lambda: own_login(ctx, c, broker, certificates)),
     ):
         ctx.results.run(f"console_users/{name}", body, ctx.logs)

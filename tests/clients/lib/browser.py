@@ -60,6 +60,12 @@ class Browser:
         check("result" in m, f"{method}: {m}")
         return m["result"]
 
+    def allow(self, downloads):
+        """The clipboard, and downloads into this directory."""
+        self.call("Browser.grantPermissions", permissions=["clipboardReadWrite", "clipboardSanitizedWrite"])
+        self.call("Emulation.setFocusEmulationEnabled", enabled=True)
+        self.call("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(downloads))
+
     def run(self, script):
         done = self.call("Runtime.evaluate", expression=script, returnByValue=True, awaitPromise=True)
         check("exceptionDetails" not in done, f"{script}: {done}")

@@ -91,6 +91,7 @@ static int serve(struct cli *c, SSL_CTX *ctx)
                                        .tls = {ctx ? share_context : NULL, ctx},
                                        .hosts = cli_option(c, "hosts"),
                                        .anonymous = option_or(c, "anonymous", "auto"),
+                                       .registry = cli_option(c, "registry"),
                                        .brokers = c->brokers,
                                        .security = c->security};
     console_secret_new(token);

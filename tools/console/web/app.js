@@ -1,7 +1,8 @@
 // The frame around the pages: which one the address names, who is signed in, and refreshing.
+import { accessPage } from './access.js';
 import { Refusal, learnSession, session, signIn, signOut } from './api.js';
 import { brokerPage, brokersPage } from './brokers.js';
-import { accessPage, clientsPage } from './clients.js';
+import { clientsPage } from './clients.js';
 import { address, button, card, fill, h, messageOf, notice, tab, visible } from './dom.js';
 import { field, form } from './forms.js';
 import { groupPage } from './group.js';

@@ -1,5 +1,5 @@
-// Who is connected, and what clients may do.
-import { api, call, unlessRefused } from './api.js';
+// Who is connected.
+import { api } from './api.js';
 import { badge, card, fill, h, notice } from './dom.js';
 import { ago, count, many, short } from './format.js';
 import { Plot, reach, reachChoice } from './plot.js';
@@ -51,46 +51,6 @@ export function clientsPage() {
             fill(whose, `Broker ${node}`, unlisted > 0 && ` · ${count(unlisted)} more connections are not listed`);
             fill(state, lost > 0 && notice('warn', `${many(lost, 'client')} sent only Metadata requests to this broker.`,
                 'A client that fails may be unable to reach the address in advertised.listeners: run sluice doctor on its host.'));
-        },
-    };
-}
-
-/** By their numbers in the protocol. */
-const RESOURCES = ['', '', 'Topic', 'Group', 'Cluster', 'Transactional id', 'Delegation token', 'User'];
-const OPERATIONS = ['', '', 'All', 'Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe', 'ClusterAction', 'DescribeConfigs',
-    'AlterConfigs', 'IdempotentWrite', 'CreateTokens', 'DescribeTokens', 'TwoPhaseCommit'];
-const ANY = 1, ALLOW = 3, PREFIXED = 4;
-const EVERY_ACL = {
-    resourceTypeFilter: ANY, resourceNameFilter: null, patternTypeFilter: ANY, principalFilter: null, hostFilter: null, operation: ANY,
-    permissionType: ANY,
-};
-
-/** @returns {Page} */
-export function accessPage() {
-    /** @type {Table<{principal: string, host: string, operation: number, permissionType: number, resourceType: number,
-     *     resourceName: string, patternType: number}>} */
-    const acls = new Table([
-        words('Principal', a => a.principal),
-        { title: 'Permission', show: a => a.permissionType === ALLOW ? badge('good', 'allow') : badge('bad', 'deny') },
-        words('Operation', a => OPERATIONS[a.operation]), words('Resource', a => RESOURCES[a.resourceType]),
-        words('Name', a => a.resourceName, a => [h('span', '', a.resourceName), a.patternType === PREFIXED && badge('dim', 'prefix')]),
-        words('From', a => a.host),
-    ], { find: a => `${a.principal} ${a.resourceName}` });
-    /** @type {Table<{entity: {entityType: string, entityName: string | null}[], values: {key: string, value: number}[]}>} */
-    const quotas = new Table([
-        words('For', q => q.entity.map(e => `${e.entityType} ${e.entityName ?? '(default)'}`).join(', ')),
-        { title: 'Limits', show: q => q.values.map(v => `${v.key}=${v.value}`).join(', '), style: 'wide' },
-    ]);
-    return {
-        title: 'Access',
-        body: [card('Access control lists', acls.node), card('Quotas', quotas.node)],
-        async refresh() {
-            const { answer, why } = await api('call', { api: 'DescribeAcls', request: EVERY_ACL });
-            acls.options.empty = why ?? 'None.';
-            acls.set(answer.resources.flatMap((/** @type {{acls: object[]}} */ on) => on.acls.map(acl => ({ ...on, ...acl }))));
-            const limits = await call('DescribeClientQuotas', {}).catch(unlessRefused);
-            quotas.options.empty = limits ? 'None.' : 'Not reported by the cluster.';
-            quotas.set(limits?.entries ?? []);
         },
     };
 }

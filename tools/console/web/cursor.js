@@ -7,7 +7,8 @@ const PAGE = 50, WINDOW_MAX = 20000;
 const BUDGET_BYTES = 256e6, BUDGET_MS = 10000;
 
 export class Cursor {
-    /** @param {{topic: string, search: string, committed: number}} query @param {Stretch[]} stretches @param {boolean} backwards */
+    /** @param {{topic: string, search: string, filter: string, committed: number}} query
+     * @param {Stretch[]} stretches @param {boolean} backwards */
     constructor(query, stretches, backwards) {
         const window = Math.min(PAGE, Math.ceil(10 * PAGE / stretches.length));
         this.query = query;
@@ -16,6 +17,11 @@ export class Cursor {
         this.parts = stretches.map(stretch => ({ ...stretch, window, found: /** @type {Message[]} */ ([]) }));
         this.scanned = 0;
         this.bytes = 0;
+        this.unread = 0;
+    }
+
+    get searching() {
+        return Boolean(this.query.search || this.query.filter);
     }
 
     get done() {
@@ -28,12 +34,13 @@ export class Cursor {
         /** @type {Message[]} */
         const found = [];
         while ((parts = parts.filter(p => p.at < p.until)).length && wanted()) {
-            const { records, next, scanned, bytes } = await api('records', { ...this.query, parts: parts.slice(0, 2000) });
+            const { records, next, scanned, bytes, unread } = await api('records', { ...this.query, parts: parts.slice(0, 2000) });
             if (next.every((at, i) => at <= parts[i].at)) throw new Error('The records are currently unavailable.');
             parts = parts.map((p, i) => ({ ...p, at: next[i] ?? p.at }));
             found.push(...records);
             this.scanned += scanned;
             this.bytes += bytes;
+            this.unread += unread;
         }
         return found;
     }

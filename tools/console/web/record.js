@@ -1,21 +1,26 @@
 // One record: as text, as folded JSON, or in hex.
 import { api, unlessRefused } from './api.js';
-import { badge, button, h } from './dom.js';
+import { address, badge, button, fill, h, visible } from './dom.js';
 import { bytes, decode, hex, text, time } from './format.js';
 import { dialog } from './forms.js';
+import { copyButton, linkTo, save } from './share.js';
 
 const WHOLE_BYTES = 1 << 20, HEX_BYTES = 16384, TREE_BYTES = 200000, TREE_DEPTH = 40;
 
 /** One line.
- * @param {Bytes} field */
+ * @param {Bytes} field @returns {Child} */
 export function preview(field, letters = 300) {
     if (!field) return badge('dim', 'null');
+    if (field.decoded) return preview(field.decoded, letters);
+    if (field.problem) {
+        return [Object.assign(badge('warn', 'not decoded'), { title: visible(field.problem) }), preview({ ...field, problem: '' }, letters)];
+    }
     const data = decode(field.base64), plain = text(data, data.length < field.size);
     if (plain === null) return [badge('dim', 'hex'), h('code', '', ` ${hex(data.subarray(0, letters / 3))}`)];
     return h('code', '', plain.slice(0, letters), (plain.length > letters || data.length < field.size) && '…');
 }
 
-/** Made of the text's own tokens: parsed values would lose digits of large numbers, and keys that come twice.
+/** Made of the text's own tokens: parsed values would lose digits of large numbers, and keys that come twice. Selected, it is JSON.
  * @param {string} json @returns {Child} null if it is no JSON, or too much of it */
 function tree(json) {
     if (json.length > TREE_BYTES || !/^\s*[[{]/.test(json)) return null;
@@ -27,15 +32,13 @@ function tree(json) {
     /** @type {HTMLElement[]} */
     const open = [h('div', 'tree')];
     let key = null;
-    for (const [, token, colon] of json.matchAll(/("(?:[^"\\]|\\.)*"|[[\]{}]|[^\s,:[\]{}]+)(\s*:)?/g)) {
+    for (const [, token, colon, comma] of json.matchAll(/("(?:[^"\\]|\\.)*"|[[\]{}]|[^\s,:[\]{}]+)(?:\s*(?:(:)|(,)))?/g)) {
         if (open.length > TREE_DEPTH) return null;
         if (token === '{' || token === '[') {
-            const summary = h('summary', '', key, token === '{' ? '{ }' : '[ ]');
-            open.unshift(open[0].appendChild(h('details', { open: open.length < 4 }, summary)));
-        } else if (token === '}' || token === ']') {
-            open.shift();
+            open.unshift(open[0].appendChild(h('details', { open: true }, h('summary', '', key, token))));
         } else if (!colon) {
-            open[0].append(h('div', '', key, token));
+            if (token === '}' || token === ']') open.shift();
+            open[0].append(h('div', '', key, token, comma));
         }
         key = colon ? h('span', 'key', `${token}: `) : null;
     }
@@ -50,32 +53,61 @@ function dump(data) {
     }).join('\n');
 }
 
-/** @param {Uint8Array} data @param {string} download the file's name */
-function save(data, download) {
-    const href = URL.createObjectURL(new Blob([new Uint8Array(data)], { type: 'application/octet-stream' }));
-    h('a', { href, download }).click();
-    URL.revokeObjectURL(href);
+/** The ways to show a field that apply to it, the best first; each with the text that Copy takes.
+ * @param {NonNullable<Bytes>} field @returns {{label: string, node: Child, copied: string}[]} */
+function views(field) {
+    const [plain, decoded] = [field, field.decoded].map(f => f && text(decode(f.base64), atob(f.base64).length < f.size));
+    const json = decoded ?? plain, folded = json && tree(json), data = decode(field.base64);
+    return [
+        ...json != null && (folded || decoded) ? [{ label: 'JSON', node: folded || h('pre', '', json), copied: json }] : [],
+        ...plain != null ? [{ label: 'Raw', node: h('pre', '', plain), copied: plain }] : [],
+        { label: 'Hex', node: h('pre', '', dump(data.subarray(0, HEX_BYTES)), data.length > HEX_BYTES && '\n…'), copied: hex(data) },
+    ];
 }
 
 /** @param {string} title @param {Bytes} field @param {string} file @returns {Child} */
 function whole(title, field, file) {
     if (!field) return h('p', '', h('b', '', title), badge('dim', 'null'));
-    const data = decode(field.base64), cut = data.length < field.size, plain = text(data, cut);
-    const shown = plain === null ? data.subarray(0, HEX_BYTES) : data;
-    const size = shown.length < field.size ? `the first ${bytes(shown.length)} of ${bytes(field.size)}` : bytes(field.size);
-    return [h('div', 'row', h('b', '', title), h('span', 'dim', size), !cut && button('Save', () => save(data, file), 'plain')),
-        (plain && tree(plain)) || h('pre', '', plain ?? dump(shown))];
+    const data = decode(field.base64), cut = data.length < field.size, all = views(field), place = h('div');
+    const jsonCut = field.decoded && atob(field.decoded.base64).length < field.decoded.size;
+    const size = cut ? `the first ${bytes(data.length)} of ${bytes(field.size)}` : bytes(field.size);
+    const tabs = all.map((view, i) => button(view.label, () => choose(i), 'small'));
+    let chosen = 0;
+    /** @param {number} view */
+    function choose(view) {
+        chosen = view;
+        tabs.forEach((tab, i) => { tab.ariaPressed = String(i === view); });
+        fill(place, all[view].node);
+    }
+    choose(0);
+    return h('section', { ariaLabel: title },
+        h('div', 'row', h('b', '', title), h('span', 'dim', size, jsonCut && ', its JSON is cut off'), field.format && badge('good', field.format),
+            tabs, copyButton('Copy', () => all[chosen].copied), !cut && button('Save', () => save([new Uint8Array(data)], file), 'plain')),
+        field.problem && h('p', 'warn', field.decoded ? 'Incomplete: ' : 'Not decoded: ', field.problem), place);
 }
 
-/** @param {string} topic @param {Message} listed */
-export async function showRecord(topic, listed) {
-    const { partition, offset } = listed, parts = [{ partition, at: offset, until: offset + 1 }], file = `${topic}-${partition}-${offset}`;
-    const r = (await api('records', { topic, parts, limit: 1, bytes: WHOLE_BYTES }).catch(unlessRefused))?.records[0] ?? listed;
+/** undefined: there is none at this offset.
+ * @param {string} topic @param {number} partition @param {number} offset @returns {Promise<Message | undefined>} */
+export async function fetchRecord(topic, partition, offset) {
+    const { records } = await api('records', { topic, parts: [{ partition, at: offset, until: offset + 1 }], limit: 1, bytes: WHOLE_BYTES });
+    return records.find(r => r.offset === offset);
+}
+
+/** @param {string} topic @param {Message} r */
+export function recordDialog(topic, r) {
+    const { partition, offset } = r, file = `${topic}-${partition}-${offset}`;
+    const link = linkTo(address('topic', { name: topic, record: `${partition}-${offset}` }));
     dialog(`Partition ${partition}, offset ${offset}`, [
-        h('p', 'dim', time(r.time)), whole('Key', r.key, `${file}.key`), whole('Value', r.value, `${file}.value`),
+        h('p', 'row', h('span', 'dim', time(r.time)), copyButton('Copy link', () => link)),
+        whole('Key', r.key, `${file}.key`), whole('Value', r.value, `${file}.value`),
         r.headerCount > 0 && [
             h('b', '', 'Headers', r.headerCount > r.headers.length && ` (${r.headers.length} of ${r.headerCount})`),
             h('div', 'tree', r.headers.map(({ key, value }) =>
                 h('div', '', h('span', 'key', preview(key), ': '), preview(value, Infinity))))],
     ]);
+}
+
+/** @param {string} topic @param {Message} listed */
+export async function showRecord(topic, listed) {
+    recordDialog(topic, await fetchRecord(topic, listed.partition, listed.offset).catch(unlessRefused) ?? listed);
 }

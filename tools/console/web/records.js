@@ -1,18 +1,25 @@
 // The records of a topic: browsing, searching, and the live tail.
 import { EARLIEST, LATEST, offsets } from './api.js';
 import { Cursor } from './cursor.js';
-import { button, card, fill, h, messageOf, select } from './dom.js';
+import { address, button, card, fill, h, messageOf, select } from './dom.js';
+import { exportLines } from './export.js';
 import { bytes, count, many, sum, time } from './format.js';
-import { placeInput } from './forms.js';
-import { preview, showRecord } from './record.js';
+import { dialog, placeInput } from './forms.js';
+import { fetchRecord, preview, recordDialog, showRecord } from './record.js';
+import { copyButton, linkTo, save } from './share.js';
 import { Table } from './table.js';
 
 const TAIL_MS = 700, TAIL_ROWS = 200, TAIL_SEARCHED = 50000;
+/** The start positions, as a link names them. */
+const FROM = ['newest', 'oldest', 'time', 'offset'];
 
 export class Browser {
-    /** @param {string} topic */
-    constructor(topic) {
+    /** @param {string} topic @param {URLSearchParams} linked a search, or a record */
+    constructor(topic, linked) {
         this.topic = topic;
+        this.linked = linked;
+        /** Of the search that is shown. */
+        this.address = '';
         /** Counts the starts: what an earlier one began ends by itself. */
         this.run = 0;
         this.live = false;
@@ -20,24 +27,28 @@ export class Browser {
         this.place = placeInput(this.from);
         this.partition = select('Partition', ['All partitions']);
         this.search = h('input', { type: 'search', placeholder: 'Search keys, values, headers', ariaLabel: 'Search' });
+        this.filter = h('input', { type: 'search', placeholder: 'Filter: status = PAID and total > 10', ariaLabel: 'Field filter' });
         this.committed = h('input', { type: 'checkbox' });
         this.tail = button('Live', () => this.toggle());
         this.more = button('More', () => {});
         this.status = h('span', 'dim');
+        /** @param {Message} r @param {Bytes} field */
+        const opener = (r, field) => h('span', { className: 'opens', onclick: () => String(getSelection()) || showRecord(topic, r) }, preview(field));
         /** @type {Table<Message>} */
         this.table = new Table([
             { title: 'Time', show: r => button(time(r.time), () => showRecord(topic, r), 'plain') },
             { title: 'Partition', show: r => r.partition, style: 'number' },
-            { title: 'Offset', show: r => r.offset, style: 'number' },
-            { title: 'Key', show: r => preview(r.key) },
-            { title: 'Value', show: r => preview(r.value), style: 'wide' },
+            { title: 'Offset', show: r => button(r.offset, () => showRecord(topic, r), 'plain'), style: 'number' },
+            { title: 'Key', show: r => opener(r, r.key) },
+            { title: 'Value', show: r => opener(r, r.value), style: 'wide' },
             { title: 'Size', show: r => bytes(r.value?.size), style: 'number' },
         ], { empty: 'No records.', size: Number.MAX_SAFE_INTEGER });
-        const controls = h('form', 'row tools', this.from, this.place.input, this.partition, this.search,
-            h('label', '', this.committed, ' Committed only'), h('button', '', 'Show'), this.tail, this.status);
+        const controls = h('form', 'row tools', this.from, this.place.input, this.partition, this.search, this.filter,
+            h('label', '', this.committed, ' Committed only'), h('button', '', 'Show'), this.tail,
+            copyButton('Copy link', () => linkTo(this.address), ''), button('Export', () => this.export()), this.status);
         controls.onsubmit = controls.onchange = event => {
             event.preventDefault();
-            if (event.target !== this.search && controls.checkValidity()) this.restart();
+            if (event.target !== this.search && event.target !== this.filter && controls.checkValidity()) this.restart();
         };
         this.node = card('', controls, this.table.node, h('div', 'row end', this.more));
     }
@@ -45,7 +56,54 @@ export class Browser {
     /** @param {Answers['topic']} now */
     async refresh({ topic }) {
         for (let i = this.partition.length - 1; i < topic.partitions; i++) this.partition.append(h('option', '', `Partition ${i}`));
-        if (!this.run) await this.restart();
+        if (this.run) return;
+        this.restore();
+        await Promise.all([this.restart(), this.showLinked()]);
+    }
+
+    /** Sets the controls as the link says. */
+    restore() {
+        const get = (/** @type {string} */ name) => this.linked.get(name) ?? '', at = Number(get('at')) || 0;
+        this.search.value = get('search');
+        this.filter.value = get('filter');
+        this.committed.checked = get('committed') === '1';
+        this.partition.value = `Partition ${get('partition')}`;
+        this.partition.selectedIndex = Math.max(0, this.partition.selectedIndex);
+        this.from.selectedIndex = Math.max(0, FROM.indexOf(get('from')));
+        this.from.dispatchEvent(new Event('input'));
+        this.place.input.value = get('from') === 'time' ? time(at).slice(0, 19).replace(' ', 'T') : get('at');
+    }
+
+    /** Puts the search into the address. A time goes there in ms, so that it means the same in every time zone. */
+    remember() {
+        const from = this.from.selectedIndex, partition = this.partition.selectedIndex;
+        const state = Object.entries({
+            name: this.topic, search: this.search.value, filter: this.filter.value, committed: this.committed.checked ? '1' : '',
+            partition: partition ? `${partition - 1}` : '', from: from ? FROM[from] : '',
+            at: this.place.input.required ? `${this.place.read()}` : '',
+        });
+        this.address = address('topic', Object.fromEntries(state.filter(([, value]) => value)));
+        if (this.run > 1 && this.node.isConnected) history.replaceState(null, '', this.address);
+    }
+
+    async showLinked() {
+        const [, partition, offset] = /^(\d{1,9})-(\d{1,16})$/.exec(this.linked.get('record') ?? '') ?? [];
+        if (!offset) return;
+        const found = await fetchRecord(this.topic, Number(partition), Number(offset)).catch(messageOf);
+        if (!this.node.isConnected) return;
+        if (typeof found === 'object') recordDialog(this.topic, found);
+        else dialog(`Partition ${partition}, offset ${offset}`, h('p', 'bad', 'No record at this offset. ', found));
+    }
+
+    /** The records that are listed, in the order of their partitions' logs. */
+    async export() {
+        const rows = [...this.table.rows].sort((a, b) => a.partition - b.partition || a.offset - b.offset);
+        try {
+            const lines = await exportLines(this.topic, rows, () => this.node.isConnected);
+            if (lines) save(lines, `${this.topic}.jsonl`);
+        } catch (error) {
+            dialog('Export', h('p', 'bad', messageOf(error)));
+        }
     }
 
     /** What the tail has brought stays when it is stopped. */
@@ -70,8 +128,9 @@ export class Browser {
 
     async restart() {
         const run = ++this.run, wanted = () => run === this.run && this.node.isConnected;
-        const query = { topic: this.topic, search: this.search.value, committed: Number(this.committed.checked) };
+        const query = { topic: this.topic, search: this.search.value, filter: this.filter.value, committed: Number(this.committed.checked) };
         const from = this.from.value, place = this.place.read();
+        this.remember();
         this.more.hidden = true;
         fill(this.status, 'Reading…');
         try {
@@ -94,7 +153,8 @@ export class Browser {
 
     /** @param {Cursor} cursor @param {Message[]} before @param {() => boolean} wanted */
     async turn(cursor, before, wanted) {
-        const searched = () => cursor.query.search && ` · ${count(cursor.scanned)} searched (${bytes(cursor.bytes)})`;
+        const searched = () => cursor.searching && [` · ${count(cursor.scanned)} searched (${bytes(cursor.bytes)})`,
+            cursor.unread > 0 && h('span', 'warn', ` · the fields of ${count(cursor.unread)} could not be read`)];
         this.more.hidden = true;
         const rows = before.concat(await cursor.page(() => {
             if (wanted()) fill(this.status, 'Reading…', searched());
@@ -115,7 +175,7 @@ export class Browser {
             try {
                 const ends = await offsets(this.topic, LATEST, cursor.query.committed);
                 const grown = this.stretches(ends.map((_, i) => i < seen.length ? seen[i] : 0), ends).filter(p => p.at < p.until);
-                const most = Math.ceil((cursor.query.search ? TAIL_SEARCHED : TAIL_ROWS) / grown.length);
+                const most = Math.ceil((cursor.searching ? TAIL_SEARCHED : TAIL_ROWS) / grown.length);
                 const found = await cursor.read(grown.map(p => ({ ...p, at: Math.max(p.at, p.until - most) })), wanted);
                 if (!wanted()) return;
                 skipped += sum(grown.map(p => Math.max(0, p.until - most - p.at)));

@@ -47,9 +47,9 @@ function groupsTab() {
     return { node: card('', table.node), refresh: ({ groups }) => learnAges(table.set(groups), group => group.worst) };
 }
 
-/** @type {Map<string, (name: string) => Tab>} */
+/** @type {Map<string, (name: string, query: URLSearchParams) => Tab>} */
 const TABS = new Map([
-    ['Records', name => new Browser(name)], ['Partitions', partitionsTab], ['Groups', groupsTab],
+    ['Records', (name, query) => new Browser(name, query)], ['Partitions', partitionsTab], ['Groups', groupsTab],
     ['Settings', name => settings(TOPIC, name)],
 ]);
 
@@ -105,18 +105,21 @@ function remove({ topic }) {
 /** @param {string} name @param {URLSearchParams} query @returns {Page} */
 export function topicPage(name, query) {
     const [chosen, make] = [...TABS].find(([label]) => label === query.get('tab')) ?? [...TABS][0];
-    const content = make(name), figures = h('div', 'tiles');
+    const content = make(name, query), figures = h('div', 'tiles');
     const load = () => api('topic', { topic: name }), reread = () => content instanceof Browser && content.restart();
+    const actions = h('div', 'row'), changes = [
+        action('Write a record', () => produce(name, reread), 'primary'), action('Add partitions', async () => grow(await load())),
+        action('Empty', async () => empty(await load(), reread), 'bad'), action('Delete', async () => remove(await load()), 'bad'),
+    ];
     return {
         title: name,
-        actions: [
-            action('Write a record', () => produce(name, reread), 'primary'), action('Add partitions', async () => grow(await load())),
-            action('Empty', async () => empty(await load(), reread), 'bad'), action('Delete', async () => remove(await load()), 'bad'),
-        ],
+        actions,
         body: [figures, h('div', 'tabs', [...TABS.keys()].map(t => tab(t, address('topic', { name, tab: t }), t === chosen))),
             content.node],
         async refresh() {
             const now = await load(), t = now.topic;
+            // Any of these would destroy the state of groups or transactions.
+            fill(actions, t.internal ? badge('dim', 'internal') : changes);
             fill(figures, tiles({
                 Records: count(t.records), Size: bytes(t.size), ...t.remote === null ? {} : { 'Remote size': bytes(t.remote) },
                 'Records per second': short(t.rate), Partitions: count(t.partitions),

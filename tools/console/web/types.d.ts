@@ -25,7 +25,8 @@ interface Cluster {
     id: string; topics: number; partitions: number; offline: number; under: number; groups: number; lag: number; size: Count;
     rate: Count; busiest: Topic[]; behind: Group[]; brokers: Broker[]; missing: number[]; past: Past;
 }
-type Bytes = { size: number; base64: string } | null;
+/** `decoded`: as JSON, with `format`. `problem`: why not, or what it lacks. */
+type Bytes = { size: number; base64: string; decoded?: Bytes; format?: string; problem?: string } | null;
 interface Message {
     partition: number; offset: number; time: Count; key: Bytes; value: Bytes; headerCount: number; headers: { key: Bytes; value: Bytes }[];
 }
@@ -46,8 +47,9 @@ interface Answers {
     groups: { groups: Group[] };
     group: { group: Group; offsets: Offset[]; past?: Past };
     offsets: { offsets: Count[] };
-    records: { records: Message[]; scanned: number; bytes: number; next: number[] };
+    records: { records: Message[]; scanned: number; bytes: number; unread: number; next: number[] };
     produce: {};
+    user: {};
     call: { refused?: string; why?: string; answer: any };
     broker: { node: number; reactors: number; past: Past; metrics: Metric[]; slow: Slow[] };
     clients: { node: number; connections: Connection[]; unlisted: number };

@@ -1,0 +1,162 @@
+// The pure parts of showing and finding records: search, filters, Confluent's framing, Avro's logical types, internal topics.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "proto/internal_json.h"
+#include "tools/console/search.h"
+#include "tools/decode/frame.h"
+#include "tools/decode/logical.h"
+
+static const char VALUE[] =
+    "{\"status\" : \"Failed\",\"id\":9223372036854775807,\"total\":\"10.50\",\"who\":\"M\\u00fcller "
+    "\\ud83d\\ude00\",\n"
+    "\"city\":\"ΟΔΟΣ\",\"none\":null,\"ok\":true,\"a.b\":{\"key\":1},\"lines\":[{\"n\":1},{\"n\":5}],"
+    "\"long\":\"1234567890123456789012345\"}";
+
+// -1: refused.
+static int judge(const char *text, const char *filter, struct record_bytes value)
+{
+    static const uint8_t headers[] = "\x10Trace-Id\x06"
+                                     "AbC";
+    const struct record r = {.key = record_bytes_make("order-7", 7),
+                             .value = value,
+                             .headers = headers,
+                             .headers_end = headers + sizeof(headers) - 1,
+                             .header_count = 1};
+    char err[256];
+    struct search *s = search_new(kp_str_of(text), kp_str_of(filter), err, sizeof(err));
+    if (!s)
+        return -1;
+    int verdict = (int)search_judge(s, &r);
+    search_free(s);
+    return verdict;
+}
+
+// `list` has | between its entries.
+static void all(int verdict, bool as_filter, const char *list)
+{
+    char one[200];
+    for (const char *at = list; *at; at += *at == '|') {
+        size_t n = strcspn(at, "|");
+        (void)snprintf(one, sizeof(one), "%.*s", (int)n, at);
+        if (judge(as_filter ? NULL : one, as_filter ? one : NULL, record_bytes_make(VALUE, strlen(VALUE))) !=
+            verdict)
+            fail_msg("%s: expected %d", one, verdict);
+        at += n;
+    }
+}
+
+static void test_search(void **state)
+{
+    all(SEARCH_YES, false,
+        "failed|ORDER-7|trace-id|abc|\"status\": \"FAILED\"|\"status\":\"failed\"|MÜLLER 😀|οδος|\"n\": 5");
+    all(SEARCH_NO, false, "fa iled|paid|muller|\"status\": \"paid\"|order-7{");
+}
+
+static void test_filters(void **state)
+{
+    all(SEARCH_YES, true,
+        "status = failed|value.status==\"FAILED\"|status != paid|missing != 1|status ~ ail|id = "
+        "9223372036854775807|"
+        "id > 9223372036854775806|total = 10.5|total > 9|total < \"9\"|none = null|ok = "
+        "true|ok|[\"a.b\"].key = 1|\"a.b\".key|"
+        "lines.n = 5|lines[0].n = 1|key = Order-7|key ~ -7|header.trace-id = abc|who ~ MÜLL|  ok AND id >= 1 "
+        "and  lines.n <= 1 |"
+        "value ~ failed|long = 1234567890123456789012345");
+    all(SEARCH_NO, true,
+        "status = fail|status != failed|status > 0|id = 9223372036854775806|none|none > a|missing|missing < "
+        "1|lines[0].n = 5|"
+        "lines[2]|lines[99999999999999999999999]|key.x = 1|header.other|ok and missing|total = \"10.5\"|"
+        "long = 1234567890123456789012346");
+    all(-1, true,
+        "= 1|a =|a b|a = 1 or b|a = 1 and |a.|a[1|\"a|a = \"\\x\"|a = 'x'|header = "
+        "1|a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a");
+    assert_int_equal(judge(NULL, "value = null", RECORD_NULL), SEARCH_YES);
+    assert_int_equal(judge(NULL, "a", RECORD_NULL), SEARCH_NO);
+}
+
+static void test_filter_limit(void **state)
+{
+    struct sbuf b = {0};
+    for (int i = 0; i < 400000; i++)
+        sbuf_puts(&b, i ? ",1" : "[1");
+    sbuf_putc(&b, ']');
+    assert_int_equal(judge(NULL, "[0] = 1", record_bytes_make(b.data, b.len)), SEARCH_TOO_LARGE);
+    sbuf_free(&b);
+}
+
+static void test_frames(void **state)
+{
+    char path[FRAME_PATH_MAX];
+    struct frame_indexes at;
+    assert_int_equal(frame_read_id((const uint8_t *)"\0\0\0\1\2", 5, path), 5);
+    assert_string_equal(path, "ids/258");
+    assert_int_equal(frame_read_id((const uint8_t *)"\0\0\0\0\0\0\0\7", 8, path), 0);
+    assert_int_equal(frame_read_indexes((const uint8_t *)"\4\2\6", 3, &at), 3);
+    assert_true(at.n == 2 && at.at[0] == 1 && at.at[1] == 3);
+    assert_int_equal(frame_read_indexes((const uint8_t *)"\4\2\6", 2, &at), 0);
+    assert_int_equal(frame_read_indexes((const uint8_t *)"\2\1", 2, &at), 0);
+}
+
+// Of `bytes`, or else of `v`. "": the underlying type is shown.
+static void shows(const char *expected, const char *name, int scale, const void *bytes, int64_t v)
+{
+    char text[100], err[100];
+    struct arena a;
+    struct sbuf out = {0};
+    arena_init(&a, 0);
+    int n = snprintf(text, sizeof(text), "{\"logicalType\":\"%s\",\"scale\":%d}", name, scale);
+    const struct json *type = json_parse(text, (size_t)n, &a, err, sizeof(err));
+    assert_int_equal(*expected != 0, bytes ? logical_print_bytes(&out, type, bytes, (size_t)v)
+                                           : logical_print_integer(&out, type, v));
+    assert_string_equal(sbuf_cstr(&out), expected);
+    sbuf_free(&out);
+    arena_free(&a);
+}
+
+static void test_logical_types(void **state)
+{
+    char expected[40];
+    for (int v = INT16_MIN; v <= INT16_MAX; v += 127) {
+        (void)snprintf(expected, sizeof(expected), "\"%.3f\"", v / 1000.0);
+        shows(expected, "decimal", 3, (uint8_t[]){(uint8_t)(v >> 8), (uint8_t)v}, 2);
+    }
+    shows("\"0\"", "decimal", 0, "\0", 1);
+    shows("", "decimal", -1, "\1", 1);
+    shows("{\"months\":1,\"days\":2,\"milliseconds\":3}", "duration", 0, "\1\0\0\0\2\0\0\0\3\0\0\0", 12);
+    shows("\"1677-09-21T00:12:43.145224192Z\"", "timestamp-nanos", 0, NULL, INT64_MIN);
+    shows("\"9999-12-31\"", "date", 0, NULL, 2932896);
+    shows("", "date", 0, NULL, INT64_MAX);
+    shows("", "timestamp-millis", 0, NULL, INT64_MAX);
+    shows("", "time-millis", 0, NULL, 86400000);
+}
+
+static void test_internal_topics(void **state)
+{
+    const struct kp_bytes key = {(const uint8_t *)"\0\0\0\2tx", 6}, other = {(const uint8_t *)"\x7f\0", 2};
+    struct sbuf out = {0};
+    struct arena a;
+    arena_init(&a, 0);
+    assert_string_equal(internal_print_key(&out, "__transaction_state", other, &a), "unknown record type");
+    assert_string_equal(internal_print_value(&out, "__transaction_state", key, other, &a),
+                        "unknown record version");
+    assert_string_equal(internal_print_value(&out, "__transaction_state", key, key, &a), "malformed record");
+    assert_null(internal_print_key(&out, "__transaction_state", key, &a));
+    assert_string_equal(out.data,
+                        "{\"type\":0,\"name\":\"TransactionLogKey\",\"data\":{\"transactionalId\":\"tx\"}}");
+    sbuf_free(&out);
+    arena_free(&a);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_search),        cmocka_unit_test(test_filters),
+        cmocka_unit_test(test_filter_limit),  cmocka_unit_test(test_frames),
+        cmocka_unit_test(test_logical_types), cmocka_unit_test(test_internal_topics)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,122 @@
+// What clients may do: ACLs, SCRAM users and quotas.
+import { api, call, session, unlessRefused } from './api.js';
+import { badge, card, h, select } from './dom.js';
+import { action, destroy, dialog, field } from './forms.js';
+import { Table, words } from './table.js';
+
+/** @typedef {{principal: string, host: string, operation: number, permissionType: number, resourceType: number,
+ *     resourceName: string, patternType: number}} Acl */
+/** @typedef {{user: string, credentialInfos: {mechanism: number, iterations: number}[]}} User */
+
+/** By their numbers in the protocol. */
+const RESOURCES = ['', '', 'Topic', 'Group', 'Cluster', 'Transactional id', 'Delegation token', 'User'];
+const OPERATIONS = ['', '', 'All', 'Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe', 'ClusterAction', 'DescribeConfigs',
+    'AlterConfigs', 'IdempotentWrite', 'CreateTokens', 'DescribeTokens', 'TwoPhaseCommit'];
+const MECHANISMS = ['', 'SCRAM-SHA-256', 'SCRAM-SHA-512'];
+const ANY = 1, DENY = 2, ALLOW = 3, LITERAL = 3, PREFIXED = 4;
+const EVERY_ACL = {
+    resourceTypeFilter: ANY, resourceNameFilter: null, patternTypeFilter: ANY, principalFilter: null, hostFilter: null, operation: ANY,
+    permissionType: ANY,
+};
+
+/** Anonymous write access does not cover these changes.
+ * @param {string} label @param {() => unknown} open */
+const change = (label, open, className = '') =>
+    Object.assign(action(label, open, className), !session.user && { disabled: true, title: 'Sign in to change ACLs and users' });
+
+function addAcl() {
+    const principal = h('input', { required: true, placeholder: 'User:alice' }), host = h('input', { required: true, value: '*' });
+    const permission = select('Permission', ['Allow', 'Deny']), operation = select('Operation', OPERATIONS.filter(Boolean));
+    const resource = select('Resource', RESOURCES.filter(Boolean)), name = h('input', { required: true, placeholder: '* for all' });
+    const pattern = select('Pattern', ['Literal', 'Prefixed']);
+    operation.value = 'Read';
+    resource.onchange = () => {
+        name.disabled = pattern.disabled = resource.value === 'Cluster';
+    };
+    dialog('New ACL', [
+        field('Principal', principal), field('Permission', permission), field('Operation', operation), field('Resource', resource),
+        field('Name', name), field('Pattern', pattern), field('From host', host),
+        h('p', 'dim', 'Once a resource has an ACL, allow.everyone.if.no.acl.found no longer applies to it.'),
+    ], 'Add', async () => {
+        const who = principal.value.trim(), prefixed = !name.disabled && pattern.value === 'Prefixed';
+        if (prefixed && name.value.trim().endsWith('*')) throw new Error('A prefix has no wildcard: leave out the *.');
+        await call('CreateAcls', { creations: [{
+            principal: who.includes(':') ? who : `User:${who}`, host: host.value.trim(), operation: OPERATIONS.indexOf(operation.value),
+            permissionType: permission.value === 'Allow' ? ALLOW : DENY, resourceType: RESOURCES.indexOf(resource.value),
+            resourceName: name.disabled ? 'kafka-cluster' : name.value.trim(), resourcePatternType: prefixed ? PREFIXED : LITERAL,
+        }] });
+    });
+}
+
+/** The filter names every field, so it matches this ACL alone.
+ * @param {Acl} a */
+function removeAcl(a) {
+    const what = `${a.permissionType === ALLOW ? 'Allow' : 'Deny'} ${a.principal} ${OPERATIONS[a.operation]} on `
+        + `${RESOURCES[a.resourceType]} ${a.resourceName}${a.patternType === PREFIXED ? ' (prefix)' : ''} from ${a.host}`;
+    dialog('Remove this ACL', h('p', '', what), 'Remove', () => call('DeleteAcls', { filters: [{
+        resourceTypeFilter: a.resourceType, resourceNameFilter: a.resourceName, patternTypeFilter: a.patternType,
+        principalFilter: a.principal, hostFilter: a.host, operation: a.operation, permissionType: a.permissionType,
+    }] }));
+}
+
+/** A known user gets the password for all its mechanisms, so that the old one ends.
+ * @param {User[]} all @param {User} [known] */
+function setUser(all, known) {
+    const name = h('input', { required: true, autocomplete: 'off' }), choice = select('Mechanism', ['Both', ...MECHANISMS.slice(1)]);
+    const [password, again] = [0, 1].map(() => h('input', { required: true, type: 'password', autocomplete: 'new-password' }));
+    const body = [!known && [field('Name', name), field('Mechanism', choice)], field('Password', password), field('Repeat it', again)];
+    dialog(known ? `Password of ${known.user}` : 'New SCRAM user', body, 'Save', async () => {
+        const user = known?.user ?? name.value.trim(), chosen = choice.selectedIndex ? [choice.selectedIndex] : [1, 2];
+        if (password.value !== again.value) throw new Error('The passwords differ.');
+        if (!known && all.some(u => u.user === user)) throw new Error('This user exists: use Set password.');
+        for (const mechanism of known?.credentialInfos.map(c => c.mechanism) ?? chosen) {
+            await api('user', { user, mechanism, password: password.value });
+        }
+    });
+}
+
+/** @param {User} known */
+function removeUser({ user, credentialInfos }) {
+    destroy('Delete', user, 'This user can no longer authenticate with SCRAM; its ACLs stay.', async () => {
+        for (const { mechanism } of credentialInfos) await api('user', { user, mechanism, delete: true });
+    });
+}
+
+/** @returns {Page} */
+export function accessPage() {
+    /** @type {Table<Acl>} */
+    const acls = new Table([
+        words('Principal', a => a.principal),
+        { title: 'Permission', show: a => a.permissionType === ALLOW ? badge('good', 'allow') : badge('bad', 'deny') },
+        words('Operation', a => OPERATIONS[a.operation]), words('Resource', a => RESOURCES[a.resourceType]),
+        words('Name', a => a.resourceName, a => [h('span', '', a.resourceName), a.patternType === PREFIXED && badge('dim', 'prefix')]),
+        words('From', a => a.host), { title: '', show: a => change('Remove', () => removeAcl(a), 'plain') },
+    ], { find: a => `${a.principal} ${a.resourceName}` });
+    /** @type {Table<User>} */
+    const users = new Table([
+        words('User', u => u.user), words('Mechanisms', u => u.credentialInfos.map(c => MECHANISMS[c.mechanism]).sort().join(', ')),
+        { title: '', show: u => change('Set password', () => setUser([], u), 'plain') },
+        { title: '', show: u => change('Delete', () => removeUser(u), 'plain') },
+    ], { find: u => u.user });
+    /** @type {Table<{entity: {entityType: string, entityName: string | null}[], values: {key: string, value: number}[]}>} */
+    const quotas = new Table([
+        words('For', q => q.entity.map(e => `${e.entityType} ${e.entityName ?? '(default)'}`).join(', ')),
+        { title: 'Limits', show: q => q.values.map(v => `${v.key}=${v.value}`).join(', '), style: 'wide' },
+    ]);
+    return {
+        title: 'Access',
+        actions: [change('New ACL', addAcl, 'primary'), change('New user', () => setUser(users.rows))],
+        body: [card('Access control lists', acls.node), card('SCRAM users', users.node), card('Quotas', quotas.node)],
+        async refresh() {
+            const { answer, why } = await api('call', { api: 'DescribeAcls', request: EVERY_ACL });
+            acls.options.empty = why ?? 'None.';
+            acls.set(answer.resources.flatMap((/** @type {{acls: object[]}} */ on) => on.acls.map(acl => ({ ...on, ...acl }))));
+            const scram = await api('call', { api: 'DescribeUserScramCredentials', request: { users: null } }).catch(unlessRefused);
+            users.options.empty = scram ? scram.why ?? 'None.' : 'Not reported by the cluster.';
+            users.set(scram?.answer.results ?? []);
+            const limits = await call('DescribeClientQuotas', {}).catch(unlessRefused);
+            quotas.options.empty = limits ? 'None.' : 'Not reported by the cluster.';
+            quotas.set(limits?.entries ?? []);
+        },
+    };
+}
