@@ -293,6 +293,10 @@ static void part_news(const struct fetch_part *p, struct fetch_news *n)
     if (!p->in)
         return;
     n->error = p->in->error;
+    if (n->error == KERR_OFFSET_MOVED_TO_TIERED_STORAGE) { // as Kafka
+        n->high_watermark = p->in->high_watermark;
+        n->log_start = p->in->log_start;
+    }
     if (n->error)
         return;
     n->diverging = p->in->diverging;

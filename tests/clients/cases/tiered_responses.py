@@ -31,6 +31,7 @@ CONFIG = {"min.insync.replicas": 1, "transaction.state.log.min.isr": 1, "transac
 SEGMENT = 16_384  # five batches
 TIERED = {"remote.storage.enable": "true", "internal.segment.bytes": SEGMENT, "retention.ms": -1, "file.delete.delay.ms": 0}
 REPLICA, MINUTE, DAY = 2, 60_000, 86_400_000
+REQUEST_TIMED_OUT = 7
 ON = {"remote.storage.enable": "true"}
 SETTINGS = [
     {"cleanup.policy": "compact"},
@@ -98,7 +99,10 @@ class Topic:
         same(0, self.subject.conn.alter_config(self.name, values), f"error of setting {values}")
 
     def lookup(self, timestamp, committed=False):
-        return tiering.list_offset(self.subject.caller, self.name, 0, timestamp, committed)
+        got = tiering.list_offset(self.subject.caller, self.name, 0, timestamp, committed)
+        if got["ErrorCode"] == REQUEST_TIMED_OUT and self.play.broker.kind == "upstream":  # now and then, on a busy machine
+            return tiering.list_offset(self.subject.caller, self.name, 0, timestamp, committed)
+        return got
 
     def offset(self, timestamp, committed=False):
         return self.lookup(timestamp, committed)["Offset"]
