@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
@@ -136,7 +137,13 @@ public final class Driver {
                 new KafkaConsumer<>(p, new ByteArrayDeserializer(), new ByteArrayDeserializer());
              BufferedWriter out = Files.newBufferedWriter(Path.of(cmd.get("out").asText()))) {
             c.assign(parts);
-            c.seekToBeginning(parts);
+            if (cmd.hasNonNull("time_ms")) {
+                Map<TopicPartition, Long> times = new HashMap<>();
+                parts.forEach(tp -> times.put(tp, cmd.get("time_ms").asLong()));
+                c.offsetsForTimes(times).forEach((tp, found) -> c.seek(tp, found.offset()));
+            } else {
+                c.seekToBeginning(parts);
+            }
             Map<TopicPartition, Long> ends = c.endOffsets(parts);
             while (!parts.stream().allMatch(tp -> c.position(tp) >= ends.get(tp))) {
                 if (System.nanoTime() > deadline) {

@@ -1,0 +1,126 @@
+"""Three nodes with tiered topics in MinIO, and the release that cannot open a tiered directory."""
+
+import contextlib
+import shutil
+import subprocess
+
+from lib import batch, golden_tiered, release, tiering, wire
+from lib.archive import JAVA, LIBRDKAFKA, PARTITIONS, Archive
+from lib.cluster import BOTH, LIMIT, QUICK, Cluster
+from lib.results import check, same
+
+SERVED = "sluice_tier_served_bytes_total"
+
+
+@contextlib.contextmanager
+def archived(ctx, segment_bytes, config=None):
+    """The first node leads."""
+    with tiering.minio(ctx) as store, contextlib.closing(Archive(ctx, "archive", segment_bytes)) as archive:
+        c = Cluster(ctx, {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector", **(config or {})})
+        for rack in "abc":
+            c.add(BOTH, config={**tiering.config(store), "broker.rack": rack})
+        c.start()
+        c.create(archive.topic, PARTITIONS, c.nodes, archive.config)
+        archive.write(c.bootstrap)
+        archive.wait_remote(*c.nodes)
+        yield c, store, archive
+        c.stop()
+
+
+def across_kills(ctx):
+    """Readers lose the store, their leader, and then all nodes."""
+    with archived(ctx, 2 << 20, QUICK) as (c, store, archive):
+
+        def kill_leader():
+            c.node(c.partitions(archive.topic)[0].leader).kill()
+            c.whole()
+
+        def kill_all():
+            for n in c.nodes:
+                n.kill()
+            c.start()
+
+        archive.read_across(c.bootstrap, c.nodes[0], [lambda: tiering.interrupt(store, c.nodes), kill_leader, kill_all])
+        archive.read_every_way(c.bootstrap)
+
+
+def from_follower(ctx):
+    with archived(ctx, 128 << 10) as (c, _, archive):
+        for kind, follower in ((JAVA, c.node(2)), (LIBRDKAFKA, c.node(3))):
+            for committed in (False, True):
+                before = tiering.metric(follower, SERVED)
+                archive.read(c.bootstrap, kind, committed, props={"client.rack": follower.config["broker.rack"]})
+                served = tiering.metric(follower, SERVED) - before
+                check(served > 20 * PARTITIONS * archive.segment_bytes * 0.9, f"the follower served {served} remote bytes to {kind}")
+
+
+def wiped(ctx):
+    """A node with an empty disk copies the local tail alone. As the leader it knows the producers and transactions of the whole log."""
+    with archived(ctx, 128 << 10) as (c, _, archive):
+        node, other = c.node(1), c.node(2)
+        c.create("resent", replicas=c.nodes, config=tiering.SMALL)
+        with node.connect() as to:
+            to.wait_for_leaders("resent", 1)
+            pid, epoch = to.new_producer_id()
+            first = batch.encode([b"once"], pid=pid, epoch=epoch, sequence=0)
+            same(0, to.produce("resent", 0, first).error, "error of Produce")
+        end = tiering.fill(node, "resent", 5)
+        for n in c.nodes:
+            tiering.wait_remote(n, "resent")
+        node.stop()
+        shutil.rmtree(node.data)
+        c.start()
+        for topic, partition in (("resent", 0), *((archive.topic, p) for p in range(PARTITIONS))):
+            same(tiering.segments(other, topic, partition), tiering.segments(node, topic, partition), f"segments of {topic}-{partition}")
+        for again in (True, False):
+            c.prefer()
+            with node.connect() as to:
+                to.wait_for_leaders("resent", 1)
+                same((0, 0), to.produce("resent", 0, first)[:2], "error and offset of a resent batch")
+                check(to.produce("resent", 0, batch.encode([b"gap"], pid=pid, epoch=epoch, sequence=2)).error, "it took a gap")
+                same([0, end], [to.list_offset("resent", 0, t)[2] for t in (wire.EARLIEST, wire.LATEST)], "start and end")
+            archive.read_every_way(c.bootstrap, [JAVA, LIBRDKAFKA] if again else [LIBRDKAFKA])
+            check(tiering.metric(node, SERVED), "it has served no remote record")
+            if again:
+                node.kill()
+                c.start()
+
+
+def restored(ctx):
+    """With every disk deleted, a standalone broker has all tiered records, but for those of a deleted topic."""
+    with archived(ctx, 128 << 10) as (c, store, archive):
+        c.create("gone", replicas=c.nodes, config=tiering.SMALL)
+        tiering.fill(c.node(1), "gone", 3)
+        tiering.wait_remote(c.node(1), "gone")
+        c.sluice("topic", "delete", "gone", "--yes")
+        c.until(lambda: not tiering.objects(store, "gone"), "the objects of a deleted topic to go")
+        ends = [tiering.segments(c.node(1), archive.topic, p)[0] for p in range(PARTITIONS)]
+        for n in c.nodes:
+            n.kill()
+            shutil.rmtree(n.data)
+        broker = ctx.broker(tiering.config(store), start=False)
+        tiering.restore(ctx, broker)
+        broker.start()
+        archive.read_every_way(broker.bootstrap, [LIBRDKAFKA], ends=ends)
+        with wire.Connection(broker.host, broker.port) as to:
+            check("gone" not in to.metadata().topics, "the deleted topic is back")
+        broker.stop()
+
+
+def downgraded(ctx):
+    """The last release would take the local start for the log start. It refuses the directory, killed or stopped."""
+    old = release.build_of(release.FIRST_WITH_CLUSTERS, ctx.deps) / "sluiced"
+    broker = ctx.broker(golden_tiered.CONFIG)
+    golden_tiered.fill(broker)
+    for end in (broker.kill, broker.stop):
+        end()
+        command = [old, "--set", f"log.dirs={broker.data}", "--set", f"listeners=PLAINTEXT://{broker.bootstrap}"]
+        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=LIMIT)
+        check(done.returncode == 1 and "version" in done.stderr.splitlines()[-1], f"the release did not refuse: {done}")
+        broker.start()
+        golden_tiered.verify(broker)
+    broker.stop()
+
+
+CASES = []
+LONG = [across_kills, from_follower, wiped, restored, downgraded]
