@@ -227,6 +227,15 @@ static const char *read_filter(struct search *s, const char **p)
     return NULL;
 }
 
+// Loaded from a file by the first search that needs it, and kept.
+static locale_t unicode_locale(void)
+{
+    static locale_t kept;
+    if (!kept)
+        kept = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+    return kept;
+}
+
 static bool is_ascii(struct kp_str text)
 {
     for (int32_t i = 0; i < text.n; i++)
@@ -248,7 +257,7 @@ struct search *search_new(struct kp_str text, struct kp_str filter, char *err, s
     arena_init(&s->names, 0);
     arena_init(&s->trees, TREE_BYTES);
     if (!is_ascii(text) || !is_ascii(filter))
-        s->unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+        s->unicode = unicode_locale();
     fold(s, &s->text, text.p, (size_t)text.n);
     if (!is_ascii(text) || strpbrk(sbuf_cstr(&s->text), ":,{}[]")) {
         tighten(&s->tightened, text.p, (size_t)text.n);
@@ -268,8 +277,6 @@ void search_free(struct search *s)
 {
     for (uint32_t i = 0; i < s->conditions_n; i++)
         sbuf_free(&s->conditions[i].literal);
-    if (s->unicode)
-        freelocale(s->unicode);
     sbuf_free(&s->text);
     sbuf_free(&s->tight);
     sbuf_free(&s->folded);

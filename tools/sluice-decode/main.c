@@ -20,7 +20,7 @@
 #include "tools/decode/pipe.h"
 #include "tools/sluice-decode/schema.h"
 
-enum { RETRY_SECONDS = 10, LOADS_MAX = 1000 };
+enum { RETRY_SECONDS = 10, LOADS_MAX = 1000, STACK_BYTES = 8 << 20 };
 
 struct schema {
     UT_hash_handle hh;
@@ -257,21 +257,27 @@ static bool respond(enum pipe_kind kind, const struct sbuf parts[PIPE_PARTS])
     return sent && !fflush(stdout);
 }
 
+static bool lower(int resource, rlim_t most)
+{
+    struct rlimit limit;
+    if (getrlimit(resource, &limit))
+        return false;
+    limit.rlim_cur = limit.rlim_max = SL_MIN(limit.rlim_cur, most);
+    return !setrlimit(resource, &limit);
+}
+
 // Where memory is short, as in a container, the kernel is to end this process and not the broker.
 static bool limit_self(void)
 {
     FILE *score = fopen("/proc/self/oom_score_adj", "we");
-    struct rlimit data;
     if (score) {
         (void)fputs("1000", score);
         (void)fclose(score);
     }
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGPROF, SIG_DFL);
-    if (getrlimit(RLIMIT_DATA, &data))
-        return false;
-    data.rlim_cur = data.rlim_max = SL_MIN(data.rlim_cur, (rlim_t)PIPE_MEMORY);
-    return !setrlimit(RLIMIT_CORE, &(struct rlimit){0}) && !setrlimit(RLIMIT_DATA, &data);
+    // libavro recurses as deep as a record is nested, and the limit on data does not count the stack.
+    return lower(RLIMIT_CORE, 0) && lower(RLIMIT_DATA, PIPE_MEMORY) && lower(RLIMIT_STACK, STACK_BYTES);
 }
 
 int main(int argc, char **argv)

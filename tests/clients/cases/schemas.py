@@ -10,8 +10,9 @@ import signal
 import subprocess
 
 from cases.cli import Cli
+from cases.console import ALL
 from lib import batch, drivers, logins, wire
-from lib.console import Console
+from lib.console import Console, served
 from lib.registry import Registry, framed, have_decoder
 from lib.results import check, same
 from lib.wait import free_port, wait_until
@@ -144,6 +145,14 @@ class Scene:
         for name, text in (("none.avsc", "No such file"), ("broken.proto", "line 2"), ("shop.proto:Nobody", "no message Nobody")):
             check(text in self.cli.error("consume", "bare", "--schema", d / name, status=2), f"no reason for {name}")
 
+    def console_file(self):
+        """`sluice console serve` with a file for one topic, beside the registry."""
+        setting = self.ctx.tmp / "console.properties"
+        setting.write_text(f"schema.file.bare.value={self.ctx.tmp}/schemas/point.AVSC\n")
+        with served(self.cli.program, self.broker.bootstrap, "-X", setting, "--registry", self.registry.url) as alone:
+            for topic, name in (("bare", "Avro, schema file"), ("point", f"Avro, schema {self.registry.add(POINT)}")):
+                same(name, alone.ask("records", topic=topic, parts=ALL)["records"][0]["value"].get("format"), f"the format of {topic}")
+
     def bad(self):
         """Each is shown as bytes with its reason, and the good record after it is decoded."""
         add, point = self.registry.add, self.registry.add(POINT)
@@ -232,6 +241,7 @@ def run(ctx):
         return
     with Registry() as registry:
         s = Scene(ctx, registry)
-        for step in (s.unused, s.serializers, s.asked_for, s.secured, s.files, s.shapes, s.bad, s.process, s.not_installed, s.internal):
+        good = (s.unused, s.serializers, s.asked_for, s.secured, s.files, s.internal, *(s.console_file, s.shapes) * ctx.long)
+        for step in (*good, s.bad, s.process, s.not_installed):
             ctx.results.run(f"schemas/{step.__name__}", step, ctx.logs)
         s.broker.stop()
