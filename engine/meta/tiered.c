@@ -5,6 +5,7 @@
 #include "engine/log/recover/points.h"
 #include "engine/meta/meta_private.h"
 #include "proto/gen/config_record.h"
+#include "proto/gen/remove_topic_record.h"
 #include "proto/gen/topic_record.h"
 
 #include <errno.h>
@@ -18,6 +19,8 @@ struct topics {
         char name[TEXT_TOPIC_MAX + 1];
     } * v;
     uint32_t n, cap;
+    struct sl_uuid *removed; // ids of any topics
+    uint32_t removed_n, removed_cap;
     struct arena decode;
 };
 
@@ -47,12 +50,19 @@ static int on_record(void *arg, const uint8_t *p, size_t n)
 {
     struct topics *t = arg;
     struct kp_topic_record topic;
+    struct kp_remove_topic_record removal;
     struct kp_config_record c;
     if (n <= 3)
         return 0;
     arena_reset(&t->decode);
     if (p[1] == REC_TOPIC && kp_topic_record_decode(&topic, p + 3, n - 3, p[2], &t->decode) >= 0)
         return mark(t, topic.name, false); // a recreated topic does not inherit settings
+    if (p[1] == REC_REMOVE_TOPIC &&
+        kp_remove_topic_record_decode(&removal, p + 3, n - 3, p[2], &t->decode) >= 0) {
+        if (!VEC_ROOM(t->removed, t->removed_n, t->removed_cap))
+            return -ENOMEM;
+        t->removed[t->removed_n++] = removal.topic_id;
+    }
     if (p[1] != REC_CONFIG || kp_config_record_decode(&c, p + 3, n - 3, p[2], &t->decode) < 0 ||
         c.resource_type != META_RES_TOPIC || !kp_str_eq(c.name, KP_STR_LIT("remote.storage.enable")))
         return 0;
@@ -95,6 +105,23 @@ static int on_segment(void *arg, const struct io_dirent *e)
     return 0;
 }
 
+// A crash may leave the directories of a deleted topic, which no checkpoint file names.
+static bool is_deleted(const struct topics *t, const char *dir)
+{
+    char path[1500];
+    uint8_t *text = NULL;
+    size_t n = 0;
+    struct sl_uuid id;
+    snprintf(path, sizeof(path), "%s/partition.metadata", dir);
+    bool known =
+        !fio_read_file(path, 4096, &text, &n) && !partition_metadata_parse((const char *)text, n, &id);
+    free(text);
+    for (uint32_t i = 0; known && i < t->removed_n; i++)
+        if (sl_uuid_eq(&t->removed[i], &id))
+            return true;
+    return false;
+}
+
 // Kafka checkpoints the log start offset of every tiered partition, and takes 0 where it has not yet.
 static int check_dir(const struct topics *topics, const char *dir, char *err, size_t cap)
 {
@@ -108,7 +135,7 @@ static int check_dir(const struct topics *topics, const char *dir, char *err, si
         int64_t start = SL_MAX(points_find(&starts, p->topic, p->partition), (int64_t)0);
         snprintf(path, sizeof(path), "%s/%s-%d", dir, p->topic, p->partition);
         (void)fio_listdir(path, on_segment, &p->offset);
-        if (p->offset > start)
+        if (p->offset > start && !is_deleted(topics, path))
             rc = meta_fail(
                 err, cap, -EINVAL,
                 "topic %s is tiered: offsets %lld to %lld of partition %d exist only in remote storage, "
@@ -133,5 +160,6 @@ int tiered_check(const char *meta_dir, const char *const *dirs, size_t dirs_n, c
         rc = check_dir(&t, dirs[i], err, cap);
     arena_free(&t.decode);
     free(t.v);
+    free(t.removed);
     return rc == -ENOMEM ? meta_fail(err, cap, rc, "out of memory for metadata") : rc;
 }
