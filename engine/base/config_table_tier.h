@@ -99,9 +99,9 @@
     X(SLUICE_TIER_S3_CA_FILE, "sluice.tier.s3.ca.file", STRING, "", ANY, \
       MEDIUM, READ_ONLY, USED, 0, \
       "PEM file with the certificate authorities that are trusted for the store. Empty: the system's.") \
-    X(SLUICE_TIER_S3_PROXY, "sluice.tier.s3.proxy", STRING, "", ANY, \
+    X(SLUICE_TIER_S3_PROXY, "sluice.tier.s3.proxy", PASSWORD, NULL, ANY, \
       MEDIUM, READ_ONLY, USED, 0, \
-      "URL of a proxy for the store. Proxy variables in the environment do not apply.") \
+      "URL of a proxy for the store, which may contain a user and a password. Proxy variables in the environment do not apply.") \
     X(SLUICE_TIER_S3_CREDENTIALS, "sluice.tier.s3.credentials", STRING, "static", ONE_OF("static|web-identity|container|instance"), \
       MEDIUM, READ_ONLY, USED, 0, \
       "Where credentials come from. static: the keys below, else the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY " \

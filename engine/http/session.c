@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-enum { BUFFER_BYTES = 256 << 10, HEADER_MAX = 512 };
+enum { BUFFER_BYTES = 256 << 10, HEADER_MAX = 512, CONTINUE_MS = 5000 };
 
 struct transfer {
     struct http_exchange *x;
@@ -118,6 +118,7 @@ static void set_options(struct transfer *t)
         return;
     libcurl.easy_setopt(easy, CURLOPT_UPLOAD, 1L);
     libcurl.easy_setopt(easy, CURLOPT_INFILESIZE_LARGE, (curl_off_t)x->body_bytes);
+    libcurl.easy_setopt(easy, CURLOPT_EXPECT_100_TIMEOUT_MS, (long)CONTINUE_MS);
     libcurl.easy_setopt(easy, CURLOPT_READFUNCTION, on_read);
     libcurl.easy_setopt(easy, CURLOPT_READDATA, t);
     libcurl.easy_setopt(easy, CURLOPT_SEEKFUNCTION, on_seek);

@@ -72,9 +72,9 @@ part_micro() {
 # The rooms where threads meet: rings, pools, metrics, reactors. The sample leaves out the programs that start none.
 part_tsan() {
     local programs=(unit_base_test_{log,metrics,pool_ahead,prefault,slow,spsc} unit_io_test_contract_{bell,file,sock}
-        unit_io_test_{fiber,make,offload,reactor_threads,threads,uring_probe}) targets
+        unit_io_test_{fiber,make,offload,reactor_threads,threads,uring_probe} unit_bucket_test_workers) targets
     targets=("${programs[@]}")
-    long && programs=('unit_*') targets=(unit-base unit-io)
+    long && programs=('unit_*') targets=(unit-base unit-io unit-bucket)
     build tsan "${targets[@]}"
     export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
     counted tools/lib/units.py --jobs "$JOBS" "$BUILD/tsan/bin" "${programs[@]}"

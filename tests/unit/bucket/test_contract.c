@@ -1,5 +1,8 @@
 // What bucket.h promises of every store: a directory, the S3 mock and MinIO, through a port with a reactor and one without.
+// The sample leaves MinIO out.
 #include "server_test.h"
+
+#include "tests/unit/base/sample.h"
 
 static char settings[2048];
 
@@ -263,9 +266,12 @@ int main(void)
     failed += run_on_server("mock");
     server_stop();
 
-    server_start("lib.minio", "../../build", rig.folder);
-    failed += *server.endpoint ? run_on_server("MinIO") : cmocka_run_group_tests(without_minio, NULL, NULL);
-    server_stop();
+    if (sample_of(0, 1)) {
+        server_start("lib.minio", "../../build", rig.folder);
+        failed +=
+            *server.endpoint ? run_on_server("MinIO") : cmocka_run_group_tests(without_minio, NULL, NULL);
+        server_stop();
+    }
     scratch_remove();
     return failed;
 }

@@ -7,22 +7,19 @@
 
 static char mock_settings[512];
 
-static void open_with(const char *more)
-{
-    store_open(text("%s\n%s", mock_settings, more));
-}
-
-// Returns the driver's state, to look into.
-static struct s3 *open_driver(const char *more)
+// Returns the driver's state. Its timeouts are long, so that a busy machine adds no attempts.
+static struct s3 *open_with(const char *more)
 {
     struct store store;
-    open_with(more);
+    store_open(text("%s\n%s", mock_settings, more));
     bucket_port_destroy(rig.port);
     bucket_close(rig.bucket);
     assert_int_equal(s3_open(rig.cfg, &store, rig.err, sizeof(rig.err)), 0);
     rig.bucket = bucket_from_store("test", &store, 16);
     rig.port = bucket_port_create(rig.bucket, rig.r);
-    return store.state;
+    struct s3 *s3 = store.state;
+    s3->second_ms = 60000;
+    return s3;
 }
 
 static int list_all(void)
@@ -71,7 +68,9 @@ static void test_refusals_name_their_cause(void **state)
     all_fail(-EACCES, "not that of an S3 server");
     tell("mock.respond(400, b'<Error><Code>Odd</Code><Message>Not " SECRET "</Message></Error>', times=4)");
     all_fail(-EACCES, "HTTP 400 Odd");
-    assert_result(get("x", 0, 1), 0);
+    tell("mock.credentials['short'] = 'Key', None, None");
+    open_with("sluice.tier.s3.access.key=short\nsluice.tier.s3.secret.key=Key");
+    assert_result(get("none", 0, 1), -ENOENT);
 }
 
 static void test_passing_failures_are_repeated(void **state)
@@ -142,7 +141,6 @@ static void test_a_broken_listing_is_never_a_short_one(void **state)
 
 static void test_a_connection_is_kept_and_replaced(void **state)
 {
-    open_driver("");
     long before = number("mock.connections");
     for (int i = 0; i < 10; i++)
         assert_result(get("x", 0, 1), 0);
@@ -157,7 +155,7 @@ static void test_a_connection_is_kept_and_replaced(void **state)
 
 static void test_a_silent_store(void **state)
 {
-    open_driver("")->second_ms = 100;
+    open_with("")->second_ms = 100;
     tell("mock.hang(after_bytes=10, times=1); mock.hang()");
     assert_fails(get("x", 0, 1000), -EIO, "no response for 800 ms");
     assert_says(why.text, "timeout at 127.0.0.1");
@@ -177,7 +175,7 @@ static void test_cancel_ends_calls_that_hang(void **state)
 {
     struct spawned callers[2];
     reactor_make();
-    open_driver("")->second_ms = 60000;
+    open_with("");
     tell("mock.hang(op='put', after_bytes=1000); mock.hang()");
     spawn(&callers[0], get_cancelled, NULL);
     spawn(&callers[1], put_cancelled, NULL);
@@ -206,7 +204,7 @@ static void test_slow_down_halves_the_requests_in_flight(void **state)
     assert_int_equal(p.limit, 10);
     s3_pace_destroy(&p);
 
-    struct s3 *s3 = open_driver("");
+    struct s3 *s3 = open_with("");
     tell("mock.fail(503, times=1)");
     assert_result(get("x", 0, 1), 0);
     assert_int_equal(s3->pace.limit, 1);
