@@ -401,7 +401,7 @@ int dir_open(const char *root, bool embedded, bool read_only, struct store *out)
         return -ENOMEM;
     d->embedded = embedded;
     d->read_only = read_only;
-    memcpy(d->root, root, n);
+    snprintf(d->root, n + 1, "%s", root);
     *out = (struct store){&driver, d, STALL_MS};
     return 0;
 }
