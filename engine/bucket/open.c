@@ -1,5 +1,5 @@
 // Chooses the store by sluice.tier.url.
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -3,7 +3,7 @@
 // The payload is not signed, but its Content-MD5 is: all servers check that, and not all check a SHA-256. A get that breaks off goes on
 // where it was, since objects never change. A put is repeated only while its first piece is still in memory.
 #include "engine/base/base64.h"
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 #include "engine/http/session.h"
 
 #include <errno.h>

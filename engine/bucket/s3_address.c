@@ -1,5 +1,5 @@
 // From the sluice.tier.* keys to the URL of the bucket. Messages quote no URL, since it might have a password in it.
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 #include "engine/http/client.h"
 
 #include <ctype.h>

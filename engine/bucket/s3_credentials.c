@@ -3,7 +3,7 @@
 //
 // The first request behind half of their lifetime renews temporary credentials. Meanwhile, and if that fails, the others use the old ones.
 #include "engine/base/log.h"
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 #include "engine/http/client.h"
 #include "engine/http/session.h"
 

@@ -3,7 +3,7 @@
 //
 // A response that asks to slow down halves the requests in flight. The limit then grows with successes, and lapses after 20 s. Uploads are
 // exempt: they are few, and one of them would keep the only place for long.
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 
 #include <unistd.h>
 

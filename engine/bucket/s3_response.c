@@ -1,6 +1,6 @@
 // What the bodies of responses say: errors, listings and credentials.
 #include "engine/base/json.h"
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
 // XML, read by expat. Like libcurl it is loaded on first use, so that a broker without S3 does not pay for it.
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 
 #include <dlfcn.h>
 #include <errno.h>

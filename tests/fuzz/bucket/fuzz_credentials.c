@@ -1,5 +1,5 @@
 // Temporary credentials, as XML and as JSON. What is accepted cannot add a line to a request.
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 
 #include <string.h>
 

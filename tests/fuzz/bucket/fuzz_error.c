@@ -1,5 +1,5 @@
 // Error responses. Only a 404 with NoSuchKey means that an object is absent, and a message is one printable line without the secret.
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 // Responses of ListObjectsV2. What is accepted has valid keys, in order and behind `after`, and a new place to go on.
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 
 #include <string.h>
 

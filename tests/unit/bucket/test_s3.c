@@ -1,7 +1,7 @@
 // The S3 driver against a mock that misbehaves: what is repeated, what is not, and what the message says.
 #include "server_test.h"
 
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 
 #include <sys/stat.h>
 

@@ -1,7 +1,7 @@
 // The pure parts of the S3 driver. Nothing here opens a bucket or makes a request.
 #include "bucket_test.h"
 
-#include "engine/bucket/s3_private.h"
+#include "engine/bucket/s3.h"
 
 static struct s3_address address;
 

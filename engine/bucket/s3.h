@@ -1,6 +1,7 @@
 // The parts of the S3 driver (s3.c): where the bucket is, signatures, responses, pacing, credentials.
-#ifndef SLUICE_ENGINE_BUCKET_S3_PRIVATE_H
-#define SLUICE_ENGINE_BUCKET_S3_PRIVATE_H
+// For this module, its tests and its fuzzers. Other modules use bucket.h.
+#ifndef SLUICE_ENGINE_BUCKET_S3_H
+#define SLUICE_ENGINE_BUCKET_S3_H
 
 #include "engine/base/rand.h"
 #include "engine/bucket/bucket_private.h"
