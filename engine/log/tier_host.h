@@ -24,6 +24,7 @@ struct tier_host {
     bool read_only;        // towards the store
     bool restored;         // from the store, and not taken over: producers are refused
     uint64_t memory_bytes; // for remote reads, of each shard
+    uint32_t reads_max;    // downloads of each shard at a time, and searches by time: each has a fiber
     uint32_t block_bytes;  // TIER_BLOCK_BYTES, or less in tests
     uint64_t interval_ns;  // between two looks at a log
     // False: the metadata has no such partition. `settings`, unless NULL, gets the topic's own, as in tier_footer.h.

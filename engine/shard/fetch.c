@@ -281,6 +281,7 @@ static bool read_remote(struct fetch_run *run, struct shard_fetch_part *fp)
     fp->downloading = got == TIER_READ_PENDING;
     if (got == TIER_READ_DONE)
         fetch_part_done(run, fp, &pin);
+    fp->urgent |= fp->bytes > 0; // as in Kafka, whatever min_bytes: they would not stay in memory for a wait
     return got != TIER_READ_LOCAL;
 }
 

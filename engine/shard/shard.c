@@ -94,19 +94,24 @@ static int16_t check_epoch(const struct part *p, int32_t current)
 }
 
 // In a cluster a partition that is not here may be elsewhere, or about to be made.
-int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t current, bool any_replica)
+int16_t shard_check_role(const struct shard *s, const struct part *p, int32_t current, bool any_replica)
 {
     if (!p)
         return s->cfg.clustered ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_TOPIC_OR_PARTITION;
     const struct replica *x = p->replica;
     if (x && (x->role == REPLICA_RESTS || x->cutting || part_owner(p)->suspended))
         return KERR_NOT_LEADER_OR_FOLLOWER;
-    if (!tier_is_ready(p->log))
-        return KERR_NOT_LEADER_OR_FOLLOWER;
     int16_t error = check_epoch(p, current);
     if (!error && x && x->role != REPLICA_LEADS && !any_replica)
         return KERR_NOT_LEADER_OR_FOLLOWER;
     return error;
+}
+
+int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t current, bool any_replica)
+{
+    if (p && !tier_is_ready(p->log))
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+    return shard_check_role(s, p, current, any_replica);
 }
 
 static void shard_on_msg(struct service *svc, uint32_t reactor, const struct spsc_msg *m)

@@ -201,6 +201,8 @@ void shard_reply(struct shard *s, struct asker who, uint16_t op, void *req);
 // 0, or the error for a request that names `current` as the leader epoch it knows (-1: not checked).
 // Only a leader serves, or with `any_replica` a follower too. `p` may be NULL.
 int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t current, bool any_replica);
+// The same, but a tiered log need not be ready: DeleteRecords is the way past an object that it waits for in vain.
+int16_t shard_check_role(const struct shard *s, const struct part *p, int32_t current, bool any_replica);
 
 // append.c
 void append_handle(struct shard *s, struct asker from, struct shard_append *a);

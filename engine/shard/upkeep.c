@@ -156,7 +156,7 @@ static void trim_begin(struct shard *s, struct shard_trim_part *tp)
     struct part *p = shard_find(s, &tp->topic_id, tp->partition);
     tp->part = NULL;
     tp->low_watermark = -1;
-    tp->error = shard_check_serves(s, p, -1, false);
+    tp->error = shard_check_role(s, p, -1, false);
     if (tp->error)
         return;
     const struct log_config *c = log_get_config(p->log);
@@ -203,7 +203,7 @@ static void trim_replicate(struct shard *s, struct shard_trim_part *tp, uint64_t
 {
     while (!tp->error) {
         struct part *p = shard_find(s, &tp->topic_id, tp->partition);
-        tp->error = shard_check_serves(s, p, -1, false);
+        tp->error = shard_check_role(s, p, -1, false);
         tp->low_watermark = tp->error ? -1 : leader_low_watermark(p);
         if (tp->error || tp->low_watermark >= tp->offset)
             return;

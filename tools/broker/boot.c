@@ -17,6 +17,7 @@
 
 enum { JOURNAL_PART = 8 }; // of a volume, one in so many
 enum { WRITEBACK_GAP_MS = 20 };
+enum { TIER_READS = 4096 }; // a fiber takes two of the 65,530 mappings that a process may have
 
 int boot_fail(struct broker *b, int rc, const char *fmt, ...)
 {
@@ -135,6 +136,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .direct = {.min = (uint32_t)cfg_int(c, CFG_SLUICE_DIRECT_MIN_BYTES), .flying = DIRECT_FLYING}};
     b->shards_n = n;
     b->tier.memory_bytes = plan.tier / n;
+    b->tier.reads_max = SL_MAX(TIER_READS / n, 2u);
     cleaner_settings(b, c, &sc);
     return dirs_make_shards(b, &sc, ready);
 }

@@ -226,6 +226,22 @@ static enum sasl_step take(struct kerberos_exchange *x)
 }
 
 // ---- the thread ---------------------------------------------------------------------------------------------------------------
+static _Atomic uint32_t calls; // under way, of all threads
+
+// The library's destructors must not run beneath a call that waits for a KDC.
+static void skip_destructors(int status, void *arg)
+{
+    if (calls) {
+        (void)fflush(NULL);
+        _exit(status);
+    }
+}
+
+static void register_exit(void)
+{
+    (void)on_exit(skip_destructors, NULL);
+}
+
 static void *serve(void *arg)
 {
     struct kerberos *k = arg;
@@ -238,8 +254,12 @@ static void *serve(void *arg)
         if (!n)
             break;
         struct kerberos_exchange *x = list_entry(n, struct kerberos_exchange, node);
-        if (x->refs > 1) // else its connection is gone
-            x->result = take(x);
+        if (x->refs > 1) { // else its connection is gone
+            calls++;
+            enum sasl_step step = take(x);
+            calls--;
+            x->result = step;
+        }
         kerberos_end(x);
     }
     kerberos_unref(k);
@@ -248,8 +268,10 @@ static void *serve(void *arg)
 
 static int start_thread(struct kerberos *k)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_t thread;
     sigset_t all, before;
+    pthread_once(&once, register_exit);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     k->refs++;

@@ -12,7 +12,6 @@ enum {
     AGING_MS = 250,
     GET_MAX = 8 << 20,
     AHEAD_MAX = 64 << 20,
-    READS_MAX = 4096, // of a shard
     CHUNKS_MAX = 256, // of a log
 };
 
@@ -36,7 +35,7 @@ static void drop(struct chunk *c)
     extent_unref(&c->ext);
 }
 
-// Whether `bytes` more fit within `limit`, if need be without chunks that have been served.
+// Whether `bytes` more fit within `limit`, if need be without chunks that have been served, or have kept others waiting for long.
 static bool make_room(struct tier_env *env, uint64_t bytes, uint64_t limit)
 {
     list_foreach_safe(n, &env->chunks)
@@ -44,7 +43,8 @@ static bool make_room(struct tier_env *env, uint64_t bytes, uint64_t limit)
         struct chunk *c = list_entry(n, struct chunk, by_use);
         if (env->chunk_bytes + bytes <= limit)
             break;
-        if (c->served && c->state == CHUNK_READY)
+        bool overdue = !list_empty(&env->starved) && reactor_now(env->r) - c->ready_at >= UNUSED_MS * TIER_MS;
+        if (c->state == CHUNK_READY && (c->served || overdue))
             drop(c);
     }
     return env->chunk_bytes + bytes <= limit || !env->chunk_bytes;
@@ -111,6 +111,7 @@ static void age(struct timer *timer)
         if (waited_for)
             tier_changed(t);
     }
+    admit(env);
     index_age(env, now > INDEX_UNUSED_MS * TIER_MS ? now - INDEX_UNUSED_MS * TIER_MS : 0);
     if (!env->stopping && (!list_empty(&env->chunks) || !list_empty(&env->indexes)))
         timer_set(env->r, timer, now + AGING_MS * TIER_MS);
@@ -222,7 +223,7 @@ static void chunk_fiber(void *arg)
     }
     c->fiber = NULL;
     c->state = rc ? CHUNK_FAILED : CHUNK_READY;
-    c->used_at = reactor_now(t->env->r);
+    c->ready_at = c->used_at = reactor_now(t->env->r);
     if (rc) {
         give_back(c);
         c->first = offset;
@@ -250,7 +251,7 @@ static struct chunk *begin(struct tier *t, int64_t offset)
                 drop(old);
         }
     }
-    if (env->reads == READS_MAX || t->chunks_n == CHUNKS_MAX || !tier_alive(t))
+    if (env->reads == env->host->reads_max || t->chunks_n == CHUNKS_MAX || !tier_alive(t))
         return NULL;
     struct chunk *c = must_calloc(1, sizeof(*c));
     *c = (struct chunk){.ext = {.refs = 2, .release = release}, // the second is its fiber's

@@ -174,6 +174,9 @@ static int trim_locked(struct tier *t)
     int rc = trims(t) ? count_unwanted(t, &n) : 0;
     if (rc || t->halted || l->tier->unknown || !t->env->host->facts(t->env->r, l, &now, NULL))
         return rc;
+    if (!l->tier->file.remote &&
+        l->floor > l->log_start) // that fence moves the log start, and would not afterwards
+        return 0;
     struct chain c = tier_chain(t);
     int64_t from = log_local_start(l),
             limit = SL_MIN(boundary(l, n), SL_MIN(l->visible.offset, l->durable.offset));

@@ -86,8 +86,15 @@ int tier_get_index(struct tier *t, const struct tier_object *o, const struct tie
 {
     if ((*out = find_index(t, o)))
         return 0;
+    uint32_t failures = t->index_failure.count;
     fiber_lock(&t->indexing);
-    int rc = !tier_alive(t) ? -ECANCELED : find_index(t, o) ? 0 : load_index(t, o);
+    int rc = tier_alive(t) ? 0 : -ECANCELED;
+    if (!rc && !find_index(t, o)) {
+        if (t->index_failure.count != failures)
+            rc = t->index_failure.rc;
+        else if ((rc = load_index(t, o)) == -EIO || rc == -EACCES)
+            t->index_failure = (struct shared_failure){failures + 1, rc};
+    }
     fiber_unlock(&t->indexing);
     *out = rc ? NULL : find_index(t, o);
     return rc;

@@ -174,10 +174,15 @@ static int list_now(struct tier *t, int64_t from)
 int tier_list(struct tier *t, int64_t from)
 {
     uint64_t begun = t->listings;
+    uint32_t failures = t->list_failure.count;
     fiber_lock(&t->listing);
     int rc = tier_alive(t) ? 0 : -ECANCELED;
-    if (!rc && (t->last_listing <= begun || t->last_from > from))
-        rc = list_now(t, from);
+    if (!rc && (t->last_listing <= begun || t->last_from > from)) {
+        if (t->list_failure.count != failures)
+            rc = t->list_failure.rc;
+        else if ((rc = list_now(t, from)) == -EIO || rc == -EACCES)
+            t->list_failure = (struct shared_failure){failures + 1, rc};
+    }
     if (!rc && !from)
         rc = tier_recover(t);
     if (!rc)

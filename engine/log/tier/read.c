@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-enum { POLL_NS = 1000 * 1000, LOOKUPS_MAX = 4096 };
+enum { POLL_NS = 1000 * 1000 };
 
 // The first batch of a ready chunk that has `offset` or lies behind it. False: there is none.
 static bool seek(const struct chunk *c, int64_t offset, uint32_t *pos, struct batch_info *b)
@@ -147,26 +147,38 @@ static bool goes_on(const struct tier_lookup *x)
     return !x->abandoned && tier_alive(x->t);
 }
 
-// In the records from *offset to the end of their chunk, which is where *offset is afterwards. 0, -ENOENT, -errno.
-static int search_chunk(struct tier_lookup *x, int64_t *offset)
+// The chunk with `offset`, ready, for the caller to extent_unref. -ENOENT: the log starts behind that by now.
+static int await_chunk(struct tier_lookup *x, int64_t offset, struct chunk **out)
 {
-    struct tier *t = x->t;
     struct chunk *c;
-    struct batch_info b;
-    uint32_t pos = 0;
     for (;; fiber_sleep(POLL_NS)) {
         if (!goes_on(x))
             return -ECANCELED;
-        if (*offset < log_start_offset(t->log))
+        if (offset < log_start_offset(x->t->log))
             return -ENOENT;
-        if ((c = download_chunk(t, *offset)) && c->state >= CHUNK_READY)
+        if ((c = download_chunk(x->t, offset)) && c->state >= CHUNK_READY)
             break;
     }
-    int rc = c->state == CHUNK_READY ? -ENOENT : -EIO;
     if (!c->served)
         download_used(c, true);
+    if (c->state == CHUNK_FAILED)
+        return -EIO;
     extent_ref(&c->ext);
-    for (bool more = rc == -ENOENT && seek(c, *offset, &pos, &b); more && rc == -ENOENT;) {
+    *out = c;
+    return 0;
+}
+
+// In the records from *offset to the end of their chunk, which is where *offset is afterwards. 0, -ENOENT, -errno.
+static int search_chunk(struct tier_lookup *x, int64_t *offset)
+{
+    struct chunk *c = NULL;
+    struct batch_info b;
+    uint32_t pos = 0;
+    int rc = await_chunk(x, *offset, &c);
+    if (rc)
+        return rc;
+    rc = -ENOENT;
+    for (bool more = seek(c, *offset, &pos, &b); more && rc == -ENOENT;) {
         if (b.max_timestamp >= x->timestamp)
             rc = log_batch_find_time(c->ext.mem + pos, &b, x->timestamp, *offset, &x->found.offset,
                                      &x->found.timestamp);
@@ -199,7 +211,32 @@ static int skip_older(struct tier_lookup *x, int64_t *offset, bool *worth)
     return 0;
 }
 
-// Of the objects with remote records. It may be that of a record below the log start.
+// The object's newest record may lie below the log start, so only its batches from *offset on count. Moves *offset to its end.
+static int newest_from(struct tier_lookup *x, const struct tier_object *o, int64_t *offset)
+{
+    const struct tier_footer *f = NULL;
+    struct chunk *c = NULL;
+    struct batch_info b;
+    uint32_t pos = 0;
+    int rc = await_chunk(x, *offset, &c);
+    if (rc)
+        return rc == -ENOENT ? -ERANGE : rc;
+    for (bool more = seek(c, *offset, &pos, &b); more;) {
+        x->timestamp = SL_MAX(x->timestamp, b.max_timestamp);
+        pos += b.size;
+        more = !stored_parse(c->ext.mem + pos, c->index.bytes - pos, &b);
+    }
+    int64_t seen = c->end;
+    extent_unref(&c->ext);
+    rc = tier_get_index(x->t, o, &f);
+    for (uint32_t i = 0; !rc && i < f->blocks_n; i++)
+        if (tier_block_end(f, i) > seen)
+            x->timestamp = SL_MAX(x->timestamp, f->blocks[i].newest_ms);
+    *offset = o->end;
+    return rc;
+}
+
+// Of the remote records.
 static int find_newest(struct tier_lookup *x)
 {
     struct tier *t = x->t;
@@ -212,12 +249,14 @@ static int find_newest(struct tier_lookup *x)
             return 0;
         }
         int rc = tier_locate(t, offset, false, &o);
-        if (rc && rc != -ERANGE)
-            return rc == -ENOENT ? -EIO : rc;
-        if (!rc) {
+        if (!rc && o.base < log_start_offset(t->log) && o.bytes) {
+            rc = newest_from(x, &o, &offset);
+        } else if (!rc) {
             x->timestamp = SL_MAX(x->timestamp, o.newest_ms);
             offset = o.end;
         }
+        if (rc && rc != -ERANGE)
+            return rc == -ENOENT ? -EIO : rc;
     }
     return -ECANCELED;
 }
@@ -262,7 +301,7 @@ static void lookup_fiber(void *arg)
 struct tier_lookup *tier_lookup_begin(struct log *l, int64_t timestamp)
 {
     struct tier *t = tier_of(l);
-    if (t->env->stopping || t->env->lookups == LOOKUPS_MAX)
+    if (t->env->stopping || t->env->lookups == t->env->host->reads_max)
         return NULL;
     struct tier_lookup *x = must_calloc(1, sizeof(*x));
     *x = (struct tier_lookup){.t = t, .r = t->env->r, .timestamp = timestamp, .limit = INT64_MAX};

@@ -57,9 +57,10 @@ int tier_move_start(struct log *l, int64_t offset, uint64_t until)
 void tier_follow_start(struct log *l, int64_t offset)
 {
     struct tier *t = tier_of(l);
+    int64_t before = t->leader_start;
     t->leader_start = SL_MIN(offset, l->visible.offset);
     t->start_cuts = tier_cuts(t);
-    if (t->leader_start > log_start_offset(l) && !t->retry.armed)
+    if (t->leader_start > log_start_offset(l) && (!t->retry.armed || t->leader_start > before))
         tier_queue(t, TIER_LOCAL);
 }
 

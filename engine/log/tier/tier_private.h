@@ -53,6 +53,12 @@ struct tier_env {
     struct timer aging;
 };
 
+// The last of so many requests that failed. Who has waited behind one takes its result, and does not wait for the store once more.
+struct shared_failure {
+    uint32_t count;
+    int rc;
+};
+
 struct listed_mark {
     struct tier_mark is;
     uint64_t seen_at;
@@ -82,6 +88,7 @@ struct tier {
     uint32_t changes;      // of settings and role
     // list.c
     struct fiber_mutex listing;
+    struct shared_failure list_failure;
     struct tier_object *objects; // by END; those of another history (T13) are left out
     struct listed_mark *marks;
     uint32_t objects_n, marks_n;
@@ -94,6 +101,7 @@ struct tier {
     // download.c
     struct list_node chunks, indexes;
     struct fiber_mutex indexing;
+    struct shared_failure index_failure;
     uint32_t chunks_n, arrivals;
     uint64_t next_hole_report;
     uint64_t remote_bytes;
@@ -207,7 +215,7 @@ struct chunk {
     uint64_t run;             // bytes that its reader has had in sequence before it
     uint64_t ahead;           // bytes to read ahead from its beginning on
     struct tier_footer index; // its blocks, from position 0, and the aborted transactions among them
-    uint64_t used_at;
+    uint64_t ready_at, used_at;
     bool served;   // to its end, or its failure was reported
     bool admitted; // its memory is granted
 };

@@ -217,6 +217,41 @@ def deleted_topic(ctx, name, store):
     broker.stop()
 
 
+def newest_is_deleted(ctx, name, store):
+    """The newest record of all lies in an object that stays, but below the log start."""
+    broker = ctx.broker(tiering.config(store), name)
+    tiering.create(broker, "orders")
+    with wire.Connection(broker.host, broker.port) as c:
+        for later in (9000, 1, 5000):
+            c.produce("orders", 0, batch.encode([b"x"], timestamp=tiering.TIME + later))
+    tiering.fill(broker, "orders", 3)
+    tiering.wait_remote(broker, "orders")
+    with contextlib.closing(Caller(Apis(ctx.deps / "jars"), broker.host, broker.port)) as caller:
+        same(0, tiering.list_offset(caller, "orders", 0, tiering.MAX_TIMESTAMP)["Offset"], "the newest record")
+        caller.call("DeleteRecords", 2, {"Topics": [{"Name": "orders", "Partitions": [{"Offset": 1}]}], "TimeoutMs": 50_000})
+        same(2, tiering.list_offset(caller, "orders", 0, tiering.MAX_TIMESTAMP)["Offset"], "the newest record that is left")
+    with wire.Connection(broker.host, broker.port) as c:  # as in Kafka, remote records do not wait for min_bytes
+        check(c.fetch("orders", 0, 1, max_wait_ms=3_600_000, min_bytes=1 << 20).records, "a fetch got no records")
+    broker.stop()
+
+
+def impatient_lookups(ctx, name, store):
+    """Each leaves a search behind, which waits for the store. There are more than a process could have stacks for."""
+    broker = ctx.broker({**tiering.config(store), "sluice.reactors": 16, "sluice.pin.cores": "false"}, name)
+    tiering.create(broker, "orders", 160, {**tiering.SMALL, "local.retention.ms": 1, "local.retention.bytes": -1})
+    with wire.Connection(broker.host, broker.port) as c:
+        for partition in range(160):
+            c.produce("orders", partition, batch.encode([b"x"]))
+    tiering.wait_remote(broker, "orders", 160)
+    topics = [{"Name": "orders", "Partitions": [{"PartitionIndex": p, "Timestamp": 1} for p in range(160)]}]
+    with contextlib.closing(Caller(Apis(ctx.deps / "jars"), broker.host, broker.port)) as caller:
+        with tiering.frozen(store):
+            for _ in range(250):
+                caller.call("ListOffsets", 11, {"ReplicaId": -1, "TimeoutMs": 1, "Topics": topics})
+        wait_until(lambda: tiering.list_offset(caller, "orders", 0, 1)["Offset"] == 0, LIMIT, "a lookup by time to succeed")
+    broker.stop()
+
+
 def on(kind, test):
     """The test on a new store of that kind."""
 
@@ -232,7 +267,7 @@ def run(ctx):
     if ctx.upstream:
         return
     short = [on("mock", wrong_key)]
-    more = [on("directory", test) for test in (lost_objects, missing_directory, deleted_topic)]
-    more += [on("mock", test) for test in (missing_bucket, hanging_upload)]
+    more = [on("directory", test) for test in (lost_objects, missing_directory, deleted_topic, newest_is_deleted)]
+    more += [on("mock", test) for test in (missing_bucket, hanging_upload, impatient_lookups)]
     more += [on("minio", test) for test in (wrong_key, missing_bucket, hanging, lost_objects, deleted_topic)]
     tiering.run_all(ctx, "tiered_faults", short, more)

@@ -175,7 +175,10 @@ int main(void)
     };
     scratch_make();
     server_start("lib.s3mock", NULL, NULL);
+    bool tap = getenv("CMOCKA_MESSAGE_OUTPUT"); // as tools/test reads it
     clearenv();
+    if (tap)
+        cmocka_set_message_output(CM_OUTPUT_TAP);
     snprintf(issuer, sizeof(issuer), "%.60s", tell("issuer.endpoint"));
     if (strncmp(issuer, "http://127.0.0.1:", strlen("http://127.0.0.1:")) != 0)
         return 1; // an empty endpoint would mean the default
