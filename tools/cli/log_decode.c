@@ -88,7 +88,8 @@ static void put_struct(struct printing *x, const struct kp_struct_info *info, co
 {
     const char *comma = "";
     sbuf_putc(x->out, '{');
-    for (const struct kp_field_info *f = info->fields; f != info->fields + info->fields_n; f++) {
+    for (uint32_t i = 0; i < info->fields_n; i++) {
+        const struct kp_field_info *f = &info->fields[i];
         if (is_left_out(x, info, f, s, version))
             continue;
         sbuf_printf(x->out, "%s\"%c%s\":", comma, tolower((unsigned char)f->name[0]), f->name + 1);
