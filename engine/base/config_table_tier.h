@@ -40,7 +40,8 @@
     X(REMOTE_LOG_MANAGER_FOLLOWER_THREAD_POOL_SIZE, "remote.log.manager.follower.thread.pool.size", \
       INT, "2", AT_LEAST(1), MEDIUM, CLUSTER_WIDE, ACCEPTED, 0, "Threads that follow remote metadata.") \
     X(REMOTE_LOG_MANAGER_TASK_INTERVAL_MS, "remote.log.manager.task.interval.ms", LONG, "30000", \
-      AT_LEAST(1), LOW, READ_ONLY, USED, 0, "How often tiered partitions are checked for segments to upload, to remove locally, or to expire.") \
+      AT_LEAST(1), LOW, READ_ONLY, USED, 0, \
+      "How often tiered partitions are checked for segments to upload, to remove locally, or to expire.") \
     X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MS, "remote.log.manager.task.retry.backoff.ms", LONG, \
       "500", AT_LEAST(1), LOW, READ_ONLY, ACCEPTED, INTERNAL, "Initial backoff before a remote log task is retried.") \
     X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MAX_MS, "remote.log.manager.task.retry.backoff.max.ms", \

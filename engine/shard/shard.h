@@ -130,10 +130,10 @@ struct shard_fetch_part {
     int64_t high_watermark, last_stable, log_start;
     int64_t log_end;    // the durable one; with `to_end` the appended one, which it is about to reach
     bool under_min_isr; // the high watermark stands still
-    bool downloading;   // its records are on their way from the remote store, and their arrival fires the watch
-    uint32_t arrivals;  // the shard's: how many there had been
-    bool urgent;        // worth an answer without records
-    int32_t preferred;  // the follower to read from instead (KIP-392); -1: none
+    bool downloading; // its records are on their way from the remote store, and their arrival fires the watch
+    uint32_t arrivals; // the shard's: how many there had been
+    bool urgent;       // worth an answer without records
+    int32_t preferred; // the follower to read from instead (KIP-392); -1: none
     int32_t leader_epoch;
     bool diverging;
     int32_t diverging_epoch;
