@@ -174,11 +174,12 @@ static int64_t end_of_epoch(const struct epoch_cache *epochs, int32_t epoch)
 }
 
 // Where a replica has lost its epochs, any object counts: it has to find them in the footers.
-static int64_t covered_from(const struct ledger *l, struct log *log, const struct log_ends *e)
+static int64_t covered_from(const struct ledger *l, struct log *log, const struct replica_view *v)
 {
+    const struct log_ends *e = &v->ends;
     const struct objects *store = &l->t->store;
     const struct epoch_cache *epochs = log_epochs(log);
-    int64_t at = e->log_start;
+    int64_t at = v->kept_from;
     objects_each(o, store, l->prefix)
     {
         if (o->kind == OBJECT_MARK)
@@ -204,7 +205,7 @@ static void check_covered(struct ledger *l, const struct access *a, struct log *
     if (e->log_start >= e->local_start || digest == v->checked || l->damaged)
         return;
     v->checked = digest;
-    int64_t at = covered_from(l, log, e);
+    int64_t at = covered_from(l, log, v);
     if (at < e->local_start)
         LEDGER_FAIL(
             l, "node %d starts at %" PRId64 ", locally at %" PRId64 ", and no object has its offset %" PRId64,
@@ -279,7 +280,9 @@ static void see_replica(void *arg, struct part *p)
     v->look = k->t->looks;
     v->segments = log_segment_count(log);
     v->leads = !k->node->clustered || replica_leads(p);
+    int64_t local_start = v->ends.local_start;
     log_get_ends(log, &v->ends);
+    v->kept_from = SL_MAX(v->ends.log_start, v->ends.local_start == local_start ? v->kept_from : 0);
     l->high_watermark = SL_MAX(l->high_watermark, v->ends.high_watermark);
     l->last_stable = SL_MAX(l->last_stable, v->ends.last_stable);
     if (v->ends.local_start > v->ends.log_start)

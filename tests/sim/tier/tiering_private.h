@@ -83,6 +83,8 @@ struct start_move {
 struct replica_view {
     uint64_t look; // that saw it
     struct log_ends ends;
+    // Its highest log start with this local start. It reports a lower one while it lacks sluice.tier, and while it begins anew (T5).
+    int64_t kept_from;
     uint32_t segments;
     bool leads;
     uint64_t checked; // a digest of what oracle A has accepted
