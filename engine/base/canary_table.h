@@ -197,6 +197,9 @@
     X(TIER_FUTURE_FITS, "T13: names of any epoch count")                                                     \
     X(TIER_MIXED_DROPS, "T14: local segments go although a replica cannot tier")                             \
     X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")               \
+    X(MOVE_NO_ENTRY, "S15: the journal of the new log directory does not get the log's state")               \
+    X(MOVE_NOT_SYNCED, "S15: the copy of a segment is not synced")                                           \
+    X(MOVE_UNMARKED, "S15: the two copies of a partition are not marked")                                    \
     X(TIER_TOMBSTONE_BY_ABSENCE, "T8: a topic that the metadata merely lacks gets a tombstone")              \
     X(TIER_NOTE_LATE, "T8: a topic's deletion is not durable on the broker before its logs go")              \
     X(TIER_MOVE_DELETES, "T8: a replica that moves away makes a tombstone")                                  \

@@ -78,8 +78,8 @@
       AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, OPTIONAL, \
       "Bytes per second that this broker fetches for the replicas in follower.replication.throttled.replicas.") \
     X(REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND, "replica.alter.log.dirs.io.max.bytes.per.second", LONG, \
-      "9223372036854775807", AT_LEAST(0), MEDIUM, CLUSTER_WIDE, ACCEPTED, OPTIONAL, \
-      "Throttle for moving replicas between log directories, which is not supported.") \
+      "9223372036854775807", AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, OPTIONAL, \
+      "Bytes per second that this broker copies for all moves between its log directories; 0 pauses them.") \
     X(REPLICATION_QUOTA_WINDOW_NUM, "replication.quota.window.num", INT, "11", AT_LEAST(1), LOW, \
       READ_ONLY, ACCEPTED, 0, "Samples kept for replication quotas.") \
     X(REPLICATION_QUOTA_WINDOW_SIZE_SECONDS, "replication.quota.window.size.seconds", INT, "1", \

@@ -138,6 +138,9 @@ static void run_job(struct meta *m, struct meta_job *j)
             return;
         op_control(m, j);
         break;
+    case META_ASSIGN_DIR:
+        op_assign_dir(m, j->req);
+        break;
     case META_APPLIED:
         *(int64_t *)j->req = m->next_offset;
         break;
@@ -249,6 +252,10 @@ static void agent_on_msg(struct service *svc, uint32_t from, const struct spsc_m
     }
     if (msg->op == META_DIR_OFFLINE) {
         dirs_on_msg(a, from, msg);
+        return;
+    }
+    if (msg->op == META_ASSIGN_DIR && msg->flags & MSG_REPLY) {
+        dir_moves_on_reply(a->r, from, (void *)(uintptr_t)msg->u[0]);
         return;
     }
     if (m->node && node_on_msg(a, from, msg))

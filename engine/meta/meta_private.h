@@ -466,6 +466,12 @@ void dirs_offline(struct meta *m);
 void dirs_tell(struct meta *m); // the metric
 void dirs_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg);
 
+// ---- dir_moves.c ----------------------------------------------------------------------------------------------
+enum { META_ASSIGN_DIR = MSG_OP(SVC_META, 12) }; // agent -> controller: struct move_assignment *
+struct move_assignment;
+void op_assign_dir(struct meta *m, struct move_assignment *a);
+void dir_moves_on_reply(struct reactor *r, uint32_t from, struct move_assignment *a);
+
 // ---- node/: what a node of a cluster does in place of the above -----------------------------------------------
 void node_start(struct node *n);
 void node_begin(struct node *n);
@@ -478,6 +484,8 @@ int node_append(struct node *n, const struct rec *v, uint32_t count);
 int node_fill_image(struct node *n, struct image *img);
 void node_delta(struct node *n); // makes the logs match m->next_image
 void node_found(struct node *n, const struct sl_uuid *topic, int32_t partition, uint32_t dir);
+// The replica is in directory `to` from now on. False: the node does not have it in `from`.
+bool node_moved(struct node *n, const struct sl_uuid *topic, uint32_t partition, uint32_t from, uint32_t to);
 void node_topic_removed(struct node *n, const struct sl_uuid *topic);
 void node_dir_offline(struct node *n, uint32_t dir);
 bool node_on_msg(struct meta_agent *a, uint32_t from,

@@ -136,6 +136,16 @@ void acks_fail_all(struct part *p, int16_t error)
     list_remove(&p->lagging_node);
 }
 
+void acks_change_shard(struct part *p)
+{
+    if (!list_linked(&p->lagging_node))
+        return;
+    list_remove(&p->lagging_node);
+    list_push_back(&p->s->lagging, &p->lagging_node);
+    if (!p->s->stopping)
+        look_at(p->s, reactor_now(p->s->r));
+}
+
 // ---- the two marks ------------------------------------------------------------------------------------------------------
 // Everything that waits for the disk up to `durable`, in order.
 static void release_durable(struct part *p, int64_t durable, int64_t high_watermark)

@@ -332,6 +332,8 @@ static void make_place(struct shard *s, uint32_t bytes)
 bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
 {
     struct shard *s = p->s;
+    if (p->frozen)
+        return false;
     if (bytes > s->big_batch)
         make_place(s, bytes);
     if (!log_has_room(p->log, bytes, max_timestamp)) {
@@ -632,7 +634,7 @@ void append_resume(struct part *p)
     p->refs++;
     if (p->replica && p->replica->follow.bytes)
         follower_resume(p);
-    while (!p->making_room && !p->waiting_journal && !p->slicing && (ap = held_head(p))) {
+    while (!p->making_room && !p->waiting_journal && !p->slicing && !p->frozen && (ap = held_head(p))) {
         list_remove(&ap->node);
         if (!append_try(p, ap)) {
             list_push_front(&p->held, &ap->node);
@@ -640,6 +642,16 @@ void append_resume(struct part *p)
         }
     }
     shard_part_unref(p);
+}
+
+void append_change_shard(struct part *p, struct shard *to)
+{
+    const struct shard_append_part *ap = held_head(p);
+    if (!ap || !ap->converted)
+        return;
+    p->s->converted_bytes -= ap->converted_bytes;
+    to->converted_bytes += ap->converted_bytes;
+    ready_push(to->r, &p->s->slice_work);
 }
 
 void append_fail_all(struct part *p, int16_t error)

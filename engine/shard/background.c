@@ -79,7 +79,9 @@ static void sweep_worker(void *arg)
     struct sweep *w = arg;
     while (w->next < w->n && !w->rc) {
         struct part *p = w->parts[w->next++];
-        int rc = p->closing ? 0 : w->fn(w, p);
+        while (p->frozen) // a checkpoint must have the log unless it has left
+            fiber_sleep(MS);
+        int rc = p->closing || p->s != w->s ? 0 : w->fn(w, p);
         if (rc && !w->rc)
             w->rc = rc;
         if (reactor_turn_spent(w->s->r))
@@ -300,7 +302,7 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
 static uint64_t checkpoint_due(const struct shard *s)
 {
     uint64_t full = s->journal ? journal_generation_through(s->journal, UINT64_MAX) : 0;
-    if (!full || s->env.failed || s->stopping)
+    if (!full || s->env.failed || s->stopping || s->move_holds)
         return 0;
     const struct log *l = log_env_oldest(&s->env);
     uint64_t written = l ? journal_generation_through(s->journal, log_dirty_age(l)->sequence) : full;
@@ -361,7 +363,7 @@ static void wait_idle(struct shard *s)
         append_fail_all(p, KERR_NOT_LEADER_OR_FOLLOWER);
         acks_fail_all(p, KERR_NOT_LEADER_OR_FOLLOWER);
     }
-    while (s->fibers || (s->env.tier && tier_env_is_busy(&s->env)))
+    while (s->fibers || s->front->movers || (s->env.tier && tier_env_is_busy(&s->env)))
         fiber_sleep(MS);
     HASH_ITER(hh, s->parts, p, tmp)
     {

@@ -70,7 +70,7 @@ static void consider(struct part *p, struct choice *c)
 {
     const struct log_config *cfg = log_get_config(p->log);
     struct compactable w;
-    if (!cfg->compacted || p->closing || p->uncleanable)
+    if (!cfg->compacted || p->closing || p->uncleanable || move_is_copying(p)) // it would be copied again
         return;
     c->held += p->replica && holds_deletes(p);
     int rc = log_compactable(p->log, &w);
@@ -167,7 +167,7 @@ static void cleaner_fiber(void *arg)
     while (rc > 0 && !s->stopping && !s->env.failed && (p = choose(s))) {
         cleaner_settings(s);
         compactor_keep_deletes(s->compactor, on_all_replicas(p));
-        rc = log_compact(p->log, s->compactor);
+        rc = p->s == s ? log_compact(p->log, s->compactor) : 0;
         reactor_count(s->r, METRIC_COMPACTIONS, rc > 0);
         compacted(s, p, rc);
         if (rc < 0 && p->uncleanable)

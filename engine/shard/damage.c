@@ -76,7 +76,7 @@ void damage_suspect(struct part *p, int64_t offset, uint64_t bytes)
     if (!p->damage)
         p->damage = calloc(1, sizeof(*p->damage));
     struct damage *d = p->damage;
-    if (!d || d->checking || now_of(p) < d->check_after || p->closing || p->s->stopping ||
+    if (!d || d->checking || now_of(p) < d->check_after || p->closing || p->frozen || p->s->stopping ||
         SL_CANARY(DAMAGE_UNNOTICED))
         return;
     d->checking = true;
@@ -148,7 +148,7 @@ void damage_resign(struct part *p)
 bool damage_repair_due(const struct part *p)
 {
     const struct damage *d = p->damage;
-    return d && d->found && !p->replica->cutting && now_of(p) >= d->repair_after &&
+    return d && d->found && !p->replica->cutting && !p->frozen && now_of(p) >= d->repair_after &&
            (now_of(p) >= d->no_copy_until || p->replica->epoch != d->no_copy_epoch);
 }
 

@@ -27,7 +27,8 @@ void follower_tell_idle(struct part *p)
 
 void follower_follow_start(struct part *p, int64_t leader_start)
 {
-    (tier_is_on(p->log) ? tier_follow_start : log_follow_start)(p->log, leader_start);
+    if (!p->frozen)
+        (tier_is_on(p->log) ? tier_follow_start : log_follow_start)(p->log, leader_start);
 }
 
 int follower_position(struct part *p, struct follower_position *out)
@@ -84,9 +85,9 @@ static void cut_fiber(void *arg)
 {
     struct part *p = arg;
     struct replica *x = p->replica;
-    struct shard *s = p->s;
+    struct shard *s = p->s->front;
     struct log_ends was;
-    while (p->readers)
+    while (p->readers || p->frozen)
         fiber_sleep(READERS_LOOK_NS);
     log_get_ends(p->log, &was);
     int rc = x->cut_after  ? log_begin_after(p->log, x->cut_after)
@@ -104,7 +105,7 @@ static void cut_fiber(void *arg)
         p->uncleanable = false;
         damage_on_truncation(p);
         say_cut(p, &was);
-        upkeep_trash_later(s);
+        upkeep_trash_later(p->s);
         follower_resume(p);
     }
     if (x->role == REPLICA_RESTS && !p->closing)
@@ -122,7 +123,7 @@ static void cut_begin(struct part *p, int64_t offset, bool anew)
     x->cut_anew = anew;
     p->refs++;
     watch_fire_part(p);
-    shard_spawn(p->s, cut_fiber, p);
+    shard_spawn(p->s->front, cut_fiber, p); // the partition may change its shard first
 }
 
 void follower_begin_anew(struct part *p, int64_t offset)

@@ -119,8 +119,7 @@ static void open_fiber(void *arg)
     free(run);
 }
 
-// The shard of the row that the request's directory is; NULL: that one could not be opened.
-static struct shard *of_dir(struct shard *front, uint32_t dir)
+struct shard *shard_of_dir(struct shard *front, uint32_t dir)
 {
     for (uint32_t i = 0; i < front->row_n; i++)
         if (front->row[i]->cfg.dir_no == dir)
@@ -130,7 +129,7 @@ static struct shard *of_dir(struct shard *front, uint32_t dir)
 
 void manage_open(struct shard *front, struct asker from, struct shard_open *o)
 {
-    struct shard *s = of_dir(front, o->dir);
+    struct shard *s = shard_of_dir(front, o->dir);
     struct open_run *run = malloc(sizeof(*run));
     o->from = from;
     if (!s) {
@@ -215,12 +214,18 @@ static int delete_copies(struct shard *front, const struct shard_delete *d, int3
 {
     struct part_key key = {.topic_id = d->topic_id, .partition = partition};
     int rc = 0;
+    for (uint32_t i = 0; i < front->row_n; i++) { // first: it may change its shard
+        struct part *p = NULL;
+        HASH_FIND(hh, front->row[i]->parts, &key, sizeof(key), p);
+        if (p && !(d->spared >> p->s->cfg.dir_no & 1))
+            move_cancel(p);
+    }
     for (uint32_t i = 0; i < front->row_n; i++) {
         struct part *p = NULL;
         HASH_FIND(hh, front->row[i]->parts, &key, sizeof(key), p);
         if (!p || p->closing || d->spared >> p->s->cfg.dir_no & 1) // one that is closing was named twice
             continue;
-        int e = delete_one(p, d->stray);
+        int e = delete_one(p, d->stray && !(d->spared && p->marked));
         rc = rc ? rc : e;
     }
     return rc;
@@ -244,11 +249,13 @@ static void delete_fiber(void *arg)
     struct delete_all w = {.s = s, .d = d};
     uint32_t workers = files_workers(&s->env.files, SL_MIN((uint32_t)OPENERS, d->n));
     fiber_lock(&s->front->manage);
+    s->front->deleting = true;
     fiber_wait_add(&w.wait, workers);
     for (uint32_t i = 0; i < workers; i++)
         if (!fiber_spawn(s->r, deleter, &w, 0))
             sl_panic("shard %u: out of memory for a fiber", s->cfg.shard);
     fiber_wait(&w.wait);
+    s->front->deleting = false;
     fiber_unlock(&s->front->manage);
     int rc = w.rc;
     if (rc)

@@ -187,7 +187,7 @@ static void offsets_job(struct files_job *job)
     struct shard *s = run->s;
     for (uint32_t i = 0; i < run->q->n; i++) {
         struct shard_offset_part *o = &run->q->parts[i];
-        struct part *p = shard_find(s, &o->topic_id, o->partition);
+        struct part *p = shard_find_thawed(s, &o->topic_id, o->partition);
         if (!o->error)
             o->error = check_offsets(s, p, o, run->q);
         if (!p || o->error || offset_at_once(p, o, run->q))
@@ -287,7 +287,7 @@ static void times_job(struct files_job *job)
     struct shard *s = run->s;
     for (uint32_t i = 0; i < run->q->n; i++) {
         struct shard_time_part *o = &run->q->parts[i];
-        struct part *p = shard_find(s, &o->topic_id, o->partition);
+        struct part *p = shard_find_thawed(s, &o->topic_id, o->partition);
         o->timestamp = -1;
         if (shard_check_serves(s, p, -1, true))
             continue;
@@ -349,6 +349,7 @@ void query_describe(struct shard *s, struct asker from, struct shard_describe *q
         if (!p)
             continue;
         o->dir = p->s->cfg.dir_no;
+        o->future = move_describe(p);
         log_get_ends(p->log, &o->ends);
         o->size = log_size_bytes(p->log);
         o->remote_size = tier_get_extent(p->log).bytes;

@@ -59,6 +59,7 @@ struct part *shard_add_part(struct shard *s, struct log *l)
 
 static void part_free(struct part *p)
 {
+    move_forget(p);
     if (p->replica)
         replica_free(p);
     refusals_free(&p->refusals);
@@ -159,6 +160,9 @@ static void shard_on_msg(struct service *svc, uint32_t reactor, const struct sps
     case SHARD_DELETE_RECORDS:
         upkeep_delete_records(s, from, req);
         break;
+    case SHARD_MOVE:
+        move_request(s, from, req);
+        break;
     case SHARD_FIRED_ACK:
         watch_ack(s, reactor, req);
         break;
@@ -221,6 +225,7 @@ static void start_fiber(void *arg)
     if (!err && s->cfg.shard == 0) // beside serving
         (void)trash_add_left(&s->env, s->cfg.dir);
     if (!err) {
+        move_resume(s);
         trash_begin(&s->env);
         upkeep_trash_later(s);
     }
@@ -287,6 +292,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     list_init(&s->slicing);
     list_init(&s->resends);
     list_init(&s->proposals);
+    list_init(&s->moves);
     fiber_mutex_init(&s->manage);
     s->slice_work.run = append_run_slices;
     for (uint32_t i = 0; i < REACTOR_MAX; i++)
@@ -425,7 +431,10 @@ void shard_destroy(struct shard *s)
     if (!s)
         return;
     struct part *p, *tmp;
-    watch_destroy_all(s); // they are linked to the partitions of the whole row
+    watch_destroy_all(s);                   // they are linked to the partitions of the whole row
+    for (uint32_t i = 0; i < s->row_n; i++) // and their moves to the front
+        for (p = s->row[i]->parts; p; p = p->hh.next)
+            move_forget(p);
     direct_env_destroy(&s->env.direct);
     cache_destroy(s->env.cache);
     HASH_ITER(hh, s->parts, p, tmp)

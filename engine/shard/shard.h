@@ -315,6 +315,12 @@ struct shard_describe_part {
     int16_t error;
     uint32_t dir; // out: shard_config.dir_no of the directory where it is
     struct log_ends ends;
+    struct shard_future { // its copy in the directory that it moves to (move.h)
+        bool exists;
+        uint32_t dir;
+        uint64_t size;
+        int64_t lag; // records, estimated from the bytes
+    } future;
     uint64_t size, at_risk; // bytes
     uint64_t remote_size;   // bytes in the remote store, as far as this replica has listed them
     struct shard_use use;

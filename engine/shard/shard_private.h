@@ -9,6 +9,7 @@
 #include "engine/log/segment/trash.h"
 #include "engine/log/tier/tier.h"
 #include "engine/shard/health.h"
+#include "engine/shard/move.h"
 #include "engine/shard/producers.h"
 #include "engine/shard/refusals.h"
 #include "engine/shard/shard.h"
@@ -32,6 +33,9 @@ struct part {
     uint32_t refs;           // in-flight appends, reads, fibers
     bool closing;            // being deleted: new requests find nothing
     bool uncleanable;        // compaction gave it up
+    struct move *move;       // to another log directory; NULL: it stays
+    bool frozen;             // it changes its shard: appends are held, reads get nothing, fibers wait
+    bool marked;             // shard_note_marked
     struct shard_use use;
     struct refusals *refusals;     // producers that have to come again
     struct damage *damage;         // NULL: none was suspected
@@ -182,7 +186,13 @@ struct shard {
     struct writeback writeback;
     bool checkpointing, stopping;
     bool closing_in_bulk;
-    struct fiber_mutex manage;   // the front's: one creation or deletion at a time
+    struct fiber_mutex manage; // the front's: one creation or deletion at a time
+    struct move_host *move_host;
+    struct list_node moves; // the front's: struct move
+    bool moving;            // the front's: their fiber runs
+    bool deleting;          // the front's: partitions are being deleted
+    uint32_t movers;        // the front's: fibers of move.c
+    uint32_t move_holds;    // the journal has the entry of a log that a checkpoint would lack: none begins
     uint64_t checkpoint_through; // the last group that the checkpoint under way frees
     uint32_t fibers;             // background fibers alive
     int stop_error;
@@ -195,6 +205,10 @@ static inline struct replica_owner *part_owner(const struct part *p)
 
 // In any shard of the row.
 struct part *shard_find(struct shard *s, const struct sl_uuid *topic_id, int32_t partition);
+// Fiber. The same, when it is not frozen.
+struct part *shard_find_thawed(struct shard *s, const struct sl_uuid *topic_id, int32_t partition);
+// The shard of the row for that log directory; NULL: it could not be opened.
+struct shard *shard_of_dir(struct shard *front, uint32_t dir);
 struct part *shard_add_part(struct shard *s, struct log *l);
 void shard_part_unref(struct part *p);
 void shard_reply(struct shard *s, struct asker who, uint16_t op, void *req);
@@ -218,6 +232,7 @@ void append_duplicate(struct part *p, struct shard_append_part *ap,
 bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp);
 void append_on_room(void *ctx);
 void append_run_slices(struct ready *w);
+void append_change_shard(struct part *p, struct shard *to); // before p->s changes
 // resends.c
 // Of a batch that is out of sequence. True: it lies behind the batches that the producer state lists, and gets its response there.
 bool resends_take(struct part *p, struct shard_append_part *ap, const struct batch_info *b);
@@ -235,6 +250,7 @@ void acks_forget(struct shard *s);                 // the journal failed: nothin
 void acks_fail_all(struct part *p, int16_t error); // that are durable and wait for other replicas
 // The other replicas in sync have everything below `end`; INT64_MAX: there are none, as at the start.
 void acks_replicated(struct part *p, int64_t end);
+void acks_change_shard(struct part *p); // after p->s has changed
 // fetch.c
 void fetch_handle(struct shard *s, struct asker from, struct shard_fetch *f);
 void fetch_release(struct shard *s, struct shard_pins *pins);
@@ -260,6 +276,15 @@ void query_producers(struct shard *s, struct asker from, struct shard_producers 
 // tier.c
 extern const struct tier_owner shard_tier_owner;
 void part_configure(struct part *p, const struct log_config *cfg);
+// move.c
+void move_request(struct shard *front, struct asker from, struct shard_move *q);
+void move_resume(
+    struct shard *s); // Fiber. Goes on with the moves to its directory that the last run has begun
+void move_cancel(
+    struct part *p); // Fiber; holds the front's `manage`. Afterwards it has no move, and may have moved
+void move_forget(struct part *p); // memory only
+bool move_is_copying(const struct part *p);
+struct shard_future move_describe(const struct part *p);
 // manage.c
 void manage_open(struct shard *front, struct asker from, struct shard_open *o);
 void manage_config(struct shard *s, struct asker from, struct shard_open *o);

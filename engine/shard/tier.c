@@ -20,7 +20,7 @@ static int begin_after(struct log *l, struct log_history *h)
     struct part *p = log_user(l);
     struct replica *x = p->replica;
     struct log_ends e;
-    if (x && x->cutting)
+    if (p->frozen || (x && x->cutting))
         return -EAGAIN;
     log_get_ends(l, &e);
     p->refs++;

@@ -214,11 +214,23 @@ static void trim_replicate(struct shard *s, struct shard_trim_part *tp, uint64_t
     }
 }
 
+static bool any_frozen(struct shard *s, const struct shard_trim *t)
+{
+    for (uint32_t i = 0; i < t->n; i++) {
+        const struct part *p = shard_find(s, &t->parts[i].topic_id, t->parts[i].partition);
+        if (p && p->frozen)
+            return true;
+    }
+    return false;
+}
+
 // All fences first, so that one group carries them.
 static void trim_fiber(void *arg)
 {
     struct trim_run *run = arg;
     struct shard *s = run->s;
+    while (any_frozen(s, run->t))
+        fiber_sleep(MS);
     uint64_t until = reactor_now(s->r) + TRIM_WAIT_MS * MS;
     uint64_t deadline = reactor_now(s->r) + (uint64_t)SL_MAX(run->t->timeout_ms, 0) * MS;
     for (uint32_t i = 0; i < run->t->n; i++)

@@ -1,9 +1,11 @@
-// AlterReplicaLogDirs (key 34), versions 0-2: moving partitions between log directories. A move to where the partition is
-// already is done.
+// AlterReplicaLogDirs (key 34), versions 0-2: starts moves of partitions between log directories, which the shards carry out. Asking
+// for the directory where a partition is cancels its move.
 //
-// Deviations from upstream 4.3: a move to another directory is refused with UNSUPPORTED_VERSION: there are no future replicas.
+// Deviations from upstream 4.3: the directory is not remembered for a replica that this broker does not have yet; the client asks again
+// after REPLICA_NOT_AVAILABLE. A target with too little space is refused at once. A move can be cancelled in a cordoned directory.
 #include "net/api/common.h"
 
+#include "engine/shard/move.h"
 #include "proto/gen/alter_replica_log_dirs_request.h"
 #include "proto/gen/alter_replica_log_dirs_response.h"
 
@@ -21,19 +23,29 @@ static const struct meta_dir *find_dir(struct req *r, struct kp_str path)
     return NULL;
 }
 
-static bool is_in(const struct meta_image *img, const struct meta_partition *p, const struct meta_dir *d)
+struct ask {
+    struct shard_move q;
+    int16_t **errors; // of each of its parts, in the response
+    struct call call;
+};
+struct state {
+    struct kp_alter_replica_log_dirs_response out;
+    struct shard_move_part *parts; // those that are for the shards to decide
+    int16_t **errors;
+    uint32_t n, pending;
+};
+
+static bool has_several(const struct meta_image *img)
 {
     uint32_t n = 0;
     for (uint32_t i = 0; i < img->dirs_n; i++)
         n += img->dirs[i].data;
-    return n == 1 || sl_uuid_eq(&p->directory, &d->id);
+    return n > 1;
 }
 
-static int16_t answer_of(struct req *r, const in_dir *in, const in_topic *topic, int32_t partition)
+static int16_t check(struct req *r, const struct meta_dir *d, const struct meta_topic *t, int32_t partition)
 {
     const struct meta_image *img = net_image(r->net);
-    const struct meta_topic *t = api_topic(r, topic->name);
-    const struct meta_dir *d = find_dir(r, in->path);
     if (!auth_may(r, ACL_ALTER, AUTH_CLUSTER))
         return KERR_CLUSTER_AUTHORIZATION_FAILED;
     if (!d)
@@ -42,9 +54,63 @@ static int16_t answer_of(struct req *r, const in_dir *in, const in_topic *topic,
         return KERR_KAFKA_STORAGE_ERROR;
     if (!t || partition < 0 || (uint32_t)partition >= t->partitions_n)
         return KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (meta_offline_here(img, &t->partitions[partition]))
-        return KERR_KAFKA_STORAGE_ERROR;
-    return is_in(img, &t->partitions[partition], d) ? KERR_NONE : KERR_UNSUPPORTED_VERSION;
+    if (meta_role_of(&t->partitions[partition], img->node_id) == META_ABSENT)
+        return KERR_REPLICA_NOT_AVAILABLE;
+    return meta_offline_here(img, &t->partitions[partition]) ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
+}
+
+static void plan(struct req *r, const in_dir *in, const in_topic *topic, int32_t partition, int16_t *error)
+{
+    struct state *st = r->state;
+    const struct meta_image *img = net_image(r->net);
+    const struct meta_topic *t = api_topic(r, topic->name);
+    const struct meta_dir *d = find_dir(r, in->path);
+    *error = check(r, d, t, partition);
+    if (*error || !has_several(img))
+        return;
+    st->errors[st->n] = error;
+    st->parts[st->n++] = (struct shard_move_part){.topic_id = t->id,
+                                                  .partition = partition,
+                                                  .dir = (uint32_t)(d - img->dirs),
+                                                  .cordoned = cfg_dir_cordoned(net_config(r->net), d->path)};
+}
+
+static void respond(struct req *r)
+{
+    struct state *st = r->state;
+    REQ_RESPOND(r, &st->out, alter_replica_log_dirs_response);
+}
+
+static void moved(struct call *c)
+{
+    struct state *st = c->req->state;
+    const struct ask *a = SL_CONTAINER_OF(c, struct ask, call);
+    for (uint32_t i = 0; i < a->q.n; i++)
+        *a->errors[i] = a->q.parts[i].error;
+    if (--st->pending == 0)
+        req_attempt(c->req, respond, true);
+}
+
+static void ask_shards(struct req *r, struct state *st)
+{
+    uint32_t shards = net_shards(r->net);
+    uint32_t *counts = req_alloc_array(r, shards, sizeof(*counts));
+    struct ask *asks = req_alloc_array(r, shards, sizeof(*asks));
+    for (uint32_t i = 0; i < st->n; i++)
+        counts[net_shard_of(r->net, &st->parts[i].topic_id, st->parts[i].partition)]++;
+    for (uint32_t s = 0; s < shards; s++) {
+        asks[s].q.parts = req_alloc_array(r, counts[s], sizeof(*asks[s].q.parts));
+        asks[s].errors = req_alloc_array(r, counts[s], sizeof(*asks[s].errors));
+        st->pending += counts[s] > 0;
+    }
+    for (uint32_t i = 0; i < st->n; i++) {
+        struct ask *a = &asks[net_shard_of(r->net, &st->parts[i].topic_id, st->parts[i].partition)];
+        a->errors[a->q.n] = st->errors[i];
+        a->q.parts[a->q.n++] = st->parts[i];
+    }
+    for (uint32_t s = 0; s < shards; s++)
+        if (asks[s].q.n)
+            call_send(&asks[s].call, r, net_shard_reactor(r->net, s), SHARD_MOVE, &asks[s].q, moved);
 }
 
 // Topics of several directories are answered once each.
@@ -64,16 +130,17 @@ static out_topic *topic_of(struct req *r, struct api_set *seen,
 static void start(struct req *r)
 {
     struct kp_alter_replica_log_dirs_request m;
-    struct kp_alter_replica_log_dirs_response out;
+    struct state *st = req_alloc(r, sizeof(*st));
     struct api_set seen;
     uint32_t topics = 0, parts = 0;
+    r->state = st;
     if (!REQ_DECODE(r, &m, alter_replica_log_dirs_request))
         return;
     if (!net_image(r->net)) {
         req_close(r, "the metadata is not loaded yet");
         return;
     }
-    kp_alter_replica_log_dirs_response_init(&out);
+    kp_alter_replica_log_dirs_response_init(&st->out);
     for (int32_t d = 0; d < m.dirs_n; d++)
         for (int32_t t = 0; t < m.dirs[d].topics_n; t++, topics++)
             parts += (uint32_t)SL_MAX(m.dirs[d].topics[t].partitions_n, 0);
@@ -82,17 +149,22 @@ static void start(struct req *r)
         return;
     }
     api_set_init(r, &seen, topics);
-    out.results = req_alloc_array(r, topics, sizeof(*out.results));
+    st->out.results = req_alloc_array(r, topics, sizeof(*st->out.results));
+    st->parts = req_alloc_array(r, parts, sizeof(*st->parts));
+    st->errors = req_alloc_array(r, parts, sizeof(*st->errors));
     for (int32_t d = 0; d < m.dirs_n; d++)
         for (int32_t t = 0; t < m.dirs[d].topics_n; t++) {
             const in_topic *in = &m.dirs[d].topics[t];
-            out_topic *o = topic_of(r, &seen, &out, in->name, parts);
+            out_topic *o = topic_of(r, &seen, &st->out, in->name, parts);
             for (int32_t p = 0; p < in->partitions_n; p++) {
                 o->partitions[o->partitions_n].partition_index = in->partitions[p];
-                o->partitions[o->partitions_n++].error_code = answer_of(r, &m.dirs[d], in, in->partitions[p]);
+                plan(r, &m.dirs[d], in, in->partitions[p], &o->partitions[o->partitions_n++].error_code);
             }
         }
-    REQ_RESPOND(r, &out, alter_replica_log_dirs_response);
+    if (st->n)
+        ask_shards(r, st);
+    else
+        respond(r);
 }
 
 const struct api_handler api_alter_replica_log_dirs = {.key = 34, .min = 0, .max = 2, .start = start};

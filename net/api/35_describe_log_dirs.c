@@ -2,6 +2,7 @@
 // come from the shards.
 //
 // Deviations from upstream 4.3: on request the remote store is one more directory (proto/remote_dir.h).
+// The OffsetLag of a future replica is an estimate: its copy is counted in bytes.
 #include "net/api/common.h"
 
 #include "engine/io/space.h"
@@ -75,19 +76,29 @@ static void plan_named(struct req *r, struct state *st)
     }
 }
 
+static bool is_future_in(const struct shard_describe_part *p, uint32_t dir)
+{
+    return p->future.exists && p->future.dir == dir;
+}
+
+static bool is_in(const struct shard_describe_part *p, uint32_t dir)
+{
+    return !p->error && (p->dir == dir || is_future_in(p, dir));
+}
+
 static void topics_fill(struct req *r, struct state *st, uint32_t dir, out_dir *d)
 {
     uint32_t here = 0;
     for (uint32_t i = 0; i < st->n; i++)
-        here += !st->parts[i].error && st->parts[i].dir == dir;
+        here += is_in(&st->parts[i], dir);
     struct kp_describe_log_dirs_response_describe_log_dirs_partition *next =
         req_alloc_array(r, here, sizeof(*next));
     d->topics = req_alloc_array(r, here, sizeof(*d->topics));
     for (uint32_t i = 0; i < st->n; i++) {
-        if (st->parts[i].error)
+        const struct shard_describe_part *p = &st->parts[i];
+        if (!is_in(p, dir))
             continue;
-        if (st->parts[i].dir != dir)
-            continue;
+        bool future = is_future_in(p, dir);
         out_topic *t = d->topics_n ? &d->topics[d->topics_n - 1] : NULL;
         if (!t || !kp_str_eq(t->name, st->names[i])) {
             t = &d->topics[d->topics_n++];
@@ -95,7 +106,10 @@ static void topics_fill(struct req *r, struct state *st, uint32_t dir, out_dir *
         }
         t->partitions_n++;
         *next++ = (struct kp_describe_log_dirs_response_describe_log_dirs_partition){
-            .partition_index = st->parts[i].partition, .partition_size = (int64_t)st->parts[i].size};
+            .partition_index = p->partition,
+            .partition_size = (int64_t)(future ? p->future.size : p->size),
+            .offset_lag = future ? p->future.lag : 0,
+            .is_future_key = future};
     }
 }
 

@@ -2,6 +2,7 @@
 #include "tests/rig/net_api.h"
 
 #include "engine/meta/control/control.h"
+#include "engine/shard/move.h"
 #include "net/conversion.h"
 
 static void rig_io_bell(struct io *from, struct io *to) {}
@@ -253,6 +254,13 @@ static void rig_trim(struct rig_shard *s, struct shard_trim *q)
     }
 }
 
+// Every partition is in directory 1.
+static void rig_move(struct shard_move *q)
+{
+    for (struct shard_move_part *p = q->parts; p < q->parts + q->n; p++)
+        p->error = p->cordoned && p->dir != 1 ? KERR_INVALID_REPLICA_ASSIGNMENT : KERR_NONE;
+}
+
 static void rig_shard_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
 {
     struct rig_shard *s = SL_CONTAINER_OF(svc, struct rig_shard, svc);
@@ -269,6 +277,9 @@ static void rig_shard_msg(struct service *svc, uint32_t from, const struct spsc_
         break;
     case SHARD_DESCRIBE:
         rig_describe(s, ptr);
+        break;
+    case SHARD_MOVE:
+        rig_move(ptr);
         break;
     case SHARD_PRODUCERS:
         rig_producers(s, ptr);

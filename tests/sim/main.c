@@ -374,8 +374,8 @@ static struct canary_story story_of(enum sl_canary c)
         return (struct canary_story){.broker = true, .txns = true, .with = WITHOUT_DIRECT, .within = 1500};
     case SL_CANARY_SHARE_COMPACTED ... SL_CANARY_SHARE_ANY_HOLDER:
         return (struct canary_story){.broker = true, .shares = true, .within = 400};
-    case SL_CANARY_DIR_MADE_ANEW:
-        return (struct canary_story){.broker = true, .several = true, .within = 100};
+    case SL_CANARY_DIR_MADE_ANEW ... SL_CANARY_MOVE_UNMARKED:
+        return (struct canary_story){.broker = true, .several = true, .within = 300};
     case SL_CANARY_META_CUT_EARLY:
         return (struct canary_story){.broker = true, .within = 200};
     default:

@@ -137,6 +137,7 @@ struct run {
     struct counters *counters;
     struct plots *plots;
     struct sharers *sharers;
+    struct movers *movers;
     struct tiering *tiering; // NULL: none
     struct totals *sum;
     uint32_t life_no;

@@ -9,6 +9,7 @@
 #include "tests/sim/broker_life.h"
 #include "tests/sim/counters.h"
 #include "tests/sim/members.h"
+#include "tests/sim/movers.h"
 #include "tests/sim/people.h"
 #include "tests/sim/plots.h"
 #include "tests/sim/sharers.h"
@@ -217,6 +218,8 @@ static void one_life(struct run *r, struct people *p)
         sim_run(r->w, run_skewed(r, SEC, 4 * SEC), NULL, NULL); // long enough for time-outs
     if (r->shares && run_chance(r, 1, 2))
         sharers_run_to_news(r->sharers, r->life_no % 2);
+    if (r->movers && run_chance(r, 2, 3))
+        movers_run_to_step(r->movers);
     end_life(r, p, l);
     if (run_chance(r, 1, 4))
         sim_run(r->w, run_skewed(r, 1, SEC), NULL, NULL); // nobody serves for a while
@@ -314,8 +317,14 @@ static void calm_end(struct run *r, struct people *p)
         counters_stop(r->counters);
         wait_or_fail(r, p, counters_gone, r->counters, "draining producers of transactions");
     }
+    if (r->movers) {
+        movers_drain(r->movers);
+        sim_run(r->w, 200 * MS, movers_gone, r->movers);
+    }
     people_stop(p);
     wait_or_fail(r, p, people_gone, p, "draining the clients");
+    if (r->movers)
+        wait_or_fail(r, p, movers_gone, r->movers, "draining a log directory");
     sim_run(r->w, SEC, NULL, NULL); // what clients that went away had sent becomes durable
     if (r->tiering) {
         tiering_finish(r->tiering);
@@ -340,6 +349,8 @@ static void calm_end(struct run *r, struct people *p)
         story_check_files(r);
     }
     check_metadata(r);
+    if (r->movers)
+        movers_check_files(r->movers);
     tiering_restore(r->tiering);
 }
 
@@ -366,6 +377,8 @@ void story_broker(struct run *r)
     }
     if (r->shares)
         r->sharers = sharers_start(r);
+    if (r->several)
+        r->movers = movers_start(r);
     for (uint32_t k = 0; k < r->k.lives; k++) {
         stray_plant(r);
         one_life(r, p);

@@ -9,6 +9,7 @@
 #include "engine/coord/runtime/coord.h"
 #include "engine/repl/repl.h"
 #include "engine/shard/health.h"
+#include "engine/shard/move.h"
 #include "net/login/failures.h"
 #include "net/net.h"
 #include "tools/broker/broker.h"
@@ -47,6 +48,7 @@ struct broker {
     struct health health;
     struct meta *meta;
     struct tier_host tier;
+    struct move_host moves;
     struct bucket *lent_bucket; // broker_set_bucket
     struct raft_arbiter *arbiter;
     struct repl *repl;                 // of a broker in a cluster

@@ -5,6 +5,7 @@
 #include "engine/base/memory_plan.h"
 #include "engine/io/shortage.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/meta/dir_moves.h"
 #include "engine/meta/tiered.h"
 #include "engine/meta/node/incarnation.h"
 #include "engine/shard/start.h"
@@ -408,6 +409,7 @@ static struct disk *disk_of(struct broker *b, struct bdir *d)
 
 int dirs_make_shards(struct broker *b, const struct shard_config *common, void (*ready)(void *, int))
 {
+    meta_move_host(&b->moves);
     for (uint32_t k = 0; k < b->dirs_n; k++) {
         struct bdir *d = &b->dirs[k];
         struct disk *disk = dir_up(d) ? disk_of(b, d) : NULL;
@@ -426,6 +428,8 @@ int dirs_make_shards(struct broker *b, const struct shard_config *common, void (
             if (!d->shards[i])
                 return boot_fail(b, -ENOMEM, "out of memory for shard %u of %s", i, d->path);
             shard_watch_disk(d->shards[i], &b->health);
+            if (d->data)
+                shard_set_move_host(d->shards[i], &b->moves);
         }
     }
     return 0;

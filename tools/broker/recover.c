@@ -2,10 +2,12 @@
 #include "tools/broker/log_scan.h"
 
 #include "engine/base/memory_plan.h"
+#include "engine/log/move.h"
 #include "engine/meta/node/node.h"
 #include "engine/shard/start.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,6 +20,7 @@ struct job {
     uint32_t found;       // bits: directories where something of its name lies
     uint32_t linked;      // and where that is a symbolic link
     struct found_log *of; // in a cluster
+    bool marked;          // by a move, in a cluster
     int waits_in;         // 1 + the directory for whose journal it waits; 0: it does not
 };
 struct run {
@@ -89,6 +92,40 @@ static bool is_its_own(struct broker *b, uint32_t dir, const struct job *j)
     return !found_read_id(&b->dirs[dir], j->topic->name, j->partition, &id) && sl_uuid_eq(&id, &j->topic->id);
 }
 
+// The directory that a standalone broker's metadata has for it; -1: none that was opened.
+static int assigned_dir(const struct broker *b, const struct job *j)
+{
+    for (uint32_t i = 0; i < b->dirs_n && !j->of; i++)
+        if (dir_up(&b->dirs[i]) && sl_uuid_eq(&b->dirs[i].id, &j->topic->partitions[j->partition].directory))
+            return (int)i;
+    return -1;
+}
+
+// A copy that a move has marked counts only where the metadata has the partition (S15). While that directory is missing it is left
+// alone. If that one is here and has no copy, this one was moved by hand since.
+static int drop_marked(struct broker *b, struct job *j)
+{
+    char path[MOVE_PATH_MAX];
+    int assigned = assigned_dir(b, j), rc = 0;
+    uint32_t others = assigned < 0 ? j->found : j->found & ~(1u << assigned);
+    if (!others || (assigned >= 0 && (others == j->found || !is_its_own(b, (uint32_t)assigned, j))))
+        return 0;
+    for (uint32_t i = 0; i < b->dirs_n && !rc; i++) {
+        const struct bdir *d = &b->dirs[i];
+        int marked = others >> i & 1 && dir_up(d) ? log_is_marked(d->path, j->topic->name, j->partition) : 0;
+        if (!marked)
+            continue;
+        j->found &= ~(1u << i);
+        snprintf(path, sizeof(path), "%s/%s-%d", d->path, j->topic->name, j->partition);
+        if (marked > 0)
+            sl_log(SL_INFO, "broker", "%s was left by a move, and is %s", path,
+                   assigned < 0 ? "not served: the partition's own log directory is missing" : "deleted");
+        rc = marked < 0 ? marked : assigned < 0 ? 0 : log_discard_copy(NULL, path);
+        rc = rc ? dir_give_up(b, i, rc, strerror(-rc)) : 0;
+    }
+    return rc;
+}
+
 // The directory where the partition lies; *dir -1: in none. In two, upstream refuses to start, and so do we: which one holds
 // what was acknowledged is not ours to guess.
 static int locate(struct run *run, const struct job *j, int *dir)
@@ -116,14 +153,29 @@ static int locate(struct run *run, const struct job *j, int *dir)
     return rc;
 }
 
+// Whether the broker itself has put the partition in `dir`, so that what the journal of `other` says of it is of a move: one from
+// there, or one to there that did not end.
+static bool moved_by_broker(const struct broker *b, const struct job *j, uint32_t dir, uint32_t other)
+{
+    char future[MOVE_PATH_MAX];
+    struct io_stat st;
+    const struct store_log *own = store_find_log(b->dirs[dir].store, &j->topic->id, j->partition);
+    if (assigned_dir(b, j) == (int)dir || (own && own->has_checkpoint && !own->deleted))
+        return true;
+    log_future_path(b->dirs[other].path, j->topic->name, &j->topic->id, j->partition, future);
+    return fio_stat(future, &st) == 0;
+}
+
 // A partition that was moved by hand after an unclean stop left acknowledged records behind, in a journal.
 static int check_journals(struct broker *b, const struct job *j, uint32_t dir)
 {
     for (uint32_t i = 0; i < b->dirs_n; i++) {
         if (i == dir || (j->of && j->of->copies >> i & 1) || !dir_up(&b->dirs[i]))
             continue;
-        const struct store_log *sl = store_find_log(b->dirs[i].store, &j->topic->id, j->partition);
-        if (sl && store_log_has_entries(sl) && !sl->deleted)
+        struct store_log *sl = store_find_log(b->dirs[i].store, &j->topic->id, j->partition);
+        if (sl && !sl->deleted && moved_by_broker(b, j, dir, i))
+            sl->used = true;
+        else if (sl && store_log_has_entries(sl) && !sl->deleted)
             return boot_fail(
                 b, -EUCLEAN,
                 "%s-%d lies in %s, but the journal of %s has records of it: move it back, and move it after "
@@ -160,6 +212,8 @@ static int recovered(struct run *run, const struct job *j, uint32_t dir, struct 
 {
     if (j->of)
         j->of->log = l;
+    if (j->marked)
+        shard_note_marked(l);
     meta_found(run->b->meta, j->topic, j->partition, dir);
     return 0;
 }
@@ -198,7 +252,10 @@ static int recover_one(struct run *run, struct job *j)
 {
     struct broker *b = run->b;
     struct log_config lc;
-    int dir, rc = locate(run, j, &dir);
+    int dir = -1, rc = j->of ? 0 : drop_marked(b, j);
+    rc = rc ? rc : locate(run, j, &dir);
+    if (j->of && dir >= 0 && j->of->copies != j->of->dirs)
+        j->marked = log_is_marked(b->dirs[dir].path, j->topic->name, j->partition) > 0;
     if (!rc && dir >= 0)
         rc = check_journals(b, j, (uint32_t)dir);
     if (rc)

@@ -132,7 +132,16 @@ static const struct cli_option API[] = {
 static const struct cli_option SPREAD[] = {
     {"replicas", 0, "N", "Change the replication factor to N (default: unchanged)", CLI_WORD},
     {"without", 0, "BROKER", "Move all replicas off the broker with this id, to decommission it", CLI_WORD},
+    {"throttle", 0, "BYTES", "Bytes per second that each broker sends and fetches for new replicas",
+     CLI_WORD},
     {"dry-run", 0, NULL, "Only print the planned reassignment", CLI_WORD},
+    END};
+static const struct cli_option DRAIN[] = {
+    {"to", 0, "DIR", "Move everything to this log directory (default: those with the most free space)",
+     CLI_WORD},
+    {"throttle", 0, "BYTES", "Bytes per second that the broker copies", CLI_WORD},
+    {"dry-run", 0, NULL, "Only print the planned moves", CLI_WORD},
+    {"cancel", 0, NULL, "Cancel the moves out of DIR that have not ended", CLI_WORD},
     END};
 static const struct cli_option COPY[] = {
     {"to", 0, "PROFILE", "Target cluster: a profile or HOST:PORT", CLI_PROFILE},
@@ -281,10 +290,18 @@ const struct cli_command cli_commands[] = {
      "Covers all topics if none is given. Spreads each partition's replicas across racks, then balances the "
      "replicas and preferred leaders of each topic, then the totals per broker, copying as few replicas as "
      "possible. It counts replicas, not bytes. Waits for the reassignment, which continues if the command is "
-     "interrupted.\n\n"
+     "interrupted. --throttle sets the replication throttles of the brokers and of the topics that move, and "
+     "removes them at the end; after an interruption, run the same command again to remove them.\n\n"
      "sluice spread --replicas 3\n"
      "sluice spread --without 4",
      SPREAD, spread_run, 0, -1, CLI_TOPIC},
+    {"drain", "BROKER DIR", "move all partitions out of a log directory, while the broker serves them",
+     "Cordons DIR, moves its partitions to the broker's other log directories, and shows the progress on "
+     "standard error. The moves continue if the command is interrupted; run it again to wait for them. "
+     "--throttle sets replica.alter.log.dirs.io.max.bytes.per.second on the broker, and removes it when DIR "
+     "is empty. DIR stays cordoned.\n\n"
+     "sluice drain 1 /disk2/sluice --throttle 50000000",
+     DRAIN, drain_run, 2, 2, CLI_WORD},
     {"ready", "", "exit with status 0 if the broker is ready for clients",
      "Fails when /readyz does, for example for a fenced broker or a stalled disk. For health checks: "
      "HEALTHCHECK CMD sluice ready --from-env\n\n"

@@ -11,6 +11,7 @@ int config_diff_command(struct cli *c);
 int status_show(struct cli *c);
 int cluster_nodes(struct cli *c);
 int spread_run(struct cli *c);
+int drain_run(struct cli *c);
 int status_ready(struct cli *c);
 int status_top(struct cli *c);
 int doctor(struct cli *c);

@@ -42,15 +42,20 @@ static void extent_leave(struct extent *e)
     extent_unref(e);
 }
 
-void segment_free(struct segment *s)
+void segment_forget_memory(struct segment *s)
 {
     struct list_node *n;
     while ((n = list_first(&s->extents)))
         extent_leave(list_entry(n, struct extent, node));
+    cache_forget(s);
+}
+
+void segment_free(struct segment *s)
+{
+    segment_forget_memory(s);
     segment_not_idle(s);
     if (s->trash)
         trash_unread(s->trash);
-    cache_forget(s);
     files_closed(s);
     offset_index_destroy(&s->index);
     time_index_destroy(&s->timeindex);

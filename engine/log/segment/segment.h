@@ -93,7 +93,8 @@ static inline bool segment_has_space(const struct segment *s, uint32_t bytes)
 }
 // Memory only. NULL on lack of memory.
 struct segment *segment_new(struct log_home *log, int64_t base_offset);
-void segment_free(struct segment *s); // drops its extents; the file must be closed
+void segment_free(struct segment *s);          // drops its extents; the file must be closed
+void segment_forget_memory(struct segment *s); // its extents, and what the cold cache has of it
 void segment_path(const struct segment *s, enum segment_file which, char *out, size_t cap);
 
 // Fibers. Opens the file (creating it when `create`), which has its name. 0 or -errno; -EIO if it should be there and is not.

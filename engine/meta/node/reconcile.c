@@ -62,6 +62,17 @@ void node_found(struct node *n, const struct sl_uuid *topic, int32_t partition, 
     *x = (struct held_part){.state = HELD_FOUND, .dir = (uint8_t)dir, .doubled = x->state != HELD_NONE};
 }
 
+bool node_moved(struct node *n, const struct sl_uuid *topic, uint32_t partition, uint32_t from, uint32_t to)
+{
+    const struct held_part *x = delta_find(n, topic, partition);
+    if (!x || x->dir != from || x->doubled)
+        return false;
+    held_find(n, topic)->parts[partition].dir = (uint8_t)to;
+    n->misplaced = true;
+    node_wake(n);
+    return true;
+}
+
 void node_topic_removed(struct node *n, const struct sl_uuid *topic)
 {
     struct held *h = held_find(n, topic);

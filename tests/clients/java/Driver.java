@@ -86,6 +86,7 @@ public final class Driver {
             case "share" -> ShareChecks.member(cmd, reply);
             case "share_checks" -> ShareChecks.run(cmd, reply);
             case "life" -> LifeChecks.run(cmd, reply);
+            case "moves" -> MoveChecks.run(cmd, reply);
             case "seeds" -> Seeds.run(cmd, reply);
             default -> throw new IllegalArgumentException("unknown op");
         }

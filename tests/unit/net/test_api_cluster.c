@@ -109,7 +109,7 @@ static void test_offline_partition(void **state)
 
 static void test_move_several(void **state)
 {
-    const char *const pairs[] = {"log.dirs=/tmp,/var,/usr", NULL};
+    const char *const pairs[] = {"log.dirs=/tmp,/var,/usr", "cordoned.log.dirs=/tmp,/var", NULL};
     struct rig *t = rig_new_with(64, pairs);
     struct kp_alter_replica_log_dirs_request m;
     struct kp_alter_replica_log_dirs_response out;
@@ -124,7 +124,7 @@ static void test_move_several(void **state)
     m.dirs = dirs;
     m.dirs_n = 3;
     ASK(t, 2, alter_replica_log_dirs, &m, &out);
-    assert_int_equal(out.results[0].partitions[0].error_code, KERR_UNSUPPORTED_VERSION);
+    assert_int_equal(out.results[0].partitions[0].error_code, KERR_INVALID_REPLICA_ASSIGNMENT);
     assert_int_equal(out.results[0].partitions[1].error_code, KERR_NONE);
     assert_int_equal(out.results[0].partitions[2].error_code, KERR_KAFKA_STORAGE_ERROR);
     rig_free(t);

@@ -18,6 +18,7 @@ enum { LOOK_NS = 250 * 1000 * 1000, TIMEOUT_MS = 60000 };
 struct spread {
     struct cli *c;
     int64_t factor, without; // 0: as each partition has it; -1: nobody
+    const char *rate;        // --throttle; NULL: none
     struct kp_metadata_response m;
     struct spread_broker *brokers;
     struct spread_part *parts; // in the order of the metadata
@@ -126,6 +127,26 @@ static bool plan(struct spread *s)
 }
 
 // ---- carrying it out --------------------------------------------------------------------------------------------------
+// KIP-73. Replicas in sync are never held back, so a topic's list may name all. NULL removes the setting.
+static bool throttle_topic(struct spread *s, int32_t t, const char *replicas)
+{
+    const struct topic_change changes[] = {{"leader.replication.throttled.replicas", replicas},
+                                           {"follower.replication.throttled.replicas", replicas}};
+    return !s->rate || topic_configure(s->c, RESOURCE_TOPIC, cli_text(s->c, s->m.topics[t].name), changes,
+                                       SL_ARRAY_LEN(changes));
+}
+
+static void throttle_brokers(struct spread *s, const char *rate)
+{
+    const struct topic_change changes[] = {{"leader.replication.throttled.rate", rate},
+                                           {"follower.replication.throttled.rate", rate}};
+    char id[16];
+    for (int32_t i = 0; s->rate && i < s->m.brokers_n && !s->c->failures; i++) {
+        snprintf(id, sizeof(id), "%d", s->m.brokers[i].node_id);
+        topic_configure(s->c, RESOURCE_BROKER, id, changes, SL_ARRAY_LEN(changes));
+    }
+}
+
 static void reassign(struct cli *c, struct kp_str topic, move *moves, int32_t n)
 {
     struct kp_alter_partition_reassignments_request_reassignable_topic t = {topic, moves, n};
@@ -159,7 +180,7 @@ static void move_topic(struct spread *s, int32_t t, const struct spread_part *to
         out_ints(&c->out, p->replica_nodes, p->replica_nodes_n);
         out_ints(&c->out, to->replicas, (int32_t)to->n);
     }
-    if (n && !cli_flag(c, "dry-run"))
+    if (n && !cli_flag(c, "dry-run") && throttle_topic(s, t, "*"))
         reassign(c, name, moves, n);
 }
 
@@ -180,12 +201,21 @@ static void elect(struct spread *s, int32_t t)
 
 int spread_run(struct cli *c)
 {
-    struct spread s = {.c = c};
-    if (!cli_number(c, "replicas", 1, INT16_MAX, 0, &s.factor) ||
+    struct spread s = {.c = c, .rate = cli_option(c, "throttle")};
+    int64_t rate;
+    if (!cli_number(c, "throttle", 1, INT64_MAX, 0, &rate) ||
+        !cli_number(c, "replicas", 1, INT16_MAX, 0, &s.factor) ||
         !cli_number(c, "without", 0, INT32_MAX, -1, &s.without))
         return CLI_WRONG;
-    if (!cli_connect(c) || !topic_expand(c, 0) || !look(&s) || !plan(&s))
+    if (!cli_connect(c) || !topic_expand(c, 0))
         return CLI_FAILED;
+    // Before the wait for running reassignments: the new rate is theirs too.
+    if (s.rate && !cli_flag(c, "dry-run") && topic_existing(c, c->args->rest, c->args->rest_n, &s.m))
+        throttle_brokers(&s, s.rate);
+    if (c->failures || !look(&s) || !plan(&s))
+        return CLI_FAILED;
+    if (!cli_flag(c, "dry-run"))
+        throttle_brokers(&s, s.rate); // brokers may have come meanwhile
     out_begin(&c->out, "topic #partition from to");
     for (int32_t t = 0, at = 0; t < s.m.topics_n && !c->failures; at += s.m.topics[t++].partitions_n)
         move_topic(&s, t, &s.parts[at]);
@@ -193,6 +223,8 @@ int spread_run(struct cli *c)
     if (c->failures || cli_flag(c, "dry-run") || !await_moves(c))
         return cli_status(c);
     for (int32_t t = 0; t < s.m.topics_n && !c->failures; t++)
-        elect(&s, t);
+        if (throttle_topic(&s, t, NULL)) // of all: an interrupted run may have set it
+            elect(&s, t);
+    throttle_brokers(&s, NULL);
     return cli_status(c);
 }

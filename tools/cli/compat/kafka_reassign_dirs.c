@@ -105,7 +105,7 @@ static bool report_failure(struct cli *c, const struct dir_move *m, int16_t erro
     return false;
 }
 
-// A broker that has only just been given the replica does not know it yet. It notes the directory all the same, so every move is
+// A broker that has only just been given the replica does not know it yet. Kafka notes the directory all the same, so every move is
 // requested once before any is waited for.
 static bool start_all(struct cli *c, struct dir_move *v, size_t n)
 {

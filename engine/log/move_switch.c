@@ -1,0 +1,278 @@
+// The end of a move: the log changes its directory and its journal, and stays the same object in memory. See move.h.
+#include "engine/log/move_private.h"
+
+#include "engine/base/must.h"
+#include "engine/log/segment/aside.h"
+#include "engine/log/stream.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MARK "00000000000000000000.moving.deleted"
+enum { POLL_NS = 200 * 1000 };
+static const uint64_t JOURNAL_WAIT_NS = UINT64_C(2000) * 1000 * 1000;
+
+// ---- marks --------------------------------------------------------------------------------------------------------------------
+static void mark_path(const char *dir, char out[MOVE_PATH_MAX])
+{
+    snprintf(out, MOVE_PATH_MAX, "%.1400s/" MARK, dir);
+}
+
+int log_is_marked(const char *dir, const char *topic, int32_t partition)
+{
+    char own[MOVE_PATH_MAX], path[MOVE_PATH_MAX];
+    struct io_stat st;
+    log_dir_path(dir, topic, partition, own, sizeof(own));
+    mark_path(own, path);
+    int rc = fio_stat(path, &st);
+    return rc == -ENOENT || rc == -ENOTDIR ? 0 : rc ? rc : 1;
+}
+
+// All other names in the directory become durable with it.
+static int mark(const char *dir)
+{
+    char path[MOVE_PATH_MAX];
+    if (SL_CANARY(MOVE_UNMARKED))
+        return fio_sync_dir(dir);
+    mark_path(dir, path);
+    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0644);
+    int rc = f < 0 ? f : fio_close(f);
+    return rc ? rc : fio_sync_dir(dir);
+}
+
+// It need not be durable: the metadata names this copy.
+static void unmark(const struct log *l)
+{
+    char path[MOVE_PATH_MAX];
+    mark_path(l->dir, path);
+    if (!l->env->failed)
+        (void)move_wrote(l->env, fio_unlink(path, false));
+}
+
+// ---- alone with the log -------------------------------------------------------------------------------------------------------
+bool log_is_cutting(const struct log *l)
+{
+    return l->cutting;
+}
+
+bool log_has_tier_state(const struct log *l)
+{
+    return l->tier != NULL;
+}
+
+static bool is_quiet(const struct log *l)
+{
+    uint64_t fences = SL_MAX(l->floor_sequence, l->swap_sequence);
+    return !l->gate.inside && l->durable.offset == l->appended.offset &&
+           journal_durable_sequence(l->env->journal) >= fences;
+}
+
+// Compaction gives way as for a truncation. The gate closes only behind the last: those inside would take that for a deletion.
+int log_move_freeze(struct log_move *m, uint64_t until)
+{
+    struct log *l = m->l;
+    SL_ASSERT(!l->cutting && !l->gate.closed);
+    l->cutting = true;
+    for (; !is_quiet(l); fiber_sleep(POLL_NS))
+        if (l->env->failed || reactor_now(l->env->r) >= until)
+            return l->env->failed ? l->env->failed : -EAGAIN;
+    ahead_forget(l);
+    l->gate.closed = m->frozen = true;
+    log_settle_start(l);
+    return 0;
+}
+
+void log_move_thaw(struct log_move *m)
+{
+    m->l->cutting = m->l->gate.closed = m->frozen = false;
+}
+
+// What has the partition's name in the target is no log of this run: an earlier move could not remove it, or it is another topic's.
+// It goes before the journal says anything of that name.
+static int clear_name(struct log_move *m)
+{
+    const struct log *l = m->l;
+    char path[MOVE_PATH_MAX], aside[MOVE_PATH_MAX], id[SL_UUID_TEXT_LEN + 1];
+    struct io_stat st;
+    struct sl_uuid unique;
+    log_dir_path(m->to_dir, l->topic, l->partition, path, sizeof(path));
+    int rc = fio_stat(path, &st);
+    if (rc)
+        return rc == -ENOENT ? 0 : rc;
+    rc = log_is_marked(m->to_dir, l->topic, l->partition);
+    if (rc)
+        return rc < 0 ? rc : log_discard_copy(m->to, path);
+    io_random(reactor_io(m->to->r), unique.b, sizeof(unique.b));
+    sl_uuid_to_text(&unique, id);
+    snprintf(aside, sizeof(aside), "%s/%.200s-%d.%s-stray", m->to_dir, l->topic, l->partition, id);
+    sl_log(SL_WARN, "log", "%s is in the way of a move: kept as %s", path, aside);
+    rc = aside_move(path, aside);
+    return rc ? rc : fio_sync_dir(m->to_dir);
+}
+
+int log_move_complete(struct log_move *m)
+{
+    struct log *l = m->l;
+    fiber_lock(&l->io_lock);
+    int rc = log_write_locked(l, true, true);
+    fiber_unlock(&l->io_lock);
+    rc = move_wrote(m->from, rc ? rc : ahead_drop(l));
+    rc = rc ? rc : log_move_copy(m);
+    for (uint32_t i = 0; i < l->segments_n && !rc; i++)
+        rc = move_wrote(m->from, segment_close(l->segments[i]));
+    if (!rc && l->tier && l->tier->file.remote) // older releases must refuse the target too (T5)
+        rc = move_wrote_target(m, store_mark_tiered(m->to->store));
+    return rc ? rc : move_wrote_target(m, clear_name(m));
+}
+
+// ---- the two journals ---------------------------------------------------------------------------------------------------------
+static int await_group(const struct log_env *env, uint64_t sequence, uint64_t until)
+{
+    while (!env->failed && journal_durable_sequence(env->journal) < sequence) {
+        if (reactor_now(env->r) >= until)
+            return -ETIMEDOUT;
+        fiber_sleep(POLL_NS);
+    }
+    return env->failed;
+}
+
+static uint64_t journal_deadline(const struct log_move *m)
+{
+    return reactor_now(m->to->r) + JOURNAL_WAIT_NS;
+}
+
+static int await_room(struct log_move *m, size_t bytes)
+{
+    uint64_t until = journal_deadline(m);
+    if (bytes > journal_most_bytes())
+        return move_wrote_target(m, -EFBIG);
+    journal_allow(m->to->journal, (uint32_t)bytes);
+    for (; !m->to->failed && !journal_room(m->to->journal, (uint32_t)bytes); fiber_sleep(POLL_NS))
+        if (reactor_now(m->to->r) >= until)
+            return -EAGAIN;
+    return m->to->failed;
+}
+
+// The entry of a truncation: it takes the place of all that this journal and its checkpoint say of an earlier stay here (S14).
+static int journal_state(struct log_move *m)
+{
+    const struct log *l = m->l;
+    const struct log_state state = {.start = l->log_start,
+                                    .end = l->appended.offset,
+                                    .high_watermark = l->visible.offset,
+                                    .active = log_active(l),
+                                    .producers = &l->producers,
+                                    .epochs = &l->epochs};
+    struct sbuf part;
+    uint64_t sequence = 0;
+    m->high_watermark = state.high_watermark;
+    sbuf_init(&part);
+    int rc = log_encode_state(l, &state, ckpt_part_encode, &part);
+    rc = rc ? rc : await_room(m, part.len);
+    if (!rc && !SL_CANARY(MOVE_NO_ENTRY)) {
+        struct jentry e = log_entry(l, JE_CUT);
+        e.flags = JE_INLINE;
+        e.bytes = (uint32_t)part.len;
+        e.base_offset = state.start;
+        e.last_offset = state.end;
+        sequence = journal_add(m->to->journal, &e, &(struct iovec){part.data, part.len}, 1);
+        m->journalled = true;
+    }
+    sbuf_free(&part);
+    return rc ? rc : await_group(m->to, sequence, journal_deadline(m));
+}
+
+// Nothing of the log remains in that journal (S3). Returns the fence's group.
+static uint64_t void_in(struct log *l, struct log_env *env)
+{
+    struct log_env *own = l->env;
+    l->env = env;
+    uint64_t sequence = log_add_fence(l, INT64_MAX, 0);
+    l->env = own;
+    return sequence;
+}
+
+// ---- the switch ---------------------------------------------------------------------------------------------------------------
+static void new_path(const struct log_move *m, char out[MOVE_PATH_MAX])
+{
+    log_dir_path(m->to_dir, m->l->topic, m->l->partition, out, MOVE_PATH_MAX);
+}
+
+int log_move_offer(struct log_move *m)
+{
+    char path[MOVE_PATH_MAX];
+    new_path(m, path);
+    int rc = move_wrote_target(m, mark(m->future));
+    rc = rc ? rc : journal_state(m);
+    rc = rc ? rc : move_wrote(m->from, mark(m->l->dir));
+    rc = rc ? rc : move_wrote_target(m, 0);
+    if (rc)
+        return rc;
+    rc = fio_rename(m->future, path);
+    m->named = rc == 0;
+    return move_wrote_target(m, rc ? rc : fio_sync_dir(m->to_dir));
+}
+
+void log_move_revoke(struct log_move *m)
+{
+    char path[MOVE_PATH_MAX];
+    new_path(m, path);
+    if (m->named && !m->to->failed) {
+        int rc = fio_rename(path, m->future);
+        (void)move_wrote_target(m, rc ? rc : fio_sync_dir(m->to_dir));
+    }
+    if (m->journalled && !m->to->failed)
+        (void)await_group(m->to, void_in(m->l, m->to), journal_deadline(m));
+    m->named = m->journalled = false;
+    unmark(m->l);
+}
+
+// As after a clean start: nothing of it is in memory, and its file is closed and as long as its records.
+static void segment_rehome(struct segment *s, struct log_env *to)
+{
+    SL_ASSERT(s->file < 0 && !s->users && s->flushed == s->size && s->name == SEG_NAMED);
+    segment_forget_memory(s);
+    segment_set_on_disk(s, s->size);
+    s->file_id = to->next_file_id++;
+    s->allocated = s->size;
+    s->wb_end = s->cov_n = 0;
+    s->tail_sequence = 0;
+    s->evicted = false;
+}
+
+void log_move_commit(struct log_move *m)
+{
+    struct log *l = m->l;
+    char path[MOVE_PATH_MAX];
+    SL_ASSERT(!l->gate.inside && !l->dirty.bytes && !l->marks_n && list_empty(&l->directs));
+    ahead_forget(l);
+    list_remove(&l->confirm_node);
+    m->fence = m->from->failed ? 0 : void_in(l, m->from);
+    stream_drop_all(l);
+    for (uint32_t i = 0; i < l->segments_n; i++)
+        segment_rehome(l->segments[i], m->to);
+    new_path(m, path);
+    m->old_dir = l->dir;
+    l->dir = must_have(strdup(path));
+    l->env = m->to;
+    l->linked = false;
+    l->hint = (struct log_mark){0};
+    l->run = (struct journal_run){0};
+    l->touched = 0; // the next append logs the head of its block (S5)
+    l->last_sequence = l->floor_sequence = l->swap_sequence = l->dirty.written_through = 0;
+    l->confirmed = l->direct_end = 0;
+    l->noted = m->high_watermark;
+    l->ahead.asked_for = -1;
+}
+
+// On a full disk the journal may have no place for the fence, and this is what makes space.
+int log_move_leave(struct log_move *m)
+{
+    (void)await_group(m->from, m->fence, journal_deadline(m));
+    int rc = move_wrote(m->from, m->from->failed ? 0 : log_discard_copy(m->from, m->old_dir));
+    if (!rc)
+        unmark(m->l);
+    return rc;
+}
