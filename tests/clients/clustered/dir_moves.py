@@ -45,7 +45,8 @@ def spread_throttled(ctx):
     cli = Cli(ctx, c.bootstrap)
 
     def throttles():
-        return (cli.text("config", "get", "broker", fourth.id) + cli.text("topic", "describe", "wide")).count(".throttled.")
+        shown = cli.text("config", "get", "broker", fourth.id) + cli.text("config", "get", "topic", "wide")
+        return sum(".throttled." in line and not line.endswith("default") for line in shown.splitlines())
 
     with subprocess.Popen([cli.program, "spread", "--throttle", "1000"], env=cli.env, stdout=subprocess.DEVNULL) as spread:
         try:
