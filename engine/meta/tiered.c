@@ -19,8 +19,8 @@ struct topics {
         char name[TEXT_TOPIC_MAX + 1];
     } * v;
     uint32_t n, cap;
-    struct sl_uuid *removed; // ids of any topics
-    uint32_t removed_n, removed_cap;
+    struct sl_uuid *ids; // of all topics that exist
+    uint32_t ids_n, ids_cap;
     struct arena decode;
 };
 
@@ -45,6 +45,22 @@ static int mark(struct topics *t, struct kp_str name, bool tiered)
     return 0;
 }
 
+static uint32_t find_id(const struct topics *t, const struct sl_uuid *id)
+{
+    uint32_t i = 0;
+    while (i < t->ids_n && !sl_uuid_eq(&t->ids[i], id))
+        i++;
+    return i;
+}
+
+static int add_topic(struct topics *t, const struct kp_topic_record *topic)
+{
+    if (!VEC_ROOM(t->ids, t->ids_n, t->ids_cap))
+        return -ENOMEM;
+    t->ids[t->ids_n++] = topic->topic_id;
+    return mark(t, topic->name, false); // a recreated topic does not inherit settings
+}
+
 // A record begins with its frame version, type and version, one byte each for these types.
 static int on_record(void *arg, const uint8_t *p, size_t n)
 {
@@ -56,12 +72,11 @@ static int on_record(void *arg, const uint8_t *p, size_t n)
         return 0;
     arena_reset(&t->decode);
     if (p[1] == REC_TOPIC && kp_topic_record_decode(&topic, p + 3, n - 3, p[2], &t->decode) >= 0)
-        return mark(t, topic.name, false); // a recreated topic does not inherit settings
+        return add_topic(t, &topic);
     if (p[1] == REC_REMOVE_TOPIC &&
         kp_remove_topic_record_decode(&removal, p + 3, n - 3, p[2], &t->decode) >= 0) {
-        if (!VEC_ROOM(t->removed, t->removed_n, t->removed_cap))
-            return -ENOMEM;
-        t->removed[t->removed_n++] = removal.topic_id;
+        for (uint32_t i; (i = find_id(t, &removal.topic_id)) < t->ids_n;)
+            t->ids[i] = t->ids[--t->ids_n];
     }
     if (p[1] != REC_CONFIG || kp_config_record_decode(&c, p + 3, n - 3, p[2], &t->decode) < 0 ||
         c.resource_type != META_RES_TOPIC || !kp_str_eq(c.name, KP_STR_LIT("remote.storage.enable")))
@@ -116,10 +131,7 @@ static bool is_deleted(const struct topics *t, const char *dir)
     bool known =
         !fio_read_file(path, 4096, &text, &n) && !partition_metadata_parse((const char *)text, n, &id);
     free(text);
-    for (uint32_t i = 0; known && i < t->removed_n; i++)
-        if (sl_uuid_eq(&t->removed[i], &id))
-            return true;
-    return false;
+    return known && find_id(t, &id) == t->ids_n;
 }
 
 // Kafka checkpoints the log start offset of every tiered partition, and takes 0 where it has not yet.
@@ -160,6 +172,6 @@ int tiered_check(const char *meta_dir, const char *const *dirs, size_t dirs_n, c
         rc = check_dir(&t, dirs[i], err, cap);
     arena_free(&t.decode);
     free(t.v);
-    free(t.removed);
+    free(t.ids);
     return rc == -ENOMEM ? meta_fail(err, cap, rc, "out of memory for metadata") : rc;
 }
