@@ -108,7 +108,7 @@ static int overwrite_slot(const char *path, const uint8_t *image, size_t at)
     return rc ? rc : closed;
 }
 
-int tier_state_write(struct log *l, struct tier_file next)
+static int write_slot(struct log *l, struct tier_file next)
 {
     struct tier_state *t = l->tier;
     char path[PATH_BYTES];
@@ -131,4 +131,16 @@ int tier_state_write(struct log *l, struct tier_file next)
     t->file = next;
     t->has_file = true;
     return 0;
+}
+
+// If the newer slot decays, the older one counts. It must not have a log start above the true one: objects below that are deleted.
+int tier_state_write(struct log *l, struct tier_file next)
+{
+    const struct tier_file was = l->tier->file;
+    bool both = l->tier->has_file && ((next.remote && !was.remote) || next.log_start < was.log_start);
+    int rc = write_slot(l, next);
+    if (rc || !both)
+        return rc;
+    rc = write_slot(l, next);
+    return rc == -EIO ? rc : 0; // the state is durable
 }

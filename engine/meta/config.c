@@ -132,6 +132,7 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
         .write_caching = caches_writes(t),
         .validate_records = !strcmp(cfg_str(cfg, CFG_RECORD_VALIDATION), "full"),
         .tiered = tiered,
+        .was_tiered = !tiered && c->remote_log_delete_on_disable && cfg_tiers(cfg),
         .copy_disabled = c->remote_log_copy_disable,
         .local_retention_ms = local_retention(c, c->local_retention_ms, c->retention_ms),
         .local_retention_bytes = local_retention(c, c->local_retention_bytes, c->retention_bytes),

@@ -39,6 +39,7 @@ struct log_config {
     bool provisional;      // the topic's settings are not known yet
     // Tiered storage (tier/tier.h).
     bool tiered, copy_disabled;
+    bool was_tiered; // tiering may have been switched off, and have left objects to delete
     int64_t local_retention_ms, local_retention_bytes; // -1: without limit
 };
 

@@ -75,8 +75,8 @@ void tier_confirm(struct log *l)
 static bool is_unsure(const struct tier *t)
 {
     const struct log *l = t->log;
-    return !l->appended.offset && (!l->tier->has_file || l->tier->file.remote) && t->env->port &&
-           !(t->confirmed && t->confirm_cuts == tier_cuts(t)) && !SL_CANARY(TIER_EMPTY_LEADS);
+    return !l->appended.offset && ((!l->tier->has_file && !l->cfg.was_tiered) || l->tier->file.remote) &&
+           t->env->port && !(t->confirmed && t->confirm_cuts == tier_cuts(t)) && !SL_CANARY(TIER_EMPTY_LEADS);
 }
 
 // Whatever is uploaded was decided (T1), so a transaction that is open below the local start has lost its marker. If its producer has

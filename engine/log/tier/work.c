@@ -340,6 +340,9 @@ void tier_open(struct log *l, bool known_local)
         return;
     if (!l->tier && l->cfg.tiered && env->port)
         tier_state_create(l, !known_local && l->log_start > 0 && store_is_tiered(l->env->store));
+    // A replica that is newer than the end of tiering has no file, and may be the leader that has to sweep.
+    if (!l->tier && l->cfg.was_tiered && env->port)
+        tier_state_create(l, false);
     if (!l->tier)
         return;
     if (!l->tier->work) {

@@ -129,6 +129,23 @@ def switched_off(ctx):
                 broker.start()
 
 
+def decayed_slot(ctx):
+    """Either slot of sluice.tier is enough to know that there are remote records."""
+    for slot in range(2):
+        broker = ctx.broker(tiering.config(tiering.Directory(ctx.tmp / f"slots-{slot}")), f"slot-{slot}")
+        tiering.create(broker, "cold")
+        end = tiering.fill(broker, "cold", 4)
+        tiering.wait_remote(broker, "cold")
+        broker.stop()
+        with open(broker.data / "cold-0/sluice.tier", "r+b") as file:
+            file.seek(4096 * slot)
+            file.write(bytes(4096))
+        broker.start()
+        command = ["kcat", "-b", broker.bootstrap, "-C", "-t", "cold", "-o", "beginning", "-e"]
+        same(end, len(subprocess.run(command, capture_output=True, check=True, timeout=LIMIT).stdout.splitlines()), "records")
+        broker.stop()
+
+
 def run(ctx):
     if not ctx.upstream:
-        tiering.run_all(ctx, "tiered_reads", [directory, mock, switched_off], [minio, killed_while_uploading, restored])
+        tiering.run_all(ctx, "tiered_reads", [directory, mock, switched_off, decayed_slot], [minio, killed_while_uploading, restored])
