@@ -283,8 +283,10 @@ static int switch_over(struct move *m)
     int rc = hold_requests(m, until);
     if (!rc) {
         rc = log_move_freeze(m->copy, until);
-        rc = rc ? rc : switch_frozen(m);
-        tier_close(p->log); // its work has ended at the closed gate, and begins anew
+        if (!rc) {
+            rc = switch_frozen(m);
+            tier_close(p->log); // its work has ended at the closed gate, and begins anew
+        }
         log_move_thaw(m->copy);
     }
     release_requests(p);

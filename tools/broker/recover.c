@@ -31,6 +31,7 @@ struct run {
     struct start *dirs;
     struct found found;
     uint32_t here, offline, done;
+    bool doubtful;    // a copy may lack records that one in a missing directory has
     uint64_t said_ns; // when progress was last told
     int rc;
     struct fiber_wait wait;
@@ -92,6 +93,25 @@ static bool is_its_own(struct broker *b, uint32_t dir, const struct job *j)
     return !found_read_id(&b->dirs[dir], j->topic->name, j->partition, &id) && sl_uuid_eq(&id, &j->topic->id);
 }
 
+// A copy that cannot be read is not one of another topic: it may be the only one that is whole.
+static int give_up_unreadable(struct broker *b, const struct job *j)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < b->dirs_n && j->found & (j->found - 1) && !rc; i++) {
+        struct sl_uuid id;
+        if (!(j->found >> i & 1) || !dir_up(&b->dirs[i]))
+            continue;
+        int e = found_read_id(&b->dirs[i], j->topic->name, j->partition, &id);
+        if (!e || e == -ENOENT || e == -EBADMSG)
+            continue;
+        char why[MOVE_PATH_MAX];
+        snprintf(why, sizeof(why), "%s-%d/partition.metadata: %s", j->topic->name, j->partition,
+                 strerror(-e));
+        rc = dir_give_up(b, i, e, why);
+    }
+    return rc;
+}
+
 // The directory that a standalone broker's metadata has for it; -1: none that was opened.
 static int assigned_dir(const struct broker *b, const struct job *j)
 {
@@ -124,6 +144,40 @@ static int drop_marked(struct broker *b, struct job *j)
         rc = rc ? dir_give_up(b, i, rc, strerror(-rc)) : 0;
     }
     return rc;
+}
+
+static bool lacks_a_directory(const struct broker *b)
+{
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        if (b->dirs[i].data && !dir_up(&b->dirs[i]))
+            return true;
+    return false;
+}
+
+// A cluster node has no metadata yet. A marked copy that its own journal has deleted is the one that a move has left: recovery would
+// make an empty log of it. Any other may be out of date while the second copy cannot be compared with it.
+static int judge_marked(struct run *run, struct job *j)
+{
+    struct broker *b = run->b;
+    char path[MOVE_PATH_MAX];
+    uint32_t dir = (uint32_t)__builtin_ctz(j->found);
+    const struct bdir *d = &b->dirs[dir];
+    if (!dir_up(d))
+        return 0;
+    const struct store_log *sl = store_find_log(d->store, &j->topic->id, j->partition);
+    bool left = sl && sl->deleted, incomplete = lacks_a_directory(b);
+    if (!left && !incomplete && j->of->copies == j->of->dirs)
+        return 0;
+    int rc = log_is_marked(d->path, j->topic->name, j->partition);
+    j->marked = rc > 0;
+    run->doubtful |= j->marked && incomplete && !left;
+    if (j->marked && left) {
+        snprintf(path, sizeof(path), "%s/%s-%d", d->path, j->topic->name, j->partition);
+        sl_log(SL_INFO, "broker", "%s was left by a move, and is deleted", path);
+        j->found = 0;
+        rc = log_discard_copy(NULL, path);
+    }
+    return rc < 0 ? dir_give_up(b, dir, rc, strerror(-rc)) : 0;
 }
 
 // The directory where the partition lies; *dir -1: in none. In two, upstream refuses to start, and so do we: which one holds
@@ -159,23 +213,25 @@ static bool moved_by_broker(const struct broker *b, const struct job *j, uint32_
 {
     char future[MOVE_PATH_MAX];
     struct io_stat st;
-    const struct store_log *own = store_find_log(b->dirs[dir].store, &j->topic->id, j->partition);
-    if (assigned_dir(b, j) == (int)dir || (own && own->has_checkpoint && !own->deleted))
+    if (assigned_dir(b, j) == (int)dir)
         return true;
     log_future_path(b->dirs[other].path, j->topic->name, &j->topic->id, j->partition, future);
     return fio_stat(future, &st) == 0;
 }
 
 // A partition that was moved by hand after an unclean stop left acknowledged records behind, in a journal.
+// A cluster node cannot tell a log that it has moved from an old copy. It starts, and the unused entries count as a loss.
 static int check_journals(struct broker *b, const struct job *j, uint32_t dir)
 {
+    const struct store_log *own = store_find_log(b->dirs[dir].store, &j->topic->id, j->partition);
+    bool may_have_moved = j->of && own && own->has_checkpoint && !own->deleted;
     for (uint32_t i = 0; i < b->dirs_n; i++) {
         if (i == dir || (j->of && j->of->copies >> i & 1) || !dir_up(&b->dirs[i]))
             continue;
         struct store_log *sl = store_find_log(b->dirs[i].store, &j->topic->id, j->partition);
         if (sl && !sl->deleted && moved_by_broker(b, j, dir, i))
             sl->used = true;
-        else if (sl && store_log_has_entries(sl) && !sl->deleted)
+        else if (sl && store_log_has_entries(sl) && !sl->deleted && !may_have_moved)
             return boot_fail(
                 b, -EUCLEAN,
                 "%s-%d lies in %s, but the journal of %s has records of it: move it back, and move it after "
@@ -252,10 +308,9 @@ static int recover_one(struct run *run, struct job *j)
 {
     struct broker *b = run->b;
     struct log_config lc;
-    int dir = -1, rc = j->of ? 0 : drop_marked(b, j);
+    int dir = -1, rc = j->of ? judge_marked(run, j) : give_up_unreadable(b, j);
+    rc = rc || j->of ? rc : drop_marked(b, j);
     rc = rc ? rc : locate(run, j, &dir);
-    if (j->of && dir >= 0 && j->of->copies != j->of->dirs)
-        j->marked = log_is_marked(b->dirs[dir].path, j->topic->name, j->partition) > 0;
     if (!rc && dir >= 0)
         rc = check_journals(b, j, (uint32_t)dir);
     if (rc)
@@ -443,7 +498,8 @@ int recover_partitions(struct broker *b)
     }
     if (!rc && clustered) {
         found_choose(b, &run.found);
-        rc = node_recovered(b->meta, found_whole(b, &run.found), b->clean_epoch, b->text, sizeof(b->text));
+        bool whole = found_whole(b, &run.found) && !run.doubtful;
+        rc = node_recovered(b->meta, whole, b->clean_epoch, b->text, sizeof(b->text));
     }
     found_free(&run.found);
     uint64_t t1 = io_now_ns(reactor_io(reactor_group_get(b->group, 0)));

@@ -188,7 +188,7 @@ static void store_incarnation(struct node *n)
 static void choose_incarnation(struct node *n)
 {
     struct meta *m = n->m;
-    n->self.whole &= !delta_lost_any(n);
+    n->self.whole &= !delta_note_losses(n);
     const struct incarnation last = n->self;
     n->self = incarnation_next(&last, &n->here, registration(n), n->clean_epoch);
     m->broker_epoch = n->self.previous_epoch;

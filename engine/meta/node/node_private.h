@@ -36,7 +36,8 @@ enum held_state {
 };
 struct held_part {
     uint8_t state, dir;
-    bool doubled; // another directory has a copy that is out of date
+    bool doubled;  // another directory has a copy that is out of date
+    bool withheld; // no other broker has it, and a missing directory may: it is not made anew
 };
 // The logs of a topic on this broker's disks.
 struct held {
@@ -155,8 +156,8 @@ void stream_republish(struct node *n); // soon, though no record came
 // ---- reconcile.c
 void delta_init(struct node *n);
 void delta_destroy(struct node *n);
-// Whether the image places a replica here that was on a disk which is gone, and that is going to be made anew.
-bool delta_lost_any(const struct node *n);
+// Whether the image places a replica here that may have been on a disk which is gone. Once, before the registration.
+bool delta_note_losses(struct node *n);
 const struct held_part *delta_find(const struct node *n, const struct sl_uuid *topic,
                                    uint32_t partition); // NULL: no log
 

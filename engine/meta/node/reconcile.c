@@ -99,27 +99,43 @@ static int place(const struct meta *m, const struct meta_partition *p, struct pl
     return named >= 0 || (is_placed(p) && dirs_missing(m)) ? named : dirs_choose(m, pl);
 }
 
+// During a move the metadata may name one directory while the log is in the other.
+static bool names_present(const struct meta *m, const struct meta_partition *p)
+{
+    return is_placed(p) && dirs_of(m, p) >= 0;
+}
+
 static bool is_lost(const struct meta *m, const struct meta_partition *p, const struct held_part *found)
 {
     bool dir_gone = is_placed(p) && dirs_of(m, p) < 0;
     if (found) // in another directory: that may be an older copy
         return dir_gone && dirs_missing(m) && m->id.dirs[found->dir].online;
     // One that is UNASSIGNED has never led or followed.
-    return dirs_missing(m) ? dir_is(&p->directory, DIR_MIGRATING) : dir_gone;
+    return dirs_missing(m) ? dir_is(&p->directory, DIR_MIGRATING) || names_present(m, p) : dir_gone;
 }
 
-bool delta_lost_any(const struct node *n)
+bool delta_note_losses(struct node *n)
 {
+    bool any = false;
     const struct meta *m = n->m;
     const struct meta_image *img = &m->image->pub;
     for (uint32_t i = 0; i < img->topics_n; i++)
         for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++) {
             const struct meta_topic *t = img->topics[i];
             const struct meta_partition *p = &t->partitions[k];
-            if (is_ours(n, t, k) && is_lost(m, p, delta_find(n, &t->id, k)))
-                return true;
+            const struct held_part *found = delta_find(n, &t->id, k);
+            if (!is_ours(n, t, k) || !is_lost(m, p, found))
+                continue;
+            any = true;
+            if (found || p->replicas_n > 1 || !dirs_missing(m) || !names_present(m, p))
+                continue;
+            held_get(n, &t->id, k + 1)->parts[k].withheld = true;
+            sl_log(SL_ERROR, "node",
+                   "the only replica is not found, and stays offline while a log directory is missing "
+                   "partition=%s-%u",
+                   t->name, k);
         }
-    return false;
+    return any;
 }
 
 static void count_logs(const struct node *n, struct placing *pl)
@@ -215,7 +231,8 @@ static void open_of_topic(struct node *n, struct meta_open *run, struct held *h,
     int32_t *ids = must(calloc(t->partitions_n + 1, sizeof(*ids)));
     for (uint32_t i = 0; i < t->partitions_n; i++) {
         struct held_part *x = &h->parts[i];
-        int dir = x->state == HELD_NONE && is_ours(n, t, i) ? place(m, &t->partitions[i], pl) : -1;
+        int dir =
+            x->state == HELD_NONE && !x->withheld && is_ours(n, t, i) ? place(m, &t->partitions[i], pl) : -1;
         if (dir >= 0)
             *x = (struct held_part){.state = HELD_MAKING, .dir = (uint8_t)dir};
         if (x->state == HELD_NONE)

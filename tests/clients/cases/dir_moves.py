@@ -142,10 +142,41 @@ def two_copies(_, broker):
     broker.stop()
     a.unlink()
     (broker.dir / "away").rename(a)
+    identity = a / "dirs-0/partition.metadata"
+    identity.rename(broker.dir / "identity")
+    identity.symlink_to("/dev/null/unreadable")
+    broker.start()
+    with dirs.connect(broker) as conn:
+        same({}, dirs.log_dirs(conn)[str(b)][1], "what is served while its own copy cannot be read")
+    broker.stop()
+    identity.unlink()
+    (broker.dir / "identity").rename(identity)
     broker.start()
     served(broker, records)
     same({0: 0}, dirs.places([a, b, c]), "its place")
     broker.stop()
+
+
+def stale_copy(ctx, broker):
+    """An old copy is not served in place of one that was deleted while a journal had records of it."""
+    (a, b, _), _ = one_partition(broker)
+    broker.stop()
+    broker.start()  # its checkpoint has the partition
+    broker.kill()
+    shutil.copytree(a, broker.dir / "old")
+    broker.start()
+    Cli(ctx, broker.bootstrap).run("drain", 1, a, "--to", b)
+    with dirs.connect(broker) as c:
+        dirs.fill(c, [0], "y")
+    broker.kill()
+    shutil.rmtree(a)
+    (broker.dir / "old").rename(a)
+    shutil.rmtree(b / "dirs-0")
+    try:
+        broker.start()
+        raise Failure("it starts with the old copy")
+    except BrokerDied:
+        check("has records of it" in broker.log_tail(), broker.log_tail())
 
 
 def tiered(ctx, broker):
@@ -181,7 +212,7 @@ def run(ctx):
         drivers.java_checks(ctx, "dir_moves", "moves", {"log.dirs": ",".join(where)})
     if ctx.upstream:
         return
-    for test in [resumed, two_copies, tiered] + [under_load] * ctx.long:
+    for test in [resumed, two_copies, stale_copy, tiered] + [under_load] * ctx.long:
         broker = ctx.broker(CONFIG, name=test.__name__, start=False)
         ctx.results.run(f"dir_moves/{test.__name__}", lambda t=test, b=broker: t(ctx, b), ctx.logs)
         broker.kill()

@@ -1,11 +1,14 @@
 """Moves between the log directories of a node, and the throttle of `sluice spread`."""
 
+import contextlib
+import re
+import shutil
 import subprocess
 
 from cases.cli import Cli
-from cases.dir_moves import drain_and_kill, leftovers, partitions_in, set_config
+from cases.dir_moves import MARK, drain_and_kill, leftovers, partitions_in, set_config
 from lib import traffic
-from lib.cluster import BOTH, BROKER, Cluster, three
+from lib.cluster import BOTH, BROKER, CONTROLLER, Cluster, three
 from lib.results import check, same
 
 
@@ -34,6 +37,69 @@ def drained(ctx):
         check("may have lost records" not in a.said(), f"the metadata still has replicas in the retired directory:\n{a.said()}")
 
 
+def only_replica(ctx):
+    """A controller, and a broker with one record in the first of its two directories."""
+    c = Cluster(ctx, {"broker.session.timeout.ms": 2000, "broker.heartbeat.interval.ms": 200})
+    c.add(CONTROLLER)
+    a = c.add(BROKER)
+    second = a.dir / "second"
+    a.config = {"log.dirs": f"{a.data},{second}", "metadata.log.dir": a.dir / "metadata"}
+    c.start()
+    c.create("only", 1, [a])
+    same(0, c.write("only", b"kept"), "offset")
+    return c, a, a.data, second
+
+
+@contextlib.contextmanager
+def without(node, directory):
+    """The node runs with that directory offline, and afterwards with it back."""
+    away = directory.with_name("away")
+    data, node.data = node.data, node.dir / "metadata"
+    directory.rename(away)
+    directory.write_text("not a directory")
+    node.start()
+    yield
+    node.stop()
+    directory.unlink()
+    away.rename(directory)
+    node.data = data
+    node.start()
+
+
+def late_assignment(ctx):
+    """The controller takes an assignment after the move was undone, and then the disk with the only copy is missing."""
+    c, a, first, second = only_replica(ctx)
+    topic = a.call("Metadata", 12, {"Topics": [{"Name": "only"}]})["Topics"][0]["TopicId"]
+    epoch = int(re.findall(r"broker\.epoch=(\d+)", a.said())[-1])
+    a.stop()
+    name = re.search(r"directory.id=(.*)", (second / "meta.properties").read_text())[1]
+    place = {"Id": name, "Topics": [{"TopicId": topic, "Partitions": [{"PartitionIndex": 0}]}]}
+    answer = c.nodes[0].call("AssignReplicasToDirs", 0, {"BrokerId": a.id, "BrokerEpoch": epoch, "Directories": [place]}, True)
+    same(0, answer["ErrorCode"], "error of AssignReplicasToDirs")
+    with without(a, first):
+        c.create("later", 1, [a])
+        c.write("later", b"served")
+        same(["later-0"], partitions_in(second), "partitions on the disk that is left")
+    same(b"kept", c.read("only", 0), "the record")
+    c.stop()
+
+
+def old_copy_not_renamed(ctx):
+    """A crash after the old copy's deletion fence, and then the disk with the new copy is missing."""
+    c, a, first, second = only_replica(ctx)
+    shutil.copytree(first / "only-0", a.dir / "copy")
+    Cli(ctx, c.bootstrap).run("drain", a.id, first)
+    c.until(lambda: not partitions_in(first), "the old copy to go")
+    a.kill()
+    (a.dir / "copy").rename(first / "only-0")
+    for directory in (first, second):
+        (directory / "only-0" / MARK).touch()
+    with without(a, second):
+        same([], partitions_in(first), "partitions on the old disk")
+    same(b"kept", c.read("only", 0), "the record")
+    c.stop()
+
+
 def spread_throttled(ctx):
     c = three(ctx)
     c.create("wide", 4)
@@ -59,5 +125,5 @@ def spread_throttled(ctx):
     c.stop()
 
 
-CASES = []
+CASES = [late_assignment, old_copy_not_renamed]
 LONG = [drained, spread_throttled]
