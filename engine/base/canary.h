@@ -1,7 +1,7 @@
 /* Canaries: switches that break one storage rule on purpose, to prove that the simulation notices.
  *
- * Code asks SL_CANARY(NAME) where it keeps the rule. Only the simulator's build of a room (SLUICE_CANARIES
- * defined) can ever say yes; everywhere else it is the constant false and costs nothing.
+ * Code asks SL_CANARY(NAME) where it keeps the rule. Only the simulator switches one on. Without SLUICE_CANARIES, as in
+ * every release build, it is the constant false and costs nothing.
  */
 #ifndef SLUICE_BASE_CANARY_H
 #define SLUICE_BASE_CANARY_H
