@@ -28,9 +28,10 @@ struct kerberos_rules {
 static bool references_hold(const char *p, unsigned long highest, bool replacement)
 {
     for (; *p; p++) {
-        if (replacement && *p == '\\' && !*++p)
+        bool escaped = replacement && *p == '\\';
+        if (escaped && !*++p)
             return false;
-        if (*p != '$' || (replacement && p[-1] == '\\'))
+        if (escaped || *p != '$')
             continue;
         if (!isdigit((unsigned char)p[1]) ||
             (replacement ? (unsigned long)(p[1] - '0') : strtoul(p + 1, NULL, 10)) > highest)
