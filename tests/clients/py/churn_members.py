@@ -6,6 +6,7 @@ CLOCK_MONOTONIC, which all processes share. What was read is written before it i
 at a time: librdkafka tries one again whose connection broke, and it would overtake a later one.
 """
 
+import contextlib
 import json
 import os
 import select
@@ -78,6 +79,11 @@ class Member:
                 **KINDS[kind],
             }
         )
+        # While librdkafka looks up the topic id of its first assignment, its heartbeats report that it owns nothing. It then takes that
+        # assignment, although a coordinator has by then been free to give the partitions to others.
+        if kind == "consumer":
+            with contextlib.suppress(KafkaException):
+                self.client.list_topics(self.topic, 5)
 
     def event(self, what):
         def happened(_, partitions):
