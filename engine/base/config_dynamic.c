@@ -329,7 +329,8 @@ static bool speaks_sasl(const struct config *c)
 static bool is_of_logins(const char *key)
 {
     return strstr(key, "sasl.jaas.config") || strstr(key, "sasl.enabled.mechanisms") ||
-           strstr(key, "sluice.users");
+           strstr(key, "sluice.users") || strstr(key, "sasl.kerberos.principal.to.local.rules") ||
+           strstr(key, "sasl.kerberos.service.name");
 }
 
 bool config_needs_restart(const char *key)

@@ -4,7 +4,7 @@ import contextlib
 import shutil
 import subprocess
 
-from lib import cluster
+from lib import cluster, wire
 from lib.drivers import Driver, tool
 from lib.kdc import MODULE, PATH, REALM, Kdc, jaas, shifted
 from lib.logins import FAILED, Session, logged, secured
@@ -104,6 +104,13 @@ def names_and_garbage(s):
         same(FAILED, answer["ErrorCode"], f"{len(message)} bytes of garbage")
 
 
+def read_at_startup(s):
+    """A change that would have no effect is refused."""
+    with wire.Connection(s.broker.host, s.broker.port) as c:
+        for key, value in (("principal.to.local.rules", "DEFAULT"), ("service.name", "other")):
+            check(c.alter_config("1", {f"listener.name.sasl.sasl.kerberos.{key}": value}, 4), f"{key} was changed")
+
+
 def new_key(s):
     s.kdc.keytab(SERVICE, "elsewhere")
     refused(s.sluice(s.as_user("alice"), "topic", "list"), "keytab")
@@ -171,7 +178,8 @@ def run(ctx):
         return
     s = Setup(ctx)
     try:
-        for test in (java, librdkafka, command_line, names_and_garbage, wrong_keytabs, dead_kdc, clock_skew, new_key, nodes):
+        clients = (java, librdkafka, command_line)
+        for test in (*clients, names_and_garbage, wrong_keytabs, dead_kdc, clock_skew, read_at_startup, new_key, nodes):
             ctx.results.run(f"kerberos/{test.__name__}", lambda t=test: t(s), lambda: s.broker.log_tail(8))
         s.broker.stop()
     finally:

@@ -23,6 +23,8 @@ from lib.results import check, same
 from lib.spec import Apis, Caller
 from lib.wait import free_port
 
+from cases import dir_moves, settings_tiered
+
 INVALID_TIMESTAMP, TRANSACTIONAL_ID_NOT_FOUND = 32, 105
 PROTOCOLS = ("consumer", "share", "streams")
 COMPACTED = {"cleanup.policy": "compact", "segment.bytes": 100}  # a segment for each batch
@@ -686,7 +688,7 @@ def every_key_has_a_test(ctx, broker, apis):
     dynamic |= {(GROUP, c["Name"]) for c in group["Results"][0]["Configs"]}
     tested = {(TOPIC, key) for key, _, _ in TOPIC_KEYS} | {(BROKER, key) for _, key, _ in TOPIC_KEYS if key}
     tested |= {(GROUP, key) for key in GROUP_KEYS} | {(BROKER, key) for key in {**BROKER_KEYS, **SLOW_BROKER_KEYS}}
-    tested |= set(in_a_cluster.KEYS)
+    tested |= set(in_a_cluster.KEYS) | set(settings_tiered.KEYS) | {(BROKER, dir_moves.RATE)}
     same([], sorted(dynamic - tested), "dynamic keys without a test")
     same([], sorted(tested - dynamic), "tests of keys that are not dynamic")
 
