@@ -361,6 +361,7 @@ static struct canary_story story_of(enum sl_canary c)
     case SL_CANARY_COORD_NO_EPOCH_FENCE: // only members of groups can notice
         return (struct canary_story){.broker = true, .groups = true, .within = 100};
     case SL_CANARY_TXN_MARKER_EARLY:
+        return (struct canary_story){.broker = true, .txns = true, .within = 1000};
     case SL_CANARY_TXN_NEXT_EARLY:
     case SL_CANARY_TXN_LISTED_LATE:
     case SL_CANARY_TXN_EPOCH_FIRST:
@@ -403,7 +404,7 @@ static const uint16_t LIKELY_SEED[SL_CANARY_COUNT] = {
     [SL_CANARY_SHORTAGE_NOT_AWAITED] = 10,
     [SL_CANARY_SYNC_TRIED_AGAIN] = 47,
     [SL_CANARY_INDEX_BELIEVED] = 38,
-    [SL_CANARY_CLEAN_TOO_EARLY] = 155,
+    [SL_CANARY_CLEAN_TOO_EARLY] = 234,
     [SL_CANARY_BULK_NOT_SYNCED] = 7,
     [SL_CANARY_CACHING_NOT_SUBMITTED] = 44,
     [SL_CANARY_CUT_NOT_SYNCED] = 14,

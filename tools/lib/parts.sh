@@ -16,7 +16,7 @@ LONG_ONLY=(helm arm64 bare)
 QUICK=(lint unit)
 # Those that talk to brokers, and so wait much of the time, by lane.
 # shellcheck disable=SC2034
-TALKING=("clients" "machine interop" "kill9 cluster" "packages containers helm hostile noring")
+TALKING=("clients" "interop hostile noring" "kill9 cluster" "machine packages containers helm")
 
 # The package groups (packages.sh) that each part needs besides `build`. All are installed before any part starts: a build that is
 # configured while another part installs would lack what comes later.
@@ -269,8 +269,7 @@ part_interop() {
     long && args+=(--long)
     build release sluiced
     counted tests/clients/metacheck/run "$BUILD" "${args[@]}"
-    counted tests/clients/run "$BUILD" --only state_handover
-    ! long || counted tests/clients/run "$BUILD" --only transactions --only dirs_handover
+    ! long || counted tests/clients/run "$BUILD" --only state_handover --only transactions --only dirs_handover
     counted tests/clients/compare/run "$BUILD" "${args[@]}"
 }
 
