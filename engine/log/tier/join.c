@@ -75,7 +75,7 @@ void tier_confirm(struct log *l)
 static bool is_unsure(const struct tier *t)
 {
     const struct log *l = t->log;
-    return !l->appended.offset && ((!l->tier->has_file && !l->cfg.was_tiered) || l->tier->file.remote) &&
+    return !l->appended.offset && ((!l->tier->has_file && l->cfg.tiered) || l->tier->file.remote) &&
            t->env->port && !(t->confirmed && t->confirm_cuts == tier_cuts(t)) && !SL_CANARY(TIER_EMPTY_LEADS);
 }
 

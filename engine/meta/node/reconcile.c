@@ -231,6 +231,7 @@ static void open_of_topic(struct node *n, struct meta_open *run, struct held *h,
     int32_t *ids = must(calloc(t->partitions_n + 1, sizeof(*ids)));
     for (uint32_t i = 0; i < t->partitions_n; i++) {
         struct held_part *x = &h->parts[i];
+        x->withheld &= is_ours(n, t, i);
         int dir =
             x->state == HELD_NONE && !x->withheld && is_ours(n, t, i) ? place(m, &t->partitions[i], pl) : -1;
         if (dir >= 0)
