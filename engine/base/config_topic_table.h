@@ -94,7 +94,7 @@
     X(REMOTE_LOG_COPY_DISABLE, "remote.log.copy.disable", BOOLEAN, "false", ANY, USED, 0, \
       FLAG(remote_log_copy_disable), NO_SYNONYM, \
       "Whether tiering of the topic is paused.") \
-    X(REMOTE_LOG_DELETE_ON_DISABLE, "remote.log.delete.on.disable", BOOLEAN, "false", ANY, ACCEPTED, \
+    X(REMOTE_LOG_DELETE_ON_DISABLE, "remote.log.delete.on.disable", BOOLEAN, "false", ANY, USED, \
       0, FLAG(remote_log_delete_on_disable), NO_SYNONYM, \
       "Whether tiered data is deleted when tiering ends.") \
     X(REMOTE_STORAGE_ENABLE, "remote.storage.enable", BOOLEAN, "false", ANY, USED, 0, \

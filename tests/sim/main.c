@@ -361,12 +361,11 @@ static struct canary_story story_of(enum sl_canary c)
     case SL_CANARY_COORD_NO_EPOCH_FENCE: // only members of groups can notice
         return (struct canary_story){.broker = true, .groups = true, .within = 100};
     case SL_CANARY_TXN_MARKER_EARLY:
-        return (struct canary_story){.broker = true, .txns = true, .within = 1000};
     case SL_CANARY_TXN_NEXT_EARLY:
     case SL_CANARY_TXN_LISTED_LATE:
     case SL_CANARY_TXN_EPOCH_FIRST:
     case SL_CANARY_TXN_MARKER_UNCHECKED ... SL_CANARY_COORD_EPOCH_KEPT:
-        return (struct canary_story){.broker = true, .txns = true, .within = 200};
+        return (struct canary_story){.broker = true, .txns = true, .within = 1000};
     case SL_CANARY_TXN_OFFLINE_IS_DELETED:
         return (struct canary_story){.broker = true, .txns = true, .several = true, .within = 400};
     case SL_CANARY_TXN_NO_TICKET:

@@ -57,6 +57,15 @@ def local_retention(s):
     eventually(lambda: tiering.segments(s.broker, s.topic)[:1] != [0], "the removal of a local segment")
 
 
+def delete_on_disable(s):
+    s.fill_remote()
+    with s.connect() as c:
+        check(c.alter_config(s.topic, {"remote.storage.enable": "false"}), "tiering was switched off without the key")
+        s.change("true")
+        same(0, c.alter_config(s.topic, {"remote.storage.enable": "false"}), "error of switching tiering off")
+    eventually(lambda: not tiering.objects(s.store, s.topic), "the objects to go")
+
+
 def upload_rate(s):
     s.change(1)
     s.fill(KEPT)
@@ -116,6 +125,7 @@ def follower_start(s):
 SHORT = {
     (TOPIC, "remote.storage.enable"): starts_uploads("false", "true"),
     (TOPIC, "remote.log.copy.disable"): starts_uploads("true", "false"),
+    (TOPIC, "remote.log.delete.on.disable"): delete_on_disable,
     (TOPIC, "local.retention.bytes"): local_retention,
     (TOPIC, "local.retention.ms"): local_retention,
     (BROKER, "log.local.retention.bytes"): local_retention,
