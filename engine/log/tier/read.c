@@ -300,8 +300,8 @@ static void lookup_fiber(void *arg)
 
 struct tier_lookup *tier_lookup_begin(struct log *l, int64_t timestamp)
 {
-    struct tier *t = tier_of(l);
-    if (t->env->stopping || t->env->lookups == t->env->host->reads_max)
+    struct tier *t = tier_of(l); // NULL while the log is closed or moved
+    if (!t || t->env->stopping || t->env->lookups == t->env->host->reads_max)
         return NULL;
     struct tier_lookup *x = must_calloc(1, sizeof(*x));
     *x = (struct tier_lookup){.t = t, .r = t->env->r, .timestamp = timestamp, .limit = INT64_MAX};
