@@ -49,6 +49,9 @@ static int read_slots(const struct log *l, const char *path, uint8_t *image)
             rc = 0;
         }
     }
+    // After a kill the newer slot may be in the page cache alone, and segments are removed on its word (S4).
+    if (rc >= 0)
+        rc = fio_fsync(f, true);
     if (f >= 0)
         (void)fio_close(f);
     return SL_MIN(rc, 0);
