@@ -194,6 +194,10 @@
     X(TIER_CUT_FORGETS, "T10: a truncation to the local start forgets all before it")                        \
     X(TIER_EMPTY_LEADS, "T11: an empty log leads without a look at the store")                               \
     X(TIER_TXN_HANGS, "T11: a transaction whose marker is lost stays open")                                  \
+    X(TIER_SERVED_JOINS,                                                                                     \
+      "T11: an empty leader that has served moves to the store's end when tiering begins")                   \
+    X(TIER_FILE_UNSYNCED, "T5: a start trusts sluice.tier without syncing it")                               \
+    X(TIER_HOLDS_LOG, "T15: an upload holds its log while it waits for the store")                           \
     X(TIER_FUTURE_FITS, "T13: names of any epoch count")                                                     \
     X(TIER_MIXED_DROPS, "T14: local segments go although a replica cannot tier")                             \
     X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")               \

@@ -50,7 +50,7 @@ static int read_slots(const struct log *l, const char *path, uint8_t *image)
         }
     }
     // After a kill the newer slot may be in the page cache alone, and segments are removed on its word (S4).
-    if (rc >= 0)
+    if (rc >= 0 && !SL_CANARY(TIER_FILE_UNSYNCED))
         rc = fio_fsync(f, true);
     if (f >= 0)
         (void)fio_close(f);

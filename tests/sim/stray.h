@@ -1,5 +1,6 @@
 // Files of earlier lives that come back into the journal directory while the broker is down: a backup copied over it, a
-// file renamed by hand, or what a file system finds again. Their life id is another one, so they say nothing (S4).
+// file renamed by hand, or what a file system finds again. Their life id is another one, so they say nothing (S4);
+// or they are copies of a file in force, without its last writes.
 #ifndef SLUICE_TESTS_SIM_STRAY_H
 #define SLUICE_TESTS_SIM_STRAY_H
 

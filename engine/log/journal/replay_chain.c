@@ -87,18 +87,29 @@ static int walk_file(struct cursor *cur, struct replay_file *f, uint64_t generat
     return 0;
 }
 
-// The file in use for a generation. With `cur`, it must begin with the group that the chain expects.
+// How far a file's own groups go. One that cannot be read may go furthest.
+static uint64_t reach(struct replay_chain *c, struct replay_file *f)
+{
+    uint64_t walked =
+        walk_file(&(struct cursor){.c = c}, f, f->generation, NULL, NULL) ? UINT64_MAX : f->walked;
+    f->walked = 0;
+    return walked;
+}
+
+// The file in use for a generation. With `cur`, it must begin with the group that the chain expects. A copy that somebody left in
+// the directory begins the same, and may end earlier.
 static struct replay_file *file_of(struct replay_chain *c, uint64_t generation, const struct cursor *cur)
 {
-    for (uint32_t i = 0; i < c->n; i++) {
+    struct replay_file *best = NULL;
+    for (struct replay_file *f = c->files; f < c->files + c->n; f++) {
         struct jgroup g;
-        if (c->files[i].generation != generation)
+        if (f->generation != generation ||
+            (cur && cur->known && (header_at(c, f, 0, JOURNAL_BLOCK, &g) || g.sequence != cur->sequence)))
             continue;
-        if (!cur || !cur->known ||
-            (header_at(c, &c->files[i], 0, JOURNAL_BLOCK, &g) == 0 && g.sequence == cur->sequence))
-            return &c->files[i];
+        if (!best || reach(c, f) > reach(c, best))
+            best = f;
     }
-    return NULL;
+    return best;
 }
 
 static void set_break(struct replay_chain *c, const struct replay_file *f)

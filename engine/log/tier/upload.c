@@ -269,7 +269,11 @@ static int upload(struct upload *u, struct bucket_why *why)
         .bytes = (uint64_t)u->o.bytes + u->o.footer_bytes, .read = read_next, .arg = u};
     memcpy(source.md5, u->o.md5, sizeof(source.md5));
     tier_object_key(u->t, &u->o, key);
-    return bucket_put(u->t->env->port, key, &source, why);
+    bool holds = SL_CANARY(TIER_HOLDS_LOG) && tier_lock(u->t, u->cuts);
+    rc = bucket_put(u->t->env->port, key, &source, why);
+    if (holds)
+        tier_unlock(l);
+    return rc;
 }
 
 int tier_upload(struct tier *t)

@@ -333,6 +333,15 @@ static struct tier *tier_new(struct tier_env *env, struct log *l)
     return t;
 }
 
+// Its followers have matched its end, so switching tiering on must not move that to the store's (T11).
+static void confirm_untiered_leader(struct tier *t)
+{
+    const struct log *l = t->log;
+    if (t->leads && !l->cfg.provisional && !l->cfg.tiered && !l->tier->file.remote &&
+        !SL_CANARY(TIER_SERVED_JOINS))
+        tier_confirm(t->log);
+}
+
 void tier_open(struct log *l, bool known_local)
 {
     struct tier_env *env = l->env->tier;
@@ -350,6 +359,7 @@ void tier_open(struct log *l, bool known_local)
         if (known_local)
             tier_confirm(l);
     }
+    confirm_untiered_leader(l->tier->work);
     l->tier->work->changes++;
     round_arm(env);
     if (env->started)
@@ -390,6 +400,7 @@ void tier_lead(struct log *l, bool leads)
     t->changes++;
     if (leads && l->leader_epoch == 0)
         tier_confirm(l);
+    confirm_untiered_leader(t);
     if (t->env->started)
         wake(t);
 }

@@ -279,6 +279,7 @@ static void see_replica(void *arg, struct part *p)
     struct replica_view *v = &l->replicas[k->node - k->t->nodes];
     v->look = k->t->looks;
     v->segments = log_segment_count(log);
+    v->tiered = log_get_config(log)->tiered;
     v->leads = !k->node->clustered || replica_leads(p);
     int64_t local_start = v->ends.local_start;
     log_get_ends(log, &v->ends);

@@ -1,6 +1,7 @@
 // Histories of tiered storage that chance hardly makes; see scene.h. The oracles of tiering.h watch all the time.
 #include "tests/sim/tier/scene.h"
 
+#include "engine/log/format/tier_file.h"
 #include "proto/gen/alter_partition_reassignments_request.h"
 #include "proto/gen/alter_partition_reassignments_response.h"
 #include "proto/gen/end_txn_request.h"
@@ -185,6 +186,42 @@ void plot_tier_cut_inside_object(struct stage *s)
     t->nodes[2].access.reach = REACH_WELL;
     scene_fill(s, 1);
     scene_audit(s, 2);
+}
+
+struct watched_file {
+    struct sim_host *host;
+    uint8_t image[TIER_FILE_BYTES];
+};
+
+// Whether sluice.tier has changed since the last call, be it only in the page cache.
+static bool file_changed(void *arg)
+{
+    struct watched_file *f = arg, was = *f;
+    (void)sim_disk_read(f->host, "/data/t-0/sluice.tier", 0, f->image, sizeof(f->image));
+    return memcmp(was.image, f->image, sizeof(f->image)) != 0;
+}
+
+// The broker dies between the write that allows remote records and its sync. The next life removes segments, and loses power.
+void plot_tier_killed_before_sync(struct stage *s)
+{
+    s->c.standalone = true;
+    struct access *access = &scene_begin(s, "1")->t->nodes[0].access;
+    struct watched_file f = {.host = stage_node(s, 1)->host};
+    stage_set_config(s, "t", "local.retention.bytes", "-2");
+    scene_fill(s, 7);
+    scene_rounds(s);
+    access->reach = REACH_FAILS;
+    stage_set_config(s, "t", "local.retention.bytes", "1");
+    access->reach = REACH_WELL;
+    (void)file_changed(&f);
+    if (!sim_run(s->r->w, 10 * SEC, file_changed, &f))
+        run_fail(s->r, "sluice.tier does not change");
+    stage_kill(s, 1);
+    stage_up(s, "1");
+    scene_await_trim(s, "1", 6);
+    stage_power_cut(s, 1);
+    stage_up(s, "1");
+    scene_audit(s, 1);
 }
 
 // ---- T6 ---------------------------------------------------------------------------------------------------------------------
@@ -449,6 +486,30 @@ void plot_tier_new_disk_aborts(struct stage *s)
     replace_disk(s, false);
 }
 
+// With tiering off both disks are replaced, and the empty replicas get in sync. The store has a mark above their end.
+void plot_tier_switched_on_again(struct stage *s)
+{
+    struct ledger *l = scene_begin(s, "12");
+    scene_fill(s, 7);
+    scene_await_trim(s, "12", 6);
+    stage_set_config(s, "t", "remote.log.delete.on.disable", "true");
+    stage_set_config(s, "t", "remote.storage.enable", "false");
+    await_rest(s);
+    for (int32_t node = 1; node <= 2; node++) {
+        stage_power_cut(s, node);
+        machine_new_disk(&s->c, stage_node(s, node));
+    }
+    ledger_forget(l, 0);
+    stage_up(s, "1");
+    scene_elect(s, 1);
+    stage_up(s, "2");
+    stage_await_sets(s, "t", "12", "");
+    stage_set_config(s, "t", "remote.storage.enable", "true");
+    scene_rounds(s);
+    if (scene_ends(s, 1).high_watermark)
+        run_fail(s->r, "the high watermark moves past a follower that is in sync");
+}
+
 // ---- T13 --------------------------------------------------------------------------------------------------------------------
 static struct sim_host *take_backup(struct stage *s)
 {
@@ -506,4 +567,22 @@ void plot_tier_deleted_after_backup(struct stage *s)
     restart(s, "1");
     scene_rounds(s);
     scene_audit(s, 1);
+}
+
+// ---- T15 --------------------------------------------------------------------------------------------------------------------
+// Writes, DeleteRecords and the topic's deletion go on beside an upload that never ends.
+void plot_tier_upload_hangs(struct stage *s)
+{
+    s->c.standalone = true;
+    struct access *access = &scene_begin(s, "1")->t->nodes[0].access;
+    scene_fill(s, 1);
+    scene_rounds(s);
+    access->reach = REACH_HANGS;
+    scene_fill(s, 6);
+    scene_rounds(s);
+    scene_delete_records(s, 1);
+    scene_fill(s, 3);
+    scene_delete_topic(s);
+    access->reach = REACH_WELL;
+    await_rest(s);
 }

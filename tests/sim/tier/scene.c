@@ -29,6 +29,13 @@ struct ledger *scene_ledger(struct stage *s)
     return ledger_find(s->r->tiering, "t", 0);
 }
 
+static const struct replica_view *view(struct stage *s, int32_t node)
+{
+    const struct ledger *l = scene_ledger(s);
+    ledgers_look(l->t);
+    return ledger_replica(l, node);
+}
+
 struct ledger *scene_begin(struct stage *s, const char *replicas)
 {
     if (!s->r->tiering)
@@ -38,14 +45,10 @@ struct ledger *scene_begin(struct stage *s, const char *replicas)
         run_fail(s->r, "t is not created");
     stage_set_config(s, "t", "internal.segment.bytes", "1024");
     stage_set_config(s, "t", "remote.storage.enable", "true");
+    int32_t leader = *replicas - '0';
+    STAGE_AWAIT(s, view(s, leader) && view(s, leader)->tiered,
+                "the leader does not get the topic's settings");
     return scene_ledger(s);
-}
-
-static const struct replica_view *view(struct stage *s, int32_t node)
-{
-    const struct ledger *l = scene_ledger(s);
-    ledgers_look(l->t);
-    return ledger_replica(l, node);
 }
 
 struct log_ends scene_ends(struct stage *s, int32_t node)

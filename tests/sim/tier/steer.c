@@ -11,7 +11,7 @@
 #include "proto/gen/incremental_alter_configs_response.h"
 #include "proto/gen/keys.h"
 
-enum { SETTINGS_MAX = 5 };
+enum { SETTINGS_MAX = 5, CLOSE_LOOKS = 500, CLOSE_LOOK_NS = 200 * 1000 };
 
 // Keys and values in turn, and NULL.
 static void alter(struct caller *c, const struct ledger *l, const char *const *settings)
@@ -64,6 +64,23 @@ static void delete_records(struct caller *c, struct ledger *l)
         l->acknowledged = SL_MAX(l->acknowledged, part.offset);
 }
 
+static void look_closely(void *tiering)
+{
+    struct tiering *t = tiering;
+    ledgers_look(t);
+    if (--t->close_looks)
+        sim_at(t->r->w, CLOSE_LOOK_NS, look_closely, t);
+}
+
+// What left the disk just before expires at once. Only a look in between tells that from the expiry of local records.
+static void switch_off(struct caller *c, const struct ledger *l)
+{
+    if (!c->t->close_looks)
+        sim_at(c->t->r->w, CLOSE_LOOK_NS, look_closely, c->t);
+    c->t->close_looks = CLOSE_LOOKS;
+    ALTER(c, l, "remote.storage.enable", "false", "remote.log.delete.on.disable", "true");
+}
+
 static void act(struct caller *c, struct ledger *l)
 {
     struct run *r = c->t->r;
@@ -77,7 +94,7 @@ static void act(struct caller *c, struct ledger *l)
     else if (!c->t->expendable(l->topic))
         return;
     else if (what == 2)
-        ALTER(c, l, "remote.storage.enable", "false", "remote.log.delete.on.disable", "true");
+        switch_off(c, l);
     else if (what < 5)
         delete_records(c, l);
     else if (what < 8)

@@ -86,7 +86,7 @@ struct replica_view {
     // Its highest log start with this local start. It reports a lower one while it lacks sluice.tier, and while it begins anew (T5).
     int64_t kept_from;
     uint32_t segments;
-    bool leads;
+    bool leads, tiered;
     uint64_t checked; // a digest of what oracle A has accepted
 };
 
@@ -142,6 +142,7 @@ struct tiering {
     uint64_t calm_at;
     struct ledger *ledgers;
     uint64_t looks;
+    uint32_t close_looks; // steer.c: still to come
     int64_t metadata_offset;
     struct reactor *people;
     char awaited[300];

@@ -149,6 +149,23 @@ static void whole_chain_over_files(void **state)
     world_free(&w);
 }
 
+// Nothing behind the copy's end says that the last group was durable, so taking the copy would lose it silently.
+static void older_copy_of_a_file(void **state)
+{
+    for (uint32_t copy = 0; copy < 2; copy++) {
+        struct world w;
+        world_init(&w);
+        for (uint32_t file = 0; file < 2; file++) {
+            struct t_file *f = world_first(&w, 1);
+            for (int i = 0; i < (file == copy ? 3 : 4); i++)
+                t_group(f, 1, i, (uint64_t)i);
+        }
+        assert_int_equal(world_replay(&w), 0);
+        assert_seen(&w, 4, 0);
+        world_free(&w);
+    }
+}
+
 // The last group's write was torn at any sector: it is dropped, silently.
 static void torn_last_group(void **state)
 {
@@ -608,6 +625,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(empty_life),
         cmocka_unit_test(whole_chain_over_files),
+        cmocka_unit_test(older_copy_of_a_file),
         cmocka_unit_test(torn_last_group),
         cmocka_unit_test(torn_group_below_durable_through),
         cmocka_unit_test(torn_group_at_a_files_border),

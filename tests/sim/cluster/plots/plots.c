@@ -87,6 +87,9 @@ static const struct plot {
     {plot_tier_unmounted_without_file, SL_CANARY_NONE},
     {plot_tier_old_mark, SL_CANARY_TIER_DELETE_UNFIT},
     {plot_tier_deleted_after_backup, SL_CANARY_NONE},
+    {plot_tier_switched_on_again, SL_CANARY_TIER_SERVED_JOINS},
+    {plot_tier_killed_before_sync, SL_CANARY_TIER_FILE_UNSYNCED},
+    {plot_tier_upload_hangs, SL_CANARY_TIER_HOLDS_LOG},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -180,5 +180,8 @@ void plot_tier_unmounted_without_file(struct stage *s);
 void plot_tier_cut_inside_object(struct stage *s);
 void plot_tier_unheard_expiry(struct stage *s);
 void plot_tier_metadata_lost(struct stage *s);
+void plot_tier_switched_on_again(struct stage *s);
+void plot_tier_killed_before_sync(struct stage *s);
+void plot_tier_upload_hangs(struct stage *s);
 
 #endif
