@@ -92,7 +92,8 @@ class Broker:
 
     def wait_serving(self):
         try:
-            wait_until(self.serving, self.start_limit, "the broker to serve", step=0.002, max_step=0.05)
+            # Benchmarks report this time, so a pause is a small part of what has passed.
+            wait_until(self.serving, self.start_limit, "the broker to serve", step=0.001, max_step=0.05, growth=1.02)
         except Timeout:
             self.kill()
             raise

@@ -21,7 +21,7 @@ class Deadline:
         return time.monotonic() >= self.end
 
 
-def wait_until(condition, seconds, what, step=0.005, max_step=0.1):
+def wait_until(condition, seconds, what, step=0.005, max_step=0.1, growth=1.5):
     """Polls `condition` with a growing pause until it is true; returns its value."""
     deadline = Deadline(seconds)
     while True:
@@ -31,7 +31,7 @@ def wait_until(condition, seconds, what, step=0.005, max_step=0.1):
         if deadline.passed():
             raise Timeout(f"timed out after {seconds} s waiting for {what}")
         time.sleep(step)
-        step = min(max_step, step * 1.5)
+        step = min(max_step, step * growth)
 
 
 def ever_longer(seconds, what):
