@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { STUCK_MAX = 64, START_AT = 1 << 20, START_BATCHES = 4, POLL_NS = 200 * 1000 };
+enum { STUCK_MAX = 64, START_AT = 1 << 20, START_BATCHES = 4, START_MINS = 3, POLL_NS = 200 * 1000 };
 enum { BACKLOG_SPAN = 8 }; // appends over which a log's backlog is averaged
 
 struct direct {
@@ -306,13 +306,14 @@ static void range_done(struct io_op *op, int32_t res)
         range_over(x, rc);
 }
 
-// One range of a log in flight at a time, unless the next is worth a request already: what comes meanwhile joins it.
+// One range of a log in flight at a time, unless the next is worth a request already: what comes meanwhile joins it. Each costs the
+// file system a write or two of its own.
 static bool may_start(const struct direct *x)
 {
     struct list_node *first = list_first(&x->l->directs);
     uint32_t size = x->to - x->from;
     return first == &x->node || newest(x->l) != x || size >= START_AT ||
-           (x->batches >= START_BATCHES && size >= x->l->env->direct.cfg.min);
+           (x->batches >= START_BATCHES && size >= START_MINS * (uint64_t)x->l->env->direct.cfg.min);
 }
 
 // What was not started when the directory failed never will be.

@@ -5,7 +5,7 @@
 //
 // - A ripe log (dirty.h) is written as soon as the credit allows.
 // - Others wait until they have gathered a useful amount. That takes a *span* of journal: LOG_BYTES for each dirty log. The
-//   oldest log earns nothing until it is 0.6 spans old, so a burst runs at the journal's full rate. At one span it
+//   oldest log earns nothing until it is 0.7 spans old, so a burst runs at the journal's full rate. At one span it
 //   earns a byte for a byte, which is the steady state, and beyond that more.
 // - Credit that stays unspent means that write-back is falling behind. It may then keep more in flight, and in the end appends
 //   wait for it a few milliseconds at a time, long before the journal or memory is full.
@@ -45,7 +45,7 @@ static double rate_at(double age)
 {
     if (age > 1.75)
         return SL_MIN(1.5 + 10 * (age - 1.75), 8.0);
-    return SL_MAX(SL_MIN(2.5 * (age - 0.6), 1.5), 0.0);
+    return SL_MAX(SL_MIN((age - 0.7) / 0.3, 1.5), 0.0);
 }
 
 // Nothing is saved up for later, nor beyond what there is to write.
