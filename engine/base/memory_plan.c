@@ -65,16 +65,24 @@ static uint64_t least_limit(const struct config *cfg)
     return p.limit;
 }
 
+/* libcurl's two buffers, and a quarter of an upload's three MiB. */
+#define TIER_CONNECTION (1280 * KIB)
+
 /* Returns what the records take in all. */
 static uint64_t plan_records(struct memory_plan *p, const struct config *cfg, uint64_t share)
 {
     bool set = is_set(cfg, CFG_SLUICE_POOL_BYTES);
     p->pool = set ? bytes_of(cfg, CFG_SLUICE_POOL_BYTES)
                   : SL_MIN(SL_MAX(SL_ALIGN_DOWN(share, MIB), POOL_LEAST), POOL_MOST);
+    p->tier_connections = (uint32_t)cfg_int(cfg, CFG_SLUICE_TIER_CONNECTIONS);
     if (cfg_tiers(cfg)) {
         uint64_t asked = bytes_of(cfg, CFG_SLUICE_TIER_MEMORY_BYTES);
         p->tier = asked ? asked : SL_MIN(p->pool / 2, share / 4);
-        share = less(share, p->tier);
+        if (!is_set(cfg, CFG_SLUICE_TIER_CONNECTIONS))
+            p->tier_connections = (uint32_t)SL_MIN(SL_MAX(share / 8 / TIER_CONNECTION, UINT64_C(4)),
+                                                   (uint64_t)p->tier_connections);
+        p->tier_buffers = p->tier_connections * TIER_CONNECTION;
+        share = less(share, p->tier + p->tier_buffers);
         p->pool = set ? p->pool : SL_MIN(p->pool, SL_MAX(SL_ALIGN_DOWN(share, MIB), POOL_LEAST));
     }
     p->recent = p->pool / 2;
@@ -83,7 +91,7 @@ static uint64_t plan_records(struct memory_plan *p, const struct config *cfg, ui
     p->dirty = SL_MIN(p->recent / 4, is_set(cfg, CFG_SLUICE_WRITEBACK_DIRTY_BYTES)
                                          ? bytes_of(cfg, CFG_SLUICE_WRITEBACK_DIRTY_BYTES)
                                          : DIRTY_MOST);
-    return p->pool / 2 + p->recent + p->tier;
+    return p->pool / 2 + p->recent + p->tier + p->tier_buffers;
 }
 
 struct memory_plan memory_plan_make(const struct machine *m, const struct config *cfg, uint32_t reactors)
@@ -125,15 +133,19 @@ static unsigned long long mib(uint64_t bytes)
 
 static void describe(const struct memory_plan *p, char *text, size_t cap)
 {
-    snprintf(
-        text, cap,
-        "limit %llu MiB (%s): program %llu, reactors %llu (%u of %u), requests %llu, read cache %llu, "
-        "recent records %llu, responses %llu, coordinators %llu, compaction %llu; recovery %llu at startup; "
-        "total %llu%s",
-        mib(p->limit), p->source, mib(p->program), mib(p->reactor_own), p->reactors, p->reactors_wanted,
-        mib(p->pool / 4), mib(p->pool / 4), mib(p->recent), mib(p->responses), mib(p->coordinators),
-        mib(p->compaction), mib(p->recovery), mib(p->total),
-        p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
+    char tier[64] = "";
+    if (p->tier_buffers)
+        snprintf(tier, sizeof(tier), "tiered storage %llu (%u connections), ", mib(p->tier + p->tier_buffers),
+                 p->tier_connections);
+    snprintf(text, cap,
+             "limit %llu MiB (%s): program %llu, reactors %llu (%u of %u), requests %llu, read cache %llu, "
+             "recent records %llu, %sresponses %llu, coordinators %llu, compaction %llu; recovery %llu at "
+             "startup; "
+             "total %llu%s",
+             mib(p->limit), p->source, mib(p->program), mib(p->reactor_own), p->reactors, p->reactors_wanted,
+             mib(p->pool / 4), mib(p->pool / 4), mib(p->recent), tier, mib(p->responses),
+             mib(p->coordinators), mib(p->compaction), mib(p->recovery), mib(p->total),
+             p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
 }
 
 void memory_plan_adopt(struct config *cfg, const struct memory_plan *plan)

@@ -17,13 +17,14 @@ struct machine;
 enum { MEMORY_RECV_BUFFER_BYTES = 16384 };
 
 struct memory_plan {
-    uint64_t limit;           /* what was divided */
-    uint64_t least;           /* the smallest limit that serves this configuration */
-    uint64_t total;           /* the sum of the parts, without `recovery` */
-    const char *source;       /* of `limit`: machine_limit_name */
-    uint32_t reactors_wanted; /* by sluice.reactors, or by the cores */
-    uint32_t reactors;        /* as many of these as memory allows; at least 1 */
-    uint32_t recv_buffers;    /* of each reactor, MEMORY_RECV_BUFFER_BYTES each; a power of two */
+    uint64_t limit;            /* what was divided */
+    uint64_t least;            /* the smallest limit that serves this configuration */
+    uint64_t total;            /* the sum of the parts, without `recovery` */
+    const char *source;        /* of `limit`: machine_limit_name */
+    uint32_t reactors_wanted;  /* by sluice.reactors, or by the cores */
+    uint32_t reactors;         /* as many of these as memory allows; at least 1 */
+    uint32_t recv_buffers;     /* of each reactor, MEMORY_RECV_BUFFER_BYTES each; a power of two */
+    uint32_t tier_connections; /* sluice.tier.connections, or fewer if that is not set */
 
     uint64_t program;     /* code, metadata, the state of partitions and connections, the kernel's share */
     uint64_t reactor_own; /* rings, receive buffers and stacks */
@@ -32,6 +33,7 @@ struct memory_plan {
     uint64_t recent;       /* recent records: the pool's half, or more if sluice.pool.bytes is not set */
     uint64_t dirty;        /* the part of `recent` that may await write-back */
     uint64_t tier;         /* records from the remote store; 0 without tiered storage */
+    uint64_t tier_buffers; /* of its connections; likewise */
     uint64_t responses;    /* what handlers build, and responses that are not sent yet */
     uint64_t coordinators; /* groups, offsets and transactional ids together */
     uint64_t compaction;   /* the cleaner's maps */

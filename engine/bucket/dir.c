@@ -19,7 +19,8 @@
 
 enum {
     STALL_MS = 30000,
-    READ_BYTES = 256 << 10,
+    READ_BYTES = 512 << 10,
+    READ_ALIGN = 4096,
     DIRTY_BYTES = 8 << 20, // of a put: more would reach the disk at once, and delay commits there
     PAGE_ENTRIES = 10000,
     TEMPORARY_LEN = 33,
@@ -79,24 +80,34 @@ static bool go_up(char *path)
 }
 
 // ---- get ----------------------------------------------------------------------------------------------------------------
+// Past the page cache where the file system can: the broker keeps what it needs, and the copy would be most of the work.
+static ssize_t read_blocks(int fd, void *buffer, size_t n, uint64_t at)
+{
+    ssize_t got = pread(fd, buffer, n, (off_t)at);
+    return got < 0 && errno == EINVAL && !fcntl(fd, F_SETFL, 0) ? pread(fd, buffer, n, (off_t)at) : got;
+}
+
 static int get(const struct request *q, void **buffer)
 {
     struct job *j = q->job;
-    if (!*buffer && !(*buffer = malloc(READ_BYTES)))
+    if (!*buffer && !(*buffer = aligned_alloc(READ_ALIGN, READ_BYTES)))
         return bucket_fail(&j->why, -EIO, "out of memory");
     int fd = openat(q->root, j->key, O_RDONLY | O_CLOEXEC), rc = 0;
     if (fd < 0)
         return is_absent(errno) ? -ENOENT : failed(q, "open", j->key);
-    for (uint64_t at = 0; !rc && at < j->bytes;) {
-        ssize_t n = pread(fd, *buffer, SL_MIN(j->bytes - at, (uint64_t)READ_BYTES), (off_t)(j->pos + at));
-        if (n < 0)
+    (void)fcntl(fd, F_SETFL, O_DIRECT);
+    for (uint64_t at = 0, n = 0; !rc && at < j->bytes; at += n) {
+        uint64_t skip = (j->pos + at) % READ_ALIGN, left = j->bytes - at;
+        uint64_t want = SL_MIN(SL_ALIGN_UP(skip + left, (uint64_t)READ_ALIGN), (uint64_t)READ_BYTES);
+        ssize_t got = read_blocks(fd, *buffer, want, j->pos + at - skip);
+        n = got > (ssize_t)skip ? SL_MIN((uint64_t)got - skip, left) : 0;
+        if (got < 0)
             rc = errno == EISDIR ? -ENOENT : failed(q, "read", j->key);
         else if (!n)
             rc = bucket_fail(&j->why, -ERANGE, "the object is shorter than %" PRIu64 " bytes: %s/%s",
                              j->pos + j->bytes, q->dir->root, j->key);
-        else if (!job_deliver(j, at, *buffer, (size_t)n))
+        else if (!job_deliver(j, at, (uint8_t *)*buffer + skip, n))
             rc = -ECANCELED;
-        at += (uint64_t)n;
     }
     close(fd);
     return rc;

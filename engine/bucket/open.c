@@ -1,4 +1,5 @@
 // Chooses the store by sluice.tier.url.
+#include "engine/base/memory_plan.h"
 #include "engine/bucket/s3.h"
 
 #include <errno.h>
@@ -25,7 +26,7 @@ int bucket_open(const struct config *cfg, const char *embedded, struct bucket **
         rc = dir_open(url + 7, false, read_only, &store);
     else if (!strncasecmp(url, "s3://", 5))
         rc = s3_open(cfg, &store, err, cap);
-    if (!rc && !(*out = bucket_from_store(name, &store, (uint32_t)cfg_int(cfg, CFG_SLUICE_TIER_CONNECTIONS))))
+    if (!rc && !(*out = bucket_from_store(name, &store, memory_plan_of(cfg).tier_connections)))
         rc = -ENOMEM;
     if (rc == -ENOMEM)
         snprintf(err, cap, "sluice.tier.url: out of memory");

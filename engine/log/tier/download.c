@@ -10,7 +10,7 @@ enum {
     INDEX_UNUSED_MS = 60000,
     FAILED_MS = 1000, // after which a download is tried again
     AGING_MS = 250,
-    GET_MAX = 8 << 20,
+    GET_MAX = 4 << 20, // from 8 MiB jemalloc returns memory at once, and each GET would fault it in again
     AHEAD_MAX = 64 << 20,
     CHUNKS_MAX = 256, // of a log
 };

@@ -261,6 +261,7 @@ static int upload(struct upload *u, struct bucket_why *why)
     if (!(u->md5 = bucket_md5_begin()))
         return -ENOMEM;
     rc = scan_blocks(u);
+    free(u->window); // the upload may wait long for a connection
     rc = rc ? rc : finish_footer(u);
     bucket_md5_end(u->md5, u->o.md5);
     if (rc || !tier_same(u->t, u->cuts))
@@ -289,7 +290,6 @@ int tier_upload(struct tier *t)
     rc = upload(&u, &why);
     sbuf_free(&u.footer);
     tier_footer_free(&u.f);
-    free(u.window);
     if (rc) {
         const char *cause = rc == -EBADMSG ? "the local segment is damaged" : why.text[0] ? why.text : NULL;
         return rc > 0 ? 0 : tier_failed(t, rc, "uploading a segment", cause);

@@ -63,6 +63,19 @@ static void defaults_fit_any_limit(void **state)
     }
 }
 
+static void memory_bounds_the_connections_to_the_store(void **state)
+{
+    static const char TIERS[] = "remote.log.storage.system.enable=true";
+    for (uint64_t memory = 96 * MIB; memory < 4 * GIB; memory += memory / 7) {
+        struct memory_plan p = plan_of(memory, 2, TIERS);
+        assert_true(p.total <= memory && p.tier_buffers >= p.tier_connections * MIB);
+        assert_true(p.total >= p.program + p.pool / 2 + p.recent + p.tier + p.tier_buffers + p.responses);
+    }
+    assert_in_range(plan_of(128 * MIB, 1, TIERS).tier_connections, 4, 5);
+    assert_int_equal(plan_of(2 * GIB, 2, TIERS).tier_connections, 48);
+    assert_int_equal(plan_of(128 * MIB, 1, NULL).tier_buffers, 0);
+}
+
 static void memory_bounds_the_reactors(void **state)
 {
     assert_int_equal(plan_of(64 * MIB, 16, NULL).reactors, 1);
@@ -119,9 +132,12 @@ static void in_force_for_overlays_too(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(defaults_fit_any_limit),    cmocka_unit_test(memory_bounds_the_reactors),
-        cmocka_unit_test(a_large_machine),           cmocka_unit_test(keys_win),
+        cmocka_unit_test(defaults_fit_any_limit),
+        cmocka_unit_test(memory_bounds_the_reactors),
+        cmocka_unit_test(a_large_machine),
+        cmocka_unit_test(keys_win),
         cmocka_unit_test(in_force_for_overlays_too),
+        cmocka_unit_test(memory_bounds_the_connections_to_the_store),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
