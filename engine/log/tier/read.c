@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-enum { POLL_NS = 1000 * 1000 };
+enum { POLL_NS = 1000 * 1000, REPORT_NS = 20 * 1000 * 1000 };
 
 // The first batch of a ready chunk that has `offset` or lies behind it. False: there is none.
 static bool seek(const struct chunk *c, int64_t offset, uint32_t *pos, struct batch_info *b)
@@ -58,11 +58,13 @@ static void add_aborted(struct aborted_set *set, const struct chunk *c, int64_t 
     }
 }
 
+// Every fetch that waits gets the error. Later ones wait for the next attempt: a consumer would ask again at once.
 static enum tier_read report_failure(struct chunk *c, struct log_read *rd)
 {
-    if (c->served) // the consumer would ask again at once
+    if (!c->served)
+        download_used(c, true);
+    if (reactor_now(c->env->r) - c->used_at > REPORT_NS)
         return TIER_READ_PENDING;
-    download_used(c, true);
     rd->err = -EIO;
     return TIER_READ_DONE;
 }

@@ -1,8 +1,10 @@
 """A remote store that refuses, hangs, or has lost records: the log names the cause, nothing local goes, no consumer skips records,
 and producers go on. On a directory, the mock S3 server and MinIO; most with --long."""
 
+import concurrent.futures
 import contextlib
 import subprocess
+import threading
 
 from lib import batch, tiering, wire
 from lib.results import check, same
@@ -160,6 +162,30 @@ def stops_at(broker, caller, topic, offset):
     check(found["ErrorCode"] or found["Offset"] == offset, f"a lookup by time passes over {offset} of {topic}: {found}")
 
 
+def rival_consumers(ctx, name, store):
+    """A consumer that always has a fetch waiting does not keep the error from another one."""
+    broker = ctx.broker(tiering.config(store), name)
+    tiered(broker, "shared")
+    key, done = tiering.objects(store, "shared")[1], threading.Event()
+    store.delete(key)
+    offset = tiering.span(key)[0]
+
+    def rival():
+        with wire.Connection(broker.host, broker.port) as c:
+            while not done.is_set():
+                c.fetch("shared", 0, offset, max_wait_ms=3000)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, wire.Connection(broker.host, broker.port) as c:
+        asking = pool.submit(rival)
+        try:
+            reports(broker, "shared-0", "missing")
+            wait_until(lambda: c.fetch("shared", 0, offset, max_wait_ms=300).error == STORAGE_ERROR, LIMIT, "the error", max_step=0.005)
+        finally:
+            done.set()
+        asking.result()
+    broker.stop()
+
+
 def lost_objects(ctx, name, store):
     """Found by a download, and after a restart by a listing. The cures: the object is put back, or DeleteRecords."""
     broker = ctx.broker(tiering.config(store), name)
@@ -267,7 +293,7 @@ def run(ctx):
     if ctx.upstream:
         return
     short = [on("mock", wrong_key)]
-    more = [on("directory", test) for test in (lost_objects, missing_directory, deleted_topic, newest_is_deleted)]
+    more = [on("directory", test) for test in (lost_objects, rival_consumers, missing_directory, deleted_topic, newest_is_deleted)]
     more += [on("mock", test) for test in (missing_bucket, hanging_upload, impatient_lookups)]
     more += [on("minio", test) for test in (wrong_key, missing_bucket, hanging, lost_objects, deleted_topic)]
     tiering.run_all(ctx, "tiered_faults", short, more)
