@@ -198,6 +198,8 @@
       "T11: an empty leader that has served moves to the store's end when tiering begins")                   \
     X(TIER_FILE_UNSYNCED, "T5: a start trusts sluice.tier without syncing it")                               \
     X(TIER_HOLDS_LOG, "T15: an upload holds its log while it waits for the store")                           \
+    X(TIER_SCAN_FORGETS, "T1: a rebuilt transaction index lacks what began below the local start")           \
+    X(TIER_JUDGES_BLIND, "T5: a leader that lacks its older epochs says where a follower's log diverges")    \
     X(TIER_FUTURE_FITS, "T13: names of any epoch count")                                                     \
     X(TIER_MIXED_DROPS, "T14: local segments go although a replica cannot tier")                             \
     X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")               \

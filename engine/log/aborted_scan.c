@@ -24,13 +24,13 @@ static struct open_txn *find(const struct aborted_walk *sc, int64_t pid)
     return o;
 }
 
-static int begin(struct aborted_walk *sc, const struct batch_info *b)
+static int begin(struct aborted_walk *sc, int64_t producer_id, int64_t first)
 {
     struct open_txn *o = calloc(1, sizeof(*o));
     if (!o)
         return -ENOMEM;
-    o->producer_id = b->producer_id;
-    o->first = b->base_offset;
+    o->producer_id = producer_id;
+    o->first = first;
     HASH_ADD(hh, sc->open, producer_id, sizeof(o->producer_id), o);
     return 0;
 }
@@ -78,7 +78,7 @@ static int scan_batch(struct aborted_walk *sc, struct segment *s, uint32_t pos, 
     struct open_txn *o = find(sc, b->producer_id);
     if (batch_info_is_control(b))
         return o ? end(sc, o, s, pos, b) : 0;
-    return o ? 0 : begin(sc, b);
+    return o ? 0 : begin(sc, b->producer_id, b->base_offset);
 }
 
 static int scan_segment(struct aborted_walk *sc, struct segment *s)
@@ -97,12 +97,24 @@ static int scan_segment(struct aborted_walk *sc, struct segment *s)
     return rc;
 }
 
+// Their records may be in the remote store, and the footers of the next objects have to list them (T1).
+static int begin_earlier(struct aborted_walk *sc, int64_t base)
+{
+    struct producer_state state;
+    producer_state_init(&state, 0);
+    int rc = log_read_snapshot(sc->l, base, &state);
+    for (uint32_t i = 0; !rc && i < state.ongoing.count; i++)
+        rc = begin(sc, state.ongoing.t[i].producer_id, state.ongoing.t[i].first_offset);
+    producer_state_destroy(&state);
+    return rc == -ENOENT || rc == -EBADMSG ? 0 : rc;
+}
+
 int log_aborted_scan(struct log *l)
 {
     struct aborted_walk sc = {.l = l};
     struct segment *s = l->segments_n ? l->segments[0] : NULL, *next;
     struct open_txn *o, *tmp;
-    int rc = 0;
+    int rc = s && s->base_offset && !SL_CANARY(TIER_SCAN_FORGETS) ? begin_earlier(&sc, s->base_offset) : 0;
     aborted_list_free(&l->aborted);
     for (; s && !rc && !sc.over; s = next) {
         segment_hold(s);

@@ -367,7 +367,7 @@ static void wait_idle(struct shard *s)
         fiber_sleep(MS);
     HASH_ITER(hh, s->parts, p, tmp)
     {
-        while (p->refs > 1 && !s->env.failed)
+        while (p->making_room || (p->refs > 1 && !s->env.failed))
             fiber_sleep(MS);
     }
 }

@@ -78,6 +78,10 @@ static void part_diverging(struct part *p, struct shard_fetch_part *fp)
 {
     if (fp->last_fetched_epoch < 0)
         return;
+    if (!shard_knows_epoch(p, fp->last_fetched_epoch)) {
+        fp->error = KERR_NOT_LEADER_OR_FOLLOWER;
+        return;
+    }
     struct log_ends ends;
     log_get_ends(p->log, &ends);
     struct epoch_end e =

@@ -326,6 +326,8 @@ void query_epochs(struct shard *s, struct asker from, struct shard_epochs *q)
         o->end_epoch = -1;
         o->end_offset = -1;
         o->error = shard_check_serves(s, p, o->current_leader_epoch, false);
+        if (!o->error && o->leader_epoch >= 0 && !shard_knows_epoch(p, o->leader_epoch))
+            o->error = KERR_NOT_LEADER_OR_FOLLOWER;
         if (o->error)
             continue;
         struct log_ends e;

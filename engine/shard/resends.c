@@ -25,7 +25,7 @@ static int16_t refusal(const struct resend *x)
     if (p->s->env.failed)
         return KERR_KAFKA_STORAGE_ERROR;
     if (p->closing || p->s->stopping)
-        return KERR_NOT_LEADER_OR_FOLLOWER;
+        return p->closing && !p->replica ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_NOT_LEADER_OR_FOLLOWER;
     return p->replica ? replica_check_append(p, x->ap->req) : (int16_t)KERR_NONE;
 }
 

@@ -276,6 +276,8 @@ void query_producers(struct shard *s, struct asker from, struct shard_producers 
 // tier.c
 extern const struct tier_owner shard_tier_owner;
 void part_configure(struct part *p, const struct log_config *cfg);
+// False: where this epoch ended cannot be said before the remote store has been read (T5).
+bool shard_knows_epoch(const struct part *p, int32_t epoch);
 // move.c
 void move_request(struct shard *front, struct asker from, struct shard_move *q);
 void move_resume(

@@ -106,6 +106,14 @@ void part_configure(struct part *p, const struct log_config *cfg)
         tier_lead(p->log, replica_leads(p));
 }
 
+// The first epoch that it has seems to begin at the local start, and a follower would keep its own records below that.
+bool shard_knows_epoch(const struct part *p, int32_t epoch)
+{
+    const struct epoch_cache *epochs = log_epochs(p->log);
+    return tier_has_epochs(p->log) || (epochs->count && epoch >= epochs->e[0].epoch) ||
+           SL_CANARY(TIER_JUDGES_BLIND);
+}
+
 // ---- a follower ---------------------------------------------------------------------------------------------------------------
 struct join {
     struct shard *s;

@@ -153,6 +153,8 @@ static void log_settings(struct log_config *c)
 void laid_check(struct run *r)
 {
     struct laid x = {.r = r};
+    sim_advance(r->w,
+                10ull * 1000000000); // the count of written bytes includes what killed lives had in flight
     struct sim_host *h = sim_host_create(r->w);
     struct sim_process *p = sim_process_create(r->w, h);
     struct io *io = sim_io_create(p);

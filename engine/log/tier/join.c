@@ -107,7 +107,8 @@ bool tier_is_ready(const struct log *l)
 bool tier_join_is_due(const struct tier *t)
 {
     bool has_role = t->leads || (t->env->host->clustered && t->log->leader_epoch >= 0);
-    return (t->log->tier->unknown && t->env->port && has_role) || !tier_is_ready(t->log);
+    bool lacks = t->log->tier->unknown || !tier_has_epochs(t->log);
+    return (lacks && t->env->port && has_role) || !tier_is_ready(t->log);
 }
 
 static bool is_later(int32_t epoch, int64_t end, int32_t than_epoch, int64_t than_end)

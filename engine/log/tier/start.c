@@ -103,6 +103,12 @@ static int64_t first_with_epoch(const struct log *l)
     return l->epochs.count ? l->epochs.e[0].start_offset : l->appended.offset;
 }
 
+bool tier_has_epochs(const struct log *l)
+{
+    int64_t start = log_start_offset(l);
+    return start >= l->log_start || first_with_epoch(l) <= start;
+}
+
 // An object of this log's history whose footer has the epochs before the first known one. NULL: there is none.
 static const struct tier_object *find_anchor(const struct tier *t)
 {
@@ -180,8 +186,7 @@ int tier_recover(struct tier *t)
     struct log *l = t->log;
     struct tier_footer f = {0};
     uint32_t cuts = tier_cuts(t);
-    int64_t start = log_start_offset(l);
-    if (!l->tier->unknown && (start >= l->log_start || first_with_epoch(l) <= start))
+    if (!l->tier->unknown && tier_has_epochs(l))
         return 0;
     if (l->tier->unknown && t->halted)
         return -EPERM;

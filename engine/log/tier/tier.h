@@ -40,6 +40,8 @@ bool tier_is_on(const struct log *l);
 void tier_lead(struct log *l, bool leads);
 // False: a leader must serve nobody until the store has said what came before (T11).
 bool tier_is_ready(const struct log *l);
+// False: its epochs below the local start are lost, and not back from the store yet (T5).
+bool tier_has_epochs(const struct log *l);
 // It was restored from the store without --take-over.
 bool tier_refuses_producers(const struct log *l);
 

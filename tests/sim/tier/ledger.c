@@ -328,10 +328,12 @@ static void grant_permits(const struct look *k)
         const struct log_ends *e = &s->l->replicas[s->node - k->t->nodes].ends;
         int64_t tail = e->durable_end - e->high_watermark;
         permit(s->l, &s->l->cfg, tail, k->wall_ms);
-        if (!s->l->cfg.tiered) // switching off expires what is remote only
+        const struct log_config *own = log_get_config(s->log); // a moment ahead of its node's image
+        if (!s->l->cfg.tiered ||
+            (s->l->lost_file && !own->tiered && own->was_tiered)) // switching off expires what is remote only
             s->l->permits.asked = SL_MAX(s->l->permits.asked, s->l->local_start);
-        if (!log_get_config(s->log)->tiered && e->log_start == e->local_start)
-            permit(s->l, log_get_config(s->log), tail, k->wall_ms);
+        if (!own->tiered && e->log_start == e->local_start)
+            permit(s->l, own, tail, k->wall_ms);
     }
 }
 

@@ -224,6 +224,34 @@ void plot_tier_killed_before_sync(struct stage *s)
     scene_audit(s, 1);
 }
 
+// Node 1 has other records than its leader, also below that one's local start. The leader has lost its file, and the store is away.
+void plot_tier_leader_without_epochs(struct stage *s)
+{
+    struct access *access = &scene_begin(s, "12")->t->nodes[1].access;
+    scene_fill(s, 4);
+    stage_cut(s, 1, "24", true);
+    for (int i = 0; i < 3; i++)
+        STAGE_AWAIT(s, scene_try_put(s, &BATCH_OPTIONS_DEFAULT, 1) >= 0, "t takes no writes with acks=1");
+    stage_kill(s, 1);
+    scene_fill(s, 4);
+    scene_await_trim(s, "2", 6);
+    stage_kill(s, 2);
+    stage_remove(s, 2, "/data/t-0/sluice.tier");
+    scene_ledger(s)->lost_file = true;
+    access->reach = REACH_FAILS;
+    stage_up(s, "2");
+    scene_fill(s, 1);
+    stage_cut(s, 1, "24", false);
+    stage_up(s, "1");
+    scene_rounds(s);
+    access->reach = REACH_WELL;
+    stage_await_sets(s, "t", "12", "");
+    scene_audit(s, 2);
+    stage_stop(s, 2);
+    scene_fill(s, 1);
+    scene_audit(s, 1);
+}
+
 // ---- T6 ---------------------------------------------------------------------------------------------------------------------
 // The leader does not hear that retention was raised, and its log grows past the old limit.
 void plot_tier_stale_retention(struct stage *s)
@@ -430,8 +458,8 @@ static int32_t coordinator(struct stage *s)
     return stage_ask(s, 2, KEY_FIND_COORDINATOR, 3, &find, &m) && !m.error_code ? m.node_id : -1;
 }
 
-// Its record is the last one of the second segment, and its marker lies in the third.
-static void write_transaction(struct stage *s, bool commit)
+// Its record has that offset, and its marker lies in the third segment.
+static void write_transaction(struct stage *s, bool commit, uint32_t offset)
 {
     struct kp_init_producer_id_request init = {.transactional_id = KP_STR_LIT("txn"),
                                                .transaction_timeout_ms = 60000,
@@ -442,21 +470,20 @@ static void write_transaction(struct stage *s, bool commit)
     STAGE_AWAIT(s, stage_ask(s, coordinator(s), KEY_INIT_PRODUCER_ID, 4, &init, &id) && !id.error_code,
                 "there is no producer id");
     struct kp_end_txn_request end = {init.transactional_id, id.producer_id, id.producer_epoch, commit};
-    scene_fill(s, 5);
+    scene_fill(s, offset);
     (void)scene_put(s, &(struct batch_options){.producer_id = id.producer_id,
                                                .producer_epoch = id.producer_epoch,
                                                .leader_epoch = -1,
                                                .transactional = true});
-    scene_fill(s, 1);
+    scene_fill(s, 6 - offset);
     STAGE_AWAIT(s, stage_ask(s, coordinator(s), KEY_END_TXN, 5, &end, &ended) && !ended.error_code,
                 "the transaction does not end");
 }
 
 // The only replica's disk is replaced, while the store is away.
-static void replace_disk(struct stage *s, bool commit)
+static void replace_disk(struct stage *s)
 {
-    struct access *access = &scene_begin(s, "1")->t->nodes[0].access;
-    write_transaction(s, commit);
+    struct access *access = &s->r->tiering->nodes[0].access;
     scene_await_trim(s, "1", 6);
     scene_audit(s, 1);
     stage_power_cut(s, 1);
@@ -478,12 +505,32 @@ static void replace_disk(struct stage *s, bool commit)
 
 void plot_tier_new_disk_commits(struct stage *s)
 {
-    replace_disk(s, true);
+    scene_begin(s, "1");
+    write_transaction(s, true, 5);
+    replace_disk(s);
 }
 
 void plot_tier_new_disk_aborts(struct stage *s)
 {
-    replace_disk(s, false);
+    scene_begin(s, "1");
+    write_transaction(s, false, 5);
+    replace_disk(s);
+}
+
+// The transaction's record has left the disk when its index is rebuilt, and the object before its marker is uploaded after that.
+void plot_tier_index_rebuilt(struct stage *s)
+{
+    scene_begin(s, "1");
+    stage_set_config(s, "t", "local.retention.bytes", "1000");
+    write_transaction(s, false, 2);
+    scene_await_trim(s, "1", 3);
+    scene_rounds(s);
+    stage_stop(s, 1);
+    objects_remove(&s->r->tiering->store, scene_object(s, OBJECT_RECORDS, 1)->key);
+    SL_ASSERT(!sim_disk_poke(stage_node(s, 1)->host, "/data/t-0/00000000000000000006.txnindex", 0, "rot", 3));
+    stage_up(s, "1");
+    stage_set_config(s, "t", "local.retention.bytes", "1");
+    replace_disk(s);
 }
 
 // With tiering off both disks are replaced, and the empty replicas get in sync. The store has a mark above their end.

@@ -90,6 +90,8 @@ static const struct plot {
     {plot_tier_switched_on_again, SL_CANARY_TIER_SERVED_JOINS},
     {plot_tier_killed_before_sync, SL_CANARY_TIER_FILE_UNSYNCED},
     {plot_tier_upload_hangs, SL_CANARY_TIER_HOLDS_LOG},
+    {plot_tier_leader_without_epochs, SL_CANARY_TIER_JUDGES_BLIND},
+    {plot_tier_index_rebuilt, SL_CANARY_TIER_SCAN_FORGETS},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

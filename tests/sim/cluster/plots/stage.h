@@ -183,5 +183,7 @@ void plot_tier_metadata_lost(struct stage *s);
 void plot_tier_switched_on_again(struct stage *s);
 void plot_tier_killed_before_sync(struct stage *s);
 void plot_tier_upload_hangs(struct stage *s);
+void plot_tier_leader_without_epochs(struct stage *s);
+void plot_tier_index_rebuilt(struct stage *s);
 
 #endif
