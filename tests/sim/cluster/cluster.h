@@ -48,6 +48,7 @@ struct machine {
     uint64_t due;          // when it starts, or has to have stopped
     bool wiped;            // and not in sync again yet
     bool ails, ailed;      // a disk is full or broken: now; at some time in this life
+    bool began_ailing;     // some life did, with two log directories
     uint64_t capacity;     // of its disk; 0: no limit
     uint32_t second_drive; // of its second log directory; 0: it has one only
     bool metadata_drive;   // metadata.log.dir is on a drive of its own; set before its first start

@@ -152,6 +152,7 @@ static void start(struct cluster *c, struct machine *m)
     tiering_lose_file(r->tiering, m->host, disks_paths[0]);
     m->state = MACHINE_UP;
     m->ailed = m->ails;
+    m->began_ailing |= m->ails && m->second_drive;
     m->life = ++r->life_no;
     m->broker_epoch = 0;
     m->reactors = 1 + run_below(r, CLUSTER_REACTORS);

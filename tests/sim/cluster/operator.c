@@ -157,17 +157,23 @@ static void elect_unclean(struct visitor *v, const char *name, int32_t partition
 }
 
 // The runbook's step for a partition whose only eligible replica has lost its disk. It must not lose what another replica has. With ELR
-// and min.insync.replicas=2 there is always another eligible one.
+// and min.insync.replicas=2 there is always another eligible one. A node that starts without one of its directories may count as such a
+// loss too (docs/internals/dirs.md), and that may happen when it is the only eligible replica.
 static bool needs_unclean_election(struct cluster *c, const struct meta_image *img,
                                    const struct meta_topic *t, uint32_t i)
 {
+    const struct meta_partition *p = &t->partitions[i];
+    bool doubted = false;
     cluster_each_node(m, c)
     {
         if (m->state != MACHINE_UP || !broker_serving(m->b))
             return false;
+        doubted |= m->began_ailing && !p->isr_n && !p->elr_n &&
+                   meta_ids_have(p->last_known_elr, p->last_known_elr_n, m->id);
     }
-    return t->partitions[i].leader < 0 && (t->config->min_insync_replicas < 2 ||
-                                           !meta_feature_level(img, "eligible.leader.replicas.version"));
+    bool alone =
+        t->config->min_insync_replicas < 2 || !meta_feature_level(img, "eligible.leader.replicas.version");
+    return p->leader < 0 && (doubted || (c->elects_unclean && alone));
 }
 
 // Sends one request, if a partition needs any. One of a standalone broker gets more replicas, as by `sluice spread`.
@@ -184,7 +190,7 @@ static bool tend_partitions(struct visitor *v)
                 reassign(v, name, (int32_t)i);
             else if (c->raises_min_isr && t->config->min_insync_replicas < 2)
                 change_min_isr(v, name, "2");
-            else if (c->elects_unclean && needs_unclean_election(c, img, t, i))
+            else if (needs_unclean_election(c, img, t, i))
                 elect_unclean(v, name, (int32_t)i);
             else
                 continue;
