@@ -2,6 +2,7 @@
 #include "engine/meta/tiered.h"
 
 #include "engine/base/vec.h"
+#include "engine/log/move.h"
 #include "engine/log/recover/points.h"
 #include "engine/meta/meta_private.h"
 #include "proto/gen/config_record.h"
@@ -144,7 +145,10 @@ static int check_dir(const struct topics *topics, const char *dir, char *err, si
     (void)points_load(&starts, dir, "log-start-offset-checkpoint");
     for (uint32_t i = 0; i < s.n && !rc; i++) {
         struct offset_checkpoint *p = &s.v[i];
-        int64_t start = SL_MAX(points_find(&starts, p->topic, p->partition), (int64_t)0);
+        int64_t start = points_find(&starts, p->topic, p->partition);
+        if (start < 0 && log_is_marked(dir, p->topic, p->partition) > 0)
+            continue; // a move of ours left it, and the last run did not serve it
+        start = SL_MAX(start, (int64_t)0);
         snprintf(path, sizeof(path), "%s/%s-%d", dir, p->topic, p->partition);
         (void)fio_listdir(path, on_segment, &p->offset);
         if (p->offset > start && !is_deleted(topics, path))

@@ -204,6 +204,11 @@ def tiered(ctx, broker):
         tiering.fill(broker, "cold", 2)
         tiering.wait_remote(broker, "cold")  # uploads go on
         broker.stop()
+        shutil.copytree(a / "cold-0", b / "cold-0")  # as left by a move: no checkpoint file names it, like one that Kafka has tiered
+        (b / "cold-0" / MARK).touch()
+        broker.start()
+        broker.stop()
+        check(not (b / "cold-0").exists(), "the copy that a move left is still there")
 
 
 def run(ctx):
