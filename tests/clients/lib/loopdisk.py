@@ -68,8 +68,13 @@ class Disk:
 
     def share(self, data):
         """On XFS a copy shares the blocks of what it was made from, as cp makes them by itself."""
-        if self.kind == "xfs":
-            command("cp", "-a", "--reflink=always", data, self.dir / "copy")
+        for left in range(20 if self.kind == "xfs" else 0, 0, -1):
+            try:
+                command("cp", "-aT", "--reflink=always", data, self.dir / "copy")
+                return
+            except OSError as e:  # the broker runs, and renames the files that it has prepared
+                if left == 1 or "No such file" not in str(e):
+                    raise
 
     def release(self):
         self.filler.unlink()

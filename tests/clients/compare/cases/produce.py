@@ -162,6 +162,8 @@ def acknowledgements():
     yield from one("acks 0 and corrupt", encode([b"a"], crc=1), acks=0, part=CAST)
     yield from one("acks 0 and unknown", encode([b"a"]), SOME, "p", 99, acks=0, part=CAST)
     yield from produce("acks 0, nothing", lambda v: [], SOME, acks=0, part=CAST)
+    # Nothing tells when those are committed, but they are once a later record is.
+    yield from produce("behind acks 0", lambda v: [at_topic("p", *(at(p, encode([b"a"])) for p in range(PARTITIONS)))], (8,), acks=-1)
     yield ends("of acks 0", "p", range(PARTITIONS))
 
 
