@@ -225,8 +225,13 @@ def delete_delay(s):
     delete_before(1)
     never(lambda: not s.files(f"{0:020}.*.deleted"), "the segment's files were removed")
     s.change(0)
-    delete_before(2)
-    eventually(lambda: not s.files(f"{1:020}.*"), "the segment's files to be removed")
+
+    def any_removed():  # one that left before its log had the new value keeps the old delay
+        end = s.write()
+        delete_before(end)
+        return any(not s.files(f"{base:020}.*") for base in range(1, end))
+
+    eventually(any_removed, "a segment's files to be removed")
 
 
 # ---- topics: compaction ------------------------------------------------------------------------------------------------------

@@ -11,6 +11,8 @@ import shutil
 import subprocess
 import sys
 
+from .wait import wait_until
+
 INSIDE = "SLUICE_TEST_NAMESPACES"  # set in them
 PROGRAMS = "bash sh cat chmod chown cp echo env grep id ldconfig ln ls mkdir mv rm sed sleep tail test timeout touch true".split()
 CONF = """[engine]
@@ -136,4 +138,5 @@ class Podman:
         self.remove_all()
         for parent in control_groups() - self.not_ours:
             for group in (*parent.glob("*/"), parent):
+                wait_until(lambda g=group: not (g / "cgroup.procs").read_text(), 60, f"the processes of {group} to end")
                 group.rmdir()

@@ -382,17 +382,17 @@ void plot_tier_hole(struct stage *s)
     scene_begin(s, "1")->damaged = true;
     scene_fill(s, 16);
     scene_await_trim(s, "1", 12);
-    struct object *o = scene_object(s, OBJECT_RECORDS, 2);
+    struct object *o = scene_object(s, OBJECT_RECORDS, 3);
     o->data = memcpy(rotten, o->data, o->bytes);
     rotten[BATCH_RECORDS + 100] ^= 1;
     objects_remove(&s->r->tiering->store, scene_object(s, OBJECT_RECORDS, 1)->key);
     for (int life = 0; life < 2; life++) {
         expect_storage_error(s, 3);
-        expect_storage_error(s, 6);
+        expect_storage_error(s, 9);
         scene_fill(s, 1);
         restart(s, "1");
     }
-    scene_delete_records(s, 9);
+    scene_delete_records(s, 12);
     scene_audit(s, 1);
 }
 
