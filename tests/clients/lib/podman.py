@@ -3,11 +3,13 @@
 Images begin with a small tree made of this machine's own programs, which is Debian 12 as the build is.
 """
 
+import contextlib
 import os
 import pathlib
 import re
 import resource
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -90,6 +92,16 @@ def control_groups():
     return set(pathlib.Path("/sys/fs/cgroup").glob("**/libpod_parent"))
 
 
+def emptied(group):
+    """Ends the processes of a control group: conmon outlives an exec through podman's service by minutes. Only those of this
+    program's own namespace have a pid here."""
+    pids = [pid for pid in map(int, (group / "cgroup.procs").read_text().split()) if pid > 1]
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+    return not pids
+
+
 class Podman:
     def __init__(self, root, lent=()):
         """`lent`: directories that every container may read at their own place, too large to be copied into images."""
@@ -138,5 +150,5 @@ class Podman:
         self.remove_all()
         for parent in control_groups() - self.not_ours:
             for group in (*parent.glob("*/"), parent):
-                wait_until(lambda g=group: not (g / "cgroup.procs").read_text(), 60, f"the processes of {group} to end")
+                wait_until(lambda g=group: emptied(g), 60, f"the processes of {group} to end")
                 group.rmdir()
