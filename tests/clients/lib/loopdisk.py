@@ -68,7 +68,9 @@ class Disk:
 
     def share(self, data):
         """On XFS a copy shares the blocks of what it was made from, as cp makes them by itself."""
-        for left in range(20 if self.kind == "xfs" else 0, 0, -1):
+        if self.kind != "xfs":
+            return
+        for left in range(20, 0, -1):
             try:
                 command("cp", "-aT", "--reflink=always", data, self.dir / "copy")
                 return
