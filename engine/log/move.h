@@ -3,7 +3,7 @@
 //
 //   <target>/<topic>-<partition>.<topic id>-future   the copy, until it is complete. Never recovered: a start copies anew
 //   00000000000000000000.moving.deleted              an empty file, the *mark*, in both copies while both may have the partition's
-//                                                    name. Every recovery removes it, Kafka's too
+//                                                    name. Recovery removes it, Kafka's too, unless log_left.keeps_mark
 //
 // Fibers of the log's reactor, unless a function says otherwise. Results are 0 or -errno. An I/O error of a write takes the directory
 // that it was in offline (S8).
@@ -12,6 +12,7 @@
 
 #include "engine/log/log.h"
 
+#define MOVE_MARK "00000000000000000000.moving.deleted"
 enum { MOVE_PATH_MAX = 1500 };
 
 // ---- what a start finds -------------------------------------------------------------------------------------------------------
@@ -21,6 +22,8 @@ void log_future_path(const char *dir, const char *topic, const struct sl_uuid *t
 bool log_future_parse(const char *name, struct sl_uuid *topic_id, int32_t *partition);
 // Whether the partition's directory in `dir` has the mark: 1, 0 or -errno.
 int log_is_marked(const char *dir, const char *topic, int32_t partition);
+// Durably removes the mark that recovery has kept.
+int log_remove_mark(const struct log *l);
 // Durably gives the directory `path` a name that ends in -delete, and adds it to the trash of `env`, if that is not NULL.
 int log_discard_copy(struct log_env *env, const char *path);
 

@@ -10,14 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MARK "00000000000000000000.moving.deleted"
 enum { POLL_NS = 200 * 1000 };
 static const uint64_t JOURNAL_WAIT_NS = UINT64_C(2000) * 1000 * 1000;
 
 // ---- marks --------------------------------------------------------------------------------------------------------------------
 static void mark_path(const char *dir, char out[MOVE_PATH_MAX])
 {
-    snprintf(out, MOVE_PATH_MAX, "%.1400s/" MARK, dir);
+    snprintf(out, MOVE_PATH_MAX, "%.1400s/" MOVE_MARK, dir);
 }
 
 int log_is_marked(const char *dir, const char *topic, int32_t partition)
@@ -28,6 +27,14 @@ int log_is_marked(const char *dir, const char *topic, int32_t partition)
     mark_path(own, path);
     int rc = fio_stat(path, &st);
     return rc == -ENOENT || rc == -ENOTDIR ? 0 : rc ? rc : 1;
+}
+
+int log_remove_mark(const struct log *l)
+{
+    char path[MOVE_PATH_MAX];
+    mark_path(l->dir, path);
+    int rc = fio_unlink(path, false);
+    return rc ? rc : fio_sync_dir(l->dir);
 }
 
 // All other names in the directory become durable with it.

@@ -72,6 +72,7 @@ int start_recover(struct start *st, const struct start_log *x, struct log **out,
                                       start_points_recovery(&st->points, x->topic, x->partition),
                                   .bulk = st->bulk.on && !x->linked,
                                   .linked = x->linked,
+                                  .keeps_mark = x->keeps_mark,
                                   .clustered = x->shard->cfg.clustered};
     struct start_waiting w = {.shard = x->shard, .tag = x->tag};
     int rc = log_recover_begin(&x->shard->env, dir, x->topic, x->topic_id, x->partition, &left, x->config,

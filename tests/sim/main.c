@@ -9,7 +9,7 @@
 //   sluice-sim --dirs ...                         the whole broker, with two or three log directories, drives of which break
 //   sluice-sim --quorum ...                       the metadata quorum alone, on several machines
 //   sluice-sim --follower ...                     storage alone, as a replica whose leader has it cut its logs
-//   sluice-sim --cluster ...                      three to five whole nodes, whose links break and whose power goes
+//   sluice-sim --cluster ...                      two to five whole nodes, whose links break and whose power goes
 //   sluice-sim --cluster --origin NAME ...        every cluster has that origin (cluster/origins.c)
 //   sluice-sim --tier ...                         with tiered storage: the whole broker; or with --txns, or with --cluster
 //   sluice-sim --plots ...                        a cluster's rare histories, step by step: the seed picks one
@@ -272,7 +272,7 @@ static int run_seeds(const struct options *o)
 }
 
 // ---- canaries ----------------------------------------------------------------------------------------------------------
-enum { STORAGE_RULES = 14, SATURATED_SEEDS = 8 };
+enum { STORAGE_RULES = 15, SATURATED_SEEDS = 8 };
 
 // What a story must be like for the rule to matter, and within how many seeds it is noticed. The first seed that notices
 // moves with every change of the code or of the stories, so there is room.

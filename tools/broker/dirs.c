@@ -465,14 +465,25 @@ int dirs_place_shards(struct broker *b)
 }
 
 // ---- lives ----------------------------------------------------------------------------------------------------------------
+// Only a cluster has other replicas to prefer if the journal is lost. A full disk must not stop the start: it is how space is freed.
+static int flag_journal(struct broker *b, struct bdir *d, char *err, size_t cap)
+{
+    int rc = cfg_clustered(b->cfg) && d->data ? store_flag_journal(d->store) : 0;
+    snprintf(err, cap, "sluice.journal.active cannot be created: %s", strerror(-rc));
+    return rc == -ENOSPC || rc == -EDQUOT ? 0 : rc;
+}
+
 int dirs_begin_life(struct broker *b, const struct journal_config *jc)
 {
     char err[900];
     int rc = 0;
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++) {
-        if (dir_up(&b->dirs[i]) && b->dirs[i].shards_n)
-            rc = shards_begin_life(b->dirs[i].store, b->dirs[i].shards, b->dirs[i].shards_n, jc, err,
-                                   sizeof(err));
+        struct bdir *d = &b->dirs[i];
+        if (!dir_up(d) || !d->shards_n)
+            continue;
+        rc = shards_begin_life(d->store, d->shards, d->shards_n, jc, err, sizeof(err));
+        if (!rc)
+            rc = flag_journal(b, d, err, sizeof(err));
         if (rc)
             rc = dir_give_up(b, i, rc, err);
     }

@@ -143,13 +143,15 @@ static bool is_ahead(struct log *x, struct log *y)
     return a.appended_end > b.appended_end;
 }
 
-void found_choose(struct broker *b, const struct found *f)
+void found_choose(struct broker *b, struct found *f)
 {
-    const struct found_log *best = NULL;
-    for (const struct found_log *l = f->v; l < f->v + f->n; l++) {
+    struct found_log *best = NULL;
+    for (struct found_log *l = f->v; l < f->v + f->n; l++) {
         if (l->copies == l->dirs || !l->log)
             continue;
-        if (best && !by_id(best, l) && !is_ahead(l->log, best->log))
+        if (best && !by_id(best, l))
+            (is_ahead(l->log, best->log) ? best : l)->superseded = true;
+        if (l->superseded)
             continue;
         best = l;
         meta_found(b->meta, &l->topic, l->partition, (uint32_t)__builtin_ctz(l->dirs));
@@ -191,7 +193,7 @@ static bool has_all_points(const struct bdir *d, const struct found *f)
 
 bool found_whole(const struct broker *b, const struct found *f)
 {
-    bool whole = !cfg_bool(b->cfg, CFG_SLUICE_UNREADABLE_IS_TORN);
+    bool whole = true;
     for (uint32_t i = 0; i < b->dirs_n; i++) {
         const struct bdir *d = &b->dirs[i];
         if (!d->data || !dir_up(d))
@@ -200,6 +202,10 @@ bool found_whole(const struct broker *b, const struct found *f)
         if (missing)
             sl_log(SL_WARN, "broker", "partitions=%u that the journal of %s knows are missing", missing,
                    d->path);
+        if (store_lost_journal(d->store)) {
+            sl_log(SL_WARN, "broker", "the journal was removed after an unclean shutdown dir=%s", d->path);
+            whole = false;
+        }
         whole &= store_kind(d->store) == STORE_OURS ? !missing : has_all_points(d, f);
     }
     return whole;

@@ -31,7 +31,6 @@ struct run {
     struct start *dirs;
     struct found found;
     uint32_t here, offline, done;
-    bool doubtful;    // a copy may lack records that one in a missing directory has
     uint64_t said_ns; // when progress was last told
     int rc;
     struct fiber_wait wait;
@@ -156,22 +155,20 @@ static bool lacks_a_directory(const struct broker *b)
 
 // A cluster node has no metadata yet. A marked copy that its own journal has deleted is the one that a move has left: recovery would
 // make an empty log of it. Any other may be out of date while the second copy cannot be compared with it.
-static int judge_marked(struct run *run, struct job *j)
+static int judge_marked(struct broker *b, struct job *j)
 {
-    struct broker *b = run->b;
     char path[MOVE_PATH_MAX];
     uint32_t dir = (uint32_t)__builtin_ctz(j->found);
     const struct bdir *d = &b->dirs[dir];
     if (!dir_up(d))
         return 0;
     const struct store_log *sl = store_find_log(d->store, &j->topic->id, j->partition);
-    bool left = sl && sl->deleted, incomplete = lacks_a_directory(b);
-    if (!left && !incomplete && j->of->copies == j->of->dirs)
+    bool left = sl && sl->deleted;
+    if (!left && !lacks_a_directory(b) && j->of->copies == j->of->dirs)
         return 0;
     int rc = log_is_marked(d->path, j->topic->name, j->partition);
-    j->marked = rc > 0;
-    run->doubtful |= j->marked && incomplete && !left;
-    if (j->marked && left) {
+    j->marked = rc > 0 && !left;
+    if (rc > 0 && left) {
         snprintf(path, sizeof(path), "%s/%s-%d", d->path, j->topic->name, j->partition);
         sl_log(SL_INFO, "broker", "%s was left by a move, and is deleted", path);
         j->found = 0;
@@ -261,7 +258,8 @@ static struct start_log log_in(const struct run *run, const struct job *j, uint3
                               .topic_id = &j->topic->id,
                               .partition = j->partition,
                               .config = lc,
-                              .linked = j->linked >> dir & 1};
+                              .linked = j->linked >> dir & 1,
+                              .keeps_mark = j->marked};
 }
 
 static int recovered(struct run *run, const struct job *j, uint32_t dir, struct log *l)
@@ -308,7 +306,7 @@ static int recover_one(struct run *run, struct job *j)
 {
     struct broker *b = run->b;
     struct log_config lc;
-    int dir = -1, rc = j->of ? judge_marked(run, j) : give_up_unreadable(b, j);
+    int dir = -1, rc = j->of ? judge_marked(b, j) : give_up_unreadable(b, j);
     rc = rc || j->of ? rc : drop_marked(b, j);
     rc = rc ? rc : locate(run, j, &dir);
     if (!rc && dir >= 0)
@@ -481,13 +479,54 @@ static void recover_all(struct run *run)
     run->rc = dirs_finish(run);
 }
 
+// ---- what a cluster node may have lost ------------------------------------------------------------------------------------
+// The rule: a loss is recorded before its evidence is removed, because this start may be interrupted too.
+static int record_loss(struct broker *b)
+{
+    return node_recovered(b->meta, false, -1, b->text, sizeof(b->text));
+}
+
+// A marked copy may lack records that one in a missing directory has.
+static bool has_doubtful_copy(const struct run *run)
+{
+    for (const struct job *j = run->jobs; j < run->jobs + run->n; j++)
+        if (j->marked)
+            return lacks_a_directory(run->b);
+    return false;
+}
+
+// A superseded copy keeps its mark until it is deleted.
+static int remove_marks(const struct run *run)
+{
+    int rc = 0;
+    for (const struct job *j = run->jobs; j < run->jobs + run->n && !rc; j++) {
+        if (!j->marked || !j->of->log || j->of->superseded)
+            continue;
+        uint32_t dir = (uint32_t)__builtin_ctz(j->of->dirs);
+        rc = dir_up(&run->b->dirs[dir]) ? log_remove_mark(j->of->log) : 0;
+        rc = rc ? dir_give_up(run->b, dir, rc, strerror(-rc)) : 0;
+    }
+    return rc;
+}
+
+static int settle_node(struct run *run)
+{
+    struct broker *b = run->b;
+    found_choose(b, &run->found);
+    bool whole = found_whole(b, &run->found) && !has_doubtful_copy(run);
+    int rc = node_recovered(b->meta, whole, b->clean_epoch, b->text, sizeof(b->text));
+    return rc ? rc : remove_marks(run);
+}
+
 int recover_partitions(struct broker *b)
 {
     struct run run = {.b = b};
     uint64_t t0 = io_now_ns(reactor_io(reactor_group_get(b->group, 0)));
     run.said_ns = t0;
     bool clustered = cfg_clustered(b->cfg); // its image is still empty
-    int rc = clustered ? found_list(b, &run.found) : 0;
+    int rc = clustered && cfg_bool(b->cfg, CFG_SLUICE_UNREADABLE_IS_TORN) ? record_loss(b) : 0;
+    if (!rc && clustered)
+        rc = found_list(b, &run.found);
     if (!rc && jobs_list(&run, meta_boot_image(b->meta)))
         rc = boot_fail(b, -ENOMEM, "out of memory for recovery");
     if (!rc && !clustered)
@@ -496,11 +535,8 @@ int recover_partitions(struct broker *b)
         recover_all(&run);
         rc = run.rc;
     }
-    if (!rc && clustered) {
-        found_choose(b, &run.found);
-        bool whole = found_whole(b, &run.found) && !run.doubtful;
-        rc = node_recovered(b->meta, whole, b->clean_epoch, b->text, sizeof(b->text));
-    }
+    if (!rc && clustered)
+        rc = settle_node(&run);
     found_free(&run.found);
     uint64_t t1 = io_now_ns(reactor_io(reactor_group_get(b->group, 0)));
     sl_log(SL_INFO, "broker", "recovered partitions=%u ms=%llu", run.here - run.offline,

@@ -39,7 +39,7 @@ void store_journal_path(const struct store *s, const char *name, char *out)
 
 // ---- classification -------------------------------------------------------------------------------------------------
 struct listing {
-    bool meta, clean, journal;
+    bool meta, clean, journal, journal_flag;
     char foreign[64]; // a name that an empty directory does not have
 };
 
@@ -58,6 +58,7 @@ static int on_dirent(void *arg, const struct io_dirent *e)
         return 0;
     l->clean |= strcmp(e->name, CLEAN_FILE) == 0;
     l->journal |= e->is_dir && strcmp(e->name, "sluice.journal.d") == 0;
+    l->journal_flag |= strcmp(e->name, JOURNAL_FLAG) == 0;
     snprintf(l->foreign, sizeof(l->foreign), "%.63s", e->name);
     return 0;
 }
@@ -108,6 +109,7 @@ static int classify(struct store *s, char *err, size_t cap)
                            s->dir, l.foreign);
     s->has_clean_file = l.clean;
     s->has_journal_dir = l.journal;
+    s->has_journal_flag = l.journal_flag;
     rc = read_identity(s, err, cap);
     if (rc == 0 && l.journal)
         rc = store_read_current(s, err, cap);
@@ -343,6 +345,11 @@ int store_mark_dirty(struct store *s)
 }
 
 // ---- the last life --------------------------------------------------------------------------------------------------
+bool store_lost_journal(const struct store *s)
+{
+    return s->kind == STORE_UPSTREAM && s->has_journal_flag;
+}
+
 void store_take_unreadable(struct store *s)
 {
     s->takes_unreadable = true;

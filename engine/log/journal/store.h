@@ -14,7 +14,7 @@
 //
 // The life in force is the one that <dir>/sluice.journal.d/current names; without that file there is none, whatever else
 // lies in the journal directory. `current` (little-endian):
-//   0  u64 magic "SLUICECU"; 8 u16 version (1); 10 u16 data format (3; 1 and 2 are read as well); 12 u32 crc32c of all after byte
+//   0  u64 magic "SLUICECU"; 8 u16 version (1); 10 u16 data format (4; 1 to 3 are read as well); 12 u32 crc32c of all after byte
 //   16; 16 16B life id; 32 u32 shard count; 36 u32 zero; then per shard: u32 number of its first journal file (0).
 // A crash between any two steps leaves either the old life in force, with all its files, or the new one, whose
 // checkpoints say what recovery from the old one found; nothing of a new life is acknowledged before the rename is durable.
@@ -168,6 +168,12 @@ int store_make_ballast(struct store *s, uint64_t bytes);
 // The directory is offline: a write or a sync failed (rule S8), whichever shard saw it. Any thread; the first error stays.
 void store_fail(struct store *s, int err);
 int store_failed(const struct store *s); // 0, or that error
+
+// Fiber, after step 4. Durably creates the empty file <dir>/sluice.journal.active, which store_end_clean removes before the journal.
+// Without it a directory whose journal was removed by hand looks like one whose clean stop was interrupted. 0 or -errno.
+int store_flag_journal(struct store *s);
+// Before step 4. Whether that file is there without a journal: acknowledged records may be missing.
+bool store_lost_journal(const struct store *s);
 
 // Fiber. The last steps of a clean stop, after every log is closed, cut and synced and upstream's checkpoint files are
 // written: removes the journal directory durably, then writes .kafka_cleanshutdown with `broker_epoch` durably. Below 0 that

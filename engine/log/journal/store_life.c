@@ -273,6 +273,30 @@ int store_make_ballast(struct store *s, uint64_t bytes)
     return rc ? rc : rc2;
 }
 
+// ---- the flag beside the journal ------------------------------------------------------------------------------------
+int store_flag_journal(struct store *s)
+{
+    char path[STORE_PATH_MAX];
+    store_path(s, JOURNAL_FLAG, path);
+    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0644);
+    if (f < 0)
+        return f;
+    s->has_journal_flag = true;
+    int rc = fio_close(f);
+    return rc ? rc : fio_sync_dir(s->dir);
+}
+
+static int remove_flag(struct store *s)
+{
+    char path[STORE_PATH_MAX];
+    store_path(s, JOURNAL_FLAG, path);
+    int rc = fio_unlink(path, false);
+    if (rc == 0 || rc == -ENOENT)
+        rc = fio_sync_dir(s->dir);
+    s->has_journal_flag = rc != 0;
+    return rc;
+}
+
 // ---- the clean end --------------------------------------------------------------------------------------------------
 // `current` goes first, durably: from then on no life is in force, and a crash leaves a directory that is recovered from
 // its recovery points, which the caller has written.
@@ -312,6 +336,8 @@ static int write_clean_file(struct store *s, int64_t broker_epoch)
 int store_end_clean(struct store *s, int64_t broker_epoch)
 {
     int rc = SL_CANARY(CLEAN_TOO_EARLY) ? write_clean_file(s, broker_epoch) : 0;
+    if (rc == 0 && s->has_journal_flag)
+        rc = remove_flag(s);
     if (rc == 0 && s->has_journal_dir)
         rc = remove_journals(s);
     return rc || broker_epoch < 0 ? rc : write_clean_file(s, broker_epoch);

@@ -7,6 +7,7 @@
 
 #include <stdatomic.h>
 
+#define JOURNAL_FLAG "sluice.journal.active"
 enum { STORE_PATH_MAX = 1200 };
 
 struct store {
@@ -17,7 +18,7 @@ struct store {
     int java_lock, flock; // -1: not held
     bool has_identity;
     struct store_identity identity;
-    bool has_journal_dir, has_clean_file;
+    bool has_journal_dir, has_journal_flag, has_clean_file;
     bool no_ballast;       // it was freed for this start
     bool takes_unreadable; // store_take_unreadable
     bool has_life;

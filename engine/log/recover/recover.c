@@ -377,7 +377,7 @@ static int journal_failed(const struct log *l, int rc, char *err, size_t cap)
     return rc;
 }
 
-static int survey(struct log *l, struct recover_dir *d)
+static int survey(struct log *l, struct recover_dir *d, bool keeps_mark)
 {
     int rc = recover_list(l, d);
     if (!rc)
@@ -388,7 +388,7 @@ static int survey(struct log *l, struct recover_dir *d)
     if (!rc && d->leftovers) {
         recover_dir_free(d);
         *d = (struct recover_dir){0};
-        rc = recover_leftovers(l);
+        rc = recover_leftovers(l, keeps_mark);
         rc = rc ? rc : recover_list(l, d);
     }
     if (!rc && d->tiered)
@@ -411,7 +411,7 @@ static int begin(struct log_recovery *x, const struct log_left *left, char *err,
     if (ours)
         whole = SL_MAX(whole, sl->settled); // compaction may leave an empty segment
     x->high_watermark = left->kind == STORE_OURS ? 0 : -1;
-    int rc = survey(l, &x->dir);
+    int rc = survey(l, &x->dir, left->keeps_mark);
     rc = rc ? rc : forget_empty(l, &x->dir, whole);
     if (rc)
         return rc;

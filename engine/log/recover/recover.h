@@ -35,7 +35,7 @@ void recover_drop_below_start(struct log *l);
 // Fiber. What segments that left the log, or were to take others' place, have left in its directory when a crash came
 // (names of retention.c and compact_swap.c): removed, or brought to their end.
 bool recover_is_leftover(const char *name);
-int recover_leftovers(struct log *l);
+int recover_leftovers(struct log *l, bool keeps_mark);
 // recover_swap.c. Whether a name is one that upstream's compaction gives while it works, <base>.<kind>.<end>; `end` is
 // "cleaned" or "swap".
 bool recover_parse_upstream(const char *name, const char *end, int64_t *base, uint32_t *kind);

@@ -3,6 +3,7 @@
 
 #include "engine/log/clean/compact.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/move.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -102,7 +103,7 @@ static int finish_swap(struct log *l, const char *path, int64_t base, int64_t ne
     return rc ? rc : fio_rename(path, to);
 }
 
-int recover_leftovers(struct log *l)
+int recover_leftovers(struct log *l, bool keeps_mark)
 {
     struct sbuf names;
     char path[1800];
@@ -112,6 +113,8 @@ int recover_leftovers(struct log *l)
     sbuf_init(&names);
     int rc = fio_names(l->dir, is_leftover, NULL, &names);
     for (size_t at = 0; !rc && at < names.len; at += strlen(names.data + at) + 1) {
+        if (keeps_mark && !strcmp(names.data + at, MOVE_MARK))
+            continue;
         snprintf(path, sizeof(path), "%s/%s", l->dir, names.data + at);
         if (compact_parse_name(names.data + at, "swap", &base, &next))
             rc = finish_swap(l, path, base, next);

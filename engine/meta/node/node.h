@@ -29,7 +29,7 @@ void node_log_config(const struct meta *m, struct log_config *out);
 
 // Fiber, at boot: after meta_found of every log on the disks, and before their new lives begin, which forget what the last
 // one had. `whole`: nothing of that is missing. `clean_epoch`: the broker epoch that all directories were stopped cleanly
-// in, or -1. 0, or -errno with a sentence.
+// in, or -1. 0, or -errno with a sentence. An earlier call without `whole` records a loss that recovery may cause, for good.
 int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, size_t cap);
 
 // Fiber, at boot. If less than `bytes` is free on the metadata log's disk, the rest is taken from that log's reserve, as far as it goes.

@@ -51,18 +51,24 @@ def only_replica(ctx):
 
 
 @contextlib.contextmanager
-def without(node, directory):
-    """The node runs with that directory offline, and afterwards with it back."""
+def offline(node, directory):
     away = directory.with_name("away")
     data, node.data = node.data, node.dir / "metadata"
     directory.rename(away)
     directory.write_text("not a directory")
-    node.start()
     yield
-    node.stop()
     directory.unlink()
     away.rename(directory)
     node.data = data
+
+
+@contextlib.contextmanager
+def without(node, directory):
+    """The node runs with that directory offline, and afterwards with it back."""
+    with offline(node, directory):
+        node.start()
+        yield
+        node.stop()
     node.start()
 
 
@@ -100,6 +106,34 @@ def old_copy_not_renamed(ctx):
     c.stop()
 
 
+def marks_outlast_a_failed_start(ctx):
+    """Of two marked copies the metadata names the older. A start fails after recovery, and the next one lacks the newer copy."""
+    for missing_at_once in (True, False):
+        c, a, first, second = only_replica(ctx)
+        a.stop()
+        older = shutil.copytree(first, a.dir / "older")
+        a.start()
+        c.write("only", b"after the move")
+        a.stop()
+        (first / "only-0").rename(second / "only-0")
+        shutil.rmtree(first)
+        older.rename(first)
+        for directory in (first, second):
+            (directory / "only-0" / MARK).touch()
+        file = a.dir / "metadata" / "sluice.incarnation"
+        file.rename(a.dir / "incarnation")
+        file.mkdir()
+        with offline(a, second) if missing_at_once else contextlib.nullcontext():
+            a.refused("sluice.incarnation")
+        file.rmdir()
+        (a.dir / "incarnation").rename(file)
+        with without(a, second):
+            check("may have lost records" in a.said(), "the marked copy is trusted")
+            check(not (first / "only-0" / MARK).exists(), "the mark stays after the loss was recorded")
+        same(b"kept", c.read("only", 0), "the record")
+        c.stop()
+
+
 def spread_throttled(ctx):
     c = three(ctx)
     c.create("wide", 4)
@@ -125,5 +159,5 @@ def spread_throttled(ctx):
     c.stop()
 
 
-CASES = [late_assignment, old_copy_not_renamed]
+CASES = [late_assignment, old_copy_not_renamed, marks_outlast_a_failed_start]
 LONG = [drained, spread_throttled]

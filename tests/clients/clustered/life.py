@@ -81,6 +81,43 @@ def lost_log(ctx, controller="sluice"):
     c.same_replicas("killed", 2)
 
 
+def lost_journal(ctx):
+    """After a crash the journal is given up, as the manual describes. The last leader must not lead with what is left."""
+    c, a, b = small(ctx, {**QUICK, "min.insync.replicas": 2, "sluice.writeback.age.ms": 600_000})
+    c.start()
+    c.create("t", replicas=[a, b])
+    at = c.write("t", b"kept")
+    b.stop()
+    a.kill()
+    shutil.rmtree(a.data / "sluice.journal.d")
+    a.start()
+    c.start()
+    same(b"kept", c.read("t", at), "the record")
+    check(LOST in a.said(), "the loss was not noticed")
+    for end in (a.stop, a.kill):
+        end()
+        c.start()
+        check(LOST not in a.said(), "a later start reports the loss again")
+    c.stop()
+
+
+def truncated_by_failed_start(ctx):
+    """A start that may truncate logs fails. The next one, without that setting, cannot see what is gone."""
+    c, a, _ = small(ctx, QUICK)
+    c.start()
+    c.create("t", replicas=[a])
+    c.write("t", b"kept")
+    a.stop()
+    twin = shutil.copytree(a.data / "t-0", a.data / "twin-0")
+    a.config = {"sluice.unreadable.is.torn": "true"}
+    a.refused("are the same partition")
+    shutil.rmtree(twin)
+    a.config = {}
+    a.start()
+    check(LOST in a.said(), "the possible loss was forgotten")
+    c.stop()
+
+
 def restored(ctx, controller="sluice"):
     """An eligible replica returns from a snapshot. It learns that from its leader, registers anew and catches up."""
     c, a, b = small(ctx, {**QUICK, "min.insync.replicas": 2}, controller)
@@ -206,5 +243,5 @@ def under_upstream(ctx):
         case(ctx, "upstream")
 
 
-CASES = [bounce, strangers, lost_log, while_away, directories, cordon]
+CASES = [bounce, strangers, lost_log, lost_journal, truncated_by_failed_start, while_away, directories, cordon]
 LONG = [two_copies, restored, under_upstream]
