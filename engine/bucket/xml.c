@@ -1,6 +1,8 @@
 // XML, read by expat. Like libcurl it is loaded on first use, so that a broker without S3 does not pay for it.
 #include "engine/bucket/s3.h"
 
+#include "engine/base/load_once.h"
+
 #include <dlfcn.h>
 #include <errno.h>
 #include <expat.h>
@@ -44,12 +46,8 @@ static const char *open_library(void)
 
 int xml_load(struct bucket_why *why)
 {
-    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-    static bool loaded;
-    pthread_mutex_lock(&lock);
-    const char *problem = loaded ? NULL : open_library();
-    loaded = !problem;
-    pthread_mutex_unlock(&lock);
+    static struct load_once once = LOAD_ONCE_INIT;
+    const char *problem = load_once(&once, open_library);
     if (!problem)
         return 0;
     return bucket_fail(

@@ -1,8 +1,9 @@
 #include "engine/http/libcurl_private.h"
 
+#include "engine/base/load_once.h"
+
 #include <dlfcn.h>
 #include <errno.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -23,12 +24,8 @@ static const char *open_library(void)
 
 int libcurl_load(char *err, size_t cap)
 {
-    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-    static bool loaded;
-    pthread_mutex_lock(&lock);
-    const char *why = loaded ? NULL : open_library();
-    loaded = !why;
-    pthread_mutex_unlock(&lock);
+    static struct load_once once = LOAD_ONCE_INIT;
+    const char *why = load_once(&once, open_library);
     if (!why)
         return 0;
     snprintf(

@@ -1,9 +1,9 @@
 #include "engine/auth/sasl/gssapi_private.h"
 
 #include "engine/base/config_env.h"
+#include "engine/base/load_once.h"
 
 #include <dlfcn.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,12 +51,8 @@ static const char *open_library(void)
 
 const struct gssapi *gssapi_load(char *err, size_t cap)
 {
-    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-    static bool loaded;
-    pthread_mutex_lock(&lock);
-    const char *why = loaded ? NULL : open_library();
-    loaded = !why;
-    pthread_mutex_unlock(&lock);
+    static struct load_once once = LOAD_ONCE_INIT;
+    const char *why = load_once(&once, open_library);
     if (why)
         snprintf(err, cap,
                  "cannot load MIT Kerberos (%s): install the package libgssapi-krb5-2 (Debian, Ubuntu) or "
