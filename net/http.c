@@ -133,6 +133,8 @@ bool http_not_in_sync(const struct net *n, struct sbuf *why)
     uint32_t behind = 0, leaderless = 0;
     if (!img->clustered || (h && h->was_in_sync))
         return false;
+    if (h && h->joining) // health_describe has the reason
+        return true;
     for (uint32_t t = 0; t < img->topics_n; t++) {
         for (uint32_t i = 0; i < img->topics[t]->partitions_n; i++) {
             const struct meta_partition *p = &img->topics[t]->partitions[i];

@@ -13,6 +13,7 @@
 #include "proto/gen/describe_quorum_response.h"
 #include "proto/gen/add_raft_voter_response.h"
 #include "proto/gen/remove_raft_voter_request.h"
+#include "proto/gen/remove_raft_voter_response.h"
 #include "proto/gen/update_raft_voter_request.h"
 
 // With an arbiter every voter takes part in every commit; further brokers observe.
@@ -81,6 +82,14 @@ static void on_described(struct raft *q, struct raft_peer *p, const void *respon
         SL_LOG_EVERY(10000, SL_WARN, "quorum", "another running controller has node.id=%d", q->self.key.id);
 }
 
+// The quorum is one voter short now: no pause before the addition.
+static void on_removed(struct raft *q, struct raft_peer *p, const void *response)
+{
+    const struct kp_remove_raft_voter_response *m = response;
+    if (!m || m->error_code)
+        on_asked(q, p, NULL);
+}
+
 static void replace(struct raft *q, const struct raft_key *old)
 {
     struct kp_describe_quorum_request_partition_data part = {0};
@@ -88,7 +97,7 @@ static void replace(struct raft *q, const struct raft_key *old)
     struct kp_remove_raft_voter_request m = {
         .cluster_id = kp_str_of(q->cluster_id), .voter_id = old->id, .voter_directory_id = old->dir};
     if (q->predecessor_silent)
-        raft_peer_send(&q->joiner, KEY_REMOVE_RAFT_VOTER, &m, on_asked);
+        raft_peer_send(&q->joiner, KEY_REMOVE_RAFT_VOTER, &m, on_removed);
     else if (raft_due(q, q->role_since + q->fetch_ns / 2)) // a new leader has heard nobody yet
         raft_peer_send(&q->joiner, KEY_DESCRIBE_QUORUM, &(struct kp_describe_quorum_request){&topic, 1},
                        on_described);
@@ -130,6 +139,12 @@ static bool wants_to_join(const struct raft *q)
         return voters_now(q)->n < ARBITER_VOTERS && !voters_by_id(voters_now(q), q->self.key.id);
     return !q->joined && (voters_by_id(&q->named, q->self.key.id) ||
                           cfg_bool(q->o.cfg, CFG_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE));
+}
+
+bool raft_is_joining(const struct raft *q)
+{
+    return q->controller && q->sets_n && !q->o.arbiter && !voters_have(voters_now(q), &q->self.key) &&
+           wants_to_join(q);
 }
 
 void raft_join_step(struct raft *q)

@@ -55,12 +55,13 @@ void raft_publish(struct raft *q)
     const struct voter_set *agreed = voters_before(q, q->log.committed);
     s->voter = q->controller && voters_have(voters_now(q), &q->self.key) &&
                (agreed ? voters_have(agreed, &q->self.key) : q->is_static);
+    s->joining = raft_is_joining(q);
     s->end = q->log.end;
     s->kraft_version = (int16_t)(q->sets_n > 0);
     raft_release_waiters(q);
     if (s->epoch != was.epoch || s->leader_id != was.leader_id || s->leading != was.leading ||
-        s->caught_up != was.caught_up || s->high_watermark != was.high_watermark ||
-        !raft_address_eq(&s->leader, &was.leader))
+        s->caught_up != was.caught_up || s->joining != was.joining ||
+        s->high_watermark != was.high_watermark || !raft_address_eq(&s->leader, &was.leader))
         raft_notify(q);
 }
 

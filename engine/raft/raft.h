@@ -54,6 +54,7 @@ struct raft_status {
     // raft_read has reached a high watermark that a leader named in this life. Stays true.
     bool caught_up;
     bool voter;             // this node is one, and that is committed
+    bool joining;           // it is not in the latest voter set, and asks to be added by itself
     int64_t read_end;       // the offset behind what raft_read has given
     int64_t high_watermark; // the offset behind what is committed
     int64_t end;            // the offset of the next record that is appended

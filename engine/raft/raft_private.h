@@ -314,6 +314,7 @@ raft_handler raft_on_fetch, raft_on_fetch_snapshot, raft_on_describe, raft_on_ad
 void raft_on_fetch_without_log(struct raft *q, struct raft_inbound *in);
 void raft_form_step(struct raft *q);
 void raft_join_step(struct raft *q);
+bool raft_is_joining(const struct raft *q);
 bool raft_unformed(const struct raft *q); // a named voter with an empty log
 
 // ---- arbiter.c

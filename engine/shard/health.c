@@ -85,7 +85,8 @@ enum health_verdict health_describe(const struct health *h, bool paths, char tex
                     text))
         return HEALTH_UNREADY;
     if (describe_dir(h, DIR_FULL, paths, text) ||
-        describe_if(h->unreachable, "followers cannot reach this broker", text))
+        describe_if(h->unreachable, "followers cannot reach this broker", text) ||
+        describe_if(h->joining, HEALTH_JOINING, text))
         return HEALTH_DEGRADED;
     return HEALTH_GOOD;
 }

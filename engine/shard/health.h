@@ -39,6 +39,7 @@ struct health {
     _Atomic enum membership membership;
     _Atomic bool metadata_stalled;
     _Atomic bool unreachable;                // its followers' fetches do not arrive
+    _Atomic bool joining;                    // raft_status.joining
     _Atomic bool was_in_sync;                // since this start; net services write it (http_not_in_sync)
     _Atomic uint64_t metadata_waiting_since; // as dir_health.waiting_since
     _Atomic uint64_t fetched_at[HEALTH_FOLLOWERS]; // by health_follower: a broker's last replica fetch
@@ -76,6 +77,8 @@ enum health_verdict {
 #define HEALTH_NOT_READY "not ready: "
 // The reason that follows it where the image shows the broker as fenced, which `sluice cluster` has a state of its own for.
 #define HEALTH_FENCED "the broker is fenced"
+// The text of a controller that is on its way into the quorum, which `sluice cluster` shows as `behind`.
+#define HEALTH_JOINING "the controller is not a voter yet"
 // With this client id (`sluice ready --in-sync`), DescribeCluster's ErrorMessage is the verdict of /insyncz: HEALTH_IN_SYNC, or
 // HEALTH_NOT_READY and the reason. Other clients must not get it: they take any text for a fault.
 #define HEALTH_IN_SYNC_CLIENT "sluice-in-sync"

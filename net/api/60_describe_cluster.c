@@ -61,7 +61,7 @@ static struct kp_str trouble(struct req *r)
     if (verdict != HEALTH_UNREADY &&
         (http_not_ready(r->net, &why) || (sync && http_not_in_sync(r->net, &why)))) {
         size_t n = strlen(reason);
-        snprintf(reason + n, HEALTH_TEXT_MAX - n, "%s%s", n ? "; " : "", sbuf_cstr(&why));
+        snprintf(reason + n, HEALTH_TEXT_MAX - n, "%s%s", n && why.len ? "; " : "", sbuf_cstr(&why));
         verdict = HEALTH_UNREADY;
     }
     sbuf_free(&why);

@@ -10,6 +10,7 @@ void stream_changed(void *node)
 {
     struct node *n = node;
     n->due = true;
+    n->host.health->joining = n->status->joining;
     if (!n->m->begun)
         return;
     channel_follow_leader(n);

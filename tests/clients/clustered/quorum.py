@@ -80,6 +80,32 @@ def wiped_voter(ctx):
     c.stop()
 
 
+def wait_for_replaced_voter(ctx):
+    """The manual's wait after a disk replacement must last until the node votes again: the next disk may be replaced then."""
+    c = Cluster(ctx, {"broker.session.timeout.ms": 1000, "broker.heartbeat.interval.ms": 100, "controller.quorum.fetch.timeout.ms": 4000})
+    nodes = [c.add(BOTH), c.add(BOTH), c.add(BOTH), c.add(CONTROLLER)]
+    c.start()
+
+    def succeeds(*command):
+        return subprocess.run([ctx.build / "sluice", *command], capture_output=True, check=False).returncode == 0
+
+    both = next(n for n in nodes[1:3] if n is not c.active())
+    for node, command in (
+        (both, ("cluster", "-b", nodes[0].bootstrap)),
+        (both, ("ready", "--in-sync", "-b", both.bootstrap)),
+        (nodes[3], ("cluster", "-b", nodes[0].bootstrap)),
+    ):
+        node.stop()
+        shutil.rmtree(node.data)
+        node.start()
+        c.until(lambda node=node: "leader=-1->" in node.said(), "it to find the leader")
+        c.until(lambda command=command: succeeds(*command), command[0])
+        described = {"Topics": [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]}
+        now = nodes[0].call("DescribeQuorum", 2, described)["Topics"][0]["Partitions"][0]["CurrentVoters"]
+        check(directory_id(node) in [v["ReplicaDirectoryId"] for v in now], f"{command[0]} succeeds before node {node.id} votes: {now}")
+    c.stop()
+
+
 def by_upstreams_tool(ctx):
     """kafka-metadata-quorum adds two voters to one, and removes the leader. An upstream broker follows, from a snapshot on."""
     c = without_named_voters(ctx)
@@ -119,5 +145,5 @@ def controllers_replaced(ctx):
     c.stop()
 
 
-CASES = [initial_controllers, wiped_voter]
+CASES = [initial_controllers, wiped_voter, wait_for_replaced_voter]
 LONG = [by_upstreams_tool, controllers_replaced]

@@ -19,6 +19,8 @@ enum { HEALTH_MS = 2000, CHECKUP_STACK = 1 << 20 }; // the resolver and TLS run 
 struct row {
     int32_t id;
     bool broker, serves, voter, silent;
+    bool joining;              // it is to vote, and does not yet
+    int64_t observed_at;       // its last fetch as an observer, in ms of the leader's clock; 0: none
     const char *quorum, *rack; // NULL: not known
     char address[280];
     const char *sickness;                  // NULL: it reports none, or does not respond
@@ -72,6 +74,14 @@ struct checkup {
     struct fiber_wait *all;
 };
 
+static void take_verdict(const struct checkup *k, struct kp_str text)
+{
+    if (kp_str_eq(text, KP_STR_LIT(HEALTH_JOINING)))
+        k->row->joining = true;
+    else if (!kp_str_eq(text, KP_STR_LIT(HEALTH_NOT_READY HEALTH_FENCED)))
+        k->row->sickness = cli_text(k->c, text);
+}
+
 // With a client of its own: that of the command knows no fenced broker, and is too patient with one that is down.
 static void checkup_fiber(void *arg)
 {
@@ -92,9 +102,8 @@ static void checkup_fiber(void *arg)
     if (client &&
         !client_ask(client, (struct client_to){.once = true}, KEY_DESCRIBE_CLUSTER, &req, &resp,
                     &k->c->arena) &&
-        !resp.error_code && resp.error_message.n > 0 &&
-        !kp_str_eq(resp.error_message, KP_STR_LIT(HEALTH_NOT_READY HEALTH_FENCED)))
-        k->row->sickness = cli_text(k->c, resp.error_message);
+        !resp.error_code && resp.error_message.n > 0)
+        take_verdict(k, resp.error_message);
     if (client)
         client_destroy(client);
     fiber_wait_done(k->all);
@@ -138,6 +147,10 @@ static void add_members(struct rows *all, const struct kp_describe_quorum_respon
             voter ? &q->current_voters[i - q->observers_n] : &q->observers[i];
         struct row *r = row_of(all, x->replica_id);
         r->voter = voter;
+        if (voter) // a node with a new disk observes, while the voter with its id is the old disk
+            r->joining |= r->observed_at > 0 && r->observed_at > x->last_fetch_timestamp;
+        else
+            r->observed_at = SL_MAX(r->observed_at, x->last_fetch_timestamp);
         r->quorum = !voter ? "observer" : r->id == q->leader_id ? "leader" : "voter";
         r->lag = x->log_end_offset < 0 ? -1 : SL_MAX(q->high_watermark - x->log_end_offset, (int64_t)0);
         r->silent = r->id != q->leader_id && now - x->last_fetch_timestamp > SILENT_MS;
@@ -174,11 +187,11 @@ static void add_quorum(struct cli *c, struct rows *all)
 // Returns whether all is well with it.
 static bool print_row(struct out *o, const struct row *r)
 {
-    const char *trouble = r->sickness                ? "sick"
-                          : r->broker && !r->serves  ? "fenced"
-                          : r->silent                ? "silent"
-                          : r->in_sync < r->replicas ? "behind"
-                                                     : NULL;
+    const char *trouble = r->sickness                              ? "sick"
+                          : r->broker && !r->serves                ? "fenced"
+                          : r->silent                              ? "silent"
+                          : r->in_sync < r->replicas || r->joining ? "behind"
+                                                                   : NULL;
     out_int(o, r->id);
     out_text(o, r->broker && r->voter ? "broker,controller"
                 : r->broker           ? "broker"
