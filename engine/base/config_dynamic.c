@@ -138,6 +138,13 @@ static bool needs_broker(const char *key)
     return k >= 0 && cfg_rows[k].update == CFG_PER_BROKER;
 }
 
+bool config_is_of_one_broker(const char *key)
+{
+    const char *base = config_base_key(key);
+    return base != key && !config_word_in("max.connections|max.connection.creation.rate|num.network.threads",
+                                          base, false, NULL);
+}
+
 /* "what: [a, b]" when a key is of a kind. */
 static int refuse_keys(const struct cfg_pair *pairs, size_t n, bool (*kind)(const char *), const char *what,
                        char *err, size_t err_len)

@@ -320,6 +320,20 @@ static int16_t check_elr(struct change *c)
     return KERR_NONE;
 }
 
+// Only what changes: releases stored such keys, and they must not block other changes.
+static int16_t check_listener_defaults(struct change *c)
+{
+    for (size_t i = 0; i < c->now_n && !c->r->name[0]; i++) {
+        const char *key = c->now[i].key, *was = current(c, key);
+        if (config_is_of_one_broker(key) && (!was || strcmp(was, c->now[i].value) != 0))
+            return refuse(
+                c->r, KERR_INVALID_REQUEST,
+                "Cannot update these configs at default cluster level, broker id must be specified: [%s]",
+                key);
+    }
+    return KERR_NONE;
+}
+
 static int16_t check_broker(struct change *c)
 {
     struct meta_alter_resource *r = c->r;
@@ -329,7 +343,8 @@ static int16_t check_broker(struct change *c)
     if (ours &&
         config_dynamic_check(c->m->settings->config, c->now, c->now_n, !r->name[0], text, sizeof(text)))
         return refuse(r, KERR_INVALID_REQUEST, "%s", text);
-    return check_elr(c);
+    int16_t error = check_listener_defaults(c);
+    return error ? error : check_elr(c);
 }
 
 static int16_t check_other(struct change *c)

@@ -565,7 +565,9 @@ def handshake(s, ca, client=None):
 
 def change_stores(s, values):
     check(s.key in values, "the key is not changed")
-    same(0, s.conn.alter_config("1", {f"listener.name.secure.{k}": v for k, v in values.items()}, BROKER), "error of the change")
+    change = {f"listener.name.secure.{k}": v for k, v in values.items()}
+    same(42, s.conn.alter_config("", change, BROKER), "error of the change as a default of all brokers, where it has no effect")
+    same(0, s.conn.alter_config("1", change, BROKER), "error of the change")
 
 
 def keystore(s):
