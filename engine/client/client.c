@@ -148,10 +148,13 @@ static int open_coordinator(struct client *c, struct client_to to, uint64_t dead
              : client_node_ask(*out, KEY_FIND_COORDINATOR, (int16_t)version, &req, &resp, &a, deadline);
     int16_t error = rc ? 0 : resp.error_code;
     int32_t node = rc ? -1 : resp.node_id;
+    bool denied =
+        error == KERR_GROUP_AUTHORIZATION_FAILED || error == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     arena_free(&a);
     if (error)
-        return client_fail(c, kerr_retriable(error) ? -EAGAIN : -EPROTO, "the coordinator of %s: %s", to.key,
-                           kerr_name(error));
+        return client_fail(c, kerr_retriable(error) ? -EAGAIN : -EPROTO, "the coordinator of %s: %s%s",
+                           to.key, kerr_name(error),
+                           denied ? ": an administrator must add an ACL that allows it" : "");
     if (rc)
         return rc;
     free(c->coordinator.key);

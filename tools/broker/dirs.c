@@ -209,13 +209,15 @@ static int check_contents(struct broker *b, uint32_t dir, bool has_metadata)
     bool any = false;
     snprintf(path, sizeof(path), "%s/" META_TOPIC_NAME "-0", d->path);
     if (fio_stat(path, &st) == 0)
-        return boot_fail(b, -EINVAL, "%s: the metadata log's directory is %s, and only there may it lie",
-                         path, b->dirs[b->meta_dir].path);
+        return boot_fail(b, -EINVAL,
+                         "%s is not in metadata.log.dir, which is %s: correct that key, or move it", path,
+                         b->dirs[b->meta_dir].path);
     int rc = has_metadata ? 0 : fio_listdir(d->path, note_partition, &any);
     if (rc)
         return dir_give_up(b, dir, rc, strerror(-rc));
     return any ? boot_fail(b, -EUCLEAN,
-                           "%s holds partitions, but %s no metadata log: it is the wrong one, or empty",
+                           "%s holds partitions, but %s has no metadata log: correct metadata.log.dir, or "
+                           "move " META_TOPIC_NAME "-0 there",
                            d->path, b->dirs[b->meta_dir].path)
                : 0;
 }

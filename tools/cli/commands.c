@@ -101,7 +101,9 @@ static const struct cli_option READY[] = {
     {"wait", 'w', "TIME", "Wait up to this long for the broker to become ready", CLI_WORD},
     {"from-env", 0, NULL, "Check the broker that `sluiced --from-env` runs on this host", CLI_WORD},
     {"in-sync", 0, NULL,
-     "Also fail until its replicas have been in sync once since it started, as /insyncz does", CLI_WORD},
+     "Also fail until its replicas have been in sync once since it started, and a controller votes, as "
+     "/insyncz does",
+     CLI_WORD},
     END};
 static const struct cli_option TOP[] = {{"interval", 'i', "TIME", "Refresh interval (default: 2s)", CLI_WORD},
                                         {"rounds", 'n', "N", "Exit after N refreshes", CLI_WORD},
@@ -299,7 +301,7 @@ const struct cli_command cli_commands[] = {
      "Cordons DIR, moves its partitions to the broker's other log directories, and shows the progress on "
      "standard error. The moves continue if the command is interrupted; run it again to wait for them. "
      "--throttle sets replica.alter.log.dirs.io.max.bytes.per.second on the broker, and removes it when DIR "
-     "is empty. DIR stays cordoned.\n\n"
+     "is empty. DIR stays in cordoned.log.dirs. The metadata log, __cluster_metadata-0, does not move.\n\n"
      "sluice drain 1 /disk2/sluice --throttle 50000000",
      DRAIN, drain_run, 2, 2, CLI_WORD},
     {"ready", "", "exit with status 0 if the broker is ready for clients",

@@ -1,5 +1,5 @@
 // The coordinators' service of one reactor: groups and their offsets in the partitions of __consumer_offsets that live
-// on its shard; later transactions in __transaction_state, over the same runtime.
+// on its shard; and transactions in __transaction_state, over the same runtime.
 //
 // A group belongs to partition abs(hash of its id) mod (partitions of __consumer_offsets), as upstream has it, and lives
 // on the reactor of the shard which owns that partition. Net services send it requests (req.h) by message: COORD_REQUEST

@@ -201,7 +201,10 @@ static int load(void *arg, struct replay_file *f, uint64_t at, uint64_t upto, ui
     if (rc)
         return shard_error(s, rc, "cannot read %s/%s: %s", s->from->dir, f->name, strerror(-rc));
     if (bad)
-        sl_log(SL_WARN, "replay", "unreadable blocks file=%s/%s blocks=%u", s->from->dir, f->name, bad);
+        sl_log(SL_WARN, "replay", "unreadable blocks file=%s/%s blocks=%u%s", s->from->dir, f->name, bad,
+               s->from->unreadable_is_torn ? ": if the journal reaches them it ends there, and later records "
+                                             "are lost (sluice.unreadable.is.torn)"
+                                           : "");
     if (s->from->unreadable_is_torn) {
         free(f->unread);
         f->unread = NULL;

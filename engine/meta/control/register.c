@@ -88,7 +88,7 @@ static int16_t check(struct decision *d, const struct meta_broker *old, const re
         return refuse(in, KERR_DUPLICATE_BROKER_REGISTRATION, "a later incarnation of it has registered", "");
     if (id_in_use(d, old, in))
         return refuse(in, KERR_DUPLICATE_BROKER_REGISTRATION,
-                      "another process with its node.id has a session", "");
+                      "the session of the last process with its node.id has not expired", "");
     if (in->is_migrating_zk_broker)
         return refuse(in, KERR_BROKER_ID_NOT_REGISTERED, "it is migrating from ZooKeeper", "");
     if (d->level >= MV_DIRECTORIES)

@@ -69,6 +69,7 @@ def under_load(ctx, broker):
         check("partitions left: 0" in cli.run("drain", 1, b, "--throttle", 1000000)[1], "no progress was shown")
         check(RATE not in cli.text("config", "get", "broker", 1), "the throttle is still set")
         check("no other log directory" in cli.error("drain", 1, a), "a cordoned directory was filled")
+        check(f"{b} is cordoned" in cli.error("drain", 1, a, "--to", b), "the cordon is not named as the cause")
         set_config(broker, "cordoned.log.dirs", "")
         cli.run("drain", 1, a, limit=LIMIT)  # and back, in one run
         same(([], everything), (partitions_in(a), partitions_in(b)), "partitions")
@@ -211,13 +212,33 @@ def tiered(ctx, broker):
         check(not (b / "cold-0").exists(), "the copy that a move left is still there")
 
 
+def retired_with_metadata(ctx, broker):
+    """OPERATIONS, "Retiring a disk", for the first directory."""
+    a, b = dirs.use(broker, broker.dir, ["a", "b"])
+    broker.start()
+    cli = Cli(ctx, broker.bootstrap)
+    cli.run("topic", "create", "t", "-p", 2)
+    tiering.fill(broker, "t", 1)
+    before = cli.text("consume", "t", "--to", "end", "-p", 0)
+    cli.run("drain", 1, a)
+    broker.stop()
+    dirs.use(broker, broker.dir, ["b"])
+    dirs.refuses(broker, "__cluster_metadata-0 is in a directory that was removed")
+    shutil.copytree(a / "__cluster_metadata-0", b / "__cluster_metadata-0")
+    broker.start()
+    cli.run("config", "set", "broker", 1, "cordoned.log.dirs=")
+    check(before, "no records were written")
+    same(before, cli.text("consume", "t", "--to", "end", "-p", 0), "the records")
+    broker.stop()
+
+
 def run(ctx):
     if ctx.long:
         where = [str(ctx.tmp / name) for name in ("first", "second", "third")]
         drivers.java_checks(ctx, "dir_moves", "moves", {"log.dirs": ",".join(where)})
     if ctx.upstream:
         return
-    for test in [resumed, two_copies, stale_copy, tiered] + [under_load] * ctx.long:
+    for test in [resumed, two_copies, stale_copy, tiered, retired_with_metadata] + [under_load] * ctx.long:
         broker = ctx.broker(CONFIG, name=test.__name__, start=False)
         ctx.results.run(f"dir_moves/{test.__name__}", lambda t=test, b=broker: t(ctx, b), ctx.logs)
         broker.kill()

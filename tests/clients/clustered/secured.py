@@ -4,10 +4,12 @@ import base64
 import contextlib
 
 from lib.certs import Authority
-from lib.cluster import BOTH, BROKER, CLUSTER_ID, CONTROLLER, Cluster, Node, run
+from lib.cluster import BOTH, BROKER, CLUSTER_ID, CONTROLLER, Cluster, Node, run, three
 from lib.logins import OAUTH, PLAIN, SCRAM, SECRET, SHA256, SHA512, Session, password_of, sluice, stores
 from lib.provider import CLIENT_SECRET, Provider
 from lib.results import check, same
+from lib.traffic import under_load
+from lib.wait import free_port
 
 OWN = f'username="node" password="{password_of("node")}"'
 USERS = " ".join(f'user_{u}="{password_of(u)}"' for u in ("node", "admin"))
@@ -231,5 +233,35 @@ def over_upstream(ctx):
     beside_upstream(ctx, [(BOTH, "sluice"), (BROKER, "upstream")])
 
 
+def from_plaintext(ctx):
+    """SECURITY's three rolling restarts, under load. Only the clients' listener stays, for the test's own clients."""
+    ca = Authority(ctx.tmp / "certificates")
+    ca.issue("node")
+    c = three(ctx)
+    ports = {n: (free_port(), free_port()) for n in c.nodes}
+
+    def settings(n, step):
+        old = f"CONTROLLER://{n.host}:{n.controller_port}," if step < 3 else ""
+        config = {
+            **stores(ca.dir, "node"),
+            "ssl.client.auth": "required",
+            "listeners": f"PLAINTEXT://{n.bootstrap},{old}SSL://{n.host}:{ports[n][0]},CONTROLLER_SSL://{n.host}:{ports[n][1]}",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,CONTROLLER_SSL:SSL",
+            "controller.listener.names": ("CONTROLLER,CONTROLLER_SSL", "CONTROLLER_SSL,CONTROLLER", "CONTROLLER_SSL")[step - 1],
+        }
+        if step > 1:
+            config["inter.broker.listener.name"] = "SSL"
+            config["controller.quorum.voters"] = ",".join(f"{x.id}@{x.host}:{ports[x][1]}" for x in c.nodes)
+        return config
+
+    with under_load(c) as load:
+        for step in (1, 2, 3):
+            for n in c.nodes:
+                n.stop()
+                n.config = settings(n, step)
+                c.start()
+                load.flows()
+
+
 CASES = [scram, open_controller_port, first_user_of_a_broker]
-LONG = [certificates_and_oauth, nodes_change_their_password, under_upstream, over_upstream]
+LONG = [certificates_and_oauth, from_plaintext, nodes_change_their_password, under_upstream, over_upstream]

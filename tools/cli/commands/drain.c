@@ -147,6 +147,18 @@ static int32_t choose(const struct drain *d)
     return best;
 }
 
+static void report_no_target(const struct drain *d)
+{
+    if (d->only == d->dir)
+        cli_error(d->c, "--to names the directory that is to be drained");
+    else if (d->only >= 0)
+        cli_error(d->c, "%s is cordoned: remove it from cordoned.log.dirs with `sluice config set broker %s`",
+                  cli_option(d->c, "to"), d->broker_name);
+    else
+        cli_error(d->c, "broker %s has no other log directory that is online and not in cordoned.log.dirs",
+                  d->broker_name);
+}
+
 // Where each partition is to be asked to go; -1: it is left alone. NULL: told.
 static int32_t *plan(struct drain *d)
 {
@@ -162,8 +174,7 @@ static int32_t *plan(struct drain *d)
             continue;
         int32_t to = wanted[i] = choose(d);
         if (to < 0) {
-            cli_error(d->c, "broker %s has no other log directory%s that is online and not cordoned",
-                      d->broker_name, d->only < 0 ? "" : " of that name");
+            report_no_target(d);
             return NULL;
         }
         if (dirs[to].total_bytes > 0 && dirs[to].usable_bytes < x->size) {

@@ -291,7 +291,7 @@ static void print_top(struct cli *c, struct flow *now, uint32_t n, const struct 
     struct flow *sorted = arena_array(&c->arena, n + 1, sizeof(*sorted));
     memcpy(sorted, now, n * sizeof(*now));
     sl_sort(sorted, n, sizeof(*sorted), by_rate);
-    out_say(&c->out, "\x1b[H\x1b[J%.0f records/s into %u topics\n\n", sum, n);
+    out_say(&c->out, "\x1b[H\x1b[J%.0f records/s into %u topic%s\n\n", sum, n, n == 1 ? "" : "s");
     out_begin(&c->out, "topic #records_per_second #end");
     for (uint32_t i = 0; i < n && (i < TOP_ROWS || c->out.form != OUT_TABLE); i++) {
         out_text(&c->out, sorted[i].topic);

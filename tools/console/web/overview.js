@@ -42,7 +42,7 @@ export function overviewPage() {
     const ofCluster = [new Plot('Records per second', { rate: 'written' }, short), new Plot('Total consumer lag', { lag: 'records' }, short)];
     const ofBroker = !session.inside ? [] : [
         new Plot('Throughput of this broker', { bytesIn: 'in', bytesOut: 'out' }, byteRate),
-        new Plot('Produce latency', { produce50: 'median', produce99: 'p99' }, nanos)];
+        new Plot('Produce latency of this broker', { produce50: 'median', produce99: 'p99' }, nanos)];
     const topics = new Table(TOPIC_COLUMNS.filter(c => ['Topic', 'Records', 'Size', 'Records/s'].includes(c.title)));
     const groups = groupTable(true);
     return {
@@ -56,7 +56,7 @@ export function overviewPage() {
             fill(figures, tiles({
                 Brokers: c.missing.length ? `${c.brokers.length} of ${c.brokers.length + c.missing.length}` : c.brokers.length,
                 Topics: count(c.topics), Partitions: count(c.partitions), Groups: count(c.groups), 'On disk': bytes(c.size),
-                ...(own && { Connections: count(own.metrics.find(m => m.name === 'sluice_net_connections')?.value) }),
+                ...(own && { 'Connections to this broker': count(own.metrics.find(m => m.name === 'sluice_net_connections')?.value) }),
             }));
             ofCluster.forEach(plot => plot.set(c.past));
             ofBroker.forEach(plot => plot.set(own?.past));
