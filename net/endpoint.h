@@ -9,7 +9,7 @@
 //   GET /insyncz          as /readyz, and 503 until the broker's replicas have been in sync once since it started
 //
 // Its server runs on a reactor of its own, so it can open before the broker has booted. Once the broker's reactors run, the first net
-// service makes every response (http.c), so a reactor that is stuck fails /healthz. One request a connection.
+// service makes every response (http.c). For /healthz it waits for a turn of every reactor. One request a connection.
 #ifndef SLUICE_NET_ENDPOINT_H
 #define SLUICE_NET_ENDPOINT_H
 

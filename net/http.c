@@ -12,6 +12,8 @@
 #include "engine/io/fiber.h"
 #include "engine/shard/health.h"
 
+enum { POLL_MIN_NS = 100 * 1000, POLL_MAX_NS = 50 * 1000 * 1000 };
+
 struct http {
     struct net *net;
     struct endpoint *endpoint; // NULL: none is attached
@@ -226,12 +228,50 @@ static void page_fiber(void *arg)
     net_maybe_stopped(h->net);
 }
 
+// Returns when reactor `id` has begun a turn, or nobody waits for that any more.
+static void await_turn(const struct endpoint_call *c, const struct net *n, uint32_t id)
+{
+    struct reactor *r = reactor_group_get(n->cfg.health->group, id);
+    uint64_t turns = metric_get(reactor_metrics(r), METRIC_TURNS), began = reactor_now(n->r);
+    io_doorbell(NULL, reactor_io(r));
+    while (metric_get(reactor_metrics(r), METRIC_TURNS) == turns && !n->stopping) {
+        uint64_t waited = reactor_now(n->r) - began;
+        if (c->abandoned) {
+            SL_LOG_EVERY(10000, SL_ERROR, "net", "reactor is stuck, /healthz fails reactor=%u", id);
+            return;
+        }
+        fiber_sleep(SL_MIN(POLL_MIN_NS + waited / 8, (uint64_t)POLL_MAX_NS));
+    }
+}
+
+static void health_fiber(void *arg)
+{
+    struct endpoint_call *c = arg;
+    struct http *h = c->owner;
+    const struct net *n = h->net;
+    uint32_t reactors = n->cfg.health && h->serving ? reactor_group_size(n->cfg.health->group) : 0;
+    for (uint32_t i = 0; i < reactors && !c->abandoned; i++)
+        if (i != reactor_id(n->r))
+            await_turn(c, n, i);
+    reply(h, c, 0);
+    h->fibers--;
+    net_maybe_stopped(h->net);
+}
+
+static void spawn_page(struct http *h, struct endpoint_call *c, fiber_fn fn)
+{
+    if (fiber_spawn(h->net->r, fn, c, 0))
+        h->fibers++;
+    else
+        reply(h, c, -ENOMEM);
+}
+
 static void serve(struct http *h, struct endpoint_call *c)
 {
     struct net *n = h->net;
     c->owner = h;
     if (c->page == PAGE_HEALTH) {
-        reply(h, c, 0);
+        spawn_page(h, c, health_fiber);
     } else if (!h->serving) { // metrics too: a scrape that succeeds means a node that serves
         c->why = cfg_clustered(n->cfg.cfg) ? "the node is waiting for the controller quorum to register it, "
                                              "or is catching up with the metadata"
@@ -242,10 +282,8 @@ static void serve(struct http *h, struct endpoint_call *c)
         endpoint_reply(h->endpoint, c);
     } else if (c->page == PAGE_METRICS || c->page == PAGE_SLOW) {
         reply(h, c, c->page == PAGE_SLOW ? page_slow(n, &c->body) : page_metrics(n, &c->body));
-    } else if (fiber_spawn(n->r, page_fiber, c, 0)) {
-        h->fibers++;
     } else {
-        reply(h, c, -ENOMEM);
+        spawn_page(h, c, page_fiber);
     }
 }
 

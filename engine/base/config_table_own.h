@@ -133,8 +133,8 @@
       "host:port of the web console, :port for every address; empty: none.") \
     X(SLUICE_CONSOLE_ANONYMOUS, "sluice.console.anonymous", STRING, "auto", ONE_OF("auto|none|read|write"), MEDIUM, \
       READ_ONLY, USED, 0, \
-      "Console access without signing in. auto: read if the console listens on loopback and there is neither an " \
-      "authorizer nor console credentials; otherwise none.") \
+      "Console access without signing in. auto: read if the console listens on loopback, reaches the broker " \
+      "without TLS or SASL, and there is no authorizer; otherwise none.") \
     X(SLUICE_CONSOLE_CLIENT_CONFIG, "sluice.console.client.config", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "Client properties file for the console's connections: its own credentials, TLS stores, or another listener " \
       "(bootstrap.servers with security.protocol).") \

@@ -77,7 +77,7 @@
     X(REPLICATED_OUT, "kafka_server_brokertopicmetrics_replicationbytesout_total", BROKER, COUNTER, \
       "Bytes read by followers") \
     X(MAX_LAG, "kafka_server_replicafetchermanager_maxlag", BROKER, GAUGE, \
-      "Highest replication lag of this broker's followers, in records") \
+      "Highest lag of the replicas that this broker has as a follower, in records") \
     X(CONTROLLERS, "kafka_controller_kafkacontroller_activecontrollercount", BROKER, GAUGE, \
       "1 if this node is the active controller") \
     X(OFFLINE_PARTITIONS, "kafka_controller_kafkacontroller_offlinepartitionscount", BROKER, GAUGE, \

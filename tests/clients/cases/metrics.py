@@ -1,6 +1,9 @@
 """Metrics as monitoring systems take them: Kafka's names, health checks, our alerts and dashboard over a real Prometheus."""
 
+import concurrent.futures
+import ctypes
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -14,6 +17,7 @@ from lib.results import check, same
 from lib.wait import free_port, wait_until
 
 ALERT_TESTS = sorted((pathlib.Path(__file__).resolve().parents[1] / "monitoring").glob("*_test.yaml"))
+PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_ALL = 17, 0x4206, 0x4207, 0x40000000
 SERIES = re.compile(r'^(\w+)(?:\{(.*)\})? (\S+)$')
 
 
@@ -74,6 +78,24 @@ def health(address):
     same((200, 200), (get(address, "/healthz")[0], get(address, "/readyz")[0]), "health of a broker that serves")
 
 
+def stuck_reactor(ctx):
+    """The liveness probe waits for every reactor, not only for the one that makes its response."""
+    address = f"127.0.0.1:{free_port()}"
+    broker = ctx.broker({"sluice.metrics.listener": address, "sluice.reactors": 2}, name="stuck")
+    tasks = pathlib.Path(f"/proc/{broker.pid}/task").iterdir()
+    thread = next(int(t.name) for t in tasks if (t / "comm").read_text() == "reactor-1\n")
+    ptrace = ctypes.CDLL(None).ptrace
+    same((0, 0), (ptrace(PTRACE_SEIZE, thread, None, None), ptrace(PTRACE_INTERRUPT, thread, None, None)), "results of ptrace")
+    os.waitpid(thread, WAIT_ALL)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        probe = pool.submit(get, address, "/healthz")
+        early = concurrent.futures.wait([probe], timeout=1).done
+        ptrace(PTRACE_DETACH, thread, None, None)
+        check(not early, "a response while a reactor is stopped")
+        same(200, probe.result()[0], "status once it runs again")
+    broker.stop()
+
+
 def page_is_sound(promtool, address, path):
     """3: it reads all, and would name something otherwise."""
     done = subprocess.run([promtool, "check", "metrics"], input=get(address, path)[1], text=True, capture_output=True, check=False)
@@ -128,6 +150,7 @@ def run(ctx):
     address = f"127.0.0.1:{free_port()}"
     broker = ctx.broker({"sluice.metrics.listener": address, "group.initial.rebalance.delay.ms": "0"})
     ctx.results.run("metrics/health", lambda: health(address), ctx.logs)
+    ctx.results.run("metrics/stuck-reactor", lambda: stuck_reactor(ctx), ctx.logs)
     ctx.results.run("metrics/names", lambda: names(ctx, broker, address), ctx.logs)
     ctx.results.run("metrics/lag-beyond-the-bound", lambda: lag_beyond_the_bound(ctx), ctx.logs)
     ctx.results.run("metrics/alerts-are-covered", lambda: alerts_are_covered(address))
