@@ -126,8 +126,8 @@ static int open_log(struct meta *m, struct log_env *env, bool *fresh, char *err,
         rc = fio_listdir(m->dir, survey_dir, &s);
         if (!rc && s.other[0])
             return meta_fail(err, cap, -EUCLEAN,
-                             "%s holds %s, but no metadata log: if " META_TOPIC_NAME
-                             "-0 is in a directory that was removed from log.dirs, move it here",
+                             "%s holds %s, but no metadata log: set metadata.log.dir to the directory that "
+                             "has " META_TOPIC_NAME "-0",
                              m->dir, s.other);
         m->log =
             rc ? NULL : log_create(env, m->dir, META_TOPIC_NAME, &meta_topic_uuid, 0, 0, &lc, false, &rc);

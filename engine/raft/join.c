@@ -141,9 +141,11 @@ static bool wants_to_join(const struct raft *q)
                           cfg_bool(q->o.cfg, CFG_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE));
 }
 
+// An empty log has no voter set yet. One that has caught up without any is of a static quorum, which nobody joins.
 bool raft_is_joining(const struct raft *q)
 {
-    return q->controller && q->sets_n && !q->o.arbiter && !voters_have(voters_now(q), &q->self.key) &&
+    bool dynamic = q->sets_n || (!q->is_static && !q->status.caught_up);
+    return q->controller && dynamic && !q->o.arbiter && !voters_have(voters_now(q), &q->self.key) &&
            wants_to_join(q);
 }
 

@@ -209,15 +209,14 @@ static int check_contents(struct broker *b, uint32_t dir, bool has_metadata)
     bool any = false;
     snprintf(path, sizeof(path), "%s/" META_TOPIC_NAME "-0", d->path);
     if (fio_stat(path, &st) == 0)
-        return boot_fail(b, -EINVAL,
-                         "%s is not in metadata.log.dir, which is %s: correct that key, or move it", path,
+        return boot_fail(b, -EINVAL, "%s is not in metadata.log.dir, which is %s: correct that key", path,
                          b->dirs[b->meta_dir].path);
     int rc = has_metadata ? 0 : fio_listdir(d->path, note_partition, &any);
     if (rc)
         return dir_give_up(b, dir, rc, strerror(-rc));
     return any ? boot_fail(b, -EUCLEAN,
-                           "%s holds partitions, but %s has no metadata log: correct metadata.log.dir, or "
-                           "move " META_TOPIC_NAME "-0 there",
+                           "%s holds partitions, but %s has no metadata log: set metadata.log.dir to the "
+                           "directory that has " META_TOPIC_NAME "-0",
                            d->path, b->dirs[b->meta_dir].path)
                : 0;
 }
@@ -472,7 +471,11 @@ static int flag_journal(struct broker *b, struct bdir *d, char *err, size_t cap)
 {
     int rc = cfg_clustered(b->cfg) && d->data ? store_flag_journal(d->store) : 0;
     snprintf(err, cap, "sluice.journal.active cannot be created: %s", strerror(-rc));
-    return rc == -ENOSPC || rc == -EDQUOT ? 0 : rc;
+    if (rc != -ENOSPC && rc != -EDQUOT)
+        return rc;
+    sl_log(SL_WARN, "broker", "%s; a removal of the journal would go unnoticed until the next start dir=%s",
+           err, d->path);
+    return 0;
 }
 
 int dirs_begin_life(struct broker *b, const struct journal_config *jc)

@@ -57,10 +57,12 @@ static int list_dir(struct broker *b, uint32_t dir, struct found *f)
 {
     uint32_t first = f->n;
     int rc = fio_listdir(b->dirs[dir].path, on_dirent, f);
-    for (uint32_t i = first; i < f->n && !rc; i++) {
+    for (uint32_t i = first; i < f->n; i++) {
         struct found_log *l = &f->v[i];
         l->dirs = 1u << dir;
         l->linked <<= dir;
+        if (rc)
+            continue;
         rc = found_read_id(&b->dirs[dir], l->topic.name, l->partition, &l->topic.id);
         if (rc == -ENOENT || rc == -EBADMSG) {
             l->topic.id = (struct sl_uuid){0};

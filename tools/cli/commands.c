@@ -101,7 +101,8 @@ static const struct cli_option READY[] = {
     {"wait", 'w', "TIME", "Wait up to this long for the broker to become ready", CLI_WORD},
     {"from-env", 0, NULL, "Check the broker that `sluiced --from-env` runs on this host", CLI_WORD},
     {"in-sync", 0, NULL,
-     "Also fail until its replicas have been in sync once since it started, and a controller votes, as "
+     "Also fail until its replicas have been in sync once since it started, and while a controller joins the "
+     "quorum, as "
      "/insyncz does",
      CLI_WORD},
     END};

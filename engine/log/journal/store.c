@@ -333,8 +333,11 @@ int store_mark_dirty(struct store *s)
     store_drop_ballast(s);
     if (!s->has_clean_file)
         return 0;
+    int rc =
+        s->has_journal_flag ? store_remove_flag(s) : 0; // a release that does not know it has stopped cleanly
     store_path(s, CLEAN_FILE, path);
-    int rc = fio_unlink(path, false);
+    if (rc == 0)
+        rc = fio_unlink(path, false);
     if (rc == -ENOENT)
         rc = 0;
     if (rc == 0)

@@ -286,7 +286,7 @@ int store_flag_journal(struct store *s)
     return rc ? rc : fio_sync_dir(s->dir);
 }
 
-static int remove_flag(struct store *s)
+int store_remove_flag(struct store *s)
 {
     char path[STORE_PATH_MAX];
     store_path(s, JOURNAL_FLAG, path);
@@ -337,7 +337,7 @@ int store_end_clean(struct store *s, int64_t broker_epoch)
 {
     int rc = SL_CANARY(CLEAN_TOO_EARLY) ? write_clean_file(s, broker_epoch) : 0;
     if (rc == 0 && s->has_journal_flag)
-        rc = remove_flag(s);
+        rc = store_remove_flag(s);
     if (rc == 0 && s->has_journal_dir)
         rc = remove_journals(s);
     return rc || broker_epoch < 0 ? rc : write_clean_file(s, broker_epoch);

@@ -228,6 +228,7 @@ int node_recovered(struct meta *m, bool whole, int64_t clean_epoch, char *err, s
 
 void node_start(struct node *n)
 {
+    n->host.health->joining = n->status->joining;
     channel_init(n);
     reactor_add_service(n->m->r, &n->svc);
     raft_start(n->raft, n->m->r);

@@ -213,23 +213,31 @@ def tiered(ctx, broker):
 
 
 def retired_with_metadata(ctx, broker):
-    """OPERATIONS, "Retiring a disk", for the first directory."""
-    a, b = dirs.use(broker, broker.dir, ["a", "b"])
+    """OPERATIONS, "Retiring a disk", for the first directory, which has the metadata log and the embedded remote store."""
+    a, b = dirs.use(broker, broker.dir, ["a", "b"], **tiering.CONFIG)
     broker.start()
+    tiering.create(broker, "cold")
+    tiering.fill(broker, "cold", 2)
+    tiering.wait_remote(broker, "cold")
+    with dirs.connect(broker) as c:
+        before = restart.read_all(c, "cold", 0)
     cli = Cli(ctx, broker.bootstrap)
-    cli.run("topic", "create", "t", "-p", 2)
-    tiering.fill(broker, "t", 1)
-    before = cli.text("consume", "t", "--to", "end", "-p", 0)
     cli.run("drain", 1, a)
     broker.stop()
     dirs.use(broker, broker.dir, ["b"])
-    dirs.refuses(broker, "__cluster_metadata-0 is in a directory that was removed")
-    shutil.copytree(a / "__cluster_metadata-0", b / "__cluster_metadata-0")
-    broker.start()
-    cli.run("config", "set", "broker", 1, "cordoned.log.dirs=")
-    check(before, "no records were written")
-    same(before, cli.text("consume", "t", "--to", "end", "-p", 0), "the records")
-    broker.stop()
+    dirs.refuses(broker, "set metadata.log.dir")
+    metadata = shutil.copytree(a, broker.dir / "metadata")
+    shutil.rmtree(a)
+    shutil.rmtree(b / "sluice.tier.d", ignore_errors=True)  # of the refused start
+    (metadata / "sluice.tier.d").rename(b / "sluice.tier.d")
+    broker.config["metadata.log.dir"] = metadata
+    for _ in range(2):
+        broker.start()
+        with dirs.connect(broker) as c:
+            c.wait_for_leaders("cold", 1)
+            same(before, restart.read_all(c, "cold", 0), "records")
+        cli.run("config", "set", "broker", 1, "cordoned.log.dirs=")
+        broker.stop()
 
 
 def run(ctx):

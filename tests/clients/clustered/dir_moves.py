@@ -134,6 +134,48 @@ def marks_outlast_a_failed_start(ctx):
         c.stop()
 
 
+def unreadable_ids(ctx):
+    """The scan of a directory ends at its first partition, with others already listed. Only that directory goes offline."""
+    c, a, first, _ = only_replica(ctx)
+    c.create("more", 4, 1)
+    a.stop()
+    files = list(first.glob("*/partition.metadata"))
+    check(len(files) > 1, "the directory has only one partition")
+    for file in files:
+        file.rename(file.with_name("id"))
+        file.symlink_to(file.name)  # a loop
+    a.start()
+    check(f"dir={first} is offline" in a.said(), "the directory is not offline")
+    a.stop()
+    for file in files:
+        file.with_name("id").replace(file)
+    c.start()
+    same(b"kept", c.read("only", 0), "the record")
+    c.stop()
+
+
+def retired_with_metadata(ctx):
+    """OPERATIONS, "Retiring a disk", on the only voter: under another directory id it could not elect itself."""
+    c = Cluster(ctx, {"sluice.cluster.enable": "true"})
+    a = c.add(BOTH)
+    first, second = a.data, a.dir / "second"
+    a.config = {"log.dirs": f"{first},{second}"}
+    c.start()
+    c.create("only", 1, [a])
+    c.write("only", b"kept")
+    Cli(ctx, c.bootstrap).run("drain", a.id, first)
+    c.until(lambda: not leftovers([first, second]), "the old copy to go")
+    a.stop()
+    a.data = shutil.copytree(first, a.dir / "metadata")
+    shutil.rmtree(first)
+    a.config = {"log.dirs": second, "metadata.log.dir": a.data}
+    for _ in range(2):
+        c.start()
+        check("may have lost records" not in a.said(), "a loss is reported")
+        same(b"kept", c.read("only", 0), "the record")
+        c.stop()
+
+
 def spread_throttled(ctx):
     c = three(ctx)
     c.create("wide", 4)
@@ -159,5 +201,5 @@ def spread_throttled(ctx):
     c.stop()
 
 
-CASES = [late_assignment, old_copy_not_renamed, marks_outlast_a_failed_start]
+CASES = [late_assignment, old_copy_not_renamed, marks_outlast_a_failed_start, unreadable_ids, retired_with_metadata]
 LONG = [drained, spread_throttled]

@@ -101,6 +101,21 @@ def lost_journal(ctx):
     c.stop()
 
 
+def stale_journal_flag(ctx):
+    """An older release has stopped cleanly, and left the flag of a crashed run. A start fails before it has a journal."""
+    c, a, _ = small(ctx, QUICK)
+    c.start()
+    c.create("t", replicas=[a])
+    a.stop()
+    (a.data / "sluice.journal.active").touch()
+    twin = shutil.copytree(a.data / "t-0", a.data / "twin-0")
+    a.refused("are the same partition")
+    shutil.rmtree(twin)
+    c.start()
+    check(LOST not in a.said(), "a loss is reported")
+    c.stop()
+
+
 def truncated_by_failed_start(ctx):
     """A start that may truncate logs fails. The next one, without that setting, cannot see what is gone."""
     c, a, _ = small(ctx, QUICK)
@@ -243,5 +258,5 @@ def under_upstream(ctx):
         case(ctx, "upstream")
 
 
-CASES = [bounce, strangers, lost_log, lost_journal, truncated_by_failed_start, while_away, directories, cordon]
+CASES = [bounce, strangers, lost_log, lost_journal, stale_journal_flag, truncated_by_failed_start, while_away, directories, cordon]
 LONG = [two_copies, restored, under_upstream]

@@ -3,9 +3,11 @@
 import re
 import shutil
 import subprocess
+import urllib.request
 
 from lib.cluster import BOTH, BROKER, CLUSTER_ID, CONTROLLER, Cluster, three
 from lib.results import check, same
+from lib.wait import free_port
 
 TRIMMED = {
     "metadata.log.max.record.bytes.between.snapshots": 1024,
@@ -81,28 +83,38 @@ def wiped_voter(ctx):
 
 
 def wait_for_replaced_voter(ctx):
-    """The manual's wait after a disk replacement must last until the node votes again: the next disk may be replaced then."""
-    c = Cluster(ctx, {"broker.session.timeout.ms": 1000, "broker.heartbeat.interval.ms": 100, "controller.quorum.fetch.timeout.ms": 4000})
-    nodes = [c.add(BOTH), c.add(BOTH), c.add(BOTH), c.add(CONTROLLER)]
+    """The manual's waits after a disk replacement must last until the node votes again: the next disk may be replaced then."""
+    c = Cluster(ctx, {"broker.session.timeout.ms": 2000, "broker.heartbeat.interval.ms": 200, "controller.quorum.fetch.timeout.ms": 4000})
+    first, both, _ = (c.add(BOTH) for _ in range(3))
+    metrics = f"127.0.0.1:{free_port()}"
+    controller = c.add(CONTROLLER, config={"sluice.metrics.listener": metrics})
     c.start()
 
     def succeeds(*command):
         return subprocess.run([ctx.build / "sluice", *command], capture_output=True, check=False).returncode == 0
 
-    both = next(n for n in nodes[1:3] if n is not c.active())
-    for node, command in (
-        (both, ("cluster", "-b", nodes[0].bootstrap)),
-        (both, ("ready", "--in-sync", "-b", both.bootstrap)),
-        (nodes[3], ("cluster", "-b", nodes[0].bootstrap)),
+    def role(node):
+        """The list of DescribeQuorum that has the node's present directory."""
+        request = {"Topics": [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]}
+        q = c.until(lambda: [p for t in first.call("DescribeQuorum", 2, request)["Topics"] for p in t["Partitions"] if not p["ErrorCode"]],
+                    "an active controller")[0]
+        return next((k for k in ("CurrentVoters", "Observers") if directory_id(node) in [v["ReplicaDirectoryId"] for v in q[k]]), None)
+
+    def controller_is_in_sync():
+        with urllib.request.urlopen(f"http://{metrics}/insyncz", timeout=60):
+            return True
+
+    for node, name, wait in (
+        (both, "sluice cluster", lambda: succeeds("cluster", "-b", first.bootstrap)),
+        (both, "sluice ready --in-sync", lambda: succeeds("ready", "--in-sync", "-b", both.bootstrap)),
+        (controller, "/insyncz", controller_is_in_sync),
     ):
+        c.settled_voters(4)
         node.stop()
         shutil.rmtree(node.data)
         node.start()
-        c.until(lambda node=node: "leader=-1->" in node.said(), "it to find the leader")
-        c.until(lambda command=command: succeeds(*command), command[0])
-        described = {"Topics": [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]}
-        now = nodes[0].call("DescribeQuorum", 2, described)["Topics"][0]["Partitions"][0]["CurrentVoters"]
-        check(directory_id(node) in [v["ReplicaDirectoryId"] for v in now], f"{command[0]} succeeds before node {node.id} votes: {now}")
+        c.until(wait, name)
+        same("CurrentVoters", role(node), f"node {node.id} once {name} succeeds")
     c.stop()
 
 

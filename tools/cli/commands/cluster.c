@@ -76,7 +76,8 @@ struct checkup {
 
 static void take_verdict(const struct checkup *k, struct kp_str text)
 {
-    if (kp_str_eq(text, KP_STR_LIT(HEALTH_JOINING)))
+    if (kp_str_eq(text, KP_STR_LIT(HEALTH_JOINING)) ||
+        kp_str_eq(text, KP_STR_LIT(HEALTH_NOT_READY HEALTH_JOINING "; " HEALTH_FENCED)))
         k->row->joining = true;
     else if (!kp_str_eq(text, KP_STR_LIT(HEALTH_NOT_READY HEALTH_FENCED)))
         k->row->sickness = cli_text(k->c, text);
