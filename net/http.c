@@ -231,7 +231,7 @@ static void page_fiber(void *arg)
 // Returns when reactor `id` has begun a turn, or nobody waits for that any more.
 static void await_turn(const struct endpoint_call *c, const struct net *n, uint32_t id)
 {
-    struct reactor *r = reactor_group_get(n->cfg.health->group, id);
+    struct reactor *r = reactor_group_get(reactor_get_group(n->r), id);
     uint64_t turns = metric_get(reactor_metrics(r), METRIC_TURNS), began = reactor_now(n->r);
     io_doorbell(NULL, reactor_io(r));
     while (metric_get(reactor_metrics(r), METRIC_TURNS) == turns && !n->stopping) {
@@ -249,7 +249,7 @@ static void health_fiber(void *arg)
     struct endpoint_call *c = arg;
     struct http *h = c->owner;
     const struct net *n = h->net;
-    uint32_t reactors = n->cfg.health && h->serving ? reactor_group_size(n->cfg.health->group) : 0;
+    uint32_t reactors = h->serving ? reactor_group_size(reactor_get_group(n->r)) : 0;
     for (uint32_t i = 0; i < reactors && !c->abandoned; i++)
         if (i != reactor_id(n->r))
             await_turn(c, n, i);

@@ -97,7 +97,7 @@ static int settle_value(struct config *c, const struct cfg_setting *s, const str
         look_at_quotes(c, spec, text);
     else if (strcmp(text, s->value) != 0 &&
              strstr(s->value, "${")) /* what a placeholder stands for may be a secret */
-        config_fail(err, err_len, "%s=%s: what this stands for must be %s", s->key, s->value,
+        config_fail(err, err_len, "%s=%s: the placeholder's value must be %s", s->key, s->value,
                     config_allowed(spec, allowed, sizeof(allowed)));
     return rc;
 }

@@ -256,7 +256,7 @@ struct link_security *link_security_as(const struct link_security *base, const c
         s->ctx = base->ctx;
     int rc = cfg_protocol_sasl(link_security_protocol(s))
                  ? link_security_finish(s, err, cap)
-                 : sasl_refuse(err, cap, "security.protocol has no SASL: nobody would check the password");
+                 : sasl_refuse(err, cap, "security.protocol has no SASL: the password would not be checked");
     if (!rc && s->kerberos) // it would log in with this process's ticket, whatever the password
         rc = sasl_refuse(err, cap, "sasl.mechanism is GSSAPI, which checks no password");
     if (rc)

@@ -74,8 +74,9 @@ static void say_cut(struct part *p, const struct log_ends *was)
     log_get_ends(p->log, &is);
     bool loses = !p->replica->cut_anew && is.appended_end < was->high_watermark;
     reactor_count(p->s->r, METRIC_LOG_CUTS, 1);
-    sl_log(loses ? SL_WARN : SL_INFO, "repl", "%s-%d %s offset %lld to match its leader; it ended at %lld%s",
-           log_topic(p->log), p->key.partition, p->replica->cut_anew ? "begins anew at" : "is cut to",
+    sl_log(loses ? SL_WARN : SL_INFO, "repl",
+           "log %s to match the leader partition=%s-%d offset=%lld previous_end=%lld%s",
+           p->replica->cut_anew ? "reset" : "truncated", log_topic(p->log), p->key.partition,
            (long long)is.appended_end, (long long)was->appended_end,
            loses ? ": acknowledged records are lost, as after an unclean election" : "");
 }

@@ -286,7 +286,8 @@ const struct cli_command cli_commands[] = {
      "Exits with status 1 if a partition has no leader.", NULL, status_show, 0, 0, CLI_WORD},
     {"cluster", "", "show each node's roles, state, metadata lag and replicas",
      "LAG is in records of the KRaft metadata log. Exits with status 1 if a node is sick, is fenced, "
-     "does not respond, or has out-of-sync replicas. The reason why a node is sick goes to standard error, "
+     "does not respond, is joining the quorum, or has out-of-sync replicas. The reason why a node is sick "
+     "goes to standard error, "
      "or into the JSON field reason.",
      NULL, cluster_nodes, 0, 0, CLI_WORD},
     {"spread", "[TOPIC...]", "reassign partitions to balance replicas and leaders across brokers",

@@ -37,7 +37,7 @@ static void start_fiber(void *arg)
     char path[4200], token[CONSOLE_SECRET], err[1024];
     snprintf(path, sizeof(path), "%.4096s/" CONSOLE_TOKEN_FILE, cfg_list(the.cfg, CFG_LOG_DIRS)->items[0]);
     if (!console_token_load(path, true, token, err, sizeof(err)))
-        sl_log(SL_WARN, "console", "nobody can sign in with the token: %s", err);
+        sl_log(SL_WARN, "console", "token sign-in is unavailable: %s", err);
     console_start(the.console, token);
     sl_log(SL_INFO, "console", "open; `sluice console link` signs in: address=%s anonymous=%s token_file=%s",
            the.config.listen, console_anonymous(the.console), path);

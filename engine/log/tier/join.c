@@ -143,10 +143,11 @@ static int go_on_at_end(struct tier *t)
     if (!rc && !(tier_same(t, cuts) && t->leads && is_unsure(t)))
         rc = -ECANCELED;
     if (!rc && h.end) {
-        sl_log(SL_WARN, "tier",
-               "the local log is empty, and goes on at the end of the remote one partition=%s log_start=%lld "
-               "log_end=%lld",
-               t->name, (long long)h.log_start, (long long)h.end);
+        sl_log(
+            SL_WARN, "tier",
+            "the local log is empty, and continues at the end of the remote one partition=%s log_start=%lld "
+            "log_end=%lld",
+            t->name, (long long)h.log_start, (long long)h.end);
         t->joining = true;
         rc = tier_failed(t, t->env->owner->begin_after(t->log, &h), "continuing the remote log", NULL);
         t->joining = false;

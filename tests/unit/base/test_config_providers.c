@@ -112,8 +112,8 @@ static void test_refused(void **state)
     expect_refused(ALL "broker.rack=${dir:%1$s:../rack}", "must name a file of");
     expect_refused(ALL "broker.rack=${file:rack}", "must name a file and what to take of it");
     expect_refused(ALL "num.partitions=${env:SLUICE_TEST_BAD}",
-                   "num.partitions=${env:SLUICE_TEST_BAD}: what this stands for must be between 1 and");
-    expect_refused(ALL "num.partitions=${file:%1$s/secrets:bad}", "what this stands for must be");
+                   "num.partitions=${env:SLUICE_TEST_BAD}: the placeholder's value must be between 1 and");
+    expect_refused(ALL "num.partitions=${file:%1$s/secrets:bad}", "the placeholder's value must be");
     expect_refused(
         "config.providers=vault\nconfig.providers.vault.class=com.example.Vault\nbroker.rack=${vault:a:b}",
         "vault is a provider in Java");

@@ -247,7 +247,7 @@ static void test_metadata_elsewhere(void **state)
     serves("/a,/b", NULL);
     stop();
     refuses("/a,/b", "/c", "where the metadata log belongs");
-    refuses("/b,/a", NULL, "the metadata log's directory is /b");
+    refuses("/b,/a", NULL, "is not in metadata.log.dir, which is /b");
     serves("/b,/a", "/a");
     stop();
     serves("/b", "/a"); // its own directory, without partitions

@@ -167,7 +167,7 @@ static bool print_settings(struct cli *c, int8_t resource, const char *name)
         return !wrong(c,
                       resp.results_n == 1
                           ? compat_text(c, resp.results[0].error_code, resp.results[0].error_message)
-                          : "no answer",
+                          : "no response",
                       NULL);
     sl_sort(resp.results[0].configs, (size_t)resp.results[0].configs_n, sizeof(setting), by_name);
     for (int32_t i = 0; i < resp.results[0].configs_n; i++) {
