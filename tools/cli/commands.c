@@ -102,8 +102,7 @@ static const struct cli_option READY[] = {
     {"from-env", 0, NULL, "Check the broker that `sluiced --from-env` runs on this host", CLI_WORD},
     {"in-sync", 0, NULL,
      "Also fail until its replicas have been in sync once since it started, and while a controller joins the "
-     "quorum, as "
-     "/insyncz does",
+     "quorum, as /insyncz does",
      CLI_WORD},
     END};
 static const struct cli_option TOP[] = {{"interval", 'i', "TIME", "Refresh interval (default: 2s)", CLI_WORD},
@@ -287,8 +286,7 @@ const struct cli_command cli_commands[] = {
     {"cluster", "", "show each node's roles, state, metadata lag and replicas",
      "LAG is in records of the KRaft metadata log. Exits with status 1 if a node is sick, is fenced, "
      "does not respond, is joining the quorum, or has out-of-sync replicas. The reason why a node is sick "
-     "goes to standard error, "
-     "or into the JSON field reason.",
+     "goes to standard error, or into the JSON field reason.",
      NULL, cluster_nodes, 0, 0, CLI_WORD},
     {"spread", "[TOPIC...]", "reassign partitions to balance replicas and leaders across brokers",
      "Covers all topics if none is given. Spreads each partition's replicas across racks, then balances the "

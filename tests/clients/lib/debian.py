@@ -1,8 +1,22 @@
 """Programs of Debian packages that nobody has to install: a package with a daemon would start it."""
 
+import fcntl
 import pathlib
 import shutil
 import subprocess
+
+
+def unpack(package, root):
+    """`root` appears complete, or not at all."""
+    part = root.with_name(f"{package}.part")
+    shutil.rmtree(part, ignore_errors=True)
+    part.mkdir()
+    if subprocess.run(["apt-get", "download", package], cwd=part, capture_output=True, check=False).returncode:
+        return
+    for deb in part.glob("*.deb"):
+        subprocess.run(["dpkg", "-x", str(deb), str(part)], check=True)
+        deb.unlink()
+    part.rename(root)
 
 
 def program(name, package, directory):
@@ -11,13 +25,10 @@ def program(name, package, directory):
     if found:
         return found
     root = pathlib.Path(directory) / "debian" / package
-    if not root.exists():
-        root.mkdir(parents=True)
-        got = subprocess.run(["apt-get", "download", package], cwd=root, capture_output=True, check=False)
-        for deb in root.glob("*.deb"):
-            subprocess.run(["dpkg", "-x", str(deb), str(root)], check=True)
-            deb.unlink()
-        if got.returncode:
-            shutil.rmtree(root)
+    root.parent.mkdir(parents=True, exist_ok=True)
+    with open(root.parent / f"{package}.lock", "w") as lock:  # tests in other lanes need the same package
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not root.exists():
+            unpack(package, root)
     path = root / "usr" / "bin" / name
     return str(path) if path.exists() else None
