@@ -327,24 +327,27 @@ int store_mark_tiered(struct store *s)
     return 0;
 }
 
-int store_mark_dirty(struct store *s)
+int store_remove_file(struct store *s, const char *name, bool *present)
 {
     char path[STORE_PATH_MAX];
+    if (!*present)
+        return 0;
+    store_path(s, name, path);
+    int rc = fio_unlink(path, false);
+    if (rc == 0 || rc == -ENOENT)
+        rc = fio_sync_dir(s->dir);
+    *present = rc != 0;
+    return rc;
+}
+
+int store_mark_dirty(struct store *s)
+{
     store_drop_ballast(s);
     if (!s->has_clean_file)
         return 0;
-    int rc =
-        s->has_journal_flag ? store_remove_flag(s) : 0; // a release that does not know it has stopped cleanly
-    store_path(s, CLEAN_FILE, path);
-    if (rc == 0)
-        rc = fio_unlink(path, false);
-    if (rc == -ENOENT)
-        rc = 0;
-    if (rc == 0)
-        rc = fio_sync_dir(s->dir);
-    if (rc == 0)
-        s->has_clean_file = false;
-    return rc;
+    // A flag beside the clean file is stale: a release that does not know it has stopped cleanly.
+    int rc = store_remove_file(s, JOURNAL_FLAG, &s->has_journal_flag);
+    return rc ? rc : store_remove_file(s, CLEAN_FILE, &s->has_clean_file);
 }
 
 // ---- the last life --------------------------------------------------------------------------------------------------

@@ -286,17 +286,6 @@ int store_flag_journal(struct store *s)
     return rc ? rc : fio_sync_dir(s->dir);
 }
 
-int store_remove_flag(struct store *s)
-{
-    char path[STORE_PATH_MAX];
-    store_path(s, JOURNAL_FLAG, path);
-    int rc = fio_unlink(path, false);
-    if (rc == 0 || rc == -ENOENT)
-        rc = fio_sync_dir(s->dir);
-    s->has_journal_flag = rc != 0;
-    return rc;
-}
-
 // ---- the clean end --------------------------------------------------------------------------------------------------
 // `current` goes first, durably: from then on no life is in force, and a crash leaves a directory that is recovered from
 // its recovery points, which the caller has written.
@@ -336,8 +325,8 @@ static int write_clean_file(struct store *s, int64_t broker_epoch)
 int store_end_clean(struct store *s, int64_t broker_epoch)
 {
     int rc = SL_CANARY(CLEAN_TOO_EARLY) ? write_clean_file(s, broker_epoch) : 0;
-    if (rc == 0 && s->has_journal_flag)
-        rc = store_remove_flag(s);
+    if (rc == 0)
+        rc = store_remove_file(s, JOURNAL_FLAG, &s->has_journal_flag);
     if (rc == 0 && s->has_journal_dir)
         rc = remove_journals(s);
     return rc || broker_epoch < 0 ? rc : write_clean_file(s, broker_epoch);

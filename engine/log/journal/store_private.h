@@ -41,8 +41,8 @@ void store_path(const struct store *s, const char *name, char *out);
 void store_journal_path(const struct store *s, const char *name, char *out);
 // Fiber. Frees the space that was kept back for this start, if there is any.
 void store_drop_ballast(struct store *s);
-// Fiber. Removes JOURNAL_FLAG durably. 0 or -errno.
-int store_remove_flag(struct store *s);
+// Fiber. If *present, removes <dir>/<name> durably and clears it. 0 or -errno.
+int store_remove_file(struct store *s, const char *name, bool *present);
 // Fiber. Reads `current`, if there is one. 0, -EUCLEAN, -errno.
 int store_read_current(struct store *s, char *err, size_t cap);
 

@@ -180,25 +180,33 @@ def stale_copy(ctx, broker):
         check("has records of it" in broker.log_tail(), broker.log_tail())
 
 
+def cold_records(broker):
+    with dirs.connect(broker) as c:
+        c.wait_for_leaders("cold", 1)
+        return restart.read_all(c, "cold", 0)
+
+
+def start_with_remote_records(broker):
+    """Returns the records of the topic `cold`, some of which are only in the remote store."""
+    broker.start()
+    tiering.create(broker, "cold")
+    tiering.fill(broker, "cold", 2)
+    tiering.wait_remote(broker, "cold")
+    return cold_records(broker)
+
+
 def tiered(ctx, broker):
     with tiering.directory(ctx) as store:
         broker.config = {**broker.config, **tiering.config(store)}
         a, b = dirs.use(broker, broker.dir, ["a", "b"])
-        broker.start()
-        tiering.create(broker, "cold")
-        tiering.fill(broker, "cold", 2)
-        tiering.wait_remote(broker, "cold")
-        with dirs.connect(broker) as c:
-            before = restart.read_all(c, "cold", 0)
+        before = start_with_remote_records(broker)
         Cli(ctx, broker.bootstrap).run("drain", 1, a)
         broker.kill()
         broker.data = b
         check((b / "cold-0/sluice.tier").exists() and tiering.segments(broker, "cold")[0] > 0, "the local start was lost")
         same((a / "meta.properties").read_text().count("\n"), (b / "meta.properties").read_text().count("\n"), "lines of meta.properties")
         broker.start()
-        with dirs.connect(broker) as c:
-            c.wait_for_leaders("cold", 1)
-            same(before, restart.read_all(c, "cold", 0), "records")
+        same(before, cold_records(broker), "records")
         Cli(ctx, broker.bootstrap).run("config", "set", "broker", 1, f"cordoned.log.dirs={b}")
         Cli(ctx, broker.bootstrap).run("drain", 1, b)
         broker.data = a
@@ -215,12 +223,7 @@ def tiered(ctx, broker):
 def retired_with_metadata(ctx, broker):
     """OPERATIONS, "Retiring a disk", for the first directory, which has the metadata log and the embedded remote store."""
     a, b = dirs.use(broker, broker.dir, ["a", "b"], **tiering.CONFIG)
-    broker.start()
-    tiering.create(broker, "cold")
-    tiering.fill(broker, "cold", 2)
-    tiering.wait_remote(broker, "cold")
-    with dirs.connect(broker) as c:
-        before = restart.read_all(c, "cold", 0)
+    before = start_with_remote_records(broker)
     cli = Cli(ctx, broker.bootstrap)
     cli.run("drain", 1, a)
     broker.stop()
@@ -233,9 +236,7 @@ def retired_with_metadata(ctx, broker):
     broker.config["metadata.log.dir"] = metadata
     for _ in range(2):
         broker.start()
-        with dirs.connect(broker) as c:
-            c.wait_for_leaders("cold", 1)
-            same(before, restart.read_all(c, "cold", 0), "records")
+        same(before, cold_records(broker), "records")
         cli.run("config", "set", "broker", 1, "cordoned.log.dirs=")
         broker.stop()
 

@@ -101,6 +101,13 @@ def lost_journal(ctx):
     c.stop()
 
 
+def failed_start(node):
+    """A start that ends before it has a journal, because of a copy of t-0 under another name."""
+    twin = shutil.copytree(node.data / "t-0", node.data / "twin-0")
+    node.refused("are the same partition")
+    shutil.rmtree(twin)
+
+
 def stale_journal_flag(ctx):
     """An older release has stopped cleanly, and left the flag of a crashed run. A start fails before it has a journal."""
     c, a, _ = small(ctx, QUICK)
@@ -108,9 +115,7 @@ def stale_journal_flag(ctx):
     c.create("t", replicas=[a])
     a.stop()
     (a.data / "sluice.journal.active").touch()
-    twin = shutil.copytree(a.data / "t-0", a.data / "twin-0")
-    a.refused("are the same partition")
-    shutil.rmtree(twin)
+    failed_start(a)
     c.start()
     check(LOST not in a.said(), "a loss is reported")
     c.stop()
@@ -123,10 +128,8 @@ def truncated_by_failed_start(ctx):
     c.create("t", replicas=[a])
     c.write("t", b"kept")
     a.stop()
-    twin = shutil.copytree(a.data / "t-0", a.data / "twin-0")
     a.config = {"sluice.unreadable.is.torn": "true"}
-    a.refused("are the same partition")
-    shutil.rmtree(twin)
+    failed_start(a)
     a.config = {}
     a.start()
     check(LOST in a.said(), "the possible loss was forgotten")
