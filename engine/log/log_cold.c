@@ -256,7 +256,9 @@ static int piece_add(struct log_read *rd, struct cache_entry *e, uint32_t pos, u
     if (!p)
         return -ENOMEM;
     uint32_t end = e->e.pos + e->want;
-    if (pos + n == end && end > st->passed)
+    if (pos + n == end && e->indexed && e->seg->log->cfg.registry) // its readers keep what they have read
+        cache_discard(e);
+    else if (pos + n == end && end > st->passed)
         cache_passed(e);
     p[rd->pieces_n++] = (struct log_piece){.ext = &e->e, .p = e->e.mem + (pos - e->e.pos), .len = n};
     rd->pieces = p;

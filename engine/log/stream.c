@@ -92,7 +92,8 @@ void stream_put(struct log *l, const struct stream *st)
 void stream_widen(struct log *l, struct stream *st)
 {
     uint32_t first = 2 * cache_extent_bytes(l->env->cache);
-    st->window = SL_MIN(st->window ? 2 * st->window : first, l->env->read_ahead);
+    // A schema registry reads its topic once, more slowly than any disk, and the cache does not return memory.
+    st->window = SL_MIN(st->window && !l->cfg.registry ? 2 * st->window : first, l->env->read_ahead);
 }
 
 void stream_read_ahead(struct log *l, struct segment *s, struct stream *st, uint32_t from)

@@ -420,6 +420,12 @@ void cache_passed(struct cache_entry *e)
         set_class(e, e->cls == CACHE_FRESH ? CACHE_ONCE : CACHE_KEPT);
 }
 
+void cache_discard(struct cache_entry *e)
+{
+    SL_ASSERT(e->e.refs);
+    unindex(e);
+}
+
 bool cache_read_ahead(struct cache *c, struct segment *s, uint32_t pos)
 {
     if (gate_is_closed(&s->log->gate) || s->file < 0 || c->ahead_bytes >= c->limit / 2)

@@ -93,6 +93,8 @@ struct cache_entry *cache_ready(struct cache *c, const struct segment *s, uint32
 bool cache_has(const struct cache *c, const struct segment *s, uint32_t pos, uint32_t upto);
 // A reader read it through to its end.
 void cache_passed(struct cache_entry *e);
+// It is freed with its last hold, which the caller has.
+void cache_discard(struct cache_entry *e);
 // Drops a hold.
 void cache_unhold(struct cache_entry *e);
 // Starts reading the extent of `pos` (< mem_start), which nobody waits for yet. False: not now (memory is short, the log is being

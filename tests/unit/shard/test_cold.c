@@ -153,6 +153,21 @@ static void scan_resistant(void **state)
     run_cold(102, fill_two, scan_beside);
 }
 
+static void scan_registry(struct broker *b)
+{
+    uint64_t before = disk(b), size = log_size_bytes(t_log(b, 1, 0));
+    t_log(b, 1, 0)->cfg.registry = true;
+    scan(b, 1, 0, end_of(b, 1), 500 * 1000);
+    assert_in_range(disk(b) - before, size, size + size / 4);
+    assert_in_range(cache_of(b)->held, 0,
+                    4 * cache_extent_bytes(cache_of(b))); // of the 32 that another topic fills
+}
+
+static void registry_not_kept(void **state)
+{
+    run_cold(108, fill_two, scan_registry);
+}
+
 // ---- read-ahead -----------------------------------------------------------------------------------------------------------------
 // Small steps: extents beyond are read before they are asked for, never more than the limit ahead.
 static void step_through(struct broker *b)
@@ -340,8 +355,13 @@ static void faults(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(joined), cmocka_unit_test(scan_resistant), cmocka_unit_test(read_ahead),
-        cmocka_unit_test(stuck),  cmocka_unit_test(removed),        cmocka_unit_test(faults),
+        cmocka_unit_test(joined),
+        cmocka_unit_test(scan_resistant),
+        cmocka_unit_test(read_ahead),
+        cmocka_unit_test(stuck),
+        cmocka_unit_test(removed),
+        cmocka_unit_test(faults),
+        cmocka_unit_test(registry_not_kept),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
