@@ -1,5 +1,6 @@
 """The programs of an earlier release, built once from the repository's history."""
 
+import fcntl
 import pathlib
 import subprocess
 
@@ -12,7 +13,14 @@ FIRST_WITH_CLUSTERS, LAST = "2cacd33", "498ecb7"
 
 def build_of(commit, deps):
     """The directory that holds its sluiced and sluice."""
-    source = pathlib.Path(deps) / "releases" / commit
+    releases = pathlib.Path(deps) / "releases"
+    releases.mkdir(parents=True, exist_ok=True)
+    with (releases / f"{commit}.lock").open("w") as lock:  # tests run side by side
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return build_once(commit, releases / commit)
+
+
+def build_once(commit, source):
     build = source / "build"
     if (build / "sluiced").exists() and (build / "sluice").exists():
         return build
