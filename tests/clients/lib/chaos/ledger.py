@@ -40,14 +40,25 @@ class Ledger:
         self.numbers = itertools.count(1)
         self.sent = collections.defaultdict(list)
         self.acked = collections.defaultdict(dict)  # number: offset, or NO_OFFSET
+        self.counted = {}  # what librdkafka would report for the next record of a batch without an offset
         self.deleted_below = collections.Counter()
         self.seen = collections.defaultdict(dict)  # by the consumer group; offset: number
         self.committed = {}  # the group's offsets
         self.outcomes = {}  # by transaction
         self.excused = collections.defaultdict(list)  # by topic: ranges of numbers that only memory may have had when all nodes were killed
 
+    def reported_offset(self, part, offset):
+        """Takes a partition's delivery reports in order. Of a batch that was acknowledged without an offset, librdkafka numbers the
+        records from -1 on, and Python shows -1 as None."""
+        offset = -1 if offset is None else offset
+        if offset == -1 or offset == self.counted.get(part):
+            self.counted[part] = offset + 1
+            return NO_OFFSET
+        self.counted.pop(part, None)
+        return offset
+
     def forget(self, topic):
-        for book in (self.sent, self.acked, self.deleted_below):
+        for book in (self.sent, self.acked, self.counted, self.deleted_below):
             for part in [part for part in list(book) if part[0] == topic]:
                 del book[part]
 

@@ -92,7 +92,7 @@ class Load:
 
         def delivered(error, message):
             if not error:
-                acked[sent.number] = NO_OFFSET if message.offset() is None else message.offset()
+                acked[sent.number] = self.ledger.reported_offset(part, message.offset())
             elif transaction is None:
                 self.log.warning("record %s of %s is refused: %s", sent.number, part, error)
 
