@@ -1,6 +1,7 @@
 // The model's bookkeeping and checks. See model.h.
 #include "tests/sim/model.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -187,10 +188,25 @@ static void must_be_flushed(struct model *m, struct attempt *a)
     claim(m, a, a->cached_at, UINT32_MAX, 0);
 }
 
+// Nothing is written to a log directory after it has failed (S8), so it cannot get what is in memory.
+static bool is_in_failed_dir(const struct run *r, const struct mpart *p)
+{
+    char path[256];
+    for (uint32_t i = 0; r->several && i < r->dirs; i++) {
+        snprintf(path, sizeof(path), "%s/%s-%d", run_dirs[i], p->topic->name, p->n);
+        if (sim_disk_size(r->host, path) == -ENOENT)
+            continue;
+        snprintf(path, sizeof(path), "%s/.kafka_cleanshutdown", run_dirs[i]);
+        if (sim_disk_size(r->host, path) < 0)
+            return true;
+    }
+    return false;
+}
+
 void model_stopped(struct model *m)
 {
     for (uint32_t k = 1; k <= m->attempts_n; k++)
-        if (is_cached_by_this_run(m, m->attempts[k]))
+        if (is_cached_by_this_run(m, m->attempts[k]) && !is_in_failed_dir(m->r, m->attempts[k]->part))
             must_be_flushed(m, m->attempts[k]);
 }
 

@@ -291,6 +291,9 @@ static void see_replica(void *arg, struct part *p)
     v->last_base =
         log_segment_bounds(log, v->ends.appended_end, bounds, 2) == 2 ? bounds[1] : v->ends.local_start;
     v->kept_from = SL_MAX(v->ends.log_start, v->ends.local_start == local_start ? v->kept_from : 0);
+    // An empty log that begins anew at a lower offset lowers its log start first (T5). Two such resets may lie between two looks.
+    if (v->ends.local_start == v->ends.appended_end && v->ends.local_start <= l->log_start)
+        v->kept_from = v->ends.local_start;
     l->high_watermark = SL_MAX(l->high_watermark, v->ends.high_watermark);
     l->last_stable = SL_MAX(l->last_stable, v->ends.last_stable);
     if (v->ends.local_start > v->ends.log_start)
