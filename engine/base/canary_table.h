@@ -131,6 +131,7 @@
     X(PROGRESS_IGNORED, "node: a disk from earlier in the last incarnation counts as complete")              \
     X(PROGRESS_NOT_PERIODIC, "node: a running broker reports no progress after appends")                     \
     X(PROGRESS_NOT_AT_STOP, "node: a broker that stops reports no progress")                                 \
+    X(PROGRESS_UNPACED, "node: progress reports queue up in front of a slow controller")                     \
     X(PROGRESS_FALLS, "controller: a delayed registration replaces one with more progress")                  \
     X(PARTIAL_COPY_REJOINS, "node: a copy that was moved by hand and lacks segments is kept")                \
     X(ADDED_REPLACES_ORIGINAL, "node: a missing disk is given up although all other replicas are new")       \
@@ -262,6 +263,9 @@
     X(APPEND_AT_WRITE_SUFFICES, "M14: an append to a mirror topic needs only Write")                         \
     X(MIRROR_GAP_IS_COPIED, "M6: a repeated forced promotion takes its own gap for copied offsets")          \
     X(MIRROR_MISSED_UNSEEN, "M10: nobody reports offsets that the source deleted before they were copied")   \
+    X(MIRROR_SKIP_UNSAVED, "M10: deleted offsets are filled before a report has saved them")                 \
+    X(MIRROR_MISSED_REPLACED, "M10: one copier's report hides the offsets that the other has missed")        \
+    X(MIRROR_TRUSTS_OFFSETS, "mirror: the copier takes a damaged base offset for a gap")                     \
     X(MIRROR_COPIES_DELETIONS, "M11: the copy's log start follows the source's before the promotion")        \
     X(MIRROR_KEEPS_START, "M11: the promotion does not apply the source's log start")                        \
     X(MIRROR_DELETES_TOPIC, "M12: the deletion of a topic at the source is copied")                          \

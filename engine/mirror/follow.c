@@ -124,7 +124,7 @@ static bool check_gap(struct following *f)
                          p->next - 1);
         return false;
     }
-    if (sound && !followed && !suspect.size && last + 1 != f->walk.response->high_watermark)
+    if (sound && !followed && !suspect.size)
         p->suspect = *b;
     f->held = !sound || p->suspect.size;
     return true;
@@ -165,7 +165,7 @@ static bool copy(struct following *f)
     struct part *p = f->p;
     const struct batch_info *b = &f->walk.info;
     int64_t end = batch_info_last_offset(b) + 1;
-    if ((b->base_offset > p->next || p->suspect.size) && !check_gap(f))
+    if ((b->base_offset > p->next || p->suspect.size) && !SL_CANARY(MIRROR_TRUSTS_OFFSETS) && !check_gap(f))
         return false;
     if (f->held)
         return true;
@@ -272,7 +272,7 @@ static void skip_to(struct mirror *m, struct part *p, int64_t start)
         count_missed(m, p, p->sent_end, start);
     p->skipped_to = start;
     // Once the offsets are filled, only the report tells a later copier to trim them, or that they were missed.
-    p->skip_unsaved = true;
+    p->skip_unsaved = !SL_CANARY(MIRROR_SKIP_UNSAVED);
     mirror_part_reset(m, p);
     mirror_wake(m, &m->report_alarm, 0);
     if (!p->topic->warned)

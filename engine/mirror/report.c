@@ -1,6 +1,7 @@
 // This file turns the copier's memory into a status, and writes that to the state topic.
 #include <inttypes.h>
 
+#include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
@@ -139,7 +140,8 @@ static void exchange_missed(struct mirror *m, struct part *p, struct state_chang
     struct arena *a = changes->arena;
     const char *key = mirror_key(a, "missed", &p->topic->id[SIDE_TARGET], mirror_text(a, "%d", p->index));
     struct mirror_missed saved;
-    if (mirror_missed_read(a, mirror_state_get(&m->s.state, key), &saved)) {
+    if (mirror_missed_read(a, mirror_state_get(&m->s.state, key), &saved) &&
+        !SL_CANARY(MIRROR_MISSED_REPLACED)) {
         p->missed = SL_MAX(p->missed, saved.count);
         p->skipped_to = SL_MAX(p->skipped_to, saved.until);
     }

@@ -171,6 +171,9 @@ void sim_link_block_port(struct sim_world *w, uint32_t from, uint32_t to, uint16
 void sim_hold_request(struct sim_world *w, uint32_t from, uint32_t to, int16_t api_key);
 bool sim_hold_pending(const struct sim_world *w); // no such request has been sent yet
 void sim_release_requests(struct sim_world *w);
+// `alter` may change the bytes of each send from one place to another. A message can take several sends. NULL ends it.
+typedef void (*sim_alter_fn)(void *arg, uint8_t *bytes, uint32_t n);
+void sim_link_alter(struct sim_world *w, uint32_t from, uint32_t to, sim_alter_fn alter, void *arg);
 // Breaks the connections that there are between two places.
 void sim_link_reset(struct sim_world *w, uint32_t a, uint32_t b);
 // Its reactors are not run for that long, as under SIGSTOP.

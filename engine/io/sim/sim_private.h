@@ -264,6 +264,8 @@ struct sim_link {
     bool cut;
     uint16_t blocked_port;
     uint64_t delay_ns;
+    sim_alter_fn alter;
+    void *alter_arg;
 };
 
 struct sim_world {

@@ -302,6 +302,13 @@ void sim_link_delay(struct sim_world *w, uint32_t from, uint32_t to, uint64_t ns
     w->links[from][to].delay_ns = ns;
 }
 
+void sim_link_alter(struct sim_world *w, uint32_t from, uint32_t to, sim_alter_fn alter, void *arg)
+{
+    SL_ASSERT(from < SIM_PLACES && to < SIM_PLACES);
+    w->links[from][to].alter = alter;
+    w->links[from][to].alter_arg = arg;
+}
+
 void sim_link_reset(struct sim_world *w, uint32_t a, uint32_t b)
 {
     list_foreach(n, &w->all_socks)
@@ -639,6 +646,20 @@ static uint32_t push_bytes(struct sim_sock *to, const struct sim_op *o, uint32_t
     return done;
 }
 
+// Of the `n` bytes that push_bytes has just put.
+static void alter_bytes(struct sim_sock *to, uint32_t n)
+{
+    const struct sim_link *link = &to->w->links[to->peer_place][to->place];
+    if (!link->alter || !n)
+        return;
+    uint8_t *copy = sim_alloc(n);
+    for (uint32_t i = 0; i < n; i++)
+        copy[i] = to->buf[(to->head + to->len + to->coming + i) % to->w->cfg.sock_buffer];
+    link->alter(link->alter_arg, copy, n);
+    put_bytes(to, copy, n);
+    free(copy);
+}
+
 static void serve_senders(struct sim_sock *s)
 {
     sock_hold(s);
@@ -666,6 +687,7 @@ static void serve_senders(struct sim_sock *s)
             n = (uint32_t)sl_rand_range(&w->rng, 1, n - 1);
         hold_if_wanted(to, o);
         push_bytes(to, o, n);
+        alter_bytes(to, n);
         // It may arrive in two pieces.
         uint32_t first =
             n > 1 && sl_rand_chance(&w->rng, 1, 4) ? (uint32_t)sl_rand_range(&w->rng, 1, n - 1) : n;

@@ -259,8 +259,11 @@ struct mirroring *mirroring_start(struct cluster *c)
         .report_ms = 500};
     x->cfg.fetch_bytes = 1024u << run_below(r, 8);
     x->source.host = host_at(r, SOURCE_PLACE);
-    for (struct station *s = x->copiers; s < x->copiers + x->copiers_n; s++)
+    for (struct station *s = x->copiers; s < x->copiers + x->copiers_n; s++) {
         s->host = host_at(r, place_of(x, s));
+        if (r->seed % 7 == 0)
+            sim_link_alter(r->w, SOURCE_PLACE, place_of(x, s), source_damage_offset, x);
+    }
     c->configure = configure_target;
     mirroring_spawn(x, story_direct_mirror, x);
     return x;

@@ -88,7 +88,7 @@ struct mirroring {
     // source.c
     uint32_t serial, writers;
     int64_t acknowledged[PARTS]; // behind the newest record outside of transactions
-    struct view stored[PARTS];   // only the offsets of the last record of each such batch
+    struct view stored[PARTS];   // of each such batch the offset of its last record, and its CRC as the hash
     int64_t deleted[PARTS];      // the highest log start that was acknowledged
     bool writing;
     // target.c
@@ -106,6 +106,7 @@ struct actor {
     struct client *client;
     struct arena arena; // of the last response
     struct batch_builder batch;
+    uint32_t crc;      // of the batch that it produced last
     struct sl_uuid id; // of the topic that actor_find has found
     int32_t leader;
 };
@@ -140,6 +141,8 @@ void source_delete_topic(struct actor *a, const char *topic);
 void source_start_writers(struct mirroring *x);
 // It counts as a writer until it has opened one transaction, which it commits two seconds later.
 void source_start_slow_writer(struct mirroring *x);
+// For sim_link_alter: now and then raises the base offset of a batch that the source sends, as a damaged replica would.
+void source_damage_offset(void *mirroring, uint8_t *bytes, uint32_t n);
 // One new batch, to either cluster. `txn_id` may be NULL. A Kafka error; *end: the offset behind it.
 int16_t actor_produce(struct actor *a, uint32_t part, struct batch_options *as, const char *txn_id,
                       struct label label, int64_t *end);

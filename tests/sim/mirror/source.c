@@ -59,6 +59,7 @@ int16_t actor_produce(struct actor *a, uint32_t part, struct batch_options *as, 
     fill(a, part, label);
     as->codec = run_chance(a->x->r, 3, 4) ? BATCH_CODEC_NONE : (uint8_t)run_below(a->x->r, BATCH_CODEC_COUNT);
     SL_ASSERT(!batch_builder_finish(&a->batch, as, &ctx, &bytes, &size));
+    a->crc = batch_crc(bytes);
     struct kp_produce_request_partition_produce_data p = {.index = index_of(part),
                                                           .records = {.p = bytes, .n = (int32_t)size}};
     struct kp_produce_request_topic_produce_data topic = {
@@ -245,7 +246,7 @@ static void plain_writer(void *mirroring)
         }
         struct view *stored = &x->stored[part];
         MUST_ROOM(stored->v, stored->n, stored->cap);
-        stored->v[stored->n++] = (struct seen_record){.offset = end - 1};
+        stored->v[stored->n++] = (struct seen_record){.offset = end - 1, .hash = a.crc};
         x->acknowledged[part] = end;
         if (run_chance(x->r, 1, 4))
             (void)actor_commit(&a, "stays", part, end);
@@ -321,4 +322,34 @@ void source_start_writers(struct mirroring *x)
     x->writers = 1 + run_below(x->r, x->scene == SCENE_TRUNCATED ? 2 : 3);
     for (uint32_t i = 0; i < x->writers; i++)
         mirroring_spawn(x, i ? txn_writer : plain_writer, x);
+}
+
+// ---- damage -----------------------------------------------------------------------------------------------------------------
+// Whether an acknowledged batch of PLAIN_TOPIC begins at `p`, which has a header's bytes.
+static bool is_plain_batch(const struct mirroring *x, const uint8_t *p)
+{
+    for (uint32_t part = 0; batch_magic(p) == 2 && part < KEYED_PART; part++)
+        for (uint32_t i = 0; i < x->stored[part].n; i++)
+            if (x->stored[part].v[i].hash == batch_crc(p))
+                return true;
+    return false;
+}
+
+// No reader can notice a batch that has moved within a gap of a compacted topic. A response's first batch is spared as well: the
+// copier may be comparing it, and then rightly stops.
+void source_damage_offset(void *mirroring, uint8_t *bytes, uint32_t n)
+{
+    struct mirroring *x = mirroring;
+    for (uint32_t at = 0; !x->calm && at + BATCH_HEADER_SIZE <= n; at++) {
+        if (!is_plain_batch(x, bytes + at) || (uint64_t)at + batch_size(bytes + at) + BATCH_HEADER_SIZE > n)
+            continue;
+        uint8_t *next = bytes + at + batch_size(bytes + at);
+        if (!is_plain_batch(x, next) || !run_chance(x->r, 1, 4))
+            continue;
+        int64_t by = INT64_C(1) << run_below(x->r, 8);
+        run_say(x->r, "the source's batch at offset %lld is sent with a base offset that is %lld higher",
+                (long long)batch_base_offset(next), (long long)by);
+        batch_set_base_offset(next, batch_base_offset(next) + by);
+        return;
+    }
 }

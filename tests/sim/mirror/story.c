@@ -139,13 +139,14 @@ static int64_t newest_missed(const struct view *stored, const struct view *copy)
     return -1;
 }
 
-// Reports may have been under way, and a deposed leader serves old ones. So several new ones must be silent.
+// Reports may have been under way, and a deposed leader serves old ones. So several new ones must be silent. Two copiers take
+// turns, so one report that has the count is not enough.
 static void check_missed(struct director *d, uint32_t part)
 {
     struct view copy;
     reading_all(&d->target, part, &copy);
     int64_t missed = newest_missed(&d->x->stored[part], &copy), newest_ms = 0;
-    for (uint32_t silent = 0; missed >= 0; actor_retry(&d->target)) {
+    for (uint32_t silent = 0, in_a_row = 0; missed >= 0 && in_a_row < 3; actor_retry(&d->target)) {
         struct mirror_status *all = NULL;
         uint32_t n = 0;
         arena_reset(&d->target.arena);
@@ -154,10 +155,11 @@ static void check_missed(struct director *d, uint32_t part)
         for (const struct mirror_topic_status *t = all->topics; t < all->topics + all->topics_n; t++) {
             if (strcmp(t->name, PLAIN_TOPIC) != 0 || (int32_t)part >= t->partitions_n)
                 continue;
-            if (t->partitions[part].missed)
-                return;
-            silent += t->partitions[part].copied_end > missed && all->reported_ms > newest_ms;
-            newest_ms = SL_MAX(newest_ms, all->reported_ms);
+            if (all->reported_ms <= newest_ms)
+                continue;
+            newest_ms = all->reported_ms;
+            in_a_row = t->partitions[part].missed ? in_a_row + 1 : 0;
+            silent += !in_a_row && t->partitions[part].copied_end > missed;
         }
         if (silent > SILENT_REPORTS)
             PART_FAIL(d->x, part, "nobody reports that offset %" PRId64 " was not copied", missed);
