@@ -158,6 +158,7 @@ void meta_open_parts(struct meta_open *run, const struct meta_topic *t, const in
                                .partitions = q->ids,
                                .n = n,
                                .leader_epoch = t->partitions[ids[0]].leader_epoch,
+                               .is_late = run->is_late,
                                .owner = &run->w};
     meta_log_config(run->m->settings->config, t, ids[0], &q->o.config);
     q->error = error;

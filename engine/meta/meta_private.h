@@ -371,6 +371,7 @@ struct meta_open {
     struct meta *m;
     struct meta_wait w;
     struct open_req *all;
+    bool is_late;   // an earlier attempt has failed
     bool configure; // tells their config to partitions that are open, nothing else
 };
 // One request: for partitions of one shard, directory and number of replicas.

@@ -259,13 +259,20 @@ static int16_t check_marker(struct part *p, struct shard_append_part *ap)
     return err;
 }
 
+void append_expect_first_batches(struct part *p)
+{
+    static const uint64_t WAIT_NS =
+        3ull * 1000 * 1000 * 1000; // a producer whose state has expired has to wait it out
+    p->first_batches_until = reactor_now(p->s->r) + WAIT_NS;
+}
+
 // Whether a batch in front of this one was most likely refused a moment ago. `err`: what the producer state says of it.
 static bool overtakes_refused(struct part *p, const struct batch_info *b, int16_t err)
 {
     if (err)
-        return err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && leader_awaits_resends(p);
-    return b->base_sequence > 0 && leader_awaits_first_batches(p) && !SL_CANARY(FIRST_BATCH_SKIPPED) &&
-           !producer_state_find(log_producers(p->log), b->producer_id);
+        return err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && p->replica && leader_awaits_resends(p);
+    return b->base_sequence > 0 && reactor_now(p->s->r) < p->first_batches_until &&
+           !SL_CANARY(FIRST_BATCH_SKIPPED) && !producer_state_find(log_producers(p->log), b->producer_id);
 }
 
 static void append_checked(struct part *p, struct shard_append_part *ap, const struct validate_rules *r,
@@ -301,7 +308,7 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
             err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
         if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && resends_take(p, ap, &res->info))
             return;
-        if (p->replica && overtakes_refused(p, &res->info, err)) {
+        if (overtakes_refused(p, &res->info, err)) {
             append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, "an earlier batch has to be sent again first");
             return;
         }

@@ -8,7 +8,6 @@
 
 static const uint64_t QUIET_NS = 100ull * 1000 * 1000;
 static const uint64_t SILENT_NS = 2ull * 1000 * 1000 * 1000;
-static const uint64_t FIRST_BATCHES_NS = 3ull * 1000 * 1000 * 1000;
 static const uint64_t RESENDS_NS = 10ull * 1000 * 1000 * 1000;
 
 static struct progress *find(const struct leading *x, int32_t id)
@@ -305,7 +304,7 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
     if (x->too_few || (begins && lead->leader_epoch > 0))
         x->resends_until = reactor_now(p->s->r) + RESENDS_NS;
     if (x->too_few || begins)
-        x->first_batches_until = reactor_now(p->s->r) + FIRST_BATCHES_NS;
+        append_expect_first_batches(p);
     x->too_few = x->peers_in_sync + 1 < SL_MIN(lead->min_in_sync, x->peers_n + 1);
     x->throttled = lead->throttled;
     x->rack = lead->rack;
@@ -313,11 +312,6 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
         if (x->peers[i].current_until > reactor_now(p->s->r))
             maybe_expand(p, &x->peers[i]);
     advance(p);
-}
-
-bool leader_awaits_first_batches(const struct part *p)
-{
-    return reactor_now(p->s->r) < p->replica->lead.first_batches_until;
 }
 
 void leader_expect_resends(struct part *p)

@@ -102,9 +102,14 @@ static void open_fiber(void *arg)
     fiber_lock(&s->row->manage);
     int rc = s->env.failed ? s->env.failed : made ? open_all(s, o, made, &n) : -ENOMEM;
     for (uint32_t i = 0; i < n; i++) {
-        if (rc || shard_find(s, &o->topic_id, log_partition(made[i])))
+        if (rc || shard_find(s, &o->topic_id, log_partition(made[i]))) {
             log_destroy(made[i]); // refused, or named twice
-        else if (!shard_add_part(s, made[i])->replica)
+            continue;
+        }
+        struct part *p = shard_add_part(s, made[i]);
+        if (o->is_late)
+            append_expect_first_batches(p);
+        if (!p->replica)
             tier_lead(made[i], true);
     }
     fiber_unlock(&s->row->manage);

@@ -32,9 +32,8 @@ struct leading {
     struct progress *peers;
     uint32_t peers_n, peers_in_sync;
     struct leader_proposal proposal;
-    uint64_t quiet_until;         // no proposal before: the last one was refused
-    uint64_t resends_until;       // leader_awaits_resends
-    uint64_t first_batches_until; // leader_awaits_first_batches
+    uint64_t quiet_until;   // no proposal before: the last one was refused
+    uint64_t resends_until; // leader_awaits_resends
 };
 
 struct following {
@@ -92,9 +91,6 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
 // Whether it refused all batches until a moment ago. A gap in a producer's sequences is then most likely one of those, which
 // comes again. librdkafka, told of the gap, takes a new epoch, and so doubles what the last leader stored and did not acknowledge.
 bool leader_awaits_resends(const struct part *p);
-// The same for a producer that the log does not know, and so would take any sequence from: its first batch would come after its second.
-// It is shorter, since a producer whose state has expired has to wait it out.
-bool leader_awaits_first_batches(const struct part *p);
 void leader_expect_resends(struct part *p); // it has refused a batch, and may take the next in the same epoch
 void leader_end(struct part *p);
 // 0, or the error for a fetch of this follower. `epoch`: the leader epoch in its request, or -1.

@@ -285,6 +285,7 @@ struct shard_open {
     uint32_t n;
     int32_t leader_epoch;
     struct log_config config;
+    bool is_late;  // clients have known the partitions for a while, and their batches were refused
     int16_t error; // out
     void *owner;
     struct asker from;

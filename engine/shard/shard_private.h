@@ -50,6 +50,7 @@ struct part {
     bool marked;  // shard_note_marked
     struct shard_use use;
     struct refusals *refusals;     // producers that have to come again
+    uint64_t first_batches_until;  // append_expect_first_batches
     struct damage *damage;         // NULL: none was suspected
     struct reread reread;          // of consumers
     enum hold hold;                // only part_hold and part_resume write it
@@ -279,6 +280,9 @@ void append_duplicate(struct part *p, struct shard_append_part *ap,
                       const struct producer_duplicate *original);
 // Only without a hold. False: the partition is held or frozen, until append_resume or append_fail_all.
 bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp);
+// It has refused batches until now. For a moment a producer that the log does not know has to begin at sequence 0: the log would
+// take any, and the first batch would come after the second.
+void append_expect_first_batches(struct part *p);
 void append_on_room(void *ctx);
 void append_run_slices(struct ready *w);
 void append_change_shard(struct part *p, struct shard *to); // before p->s changes

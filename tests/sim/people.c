@@ -141,7 +141,8 @@ static void refused(struct shot *s, int16_t error, struct kp_str why)
     struct lane *l = s->lane;
     struct mpart *p = a->part;
     bool idem = a->producer->idempotent;
-    if (idem && error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && (l->resend || (l->q_n && l->q[0] != a))) {
+    bool overtakes = error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER || error == KERR_NOT_ENOUGH_REPLICAS;
+    if (idem && overtakes && (l->resend || (l->q_n && l->q[0] != a))) {
         l->resend = true;
         return;
     }

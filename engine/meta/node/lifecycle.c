@@ -141,7 +141,12 @@ static void report_progress(struct node *n, int64_t timeout_ms)
     // Kafka's controller moves the leaders of a failed directory only if a heartbeat is the first to leave it out.
     if (!in_image(n) || n->dir_failed_at || !progress_is_unreported(n))
         return;
+    uint64_t began = reactor_now(n->m->r);
     int rc = send_registration(n, SL_MIN((int64_t)(node_session_ns(n) / 4 / NODE_MS) + 1, timeout_ms));
+    // The controller commits one request at a time, also those that have timed out. All brokers together must leave it time.
+    uint64_t now = reactor_now(n->m->r);
+    if (!SL_CANARY(PROGRESS_UNPACED))
+        n->progress.quiet_until = now + (now - began) * n->m->image->pub.brokers_n;
     n->beat_due |= !rc && !progress_has_own_controller(n);
 }
 
@@ -386,7 +391,7 @@ static void serve(struct node *n)
         if (rc)
             SL_LOG_EVERY(WARN_MS, SL_WARN, "node", "a heartbeat failed: %s", refusal(rc));
         check_dirs_told(n, !rc);
-        if (!rc && goes_on(n))
+        if (!rc && goes_on(n) && reactor_now(m->r) >= n->progress.quiet_until)
             report_progress(n, ASK_MS);
         next = node_in(n, rc || out.is_fenced
                               ? AGAIN_MS

@@ -115,6 +115,7 @@ struct progress {
     struct fiber_mutex lock; // of the file
     uint64_t appended;       // bytes, when it was last raised
     uint64_t paid_until;     // ns: each report takes one period
+    uint64_t quiet_until;    // ns: no periodic report is sent before
     uint32_t serving;        // brokers, at the last look
 };
 

@@ -149,6 +149,8 @@ void progress_fiber(void *node)
     struct progress *x = &n->progress;
     while (!node_leaving(n)) {
         bool is_due = progress_is_due(n);
+        if (serving_brokers(n) < x->serving)
+            x->quiet_until = 0;
         x->serving = serving_brokers(n);
         if (!is_due) {
             fiber_cond_wait(&n->changed, UINT64_MAX);

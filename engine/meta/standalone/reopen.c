@@ -158,7 +158,7 @@ static void note_opened(struct meta *m, const struct sl_uuid *ids, const int16_t
 
 void meta_reopen(struct meta *m)
 {
-    struct meta_open run = {.m = m};
+    struct meta_open run = {.m = m, .is_late = true};
     struct sl_uuid *ids = m->standalone->unopened;
     uint32_t n = m->standalone->unopened_n;
     int16_t *errors = calloc(n + 1, sizeof(*errors));

@@ -187,6 +187,8 @@ static const struct plot {
     {plot_stop_in_doubt, SL_CANARY_DOUBT_STOPS_CLEAN},
     {plot_frozen_controller, SL_CANARY_STALLED_CONTROLLER_LEADS},
     {plot_first_in_line_returns, SL_CANARY_TURNS_IGNORE_RETURN},
+    {plot_reports_to_slow_controller, SL_CANARY_PROGRESS_UNPACED},
+    {plot_second_batch_after_full_disk, SL_CANARY_FIRST_BATCH_SKIPPED},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -338,19 +338,38 @@ void plot_diverged_at_start(struct stage *s)
         run_fail(s->r, "a batch is acknowledged at offset %lld, which another record had", (long long)offset);
 }
 
-// A new producer's first batch went to the leader that died. Its second one reaches the next leader before the first comes again.
-void plot_second_batch_first(struct stage *s)
+static void put_second_batch_first(struct stage *s)
 {
     const struct batch_options first = {.producer_id = PRODUCER, .leader_epoch = -1};
     const struct batch_options second = {.producer_id = PRODUCER, .base_sequence = 1, .leader_epoch = -1};
-    stage_up(s, "412");
-    stage_create(s, "t", "12", "1");
-    stage_kill(s, 1);
     stage_write(s, "t");
     (void)put(s, "key", "second", &second, -1);
     int64_t offset = put(s, "key", "first", &first, -1);
     if (offset < 0 || put(s, "key", "second", &second, -1) != offset + 1)
         run_fail(s->r, "a producer's first two batches are not stored in order");
+}
+
+// A new producer's first batch went to the leader that died. Its second one reaches the next leader before the first comes again.
+void plot_second_batch_first(struct stage *s)
+{
+    stage_up(s, "412");
+    stage_create(s, "t", "12", "1");
+    stage_kill(s, 1);
+    put_second_batch_first(s);
+}
+
+// The same on a standalone broker, which refused the first batch because it had no space to create the partition.
+void plot_second_batch_after_full_disk(struct stage *s)
+{
+    struct machine *m = stage_node(s, 1);
+    s->c.standalone = m->metadata_drive = true;
+    stage_up(s, "1");
+    disks_fill(&s->c, m, DISK_DATA, true);
+    (void)stage_create_at(s, "1", "t", "1", "1");
+    if (!stage_topic(s, "t") || stage_try_write(s, "t", -1))
+        run_fail(s->r, "the topic is not created, or takes a write on a full disk");
+    disks_fill(&s->c, m, DISK_DATA, false);
+    put_second_batch_first(s);
 }
 
 // ---- consumers of a follower --------------------------------------------------------------------------------------------------

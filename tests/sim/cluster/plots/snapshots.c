@@ -83,6 +83,25 @@ void plot_snapshot_and_late_report(struct stage *s)
     restore_and_return(s, snapshot);
 }
 
+// A commit takes most of a heartbeat interval, and three brokers have progress to report all the time.
+void plot_reports_to_slow_controller(struct stage *s)
+{
+    s->two_voters = true;
+    stage_up(s, "45123");
+    stage_create(s, "t", "123", "2");
+    sim_link_delay(s->r->w, STAGE_CONTROLLER, STAGE_SPARE, 300 * MS);
+    int32_t epoch = stage_partition(s, "t")->partition_epoch;
+    for (uint64_t until = sim_now_ns(s->r->w) + 20 * SEC; sim_now_ns(s->r->w) < until;) {
+        (void)stage_try_write(s, "t", 1);
+        stage_pass(s, 100 * MS);
+    }
+    uint64_t asked = sim_now_ns(s->r->w);
+    if (!stage_create_at(s, "1", "new", "1", "1") || sim_now_ns(s->r->w) - asked > 2 * SEC)
+        run_fail(s->r, "the controller has no time to create a topic");
+    if (stage_partition(s, "t")->partition_epoch != epoch)
+        run_fail(s->r, "a broker was fenced while the controller was slow");
+}
+
 // A copy of node 1's machine waits to register, and gets its turn when the original has stopped.
 void plot_clone_outlasts_original(struct stage *s)
 {

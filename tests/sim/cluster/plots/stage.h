@@ -146,6 +146,7 @@ void plot_snapshot_and_power_failure(struct stage *s);
 void plot_snapshot_and_shutdown(struct stage *s);
 void plot_snapshot_between_runs(struct stage *s);
 void plot_snapshot_and_late_report(struct stage *s);
+void plot_reports_to_slow_controller(struct stage *s);
 void plot_clone_outlasts_original(struct stage *s);
 // standalone.c
 void plot_unnamed_metadata_log(struct stage *s);
@@ -208,6 +209,7 @@ void plot_added_and_eligible(struct stage *s);
 void plot_missed_marker(struct stage *s);
 void plot_diverged_at_start(struct stage *s);
 void plot_second_batch_first(struct stage *s);
+void plot_second_batch_after_full_disk(struct stage *s);
 void plot_stale_follower(struct stage *s);
 void plot_cached_transaction(struct stage *s);
 void plot_cached_compaction(struct stage *s);
