@@ -184,15 +184,21 @@ static void check_extending(struct blife *l)
         run_fail(l->r, "%llu direct writes extended their file", (unsigned long long)n);
 }
 
+bool blife_has_offline_dir(struct blife *l)
+{
+    for (uint32_t k = 0; k < l->n; k++)
+        if (metric_get(metrics_at(l->metrics, k), METRIC_OFFLINE_DIRS))
+            return true;
+    return false;
+}
+
 static void check_online(struct blife *l)
 {
     const char *text = "";
     if (!shortages_on(l->r) || !l->boot_said || l->stops)
         return;
     int rc = blife_error(l, &text);
-    for (uint32_t k = 0; k < l->n && !rc; k++)
-        rc = metric_get(metrics_at(l->metrics, k), METRIC_OFFLINE_DIRS) ? -EIO : 0;
-    if (rc)
+    if (rc || blife_has_offline_dir(l))
         run_fail(l->r, "a shortage has taken a directory offline, or ended the broker: %d %s", rc, text);
 }
 

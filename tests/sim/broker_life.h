@@ -27,6 +27,7 @@ void blife_stop(struct blife *l);
 bool blife_stopped(void *blife);
 void blife_finish(struct blife *l);
 bool blife_finished(void *blife);
+bool blife_has_offline_dir(struct blife *l);
 void blife_free(struct blife *l); // after blife_finished
 
 #endif

@@ -188,11 +188,12 @@ static void must_be_flushed(struct model *m, struct attempt *a)
     claim(m, a, a->cached_at, UINT32_MAX, 0);
 }
 
-// Nothing is written to a log directory after it has failed (S8), so it cannot get what is in memory.
+// Nothing is written to a log directory after it has failed (S8), so it cannot get what is in memory. It is the one without the
+// file of a clean shutdown.
 static bool is_in_failed_dir(const struct run *r, const struct mpart *p)
 {
     char path[256];
-    for (uint32_t i = 0; r->several && i < r->dirs; i++) {
+    for (uint32_t i = 0; i < r->dirs; i++) {
         snprintf(path, sizeof(path), "%s/%s-%d", run_dirs[i], p->topic->name, p->n);
         if (sim_disk_size(r->host, path) == -ENOENT)
             continue;
@@ -203,10 +204,11 @@ static bool is_in_failed_dir(const struct run *r, const struct mpart *p)
     return false;
 }
 
-void model_stopped(struct model *m)
+void model_stopped(struct model *m, bool dir_failed)
 {
     for (uint32_t k = 1; k <= m->attempts_n; k++)
-        if (is_cached_by_this_run(m, m->attempts[k]) && !is_in_failed_dir(m->r, m->attempts[k]->part))
+        if (is_cached_by_this_run(m, m->attempts[k]) &&
+            !(dir_failed && is_in_failed_dir(m->r, m->attempts[k]->part)))
             must_be_flushed(m, m->attempts[k]);
 }
 

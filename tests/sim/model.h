@@ -158,7 +158,7 @@ struct mtopic *model_topic_find(struct model *m, const char *name);
 // The broker's life ended by a kill or a power cut: what write caching promised is void.
 void model_crashed(struct model *m);
 // It ended by a clean stop, which loses nothing in the log directories that have not failed.
-void model_stopped(struct model *m);
+void model_stopped(struct model *m, bool dir_failed);
 // A value of flush.ms for a topic with write caching; 0: none. It depends on the seed and on `which`, and draws nothing.
 uint32_t model_draw_flush_ms(const struct run *r, uint64_t which);
 // The largest flush.ms of any topic, up to `most`.

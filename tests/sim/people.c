@@ -141,7 +141,9 @@ static void refused(struct shot *s, int16_t error, struct kp_str why)
     struct lane *l = s->lane;
     struct mpart *p = a->part;
     bool idem = a->producer->idempotent;
-    bool overtakes = error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER || error == KERR_NOT_ENOUGH_REPLICAS;
+    bool overtakes =
+        error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER ||
+        (error == KERR_NOT_ENOUGH_REPLICAS && a->sequence > 0 && not_now(s->pp, KERR_KAFKA_STORAGE_ERROR));
     if (idem && overtakes && (l->resend || (l->q_n && l->q[0] != a))) {
         l->resend = true;
         return;

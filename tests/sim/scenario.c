@@ -385,7 +385,7 @@ static void stop_life(struct run *r, struct life *l)
         return;
     }
     r->sum->clean_stops++;
-    model_stopped(r->model);
+    model_stopped(r->model, false);
     life_free(l);
 }
 

@@ -91,7 +91,7 @@ static void stop_run(struct run *r, struct people *p, struct blife *l, bool may_
         return;
     }
     r->sum->clean_stops++;
-    model_stopped(r->model);
+    model_stopped(r->model, !r->calm && blife_has_offline_dir(l));
     blife_free(l);
 }
 

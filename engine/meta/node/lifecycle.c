@@ -391,11 +391,14 @@ static void serve(struct node *n)
         if (rc)
             SL_LOG_EVERY(WARN_MS, SL_WARN, "node", "a heartbeat failed: %s", refusal(rc));
         check_dirs_told(n, !rc);
-        if (!rc && goes_on(n) && reactor_now(m->r) >= n->progress.quiet_until)
+        if (!rc && goes_on(n) &&
+            (node_past(n, n->progress.quiet_until) || n->progress.sent < n->progress.urgent))
             report_progress(n, ASK_MS);
         next = node_in(n, rc || out.is_fenced
                               ? AGAIN_MS
                               : SL_MAX(cfg_int(m->cfg, CFG_BROKER_HEARTBEAT_INTERVAL_MS), (int64_t)1));
+        if (progress_is_unreported(n) && !node_past(n, n->progress.quiet_until))
+            next = SL_MIN(next, n->progress.quiet_until);
     }
 }
 

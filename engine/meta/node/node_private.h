@@ -116,6 +116,7 @@ struct progress {
     uint64_t appended;       // bytes, when it was last raised
     uint64_t paid_until;     // ns: each report takes one period
     uint64_t quiet_until;    // ns: no periodic report is sent before
+    int64_t urgent;          // the value when another broker went: it is sent once without that wait
     uint32_t serving;        // brokers, at the last look
 };
 

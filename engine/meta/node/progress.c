@@ -149,16 +149,18 @@ void progress_fiber(void *node)
     struct progress *x = &n->progress;
     while (!node_leaving(n)) {
         bool is_due = progress_is_due(n);
-        if (serving_brokers(n) < x->serving)
-            x->quiet_until = 0;
+        bool is_urgent = serving_brokers(n) < x->serving;
         x->serving = serving_brokers(n);
-        if (!is_due) {
+        if (!is_due && !(is_urgent && x->sent < x->stored)) {
             fiber_cond_wait(&n->changed, UINT64_MAX);
             continue;
         }
-        x->appended = appended_bytes(n);
-        x->paid_until = SL_MAX(x->paid_until, reactor_now(n->m->r)) + period_ns(n);
-        raise_counter(n, false);
+        if (is_due) {
+            x->appended = appended_bytes(n);
+            x->paid_until = SL_MAX(x->paid_until, reactor_now(n->m->r)) + period_ns(n);
+            raise_counter(n, false);
+        }
+        x->urgent = is_urgent ? x->stored : x->urgent;
         n->beat_due = true;
         fiber_cond_broadcast(&n->changed);
         node_pause(n, PAUSE_MS);
