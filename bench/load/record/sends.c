@@ -1,20 +1,24 @@
 // Which batches a producer sent at once, and where its transactions end.
 //
 // When one batch has lingered long enough, Java's producer and most others send the open batches of all partitions. So a *send* is a
-// run of batches of different partitions that fits into the producer's linger time, and that time shows in the batches' spans.
+// run of batches of different partitions that fits into the producer's linger time, and that time shows in which records shared a batch.
 // librdkafka sends each batch by itself. It shows in where keys go, in batches that stay open across others' sends, or in the lack of
 // idempotence, which is its default.
 #include "bench/load/record/capture_private.h"
+
+#include <math.h>
 
 #include "engine/base/must.h"
 
 enum {
     LINGER_MAX_MS = 1000,
+    LINGER_STEPS = 10, // of the search for it, which then is within 1 %
     KEYS_NEEDED = 12,
     MARKERS_APART_MS = 20, // the markers of one transaction are written within this time
     END_TAKES_MS = 10,     // from a transaction's EndTxn to its markers
 };
-static const double LINGER_PER_SPAN = 1.08; // few batches have a record at both ends of their linger time
+// Timestamps have whole milliseconds, so the search ends about this much too low; in proportion below one millisecond.
+static const double ROUNDING_MS = 0.65;
 
 // The batches of one producer, in the order of time.
 struct batches {
@@ -39,22 +43,6 @@ static uint32_t partition_of(const struct batches *b, size_t i)
     return b->c->r->streams[b->v[i].stream].partition;
 }
 
-// The linger time is nearly the largest span of a batch of several records; a few are longer, because they waited for the connection.
-// Below a millisecond the spans are 0 or 1, and their mean is about a third of it.
-static double estimate_linger(const struct batches *b)
-{
-    uint32_t counts[LINGER_MAX_MS + 1] = {0}, total = 0;
-    for (size_t i = 0; i < b->n; i++) {
-        counts[SL_MIN(b->v[i].span, (uint16_t)LINGER_MAX_MS)] += b->v[i].records > 1;
-        total += b->v[i].records > 1;
-    }
-    uint32_t ms = 0;
-    for (uint32_t sum = counts[0]; sum < total - total / 50;)
-        sum += counts[++ms];
-    double mean = total ? (double)(total - counts[0]) / total : 0;
-    return ms > 1 ? ms * LINGER_PER_SPAN : SL_MIN(3 * mean, 1.5);
-}
-
 // The time of batch i, if those with its timestamp are spread over that millisecond.
 static double fine_time(const struct batches *b, struct send *s, size_t i)
 {
@@ -64,12 +52,16 @@ static double fine_time(const struct batches *b, struct send *s, size_t i)
     return (double)b->v[i].time + ((double)(i - s->same_from) + 0.5) / (double)(s->same_to - s->same_from);
 }
 
+static double first_time(const struct batches *b, size_t i, double last)
+{
+    return b->v[i].span ? (double)(b->v[i].time - b->v[i].span) + 0.5 : last;
+}
+
 // Adds batch i to the send, or begins a new one with it. Returns whether it was added: if it was open before the send's last record,
 // or ends within the linger time.
 static bool join(struct batches *b, struct send *s, size_t i)
 {
-    double last = fine_time(b, s, i),
-           first = b->v[i].span ? (double)(b->v[i].time - b->v[i].span) + 0.5 : last;
+    double last = fine_time(b, s, i), first = first_time(b, i, last);
     bool joins = s->open && b->in_send[partition_of(b, i)] != b->sends &&
                  (first + 0.5 < s->last || last <= s->first + b->linger);
     b->sends += !joins;
@@ -78,6 +70,32 @@ static bool join(struct batches *b, struct send *s, size_t i)
     s->first = joins ? SL_MIN(s->first, first) : first;
     s->last = last;
     return joins;
+}
+
+// The log shows the truth where a record follows another one of its partition: they shared a batch, or not. The linger time is too
+// long if it joins more of those that did not than it parts of those that did.
+static bool linger_is_too_long(struct batches *b)
+{
+    int64_t excess = 0;
+    struct send s = {0};
+    for (size_t i = 0; i < b->n; i++) {
+        double last = fine_time(b, &s, i), first = first_time(b, i, last), end = s.first + b->linger;
+        bool within = s.open && first <= end;
+        excess += within && b->in_send[partition_of(b, i)] == b->sends;
+        excess -= b->v[i].records > 1 && last > (within ? end : first + b->linger);
+        (void)join(b, &s, i);
+    }
+    return excess > 0;
+}
+
+static void estimate_linger(struct batches *b)
+{
+    double low = 0.05, high = LINGER_MAX_MS;
+    for (int step = 0; step < LINGER_STEPS; step++) {
+        b->linger = sqrt(low * high);
+        *(linger_is_too_long(b) ? &high : &low) = b->linger;
+    }
+    b->linger = low + ROUNDING_MS * SL_MIN(low, 1.0);
 }
 
 // Whether many batches were open while an earlier send left without them. Sends to different brokers are independent.
@@ -159,7 +177,7 @@ static void time_transaction(struct batches *b, size_t from, size_t to, bool sin
 static void time_producer(struct batches *b)
 {
     uint32_t *flags = &b->c->r->producers[b->producer];
-    b->linger = estimate_linger(b);
+    estimate_linger(b);
     bool single = sends_singly(b);
     *flags |= single ? RECORDING_SINGLE : 0;
     if (!(*flags & RECORDING_TRANSACTIONAL)) {

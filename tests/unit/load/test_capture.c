@@ -94,6 +94,7 @@ struct model {
     enum keys keys;
     int64_t id;
     double rate, linger; // records a ms; ms
+    double stall;        // ms for which it sends nothing, a twentieth of the time
 };
 
 static void sample_key(const struct model *m, uint32_t partition)
@@ -130,7 +131,8 @@ static uint32_t run_model(const struct model *m)
     double due[PARTITIONS] = {0}, now = 0;
     uint32_t requests = 0;
     while ((now -= log(1 - sl_rand_double(&t.rand)) / m->rate) < LENGTH_MS / 4.0) {
-        requests += send_lingered(m, open, due, now);
+        if (fmod(now, 20 * m->stall + 1) >= m->stall)
+            requests += send_lingered(m, open, due, now);
         uint32_t p = (uint32_t)sl_rand_below(&t.rand, PARTITIONS);
         if (!open[p].records++) {
             open[p].first = now;
@@ -157,11 +159,20 @@ static void requests_are_inferred(void **state)
         double ratio = (double)finish()->requests / requests;
         // An idempotent librdkafka with Java's partitioner shows only while its batches have several records.
         bool shows = m.drains_all || m.keys != MURMUR_KEYS || m.rate * m.linger >= 5 * PARTITIONS;
-        if (shows && fabs(ratio - 1) > (m.linger > 1 ? 0.15 : 0.2)) // timestamps have whole milliseconds
+        if (shows && fabs(ratio - 1) > (m.linger > 1 ? 0.05 : 0.16)) // timestamps have whole milliseconds
             fail_msg("case %zu, %g records/ms, linger %g: %.2f times the requests", i, m.rate, m.linger,
                      ratio);
         end();
     }
+}
+
+// Without linger only the sends that waited have batches of several records. Their spans are not the linger time.
+static void stalls_are_not_linger(void **state)
+{
+    begin(PARTITIONS, 1);
+    uint32_t requests = run_model(&(struct model){true, MURMUR_KEYS, 7, .rate = 0.2, .stall = 30});
+    assert_in_range(finish()->requests, requests * 80 / 100, requests);
+    end();
 }
 
 // ---- times ----------------------------------------------------------------------------------------------------------
@@ -322,6 +333,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_are_inferred),
+        cmocka_unit_test(stalls_are_not_linger),
 
         cmocka_unit_test(clocks_and_event_times),
         cmocka_unit_test(transactions_end_where_they_did),
