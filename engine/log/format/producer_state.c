@@ -191,15 +191,18 @@ static struct producer_duplicate place_of(const struct producer_batch *k)
                                        .timestamp = k->timestamp};
 }
 
-bool producer_entry_oldest(const struct producer_entry *e, struct producer_duplicate *batch,
-                           int32_t *sequence)
+uint32_t producer_entry_oldest(const struct producer_entry *e, struct producer_duplicate *batch,
+                               int32_t *sequence)
 {
-    if (!e->batch_count)
-        return false;
-    const struct producer_batch *k = batch_at(e, 0);
-    *batch = place_of(k);
-    *sequence = batch_sequence_sub(k->last_sequence, k->offset_delta);
-    return true;
+    uint32_t n = 0;
+    for (; n < e->batch_count; n++) {
+        const struct producer_batch *k = batch_at(e, e->batch_count - 1 - n);
+        if (n && batch_sequence_add(k->last_sequence, 1) != *sequence)
+            break;
+        *batch = place_of(k);
+        *sequence = batch_sequence_sub(k->last_sequence, k->offset_delta);
+    }
+    return n;
 }
 
 static bool find_duplicate(const struct producer_entry *e, const struct batch_info *b,

@@ -124,9 +124,10 @@ void producer_state_clear(struct producer_state *s, int64_t end_offset);
 /* The producer's entry, or NULL. Valid until the next apply, load or expiry. */
 const struct producer_entry *producer_state_find(const struct producer_state *s, int64_t producer_id);
 
-/* The oldest batch that the entry lists, and its first sequence. False: it lists none. */
-bool producer_entry_oldest(const struct producer_entry *e, struct producer_duplicate *batch,
-                           int32_t *sequence);
+/* How many of the entry's last batches have consecutive sequences, the oldest of them, and its first sequence. An entry that was
+ * rebuilt from a compacted log may list earlier ones too. */
+uint32_t producer_entry_oldest(const struct producer_entry *e, struct producer_duplicate *batch,
+                               int32_t *sequence);
 
 /* Checks a data batch (no control batch) that has a producer id. Returns KERR_NONE; DUPLICATE_SEQUENCE_NUMBER
  * with *dup filled: not an error, answer as if appended; OUT_OF_ORDER_SEQUENCE_NUMBER;

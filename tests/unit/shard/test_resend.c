@@ -199,6 +199,40 @@ static void compacted_or_deleted(struct broker *b)
 }
 T_SIM(compacted_or_deleted, 5)
 
+// A leader whose log lacks some batches lists those around them, as one does that has rebuilt its state from a compacted log.
+static void follow_with_a_gap(struct broker *b)
+{
+    create(b);
+    struct part *p = shard_find(b->s, &b->topics[0].id, 0);
+    lead(b, 5);
+    replica_follow(p, 6);
+    for (int32_t i = 0; i < 5; i += 4) {
+        uint32_t n;
+        uint8_t *batch =
+            t_batch(b,
+                    &(struct t_spec){
+                        .records = RECORDS, .value = 10, .timestamp = 1, .pid = PID, .sequence = i * RECORDS},
+                    &n);
+        batch_set_base_offset(batch, (int64_t)i * RECORDS);
+        batch_set_leader_epoch(batch, 6);
+        follower_append(p, batch, n, 0, 0);
+        while (follower_busy(p))
+            fiber_sleep(MS);
+        free(batch);
+    }
+    lead(b, 7);
+    assert_int_equal(send_batch(b, 2).error, KERR_DUPLICATE_SEQUENCE_NUMBER);
+}
+
+static void between_listed_batches(struct broker *b)
+{
+    b->cfg.clustered = b->cfg.journal.clustered = true;
+    t_boot_ok(b);
+    t_run(b, follow_with_a_gap);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(between_listed_batches, 8)
+
 // A log takes any sequence from a producer that it does not know. Older segments are gone, which proves nothing.
 static void begin_in_the_middle(struct broker *b)
 {
@@ -234,6 +268,7 @@ int main(void)
         cmocka_unit_test(five_after_any_restart),
         T_SIM_ENTRY(after_truncation),
         T_SIM_ENTRY(compacted_or_deleted),
+        T_SIM_ENTRY(between_listed_batches),
         T_SIM_ENTRY(never_stored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
