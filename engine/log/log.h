@@ -148,7 +148,7 @@ bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp);
 typedef void (*log_room_fn)(void *arg, int err); // 0, -ENOSPC, -ENOMEM, -EIO
 void log_make_room(struct log *l, uint32_t bytes, int64_t max_timestamp, log_room_fn done, void *arg);
 // Whether the active segment's index can express `offset`, the last one of a leader's batch. After compaction there may be a gap of
-// any width before that batch. False: call log_roll_at with the batch's base offset.
+// any width before that batch. False: call log_roll_at with an offset from which it can.
 bool log_can_index(const struct log *l, int64_t offset);
 // Fiber; holds LOG_OP_TRUNCATE. Begins a segment at `base`, which is not below the log's end and becomes
 // that end. 0 or -errno.

@@ -224,10 +224,13 @@ static int append_batch(struct part *p, const uint8_t *batch, const struct batch
         is_displaced(&p->replica->follow, b))
         return -EBADMSG;
     if (!log_can_index(p->log, batch_info_last_offset(b))) {
+        // A segment's base becomes the log's end. If this replica led before it had the batch, nobody could fetch up to there.
+        bool is_near = batch_info_last_offset(b) - e.appended_end <= INT32_MAX;
+        int64_t base = is_near ? e.appended_end : b->base_offset;
         if (e.log_start == e.appended_end) // an empty first segment would not survive a crash
-            cut_begin(p, b->base_offset, true);
+            cut_begin(p, base, true);
         else
-            cut_spawn(p, roll_fiber, b->base_offset);
+            cut_spawn(p, roll_fiber, base);
         return -EINPROGRESS;
     }
     if (!append_room(p, b->size, b->max_timestamp))

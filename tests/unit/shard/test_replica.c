@@ -537,12 +537,32 @@ static void wide_gaps(struct broker *b)
 }
 T_SIM(wide_gaps, 3)
 
+// The batch fits an index that begins at the log's end, as in a mirror topic. So the end never lies beyond the records.
+static void rolls_at_its_end(struct broker *b)
+{
+    static const int64_t OFFSETS[] = {0, 2000000000, 3LL << 30};
+    struct follower_position at = {0};
+    uint32_t n;
+    replica_follow(part_of(b), 5);
+    for (size_t i = 0; i < SL_ARRAY_LEN(OFFSETS); i++) {
+        uint8_t *batch = t_batch(b, &(struct t_spec){.records = 1, .value = 10, .timestamp = 1}, &n);
+        batch_set_base_offset(batch, OFFSETS[i]);
+        batch_set_leader_epoch(batch, 5);
+        assert_int_equal(feed(b, batch, n, &at), 0);
+        free(batch);
+    }
+    int64_t bounds[2];
+    assert_int_equal(log_segment_bounds(part_of(b)->log, at.offset, bounds, 2), 2);
+    assert_int_equal(bounds[1], OFFSETS[1] + 1);
+}
+
 #define ONE_LIFE(fn)                                                                                         \
     ((struct CMUnitTest){.name = #fn, .test_func = one_life, .initial_state = (void *)(uintptr_t)(fn)})
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        ONE_LIFE(rolls_at_its_end),
         ONE_LIFE(waits_for_all_in_sync),
         ONE_LIFE(tells_no_gap_of_its_own_making),
         ONE_LIFE(first_batch_is_not_overtaken),
