@@ -296,8 +296,9 @@ int16_t audit_offset(struct caller *c, struct ledger *l, int32_t node, int64_t o
 static void audit_all(struct caller *c)
 {
     struct tiering *t = c->t;
-    while (!t->steered || !ledgers_at_rest(t))
-        fiber_sleep(20 * MS);
+    for (; !t->steered || !ledgers_at_rest(t); fiber_sleep(20 * MS))
+        for (struct ledger *l = t->ledgers; l && t->steered; l = l->next)
+            steer_trim_to_doubted_mark(c, l);
     for (struct ledger *l = t->ledgers; l; l = l->next) {
         int32_t node = 1 + (int32_t)run_below(t->r, TIERING_NODES);
         if (!l->deleted)

@@ -48,11 +48,10 @@ static void change_retention(struct caller *c, const struct ledger *l)
           "1", "local.retention.ms", "-2", UPLOADS);
 }
 
-static void delete_records(struct caller *c, struct ledger *l)
+static void delete_records(struct caller *c, struct ledger *l, int64_t offset)
 {
-    int64_t span = SL_MAX(l->high_watermark - l->log_start, (int64_t)0);
-    struct kp_delete_records_request_delete_records_partition part = {
-        .partition_index = l->partition, .offset = l->log_start + run_below(c->t->r, (uint32_t)span + 1)};
+    struct kp_delete_records_request_delete_records_partition part = {.partition_index = l->partition,
+                                                                      .offset = offset};
     struct kp_delete_records_request_delete_records_topic topic = {
         .name = kp_str_of(l->topic), .partitions = &part, .partitions_n = 1};
     struct kp_delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = 500};
@@ -119,7 +118,9 @@ static void act(struct caller *c, struct ledger *l)
     else if (what == 2)
         switch_off(c, l);
     else if (what < 5)
-        delete_records(c, l);
+        delete_records(c, l,
+                       l->log_start +
+                           run_below(r, (uint32_t)SL_MAX(l->high_watermark - l->log_start, (int64_t)0) + 1));
     else if (what < 8)
         change_retention(c, l);
 }
@@ -129,6 +130,23 @@ static bool is_steered(const struct ledger *l)
     return l->deleted ||
            (l->cfg.retention_bytes < 0 && l->cfg.retention_ms < 0 && l->cfg.local_retention_bytes == 1 &&
             l->cfg.local_retention_ms < 0 && !l->cfg.copy_disabled);
+}
+
+// A replica that crashed early in an epoch, and leads before it has heard of a deletion, cannot tell that deletion's mark from a lost
+// run's (T22). It raises an alert, and the manual says to trim. That is done only up to what was rightly deleted.
+void steer_trim_to_doubted_mark(struct caller *c, struct ledger *l)
+{
+    const struct replica_view *leader = l->deleted ? NULL : ledger_replica(l, l->leader);
+    int64_t offset = 0;
+    if (!leader || !leader->stopped)
+        return;
+    objects_each(o, &c->t->store, l->prefix)
+    {
+        if (o->kind == OBJECT_MARK && o->mark.offset <= l->log_start)
+            offset = SL_MAX(offset, o->mark.offset);
+    }
+    if (offset > leader->ends.log_start)
+        delete_records(c, l, offset);
 }
 
 void steer_work(void *tiering)

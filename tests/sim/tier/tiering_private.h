@@ -96,6 +96,7 @@ struct replica_view {
     uint32_t segments;
     int64_t last_base; // of its last segment with records, which local retention keeps
     bool leads, tiered;
+    bool stopped;     // it reports that its tiering needs an operator
     uint64_t checked; // a digest of what oracle A has accepted
 };
 
@@ -221,5 +222,6 @@ void audit_partition(struct caller *c, struct ledger *l, int32_t node);
 // Fiber. Reads one offset, and looks its time up. The Kafka error of the fetch.
 int16_t audit_offset(struct caller *c, struct ledger *l, int32_t node, int64_t offset);
 void steer_work(void *tiering);
+void steer_trim_to_doubted_mark(struct caller *c, struct ledger *l); // Fiber
 
 #endif
