@@ -173,6 +173,7 @@
     X(GROWN_WITHOUT_ELR, "controller: a cluster that began as a standalone broker has no eligible replicas") \
     X(LOST_STAYS_IN_ISR, "controller: without ELR the last replica in sync leads again though it is empty")  \
     X(LOST_DIR_ELIGIBLE, "controller: a replica that reports its directory as LOST stays eligible")          \
+    X(STALE_HEARTBEAT_UNFENCES, "controller: a heartbeat that has waited long unfences its broker")          \
     X(SILENT_SOLE_HEIR, "controller: a broker that may be dead becomes the only replica that may lead")      \
     X(UNCLEAN_TAKES_ANY, "controller: an unclean election does not compare the replicas' logs")              \
     X(UNCLEAN_TAKES_EMPTY, "controller: an unclean election takes an empty replica that is back first")      \

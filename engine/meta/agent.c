@@ -189,7 +189,8 @@ static void enqueue(struct meta *m, uint32_t from, const struct spsc_msg *msg)
     *j = (struct meta_job){.op = msg->op,
                            .kind = (enum service_kind)(msg->flags & MSG_ASKER),
                            .from = from,
-                           .req = (void *)(uintptr_t)msg->u[0]};
+                           .req = (void *)(uintptr_t)msg->u[0],
+                           .queued_at = reactor_now(m->r)};
     list_init(&j->node);
     list_insert_before(place_in_queue(m, j), &j->node);
     meta_work(m);

@@ -166,6 +166,7 @@ struct meta_job { // a queued request of a client of the controller
     enum service_kind kind;
     uint32_t from;
     void *req;
+    uint64_t queued_at; // ns
 };
 
 // How many partitions each directory holds, while new ones are placed.

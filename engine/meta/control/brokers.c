@@ -175,15 +175,17 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
     if (!decision_knows(d, in->broker_id, in->broker_epoch))
         return KERR_STALE_BROKER_EPOCH;
     struct meta_broker *b = broker_edit(d, in->broker_id);
-    bool was_silent = session_of(d->sessions, b->id)->silent;
-    session_of(d->sessions, b->id)->silent = false;
+    // One that has waited behind a slow commit extends the session, but its broker may have died since.
+    bool is_alive = d->waited < d->sessions->term / 2 || SL_CANARY(STALE_HEARTBEAT_UNFENCES);
+    bool was_silent = is_alive && session_of(d->sessions, b->id)->silent;
+    session_of(d->sessions, b->id)->silent &= !is_alive;
     bool fence = !take_offline_dirs(d, b, in) || in->want_fence;
     take_cordons(d, b, in);
     out->is_caught_up = in->current_metadata_offset >= b->registered_at;
     out->should_shut_down = in->want_shut_down && (b->fenced || fence || shut_down(d, b));
     if (fence || out->should_shut_down)
         rule_fence(d, b->id);
-    else if (b->fenced && out->is_caught_up)
+    else if (b->fenced && out->is_caught_up && is_alive)
         unfence(d, b);
     else if (!b->fenced && was_silent) // partitions may have waited for this sign of life
         broker_review(d, false);

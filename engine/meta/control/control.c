@@ -77,8 +77,9 @@ bool control_defers(struct meta *m, struct meta_job *job)
     return defers;
 }
 
-static void decide(struct meta *m, struct meta_control *c, const struct log_queries *logs)
+static void decide(struct meta *m, const struct meta_job *job, const struct log_queries *logs)
 {
+    struct meta_control *c = job->req;
     struct decision d;
     if (!meta_active(m)) {
         decision_refuse(c, KERR_NOT_CONTROLLER);
@@ -86,6 +87,7 @@ static void decide(struct meta *m, struct meta_control *c, const struct log_quer
     }
     begin(m, &d);
     d.logs = logs;
+    d.waited = d.now - job->queued_at;
     int16_t error = decision_make(&d, c);
     if (!error && c->api == KEY_BROKER_HEARTBEAT)
         probes_heard(m->control->probes, ((const struct kp_broker_heartbeat_request *)c->request)->broker_id);
@@ -103,7 +105,7 @@ void op_control(struct meta *m, struct meta_job *job)
     if (s && m->control->stopped) // the survey was cut short
         decision_refuse(job->req, KERR_NOT_CONTROLLER);
     else
-        decide(m, job->req, log_survey_results(s));
+        decide(m, job, log_survey_results(s));
     log_survey_free(s);
 }
 

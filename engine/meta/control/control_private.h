@@ -51,6 +51,7 @@ struct decision {
     const struct meta *state;  // has the brokers' progress, which images leave out
     struct sessions *sessions; // NULL on a lone broker
     uint64_t now;
+    uint64_t waited;  // ns, its request in the queue
     int64_t offset;   // of its first record
     int64_t next_pid; // the first producer id that nobody has
     int16_t level;    // metadata.version

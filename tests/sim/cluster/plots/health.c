@@ -382,6 +382,28 @@ void plot_heard_before_image(struct stage *s)
     }
 }
 
+// A fenced broker's heartbeat waits behind a slow commit, and the broker dies meanwhile.
+void plot_heartbeat_outlives_broker(struct stage *s)
+{
+    stage_up(s, "412");
+    stage_create(s, "t", "1", "1");
+    stage_create(s, "u", "2", "1");
+    sim_hold_request(s->r->w, 1, STAGE_CONTROLLER, KEY_BROKER_HEARTBEAT);
+    STAGE_AWAIT(s, !sim_hold_pending(s->r->w), "node 1 sends no heartbeat");
+    stage_power_cut(s, 1);
+    STAGE_AWAIT(s, meta_find_broker(stage_image(s), 1)->fenced, "node 1 is not fenced");
+    int32_t epoch = stage_partition(s, "t")->leader_epoch;
+    disks_freeze(&s->c, stage_node(s, STAGE_CONTROLLER), DISK_ALL, true);
+    stage_write(s, "u"); // node 2's progress report is the commit
+    stage_pass(s, SESSION / 4);
+    sim_release_requests(s->r->w);
+    stage_pass(s, SESSION * 6 / 10);
+    disks_freeze(&s->c, stage_node(s, STAGE_CONTROLLER), DISK_ALL, false);
+    stage_pass(s, SESSION);
+    if (stage_partition(s, "t")->leader_epoch != epoch)
+        run_fail(s->r, "a dead broker is elected");
+}
+
 // A proposal to add node 2 is delayed. Its copy is refused while 2 is fenced, and it arrives when 2 is back, without the newest record.
 void plot_refused_proposal(struct stage *s)
 {

@@ -189,6 +189,7 @@ static const struct plot {
     {plot_first_in_line_returns, SL_CANARY_TURNS_IGNORE_RETURN},
     {plot_reports_to_slow_controller, SL_CANARY_PROGRESS_UNPACED},
     {plot_second_batch_after_full_disk, SL_CANARY_FIRST_BATCH_SKIPPED},
+    {plot_heartbeat_outlives_broker, SL_CANARY_STALE_HEARTBEAT_UNFENCES},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

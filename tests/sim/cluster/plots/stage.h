@@ -196,6 +196,7 @@ void plot_sole_replica_cut_off(struct stage *s);
 void plot_no_controller(struct stage *s);
 void plot_stale_witness(struct stage *s);
 void plot_heard_before_image(struct stage *s);
+void plot_heartbeat_outlives_broker(struct stage *s);
 void plot_refused_proposal(struct stage *s);
 // quorum.c
 void plot_controller_stops(struct stage *s);
