@@ -7,6 +7,7 @@
 #include "engine/batch/legacy.h"
 #include "engine/log/format/tier_file.h"
 #include "engine/log/recover/points.h"
+#include "engine/meta/tier_binding.h"
 #include "engine/meta/tier_staging.h"
 
 #include <errno.h>
@@ -48,6 +49,7 @@ struct recall {
     struct bucket_why why;
     uint64_t done, total;
     struct sbuf buffer;
+    bool is_own_store;
 };
 
 #define fail(t, rc, ...) sl_fail((t)->err, sizeof((t)->err), rc, __VA_ARGS__)
@@ -216,6 +218,27 @@ static int plan_pieces(struct recall *r, struct part *p)
     return rc;
 }
 
+// That a store has no objects of a partition says something only if it is this cluster's (T17).
+static int check_store(struct recall *r, const struct part *p)
+{
+    struct tier_binding bound;
+    struct tier_catalog catalog = {0};
+    if (r->is_own_store)
+        return 0;
+    tier_binding_load(r->t->cfg, &bound);
+    int rc = catalog_list(r->t->port, r->t->cluster_id, &catalog, &r->why);
+    r->is_own_store = !rc && (sl_uuid_is_zero(&bound.owner) || catalog_has_claim(&catalog, &bound.owner));
+    catalog_free(&catalog);
+    if (rc)
+        return fail(r->t, rc, "%s", r->why.text);
+    if (r->is_own_store)
+        return 0;
+    return fail(r->t, -ENODATA,
+                "%s is not this cluster's store, so it cannot show whether %s has remote records: correct "
+                "sluice.tier.url. If it has none, run this with remote.log.storage.system.enable=false",
+                r->t->store_name, p->path);
+}
+
 // Without its sluice.tier a partition looks like one that was never tiered, and its local start would become its log start.
 static int check_untiered(struct recall *r, const struct part *p)
 {
@@ -223,12 +246,14 @@ static int check_untiered(struct recall *r, const struct part *p)
     struct tier_footer head = {0};
     char prefix[TIER_PREFIX_MAX];
     int rc = list_part(r, p, &x);
+    if (!rc && !x.objects_n)
+        rc = check_store(r, p);
     if (!rc && object_before(&x, NULL, p->local_start)) {
         prefix_of(r, p, prefix);
         rc = survey_head(r->t->port, prefix, &x, &head, &r->why);
         if (rc < 0)
             fail(r->t, rc, "%s", r->why.text);
-        else if (rc && survey_log_start(&x, &head) < p->local_start && !SL_CANARY(TIER_RECALLS_BLIND))
+        else if (survey_log_start(&x, &head) < p->local_start && !SL_CANARY(TIER_RECALLS_BLIND))
             rc = fail(
                 r->t, -ENODATA,
                 "%s/" TIER_FILE_NAME " is missing, and the store has earlier records of the partition: "

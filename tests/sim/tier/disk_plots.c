@@ -30,6 +30,21 @@ void plot_tier_full_disk(struct stage *s)
     scene_audit(s, 1);
 }
 
+static void expect_refused_recall(struct stage *s, const char *where)
+{
+    if (!tiering_recall(s->r->tiering, 1, stage_node(s, 1)->host, 10 * SEC))
+        run_fail(s->r, "a recall succeeds without the records that are %s", where);
+}
+
+static void flip_footers(struct stage *s, const struct ledger *l)
+{
+    objects_each(o, &s->r->tiering->store, l->prefix)
+    {
+        if (o->kind == OBJECT_RECORDS)
+            ((uint8_t *)o->data)[o->bytes - 20] ^= 1;
+    }
+}
+
 // Without sluice.tier the log looks as if it began at its first local record.
 void plot_tier_recall_without_file(struct stage *s)
 {
@@ -42,8 +57,13 @@ void plot_tier_recall_without_file(struct stage *s)
     stage_stop(s, 1);
     stage_remove(s, 1, "/data/t-0/sluice.tier");
     l->lost_file = true;
-    if (!tiering_recall(s->r->tiering, 1, stage_node(s, 1)->host, 10 * SEC))
-        run_fail(s->r, "a recall succeeds without the remote records");
+    expect_refused_recall(s, "in the store");
+    s->r->tiering->nodes[0].access.reach = REACH_OTHER_STORE;
+    expect_refused_recall(s, "in another store");
+    s->r->tiering->nodes[0].access.reach = REACH_WELL;
+    flip_footers(s, l);
+    expect_refused_recall(s, "in objects whose footers arrive damaged");
+    flip_footers(s, l);
     stage_up(s, "1");
     scene_rounds(s);
     scene_audit(s, 1);
