@@ -113,6 +113,7 @@
     X(MISSING_IS_WHOLE, "node: a broker that lacks a log registers as one that has lost nothing")            \
     X(ANY_COPY_SERVES, "node: a copy serves although the metadata names another directory")                  \
     X(MISSING_DIR_IS_EMPTY, "node: a replica whose directory is missing starts over at once")                \
+    X(UNWRITTEN_IS_GAP, "node: without the journal a segment that was never written counts as compacted")    \
     X(LOST_JOURNAL_TRUSTED, "node: the logs of a removed journal count as complete")                         \
     X(OLDER_DIR_TRUSTED, "node: a log directory from an older snapshot counts as complete")                  \
     X(DOUBT_NOT_STORED, "node: a second start forgets which logs may be short")                              \

@@ -391,6 +391,16 @@ static bool belongs(const struct scan *sc, uint32_t i, uint32_t first, bool over
     return i == first || (!overlaps && (s->size || s->base_offset == sc->end));
 }
 
+// Segment `i` was scanned to its end. Without the journal, offsets that are missing after it were either compacted away or never
+// written back. A compacted segment has its indexes, and one that was never finished has none.
+static bool lacks_its_end(const struct scan *sc, uint32_t i)
+{
+    const struct log *l = sc->l;
+    return l->env->store && store_lost_journal(l->env->store) && i + 1 < l->segments_n &&
+           l->segments[i + 1]->base_offset > sc->end &&
+           !recover_has_indexes(sc->dir, l->segments[i]->base_offset) && !SL_CANARY(UNWRITTEN_IS_GAP);
+}
+
 static int check_from(struct scan *sc, uint32_t first)
 {
     struct log *l = sc->l;
@@ -413,10 +423,14 @@ static int check_from(struct scan *sc, uint32_t first)
             rc = drop_segments_behind(l, i);
             break;
         }
-        if (!rc && !whole) {
+        if (!rc && (!whole || lacks_its_end(sc, i))) {
+            bool is_followed = i + 1 < l->segments_n;
             sl_log(SL_WARN, "log", "%s-%d: cut at position %u of segment %lld, offset %lld", l->topic,
                    l->partition, s->size, (long long)s->base_offset, (long long)sc->end);
             rc = drop_segments_behind(l, i + 1);
+            if (!rc &&
+                is_followed) // once this one looks finished, nothing shows that they do not continue it
+                rc = fio_sync_dir(l->dir);
         }
         if (!rc)
             rc = sync_segment(s);

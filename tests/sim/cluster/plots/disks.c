@@ -149,6 +149,29 @@ void plot_removed_journal(struct stage *s)
     return_in_turn(s);
 }
 
+// The journal is removed, and the power cut has left the second of three segments empty.
+void plot_removed_journal_leaves_hole(struct stage *s)
+{
+    struct machine *m = begin(s, "412", "12");
+    stage_set_config(s, "t", "segment.ms", "1");
+    for (int i = 0; i < 2; i++) {
+        stage_pass(s, SEC);
+        stage_write(s, "t");
+    }
+    stage_stop(s, 2);
+    stage_stop(s, 1);
+    stage_remove(s, 1, "/data/.kafka_cleanshutdown");
+    stage_remove(s, 1, "/data/recovery-point-offset-checkpoint");
+    stage_remove(s, 1, "/data/t-0/00000000000000000001.index");
+    stage_remove(s, 1, "/data/t-0/00000000000000000001.timeindex");
+    stage_remove(s, 1, "/data/t-0/00000000000000000001.log");
+    SL_ASSERT(!sim_disk_create(m->host, "/data/t-0/00000000000000000001.log") &&
+              !sim_disk_create(m->host, "/data/sluice.journal.active"));
+    return_in_turn(s);
+    stage_await_sets(s, "t", "12", "");
+    stage_compare(s, "t", 1, 2);
+}
+
 // The start that notices the loss ends before it reaches the controller.
 void plot_loss_unreported(struct stage *s)
 {

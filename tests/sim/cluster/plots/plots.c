@@ -190,6 +190,7 @@ static const struct plot {
     {plot_reports_to_slow_controller, SL_CANARY_PROGRESS_UNPACED},
     {plot_second_batch_after_full_disk, SL_CANARY_FIRST_BATCH_SKIPPED},
     {plot_heartbeat_outlives_broker, SL_CANARY_STALE_HEARTBEAT_UNFENCES},
+    {plot_removed_journal_leaves_hole, SL_CANARY_UNWRITTEN_IS_GAP},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

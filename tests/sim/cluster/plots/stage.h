@@ -124,6 +124,7 @@ void plot_moved_to_missing_disk(struct stage *s);
 void plot_removed_beside_missing_disk(struct stage *s);
 void plot_older_snapshot(struct stage *s);
 void plot_removed_journal(struct stage *s);
+void plot_removed_journal_leaves_hole(struct stage *s);
 void plot_loss_unreported(struct stage *s);
 void plot_report_is_late(struct stage *s);
 void plot_given_up_is_beaten(struct stage *s);
