@@ -44,6 +44,8 @@ bool tier_is_on(const struct log *l);
 void tier_lead(struct log *l, bool leads);
 // False: a leader must serve nobody until the store has said what came before (T11).
 bool tier_is_ready(const struct log *l);
+// Tiering has stopped with an alert, because the store may have another history (T13, T21, T22).
+bool tier_needs_operator(const struct log *l);
 // False: its epochs below the local start are lost, and not back from the store yet (T5).
 bool tier_has_epochs(const struct log *l);
 // Whether followers get its remote records too, instead of beginning at its local start: once uploads are disabled, the operator

@@ -206,3 +206,8 @@ bool tier_is_stopped(const struct tier *t)
 {
     return t->halted || has_foreign_object(t) || blocking_mark(t);
 }
+
+bool tier_needs_operator(const struct log *l)
+{
+    return tier_of(l) && tier_is_stopped(tier_of(l));
+}

@@ -380,6 +380,7 @@ static uint8_t serving_replicas(const struct node *n, const struct meta_partitio
 
 // Sluice's controller elects the longest of the marked logs within a session. Other controllers do not, so the replicas take turns.
 // All count from the last return of a replica, which they see together. Otherwise two turns could coincide.
+// A broker that does not hear from the controller cannot know that nobody has resumed, so its count begins again.
 static bool is_its_turn(const struct node *n, const struct meta_partition *p, const struct replica_facts *f,
                         struct held_part *x)
 {
@@ -387,7 +388,9 @@ static bool is_its_turn(const struct node *n, const struct meta_partition *p, co
     uint8_t serving = ahead < 0 ? 0 : serving_replicas(n, p);
     bool one_returned = serving > x->serving && !SL_CANARY(TURNS_IGNORE_RETURN);
     x->serving = serving;
-    if (ahead < 0 || !x->in_line_since || one_returned)
+    bool is_cut_off = !n->contact.since || n->contact.since > x->in_line_since ||
+                      node_past(n, n->contact.heard_at + node_session_ns(n));
+    if (ahead < 0 || !x->in_line_since || one_returned || is_cut_off)
         x->in_line_since = ahead < 0 ? 0 : reactor_now(n->m->r);
     return ahead >= 0 && node_past(n, x->in_line_since + (uint64_t)(ahead + 1) * node_session_ns(n)) &&
            !SL_CANARY(UNSYNCED_NEVER_RESUMES);

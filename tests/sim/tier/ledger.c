@@ -7,7 +7,7 @@
 #include "engine/base/hash.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/tier_footer.h"
-#include "engine/log/tier/tier_private.h"
+#include "engine/log/tier/tier.h"
 #include "engine/meta/meta.h"
 #include "engine/shard/replica.h"
 #include "tests/sim/mirror/mirroring.h"
@@ -285,7 +285,7 @@ static void see_replica(void *arg, struct part *p)
     v->look = k->t->looks;
     v->segments = log_segment_count(log);
     v->tiered = log_get_config(log)->tiered;
-    v->stopped = tier_of(log) && tier_is_stopped(tier_of(log));
+    v->stopped = tier_needs_operator(log);
     v->leads = !k->node->clustered || replica_leads(p);
     int64_t local_start = v->ends.local_start;
     log_get_ends(log, &v->ends);

@@ -13,7 +13,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from ..cluster import LIMIT, SMALL_JVM
 from ..results import check
 from ..traffic import Traffic
-from .ledger import ABORTED, COMMITTED, NO_OFFSET, UNKNOWN, Entry, Ledger, Sent, is_compacted, number_of, value_of
+from .ledger import ABORTED, COMMITTED, UNKNOWN, Entry, Ledger, Sent, is_compacted, number_of, value_of
 
 SMALL_SEGMENTS = "internal.segment.bytes=262144"  # so that rolls, uploads and compaction happen all the time
 TIERED = ["remote.storage.enable=true", "local.retention.ms=4000"]
