@@ -31,6 +31,11 @@ struct scan {
     size_t err_cap;
 };
 
+static bool lost_journal(const struct log *l)
+{
+    return l->env->store && store_lost_journal(l->env->store);
+}
+
 static int load_epochs(struct log *l)
 {
     char path[1500];
@@ -128,9 +133,7 @@ static int foreign_format(struct scan *sc, struct segment *s, uint32_t pos, int 
         batch_base_offset(head) - s->base_offset > INT32_MAX) // of no segment
         return rc;
     // Where Sluice was writing when it ended, an unknown format is a header that a torn sector cuts in two.
-    const struct store *store = sc->l->env->store;
-    if (batch_magic(head) > BATCH_MAGIC_V2 &&
-        (sc->left->kind == STORE_OURS || (store && store_lost_journal(store))))
+    if (batch_magic(head) > BATCH_MAGIC_V2 && (sc->left->kind == STORE_OURS || lost_journal(sc->l)))
         return 0;
     if (batch_magic(head) < BATCH_MAGIC_V2) {
         struct batch_info b;
@@ -396,8 +399,7 @@ static bool belongs(const struct scan *sc, uint32_t i, uint32_t first, bool over
 static bool lacks_its_end(const struct scan *sc, uint32_t i)
 {
     const struct log *l = sc->l;
-    return l->env->store && store_lost_journal(l->env->store) && i + 1 < l->segments_n &&
-           l->segments[i + 1]->base_offset > sc->end &&
+    return lost_journal(l) && i + 1 < l->segments_n && l->segments[i + 1]->base_offset > sc->end &&
            !recover_has_indexes(sc->dir, l->segments[i]->base_offset) && !SL_CANARY(UNWRITTEN_IS_GAP);
 }
 
@@ -428,8 +430,8 @@ static int check_from(struct scan *sc, uint32_t first)
             sl_log(SL_WARN, "log", "%s-%d: cut at position %u of segment %lld, offset %lld", l->topic,
                    l->partition, s->size, (long long)s->base_offset, (long long)sc->end);
             rc = drop_segments_behind(l, i + 1);
-            if (!rc &&
-                is_followed) // once this one looks finished, nothing shows that they do not continue it
+            // Once this segment looks finished, nothing shows that the removed ones do not continue it.
+            if (!rc && is_followed)
                 rc = fio_sync_dir(l->dir);
         }
         if (!rc)

@@ -62,6 +62,11 @@ static bool is_lost(const struct node *n)
     return n->contact.heard_at && node_past(n, n->contact.heard_at + node_session_ns(n));
 }
 
+bool contact_has_lasted(const struct node *n, uint64_t since)
+{
+    return n->contact.since && n->contact.since <= since && !is_lost(n);
+}
+
 // ---- other brokers ----------------------------------------------------------------------------------------------------------
 struct witness {
     struct node *n;

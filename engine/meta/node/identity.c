@@ -388,9 +388,7 @@ static bool is_its_turn(const struct node *n, const struct meta_partition *p, co
     uint8_t serving = ahead < 0 ? 0 : serving_replicas(n, p);
     bool one_returned = serving > x->serving && !SL_CANARY(TURNS_IGNORE_RETURN);
     x->serving = serving;
-    bool is_cut_off = !n->contact.since || n->contact.since > x->in_line_since ||
-                      node_past(n, n->contact.heard_at + node_session_ns(n));
-    if (ahead < 0 || !x->in_line_since || one_returned || is_cut_off)
+    if (ahead < 0 || !x->in_line_since || one_returned || !contact_has_lasted(n, x->in_line_since))
         x->in_line_since = ahead < 0 ? 0 : reactor_now(n->m->r);
     return ahead >= 0 && node_past(n, x->in_line_since + (uint64_t)(ahead + 1) * node_session_ns(n)) &&
            !SL_CANARY(UNSYNCED_NEVER_RESUMES);

@@ -275,6 +275,7 @@ void resign_destroy(struct node *n);
 
 // ---- contact.c
 void contact_fiber(void *node);
+bool contact_has_lasted(const struct node *n, uint64_t since); // no heartbeat has failed from then on (ns)
 void contact_heartbeat(struct node *n, bool responded, bool fenced);
 void contact_stop(struct node *n); // ends its requests
 

@@ -148,9 +148,9 @@ void progress_fiber(void *node)
     struct node *n = node;
     struct progress *x = &n->progress;
     while (!node_leaving(n)) {
-        bool is_due = progress_is_due(n);
-        bool is_urgent = serving_brokers(n) < x->serving;
-        x->serving = serving_brokers(n);
+        uint32_t serving = serving_brokers(n);
+        bool is_due = progress_is_due(n), is_urgent = serving < x->serving;
+        x->serving = serving;
         if (!is_due && !(is_urgent && x->sent < x->stored)) {
             fiber_cond_wait(&n->changed, UINT64_MAX);
             continue;
