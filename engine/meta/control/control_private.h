@@ -41,6 +41,8 @@ struct sessions {
 void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t term, uint64_t now);
 void sessions_free(struct sessions *s);
 struct session *session_of(struct sessions *s, int32_t id); // made if need be; valid until another is
+// Before each decision, since requests that have waited for a slow commit come before the next check of the sessions.
+void sessions_note_silence(struct sessions *s, uint64_t now);
 // The unfenced broker whose session ran out first; -1: none. To be called several times a second.
 int32_t sessions_expired(struct sessions *s, const struct meta_image *img, uint64_t now);
 

@@ -51,6 +51,8 @@ void decision_begin(struct decision *d, const struct meta *m, struct sessions *s
                            .elr = state_feature(m, "eligible.leader.replicas.version") > 0};
     d->elr &= d->level >= MV_ELR;
     recs_init(&d->rs);
+    if (s)
+        sessions_note_silence(s, now);
 }
 
 void decision_end(struct decision *d)

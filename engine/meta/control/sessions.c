@@ -51,15 +51,21 @@ static void excuse_pause(struct sessions *s, uint64_t now)
             s->v[i].deadline = SL_MIN(s->v[i].deadline + gap, now + s->term);
 }
 
+void sessions_note_silence(struct sessions *s, uint64_t now)
+{
+    for (uint32_t i = 0; i < s->n; i++)
+        s->v[i].silent |= s->v[i].deadline < now + s->term / 2;
+}
+
 int32_t sessions_expired(struct sessions *s, const struct meta_image *img, uint64_t now)
 {
     uint64_t first = now;
     int32_t id = -1;
+    sessions_note_silence(s, now); // a pause excuses a broker, but does not show that it is alive
     if (!SL_CANARY(FENCE_AFTER_PAUSE))
         excuse_pause(s, now);
     for (uint32_t i = 0; i < img->brokers_n; i++) {
         struct session *x = session_of(s, img->brokers[i].id);
-        x->silent |= x->deadline < now + s->term / 2;
         if (!img->brokers[i].fenced && x->deadline < first) {
             first = x->deadline;
             id = x->id;

@@ -168,6 +168,17 @@ static void test_a_silent_broker_leads_alone_after_its_heartbeat(void **state)
     assert_true(part(0)->leader == 3 && !part(0)->elr_n && !part(0)->recovering);
 }
 
+// After a slow commit, queued requests are decided before the sessions are checked again.
+static void test_silence_counts_at_each_decision(void **state)
+{
+    begin(true, "1");
+    beat(1, FENCE);
+    now += 5 * SECOND;
+    beat(2, FENCE);
+    assert_int_equal(part(0)->leader, NO_LEADER);
+    assert_ids(part(0), elr, 2, 3);
+}
+
 // ---- unclean elections --------------------------------------------------------------------------------------------------
 #define ELECTS(winner, ...)                                                                                  \
     for (int forced = 0; forced < 2; forced++) {                                                             \
@@ -368,6 +379,7 @@ int main(void)
         cmocka_unit_test(test_nor_with_min_isr_1_if_all_died_at_once),
         cmocka_unit_test(test_a_possible_loss_waits_for_the_operator),
         cmocka_unit_test_teardown(test_recovery_without_elr_needs_proof, end),
+        cmocka_unit_test_teardown(test_silence_counts_at_each_decision, end),
         cmocka_unit_test_teardown(test_a_silent_broker_leads_alone_after_its_heartbeat, end),
         cmocka_unit_test(test_the_most_complete_replica_wins),
         cmocka_unit_test(test_replicas_that_do_not_respond),
