@@ -56,6 +56,7 @@ struct machine {
     bool unmountable;      // log.dirs has a path that cannot be opened
     uint32_t unmounted;    // bits, by disks_paths: its directories that log.dirs lacks
     uint32_t stand_ins;    // empty directories that it was given by mistake, and keeps
+    char gives_up[48];     // TOPIC PARTITION of sluice.doubt: it is to restart for `sluice log give-up`
     uint64_t capacity;     // of its disk; 0: no limit
     uint32_t second_drive; // of its second log directory; 0: it has one only
     bool metadata_drive;   // metadata.log.dir is on a drive of its own; set before its first start
@@ -90,6 +91,8 @@ struct history {
     // As the newest metadata anywhere has it:
     int32_t leader, leader_epoch;
     uint32_t replicas, isr, elr;
+    bool
+        single_copy; // min.insync.replicas=1 has left one electable replica, and no other has caught up since
     uint32_t offline; // replicas whose directory is LOST or not registered
     // inside.c
     int64_t committed;               // the highest high watermark so far,
@@ -328,6 +331,7 @@ void inside_check(struct cluster *c);
 const struct meta_image *
 cluster_image(struct cluster *c); // the newest of any running node, until time passes; NULL: none
 int64_t inside_metadata_offset(const struct machine *m); // that all its reactors have; -1: none
+struct log_ends inside_ends(const struct machine *m, const char *topic, int32_t partition); // it runs
 bool inside_level(struct cluster *c); // every replica has all that any has, and knows that it is committed
 
 #endif

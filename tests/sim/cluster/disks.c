@@ -89,7 +89,7 @@ void disks_repair(struct cluster *c, struct machine *m)
 
 bool disks_need_restart(const struct cluster *c, const struct machine *m)
 {
-    if (c->errs && !c->erring && mistakes_pending(m))
+    if ((c->errs && !c->erring && mistakes_pending(m)) || m->gives_up[0])
         return true;
     if (m->ails || !m->ailed || m->state != MACHINE_UP || !broker_serving(m->b))
         return false;

@@ -46,8 +46,9 @@ static uint32_t set_of(const int32_t *ids, uint32_t n)
     return set;
 }
 
-static void see_partition(struct history *h, const struct meta_partition *p)
+static void see_partition(struct history *h, const struct meta_topic *t)
 {
+    const struct meta_partition *p = &t->partitions[h->partition];
     uint32_t replicas = set_of(p->replicas, p->replicas_n), isr = set_of(p->isr, p->isr_n),
              elr = set_of(p->elr, p->elr_n);
     if (h->leader_epoch != p->leader_epoch || h->replicas != replicas || h->isr != isr || h->elr != elr)
@@ -64,6 +65,7 @@ static void see_partition(struct history *h, const struct meta_partition *p)
     h->replicas = replicas;
     h->isr = isr;
     h->elr = elr;
+    h->single_copy = p->isr_n + p->elr_n < 2 && (h->single_copy || t->config->min_insync_replicas < 2);
 }
 
 static uint32_t offline_set(const struct meta_image *img, const struct meta_partition *p)
@@ -92,7 +94,7 @@ static void see_image(struct cluster *c, const struct meta_image *img)
         if (t)
             caching_see_topic(h, t);
         if (t)
-            see_partition(h, &t->partitions[h->partition]);
+            see_partition(h, t);
         else if (h->replicas)
             HISTORY_FAIL(h, "the metadata of offset %" PRId64 " has lost it", img->offset);
     }
@@ -313,4 +315,28 @@ bool inside_level(struct cluster *c)
                 (o->ends.appended_end != s->ends.last_stable || !(s->h->replicas & 1u << s->m->id)))
                 return false;
     return true;
+}
+
+struct sought_log {
+    const char *topic;
+    int32_t partition;
+    struct log_ends ends;
+};
+
+static void note_ends(void *sought, struct part *p)
+{
+    struct sought_log *x = sought;
+    if (!strcmp(log_topic(replica_log(p)), x->topic) && log_partition(replica_log(p)) == x->partition)
+        log_get_ends(replica_log(p), &x->ends);
+}
+
+struct log_ends inside_ends(const struct machine *m, const char *topic, int32_t partition)
+{
+    struct sought_log x = {.topic = topic, .partition = partition};
+    for (uint32_t i = 0; i < m->reactors; i++) {
+        struct shard *front = shard_on(reactor_group_get(broker_group(m->b), i));
+        if (front)
+            replica_each(front, note_ends, &x);
+    }
+    return x.ends;
 }

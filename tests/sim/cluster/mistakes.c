@@ -116,8 +116,22 @@ bool mistakes_put_back(struct cluster *c, struct machine *m, const char *text)
     return true;
 }
 
+static void write_give_up(struct cluster *c, struct machine *m)
+{
+    const char *path = m->metadata_drive ? DISKS_METADATA_PATH "/sluice.doubt" : "/data/sluice.doubt";
+    char text[80];
+    int64_t size = sim_disk_size(m->host, path);
+    int n = snprintf(text, sizeof(text), "%sgive-up * %s\n", size < 0 ? "1\n" : "", m->gives_up);
+    run_say(c->r, "node %d gives up %s", m->id, m->gives_up);
+    SL_ASSERT(size >= 0 || !sim_disk_create(m->host, path));
+    SL_ASSERT(!sim_disk_poke(m->host, path, (uint64_t)SL_MAX(size, 0), text, (size_t)n));
+    m->gives_up[0] = 0;
+}
+
 void mistakes_before_start(struct cluster *c, struct machine *m)
 {
+    if (m->gives_up[0])
+        write_give_up(c, m);
     if (!c->erring || c->standalone) {
         m->unmounted = c->errs ? 0 : m->unmounted;
         m->unmountable &= !c->errs;

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "engine/base/canary.h"
 #include "proto/gen/alter_partition_reassignments_request.h"
 #include "proto/gen/alter_partition_reassignments_response.h"
 #include "proto/gen/alter_replica_log_dirs_request.h"
@@ -213,6 +214,15 @@ static bool was_created_in_outage(const struct cluster *c, const struct meta_top
     return cluster_is_backdrop(c->r) && c->replicated_n;
 }
 
+// Raising min.insync.replicas makes no second replica eligible.
+static bool had_single_copy(const struct cluster *c, const struct meta_topic *t, uint32_t index)
+{
+    for (const struct history *h = c->parts; h < c->parts + SL_ARRAY_LEN(c->parts); h++)
+        if (h->single_copy && h->partition == (int32_t)index && !strcmp(h->topic, t->name))
+            return true;
+    return t->config->min_insync_replicas < 2;
+}
+
 // The runbook's step for a partition whose only eligible replica has lost its disk. It must not lose what another replica has. With ELR
 // and min.insync.replicas=2 there is always another eligible one, unless that has lost its disk too.
 // A disk that can be repaired has to be back first.
@@ -226,8 +236,26 @@ static bool needs_unclean_election(struct cluster *c, const struct meta_image *i
             return false;
     }
     return t->partitions[i].leader < 0 &&
-           (t->config->min_insync_replicas < 2 || c->two_disks || was_created_in_outage(c, t) ||
+           (had_single_copy(c, t, i) || c->two_disks || was_created_in_outage(c, t) ||
             !meta_feature_level(img, "eligible.leader.replicas.version"));
+}
+
+// Kafka's controllers keep LOST replicas eligible, and elect none. If all are, `sluice cluster` asks for `sluice log give-up`.
+static void end_outage(struct visitor *v, const char *name, uint32_t index, const struct meta_partition *p)
+{
+    struct machine *longest = NULL;
+    int64_t end = -1;
+    bool all_lost = sl_canary_old_controller;
+    for (uint32_t i = 0; i < p->replicas_n && all_lost; i++) {
+        struct machine *m = &v->c->nodes[p->replicas[i] - 1];
+        int64_t own = inside_ends(m, name, (int32_t)index).appended_end;
+        all_lost = meta_dir_is_lost(&p->directories[i]) && meta_ids_have(p->elr, p->elr_n, m->id);
+        longest = own > end ? m : longest;
+        end = SL_MAX(end, own);
+    }
+    if (all_lost && longest)
+        snprintf(longest->gives_up, sizeof(longest->gives_up), "name:%s %u", name, index);
+    elect_unclean(v, name, (int32_t)index);
 }
 
 // Sends one request, if a partition needs any. One of a standalone broker gets more replicas, as by `sluice spread`.
@@ -246,7 +274,7 @@ static bool tend_partitions(struct visitor *v)
                 change_setting(v, name, "min.insync.replicas", "2");
             else if (c->elects_unclean && !c->erring && !has_unsynced_member(&t->partitions[i]) &&
                      !has_fenced_broker(c, img) && needs_unclean_election(c, img, t, i))
-                elect_unclean(v, name, (int32_t)i);
+                end_outage(v, name, i, &t->partitions[i]);
             else
                 continue;
             return true;

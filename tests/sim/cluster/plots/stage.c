@@ -193,13 +193,8 @@ void stage_remove(struct stage *s, int32_t id, const char *directory)
 
 void stage_give_up(struct stage *s, int32_t id)
 {
-    static const char TEXT[] = "1\ngive-up * * 0\n";
-    const char *path =
-        stage_node(s, id)->metadata_drive ? DISKS_METADATA_PATH "/sluice.doubt" : "/data/sluice.doubt";
-    struct sim_host *host = stage_node(s, id)->host;
     stage_stop(s, id);
-    run_say(s->r, "node %d gives up the directories that it waits for", id);
-    SL_ASSERT(!sim_disk_create(host, path) && !sim_disk_poke(host, path, 0, TEXT, sizeof(TEXT) - 1));
+    snprintf(stage_node(s, id)->gives_up, sizeof(stage_node(s, id)->gives_up), "* 0");
     stage_up(s, (char[]){(char)('0' + id), 0});
 }
 
@@ -229,28 +224,9 @@ uint64_t stage_metric(struct stage *s, int32_t id, enum metric_id metric)
     return sum;
 }
 
-struct sought_log {
-    const char *topic;
-    struct log_ends ends;
-};
-
-static void note_ends(void *sought, struct part *p)
-{
-    struct sought_log *x = sought;
-    if (!strcmp(log_topic(replica_log(p)), x->topic))
-        log_get_ends(replica_log(p), &x->ends);
-}
-
 struct log_ends stage_ends(struct stage *s, int32_t id, const char *topic)
 {
-    const struct machine *m = stage_node(s, id);
-    struct sought_log x = {.topic = topic};
-    for (uint32_t i = 0; i < m->reactors; i++) {
-        struct shard *front = shard_on(reactor_group_get(broker_group(m->b), i));
-        if (front)
-            replica_each(front, note_ends, &x);
-    }
-    return x.ends;
+    return inside_ends(stage_node(s, id), topic, 0);
 }
 
 static bool is_set(const int32_t *ids, uint32_t n, const char *digits)
