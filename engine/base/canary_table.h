@@ -102,6 +102,8 @@
     X(UNSYNCED_NEVER_RESUMES, "caching: when all have crashed, only Sluice's controller elects one")         \
     X(UNSYNCED_TAKES_ANY, "caching: when all have crashed, their logs are not compared")                     \
     X(RESUMED_STAYS_ELIGIBLE, "caching: a crashed replica that another one has beaten stays eligible")       \
+    X(TURN_WHILE_CUT_OFF, "caching: a crashed replica takes its turn without contact to the controller")     \
+    X(COMMITTED_IN_MEMORY, "caching: a follower reports old records before they are on its disk")            \
     X(TURNS_IGNORE_RETURN, "caching: the turns to resume do not start again when a replica returns")         \
     X(TXN_REPLICATED_IN_MEMORY, "caching: a transaction's batch is committed before it is on the disks")     \
     X(INTERNAL_TOPICS_CACHE, "caching: committed offsets are acknowledged from memory")                      \
@@ -134,6 +136,7 @@
     X(PROGRESS_NOT_AT_STOP, "node: a broker that stops reports no progress")                                 \
     X(PROGRESS_UNPACED, "node: progress reports queue up in front of a slow controller")                     \
     X(PROGRESS_FALLS, "controller: a delayed registration replaces one with more progress")                  \
+    X(HOLE_IN_PLACE_LEADS, "node: a log that lacks a middle segment is trusted in its own directory")        \
     X(PARTIAL_COPY_REJOINS, "node: a copy that was moved by hand and lacks segments is kept")                \
     X(ADDED_REPLACES_ORIGINAL, "node: a missing disk is given up although all other replicas are new")       \
     X(LOST_IS_ROLLBACK, "node: a replica that is LOST and eligible costs its broker every ELR")              \

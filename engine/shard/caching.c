@@ -149,7 +149,7 @@ void caching_on_append(struct part *p, const struct log_append *la)
     struct caching *c = &p->replica->caching;
     bool transactional = batch_info_is_transactional(&la->info) && !SL_CANARY(TXN_REPLICATED_IN_MEMORY);
     // A follower that catches up may replace replicas that have these records on disk, when its reassignment completes.
-    bool committed = !replica_leads(p) && la->base_offset < p->replicated;
+    bool committed = !replica_leads(p) && la->base_offset < p->replicated && !SL_CANARY(COMMITTED_IN_MEMORY);
     bool cached = log_get_config(p->log)->write_caching && !transactional && !committed;
     // The minimum forgets an end that a truncation has removed.
     c->cached_end = cached ? la->last_offset + 1 : SL_MIN(c->cached_end, la->base_offset);

@@ -11,7 +11,7 @@ struct found_log {
     uint32_t dirs, linked; // bits: directories where it lies, and where as a symbolic link
     uint32_t copies;       // the same, with those of its other entries
     struct log *log;       // once it was recovered
-    bool partial;          // it was moved here by hand, and lacks segments
+    bool partial;          // it was copied by hand, and lacks segments
 };
 struct found {
     struct found_log *v; // sorted by name and partition

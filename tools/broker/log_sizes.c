@@ -1,6 +1,7 @@
 // See log_sizes.h.
 #include "tools/broker/log_sizes.h"
 
+#include "engine/base/canary.h"
 #include "engine/base/file_names.h"
 #include "engine/log/recover/recover.h"
 
@@ -64,7 +65,9 @@ bool log_sizes_check(const struct broker *b, const struct points *sizes, const s
                  "a log is smaller than at the last clean shutdown: were segments removed, or not copied? "
                  "dir=%s bytes=%lld expected=%lld",
                  l->dir, (long long)has, (long long)had);
-    return find_row(sizes, &l->topic_id, l->partition, ROW_DIR) != measure(b, l, dir, ROW_DIR);
+    // Operators remove the oldest segments in place to free a disk, often on all replicas.
+    return find_row(sizes, &l->topic_id, l->partition, ROW_DIR) != measure(b, l, dir, ROW_DIR) ||
+           (recover_has_gap(l) && !SL_CANARY(HOLE_IN_PLACE_LEADS));
 }
 
 void log_sizes_forget(const struct broker *b, bool some_offline)

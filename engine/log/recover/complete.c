@@ -76,6 +76,15 @@ uint64_t recover_needed_bytes(const struct log *l)
     return bytes;
 }
 
+bool recover_has_gap(const struct log *l)
+{
+    for (uint32_t i = 0; i + 1 < l->segments_n; i++)
+        if (l->segments[i + 1]->base_offset > l->log_start &&
+            ends_below(l->dir, l->segments[i]->base_offset, l->segments[i + 1]->base_offset))
+            return true;
+    return false;
+}
+
 static bool is_smaller(const char *dir, const struct recover_dir *d, int64_t bytes)
 {
     char path[PATH_BYTES];

@@ -28,6 +28,8 @@ void recover_dir_free(struct recover_dir *d);
 int64_t recover_missing_segment(const struct recover_dir *d);
 // The bytes of the segments from the one with the log start on, which a later start finds again.
 uint64_t recover_needed_bytes(const struct log *l);
+// Fiber. Whether offsets are missing between two of those segments, as they also are after compaction.
+bool recover_has_gap(const struct log *l);
 // Fiber. Whether the cleanly closed log in `dir` has such an index, has fewer than the `bytes` that it needed (-1: not known), lacks its
 // end or, unless it is `compacted`, has a gap between two segments. 1, 0 or -errno.
 int recover_lacks_segment(const char *dir, int64_t bytes, bool compacted);

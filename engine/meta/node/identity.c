@@ -334,8 +334,7 @@ static struct replica_facts facts_of(const struct node *n, const struct meta_par
     if (!f.copies && f.named == NAMED_NOTHING) // one in an offline directory must not be created again
         f.copies = x->copies;
     f.longest = f.copies >> x->dir & 1 || !f.copies ? x->dir : __builtin_ctz(f.copies);
-    f.partial = f.copies && x->partial == PLACE_FIRST_DIR + f.longest && !has_named_copy(&f) &&
-                f.named != NAMED_NOTHING;
+    f.partial = f.copies && x->partial == PLACE_FIRST_DIR + f.longest && f.named != NAMED_NOTHING;
     f.is_short |= f.partial;
     return f;
 }
@@ -388,7 +387,8 @@ static bool is_its_turn(const struct node *n, const struct meta_partition *p, co
     uint8_t serving = ahead < 0 ? 0 : serving_replicas(n, p);
     bool one_returned = serving > x->serving && !SL_CANARY(TURNS_IGNORE_RETURN);
     x->serving = serving;
-    if (ahead < 0 || !x->in_line_since || one_returned || !contact_has_lasted(n, x->in_line_since))
+    bool was_cut_off = !contact_has_lasted(n, x->in_line_since) && !SL_CANARY(TURN_WHILE_CUT_OFF);
+    if (ahead < 0 || !x->in_line_since || one_returned || was_cut_off)
         x->in_line_since = ahead < 0 ? 0 : reactor_now(n->m->r);
     return ahead >= 0 && node_past(n, x->in_line_since + (uint64_t)(ahead + 1) * node_session_ns(n)) &&
            !SL_CANARY(UNSYNCED_NEVER_RESUMES);

@@ -180,6 +180,42 @@ void plot_first_in_line_returns(struct stage *s)
     stage_compare(s, "t", 1, 2);
 }
 
+// The turn of node 2 comes while it is cut off, and does not know that node 1 has resumed.
+void plot_turn_while_cut_off(struct stage *s)
+{
+    crash_both_under_kafka(s);
+    stage_pass(s, 200 * MS);
+    stage_cut(s, 2, "14", true);
+    stage_await_sets(s, "t", "1", "2");
+    stage_pass(s, 3 * MS * STAGE_SESSION_MS);
+    stage_stop(s, 1);
+    stage_cut(s, 2, "14", false);
+    stage_pass(s, 3 * MS * STAGE_SESSION_MS);
+    if (stage_partition(s, "t")->leader == 2)
+        run_fail(s->r, "node 2 leads without records that node 1 has served since the crash");
+    stage_up(s, "1");
+    stage_verify(s, "t");
+    stage_compare(s, "t", 1, 2);
+}
+
+// Node 2 catches up while its disk hangs, and is to become the only replica. The records have long been on the disk of node 1.
+void plot_old_records_only_in_memory(struct stage *s)
+{
+    begin(s, "412", "12", "1");
+    stage_cut(s, 2, "14", true);
+    stage_await_sets(s, "t", "1", "");
+    for (int i = 0; i < CACHED; i++)
+        stage_write(s, "t");
+    stage_move(s, "t", "2");
+    hang(s, 2);
+    stage_cut(s, 2, "14", false);
+    stage_pass(s, 2 * MS * STAGE_SESSION_MS);
+    stage_power_cut(s, 2);
+    disks_repair(&s->c, stage_node(s, 2));
+    stage_up(s, "2");
+    stage_verify(s, "t");
+}
+
 // Node 2 catches up in memory and restarts. Then the proposal to add it to the ISR arrives, and its leader stops.
 void plot_caught_up_in_memory(struct stage *s)
 {

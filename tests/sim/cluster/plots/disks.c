@@ -149,8 +149,8 @@ void plot_removed_journal(struct stage *s)
     return_in_turn(s);
 }
 
-// The journal is removed, and the power cut has left the second of three segments empty.
-void plot_removed_journal_leaves_hole(struct stage *s)
+// Both nodes stop with three segments, of one record each.
+static struct machine *stop_with_segments(struct stage *s)
 {
     struct machine *m = begin(s, "412", "12");
     stage_set_config(s, "t", "segment.ms", "1");
@@ -160,11 +160,26 @@ void plot_removed_journal_leaves_hole(struct stage *s)
     }
     stage_stop(s, 2);
     stage_stop(s, 1);
+    return m;
+}
+
+static void remove_segment(struct stage *s, const char *dir, int base)
+{
+    static const char *const SUFFIXES[] = {"log", "index", "timeindex"};
+    char path[128];
+    for (size_t i = 0; i < SL_ARRAY_LEN(SUFFIXES); i++) {
+        snprintf(path, sizeof(path), "%s/t-0/%020d.%s", dir, base, SUFFIXES[i]);
+        stage_remove(s, 1, path);
+    }
+}
+
+// The journal is removed, and the power cut has left the second of three segments empty.
+void plot_removed_journal_leaves_hole(struct stage *s)
+{
+    struct machine *m = stop_with_segments(s);
     stage_remove(s, 1, "/data/.kafka_cleanshutdown");
     stage_remove(s, 1, "/data/recovery-point-offset-checkpoint");
-    stage_remove(s, 1, "/data/t-0/00000000000000000001.index");
-    stage_remove(s, 1, "/data/t-0/00000000000000000001.timeindex");
-    stage_remove(s, 1, "/data/t-0/00000000000000000001.log");
+    remove_segment(s, "/data", 1);
     SL_ASSERT(!sim_disk_create(m->host, "/data/t-0/00000000000000000001.log") &&
               !sim_disk_create(m->host, "/data/sluice.journal.active"));
     return_in_turn(s);
@@ -364,26 +379,8 @@ void plot_unnamed_replica(struct stage *s)
     }
 }
 
-// A move by hand leaves node 1's first segment behind, and maybe its last. Following does not bring the first back, and as the leader
-// node 1 would expire it.
-void plot_partial_copy_on_node(struct stage *s)
+static void partial_copy_returns_first(struct stage *s, struct machine *m)
 {
-    static const char *const SUFFIXES[] = {"log", "index", "timeindex"};
-    struct machine *m = begin(s, "412", "12");
-    char path[128];
-    stage_set_config(s, "t", "segment.ms", "1");
-    for (int i = 0; i < 2; i++) {
-        stage_pass(s, SEC);
-        stage_write(s, "t");
-    }
-    stage_stop(s, 2);
-    stage_stop(s, 1);
-    SL_ASSERT(!sim_disk_rename(m->host, "/data/t-0", "/data2/t-0"));
-    for (int base = run_chance(s->r, 1, 2) ? 2 : 0; base >= 0; base -= 2)
-        for (size_t i = 0; i < SL_ARRAY_LEN(SUFFIXES); i++) {
-            snprintf(path, sizeof(path), "/data2/t-0/%020d.%s", base, SUFFIXES[i]);
-            stage_remove(s, 1, path);
-        }
     stage_up(s, "1");
     if (run_chance(s->r, 1, 2))
         restart_without(s, m, 0);
@@ -393,6 +390,25 @@ void plot_partial_copy_on_node(struct stage *s)
     stage_stop(s, 2);
     stage_up(s, "2");
     stage_verify(s, "t");
+}
+
+// A move by hand leaves node 1's first segment behind, and maybe its last. Following does not bring the first back, and as the leader
+// node 1 would expire it.
+void plot_partial_copy_on_node(struct stage *s)
+{
+    struct machine *m = stop_with_segments(s);
+    SL_ASSERT(!sim_disk_rename(m->host, "/data/t-0", "/data2/t-0"));
+    for (int base = run_chance(s->r, 1, 2) ? 2 : 0; base >= 0; base -= 2)
+        remove_segment(s, "/data2", base);
+    partial_copy_returns_first(s, m);
+}
+
+// The whole log directory of node 1 is copied to a new disk, without one segment. Its directory.id stays the same.
+void plot_partial_copy_of_disk(struct stage *s)
+{
+    struct machine *m = stop_with_segments(s);
+    remove_segment(s, "/data", 1);
+    partial_copy_returns_first(s, m);
 }
 
 // Without the ELR a broker-wide loss leaves no sign that node 1 has led, except that node 2 is only being added.

@@ -191,6 +191,9 @@ static const struct plot {
     {plot_second_batch_after_full_disk, SL_CANARY_FIRST_BATCH_SKIPPED},
     {plot_heartbeat_outlives_broker, SL_CANARY_STALE_HEARTBEAT_UNFENCES},
     {plot_removed_journal_leaves_hole, SL_CANARY_UNWRITTEN_IS_GAP},
+    {plot_turn_while_cut_off, SL_CANARY_TURN_WHILE_CUT_OFF},
+    {plot_old_records_only_in_memory, SL_CANARY_COMMITTED_IN_MEMORY},
+    {plot_partial_copy_of_disk, SL_CANARY_HOLE_IN_PLACE_LEADS},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -138,6 +138,7 @@ void plot_undo_is_slow(struct stage *s);
 void plot_snapshot_of_earlier_run(struct stage *s);
 void plot_unnamed_replica(struct stage *s);
 void plot_partial_copy_on_node(struct stage *s);
+void plot_partial_copy_of_disk(struct stage *s);
 void plot_original_away_while_adding(struct stage *s);
 void plot_short_replica_is_no_rollback(struct stage *s);
 void plot_directory_not_named_yet(struct stage *s);
@@ -228,6 +229,8 @@ void plot_all_cached_crash_under_kafka(struct stage *s);
 void plot_short_turns(struct stage *s);
 void plot_two_resume(struct stage *s);
 void plot_first_in_line_returns(struct stage *s);
+void plot_turn_while_cut_off(struct stage *s);
+void plot_old_records_only_in_memory(struct stage *s);
 void plot_caught_up_in_memory(struct stage *s);
 // mirrors.c
 void plot_mirror_written_by_application(struct stage *s);
