@@ -335,7 +335,7 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
 }
 
 // The generation to checkpoint now; 0: none. A checkpoint visits every log, so it waits until it frees an eighth of write-back's
-// span, or all there is. When files run out it takes that much without waiting, and writes what is missing itself.
+// span. When files run out it takes that much without waiting, and writes what is missing itself.
 static uint64_t checkpoint_due(const struct shard *s)
 {
     uint64_t full = s->journal ? journal_generation_through(s->journal, UINT64_MAX) : 0;
@@ -344,7 +344,7 @@ static uint64_t checkpoint_due(const struct shard *s)
     const struct log *l = log_env_oldest(&s->env);
     uint64_t written = l ? journal_generation_through(s->journal, log_dirty_age(l)->sequence) : full;
     uint64_t enough = journal_generation_freeing(s->journal, writeback_span(s) / 8);
-    uint64_t due = written >= enough ? written : journal_is_short(s->journal) ? enough : 0;
+    uint64_t due = written >= enough ? written : journal_is_short(s->journal) ? SL_MIN(enough, full) : 0;
     if (s->move_holds && due >= s->move_holds)
         return s->move_holds > journal_oldest_generation(s->journal) ? s->move_holds - 1 : 0;
     return due;

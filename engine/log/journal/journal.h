@@ -261,7 +261,7 @@ void journal_recycle(struct journal *j, uint64_t generation);
 uint64_t journal_oldest_generation(const struct journal *j);
 // The newest generation that owner->full was called for and whose groups are all at or below `sequence`; 0: none in use is.
 uint64_t journal_generation_through(const struct journal *j, uint64_t sequence);
-// The oldest such generation whose checkpoint would free `bytes` of files, else the newest; 0: there is none.
+// The oldest such generation whose checkpoint would free `bytes` of files; else the one after the newest.
 uint64_t journal_generation_freeing(const struct journal *j, uint64_t bytes);
 // The last group of such a generation.
 uint64_t journal_last_sequence(const struct journal *j, uint64_t generation);

@@ -299,10 +299,10 @@ uint64_t journal_generation_through(const struct journal *j, uint64_t sequence)
 uint64_t journal_generation_freeing(const struct journal *j, uint64_t bytes)
 {
     uint64_t generation = journal_oldest_generation(j), full = journal_generation_through(j, UINT64_MAX);
-    for (uint64_t freed = 0; generation < full; generation++)
+    for (uint64_t freed = 0; generation <= full; generation++)
         if ((freed += file_of(j, generation)->bytes) >= bytes)
             break;
-    return SL_MIN(generation, full);
+    return generation;
 }
 
 uint64_t journal_last_sequence(const struct journal *j, uint64_t generation)
