@@ -26,6 +26,7 @@
     X(DIRECT_NOT_TRIED, "shapes: records stay on the journal's path although bytes are the disk's limit")    \
     X(SLOW_DIRECT_KEPT, "shapes: records stay on the direct path although the journal was faster")           \
     X(DIRECT_NOT_AWAITED, "S7: the durable end does not wait for the segment's own bytes")                   \
+    X(RANGE_NOT_SYNCED, "S7: a direct write that is to be synced later counts at once")                      \
     X(DIRECT_OVER_BLOCK, "S5: a direct write goes over a block that write-back wrote before")                \
     X(HEAD_NOWHERE, "S2: the journal leaves out the head of a batch that its direct write does not include") \
     X(REPLAY_REWRITES_HEAD, "S5: replay rewrites a block with a head that the journal does not have")        \

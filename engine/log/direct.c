@@ -9,11 +9,12 @@
 #include <string.h>
 
 enum { STUCK_MAX = 64, SLACK_MAX_NS = 25 * 1000 * 1000 };
+enum { REMOTE_DISK_NS = 750 * 1000, WAVE_MAX_NS = 4 * SLACK_MAX_NS };
 enum { BACKLOG_SPAN = 8 }; // appends over which a log's backlog is averaged
 
 struct direct {
     struct list_node node;  // on the log's list, in order
-    struct list_node queue; // on direct_env.waiting
+    struct list_node queue; // on direct_env.waiting, then on .writing
     struct list_node all;
     struct log *l;
     struct segment *s;
@@ -23,6 +24,7 @@ struct direct {
     uint32_t stuck;
     uint64_t number;
     bool flying, done;
+    bool syncs_later;     // it is written without RWF_DSYNC
     bool cached;          // counts in direct_env.cached
     bool waits;           // for space
     uint64_t short_since; // when it first found none; 0: it did
@@ -41,6 +43,8 @@ void direct_env_init(struct log_env *env, const struct direct_config *cfg)
     timer_init(&d->again, on_again);
     obj_pool_init(&d->pool, sizeof(struct direct), SIZE_MAX);
     list_init(&d->waiting);
+    list_init(&d->writing);
+    fiber_cond_init(&d->wave_ended);
     list_init(&d->all);
     list_init(&d->unconfirmed);
 }
@@ -55,6 +59,7 @@ void direct_env_destroy(struct direct_env *d)
         list_remove(&x->queue);
         obj_pool_free(&d->pool, x);
     }
+    fiber_cond_destroy(&d->wave_ended);
     obj_pool_destroy(&d->pool);
 }
 
@@ -230,12 +235,26 @@ static void range_write(struct direct *x)
     uint32_t n = segment_iov(x->s, x->at, x->to, x->iov, DIRECT_IOV_MAX);
     SL_ASSERT(n > 0 && x->to <= x->s->allocated);
     x->op = (struct io_op){.done = range_done};
-    io_writev(reactor_io(env->r), &x->op, x->s->file, x->iov, n, x->at, journal_write_flags(env->journal));
+    uint32_t flags = journal_write_flags(env->journal) & ~(x->syncs_later ? (uint32_t)IO_WRITE_DSYNC : 0);
+    io_writev(reactor_io(env->r), &x->op, x->s->file, x->iov, n, x->at, flags);
+}
+
+// A separate sync costs a worker thread's time. That pays for small ranges on a network volume, but not on a local disk.
+static bool syncs_later(const struct direct *x)
+{
+    const struct log_env *env = x->l->env;
+    if (env->direct.cfg.random)
+        return by_chance(x->l);
+    bool alone = list_empty(&env->direct.writing) && list_empty(&env->direct.waiting);
+    return !alone && x->to - x->from < DISK_REQUEST_BYTES &&
+           disk_round_trip(env->sched.disk) >= REMOTE_DISK_NS;
 }
 
 static void range_start(struct direct *x)
 {
     list_remove(&x->queue);
+    x->syncs_later = syncs_later(x);
+    list_push_back(&x->l->env->direct.writing, &x->queue);
     x->flying = true;
     x->cached = log_is_cached_at_once(x->l);
     x->l->env->direct.cached += x->cached ? x->to - x->from : 0;
@@ -277,10 +296,22 @@ static int range_progress(struct direct *x, int32_t res)
     return x->stuck < STUCK_MAX ? -EAGAIN : -EIO;
 }
 
+static void leave_writing(struct direct *x)
+{
+    struct direct_env *d = &x->l->env->direct;
+    list_remove(&x->queue);
+    struct list_node *oldest = list_first(&d->writing);
+    if (!d->wave || (oldest && list_entry(oldest, struct direct, queue)->transfer.began < d->wave))
+        return;
+    d->wave = 0;
+    fiber_cond_broadcast(&d->wave_ended);
+}
+
 static void range_over(struct direct *x, int rc)
 {
     struct log *l = x->l;
     struct direct_env *d = &l->env->direct;
+    leave_writing(x);
     x->flying = false;
     x->done = true;
     d->flying--;
@@ -352,6 +383,20 @@ static void on_again(struct timer *t)
     }
 }
 
+// The wait has a limit, so that a write that hangs holds up no other log (S7).
+static void range_sync(void *arg)
+{
+    struct direct *x = arg;
+    struct direct_env *d = &x->l->env->direct;
+    uint64_t now = reactor_now(d->env->r);
+    if (!d->wave)
+        d->wave = now;
+    leave_writing(x);
+    if (d->wave)
+        fiber_cond_wait(&d->wave_ended, d->wave + SL_MIN(d->usual_ns, (uint64_t)WAVE_MAX_NS));
+    range_over(x, SL_CANARY(RANGE_NOT_SYNCED) ? 0 : segment_sync_file(x->s, true));
+}
+
 static void range_done(struct io_op *op, int32_t res)
 {
     struct direct *x = SL_CONTAINER_OF(op, struct direct, op);
@@ -361,8 +406,10 @@ static void range_done(struct io_op *op, int32_t res)
         range_write(x);
     else if (io_is_shortage(rc) && !l->env->failed)
         range_wait(x, rc);
-    else
+    else if (rc || !x->syncs_later)
         range_over(x, rc);
+    else if (!fiber_spawn(l->env->r, range_sync, x, 0))
+        sl_panic("%s-%d: out of memory for a fiber", l->topic, l->partition);
 }
 
 // A range that waits behind another of its log grows, which saves requests. But ranges in flight together share a commit of the file

@@ -2,7 +2,7 @@
 //
 // A direct batch at [a, b) of a segment has in its journal entry the bytes up to its first block boundary and those behind its
 // last one ("edges", flag JE_EDGES); the whole blocks between are in the segment alone. Batches that follow each other
-// make one *range* of blocks, written at once with RWF_DSYNC out of the extents:
+// make one *range* of blocks, which is written at once out of the extents, and synced:
 //
 //      journal  ..inline..|edge|                          |edge|.. or the next batch's edge
 //      segment            |    |======= range ============|    |
@@ -12,6 +12,10 @@
 // edge out (JE_HEADLESS). Where the next batch follows in the same commit group and lengthens the same range, the entry leaves
 // the last edge out (JE_TAILLESS). So the journal has only the two ends of such a *run*. A batch need not hold a whole block: one
 // that lies inside a block of the run's range has both flags and no payload, and one inside the run's last, partial block is inline.
+//
+// Each range changes the file system's metadata, so its sync costs a commit of that journal, with blocks of all files that are being
+// written. Small ranges that are in flight together therefore form a *wave*: they are synced when all are written, by one such commit.
+// Other ranges are written with RWF_DSYNC.
 //
 // How an acknowledged record could be lost, and why it is not:
 // - Told before it is there. A log's durable end passes a direct batch when its entry's group *and* its range are durable: the

@@ -25,6 +25,7 @@ static const struct canary_story STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_DIRECT_NOT_TRIED] = {"--shapes", 2},
     [SL_CANARY_SLOW_DIRECT_KEPT] = {"--shapes", 16},
     [SL_CANARY_DIRECT_NOT_AWAITED] = {"--with direct", 1},
+    [SL_CANARY_RANGE_NOT_SYNCED] = {"--with direct", 1},
     [SL_CANARY_DIRECT_OVER_BLOCK] = {"--with direct", 1},
     [SL_CANARY_HEAD_NOWHERE] = {"--with direct", 4},
     [SL_CANARY_REPLAY_REWRITES_HEAD] = {"", 1},

@@ -282,7 +282,7 @@ static uint32_t draw(struct sl_rand *g, double low, double high)
 
 void story_shapes(struct run *r)
 {
-    enum { FLYING = 32, WINDOW_BYTES_MAX = 4 << 20 };
+    enum { FLYING = 64, WINDOW_BYTES_MAX = 4 << 20 };
     struct sl_rand g;
     sl_rand_seed(&g, r->seed);
     struct load load = {.batches = UINT32_MAX, .as_volume = true};

@@ -67,7 +67,7 @@ static struct journal_config journal_settings(const struct broker *b)
 }
 
 // Direct writes of a shard at a time. Each spends half of its time waiting for the file system's journal, with no bytes to move.
-enum { DIRECT_FLYING = 32 };
+enum { DIRECT_FLYING = 64 };
 
 // The cleaner's keys are the cluster's to change (kafka-configs), too: what is set in the metadata holds after a start as well.
 static void cleaner_settings(const struct broker *b, const struct config *c, struct shard_config *sc)

@@ -64,7 +64,7 @@ struct sim_config {
     // Of each disk, for reads and writes together; a transfer queues for both, then takes its latency. 0: no limit.
     uint64_t disk_bytes_per_s, disk_requests_per_s;
     uint64_t disk_burst_ns; // for so long it keeps bytes that were not used
-    // A synced write to blocks that are allocated but were never written also waits for a commit of the file system's journal.
+    // Syncing a write to blocks that are allocated but were never written also waits for a commit of the file system's journal.
     bool first_writes_commit;
     uint64_t late_ns; // after a kill, writes land up to this much later
     struct sim_faults faults;

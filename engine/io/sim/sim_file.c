@@ -516,9 +516,10 @@ static void do_write(struct io *io, struct io_op *op, io_file f, const struct io
     sim_trace(o->w, "write", o->ino->id, pos, o->len);
     sim_trace(o->w, "  bytes", o->hash, 0, 0);
     launch(o, &o->w->cfg.disk_write, land_write);
+    bool commits = o->w->cfg.first_writes_commit && is_first_write(o);
+    o->ino->awaits_commit |= commits && !(fl & IO_WRITE_DSYNC);
     if (fl & IO_WRITE_DSYNC) {
         uint64_t at = o->ev.node.key + sim_latency(o->w, &o->w->cfg.disk_sync) / 2;
-        bool commits = o->w->cfg.first_writes_commit && is_first_write(o);
         at = SL_MAX(at, o->w->cfg.faults.writes_wait_until);
         sim_event_cancel(o->w, &o->ev);
         sim_event_at(o->w, &o->ev, at, commits ? commit_step : land_unless_frozen);
@@ -591,6 +592,11 @@ void sim_file_fsync(struct io *io, struct io_op *op, io_file f, bool datasync)
     o->io->counters[IO_CTR_FSYNCS]++;
     sim_trace(o->w, "fsync", o->ino->id, datasync, 0);
     launch(o, &o->w->cfg.disk_sync, land_fsync);
+    if (o->ino->awaits_commit) {
+        o->ino->awaits_commit = false;
+        sim_event_cancel(o->w, &o->ev);
+        sim_event_at(o->w, &o->ev, o->w->now, commit_step);
+    }
 }
 
 // The same of every file that there is, as it was at the submission. Names are in the drive's cache when it lands.

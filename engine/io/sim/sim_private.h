@@ -47,6 +47,7 @@ struct sim_inode {
     uint64_t size, dur_size;
     uint32_t size_seq, dur_size_seq;
     int64_t modified_ms;
+    bool awaits_commit; // sim_config.first_writes_commit: its next sync pays for one
     uint32_t sync_upto; // highest sequence covered by a sync in flight
     uint32_t syncs;     // in flight
     struct sim_page **pages;

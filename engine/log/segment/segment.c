@@ -29,6 +29,7 @@ struct segment *segment_new(struct log_home *log, int64_t base_offset)
     list_init(&s->cached);
     list_init(&s->idle);
     list_init(&s->files_node);
+    fiber_mutex_init(&s->sync_lock);
     offset_index_init(&s->index, base_offset, log->cfg.segment_index_bytes);
     time_index_init(&s->timeindex, base_offset, log->cfg.segment_index_bytes);
     return s;

@@ -66,6 +66,8 @@ struct segment {
     int64_t created_ms;
     // journal group with the head of its last block, to be durable before the file is cut
     uint64_t tail_sequence;
+    struct fiber_mutex sync_lock;
+    bool sync_failed;
     enum segment_name name;
     int64_t spare_base;  // the base in its name while it is SEG_SPARE
     bool sealed;         // no append goes there any more
@@ -125,6 +127,8 @@ bool segment_tail_in_memory(const struct segment *s);
 // never changes under the write, and nothing that is not durable gets into the file.
 int segment_write(struct segment *s, uint32_t upto);
 int segment_sync(struct segment *s);
+// Syncs the open file. The kernel reports a lost write to one sync only, so they take turns, and all fail after the first (S8).
+int segment_sync_file(struct segment *s, bool datasync);
 // Writes the index files' new entries, those below the log's durable end. segment_put_indexes: the whole of them, cut, and synced
 // if `sync`.
 int segment_write_indexes(struct segment *s, int64_t durable_end);

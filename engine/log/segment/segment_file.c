@@ -336,10 +336,15 @@ int segment_write(struct segment *s, uint32_t upto)
     return rc;
 }
 
-static int sync_file(const struct segment *s, bool datasync)
+int segment_sync_file(struct segment *s, bool datasync)
 {
-    int rc = fio_fsync(s->file, datasync);
-    return rc && SL_CANARY(SYNC_TRIED_AGAIN) ? fio_fsync(s->file, datasync) : rc;
+    fiber_lock(&s->sync_lock);
+    int rc = s->sync_failed ? -EIO : fio_fsync(s->file, datasync);
+    if (rc && SL_CANARY(SYNC_TRIED_AGAIN))
+        rc = fio_fsync(s->file, datasync);
+    s->sync_failed = rc == -EIO;
+    fiber_unlock(&s->sync_lock);
+    return rc;
 }
 
 int segment_sync(struct segment *s)
@@ -349,7 +354,7 @@ int segment_sync(struct segment *s)
         return 0;
     int rc = segment_open(s, false);
     if (!rc)
-        rc = sync_file(s, true);
+        rc = segment_sync_file(s, true);
     if (!rc)
         s->synced = upto;
     return rc;
@@ -364,7 +369,7 @@ int segment_cut(struct segment *s, bool sync)
     if (!rc && s->allocated != s->size)
         rc = fio_ftruncate(s->file, s->size);
     if (!rc && sync)
-        rc = sync_file(s, false);
+        rc = segment_sync_file(s, false);
     if (!rc) {
         s->allocated = s->size;
         s->synced = s->size;
