@@ -135,19 +135,33 @@ static bool escape(struct reader *r, char *out, size_t *n)
     return true;
 }
 
+// ASCII and escaped quotes are nearly all of a string, also of one that holds JSON itself, such as a schema.
+static size_t copy_plain(struct reader *r, const char *end, char *out)
+{
+    const char *p = r->p;
+    size_t n = 0;
+    for (; p < end && (uint8_t)*p >= 0x20 && (uint8_t)*p < 0x80; out[n++] = *p++) {
+        if (*p != '\\')
+            continue;
+        if (p + 1 == end || p[1] != '"')
+            break;
+        p++;
+    }
+    r->p = p;
+    return n;
+}
+
 // Decoding makes no string longer.
 static bool string(struct reader *r, const char **text, size_t *n)
 {
-    const char *from = ++r->p;
-    while (r->p < r->end && *r->p != '"')
-        r->p += *r->p == '\\' && r->p + 1 < r->end ? 2 : 1;
-    size_t most = (size_t)(r->p - from);
-    char *out = arena_alloc(r->a, most + 1);
+    const char *end = ++r->p;
+    for (; end < r->end && *end != '"'; end++)
+        if (*end == '\\' && end + 1 < r->end)
+            end++;
+    char *out = arena_alloc(r->a, (size_t)(end - r->p) + 1);
     if (!out)
         return wrong(r, JSON_NO_MEMORY);
-    r->p = from;
-    *n = 0;
-    while (r->p < r->end && *r->p != '"') {
+    for (*n = copy_plain(r, end, out); r->p < end; *n += copy_plain(r, end, out + *n)) {
         uint32_t code, len = sl_utf8_checked((const uint8_t *)r->p, (size_t)(r->end - r->p), &code);
         if (!len)
             return wrong(r, "a string that is not UTF-8");
