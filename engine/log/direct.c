@@ -243,6 +243,10 @@ static void range_write(struct direct *x)
 static bool syncs_later(const struct direct *x)
 {
     const struct log_env *env = x->l->env;
+    const struct direct *oldest = list_entry(list_first(&x->l->directs), struct direct, node);
+    for (const struct direct *y = oldest; y != x; y = list_entry(y->node.next, struct direct, node))
+        if (y->syncs_later && !y->done) // RWF_DSYNC could take the error that is meant for that sync (S8)
+            return true;
     if (env->direct.cfg.random)
         return by_chance(x->l);
     bool alone = list_empty(&env->direct.writing) && list_empty(&env->direct.waiting);
