@@ -239,6 +239,17 @@ static int check_store(struct recall *r, const struct part *p)
                 r->t->store_name, p->path);
 }
 
+// `head` NULL: no footer can be read. Then a mark's offset says nothing, since later epochs may have used those below it again (T7).
+static bool has_records_before(const struct survey_partition *x, const struct tier_footer *head, int64_t end)
+{
+    if (head)
+        return survey_log_start(x, head) < end;
+    for (const struct tier_object *o = x->objects; o < x->objects + x->objects_n; o++)
+        if (o->base < end && !survey_expired(x, o))
+            return true;
+    return false;
+}
+
 // Without its sluice.tier a partition looks like one that was never tiered, and its local start would become its log start.
 static int check_untiered(struct recall *r, const struct part *p)
 {
@@ -253,7 +264,7 @@ static int check_untiered(struct recall *r, const struct part *p)
         rc = survey_head(r->t->port, prefix, &x, &head, &r->why);
         if (rc < 0)
             fail(r->t, rc, "%s", r->why.text);
-        else if (survey_log_start(&x, &head) < p->local_start && !SL_CANARY(TIER_RECALLS_BLIND))
+        else if (has_records_before(&x, rc ? &head : NULL, p->local_start) && !SL_CANARY(TIER_RECALLS_BLIND))
             rc = fail(
                 r->t, -ENODATA,
                 "%s/" TIER_FILE_NAME " is missing, and the store has earlier records of the partition: "
