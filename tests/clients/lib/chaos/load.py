@@ -191,7 +191,8 @@ class Load:
 
     def consume(self, _):
         position, asked, due = {}, {}, 0
-        with self.consumer(GROUP, {"session.timeout.ms": 10_000, "heartbeat.interval.ms": 1000, "socket.timeout.ms": 12_000}) as consumer:
+        timeouts = {"session.timeout.ms": 10_000, "heartbeat.interval.ms": 1000, "socket.timeout.ms": 12_000}
+        with self.consumer(GROUP, timeouts | {"debug": "cgrp,topic,broker"}) as consumer:  # a seed does not repeat a stall's timing
             consumer.subscribe(list(CONSUMED), on_assign=lambda *_: position.clear())
             while not self.ending.is_set():
                 for message in consumer.consume(500, 0.2):
