@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/log/clean/compact.h"
 #include "engine/log/recover/recover.h"
 
 #include <stdio.h>
@@ -67,7 +68,7 @@ bool log_sizes_check(const struct broker *b, const struct points *sizes, const s
                  l->dir, (long long)has, (long long)had);
     // Operators remove the oldest segments in place to free a disk, often on all replicas.
     return find_row(sizes, &l->topic_id, l->partition, ROW_DIR) != measure(b, l, dir, ROW_DIR) ||
-           (recover_has_gap(l) && !SL_CANARY(HOLE_IN_PLACE_LEADS));
+           (!log_first_dirty(l) && recover_has_gap(l) && !SL_CANARY(HOLE_IN_PLACE_LEADS));
 }
 
 void log_sizes_forget(const struct broker *b, bool some_offline)

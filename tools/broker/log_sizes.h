@@ -21,7 +21,7 @@ void log_sizes_load(const struct broker *b, struct points *sizes);
 int64_t log_sizes_find(const struct points *sizes, const struct sl_uuid *topic, int32_t partition,
                        int64_t epoch);
 // Warns if a log that was just recovered in directory `dir` is smaller than it was.
-// True: it is, and it has a gap or was in another directory.
+// True: it is, and it was in another directory, or has a gap although it was never compacted.
 bool log_sizes_check(const struct broker *b, const struct points *sizes, const struct log *l, uint32_t dir);
 // After a recovery that has acted on the sizes. They are kept if `some_offline`, because a copy may turn up later.
 void log_sizes_forget(const struct broker *b, bool some_offline);

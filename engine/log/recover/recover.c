@@ -72,6 +72,11 @@ bool recover_has_indexes(const struct recover_dir *d, int64_t base)
     return has(&d->indexes, base) && has(&d->timeindexes, base);
 }
 
+bool recover_has_snapshot(const struct recover_dir *d, int64_t offset)
+{
+    return has(&d->snapshots, offset);
+}
+
 int64_t recover_missing_segment(const struct recover_dir *d)
 {
     for (uint32_t i = 0; i < d->indexes.n; i++)

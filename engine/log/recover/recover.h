@@ -35,6 +35,7 @@ bool recover_has_gap(const struct log *l);
 int recover_lacks_segment(const char *dir, int64_t bytes, bool compacted);
 // Whether the segment has both its index files.
 bool recover_has_indexes(const struct recover_dir *d, int64_t base);
+bool recover_has_snapshot(const struct recover_dir *d, int64_t offset);
 
 // Adds a segment as sealed and clean, `size` bytes long.
 struct segment *recover_add_segment(struct log *l, int64_t base, uint32_t size, int *err);

@@ -173,15 +173,44 @@ static void remove_segment(struct stage *s, const char *dir, int base)
     }
 }
 
+static void empty_segment_without_journal(struct stage *s, struct machine *m)
+{
+    stage_remove(s, 1, "/data/.kafka_cleanshutdown");
+    stage_remove(s, 1, "/data/recovery-point-offset-checkpoint");
+    stage_remove(s, 1, DISKS_METADATA_PATH "/sluice.sizes");
+    remove_segment(s, "/data", 1);
+    SL_ASSERT(!sim_disk_create(m->host, "/data/t-0/00000000000000000001.log") &&
+              !sim_disk_create(m->host, "/data/sluice.journal.active"));
+}
+
+// Compaction has emptied a finished segment. A start that completes its swap removes the indexes.
+void plot_removed_journal_after_compaction(struct stage *s)
+{
+    struct machine *m = stop_with_segments(s);
+    empty_segment_without_journal(s, m);
+    stage_up(s, "1");
+    if (stage_ends(s, 1, "t").appended_end != 3)
+        run_fail(s->r, "the synced segments after a compacted one are removed");
+}
+
+// Kafka has compacted the log since Sluice noted its size.
+void plot_compacted_by_kafka(struct stage *s)
+{
+    static const char PATH[] = "/data/cleaner-offset-checkpoint", TEXT[] = "0\n1\nt 0 2\n";
+    struct machine *m = stop_with_segments(s);
+    remove_segment(s, "/data", 1);
+    (void)sim_disk_create(m->host, PATH);
+    SL_ASSERT(!sim_disk_poke(m->host, PATH, 0, TEXT, sizeof(TEXT) - 1));
+    stage_up(s, "1");
+    STAGE_AWAIT(s, stage_partition(s, "t")->leader == 1, "a compacted log counts as a partial copy");
+}
+
 // The journal is removed, and the power cut has left the second of three segments empty.
 void plot_removed_journal_leaves_hole(struct stage *s)
 {
     struct machine *m = stop_with_segments(s);
-    stage_remove(s, 1, "/data/.kafka_cleanshutdown");
-    stage_remove(s, 1, "/data/recovery-point-offset-checkpoint");
-    remove_segment(s, "/data", 1);
-    SL_ASSERT(!sim_disk_create(m->host, "/data/t-0/00000000000000000001.log") &&
-              !sim_disk_create(m->host, "/data/sluice.journal.active"));
+    empty_segment_without_journal(s, m);
+    stage_remove(s, 1, "/data/t-0/00000000000000000002.snapshot"); // written once the segment is finished
     return_in_turn(s);
     stage_await_sets(s, "t", "12", "");
     stage_compare(s, "t", 1, 2);

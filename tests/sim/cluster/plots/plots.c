@@ -194,6 +194,8 @@ static const struct plot {
     {plot_turn_while_cut_off, SL_CANARY_TURN_WHILE_CUT_OFF},
     {plot_old_records_only_in_memory, SL_CANARY_COMMITTED_IN_MEMORY},
     {plot_partial_copy_of_disk, SL_CANARY_HOLE_IN_PLACE_LEADS},
+    {plot_removed_journal_after_compaction, SL_CANARY_NONE},
+    {plot_compacted_by_kafka, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)
