@@ -846,6 +846,7 @@ void plot_tier_segment_deleted(struct stage *s)
     scene_fill(s, 10);
     stage_stop(s, 1);
     stage_remove(s, 1, "/data/t-0/00000000000000000003.log");
+    stage_remove(s, 1, "/data/" LOG_SIZES_FILE); // or the start would notice it, before the upload does
     upload_all(s, "12");
 }
 

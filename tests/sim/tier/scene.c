@@ -45,9 +45,12 @@ struct ledger *scene_begin(struct stage *s, const char *replicas)
         run_fail(s->r, "t is not created");
     stage_set_config(s, "t", "internal.segment.bytes", "1024");
     stage_set_config(s, "t", "remote.storage.enable", "true");
+    for (const char *id = replicas; *id; id++)
+        STAGE_AWAIT(
+            s, inside_metadata_offset(stage_node(s, *id - '0')) >= stage_image(s)->offset || s->c.standalone,
+            "node %c does not get the topic's settings", *id);
     int32_t leader = *replicas - '0';
-    STAGE_AWAIT(s, view(s, leader) && view(s, leader)->tiered,
-                "the leader does not get the topic's settings");
+    STAGE_AWAIT(s, view(s, leader) && view(s, leader)->tiered, "the leader does not begin tiering");
     return scene_ledger(s);
 }
 
