@@ -172,11 +172,11 @@ static void doubt_fiber(void *arg)
     repl_fiber_ends(x);
 }
 
-// An unclean election may leave all replicas empty. The high watermark then jumps to the remote log's end without a follower (T11).
-static bool watermark_may_jump(const struct followed *t)
+// A copy that was given up may have led: it has truncated this one, or is this one. Kafka's controllers keep both eligible.
+static bool may_lack_by_election(const struct followed *t, int64_t committed)
 {
     const struct meta_topic *topic = meta_find_topic_id(meta_image_get(t->f->x->r), &t->key.topic_id);
-    return !t->sent.offset && topic && topic->config->unclean_leader_election_enable;
+    return committed <= t->had_committed || (topic && topic->config->unclean_leader_election_enable);
 }
 
 // One that could be elected has all that is committed. If not, it takes nothing until the metadata changes: by catching up it would
@@ -186,10 +186,7 @@ static bool in_doubt(struct followed *t, int64_t committed)
     struct replicator *x = t->f->x;
     if (!t->electable || committed <= t->sent.offset || SL_CANARY(OLD_DISK_TRUSTED))
         return false;
-    if (watermark_may_jump(t))
-        t->had_committed = INT64_MAX; // it catches up in several steps
-    // A leader whose copy was given up has truncated it, and may begin at the remote log's end. The disk is not to blame.
-    if (committed <= t->had_committed && !SL_CANARY(TRUNCATION_IS_ROLLBACK))
+    if (may_lack_by_election(t, committed) && !SL_CANARY(TRUNCATION_IS_ROLLBACK))
         return false;
     set_back(t, "it lacks committed records, and waits for the controller's decision");
     if (!x->doubting) {

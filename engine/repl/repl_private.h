@@ -72,7 +72,7 @@ struct followed {
     int32_t sent_epoch;
     bool parked; // in the session, and nothing has happened to it since `sent`: requests do not visit it
     int64_t leader_start;   // the leader's log start, as last reported
-    int64_t had_committed;  // its high watermark before this leader truncated it; INT64_MAX: any
+    int64_t had_committed;  // its high watermark before this leader truncated it
     bool asked;             // the request under way has it, and it still follows in that epoch
     bool awaited;           // it appends what the last answer brought
     bool out_of_range;      // the last answer said so

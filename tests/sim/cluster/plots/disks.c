@@ -193,6 +193,31 @@ void plot_removed_journal_after_compaction(struct stage *s)
         run_fail(s->r, "the synced segments after a compacted one are removed");
 }
 
+// The topic allows unclean elections, so node 1 leads without its last segment, and stays eligible. Then node 2 leads with all records.
+void plot_short_leader_follows(struct stage *s)
+{
+    sl_canary_old_controller = true; // it keeps both in the ELR
+    (void)stop_with_segments(s);
+    stage_up(s, "12");
+    stage_await_sets(s, "t", "12", "");
+    stage_set_config(s, "t", "unclean.leader.election.enable", "true");
+    stage_pass(s, SEC);
+    stage_stop(s, 2);
+    stage_stop(s, 1);
+    remove_segment(s, "/data", 2);
+    stage_up(s, "1");
+    stage_await_sets(s, "t", "1", "2");
+    stage_stop(s, 1);
+    stage_cut(s, 1, "2", true);
+    stage_up(s, "2");
+    stage_up(s, "1");
+    int64_t epoch = meta_find_broker(stage_image(s), 1)->epoch;
+    stage_cut(s, 1, "2", false);
+    stage_await_sets(s, "t", "12", "");
+    if (meta_find_broker(stage_image(s), 1)->epoch != epoch)
+        run_fail(s->r, "node 1 registers again, though its disk did not go back");
+}
+
 // Kafka has compacted the log since Sluice noted its size.
 void plot_compacted_by_kafka(struct stage *s)
 {

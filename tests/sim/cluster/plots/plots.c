@@ -196,6 +196,7 @@ static const struct plot {
     {plot_partial_copy_of_disk, SL_CANARY_HOLE_IN_PLACE_LEADS},
     {plot_removed_journal_after_compaction, SL_CANARY_NONE},
     {plot_compacted_by_kafka, SL_CANARY_NONE},
+    {plot_short_leader_follows, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

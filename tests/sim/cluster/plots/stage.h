@@ -139,6 +139,7 @@ void plot_snapshot_of_earlier_run(struct stage *s);
 void plot_unnamed_replica(struct stage *s);
 void plot_partial_copy_on_node(struct stage *s);
 void plot_removed_journal_after_compaction(struct stage *s);
+void plot_short_leader_follows(struct stage *s);
 void plot_compacted_by_kafka(struct stage *s);
 void plot_partial_copy_of_disk(struct stage *s);
 void plot_original_away_while_adding(struct stage *s);
