@@ -105,6 +105,8 @@ part_sim() {
     checked "$BUILD/sluice-sim" --broker --txns --with direct --seed 24 # a move waits for the metadata log, whose journal is full
     checked "$BUILD/sluice-sim" --with caching --seed 242 # a topic is deleted while another log waits for disk space
     checked "$BUILD/sluice-sim" --seed 101 # the same while the topic still waits for its turn in a checkpoint
+    checked "$BUILD/sluice-sim" --dirs --with mistakes --seed 901217 # a compacted log with empty segments has no recovery point
+    checked "$BUILD/sluice-sim" --dirs --with mistakes --seed 902940 # the active segment's first batch is damaged
     checked "$BUILD/sluice-sim" --canaries --jobs "$JOBS"
 }
 

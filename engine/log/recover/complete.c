@@ -57,8 +57,8 @@ static bool ends_below(const char *dir, int64_t base, int64_t offset)
 // A clean close writes a producer snapshot at the log's end.
 static bool has_gap(const char *dir, const struct recover_dir *d, bool compacted)
 {
-    const struct offsets *logs = &d->logs, *snapshots = &d->snapshots;
-    int64_t end = snapshots->n ? snapshots->v[snapshots->n - 1] : 0;
+    const struct offsets *logs = &d->logs;
+    int64_t end = recover_last_snapshot(d);
     if (!logs->n)
         return end > 0;
     for (uint32_t i = 0; i + 1 < logs->n && !compacted; i++)

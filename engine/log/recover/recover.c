@@ -72,9 +72,9 @@ bool recover_has_indexes(const struct recover_dir *d, int64_t base)
     return has(&d->indexes, base) && has(&d->timeindexes, base);
 }
 
-bool recover_has_snapshot(const struct recover_dir *d, int64_t offset)
+int64_t recover_last_snapshot(const struct recover_dir *d)
 {
-    return has(&d->snapshots, offset);
+    return d->snapshots.n ? d->snapshots.v[d->snapshots.n - 1] : 0;
 }
 
 int64_t recover_missing_segment(const struct recover_dir *d)
@@ -433,6 +433,8 @@ static int begin(struct log_recovery *x, const struct log_left *left, char *err,
         whole = SL_MAX(whole, sl->settled); // compaction may leave an empty segment
     x->high_watermark = left->kind == STORE_OURS ? 0 : -1;
     int rc = survey(l, &x->dir, left->keeps_mark);
+    if (!ours)
+        whole = SL_MAX(whole, recover_last_snapshot(&x->dir));
     rc = rc ? rc : forget_empty(l, &x->dir, whole);
     if (rc)
         return rc;

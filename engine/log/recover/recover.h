@@ -35,7 +35,10 @@ bool recover_has_gap(const struct log *l);
 int recover_lacks_segment(const char *dir, int64_t bytes, bool compacted);
 // Whether the segment has both its index files.
 bool recover_has_indexes(const struct recover_dir *d, int64_t base);
-bool recover_has_snapshot(const struct recover_dir *d, int64_t offset);
+// The offset of the newest producer snapshot; 0: there is none. Sluice writes one only when all records below it are synced in their
+// segments, so a gap or an empty segment there is the work of compaction.
+// Kafka writes it earlier, but its own recovery keeps the segments after an empty one too.
+int64_t recover_last_snapshot(const struct recover_dir *d);
 
 // Adds a segment as sealed and clean, `size` bytes long.
 struct segment *recover_add_segment(struct log *l, int64_t base, uint32_t size, int *err);

@@ -395,13 +395,13 @@ static bool belongs(const struct scan *sc, uint32_t i, uint32_t first, bool over
 }
 
 // Segment `i` was scanned to its end. Without the journal, offsets that are missing after it were either compacted away or never
-// written back. One that was never finished has no producer snapshot at its end, and no indexes. A compacted one may lack either.
+// written back. One that was never finished has no producer snapshot after it, and no indexes. A compacted one may lack either.
 static bool lacks_its_end(const struct scan *sc, uint32_t i)
 {
     const struct log *l = sc->l;
     return lost_journal(l) && i + 1 < l->segments_n && l->segments[i + 1]->base_offset > sc->end &&
            !recover_has_indexes(sc->dir, l->segments[i]->base_offset) &&
-           !recover_has_snapshot(sc->dir, l->segments[i + 1]->base_offset) && !SL_CANARY(UNWRITTEN_IS_GAP);
+           recover_last_snapshot(sc->dir) < l->segments[i + 1]->base_offset && !SL_CANARY(UNWRITTEN_IS_GAP);
 }
 
 static int check_from(struct scan *sc, uint32_t first)

@@ -183,11 +183,13 @@ static void empty_segment_without_journal(struct stage *s, struct machine *m)
               !sim_disk_create(m->host, "/data/sluice.journal.active"));
 }
 
-// Compaction has emptied a finished segment. A start that completes its swap removes the indexes.
+// Compaction has emptied two finished segments. A start that completes a swap removes the indexes.
 void plot_removed_journal_after_compaction(struct stage *s)
 {
     struct machine *m = stop_with_segments(s);
     empty_segment_without_journal(s, m);
+    remove_segment(s, "/data", 0);
+    SL_ASSERT(!sim_disk_create(m->host, "/data/t-0/00000000000000000000.log"));
     stage_up(s, "1");
     if (stage_ends(s, 1, "t").appended_end != 3)
         run_fail(s->r, "the synced segments after a compacted one are removed");
@@ -236,6 +238,7 @@ void plot_removed_journal_leaves_hole(struct stage *s)
     struct machine *m = stop_with_segments(s);
     empty_segment_without_journal(s, m);
     stage_remove(s, 1, "/data/t-0/00000000000000000002.snapshot"); // written once the segment is finished
+    stage_remove(s, 1, "/data/t-0/00000000000000000003.snapshot");
     return_in_turn(s);
     stage_await_sets(s, "t", "12", "");
     stage_compare(s, "t", 1, 2);
