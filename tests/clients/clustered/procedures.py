@@ -57,7 +57,11 @@ class Setup:
                 self.ends[p] = at + 5
         for node in self.c.running if self.tiered and settle else ():
             for p in PARTITIONS:
-                self.c.until(lambda n=node, p=p: len(list(n.dir.glob(f"[ab]/{TOPIC}-{p}/*.log"))) == 1, f"uploads of partition {p}")
+                self.c.until(lambda n=node, p=p: self.segments_with_records(n, p) == 1, f"uploads of partition {p}")
+
+    def segments_with_records(self, node, partition):
+        """A batch that is sent again after a change of the leader rolls a full segment, and leaves the new one empty."""
+        return sum(int(path.stem) < self.ends[partition] for path in node.dir.glob(f"[ab]/{TOPIC}-{partition}/*.log"))
 
     def append(self, partition, at):
         """As an idempotent producer, so that a retry after a change of the leader is no duplicate."""
