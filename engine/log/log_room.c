@@ -153,9 +153,8 @@ static int make_space(struct room_run *run)
         rc = segment_open(s, true);
     if (!rc)
         rc = segment_load_index(s);
-    // The age of a recovered one counts from its first batch. If that is damaged, its readers report it, and appends go on.
-    if (!rc && (rc = segment_first_ms(s, &first)) == -EBADMSG)
-        rc = 0;
+    if (!rc)
+        rc = segment_first_ms(s, &first); // the age of a recovered one counts from its first batch
     if (!rc && !segment_has_space(s, run->bytes))
         rc = segment_allocate(s, s->size + run->bytes, SL_MAX(l->cfg.segment_bytes, s->size + run->bytes));
     return rc;

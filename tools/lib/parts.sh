@@ -106,7 +106,7 @@ part_sim() {
     checked "$BUILD/sluice-sim" --with caching --seed 242 # a topic is deleted while another log waits for disk space
     checked "$BUILD/sluice-sim" --seed 101 # the same while the topic still waits for its turn in a checkpoint
     checked "$BUILD/sluice-sim" --dirs --with mistakes --seed 901217 # a compacted log with empty segments has no recovery point
-    checked "$BUILD/sluice-sim" --dirs --with mistakes --seed 902940 # the active segment's first batch is damaged
+    checked "$BUILD/sluice-sim" --dirs --with mistakes --seed 902940 # the first batch of the active metadata segment is damaged
     checked "$BUILD/sluice-sim" --canaries --jobs "$JOBS"
 }
 

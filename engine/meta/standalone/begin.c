@@ -10,6 +10,7 @@
 //   clean stop:  BrokerRegistrationChange (fence)
 #include "engine/meta/standalone/standalone_private.h"
 
+#include "engine/log/recover/recover.h"
 #include "engine/config/config_tier.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/textfiles.h"
@@ -279,6 +280,9 @@ static int begin(struct meta *m, char *err, size_t cap)
         return -EINVAL;
     if (!rc)
         rc = append_start(m);
+    if (rc == -ENOSPC &&
+        recover_check_active(m->standalone->adopted, err, cap)) // any refusal looks like that
+        return -EUCLEAN;
     if (rc)
         return sl_fail(err, cap, rc, "the metadata log could not be written: %s", strerror(-rc));
     m->standalone->snapshot_ms = reactor_wall_ms(m->r); // the interval counts from here

@@ -199,7 +199,7 @@ int meta_load(struct reactor *r, struct log_env *env, struct store *st, const st
         return rc;
     }
     *out = m;
-    *log = m->standalone->log;
+    *log = m->standalone->adopted = m->standalone->log;
     m->standalone->log = NULL;
     return 0;
 }

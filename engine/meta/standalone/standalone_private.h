@@ -15,7 +15,8 @@ struct found_part {
 
 struct standalone {
     struct meta *m;
-    struct log *log; // the metadata log, until meta_load hands it over
+    struct log *log;     // the metadata log, until meta_load hands it over
+    struct log *adopted; // the same from then on: it belongs to a shard of this reactor
     // reopen.c
     struct sl_uuid *unopened; // topics with partitions that could not be opened yet
     uint32_t unopened_n, unopened_cap;
