@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { STUCK_MAX = 64, SLACK_MAX_NS = 25 * 1000 * 1000 };
-enum { REMOTE_DISK_NS = 750 * 1000, WAVE_MAX_NS = 4 * SLACK_MAX_NS };
-enum { BACKLOG_SPAN = 8 }; // appends over which a log's backlog is averaged
+enum { STUCK_MAX = 64, FEW_RANGES = 12, SLACK_MAX_NS = 25 * 1000 * 1000 };
+enum { SYNC_TICK_NS = 6 * 1000 * 1000 }; // three commits of the file system's journal on a network volume
+enum { BACKLOG_SPAN = 8 };               // appends over which a log's backlog is averaged
 
 struct direct {
     struct list_node node;  // on the log's list, in order
-    struct list_node queue; // on direct_env.waiting, then on .writing
+    struct list_node queue; // on direct_env.waiting
     struct list_node all;
     struct log *l;
     struct segment *s;
@@ -43,8 +43,6 @@ void direct_env_init(struct log_env *env, const struct direct_config *cfg)
     timer_init(&d->again, on_again);
     obj_pool_init(&d->pool, sizeof(struct direct), SIZE_MAX);
     list_init(&d->waiting);
-    list_init(&d->writing);
-    fiber_cond_init(&d->wave_ended);
     list_init(&d->all);
     list_init(&d->unconfirmed);
 }
@@ -59,7 +57,6 @@ void direct_env_destroy(struct direct_env *d)
         list_remove(&x->queue);
         obj_pool_free(&d->pool, x);
     }
-    fiber_cond_destroy(&d->wave_ended);
     obj_pool_destroy(&d->pool);
 }
 
@@ -154,13 +151,19 @@ static bool is_wanted(struct log *l, const struct segment *s, uint32_t bytes)
     return wanted && has_file(l, s);
 }
 
+// With a few ranges open, producers wait for round trips. With many they wait for the disk's queue, and it pays to save requests.
+static bool is_crowded(const struct log_env *env)
+{
+    return env->direct.pool.in_use > FEW_RANGES;
+}
+
 // A range takes about three round trips and a group one. Each group ends the runs that it has, at the price of their edges, so a
-// group that is waited for no sooner than a range stays open for the other two. Not with write caching, where it limits
-// what a crash can take (S12).
+// group that is waited for no sooner than a range stays open for the other two, or for all three on a crowded disk.
+// Not with write caching, where it limits what a crash can take (S12).
 static uint32_t slack_ns(const struct log *l)
 {
-    return l->cfg.write_caching ? 0
-                                : (uint32_t)SL_MIN(l->env->direct.usual_ns / 3 * 2, (uint64_t)SLACK_MAX_NS);
+    uint64_t usual = l->env->direct.usual_ns, slack = is_crowded(l->env) ? usual : usual / 3 * 2;
+    return l->cfg.write_caching ? 0 : (uint32_t)SL_MIN(slack, (uint64_t)SLACK_MAX_NS);
 }
 
 struct direct_choice direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes,
@@ -239,7 +242,7 @@ static void range_write(struct direct *x)
     io_writev(reactor_io(env->r), &x->op, x->s->file, x->iov, n, x->at, flags);
 }
 
-// A separate sync costs a worker thread's time. That pays for small ranges on a network volume, but not on a local disk.
+// A separate sync costs a worker thread's time and half a tick. That pays for small ranges on a network volume, but not on a local disk.
 static bool syncs_later(const struct direct *x)
 {
     const struct log_env *env = x->l->env;
@@ -249,16 +252,14 @@ static bool syncs_later(const struct direct *x)
             return true;
     if (env->direct.cfg.random)
         return by_chance(x->l);
-    bool alone = list_empty(&env->direct.writing) && list_empty(&env->direct.waiting);
-    return !alone && x->to - x->from < DISK_REQUEST_BYTES &&
-           disk_round_trip(env->sched.disk) >= REMOTE_DISK_NS;
+    return is_crowded(env) && x->to - x->from < DISK_REQUEST_BYTES &&
+           disk_round_trip(env->sched.disk) >= SYNC_TICK_NS / 8;
 }
 
 static void range_start(struct direct *x)
 {
     list_remove(&x->queue);
     x->syncs_later = syncs_later(x);
-    list_push_back(&x->l->env->direct.writing, &x->queue);
     x->flying = true;
     x->cached = log_is_cached_at_once(x->l);
     x->l->env->direct.cached += x->cached ? x->to - x->from : 0;
@@ -300,22 +301,10 @@ static int range_progress(struct direct *x, int32_t res)
     return x->stuck < STUCK_MAX ? -EAGAIN : -EIO;
 }
 
-static void leave_writing(struct direct *x)
-{
-    struct direct_env *d = &x->l->env->direct;
-    list_remove(&x->queue);
-    struct list_node *oldest = list_first(&d->writing);
-    if (!d->wave || (oldest && list_entry(oldest, struct direct, queue)->transfer.began < d->wave))
-        return;
-    d->wave = 0;
-    fiber_cond_broadcast(&d->wave_ended);
-}
-
 static void range_over(struct direct *x, int rc)
 {
     struct log *l = x->l;
     struct direct_env *d = &l->env->direct;
-    leave_writing(x);
     x->flying = false;
     x->done = true;
     d->flying--;
@@ -387,17 +376,11 @@ static void on_again(struct timer *t)
     }
 }
 
-// The wait has a limit, so that a write that hangs holds up no other log (S7).
+// Syncs meet at ticks of the clock, so that none waits for another log's write (S7).
 static void range_sync(void *arg)
 {
     struct direct *x = arg;
-    struct direct_env *d = &x->l->env->direct;
-    uint64_t now = reactor_now(d->env->r);
-    if (!d->wave)
-        d->wave = now;
-    leave_writing(x);
-    if (d->wave)
-        fiber_cond_wait(&d->wave_ended, d->wave + SL_MIN(d->usual_ns, (uint64_t)WAVE_MAX_NS));
+    fiber_sleep(SYNC_TICK_NS - reactor_now(x->l->env->r) % SYNC_TICK_NS);
     range_over(x, SL_CANARY(RANGE_NOT_SYNCED) ? 0 : segment_sync_file(x->s, true));
 }
 
@@ -426,7 +409,8 @@ static bool may_start(const struct direct *x)
     if (l->env->direct.cached >= DEFER_WINDOW && log_is_cached_at_once(l))
         return false;
     return list_first(&l->directs) == &x->node || newest(l) != x ||
-           x->to - x->from >= SL_MAX(l->backlog / 2, (uint64_t)DISK_REQUEST_BYTES / 2);
+           x->to - x->from >=
+               SL_MAX(l->backlog / 2, (uint64_t)DISK_REQUEST_BYTES / (is_crowded(l->env) ? 1 : 2));
 }
 
 // What was not started when the directory failed never will be.

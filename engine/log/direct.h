@@ -14,7 +14,7 @@
 // that lies inside a block of the run's range has both flags and no payload, and one inside the run's last, partial block is inline.
 //
 // Each range changes the file system's metadata, so its sync costs a commit of that journal, with blocks of all files that are being
-// written. Small ranges that are in flight together therefore form a *wave*: they are synced when all are written, by one such commit.
+// written. So while many ranges are open, small ones are synced at the next tick of a clock, and share such a commit.
 // Other ranges are written with RWF_DSYNC.
 //
 // How an acknowledged record could be lost, and why it is not:

@@ -4,7 +4,6 @@
 
 #include "engine/base/list.h"
 #include "engine/base/pool.h"
-#include "engine/io/fiber.h"
 #include "engine/io/reactor.h"
 
 struct log;
@@ -22,16 +21,13 @@ struct direct_env {
     struct direct_config cfg;
     struct obj_pool pool;
     struct list_node waiting;     // ranges not yet started, oldest first
-    struct list_node writing;     // those whose write is in flight, in the order of their starts
-    struct list_node all;         // both, and those that await their sync
+    struct list_node all;         // and those in flight
     struct list_node unconfirmed; // logs whose ranges have ended since the journal was last told of them
     uint32_t flying;
-    uint64_t cached;   // bytes in flight of logs with write caching and without flush.ms
-    uint64_t backlog;  // that its logs had at recent appends: a moving average, weighted by bytes
-    uint64_t usual_ns; // that a range takes: a moving average
-    uint64_t opened;   // number of the newest
-    uint64_t wave; // syncs wait for the writes that began before this time, in monotonic ns; 0: none waits
-    struct fiber_cond wave_ended;
+    uint64_t cached;    // bytes in flight of logs with write caching and without flush.ms
+    uint64_t backlog;   // that its logs had at recent appends: a moving average, weighted by bytes
+    uint64_t usual_ns;  // that a range takes: a moving average
+    uint64_t opened;    // number of the newest
     struct timer again; // for these
     int short_error;    // what the last one that had to wait was short of, as -errno
     struct log_env *env;
