@@ -158,7 +158,8 @@ static void look(struct disk *d, uint64_t now)
     follow_overlap(d, now, usual, scarce || mean > usual + usual / 2);
     STORE(d->slow, slow);
     l->slow_ns += slow ? p.ns : 0;
-    write_path_observe(&d->path, now, slow ? SL_MIN(p.did.commit_ns, p.ns) : 0);
+    write_path_observe(&d->path, now, slow ? SL_MIN(p.did.commit_ns, p.ns) : 0,
+                       disk_at_limit(d, now, DISK_BYTES));
     if (now >= l->second_at + SECOND)
         look_at_second(d, now);
     STORE(d->look_at, now + WINDOW_NS);

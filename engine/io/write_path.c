@@ -85,7 +85,7 @@ static uint64_t mean_with(const struct write_path *p, uint64_t mean, uint64_t la
 
 // At equal rates the journal has the lower latency. The producers must get more too: write-back that catches up also raises the rate.
 // Means decide, because a stall must not end the direct path: on the journal's, a backlog for write-back builds up again.
-static void observe_direct(struct write_path *p, uint64_t now, const struct period *last)
+static void observe_direct(struct write_path *p, uint64_t now, const struct period *last, bool at_byte_limit)
 {
     p->direct_rate = mean_with(p, p->direct_rate, last->rate);
     p->direct_produced = mean_with(p, p->direct_produced, last->produced);
@@ -96,13 +96,13 @@ static void observe_direct(struct write_path *p, uint64_t now, const struct peri
         p->trial_wait = failed ? SL_MIN(SL_MAX(4 * p->trial_wait, SECOND), TRIAL_WAIT_MAX_NS) : 0;
         p->check_wait = 0;
         change(p, now, false);
-    } else if (now >= p->since + p->check_wait) {
+    } else if (now >= p->since + p->check_wait && !at_byte_limit) {
         p->trial_wait = 0;
         change(p, now, false);
     }
 }
 
-void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns)
+void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, bool at_byte_limit)
 {
     p->queued_ns += queued_ns;
     // Behind a long queue, what arrives and what completes come in waves. A period holds at least two.
@@ -111,7 +111,7 @@ void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns)
         return;
     const struct period last = period_end(p, now);
     if (write_path_is_direct(p))
-        observe_direct(p, now, &last);
+        observe_direct(p, now, &last, at_byte_limit);
     else if (p->periods > 1) // in the first, direct writes still complete
         observe_journal(p, now, &last);
 }

@@ -11,7 +11,7 @@
 // - Then they go direct, for as long as that gives a higher mean rate than the journal's. So the journal takes over again when direct
 //   writes are slow, and also when the load has fallen to what the journal can carry.
 // - A trial that fails soon is repeated ever more rarely. So is a new measurement of the journal's rate, which a stall may have
-//   made too low.
+//   made too low. None is needed while direct writes use all of the disk's bytes: writing them twice cannot be faster.
 //
 // Plain arithmetic, without I/O or a clock of its own; times are monotonic ns. A zeroed struct is ready for use.
 #ifndef SLUICE_ENGINE_IO_WRITE_PATH_H
@@ -63,6 +63,7 @@ static inline bool write_path_is_direct(const struct write_path *p)
 }
 
 // One thread at a time, while there are commits. `queued_ns`: for how long commits queued since the previous call.
-void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns);
+// `at_byte_limit`: the disk is saturated, by requests that are large enough for bytes to be the cause.
+void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, bool at_byte_limit);
 
 #endif

@@ -18,6 +18,7 @@ struct world {
     uint64_t now;
     double journal, direct, demand; // bytes a second that each path can carry, and that the producers offer
     uint64_t direct_ns, changes;    // of the last run
+    bool at_byte_limit;
 };
 
 static double between(struct world *w, double low, double high)
@@ -45,7 +46,7 @@ static double run(struct world *w, uint64_t ns)
         write_path_count_group(&w->p, (uint64_t)groups, (uint64_t)records);
         write_path_count_write(&w->p, (uint64_t)(groups + records));
         w->now += STEP_NS;
-        write_path_observe(&w->p, w->now, w->demand >= most ? STEP_NS : 0);
+        write_path_observe(&w->p, w->now, w->demand >= most ? STEP_NS : 0, w->at_byte_limit);
         w->direct_ns += direct ? STEP_NS : 0;
         w->changes += direct != write_path_is_direct(&w->p);
         sum += records;
@@ -56,7 +57,7 @@ static double run(struct world *w, uint64_t ns)
 static void stall(struct world *w, uint64_t ns)
 {
     w->now += ns;
-    write_path_observe(&w->p, w->now, ns);
+    write_path_observe(&w->p, w->now, ns, false);
 }
 
 static void takes_the_faster_path(void **state)
@@ -115,7 +116,7 @@ static void bursts_of_write_back_start_no_trial(void **state)
             dirty += records - back;
             write_path_count_group(&w.p, (uint64_t)records, (uint64_t)records);
             write_path_count_write(&w.p, (uint64_t)(records + back));
-            write_path_observe(&w.p, w.now += STEP_NS, writing ? STEP_NS : 0);
+            write_path_observe(&w.p, w.now += STEP_NS, writing ? STEP_NS : 0, writing);
             assert_false(write_path_is_direct(&w.p));
         }
     }
@@ -171,6 +172,21 @@ static void a_steady_load_rarely_changes_its_path(void **state)
     }
 }
 
+static void the_journal_is_not_measured_again_at_the_byte_limit(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        w.direct = w.journal * between(&w, 1.4, 2);
+        w.at_byte_limit = true;
+        (void)run(&w, 100 * SECOND);
+        assert_int_equal(w.changes, 1);
+        w.at_byte_limit = false;
+        (void)run(&w, 2 * SECOND);
+        assert_int_equal(w.changes, 2);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -181,6 +197,7 @@ int main(void)
         cmocka_unit_test(a_stall_does_not_leave_it_on_the_slow_path),
         cmocka_unit_test(a_stall_does_not_end_the_faster_direct_path),
         cmocka_unit_test(a_steady_load_rarely_changes_its_path),
+        cmocka_unit_test(the_journal_is_not_measured_again_at_the_byte_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
