@@ -107,7 +107,7 @@ def load(partitions: int, rate: int = 0, linger_ms: int = 0, extra: tuple[str, .
 def deferred(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
     """Sluice slows producers down to the disk's rate, so a window of a continuous load measures it, as for a broker that syncs."""
     args = prepared(run, subject, "deferred-1000", 1000, ["producers=4", "topic.config=flush.ms=1000"])
-    return synced_load(run, subject, args, run.scale, 3)
+    return synced_load(run, subject, args, 4 * run.scale, 3)  # about the time between two checkpoints
 
 
 def burst(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
