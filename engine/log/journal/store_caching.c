@@ -57,7 +57,7 @@ int store_parse_caching(const uint8_t *image, size_t size, store_log_id_fn each,
 int store_read_caching(struct store *s, store_log_id_fn each, void *arg)
 {
     int rc = 0;
-    for (uint32_t shard = 0; s->has_life && s->has_caching && shard < s->shards && !rc; shard++) {
+    for (uint32_t shard = 0; s->has_life && s->caching.done && shard < s->shards && !rc; shard++) {
         char path[STORE_PATH_MAX];
         uint8_t *image = NULL;
         size_t size = 0;

@@ -70,7 +70,7 @@ int store_read_current(struct store *s, char *err, size_t cap)
     if (rc)
         return sl_fail(err, cap, rc, "cannot read %s: %s", path, strerror(-rc));
     rc = current_decode(image, n, &s->life, &s->shards);
-    s->has_caching = !rc && le16_load(image + C_JOURNAL_VERSION) >= JOURNAL_CACHING_FORMAT;
+    s->caching.done = !rc && le16_load(image + C_JOURNAL_VERSION) >= JOURNAL_CACHING_FORMAT;
     free(image);
     if (rc == -EPROTONOSUPPORT)
         return sl_fail(err, cap, rc, "%s was written by a newer version", path);
@@ -236,7 +236,7 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
     s->shards = shards;
     s->has_life = true;
     s->has_next = false;
-    s->has_caching = false;
+    s->caching.done = false;
     replay_destroy(s->replay);
     s->replay = NULL;
     *out = (struct store_life){.life = life, .shards = shards};
@@ -245,20 +245,15 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
     return rc ? sl_fail(err, cap, rc, "cannot clear %s: %s", s->journal_dir, strerror(-rc)) : 0;
 }
 
+static int write_caching_format(struct store *s)
+{
+    return write_current(s, s->shards, &s->life, JOURNAL_CACHING_FORMAT);
+}
+
 int store_raise_format(struct store *s)
 {
-    int rc = 0;
     SL_ASSERT(s->has_life);
-    while (!s->has_caching && !rc) {
-        if (atomic_exchange(&s->raising, true)) { // another shard does it
-            fiber_sleep(UINT64_C(1000) * 1000);
-            continue;
-        }
-        rc = s->has_caching ? 0 : write_current(s, s->shards, &s->life, JOURNAL_CACHING_FORMAT);
-        s->has_caching = !rc;
-        s->raising = false;
-    }
-    return rc;
+    return store_do_once(s, &s->caching, write_caching_format);
 }
 
 // ---- space for a start ----------------------------------------------------------------------------------------------

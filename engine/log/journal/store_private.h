@@ -10,6 +10,11 @@
 
 enum { STORE_PATH_MAX = 1200 };
 
+// A flag on disk that any shard may be the first to need.
+struct store_once {
+    _Atomic bool done, busy;
+};
+
 struct store {
     struct reactor *r;
     char *dir;
@@ -30,8 +35,8 @@ struct store {
     struct store_memory memory;
     struct sl_uuid first; // store_limit_memory
     uint64_t first_generations[REACTOR_MAX];
-    _Atomic bool tiered, marking;       // store_mark_tiered
-    _Atomic bool has_caching, raising;  // store_raise_format
+    struct store_once tiered;           // store_mark_tiered
+    struct store_once caching;          // store_raise_format
     _Atomic bool resizing, borrowing;   // the ballast, by one fiber at a time
     _Atomic uint64_t borrowed, ballast; // bytes of the ballast: missing, and in all
     _Atomic int failed;
@@ -47,6 +52,8 @@ int store_remove_file(struct store *s, const char *name, bool *present);
 // <journal dir>/<life8>-s<shard>.<suffix>
 void store_shard_path(const struct store *s, const struct sl_uuid *life, uint32_t shard, const char *suffix,
                       char *out, size_t cap);
+// Fiber, any thread. Calls `write`, one caller at a time, unless that has succeeded before. 0 or its -errno.
+int store_do_once(struct store *s, struct store_once *once, int (*write)(struct store *));
 // Fiber, any thread. Durably gives the present run data format 7. 0 or -errno.
 int store_raise_format(struct store *s);
 // Fiber. Reads `current`, if there is one. 0, -EUCLEAN, -errno.
