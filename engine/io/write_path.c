@@ -96,7 +96,7 @@ static void observe_direct(struct write_path *p, uint64_t now, const struct peri
         p->trial_wait = failed ? SL_MIN(SL_MAX(4 * p->trial_wait, SECOND), TRIAL_WAIT_MAX_NS) : 0;
         p->check_wait = 0;
         change(p, now, false);
-    } else if (now >= p->since + p->check_wait && !at_byte_limit) {
+    } else if (now >= p->since + (at_byte_limit ? CHECK_WAIT_MAX_NS : p->check_wait)) {
         p->trial_wait = 0;
         change(p, now, false);
     }

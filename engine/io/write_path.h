@@ -11,7 +11,7 @@
 // - Then they go direct, for as long as that gives a higher mean rate than the journal's. So the journal takes over again when direct
 //   writes are slow, and also when the load has fallen to what the journal can carry.
 // - A trial that fails soon is repeated ever more rarely. So is a new measurement of the journal's rate, which a stall may have
-//   made too low. None is needed while direct writes use all of the disk's bytes: writing them twice cannot be faster.
+//   made too low. It waits longest while direct writes seem to use all of the disk's bytes, since the journal would double them.
 //
 // Plain arithmetic, without I/O or a clock of its own; times are monotonic ns. A zeroed struct is ready for use.
 #ifndef SLUICE_ENGINE_IO_WRITE_PATH_H
@@ -33,7 +33,7 @@ struct write_path {
     uint32_t periods;    // since the path last changed
     uint64_t since;      // when the path last changed
     uint64_t trial_wait; // on the journal's path, before direct writes are tried again
-    uint64_t check_wait; // on the direct path, before the journal is measured again
+    uint64_t check_wait; // on the direct path, before the journal is measured again, at least
 };
 
 // Any thread. A commit or a write-back of `bytes` has completed.

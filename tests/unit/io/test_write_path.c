@@ -172,7 +172,7 @@ static void a_steady_load_rarely_changes_its_path(void **state)
     }
 }
 
-static void the_journal_is_not_measured_again_at_the_byte_limit(void **state)
+static void the_journal_is_rarely_measured_at_the_byte_limit(void **state)
 {
     struct world w;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
@@ -181,9 +181,9 @@ static void the_journal_is_not_measured_again_at_the_byte_limit(void **state)
         w.at_byte_limit = true;
         (void)run(&w, 100 * SECOND);
         assert_int_equal(w.changes, 1);
-        w.at_byte_limit = false;
-        (void)run(&w, 2 * SECOND);
-        assert_int_equal(w.changes, 2);
+        w.journal = 4 * w.direct; // its rate was measured in a stall, and the limit is only a guess
+        (void)run(&w, 420 * SECOND);
+        assert_true(run(&w, 20 * SECOND) > 0.88 * w.journal);
     }
 }
 
@@ -197,7 +197,7 @@ int main(void)
         cmocka_unit_test(a_stall_does_not_leave_it_on_the_slow_path),
         cmocka_unit_test(a_stall_does_not_end_the_faster_direct_path),
         cmocka_unit_test(a_steady_load_rarely_changes_its_path),
-        cmocka_unit_test(the_journal_is_not_measured_again_at_the_byte_limit),
+        cmocka_unit_test(the_journal_is_rarely_measured_at_the_byte_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
