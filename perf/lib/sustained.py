@@ -278,7 +278,8 @@ def plot(data: Result) -> str | None:
 def markdown(data: Result) -> str:
     """The whole report of a run that has only these steps."""
     machine, results = data["machine"], report.Results(data)
-    lines = [f"`{data['command']}`, {data['date']}", f"Commits: {', '.join(f'{k} {v}' for k, v in data['commits'].items())}",
+    lines = [f"`{data['command']}`, {data['date']}", *data.get("resumed", []),
+             f"Commits: {', '.join(f'{k} {v}' for k, v in data['commits'].items())}",
              f"{machine['cores']} x {machine['cpu']}, {machine['memory_gib']} GiB, Linux {machine['kernel']}, "
              f"load average {machine['load_before'][0]:.1f} before the run; {machine['limits']}; Kafka {machine['upstream']}"]
     if results.rows("sluice", "write"):
