@@ -65,7 +65,6 @@ static void fetch_reply(struct fetch_run *run)
         else
             watch_drop(s, f->from.reactor, f->watch_key);
     }
-    reactor_count(s->r, METRIC_FETCH_REQUESTS, 1);
     if (run->w)
         watch_read_done(s, run->w, state);
     else

@@ -393,6 +393,7 @@ static void start(struct req *r)
     st->began = reactor_now(r->net->r);
     if (!REQ_DECODE(r, &m, fetch_request) || quorum_fetch(r, &m))
         return;
+    reactor_count(r->net->r, METRIC_FETCH_REQUESTS, 1);
     if (m.isolation_level != API_READ_UNCOMMITTED && m.isolation_level != API_READ_COMMITTED) {
         fetch_refuse(st, &m, KERR_UNKNOWN_SERVER_ERROR);
         return;

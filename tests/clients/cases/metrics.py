@@ -12,7 +12,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from lib import alerts, debian, mirror, prometheus, schema_registry, wire
+from lib import alerts, batch, debian, mirror, prometheus, schema_registry, wire
 from lib.prometheus import MONITORING
 from lib.results import check, same
 from lib.wait import free_port, wait_until
@@ -166,12 +166,30 @@ def lag_beyond_the_bound(ctx):
     broker.stop()
 
 
+def fetches_count_once(broker, address):
+    """One that waits for records reads its partition twice."""
+    def counted():
+        return int(re.search(r"^sluice_fetch_requests_total (\d+)", get(address, "/metrics")[1], re.M)[1])
+
+    with (wire.Connection(broker.host, broker.port, 60) as c, wire.Connection(broker.host, broker.port, 60) as reader,
+          concurrent.futures.ThreadPoolExecutor() as pool):
+        same(0, c.create_topic("quiet", 1), "error of CreateTopics")
+        c.wait_for_leaders("quiet", 1)
+        before = counted()
+        waiting = pool.submit(reader.fetch, "quiet", 0, 0, 50000)
+        wait_until(lambda: counted() > before, 30, "the fetch to arrive")
+        same(0, c.produce("quiet", 0, batch.encode([(None, b"one")])).error, "error of Produce")
+        same(1, waiting.result().high_watermark, "the high watermark in its response")
+        same(1, counted() - before, "fetches counted")
+
+
 def run(ctx):
     if ctx.upstream:
         return
     address = f"127.0.0.1:{free_port()}"
     broker = ctx.broker({"sluice.metrics.listener": address, "group.initial.rebalance.delay.ms": "0"})
     ctx.results.run("metrics/health", lambda: health(address), ctx.logs)
+    ctx.results.run("metrics/fetches-count-once", lambda: fetches_count_once(broker, address), ctx.logs)
     ctx.results.run("metrics/stuck-reactor", lambda: stuck_reactor(ctx), ctx.logs)
     ctx.results.run("metrics/names", lambda: names(ctx, broker, address), ctx.logs)
     ctx.results.run("metrics/lag-beyond-the-bound", lambda: lag_beyond_the_bound(ctx), ctx.logs)
