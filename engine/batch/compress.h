@@ -36,7 +36,7 @@ struct decompress_ctx {
     uint64_t
         memory_max; /* set by the owner: bytes of a zstd window or snappy block that a stream may fill; 0: any */
     bool busy;
-    bool trim_lz4, trim_zstd; /* grew beyond what is kept: free after use */
+    bool trim_lz4; /* grew beyond what is kept: free after use */
 };
 
 /* One compressed stream being read. Caller-allocated; its fields are the implementation's. */

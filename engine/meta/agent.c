@@ -279,7 +279,6 @@ int meta_start(struct meta *m, struct reactor_group *g, const struct placement *
     if (!m->agents)
         return -ENOMEM;
     m->agents_n = n;
-    m->group = g;
     m->placement = *pl;
     m->controller = pl->shard_reactor[shard_of(&meta_topic_uuid, 0, pl->shards)];
     m->r = reactor_group_get(g, m->controller);

@@ -223,7 +223,6 @@ struct meta {
     struct image *image, *next_image; // the present one; the one that is about to be published
     uint64_t version;
     // running
-    struct reactor_group *group;
     struct placement placement;
     uint32_t controller;
     struct reactor *r; // the controller's

@@ -6,9 +6,6 @@
 #include "net/api/common.h"
 #include "proto/gen/add_partitions_to_txn_request.h"
 
-// AclOperation bits of a group (see API_TOPIC_OPS).
-enum { GROUP_OPS = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11 };
-
 #define GROUP_TOPICS_DENIED "The group uses a topic that this client may not describe."
 
 // Requests to coordinators on behalf of one request of a client: those to one reactor travel together. The handler's

@@ -95,7 +95,6 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 struct figures {
     int done;
     int64_t starts[3]; /* ms: sum, most, number */
-    uint64_t begin;
 };
 
 static void pause_random(struct sl_rand *rand, double seconds)

@@ -68,7 +68,7 @@ struct crash_run {
     struct crash_producer *producers;
     /* found */
     uint64_t lost, changed, doubled, unreadable;
-    uint64_t batches_read, bytes_read, records_acked, bytes_acked;
+    uint64_t batches_read, bytes_read;
 };
 
 /* All that follows: from the run's fiber. */

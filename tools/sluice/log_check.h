@@ -23,7 +23,6 @@ struct check {
 struct check_log {
     struct check *c;
     char path[1300];      /* its directory */
-    const char *name;     /* of that: topic-N */
     struct store_log *sl; /* what the journals and checkpoints know of it; NULL: nothing */
     struct epoch_cache epochs;
     bool has_epochs;

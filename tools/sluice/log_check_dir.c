@@ -279,7 +279,7 @@ static int64_t check_first_name(struct check_log *l, int64_t base)
 
 static void check_partition(struct check *c, const char *name, int32_t partition)
 {
-    struct check_log l = {.c = c, .name = name, .last_epoch = -1};
+    struct check_log l = {.c = c, .last_epoch = -1};
     struct bases segments = {0};
     snprintf(l.path, sizeof(l.path), "%s/%s", c->dir, name);
     c->partitions++;

@@ -123,7 +123,6 @@ void classic_pending_remove(struct groups *gs, struct classic *c, struct classic
 // The member gets a new id (KIP-345); what is parked at it is answered with FENCED_INSTANCE_ID.
 void classic_rename(struct groups *gs, struct classic *c, struct classic_member *m, const char *id);
 bool classic_is_leader(const struct classic *c, const struct classic_member *m);
-void classic_set_leader(struct classic *c, const char *id);
 int32_t classic_rebalance_ms(const struct classic *c);
 bool classic_all_joined(const struct classic *c);
 bool classic_supports(const struct classic *c, const struct kp_join_group_request *m);

@@ -87,7 +87,7 @@ struct cg_pattern {
     bool resolved;         // there is a record of what it matches
     struct kp_str *topics; // sorted; in one piece with their text
     uint32_t topics_n;
-    int64_t version, resolved_ms;
+    int64_t version;
 };
 struct cg_place {
     struct sl_uuid topic;

@@ -191,7 +191,6 @@ void cg_pattern_resolve(struct cg *c, struct kp_str text, const struct kp_str *t
     unresolve(c, p);
     p->topics = copy_strings(topics, n, &p->topics_n);
     p->version = version;
-    p->resolved_ms = ms;
     p->resolved = true;
     c->patterns_resolved++;
     for (uint32_t i = 0; i < p->topics_n; i++)

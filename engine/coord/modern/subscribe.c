@@ -6,7 +6,6 @@
 struct subscription_scan {
     struct cg_op *op;
     const struct cg_change *change;
-    const struct cg_pattern *left;     // the pattern that its last member gave up, or NULL
     const struct cg_pattern **dropped; // patterns that went with the members who leave
     uint32_t dropped_n;
     struct kp_str *names;

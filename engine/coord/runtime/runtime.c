@@ -606,7 +606,6 @@ struct crt_part *crt_part_add(struct crt *rt, const struct sl_uuid *topic_id, in
     p->ctx.random = random_bytes;
     p->ctx.random_arg = rt->r;
     HASH_ADD(hh, rt->parts, key, sizeof(p->key), p);
-    rt->parts_n++;
     load_begin(p);
     return p;
 }
@@ -627,7 +626,6 @@ void crt_part_drop(struct crt_part *p)
     struct crt *rt = p->rt;
     SL_ASSERT(!p->dropped);
     HASH_DEL(rt->parts, p);
-    rt->parts_n--;
     p->dropped = true;
     load_cancel(p);
     unload(p, KERR_NOT_COORDINATOR);

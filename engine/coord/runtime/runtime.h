@@ -109,7 +109,6 @@ struct crt_part {
     // loading
     int64_t load_at, load_end;
     uint64_t load_since, load_records;
-    uint32_t load_max;
     uint8_t *load_buf; // a slice in one piece
     uint32_t load_cap, load_len, load_pos;
     struct ready load_go;
@@ -121,7 +120,6 @@ struct crt_part {
 struct crt {
     struct reactor *r;
     struct crt_part *parts; // hash
-    uint32_t parts_n, loading_n;
     struct decompress_ctx decompress;
     struct coord_writes writes;
     struct list_node ready; // crt_part.ready_node

@@ -119,7 +119,7 @@ void sim_trace_dump(const struct sim_world *w, uint32_t n);
 __attribute__((format(printf, 2, 3))) void sim_fail(struct sim_world *w, const char *fmt, ...);
 
 struct sim_stats {
-    uint64_t events, reads, writes, syncs, dsync_writes, meta_ops, bytes_read, bytes_written;
+    uint64_t events, reads, writes, syncs, meta_ops, bytes_read, bytes_written;
     uint64_t extending_writes; // IO_DIRECT writes beyond the size
     uint64_t hole_writes;      // IO_DIRECT writes into unallocated space below the size (lost in a power cut)
     uint64_t unstable_writes;  // whose buffer changed while they were in flight
@@ -127,7 +127,7 @@ struct sim_stats {
     uint64_t faults;           // injected, power cuts' sector choices not counted
     uint64_t shortages;        // of these, by sim_host_shortage
     uint64_t kills, power_cuts, late_writes, garbage_sectors, lost_sectors;
-    uint64_t connects, resets, sends, recvs;
+    uint64_t connects, resets, sends;
 };
 const struct sim_stats *sim_world_stats(const struct sim_world *w);
 

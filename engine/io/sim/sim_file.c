@@ -507,7 +507,6 @@ static void do_write(struct io *io, struct io_op *op, io_file f, const struct io
     }
     if (fl & IO_WRITE_DSYNC) {
         o->flags |= IO_WRITE_DSYNC << 16;
-        o->w->stats.dsync_writes++;
         o->io->counters[IO_CTR_DSYNC_WRITES]++;
     }
     o->hash = sim_iov_hash(o->iov, o->iov_n, o->len);
@@ -582,7 +581,6 @@ void sim_file_fsync(struct io *io, struct io_op *op, io_file f, bool datasync)
     struct sim_op *o = start_on(io, op, SIM_FSYNC, f);
     if (!o)
         return;
-    o->datasync = datasync;
     o->upto = o->disk->seq;
     o->size = o->ino->size;
     o->size_seq = o->ino->size_seq;

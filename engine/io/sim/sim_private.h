@@ -242,12 +242,10 @@ struct sim_op {
     uint32_t upto; // fsync: covers changes up to it
     uint64_t size;
     uint32_t size_seq;
-    bool datasync;
     struct sim_covered *covered; // syncfs: what there was when it was submitted
     uint32_t covered_n;
     char *path, *path2;
     struct io_stat *st;
-    io_file file;
     // sockets
     struct sim_sock *sock;
     uint16_t port;

@@ -540,7 +540,6 @@ static void start_recv(struct io *io, struct io_op *op, io_sock f, enum sim_kind
     if (!o)
         return;
     o->iov1 = (struct iovec){buf, len};
-    o->w->stats.recvs++;
     int err = o->sock->listener ? -ENOTCONN : sim_short_of_memory(o->io->p);
     if (err) {
         finish(o, err, 0);

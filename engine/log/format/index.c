@@ -91,22 +91,6 @@ struct offset_position offset_index_lookup(const struct offset_index *x, int64_t
     return n ? entry_at(x, n - 1) : (struct offset_position){.offset = x->base_offset};
 }
 
-bool offset_index_upper_bound(const struct offset_index *x, uint32_t position, struct offset_position *out)
-{
-    uint32_t low = 0, high = x->count;
-    while (low < high) {
-        uint32_t mid = low + (high - low) / 2;
-        if (x->e[mid].position < position)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    if (low == x->count)
-        return false;
-    *out = entry_at(x, low);
-    return true;
-}
-
 struct offset_position offset_index_last(const struct offset_index *x)
 {
     return x->count ? entry_at(x, x->count - 1) : (struct offset_position){.offset = x->base_offset};

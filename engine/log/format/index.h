@@ -54,9 +54,6 @@ int offset_index_append(struct offset_index *x, int64_t offset, uint32_t positio
 /* The last entry with offset <= target; {base offset, 0} when there is none. */
 struct offset_position offset_index_lookup(const struct offset_index *x, int64_t target);
 
-/* The first entry with position >= `position`, for bounding a read. False: none. */
-bool offset_index_upper_bound(const struct offset_index *x, uint32_t position, struct offset_position *out);
-
 /* The last entry; {base offset, 0} when empty. */
 struct offset_position offset_index_last(const struct offset_index *x);
 

@@ -320,7 +320,6 @@ bool change_record(struct change *c)
     p.partition_epoch++;
     assert_sound(c, &p);
     balance_note(c);
-    d->elections += c->leader != c->was->leader && c->leader != NO_LEADER;
     d->unclean_elections += c->went_unclean && c->replicas.n > 1;
     recs_add(&d->rs, REC_PARTITION_CHANGE, version_partition_at(d->level), &r);
     decision_note(d, c->topic, c->index, &p);

@@ -61,7 +61,7 @@ struct decision {
     struct recs rs;
     struct meta_broker *broker; // the one registration that it changes, or NULL
     struct changed *changed;    // partitions
-    uint32_t elections, unclean_elections;
+    uint32_t unclean_elections;
     bool amends; // its only record is a running broker's registration
     // recovery.c
     const struct log_queries *logs; // what replicas have reported; may be NULL

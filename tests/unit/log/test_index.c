@@ -29,12 +29,6 @@ static void test_offset_lookup(void **state)
         assert_int_equal(p.position, 100 * slot);
         assert_int_equal(p.offset, BASE + 10 * slot);
     }
-    struct offset_position p;
-    assert_true(offset_index_upper_bound(&x, 101, &p));
-    assert_int_equal(p.position, 200);
-    assert_true(offset_index_upper_bound(&x, 200, &p));
-    assert_int_equal(p.offset, BASE + 20);
-    assert_false(offset_index_upper_bound(&x, 5001, &p));
     offset_index_destroy(&x);
 }
 

@@ -15,7 +15,7 @@
 #include "tools/cli/commands/topic.h"
 #include "engine/client/writer.h"
 
-enum { OWN_SETTING = 1, HEADERS_MAX = 1024 };
+enum { OWN_SETTING = 1 };
 
 struct copying {
     struct cli *c;

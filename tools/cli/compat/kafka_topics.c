@@ -16,7 +16,7 @@
 #include "tools/cli/compat/kafka_reassign.h"
 #include "tools/cli/commands/topic.h"
 
-enum { DEFAULT_CONFIG = 5, PARTITIONS_MAX = 100000 };
+enum { DEFAULT_CONFIG = 5 };
 
 typedef struct kp_metadata_response_metadata_response_topic topic;
 typedef struct kp_metadata_response_metadata_response_partition partition;
