@@ -124,6 +124,19 @@ static inline bool kp_str_eq(struct kp_str a, struct kp_str b)
     return a.n == b.n && (a.n <= 0 || memcmp(a.p, b.p, (size_t)a.n) == 0);
 }
 
+/* Orders by bytes, a prefix first. The null string comes before the empty one. */
+static inline int kp_str_cmp(struct kp_str a, struct kp_str b)
+{
+    int order = a.n > 0 && b.n > 0 ? memcmp(a.p, b.p, (size_t)(a.n < b.n ? a.n : b.n)) : 0;
+    return order ? order : (a.n > b.n) - (a.n < b.n);
+}
+
+/* The same for qsort and bsearch: of strings, or of structures that begin with one. */
+static inline int kp_str_order(const void *a, const void *b)
+{
+    return kp_str_cmp(*(const struct kp_str *)a, *(const struct kp_str *)b);
+}
+
 /* One Kafka API, as defined here. */
 struct kp_api {
     int16_t key;

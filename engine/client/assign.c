@@ -7,10 +7,7 @@
 
 static int by_id(const void *a, const void *b)
 {
-    const struct kp_str *x = &((const struct assign_member *)a)->id,
-                        *y = &((const struct assign_member *)b)->id;
-    int c = memcmp(x->p, y->p, (size_t)SL_MIN(x->n, y->n));
-    return c ? c : x->n - y->n;
+    return kp_str_cmp(((const struct assign_member *)a)->id, ((const struct assign_member *)b)->id);
 }
 
 void assign_sort(struct assign_member *m, uint32_t n)

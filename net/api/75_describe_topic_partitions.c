@@ -21,18 +21,6 @@ struct page {
     bool all;
 };
 
-static int name_cmp(struct kp_str a, struct kp_str b)
-{
-    int32_t n = SL_MIN(a.n, b.n);
-    int c = n > 0 ? memcmp(a.p, b.p, (size_t)n) : 0;
-    return c ? c : (a.n > b.n) - (a.n < b.n);
-}
-
-static int by_name(const void *a, const void *b)
-{
-    return name_cmp(*(const struct kp_str *)a, *(const struct kp_str *)b);
-}
-
 static void names_collect(struct page *p)
 {
     const struct meta_image *img = net_image(p->r->net);
@@ -41,12 +29,12 @@ static void names_collect(struct page *p)
     p->names = req_alloc_array(p->r, n, sizeof(*p->names));
     for (uint32_t i = 0; i < n; i++) {
         struct kp_str name = p->all ? kp_str_of(img->topics[i]->name) : p->m->topics[i].name;
-        if (name_cmp(name, from) >= 0)
+        if (kp_str_cmp(name, from) >= 0)
             p->names[k++] = name;
     }
-    qsort(p->names, k, sizeof(*p->names), by_name);
+    qsort(p->names, k, sizeof(*p->names), kp_str_order);
     for (uint32_t i = 0; i < k; i++)
-        if (!i || name_cmp(p->names[i], p->names[p->names_n - 1]))
+        if (!i || kp_str_cmp(p->names[i], p->names[p->names_n - 1]))
             p->names[p->names_n++] = p->names[i];
 }
 

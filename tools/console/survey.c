@@ -56,13 +56,6 @@ static struct kp_str keep(struct survey *s, struct kp_str text)
 }
 
 // Topics and groups begin with their name, nodes with their id.
-static int by_name(const void *x, const void *y)
-{
-    const struct kp_str *a = x, *b = y;
-    int c = a->n > 0 && b->n > 0 ? memcmp(a->p, b->p, (size_t)SL_MIN(a->n, b->n)) : 0;
-    return c ? c : a->n - b->n;
-}
-
 static int by_id(const void *x, const void *y)
 {
     const int32_t *a = x, *b = y;
@@ -71,12 +64,12 @@ static int by_id(const void *x, const void *y)
 
 struct survey_topic *survey_topic(const struct survey *s, struct kp_str name)
 {
-    return bsearch(&name, s->topics, s->topics_n, sizeof(*s->topics), by_name);
+    return bsearch(&name, s->topics, s->topics_n, sizeof(*s->topics), kp_str_order);
 }
 
 struct survey_group *survey_group(const struct survey *s, struct kp_str id)
 {
-    return s->groups_n ? bsearch(&id, s->groups, s->groups_n, sizeof(*s->groups), by_name) : NULL;
+    return s->groups_n ? bsearch(&id, s->groups, s->groups_n, sizeof(*s->groups), kp_str_order) : NULL;
 }
 
 static struct survey_part *part_of(const struct survey_topic *t, int32_t index)
@@ -167,7 +160,7 @@ static int take_metadata(struct taking *k)
         for (int32_t p = 0; p < t->parts_n; p++)
             take_part(s, t, &m.topics[i].partitions[p]);
     }
-    sl_sort(s->topics, s->topics_n, sizeof(*s->topics), by_name);
+    sl_sort(s->topics, s->topics_n, sizeof(*s->topics), kp_str_order);
     return 0;
 }
 
@@ -487,7 +480,7 @@ static void ask_nodes(struct taking *k)
     struct survey *s = k->s;
     for (uint32_t i = 0; i < s->nodes_n; i++)
         list_groups(k, &s->nodes[i]);
-    sl_sort(s->groups, s->groups_n, sizeof(*s->groups), by_name);
+    sl_sort(s->groups, s->groups_n, sizeof(*s->groups), kp_str_order);
     for (uint32_t i = 0; i < s->nodes_n; i++) {
         ask_offsets(k, &s->nodes[i]);
         ask_members(k, &s->nodes[i], true);

@@ -34,21 +34,14 @@ bool source_selects(const char *pattern, const char *topic, bool internal)
     return whole;
 }
 
-static int compare_names(struct kp_str a, struct kp_str b)
-{
-    int order = a.n > 0 && b.n > 0 ? memcmp(a.p, b.p, (size_t)SL_MIN(a.n, b.n)) : 0;
-    return order ? order : a.n - b.n;
-}
-
 static int by_name(const void *a, const void *b)
 {
-    return compare_names(((const listed_topic *)a)->name, ((const listed_topic *)b)->name);
+    return kp_str_cmp(((const listed_topic *)a)->name, ((const listed_topic *)b)->name);
 }
 
 static int name_to_topic(const void *name, const void *topic)
 {
-    return compare_names(*(const struct kp_str *)name,
-                         kp_str_of(((const struct recording_topic *)topic)->name));
+    return kp_str_cmp(*(const struct kp_str *)name, kp_str_of(((const struct recording_topic *)topic)->name));
 }
 
 int source_find(const struct recording *r, struct kp_str name)

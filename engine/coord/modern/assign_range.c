@@ -10,22 +10,16 @@ struct range_topic {
     int32_t extra;
 };
 
-static int str_cmp(struct kp_str a, struct kp_str b)
-{
-    int c = memcmp(a.p, b.p, (size_t)SL_MIN(a.n, b.n));
-    return c ? c : (a.n > b.n) - (a.n < b.n);
-}
-
 /* Static members by instance id, then the others by member id. */
 static int by_seniority(const void *x, const void *y)
 {
     const struct cg_assign_member *a = *(const struct cg_assign_member *const *)x;
     const struct cg_assign_member *b = *(const struct cg_assign_member *const *)y;
     if (a->instance.n >= 0 && b->instance.n >= 0)
-        return str_cmp(a->instance, b->instance);
+        return kp_str_cmp(a->instance, b->instance);
     if (a->instance.n >= 0 || b->instance.n >= 0)
         return a->instance.n >= 0 ? -1 : 1;
-    return str_cmp(a->id, b->id);
+    return kp_str_cmp(a->id, b->id);
 }
 
 static int32_t quota(const struct cg_assign_topic *t, struct range_topic *r)

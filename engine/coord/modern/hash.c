@@ -43,19 +43,12 @@ static void put_string(struct sink *s, struct kp_str str)
     put_le(s, put_utf16(s, str), 4);
 }
 
-static int by_text(const void *a, const void *b)
-{
-    const struct kp_str *x = a, *y = b;
-    int c = memcmp(x->p, y->p, (size_t)SL_MIN(x->n, y->n));
-    return c ? c : (x->n > y->n) - (x->n < y->n);
-}
-
 static uint32_t sorted_racks(const struct cg_racks *racks, const struct sl_uuid *id, int32_t partition,
                              struct kp_str *out)
 {
     uint32_t n = racks ? racks->of(racks->ctx, id, partition, out) : 0;
     SL_ASSERT(n <= CG_RACKS_MAX);
-    qsort(out, n, sizeof(*out), by_text);
+    qsort(out, n, sizeof(*out), kp_str_order);
     return n;
 }
 

@@ -169,7 +169,6 @@ void cg_pattern_resolve(struct cg *c, struct kp_str text, const struct kp_str *t
 void cg_pattern_forget(struct cg *c, struct kp_str text);
 bool cg_is_held(const struct cg *c, const struct cg_part *p); // by some member
 bool cg_subscribed_to(const struct cg *c, struct kp_str topic);
-int cg_str_cmp(struct kp_str a, struct kp_str b);
 uint32_t cg_str_sort(struct kp_str *v, uint32_t n); // drops duplicates; returns how many are left
 bool cg_str_find(const struct kp_str *sorted, uint32_t n, struct kp_str s);
 static inline bool cg_has_regex(const struct cg_meta *m)

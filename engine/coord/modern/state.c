@@ -15,31 +15,20 @@ static void *must(void *p)
     return p;
 }
 
-int cg_str_cmp(struct kp_str a, struct kp_str b)
-{
-    int c = memcmp(a.p, b.p, (size_t)SL_MIN(a.n, b.n));
-    return c ? c : (a.n > b.n) - (a.n < b.n);
-}
-
-static int by_text(const void *a, const void *b)
-{
-    return cg_str_cmp(*(const struct kp_str *)a, *(const struct kp_str *)b);
-}
-
 uint32_t cg_str_sort(struct kp_str *v, uint32_t n)
 {
     uint32_t kept = 0;
     if (n)
-        qsort(v, n, sizeof(*v), by_text);
+        qsort(v, n, sizeof(*v), kp_str_order);
     for (uint32_t i = 0; i < n; i++)
-        if (!i || cg_str_cmp(v[i], v[kept - 1]) != 0)
+        if (!i || kp_str_cmp(v[i], v[kept - 1]) != 0)
             v[kept++] = v[i];
     return kept;
 }
 
 bool cg_str_find(const struct kp_str *sorted, uint32_t n, struct kp_str s)
 {
-    return n && bsearch(&s, sorted, n, sizeof(s), by_text);
+    return n && bsearch(&s, sorted, n, sizeof(s), kp_str_order);
 }
 
 // ---- the derived state -----------------------------------------------------------------------------------------------

@@ -93,7 +93,7 @@ static int64_t name_place(const struct topic_list *l, struct kp_str name)
     uint32_t lo = 0, hi = l->names_n;
     while (lo < hi) {
         uint32_t mid = lo + (hi - lo) / 2;
-        int c = cg_str_cmp(l->names[mid], name);
+        int c = kp_str_cmp(l->names[mid], name);
         if (c == 0)
             return l->index[mid];
         if (c < 0)
@@ -141,7 +141,7 @@ struct candidate {
 
 static int by_member_id(const void *a, const void *b)
 {
-    return cg_str_cmp(((const struct candidate *)a)->id, ((const struct candidate *)b)->id);
+    return kp_str_cmp(((const struct candidate *)a)->id, ((const struct candidate *)b)->id);
 }
 
 // The members as they will be, by id: the one of this operation as its draft says, in place of whom it replaces.

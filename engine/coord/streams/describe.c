@@ -65,7 +65,7 @@ static int32_t put_names(struct kp_str **out, const struct kp_str *v, int32_t n,
 
 static int topic_cmp(const void *a, const void *b)
 {
-    return cg_str_cmp(((const described_topic *)a)->name, ((const described_topic *)b)->name);
+    return kp_str_cmp(((const described_topic *)a)->name, ((const described_topic *)b)->name);
 }
 
 static int32_t put_internal(described_topic **out, const struct topology *t, const internal_topic *v,

@@ -40,7 +40,7 @@ struct work {
 static int seat_cmp(const void *x, const void *y)
 {
     const struct sticky_member *a = ((const struct seat *)x)->member, *b = ((const struct seat *)y)->member;
-    int order = cg_str_cmp(a->process, b->process);
+    int order = kp_str_cmp(a->process, b->process);
     return order ? order : (a > b) - (a < b);
 }
 

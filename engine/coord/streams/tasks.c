@@ -36,7 +36,7 @@ static int run_cmp(const struct task *a, const struct task *b)
 {
     if (a->role != b->role)
         return a->role < b->role ? -1 : 1;
-    return cg_str_cmp(a->subtopology, b->subtopology);
+    return kp_str_cmp(a->subtopology, b->subtopology);
 }
 
 static int task_cmp(const void *x, const void *y)

@@ -20,21 +20,16 @@ bool topology_fail(struct topology *t, enum streams_status status, const char *f
 SL_STATIC_ASSERT(offsetof(subtopology, subtopology_id) == 0 && offsetof(struct topology_topic, name) == 0,
                  "found by name");
 
-static int name_cmp(const void *a, const void *b)
-{
-    return cg_str_cmp(*(const struct kp_str *)a, *(const struct kp_str *)b);
-}
-
 struct topology_topic *topology_topic(const struct topology *t, struct kp_str name)
 {
-    return t->topics_n ? bsearch(&name, t->topics, t->topics_n, sizeof(*t->topics), name_cmp) : NULL;
+    return t->topics_n ? bsearch(&name, t->topics, t->topics_n, sizeof(*t->topics), kp_str_order) : NULL;
 }
 
 int32_t topology_node_of(const struct topology *t, struct kp_str id)
 {
     const subtopology *all = t->value.subtopologies, *s = NULL;
     if (!t->malformed && t->value.subtopologies_n > 0)
-        s = bsearch(&id, all, (size_t)t->value.subtopologies_n, sizeof(*s), name_cmp);
+        s = bsearch(&id, all, (size_t)t->value.subtopologies_n, sizeof(*s), kp_str_order);
     return s ? (int32_t)(s - all) : -1;
 }
 
@@ -150,7 +145,7 @@ struct topology *topology_new(const struct kp_streams_group_topology_value *v)
     STREAMS_ARRAY(&t->arena, sorted.subtopologies, v->subtopologies_n);
     for (int32_t i = 0; i < v->subtopologies_n; i++)
         sorted.subtopologies[i] = v->subtopologies[i];
-    qsort(sorted.subtopologies, (size_t)v->subtopologies_n, sizeof(subtopology), name_cmp);
+    qsort(sorted.subtopologies, (size_t)v->subtopologies_n, sizeof(subtopology), kp_str_order);
 
     int64_t size = kp_streams_group_topology_value_size(&sorted, 0);
     struct kp_writer w = {.buf = streams_array(&t->arena, size, 1), .cap = (size_t)size};

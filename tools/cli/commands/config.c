@@ -78,8 +78,7 @@ static bool load(struct cli *c, int8_t type, const char *name, struct kp_describ
 static int by_name(const void *x, const void *y)
 {
     const setting *a = x, *b = y;
-    int c = memcmp(a->name.p, b->name.p, (size_t)SL_MIN(a->name.n, b->name.n));
-    return c ? c : (a->name.n > b->name.n) - (a->name.n < b->name.n);
+    return kp_str_cmp(a->name, b->name);
 }
 
 static bool wanted(const struct cli *c, const setting *s)

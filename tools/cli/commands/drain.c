@@ -43,8 +43,7 @@ struct drain {
 static int by_name(const void *a, const void *b)
 {
     const struct copy *x = a, *y = b;
-    int order = memcmp(x->topic.p, y->topic.p, (size_t)SL_MIN(x->topic.n, y->topic.n));
-    order = order ? order : x->topic.n - y->topic.n;
+    int order = kp_str_cmp(x->topic, y->topic);
     return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 

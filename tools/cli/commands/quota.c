@@ -21,16 +21,10 @@ const struct cli_option quota_options[] = {
      CLI_WORD},
     {0}};
 
-static int compare(struct kp_str a, struct kp_str b)
-{
-    int order = a.n > 0 && b.n > 0 ? memcmp(a.p, b.p, (size_t)SL_MIN(a.n, b.n)) : 0;
-    return order ? order : (a.n > b.n) - (a.n < b.n);
-}
-
 static int by_key(const void *x, const void *y)
 {
     const struct kp_describe_client_quotas_response_value_data *a = x, *b = y;
-    return compare(a->key, b->key);
+    return kp_str_cmp(a->key, b->key);
 }
 
 int quota_find(struct cli *c, const struct quota_entity *who, bool strict,
@@ -131,7 +125,7 @@ static int by_entity(const void *a, const void *b)
 {
     int order = 0;
     for (size_t i = 0; !order && i < SL_ARRAY_LEN(TYPES); i++)
-        order = compare(part_of(a, TYPES[i]), part_of(b, TYPES[i]));
+        order = kp_str_cmp(part_of(a, TYPES[i]), part_of(b, TYPES[i]));
     return order;
 }
 

@@ -20,8 +20,7 @@ typedef struct kp_metadata_response_metadata_response_partition partition;
 static int by_name(const void *x, const void *y)
 {
     const topic *a = x, *b = y;
-    int c = memcmp(a->name.p, b->name.p, (size_t)SL_MAX(SL_MIN(a->name.n, b->name.n), 0));
-    return c ? c : (a->name.n > b->name.n) - (a->name.n < b->name.n);
+    return kp_str_cmp(a->name, b->name);
 }
 
 static int by_index(const void *x, const void *y)

@@ -154,13 +154,6 @@ const char *compat_float(char out[COMPAT_DOUBLE_MAX], float v)
     return print_shortest(out, v, true);
 }
 
-int compat_by_name(const void *a, const void *b)
-{
-    const struct kp_str *x = a, *y = b;
-    int order = x->n > 0 && y->n > 0 ? memcmp(x->p, y->p, (size_t)SL_MIN(x->n, y->n)) : 0;
-    return order ? order : x->n - y->n;
-}
-
 // ---- errors -----------------------------------------------------------------------------------------------------------
 static const struct {
     int16_t error;

@@ -45,8 +45,6 @@ bool compat_range(struct cli *c, const char *option, int64_t lo, int64_t hi, int
 enum { COMPAT_DOUBLE_MAX = 64 };
 const char *compat_double(char out[COMPAT_DOUBLE_MAX], double v);
 const char *compat_float(char out[COMPAT_DOUBLE_MAX], float v);
-// For sorting structs that begin with a struct kp_str.
-int compat_by_name(const void *a, const void *b);
 
 // As pattern_compile; NULL matches all topics. False: reported.
 bool compat_pattern(struct cli *c, struct pattern *p, const char *text);

@@ -167,8 +167,7 @@ typedef struct kp_describe_configs_response_describe_configs_resource_result set
 static int by_name(const void *x, const void *y)
 {
     const setting *a = x, *b = y;
-    int c = memcmp(a->name.p, b->name.p, (size_t)SL_MIN(a->name.n, b->name.n));
-    return c ? c : (a->name.n > b->name.n) - (a->name.n < b->name.n);
+    return kp_str_cmp(a->name, b->name);
 }
 
 // The source of what was set for this very thing.

@@ -156,7 +156,7 @@ static int describe(struct cli *c)
     if (!compat_ask(c, to, KEY_API_VERSIONS, &req, &r))
         return 1;
     sl_sort(r.supported_features, (size_t)r.supported_features_n, sizeof(*r.supported_features),
-            compat_by_name);
+            kp_str_order);
     for (int32_t i = 0; i < r.supported_features_n; i++) {
         struct kp_str name = r.supported_features[i].name;
         int finalized = 0;
@@ -259,7 +259,7 @@ static int change(struct cli *c)
     x.req.feature_updates = compat_array(c, c->args->given_n + SL_ARRAY_LEN(FEATURES), sizeof(update));
     if (!collect(&x))
         return 1;
-    sl_sort(x.req.feature_updates, (size_t)x.req.feature_updates_n, sizeof(update), compat_by_name);
+    sl_sort(x.req.feature_updates, (size_t)x.req.feature_updates_n, sizeof(update), kp_str_order);
     if (!compat_ask(c, compat_controller(c), KEY_UPDATE_FEATURES, &x.req, &resp))
         return 1;
     for (int32_t i = 0; i < x.req.feature_updates_n; i++)

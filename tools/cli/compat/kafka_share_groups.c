@@ -255,7 +255,7 @@ static void print_members(struct cli *c, const char *name, const description *d)
     print_notice(name, d);
     if (!end)
         return;
-    sl_sort(d->members, (size_t)d->members_n, sizeof(member), compat_by_name);
+    sl_sort(d->members, (size_t)d->members_n, sizeof(member), kp_str_order);
     for (const member *m = d->members; m < end; m++) {
         id = wider(id, compat_str(c, m->member_id));
         host = wider(host, compat_str(c, m->client_host));
