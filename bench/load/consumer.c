@@ -76,12 +76,6 @@ static int by_place(const void *a, const void *b)
     return x->part < y->part ? -1 : x->part > y->part;
 }
 
-static int by_number(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 // The partitions that the next fetch names, in the cluster's order: a topic stands once in a request.
 static uint32_t fetch_named(struct clane *l, struct cpart **out)
 {
@@ -141,7 +135,7 @@ static void forgotten_fill(struct clane *l, struct kp_fetch_request *m, struct a
     uint32_t n = session_full(s) ? 0 : s->forgotten_n, last = UINT32_MAX;
     if (!n)
         return;
-    sl_sort(s->forgotten, n, sizeof(*s->forgotten), by_number);
+    sl_sort(s->forgotten, n, sizeof(*s->forgotten), sl_compare_u32);
     m->forgotten_topics_data = arena_array(a, n, sizeof(*m->forgotten_topics_data));
     int32_t *numbers = arena_array(a, n, sizeof(*numbers));
     SL_ASSERT(m->forgotten_topics_data && numbers);

@@ -20,6 +20,20 @@ static inline int sl_compare_i64(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+// The same for int32_t.
+static inline int sl_compare_i32(const void *a, const void *b)
+{
+    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
+    return (x > y) - (x < y);
+}
+
+// The same for uint32_t.
+static inline int sl_compare_u32(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x > y) - (x < y);
+}
+
 // Orders pointers to strings.
 static inline int sl_compare_text(const void *a, const void *b)
 {

@@ -3,6 +3,7 @@
 // A put writes a file named "~" and 32 random hex digits into the object's folder, which keeps that folder from being removed. It syncs
 // the file and all folders above, renames it, and syncs the folder. So if an object is visible, only its own folder may be unsynced, and
 // a listing syncs that. The root is opened anew for each request, since it may be mounted or unmounted meanwhile.
+#include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/bucket/bucket_private.h"
 
@@ -248,11 +249,6 @@ struct walk {
     char path[BUCKET_KEY_MAX + NAME_MAX + 2]; // the prefix, and then a name as the caller sees it
 };
 
-static int by_bytes(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static bool remove_if_stale(const struct walk *w, int folder, const char *name)
 {
     struct stat st;
@@ -300,7 +296,7 @@ static int read_names(struct walk *w, size_t len, DIR *d, struct names *names)
     if (names->has_files && sync_open_folder(dirfd(d)))
         return failed(w->q, "sync", w->path);
     if (names->n)
-        qsort(names->v, names->n, sizeof(*names->v), by_bytes);
+        qsort(names->v, names->n, sizeof(*names->v), sl_compare_text);
     return 0;
 }
 

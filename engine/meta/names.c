@@ -1,5 +1,6 @@
 // Upstream's rules for topic names, replicas and assignments, with its words (they reach users through every
 // client).
+#include "engine/base/sort.h"
 #include "engine/meta/meta_private.h"
 
 #include "engine/log/format/textfiles.h"
@@ -99,12 +100,6 @@ int16_t replication_check(struct meta *m, int16_t factor, unsigned needs, char *
     return KERR_INVALID_REPLICATION_FACTOR;
 }
 
-static int id_cmp(const void *a, const void *b)
-{
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 const int32_t *replicas_choose(struct meta *m, struct recs *rs, struct placer **pl,
                                const struct meta_topic *t, uint32_t n, uint32_t factor, unsigned needs)
 {
@@ -135,7 +130,7 @@ int16_t assignment_form(const struct meta_image *img, const int32_t *ids, int32_
     if (!sorted)
         return KERR_UNKNOWN_SERVER_ERROR;
     memcpy(sorted, ids, (size_t)n * sizeof(*sorted));
-    qsort(sorted, (size_t)n, sizeof(*sorted), id_cmp);
+    qsort(sorted, (size_t)n, sizeof(*sorted), sl_compare_i32);
     msg[0] = 0;
     for (int32_t i = 0; i < n && !msg[0]; i++) {
         if (!meta_find_broker(img, sorted[i]))

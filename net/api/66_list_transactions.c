@@ -1,6 +1,7 @@
 // ListTransactions (key 66), versions 0-2 (KIP-664, KIP-1152): every partition of __transaction_state is asked.
 //
 // Deviations from upstream 4.3: none known.
+#include "engine/base/sort.h"
 #include "net/api/groups.h"
 
 #include "engine/coord/modern/regex.h"
@@ -103,7 +104,7 @@ static void start(struct req *r)
             st->out.unknown_state_filters[st->out.unknown_state_filters_n++] = m->state_filters[i];
     if (m->producer_id_filters_n > 1)
         qsort(m->producer_id_filters, (size_t)m->producer_id_filters_n, sizeof(*m->producer_id_filters),
-              coord_compare_pids);
+              sl_compare_i64);
     uint32_t n = (uint32_t)txns_partitions(r);
     groups_init(r, n);
     for (uint32_t i = 0; i < n; i++)

@@ -55,13 +55,7 @@ static struct kp_str keep(struct survey *s, struct kp_str text)
     return (struct kp_str){.p = memcpy(array(s, n + 1, 1), n ? text.p : "", (size_t)n), .n = n};
 }
 
-// Topics and groups begin with their name, nodes with their id.
-static int by_id(const void *x, const void *y)
-{
-    const int32_t *a = x, *b = y;
-    return (*a > *b) - (*a < *b);
-}
-
+// Topics and groups begin with their name, nodes with their id: the shared comparators rely on that.
 struct survey_topic *survey_topic(const struct survey *s, struct kp_str name)
 {
     return bsearch(&name, s->topics, s->topics_n, sizeof(*s->topics), kp_str_order);
@@ -118,7 +112,7 @@ static void take_part(struct survey *s, struct survey_topic *t,
     t->under += p->leader >= 0 && m->isr_nodes_n < p->replicas_n;
     for (int32_t i = 0; i < p->replicas_n; i++) {
         p->replicas[i] = m->replica_nodes[i];
-        struct survey_node *n = bsearch(&p->replicas[i], s->nodes, s->nodes_n, sizeof(*n), by_id);
+        struct survey_node *n = bsearch(&p->replicas[i], s->nodes, s->nodes_n, sizeof(*n), sl_compare_i32);
         if (!n)
             continue;
         n->replicas++;
@@ -149,7 +143,7 @@ static int take_metadata(struct taking *k)
                                                       .port = m.brokers[i].port,
                                                       .host = keep(s, m.brokers[i].host),
                                                       .rack = keep(s, m.brokers[i].rack)};
-    sl_sort(s->nodes, s->nodes_n, sizeof(*s->nodes), by_id);
+    sl_sort(s->nodes, s->nodes_n, sizeof(*s->nodes), sl_compare_i32);
     s->topics = array(s, m.topics_n, sizeof(*s->topics));
     for (int32_t i = 0; i < m.topics_n; i++) {
         struct survey_topic *t = &s->topics[s->topics_n++];

@@ -1,4 +1,5 @@
 // The target assignment of a group, and a member's way to it.
+#include "engine/base/sort.h"
 #include "engine/coord/modern/modern_private.h"
 
 #include <stdlib.h>
@@ -82,12 +83,6 @@ static void list_names(struct cg_op *op, struct topic_list *l)
     find_topics(op, l);
 }
 
-static int by_number(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
-}
-
 static int64_t name_place(const struct topic_list *l, struct kp_str name)
 {
     uint32_t lo = 0, hi = l->names_n;
@@ -116,7 +111,7 @@ static void list_member_topics(struct cg_op *op, const struct topic_list *l, con
         if (at >= 0)
             topics[n++] = (uint32_t)at;
     }
-    qsort(topics, n, sizeof(*topics), by_number);
+    qsort(topics, n, sizeof(*topics), sl_compare_u32);
     for (uint32_t i = 0; i < n; i++)
         if (!i || topics[i] != topics[out->topics_n - 1])
             topics[out->topics_n++] = topics[i];

@@ -28,7 +28,7 @@ struct coord_txn; // ctx.h
 //                                                                                       for each partition, in order
 //  65 DescribeTransactions    nothing: `group`                                          one ..._transaction_state
 //  66 ListTransactions        kp_list_transactions_request; one a partition      kp_list_transactions_response
-//                             Its producer ids are sorted by coord_compare_pids
+//                             Its producer ids are sorted by sl_compare_i64
 //  42 DeleteGroups            nothing: `group`                                          nothing: `error`
 //  69 ConsumerGroupDescribe   nothing: `group`                                          one ..._described_group
 //  COORD_OVERVIEW         nothing; one a partition                                  struct coord_groups
@@ -103,12 +103,6 @@ struct coord_req {
     void (*home)(
         struct coord_req *q); // of one that a coordinator made for itself: called instead of an answer
 };
-
-static inline int coord_compare_pids(const void *a, const void *b)
-{
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return (x > y) - (x < y);
-}
 
 // Whether requests of this API change nothing. A coordinator serves them under arena_try, so their code may own nothing but
 // memory of req_arena.

@@ -1,4 +1,5 @@
 // This file handles DescribeTransactions and ListTransactions.
+#include "engine/base/sort.h"
 #include "engine/coord/txn/txns.h"
 
 #include "engine/coord/groups/group.h"
@@ -56,7 +57,7 @@ static bool wanted(const struct txns *ts, const struct kp_list_transactions_requ
            (in->duration_filter < 0 || txns_now(ts) - m->start_ms > in->duration_filter) &&
            (in->producer_id_filters_n <= 0 ||
             bsearch(&m->pid, in->producer_id_filters, (size_t)in->producer_id_filters_n, sizeof(m->pid),
-                    coord_compare_pids));
+                    sl_compare_i64));
 }
 
 void txns_list(struct txns *ts, struct coord_req *q)

@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
 
@@ -50,21 +51,15 @@ static int list_entry_of_dir(void *arg, const struct io_dirent *e)
     return o ? push(o, base) : 0;
 }
 
-static int by_value(const void *a, const void *b)
-{
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 static void sort(struct offsets *o)
 {
     if (o->n)
-        qsort(o->v, o->n, sizeof(*o->v), by_value);
+        qsort(o->v, o->n, sizeof(*o->v), sl_compare_i64);
 }
 
 static bool has(const struct offsets *o, int64_t base)
 {
-    return o->n && bsearch(&base, o->v, o->n, sizeof(*o->v), by_value);
+    return o->n && bsearch(&base, o->v, o->n, sizeof(*o->v), sl_compare_i64);
 }
 
 bool recover_has_indexes(const struct recover_dir *d, int64_t base)

@@ -55,12 +55,6 @@ static int wider(int width, const char *text)
     return SL_MAX(width, (int)strlen(text));
 }
 
-static int by_int32(const void *a, const void *b)
-{
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return (x > y) - (x < y);
-}
-
 static struct client_to coordinator(const char *group)
 {
     return (struct client_to){.route = CLIENT_GROUP, .key = group};
@@ -232,7 +226,7 @@ static const char *assignment_of(struct cli *c, const member *m, int *count)
     for (int32_t i = 0; i < m->assignment.topic_partitions_n; i++) {
         const struct kp_share_group_describe_response_topic_partitions *t =
             &m->assignment.topic_partitions[i];
-        sl_sort(t->partitions, (size_t)t->partitions_n, sizeof(*t->partitions), by_int32);
+        sl_sort(t->partitions, (size_t)t->partitions_n, sizeof(*t->partitions), sl_compare_i32);
         for (int32_t k = 0; k < t->partitions_n; k++)
             sbuf_printf(&b, "%s%c%d", k ? "" : cli_text(c, t->topic_name), k ? ',' : ':', t->partitions[k]);
         if (b.len)
