@@ -23,42 +23,6 @@ enum { EVENTS = 128 }; // taken at once
 
 // ---- operations --------------------------------------------------------------------------------------------------------
 
-void th_fifo_push(struct th_fifo *q, struct io_op *op)
-{
-    th_of(op)->next = NULL;
-    if (q->last)
-        th_of(q->last)->next = op;
-    else
-        q->first = op;
-    q->last = op;
-}
-
-struct io_op *th_fifo_pop(struct th_fifo *q)
-{
-    struct io_op *op = q->first;
-    if (!op)
-        return NULL;
-    q->first = th_of(op)->next;
-    if (!q->first)
-        q->last = NULL;
-    return op;
-}
-
-void th_fifo_remove(struct th_fifo *q, struct io_op *op)
-{
-    struct io_op *prev = NULL;
-    for (struct io_op *i = q->first; i != op; i = th_of(i)->next) {
-        SL_ASSERT(i);
-        prev = i;
-    }
-    if (prev)
-        th_of(prev)->next = th_of(op)->next;
-    else
-        q->first = th_of(op)->next;
-    if (q->last == op)
-        q->last = prev;
-}
-
 struct th_op *th_prep(struct th_io *t, struct io_op *op, enum th_kind kind, int fd, const void *addr,
                       uint32_t len, uint64_t off, uint32_t flags)
 {
@@ -79,7 +43,7 @@ void th_local(struct th_io *t, struct io_op *op, int32_t res)
 {
     th_of(op)->kind = TK_NONE;
     th_of(op)->res = res;
-    th_fifo_push(&t->local, op);
+    sys_fifo_push(&t->local, op);
 }
 
 // ---- bells -------------------------------------------------------------------------------------------------------------
@@ -135,10 +99,10 @@ static int op_end(struct th_io *t, struct io_op *op)
 
 static int local_reap(struct th_io *t)
 {
-    struct th_fifo q = t->local;
+    struct sys_fifo q = t->local;
     int n = 0;
-    t->local = (struct th_fifo){0};
-    for (struct io_op *op; (op = th_fifo_pop(&q));)
+    t->local = (struct sys_fifo){0};
+    for (struct io_op *op; (op = sys_fifo_pop(&q));)
         n += op_end(t, op);
     return n;
 }

@@ -53,7 +53,7 @@ static struct io_op *next_or_idle(struct th_worker *w)
 {
     struct th_lane *l = w->lane;
     pthread_mutex_lock(&l->lock);
-    struct io_op *op = th_fifo_pop(&l->q);
+    struct io_op *op = sys_fifo_pop(&l->q);
     if (op) {
         th_of(op)->state = TS_RUNNING;
     } else {
@@ -154,7 +154,7 @@ static void run_here(struct th_lane *l)
 {
     for (;;) {
         pthread_mutex_lock(&l->lock);
-        struct io_op *op = l->threads ? NULL : th_fifo_pop(&l->q);
+        struct io_op *op = l->threads ? NULL : sys_fifo_pop(&l->q);
         if (op)
             th_of(op)->state = TS_RUNNING;
         pthread_mutex_unlock(&l->lock);
@@ -178,7 +178,7 @@ void th_lane_push(struct th_lane *l, struct io_op *op)
         o->state = TS_RUNNING;
     } else {
         o->state = TS_QUEUED;
-        th_fifo_push(&l->q, op);
+        sys_fifo_push(&l->q, op);
         start = l->threads < threads_max[l->kind];
         l->threads += start;
     }
@@ -199,7 +199,7 @@ bool th_lane_cancel(struct io_op *op)
     pthread_mutex_lock(&l->lock);
     bool queued = th_of(op)->state == TS_QUEUED;
     if (queued)
-        th_fifo_remove(&l->q, op);
+        sys_fifo_remove(&l->q, op);
     pthread_mutex_unlock(&l->lock);
     if (queued)
         atomic_fetch_sub_explicit(&th_of(op)->io->jobs, 1, memory_order_relaxed);

@@ -98,15 +98,15 @@ static void sock_issue(struct th_io *t, struct io_op *op)
     }
     o->state = TS_WAITING;
     s->ops++;
-    th_fifo_push(out ? &s->out : &s->in, op);
+    sys_fifo_push(out ? &s->out : &s->in, op);
     if (out ? s->out_ready : s->in_ready)
         sock_try(t, s);
 }
 
 // Ends the first of a queue, from within the poll.
-static void op_end(struct th_sock *s, struct th_fifo *q, int32_t res)
+static void op_end(struct th_sock *s, struct sys_fifo *q, int32_t res)
 {
-    struct io_op *op = th_fifo_pop(q);
+    struct io_op *op = sys_fifo_pop(q);
     th_count(th_of(op)->io, IO_CTR_CQES);
     th_of(op)->kind = TK_NONE;
     s->ops--;
@@ -363,10 +363,10 @@ void th_buf_return(struct io *io, uint32_t buf_id)
 bool th_starved_drain(struct th_io *t)
 {
     struct io_op *op;
-    for (uint32_t i = 0, free = t->free_n; i < free && (op = th_fifo_pop(&t->starved)); i++) {
+    for (uint32_t i = 0, free = t->free_n; i < free && (op = sys_fifo_pop(&t->starved)); i++) {
         struct th_sock *s = sock_find(t, th_of(op)->fd);
         th_of(op)->state = TS_WAITING;
-        th_fifo_push(&s->in, op);
+        sys_fifo_push(&s->in, op);
         if (s->in_ready)
             sock_try(t, s);
     }
@@ -427,7 +427,7 @@ void th_recv_multi(struct io *io, struct io_op *op, io_sock fd)
     }
     th_of(op)->state = TS_STARVED;
     s->ops++;
-    th_fifo_push(&t->starved, op);
+    sys_fifo_push(&t->starved, op);
 }
 
 void th_send(struct io *io, struct io_op *op, io_sock s, const struct iovec *iov, uint32_t n, uint32_t fl)
@@ -443,7 +443,7 @@ void th_sock_cancel(struct th_io *t, struct io_op *op)
     struct th_sock *s = sock_find(t, o->fd);
     bool out = o->kind == TK_SEND || o->kind == TK_CONNECT;
     SL_ASSERT(s);
-    th_fifo_remove(o->state == TS_STARVED ? &t->starved : out ? &s->out : &s->in, op);
+    sys_fifo_remove(o->state == TS_STARVED ? &t->starved : out ? &s->out : &s->in, op);
     s->ops--;
     s->closing |= o->kind == TK_CONNECT;
     // What went, went.

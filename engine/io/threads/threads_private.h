@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 
 #include "engine/base/err.h"
+#include "engine/io/sys/fifo.h"
 #include "engine/io/sys/sys.h"
 #include "engine/io/threads/threads.h"
 
@@ -61,11 +62,7 @@ struct th_op {
     uint8_t state;
 };
 _Static_assert(sizeof(struct th_op) <= sizeof(((struct io_op *)0)->priv), "th_op fits into io_op.priv");
-
-struct th_fifo {
-    struct io_op *first;
-    struct io_op *last;
-};
+_Static_assert(offsetof(struct th_op, next) == 0, "sys_fifo links through the start of io_op.priv");
 
 // ---- lanes (pool.c), directories and files (dir.c) ---------------------------------------------------------------------
 
@@ -74,7 +71,7 @@ enum th_lane_kind { TL_READ, TL_WRITE, TL_COMMIT, TL_COUNT };
 // A queue and its threads. `lock` guards everything in it, and the state of operations in its queue.
 struct th_lane {
     pthread_mutex_t lock;
-    struct th_fifo q;
+    struct sys_fifo q;
     struct th_worker *idle; // the one that worked last is first
     uint32_t threads;
     enum th_lane_kind kind;
@@ -115,8 +112,8 @@ struct th_sock {
     bool ended;          // the peer or we shut it down: a short receive is no sign that nothing follows
     bool in_ready;       // worth a try; until EAGAIN
     bool out_ready;
-    struct th_fifo in;  // receives, or an accept
-    struct th_fifo out; // sends, or a connect
+    struct sys_fifo in;  // receives, or an accept
+    struct sys_fifo out; // sends, or a connect
 };
 
 struct th_io {
@@ -125,8 +122,8 @@ struct th_io {
     int efd;
     bool self_wake;    // a doorbell to ourselves: the next poll does not wait
     uint64_t asked_ns; // when the kernel was asked last
-    struct th_fifo local;
-    struct th_fifo starved;
+    struct sys_fifo local;
+    struct sys_fifo starved;
     // sockets by descriptor, and those that are worth a try
     struct th_sock **socks;
     uint32_t socks_n;
@@ -167,9 +164,6 @@ struct th_op *th_prep(struct th_io *t, struct io_op *op, enum th_kind kind, int 
                       uint32_t len, uint64_t off, uint32_t flags);
 void th_local(struct th_io *t, struct io_op *op, int32_t res); // completes in the next poll
 void th_publish(struct io_op *op, int32_t res);                // by a thread: completes in a poll to come
-void th_fifo_push(struct th_fifo *q, struct io_op *op);
-struct io_op *th_fifo_pop(struct th_fifo *q);
-void th_fifo_remove(struct th_fifo *q, struct io_op *op); // it is in the queue
 
 // pool.c
 void th_pool_start(void); // by threads_create

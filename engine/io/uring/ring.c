@@ -33,43 +33,6 @@ enum { UP_SLAB_SLOTS = 8192 };
 
 // ---- queues ------------------------------------------------------------------------------------------------------
 
-void up_fifo_push(struct up_fifo *q, struct io_op *op)
-{
-    up_of(op)->next = NULL;
-    if (q->last)
-        up_of(q->last)->next = op;
-    else
-        q->first = op;
-    q->last = op;
-}
-
-struct io_op *up_fifo_pop(struct up_fifo *q)
-{
-    struct io_op *op = q->first;
-    if (!op)
-        return NULL;
-    q->first = up_of(op)->next;
-    if (!q->first)
-        q->last = NULL;
-    return op;
-}
-
-// Takes `op`, which is in the queue, out: cold, cancels only.
-static void fifo_remove(struct up_fifo *q, struct io_op *op)
-{
-    struct io_op *prev = NULL;
-    for (struct io_op *i = q->first; i != op; i = up_of(i)->next) {
-        SL_ASSERT(i);
-        prev = i;
-    }
-    if (prev)
-        up_of(prev)->next = up_of(op)->next;
-    else
-        q->first = up_of(op)->next;
-    if (q->last == op)
-        q->last = prev;
-}
-
 struct up_aux *up_aux_get(struct uring *u)
 {
     struct up_aux *a = u->aux_free;
@@ -157,7 +120,7 @@ void up_issue(struct uring *u, struct io_op *op)
         sqe = io_uring_get_sqe(&u->ring);
     if (!sqe) {
         o->state = US_QUEUED;
-        up_fifo_push(&b->q, op);
+        sys_fifo_push(&b->q, op);
         return;
     }
     up_count(u, IO_CTR_SQES);
@@ -170,7 +133,7 @@ void up_local(struct uring *u, struct io_op *op, int32_t res)
     struct up_op *o = up_of(op);
     o->state = US_LOCAL;
     o->res = res;
-    up_fifo_push(&u->local, op);
+    sys_fifo_push(&u->local, op);
 }
 
 static void budget_drain(struct uring *u, struct up_budget *b)
@@ -183,7 +146,7 @@ static void budget_drain(struct uring *u, struct up_budget *b)
         struct io_uring_sqe *sqe = ring_sqe(u);
         if (!sqe)
             break;
-        up_fifo_pop(&b->q);
+        sys_fifo_pop(&b->q);
         b->used += weight;
         op_fly(u, op, sqe);
     }
@@ -208,7 +171,7 @@ static bool starved_drain(struct uring *u)
     uint32_t free = u->buf_n - u->buf_out;
     struct io_op *op;
     u->buf_dry = false;
-    for (uint32_t i = 0; i < free && (op = up_fifo_pop(&u->starved)); i++)
+    for (uint32_t i = 0; i < free && (op = sys_fifo_pop(&u->starved)); i++)
         up_issue(u, op);
     return free && u->starved.first;
 }
@@ -318,10 +281,10 @@ static int cqe_handle(struct uring *u, const struct io_uring_cqe *c)
 
 static int local_reap(struct uring *u)
 {
-    struct up_fifo q = u->local;
+    struct sys_fifo q = u->local;
     int n = 0;
-    u->local = (struct up_fifo){0};
-    for (struct io_op *op; (op = up_fifo_pop(&q)); n++) {
+    u->local = (struct sys_fifo){0};
+    for (struct io_op *op; (op = sys_fifo_pop(&q)); n++) {
         struct up_op *o = up_of(op);
         int32_t res = (int32_t)o->res;
         SL_ASSERT(o->state == US_LOCAL);
@@ -434,7 +397,7 @@ static void up_cancel(struct io *io, struct io_op *op)
     switch ((enum up_state)o->state) {
     case US_QUEUED:
     case US_STARVED:
-        fifo_remove(o->state == US_STARVED ? &u->starved : &budget_of(u, o->kind)->q, op);
+        sys_fifo_remove(o->state == US_STARVED ? &u->starved : &budget_of(u, o->kind)->q, op);
         up_local(u, op, op_finish(u, op, -ECANCELED));
         return;
     case US_FLYING:

@@ -64,7 +64,7 @@ void up_recv_multi(struct io *io, struct io_op *op, io_sock s)
     }
     // The kernel would answer ENOBUFS at once, again and again; and who waits already comes first.
     o->state = US_STARVED;
-    up_fifo_push(&u->starved, op);
+    sys_fifo_push(&u->starved, op);
 }
 
 // ---- send --------------------------------------------------------------------------------------------------------

@@ -13,6 +13,7 @@
 #include "engine/base/err.h"
 #include "engine/io/file_error.h"
 #include "engine/io/io.h"
+#include "engine/io/sys/fifo.h"
 #include "engine/io/sys/sys.h"
 #include "engine/io/uring/compat.h"
 #include "engine/io/uring/uring.h"
@@ -59,11 +60,7 @@ struct up_op {
     };
 };
 _Static_assert(sizeof(struct up_op) == sizeof(((struct io_op *)0)->priv), "up_op fills io_op.priv");
-
-struct up_fifo {
-    struct io_op *first;
-    struct io_op *last;
-};
+_Static_assert(offsetof(struct up_op, next) == 0, "sys_fifo links through the start of io_op.priv");
 
 // How synced writes are made durable: synced.c.
 struct up_synced {
@@ -79,7 +76,7 @@ struct up_synced {
 struct up_budget {
     uint32_t used;
     uint32_t cap;
-    struct up_fifo q;
+    struct sys_fifo q;
 };
 
 // Kernel-visible memory that an op needs beyond its own; recycled.
@@ -116,8 +113,8 @@ struct uring {
     struct up_budget file;
     struct up_budget sock;
     struct up_synced synced;
-    struct up_fifo local;
-    struct up_fifo starved;
+    struct sys_fifo local;
+    struct sys_fifo starved;
     struct up_aux *aux_free;
     int efd; // doorbell from any thread
     uint64_t efd_value;
@@ -176,8 +173,6 @@ void up_issue(struct uring *u, struct io_op *op);              // to the kernel,
 void up_local(struct uring *u, struct io_op *op, int32_t res); // completes in the next poll
 struct up_aux *up_aux_get(struct uring *u);                    // NULL on lack of memory
 void up_aux_put(struct uring *u, struct up_aux *a);
-void up_fifo_push(struct up_fifo *q, struct io_op *op);
-struct io_op *up_fifo_pop(struct up_fifo *q);
 uint32_t up_cqes_of(enum up_kind kind); // completions that one op may have outstanding
 
 // memory.c
