@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "engine/base/clock.h"
+
 struct poller {
     pthread_t thread;
     pthread_mutex_t lock;
@@ -14,13 +16,6 @@ struct poller {
     int64_t last_ms, next_ms;
     bool ran, stopping;
 };
-
-int64_t poller_now_ms(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 static void wait_until(struct poller *p, int64_t ms)
 {
@@ -33,14 +28,14 @@ static void *run(void *arg)
     struct poller *p = arg;
     pthread_mutex_lock(&p->lock);
     while (!p->stopping) {
-        if (poller_now_ms() < p->next_ms) {
+        if (sl_monotonic_ms() < p->next_ms) {
             wait_until(p, p->next_ms);
             continue;
         }
         pthread_mutex_unlock(&p->lock);
         int64_t pause = p->fn(p->arg);
         pthread_mutex_lock(&p->lock);
-        p->last_ms = poller_now_ms();
+        p->last_ms = sl_monotonic_ms();
         p->next_ms = p->last_ms + SL_MIN(pause, INT64_MAX / 2);
         p->ran = true;
         pthread_cond_broadcast(&p->changed);
@@ -66,7 +61,7 @@ struct poller *poller_start(poller_fn *fn, void *arg, int32_t wait_ms)
         return NULL;
     }
     pthread_mutex_lock(&p->lock);
-    for (int64_t end = poller_now_ms() + wait_ms; !p->ran && poller_now_ms() < end;)
+    for (int64_t end = sl_monotonic_ms() + wait_ms; !p->ran && sl_monotonic_ms() < end;)
         wait_until(p, end);
     pthread_mutex_unlock(&p->lock);
     return p;

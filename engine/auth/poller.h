@@ -17,6 +17,5 @@ struct poller *poller_start(poller_fn *fn, void *arg, int32_t wait_ms);
 void poller_hurry(struct poller *p, int64_t apart_ms);
 // Waits for a run that is under way. NULL is allowed.
 void poller_stop(struct poller *p);
-int64_t poller_now_ms(void); // monotonic
 
 #endif

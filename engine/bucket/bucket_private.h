@@ -86,8 +86,7 @@ void job_progress(struct job *j);
 // An attempt got no response. The store counts as failing from now on, though the job may go on.
 void job_timed_out(struct job *j);
 
-int64_t bucket_clock_ms(void);               // monotonic
-void bucket_cond_init(pthread_cond_t *cond); // for that clock
+void bucket_cond_init(pthread_cond_t *cond); // for the clock of sl_monotonic_ms
 // Waits for `cond`, but briefly. False: the job is abandoned, or `until_ms` has come.
 bool job_wait(const struct job *j, pthread_cond_t *cond, pthread_mutex_t *lock, int64_t until_ms);
 

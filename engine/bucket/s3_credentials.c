@@ -2,6 +2,7 @@
 // so a metadata service is asked only in its own mode.
 //
 // The first request behind half of their lifetime renews temporary credentials. Meanwhile, and if that fails, the others use the old ones.
+#include "engine/base/clock.h"
 #include "engine/base/log.h"
 #include "engine/bucket/s3.h"
 #include "engine/http/client.h"
@@ -28,7 +29,7 @@ struct s3_credentials {
     pthread_cond_t fetched;
     struct s3_keys keys;
     bool fetching;
-    int64_t renew_ms, valid_ms; // by bucket_clock_ms
+    int64_t renew_ms, valid_ms; // by sl_monotonic_ms
     int rc;                     // of the last fetch
     struct bucket_why why;
 };
@@ -310,7 +311,7 @@ static void renew(struct s3_credentials *c, const struct job *j, struct s3_keys 
     pthread_cond_broadcast(&c->fetched);
     if (rc && j->abandoned)
         return;
-    int64_t now = bucket_clock_ms(), left = c->valid_ms - now;
+    int64_t now = sl_monotonic_ms(), left = c->valid_ms - now;
     c->rc = rc;
     c->why = why;
     if (!rc) {
@@ -329,11 +330,11 @@ int s3_credentials_get(struct s3_credentials *c, struct job *j, struct s3_keys *
 {
     bool goes_on = true;
     pthread_mutex_lock(&c->lock);
-    while (goes_on && c->fetching && bucket_clock_ms() >= c->valid_ms)
+    while (goes_on && c->fetching && sl_monotonic_ms() >= c->valid_ms)
         goes_on = job_wait(j, &c->fetched, &c->lock, INT64_MAX);
-    if (goes_on && !c->fetching && bucket_clock_ms() >= c->renew_ms)
+    if (goes_on && !c->fetching && sl_monotonic_ms() >= c->renew_ms)
         renew(c, j, out);
-    int rc = j->abandoned ? -ECANCELED : bucket_clock_ms() < c->valid_ms ? 0 : c->rc;
+    int rc = j->abandoned ? -ECANCELED : sl_monotonic_ms() < c->valid_ms ? 0 : c->rc;
     if (rc)
         j->why = c->why;
     else

@@ -3,6 +3,7 @@
 //
 // A response that asks to slow down halves the requests in flight. The limit then grows with successes, and lapses after 20 s. Uploads are
 // exempt: they are few, and one of them would keep the only place for long.
+#include "engine/base/clock.h"
 #include "engine/bucket/s3.h"
 
 #include <unistd.h>
@@ -20,7 +21,7 @@ void s3_pace_init(struct s3_pace *p)
     *p = (struct s3_pace){0};
     pthread_mutex_init(&p->lock, NULL);
     bucket_cond_init(&p->changed);
-    sl_rand_seed(&p->rand, (uint64_t)bucket_clock_ms() * 65537 + (uint64_t)getpid());
+    sl_rand_seed(&p->rand, (uint64_t)sl_monotonic_ms() * 65537 + (uint64_t)getpid());
 }
 
 void s3_pace_destroy(struct s3_pace *p)
@@ -36,7 +37,7 @@ static bool takes_a_place(const struct job *j)
 
 static bool is_full(struct s3_pace *p)
 {
-    if (p->limit && bucket_clock_ms() - p->limited_ms > LIMIT_MS)
+    if (p->limit && sl_monotonic_ms() - p->limited_ms > LIMIT_MS)
         p->limit = 0;
     return p->limit && p->in_flight >= p->limit;
 }
@@ -49,13 +50,13 @@ int64_t s3_pace_enter(struct s3_pace *p, const struct job *j)
         goes_on = job_wait(j, &p->changed, &p->lock, INT64_MAX);
     p->in_flight += goes_on && takes_a_place(j);
     pthread_mutex_unlock(&p->lock);
-    return goes_on ? bucket_clock_ms() : 0;
+    return goes_on ? sl_monotonic_ms() : 0;
 }
 
 void s3_pace_leave(struct s3_pace *p, const struct job *j, int64_t entered_ms, enum s3_verdict verdict,
                    bool success)
 {
-    int64_t now = bucket_clock_ms();
+    int64_t now = sl_monotonic_ms();
     pthread_mutex_lock(&p->lock);
     // Requests that began before the last halving say nothing about its effect.
     if (verdict == S3_SLOW_DOWN && takes_a_place(j) && entered_ms >= p->limited_ms) {
@@ -78,7 +79,7 @@ void s3_pace_leave(struct s3_pace *p, const struct job *j, int64_t entered_ms, e
 void s3_pace_pause(struct s3_pace *p, const struct job *j, uint32_t attempt)
 {
     pthread_mutex_lock(&p->lock);
-    int64_t now = bucket_clock_ms(), outage = p->failed_ms ? now - p->failing_since_ms : 0;
+    int64_t now = sl_monotonic_ms(), outage = p->failed_ms ? now - p->failing_since_ms : 0;
     int64_t bound = SL_MIN(SL_MAX((int64_t)PAUSE_MIN_MS << (attempt - 1), outage), (int64_t)PAUSE_MAX_MS);
     int64_t until = now + (int64_t)sl_rand_below(&p->rand, (uint64_t)bound);
     for (uint64_t before = p->successes;

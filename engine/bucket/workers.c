@@ -3,6 +3,7 @@
 //
 // They have a low priority, and reactors take the same lock. So a thread holds it only briefly, and never while it wakes a reactor,
 // which would preempt it.
+#include "engine/base/clock.h"
 #include "engine/base/machine.h"
 #include "engine/bucket/workers_private.h"
 #include "engine/io/fiber.h"
@@ -47,13 +48,6 @@ struct idler {
     struct list_node node;
     pthread_cond_t called;
 };
-
-int64_t bucket_clock_ms(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 static struct timespec in_ms(uint32_t ms)
 {
@@ -186,7 +180,7 @@ static void run(struct workers *w, struct task *t, void **local)
         rc = w->store.driver->run(w->store.state, local, &t->job);
     w->progress++;
     if (rc != -ECANCELED)
-        w->failed_ms[t->job.kind] = rc == -EIO || rc == -EACCES ? bucket_clock_ms() : 0;
+        w->failed_ms[t->job.kind] = rc == -EIO || rc == -EACCES ? sl_monotonic_ms() : 0;
 
     pthread_mutex_lock(&w->lock);
     w->uploads -= is_upload(t);
@@ -449,14 +443,14 @@ int task_wait(struct task *t, struct bucket_why *why)
 
 void job_timed_out(struct job *j)
 {
-    SL_CONTAINER_OF(j, struct task, job)->workers->failed_ms[j->kind] = bucket_clock_ms();
+    SL_CONTAINER_OF(j, struct task, job)->workers->failed_ms[j->kind] = sl_monotonic_ms();
 }
 
 bool bucket_is_failing(const struct bucket *b)
 {
     for (int kind = 0; b->workers && kind < JOB_MD5; kind++) {
         int64_t at = b->workers->failed_ms[kind];
-        if (at && bucket_clock_ms() < at + FAILING_MS)
+        if (at && sl_monotonic_ms() < at + FAILING_MS)
             return true;
     }
     return false;
@@ -509,9 +503,9 @@ void job_progress(struct job *j)
 bool job_wait(const struct job *j, pthread_cond_t *cond, pthread_mutex_t *lock, int64_t until_ms)
 {
     struct timespec deadline =
-        in_ms((uint32_t)SL_MAX(SL_MIN(until_ms - bucket_clock_ms(), (int64_t)LOOK_MS), INT64_C(0)));
+        in_ms((uint32_t)SL_MAX(SL_MIN(until_ms - sl_monotonic_ms(), (int64_t)LOOK_MS), INT64_C(0)));
     (void)pthread_cond_timedwait(cond, lock, &deadline);
-    return !j->abandoned && bucket_clock_ms() < until_ms;
+    return !j->abandoned && sl_monotonic_ms() < until_ms;
 }
 
 bool job_deliver(struct job *j, uint64_t at, const void *data, size_t n)

@@ -1,5 +1,6 @@
 #include "engine/http/session.h"
 
+#include "engine/base/clock.h"
 #include "engine/http/libcurl_private.h"
 
 #include <errno.h>
@@ -20,13 +21,6 @@ struct transfer {
     char detail[CURL_ERROR_SIZE];
 };
 
-static int64_t now_ms(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
-
 static size_t on_read(char *dst, size_t size, size_t count, void *arg)
 {
     struct transfer *t = arg;
@@ -34,7 +28,7 @@ static size_t on_read(char *dst, size_t size, size_t count, void *arg)
         return 0;
     size_t n = t->x->read(t->x->arg, dst, SL_MIN(size * count, t->left));
     t->left -= n;
-    t->heard_ms = now_ms(); // waiting for the body is not the server's silence
+    t->heard_ms = sl_monotonic_ms(); // waiting for the body is not the server's silence
     return n ? n : CURL_READFUNC_ABORT;
 }
 
@@ -53,7 +47,7 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *arg)
     char line[HEADER_MAX];
     size_t n = SL_MIN(size * count, sizeof(line) - 1);
     long status = 0;
-    t->heard_ms = now_ms();
+    t->heard_ms = sl_monotonic_ms();
     libcurl.easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
     t->x->status = status >= 200 ? (int)status : 0;
     while (n && (unsigned char)bytes[n - 1] <= ' ')
@@ -72,7 +66,7 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *arg)
 {
     struct transfer *t = arg;
     t->refused = !t->x->on_body(t->x->arg, bytes, size * count);
-    t->heard_ms = now_ms();
+    t->heard_ms = sl_monotonic_ms();
     return t->refused ? 0 : size * count;
 }
 
@@ -83,9 +77,9 @@ static int on_progress(void *arg, curl_off_t down_total, curl_off_t down, curl_o
     if (!t->heard_ms)
         libcurl.easy_getinfo(t->easy, CURLINFO_REQUEST_SIZE, &requested);
     if (requested || up != t->sent)
-        t->heard_ms = now_ms();
+        t->heard_ms = sl_monotonic_ms();
     t->sent = up;
-    t->silent |= t->heard_ms && now_ms() - t->heard_ms >= t->x->silence_ms;
+    t->silent |= t->heard_ms && sl_monotonic_ms() - t->heard_ms >= t->x->silence_ms;
     return t->silent || (t->x->cancel && *t->x->cancel);
 }
 

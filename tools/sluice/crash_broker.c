@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/kerr.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
@@ -21,13 +22,6 @@
 
 enum { START_LIMIT_MS = 60000, LOOK_NS = 2 * 1000 * 1000 };
 enum { ARGS_FIXED = 8 };
-
-static int64_t now_ms(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 /* A port that is free now. */
 static uint16_t free_port(void)
@@ -91,7 +85,7 @@ static bool is_serving(struct crash_run *run)
 
 int64_t crash_broker_start(struct crash_run *run)
 {
-    int64_t begin = now_ms();
+    int64_t begin = sl_monotonic_ms();
     int status;
     if (!run->port)
         run->port = free_port();
@@ -108,11 +102,11 @@ int64_t crash_broker_start(struct crash_run *run)
             run->broker = 0;
             return -ECHILD;
         }
-        if (now_ms() > begin + START_LIMIT_MS)
+        if (sl_monotonic_ms() > begin + START_LIMIT_MS)
             return -ETIMEDOUT;
         fiber_sleep(LOOK_NS);
     }
-    return now_ms() - begin;
+    return sl_monotonic_ms() - begin;
 }
 
 void crash_broker_kill(struct crash_run *run)
