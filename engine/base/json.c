@@ -90,19 +90,6 @@ static bool four_digits(struct reader *r, uint32_t *code)
     return true;
 }
 
-static size_t put_utf8(char *out, uint32_t c)
-{
-    if (c < 0x80) {
-        out[0] = (char)c;
-        return 1;
-    }
-    size_t n = c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-    for (size_t i = n - 1; i > 0; i--, c >>= 6)
-        out[i] = (char)(0x80 | (c & 0x3f));
-    out[0] = (char)((0xf00u >> n) | c);
-    return n;
-}
-
 static bool escape(struct reader *r, char *out, size_t *n)
 {
     static const char letters[] = "\"\\/bfnrt", means[] = "\"\\/\b\f\n\r\t";
@@ -131,7 +118,7 @@ static bool escape(struct reader *r, char *out, size_t *n)
     } else if (code >= 0xdc00 && code < 0xe000) {
         return wrong(r, "half a surrogate pair");
     }
-    *n += put_utf8(out + *n, code);
+    *n += sl_utf8_put(out + *n, code);
     return true;
 }
 

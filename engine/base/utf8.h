@@ -38,4 +38,18 @@ static inline uint32_t sl_utf8_checked(const uint8_t *p, size_t n, uint32_t *cod
     return len;
 }
 
+/* Writes the character c, and returns how many bytes it takes: at most 4. */
+static inline size_t sl_utf8_put(char *out, uint32_t c)
+{
+    if (c < 0x80) {
+        out[0] = (char)c;
+        return 1;
+    }
+    size_t n = c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
+    for (size_t i = n - 1; i > 0; i--, c >>= 6)
+        out[i] = (char)(0x80 | (c & 0x3f));
+    out[0] = (char)((0xf00u >> n) | c); /* C0, E0, F0 in the lowest byte */
+    return n;
+}
+
 #endif

@@ -1,4 +1,5 @@
 /* Java properties files, as java.util.Properties reads them, in the encodings of config_text.c. */
+#include "engine/base/utf8.h"
 #include "engine/config/config_private.h"
 
 #include <errno.h>
@@ -88,7 +89,7 @@ static int read_unicode(struct reader *r, struct buffer *b)
             return -EINVAL;
         cp = 0x10000 + ((cp - 0xD800) << 10) + (low - 0xDC00);
     }
-    b->len += config_put_utf8(b->data + b->len, cp);
+    b->len += sl_utf8_put(b->data + b->len, cp);
     return 0;
 }
 

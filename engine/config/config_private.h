@@ -215,7 +215,6 @@ struct cfg_setting *config_strongest(struct config *c, const char *key);
 /* Text of any encoding that people save files in, as UTF-8: fresh memory of *out_len bytes. *latin: it has some of ISO-8859-1.
  * *fault says what is wrong with it, or is NULL. */
 char *config_decode(const void *bytes, size_t len, size_t *out_len, bool *latin, const char **fault);
-size_t config_put_utf8(char *out, uint32_t cp); /* bytes written, at most 4 */
 /* Bytes of a character at p that is seen as a blank, or not at all, 0 for others: what is copied from a web page or a
  * document has them. */
 size_t config_blank_len(const char *p);

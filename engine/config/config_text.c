@@ -1,21 +1,9 @@
 /* This file converts a text file to UTF-8, however it was saved. Java reads properties files as ISO-8859-1,
  * editors write UTF-8 today, and some of Windows' write UTF-16. */
+#include "engine/base/utf8.h"
 #include "engine/config/config_private.h"
 
 #include <string.h>
-
-size_t config_put_utf8(char *out, uint32_t cp)
-{
-    if (cp < 0x80) {
-        out[0] = (char)cp;
-        return 1;
-    }
-    size_t n = cp < 0x800 ? 2 : cp < 0x10000 ? 3 : 4;
-    for (size_t i = n - 1; i > 0; i--, cp >>= 6)
-        out[i] = (char)(0x80 | (cp & 0x3F));
-    out[0] = (char)(0xF00 >> n | cp); /* C0, E0, F0 in the lowest byte */
-    return n;
-}
 
 /* Bytes of the character at p, 0 when they are none in UTF-8. */
 static size_t utf8_len(const uint8_t *p, size_t left)
@@ -44,7 +32,7 @@ static bool read_bytes(const uint8_t *p, size_t len, char *out, size_t *out_len)
     for (size_t i = 0, n; i < len; i += SL_MAX(n, (size_t)1)) {
         n = utf8_len(p + i, len - i);
         memcpy(out + *out_len, p + i, n);
-        *out_len += n ? n : config_put_utf8(out + *out_len, p[i]);
+        *out_len += n ? n : sl_utf8_put(out + *out_len, p[i]);
         latin |= n == 0;
     }
     return latin;
@@ -65,7 +53,7 @@ static bool read_utf16(const uint8_t *p, size_t len, bool big, char *out, size_t
         }
         if (high || cp == 0 || (cp >= 0xDC00 && cp <= 0xDFFF))
             return false;
-        n += config_put_utf8(out + n, cp);
+        n += sl_utf8_put(out + n, cp);
     }
     *out_len = n;
     return len % 2 == 0;

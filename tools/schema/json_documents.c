@@ -6,6 +6,7 @@
 #include "engine/auth/capture.h"
 #include "engine/base/must.h"
 #include "engine/base/sbuf.h"
+#include "tools/schema/json_text.h"
 #include "tools/schema/lookup.h"
 
 enum { URI_MAX = 2048 };
@@ -86,12 +87,6 @@ static const char *anchor_uri(struct json_documents *s, const char *base, const 
 }
 
 // ---- documents ----------------------------------------------------------------------------------------------------------
-static const char *text_of(const struct json *schema, const char *keyword)
-{
-    const struct json *j = json_member(schema, keyword);
-    return j && j->type == JSON_STRING ? j->text : NULL;
-}
-
 static struct subschema find_resource(const struct json_documents *s, const char *uri)
 {
     const struct subschema *found = lookup_get(s->resources, NULL, uri, strlen(uri));
@@ -115,9 +110,9 @@ static bool is_among(const char *name, const char *const *words)
 // Returns the base URI inside of the schema.
 static const char *add_identifiers(struct json_documents *s, struct subschema at, const char *base)
 {
-    const char *id = text_of(at.json, at.draft == DRAFT_4 ? "id" : "$id");
-    const char *anchors[] = {id && *id == '#' ? id + 1 : NULL, text_of(at.json, "$anchor"),
-                             text_of(at.json, "$dynamicAnchor")};
+    const char *id = json_text_member(at.json, at.draft == DRAFT_4 ? "id" : "$id");
+    const char *anchors[] = {id && *id == '#' ? id + 1 : NULL, json_text_member(at.json, "$anchor"),
+                             json_text_member(at.json, "$dynamicAnchor")};
     if (id)
         add_resource(s, base = join(s, base, id), at);
     for (size_t i = 0; i < SL_ARRAY_LEN(anchors); i++)
@@ -151,7 +146,7 @@ static void collect(struct json_documents *s, struct subschema at, const char *b
 static enum draft draft_of(const struct json *document, enum draft otherwise)
 {
     static const char *const marks[] = {"draft-04", "draft-06", "draft-07", "2019-09", "2020-12"};
-    const char *given = text_of(document, "$schema");
+    const char *given = json_text_member(document, "$schema");
     for (size_t i = 0; given && i < SL_ARRAY_LEN(marks); i++)
         if (strstr(given, marks[i]))
             return (enum draft)i;
