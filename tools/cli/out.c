@@ -130,6 +130,14 @@ void out_int(struct out *o, int64_t v)
     put(o, text, text, (size_t)n);
 }
 
+void out_known(struct out *o, int64_t v, void (*print)(struct out *o, int64_t v))
+{
+    if (v < 0)
+        out_text(o, NULL);
+    else
+        print(o, v);
+}
+
 void out_double(struct out *o, double v)
 {
     char text[32];

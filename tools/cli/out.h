@@ -35,8 +35,10 @@ void out_int(struct out *o, int64_t v);
 void out_double(struct out *o, double v);
 void out_bool(struct out *o, bool v);
 void out_ints(struct out *o, const int32_t *v, int32_t n); // 1,2,3; an array in JSON
-void out_size(struct out *o, int64_t bytes);               // 1.2 MiB for people, bytes for programs
-void out_time(struct out *o, int64_t ms); // of the epoch; below 0: none. For people in their time zone
+// Prints `v` with `print`, such as out_int; a negative number is unknown, and is printed as a NULL text.
+void out_known(struct out *o, int64_t v, void (*print)(struct out *o, int64_t v));
+void out_size(struct out *o, int64_t bytes); // 1.2 MiB for people, bytes for programs
+void out_time(struct out *o, int64_t ms);    // of the epoch; below 0: none. For people in their time zone
 void out_end(struct out *o);
 
 // A line for people only: left out of pipes and JSON.

@@ -39,14 +39,6 @@ struct row {
     const char *status, *detail;
 };
 
-static void out_offset(struct out *o, int64_t v)
-{
-    if (v < 0)
-        out_text(o, NULL);
-    else
-        out_int(o, v);
-}
-
 static void print(struct check *c, struct row r)
 {
     struct out *o = &c->t->out;
@@ -56,9 +48,9 @@ static void print(struct check *c, struct row r)
         tier_out_id(o, &c->topic->id);
     else
         out_text(o, NULL);
-    out_offset(o, c->part ? c->part->partition : -1);
-    out_offset(o, r.start);
-    out_offset(o, r.end);
+    out_known(o, c->part ? c->part->partition : -1, out_int);
+    out_known(o, r.start, out_int);
+    out_known(o, r.end, out_int);
     out_int(o, (int64_t)r.objects);
     out_size(o, (int64_t)r.bytes);
     out_text(o, r.status);

@@ -204,10 +204,7 @@ static bool print_row(struct out *o, const struct row *r)
     out_text(o, r->rack);
     out_text(o, trouble ? trouble : "up");
     out_text(o, r->quorum);
-    if (r->lag < 0)
-        out_text(o, NULL);
-    else
-        out_int(o, r->lag);
+    out_known(o, r->lag, out_int);
     out_int(o, r->leads);
     out_int(o, r->replicas);
     out_int(o, r->in_sync);

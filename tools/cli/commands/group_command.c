@@ -34,14 +34,6 @@ static int64_t lag_of(const struct group_part *p)
     return consumer_lag(p->committed, p->begin, p->end);
 }
 
-static void put_known(struct out *o, int64_t v)
-{
-    if (v < 0)
-        out_text(o, NULL);
-    else
-        out_int(o, v);
-}
-
 static void print_parts(struct cli *c, const struct group_state *g)
 {
     out_begin(&c->out, "group topic #partition #committed #end #lag member client host");
@@ -50,9 +42,9 @@ static void print_parts(struct cli *c, const struct group_state *g)
         out_text(&c->out, g->name);
         out_text(&c->out, p->topic);
         out_int(&c->out, p->partition);
-        put_known(&c->out, p->committed);
-        put_known(&c->out, p->end);
-        put_known(&c->out, lag_of(p));
+        out_known(&c->out, p->committed, out_int);
+        out_known(&c->out, p->end, out_int);
+        out_known(&c->out, lag_of(p), out_int);
         out_text(&c->out, p->member);
         out_text(&c->out, p->client);
         out_text(&c->out, p->host);
@@ -95,7 +87,7 @@ static bool print_lag(struct cli *c, const char *const *names, uint32_t n)
             out_text(&c->out, g.name);
             out_text(&c->out, g.parts[first].topic);
             out_int(&c->out, k - first);
-            put_known(&c->out, sum);
+            out_known(&c->out, sum, out_int);
             out_text(&c->out, g.state);
             out_int(&c->out, g.members_n);
         }

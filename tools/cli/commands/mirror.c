@@ -65,14 +65,6 @@ int mirror_with_file(struct cli *c, bool source, int (*body)(struct cli *c, stru
 }
 
 // ---- plan ------------------------------------------------------------------------------------------------------------
-static void out_known(struct out *o, int64_t n, void (*print)(struct out *o, int64_t n))
-{
-    if (n < 0)
-        out_text(o, NULL);
-    else
-        print(o, n);
-}
-
 static void print_plan(struct cli *c, const struct mirror_plan *p)
 {
     struct out *o = &c->out;

@@ -114,10 +114,7 @@ static int send_new(struct registry_link *l, const char *subject, const char *bo
     out_begin(&c->out, c->quiet ? "#id" : "subject #version #id");
     if (!c->quiet) {
         out_text(&c->out, subject);
-        if (version < 0)
-            out_text(&c->out, NULL);
-        else
-            out_int(&c->out, version);
+        out_known(&c->out, version, out_int);
     }
     out_int(&c->out, rest_number(added, "id"));
     out_end(&c->out);

@@ -272,14 +272,6 @@ static const struct tiers *tiers_of(struct cli *c, const struct kp_metadata_resp
     return all;
 }
 
-static void out_known(struct out *o, void (*put)(struct out *o, int64_t v), int64_t v)
-{
-    if (v < 0)
-        out_text(o, NULL);
-    else
-        put(o, v);
-}
-
 #define DESCRIBE_COLUMNS "topic #partition #leader replicas in_sync #start #end #records"
 
 static void describe_rows(struct cli *c, const topic *t, const struct client_part *begin,
@@ -292,7 +284,7 @@ static void describe_rows(struct cli *c, const topic *t, const struct client_par
         bool known = !begin[i].error && !end[i].error;
         out_bytes(&c->out, t->name.p, t->name.n);
         out_int(&c->out, p->partition_index);
-        out_known(&c->out, out_int, p->leader_id);
+        out_known(&c->out, p->leader_id, out_int);
         out_ints(&c->out, p->replica_nodes, p->replica_nodes_n);
         out_ints(&c->out, p->isr_nodes, p->isr_nodes_n);
         for (int k = 0; k < 3; k++) {
@@ -305,9 +297,9 @@ static void describe_rows(struct cli *c, const topic *t, const struct client_par
         }
         if (!tiers)
             continue;
-        out_known(&c->out, out_int, tiers[i].local_start);
-        out_known(&c->out, out_size, tiers[i].local_bytes);
-        out_known(&c->out, out_size, tiers[i].remote_bytes);
+        out_known(&c->out, tiers[i].local_start, out_int);
+        out_known(&c->out, tiers[i].local_bytes, out_size);
+        out_known(&c->out, tiers[i].remote_bytes, out_size);
     }
     out_end(&c->out);
 }
