@@ -302,7 +302,7 @@ static int16_t find_leaving(const struct cg *c, struct kp_str id, struct kp_str 
     return fenced ? KERR_FENCED_INSTANCE_ID : KERR_NONE;
 }
 
-static bool listed(const struct cg_member *const *v, uint32_t n, const struct cg_member *m)
+bool cg_member_among(const struct cg_member *m, const struct cg_member *const *v, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++)
         if (v[i] == m)
@@ -327,7 +327,7 @@ void cg_classic_leave(struct groups *gs, struct group *g, struct coord_req *q)
         out->members[i].group_instance_id = in->members[i].group_instance_id;
         out->members[i].error_code =
             find_leaving(op.cg, in->members[i].member_id, in->members[i].group_instance_id, &m);
-        if (!out->members[i].error_code && !listed(gone, n, m))
+        if (!out->members[i].error_code && !cg_member_among(m, gone, n))
             gone[n++] = m;
     }
     cg_fence(&op, gone, n);

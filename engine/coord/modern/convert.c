@@ -118,19 +118,6 @@ static void emit_upgraded(struct cg_op *op, const struct classic *c, const struc
         cg_emit_current(op, v[i].id, &v[i].at);
 }
 
-// Who waits for the end of a rebalance hears that there is another one.
-static void answer_waiting(struct groups *gs, struct classic *c)
-{
-    struct classic_member *m, *tmp;
-    HASH_ITER(hh, c->members, m, tmp)
-    {
-        classic_answer_join(gs, c, m, KERR_REBALANCE_IN_PROGRESS, false);
-        if (m->sync)
-            coord_answer_error(gs->x, m->sync, KERR_REBALANCE_IN_PROGRESS);
-        m->sync = NULL;
-    }
-}
-
 void cg_upgrade(struct cg_op *op, struct group *g)
 {
     struct classic_member *m, *tmp;
@@ -154,7 +141,8 @@ void cg_upgrade(struct cg_op *op, struct group *g)
         cg_op_fail(op, KERR_UNKNOWN_SERVER_ERROR, "The records of this change are too large for one batch.");
         return;
     }
-    answer_waiting(op->gs, c);
+    // Who waits for the end of a rebalance hears that there is another one.
+    group_classic_type.let_go(op->gs, g, KERR_REBALANCE_IN_PROGRESS);
     sl_log(SL_INFO, "coord", "group=%s becomes a consumer group with %u members", g->id, n);
     if (!cg_op_end(op))
         return;
@@ -173,14 +161,6 @@ bool cg_may_downgrade(const struct cg_op *op, const struct cg_member *const *gon
         classic -= gone[i]->meta.classic != NULL;
     return left > 0 && classic == left && (op->set.migration & CG_MAY_DOWNGRADE) &&
            left <= op->set.classic_max_size;
-}
-
-static bool among(const struct cg_member *m, const struct cg_member *const *gone, uint32_t n)
-{
-    for (uint32_t i = 0; i < n; i++)
-        if (gone[i] == m)
-            return true;
-    return false;
 }
 
 static void add_member(struct cg_op *op, struct classic *c, struct kp_str id, const struct cg_meta *meta,
@@ -215,7 +195,7 @@ static struct classic *build_classic(struct cg_op *op, struct group *beside,
     c->generation = op->cg->epoch;
     classic_set_text(&c->protocol_type, "consumer");
     HASH_ITER(hh, op->cg->members, m, tmp)
-    if (m->joined && !among(m, gone, n) && !(joins && m == op->present))
+    if (m->joined && !cg_member_among(m, gone, n) && !(joins && m == op->present))
         add_member(op, c, kp_str_of(m->id), &m->meta, &m->target);
     if (joins)
         add_member(op, c, op->m.id, &op->m.meta, &op->present->target);

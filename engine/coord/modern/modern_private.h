@@ -152,5 +152,6 @@ void cg_classic_join(struct groups *gs, struct group *g, struct coord_req *q);
 void cg_classic_sync(struct groups *gs, struct group *g, struct coord_req *q);
 void cg_classic_heartbeat(struct groups *gs, struct group *g, struct coord_req *q);
 void cg_classic_leave(struct groups *gs, struct group *g, struct coord_req *q);
+bool cg_member_among(const struct cg_member *m, const struct cg_member *const *v, uint32_t n);
 
 #endif
