@@ -21,6 +21,7 @@
 #include "bench/load/replay/replay.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
+#include "engine/base/sort.h"
 #include "proto/gen/produce_response.h"
 
 enum { PACE_SLICE_NS = 20000, HOLD_NS = 50000000, INFLIGHT_UNORDERED = 1000 };
@@ -350,15 +351,7 @@ static void lane_fill(struct lane *l, uint64_t now)
 static uint32_t zipf_draw(struct producer *p)
 {
     double x = sl_rand_double(&p->rand) * p->zipf[p->parts_n - 1];
-    uint32_t lo = 0, hi = p->parts_n - 1;
-    while (lo < hi) {
-        uint32_t mid = (lo + hi) / 2;
-        if (p->zipf[mid] < x)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
+    return SL_LOWER_BOUND(uint32_t, i, p->parts_n - 1, p->zipf[i] < x);
 }
 
 static struct ppart *part_choose(struct producer *p)

@@ -3,6 +3,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/io/file_error.h"
 #include "engine/log/format/textfiles.h"
@@ -43,15 +44,7 @@ void log_aborted_add(struct log *l, const struct producer_completed *done)
 // The first entry whose marker is at or behind `offset`.
 static uint32_t lower(const struct aborted_list *x, int64_t offset)
 {
-    uint32_t lo = 0, hi = x->n;
-    while (lo < hi) {
-        uint32_t mid = lo + (hi - lo) / 2;
-        if (x->v[mid].last_offset < offset)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
+    return SL_LOWER_BOUND(uint32_t, i, x->n, x->v[i].last_offset < offset);
 }
 
 static void erase(struct aborted_list *x, uint32_t from, uint32_t to)

@@ -1,4 +1,5 @@
 // A log's memory: ends, segments, append on the data path. See log.h.
+#include "engine/base/sort.h"
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
@@ -142,14 +143,7 @@ void log_adopt(struct log *l, struct log_env *env)
 
 struct segment *log_segment_for(const struct log *l, int64_t offset, uint32_t *index)
 {
-    uint32_t lo = 0, hi = l->segments_n;
-    while (lo < hi) {
-        uint32_t mid = (lo + hi) / 2;
-        if (l->segments[mid]->base_offset <= offset)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
+    uint32_t lo = SL_LOWER_BOUND(uint32_t, i, l->segments_n, l->segments[i]->base_offset <= offset);
     if (!lo)
         return NULL;
     if (index)

@@ -1,5 +1,6 @@
 // Reading what left memory: through the cold cache (cache.h), for sequential readers ahead of them (stream.h). What is there
 // is handed out at once; what is not, a fiber waits for.
+#include "engine/base/sort.h"
 #include "engine/log/segment/cache.h"
 #include "engine/log/stream.h"
 
@@ -183,14 +184,8 @@ static bool read_header(const struct log_read *rd, uint32_t at, struct batch_inf
 // The last index entry within [pos, end): the walk to the end of what was read begins there.
 static struct offset_position last_entry(const struct segment *s, uint32_t pos, uint32_t end)
 {
-    uint32_t lo = 0, hi = s->index_loaded ? s->index.count : 0;
-    while (lo < hi) {
-        uint32_t mid = (lo + hi) / 2;
-        if (s->index.e[mid].position < end)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
+    uint32_t lo =
+        SL_LOWER_BOUND(uint32_t, i, s->index_loaded ? s->index.count : 0, s->index.e[i].position < end);
     if (!lo || s->index.e[lo - 1].position <= pos)
         return (struct offset_position){.offset = -1, .position = pos};
     return (struct offset_position){.offset = s->base_offset + s->index.e[lo - 1].relative_offset,

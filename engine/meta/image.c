@@ -1,4 +1,5 @@
 // Frozen topics and images.
+#include "engine/base/sort.h"
 #include "engine/meta/meta_private.h"
 
 #include "engine/log/format/textfiles.h"
@@ -120,15 +121,7 @@ static int by_name_cmp(const void *a, const void *b)
 
 static uint32_t lower_bound(const struct meta *m, const char *name)
 {
-    uint32_t lo = 0, hi = m->sorted_n;
-    while (lo < hi) {
-        uint32_t mid = (lo + hi) / 2;
-        if (strcmp(m->sorted[mid]->name, name) < 0)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
+    return SL_LOWER_BOUND(uint32_t, i, m->sorted_n, strcmp(m->sorted[i]->name, name) < 0);
 }
 
 static int sorted_reserve(struct meta *m, uint32_t more)

@@ -167,14 +167,7 @@ bool catalog_has_claim(const struct tier_catalog *c, const struct sl_uuid *owner
 
 const struct catalog_entry *catalog_find(const struct tier_catalog *c, const struct sl_uuid *id)
 {
-    uint32_t low = 0, high = c->entries_n;
-    while (low < high) {
-        uint32_t mid = low + (high - low) / 2;
-        if (sl_uuid_cmp(&c->entries[mid].id, id) < 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
+    uint32_t low = SL_LOWER_BOUND(uint32_t, i, c->entries_n, sl_uuid_cmp(&c->entries[i].id, id) < 0);
     return low < c->entries_n && sl_uuid_eq(&c->entries[low].id, id) ? &c->entries[low] : NULL;
 }
 

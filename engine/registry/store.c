@@ -1,4 +1,5 @@
 // This file keeps the store's tables. See store.h and store_private.h.
+#include "engine/base/sort.h"
 #include "engine/registry/store_private.h"
 
 #include "engine/base/must.h"
@@ -272,15 +273,7 @@ void registry_store_drop_slot(struct registry_store *s, const char *subject, enu
 // The index of the first version that is not below `number`.
 static uint32_t place_of(const struct registry_subject *subject, int32_t number)
 {
-    uint32_t low = 0, high = subject->versions_n;
-    while (low < high) {
-        uint32_t middle = (low + high) / 2;
-        if (subject->versions[middle]->number < number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SL_LOWER_BOUND(uint32_t, i, subject->versions_n, subject->versions[i]->number < number);
 }
 
 struct registry_version *registry_find_version(const struct registry_subject *subject, int32_t number,

@@ -1,4 +1,5 @@
 // A standalone broker recovers the partitions that its metadata has, from whichever directory holds them.
+#include "engine/base/sort.h"
 #include "tools/broker/recover_private.h"
 
 #include "engine/base/canary.h"
@@ -27,14 +28,8 @@ static int on_dirent(void *arg, const struct io_dirent *e)
     s->has_partitions |= n >= 0 && strcmp(e->name, META_TOPIC_NAME "-0") != 0;
     if (!t || (uint32_t)n >= t->partitions_n)
         return 0;
-    uint32_t lo = 0, hi = img->topics_n - 1;
-    while (lo < hi) { // they are sorted by name
-        uint32_t mid = (lo + hi) / 2;
-        if (strcmp(img->topics[mid]->name, t->name) < 0)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
+    // they are sorted by name
+    uint32_t lo = SL_LOWER_BOUND(uint32_t, i, img->topics_n - 1, strcmp(img->topics[i]->name, t->name) < 0);
     struct job *j = &s->run->jobs[s->first[lo] + (uint32_t)n];
     j->found |= 1u << s->dir;
     j->linked |= e->is_link ? 1u << s->dir : 0;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/sort.h"
 #include "engine/batch/batch.h"
 #include "engine/base/vec.h"
 #include "engine/log/format/index.h"
@@ -49,28 +50,14 @@ static int collect(const struct check_segment *s, struct batches *out)
 
 static const struct batch_at *at_position(const struct batches *x, uint32_t position)
 {
-    size_t lo = 0, hi = x->n;
-    while (lo < hi) {
-        size_t mid = lo + (hi - lo) / 2;
-        if (x->b[mid].position < position)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
+    size_t lo = SL_LOWER_BOUND(size_t, i, x->n, x->b[i].position < position);
     return lo < x->n && x->b[lo].position == position ? &x->b[lo] : NULL;
 }
 
 /* The first batch that ends at or behind the offset. */
 static const struct batch_at *at_offset(const struct batches *x, int64_t offset)
 {
-    size_t lo = 0, hi = x->n;
-    while (lo < hi) {
-        size_t mid = lo + (hi - lo) / 2;
-        if (x->b[mid].last < offset)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
+    size_t lo = SL_LOWER_BOUND(size_t, i, x->n, x->b[i].last < offset);
     return lo < x->n ? &x->b[lo] : NULL;
 }
 

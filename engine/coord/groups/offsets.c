@@ -1,4 +1,5 @@
 // See offsets.h.
+#include "engine/base/sort.h"
 #include "engine/coord/groups/group.h"
 
 #include "engine/base/vec.h"
@@ -80,15 +81,7 @@ static struct offset_topic *topic_find(const struct group_offsets *o, struct kp_
 // Where the partition is, or belongs.
 static uint32_t part_index(const struct offset_topic *t, int32_t partition)
 {
-    uint32_t lo = 0, hi = t->n;
-    while (lo < hi) {
-        uint32_t mid = lo + (hi - lo) / 2;
-        if (t->parts[mid].partition < partition)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
+    return SL_LOWER_BOUND(uint32_t, i, t->n, t->parts[i].partition < partition);
 }
 
 struct offset_part *offsets_find(const struct group_offsets *o, struct kp_str topic, int32_t partition)

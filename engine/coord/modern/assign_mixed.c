@@ -16,6 +16,7 @@
  *        |    ##########     ...  ##########  ##
  *        +----[0     lower_end)---[start end)----> subscribers by load
  */
+#include "engine/base/sort.h"
 #include "engine/coord/modern/assign_private.h"
 
 #include <stdlib.h>
@@ -72,14 +73,7 @@ static int collect_subscribers(struct mixed *x)
 
 static bool subscribes(const struct cg_assign_member *m, uint32_t topic)
 {
-    uint32_t lo = 0, hi = m->topics_n;
-    while (lo < hi) {
-        uint32_t mid = lo + (hi - lo) / 2;
-        if (m->topics[mid] < topic)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
+    uint32_t lo = SL_LOWER_BOUND(uint32_t, i, m->topics_n, m->topics[i] < topic);
     return lo < m->topics_n && m->topics[lo] == topic;
 }
 

@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
+#include "engine/base/sort.h"
 
 #include <string.h>
 
@@ -30,15 +31,7 @@ static void extend(struct share_window *w, int64_t last)
 // The first range that ends at or behind the offset; w->n: none.
 static uint32_t find(const struct share_window *w, int64_t offset)
 {
-    uint32_t lo = 0, hi = w->n;
-    while (lo < hi) {
-        uint32_t mid = lo + (hi - lo) / 2;
-        if (w->v[mid].last < offset)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
+    return SL_LOWER_BOUND(uint32_t, i, w->n, w->v[i].last < offset);
 }
 
 // The same, and that range does not begin before the offset. May move w->v.

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/hash.h"
+#include "engine/base/sort.h"
 #include "engine/base/vec.h"
 
 enum { TOPICS_FEW = 32 };
@@ -64,15 +65,7 @@ static void by_name_add(struct txn_meta *m)
 
 static int32_t part_at(const struct txn_topic *t, int32_t partition)
 {
-    int32_t lo = 0, hi = t->n;
-    while (lo < hi) {
-        int32_t mid = lo + (hi - lo) / 2;
-        if (t->parts[mid] < partition)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
+    return SL_LOWER_BOUND(int32_t, i, t->n, t->parts[i] < partition);
 }
 
 bool txn_has(const struct txn_meta *m, struct kp_str topic, int32_t partition)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/sort.h"
 #include "engine/log/format/textfiles_private.h"
 
 void epoch_cache_destroy(struct epoch_cache *c)
@@ -53,15 +54,7 @@ int32_t epoch_cache_latest(const struct epoch_cache *c)
 /* Index of the first entry with a higher epoch, or count. */
 static uint32_t higher(const struct epoch_cache *c, int32_t epoch)
 {
-    uint32_t low = 0, high = c->count;
-    while (low < high) {
-        uint32_t mid = low + (high - low) / 2;
-        if (c->e[mid].epoch <= epoch)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low;
+    return SL_LOWER_BOUND(uint32_t, i, c->count, c->e[i].epoch <= epoch);
 }
 
 struct epoch_end epoch_cache_end_offset(const struct epoch_cache *c, int32_t epoch, int64_t log_end)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/sort.h"
 
 #define FIRST_CAP 8
 
@@ -68,15 +69,7 @@ int offset_index_on_batch(struct offset_index *x, uint32_t interval_bytes, int64
 /* How many entries have an offset <= relative. */
 static uint32_t count_up_to(const struct offset_index *x, int64_t relative)
 {
-    uint32_t low = 0, high = x->count;
-    while (low < high) {
-        uint32_t mid = low + (high - low) / 2;
-        if ((int64_t)x->e[mid].relative_offset <= relative)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low;
+    return SL_LOWER_BOUND(uint32_t, i, x->count, (int64_t)x->e[i].relative_offset <= relative);
 }
 
 static struct offset_position entry_at(const struct offset_index *x, uint32_t i)

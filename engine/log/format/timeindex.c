@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/sort.h"
 
 #define FIRST_CAP 8
 
@@ -78,14 +79,7 @@ int time_index_append(struct time_index *x, int64_t timestamp, int64_t offset, b
 
 struct timestamp_offset time_index_lookup(const struct time_index *x, int64_t target)
 {
-    uint32_t low = 0, high = x->count;
-    while (low < high) {
-        uint32_t mid = low + (high - low) / 2;
-        if (timestamp_at(x, mid) <= target)
-            low = mid + 1;
-        else
-            high = mid;
-    }
+    uint32_t low = SL_LOWER_BOUND(uint32_t, i, x->count, timestamp_at(x, i) <= target);
     if (low)
         return time_index_at(x, low - 1);
     return (struct timestamp_offset){.timestamp = -1, .offset = x->base_offset};

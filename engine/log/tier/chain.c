@@ -1,17 +1,11 @@
 #include "engine/log/tier/chain.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/sort.h"
 
 int32_t chain_epoch_at(const struct epoch_cache *epochs, int64_t offset)
 {
-    uint32_t low = 0, high = epochs->count;
-    while (low < high) {
-        uint32_t mid = low + (high - low) / 2;
-        if (epochs->e[mid].start_offset <= offset)
-            low = mid + 1;
-        else
-            high = mid;
-    }
+    uint32_t low = SL_LOWER_BOUND(uint32_t, i, epochs->count, epochs->e[i].start_offset <= offset);
     return low ? epochs->e[low - 1].epoch : 0;
 }
 
@@ -23,15 +17,7 @@ bool chain_fits(const struct chain *c, const struct tier_object *o)
 
 uint32_t chain_behind(const struct chain *c, int64_t offset)
 {
-    uint32_t low = 0, high = c->n;
-    while (low < high) {
-        uint32_t mid = low + (high - low) / 2;
-        if (c->objects[mid].end <= offset)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low;
+    return SL_LOWER_BOUND(uint32_t, i, c->n, c->objects[i].end <= offset);
 }
 
 const struct tier_object *chain_find(const struct chain *c, int64_t offset)
