@@ -77,14 +77,6 @@ static inline struct list_node *list_pop_front(struct list_node *head)
     return n;
 }
 
-static inline struct list_node *list_pop_back(struct list_node *head)
-{
-    struct list_node *n = list_last(head);
-    if (n)
-        list_remove(n);
-    return n;
-}
-
 /* Moves all nodes of src, in order, to the end of dst; src becomes empty. */
 static inline void list_splice_back(struct list_node *dst, struct list_node *src)
 {

@@ -79,11 +79,6 @@ static int field(char *line, bool takes_chunks, struct httpd_head *out, const ch
     return 0;
 }
 
-int httpd_head_parse(char *text, size_t n, struct httpd_head *out)
-{
-    return httpd_head_parse_up_to(text, n, 0, out);
-}
-
 int httpd_head_parse_up_to(char *text, size_t n, uint32_t body_max, struct httpd_head *out)
 {
     const char *length = NULL;

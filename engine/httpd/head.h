@@ -20,8 +20,7 @@ struct httpd_head {
 
 // `text`: n bytes up to and with the empty line; it is cut into the strings of *out. 0, or the status that refuses it.
 // Host may be missing, as in a load balancer's health check.
-int httpd_head_parse(char *text, size_t n, struct httpd_head *out);
-// The same for a server that takes bodies of up to `body_max` bytes, also chunked ones. 0: as httpd_head_parse.
+// Bodies may have up to `body_max` bytes, and may be chunked; with 0 the limit is HTTPD_BODY_MAX, and none is chunked.
 int httpd_head_parse_up_to(char *text, size_t n, uint32_t body_max, struct httpd_head *out);
 
 // Splits host[:port] or [address][:port]; the port is 0 without one. False: it is neither.

@@ -15,7 +15,7 @@ static void read_head(const char *before, const uint8_t *data, size_t size, cons
     sbuf_puts(&b, before);
     sbuf_append(&b, data, size);
     sbuf_puts(&b, after);
-    if (!httpd_head_parse(b.data, b.len, &h) && h.host) {
+    if (!httpd_head_parse_up_to(b.data, b.len, 0, &h) && h.host) {
         SL_ASSERT(h.length <= HTTPD_BODY_MAX && *h.path == '/' && !strpbrk(h.host, "\r\n"));
         if (httpd_host_fits(h.host, NULL) && !strcasestr(h.host, "localhost"))
             SL_ASSERT(!h.host[strspn(h.host, "0123456789abcdefABCDEF.:[]")]);

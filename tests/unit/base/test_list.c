@@ -78,13 +78,9 @@ static void test_against_array(void **state)
             list_remove(&it->node); /* of one that is on no list, too */
             n = model_remove(model, n, it->id);
             break;
-        case 3:
+        default:
             popped = list_pop_front(&head);
             assert_int_equal(popped ? list_entry(popped, struct item, node)->id : -1, n ? model[0] : -1);
-            break;
-        default:
-            popped = list_pop_back(&head);
-            assert_int_equal(popped ? list_entry(popped, struct item, node)->id : -1, n ? model[n - 1] : -1);
         }
         if (popped) {
             assert_false(list_linked(popped));

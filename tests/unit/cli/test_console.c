@@ -18,7 +18,8 @@
 static int parse(const char *first, const char *fields, struct httpd_head *h)
 {
     static char text[512];
-    return httpd_head_parse(text, (size_t)snprintf(text, sizeof(text), "%s\r\n%s\r\n\r\n", first, fields), h);
+    return httpd_head_parse_up_to(
+        text, (size_t)snprintf(text, sizeof(text), "%s\r\n%s\r\n\r\n", first, fields), 0, h);
 }
 
 static void test_heads(void **state)
