@@ -3,7 +3,6 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
-#include "engine/base/crc32c.h"
 #include "engine/base/vec.h"
 #include "engine/log/stream.h"
 

@@ -7,7 +7,6 @@
 #include "engine/base/must.h"
 #include "engine/base/table.h"
 #include "engine/io/space.h"
-#include "engine/log/format/textfiles.h"
 #include "engine/log/segment/aside.h"
 
 #include <errno.h>

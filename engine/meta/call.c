@@ -1,7 +1,6 @@
 // Requests of the controller's fibers to shards: appends, opening and deleting partitions.
 #include "engine/meta/meta_private.h"
 
-#include "engine/batch/record.h"
 #include "proto/gen/abort_transaction_record.h"
 #include "proto/gen/begin_transaction_record.h"
 #include "proto/gen/end_transaction_record.h"

@@ -5,7 +5,6 @@
 //   then the message, which is flexible in every version
 #include "engine/meta/meta_private.h"
 
-#include "engine/base/varint.h"
 #include "engine/base/vec.h"
 
 #include <stdlib.h>

@@ -2,7 +2,6 @@
 #include "engine/registry/review_private.h"
 
 #include "engine/base/canary.h"
-#include "engine/base/must.h"
 #include "engine/registry/names.h"
 #include "engine/registry/registry_private.h"
 

@@ -6,7 +6,6 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/must.h"
-#include "engine/io/shortage.h"
 
 static const uint64_t AGAIN_NS = 50ull * 1000 * 1000;
 

@@ -2,7 +2,6 @@
 #include "tools/broker/broker_private.h"
 
 #include "engine/config/config_tier.h"
-#include "engine/config/memory_plan.h"
 #include "engine/bucket/bucket.h"
 #include "engine/log/format/tier_footer.h"
 #include "engine/meta/node/node.h"

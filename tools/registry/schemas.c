@@ -3,7 +3,6 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/base/text.h"
 #include "engine/registry/names.h"
 
 enum { SCHEMAS_PER_PAGE = 1000 }; // without a limit in the query, as in Confluent's registry

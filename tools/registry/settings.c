@@ -5,7 +5,6 @@
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/base/text.h"
-#include "engine/registry/names.h"
 
 // The members of a configuration besides its level. Others are ignored.
 static const struct {

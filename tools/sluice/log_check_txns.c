@@ -2,7 +2,6 @@
 // it is no hint: readers with read_committed see whatever it does not list. --repair writes it anew.
 #include "tools/sluice/log_check.h"
 
-#include "engine/base/must.h"
 #include "engine/batch/legacy.h"
 
 #include <errno.h>

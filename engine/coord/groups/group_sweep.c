@@ -7,7 +7,6 @@
 // fetch or commit, since a new topic of that name must not get the old one's offsets.
 #include "engine/coord/groups/group.h"
 
-#include "engine/base/log.h"
 #include "engine/base/vec.h"
 #include "proto/gen/offset_commit_key.h"
 

@@ -1,7 +1,6 @@
 // ConsumerGroupHeartbeat (68), versions 0 and 1: joining, staying in, changing subscriptions, leaving.
 #include "engine/coord/modern/modern_private.h"
 
-#include "engine/base/log.h"
 #include "proto/gen/consumer_group_heartbeat_request.h"
 #include "proto/gen/consumer_group_heartbeat_response.h"
 

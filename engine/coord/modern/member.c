@@ -2,8 +2,6 @@
 #include "engine/coord/modern/modern_private.h"
 #include "engine/coord/modern/regex.h"
 
-#include "engine/base/log.h"
-
 #include <string.h>
 
 #define STR(s) (s).n, (s).p

@@ -1,7 +1,6 @@
 // See coord.h. The service: requests and their chains, answers that come later, which partitions live here.
 #include "engine/coord/runtime/coord.h"
 
-#include "engine/base/log.h"
 #include "engine/base/utf8.h"
 #include "engine/coord/groups/group.h"
 #include "engine/coord/runtime/limits.h"

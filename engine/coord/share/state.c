@@ -2,7 +2,6 @@
 #include "engine/coord/share/state.h"
 
 #include "engine/base/canary.h"
-#include "engine/base/log.h"
 #include "engine/coord/groups/group.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/share_snapshot_key.h"

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/base/log.h"
 #include "engine/base/sbuf.h"
 
 // ---- directories -------------------------------------------------------------------------------------------------------

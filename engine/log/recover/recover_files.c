@@ -5,7 +5,6 @@
 #include "engine/log/recover/recover.h"
 
 #include "engine/base/canary.h"
-#include "engine/base/crc32c.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/format/textfiles.h"
 

@@ -3,7 +3,6 @@
 
 #include "engine/log/clean/compact.h"
 #include "engine/log/format/textfiles.h"
-#include "engine/log/move.h"
 
 #include <errno.h>
 #include <stdio.h>

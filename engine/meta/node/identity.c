@@ -4,7 +4,6 @@
 // into the state of single replicas. From then on the file repeats that state, until the metadata shows it.
 #include "engine/meta/node/node_private.h"
 
-#include "engine/base/must.h"
 #include "engine/shard/move.h"
 
 enum { LOGGED_MAX = 100 }; // replicas, for one image

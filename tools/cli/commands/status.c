@@ -8,11 +8,8 @@
 #include "engine/shard/health.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
-#include "proto/gen/api_versions_request.h"
-#include "proto/gen/api_versions_response.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/registry.h"
-#include "engine/base/text.h"
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/when.h"
 

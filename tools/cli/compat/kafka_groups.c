@@ -11,7 +11,6 @@
 #include "proto/gen/delete_groups_response.h"
 #include "proto/gen/offset_delete_request.h"
 #include "proto/gen/offset_delete_response.h"
-#include "tools/cli/commands/topic.h"
 #include "engine/base/sort.h"
 #include "engine/coord/modern/regex.h"
 

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/config/config_env.h"
 #include "tools/cli/compat/compat.h"
 #include "tools/cli/profile.h"
 
