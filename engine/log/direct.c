@@ -157,13 +157,12 @@ static bool is_crowded(const struct log_env *env)
     return env->direct.pool.in_use > FEW_RANGES;
 }
 
-// A range takes about three round trips and a group one. Each group ends the runs that it has, at the price of their edges, so a
-// group that is waited for no sooner than a range stays open for the other two, or for all three on a crowded disk.
+// Each group ends the runs that it has, at the price of their edges. So a group that is waited for no sooner than a range stays open
+// for as long as one takes. The upper limit keeps a stall from delaying the groups after it.
 // Not with write caching, where it limits what a crash can take (S12).
 static uint32_t slack_ns(const struct log *l)
 {
-    uint64_t usual = l->env->direct.usual_ns, slack = is_crowded(l->env) ? usual : usual / 3 * 2;
-    return l->cfg.write_caching ? 0 : (uint32_t)SL_MIN(slack, (uint64_t)SLACK_MAX_NS);
+    return l->cfg.write_caching ? 0 : (uint32_t)SL_MIN(l->env->direct.usual_ns, (uint64_t)SLACK_MAX_NS);
 }
 
 struct direct_choice direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes,
@@ -264,6 +263,7 @@ static void range_start(struct direct *x)
     x->cached = log_is_cached_at_once(x->l);
     x->l->env->direct.cached += x->cached ? x->to - x->from : 0;
     x->l->env->direct.flying++;
+    x->l->env->direct.flying_bytes += x->to - x->from;
     x->transfer = iosched_begin(&x->l->env->sched, IO_COMMIT, x->to - x->from);
     x->transfer.direct = true;
     range_write(x);
@@ -308,6 +308,7 @@ static void range_over(struct direct *x, int rc)
     x->flying = false;
     x->done = true;
     d->flying--;
+    d->flying_bytes -= x->to - x->from;
     d->cached -= x->cached ? x->to - x->from : 0;
     iosched_end(&l->env->sched, &x->transfer);
     d->usual_ns =
@@ -413,6 +414,12 @@ static bool may_start(const struct direct *x)
                SL_MAX(l->backlog / 2, (uint64_t)DISK_REQUEST_BYTES / (is_crowded(l->env) ? 1 : 2));
 }
 
+// Small ranges need many in flight to keep the disk busy. As many large ones would only wait in its queue, where they no longer grow.
+static bool has_slot(const struct direct_env *d)
+{
+    return d->flying < (d->flying_bytes < DIRECT_RANGE_MAX ? d->cfg.flying : (d->cfg.flying + 1) / 2);
+}
+
 // What was not started when the directory failed never will be.
 static void waiting_drop(struct log_env *env)
 {
@@ -437,7 +444,7 @@ bool direct_flush(struct log_env *env)
     list_foreach_safe(n, &d->waiting)
     {
         struct direct *x = list_entry(n, struct direct, queue);
-        if (d->flying >= d->cfg.flying)
+        if (!has_slot(d))
             break;
         if (!may_start(x))
             continue;

@@ -11,7 +11,7 @@ struct log_env;
 
 struct direct_config {
     uint32_t min; // bytes of a log that wait for the disk, from which its batches go direct; 0: none ever do
-    uint32_t flying; // ranges in flight at most
+    uint32_t flying; // ranges in flight at most; half as many if they are large
     bool
         adaptive; // only while that is the faster path on this disk (write_path.h), and then also with less than `min`
     bool random; // simulation: any batch goes either way by chance
@@ -24,7 +24,8 @@ struct direct_env {
     struct list_node all;         // and those in flight
     struct list_node unconfirmed; // logs whose ranges have ended since the journal was last told of them
     uint32_t flying;
-    uint64_t cached;    // bytes in flight of logs with write caching and without flush.ms
+    uint64_t flying_bytes;
+    uint64_t cached;    // those of logs with write caching and without flush.ms
     uint64_t backlog;   // that its logs had at recent appends: a moving average, weighted by bytes
     uint64_t usual_ns;  // that a range takes: a moving average
     uint64_t opened;    // number of the newest
