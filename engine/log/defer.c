@@ -68,7 +68,7 @@ static bool may_begin(const struct log *l, const struct segment *s)
     return env->defer.most && !env->stopping && spare_files && direct_is_possible(l, s);
 }
 
-// Each log takes its own share of flush.ms, from three quarters up, so that runs which began together drift apart. The time is
+// Each log takes its own share of flush.ms, from seven eighths up, so that runs which began together drift apart. The time is
 // rounded down to a tick, so that several runs are due at once.
 static uint64_t due_at(const struct log *l, uint64_t now)
 {
@@ -77,7 +77,7 @@ static uint64_t due_at(const struct log *l, uint64_t now)
         (uint8_t)(l->topic_id.b[15] + (uint32_t)l->partition * 157); // 157: neighbours are far apart
     while (tick > 1 && tick > ns / 16)
         tick /= 2;
-    return SL_ALIGN_DOWN(now + ns - ns / 1024 * own, tick) + (SL_CANARY(DEFER_LATE) ? 100 * ns : 0);
+    return SL_ALIGN_DOWN(now + ns - ns / 2048 * own, tick) + (SL_CANARY(DEFER_LATE) ? 100 * ns : 0);
 }
 
 static void run_begin(struct log *l)
