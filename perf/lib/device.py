@@ -20,6 +20,7 @@ class Sample:
 
     at: float
     cpu_s: float
+    dirty: int  # bytes of the machine's page cache that are not on their disk yet
     writes: int = 0
     written: int = 0
     flushes: int = 0
@@ -31,7 +32,8 @@ def sample(subject: Subject) -> Sample:
 
 
 def sample_directory(directory: pathlib.Path, cpu_s: float) -> Sample:
-    now = Sample(time.monotonic(), cpu_s)
+    dirty_kib = re.findall(r"^(?:Dirty|Writeback): +(\d+)", pathlib.Path("/proc/meminfo").read_text(), re.M)
+    now = Sample(time.monotonic(), cpu_s, sum(map(int, dirty_kib)) << 10)
     device = directory.stat().st_dev
     path = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
     if path.exists():

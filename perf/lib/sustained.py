@@ -1,7 +1,7 @@
 """Steps in which the disk is the limit: default-sized batches at steady state, with the device's own counters, and their tables.
 
-A subject that syncs is measured in a window of one continuous load, after its warm-up: a pause between the two would let it
-catch up on write-back. One that does not sync is measured from a clean page cache to the end of a final sync.
+A step is measured in a window of one continuous load, after its warm-up: a pause between the two would let the broker catch up on
+write-back. A light load never fills a cache, so there a subject that does not sync is measured from a clean cache to the end of a final sync.
 """
 
 import json
@@ -25,6 +25,7 @@ Step = clients.Step
 # Java's batch.size is 16,384, and its batches stay just below it.
 BATCHES = ["record.bytes=1000", "batch.bytes=16000"]
 WARM_SHARE = 0.6  # of the measured time
+PAGE_CACHE_FULL_S = 10  # until the kernel slows a writer down to the disk's rate
 PROGRESS = re.compile(r" *\d+ s( warm-up)?  produce")
 
 
@@ -57,22 +58,23 @@ def sampled_load(run: steps.Runner, subject: Subject, args: list[str], seconds: 
         return json.load(out), samples
 
 
-def synced_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float, least_warm: float) -> Result:
+def steady_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float, least_warm: float) -> Result:
     warm = max(seconds * WARM_SHARE, least_warm)
     raw, samples = sampled_load(run, subject, [*args, f"warmup.s={warm}", f"duration.s={seconds}"], warm + seconds)
-    first = [s for in_warm_up, s in samples if in_warm_up][-1]
-    return steps.summary(raw) | costs(first, samples[-1][1], raw["produced"]["bytes"])
+    first, last = [s for in_warm_up, s in samples if in_warm_up][-1], samples[-1][1]
+    result, stored = steps.summary(raw), raw["produced"]["bytes"]
+    if subject.durability == "not synced":  # what the page cache gained has not reached the disk
+        stored -= last.dirty - first.dirty
+        result["mb_per_s"] *= stored / raw["produced"]["bytes"]
+        sync(subject)  # or the next step's topic is created behind a gigabyte of write-back
+    return result | costs(first, last, stored)
 
 
-def unsynced_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float, paced: bool) -> Result:
-    def limited(to_s: float) -> list[str]:
-        # The page cache takes many times what the model does, and the sync would last that much longer.
-        return [*args, f"duration.s={to_s}", f"records={0 if paced else int(model_rate() * to_s / 1000)}"]
-
-    sampled_load(run, subject, limited(seconds * WARM_SHARE / 3), seconds)
+def light_unsynced_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float) -> Result:
+    sampled_load(run, subject, [*args, f"duration.s={seconds * WARM_SHARE / 3}"], seconds)
     sync(subject)
     first = sample(subject)
-    raw, samples = sampled_load(run, subject, limited(seconds), seconds)
+    raw, samples = sampled_load(run, subject, [*args, f"duration.s={seconds}"], seconds)
     first.at = samples[0][1].at - raw["series"][0]["t"]  # when the load began
     sync(subject)
     last = sample(subject)
@@ -95,19 +97,20 @@ def load(partitions: int, rate: int = 0, linger_ms: int = 0, extra: tuple[str, .
         args = prepared(run, subject, f"sustained-{partitions}", partitions,
                         [f"producers={1 if rate else 4}", f"rate={rate}", f"linger.ms={linger_ms}", *extra])
         seconds = run.scale * (0.6 if rate else share)
-        if subject.durability != "synced":
-            return unsynced_load(run, subject, args, seconds, bool(rate))
+        if subject.durability != "synced" and (rate or "inflight=1" in extra):
+            return light_unsynced_load(run, subject, args, seconds)
+        if subject.durability == "not synced":
+            return steady_load(run, subject, args, seconds, PAGE_CACHE_FULL_S)
         # Write-back is in its steady state once it has been round all partitions: after 2 MB of the disk's work for each.
-        rounds = partitions >= 1000 and not rate and subject.name == "sluice"
-        return synced_load(run, subject, args, seconds, partitions * 2e6 / (model_rate() or 400e6) if rounds else 0)
+        rounds = partitions >= 1000 and not rate and subject.name in ("sluice", "sluice-cached")
+        return steady_load(run, subject, args, seconds, partitions * 2e6 / (model_rate() or 400e6) if rounds else 0)
 
     return step
 
 
 def deferred(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
-    """Sluice slows producers down to the disk's rate, so a window of a continuous load measures it, as for a broker that syncs."""
     args = prepared(run, subject, "deferred-1000", 1000, ["producers=4", "topic.config=flush.ms=1000"])
-    return synced_load(run, subject, args, 4 * run.scale, 3)  # about the time between two checkpoints
+    return steady_load(run, subject, args, 4 * run.scale, 3)  # about the time between two checkpoints
 
 
 def burst(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
@@ -234,7 +237,8 @@ def tables(data: Result) -> str:
         return ""
     where = data["machine"].get("volume") or "the machine's own disk"
     return (f"## Batches of 16 KB at steady state\n\nOn {where}. Medians of the rounds, with the lowest and the highest in brackets. "
-            "A broker that does not sync acknowledges from memory: its latencies include no sync, and its MB/s include the final one.\n\n"
+            "A broker that does not sync acknowledges from memory: its latencies include no sync, and its MB/s count only what has reached "
+            "the disk.\n\n"
             + report.table(head, rows))
 
 
