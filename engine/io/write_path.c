@@ -60,8 +60,8 @@ static bool needs_more(const struct write_path *p, const struct period *last)
 static void observe_journal(struct write_path *p, uint64_t now, const struct period *last)
 {
     bool queued = last->queued > 0;
-    if (!queued &&
-        last->rate < p->journal_rate / 4) // the load has ended, and the next may be of another shape
+    // The load has ended, and the next may be of another shape. Its rate does not show that, because write-back goes on.
+    if (!queued && last->produced < p->journal_rate / 4)
         p->journal_rate = p->trial_wait = p->check_wait = 0;
     uint64_t mean = (p->journal_rate + last->rate) / 2;
     p->journal_rate = SL_MAX(mean, p->journal_rate - (queued ? p->journal_rate / 32 : 0));

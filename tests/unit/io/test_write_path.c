@@ -122,6 +122,27 @@ static void bursts_of_write_back_start_no_trial(void **state)
     }
 }
 
+// Write-back goes on after a load has ended. It must not keep that load's rate as the measure for the next one.
+static void a_pause_forgets_the_previous_load(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        w.direct = w.journal / 2;
+        (void)run(&w, 10 * SECOND);
+        uint64_t back = (uint64_t)(w.journal * between(&w, 0.3, 1) * (double)STEP_NS / (double)SECOND);
+        for (uint64_t end = w.now + SECOND; w.now < end;) {
+            write_path_count_group(&w.p, 4096, 4096);
+            write_path_count_write(&w.p, 4096 + back);
+            write_path_observe(&w.p, w.now += STEP_NS, 0, false);
+        }
+        w.journal /= 2;
+        w.direct = 2 * w.journal;
+        (void)run(&w, SECOND);
+        assert_true(write_path_is_direct(&w.p));
+    }
+}
+
 // During a stall the journal looks saturated at a low rate, which slow direct writes would beat.
 static void a_stall_does_not_leave_it_on_the_slow_path(void **state)
 {
@@ -194,6 +215,7 @@ int main(void)
         cmocka_unit_test(follows_the_load),
         cmocka_unit_test(a_load_that_the_journal_carries_stays_there),
         cmocka_unit_test(bursts_of_write_back_start_no_trial),
+        cmocka_unit_test(a_pause_forgets_the_previous_load),
         cmocka_unit_test(a_stall_does_not_leave_it_on_the_slow_path),
         cmocka_unit_test(a_stall_does_not_end_the_faster_direct_path),
         cmocka_unit_test(a_steady_load_rarely_changes_its_path),
