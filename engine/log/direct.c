@@ -158,11 +158,11 @@ static bool is_crowded(const struct log_env *env)
 }
 
 // Each group ends the runs that it has, at the price of their edges. So a group that is waited for no sooner than a range stays open
-// for as long as one takes. The upper limit keeps a stall from delaying the groups after it.
+// for as long as one of this log takes: another log's slow write must not count (S7). The upper limit is for a stall of its own.
 // Not with write caching, where it limits what a crash can take (S12).
 static uint32_t slack_ns(const struct log *l)
 {
-    return l->cfg.write_caching ? 0 : (uint32_t)SL_MIN(l->env->direct.usual_ns, (uint64_t)SLACK_MAX_NS);
+    return l->cfg.write_caching ? 0 : (uint32_t)SL_MIN(l->range_ns, (uint64_t)SLACK_MAX_NS);
 }
 
 struct direct_choice direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes,
@@ -311,8 +311,8 @@ static void range_over(struct direct *x, int rc)
     d->flying_bytes -= x->to - x->from;
     d->cached -= x->cached ? x->to - x->from : 0;
     iosched_end(&l->env->sched, &x->transfer);
-    d->usual_ns =
-        (7 * d->usual_ns + SL_MAX(reactor_now(l->env->r), x->transfer.began) - x->transfer.began) / 8;
+    uint64_t took = SL_MAX(reactor_now(l->env->r), x->transfer.began) - x->transfer.began;
+    l->range_ns = l->range_ns ? (7 * l->range_ns + took) / 8 : took;
     x->short_since = 0;
     if (rc && rc != -EAGAIN && !l->env->failed)
         d->failed(d->ctx, rc);

@@ -61,6 +61,7 @@ struct log {
     int64_t confirmed;             // ...and the journal was told so
     struct list_node confirm_node; // on direct_env.unconfirmed, where it was not
     uint64_t backlog;              // bytes that were not durable at its recent appends: a moving average
+    uint64_t range_ns;             // that a range of it takes: a moving average
     bool direct;                   // its batches go direct now
     struct defer defer;
     struct dirty dirty;

@@ -27,7 +27,6 @@ struct direct_env {
     uint64_t flying_bytes;
     uint64_t cached;    // those of logs with write caching and without flush.ms
     uint64_t backlog;   // that its logs had at recent appends: a moving average, weighted by bytes
-    uint64_t usual_ns;  // that a range takes: a moving average
     uint64_t opened;    // number of the newest
     struct timer again; // for these
     int short_error;    // what the last one that had to wait was short of, as -errno

@@ -148,6 +148,43 @@ static void small_batches(struct broker *b)
 }
 T_SIM(small_batches, 9)
 
+static uint64_t timed_appends(struct broker *b, int32_t partition, int count)
+{
+    uint64_t began = reactor_now(b->r);
+    for (int i = 0; i < count; i++) {
+        struct t_append x;
+        struct t_spec s = {.records = 1, .value = BIG, .timestamp = 1};
+        uint32_t n;
+        uint8_t *batch = t_batch(b, &s, &n);
+        t_append_start(b, &x, 0, partition, batch, n, 1, -1);
+        assert_int_equal(t_append_end(b, &x), 0);
+    }
+    return reactor_now(b->r) - began;
+}
+
+static void after_a_slow_write(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    c.segment_bytes = 64 << 20;
+    assert_int_equal(t_open(b, 0, "big", 2, &c), 0);
+    (void)timed_appends(b, 0, 10);
+    uint64_t usual = timed_appends(b, 1, 10);
+    sim_disk_slow_drive(b->host, 0, T_SECOND);
+    (void)timed_appends(b, 0, 1);
+    sim_disk_slow_drive(b->host, 0, 0);
+    assert_in_range(timed_appends(b, 1, 10), 0, 2 * usual);
+}
+
+// S7. Commit groups stay open for as long as a range takes, which must be a range of the same log.
+static void a_slow_write_delays_no_other_log(struct broker *b)
+{
+    direct_on(b);
+    t_boot_ok(b);
+    t_run(b, after_a_slow_write);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(a_slow_write_delays_no_other_log, 4)
+
 // ---- damage --------------------------------------------------------------------------------------------------------------
 static const char damaged_path[] = "/data/big-0/00000000000000000000.log";
 
@@ -319,9 +356,15 @@ T_SIM(readers_in_order, 5)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T_BOTH_ENTRIES(around_the_journal), T_SIM_ENTRY(torn_is_the_end),  T_SIM_ENTRY(confirmed_must_hold),
-        T_SIM_ENTRY(confirmed_by_another),  T_SIM_ENTRY(readers_in_order), T_SIM_ENTRY(default_batches),
-        T_SIM_ENTRY(torn_shared_block),     T_SIM_ENTRY(small_batches),
+        T_BOTH_ENTRIES(around_the_journal),
+        T_SIM_ENTRY(torn_is_the_end),
+        T_SIM_ENTRY(confirmed_must_hold),
+        T_SIM_ENTRY(confirmed_by_another),
+        T_SIM_ENTRY(readers_in_order),
+        T_SIM_ENTRY(default_batches),
+        T_SIM_ENTRY(torn_shared_block),
+        T_SIM_ENTRY(small_batches),
+        T_SIM_ENTRY(a_slow_write_delays_no_other_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
