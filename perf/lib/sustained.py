@@ -1,7 +1,8 @@
 """Steps in which the disk is the limit: default-sized batches at steady state, with the device's own counters, and their tables.
 
 A step is measured in a window of one continuous load, after its warm-up: a pause between the two would let the broker catch up on
-write-back. A light load never fills a cache, so there a subject that does not sync is measured from a clean cache to the end of a final sync.
+write-back. A light load never fills a cache, so there a subject that does not sync is measured from a clean cache
+to the end of a final sync.
 """
 
 import json
