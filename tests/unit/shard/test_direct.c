@@ -9,14 +9,19 @@ static void direct_on(struct broker *b)
     b->cfg.direct = (struct direct_config){.min = 64 << 10, .flying = 2};
 }
 
-static int16_t append(struct broker *b, uint32_t bytes, int64_t timestamp)
+static int16_t append_to(struct broker *b, int32_t partition, uint32_t bytes, int64_t timestamp)
 {
     struct t_append x;
     struct t_spec s = {.records = 1, .value = bytes, .timestamp = timestamp};
     uint32_t n;
     uint8_t *batch = t_batch(b, &s, &n);
-    t_append_start(b, &x, 0, 0, batch, n, 1, -1);
+    t_append_start(b, &x, 0, partition, batch, n, 1, -1);
     return t_append_end(b, &x);
+}
+
+static int16_t append(struct broker *b, uint32_t bytes, int64_t timestamp)
+{
+    return append_to(b, 0, bytes, timestamp);
 }
 
 // Several in flight, so that they come in one range.
@@ -151,14 +156,8 @@ T_SIM(small_batches, 9)
 static uint64_t timed_appends(struct broker *b, int32_t partition, int count)
 {
     uint64_t began = reactor_now(b->r);
-    for (int i = 0; i < count; i++) {
-        struct t_append x;
-        struct t_spec s = {.records = 1, .value = BIG, .timestamp = 1};
-        uint32_t n;
-        uint8_t *batch = t_batch(b, &s, &n);
-        t_append_start(b, &x, 0, partition, batch, n, 1, -1);
-        assert_int_equal(t_append_end(b, &x), 0);
-    }
+    for (int i = 0; i < count; i++)
+        assert_int_equal(append_to(b, partition, BIG, 1), 0);
     return reactor_now(b->r) - began;
 }
 
