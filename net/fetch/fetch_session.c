@@ -126,9 +126,6 @@ static struct fetch_session_part *part_put(struct fetch_session *s, const struct
         list_push_back(&s->parts, &p->node);
         s->n++;
     }
-    // A fetcher drops the response that is on its way when the epoch changes, so it may lack what was sent last.
-    if (p->want.current_leader_epoch != w->current_leader_epoch)
-        p->high_watermark = -1;
     p->quiet = 0;
     part_unpark(s, p);
     p->want.max_bytes = w->max_bytes;
