@@ -142,6 +142,12 @@ static void look_at_second(struct disk *d, uint64_t now)
     }
 }
 
+// Large commits, one after the other. They need not look slow: if the load has no others, `usual` includes the time of their bytes.
+static bool waits_for_bytes(const struct period *p)
+{
+    return p->did.commit_bytes >= p->did.commits * 2 * SMALL_COMMIT && p->did.commit_ns >= p->ns - p->ns / 8;
+}
+
 static void look(struct disk *d, uint64_t now)
 {
     struct disk_learner *l = &d->learner;
@@ -158,7 +164,7 @@ static void look(struct disk *d, uint64_t now)
     follow_overlap(d, now, usual, scarce || mean > usual + usual / 2);
     STORE(d->slow, slow);
     l->slow_ns += slow ? p.ns : 0;
-    write_path_observe(&d->path, now, slow ? SL_MIN(p.did.commit_ns, p.ns) : 0,
+    write_path_observe(&d->path, now, slow || waits_for_bytes(&p) ? SL_MIN(p.did.commit_ns, p.ns) : 0,
                        disk_at_limit(d, now, DISK_BYTES));
     if (now >= l->second_at + SECOND)
         look_at_second(d, now);

@@ -6,8 +6,8 @@
 // both are measured, in periods of 100 ms, or longer where commits take long. A period's *rate* is the bytes of records per second
 // that its writes would sustain: it counts the write-back that the period leaves for later, and that which it catches up on.
 //
-// - Records take the journal until commits queue while write-back runs, and producers send all that it can sustain. Without
-//   write-back the journal is as fast as the disk.
+// - Records take the journal until commits queue while write-back runs, and producers send all that it can sustain. Large commits
+//   without a pause count as a queue. Without write-back the journal is as fast as the disk.
 // - Then they go direct, for as long as that gives a higher mean rate than the journal's. So the journal takes over again when direct
 //   writes are slow, and also when the load has fallen to what the journal can carry.
 // - A trial that fails soon is repeated ever more rarely. So is a new measurement of the journal's rate, which a stall may have

@@ -178,6 +178,31 @@ static void one_slow_commit_after_a_rest_sets_no_limit(void **state)
     assert_in_range(w.read / 4096 * 2, 1500, 2000);
 }
 
+// One commit after the other, each with as much write-back. Returns whether direct writes were tried.
+static bool tries_direct(uint64_t bytes, uint64_t took_ns, uint64_t every_ns)
+{
+    struct disk d;
+    disk_init(&d, 0, 0);
+    for (uint64_t now = SECOND; now < 5 * SECOND && !write_path_is_direct(&d.path); now += every_ns) {
+        disk_begin(&d, now, IO_COMMIT, bytes);
+        disk_begin(&d, now, IO_WRITEBACK, bytes);
+        write_path_count_group(&d.path, bytes, bytes);
+        disk_end(&d, now + took_ns, IO_WRITEBACK, bytes, took_ns);
+        disk_end(&d, now + took_ns, IO_COMMIT, bytes, took_ns);
+    }
+    return write_path_is_direct(&d.path);
+}
+
+// If a load has only large commits, their time becomes the usual one, and they never look slow.
+static void large_commits_without_a_pause_try_direct_writes(void **state)
+{
+    for (uint64_t took = MS / 4; took <= 2 * MS; took *= 2) {
+        assert_true(tries_direct(200 << 10, took, took));
+        assert_false(tries_direct(200 << 10, took, 2 * took));
+        assert_false(tries_direct(48 << 10, took, took));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(background_gets_what_commits_leave),
@@ -185,6 +210,7 @@ int main(void)
                                        cmocka_unit_test(the_limit_that_is_reached_is_named),
                                        cmocka_unit_test(commits_overlap_only_where_it_pays),
                                        cmocka_unit_test(a_start_under_load_finds_the_round_trip),
+                                       cmocka_unit_test(large_commits_without_a_pause_try_direct_writes),
                                        cmocka_unit_test(one_slow_commit_after_a_rest_sets_no_limit)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
