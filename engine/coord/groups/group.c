@@ -19,6 +19,7 @@
 enum {
     GROUP_COST = 256,                   // bytes of a group itself, about
     NEW_MEMBER_JOIN_MS = 5 * 60 * 1000, // upstream's constant
+    JOIN_PROTOCOLS_MAX = 100,           // clients offer a few; each is compared with all others
 };
 
 void group_settings_load(struct group_settings *s, const struct config *cfg)
@@ -245,8 +246,9 @@ static bool join_texts_ok(const struct kp_join_group_request *m)
 // A group without members, or none, takes a classic join as a new classic group does: classic_join makes it one.
 void groups_join(struct groups *gs, struct coord_req *q)
 {
+    const struct kp_join_group_request *m = q->in;
     struct group *g = groups_find(gs, q->group);
-    if (!join_texts_ok(q->in))
+    if (m->protocols_n > JOIN_PROTOCOLS_MAX || !join_texts_ok(m))
         coord_answer_error(gs->x, q, KERR_INVALID_REQUEST);
     else if (g && !group_rules(g)->join)
         coord_answer_error(gs->x, q, KERR_INCONSISTENT_GROUP_PROTOCOL);

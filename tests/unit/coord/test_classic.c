@@ -368,6 +368,29 @@ static void zero_bytes(void **s)
     t_free(t);
 }
 
+static void too_many_protocols(void **s)
+{
+    struct t_group *t = t_new();
+    for (int32_t n = 100; n <= 101; n++) {
+        struct kp_join_group_request *m = t_own(t, sizeof(*m));
+        *m = (struct kp_join_group_request){.group_id = KP_STR_LIT("g"),
+                                            .session_timeout_ms = 10000,
+                                            .group_instance_id = KP_STR_NULL,
+                                            .member_id = KP_STR_LIT(""),
+                                            .protocol_type = KP_STR_LIT("consumer"),
+                                            .protocols = t_own(t, (size_t)n * sizeof(*m->protocols)),
+                                            .protocols_n = n};
+        for (int32_t i = 0; i < n; i++)
+            m->protocols[i].name = KP_STR_LIT("range");
+        struct coord_req *q = t_ask(t, 11, 9, "g", m);
+        if (n == 100)
+            assert_int_equal(t_joined(q)->error_code, KERR_MEMBER_ID_REQUIRED);
+        else
+            assert_int_equal(q->error, KERR_INVALID_REQUEST);
+    }
+    t_free(t);
+}
+
 static void stop_lets_go(void **s)
 {
     struct t_group *t = t_new();
@@ -404,6 +427,7 @@ int main(void)
         cmocka_unit_test(who_may_commit),
         cmocka_unit_test(commits_keep_the_session),
         cmocka_unit_test(zero_bytes),
+        cmocka_unit_test(too_many_protocols),
         cmocka_unit_test(stop_lets_go),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
