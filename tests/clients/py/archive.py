@@ -1,5 +1,6 @@
 """librdkafka with its default settings as the writer and a reader of lib/archive.py."""
 
+import functools
 import hashlib
 import time
 
@@ -28,8 +29,13 @@ class Writer:
             for i in range(count):
                 key = f"{self.rounds}/{number}/{partition}/{i}".encode()
                 value = hashlib.sha256(key).hexdigest().encode() * (size // 64)
-                self.producer.produce(self.topic, value, key, partition, on_delivery=lambda *report: self.delivered.append(report))
+                # The report of a batch that was sent twice has the batch's last timestamp for all its records, with Kafka too.
+                now = int(time.time() * 1000)
+                self.producer.produce(self.topic, value, key, partition, on_delivery=functools.partial(self.report, now), timestamp=now)
         self.producer.flush(300)
+
+    def report(self, timestamp, error, m):
+        self.delivered.append((error, m, timestamp))
 
     def finish(self, number):
         """The records whose fate is now known, each with whether it is committed."""
@@ -39,14 +45,14 @@ class Writer:
         if self.rounds:
             (self.producer.commit_transaction if committed else self.producer.abort_transaction)(120)
         done, self.delivered = self.delivered, []
-        for error, _ in done:
+        for error, _, _ in done:
             if error:
                 raise KafkaException(error)
-        return [(line(m), committed) for _, m in done]
+        return [(line(m, timestamp), committed) for _, m, timestamp in done]
 
 
-def line(m):
-    return records.line(m.partition(), m.offset(), m.timestamp()[1], m.key(), m.value(), [])
+def line(m, timestamp):
+    return records.line(m.partition(), m.offset(), timestamp, m.key(), m.value(), [])
 
 
 def write(bootstrap, topic, partitions, count, size):
@@ -77,7 +83,7 @@ def consume(bootstrap, topic, partitions, out, timeout_s, props, time_ms):
                     raise TimeoutError(f"no end of partitions {reading}")
                 for m in c.consume(500, 0.05):
                     if m.error() is None:
-                        print(line(m), file=file)
+                        print(line(m, m.timestamp()[1]), file=file)
                     elif m.error().code() == KafkaError._PARTITION_EOF:
                         reading.discard(m.partition())
                     else:
