@@ -80,7 +80,6 @@ def light_unsynced_load(run: steps.Runner, subject: Subject, args: list[str], se
     sync(subject)
     last = sample(subject)
     result = steps.summary(raw) | costs(first, last, raw["produced"]["bytes"])
-    result["acked_mb_per_s"] = result["mb_per_s"]
     result["mb_per_s"] = raw["produced"]["bytes"] / 1e6 / (last.at - first.at)
     return result
 
@@ -260,7 +259,8 @@ def headline(data: Result) -> str:
         return " / ".join(report.show(r.median(subject, step, "mb_per_s")) for step in names)
 
     def latencies(subject: str, step: str, digits: int) -> str:
-        return " / ".join(report.show(r.median(subject, step, "latency", p), digits, 1e-3) for p in ("p50", "p99"))
+        us = (r.median(subject, step, "latency", p) for p in ("p50", "p99"))
+        return " / ".join(report.show(t, 2 if t and t < 100 else digits, 1e-3) for t in us)
 
     return str(report.table(
         ["Broker", "MB/s on disk, 12 / 100 / 1,000 partitions", "`kafka-producer-perf-test`, MB/s, 1 / 12 partitions",
