@@ -223,8 +223,9 @@ def clients(ctx):
     for kind in kinds:
         c.create(exactly_once.topic_of(kind), exactly_once.PARTS)
     threads = [threading.Thread(target=exactly_once.counted, args=(ctx, c, kind, upto, found)) for kind in kinds]
-    for t in threads:
-        t.start()
+    threads[0].start()
+    c.until(lambda: c.at_leader("counts-java", 0, lambda k: k.fetch("counts-java", 0, 0)).high_watermark, "Java's first records")
+    threads[1].start()  # no sooner: it could be done before a JVM has started
     for at, (key, of) in enumerate((("id-java", TRANSACTION), ("group-java", GROUP), ("id-confluent", TRANSACTION)), 1):
         c.until(lambda at=at: c.at_leader("counts-java", 0, lambda k: k.fetch("counts-java", 0, 0)).high_watermark > at * 200, "records")
         kills += not found
