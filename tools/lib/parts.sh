@@ -7,10 +7,13 @@ source "$ROOT/tools/lib/foreign.sh"
 
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
-PARTS=(lint unit micro tsan fuzz proto sim machine clients hostile kill9 cluster chaos noring interop containers helm packages arm64 bare)
+PARTS=(lint unit micro tsan fuzz proto sim machine clients hostile kill9 cluster chaos noring interop containers helm packages arm64 timed bare)
 # Those that run only with --long or when named: they take long, or install heavy tools.
 # shellcheck disable=SC2034
-LONG_ONLY=(helm arm64 bare)
+LONG_ONLY=(helm arm64 timed bare)
+# Those that need the whole machine. They run last, one after the other.
+# shellcheck disable=SC2034
+ALONE=(timed bare)
 # Those of --quick.
 # shellcheck disable=SC2034
 QUICK=(lint unit)
@@ -28,7 +31,7 @@ declare -A NEEDS=(
     [machine]="clients" [clients]="test clients browser zookeeper kerberos" [hostile]="test clients" [kill9]="test clients"
     [cluster]="test clients zookeeper" [chaos]="test clients"
     [noring]="test clients browser zookeeper kerberos" [interop]="clients" [containers]="clients"
-    [helm]="clients" [packages]="deb" [arm64]="deb clients" [bare]="clients"
+    [helm]="clients" [packages]="deb" [arm64]="deb clients" [timed]="clients" [bare]="clients"
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(
@@ -204,8 +207,7 @@ part_hostile() {
 # Its five rounds end the broker in every way: a kill, one during startup, one during shutdown, a kill, and a clean shutdown.
 KILL9_SEED=133
 
-# Killed under load, again and again, and on full, broken or failing disks; what was acknowledged or read must be there. The
-# long form also times a restart over 2 GB and lets 100 members of a group come and go, with the program that users run.
+# Killed under load, again and again, and on full, broken or failing disks; what was acknowledged or read must be there.
 part_kill9() {
     local rounds=(--rounds 5 --seed "$KILL9_SEED") all=()
     long && rounds=(--rounds 60) all=(--long)
@@ -217,6 +219,11 @@ part_kill9() {
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds 20 --tls
     build release sluiced sluice
     counted tests/clients/crashdisks "$BUILD"
+}
+
+# The checks with a bound in seconds: a restart over 2 GB, and 100 members of a group that come and go.
+part_timed() {
+    build release sluiced sluice
     counted tests/clients/restart2g "$BUILD"
     counted tests/clients/groupchurn "$BUILD" --minutes 3
 }
