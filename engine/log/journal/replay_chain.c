@@ -228,6 +228,9 @@ int replay_chain(struct replay_chain *c)
             break;
         c->last_generation = generation++;
     }
+    rc = unread_heads(c); // the walk has read them again
+    if (rc)
+        return rc;
     c->last_sequence = cur.known ? cur.sequence - 1 : 0;
     if (!last && c->n > 0)
         last = &c->files[0];

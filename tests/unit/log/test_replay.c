@@ -25,6 +25,8 @@ struct world {
     struct replay_chain c;
     uint64_t loaded[4]; // of each file, by the lazy way
     uint64_t refuse;    // reads beyond fail; 0: none
+    uint32_t loads;
+    uint32_t flaky; // the first block of the load with this number is unreadable; 0: none
 };
 
 static void world_init(struct world *w)
@@ -57,6 +59,11 @@ static int load(void *arg, struct replay_file *f, uint64_t at, uint64_t upto, ui
         other->from = other->loaded = 0;
     }
     memcpy(f->data, w->f[i].data + at, upto - at);
+    if (++w->loads == w->flaky) {
+        memset(f->data, 0, JOURNAL_BLOCK);
+        f->unread = calloc(f->len / JOURNAL_BLOCK, sizeof(*f->unread));
+        f->unread[at / JOURNAL_BLOCK] = true;
+    }
     f->from = at;
     f->loaded = upto;
     w->loaded[i] = SL_MAX(w->loaded[i], upto);
@@ -76,7 +83,7 @@ static int world_replay_as(struct world *w, bool lazy)
             w->loaded[i] = 0;
         snprintf(f->name, sizeof(f->name), "file%u", i);
     }
-    w->seen.n = 0;
+    w->seen.n = w->loads = 0;
     w->c = (struct replay_chain){.life = w->life,
                                  .first_generation = w->first_generation,
                                  .files = files,
@@ -86,8 +93,10 @@ static int world_replay_as(struct world *w, bool lazy)
                                  .load = lazy ? load : NULL,
                                  .load_arg = w};
     int rc = replay_chain(&w->c);
-    for (uint32_t i = 0; i < w->n && lazy; i++)
+    for (uint32_t i = 0; i < w->n && lazy; i++) {
         free(files[i].data);
+        free(files[i].unread);
+    }
     w->c.files = NULL;
     return rc;
 }
@@ -147,6 +156,28 @@ static void whole_chain_over_files(void **state)
     assert_int_equal(w.c.last_sequence, 9);
     assert_int_equal(w.c.last_generation, 2);
     world_free(&w);
+}
+
+// Some blocks are read more than once. Whichever read fails, it is not taken for the chain's end.
+static void no_failed_read_ends_the_chain(void **state)
+{
+    for (uint32_t first = 1; first <= 3; first++) {
+        struct world w;
+        world_init(&w);
+        w.first_generation = first;
+        t_group(world_first(&w, 1), 1, 0, 0);
+        t_group(world_next(&w), 1, 1, 1);
+        t_group(world_next(&w), 1, 2, 2);
+        assert_int_equal(world_replay_as(&w, true), 0);
+        for (w.flaky = w.loads; w.flaky; w.flaky--) {
+            int rc = world_replay_as(&w, true);
+            if (rc != -EIO) {
+                assert_int_equal(rc, 0);
+                assert_seen(&w, 4 - first, first - 1);
+            }
+        }
+        world_free(&w);
+    }
 }
 
 // Nothing behind the copy's end says that the last group was durable, so taking the copy would lose it silently.
@@ -625,6 +656,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(empty_life),
         cmocka_unit_test(whole_chain_over_files),
+        cmocka_unit_test(no_failed_read_ends_the_chain),
         cmocka_unit_test(older_copy_of_a_file),
         cmocka_unit_test(torn_last_group),
         cmocka_unit_test(torn_group_below_durable_through),
