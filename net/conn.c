@@ -445,8 +445,8 @@ static void arm_direct(struct conn *c)
     uint32_t have = c->in_len - c->in_at, need = frame_need(c);
     uint32_t want = SL_MIN(SL_MAX(c->last_frame, (uint32_t)DIRECT_ROOM), (uint32_t)BUF_POOL_SLAB);
     want = need ? frame_want(c, need, have) : SL_MAX(want, have + 4);
-    if (c->mem.kind == FRAME_IN_HEAD && !need)
-        want = c->in_cap - c->in_at;
+    if (c->mem.kind == FRAME_IN_HEAD && !need) // all of it: earlier frames may have used it up
+        want = c->in_cap;
     if (frame_reserve(c, want, need))
         return;
     uint32_t room = c->in_cap - c->in_at;

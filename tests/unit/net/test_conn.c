@@ -260,6 +260,38 @@ static void half_frames_do_not_hold_up_small_requests(void **state)
     }
 }
 
+// While memory is short, requests begin in the connection's own few bytes. They may end anywhere in those, and the shortage too.
+static void requests_of_every_size_around_a_shortage(void **state)
+{
+    enum { HOLDERS = 100, SIZES = 2 * CONN_HEAD, ROUNDS = 8 };
+    static uint8_t half[50000];
+    struct client *asking[SIZES], *holders[HOLDERS];
+    struct rig g;
+    rig_up(&g, &(struct rig_opts){.seed = 1, .pool = 4u << 20});
+    be32_store(half, 1900000);
+    for (int i = 0; i < HOLDERS; i++)
+        client_send(holders[i] = client_up(&g), half, sizeof(half));
+    sim_run(g.w, 100 * MSEC, NULL, NULL);
+    for (uint32_t i = 0; i < SIZES; i++)
+        asking[i] = client_up(&g);
+    for (uint32_t round = 0; round < ROUNDS; round++) {
+        for (uint32_t i = 0; i < SIZES; i++) {
+            // ApiVersions 0, once or twice, with a client id of this length.
+            uint32_t id = i % CONN_HEAD, size = 14 + id, count = i < CONN_HEAD ? 1 : 2;
+            uint8_t f[2 * (14 + CONN_HEAD)] = {0};
+            be32_store(f, size - 4);
+            be16_store(f + 4, 18);
+            be16_store(f + 12, (uint16_t)id);
+            memcpy(f + size, f, size);
+            client_send(asking[i], f, count * size);
+            assert_true(client_wait(asking[i], count * (round + 1), 50 * MSEC));
+        }
+        for (int i = 0; i < HOLDERS && round == ROUNDS / 2; i++)
+            client_close(holders[i]);
+    }
+    rig_down(&g);
+}
+
 // A connection that has sent large frames and is quiet now gives its buffer back.
 static void idle_connections_hold_no_buffer(void **state)
 {
@@ -471,6 +503,7 @@ int main(void)
         cmocka_unit_test(frames_larger_than_the_pool),
         cmocka_unit_test(half_frames_do_not_keep_the_pool),
         cmocka_unit_test(half_frames_do_not_hold_up_small_requests),
+        cmocka_unit_test(requests_of_every_size_around_a_shortage),
         cmocka_unit_test(idle_connections_hold_no_buffer),
         cmocka_unit_test(a_consumer_that_never_reads),
         cmocka_unit_test(a_client_that_never_reads_small_answers),
