@@ -116,12 +116,6 @@ static void compacted(struct shard *s, struct part *p, int rc)
         damage_suspect(p, 0, UINT64_MAX);
         sl_log(SL_ERROR, "shard", "%s-%d holds a batch that cannot be read: it is not compacted any more",
                topic, n);
-    } else if (rc == -E2BIG) {
-        p->uncleanable = true;
-        sl_log(SL_ERROR, "shard",
-               "%s-%d: the keys of one batch do not fit log.cleaner.dedupe.buffer.size: it is not compacted "
-               "any more",
-               topic, n);
     } else if (rc == -EMSGSIZE) {
         p->uncleanable = true;
         sl_log(SL_ERROR, "shard",

@@ -96,7 +96,7 @@ static void keyed_knobs(struct run *r)
     if (!k->keyed)
         return;
     k->cleaner_ms = 1 + (uint32_t)sl_rand_below(&g, sl_rand_chance(&g, 1, 2) ? 5 : 50);
-    k->map_bytes = sl_rand_chance(&g, 1, 3) ? 24u * 16 : 1u << 16;
+    k->map_bytes = sl_rand_chance(&g, 1, 3) ? 24u * (r->seed % 4 ? 16 : 4) : 1u << 16; // 4: less than a batch
     if (sl_rand_chance(&g, 1, r->broker ? 1 : 3) && !(r->without & WITHOUT_FRONT)) {
         k->front = true;
         static const uint32_t bytes[] = {0, 1, 9000, 30000};

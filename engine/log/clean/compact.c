@@ -284,6 +284,8 @@ static int map_records(struct round *r, const uint8_t *batch, const struct batch
         if (rec.key.len >= 0 && offset >= r->what.first_dirty &&
             !compact_map_put(&r->map, rec.key.p, (uint32_t)rec.key.len, offset)) {
             r->full = true;
+            if (r->map.latest < r->what.first_dirty) // not even one batch fits: the round ends within it
+                r->map.latest = offset - 1;
             return 0;
         }
         if (reactor_turn_spent(r->c->r))
@@ -450,8 +452,8 @@ static int round_locked(struct round *r)
     // A wrong entry would remove committed records, or let an aborted one replace them. The next round has the right ones.
     if (!rc && (r->has_transactions || r->aborted_n) && (rc = log_aborted_verify_below(l, r->what.end)) > 0)
         rc = -ECANCELED;
-    if (!rc && (stops(r) || r->map.latest < r->what.first_dirty))
-        rc = stops(r) ? -ECANCELED : -E2BIG; // not one batch fits the map
+    if (!rc && stops(r))
+        rc = -ECANCELED;
     if (!rc)
         rc = clean_all(r);
     if (rc)

@@ -44,7 +44,7 @@ struct compactable {
 // 0, or -errno. dirty_bytes is 0 when there is nothing.
 int log_compactable(struct log *l, struct compactable *out);
 // One round. 1: the first dirty offset moved, more may be left; 0: there was nothing; -errno. -EBADMSG: a batch does not hold;
-// the log stays as it is. -E2BIG: the map cannot take the keys of one batch.
+// the log stays as it is.
 int log_compact(struct log *l, struct compactor *c);
 // The first dirty offset, kept in checkpoints and in upstream's cleaner-offset-checkpoint; 0: nothing was compacted.
 int64_t log_first_dirty(const struct log *l);

@@ -94,7 +94,8 @@ static int judge_records(struct compactor *c, const struct compact_rules *k, con
         if (!v->kept++)
             v->first_timestamp = time_of(b, &r);
         v->max_timestamp = SL_MAX(v->max_timestamp, time_of(b, &r));
-        v->tombstones += r.value.len < 0;
+        // Their time begins when the older records of all their keys go.
+        v->tombstones += r.value.len < 0 && batch_info_last_offset(b) <= k->map->latest;
         if (i % 64 == 0 && reactor_turn_spent(c->r))
             fiber_yield();
     }

@@ -44,7 +44,7 @@ static void no_more_slots_than_records(void **state)
     assert_int_equal(compact_map_slots(8000, 10, 10, 0.9), 64);
 }
 
-// Where few of the slots may be taken there are more of them: a batch whose keys do not fit is never compacted.
+// Where few of the slots may be taken there are more of them, so that one round is enough.
 static void all_keys_fit_at_any_load(void **state)
 {
     static const double loads[] = {0.0, 0.05, 0.3, 0.5, 0.9, 1.0};

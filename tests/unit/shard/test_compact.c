@@ -325,6 +325,37 @@ static void rounds_with_a_small_map(struct broker *b)
 }
 T_SIM(rounds_with_a_small_map, 32)
 
+// A tombstone's time runs only once the older records of its key are gone, however long the rounds before that take.
+static void wide_part(struct broker *b)
+{
+    struct log_config c = config();
+    struct spec s = {.records = 60, .tombstones = 3};
+    assert_int_equal(t_open(b, 0, "wide", 1, &c), 0);
+    for (int i = 0; i < 12; i++)
+        produce(b, &s);
+    fiber_sleep(100ull * 1000 * 1000);
+    assert_int_equal(log_compact(t_log(b, 0, 0), compactor), 1);
+    assert_in_range(closed_end(b), 1, 59);
+    fiber_sleep(61ull * 1000 * 1000 * 1000);
+    assert_true(compact_all(b) > 12);
+    assert_true(closed_end(b) >= 120 && closed_end(b) % 60 == 0);
+    struct sight x = read_all(b);
+    check(b, &x, closed_end(b), true);
+}
+
+static void batches_with_more_keys_than_the_map(struct broker *b)
+{
+    reset(b);
+    map_bytes = 16 * 24;
+    key_space = 1000;
+    t_boot_ok(b);
+    make_compactor(b);
+    t_run(b, wide_part);
+    compactor_destroy(compactor);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(batches_with_more_keys_than_the_map, 32)
+
 // ---- tombstones -------------------------------------------------------------------------------------------------------------------
 static void tombstone_part(struct broker *b)
 {
@@ -928,6 +959,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T_BOTH_ENTRIES(newest_stay),
         T_SIM_ENTRY(rounds_with_a_small_map),
+        T_SIM_ENTRY(batches_with_more_keys_than_the_map),
         T_SIM_ENTRY(tombstones_go_in_time),
         T_SIM_ENTRY(lag_rolls),
         T_SIM_ENTRY(emptied_segments_wait),
