@@ -27,6 +27,11 @@ DIFFERENCES = {
     "deleted/into the local part: ListOffsets -5": "offset -1 time none epoch none",
 }
 DIFFERENCES |= {f"{request} committed": response for request, response in DIFFERENCES.items()}
+# While uploads are disabled a follower gets the remote records too (T18).
+DIFFERENCES |= {
+    "expiry/copying off: Fetch 45 as a replica": "error 0 start 45 stable 81 end 81; batch 45-47 epoch 0 producer 0 3978710679",
+    "expiry/copying off: Fetch 74 as a replica": "error 0 start 45 stable 81 end 81; batch 72-74 epoch 0 producer 0 1623373738",
+}
 CONFIG = {"min.insync.replicas": 1, "transaction.state.log.min.isr": 1, "transaction.state.log.replication.factor": 1}
 SEGMENT = 16_384  # five batches
 TIERED = {"remote.storage.enable": "true", "internal.segment.bytes": SEGMENT, "retention.ms": -1, "file.delete.delay.ms": 0}
