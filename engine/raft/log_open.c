@@ -74,7 +74,7 @@ static int name_partition(struct opening *o)
         return rc;
     sbuf_reset(text);
     rc = partition_metadata_print(text, &id);
-    return rc ? rc : fio_write_file(o->path, text->data, text->len);
+    return rc ? rc : rlog_write_file(o->l, o->path, text->data, text->len);
 }
 
 // Makes the files end where the tail says.
@@ -90,7 +90,7 @@ static int restore_end(struct opening *o)
     while (!rc && l->segments_n && l->segments[l->segments_n - 1].base > t->base)
         rc = rlog_drop_last(l);
     if (!rc && t->size % IO_BLOCK && !SL_CANARY(QUORUM_NO_PREFIX))
-        rc = fio_write(f, t->block, IO_BLOCK, SL_ALIGN_DOWN(t->size, IO_BLOCK), 0);
+        rc = rlog_write(l, f, t->block, IO_BLOCK, SL_ALIGN_DOWN(t->size, IO_BLOCK), 0);
     rc = rc ? rc : fio_ftruncate(f, t->size);
     (void)fio_close(f);
     l->committed = t->committed;

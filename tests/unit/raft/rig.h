@@ -16,6 +16,7 @@ struct rig {
     struct fiber *fiber;
     struct arena arena;
     void (*body)(struct rig *g);
+    uint64_t reserve_bytes;
     bool answered;
     char err[2048];
 };
@@ -24,6 +25,7 @@ static inline int rig_open(struct rig *g)
 {
     struct raft_options o = {
         .cfg = g->cfg, .dir = "/d", .cluster_id = "c", .node_id = 1, .directory_id = sl_uuid_make(1, 1)};
+    o.reserve_bytes = g->reserve_bytes;
     if (g->q)
         (void)rlog_close(&g->q->log);
     raft_destroy(g->q);

@@ -69,6 +69,22 @@ static void last_block_is_mended_and_other_damage_refused(struct rig *g)
     assert_string_equal(g->err, FIRST ": no valid batch at position 0");
 }
 
+// The last block is written again, which can need space.
+static void opens_on_a_full_disk(struct rig *g)
+{
+    g->reserve_bytes = 1 << 20;
+    assert_int_equal(rig_open(g), 0);
+    rlog_reserve_refill(&g->q->log, reactor_now(g->r));
+    append(g, 10);
+    assert_int_equal(fio_unlink(RIG_DIR "/partition.metadata", false), 0);
+    sim_disk_set_cow(g->host, true);
+    for (int i = 0; i < 2; i++) {
+        sim_disk_fill_drive(g->host, 0, 0);
+        assert_int_equal(rig_open(g), 0);
+        assert_int_equal(g->q->log.end, 2);
+    }
+}
+
 static void missing_segment_is_refused(struct rig *g)
 {
     assert_int_equal(rig_open(g), 0);
@@ -131,7 +147,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {CASE(holds_what_a_list_holds),
                                        CASE(last_block_is_mended_and_other_damage_refused),
-                                       CASE(missing_segment_is_refused), CASE(what_kafka_appended_stays),
+                                       CASE(opens_on_a_full_disk),
+                                       CASE(missing_segment_is_refused),
+                                       CASE(what_kafka_appended_stays),
                                        CASE(retention_keeps_the_newest_snapshot)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
