@@ -226,7 +226,8 @@ static void move_in(struct cg_op *op, struct group *g, struct group *beside, str
 void cg_downgrade(struct cg_op *op, const struct cg_member *const *gone, uint32_t n, bool joins)
 {
     struct group *g = op->cg->group, beside = {0};
-    bool rebalance = n > 0 || op->cg->target_epoch < op->epoch;
+    // A member that still waits for partitions would never ask for them.
+    bool rebalance = n > 0 || op->cg->target_epoch < op->epoch || cg_state_of(op->cg) != CG_STABLE;
     SL_ASSERT(!op->error);
     cg_tombstones(op->gs, g);
     if (joins)

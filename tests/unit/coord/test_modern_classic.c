@@ -454,6 +454,30 @@ static void test_static_member_changes_protocol(void **state)
     rig_stop();
 }
 
+// The other member has not asked for what was released. In a classic group only a rebalance makes it ask.
+static void test_downgrade_before_a_member_has_its_partitions(void **state)
+{
+    struct old_client old = {.topic = "a0", .instance = "one"}, other = {.topic = "a0"};
+    rig_start(settings);
+    rig_set_topic(0, 4);
+    struct rig_client new = new_client("n");
+    strcpy(new.instance, "one");
+    new.regex = "";
+    assert_int_equal(rig_beat(&new, "g", true, false), 0);
+    assert_int_equal(join_now(&other), 0);
+    assert_int_equal(sync_now(&other, false), 0);
+    assert_int_equal(other.owned.n, 0);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(rig_beat(&new, "g", false, false), 0);
+    assert_int_equal(new.owned.n, 2);
+    assert_int_equal(join_now(&old), 0);
+    assert_int_equal(group_kind(group_g()), GROUP_CLASSIC);
+    assert_int_equal(old_beat(&other), KERR_REBALANCE_IN_PROGRESS);
+    rig_own_nothing(&new);
+    cg_parts_free(&other.owned);
+    rig_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -463,6 +487,7 @@ int main(void)
         cmocka_unit_test(test_policy),
         cmocka_unit_test(test_two_owners_are_not_taken_over),
         cmocka_unit_test(test_static_member_changes_protocol),
+        cmocka_unit_test(test_downgrade_before_a_member_has_its_partitions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
