@@ -303,7 +303,7 @@ bool round_take(struct fetcher *f, const struct kp_fetch_response *m)
             struct followed *t = fetcher_find(f, &m->responses[k].topic_id, in->partition_index);
             if (t && t->asked)
                 take_part(t, in);
-            else if (t && t->part) // Its epoch has changed. The session counts this high watermark as sent.
+            else if (t) // Its epoch or leader has changed. The session counts this high watermark as sent.
                 f->session_epoch = 0;
         }
     return true;
