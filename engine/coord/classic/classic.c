@@ -167,12 +167,14 @@ void classic_member_protocols(struct groups *gs, struct classic_member *m,
 
 void classic_member_assign(struct groups *gs, struct classic_member *m, struct kp_bytes a)
 {
+    int64_t more = SL_MAX(a.n, 0) - (int64_t)m->assignment_len;
     free(m->assignment);
     m->assignment_len = (uint32_t)SL_MAX(a.n, 0);
     m->assignment = m->assignment_len ? must(malloc(m->assignment_len)) : NULL;
     if (m->assignment_len)
         memcpy(m->assignment, a.p, m->assignment_len);
-    member_account(gs, m);
+    groups_account(gs, more);
+    m->cost += (uint64_t)more;
 }
 
 void classic_add(struct groups *gs, struct classic *c, struct classic_member *m)

@@ -20,6 +20,7 @@ enum {
     GROUP_COST = 256,                   // bytes of a group itself, about
     NEW_MEMBER_JOIN_MS = 5 * 60 * 1000, // upstream's constant
     JOIN_PROTOCOLS_MAX = 100,           // clients offer a few; each is compared with all others
+    PROTOCOL_NAME_MAX = 1000,
 };
 
 void group_settings_load(struct group_settings *s, const struct config *cfg)
@@ -239,7 +240,7 @@ static bool join_texts_ok(const struct kp_join_group_request *m)
     bool ok =
         group_text_ok(m->member_id) && group_text_ok(m->group_instance_id) && group_text_ok(m->protocol_type);
     for (int32_t i = 0; i < m->protocols_n; i++)
-        ok = ok && group_text_ok(m->protocols[i].name);
+        ok = ok && m->protocols[i].name.n <= PROTOCOL_NAME_MAX && group_text_ok(m->protocols[i].name);
     return ok;
 }
 

@@ -388,6 +388,10 @@ static void too_many_protocols(void **s)
         else
             assert_int_equal(q->error, KERR_INVALID_REQUEST);
     }
+    char name[1002] = {0};
+    memset(name, 'x', 1001);
+    assert_int_equal(t_join_with(t, "g", (struct t_join){.protocol = name})->error, KERR_INVALID_REQUEST);
+    assert_int_equal(t_join_with(t, "g", (struct t_join){.protocol = name + 1})->error, 0);
     t_free(t);
 }
 
