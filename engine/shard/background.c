@@ -60,6 +60,11 @@ void background_fail(struct shard *s, const char *what, int err)
     }
 }
 
+int shard_failure(const struct shard *s)
+{
+    return s->env.failed ? s->env.failed : store_failed(s->store);
+}
+
 void background_on_failed(void *ctx, int err)
 {
     struct shard *s = ctx;
@@ -325,6 +330,8 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
         rc = direct_drain(&s->env);
     if (!rc)
         rc = sweep((struct sweep){.s = s, .fn = settle_one, .checkpoint = true}, FLUSHERS);
+    if (!rc)
+        rc = shard_failure(s);
     store_checkpoint_path(s->store, s->cfg.shard, path, sizeof(path));
     if (!rc)
         rc = fio_write_file(path, image.data, image.len);

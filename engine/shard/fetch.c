@@ -122,7 +122,7 @@ static int16_t part_check(const struct fetch_run *run, const struct part *p,
                           const struct shard_fetch_part *fp)
 {
     const struct shard_reader *who = &run->f->who;
-    if (p && p->s->env.failed)
+    if (p && shard_failure(p->s))
         return KERR_KAFKA_STORAGE_ERROR;
     int16_t error = shard_check_serves(run->s, p, fp->current_leader_epoch, who->any_replica);
     return error || !who->follower ? error : leader_check_follower(p, who, fp->current_leader_epoch);
@@ -237,7 +237,7 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
         part_without_memory(run, fp);
     else if (rd->err == -E2BIG)
         part_too_large(run->part, fp);
-    else if (rd->err)
+    else if (rd->err || shard_failure(run->part->s))
         fp->error = KERR_KAFKA_STORAGE_ERROR;
     run->part->use.fetches_failed += fp->error == KERR_UNKNOWN_SERVER_ERROR;
     if (!remote)

@@ -82,14 +82,9 @@ static bool stops(const struct shard *s)
     return reactor_group_stopping(reactor_get_group(s->r));
 }
 
-static bool is_offline(const struct shard *s)
-{
-    return s->env.failed || store_failed(s->store);
-}
-
 static bool gives_up(const struct move *m)
 {
-    return m->cancelled || stops(m->to) || is_offline(m->from) || is_offline(m->to);
+    return m->cancelled || stops(m->to) || shard_failure(m->from) || shard_failure(m->to);
 }
 
 // A deletion holds up the controller, and may wait for a checkpoint that waits for the frozen partition.
@@ -355,7 +350,7 @@ static bool other_has_it(const struct move *m)
 // 0: it has moved. 1: not yet. Or -errno.
 static int step(struct move *m)
 {
-    if (is_offline(m->from) || is_offline(m->to))
+    if (shard_failure(m->from) || shard_failure(m->to))
         return -EIO;
     if (!m->from->journal || !m->to->journal || !m->to->move_host->rate(m->to->r) || other_has_it(m)) {
         m->not_before = now_of(m) + IDLE_MS * MS;
@@ -374,7 +369,7 @@ static void step_failed(struct move *m, int rc)
     const struct part *p = m->p;
     if (m->cancelled || stops(m->to))
         return;
-    if (log_move_is_hopeless(m->copy) || is_offline(m->from) || is_offline(m->to)) {
+    if (log_move_is_hopeless(m->copy) || shard_failure(m->from) || shard_failure(m->to)) {
         sl_log(SL_ERROR, "shard", "move failed, the partition stays partition=%s-%d from=%s to=%s error=%s",
                log_topic(p->log), p->key.partition, m->from->cfg.dir, m->to->cfg.dir,
                strerror(rc == -ECANCELED || rc == -EAGAIN ? EIO : -rc));
@@ -483,7 +478,7 @@ static int16_t request_one(struct shard *front, const struct shard_move_part *x)
     struct shard *to = shard_of_dir(front->row, x->dir);
     if (!p)
         return KERR_REPLICA_NOT_AVAILABLE;
-    if (!to || !to->move_host || is_offline(to) || is_offline(p->s))
+    if (!to || !to->move_host || shard_failure(to) || shard_failure(p->s))
         return KERR_KAFKA_STORAGE_ERROR;
     if (p->move && p->move->to == to)
         return KERR_NONE;

@@ -409,6 +409,8 @@ void background_direct_failed(void *ctx, int err);
 void background_on_full(void *ctx, uint64_t generation);
 void background_stop(struct service *svc);
 void background_fail(struct shard *s, const char *what, int err); // the directory goes offline
+// The error that took the directory offline, or 0. Also one that only another shard has seen so far: its sync covers our files too.
+int shard_failure(const struct shard *s);
 int background_first_image(struct shard *s, const struct sl_uuid *life, struct sbuf *out);
 
 #endif
