@@ -77,6 +77,15 @@ def pair(rng, draft):
     return rng.sample([old, new], 2)
 
 
+def validator(draft, root):
+    """The package raises an error on `additionalItems` beside a boolean `items`, where the draft says to ignore it."""
+    root = copy.deepcopy(root)
+    for node in subschemas(root):
+        if isinstance(node.get("items"), bool):
+            node.pop("additionalItems", None)
+    return DRAFTS[draft](root).is_valid
+
+
 def test_compatible_means_accepted(ctx):
     rng, compatible, count = random.Random(ctx.seed), 0, ctx.count // 2
     for _ in range(count):
@@ -88,7 +97,7 @@ def test_compatible_means_accepted(ctx):
         check(ours.result == "ok" or (ours.result == "incompatible" and "recursive" not in ours.text), f"{reader}\n{writer}\n{ours}")
         if ours.result == "ok":
             compatible += 1
-            reads, writes = DRAFTS[draft](reader).is_valid, DRAFTS[draft](writer).is_valid
+            reads, writes = validator(draft, reader), validator(draft, writer)
             lost = [value for value in VALUES if not reads(value) and writes(value)]
             check(not lost, f"reader {reader}\nwriter {writer}\nonly the writer accepts {lost}")
     check(0.3 < compatible / count < 0.85, f"the pairs are one-sided: {compatible} of {count} are compatible")

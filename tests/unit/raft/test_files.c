@@ -145,11 +145,9 @@ static void run(void **body)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {CASE(holds_what_a_list_holds),
-                                       CASE(last_block_is_mended_and_other_damage_refused),
-                                       CASE(opens_on_a_full_disk),
-                                       CASE(missing_segment_is_refused),
-                                       CASE(what_kafka_appended_stays),
-                                       CASE(retention_keeps_the_newest_snapshot)};
+    const struct CMUnitTest tests[] = {
+        CASE(holds_what_a_list_holds),   CASE(last_block_is_mended_and_other_damage_refused),
+        CASE(opens_on_a_full_disk),      CASE(missing_segment_is_refused),
+        CASE(what_kafka_appended_stays), CASE(retention_keeps_the_newest_snapshot)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
