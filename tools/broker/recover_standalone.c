@@ -136,7 +136,7 @@ static int refuse_two(struct broker *b, const struct job *j, int one, int other)
 
 // The directory where the partition lies; *dir -1: in none. In two, Kafka refuses to start, and so do we: which one holds
 // what was acknowledged is not ours to guess.
-static int locate(struct recovery *run, const struct job *j, int *dir)
+static int locate(struct recovery *run, struct job *j, int *dir)
 {
     struct broker *b = run->b;
     bool several = (j->found & (j->found - 1)) != 0;
@@ -152,6 +152,10 @@ static int locate(struct recovery *run, const struct job *j, int *dir)
     }
     for (uint32_t i = 0; i < b->dirs_n && several && !rc; i++)
         if (j->found >> i & 1 && (int)i != *dir && dir_up(&b->dirs[i])) {
+            struct sl_uuid id; // another topic's is no reason to wait for this directory, should it fail
+            if (!scan_read_id(&b->dirs[i], j->topic->name, j->partition, &id) &&
+                !sl_uuid_eq(&id, &j->topic->id))
+                j->found &= ~(1u << i);
             rc = start_set_aside(b->dirs[i].path, j->topic->name, j->partition);
             rc = rc ? dir_give_up(b, i, rc, strerror(-rc)) : 0;
         }
