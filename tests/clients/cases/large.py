@@ -67,10 +67,10 @@ def filler(size):
     return batch.encode([b"x" * size])
 
 
-def after_a_rejection(ctx, broker):
+def after_a_rejection(broker, long):
     """A connection goes on after a rejected batch. After more than a second of silence the broker receives in another way."""
-    seed, connections = os.environ.get("SLUICE_TEST_SEED", "1"), 64 if ctx.long else 8
-    pauses = (0, 0, 0, 0.0002, 0.001, 0.005) * 3 + (1.1, 2.1) * ctx.long
+    seed, connections = os.environ.get("SLUICE_TEST_SEED", "1"), 64 if long else 8
+    pauses = (0, 0, 0, 0.0002, 0.001, 0.005) * 3 + (1.1, 2.1) * long
     with wire.Connection(broker.host, broker.port, timeout=60) as c:
         same(0, c.create_topic("small", connections, {"max.message.bytes": 20000}), "error of CreateTopics")
         c.wait_for_leaders("small", connections)
@@ -82,4 +82,7 @@ def run(ctx):
     config = {} if ctx.upstream else LITTLE
     broker = ctx.broker(config, start=False)
     ctx.results.run("large/batches-beyond-a-share", lambda: large(ctx, broker), ctx.logs)
-    ctx.results.run("large/after-a-rejection", lambda: after_a_rejection(ctx, broker), ctx.logs)
+    ctx.results.run("large/after-a-rejection", lambda: after_a_rejection(broker, False), ctx.logs)
+    if ctx.long:  # with little memory, one that pauses for seconds within a request is closed for the others' sake
+        roomy = ctx.broker({}, "default-memory")
+        ctx.results.run("large/after-a-rejection-and-pauses", lambda: after_a_rejection(roomy, True), ctx.logs)
