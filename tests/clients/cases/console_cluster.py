@@ -17,7 +17,7 @@ def story(ctx):
         c.write("spread", f"in-{partition}".encode(), partition)
     c.sluice("consume", "spread", "-g", "readers", "-n", "3")
     with Browser(ctx.tmp / "chromium") as browser:
-        t = Tour(ctx, browser, console, one)
+        t = Tour(ctx, browser, console, one, registry=None)
         t.open("topic", name="spread")
         t.look("cluster-records", "in-0", "in-1", "in-2", "Records\n3")
         browser.click("Empty")
