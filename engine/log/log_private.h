@@ -126,9 +126,10 @@ uint32_t log_durable_position(const struct log *l, const struct segment *s);
 // Work on it that nobody waits for failed. A broken disk takes the directory offline (S8); what else it was is tried again.
 void log_broken(struct log *l, int err);
 // Its files do not match its memory any more: nothing more is written in this directory, and the next start recovers.
+// A shortage in a log that is being deleted is ignored.
 void log_fail(struct log *l, int err);
 // Fiber. For work that cannot be taken back and ended with `rc`. True: that is a shortage, it was reported as `what`, and some
-// time has passed. A stop has only a few seconds for this. *tries: 0 at first.
+// time has passed. A stop has only a few seconds for this, and a deletion does not wait. *tries: 0 at first.
 bool log_must_retry(struct log *l, int rc, uint32_t *tries, const char *what);
 // The only writer of gate.op; asserts that the transition is legal (exclusive.c).
 void log_become(struct log *l, enum log_op op);

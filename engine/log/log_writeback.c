@@ -22,10 +22,16 @@ struct seal_run {
     int64_t next_base;
 };
 
+// Nothing is appended to a log that is being deleted, so its files may stay as a crash would leave them. The deletion frees space.
+static bool may_stay_unfinished(const struct log *l, int err)
+{
+    return l->gate.op == LOG_OP_DELETE && io_is_shortage(err);
+}
+
 void log_fail(struct log *l, int err)
 {
     struct direct_env *d = &l->env->direct;
-    if (!l->env->failed && d->failed)
+    if (!l->env->failed && d->failed && !may_stay_unfinished(l, err))
         d->failed(d->ctx, err);
 }
 
@@ -38,7 +44,7 @@ void log_broken(struct log *l, int err)
 bool log_must_retry(struct log *l, int rc, uint32_t *tries, const char *what)
 {
     bool stops = l->env->stopping || reactor_group_stopping(reactor_get_group(l->env->r));
-    if (!io_is_shortage(rc) || l->env->failed ||
+    if (!io_is_shortage(rc) || l->env->failed || may_stay_unfinished(l, rc) ||
         ((stops || gate_is_closed(&l->gate)) && ++*tries > RETRIES_AT_END))
         return false;
     SL_LOG_EVERY(10000, SL_ERROR, "log", "%s-%d: %s: %s", l->topic, l->partition, what, strerror(-rc));
