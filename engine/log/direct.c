@@ -23,6 +23,7 @@ struct direct {
     uint32_t at; // written up to here
     uint32_t stuck;
     uint64_t number;
+    uint64_t sequence; // the group of its last batch
     bool flying, done;
     bool syncs_later;     // it is written without RWF_DSYNC
     bool cached;          // counts in direct_env.cached
@@ -218,7 +219,7 @@ static struct direct *range_new(struct log *l, struct segment *s, uint32_t pos, 
 }
 
 void direct_add(struct log *l, struct segment *s, enum journal_run_step step, uint32_t pos, uint32_t bytes,
-                int64_t before, int64_t end)
+                int64_t before, int64_t end, uint64_t sequence)
 {
     uint32_t to = SL_ALIGN_DOWN(pos + bytes, (uint32_t)IO_BLOCK);
     struct direct *x = step == RUN_GROWS ? newest(l) : range_new(l, s, pos, before);
@@ -226,6 +227,7 @@ void direct_add(struct log *l, struct segment *s, enum journal_run_step step, ui
     cov_add(s, x->to, to);
     x->to = to;
     x->end = end;
+    x->sequence = sequence;
 }
 
 // ---- writing ------------------------------------------------------------------------------------------------------------
@@ -400,6 +402,14 @@ static void range_done(struct io_op *op, int32_t res)
         sl_panic("%s-%d: out of memory for a fiber", l->topic, l->partition);
 }
 
+// Both the start of a range and the seal of a group end a run, at the price of its edge. If they coincide, that is paid once.
+static bool waits_for_group(const struct direct *x)
+{
+    const struct log_env *env = x->l->env;
+    return is_crowded(env) && x->to - x->from < DISK_REQUEST_BYTES / 2 &&
+           x->sequence == journal_open_sequence(env->journal);
+}
+
 // A range that waits behind another of its log grows, which saves requests. But ranges in flight together share a commit of the file
 // system's journal, so a large one that has half of the log's backlog does not wait.
 // No producer's window bounds the ranges of write caching. All in flight together, they would fill the disk's queue in front of
@@ -407,7 +417,7 @@ static void range_done(struct io_op *op, int32_t res)
 static bool may_start(const struct direct *x)
 {
     const struct log *l = x->l;
-    if (l->env->direct.cached >= DEFER_WINDOW && log_is_cached_at_once(l))
+    if ((l->env->direct.cached >= DEFER_WINDOW && log_is_cached_at_once(l)) || waits_for_group(x))
         return false;
     return list_first(&l->directs) == &x->node || newest(l) != x ||
            x->to - x->from >=

@@ -14,8 +14,8 @@
 // that lies inside a block of the run's range has both flags and no payload, and one inside the run's last, partial block is inline.
 //
 // Each range changes the file system's metadata, so its sync costs a commit of that journal, with blocks of all files that are being
-// written. So while many ranges are open, small ones are synced at the next tick of a clock, and share such a commit.
-// Other ranges are written with RWF_DSYNC.
+// written. So while many ranges are open, small ones start together with the group that has their last batch. They are synced at
+// the next tick of a clock, and share such a commit. Other ranges are written with RWF_DSYNC.
 //
 // How an acknowledged record could be lost, and why it is not:
 // - Told before it is there. A log's durable end passes a direct batch when its entry's group *and* its range are durable: the
@@ -86,9 +86,10 @@ bool direct_wants_small_run(struct log *l, uint32_t bytes);
 struct direct_choice direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes,
                                    enum direct_want want);
 // `before`: an earlier end of the log, at which its durable end waits if the batch opens a range; `end`: behind the batch.
+// `sequence`: the group of its entry.
 void direct_add(struct log *l, struct segment *s, enum journal_run_step step, uint32_t pos, uint32_t bytes,
-                int64_t before, int64_t end);
-// Once a turn: starts what may start. True if something was started.
+                int64_t before, int64_t end, uint64_t sequence);
+// Once a turn, after journal_flush: starts what may start. True if something was started.
 bool direct_flush(struct log_env *env);
 // Up to where the log is durable when the journal is up to `end`.
 int64_t direct_durable_end(const struct log *l, int64_t end);

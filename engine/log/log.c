@@ -449,7 +449,7 @@ uint64_t log_journal_batch(struct log *l, const struct log_mark *at, const struc
     uint32_t n = payload_of(&e, s, a, iov);
     uint64_t sequence = journal_add_batch(l->env->journal, &l->run, way.step, &e, iov, n);
     if (way.flags & JE_EDGES)
-        direct_add(l, s, way.step, at->pos, b->size, at->offset, e.last_offset + 1);
+        direct_add(l, s, way.step, at->pos, b->size, at->offset, e.last_offset + 1, sequence);
     return sequence;
 }
 

@@ -199,10 +199,10 @@ static bool shard_on_flush(struct service *svc)
     bool did = watch_flush(row->shards[0]);
     for (uint32_t i = 0; i < row->n; i++) {
         struct shard *s = row->shards[i];
-        did |= direct_flush(&s->env);
         did |= s->env.tier && tier_env_flush(&s->env);
         if (s->journal)
             did |= journal_flush(s->journal);
+        did |= direct_flush(&s->env); // ranges may have waited for that group
     }
     return did;
 }

@@ -153,6 +153,50 @@ static void small_batches(struct broker *b)
 }
 T_SIM(small_batches, 9)
 
+enum { TOPICS = 3, LOGS = TOPICS * T_PARTS };
+
+// Appends to so many logs while two slow groups hold the journal's slots. Returns how many ranges have started by then.
+static uint32_t started_behind_slow_groups(struct broker *b, uint32_t logs)
+{
+    struct t_append x[LOGS];
+    fiber_sleep(T_SECOND);
+    sim_disk_slow_drive(b->host, 0, T_SECOND / 10);
+    for (uint32_t i = 0; i < logs; i++) {
+        uint32_t size;
+        uint8_t *batch = t_batch(b, &(struct t_spec){.records = 1, .value = 3 * IO_BLOCK}, &size);
+        t_append_start(b, &x[i], (int)(i % TOPICS), (int32_t)(i % T_PARTS), batch, size, 1, -1);
+        if (i < 2 || i == logs - 1)
+            fiber_sleep(T_SECOND / 40);
+    }
+    uint32_t started = b->s->env.direct.flying;
+    sim_disk_slow_drive(b->host, 0, 0);
+    for (uint32_t i = 0; i < logs; i++)
+        assert_int_equal(t_append_end(b, &x[i]), 0);
+    return started;
+}
+
+static void few_and_many_logs(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    c.segment_bytes = 64 << 20;
+    for (int t = 0; t < TOPICS; t++)
+        assert_int_equal(t_open(b, t, (const char *[]){"a", "b", "c"}[t], T_PARTS, &c), 0);
+    (void)started_behind_slow_groups(b, LOGS); // allocates the segments
+    assert_int_equal(started_behind_slow_groups(b, 5), 5);
+    assert_int_equal(started_behind_slow_groups(b, LOGS), 2);
+    t_verify_all(b, true);
+}
+
+// Only while many are open: a few would lose more time than they save bytes.
+static void small_ranges_start_with_their_group(struct broker *b)
+{
+    b->cfg.direct = (struct direct_config){.min = 1, .flying = 64};
+    t_boot_ok(b);
+    t_run(b, few_and_many_logs);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(small_ranges_start_with_their_group, 10)
+
 static uint64_t timed_appends(struct broker *b, int32_t partition, int count)
 {
     uint64_t began = reactor_now(b->r);
@@ -363,6 +407,7 @@ int main(void)
         T_SIM_ENTRY(default_batches),
         T_SIM_ENTRY(torn_shared_block),
         T_SIM_ENTRY(small_batches),
+        T_SIM_ENTRY(small_ranges_start_with_their_group),
         T_SIM_ENTRY(a_slow_write_delays_no_other_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
