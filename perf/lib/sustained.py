@@ -26,7 +26,7 @@ Step = clients.Step
 # Java's batch.size is 16,384, and its batches stay just below it.
 BATCHES = ["record.bytes=1000", "batch.bytes=16000"]
 WARM_SHARE = 0.6  # of the measured time
-PAGE_CACHE_FULL_S = 10  # until the kernel slows a writer down to the disk's rate
+WRITE_BACK_BUSY_S = 10  # until the kernel's write-back keeps the disk busy
 PROGRESS = re.compile(r" *\d+ s( warm-up)?  produce")
 
 
@@ -100,7 +100,7 @@ def load(partitions: int, rate: int = 0, linger_ms: int = 0, extra: tuple[str, .
         if subject.durability != "synced" and (rate or "inflight=1" in extra):
             return light_unsynced_load(run, subject, args, seconds)
         if subject.durability == "not synced":
-            return steady_load(run, subject, args, seconds, PAGE_CACHE_FULL_S)
+            return steady_load(run, subject, args, seconds, WRITE_BACK_BUSY_S)
         # Write-back is in its steady state once it has been round all partitions: after 2 MB of the disk's work for each.
         rounds = partitions >= 1000 and not rate and subject.name in ("sluice", "sluice-cached")
         return steady_load(run, subject, args, seconds, partitions * 2e6 / (model_rate() or 400e6) if rounds else 0)
