@@ -58,10 +58,11 @@ static int write_partition_metadata(struct log *l, bool bulk)
 }
 
 // ---- creation ---------------------------------------------------------------------------------------------------------------
+// A compacted segment that has not got its name counts too: the next start would put it in the place of new segments.
 static int note_segment(void *arg, const struct io_dirent *e)
 {
-    size_t n = strlen(e->name);
-    if (n > 4 && !strcmp(e->name + n - 4, ".log"))
+    const char *end = strrchr(e->name, '.');
+    if (end && end > e->name && (!strcmp(end, ".log") || !strcmp(end, ".swap")))
         *(bool *)arg = true;
     return 0;
 }

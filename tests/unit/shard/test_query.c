@@ -440,6 +440,26 @@ static void same_name(struct broker *b)
 }
 T_BOTH(same_name, 25)
 
+// What a deletion on a full disk can leave: no segment but a compacted one without its name.
+static void create_over_swap(struct broker *b)
+{
+    const char *swap = "/data/t-0/00000000000000000000.00000000000000000009.swap";
+    struct log_config c = t_log_config();
+    struct io_stat st;
+    assert_int_equal(fio_mkdir("/data/t-0", 0755), 0);
+    assert_int_equal(fio_write_file(swap, "old", 3), 0);
+    assert_int_equal(t_open(b, 0, "t", 1, &c), 0);
+    assert_int_equal(fio_stat(swap, &st), -ENOENT);
+}
+
+static void swap_is_not_inherited(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, create_over_swap);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(swap_is_not_inherited, 25)
+
 // ---- transactions ------------------------------------------------------------------------------------------------------------
 struct t_txn {
     int16_t epoch;
@@ -710,9 +730,16 @@ T_SIM(time_index_without_its_end, 47)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T_BOTH_ENTRIES(offsets_by_time), T_BOTH_ENTRIES(epochs),   T_BOTH_ENTRIES(fetch_rules),
-        T_BOTH_ENTRIES(push_rules),      T_BOTH_ENTRIES(deletion), T_BOTH_ENTRIES(same_name),
-        T_BOTH_ENTRIES(transactions),    T_BOTH_ENTRIES(markers),  T_SIM_ENTRY(time_index_without_its_end),
+        T_BOTH_ENTRIES(offsets_by_time),
+        T_BOTH_ENTRIES(epochs),
+        T_BOTH_ENTRIES(fetch_rules),
+        T_BOTH_ENTRIES(push_rules),
+        T_BOTH_ENTRIES(deletion),
+        T_BOTH_ENTRIES(same_name),
+        T_SIM_ENTRY(swap_is_not_inherited),
+        T_BOTH_ENTRIES(transactions),
+        T_BOTH_ENTRIES(markers),
+        T_SIM_ENTRY(time_index_without_its_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
