@@ -153,9 +153,10 @@ static bool is_wanted(struct log *l, const struct segment *s, uint32_t bytes)
 }
 
 // With a few ranges open, producers wait for round trips. With many they wait for the disk's queue, and it pays to save requests.
+// Those that are written and only wait behind a slow one do not count, or it would change how other logs write (S7).
 static bool is_crowded(const struct log_env *env)
 {
-    return env->direct.pool.in_use > FEW_RANGES;
+    return env->direct.flying + env->direct.waiting_n > FEW_RANGES;
 }
 
 // Each group ends the runs that it has, at the price of their edges. So a group that is waited for no sooner than a range stays open
@@ -213,6 +214,7 @@ static struct direct *range_new(struct log *l, struct segment *s, uint32_t pos, 
     x->number = ++d->opened;
     list_push_back(&l->directs, &x->node);
     list_push_back(&d->waiting, &x->queue);
+    d->waiting_n++;
     list_push_back(&d->all, &x->all);
     gate_join(&l->gate); // until it has ended
     return x;
@@ -259,8 +261,9 @@ static bool syncs_later(const struct direct *x)
 
 static void range_start(struct direct *x)
 {
-    list_remove(&x->queue);
     x->syncs_later = syncs_later(x);
+    list_remove(&x->queue);
+    x->l->env->direct.waiting_n--;
     x->flying = true;
     x->cached = log_is_cached_at_once(x->l);
     x->l->env->direct.cached += x->cached ? x->to - x->from : 0;
@@ -436,6 +439,7 @@ static void waiting_drop(struct log_env *env)
     struct list_node *n;
     while ((n = list_pop_front(&env->direct.waiting))) {
         struct direct *x = list_entry(n, struct direct, queue);
+        env->direct.waiting_n--;
         x->done = true;
         ranges_end(x->l);
     }
