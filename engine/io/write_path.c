@@ -70,7 +70,7 @@ static void observe_journal(struct write_path *p, uint64_t now, const struct per
     if (p->streak < STREAK - 0.5 || now < p->since + p->trial_wait || SL_CANARY(DIRECT_NOT_TRIED))
         return;
     p->journal_rate = SL_MAX(p->journal_rate, last->rate); // the mean may still be rising
-    if (!needs_more(p, last))
+    if (!is_check && !needs_more(p, last))
         return;
     p->check_wait = SL_MIN(8 * SL_MAX(p->check_wait, SECOND), CHECK_WAIT_MAX_NS);
     change(p, now, true);
@@ -89,6 +89,7 @@ static void observe_direct(struct write_path *p, uint64_t now, const struct peri
 {
     p->direct_rate = mean_with(p, p->direct_rate, last->rate);
     p->direct_produced = mean_with(p, p->direct_produced, last->produced);
+    p->limited_at = at_byte_limit || p->periods == 1 ? now : p->limited_at;
     bool gains =
         p->direct_rate > p->journal_rate + p->journal_rate / 16 && p->direct_produced > p->journal_rate;
     if (!gains && p->periods >= STREAK && !SL_CANARY(SLOW_DIRECT_KEPT)) {
@@ -96,7 +97,7 @@ static void observe_direct(struct write_path *p, uint64_t now, const struct peri
         p->trial_wait = failed ? SL_MIN(SL_MAX(4 * p->trial_wait, SECOND), TRIAL_WAIT_MAX_NS) : 0;
         p->check_wait = 0;
         change(p, now, false);
-    } else if (now >= p->since + (at_byte_limit ? CHECK_WAIT_MAX_NS : p->check_wait)) {
+    } else if (now >= SL_MIN(p->limited_at + p->check_wait, p->since + CHECK_WAIT_MAX_NS)) {
         p->trial_wait = 0;
         change(p, now, false);
     }

@@ -32,8 +32,9 @@ struct write_path {
     double streak;       // periods for which commits have queued without a break
     uint32_t periods;    // since the path last changed
     uint64_t since;      // when the path last changed
+    uint64_t limited_at; // when direct writes began, or last seemed to use all of the disk's bytes
     uint64_t trial_wait; // on the journal's path, before direct writes are tried again
-    uint64_t check_wait; // on the direct path, before the journal is measured again, at least
+    uint64_t check_wait; // from limited_at, before the journal is measured again
 };
 
 // Any thread. A commit or a write-back of `bytes` has completed.

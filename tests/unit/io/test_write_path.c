@@ -208,6 +208,43 @@ static void the_journal_is_rarely_measured_at_the_byte_limit(void **state)
     }
 }
 
+// Near the limit a second now and then does not look saturated.
+static void a_second_below_the_byte_limit_starts_no_measurement(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        w.direct = w.journal * between(&w, 1.4, 2);
+        (void)run(&w, SECOND);
+        for (int second = 0; second < 100; second++) {
+            w.at_byte_limit = second % 5 == 0 || sl_rand_below(&w.rng, 2);
+            (void)run(&w, SECOND);
+            assert_int_equal(w.changes, 0);
+        }
+    }
+}
+
+// With many partitions write-back takes seconds to catch up, and producers get less than the journal's rate meanwhile.
+static void a_measurement_does_not_wait_for_write_back(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        w.direct = w.journal * between(&w, 1.4, 2);
+        (void)run(&w, SECOND);
+        while (write_path_is_direct(&w.p))
+            (void)run(&w, STEP_NS);
+        double step = w.journal * (double)STEP_NS / (double)SECOND;
+        uint64_t records = (uint64_t)(step * between(&w, 0.4, 0.8));
+        for (uint64_t end = w.now + SECOND; w.now < end && !write_path_is_direct(&w.p);) {
+            write_path_count_group(&w.p, records, records);
+            write_path_count_write(&w.p, (uint64_t)(2 * step));
+            write_path_observe(&w.p, w.now += STEP_NS, STEP_NS, false);
+        }
+        assert_true(write_path_is_direct(&w.p));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -220,6 +257,8 @@ int main(void)
         cmocka_unit_test(a_stall_does_not_end_the_faster_direct_path),
         cmocka_unit_test(a_steady_load_rarely_changes_its_path),
         cmocka_unit_test(the_journal_is_rarely_measured_at_the_byte_limit),
+        cmocka_unit_test(a_second_below_the_byte_limit_starts_no_measurement),
+        cmocka_unit_test(a_measurement_does_not_wait_for_write_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
