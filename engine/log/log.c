@@ -39,6 +39,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
     l->partition = partition;
     l->cfg = *cfg;
     l->leader_epoch = -1;
+    l->torn_segment = -1;
     fiber_mutex_init(&l->life_lock);
     producer_state_init(&l->producers, 0);
     dirty_init(&l->dirty);

@@ -139,6 +139,9 @@ int log_retain(struct log *l);
 // Fiber, at the start only, before its shard owns it: the log starts at `offset` at least, as the checkpoint file of a clean
 // stop says. 0 or -errno.
 int log_start_at(struct log *l, int64_t offset);
+// Fiber, at startup, once the new journals are durable. Removes the files of a segment that recovery found torn below the log
+// start: a recovery from the old journals needs them to come to the same result. 0 or -errno.
+int log_drop_torn(struct log *l);
 
 // ---- append (data path; no suspension) ---------------------------------------------------------------------------------
 // True if a batch of `bytes` can be appended now: room in the active segment (else it must roll), allocated space,

@@ -452,6 +452,11 @@ int shard_adopt(struct shard *s, struct log *l)
     return 0;
 }
 
+static int drop_torn(void *arg, struct log *l)
+{
+    return log_drop_torn(l);
+}
+
 int shards_begin_life(struct store *store, struct shard *const *shards, uint32_t n,
                       const struct journal_config *jc, char *err, size_t cap)
 {
@@ -473,6 +478,8 @@ int shards_begin_life(struct store *store, struct shard *const *shards, uint32_t
     for (uint32_t i = 0; i < n; i++) {
         sbuf_free(&images[i]);
         shards[i]->cfg.journal.life = life.life;
+        if (!rc && (rc = shard_each_log(shards[i], drop_torn, NULL)))
+            snprintf(err, cap, "removing a torn segment: %s", strerror(-rc));
     }
     return rc;
 }

@@ -76,7 +76,9 @@ int start_recover(struct start *st, const struct start_log *x, struct log **out,
                                   .keeps_mark = x->keeps_mark,
                                   .clustered = x->shard->cfg.clustered};
     struct start_waiting w = {.shard = x->shard, .tag = x->tag};
-    int rc = log_recover_begin(&x->shard->env, dir, x->topic, x->topic_id, x->partition, &left, x->config,
+    int rc = start_points_check(&st->points, dir, err, cap);
+    if (!rc)
+        rc = log_recover_begin(&x->shard->env, dir, x->topic, x->topic_id, x->partition, &left, x->config,
                                &w.recovery, err, cap);
     if (rc == -ESTALE && !x->keeps_stray) {
         rc = start_set_aside(dir, x->topic, x->partition);

@@ -110,6 +110,8 @@ part_sim() {
     checked "$BUILD/sluice-sim" --seed 101 # the same while the topic still waits for its turn in a checkpoint
     checked "$BUILD/sluice-sim" --seed 102 # the first block of a journal file is unreadable when it is read a second time
     checked "$BUILD/sluice-sim" --seed 980696 # a topic is deleted while its compacted segment waits for disk space
+    checked "$BUILD/sluice-sim" --with caching --seed 984370 # a direct write is torn below the log start
+    checked "$BUILD/sluice-sim" --with keyed --seed 983124 # the log start offsets cannot be read after a clean shutdown
     checked "$BUILD/sluice-sim" --with faults --seed 111 # one shard's failed syncfs loses what another has written and then reads
     checked "$BUILD/sluice-sim" --dirs --seed 187 # a disk fails while a deleted topic's directory on it is renamed
     checked "$BUILD/sluice-sim" --groups --seed 57 # a consumer group becomes a classic one while a member waits for partitions

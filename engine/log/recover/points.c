@@ -9,6 +9,8 @@
 #include "engine/log/clean/compact.h"
 #include "engine/log/recover/recover.h"
 
+#define STARTS_FILE "log-start-offset-checkpoint"
+
 static int by_partition(const void *a, const void *b)
 {
     const struct offset_checkpoint *x = a, *y = b;
@@ -70,12 +72,26 @@ void points_free(struct points *p)
     *p = (struct points){0};
 }
 
-static void load_or_warn(struct points *p, const char *dir, const char *name, const char *then)
+static void warn_left_out(int rc, const char *dir, const char *name, const char *then)
 {
-    int rc = points_load(p, dir, name);
     if (rc)
         sl_log(SL_WARN, "log", "%s/%s is left out (%s): %s", dir, name,
                rc == -EBADMSG ? "damaged" : strerror(-rc), then);
+}
+
+static void load_or_warn(struct points *p, const char *dir, const char *name, const char *then)
+{
+    warn_left_out(points_load(p, dir, name), dir, name, then);
+}
+
+// Nothing else knows them. A damaged file is lost for good, but a failed read may succeed at the next startup.
+static void load_starts(struct start_points *p, const char *dir)
+{
+    int rc = points_load(&p->starts, dir, STARTS_FILE);
+    if (rc == -EBADMSG || rc == -EFBIG)
+        warn_left_out(rc, dir, STARTS_FILE, "records that were deleted may show again");
+    else
+        p->starts_error = rc;
 }
 
 void start_points_load(struct start_points *p, const char *dir, enum store_kind kind)
@@ -86,9 +102,19 @@ void start_points_load(struct start_points *p, const char *dir, enum store_kind 
     if (kind == STORE_UPSTREAM)
         load_or_warn(&p->recovery, dir, "recovery-point-offset-checkpoint", "every segment is checked");
     load_or_warn(&p->cleaned, dir, "cleaner-offset-checkpoint", "logs are compacted from their start");
-    load_or_warn(&p->starts, dir, "log-start-offset-checkpoint", "records that were deleted may show again");
+    load_starts(p, dir);
     load_or_warn(&p->replicated, dir, "replication-offset-checkpoint", "replicas have to report again");
     p->loaded = true;
+}
+
+int start_points_check(const struct start_points *p, const char *dir, char *err, size_t cap)
+{
+    if (!p->starts_error)
+        return 0;
+    return sl_fail(err, cap, p->starts_error,
+                   "cannot read %s/" STARTS_FILE ": %s. If it stays so, remove it; then records that were "
+                   "deleted may show again",
+                   dir, strerror(-p->starts_error));
 }
 
 int64_t start_points_recovery(const struct start_points *p, const char *topic, int32_t partition)

@@ -27,12 +27,15 @@ struct start_points {
     struct points starts;     // log start offsets
     struct points cleaned;    // first offsets that compaction has not seen
     struct points replicated; // high watermarks
+    int starts_error;         // -errno: reading `starts` failed
     bool loaded;
 };
 
 // Fiber. Reads those of `dir` that count for a directory found as `kind`: none where our journals are there, which know
-// better. One that cannot be read is left out, with a warning that says what follows from it.
+// better. One that cannot be read is left out, with a warning that says what follows from it; but see start_points_check.
 void start_points_load(struct start_points *p, const char *dir, enum store_kind kind);
+// 0, or -errno with a text: reading the log start offsets failed, so no log of the directory may be served.
+int start_points_check(const struct start_points *p, const char *dir, char *err, size_t cap);
 // The recovery point of a partition, 0 where there is none: log_recover()'s parameter.
 int64_t start_points_recovery(const struct start_points *p, const char *topic, int32_t partition);
 // Fiber. Gives a log that was just recovered its start, first dirty offset and high watermark. 0, or -errno.

@@ -35,6 +35,12 @@ static bool lost_journal(const struct log *l)
     return l->env->store && store_lost_journal(l->env->store);
 }
 
+// What cannot be read cuts no log: unless the operator says so, it refuses the start.
+static int taken(const struct scan *sc, int rc)
+{
+    return rc == -EIO && store_takes_unreadable(sc->l->env->store) ? -EBADMSG : rc;
+}
+
 static int load_epochs(struct log *l)
 {
     char path[1500];
@@ -57,9 +63,11 @@ static int load_epochs(struct log *l)
 // The newest snapshot at or below `upto` that can be read. Returns its offset, or the log's start with an empty state. One from
 // before the start does not count (none was written since, on a full disk): of the batches behind it some are gone, so it
 // would take the next one of a producer for out of order. Upstream leaves those out, too (ProducerStateManager).
+// -EIO: the disk failed to read one, and the batches that would replace it are deleted.
 static int64_t load_snapshot(struct scan *sc, int64_t upto)
 {
     struct log *l = sc->l;
+    char unread[1500] = "";
     for (uint32_t i = sc->dir->snapshots.n; i-- > 0;) {
         char path[1500];
         uint8_t *p = NULL;
@@ -74,8 +82,12 @@ static int64_t load_snapshot(struct scan *sc, int64_t upto)
         free(p);
         if (!rc)
             return at;
-        sl_log(SL_WARN, "log", "%s cannot be read and is left out", path);
+        if (taken(sc, rc) == -EIO)
+            memcpy(unread, path, sizeof(unread));
+        sl_log(SL_WARN, "log", "%s cannot be read", path);
     }
+    if (unread[0] && l->log_start > 0)
+        return sl_fail(sc->err, sc->err_cap, -EIO, "cannot read %s: %s", unread, strerror(EIO));
     producer_state_clear(&l->producers, l->log_start);
     return l->log_start;
 }
@@ -88,12 +100,6 @@ static int grow(struct scan *sc, size_t n)
     sc->cap = SL_ALIGN_UP(n, (size_t)(1 << 20));
     sc->buf = malloc(sc->cap);
     return sc->buf ? 0 : -ENOMEM;
-}
-
-// What cannot be read cuts no log: unless the operator says so, it refuses the start.
-static int taken(const struct scan *sc, int rc)
-{
-    return rc == -EIO && store_takes_unreadable(sc->l->env->store) ? -EBADMSG : rc;
 }
 
 // The whole batch at `pos` into sc->buf, checked with its CRC. -EBADMSG: it does not hold.
@@ -351,6 +357,8 @@ static int recover_clean(struct scan *sc, bool *sound)
     if (rc || !*sound)
         return rc;
     int64_t end = sc->end, from = load_snapshot(sc, end);
+    if (from < 0)
+        return (int)from;
     rc = from < end ? replay_from(sc, from, end) : 0;
     recover_set_end(l, end);
     return rc;
@@ -408,6 +416,8 @@ static int check_from(struct scan *sc, uint32_t first)
     struct log *l = sc->l;
     int64_t from = load_snapshot(sc, l->segments[first]->base_offset);
     int64_t base = l->segments[first]->base_offset;
+    if (from < 0)
+        return (int)from;
     int rc = from < base ? replay_from(sc, from, base) : 0;
     sc->end = base;
     log_aborted_cut_end(l, base); // what follows is read

@@ -43,6 +43,15 @@ int log_start_at(struct log *l, int64_t offset)
     return rc;
 }
 
+int log_drop_torn(struct log *l)
+{
+    if (l->torn_segment < 0)
+        return 0;
+    int rc = recover_unlink_segment(l, l->torn_segment);
+    l->torn_segment = -1;
+    return rc ? rc : fio_sync_dir(l->dir);
+}
+
 static bool ends_with(const char *name, const char *end)
 {
     size_t n = strlen(name), k = strlen(end);

@@ -227,14 +227,25 @@ static int check_direct(struct recovery *r, struct segment *s, const struct stor
            "%s-%d ends at offset %lld: what follows was not written whole and never acknowledged",
            r->l->topic, r->l->partition, (long long)e->base_offset);
     r->cut = true;
+    if (e->base_offset < r->l->log_start)
+        r->l->torn_segment = s->base_offset;
     return 0;
+}
+
+// A batch below the log start was committed, and counts for producers and epochs even if its bytes are lost.
+static int pass_torn(struct recovery *r, const struct store_entry *se)
+{
+    bool counts = se->e.type == JE_BATCH && se->e.last_offset < r->l->log_start;
+    return counts ? recover_state(r, se, &(struct batch_info){0}) : 0;
 }
 
 static int replay_entry(struct recovery *r, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
     int rc = 0;
-    if (r->cut || (e->type != JE_BATCH && e->type != JE_PREFIX))
+    if (r->cut)
+        return pass_torn(r, se);
+    if (e->type != JE_BATCH && e->type != JE_PREFIX)
         return 0;
     bool behind = e->type == JE_BATCH && e->last_offset >= r->ckpt_end;
     if (se->state_only || e->segment_base < r->settled)
@@ -249,7 +260,7 @@ static int replay_entry(struct recovery *r, const struct store_entry *se)
     if (s && behind && !(e->flags & JE_INLINE))
         rc = check_direct(r, s, se);
     if (rc || r->cut)
-        return rc;
+        return rc ? rc : pass_torn(r, se);
     if (s && se->payload)
         rc = lay(r, s, se);
     if (s)
@@ -327,7 +338,7 @@ static int remove_orphans(struct recovery *r, const struct offsets *bases, const
 {
     int rc = 0;
     for (uint32_t i = 0; i < bases->n && !rc; i++)
-        if (!find_segment(r->l, bases->v[i])) {
+        if (!find_segment(r->l, bases->v[i]) && bases->v[i] != r->l->torn_segment) {
             r->changed = true;
             rc = recover_unlink(r->l, bases->v[i], suffix);
         }
@@ -360,14 +371,14 @@ static int remove_stale(struct recovery *r)
 static void begin_at(struct recovery *r)
 {
     struct log *l = r->l;
-    // With write caching the fence may have outlived the records that it deletes: the log goes on behind them.
+    // With write caching, and on a follower, the fence may have outlived the records that it deletes: the log goes on behind them.
     r->end = SL_MAX(r->end, l->log_start);
     log_trim_epochs(l);
     producer_state_on_log_start(&l->producers, l->log_start);
     recover_drop_below_start(l);
-    // Nothing of the last segment counts, and it need not be whole: entries of settled segments lay no bytes.
+    // Nothing of the last segment counts, and it need not be whole: entries of settled segments lay no bytes, or it is torn.
     struct segment *s = log_active(l);
-    if (s && s->base_offset < r->settled && r->end == l->log_start) {
+    if (s && (s->base_offset < r->settled || l->torn_segment >= 0) && r->end == l->log_start) {
         while (l->segments_n) {
             s = l->segments[--l->segments_n];
             segment_close(s);

@@ -282,6 +282,59 @@ static void torn_shared_block(struct broker *b)
 }
 T_SIM(torn_shared_block, 3)
 
+enum { PRODUCER = 7, IN_FLIGHT = 3, NEW_START = 2 };
+
+static void delete_unconfirmed(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    struct t_append x[IN_FLIGHT];
+    assert_int_equal(t_open(b, 0, "big", 1, &c), 0);
+    for (int i = 0; i < IN_FLIGHT; i++) {
+        struct t_spec s = {.records = 1, .value = BIG, .timestamp = 1, .pid = PRODUCER, .sequence = i};
+        uint32_t size;
+        uint8_t *batch = t_batch(b, &s, &size);
+        t_append_start(b, &x[i], 0, 0, batch, size, 1, -1);
+    }
+    for (int i = 0; i < IN_FLIGHT; i++)
+        assert_int_equal(t_append_end(b, &x[i]), 0);
+    assert_int_equal(t_delete_records(b, NEW_START, NULL), 0);
+    b->topics[0].parts[0].n = 0;
+    t_forget(b, 0, 0, NEW_START);
+}
+
+static void is_empty_at_its_start(struct broker *b)
+{
+    struct log_ends e;
+    log_get_ends(t_log(b, 0, 0), &e);
+    assert_int_equal(e.log_start, NEW_START);
+    assert_int_equal(e.appended_end, NEW_START);
+    assert_int_equal(sim_disk_size(b->host, damaged_path), -ENOENT);
+    const struct producer_entry *p = producer_state_find(log_producers(t_log(b, 0, 0)), PRODUCER);
+    assert_non_null(p);
+    assert_int_equal(p->batches[(p->batch_first + p->batch_count - 1) % PRODUCER_BATCHES_KEPT].last_sequence,
+                     NEW_START - 1);
+}
+
+// With write caching, and on a follower, the log start may pass batches whose direct write a power failure then tears.
+static void torn_below_the_start(struct broker *b)
+{
+    uint8_t junk[512];
+    direct_on(b);
+    t_boot_ok(b);
+    t_run(b, delete_unconfirmed);
+    t_crash(b, true);
+    memset(junk, 0xa5, sizeof(junk));
+    assert_int_equal(sim_disk_poke(b->host, damaged_path, BIG + BIG / 2, junk, sizeof(junk)), 0);
+    t_boot_ok(b);
+    t_run(b, is_empty_at_its_start);
+    assert_int_equal(t_stop(b), 0);
+    t_boot_ok(b);
+    t_run(b, is_empty_at_its_start);
+    t_run(b, verify);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(torn_below_the_start, 3)
+
 // The first batch was confirmed when the second came.
 static void confirmed_must_hold(struct broker *b)
 {
@@ -401,6 +454,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T_BOTH_ENTRIES(around_the_journal),
         T_SIM_ENTRY(torn_is_the_end),
+        T_SIM_ENTRY(torn_below_the_start),
         T_SIM_ENTRY(confirmed_must_hold),
         T_SIM_ENTRY(confirmed_by_another),
         T_SIM_ENTRY(readers_in_order),

@@ -585,6 +585,30 @@ static void producers_are_kept(struct broker *b)
 }
 T_BOTH(producers_are_kept, 25)
 
+// After a clean shutdown nothing else knows the log start, or the producers of deleted records.
+static void startup_needs(struct broker *b, const char *path)
+{
+    t_boot_ok(b);
+    t_run(b, producer_part);
+    assert_int_equal(t_stop(b), 0);
+    assert_int_equal(sim_disk_break(b->host, path, 0), 0);
+    assert_int_equal(t_boot(b), -EIO);
+    assert_non_null(strstr(b->err, path));
+    t_crash(b, false);
+}
+
+static void unreadable_log_starts(struct broker *b)
+{
+    startup_needs(b, "/data/log-start-offset-checkpoint");
+}
+T_SIM(unreadable_log_starts, 29)
+
+static void unreadable_last_snapshot(struct broker *b)
+{
+    startup_needs(b, "/data/pid-0/00000000000000000200.snapshot");
+}
+T_SIM(unreadable_last_snapshot, 30)
+
 // ---- who reads meanwhile --------------------------------------------------------------------------------------------------------
 struct reader {
     struct broker *b;
@@ -724,6 +748,8 @@ int main(void)
         T_BOTH_ENTRIES(rolled_unwritten),
         T_BOTH_ENTRIES(waiting_fetches_wake),
         T_BOTH_ENTRIES(producers_are_kept),
+        T_SIM_ENTRY(unreadable_log_starts),
+        T_SIM_ENTRY(unreadable_last_snapshot),
         T_BOTH_ENTRIES(readers_go_on),
         T_SIM_ENTRY(shard_looks_by_itself),
         T_SIM_ENTRY(producers_go),
