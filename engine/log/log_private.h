@@ -159,6 +159,8 @@ int log_encode_state(const struct log *l, const struct log_state *st,
 int log_write_small(struct log *l, const char *name, const struct sbuf *b);
 // Writes the producer snapshot of `offset` from an encoded image.
 int log_write_snapshot(struct log *l, int64_t offset, const uint8_t *image, size_t n);
+// Fiber. The log has no segment: writes the snapshot at its end, which is all that a later truncation would know of its producers (T10).
+int log_keep_producers(struct log *l);
 // Fiber. Replaces `out` by the producer snapshot of `offset`, expired producers included. 0, -ENOENT, -EBADMSG or another -errno.
 int log_read_snapshot(const struct log *l, int64_t offset, struct producer_state *out);
 int log_encode_snapshot(const struct log *l, uint8_t **image, size_t *n);

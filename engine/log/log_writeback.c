@@ -219,6 +219,17 @@ int log_write_snapshot(struct log *l, int64_t offset, const uint8_t *image, size
     return fio_write_file(path, image, n);
 }
 
+int log_keep_producers(struct log *l)
+{
+    uint8_t *image = NULL;
+    size_t n = 0;
+    int rc = log_encode_snapshot(l, &image, &n);
+    if (!rc)
+        rc = log_write_snapshot(l, l->appended.offset, image, n);
+    free(image);
+    return rc;
+}
+
 // The snapshot is of the state at the roll, and due when what it tells of is durable (S6).
 static int seal(struct log *l, struct seal_run *run)
 {

@@ -79,24 +79,11 @@ int tier_state_load(struct log *l)
     return 0;
 }
 
-int tier_state_keep_producers(struct log *l)
-{
-    uint8_t *image = NULL;
-    size_t n = 0;
-    int rc = log_encode_snapshot(l, &image, &n);
-    if (!rc)
-        rc = log_write_snapshot(l, l->appended.offset, image, n);
-    free(image);
-    return rc;
-}
-
-int tier_state_recovered(struct log *l)
+void tier_state_recovered(struct log *l)
 {
     struct tier_file *f = &l->tier->file;
     f->log_start = SL_MIN(f->log_start, l->appended.offset); // the segments were removed by hand
     log_trim_epochs(l);
-    int rc = f->remote && !l->segments_n ? tier_state_keep_producers(l) : 0;
-    return rc == -ENOSPC ? 0 : rc;
 }
 
 static int overwrite_slot(const char *path, const uint8_t *image, size_t at)

@@ -26,11 +26,9 @@ void log_trim_epochs(struct log *l);
 void tier_state_create(struct log *l, bool unknown);
 // Fiber, in recovery, of a log that has the file. 0, also if that is damaged; -errno.
 int tier_state_load(struct log *l);
-// Fiber, at the end of recovery. 0 or -errno.
-int tier_state_recovered(struct log *l);
+// At the end of recovery.
+void tier_state_recovered(struct log *l);
 // Fiber; holds life_lock. Makes `next` the state, durably. 0 or -errno, and then it is as it was, or the directory is offline.
 int tier_state_write(struct log *l, struct tier_file next);
-// Fiber. The log has no segment: the snapshot at its end is all that a later truncation would know of its producers (T10).
-int tier_state_keep_producers(struct log *l);
 
 #endif

@@ -214,7 +214,7 @@ static int switch_files(struct cut *c, uint32_t *left)
     if (!rc && s)
         rc = segment_write_indexes(s, c->end);
     if (!rc && !s && has_remote(c))
-        rc = tier_state_keep_producers(l);
+        rc = log_keep_producers(l);
     return rc ? rc : fio_sync_dir(l->dir);
 }
 

@@ -533,6 +533,14 @@ int log_recover_stream(struct store *store, char *err, size_t cap)
     return store_stream(store, feed, err, cap);
 }
 
+// A full disk must not keep the log offline for this.
+static int keep_producers(struct log *l)
+{
+    bool needed = !l->segments_n && (l->producers.count || (l->tier && l->tier->file.remote));
+    int rc = needed ? log_keep_producers(l) : 0;
+    return rc == -ENOSPC ? 0 : rc;
+}
+
 int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t cap)
 {
     struct log *l = x->l;
@@ -546,7 +554,8 @@ int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t 
     }
     rc = rc ? rc : log_aborted_recovered(l);
     if (!rc && l->tier)
-        rc = tier_state_recovered(l);
+        tier_state_recovered(l);
+    rc = rc ? rc : keep_producers(l);
     if (!rc) {
         if (x->high_watermark >= 0)
             log_restore_high_watermark(l, x->high_watermark);

@@ -227,7 +227,7 @@ static int check_direct(struct recovery *r, struct segment *s, const struct stor
            "%s-%d ends at offset %lld: what follows was not written whole and never acknowledged",
            r->l->topic, r->l->partition, (long long)e->base_offset);
     r->cut = true;
-    if (e->base_offset < r->l->log_start)
+    if (r->end < r->l->log_start && s->base_offset <= r->l->log_start)
         r->l->torn_segment = s->base_offset;
     return 0;
 }

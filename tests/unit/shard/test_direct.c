@@ -309,6 +309,8 @@ static void is_empty_at_its_start(struct broker *b)
     assert_int_equal(e.log_start, NEW_START);
     assert_int_equal(e.appended_end, NEW_START);
     assert_int_equal(sim_disk_size(b->host, damaged_path), -ENOENT);
+    // All that a later truncation would know of the producer.
+    assert_true(sim_disk_size(b->host, "/data/big-0/00000000000000000002.snapshot") > 0);
     const struct producer_entry *p = producer_state_find(log_producers(t_log(b, 0, 0)), PRODUCER);
     assert_non_null(p);
     assert_int_equal(p->batches[(p->batch_first + p->batch_count - 1) % PRODUCER_BATCHES_KEPT].last_sequence,
