@@ -51,9 +51,10 @@ static void change(struct write_path *p, uint64_t now, bool direct)
 }
 
 // Commits also queue while write-back catches up, under a load that the journal carries. Direct writes would only delay that load.
+// Where it comes in waves, it slows the producers down in the very periods that could start a trial, so their mean counts too.
 static bool needs_more(const struct write_path *p, const struct period *last)
 {
-    return last->produced >= p->journal_rate - p->journal_rate / 8;
+    return SL_MAX(last->produced, p->produced) >= p->journal_rate - p->journal_rate / 8;
 }
 
 // Only a saturated disk shows that the journal's rate has fallen. It falls slowly, because a stall looks the same.
@@ -88,10 +89,8 @@ static uint64_t mean_with(const struct write_path *p, uint64_t mean, uint64_t la
 static void observe_direct(struct write_path *p, uint64_t now, const struct period *last, bool at_byte_limit)
 {
     p->direct_rate = mean_with(p, p->direct_rate, last->rate);
-    p->direct_produced = mean_with(p, p->direct_produced, last->produced);
     p->limited_at = at_byte_limit || p->periods == 1 ? now : p->limited_at;
-    bool gains =
-        p->direct_rate > p->journal_rate + p->journal_rate / 16 && p->direct_produced > p->journal_rate;
+    bool gains = p->direct_rate > p->journal_rate + p->journal_rate / 16 && p->produced > p->journal_rate;
     if (!gains && p->periods >= STREAK && !SL_CANARY(SLOW_DIRECT_KEPT)) {
         bool failed = p->periods <= TRIAL_PERIODS;
         p->trial_wait = failed ? SL_MIN(SL_MAX(4 * p->trial_wait, SECOND), TRIAL_WAIT_MAX_NS) : 0;
@@ -111,6 +110,7 @@ void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, 
         p->period_at + SL_MAX(PERIOD_NS, 2 * atomic_load_explicit(&p->longest_ns, memory_order_relaxed)))
         return;
     const struct period last = period_end(p, now);
+    p->produced = mean_with(p, p->produced, last.produced);
     if (write_path_is_direct(p))
         observe_direct(p, now, &last, at_byte_limit);
     else if (p->periods > 1) // in the first, direct writes still complete

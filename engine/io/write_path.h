@@ -28,7 +28,8 @@ struct write_path {
     _Atomic bool direct;
     // The rest belongs to the caller of write_path_observe.
     uint64_t period_at, queued_ns;
-    uint64_t journal_rate, direct_rate, direct_produced;
+    uint64_t journal_rate, direct_rate;
+    uint64_t produced;   // bytes of records a second on the current path: a mean
     double streak;       // periods for which commits have queued without a break
     uint32_t periods;    // since the path last changed
     uint64_t since;      // when the path last changed

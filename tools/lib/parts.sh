@@ -96,10 +96,10 @@ part_sim() {
     build asan sluice-sim
     build release sluice-sim
     if long; then
-        seeds "$BUILD/asan/sluice-sim" 0 24
-        checked "$BUILD/asan/sluice-sim" --seeds 301..1500 --jobs "$JOBS"
         seeds "$BUILD/sluice-sim" 24 408
         checked "$BUILD/sluice-sim" --seeds 5101..10000 --jobs "$JOBS"
+        seeds "$BUILD/asan/sluice-sim" 0 24
+        checked "$BUILD/asan/sluice-sim" --seeds 301..1500 --jobs "$JOBS"
     else
         seeds "$BUILD/asan/sluice-sim" 0 1
         seeds "$BUILD/sluice-sim" 1 6 # each canary plays one more seed of its story, and every plot is played there
@@ -112,6 +112,7 @@ part_sim() {
     checked "$BUILD/sluice-sim" --seed 980696 # a topic is deleted while its compacted segment waits for disk space
     checked "$BUILD/sluice-sim" --with caching --seed 984370 # a direct write is torn below the log start
     checked "$BUILD/sluice-sim" --with keyed --seed 983124 # the log start offsets cannot be read after a clean shutdown
+    checked "$BUILD/sluice-sim" --shapes --seed 79 # write-back comes in waves, and producers are slow during each
     checked "$BUILD/sluice-sim" --with faults --seed 111 # one shard's failed syncfs loses what another has written and then reads
     checked "$BUILD/sluice-sim" --dirs --seed 187 # a disk fails while a deleted topic's directory on it is renamed
     checked "$BUILD/sluice-sim" --groups --seed 57 # a consumer group becomes a classic one while a member waits for partitions
@@ -246,7 +247,7 @@ part_cluster() {
 # A cluster with all features in use, under faults and operator mistakes that are drawn from a seed.
 part_chaos() {
     local args=()
-    long && args+=(--long)
+    long && args+=(--long --jobs 3)
     build asan sluiced sluice
     counted tests/clients/chaos "$BUILD/asan" --deps "$BUILD" "${args[@]}"
 }

@@ -122,6 +122,23 @@ static void bursts_of_write_back_start_no_trial(void **state)
     }
 }
 
+// The producers are at the journal's limit, but get most of their share while write-back pauses.
+static void waves_of_write_back_do_not_hide_the_limit(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        double step = w.journal * (double)STEP_NS / (double)SECOND, slow = between(&w, 0.6, 0.8);
+        for (int i = 0; i < 150 && !write_path_is_direct(&w.p); i++) {
+            uint64_t records = (uint64_t)(step * (w.p.periods % 3 ? slow : 3 - 2 * slow));
+            write_path_count_group(&w.p, records, records);
+            write_path_count_write(&w.p, (uint64_t)(2 * step));
+            write_path_observe(&w.p, w.now += STEP_NS, STEP_NS, true);
+        }
+        assert_true(write_path_is_direct(&w.p));
+    }
+}
+
 // Write-back goes on after a load has ended. It must not keep that load's rate as the measure for the next one.
 static void a_pause_forgets_the_previous_load(void **state)
 {
@@ -252,6 +269,7 @@ int main(void)
         cmocka_unit_test(follows_the_load),
         cmocka_unit_test(a_load_that_the_journal_carries_stays_there),
         cmocka_unit_test(bursts_of_write_back_start_no_trial),
+        cmocka_unit_test(waves_of_write_back_do_not_hide_the_limit),
         cmocka_unit_test(a_pause_forgets_the_previous_load),
         cmocka_unit_test(a_stall_does_not_leave_it_on_the_slow_path),
         cmocka_unit_test(a_stall_does_not_end_the_faster_direct_path),
