@@ -115,6 +115,7 @@ part_sim() {
     checked "$BUILD/sluice-sim" --shapes --seed 79 # write-back comes in waves, and producers are slow during each
     checked "$BUILD/sluice-sim" --with faults --seed 111 # one shard's failed syncfs loses what another has written and then reads
     checked "$BUILD/sluice-sim" --dirs --seed 187 # a disk fails while a deleted topic's directory on it is renamed
+    checked "$BUILD/sluice-sim" --groups --seed 894 # a crash undoes the new id of a static member
     checked "$BUILD/sluice-sim" --groups --seed 57 # a consumer group becomes a classic one while a member waits for partitions
     checked "$BUILD/sluice-sim" --dirs --with mistakes --seed 901217 # a compacted log with empty segments has no recovery point
     checked "$BUILD/sluice-sim" --dirs --with mistakes --seed 902940 # the first batch of the active metadata segment is damaged

@@ -133,6 +133,12 @@ void classic_read_topics(struct classic *c); // what members of the protocol "co
 bool classic_is_consumer(const struct classic *c);
 void classic_set_text(char **at, const char *text); // replaces a malloc'd text; NULL stays NULL
 
+// ---- classic_id.c --------------------------------------------------------------------------------------------------------
+// Puts the wall clock into the random UUID of a new static member; or a time later than that of the id that it replaces (may be NULL).
+void classic_id_stamp(char uuid[37], int64_t now_ms, const char *replaced);
+// Whether `id` was given to this instance later than the id `holder` that the group has for it, so that a crash has undone it.
+bool classic_id_is_forgotten(struct kp_str id, struct kp_str instance, const char *holder);
+
 // ---- classic_join.c ------------------------------------------------------------------------------------------------------
 void classic_join(struct groups *gs, struct group *g, struct coord_req *q); // g: NULL if there is none
 void classic_answer_join(struct groups *gs, struct classic *c, struct classic_member *m, int16_t error,

@@ -16,7 +16,8 @@ int16_t classic_validate(const struct classic *c, struct kp_str member_id, struc
         if (!m)
             return KERR_UNKNOWN_MEMBER_ID;
         if (!kp_str_eq(kp_str_of(m->id), member_id))
-            return KERR_FENCED_INSTANCE_ID;
+            return classic_id_is_forgotten(member_id, instance_id, m->id) ? KERR_UNKNOWN_MEMBER_ID
+                                                                          : KERR_FENCED_INSTANCE_ID;
     }
     return classic_find(c, member_id) ? KERR_NONE : KERR_UNKNOWN_MEMBER_ID;
 }

@@ -1,4 +1,5 @@
 // The member of a request: found, made or refused; what it brings; the group's epoch.
+#include "engine/coord/classic/classic.h"
 #include "engine/coord/modern/modern_private.h"
 #include "engine/coord/modern/regex.h"
 
@@ -107,7 +108,7 @@ void cg_find_instance(struct cg_op *op, struct kp_str id, struct kp_str instance
                 STR(id), STR(instance), was->id);
         else
             replace(op, was, id);
-    } else if (!was) {
+    } else if (!was || classic_id_is_forgotten(id, instance, was->id)) {
         cg_op_fail(op, KERR_UNKNOWN_MEMBER_ID, "Instance id %.*s is unknown.", STR(instance));
     } else if (!kp_str_eq(kp_str_of(was->id), id)) {
         cg_op_fail(op, KERR_FENCED_INSTANCE_ID,

@@ -245,6 +245,37 @@ static void static_member_comes_back(void **s)
     t_free(t);
 }
 
+// The new id is not stored before the assignment. Being fenced would end a client that has no rival.
+static void restart_forgets_a_new_static_id(void **s)
+{
+    struct t_group *t = t_new();
+    struct coord_req *j = t_join_with(t, "g", (struct t_join){.instance = "A"});
+    t_pass(t, 10000);
+    char *first = t_text(t, t_joined(j)->member_id);
+    t_sync(t, "g", first, 1, (const char *[]){first}, (const char *[]){"1"}, 1);
+    char *stored = t_text(t, t_joined(t_join_with(t, "g", (struct t_join){.instance = "A"}))->member_id);
+    t_join_with(t, "g", (struct t_join){.instance = "B"});
+    char *lost = t_text(t, t_joined(t_join_with(t, "g", (struct t_join){.instance = "A"}))->member_id);
+    t_restart(t);
+    assert_int_equal(
+        t_joined(t_join_with(t, "g", (struct t_join){.instance = "A", .member = lost}))->error_code,
+        KERR_UNKNOWN_MEMBER_ID);
+    assert_int_equal(
+        t_commit_with(t, "g", (struct t_commit){.member = lost, .instance = "A", .generation = 2}),
+        KERR_UNKNOWN_MEMBER_ID);
+    assert_int_equal(
+        t_commit_with(t, "g", (struct t_commit){.member = first, .instance = "A", .generation = 1}),
+        KERR_FENCED_INSTANCE_ID);
+    t_pass(t, 10);
+    assert_int_equal(t_joined(t_join_with(t, "g", (struct t_join){.instance = "A"}))->error_code, 0);
+    const char *replaced[] = {stored, lost};
+    for (size_t i = 0; i < SL_ARRAY_LEN(replaced); i++)
+        assert_int_equal(
+            t_commit_with(t, "g", (struct t_commit){.member = replaced[i], .instance = "A", .generation = 1}),
+            KERR_FENCED_INSTANCE_ID);
+    t_free(t);
+}
+
 static void static_member_survives_a_rebalance(void **s)
 {
     struct t_group *t = t_new();
@@ -425,6 +456,7 @@ int main(void)
         cmocka_unit_test(protocols),
         cmocka_unit_test(max_size),
         cmocka_unit_test(static_member_comes_back),
+        cmocka_unit_test(restart_forgets_a_new_static_id),
         cmocka_unit_test(static_member_survives_a_rebalance),
         cmocka_unit_test(restart_keeps_the_generation),
         cmocka_unit_test(restart_during_a_rebalance),
