@@ -177,11 +177,13 @@ def without_leaders(upstream):
 
     Otherwise Kafka may start on the old metadata, load its coordinator, and lose every leadership when it registers. A marker that it
     sends in that moment is dropped, because it takes a partition without a leader for a deleted one.
+    Kafka logs an error if it prunes the share state while it gives up its partitions, so this run does not prune.
     """
-    upstream.config["controlled.shutdown.enable"] = "true"
+    usual = upstream.config
+    upstream.config = usual | {"controlled.shutdown.enable": "true", "share.coordinator.state.topic.prune.interval.ms": 900_000}
     upstream.start()
     upstream.stop()
-    del upstream.config["controlled.shutdown.enable"]
+    upstream.config = usual
 
 
 def in_turn(apis, brokers):
