@@ -16,7 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STARTS_FILE "log-start-offset-checkpoint"
 enum { GET_BYTES = 8 << 20, SMALL_FILE_MAX = 1 << 30, PATH_BYTES = STAGED_PATH_BYTES };
 
 struct piece {
@@ -363,9 +362,9 @@ static int plan_dir(struct recall *r, struct dir *d)
 {
     const char *dir = store_dir(d->store);
     struct sbuf names = {0};
-    int rc = points_load(&d->starts, dir, STARTS_FILE);
+    int rc = points_load(&d->starts, dir, LOG_STARTS_FILE);
     if (rc)
-        return fail(r->t, rc, "%s/" STARTS_FILE " cannot be read: start and stop the broker", dir);
+        return fail(r->t, rc, "%s/" LOG_STARTS_FILE " cannot be read: start and stop the broker", dir);
     rc = file_failed(r, fio_names(dir, NULL, NULL, &names), dir);
     for (size_t at = 0; at < names.len && !rc; at += strlen(names.data + at) + 1)
         rc = plan_entry(r, d, names.data + at);
@@ -562,7 +561,7 @@ static int put_starts(struct recall *r, const struct dir *d)
     (void)sbuf_append(&text, lines.data, lines.len);
     text.failed |= lines.failed;
     sbuf_free(&lines);
-    return put_text(r, d, STARTS_FILE, &text);
+    return put_text(r, d, LOG_STARTS_FILE, &text);
 }
 
 static int put_plain_format(struct recall *r, const char *dir)

@@ -190,7 +190,7 @@ static int check_dir(const struct topics *topics, const char *dir, char *err, si
     struct points starts = {0};
     char path[1400];
     int rc = fio_listdir(dir, on_partition, &s) == -ENOMEM ? -ENOMEM : 0;
-    (void)points_load(&starts, dir, "log-start-offset-checkpoint");
+    (void)points_load(&starts, dir, LOG_STARTS_FILE);
     for (uint32_t i = 0; i < s.n && !rc; i++) {
         struct offset_checkpoint *p = &s.v[i];
         int64_t start = points_find(&starts, p->topic, p->partition);

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "engine/log/format/textfiles.h"
+#include "engine/log/recover/points.h"
 
 enum which { ENDS, HIGH_WATERMARKS, LOG_STARTS, FIRST_DIRTY };
 struct gather {
@@ -53,12 +53,12 @@ static int write_file(struct shard *const *shards, uint32_t n, const struct sl_u
 
 static int write_points(struct shard *const *shards, uint32_t n, const struct sl_uuid *skip, const char *dir)
 {
-    int rc = write_file(shards, n, skip, dir, "recovery-point-offset-checkpoint", ENDS);
+    int rc = write_file(shards, n, skip, dir, RECOVERY_POINTS_FILE, ENDS);
     if (!rc)
-        rc = write_file(shards, n, skip, dir, "replication-offset-checkpoint", HIGH_WATERMARKS);
+        rc = write_file(shards, n, skip, dir, HIGH_WATERMARKS_FILE, HIGH_WATERMARKS);
     if (!rc)
-        rc = write_file(shards, n, skip, dir, "log-start-offset-checkpoint", LOG_STARTS);
-    return rc ? rc : write_file(shards, n, skip, dir, "cleaner-offset-checkpoint", FIRST_DIRTY);
+        rc = write_file(shards, n, skip, dir, LOG_STARTS_FILE, LOG_STARTS);
+    return rc ? rc : write_file(shards, n, skip, dir, FIRST_DIRTY_FILE, FIRST_DIRTY);
 }
 
 int shards_end_life(struct store *store, struct shard *const *shards, uint32_t n, const struct sl_uuid *skip,

@@ -47,7 +47,7 @@ int displaced_begin(struct displaced *d, struct broker *b)
         if (b->dirs[i].data && dir_up(&b->dirs[i]) &&
             (store_kind(b->dirs[i].store) != STORE_OURS || SL_CANARY(OLD_POINTS_COUNT)) &&
             (b->dirs_n > 1 || may_be_elsewhere(b, (int)i)))
-            (void)points_load(&d->left[i], b->dirs[i].path, "recovery-point-offset-checkpoint");
+            (void)points_load(&d->left[i], b->dirs[i].path, RECOVERY_POINTS_FILE);
     int rc = doubts_load(dir, &d->stored);
     return rc ? boot_fail(b, rc, "%s/" DOUBT_FILE_NAME ": %s", dir, strerror(-rc)) : 0;
 }

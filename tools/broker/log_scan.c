@@ -272,7 +272,7 @@ static void list_by_points(const struct broker *b, uint32_t dir, const struct fo
 {
     const struct bdir *d = &b->dirs[dir];
     struct points p;
-    if (points_load(&p, d->path, "recovery-point-offset-checkpoint"))
+    if (points_load(&p, d->path, RECOVERY_POINTS_FILE))
         doubts_add(list, &(struct doubt){.kind = DOUBT_SHORT, .dir = d->id});
     for (const struct offset_checkpoint *x = p.v; x < p.v + p.n; x++) {
         if (end_by_name(f, x, dir) >= x->offset || !topic_name_ok(x->topic, strlen(x->topic)) ||

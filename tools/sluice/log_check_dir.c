@@ -347,7 +347,7 @@ static void check_entry(struct check *c, const char *name)
 void check_directory(struct check *c)
 {
     struct dirent **names = NULL;
-    (void)points_load(&c->starts, c->dir, "log-start-offset-checkpoint");
+    (void)points_load(&c->starts, c->dir, LOG_STARTS_FILE);
     int n = scandir(c->dir, &names, NULL, alphasort);
     if (n < 0)
         check_problem(c, c->dir, "%s", strerror(errno));

@@ -134,8 +134,9 @@ bool classic_is_consumer(const struct classic *c);
 void classic_set_text(char **at, const char *text); // replaces a malloc'd text; NULL stays NULL
 
 // ---- classic_id.c --------------------------------------------------------------------------------------------------------
-// Puts the wall clock into the random UUID of a new static member; or a time later than that of the id that it replaces (may be NULL).
-void classic_id_stamp(char uuid[37], int64_t now_ms, const char *replaced);
+// Draws the UUID of a new member. That of a static one holds the wall clock, or a time later than that of the id
+// that it replaces (may be NULL).
+void classic_id_draw(struct coord_ctx *x, bool is_static, const char *replaced, char uuid[37]);
 // Whether `id` was given to this instance later than the id `holder` that the group has for it, so that a crash has undone it.
 bool classic_id_is_forgotten(struct kp_str id, struct kp_str instance, const char *holder);
 

@@ -32,10 +32,13 @@ static int64_t issued_at(struct kp_str id)
     return uuid[VERSION_AT] == '7' ? ms : 0;
 }
 
-void classic_id_stamp(char uuid[37], int64_t now_ms, const char *replaced)
+void classic_id_draw(struct coord_ctx *x, bool is_static, const char *replaced, char uuid[37])
 {
+    coord_random_uuid(x, uuid);
+    if (!is_static)
+        return;
     char text[2 * UUID_CHARS];
-    uint64_t ms = (uint64_t)SL_MIN(SL_MAX(now_ms, issued_at(kp_str_of(replaced)) + 1), TIME_MAX);
+    uint64_t ms = (uint64_t)SL_MIN(SL_MAX(x->wall_ms, issued_at(kp_str_of(replaced)) + 1), TIME_MAX);
     snprintf(text, sizeof(text), "%08" PRIx64 "-%04" PRIx64 "-7", ms >> 16, ms & 0xffff);
     memcpy(uuid, text, VERSION_AT + 1);
 }

@@ -337,9 +337,7 @@ static void join_new(struct groups *gs, struct classic *c, struct coord_req *q)
     }
     size_t n = (size_t)SL_MAX(front.n, 0);
     char *id = req_zalloc(q, n + 1 + sizeof(uuid));
-    coord_random_uuid(gs->x, uuid);
-    if (req->group_instance_id.n >= 0)
-        classic_id_stamp(uuid, gs->x->wall_ms, m ? m->id : NULL);
+    classic_id_draw(gs->x, req->group_instance_id.n >= 0, m ? m->id : NULL, uuid);
     snprintf(id, n + 1 + sizeof(uuid), "%.*s-%s", (int)n, n ? front.p : "", uuid);
     if (m) {
         replace_static(gs, c, m, q, id);

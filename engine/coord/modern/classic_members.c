@@ -170,11 +170,9 @@ void cg_classic_join(struct groups *gs, struct group *g, struct coord_req *q)
         return;
     }
     cg_op_begin(&op, gs, q->group);
-    coord_random_uuid(gs->x, uuid);
-    if (m->group_instance_id.n >= 0) {
-        const struct cg_member *replaced = cg_find_static(op.cg, m->group_instance_id);
-        classic_id_stamp(uuid, gs->x->wall_ms, replaced ? replaced->id : NULL);
-    }
+    bool is_static = m->group_instance_id.n >= 0;
+    const struct cg_member *replaced = is_static ? cg_find_static(op.cg, m->group_instance_id) : NULL;
+    classic_id_draw(gs->x, is_static, replaced ? replaced->id : NULL, uuid);
     struct kp_str id = m->member_id.n > 0 ? m->member_id : kp_str_of(uuid);
     check_join(&op, m, id);
     if (!op.error && m->member_id.n <= 0 && m->group_instance_id.n < 0 &&

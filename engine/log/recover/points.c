@@ -9,8 +9,6 @@
 #include "engine/log/clean/compact.h"
 #include "engine/log/recover/recover.h"
 
-#define STARTS_FILE "log-start-offset-checkpoint"
-
 static int by_partition(const void *a, const void *b)
 {
     const struct offset_checkpoint *x = a, *y = b;
@@ -87,9 +85,9 @@ static void load_or_warn(struct points *p, const char *dir, const char *name, co
 // Nothing else knows them. A damaged file is lost for good, but a failed read may succeed at the next startup.
 static void load_starts(struct start_points *p, const char *dir)
 {
-    int rc = points_load(&p->starts, dir, STARTS_FILE);
+    int rc = points_load(&p->starts, dir, LOG_STARTS_FILE);
     if (rc == -EBADMSG || rc == -EFBIG)
-        warn_left_out(rc, dir, STARTS_FILE, "records that were deleted may show again");
+        warn_left_out(rc, dir, LOG_STARTS_FILE, "records that were deleted may show again");
     else
         p->starts_error = rc;
 }
@@ -100,10 +98,10 @@ void start_points_load(struct start_points *p, const char *dir, enum store_kind 
     if (kind == STORE_OURS)
         return;
     if (kind == STORE_UPSTREAM)
-        load_or_warn(&p->recovery, dir, "recovery-point-offset-checkpoint", "every segment is checked");
-    load_or_warn(&p->cleaned, dir, "cleaner-offset-checkpoint", "logs are compacted from their start");
+        load_or_warn(&p->recovery, dir, RECOVERY_POINTS_FILE, "every segment is checked");
+    load_or_warn(&p->cleaned, dir, FIRST_DIRTY_FILE, "logs are compacted from their start");
     load_starts(p, dir);
-    load_or_warn(&p->replicated, dir, "replication-offset-checkpoint", "replicas have to report again");
+    load_or_warn(&p->replicated, dir, HIGH_WATERMARKS_FILE, "replicas have to report again");
     p->loaded = true;
 }
 
@@ -112,7 +110,8 @@ int start_points_check(const struct start_points *p, const char *dir, char *err,
     if (!p->starts_error)
         return 0;
     return sl_fail(err, cap, p->starts_error,
-                   "cannot read %s/" STARTS_FILE ": %s. If it stays so, remove it; then records that were "
+                   "cannot read %s/" LOG_STARTS_FILE
+                   ": %s. If it stays so, remove it; then records that were "
                    "deleted may show again",
                    dir, strerror(-p->starts_error));
 }

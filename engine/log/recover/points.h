@@ -8,6 +8,11 @@
 #include "engine/log/journal/store.h"
 #include "engine/log/format/textfiles.h"
 
+#define RECOVERY_POINTS_FILE "recovery-point-offset-checkpoint"
+#define HIGH_WATERMARKS_FILE "replication-offset-checkpoint"
+#define LOG_STARTS_FILE      "log-start-offset-checkpoint"
+#define FIRST_DIRTY_FILE     "cleaner-offset-checkpoint"
+
 // Zeroed is a valid empty set.
 struct points {
     struct offset_checkpoint *v; // sorted by topic and partition
