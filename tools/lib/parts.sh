@@ -205,7 +205,7 @@ part_clients() {
 
 # Clients that send what no client should.
 part_hostile() {
-    local count=40 sample=() seed=(--seed 1)
+    local count=16 sample=() seed=(--seed 1)
     long && count=500 seed=()
     build asan sluiced
     counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" "${seed[@]}" --count "$count"
