@@ -318,6 +318,9 @@ static void part_leader(const struct fetch_state *st, const struct fetch_part *p
         api_topic_by_id(st->r, &p->want.id); // the fetch may have waited through an election
     if (!t || (uint32_t)p->want.partition >= t->partitions_n)
         return;
+    // An epoch without a leader helps no client, and librdkafka takes it for a leader that it then leaves uninitialized.
+    if (t->partitions[p->want.partition].leader < 0)
+        return;
     o->current_leader.leader_id = t->partitions[p->want.partition].leader;
     o->current_leader.leader_epoch = t->partitions[p->want.partition].leader_epoch;
 }

@@ -687,6 +687,30 @@ static void test_leader_elsewhere(void **state)
     rig_free(t);
 }
 
+// CurrentLeader is sent unless both of its fields are -1. Beside a partition with a leader, one whose CurrentLeader
+// has none makes librdkafka read uninitialized memory.
+static void test_no_current_leader_without_a_leader(void **state)
+{
+    struct rig *t = rig_new();
+    struct meta_topic *mt = rig_topic(t, "a", 2);
+    struct ask a;
+    ask_init(&a, mt);
+    ask_part(&a, 0, 0)->current_leader_epoch = 2; // the shard has 3
+    ask_part(&a, 1, 0);
+    t->mparts[0][1].leader = -1;
+    t->mparts[0][1].leader_epoch = 8;
+    for (int16_t v = 16; v <= 18; v++) {
+        ask_send(t, &t->conns[v], &a, v);
+        struct kp_fetch_response m = peek(t, &t->conns[v], v);
+        assert_int_equal(m.responses[0].partitions[0].current_leader.leader_id, RIG_NODE);
+        assert_int_equal(m.node_endpoints_n, 1);
+        assert_int_equal(m.responses[0].partitions[1].error_code, KERR_NOT_LEADER_OR_FOLLOWER);
+        assert_int_equal(m.responses[0].partitions[1].current_leader.leader_id, -1);
+        assert_int_equal(m.responses[0].partitions[1].current_leader.leader_epoch, -1);
+    }
+    rig_free(t);
+}
+
 static void test_named_twice(void **state)
 {
     struct rig *t = rig_new();
@@ -892,6 +916,7 @@ int main(void)
         cmocka_unit_test(test_unknown_last),
         cmocka_unit_test(test_bad_isolation),
         cmocka_unit_test(test_leader_elsewhere),
+        cmocka_unit_test(test_no_current_leader_without_a_leader),
         cmocka_unit_test(test_named_twice),
         cmocka_unit_test(test_credits),
         cmocka_unit_test(test_session),
