@@ -3,14 +3,23 @@
 import concurrent.futures
 import io
 import multiprocessing
+import threading
 
 from lib.results import Results
 from lib.wait import share_ports
 
+_exiting = threading.Event()  # a pool's process survives SystemExit, and would go on with the next test
+
 
 def _run_apart(run, args, test):
+    if _exiting.is_set():
+        raise SystemExit(1)
     results = Results(io.StringIO())
-    run(args, test, results)
+    try:
+        run(args, test, results)
+    except (SystemExit, KeyboardInterrupt):
+        _exiting.set()
+        raise
     return results.out.getvalue(), results.report(), results.skipped
 
 
