@@ -144,7 +144,10 @@ def proxy_to(port):
                 while (ready := select.select(list(other), [], [], 60)[0]) and (data := ready[0].recv(65536)):
                     other[ready[0]].sendall(data)
 
-    with socketserver.ThreadingTCPServer(("127.0.0.1", free_port()), Tunnel) as server:
+    class Proxy(socketserver.ThreadingTCPServer):
+        allow_reuse_address = True  # a free port may have connections in TIME_WAIT
+
+    with Proxy(("127.0.0.1", free_port()), Tunnel) as server:
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         try:
             yield f"http://127.0.0.1:{server.server_address[1]}", asked
