@@ -49,9 +49,11 @@ class Tour:
 
     def open(self, page, **query):
         self.visits += 1
-        self.b.run("document.querySelector('main')?.removeAttribute('aria-busy')")
+        # The previous page stays, and goes on refreshing, until the session has been read again.
+        self.b.run("document.querySelector('main > header')?.setAttribute('data-previous', '')")
         self.b.goto(f"{self.console.url}#/{page}?{urllib.parse.urlencode({**query, 'visit': self.visits})}")
-        self.b.wait(lambda: self.b.run("document.querySelector('main')?.ariaBusy === 'false'"), f"the page {page}")
+        loaded = "Boolean(document.querySelector('main[aria-busy=false] > header:not([data-previous])'))"
+        self.b.wait(lambda: self.b.run(loaded), f"the page {page}")
 
     def look(self, name, *texts):
         self.b.sees(*texts)
@@ -213,6 +215,21 @@ class Tour:
         self.look("search", "1 record · 4 searched")
         self.open("topic", name="odd", filter=f"a b {MARKUP}")
         self.look("filter-refused", "Filter: expected")
+
+    def typed_early(self):
+        """What is typed before the topic's description arrives stays."""
+        b = self.b
+        self.open("groups")
+        b.run("""{
+            const real = fetch, released = new Promise(resolve => window.release = () => (window.fetch = real, resolve()));
+            window.fetch = (url, ...more) => /topic/.test(url) ? released.then(() => real(url, ...more)) : real(url, ...more);
+        }""")
+        try:
+            b.goto(f"{self.console.url}#/topic?name=orders&partition=0")
+            b.enter("Search", "needle")
+        finally:
+            b.run("release()")
+        self.keys([207])
 
     def share(self):
         b, value = self.b, "document.querySelector('[aria-label=Value]')"
@@ -434,7 +451,7 @@ def run(ctx):
         keep_up(broker)
         browser.allow(ctx.tmp)
         t = Tour(ctx, browser, console, broker, registry)
-        reading = (t.records, t.search, t.share, *[t.decoded] * decodes, t.internal, t.tail)
+        reading = (t.records, t.search, t.typed_early, t.share, *[t.decoded] * decodes, t.internal, t.tail)
         changing = (t.changes, t.plain_text, *[t.schemas] * decodes, t.groups, t.mirrors)
         for step in (t.empty, t.pages, *[t.narrow] * ctx.long, t.labels, t.replaced_disk, t.hostile, *reading, *changing):
             ctx.results.run(f"console_pages/{step.__name__}", step, ctx.logs)

@@ -52,24 +52,24 @@ export class Browser {
             if (event.target !== this.search && event.target !== this.filter && controls.checkValidity()) this.restart();
         };
         this.node = card('', controls, this.table.node, h('div', 'row end', this.more));
+        this.restore();
     }
 
     /** @param {Answers['topic']} now */
     async refresh({ topic }) {
         for (let i = this.partition.length - 1; i < topic.partitions; i++) this.partition.append(h('option', '', `Partition ${i}`));
         if (this.run) return;
-        this.restore();
+        this.partition.value = `Partition ${this.linked.get('partition')}`;
+        this.partition.selectedIndex = Math.max(0, this.partition.selectedIndex);
         await Promise.all([this.restart(), this.showLinked()]);
     }
 
-    /** Sets the controls as the link says. */
+    /** Sets the controls as the link says, before the user can type. The partitions are not known yet. */
     restore() {
         const get = (/** @type {string} */ name) => this.linked.get(name) ?? '', at = Number(get('at')) || 0;
         this.search.value = get('search');
         this.filter.value = get('filter');
         this.committed.checked = get('committed') === '1';
-        this.partition.value = `Partition ${get('partition')}`;
-        this.partition.selectedIndex = Math.max(0, this.partition.selectedIndex);
         this.from.selectedIndex = Math.max(0, FROM.indexOf(get('from')));
         this.from.dispatchEvent(new Event('input'));
         this.place.input.value = get('from') === 'time' ? time(at).slice(0, 19).replace(' ', 'T') : get('at');
