@@ -139,6 +139,9 @@ def mypy(tree, selection):
     """New Python files outside tests pass mypy, with or without annotations."""
     found = selection(python_files(tree))
     paths = [path for path in new_files(tree, python_files(tree)) if not path.startswith("tests/")]
+    changed = [f for f in tree.files if f.endswith(".py") and f not in tree.unchanged]
+    # A file imports the modules beside it.
+    paths = [path for path in paths if path not in tree.unchanged or any(f.startswith(path.rsplit("/", 1)[0]) for f in changed)]
     program = find_tool("mypy") if paths else None
     if not program:
         return found
