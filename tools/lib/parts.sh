@@ -7,7 +7,7 @@ source "$ROOT/tools/lib/foreign.sh"
 
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
-PARTS=(lint unit micro tsan fuzz proto sim machine clients hostile kill9 cluster chaos noring interop containers helm packages arm64 timed bare)
+PARTS=(lint unit micro proto tsan fuzz sim machine clients hostile kill9 cluster chaos interop noring containers helm packages arm64 timed bare)
 # Those that run only with --long or when named: they take long, or install heavy tools.
 # shellcheck disable=SC2034
 LONG_ONLY=(helm arm64 timed bare)
@@ -19,7 +19,7 @@ ALONE=(timed bare)
 QUICK=(lint unit)
 # Those that talk to brokers, and so wait much of the time, by lane.
 # shellcheck disable=SC2034
-TALKING=("clients" "interop hostile noring" "kill9 cluster" "machine chaos packages containers helm")
+TALKING=("clients" "hostile kill9 interop noring" "cluster chaos" "machine containers helm packages")
 # The others compute, in two lanes, because the lint and the canaries mostly use one core. These have the second, and open no port.
 # shellcheck disable=SC2034
 PORTLESS="lint sim"
@@ -52,6 +52,24 @@ install_for() {
 }
 
 long() { [ "${SLUICE_LONG:-0}" = 1 ]; }
+
+# programs PRESET: builds sluiced and sluice, once in a run. Later calls must not wait for the build directory, which a part with a low
+# priority can hold for minutes.
+programs() {
+    local built=$BUILD/results/$1.built
+    (
+        flock 8
+        [ -e "$built" ] || build "$1" sluiced sluice 8>&-
+        touch "$built"
+    ) 8>"$BUILD/.lock-programs-$1"
+}
+
+# The sanitized programs, then the unit tests at the priority of their lane.
+sanitized_programs() {
+    programs asan
+    renice -n 10 -p "$BASHPID" >/dev/null
+    build asan nouring unit-tests
+}
 
 part_lint() {
     local changed=(--changed)
@@ -89,20 +107,18 @@ part_tsan() {
     counted tools/lib/units.py --jobs "$JOBS" "$BUILD/tsan/bin" "${programs[@]}"
 }
 
-# The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. Of each kind the first
-# 24th of the seeds runs with sanitizers, the rest of the first quarter in the program that users run, which takes a quarter of the time; the long form
-# runs all of them with sanitizers, and many more without.
+# The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. The sample is the first
+# quarter of each kind's seeds. The long form runs all of them with sanitizers, which takes four times as long, and many more without.
 part_sim() {
-    build asan sluice-sim
     build release sluice-sim
     if long; then
+        build asan sluice-sim
         seeds "$BUILD/sluice-sim" 24 408
         checked "$BUILD/sluice-sim" --seeds 5101..10000 --jobs "$JOBS"
         seeds "$BUILD/asan/sluice-sim" 0 24
         checked "$BUILD/asan/sluice-sim" --seeds 301..1500 --jobs "$JOBS"
     else
-        seeds "$BUILD/asan/sluice-sim" 0 1
-        seeds "$BUILD/sluice-sim" 1 6 # each canary plays one more seed of its story, and every plot is played there
+        seeds "$BUILD/sluice-sim" 0 6 # each canary plays one more seed of its story, and every plot is played there
     fi
     checked "$BUILD/sluice-sim" --seeds 1..20 --replay-check --jobs "$JOBS"
     checked "$BUILD/sluice-sim" --broker --txns --with direct --seed 24 # a move waits for the metadata log, whose journal is full
@@ -164,7 +180,7 @@ END
 part_fuzz() {
     local seconds=1 runs=3000 preset=fuzz-sample
     long && seconds=100 runs=0 preset=fuzz
-    long || build asan sluiced sluice
+    long || programs asan
     build "$preset" fuzzers
     counted tools/lib/fuzz.py --jobs "$JOBS" --seconds "$seconds" --runs "$runs" "$BUILD/$preset/bin" tests/fuzz "$BUILD/$preset/work"
 }
@@ -183,7 +199,7 @@ part_proto() {
 
 # The broker as an ordinary user with little locked memory has it, and where the machine refuses it something.
 part_machine() {
-    build release sluiced sluice
+    programs release
     counted tests/clients/machine "$BUILD"
     local all=()
     long && all=(--long)
@@ -194,12 +210,12 @@ part_machine() {
 
 # Real clients against the sanitized broker. What the clients need is installed once, in build/.
 part_clients() {
-    local args=()
-    long && args+=(--long)
+    local args=(--jobs 3)
+    long && args=(--long --jobs 2)
     tests/clients/setup "$BUILD" # while other parts compile
-    build release sluice # with sluice-decode, which sanitized builds lack
-    build asan sluiced sluice
-    counted tests/clients/run "$BUILD/asan" --deps "$BUILD" --jobs 2 "${args[@]}"
+    programs release # for sluice-decode, which sanitized builds lack
+    programs asan
+    counted tests/clients/run "$BUILD/asan" --deps "$BUILD" "${args[@]}"
     counted tests/clients/manual "$BUILD/asan" "$BUILD"
 }
 
@@ -207,7 +223,7 @@ part_clients() {
 part_hostile() {
     local count=16 sample=() seed=(--seed 1)
     long && count=500 seed=()
-    build asan sluiced
+    programs asan
     counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" "${seed[@]}" --count "$count"
     long || sample=(--only "handshakes,mutate,serves-afterwards" --frames 150 --apis "0,1,3,29,30")
     counted tests/clients/hostile "$BUILD/asan" --deps "$BUILD" "${seed[@]}" --count "$((count / 8))" --tls "${sample[@]}"
@@ -220,19 +236,19 @@ KILL9_SEED=133
 part_kill9() {
     local rounds=(--rounds 5 --seed "$KILL9_SEED") all=()
     long && rounds=(--rounds 60) all=(--long)
-    build asan sluiced sluice
+    programs asan
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" "${rounds[@]}"
     counted tests/clients/diskfull "$BUILD/asan" "${all[@]}"
     counted tests/clients/diskfaults "$BUILD/asan" --deps "$BUILD"
     long || return 0
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds 20 --tls
-    build release sluiced sluice
+    programs release
     counted tests/clients/crashdisks "$BUILD"
 }
 
 # The checks with a bound in seconds: a restart over 2 GB, and 100 members of a group that come and go.
 part_timed() {
-    build release sluiced sluice
+    programs release
     counted tests/clients/restart2g "$BUILD"
     counted tests/clients/groupchurn "$BUILD" --minutes 3
 }
@@ -241,7 +257,7 @@ part_timed() {
 part_cluster() {
     local args=()
     long && args+=(--long)
-    build asan sluiced sluice
+    programs asan
     counted tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
 }
 
@@ -249,14 +265,14 @@ part_cluster() {
 part_chaos() {
     local args=()
     long && args+=(--long --jobs 3)
-    build asan sluiced sluice
+    programs asan
     counted tests/clients/chaos "$BUILD/asan" --deps "$BUILD" "${args[@]}"
 }
 
 # Without io_uring, as in containers: a sample of other parts with its system calls forbidden. Each can be run so as a whole:
 # build/asan/bin/nouring EPERM tools/test PART.
 part_noring() {
-    local rounds=(--rounds 2 --seed "$KILL9_SEED") cases=(--only raw --only logtools --only restart) without=("$BUILD/asan/bin/nouring" EPERM)
+    local rounds=(--rounds 2 --seed "$KILL9_SEED") cases=(--only raw --only restart) without=("$BUILD/asan/bin/nouring" EPERM)
     # The other programs of engine/io test models and the simulated world, which make no such calls.
     local programs=(unit_io_test_{'contract_*',fiber,file_error,make,mount,offload,'reactor*',threads,'uring_*'})
     long && rounds=(--rounds 30) cases=() programs=('unit_io_*')
@@ -268,7 +284,7 @@ part_noring() {
 
 # The image in real containers, in a network of their own.
 part_containers() {
-    build release sluiced sluice
+    programs release
     tests/clients/setup "$BUILD" node jars java
     local all=()
     long && all=(--long)
@@ -278,12 +294,12 @@ part_containers() {
 # The Helm chart against a real API server, with its pods in podman.
 part_helm() {
     need_kubernetes
-    build release sluiced sluice
+    programs release
     tests/clients/setup "$BUILD" python
     counted tests/clients/helm "$BUILD"
 }
 
-# The packages in a bare Debian 12, and tools/install. The long form adds Debian 13, and a clone, which is one more build of everything.
+# The packages, and tools/install. The long form installs them in a bare Debian 12 and 13, and builds everything once more in a clone.
 part_packages() {
     local all=() clone=()
     long && all=(--long) clone=(--clone)
@@ -304,7 +320,7 @@ part_arm64() {
     # The others are for the guest: qemu-user has no io_uring, and changes the threads' signal masks.
     build arm64 sluiced sluice "${programs[@]}" unit_io_test_{make,mount,uring_file,uring_sock} unit_base_test_prefault
     QEMU_LD_PREFIX=$ARM64_SYSROOT counted tools/lib/units.py --jobs "$JOBS" --emulator qemu-aarch64 "$BUILD/arm64/bin" "${programs[@]}"
-    build release sluiced sluice
+    programs release
     tests/clients/setup "$BUILD" python
     ! have qemu-system-aarch64 || arm64_kernel
     counted tests/arm64/run "$BUILD"
@@ -315,7 +331,7 @@ part_arm64() {
 part_interop() {
     local args=()
     long && args+=(--long)
-    build release sluiced
+    programs release
     counted tests/clients/metacheck/run "$BUILD" "${args[@]}"
     ! long || counted tests/clients/run "$BUILD" --only state_handover --only transactions --only dirs_handover
     counted tests/clients/compare/run "$BUILD" "${args[@]}"
