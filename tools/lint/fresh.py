@@ -139,20 +139,21 @@ def mypy(tree, selection):
     """New Python files outside tests pass mypy, with or without annotations."""
     found = selection(python_files(tree))
     paths = [path for path in new_files(tree, python_files(tree)) if not path.startswith("tests/")]
-    changed = [f for f in tree.files if f.endswith(".py") and f not in tree.unchanged]
-    # A file imports the modules beside it.
-    paths = [path for path in paths if path not in tree.unchanged or any(f.startswith(path.rsplit("/", 1)[0]) for f in changed)]
+
+    def inputs(path):
+        """The file, and the modules beside it, which it may import."""
+        return [path, *(f for f in tree.files if f.startswith(path.rsplit("/", 1)[0] + "/") and f.endswith(".py"))]
+
+    paths = [path for path in paths if any(f not in tree.unchanged for f in inputs(path))]
     program = find_tool("mypy") if paths else None
     if not program:
         return found
 
     def run(path, cache):
-        home = path.rsplit("/", 1)[0]
-        beside = [f for f in tree.files if f.startswith(home + "/") and f.endswith(".py")]
         command = [program, "--check-untyped-defs", "--ignore-missing-imports", "--follow-imports=silent",
                    "--no-error-summary", f"--cache-dir={cache}", path]
-        env = dict(os.environ, MYPYPATH=str(tree.root / home))
-        return remembered(tree, ["mypy", path, tree.text(path), *(tree.text(f) for f in beside)],
+        env = dict(os.environ, MYPYPATH=str((tree.root / path).parent))
+        return remembered(tree, ["mypy", path, *map(tree.text, inputs(path))],
                           lambda: findings(tree, command, r"^(.+?):(\d+): error: (.*)$", env=env))
 
     with tempfile.TemporaryDirectory() as cache:  # reading the standard library's types is most of a run
