@@ -27,6 +27,7 @@ Step = clients.Step
 BATCHES = ["record.bytes=1000", "batch.bytes=16000"]
 WARM_SHARE = 0.6  # of the measured time
 WRITE_BACK_BUSY_S = 10  # until the kernel's write-back keeps the disk busy
+JOURNAL_GROWTH_S = 20  # a light load on many partitions adds journal files for so long, which are filled with zeros once
 PROGRESS = re.compile(r" *\d+ s( warm-up)?  produce")
 
 
@@ -101,6 +102,8 @@ def load(partitions: int, rate: int = 0, linger_ms: int = 0, extra: tuple[str, .
             return light_unsynced_load(run, subject, args, seconds)
         if subject.durability == "not synced":
             return steady_load(run, subject, args, seconds, WRITE_BACK_BUSY_S)
+        if rate and partitions >= 1000 and not is_upstream(subject.name):
+            return steady_load(run, subject, args, seconds, JOURNAL_GROWTH_S)
         # Write-back is in its steady state once it has been round all partitions: after 2 MB of the disk's work for each.
         rounds = partitions >= 1000 and not rate and subject.name in ("sluice", "sluice-cached")
         return steady_load(run, subject, args, seconds, partitions * 2e6 / (model_rate() or 400e6) if rounds else 0)
