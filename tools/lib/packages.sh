@@ -72,6 +72,7 @@ END
     fuzz) cat <<'END' ;;
 clang have clang
 libclang-rt-dev clang_runtime
+lld have ld.lld
 END
     clients) cat <<'END' ;;
 default-jdk-headless jdk17

@@ -23,6 +23,7 @@ TALKING=("clients" "hostile kill9 interop noring" "cluster chaos" "machine conta
 # The others compute, in two lanes, because the lint and the canaries mostly use one core. These have the second, and open no port.
 # shellcheck disable=SC2034
 PORTLESS="lint sim"
+COMPUTING_NICENESS=10
 
 # The package groups (packages.sh) that each part needs besides `build`. All are installed before any part starts: a build that is
 # configured while another part installs would lack what comes later.
@@ -67,19 +68,19 @@ programs() {
 # The sanitized programs, then the unit tests at the priority of their lane.
 sanitized_programs() {
     programs asan
-    renice -n 10 -p "$BASHPID" >/dev/null
+    renice -n "$COMPUTING_NICENESS" -p "$BASHPID" >/dev/null
     build asan nouring unit-tests
 }
 
 part_lint() {
     local changed=(--changed)
     long && changed=()
-    build release sluice
+    programs release
     counted tools/lint/lint --sluice "$BUILD/sluice" "${changed[@]}"
     counted tests/lint/run
     checked tests/lint/protocol_md
     checked tests/clients/compatibility --check
-    counted tests/lint/optional_libraries
+    ! long || counted tests/lint/optional_libraries
 }
 
 part_unit() {

@@ -9,8 +9,8 @@ from lib.broker import Sluice
 from lib.results import Results
 from lib.wait import free_port
 
-# The cases that change metadata, where the two have separate code. --long runs all.
-SAMPLE = ("versions", "admin", "configs", "cluster")
+# The default cases that change metadata, where the two have separate code. --long runs all.
+SAMPLE = ("versions", "admin")
 
 
 class OneNode(Sluice):

@@ -180,6 +180,8 @@ class Sluice(Broker):
         }
         if reactors := os.environ.get("SLUICE_TEST_REACTORS"):
             conf["sluice.reactors"] = reactors
+        if size := os.environ.get("SLUICE_TEST_JOURNAL_BYTES"):
+            conf["sluice.journal.file.bytes"] = size
         conf.update(self.config)
         args = [str(self.binary)]
         for key, value in conf.items():

@@ -44,7 +44,7 @@ BASE = {
     "transaction.state.log.num.partitions": 3,
     "group.initial.rebalance.delay.ms": 0,
     "log.cleaner.dedupe.buffer.size": 4 << 20,
-    "sluice.journal.file.bytes": 8 << 20,
+    "sluice.journal.file.bytes": int(os.environ.get("SLUICE_TEST_JOURNAL_BYTES") or 8 << 20),
     "sluice.pool.bytes": 64 << 20,
     "sluice.pin.cores": "false",
     "sluice.reactors": 2,
