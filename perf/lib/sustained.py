@@ -27,7 +27,7 @@ Step = clients.Step
 BATCHES = ["record.bytes=1000", "batch.bytes=16000"]
 WARM_SHARE = 0.6  # of the measured time
 WRITE_BACK_BUSY_S = 10  # until the kernel's write-back keeps the disk busy
-JOURNAL_GROWTH_S = 20  # a light load on many partitions adds journal files for so long, which are filled with zeros once
+JOURNAL_GROWTH_S = 20  # a light load on many partitions adds journal files, filled with zeros; this skips only the first ones
 PROGRESS = re.compile(r" *\d+ s( warm-up)?  produce")
 
 
