@@ -20,9 +20,9 @@ LOCAL = {"segment.bytes": SMALL["segment.bytes"], "retention.ms": -1, "file.dele
 ENTRY = struct.Struct(">hqqqq")  # of a .txnindex: version, producer id, first offset, marker, last stable offset
 
 
-def untiered(ctx, name, store=None):
+def untiered(ctx, name, store=None, config=None):
     store = store or tiering.Directory(ctx.tmp / f"{name}-store")
-    return ctx.broker(tiering.config(store) | {"sluice.reactors": 1}, name=name), store
+    return ctx.broker(tiering.config(store) | {"sluice.reactors": 1} | (config or {}), name=name), store
 
 
 def switch_on(ctx, broker, topic="t"):
@@ -213,7 +213,7 @@ def full_disk(ctx):
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=48m", "tmpfs", volume], capture_output=True, check=False).returncode:
         raise Unavailable("it cannot mount a tmpfs")
     try:
-        broker, _ = untiered(ctx, "full")
+        broker, _ = untiered(ctx, "full", config={"sluice.journal.file.bytes": None})  # it fits the journal to the volume
         tiering.create(broker, "t", 1, LOCAL)
         tiering.fill(broker, "t", 20)
         broker.stop()  # no write is under way, and no space is about to be freed

@@ -185,7 +185,8 @@ class Sluice(Broker):
         conf.update(self.config)
         args = [str(self.binary)]
         for key, value in conf.items():
-            args += ["--set", f"{key}={value}"]
+            if value is not None:  # None: the broker's default, whatever the environment asks for
+                args += ["--set", f"{key}={value}"]
         return args
 
     def environment(self):
