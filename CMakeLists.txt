@@ -1,7 +1,7 @@
 # Sluice: a Kafka-protocol broker on io_uring.
 # docs/ARCHITECTURE.md lists the modules and which may depend on which.
 cmake_minimum_required(VERSION 3.25)
-project(sluice VERSION 0.2.0 LANGUAGES C CXX)
+project(sluice VERSION 0.3.0 LANGUAGES C CXX)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS ON)

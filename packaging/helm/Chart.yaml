@@ -2,7 +2,7 @@ apiVersion: v2
 name: sluice
 description: Sluice, a message broker for the Apache Kafka protocol, as one node or a KRaft cluster
 type: application
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 kubeVersion: ">=1.25.0-0"
 keywords: [kafka, kraft, messaging]
