@@ -263,7 +263,8 @@ def run(ctx):
     ctx.results.run("logtools/wide-gap", lambda: wide_gap(ctx), ctx.logs)
     ctx.results.run("logtools/missing-journal", lambda: missing_journal(ctx), ctx.logs)
     ctx.results.run("logtools/torn-header", lambda: torn_header(ctx), ctx.logs)
-    broker = ctx.broker({"sluice.direct.min.bytes": 0}, start=False)  # the tests look for the batches in the journal
+    # The tests look for the batches in the journal, so its first file holds them all: a checkpoint follows a full one.
+    broker = ctx.broker({"sluice.direct.min.bytes": 0, "sluice.journal.file.bytes": 32 << 20}, start=False)
     steps = ("running", "killed", "stopped", "dumped", "damaged_index", "damaged_batch", "still_good")
     for name in (*steps, *["damaged_journal"] * ctx.long):
         if not ctx.results.run(f"logtools/{name.replace('_', '-')}", lambda: globals()[name](ctx, broker), ctx.logs):
