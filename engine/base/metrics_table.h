@@ -97,6 +97,16 @@
       "Segment rolls that used a preallocated file, so that no append waited") \
     X(SEGMENTS_REMOVED, "sluice_segments_removed_total", "", COUNTER, "segments", \
       "Segments that retention or DeleteRecords removed") \
+    X(INDEX_CACHE_BYTES, "sluice_index_cache_bytes", "", GAUGE, "bytes", \
+      "Memory that holds entries of offset and time indexes") \
+    X(INDEX_READ_BYTES, "sluice_index_read_bytes_total", "", COUNTER, "bytes", \
+      "Bytes read from the files of offset and time indexes") \
+    X(INDEX_EVICTED_BYTES, "sluice_index_cache_evicted_bytes_total", "", COUNTER, "bytes", \
+      "Bytes evicted from the index cache") \
+    X(COMPACTION_MAP_BYTES, "sluice_compaction_map_bytes", "", GAUGE, "bytes", \
+      "The part of log.cleaner.dedupe.buffer.size that compaction passes hold") \
+    X(COMPACTIONS_WAITING, "sluice_compactions_waiting", "", GAUGE, "passes", \
+      "Log compaction passes that wait for their part of log.cleaner.dedupe.buffer.size") \
     X(COMPACTIONS, "sluice_compactions_total", "", COUNTER, "passes", \
       "Log compaction passes that completed") \
     X(TOMBSTONES_HELD, "sluice_tombstones_held_partitions", "", GAUGE, "partitions", \

@@ -34,6 +34,10 @@
       "sluice.memory.plan.") \
     X(SLUICE_MEMORY_PLAN, "sluice.memory.plan", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "Shows how the broker divided its memory limit at startup. A value that is set here is ignored.") \
+    X(SLUICE_INDEX_CACHE_BYTES, "sluice.index.cache.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), LOW, \
+      READ_ONLY, USED, 0, \
+      "Memory for the offset and time indexes of segments, across all reactors. Other entries are read from the " \
+      "index files when needed. 0 means a 32nd of the memory limit.") \
     X(SLUICE_GROUPS_MAX_BYTES, "sluice.groups.max.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
       "Memory of a broker for groups, their offsets and share state. Beyond it new groups and offsets of further " \
