@@ -185,6 +185,14 @@
       "Memory used by decoded requests, their handlers and unsent responses") \
     X(RESPONSE_MEMORY_LIMIT, "sluice_response_memory_limit_bytes", "", GAUGE, "bytes", \
       "Limit of sluice_response_memory_bytes") \
+    X(PINNED_BYTES, "sluice_fetch_pinned_bytes", "", GAUGE, "bytes", \
+      "Cache memory that fetch responses keep from being reused until they are sent") \
+    X(RESPONSES_UNPINNED, "sluice_fetch_unpinned_responses_total", "", COUNTER, "responses", \
+      "Fetch responses that gave their cache memory back because their client was paused or slow") \
+    X(REREAD_BYTES, "sluice_fetch_reread_bytes_total", "", COUNTER, "bytes", \
+      "Records that were read a second time for such responses") \
+    X(PAUSED_CLOSED, "sluice_fetch_unread_closed_connections_total", "", COUNTER, "connections", \
+      "Connections closed because the records of an unread response were gone, or the peer had stopped acknowledging") \
     X(RESPONSE_MEMORY_CLOSED, "sluice_response_memory_closed_connections_total", "", COUNTER, "connections", \
       "Connections closed because a request or its unread response exceeded the response memory limit") \
     X(UNSUPPORTED_REQUESTS, "sluice_unsupported_requests_total", "", COUNTER, "requests", \

@@ -117,6 +117,7 @@ struct io_vtable {
     void (*recv_multi)(struct io *, struct io_op *, io_sock s);
     void (*buf_return)(struct io *, uint32_t buf_id);
     void (*send)(struct io *, struct io_op *, io_sock s, const struct iovec *iov, uint32_t n, uint32_t fl);
+    uint32_t (*send_window)(struct io *, io_sock s); // NULL: sends always copy
     void (*shutdown)(struct io *, io_sock s);
     void (*abort)(struct io *, io_sock s);
     void (*close_sock)(struct io *, struct io_op *, io_sock s);
@@ -289,6 +290,12 @@ static inline void io_send(struct io *io, struct io_op *op, io_sock s, const str
                            uint32_t flags)
 {
     io->vt->send(io, op, s, iov, n, flags);
+}
+// How many more bytes the peer will acknowledge within a few round trips even if its program reads nothing. A zero-copy send of more
+// is held for as long as that program likes. 0 also where sends always copy. A system call.
+static inline uint32_t io_send_window(struct io *io, io_sock s)
+{
+    return io->vt->send_window ? io->vt->send_window(io, s) : 0;
 }
 // Shuts both directions down at once: operations in flight complete with an error or 0.
 static inline void io_shutdown(struct io *io, io_sock s)

@@ -195,6 +195,7 @@ struct shard_fetch {
     bool push;
     struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_RELEASE
     uint32_t total;          // out: bytes of all parts
+    bool scarce;             // out: responses pin so much here that these pins are wanted back soon (pins.h)
     void *owner;
     struct asker from;
 };

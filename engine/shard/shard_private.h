@@ -194,7 +194,8 @@ struct shard {
     struct ready slice_work;
     struct list_node resends; // batches whose originals are to be searched for (resends.c)
     uint32_t searchers;       // fibers that do so
-    uint64_t converted_bytes; // in memory
+    uint64_t pinned_tail, pinned_cold, pinned_remote; // bytes of extents that responses hold (pins.h)
+    uint64_t converted_bytes;                         // in memory
     struct slice slice;
     struct decompress_ctx ctx;
     struct timer background, expiry, retention, trash, cleaner, decay;

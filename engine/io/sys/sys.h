@@ -31,6 +31,9 @@ void sys_shutdown(struct io *, io_sock s);
 void sys_abort(struct io *, io_sock s);
 int sys_sock_name(struct io *, io_sock s, bool peer, char *host, size_t cap, uint16_t *port);
 
+// window.c
+uint32_t sys_send_window(struct io *, io_sock s);
+
 // clock.c
 uint64_t sys_now_ns(struct io *);
 int64_t sys_wall_ms(struct io *);

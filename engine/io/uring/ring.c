@@ -502,6 +502,7 @@ static const struct io_vtable up_vtable = {
     .shutdown = sys_shutdown,
     .abort = sys_abort,
     .close_sock = up_close_sock,
+    .send_window = sys_send_window,
     .sock_name = sys_sock_name,
     .cancel = up_cancel,
     .register_slab = up_register_slab,

@@ -24,6 +24,10 @@ struct extent {
     uint32_t pos;
     uint32_t cap, len;
     uint32_t refs;
+    uint32_t pins;    // pieces of fetch responses among `refs` (engine/shard/pins.h)
+    uint64_t *pinned; // while there are any: the sum in which `cap` counts
+    int64_t
+        first_offset; // only of remote records, for which file_id and pos name their object and their place in it
 };
 
 // Bytes to send: a chain of pieces in extents, each holding one reference.
@@ -32,6 +36,21 @@ struct log_piece {
     const uint8_t *p;
     uint32_t len;
 };
+
+// Where the bytes of a piece lie in their log, so that they can be read again without holding the extent.
+struct log_span {
+    uint64_t file_id;
+    int64_t near; // with `remote`: an offset in the same object, from which the search starts
+    uint32_t pos;
+    bool remote;
+};
+// Any thread, while the piece holds its reference.
+static inline struct log_span log_span_of(const struct log_piece *p)
+{
+    const struct extent *e = p->ext;
+    struct log_span s = {e->file_id, e->first_offset, e->pos + (uint32_t)(p->p - e->mem), e->release != NULL};
+    return s;
+}
 
 // A new extent with one reference, or NULL when the pool is at its limit. Content undefined.
 struct extent *extent_new(struct buf_pool *pool, uint64_t file_id, uint32_t pos, uint32_t cap);
