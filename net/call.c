@@ -1,28 +1,8 @@
-// Calls to shards and the controller on behalf of requests, with credits; and watches.
+// Calls to shards and the controller on behalf of requests, and watches.
 #include "engine/coord/runtime/coord.h"
 #include "net/net_private.h"
 #include "net/share/share.h"
 #include "net/telemetry/telemetry.h"
-
-#include <stdlib.h>
-
-enum { CREDITS_SPARE = 16 };
-
-static void call_go(struct call *c)
-{
-    struct net *n = c->net;
-    if (!reactor_credit_take(n->r, c->to, 1)) {
-        reactor_credit_wait(n->r, c->to, &c->wait);
-        return;
-    }
-    HASH_ADD_PTR(n->calls, ptr, c);
-    reactor_request(n->r, c->to, c->op, SVC_NET)->u[0] = (uint64_t)(uintptr_t)c->ptr;
-}
-
-static void call_retry(struct ready *w)
-{
-    call_go(SL_CONTAINER_OF(w, struct call, wait));
-}
 
 void call_send(struct call *c, struct req *r, uint32_t to, uint16_t op, void *ptr,
                void (*done)(struct call *c))
@@ -35,20 +15,14 @@ void call_send(struct call *c, struct req *r, uint32_t to, uint16_t op, void *pt
 void call_begin(struct call *c, struct net *n, uint32_t to, uint16_t op, void *ptr,
                 void (*done)(struct call *c))
 {
-    c->wait = (struct ready){.run = call_retry};
-    list_init(&c->wait.node);
     c->net = n;
     c->to = to;
     c->op = op;
     c->ptr = ptr;
     c->done = done;
     n->calls_n++;
-    call_go(c);
-}
-
-void call_release(struct net *n, uint32_t to)
-{
-    reactor_credit_give(n->r, to, 1);
+    HASH_ADD_PTR(n->calls, ptr, c);
+    reactor_request(n->r, to, op, SVC_NET)->u[0] = (uint64_t)(uintptr_t)ptr;
 }
 
 static void call_reply(struct net *n, const struct spsc_msg *m)
@@ -58,8 +32,6 @@ static void call_reply(struct net *n, const struct spsc_msg *m)
     HASH_FIND_PTR(n->calls, &ptr, c);
     SL_ASSERT(c && c->op == m->op);
     HASH_DEL(n->calls, c);
-    if (!c->keep_credit)
-        reactor_credit_give(n->r, c->to, 1);
     n->calls_n--;
     c->done(c);
     net_maybe_stopped(n);
@@ -80,63 +52,12 @@ static void fired(struct net *n, uint32_t from, const struct spsc_msg *m)
     ack->u[0] = m->u[0];
 }
 
-// ---- settlements -------------------------------------------------------------------------------------------------------
-// One that waits for its credit.
-struct late {
-    struct ready wait;
-    struct net *net;
-    uint32_t to;
-    struct shard_pins *pins;
-    uint64_t unwatch, read;
-};
-
-bool net_credit_spare(struct net *n, uint32_t to)
-{
-    return reactor_credits(n->r, to) >= CREDITS_SPARE;
-}
-
-// Wakes the shard, and us for its reply, only when credits are short. While they are not, those that nobody waits for can
-// never be all that are out: whoever waits for a credit is woken by the others.
-static bool settle_go(struct net *n, uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
-{
-    if (!reactor_credit_take(n->r, to, 1))
-        return false;
-    bool lazy = net_credit_spare(n, to);
-    struct spsc_msg *m =
-        lazy ? reactor_send_lazy(n->r, to, SHARD_SETTLE) : reactor_send(n->r, to, SHARD_SETTLE);
-    m->flags = SVC_NET;
-    m->u[0] = (uint64_t)(uintptr_t)pins;
-    m->u[1] = unwatch;
-    m->u[2] = lazy;
-    m->u[3] = read;
-    return true;
-}
-
-static void late_go(struct ready *w)
-{
-    struct late *l = SL_CONTAINER_OF(w, struct late, wait);
-    struct net *n = l->net;
-    if (!settle_go(n, l->to, l->pins, l->unwatch, l->read)) {
-        reactor_credit_wait(n->r, l->to, &l->wait);
-        return;
-    }
-    free(l);
-    n->calls_n--;
-    net_maybe_stopped(n);
-}
-
 void net_settle(struct net *n, uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
 {
-    if (settle_go(n, to, pins, unwatch, read))
-        return;
-    struct late *l = malloc(sizeof(*l));
-    if (!l)
-        sl_panic("out of memory for the release of a fetch");
-    *l = (struct late){
-        .wait = {.run = late_go}, .net = n, .to = to, .pins = pins, .unwatch = unwatch, .read = read};
-    list_init(&l->wait.node);
-    n->calls_n++;
-    reactor_credit_wait(n->r, to, &l->wait);
+    struct spsc_msg *m = reactor_send_lazy(n->r, to, SHARD_SETTLE);
+    m->u[0] = (uint64_t)(uintptr_t)pins;
+    m->u[1] = unwatch;
+    m->u[3] = read;
 }
 
 static void coord_done(struct net *n, uint32_t from, const struct spsc_msg *m)
@@ -155,8 +76,6 @@ void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
     struct net *n = SL_CONTAINER_OF(svc, struct net, svc);
     if (m->op == SHARD_FIRED)
         fired(n, from, m);
-    else if (m->op == SHARD_SETTLE)
-        reactor_credit_give(n->r, from, 1);
     else if (m->op == NET_USED)
         quota_on_msg(n, from, m);
     else if (m->op == NET_SHARE && !(m->flags & MSG_REPLY))

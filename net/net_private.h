@@ -5,8 +5,8 @@
 // Produce behind Produces starts at once (I5: sequences cannot overtake, shards take messages of a connection
 // in order). Answers leave in request order.
 //
-// An API's handler decodes req->body with the request's arena, may send messages to shards or the controller
-// with credits, and ends with exactly one of req_respond, req_respond_none, req_close. The frame lives until
+// An API's handler decodes req->body with the request's arena, may send messages to shards or the controller,
+// and ends with exactly one of req_respond, req_respond_none, req_close. The frame lives until
 // then, the request and its arena until the answer was sent. A connection that closes meanwhile is freed when
 // its last request and operation are home (I7): handlers go on as if nothing had happened; req->conn->closing
 // tells that the answer is not wanted.
@@ -231,20 +231,16 @@ void req_stages_count(struct req *r);
 // "parsed", "queued" or, of a Fetch, "waited" ...
 const char *req_stage_name(bool fetch, enum req_stage s);
 
-// ---- messages with credits -----------------------------------------------------------------------------------------------
-// A call to another service on behalf of a request: takes a credit towards reactor `to` (waiting in order
-// while there is none), sends `op` with `ptr` in u[0], and runs `done` when the reply with the same op and
-// pointer comes back. The credit is given back before `done`, unless keep_credit is set; then the caller
-// gives it back with call_release.
+// ---- messages ------------------------------------------------------------------------------------------------------------
+// A call to another service on behalf of a request: sends `op` with `ptr` in u[0] to reactor `to`, and runs `done` when
+// the reply with the same op and pointer comes back.
 struct call {
-    struct ready wait;
     struct net *net;
     struct req *req;
     uint32_t to;
     uint16_t op;
     void *ptr;
     void (*done)(struct call *c);
-    bool keep_credit;
     UT_hash_handle hh; // by ptr, while under way
 };
 // `c` is the caller's memory (the request's arena) and lives until done ran.
@@ -253,7 +249,6 @@ void call_send(struct call *c, struct req *r, uint32_t to, uint16_t op, void *pt
 // The same for the service itself.
 void call_begin(struct call *c, struct net *n, uint32_t to, uint16_t op, void *ptr,
                 void (*done)(struct call *c));
-void call_release(struct net *n, uint32_t to);
 // A request that its coordinator had parked is done (net/api/groups.c).
 struct coord_req;
 void net_coord_done(struct net *n, struct coord_req *q);
@@ -280,13 +275,11 @@ struct net_watch {
 void net_watch_add(struct net *n, struct net_watch *w);
 void net_watch_remove(struct net *n, struct net_watch *w); // forgets it here; shards are told with net_settle
 // Gives back what a fetch left at the shard of reactor `to`: pins (may be NULL) and the watch (0: none); `read`: the key of the
-// watch that brought what was pinned (0: none). Takes its credit when there is one.
+// watch that brought what was pinned (0: none).
 struct shard_pins;
 void net_settle(struct net *n, uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read);
 // Forgets what the connection's fetches left; `tell`: and takes their watches back.
 void fetch_keep_free(struct conn *c, bool tell);
-// Whether a credit towards `to` may be kept without others going short: some are free.
-bool net_credit_spare(struct net *n, uint32_t to);
 
 // ---- connections ---------------------------------------------------------------------------------------------------------
 enum conn_mode { CONN_MULTI, CONN_DIRECT };
@@ -428,7 +421,7 @@ struct net {
     uint64_t kept_bytes,
         held_bytes; // of what connections' fetches left, of answers that wait for one (fetch/fetch_keep.c)
     struct call *calls;
-    uint32_t calls_n;  // under way or waiting for a credit, settlements that wait for one among them
+    uint32_t calls_n;  // under way
     struct timer tick; // idle connections, memory waiters
     // accepted beyond the rate of their address, closed when their time is over (accept.c)
     struct list_node turned_away;

@@ -140,35 +140,21 @@ static uint32_t gather(struct quotas *q, struct sbuf *out)
     return n;
 }
 
-// To all or to none: a service to which there is no credit now hears of it the next time.
 static void share_due(struct timer *t)
 {
     struct quotas *q = SL_CONTAINER_OF(t, struct quotas, share);
     struct reactor_group *g = reactor_get_group(q->net->r);
-    uint32_t me = reactor_id(q->net->r), n = reactor_group_size(g), took = 0;
+    uint32_t me = reactor_id(q->net->r), n = reactor_group_size(g);
     struct sbuf entries;
     q->armed = false;
     if (q->net->stopping)
         return;
-    while (took < n && (took == me || !reactor_service(reactor_group_get(g, took), SVC_NET) ||
-                        reactor_credit_take(q->net->r, took, 1)))
-        took++;
-    bool all = took == n;
     sbuf_init(&entries);
-    uint32_t count = all ? gather(q, &entries) : 0;
-    for (uint32_t i = 0; i < took; i++) {
-        if (i == me || !reactor_service(reactor_group_get(g, i), SVC_NET))
-            continue;
-        if (count)
+    uint32_t count = gather(q, &entries);
+    for (uint32_t i = 0; count && i < n; i++)
+        if (i != me && reactor_service(reactor_group_get(g, i), SVC_NET))
             tell_one(q, i, &entries, count);
-        else
-            reactor_credit_give(q->net->r, i, 1);
-    }
     sbuf_free(&entries);
-    if (!all) {
-        q->armed = true;
-        timer_set(q->net->r, t, reactor_now(q->net->r) + SHARE_NS);
-    }
 }
 
 static void heard(struct quotas *q, const struct told *t)
@@ -206,7 +192,6 @@ void quota_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m)
     sbuf_free(&t->entries);
     free(t);
     n->quotas->told--;
-    reactor_credit_give(n->r, from, 1);
     net_maybe_stopped(n);
 }
 

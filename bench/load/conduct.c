@@ -40,7 +40,6 @@ static uint64_t ask_all(struct conduct *c, uint16_t op, const uint64_t *args)
     uint32_t n = (uint32_t)c->run->plan->threads;
     the_round = (struct round){.f = fiber_current(), .left = n, .all = UINT64_MAX};
     for (uint32_t i = 0; i < n; i++) {
-        SL_ASSERT(reactor_credit_take(r, i, 1));
         struct spsc_msg *m = reactor_request(r, i, op, SVC_LOAD);
         m->u[0] = args ? args[i] : 0;
     }

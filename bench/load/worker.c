@@ -100,7 +100,6 @@ static void on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
     uint64_t state = 0;
     double rate;
     if (m->flags & MSG_REPLY) {
-        reactor_credit_give(w->r, from, 1);
         conduct_reply(svc, m);
         return;
     }

@@ -7,6 +7,9 @@
  * the two sides write different cache lines. Publishing many at once is what makes it cheap: 4.5 ns an item
  * alone, about 1 ns in batches.
  *
+ * A producer that must not wait leaves a full ring for a new one (spsc_extend). The consumer follows when it has emptied
+ * the old one, and frees that (spsc_follow).
+ *
  * Sleeping: struct sl_sleep_flag below, one per consumer thread, whatever the number of its rings.
  *
  *   consumer                                producer
@@ -43,6 +46,7 @@ struct spsc {
     struct spsc_msg *slots;
     /* Written by the producer, read by the consumer: slots below it are published. */
     uint64_t tail __attribute__((aligned(SL_CACHE_LINE)));
+    struct spsc *next; /* where the producer continues; NULL: here */
     /* The consumer's own. */
     uint64_t taken __attribute__((aligned(SL_CACHE_LINE))); /* next slot to look at */
     uint64_t tail_seen;                                     /* copy of tail */
@@ -63,9 +67,13 @@ SL_EXTERN_C_BEGIN
  * of 2 MiB and more are advised to be huge pages. The kernel gives their memory as it is used. NULL when memory is short. */
 struct spsc *spsc_create(uint32_t capacity);
 
-/* Gives the memory back; what the messages point to is not looked at. NULL is fine. Both threads are done
+/* Gives the memory back, that of its successors too; what the messages point to is not looked at. NULL is fine. Both threads are done
  * with it. */
 void spsc_destroy(struct spsc *s);
+
+/* Producer: publishes what is staged, and returns a new ring of the same capacity that follows `s`, which it must not
+ * touch again. NULL when memory is short. */
+struct spsc *spsc_extend(struct spsc *s);
 
 SL_EXTERN_C_END
 
@@ -120,6 +128,22 @@ static inline bool spsc_empty(struct spsc *s)
         return false;
     s->tail_seen = __atomic_load_n(&s->tail, __ATOMIC_ACQUIRE);
     return s->taken == s->tail_seen;
+}
+
+/* Consumer: moves *s past the rings that are emptied and have a successor, and frees them. True if *s then has a message. */
+static inline bool spsc_follow(struct spsc **s)
+{
+    while (spsc_empty(*s)) {
+        struct spsc *old = *s, *next = __atomic_load_n(&old->next, __ATOMIC_ACQUIRE);
+        if (sl_likely(!next))
+            return false;
+        if (!spsc_empty(old)) /* it was filled between the two loads */
+            break;
+        old->next = NULL;
+        spsc_destroy(old);
+        *s = next;
+    }
+    return true;
 }
 
 /* Consumer: *first points to a run of published messages, oldest first; returns its length, at most max, 0

@@ -29,38 +29,31 @@ static struct reactor *reactor_make(struct reactor_group *g, uint32_t id, struct
     heap_init(&r->timers);
     list_init(&r->ready);
     fiber_reactor_init(r);
-    for (uint32_t i = 0; i < g->n; i++) {
-        struct peer *p = &r->peers[i];
-        p->out = g->rings[id][i];
-        p->in = g->rings[i][id];
-        credit_init(&p->credit, g->credits);
-        list_init(&p->waiting);
-    }
     return r;
 }
 
-struct reactor_group *reactor_group_create(uint32_t n, struct io *const *ios, uint32_t credits,
+struct reactor_group *reactor_group_create(uint32_t n, struct io *const *ios, uint32_t slots,
                                            struct metrics *m)
 {
     SL_ASSERT(n >= 1 && n <= REACTOR_MAX);
-    SL_ASSERT(credits >= 1 && (credits & (credits - 1)) == 0);
+    SL_ASSERT(slots >= 1 && (slots & (slots - 1)) == 0);
     struct reactor_group *g = aligned_alloc(SL_CACHE_LINE, sizeof(*g));
     if (!g)
         return NULL;
     memset(g, 0, sizeof(*g));
     g->n = n;
-    g->credits = credits;
     for (uint32_t i = 0; i < n; i++)
         g->ios[i] = ios[i];
-    for (uint32_t i = 0; i < n * n; i++) {
-        g->rings[i / n][i % n] = spsc_create(credits * REACTOR_SLOTS_PER_CREDIT);
-        if (!g->rings[i / n][i % n])
-            goto err;
-    }
     for (uint32_t i = 0; i < n; i++) {
         g->reactors[i] = reactor_make(g, i, m);
         if (!g->reactors[i])
             goto err;
+    }
+    for (uint32_t i = 0; i < n * n; i++) {
+        struct spsc *ring = spsc_create(slots);
+        if (!ring)
+            goto err;
+        g->reactors[i / n]->peers[i % n].out = g->reactors[i % n]->peers[i / n].in = ring;
     }
     return g;
 err:
@@ -70,13 +63,12 @@ err:
 
 void reactor_group_destroy(struct reactor_group *g)
 {
-    for (uint32_t i = 0; i < g->n; i++) {
-        if (g->reactors[i])
-            fiber_reactor_destroy(g->reactors[i]);
+    for (uint32_t i = 0; i < g->n && g->reactors[i]; i++) {
+        fiber_reactor_destroy(g->reactors[i]);
+        for (uint32_t from = 0; from < g->n; from++)
+            spsc_destroy(g->reactors[i]->peers[from].in);
         free(g->reactors[i]);
     }
-    for (uint32_t i = 0; i < g->n * g->n; i++)
-        spsc_destroy(g->rings[i / g->n][i % g->n]);
     free(g);
 }
 

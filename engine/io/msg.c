@@ -1,11 +1,8 @@
-// Messages between reactors: rings, credits, doorbells.
+// Messages between reactors: rings and doorbells.
 //
-// Why four slots a credit are enough. Look at the ring from A to B, and one credit of A towards B. A handled message's
-// slot is free before any reply to it is published (msg_publish_to gives slots back first). So when A reuses the
-// credit, its request R1 has left the ring; what can still be there is the notice N1 that belonged to R1. Then come
-// the request R2 and its notice N2; the next reuse needs the reply to R2, and B takes messages in order, so N1 is gone
-// by then. That is three. The fourth is for a reply of A to a request of B: the next reply on that credit needs a new
-// request, which B sends after it has taken the last reply, and so freed its slot.
+// A sender never waits (I4): when a ring is full, it continues in a new one. Any limit on the requests in flight would deadlock,
+// because a request may wait for others, as a Produce does for the followers' fetches. Each message stands for an object that is
+// larger than its slot and is bounded elsewhere: see docs/internals/resources.md.
 
 #include "engine/io/reactor_private.h"
 
@@ -64,8 +61,13 @@ static struct spsc_msg *msg_stage(struct reactor *r, uint32_t to, uint16_t op)
     // Early, so that the peer starts while we go on.
     if (spsc_staged(out) >= out->capacity / 2)
         msg_publish_to(r, to);
-    bool ok = spsc_reserve(out, &m);
-    SL_ASSERT(ok); // credits make it so
+    while (sl_unlikely(!spsc_reserve(out, &m))) {
+        msg_publish_to(r, to);
+        out = r->peers[to].out = spsc_extend(out);
+        if (!out)
+            sl_panic("reactor %u: out of memory for messages to reactor %u", r->id, to);
+        r->urgent |= 1ull << to; // lazy messages must not pile up before a sleeper
+    }
     m->op = op;
     m->flags = 0;
     m->handle = 0;
@@ -148,7 +150,7 @@ bool msg_take_all(struct reactor *r)
     bool did = false;
     uint32_t from = r->first;
     for (uint32_t i = 0; i < r->n; i++) {
-        if (!spsc_empty(r->peers[from].in))
+        if (spsc_follow(&r->peers[from].in))
             did |= msg_take_from(r, from);
         from = from + 1 == r->n ? 0 : from + 1;
     }
@@ -159,94 +161,8 @@ bool msg_take_all(struct reactor *r)
 bool msg_waiting(struct reactor *r)
 {
     for (uint32_t i = 0; i < r->n; i++) {
-        if (!spsc_empty(r->peers[i].in))
+        if (spsc_follow(&r->peers[i].in))
             return true;
     }
     return false;
-}
-
-// ---- credits -----------------------------------------------------------------------------------------------------
-
-// While others wait, only the one who is being served gets any.
-static bool may_take(const struct reactor *r, uint32_t to)
-{
-    SL_ASSERT(to < r->n);
-    return r->credit_served == to + 1 || list_empty(&r->peers[to].waiting);
-}
-
-uint32_t reactor_credits(const struct reactor *r, uint32_t to)
-{
-    return may_take(r, to) ? credit_available(&r->peers[to].credit) : 0;
-}
-
-bool reactor_credit_take(struct reactor *r, uint32_t to, uint32_t n)
-{
-    SL_ASSERT(n <= r->group->credits);
-    return may_take(r, to) && credit_reserve(&r->peers[to].credit, n);
-}
-
-void reactor_credit_give(struct reactor *r, uint32_t to, uint32_t n)
-{
-    SL_ASSERT(to < r->n);
-    struct peer *p = &r->peers[to];
-    credit_release(&p->credit, n);
-    if (sl_unlikely(!list_empty(&p->waiting)))
-        r->credit_due |= 1ull << to;
-}
-
-void reactor_credit_wait(struct reactor *r, uint32_t to, struct ready *w)
-{
-    SL_ASSERT(to < r->n && !w->queued);
-    struct peer *p = &r->peers[to];
-    w->queued = true;
-    if (r->credit_served == to + 1) { // served, and refused again: the next credit that comes back is its
-        list_push_front(&p->waiting, &w->node);
-        return;
-    }
-    list_push_back(&p->waiting, &w->node);
-    if (credit_available(&p->credit) > 0)
-        r->credit_due |= 1ull << to;
-}
-
-void msg_credit_recheck(struct reactor *r)
-{
-    for (uint32_t to = 0; to < r->n; to++) {
-        if (!list_empty(&r->peers[to].waiting))
-            r->credit_due |= 1ull << to;
-    }
-}
-
-// Serves the waiters of one peer in order while there are credits. One that is refused again, because it needs more
-// than there are, stops the queue: it is in front once more, and nobody overtakes it.
-static bool credit_serve(struct reactor *r, uint32_t to)
-{
-    struct peer *p = &r->peers[to];
-    bool did = false;
-    while (!list_empty(&p->waiting) && credit_available(&p->credit) > 0) {
-        if (did && reactor_turn_spent(r)) {
-            r->credit_due |= 1ull << to;
-            break;
-        }
-        struct list_node *n = list_pop_front(&p->waiting);
-        struct ready *w = list_entry(n, struct ready, node);
-        w->queued = false;
-        r->credit_served = to + 1;
-        w->run(w); // may free w: from here on n is an address to compare
-        r->credit_served = 0;
-        did = true;
-        if (list_first(&p->waiting) == n)
-            break;
-    }
-    return did;
-}
-
-bool msg_credit_run(struct reactor *r)
-{
-    bool did = false;
-    for (uint64_t due = r->credit_due; due; due &= due - 1) {
-        uint32_t to = (uint32_t)__builtin_ctzll(due);
-        r->credit_due &= ~(1ull << to);
-        did |= credit_serve(r, to);
-    }
-    return did;
 }

@@ -121,7 +121,6 @@ void ready_cancel(struct reactor *r, struct ready *w)
         return;
     list_remove(&w->node);
     w->queued = false;
-    msg_credit_recheck(r);
 }
 
 // Runs what is ready now; what it makes ready waits for the next turn.
@@ -181,7 +180,7 @@ static void ring_counters(struct reactor *r)
 // Step 6. Sleeps if no ring has a message after the peers were told, by the flag, to ring. True if completions ran.
 static bool turn_sleep(struct reactor *r, uint64_t wait_ns)
 {
-    wait_ns = list_empty(&r->ready) && !r->credit_due ? timer_wait(r, wait_ns) : 0;
+    wait_ns = list_empty(&r->ready) ? timer_wait(r, wait_ns) : 0;
     if (wait_ns == 0)
         return poll_io(r, 0);
     if (r->metrics)
@@ -214,14 +213,13 @@ bool reactor_turn(struct reactor *r, uint64_t wait_ns)
     did |= msg_take_all(r);
     phase_end(r, PHASE_MESSAGES, did);
 
-    bool polled = did || !list_empty(&r->ready) || r->credit_due;
+    bool polled = did || !list_empty(&r->ready);
     if (polled) {
         bool reaped = poll_io(r, 0);
         phase_end(r, PHASE_COMPLETIONS, reaped);
         did |= reaped;
     }
     bool ran = timer_run_due(r);
-    ran |= msg_credit_run(r);
     ran |= ready_run(r);
     phase_end(r, PHASE_READY, ran);
 

@@ -5,11 +5,9 @@
 // (5) publish ring tails, one doorbell per sleeping peer that is to wake; (6) nothing to do: mark sleeping, fence, re-check
 // the rings, wait in the kernel. A reactor can be stepped one turn at a time: the simulator runs all of them on one thread.
 //
-// Messages and credits (I4). A message is one cache line (struct spsc_msg). Its `op` names a service kind in the high
-// byte and that service's operation in the low byte. A *request* takes one credit towards its peer before it is sent;
-// the peer owes exactly one reply, and the credit returns when the reply was handled. For each credit the sender may
-// also send one notice that is not answered (a cancel or a release). Rings hold four times the credits, so a reply, a
-// release or a cancel always finds its slot: they never block and never fail.
+// Messages (I4). A message is one cache line (struct spsc_msg). Its `op` names a service kind in the high byte and that
+// service's operation in the low byte. A *request* gets exactly one reply; a *notice* (a cancel or a release) gets none.
+// Sending never blocks and never fails, and messages from one reactor to another keep their order.
 #ifndef SLUICE_ENGINE_IO_REACTOR_H
 #define SLUICE_ENGINE_IO_REACTOR_H
 
@@ -81,8 +79,8 @@ struct ready {
 
 // ---- set-up ------------------------------------------------------------------------------------------------------
 // Makes `n` reactors (1..REACTOR_MAX); ios[i] is reactor i's io and stays the caller's to destroy after the group.
-// `credits`: requests in flight per ordered pair, a power of two. NULL on lack of memory.
-struct reactor_group *reactor_group_create(uint32_t n, struct io *const *ios, uint32_t credits,
+// `slots`: messages in one ring, a power of two. NULL on lack of memory.
+struct reactor_group *reactor_group_create(uint32_t n, struct io *const *ios, uint32_t slots,
                                            struct metrics *m);
 void reactor_group_destroy(struct reactor_group *g);
 struct reactor *reactor_group_get(struct reactor_group *g, uint32_t i);
@@ -131,17 +129,8 @@ void reactor_count(struct reactor *r, enum metric_id id, uint64_t v);
 // This reactor's values; NULL: none are kept.
 struct metrics *reactor_metrics(struct reactor *r);
 
-// Takes `n` request credits towards reactor `to`: all or nothing.
-bool reactor_credit_take(struct reactor *r, uint32_t to, uint32_t n);
-void reactor_credit_give(struct reactor *r, uint32_t to, uint32_t n);
-// How many reactor_credit_take would give now.
-uint32_t reactor_credits(const struct reactor *r, uint32_t to);
-// Registers `w` to run when a credit towards `to` comes back after a refusal (fair, first come first served: while
-// someone waits, newcomers are refused; one that is woken and refused again goes back to the front).
-void reactor_credit_wait(struct reactor *r, uint32_t to, struct ready *w);
-
 // Stages a message to reactor `to` (may be itself) and returns its slot, to be filled at once; published at the end of
-// the turn, or earlier when half a ring is staged. Asserts that a slot is free: credits make it so.
+// the turn, or earlier when half a ring is staged.
 struct spsc_msg *reactor_send(struct reactor *r, uint32_t to, uint16_t op);
 // The same for a release, a cancel or an acknowledgement that nobody waits for: a peer that sleeps goes on sleeping, and finds
 // it before anything else when it wakes.
@@ -156,7 +145,7 @@ void timer_init(struct timer *t, void (*fire)(struct timer *));
 void timer_set(struct reactor *r, struct timer *t, uint64_t at_ns); // re-arms
 void timer_cancel(struct reactor *r, struct timer *t);
 void ready_push(struct reactor *r, struct ready *w);
-// Takes `w` off the ready list or a credit's waiting list, if it is on one.
+// Takes `w` off the ready list, if it is there.
 void ready_cancel(struct reactor *r, struct ready *w);
 
 // How long this turn has run; long loops ask and cut themselves into slices (design: turns are bounded).

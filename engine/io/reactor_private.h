@@ -2,7 +2,6 @@
 #ifndef SLUICE_ENGINE_IO_REACTOR_PRIVATE_H
 #define SLUICE_ENGINE_IO_REACTOR_PRIVATE_H
 
-#include "engine/base/credit.h"
 #include "engine/io/reactor.h"
 
 enum {
@@ -10,8 +9,6 @@ enum {
     REACTOR_TURN_NS = 500 * 1000,
     // How often the thread's CPU time is noted, so that a stall tells how much of it the thread ran: a system call each.
     REACTOR_CPU_NOTE_NS = 1000 * 1000,
-    // Ring slots for each credit: see reactor.h, and msg.c for the sum.
-    REACTOR_SLOTS_PER_CREDIT = 4,
     // Messages handled before their slots are given back together.
     REACTOR_MSG_BATCH = 32,
 };
@@ -31,9 +28,7 @@ enum { STOP_RUNNING = 0, STOP_NODE, STOP_NET, STOP_COORD, STOP_META, STOP_SHARD,
 // One other reactor (or this one) as this reactor sees it.
 struct peer {
     struct spsc *out; // from us
-    struct spsc *in;  // to us
-    struct credit credit;
-    struct list_node waiting; // struct ready: refused a credit, the first to be served first
+    struct spsc *in;  // to us; ours to free
 };
 
 // How long file operations wait for descriptors and memory (shortage.h).
@@ -73,8 +68,6 @@ struct reactor {
     // work
     struct heap timers;
     struct list_node ready;
-    uint64_t credit_due;    // a bit for each peer whose credits may serve a waiter now
-    uint32_t credit_served; // 1 + the peer whose waiter runs now; 0: none does
     // stopping
     uint32_t stop_seen;
     uint32_t stopping; // services of this step that have not stopped yet
@@ -90,9 +83,7 @@ struct reactor {
 
 struct reactor_group {
     uint32_t n;
-    uint32_t credits;
     struct reactor *reactors[REACTOR_MAX];
-    struct spsc *rings[REACTOR_MAX][REACTOR_MAX]; // [from][to]
     struct io *ios[REACTOR_MAX];
     const struct peer_security *security;
     // Shared words; off the data path but for one relaxed load of each a turn.
@@ -107,11 +98,9 @@ struct reactor_group {
 extern _Thread_local struct reactor *reactor_running;
 
 // msg.c
-bool msg_take_all(struct reactor *r);       // step 1
-void msg_publish(struct reactor *r);        // step 5
-bool msg_waiting(struct reactor *r);        // step 6: is any ring not empty?
-bool msg_credit_run(struct reactor *r);     // step 3: waiters whose credits have come
-void msg_credit_recheck(struct reactor *r); // a waiter may have gone: look at all lists in step 3
+bool msg_take_all(struct reactor *r); // step 1
+void msg_publish(struct reactor *r);  // step 5
+bool msg_waiting(struct reactor *r);  // step 6: is any ring not empty?
 
 // timer.c
 bool timer_run_due(struct reactor *r);

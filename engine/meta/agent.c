@@ -67,7 +67,6 @@ void meta_publish_end(struct meta *m)
     w->fiber = fiber_current();
     w->pending = m->agents_n;
     for (uint32_t i = 0; i < m->agents_n; i++) {
-        call_credit(m, i);
         reactor_request(m->r, i, META_IMAGE, SVC_META)->u[0] = (uint64_t)(uintptr_t)&img->pub;
     }
     call_wait(w, 0);
@@ -185,7 +184,7 @@ static void enqueue(struct meta *m, uint32_t from, const struct spsc_msg *msg)
 {
     struct meta_job *j = malloc(sizeof(*j));
     if (!j)
-        sl_panic("meta: out of memory for a request"); // bounded by the senders' credits
+        sl_panic("meta: out of memory for a request");
     *j = (struct meta_job){.op = msg->op,
                            .kind = (enum service_kind)(msg->flags & MSG_ASKER),
                            .from = from,
@@ -196,10 +195,9 @@ static void enqueue(struct meta *m, uint32_t from, const struct spsc_msg *msg)
     meta_work(m);
 }
 
-static void shard_answered(struct meta *m, uint32_t from, const struct spsc_msg *msg)
+static void shard_answered(const struct spsc_msg *msg)
 {
     void *req = (void *)(uintptr_t)msg->u[0];
-    reactor_credit_give(m->r, from, 1);
     switch (msg->op) {
     case SHARD_APPEND:
         call_done(((struct shard_append *)req)->owner);
@@ -231,23 +229,22 @@ static void agent_on_msg(struct service *svc, uint32_t from, const struct spsc_m
         return;
     }
     if (msg->op == META_DIR_OFFLINE) {
-        dirs_on_msg(a, from, msg);
+        dirs_on_msg(a, msg);
         return;
     }
     if (msg->op == META_ASSIGN_DIR && msg->flags & MSG_REPLY) {
-        dir_moves_on_reply(a->r, from, (void *)(uintptr_t)msg->u[0]);
+        dir_moves_on_reply((void *)(uintptr_t)msg->u[0]);
         return;
     }
     if (m->backend->on_msg && m->backend->on_msg(a, from, msg))
         return;
     SL_ASSERT(a->r == m->r); // everything else is for the controller
     if (msg->op == META_IMAGE_ACK) {
-        reactor_credit_give(m->r, from, 1);
         call_done(&m->publishing);
     } else if (MSG_KIND(msg->op) == SVC_META) {
         enqueue(m, from, msg);
     } else {
-        shard_answered(m, from, msg);
+        shard_answered(msg);
     }
 }
 

@@ -8,37 +8,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-struct credit_wait {
-    struct ready ready;
-    struct fiber *fiber;
-    bool woken;
-};
-
-static void credit_back(struct ready *w)
-{
-    struct credit_wait *c = SL_CONTAINER_OF(w, struct credit_wait, ready);
-    c->woken = true;
-    fiber_wake(c->fiber);
-}
-
-void call_credit(struct meta *m, uint32_t to)
-{
-    call_credit_from(m->r, to);
-}
-
-void call_credit_from(struct reactor *r, uint32_t to)
-{
-    while (!reactor_credit_take(r, to, 1)) {
-        struct credit_wait c = {.ready = {.run = credit_back}, .fiber = fiber_current()};
-        reactor_credit_wait(r, to, &c.ready);
-        fiber_park_until(&c.woken);
-    }
-}
-
 void call_shard(struct meta *m, uint32_t shard, uint16_t op, void *req, struct meta_wait *w)
 {
     uint32_t to = m->placement.shard_reactor[shard];
-    call_credit(m, to);
     w->fiber = fiber_current();
     w->pending++;
     reactor_request(m->r, to, op, SVC_META)->u[0] = (uint64_t)(uintptr_t)req;

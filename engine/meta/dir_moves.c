@@ -28,16 +28,14 @@ static void assign(struct reactor *r, struct move_assignment *a)
 {
     const struct meta *m = SL_CONTAINER_OF(reactor_service(r, SVC_META), struct meta_agent, svc)->m;
     struct meta_wait w = {.pending = 1, .fiber = fiber_current()};
-    call_credit_from(r, m->controller);
     a->owner = &w;
     reactor_request(r, m->controller, META_ASSIGN_DIR, SVC_META)->u[0] = (uint64_t)(uintptr_t)a;
     call_wait(&w, 0);
     a->owner = NULL;
 }
 
-void dir_moves_on_reply(struct reactor *r, uint32_t from, struct move_assignment *a)
+void dir_moves_on_reply(struct move_assignment *a)
 {
-    reactor_credit_give(r, from, 1);
     call_done(a->owner);
 }
 

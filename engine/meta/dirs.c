@@ -168,40 +168,15 @@ void meta_dir_given_up(struct meta *m, uint32_t dir)
 }
 
 // ---- going offline ------------------------------------------------------------------------------------------
-struct report {
-    struct meta_agent *agent;
-    uint32_t dir;
-};
-
-static void report_fiber(void *arg)
-{
-    struct report *x = arg;
-    struct reactor *r = x->agent->r;
-    while (!reactor_credit_take(r, x->agent->m->controller, 1))
-        fiber_sleep(1000 * 1000);
-    reactor_request(r, x->agent->m->controller, META_DIR_OFFLINE, SVC_META)->u[0] = x->dir;
-    free(x);
-}
-
 void meta_dir_failed(struct meta *m, struct reactor *r, uint32_t dir)
 {
-    struct report *x = malloc(sizeof(*x));
-    if (!x)
-        sl_panic("meta: out of memory for a report");
-    *x = (struct report){.agent = &m->agents[reactor_id(r)], .dir = dir};
-    if (!fiber_spawn(r, report_fiber, x, 0))
-        sl_panic("meta: out of memory for a fiber");
+    reactor_send(r, m->controller, META_DIR_OFFLINE)->u[0] = dir;
 }
 
-void dirs_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg)
+void dirs_on_msg(struct meta_agent *a, const struct spsc_msg *msg)
 {
     struct meta *m = a->m;
-    if (msg->flags & MSG_REPLY) {
-        reactor_credit_give(a->r, from, 1);
-        return;
-    }
     SL_ASSERT(a->r == m->r && msg->u[0] < m->id.dirs_n);
     m->backend->dir_offline(m, (uint32_t)msg->u[0]);
-    reactor_reply(m->r, from, META_DIR_OFFLINE, SVC_META)->u[0] = msg->u[0];
     meta_work(m);
 }

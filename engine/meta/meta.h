@@ -215,7 +215,7 @@ const struct meta_quota *meta_find_ip_quota(const struct meta_image *img,
                                             const char *ip); // connection_creation_rate
 
 // Requests to the controller: a pointer to a struct that the sender lends until the reply (same op, same pointer;
-// sent with reactor_request, answered with reactor_reply(.., m->flags & MSG_ASKER)), one credit each. Strings are
+// sent with reactor_request, answered with reactor_reply(.., m->flags & MSG_ASKER)). Strings are
 // borrowed for that time. The sender names each topic once, and has looked at delete.topic.enable.
 enum meta_op {
     META_IMAGE = MSG_OP(SVC_META, 1), // controller -> agent: u[0] image; answered with META_IMAGE_ACK
@@ -229,7 +229,7 @@ enum meta_op {
     META_UPDATE_FEATURES = MSG_OP(SVC_META, 9),   // struct meta_update_features *
     META_UNREGISTER = MSG_OP(SVC_META, 10),       // struct meta_unregister *
     META_CHANGE_ACLS = MSG_OP(SVC_META, 30),      // struct meta_acls * (acls.h)
-    META_DIR_OFFLINE = MSG_OP(SVC_META, 11), // agent -> controller: u[0] number of the directory; answered
+    META_DIR_OFFLINE = MSG_OP(SVC_META, 11), // agent -> controller: u[0] number of the directory; a notice
 };
 // In a cluster: a request to the active controller, wherever that is. It is sent again while connections break or the
 // answer says NOT_CONTROLLER at its top level, so it may be carried out twice.

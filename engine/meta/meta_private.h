@@ -353,9 +353,6 @@ int recs_add_raw(struct recs *rs, const uint8_t *p, size_t n);
 void call_shard(struct meta *m, uint32_t shard, uint16_t op, void *req, struct meta_wait *w);
 void call_wait(struct meta_wait *w, uint32_t most); // until at most `most` are pending
 void call_done(struct meta_wait *w);
-// Takes a credit towards a reactor, waiting for it.
-void call_credit(struct meta *m, uint32_t to);
-void call_credit_from(struct reactor *r, uint32_t to);
 // Appends records in batches of at most meta->batch_limit bytes, waits until they are durable and applies
 // them. `atomic`:
 // more than one batch become a metadata transaction. 0 or -errno; after a failure nothing more is appended.
@@ -434,13 +431,13 @@ uint32_t dirs_online(const struct meta *m, struct sl_uuid *out);
 // 0, or -EINVAL: several directories, and records of this metadata.version cannot name them.
 int dirs_check_version(const struct meta *m, char *err, size_t cap);
 void dirs_tell(struct meta *m); // the metric
-void dirs_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg);
+void dirs_on_msg(struct meta_agent *a, const struct spsc_msg *msg);
 
 // ---- dir_moves.c ----------------------------------------------------------------------------------------------
 enum { META_ASSIGN_DIR = MSG_OP(SVC_META, 12) }; // agent -> controller: struct move_assignment *
 struct move_assignment;
 void op_assign_dir(struct meta *m, struct move_assignment *a);
-void dir_moves_on_reply(struct reactor *r, uint32_t from, struct move_assignment *a);
+void dir_moves_on_reply(struct move_assignment *a);
 
 // bootstrap.c: the first records of a new log.
 int meta_append_bootstrap(struct meta *m);

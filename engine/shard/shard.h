@@ -2,8 +2,7 @@
 //
 // Others speak to it by message only. A request message carries a pointer to a request struct that the sender owns
 // and lends until the reply; the shard answers with the same op and the same pointer (reactor_request,
-// reactor_reply). The sender takes one credit towards the shard's reactor per request and gives it back when the
-// exchange is over (for a fetch: after the release was sent). Every answer waits on an offset (S6): acks=1 on
+// reactor_reply). Every answer waits on an offset (S6): acks=1 on
 // durable_end, acks=all on the high watermark, a duplicate on its original's last offset; with write caching or
 // acks=0 on nothing.
 //
@@ -30,8 +29,8 @@ enum shard_op {
     SHARD_APPEND = MSG_OP(SVC_SHARD, 1),  // u[0]: struct shard_append *
     SHARD_FETCH = MSG_OP(SVC_SHARD, 2),   // u[0]: struct shard_fetch *
     SHARD_RELEASE = MSG_OP(SVC_SHARD, 3), // notice; u[0]: struct shard_pins *
-    // For whoever has no credit left over from a fetch. Gives pins back: u[0]: struct shard_pins *, or 0; drops a watch: u[1]: its
-    // key, or 0. u[2]: 1: the reply wakes nobody; u[3]: key of the watch that brought what the pins held, or 0.
+    // Notice. Gives pins back: u[0]: struct shard_pins *, or 0; drops a watch: u[1]: its
+    // key, or 0. u[3]: key of the watch that brought what the pins held, or 0.
     SHARD_SETTLE = MSG_OP(SVC_SHARD, 4),
     SHARD_LIST_OFFSETS = MSG_OP(SVC_SHARD, 5), // u[0]: struct shard_offsets *
     SHARD_EPOCH_END = MSG_OP(SVC_SHARD, 6),    // u[0]: struct shard_epochs *

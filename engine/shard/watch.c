@@ -232,7 +232,6 @@ void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f)
         answer_free(s, f->keys[k].answer);
     f->n = f->changed.n = 0;
     b->in_flight[i] = false;
-    reactor_credit_give(s->r, from, 1);
 }
 
 void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m)
@@ -245,9 +244,6 @@ void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m)
     struct watch *w = m->u[3] ? watch_find(s, to, m->u[3]) : NULL;
     if (w)
         w->ahead = false;
-    struct spsc_msg *out =
-        m->u[2] ? reactor_send_lazy(s->r, to, SHARD_SETTLE) : reactor_send(s->r, to, SHARD_SETTLE);
-    out->flags = (uint16_t)(MSG_REPLY | from.kind);
 }
 
 // Its answer has all that its parts have, and its reader wants any byte that comes.
@@ -313,17 +309,15 @@ static bool fired_send(struct shard *s, uint32_t to)
 {
     struct fired_box *b = &s->row->fired[to];
     uint32_t i = b->in_flight[0];
-    if ((list_empty(&b->fired) && !b->changed.n) || b->in_flight[i] || !reactor_credit_take(s->r, to, 1))
+    if ((list_empty(&b->fired) && !b->changed.n) || b->in_flight[i])
         return false;
     struct shard_fired *f = &b->out[i];
     bool left = fired_gather(s, b, f);
     struct shard_changes empty = f->changed;
     f->changed = b->changed;
     b->changed = empty;
-    if (!f->n && !f->changed.n) {
-        reactor_credit_give(s->r, to, 1);
+    if (!f->n && !f->changed.n)
         return left;
-    }
     f->urgent = b->in_flight[!i];
     b->in_flight[i] = true;
     reactor_send(s->r, to, SHARD_FIRED)->u[0] = (uint64_t)(uintptr_t)f;

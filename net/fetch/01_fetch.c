@@ -8,11 +8,6 @@
 // brings; a shard that had nothing, and whose watch is still alive, need not be asked again. Watches outlive their fetch: see
 // fetch_keep.c. Records are spliced into the answer from the shards' memory, which is pinned until the answer was sent.
 //
-// Credits. A round's message takes a credit towards its shard's reactor. Its reply keeps it, for the release of the pins,
-// only while many others are free; else the release asks for one of its own when its time comes, as that of an answer that
-// came with a notice does. So a consumer that does not drain its socket holds memory, but never the credits that others need
-// (I4).
-//
 // A follower's fetch tells the leader how far it has come, and that it lives: every shard is asked each time, but not about the
 // partitions that its session has parked (fetch_session.h). When one of those changes, a last round includes it.
 //
@@ -26,18 +21,13 @@
 enum { MIN_BYTES_MAX = 2 << 20, BATCHES_SINCE = 4, RACKS_SINCE = 11 };
 
 // ---- pins --------------------------------------------------------------------------------------------------------------
-// Gives back the pins of the shard's last answer, and the credit that was kept for it.
+// Gives back the pins of the shard's last answer.
 static void group_settle(struct fetch_state *st, struct fetch_group *g)
 {
     struct net *n = st->r->net;
-    if (g->pins && g->credit)
-        reactor_send_lazy(n->r, g->to, SHARD_RELEASE)->u[0] = (uint64_t)(uintptr_t)g->pins;
-    else if (g->pins)
+    if (g->pins)
         net_settle(n, g->to, g->pins, 0, g->pusher);
-    if (g->credit)
-        call_release(n, g->to);
     g->pins = NULL;
-    g->credit = false;
     g->pusher = 0;
 }
 
@@ -104,9 +94,6 @@ static void replied(struct call *c)
     g->pins = k->f.pins;
     k->f.pins = NULL;
     g->busy = false;
-    g->credit = g->pins && net_credit_spare(c->net, c->to);
-    if (!g->credit)
-        call_release(c->net, c->to);
     if (--st->pending == 0)
         gathered(st);
 }
@@ -136,7 +123,6 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t mi
         f->watch_bytes = f->total + (missing + st->groups_n - 1) / st->groups_n;
     f->watch_key = st->phase == FETCH_ANSWERS ? 0 : st->keep->watch.key;
     g->asked = g->busy = true;
-    g->call.keep_credit = true;
     st->pending++;
     call_send(&g->call, st->r, g->to, SHARD_FETCH, f, replied);
 }

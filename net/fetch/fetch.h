@@ -57,7 +57,6 @@ struct fetch_group {
     struct fetch_kept *kept;
     struct call call;
     struct shard_pins *pins; // of the answer
-    bool credit;             // of the last reply, kept for the release of the pins
     bool asked;              // it was, by this request,
     bool busy;               // and has not replied yet
     uint64_t pusher;         // the watch whose notice brought the answer, or 0; the answer may outlive `kept`

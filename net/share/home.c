@@ -44,7 +44,7 @@ struct share_use share_use(const struct net *n)
 }
 
 // ---- posts -----------------------------------------------------------------------------------------------------------
-// Replied to at once, so that a fetch that waits holds no credit.
+// Replied to at once; the outcome follows in a message of its own.
 struct post {
     struct call call;
     struct list_node node;
@@ -186,7 +186,6 @@ void share_destroy(struct net *n)
     }
     while (!list_empty(&h->posts)) {
         struct post *p = list_entry(list_first(&h->posts), struct post, node);
-        ready_cancel(n->r, &p->call.wait);
         post_free(&p->call);
     }
     free(h);

@@ -343,7 +343,6 @@ void share_part_free(struct share_part *p)
     free(p->store);
     timer_cancel(n->r, &p->timer);
     ready_cancel(n->r, &p->step);
-    ready_cancel(n->r, &p->fetch_call.wait);
     share_window_free(&p->window);
     HASH_DEL(p->group->parts, p);
     n->share->parts_n--;

@@ -177,7 +177,6 @@ void share_call_send(struct net *n, struct share_call *c)
 void share_call_destroy(struct share_call *c)
 {
     timer_cancel(c->net->r, &c->again);
-    ready_cancel(c->net->r, &c->call.wait);
     arena_free(&c->q.arena);
 }
 

@@ -30,7 +30,6 @@ void rig_config(struct rig *r)
 static void rig_on_msg(struct service *s, uint32_t from, const struct spsc_msg *m)
 {
     struct rig *r = SL_CONTAINER_OF(s, struct rig, client);
-    reactor_credit_give(reactor_group_get(r->g, 0), from, 1);
     r->answered = true;
     fiber_wake(r->asking);
 }
@@ -43,7 +42,6 @@ static uint32_t rig_controller(const struct rig *r)
 void rig_ask_at(struct rig *r, uint32_t to, uint16_t op, void *req)
 {
     struct reactor *r0 = reactor_group_get(r->g, 0);
-    assert_true(reactor_credit_take(r0, to, 1));
     r->answered = false;
     r->asking = fiber_current();
     reactor_request(r0, to, op, r->client.kind)->u[0] = (uint64_t)(uintptr_t)req;

@@ -129,8 +129,6 @@ void shard_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
         g->pins--;
         free((void *)(uintptr_t)m->u[0]);
     }
-    if (m->op == SHARD_SETTLE)
-        reactor_reply(s->r, from, m->op, (enum service_kind)(m->flags & MSG_ASKER));
     if (m->op == SHARD_RELEASE || m->op == SHARD_SETTLE)
         return;
     if (m->op == SHARD_APPEND)
@@ -207,7 +205,7 @@ void rig_up(struct rig *g, const struct rig_opts *o)
         g->ios[i] = sim_io_create(g->sp);
     g->cio = sim_io_create(g->cp);
     g->metrics = metrics_create(REACTORS);
-    g->g = reactor_group_create(REACTORS, g->ios, o->credits ? o->credits : 64, g->metrics);
+    g->g = reactor_group_create(REACTORS, g->ios, o->slots ? o->slots : 64, g->metrics);
     g->cg = reactor_group_create(1, &g->cio, 4, NULL);
     g->cfg = rig_config(o->cfg);
     image_make(g);

@@ -90,7 +90,7 @@ extern uint8_t fetch_data[FETCH_DATA];
 
 struct rig_opts {
     uint64_t seed, pool, budget, memory;
-    uint32_t credits, recv_buffers, recv_size, sock_buffer;
+    uint32_t slots, recv_buffers, recv_size, sock_buffer;
     struct sim_faults faults;
     const char *const *cfg; // key=value, NULL at the end
 };

@@ -298,10 +298,9 @@ static void rig_shard_msg(struct service *svc, uint32_t from, const struct spsc_
             rig_watch_of(s, m->u[1])->alive = false;
         }
         s->read += m->u[3] != 0;
-        break;
+        return;
     case SHARD_FIRED_ACK:
         rig_acked(s);
-        reactor_credit_give(s->r, from, 1);
         return;
     default:
         sl_panic("the played shard got %#x", m->op);
@@ -338,7 +337,6 @@ void rig_fire(struct rig_shard *s, int64_t bytes)
     }
     if (!s->fired.n)
         return;
-    SL_ASSERT(reactor_credit_take(s->r, 0, 1));
     s->fired_out = true;
     reactor_send(s->r, 0, SHARD_FIRED)->u[0] = (uint64_t)(uintptr_t)&s->fired;
 }
@@ -478,7 +476,7 @@ static void rig_make_image(struct rig *t)
     t->img.dirs_n = (uint32_t)dirs->count;
 }
 
-struct rig *rig_new_with(uint32_t credits, const char *const *pairs)
+struct rig *rig_new_with(uint32_t slots, const char *const *pairs)
 {
     char err[512];
     struct io *ios[RIG_SHARDS];
@@ -496,7 +494,7 @@ struct rig *rig_new_with(uint32_t credits, const char *const *pairs)
         ios[i] = &t->ios[i].io;
     }
     t->m = metrics_create(RIG_SHARDS);
-    t->g = reactor_group_create(RIG_SHARDS, ios, credits, t->m);
+    t->g = reactor_group_create(RIG_SHARDS, ios, slots, t->m);
     placement_make(&t->pl, RIG_SHARDS, false);
     sl_rand_seed(&t->rand, 1);
     arena_init(&t->arena, 0);
@@ -554,7 +552,7 @@ void rig_drop(struct rig *t, struct conn *c)
     rig_turns(t);
 }
 
-void rig_quiet(struct rig *t, uint32_t credits)
+void rig_quiet(struct rig *t)
 {
     rig_turns(t);
     for (uint32_t i = 0; i < RIG_CONNS; i++)
@@ -562,10 +560,6 @@ void rig_quiet(struct rig *t, uint32_t credits)
     rig_turns(t);
     SL_ASSERT(rig_pins(t) == 0 && rig_watches(t) == 0 && !t->n.calls && !t->n.calls_n && !t->n.watches &&
               !t->n.kept_bytes && !t->n.held_bytes);
-    for (uint32_t i = 0; i < RIG_SHARDS; i++) {
-        SL_ASSERT(reactor_credit_take(t->n.r, i, credits));
-        reactor_credit_give(t->n.r, i, credits);
-    }
 }
 
 void rig_free(struct rig *t)

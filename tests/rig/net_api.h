@@ -121,15 +121,15 @@ void rig_create(struct rig *t, struct meta_create *q);
 
 // ---- set-up ----------------------------------------------------------------------------------------------------------------
 void rig_conn(struct rig *t, struct conn *c);
-struct rig *rig_new_with(uint32_t credits, const char *const *pairs);
+struct rig *rig_new_with(uint32_t slots, const char *const *pairs);
 struct rig *rig_new(void);
 // Turns until nothing moves.
 void rig_turns(struct rig *t);
 void rig_pass(struct rig *t, uint64_t ms);
 // Drops answers that nobody took, and what they hold.
 void rig_drop(struct rig *t, struct conn *c);
-// Everything is home once connections have gone: nothing pinned or watched, no call under way, all credits free.
-void rig_quiet(struct rig *t, uint32_t credits);
+// Everything is home once connections have gone: nothing pinned or watched, no call under way.
+void rig_quiet(struct rig *t);
 void rig_free(struct rig *t);
 
 // ---- requests and answers ----------------------------------------------------------------------------------------------

@@ -139,11 +139,6 @@ void t_message(struct service *svc, uint32_t from, const struct spsc_msg *m)
         reactor_send(b->r, from, SHARD_FIRED_ACK)->u[0] = m->u[0];
         return;
     }
-    if (m->op == SHARD_SETTLE) {
-        reactor_credit_give(b->r, from, 1);
-        b->settled++;
-        return;
-    }
     struct t_call *c = m->op == SHARD_APPEND           ? ((struct shard_append *)req)->owner
                        : m->op == SHARD_FETCH          ? ((struct shard_fetch *)req)->owner
                        : m->op == SHARD_LIST_OFFSETS   ? ((struct shard_offsets *)req)->owner
@@ -153,7 +148,6 @@ void t_message(struct service *svc, uint32_t from, const struct spsc_msg *m)
                        : m->op == SHARD_TIMES          ? ((struct shard_times *)req)->owner
                        : m->op == SHARD_DELETE         ? ((struct shard_delete *)req)->owner
                                                        : ((struct shard_open *)req)->owner;
-    reactor_credit_give(b->r, 0, 1);
     b->in_flight--;
     assert_false(c->done); // an answer comes once
     c->done = true;
@@ -163,8 +157,6 @@ void t_message(struct service *svc, uint32_t from, const struct spsc_msg *m)
 
 void t_send(struct broker *b, uint16_t op, void *req, struct t_call *c)
 {
-    while (!reactor_credit_take(b->r, 0, 1))
-        fiber_yield();
     c->done = false;
     b->in_flight++;
     reactor_request(b->r, 0, op, SVC_NET)->u[0] = (uint64_t)(uintptr_t)req;
@@ -514,15 +506,14 @@ int16_t t_produce(struct broker *b, int topic, int32_t part, const struct t_spec
 
 void t_settle(struct broker *b, struct shard_pins *pins, uint64_t key, uint64_t read)
 {
-    uint32_t before = b->settled;
-    while (!reactor_credit_take(b->r, 0, 1))
-        fiber_yield();
+    struct t_call behind = {0}; // its reply shows that the notice was handled
+    struct shard_describe nothing = {.owner = &behind};
     struct spsc_msg *m = reactor_request(b->r, 0, SHARD_SETTLE, SVC_NET);
     m->u[0] = (uint64_t)(uintptr_t)pins;
     m->u[1] = key;
-    m->u[2] = sl_rand_below(&b->rand, 2);
     m->u[3] = read;
-    while (b->settled == before)
+    t_send(b, SHARD_DESCRIBE, &nothing, &behind);
+    while (!behind.done)
         fiber_yield();
 }
 
@@ -584,10 +575,7 @@ uint8_t *t_fetch(struct broker *b, int topic, int32_t part, int64_t offset, uint
     }
     assert_int_equal(n, fp->bytes);
     if (f.pins) {
-        while (!reactor_credit_take(b->r, 0, 1))
-            fiber_yield();
         reactor_send(b->r, 0, SHARD_RELEASE)->u[0] = (uint64_t)(uintptr_t)f.pins;
-        reactor_credit_give(b->r, 0, 1);
     }
     return out;
 }

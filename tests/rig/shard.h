@@ -95,7 +95,7 @@ struct broker {
     uint32_t in_flight, fired;
     uint64_t fired_key;
     struct shard_fetch_part pushed[T_PARTS]; // the last notice's answer
-    uint32_t pushed_n, pushed_bytes, settled;
+    uint32_t pushed_n, pushed_bytes;
     struct shard_pins *pushed_pins; // taken if take_pins
     bool take_pins, again;
     void (*fn)(struct broker *b);

@@ -22,12 +22,10 @@ static void on_reply(struct service *svc, uint32_t from, const struct spsc_msg *
 {
     struct play *p = SL_CONTAINER_OF(svc, struct play, svc);
     *(m->op == SHARD_APPEND ? &p->appends : &p->fetches) = false;
-    reactor_credit_give(p->r, from, 1);
 }
 
 static void tell_shard(struct play *p, uint16_t op, void *request)
 {
-    SL_ASSERT(reactor_credit_take(p->r, reactor_id(p->r), 1));
     reactor_request(p->r, reactor_id(p->r), op, p->svc.kind)->u[0] = (uint64_t)(uintptr_t)request;
 }
 

@@ -13,7 +13,7 @@
 #include "tests/sim/shortages.h"
 #include "tests/sim/traffic.h"
 
-enum { CREDITS = 16 };
+enum { RING_SLOTS = 16 };
 
 void life_log_config(const struct run *r, const struct mtopic *t, struct log_config *c)
 {
@@ -276,7 +276,7 @@ struct life *life_start(struct run *r)
     l->p = sim_process_create(r->w, r->host);
     for (uint32_t i = 0; i < l->reactors; i++)
         l->ios[i] = sim_io_create(l->p);
-    l->g = reactor_group_create(l->reactors, l->ios, CREDITS, NULL);
+    l->g = reactor_group_create(l->reactors, l->ios, RING_SLOTS, NULL);
     SL_ASSERT(l->g);
     l->t = traffic_create(l);
     run_say(r, "life %u: %u drivers, %u shards", l->no, l->drivers, l->shards_n);

@@ -91,16 +91,13 @@ static void check_range(struct traffic *t, struct mpart *p, int64_t offset, int6
                  (long long)part->high_watermark, (long long)known);
 }
 
-// As a connection does what its fetch's credit is not there for: what a watch brought goes back, or a watch is dropped.
-static void settle(struct traffic *t, uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
+// As a connection does: what a watch brought goes back, or a watch is dropped.
+static void settle(uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
 {
     struct reactor *r = fiber_reactor(fiber_current());
-    traffic_take_credit(t, r, to, true);
-    t->in_flight++;
     struct spsc_msg *m = reactor_request(r, to, SHARD_SETTLE, SVC_NET);
     m->u[0] = (uint64_t)(uintptr_t)pins;
     m->u[1] = unwatch;
-    m->u[2] = 0;
     m->u[3] = read;
 }
 
@@ -128,7 +125,7 @@ static bool watch_wait(struct traffic *t, uint32_t to, struct watcher *w)
     while (!w->fired && !w->missed && reactor_now(r) < until && traffic_going(t))
         fiber_sleep(100000);
     if (!w->fired)
-        settle(t, to, NULL, w->key, 0);
+        settle(to, NULL, w->key, 0);
     return w->fired;
 }
 
@@ -179,7 +176,7 @@ static void read_watched(struct traffic *t, const struct reading *x, uint32_t to
         w->early = true; // for what comes behind it
         read_pushed(t, x, w);
         ends = !w->again || t->l->over || run_chance(run_of(t), 1, 4);
-        settle(t, to, w->pins, ends && w->again ? w->key : 0, ends ? 0 : w->key);
+        settle(to, w->pins, ends && w->again ? w->key : 0, ends ? 0 : w->key);
     }
 }
 
@@ -194,8 +191,6 @@ void readers_once(struct traffic *t, int64_t *tail, struct mpart **last)
         *tail = (int64_t)run_below(run, (uint32_t)p->hw_seen + 1);
     *last = p;
     uint32_t to = life_reactor_of(t->l, p);
-    if (!traffic_take_credit(t, fiber_reactor(fiber_current()), to, false))
-        return;
     struct shard_fetch_part part;
     int64_t n;
     struct reading x = {.p = p, .tail = tail, .known = p->hw_seen, .start = p->start_seen};
@@ -208,7 +203,6 @@ void readers_once(struct traffic *t, int64_t *tail, struct mpart **last)
     uint8_t *b = readers_fetch(t, p, *tail, max, key, x.committed, &part, &n);
     read_check(t, &x, &part, b, n);
     free(b);
-    reactor_credit_give(fiber_reactor(fiber_current()), to, 1);
     if (n == 0 && !part.error && key && !t->l->over)
         read_watched(t, &x, to, &w);
     watcher_remove(t, &w);

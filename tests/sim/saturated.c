@@ -15,7 +15,7 @@
 enum {
     PARTITIONS_MAX = 96,
     WINDOW = 400,
-    CREDITS = 1024,
+    FLIGHTS_MAX = 1024,
     VALUE_BYTES = 6000,
     VALUE_MAX = 256 << 10,
     DISK_BYTES_PER_S = 32 << 20,
@@ -50,7 +50,7 @@ struct story {
     struct sl_uuid topic;
     uint8_t batch[VALUE_MAX + 100];
     uint32_t batch_bytes;
-    struct flight flights[CREDITS];
+    struct flight flights[FLIGHTS_MAX];
     uint32_t sent, acked;
     uint64_t began, burst_ns, warm_at, warm_written, longest;
 };
@@ -90,7 +90,7 @@ static void on_response(struct service *svc, uint32_t from, const struct spsc_ms
 static void shard_ready(void *arg, int err)
 {
     struct story *x = arg;
-    SL_ASSERT(!err && reactor_credit_take(x->re, 0, x->load.window));
+    SL_ASSERT(!err);
     fiber_sleep(2 * SECOND);
     x->began = sim_now_ns(x->r->w);
     for (uint32_t i = 0; i < x->load.window; i++)
@@ -210,7 +210,7 @@ static struct story *story_begin(struct run *r, const struct load *load)
     r->host = sim_host_create(r->w);
     struct sim_process *p = sim_process_create(r->w, r->host);
     struct io *io = sim_io_create(p);
-    struct reactor_group *g = reactor_group_create(1, &io, CREDITS, NULL);
+    struct reactor_group *g = reactor_group_create(1, &io, FLIGHTS_MAX, NULL);
     SL_ASSERT(g);
     x->r = r;
     x->load = *load;
@@ -288,7 +288,7 @@ void story_shapes(struct run *r)
     struct load load = {.batches = UINT32_MAX, .as_volume = true};
     load.partitions = draw(&g, 1, PARTITIONS_MAX);
     load.value_bytes = draw(&g, 1000, VALUE_MAX);
-    uint32_t window_max = SL_MIN((uint32_t)CREDITS, WINDOW_BYTES_MAX / load.value_bytes);
+    uint32_t window_max = SL_MIN((uint32_t)FLIGHTS_MAX, WINDOW_BYTES_MAX / load.value_bytes);
     load.window = draw(&g, 5, window_max);
     load.latency_ns = draw(&g, 500, 4000) * 1000ULL;
     double journal = share_in_child(r, load, (struct direct_config){.flying = FLYING});

@@ -129,7 +129,6 @@ static void append_answered(struct traffic *t, struct flight *f)
 static void append_came(struct traffic *t, struct reactor *r, struct shard_append *a)
 {
     struct flight *f = a->owner;
-    reactor_credit_give(r, f->to, 1);
     *(a->internal ? &t->markers : &t->appends) -= 1;
     if (f->call) {
         f->call->done = true;
@@ -154,9 +153,6 @@ static void on_message(struct driver *d, uint32_t from, const struct spsc_msg *m
     switch (m->op) {
     case SHARD_APPEND:
         append_came(t, d->r, req);
-        return;
-    case SHARD_SETTLE:
-        reactor_credit_give(d->r, from, 1);
         return;
     case SHARD_FETCH:
         c = ((struct shard_fetch *)req)->owner;
@@ -186,16 +182,6 @@ static void net_message(struct service *s, uint32_t from, const struct spsc_msg 
 }
 
 // ---- asking ------------------------------------------------------------------------------------------------------------
-bool traffic_take_credit(struct traffic *t, struct reactor *r, uint32_t to, bool always)
-{
-    while (!reactor_credit_take(r, to, 1)) {
-        if (!always && !going(t))
-            return false;
-        fiber_sleep(20000 + run_below(run_of(t), 100000));
-    }
-    return true;
-}
-
 void traffic_ask(struct traffic *t, struct reactor *r, uint32_t to, uint16_t op, void *req, struct call *c)
 {
     c->f = fiber_current();
@@ -302,19 +288,13 @@ static void produce_new(struct traffic *t, struct producer *pr, struct prod_part
 static void produce_again(struct traffic *t, struct prod_part *pp)
 {
     struct reactor *r = here();
-    uint32_t to = life_reactor_of(t->l, pp->p);
-    if (pp->in_flight || !traffic_take_credit(t, r, to, false))
+    if (pp->in_flight)
         return;
-    reactor_credit_give(r, to, 1);
     pp->resend = false;
     struct attempt *again[MAX_IN_FLIGHT];
     uint32_t n = pp->q_n;
     memcpy(again, pp->q, sizeof(again));
     for (uint32_t k = 0; k < n; k++) {
-        if (!reactor_credit_take(r, to, 1)) {
-            pp->resend = true;
-            return;
-        }
         again[k]->resent = true;
         send_batch(t, r, pp, again[k], copy_of(again[k]->copy, again[k]->bytes), -1);
     }
@@ -341,10 +321,6 @@ int32_t traffic_append(struct traffic *t, struct mpart *p, uint8_t *batch, uint3
                        int64_t *base)
 {
     uint32_t to = life_reactor_of(t->l, p);
-    if (!traffic_take_credit(t, here(), to, false)) {
-        free(batch);
-        return -1;
-    }
     struct call c = {0};
     struct flight f = {.t = t, .to = to, .call = &c};
     f.part = (struct shard_append_part){
@@ -370,13 +346,12 @@ static void produce_once(struct traffic *t, struct producer *pr)
     if (!p || (p->topic->caching && pr->m.idempotent))
         return;
     struct prod_part *pp = prod_part_of(pr, p);
-    uint32_t to = life_reactor_of(t->l, p);
     if (pp->resend) {
         produce_again(t, pp);
         return;
     }
     uint32_t waiting = pr->m.idempotent ? pp->q_n + pp->overtaken : pp->in_flight;
-    if (waiting >= MAX_IN_FLIGHT || !reactor_credit_take(here(), to, 1))
+    if (waiting >= MAX_IN_FLIGHT)
         return;
     produce_new(t, pr, pp);
 }
@@ -439,10 +414,7 @@ static void probe(struct traffic *t, struct mpart *p, int64_t hw)
     struct shard_fetch_part part;
     int64_t n, at = (int64_t)run_below(run_of(t), (uint32_t)hw);
     uint64_t asked = model_now(run_of(t)->model);
-    uint32_t to = life_reactor_of(t->l, p);
-    traffic_take_credit(t, here(), to, true);
     uint8_t *b = readers_fetch(t, p, at, 1, 0, false, &part, &n);
-    reactor_credit_give(here(), to, 1);
     if (n > 0)
         (void)model_read(run_of(t)->model, p, at, asked, part.high_watermark, b, (uint64_t)n);
     else if ((n == 0 && at >= part.log_start) || (n && run_of(t)->calm))
@@ -458,14 +430,11 @@ static bool read_part(struct traffic *t, struct mpart *p, struct verify *v)
     struct shard_fetch_part part;
     int64_t hw = -1, known = p->hw_seen;
     uint32_t empty = 0;
-    uint32_t to = life_reactor_of(t->l, p);
     for (bool first = true; first || v->next < hw;) {
         int64_t n;
-        traffic_take_credit(t, here(), to, true);
         int64_t at = first ? p->start_seen : v->next, start = p->start_seen;
         uint64_t asked = model_now(run->model);
         uint8_t *b = readers_fetch(t, p, at, 1u << 20, 0, false, &part, &n);
-        reactor_credit_give(here(), to, 1);
         if (n < 0) {
             if (!run->calm)
                 return false; // refused by an injected fault: another time
@@ -512,9 +481,7 @@ static bool time_leads(struct traffic *t, const struct verify *v, int64_t time, 
         .topic_id = p->topic->id, .partition = p->n, .timestamp = time, .current_leader_epoch = -1};
     struct shard_offsets q = {.parts = &part, .n = 1, .owner = &c};
     uint32_t to = life_reactor_of(t->l, p);
-    traffic_take_credit(t, here(), to, true);
     traffic_ask(t, here(), to, SHARD_LIST_OFFSETS, &q, &c);
-    reactor_credit_give(here(), to, 1);
     int64_t offset = keyed_offset_for_time(run->model, v, time, &found);
     if (!part.error && part.offset == offset && part.found_timestamp == found)
         return true;
@@ -596,9 +563,7 @@ static bool open_topic(struct traffic *t, struct mtopic *m)
         life_log_config(run, m, &o.config);
         if (!o.n)
             continue;
-        traffic_take_credit(t, here(), to, true);
         traffic_ask(t, here(), to, SHARD_OPEN, &o, &c);
-        reactor_credit_give(here(), to, 1);
         if (o.error && !may_fail(t, &m->parts[0], o.error))
             run_fail(run, "opening %s failed: %s", m->name, kerr_name(o.error));
         ok &= o.error == 0;
@@ -621,9 +586,7 @@ static void delete_topic(struct traffic *t, struct mtopic *m)
             .topic_id = m->id, .partitions = parts, .n = parts_on(t, m, to, parts), .owner = &c};
         if (!d.n)
             continue;
-        traffic_take_credit(t, here(), to, true);
         traffic_ask(t, here(), to, SHARD_DELETE, &d, &c);
-        reactor_credit_give(here(), to, 1);
         if (d.error && (run->calm || !(run->k.faults || run->k.tight_disk)))
             run_fail(run, "deleting %s failed: %s", m->name, kerr_name(d.error));
     }
@@ -645,10 +608,8 @@ static void delete_records(struct traffic *t)
     struct shard_trim_part tp = {.topic_id = p->topic->id, .partition = p->n, .offset = offset};
     struct shard_trim trim = {.parts = &tp, .n = 1, .owner = &c};
     p->start_asked = offset < 0 ? INT64_MAX : SL_MAX(p->start_asked, offset);
-    traffic_take_credit(t, here(), to, true);
     bool calm = run->calm; // its time may be nearly over when the faults end
     traffic_ask(t, here(), to, SHARD_DELETE_RECORDS, &trim, &c);
-    reactor_credit_give(here(), to, 1);
     bool late = tp.error == KERR_REQUEST_TIMED_OUT && !calm && (run->k.faults || run->k.tight_disk);
     if (tp.error && !late && !may_fail(t, p, tp.error))
         run_fail(run, "%s-%d: deleting records up to %lld failed: %s", p->topic->name, p->n,

@@ -50,14 +50,12 @@ int32_t traffic_append(struct traffic *t, struct mpart *p, uint8_t *batch, uint3
 // Whether an answer may be this error, in the story that is told.
 bool traffic_may_fail(struct traffic *t, struct mpart *p, int16_t error);
 
-// Fiber. Waits for a credit towards reactor `to`. False: the traffic stops.
-bool traffic_take_credit(struct traffic *t, struct reactor *r, uint32_t to, bool always);
-// Fiber. Sends a request, whose credit was taken, and waits for its answer.
+// Fiber. Sends a request, and waits for its answer.
 void traffic_ask(struct traffic *t, struct reactor *r, uint32_t to, uint16_t op, void *req, struct call *c);
 
 // readers.c. Fibers, all but readers_fired, which takes a notice and acknowledges it.
 void readers_fired(struct traffic *t, struct reactor *r, uint32_t from, struct shard_fired *fd);
-// One fetch of one partition. Its credit was taken. `key`: of a watch, 0: none; of an odd key it pushes. Returns malloc'd bytes,
+// One fetch of one partition. `key`: of a watch, 0: none; of an odd key it pushes. Returns malloc'd bytes,
 // *n of them whole batches; -1 in *n: the partition is gone.
 uint8_t *readers_fetch(struct traffic *t, struct mpart *p, int64_t offset, uint32_t max, uint64_t key,
                        bool committed, struct shard_fetch_part *part, int64_t *n);

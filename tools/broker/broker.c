@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { CREDITS = 1024 };
+enum { RING_SLOTS = 1024 };
 
 struct broker *broker_create(const struct config *cfg, uint32_t n, struct io *const *ios,
                              struct metrics *metrics)
@@ -15,7 +15,7 @@ struct broker *broker_create(const struct config *cfg, uint32_t n, struct io *co
     b->reactors = n;
     b->metrics = metrics;
     placement_make(&b->placement, n, !strcmp(cfg_str(cfg, CFG_SLUICE_PLACEMENT), "split"));
-    b->group = reactor_group_create(n, ios, CREDITS, metrics);
+    b->group = reactor_group_create(n, ios, RING_SLOTS, metrics);
     if (!b->group) {
         free(b);
         return NULL;

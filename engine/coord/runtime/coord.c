@@ -61,8 +61,8 @@ static void send_done(struct coord *c, uint32_t to)
     struct done_box *box = &c->done[to];
     struct coord_req *first = NULL, **tail = &first;
     struct list_node *n;
-    if (box->in_flight || list_empty(&box->done) || !reactor_credit_take(c->r, to, 1))
-        return; // without a credit, the next turn tries again: on_flush
+    if (box->in_flight || list_empty(&box->done))
+        return;
     while ((n = list_pop_front(&box->done))) {
         *tail = list_entry(n, struct coord_req, node);
         (*tail)->next = NULL;
@@ -193,7 +193,6 @@ static void on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
         break;
     case COORD_DONE:
         c->done[from].in_flight = false;
-        reactor_credit_give(c->r, from, 1);
         break;
     case COORD_LET_GO:
         let_go(c, from, m);

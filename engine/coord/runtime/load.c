@@ -23,10 +23,6 @@ static void load_ask(struct crt_part *p)
     struct crt *rt = p->rt;
     if (p->dropped || p->state != CRT_LOADING || p->load_go.queued)
         return;
-    if (!reactor_credit_take(rt->r, p->to, 1)) {
-        reactor_credit_wait(rt->r, p->to, &p->load_go);
-        return;
-    }
     p->fetch_part = (struct shard_fetch_part){.topic_id = p->key.topic_id,
                                               .partition = p->key.partition,
                                               .fetch_offset = p->load_at,
@@ -256,7 +252,6 @@ void load_slice_came(struct crt_part *p)
         slice_copy(p);
     if (p->fetch.pins)
         reactor_send(rt->r, p->to, SHARD_RELEASE)->u[0] = (uint64_t)(uintptr_t)p->fetch.pins;
-    reactor_credit_give(rt->r, p->to, 1);
     if (!wanted)
         return;
     if (fp->error == KERR_OFFSET_OUT_OF_RANGE && fp->log_start > p->load_at) {

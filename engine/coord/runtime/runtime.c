@@ -13,11 +13,6 @@ enum { RELOAD_PAUSE_MS = 500, WATCH_MS = 100, HELD_BATCHES_MAX = 64 };
 static void crt_free(struct crt_part *p);
 
 // ---- messages to the shard ---------------------------------------------------------------------------------------------
-static void send_retry(struct ready *w)
-{
-    (void)crt_flush(SL_CONTAINER_OF(w, struct crt, sending));
-}
-
 void crt_busy(struct crt *rt)
 {
     rt->in_flight++;
@@ -48,7 +43,7 @@ void crt_unref(struct crt_part *p)
 
 bool crt_trim(struct crt_part *p, int64_t offset)
 {
-    if (p->trim.n || p->rt->stopping || !reactor_credit_take(p->rt->r, p->to, 1))
+    if (p->trim.n || p->rt->stopping)
         return false;
     p->trim_part = (struct shard_trim_part){
         .topic_id = p->key.topic_id, .partition = p->key.partition, .offset = offset};
@@ -64,11 +59,9 @@ void crt_on_reply(struct crt *rt, const struct spsc_msg *m)
     SL_ASSERT(m->op == SHARD_APPEND || m->op == SHARD_FETCH || m->op == SHARD_DELETE_RECORDS);
     if (m->op == SHARD_DELETE_RECORDS) {
         p = ((struct shard_trim *)(uintptr_t)m->u[0])->owner;
-        reactor_credit_give(rt->r, p->to, 1);
         p->trim.n = 0;
     } else if (m->op == SHARD_APPEND) {
         p = ((struct shard_append *)(uintptr_t)m->u[0])->owner;
-        reactor_credit_give(rt->r, p->to, 1);
         crt_appended(p);
     } else {
         p = ((struct shard_fetch *)(uintptr_t)m->u[0])->owner;
@@ -349,15 +342,11 @@ static void batch_finish(struct crt_batch *b, struct crt_part *p, struct shard_a
                                      .txn_ticket = t->ticket};
 }
 
-// All that are there, up to a batch's limit of bytes. False: no credit.
-static bool send_batches(struct crt_part *p)
+// All that are there, up to a batch's limit of bytes.
+static void send_batches(struct crt_part *p)
 {
     size_t bytes = 0;
     SL_ASSERT(!p->in_flight);
-    if (!reactor_credit_take(p->rt->r, p->to, 1)) {
-        reactor_credit_wait(p->rt->r, p->to, &p->rt->sending);
-        return false;
-    }
     p->append = (struct shard_append){.parts = p->append_parts,
                                       .acks = -1,
                                       .api_version = 13,
@@ -379,17 +368,16 @@ static bool send_batches(struct crt_part *p)
     p->in_flight = true;
     crt_ref(p);
     reactor_request(p->rt->r, p->to, SHARD_APPEND, SVC_COORD)->u[0] = (uint64_t)(uintptr_t)&p->append;
-    return true;
 }
 
 bool crt_flush(struct crt *rt)
 {
     bool did = false;
     struct list_node *n;
-    while (!rt->sending.queued && (n = list_first(&rt->ready))) {
+    while ((n = list_first(&rt->ready))) {
         struct crt_part *p = list_entry(n, struct crt_part, ready_node);
-        if (!p->in_flight && !list_empty(&p->batches) && !send_batches(p))
-            return did;
+        if (!p->in_flight && !list_empty(&p->batches))
+            send_batches(p);
         list_remove(n);
         did = true;
     }
@@ -638,8 +626,6 @@ void crt_init(struct crt *rt, struct reactor *r)
     memset(rt, 0, sizeof(*rt));
     rt->r = r;
     list_init(&rt->ready);
-    rt->sending = (struct ready){.run = send_retry};
-    list_init(&rt->sending.node);
 }
 
 // A simulated kill: messages under way never come home.

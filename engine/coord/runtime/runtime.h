@@ -123,7 +123,6 @@ struct crt {
     struct decompress_ctx decompress;
     struct coord_writes writes;
     struct list_node ready; // crt_part.ready_node
-    struct ready sending;   // waits for a credit
     bool stopping;
     uint64_t patience_ns;                               // of answers that wait for replicas
     uint32_t in_flight;                                 // messages to the shard

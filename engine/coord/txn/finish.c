@@ -44,7 +44,7 @@ struct txn_finish {
     struct coord_req durable; // answered when the decision is
     struct coord_txn marker;
     struct target *targets;
-    uint32_t n, out; // out: messages under way, or waiting for a credit; the write of the record
+    uint32_t n, out; // out: messages under way; the write of the record
     struct list_node sends;
     struct ready go;
     struct timer again;
@@ -57,8 +57,7 @@ struct txn_send {
     struct list_node node; // on the finish
     struct txn_finish *f;
     uint32_t to, n;
-    struct ready wait;
-    bool sent, groups, remote;
+    bool groups, remote;
     uint32_t *targets;
     struct shard_append a;
     struct shard_append_part *parts;
@@ -78,7 +77,6 @@ static void *want(void *p)
 static void send_free(struct txn_send *s)
 {
     list_remove(&s->node);
-    ready_cancel(s->f->env->r, &s->wait);
     arena_free(&s->q.arena);
     free(s->targets);
     free(s->parts);
@@ -111,10 +109,6 @@ static void finish_drop(struct txn_finish *f)
         struct txn_send *s = list_entry(n, struct txn_send, node);
         if (s->remote)
             peers_withdraw(&s->markers.call);
-        if (!s->sent) {
-            f->out--;
-            send_free(s);
-        }
     }
     if (!f->out)
         finish_free(f);
@@ -164,8 +158,6 @@ static void send_home(struct txn_send *s)
 {
     struct txn_finish *f = s->f;
     struct crt *rt = f->env->rt;
-    if (!s->remote)
-        reactor_credit_give(f->env->r, s->to, 1);
     for (uint32_t i = 0; i < s->n; i++) {
         struct target *t = &f->targets[s->targets[i]];
         if (s->remote)
@@ -196,15 +188,9 @@ static void remote_answered(struct peer_call *c)
     send_home(SL_CONTAINER_OF(c, struct txn_send, markers.call));
 }
 
-static void send_go(struct ready *w)
+static void send_go(struct txn_send *s)
 {
-    struct txn_send *s = SL_CONTAINER_OF(w, struct txn_send, wait);
     struct txns_env *env = s->f->env;
-    if (!s->remote && !reactor_credit_take(env->r, s->to, 1)) {
-        reactor_credit_wait(env->r, s->to, &s->wait);
-        return;
-    }
-    s->sent = true;
     crt_busy(env->rt);
     if (s->remote) {
         peers_send(env->peers, &s->markers.call);
@@ -219,8 +205,6 @@ static struct txn_send *send_make(struct txn_finish *f, uint32_t to, uint32_t ro
     struct txn_send *s = want(calloc(1, sizeof(*s)));
     s->f = f;
     s->to = to;
-    s->wait.run = send_go;
-    list_init(&s->wait.node);
     s->targets = want(calloc(room, sizeof(*s->targets)));
     arena_init(&s->q.arena, 0);
     list_init(&s->q.node);
@@ -339,7 +323,7 @@ static void round_begin(struct txn_finish *f)
         else
             to_log(f, sends, i, &topic);
     }
-    list_foreach_safe(n, &f->sends) send_go(&list_entry(n, struct txn_send, node)->wait);
+    list_foreach_safe(n, &f->sends) send_go(list_entry(n, struct txn_send, node));
     f->out--;
     end_or_retry(f);
 }

@@ -155,13 +155,12 @@ bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg
         msg->op != META_CAUGHT_UP && msg->op != META_ALLOC_PIDS)
         return false;
     if (msg->flags & MSG_REPLY) {
-        reactor_credit_give(a->r, from, 1);
         call_done(((struct meta_ask *)req)->owner);
         return true;
     }
     struct errand *e = malloc(sizeof(*e));
     if (!e)
-        sl_panic("node: out of memory for a request"); // bounded by the senders' credits
+        sl_panic("node: out of memory for a request");
     *e = (struct errand){a->m->node, from, msg->op, (enum service_kind)(msg->flags & MSG_ASKER), req};
     node_spawn(e->n, errand_fiber, e);
     return true;
@@ -171,7 +170,6 @@ static void errand_wait(struct reactor *r, uint16_t op, struct meta_ask *a)
 {
     const struct meta *m = SL_CONTAINER_OF(reactor_service(r, SVC_META), struct meta_agent, svc)->m;
     struct meta_wait w = {.pending = 1, .fiber = fiber_current()};
-    call_credit_from(r, m->controller);
     a->owner = &w;
     reactor_request(r, m->controller, op, SVC_META)->u[0] = (uint64_t)(uintptr_t)a;
     call_wait(&w, 0);

@@ -101,7 +101,7 @@ static void one(struct rig *t, const uint8_t *p, size_t n)
     SL_ASSERT(c->requests_n == 0);
     SL_ASSERT(rig_answered(c) || c->eof);
     rig_drop(t, c);
-    rig_quiet(t, 2);
+    rig_quiet(t);
     if (c->eof)
         fresh_conn(t, c);
     while (t->bodies_n)

@@ -1,5 +1,4 @@
-// The runtime over a played shard: loading in slices, group commit, answers that wait for the disk, a failed append, no
-// credits.
+// The runtime over a played shard: loading in slices, group commit, answers that wait for the disk, a failed append.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,7 +13,7 @@
 #include "engine/batch/record.h"
 #include "proto/gen/all.h"
 
-enum { CREDITS = 8, LOG_MAX = 1 << 20, ASKS = 64 };
+enum { RING_SLOTS = 8, LOG_MAX = 1 << 20, ASKS = 64 };
 
 struct t_io {
     struct io io;
@@ -215,7 +214,7 @@ static struct rig *rig_up(void)
     assert_int_equal(config_finish(t->cfg, err, sizeof(err)), 0);
     group_settings_load(&t->env.set, t->cfg);
     t->env.topics = &no_topics;
-    t->g = reactor_group_create(1, t->ios, CREDITS, NULL);
+    t->g = reactor_group_create(1, t->ios, RING_SLOTS, NULL);
     t->r = reactor_group_get(t->g, 0);
     t->shard = (struct service){.kind = SVC_SHARD, .name = "shard", .on_msg = shard_on_msg};
     t->coord = (struct service){
@@ -485,30 +484,6 @@ static void a_corrupt_log_is_not_served(void **state)
     rig_down(t);
 }
 
-static void without_credits(void **state)
-{
-    struct rig *t = rig_up();
-    part_up(t);
-    assert_true(reactor_credit_take(t->r, 0, CREDITS)); // others have them all
-    struct coord_req *a = commit(t, 1);
-    turns(t, 5);
-    struct coord_req *b = commit(t, 2);
-    turns(t, 5);
-    assert_int_equal(t->appends, 0);
-    reactor_credit_give(t->r, 0, 1);
-    turns(t, 5);
-    assert_true(home(a) && home(b));
-    assert_int_equal(t->appends, 1);
-    // Loading waits for one as well.
-    assert_true(reactor_credit_take(t->r, 0, 1));
-    part_again(t);
-    assert_int_equal(t->p->state, CRT_LOADING);
-    reactor_credit_give(t->r, 0, CREDITS);
-    turns(t, 10);
-    assert_int_equal(offset_of(fetch(t)), 2);
-    rig_down(t);
-}
-
 static void dropped_in_flight(void **state)
 {
     struct rig *t = rig_up();
@@ -691,7 +666,6 @@ int main(void)
         cmocka_unit_test(begins_at_the_log_start),
         cmocka_unit_test(a_failed_append_loads_again),
         cmocka_unit_test(a_corrupt_log_is_not_served),
-        cmocka_unit_test(without_credits),
         cmocka_unit_test(dropped_in_flight),
         cmocka_unit_test(a_new_leader_waits_for_the_high_watermark),
         cmocka_unit_test(a_write_without_replicas_unloads_nothing),

@@ -1,4 +1,4 @@
-// Reactors stepped by hand on one thread: timers, ready work, messages, credits, the order of stopping, stalls.
+// Reactors stepped by hand on one thread: timers, ready work, messages, the order of stopping, stalls.
 #include "stepped.h"
 
 #include "engine/base/rand.h"
@@ -13,12 +13,12 @@ struct rig {
     struct metrics *m;
 };
 
-static void rig_make(struct rig *t, uint32_t credits)
+static void rig_make(struct rig *t, uint32_t slots)
 {
     for (int i = 0; i < N; i++)
         t->ios[i] = stepped_io();
     t->m = metrics_create(N);
-    t->g = reactor_group_create(N, t->ios, credits, t->m);
+    t->g = reactor_group_create(N, t->ios, slots, t->m);
     assert_non_null(t->g);
     assert_int_equal(reactor_group_size(t->g), N);
     for (uint32_t i = 0; i < N; i++) {
@@ -70,7 +70,7 @@ static void test_timers(void **state)
 {
     struct rig rig;
     struct tick k[4];
-    rig_make(&rig, 4);
+    rig_make(&rig, 16);
     fired_n = 0;
     for (int i = 0; i < 4; i++) {
         k[i] = (struct tick){.r = rig.r[0], .id = i};
@@ -121,7 +121,7 @@ static void job_run(struct ready *w)
 static void test_ready(void **state)
 {
     struct rig rig;
-    rig_make(&rig, 4);
+    rig_make(&rig, 16);
     struct job a = {.w.run = job_run, .r = rig.r[0], .again = 2};
     struct job b = {.w.run = job_run, .r = rig.r[0]};
     ready_push(rig.r[0], &a.w);
@@ -153,7 +153,7 @@ static void test_turn_bound(void **state)
 {
     struct rig rig;
     struct job jobs[4];
-    rig_make(&rig, 4);
+    rig_make(&rig, 16);
     slow_n = 0;
     for (int i = 0; i < 4; i++) {
         jobs[i] = (struct job){.w.run = slow_run, .again = i};
@@ -210,7 +210,7 @@ static void test_messages(void **state)
 {
     struct rig rig;
     struct echo shard[N], net;
-    rig_make(&rig, 4);
+    rig_make(&rig, 16);
     for (int i = 0; i < N; i++)
         echo_add(&shard[i], rig.r[i], SVC_SHARD);
     echo_add(&net, rig.r[1], SVC_NET);
@@ -245,7 +245,7 @@ static void test_messages(void **state)
 }
 
 // A reply with the request's own op goes to the service that asked, not to the one that the op names.
-struct credit_asker {
+struct asking_service {
     struct service s;
     struct reactor *r;
     uint64_t answer;
@@ -254,7 +254,7 @@ struct credit_asker {
 
 static void asker_msg(struct service *s, uint32_t from, const struct spsc_msg *m)
 {
-    struct credit_asker *a = SL_CONTAINER_OF(s, struct credit_asker, s);
+    struct asking_service *a = SL_CONTAINER_OF(s, struct asking_service, s);
     if (m->flags & MSG_REPLY) {
         assert_int_equal(m->flags & MSG_ASKER, s->kind);
         a->answer = m->u[0];
@@ -271,7 +271,7 @@ static void test_lazy(void **state)
 {
     struct rig rig;
     struct echo shard;
-    rig_make(&rig, 4);
+    rig_make(&rig, 16);
     echo_add(&shard, rig.r[1], SVC_SHARD);
     sleep_prepare(&rig.r[1]->sleep);
     reactor_send_lazy(rig.r[0], 1, MSG_OP(SVC_SHARD, 1))->u[0] = 1;
@@ -298,12 +298,12 @@ static void test_request_reply(void **state)
 {
     static const enum service_kind kinds[] = {SVC_NET, SVC_COORD, SVC_SHARD};
     struct rig rig;
-    struct credit_asker a[2][3];
-    rig_make(&rig, 4);
+    struct asking_service a[2][3];
+    rig_make(&rig, 16);
     for (uint32_t i = 0; i < 2; i++) {
         for (int k = 0; k < 3; k++) {
-            a[i][k] = (struct credit_asker){.s = {.kind = kinds[k], .name = "asker", .on_msg = asker_msg},
-                                            .r = rig.r[i]};
+            a[i][k] = (struct asking_service){.s = {.kind = kinds[k], .name = "asker", .on_msg = asker_msg},
+                                              .r = rig.r[i]};
             reactor_add_service(rig.r[i], &a[i][k].s);
         }
     }
@@ -327,7 +327,7 @@ static void test_early_publish(void **state)
 {
     struct rig rig;
     struct echo e;
-    rig_make(&rig, 8); // rings of 32
+    rig_make(&rig, 32);
     echo_add(&e, rig.r[1], SVC_SHARD);
     for (uint64_t i = 0; i < 20; i++)
         send_u64(rig.r[0], 1, MSG_OP(SVC_SHARD, 0), i);
@@ -340,99 +340,30 @@ static void test_early_publish(void **state)
     rig_free(&rig);
 }
 
-// ---- credits -----------------------------------------------------------------------------------------------------
+// ---- full rings --------------------------------------------------------------------------------------------------
 
-struct waiter {
-    struct ready w;
-    struct reactor *r;
-    uint32_t to;
-    uint32_t need;
-    int id;
-    int tries;
-    bool got;
-};
-static int served[16];
-static int served_n;
-
-static void waiter_run(struct ready *w)
-{
-    struct waiter *x = SL_CONTAINER_OF(w, struct waiter, w);
-    x->tries++;
-    if (!reactor_credit_take(x->r, x->to, x->need)) {
-        reactor_credit_wait(x->r, x->to, w);
-        return;
-    }
-    x->got = true;
-    served[served_n++] = x->id;
-}
-
-static void waiter_make(struct waiter *x, struct reactor *r, uint32_t to, uint32_t need, int id)
-{
-    *x = (struct waiter){.w.run = waiter_run, .r = r, .to = to, .need = need, .id = id};
-    assert_false(reactor_credit_take(r, to, need));
-    reactor_credit_wait(r, to, &x->w);
-}
-
-static void test_credits(void **state)
+// Lazy messages wake a sleeper when they have filled its ring, and arrive in order without another turn of the sender.
+static void test_lazy_backlog(void **state)
 {
     struct rig rig;
-    struct waiter a, b, c;
+    struct echo e;
     rig_make(&rig, 4);
-    struct reactor *r = rig.r[0];
-    served_n = 0;
-    assert_true(reactor_credit_take(r, 1, 3));
-    assert_false(reactor_credit_take(r, 1, 2)); // all or nothing
-    assert_true(reactor_credit_take(r, 1, 1));
-    assert_true(reactor_credit_take(r, 2, 4)); // each pair has its own
-    waiter_make(&a, r, 1, 1, 1);
-    waiter_make(&b, r, 1, 3, 2);
-    waiter_make(&c, r, 1, 1, 3);
-    assert_false(reactor_turn(r, 0));
-    reactor_credit_give(r, 1, 1);
-    assert_false(reactor_credit_take(r, 1, 1)); // a newcomer does not overtake
-    rig_settle(&rig);
-    assert_true(a.got && !b.got && !c.got);
-    reactor_credit_give(r, 1, 2);
-    rig_settle(&rig); // b needs three: it keeps its place, and does not spin
-    assert_true(!b.got && !c.got);
-    assert_int_equal(b.tries, 1);
-    assert_false(reactor_turn(r, 0));
-    reactor_credit_give(r, 1, 2); // b takes three, c the fourth
-    rig_settle(&rig);
-    assert_true(b.got && c.got);
-    assert_int_equal(served_n, 3);
-    assert_true(served[0] == 1 && served[1] == 2 && served[2] == 3);
+    echo_add(&e, rig.r[1], SVC_SHARD);
+    sleep_prepare(&rig.r[1]->sleep);
+    for (uint64_t i = 0; i < 50; i++)
+        reactor_send_lazy(rig.r[0], 1, MSG_OP(SVC_SHARD, 0))->u[0] = i;
+    reactor_turn(rig.r[0], 0);
+    assert_int_equal(metric_get(rig.m, METRIC_DOORBELLS), 1);
+    while (reactor_turn(rig.r[1], 0))
+        ;
+    assert_int_equal(e.n, 50);
+    for (uint64_t i = 0; i < 50; i++)
+        assert_int_equal(e.seen[i], i);
     rig_free(&rig);
 }
 
-// A waiter that goes away leaves the credits to those behind it.
-static void test_credit_cancel(void **state)
-{
-    struct rig rig;
-    struct waiter a, b;
-    rig_make(&rig, 2);
-    struct reactor *r = rig.r[0];
-    served_n = 0;
-    assert_true(reactor_credit_take(r, 1, 2));
-    waiter_make(&a, r, 1, 2, 1);
-    waiter_make(&b, r, 1, 1, 2);
-    reactor_credit_give(r, 1, 1);
-    rig_settle(&rig);
-    assert_int_equal(served_n, 0);
-    ready_cancel(r, &a.w);
-    rig_settle(&rig);
-    assert_true(b.got && !a.got);
-    // One that waits although there is a credit is served at once.
-    reactor_credit_give(r, 1, 2);
-    b = (struct waiter){.w.run = waiter_run, .r = r, .to = 1, .need = 1, .id = 9};
-    reactor_credit_wait(r, 1, &b.w);
-    rig_settle(&rig);
-    assert_true(b.got);
-    rig_free(&rig);
-}
-
-// Every pair keeps all its credits busy with a request, a notice after each, and replies, in random order of turns with
-// rings of the smallest size: reactor_send asserts that a slot is always free.
+// Every pair keeps more requests in flight than its ring holds, with replies and a notice after each, in random order of turns.
+enum { IN_FLIGHT = 40 };
 enum { OP_REQ = MSG_OP(SVC_SHARD, 1), OP_NOTICE = MSG_OP(SVC_SHARD, 2), OP_REPLY = MSG_OP(SVC_SHARD, 3) };
 
 struct chatter {
@@ -446,7 +377,7 @@ struct chatter {
 
 static void chatter_ask(struct chatter *c, uint32_t to)
 {
-    while (c->sent[to] < c->limit && reactor_credit_take(c->r, to, 1)) {
+    while (c->sent[to] < c->limit && c->sent[to] - c->replied[to] < IN_FLIGHT) {
         uint64_t v = sl_rand_u64(c->rand);
         send_u64(c->r, to, OP_REQ, v);
         c->sum_out += v;
@@ -468,9 +399,8 @@ static void chatter_msg(struct service *s, uint32_t from, const struct spsc_msg 
     default:
         c->sum_in += m->u[0];
         c->replied[from]++;
-        send_u64(c->r, from, OP_NOTICE, 0); // the one that the credit still allows
+        send_u64(c->r, from, OP_NOTICE, 0);
         c->notices++;
-        reactor_credit_give(c->r, from, 1);
         chatter_ask(c, from);
         break;
     }
@@ -484,14 +414,14 @@ static bool chatter_flush(struct service *s)
     return false;
 }
 
-static void slots_case(uint32_t credits, uint64_t seed)
+static void slots_case(uint32_t slots, uint64_t seed)
 {
     struct rig rig;
     struct sl_rand rand;
     struct chatter c[N];
     uint64_t noticed = 0, notices = 0;
     sl_rand_seed(&rand, seed);
-    rig_make(&rig, credits);
+    rig_make(&rig, slots);
     for (int i = 0; i < N; i++) {
         c[i] = (struct chatter){
             .s = {.kind = SVC_SHARD, .name = "chatter", .on_msg = chatter_msg, .on_flush = chatter_flush},
@@ -507,7 +437,7 @@ static void slots_case(uint32_t credits, uint64_t seed)
         for (int j = 0; j < N; j++) {
             assert_int_equal(c[i].sent[j], 500);
             assert_int_equal(c[i].replied[j], 500);
-            assert_true(credit_idle(&rig.r[i]->peers[j].credit));
+            assert_ptr_equal(rig.r[i]->peers[j].out, rig.r[j]->peers[i].in); // one ring is left
         }
         assert_int_equal(c[i].sum_in, c[i].sum_out);
         assert_int_equal(c[i].requests, 500 * N);
@@ -565,7 +495,7 @@ static void test_stop_order(void **state)
         [SVC_NET] = 1, [SVC_COORD] = 2, [SVC_META] = 3, [SVC_SHARD] = 4, [SVC_SYS] = 5};
     struct rig rig;
     struct stopper x[N][5];
-    rig_make(&rig, 4);
+    rig_make(&rig, 16);
     stop_n = 0;
     for (int i = 0; i < N; i++) {
         for (int k = 0; k < 5; k++) {
@@ -616,7 +546,7 @@ static void test_stalls(void **state)
 {
     struct rig rig;
     struct echo e = {.s = {.kind = SVC_SHARD, .name = "nap", .on_msg = nap_msg, .on_flush = nap_flush}};
-    rig_make(&rig, 4);
+    rig_make(&rig, 16);
     reactor_add_service(rig.r[0], &e.s);
     reactor_group_set_stall(rig.g, 20);
     reactor_turn(rig.r[0], 0);
@@ -649,7 +579,7 @@ static void test_busy_stalls(void **state)
 {
     struct rig rig;
     struct service s = {.kind = SVC_SHARD, .name = "busy", .on_msg = busy_msg};
-    rig_make(&rig, 4);
+    rig_make(&rig, 16);
     reactor_add_service(rig.r[0], &s);
     reactor_group_set_stall(rig.g, 8);
     for (uint64_t i = 1; i <= 2; i++) {
@@ -672,7 +602,7 @@ static void test_run_until(void **state)
 {
     struct rig rig;
     struct timer t;
-    rig_make(&rig, 4);
+    rig_make(&rig, 16);
     until_flag = false;
     timer_init(&t, until_fire);
     uint64_t now = io_now_ns(rig.ios[1]);
@@ -692,10 +622,10 @@ int main(void)
         cmocka_unit_test(test_timers),        cmocka_unit_test(test_ready),
         cmocka_unit_test(test_turn_bound),    cmocka_unit_test(test_messages),
         cmocka_unit_test(test_lazy),          cmocka_unit_test(test_request_reply),
-        cmocka_unit_test(test_early_publish), cmocka_unit_test(test_credits),
-        cmocka_unit_test(test_credit_cancel), cmocka_unit_test(test_slots),
-        cmocka_unit_test(test_stop_order),    cmocka_unit_test(test_stalls),
-        cmocka_unit_test(test_busy_stalls),   cmocka_unit_test(test_run_until),
+        cmocka_unit_test(test_early_publish), cmocka_unit_test(test_lazy_backlog),
+        cmocka_unit_test(test_slots),         cmocka_unit_test(test_stop_order),
+        cmocka_unit_test(test_stalls),        cmocka_unit_test(test_busy_stalls),
+        cmocka_unit_test(test_run_until),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-// Reactors on their threads: millions of requests and replies under credits with sums checked, sleeping and waking
+// Reactors on their threads: millions of requests and replies through rings that overflow, with sums checked, sleeping and waking
 // without a lost wake-up (a lost one hangs: the alarm ends the test), stopping, and the time of a hop.
 //
 // IO_TEST_ROUNDS multiplies the work; the hop times are printed, not judged.
@@ -30,19 +30,14 @@ enum { OP_REQ = MSG_OP(SVC_SHARD, 1), OP_REPLY = MSG_OP(SVC_SHARD, 2), OP_NOTICE
 
 // ---- asking and answering ----------------------------------------------------------------------------------------
 
-struct worker;
-struct credit_wait {
-    struct ready w;
-    struct worker *owner;
-    uint32_t to;
-};
-
 struct worker {
     struct service s;
     struct reactor *r;
     struct reactor_group *g;
     struct timer nap;
-    struct credit_wait wait[MAX]; // for a credit of each peer
+    uint32_t window;   // requests in flight to each peer, at most
+    uint32_t out[MAX]; // and now
+    uint64_t taken[MAX];
     struct sl_rand rand;
     uint32_t n;
     uint64_t limit; // requests to each peer
@@ -64,24 +59,14 @@ static uint64_t mix(uint64_t v)
 static void worker_ask(struct worker *w, uint32_t to)
 {
     uint64_t burst = w->naps ? 1 + sl_rand_below(&w->rand, 16) : UINT64_MAX;
-    for (; w->sent[to] < w->limit && burst > 0; burst--) {
-        if (!reactor_credit_take(w->r, to, 1)) {
-            if (!w->wait[to].w.queued)
-                reactor_credit_wait(w->r, to, &w->wait[to].w);
-            return;
-        }
+    for (; w->sent[to] < w->limit && burst > 0 && w->out[to] < w->window; burst--) {
+        w->out[to]++;
         uint64_t v = sl_rand_u64(&w->rand);
         struct spsc_msg *m = reactor_send(w->r, to, OP_REQ);
         m->u[0] = v;
         m->u[1] = w->sent[to]++;
         w->sum_out += mix(v);
     }
-}
-
-static void worker_waited(struct ready *r)
-{
-    struct credit_wait *c = SL_CONTAINER_OF(r, struct credit_wait, w);
-    worker_ask(c->owner, c->to);
 }
 
 static void worker_check(struct worker *w)
@@ -99,6 +84,8 @@ static void worker_msg(struct service *s, uint32_t from, const struct spsc_msg *
     if (m->op == OP_REQ) {
         struct spsc_msg *out = reactor_send(w->r, from, OP_REPLY);
         out->u[0] = mix(m->u[0]);
+        SL_ASSERT(m->u[1] == w->taken[from]);
+        w->taken[from]++;
         w->handled++;
     } else if (m->op == OP_NOTICE) {
         w->notices_in++;
@@ -110,7 +97,7 @@ static void worker_msg(struct service *s, uint32_t from, const struct spsc_msg *
             (void)reactor_send(w->r, from, OP_NOTICE);
             w->notices_out++;
         }
-        reactor_credit_give(w->r, from, 1);
+        w->out[from]--;
         if (!w->naps)
             worker_ask(w, from);
         worker_check(w);
@@ -122,8 +109,7 @@ static void worker_tick(struct timer *t)
     struct worker *w = SL_CONTAINER_OF(t, struct worker, nap);
     bool more = false;
     for (uint32_t to = 0; to < w->n; to++) {
-        if (!w->wait[to].w.queued)
-            worker_ask(w, to);
+        worker_ask(w, to);
         more |= w->sent[to] < w->limit;
     }
     if (more && w->naps)
@@ -140,15 +126,13 @@ static void worker_make(struct worker *w, struct reactor_group *g, uint32_t i, u
                          .limit = limit,
                          .naps = naps,
                          .finished_all = finished_all};
-    for (uint32_t k = 0; k < MAX; k++)
-        w->wait[k] = (struct credit_wait){.w.run = worker_waited, .owner = w, .to = k};
     sl_rand_seed(&w->rand, i + 1);
     timer_init(&w->nap, worker_tick);
     timer_set(w->r, &w->nap, 1);
     reactor_add_service(w->r, &w->s);
 }
 
-static void talk(uint32_t n, uint32_t credits, uint64_t limit, bool naps)
+static void talk(uint32_t n, uint32_t slots, uint64_t limit, bool naps)
 {
     struct io *ios[MAX];
     struct worker w[MAX];
@@ -157,9 +141,11 @@ static void talk(uint32_t n, uint32_t credits, uint64_t limit, bool naps)
     for (uint32_t i = 0; i < n; i++)
         ios[i] = test_io();
     struct metrics *m = metrics_create(n);
-    struct reactor_group *g = reactor_group_create(n, ios, credits, m);
-    for (uint32_t i = 0; i < n; i++)
+    struct reactor_group *g = reactor_group_create(n, ios, slots, m);
+    for (uint32_t i = 0; i < n; i++) {
         worker_make(&w[i], g, i, limit, naps, &finished_all);
+        w[i].window = 2 * slots;
+    }
     uint64_t t0 = io_now_ns(ios[0]);
     alarm(DEADLINE_S);
     assert_int_equal(reactor_group_run(g, false), 0);
@@ -171,17 +157,15 @@ static void talk(uint32_t n, uint32_t credits, uint64_t limit, bool naps)
         assert_true(w[i].sum_in == w[i].sum_out);
         notices_in += w[i].notices_in;
         notices_out += w[i].notices_out;
-        for (uint32_t j = 0; j < n; j++)
-            assert_true(credit_idle(&w[i].r->peers[j].credit));
         in += w[i].handled + w[i].replied + w[i].notices_in;
         bells += io_counter(ios[i], IO_CTR_DOORBELLS);
     }
     // Notices sent in the very last turns may still be in the rings.
-    assert_true(notices_in <= notices_out && notices_out - notices_in <= n * n * credits * 2);
+    assert_true(notices_in <= notices_out && notices_out - notices_in <= n * n * w[0].window * 2);
     struct metrics sum;
     metrics_snapshot(m, n, &sum);
     assert_int_equal(metrics_value(&sum, METRIC_CQ_OVERFLOWS), 0);
-    printf("  %u reactors, %u credits%s: %.2f M messages, %.2f M/s, %llu doorbells, %llu turns\n", n, credits,
+    printf("  %u reactors, %u slots%s: %.2f M messages, %.2f M/s, %llu doorbells, %llu turns\n", n, slots,
            naps ? ", napping" : "", (double)in / 1e6, (double)in / s / 1e6, (unsigned long long)bells,
            (unsigned long long)metrics_value(&sum, METRIC_TURNS));
     reactor_group_destroy(g);

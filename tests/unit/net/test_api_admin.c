@@ -245,7 +245,7 @@ static void test_list_offsets(void **state)
     assert_int_equal(m.topics[0].partitions[0].error_code, KERR_INVALID_REQUEST);
     assert_int_equal(m.topics[0].partitions[1].error_code, KERR_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(list_offsets(t, 7, "a", NULL, 0).topics_n, 0); // without partitions: left out
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -314,7 +314,7 @@ static void test_epoch_ends(void **state)
         assert_int_equal(out.topics[0].partitions[4].end_offset, -1);
         rig_drop(t, &t->conns[0]);
     }
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 

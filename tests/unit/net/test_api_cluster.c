@@ -51,7 +51,7 @@ static void test_log_dirs(void **state)
         assert_int_equal(out.results[0].topics[0].partitions[0].partition_size,
                          (int64_t)rig_part(t, &t->topics[0]->id, 2)->end * 10);
     }
-    rig_quiet(t, 64);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -205,7 +205,7 @@ static void test_producers(void **state)
     assert_int_equal(out.topics[0].partitions[1].active_producers[0].producer_epoch, 3);
     assert_int_equal(out.topics[0].partitions[2].error_code, KERR_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(out.topics[1].partitions[0].error_code, KERR_INVALID_TOPIC_EXCEPTION);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 

@@ -1,4 +1,4 @@
-// Fetch: rounds, waiting, limits over shards, pins and credits, sessions on the wire.
+// Fetch: rounds, waiting, limits over shards, pins, sessions on the wire.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -92,7 +92,7 @@ static void test_records_at_once(void **state)
         rig_drop(t, c);
         assert_int_equal(t->shards[shard_at(t, mt, 0)].fetches, 1);
         assert_int_equal(t->shards[shard_at(t, mt, 0)].unwatches, 0);
-        rig_quiet(t, 1024);
+        rig_quiet(t);
         rig_free(t);
     }
 }
@@ -115,7 +115,7 @@ static void test_a_lookup_is_no_reader(void **state)
         assert_int_equal(t->shards[shard_at(t, mt, 0)].reader != 0, waits != 0);
         rig_drop(t, c);
     }
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -142,7 +142,7 @@ static void test_waits_for_records(void **state)
     assert_int_equal(m.responses[0].partitions[0].aborted_transactions_n, 0); // read_committed: a list
     assert_int_equal(t->shards[shard_at(t, mt, 0)].fetches, 1);               // the notice brought them
     rig_drop(t, c);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -163,7 +163,7 @@ static void test_deadline(void **state)
     struct kp_fetch_response m = peek(t, c, 12);
     assert_int_equal(m.responses[0].partitions[0].records.n, 300);
     rig_drop(t, c);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     assert_int_equal(t->shards[shard_at(t, mt, 0)].unwatches, 1);
     rig_free(t);
 }
@@ -205,7 +205,7 @@ static void test_asked_once(void **state)
     rig_drop(t, c);
     assert_int_equal(at->fetches, 6);
     assert_int_equal(other->fetches, 2);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -231,7 +231,7 @@ static void test_fires_between(void **state)
     assert_int_equal(t->shards[shard_at(t, mt, 0)].fetches, fetches);
     assert_int_equal(peek(t, c, 12).responses[0].partitions[0].records.n, 300);
     rig_drop(t, c);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -269,7 +269,7 @@ static void test_goes_on(void **state)
     assert_int_equal(at->fetches, 1);
     assert_int_equal(at->pushes, 10);
     assert_int_equal(at->read, 10);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -324,7 +324,7 @@ static void test_held(void **state)
             assert_int_equal(at->fetches, 2);
             rig_drop(t, c);
         }
-        rig_quiet(t, 1024);
+        rig_quiet(t);
         rig_free(t);
     }
 }
@@ -358,7 +358,7 @@ static void test_older_answer(void **state)
     rig_pass(t, 500);
     assert_int_equal(peek(t, c, 12).responses[0].partitions[0].records.n, 0);
     rig_drop(t, c);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -390,7 +390,7 @@ static void test_state_while_waiting(void **state)
         assert_int_equal(m.responses[0].partitions[3].error_code, errors[what]);
         assert_int_equal(m.responses[0].partitions[2].error_code, 0);
         rig_drop(t, c);
-        rig_quiet(t, 1024);
+        rig_quiet(t);
         rig_free(t);
     }
 }
@@ -428,7 +428,7 @@ static void test_closing_cancels(void **state)
     rig_turns(t);
     assert_false(rig_answered(c));
     assert_int_equal(c->requests_n, 0);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -450,7 +450,7 @@ static void test_closing_pushed(void **state)
     fetch_keep_free(c, true);
     rig_drop(t, c);
     assert_int_equal(rig_pins(t), 0);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -476,7 +476,7 @@ static void test_half_closed(void **state)
     ask_send(t, c, &a, 12); // one that was still in line
     assert_true(rig_answered(c));
     rig_drop(t, c);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -508,7 +508,7 @@ static void test_order_is_the_requests(void **state)
         assert_int_equal(m.responses[0].partitions[i].records.n, (7 - i) * 100);
     }
     rig_drop(t, &t->conns[0]);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -538,7 +538,7 @@ static void test_first_batch_whole(void **state)
         assert_int_equal(m.responses[0].partitions[1].high_watermark, 3);
         rig_drop(t, c);
     }
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -565,7 +565,7 @@ static void test_min_bytes_over_shards(void **state)
     rig_turns(t);
     assert_true(rig_answered(c));
     rig_drop(t, c);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -583,7 +583,7 @@ static void test_error_answers_at_once(void **state)
     assert_int_equal(m.responses[0].partitions[1].error_code, KERR_OFFSET_OUT_OF_RANGE);
     assert_int_equal(m.responses[0].partitions[1].high_watermark, -1);
     rig_drop(t, &t->conns[0]);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -730,15 +730,15 @@ static void test_named_twice(void **state)
         assert_int_equal(m.responses[0].partitions[0].records.n, 100);
         rig_drop(t, c);
     }
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
-// ---- credits -----------------------------------------------------------------------------------------------------------------
-// Many connections whose answers are never sent keep no credits: others go on.
-static void crowd(uint32_t credits, uint32_t conns)
+// ---- crowds ------------------------------------------------------------------------------------------------------------------
+// Many connections whose answers are never sent hold up no others.
+static void crowd(uint32_t slots, uint32_t conns)
 {
-    struct rig *t = rig_new_with(credits, NULL);
+    struct rig *t = rig_new_with(slots, NULL);
     struct meta_topic *mt = rig_topic(t, "a", 8);
     struct ask a;
     ask_init(&a, mt);
@@ -758,11 +758,11 @@ static void crowd(uint32_t credits, uint32_t conns)
         conn_close(&t->conns[i], NULL);
     for (uint32_t i = 0; i < conns; i++)
         rig_drop(t, &t->conns[i]);
-    rig_quiet(t, credits);
+    rig_quiet(t);
     rig_free(t);
 }
 
-static void test_credits(void **state)
+static void test_crowd(void **state)
 {
     crowd(1, 24);
     crowd(2, 24);
@@ -825,7 +825,7 @@ static void test_session(void **state)
     ask_send(t, c, &a, 13);
     assert_int_equal(peek(t, c, 13).error_code, KERR_FETCH_SESSION_ID_NOT_FOUND);
     rig_drop(t, c);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -887,7 +887,7 @@ static void test_session_used_twice(void **state)
     assert_int_equal(peek(t, &t->conns[1], 13).error_code, KERR_INVALID_FETCH_SESSION_EPOCH);
     for (int i = 0; i < 3; i++)
         rig_drop(t, &t->conns[i]);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 
@@ -918,7 +918,7 @@ int main(void)
         cmocka_unit_test(test_leader_elsewhere),
         cmocka_unit_test(test_no_current_leader_without_a_leader),
         cmocka_unit_test(test_named_twice),
-        cmocka_unit_test(test_credits),
+        cmocka_unit_test(test_crowd),
         cmocka_unit_test(test_session),
         cmocka_unit_test(test_session_by_name_and_deletion),
         cmocka_unit_test(test_session_used_twice),

@@ -45,7 +45,7 @@ static void bytes_and_answers_keep_their_order(void **state)
                                       .recv_buffers = seed % 2 ? 4 : 64,
                                       .recv_size = seed % 3 ? 700 : 16384,
                                       .sock_buffer = seed % 5 ? 0 : 5000,
-                                      .credits = seed % 4 ? 64 : 2,
+                                      .slots = seed % 4 ? 64 : 2,
                                       .faults = {.short_recv = 100000, .short_send = 100000}});
         struct sl_rand *rand = sim_rand(g.w);
         g.delay_max = seed % 2 ? 2 * MSEC : 20 * MSEC;
@@ -109,7 +109,7 @@ static void closes_at_every_moment(void **state)
                                       .recv_size = seed % 2 ? 900 : 0,
                                       .pool = seed % 3 ? 4u << 20 : 0,
                                       .sock_buffer = seed % 4 ? 0 : 3000,
-                                      .credits = seed % 4 ? 64 : 2,
+                                      .slots = seed % 4 ? 64 : 2,
                                       .faults = {.reset = seed % 5 ? 0 : 20000, .short_recv = 50000}});
         struct sl_rand *rand = sim_rand(g.w);
         g.delay_max = sl_rand_below(rand, 30 * MSEC);
@@ -478,7 +478,7 @@ static void idle_connections_are_closed(void **state)
 static void a_stop_with_requests_in_flight(void **state)
 {
     struct rig g;
-    rig_up(&g, &(struct rig_opts){.seed = 1, .credits = 2});
+    rig_up(&g, &(struct rig_opts){.seed = 1, .slots = 2});
     g.delay_min = g.delay_max = 100 * MSEC;
     g.fetch_pieces = 3;
     for (int i = 0; i < 8; i++) {

@@ -86,7 +86,7 @@ static void named_twice(void **state)
     assert_part(&m, 0, 1, 0, KERR_NONE, 10);
     assert_part(&m, 0, 2, 1, KERR_NONE, 20);
     assert_part(&m, 1, 0, 2, KERR_UNKNOWN_TOPIC_OR_PARTITION, -1);
-    rig_quiet(t, 1024);
+    rig_quiet(t);
     rig_free(t);
 }
 

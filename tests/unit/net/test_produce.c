@@ -317,7 +317,7 @@ static void without_acks(void **state)
 static void pipelined(void **state)
 {
     struct rig g;
-    rig_up(&g, &(struct rig_opts){.seed = 9, .credits = 4});
+    rig_up(&g, &(struct rig_opts){.seed = 9, .slots = 4});
     g.delay_max = 5 * MSEC;
     struct client *c = client_up(&g);
     g.hold = true;
@@ -325,7 +325,7 @@ static void pipelined(void **state)
         client_produce(c, -1, i % 3, 500);
     client_ask_versions(c);
     sim_run(g.w, SEC, NULL, NULL);
-    assert_int_equal(g.appends, 8); // as many as there are credits towards two shards
+    assert_int_equal(g.appends, 30); // those that wait keep no other from its shard
     assert_int_equal(c->frames, 0);
     rig_release(&g);
     assert_true(client_wait(c, 31, 10 * SEC));

@@ -226,10 +226,7 @@ static void release(struct broker *b, struct stuck *x)
 {
     if (!x->f.pins)
         return;
-    while (!reactor_credit_take(b->r, 0, 1))
-        fiber_yield();
     reactor_send(b->r, 0, SHARD_RELEASE)->u[0] = (uint64_t)(uintptr_t)x->f.pins;
-    reactor_credit_give(b->r, 0, 1);
 }
 
 // 5,000 answers whose bytes are never taken hold no more than the pool, each no more than its window; appends and the tail go

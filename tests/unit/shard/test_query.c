@@ -535,10 +535,7 @@ static int64_t committed_end(struct broker *b)
         }
         free(bytes);
         if (f.pins) {
-            while (!reactor_credit_take(b->r, 0, 1))
-                fiber_yield();
             reactor_send(b->r, 0, SHARD_RELEASE)->u[0] = (uint64_t)(uintptr_t)f.pins;
-            reactor_credit_give(b->r, 0, 1);
         }
         assert_true(next <= fp.last_stable);
         if (next == fp.last_stable)
