@@ -195,6 +195,40 @@
       "Connections closed because the records of an unread response were gone, or the peer had stopped acknowledging") \
     X(RESPONSE_MEMORY_CLOSED, "sluice_response_memory_closed_connections_total", "", COUNTER, "connections", \
       "Connections closed because a request or its unread response exceeded the response memory limit") \
+    X(RESOURCE_USED_REQUEST_MEMORY, "sluice_resource_used", "resource=\"request_memory\"", GAUGE, "bytes", \
+      "Use of a resource that requests wait for: requests that are being received or await their append") \
+    X(RESOURCE_USED_RESPONSE_MEMORY, "sluice_resource_used", "resource=\"response_memory\"", GAUGE, "bytes", \
+      "Use of a resource that requests wait for: decoded requests and unsent responses") \
+    X(RESOURCE_USED_RECEIVE_BUFFERS, "sluice_resource_used", "resource=\"receive_buffers\"", GAUGE, "buffers", \
+      "Use of a resource that requests wait for: receive buffers that connections hold") \
+    X(RESOURCE_USED_APPEND_MEMORY, "sluice_resource_used", "resource=\"append_memory\"", GAUGE, "bytes", \
+      "Use of a resource that requests wait for: recent records") \
+    X(RESOURCE_USED_JOURNAL, "sluice_resource_used", "resource=\"journal\"", GAUGE, "bytes", \
+      "Use of a resource that requests wait for: journal files that await a checkpoint") \
+    X(RESOURCE_USED_READ_CACHE, "sluice_resource_used", "resource=\"read_cache\"", GAUGE, "bytes", \
+      "Use of a resource that requests wait for: the read cache") \
+    X(RESOURCE_USED_SEGMENT_FILES, "sluice_resource_used", "resource=\"segment_files\"", GAUGE, "files", \
+      "Use of a resource that requests wait for: open segment files") \
+    X(RESOURCE_USED_INTERNAL_REQUESTS, "sluice_resource_used", "resource=\"internal_requests\"", GAUGE, "requests", \
+      "Use of a resource that requests wait for: requests to shards, coordinators and the controller") \
+    X(RESOURCE_WAIT_REQUEST_MEMORY, "sluice_resource_wait_ms", "resource=\"request_memory\"", PEAK, "ms", \
+      "The longest current wait for the resource") \
+    X(RESOURCE_WAIT_RESPONSE_MEMORY, "sluice_resource_wait_ms", "resource=\"response_memory\"", PEAK, "ms", \
+      "The longest current wait for the resource") \
+    X(RESOURCE_WAIT_RECEIVE_BUFFERS, "sluice_resource_wait_ms", "resource=\"receive_buffers\"", PEAK, "ms", \
+      "The longest current wait for the resource") \
+    X(RESOURCE_WAIT_APPEND_MEMORY, "sluice_resource_wait_ms", "resource=\"append_memory\"", PEAK, "ms", \
+      "The longest current wait for the resource") \
+    X(RESOURCE_WAIT_JOURNAL, "sluice_resource_wait_ms", "resource=\"journal\"", PEAK, "ms", \
+      "The longest current wait for the resource") \
+    X(RESOURCE_WAIT_READ_CACHE, "sluice_resource_wait_ms", "resource=\"read_cache\"", PEAK, "ms", \
+      "The longest current wait for the resource") \
+    X(RESOURCE_WAIT_SEGMENT_FILES, "sluice_resource_wait_ms", "resource=\"segment_files\"", PEAK, "ms", \
+      "The longest current wait for the resource") \
+    X(RESOURCE_WAIT_INTERNAL_REQUESTS, "sluice_resource_wait_ms", "resource=\"internal_requests\"", PEAK, "ms", \
+      "The longest current wait for the resource") \
+    X(STUCK, "sluice_stuck", "", PEAK, "boolean", \
+      "1 while requests wait for a resource without any progress; /readyz then fails") \
     X(UNSUPPORTED_REQUESTS, "sluice_unsupported_requests_total", "", COUNTER, "requests", \
       "Requests refused for their API or its version; the log names the client") \
     X(PRODUCE_CONVERSIONS, "sluice_message_conversions_total", "request=\"produce\"", COUNTER, "records", \
