@@ -8,7 +8,7 @@ from .network import Unavailable
 from .results import check
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-FIRST_WITH_CLUSTERS, LAST = "2cacd33", "498ecb7"
+FIRST_WITH_CLUSTERS, LAST_WITHOUT_CACHING_FLAGS, LAST = "2cacd33", "498ecb7", "cd71fc6"
 
 
 def build_of(commit, deps):
