@@ -18,6 +18,9 @@
  * mapping would get new ones, so a registered slab must be unregistered first. With on_slab set, slabs are
  * given back only when off_slab is set too.
  *
+ * A pool with a lender (lender.h) borrows what it holds beyond its limit, which is then its own reserve. Free slabs
+ * are not kept on loan: they count as a surplus whatever keep_free says.
+ *
  * A busy pool gives memory back gradually (on_surplus). Memory that is needed again costs a page fault, and a
  * virtual machine that reports free pages to its host can lose its disk for 0.3 ms for each MiB that is freed.
  */
@@ -72,11 +75,14 @@ void obj_pool_free(struct obj_pool *p, void *obj);
 #define BUF_POOL_DECAY_NS    (UINT64_C(1000) * 1000 * 1000)
 #define BUF_POOL_DECAY_SLABS 8u
 
+struct lender;
+
 struct buf_pool_config {
-    size_t limit;     /* bytes held at most; rounded down to whole slabs, at least one */
-    size_t most;      /* what buf_pool_allow may raise the limit to: addresses, not memory. 0: nothing more */
-    size_t max_large; /* largest buffer; up to BUF_POOL_SLAB: no buffers above 2 MiB. E.g. 128 MiB */
-    size_t keep_free; /* bytes of wholly free slabs that are kept rather than given back */
+    size_t limit; /* bytes held at most; rounded down to whole slabs, at least one */
+    size_t most;  /* what buf_pool_allow and loans may raise it to: addresses, not memory. 0: nothing more */
+    size_t max_large;          /* largest buffer; up to BUF_POOL_SLAB: no buffers above 2 MiB. E.g. 128 MiB */
+    size_t keep_free;          /* bytes of wholly free slabs that are kept rather than given back */
+    struct lender *lender;     /* outlives the pool. NULL: it does not borrow */
     struct prefault *prefault; /* gets slabs ready; outlives the pool. NULL: nobody does */
     uint32_t ahead;            /* slabs to have ready; at most keep_free, and an eighth of the limit */
     void *ctx;
@@ -91,7 +97,9 @@ struct buf_pool_config {
 };
 
 struct buf_pool_stats {
-    size_t limit;
+    size_t limit;                       /* without loans */
+    size_t most;                        /* with all the loans that it has addresses for */
+    size_t borrowed;                    /* the part of `reserved` that is on loan */
     size_t reserved;                    /* bytes held: slabs with memory, and large buffers */
     size_t in_use;                      /* bytes handed out, rounded up to their classes */
     size_t peak;                        /* largest in_use so far */

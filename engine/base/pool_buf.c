@@ -15,6 +15,7 @@
 #include <sys/mman.h>
 
 #include "engine/base/asan.h"
+#include "engine/base/lender.h"
 
 #define BLOCKS_PER_SLAB (1u << (BUF_POOL_ORDERS - 1))
 #define NO_BLOCK        UINT32_MAX
@@ -60,7 +61,7 @@ struct buf_pool {
     struct buf_slab *slabs;
     struct buf_block *blocks; /* mapped: touched as slabs come into use */
     uint32_t free_head[BUF_POOL_ORDERS];
-    size_t reserved, in_use, peak;
+    size_t reserved, borrowed, in_use, peak;
     uint64_t refused, opened_ready, opened_cold;
 };
 
@@ -68,6 +69,25 @@ static void *buf_map(size_t len, int prot)
 {
     void *p = mmap(NULL, len, prot, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     return p == MAP_FAILED ? NULL : p;
+}
+
+/* Sets `reserved`, and takes or repays the loan for what lies beyond the limit. False: nothing has changed. */
+static bool buf_set_reserved(struct buf_pool *p, size_t bytes)
+{
+    size_t loan = bytes > p->cfg.limit ? bytes - p->cfg.limit : 0;
+    if (loan > p->borrowed &&
+        !(p->cfg.lender && bytes <= p->cfg.most && lender_take(p->cfg.lender, loan - p->borrowed)))
+        return false;
+    if (loan < p->borrowed)
+        lender_give(p->cfg.lender, p->borrowed - loan);
+    p->borrowed = loan;
+    p->reserved = bytes;
+    return true;
+}
+
+static void buf_unreserve(struct buf_pool *p, size_t bytes)
+{
+    (void)buf_set_reserved(p, p->reserved - bytes);
 }
 
 static void buf_ahead_init(struct buf_pool *p)
@@ -124,6 +144,7 @@ void buf_pool_destroy(struct buf_pool *p)
         return;
     SL_ASSERT(p->in_use == 0);
     buf_ahead_end(p);
+    buf_unreserve(p, p->reserved);
     if (p->map) {
         /* The addresses may be mapped again by others. */
         if (p->base)
@@ -140,6 +161,7 @@ bool buf_pool_allow(struct buf_pool *p, size_t bytes)
 {
     size_t most = SL_MAX(SL_ALIGN_DOWN(p->cfg.most, BUF_POOL_SLAB), p->cfg.limit);
     p->cfg.limit = SL_MAX(p->cfg.limit, SL_MIN(SL_ALIGN_UP(bytes, BUF_POOL_SLAB), most));
+    buf_unreserve(p, 0); /* less of it is on loan now */
     return p->cfg.limit >= bytes;
 }
 
@@ -215,14 +237,15 @@ static int buf_make_usable(struct buf_pool *p, uint32_t i)
 static int buf_slab_reserve(struct buf_pool *p, uint32_t *slab)
 {
     uint32_t i = p->idle != NO_BLOCK ? p->idle : p->fresh;
-    if (i == p->nslabs || p->reserved + BUF_POOL_SLAB > p->cfg.limit || buf_make_usable(p, i))
+    if (i == p->nslabs || (!p->cfg.lender && p->reserved + BUF_POOL_SLAB > p->cfg.limit))
+        return -1;
+    if (buf_make_usable(p, i) || !buf_set_reserved(p, p->reserved + BUF_POOL_SLAB))
         return -1;
     if (i == p->fresh)
         p->fresh++;
     else
         p->idle = p->slabs[i].next_idle;
     p->slabs[i] = (struct buf_slab){.next_idle = NO_BLOCK};
-    p->reserved += BUF_POOL_SLAB;
     *slab = i;
     return 0;
 }
@@ -266,7 +289,7 @@ static void buf_ahead_request(struct buf_pool *p)
         struct buf_ahead *a = &p->ahead[k];
         if (a->slab != NO_BLOCK || !prefault_is_done(&a->job))
             continue;
-        if (buf_slab_reserve(p, &a->slab))
+        if (p->reserved + BUF_POOL_SLAB > p->cfg.limit || buf_slab_reserve(p, &a->slab))
             return;
         a->job.addr = p->base + (size_t)a->slab * BUF_POOL_SLAB;
         a->job.len = BUF_POOL_SLAB;
@@ -312,7 +335,7 @@ static int buf_slab_close(struct buf_pool *p, uint32_t i)
     s->next_idle = p->idle;
     p->idle = i;
     p->active--;
-    p->reserved -= BUF_POOL_SLAB;
+    buf_unreserve(p, BUF_POOL_SLAB);
     p->ahead_want = SL_MIN(p->cfg.ahead, p->ahead_most);
     return 0;
 }
@@ -335,14 +358,21 @@ size_t buf_pool_trim(struct buf_pool *p, size_t keep)
     return given;
 }
 
+/* Bytes of free slabs that may stay. */
+static size_t buf_keep(const struct buf_pool *p)
+{
+    size_t have = (size_t)p->free_slabs * BUF_POOL_SLAB;
+    return p->borrowed ? SL_MIN(p->cfg.keep_free, have - SL_MIN(have, p->borrowed)) : p->cfg.keep_free;
+}
+
 static bool buf_has_surplus(const struct buf_pool *p)
 {
-    return (size_t)p->free_slabs * BUF_POOL_SLAB > p->cfg.keep_free;
+    return (size_t)p->free_slabs * BUF_POOL_SLAB > buf_keep(p);
 }
 
 bool buf_pool_decay(struct buf_pool *p)
 {
-    uint32_t keep = (uint32_t)(p->cfg.keep_free / BUF_POOL_SLAB);
+    uint32_t keep = (uint32_t)(buf_keep(p) / BUF_POOL_SLAB);
     uint32_t unused = SL_MIN(SL_MAX(p->least_free, keep) - keep, BUF_POOL_DECAY_SLABS);
     if (unused)
         buf_pool_trim(p, (size_t)(p->free_slabs - unused) * BUF_POOL_SLAB);
@@ -358,9 +388,11 @@ static void buf_count_out(struct buf_pool *p, size_t bytes)
 
 static void *buf_alloc_large(struct buf_pool *p, size_t bytes)
 {
-    if (bytes > p->cfg.limit)
+    size_t loan = p->cfg.lender ? p->borrowed + lender_left(p->cfg.lender) : 0;
+    size_t limit = SL_MAX(p->cfg.limit, SL_MIN(p->cfg.limit + loan, p->cfg.most));
+    if (bytes > limit)
         return NULL;
-    size_t room = p->cfg.limit - bytes;
+    size_t room = limit - bytes;
     if (p->pending && p->reserved > room)
         buf_ahead_collect(p, true);
     /* Free slabs make way, but only as many as needed. */
@@ -370,10 +402,13 @@ static void *buf_alloc_large(struct buf_pool *p, size_t bytes)
         if (excess > have || buf_pool_trim(p, have - excess) < excess)
             return NULL;
     }
-    void *ptr = buf_map(bytes, PROT_READ | PROT_WRITE);
-    if (!ptr)
+    if (!buf_set_reserved(p, p->reserved + bytes))
         return NULL;
-    p->reserved += bytes;
+    void *ptr = buf_map(bytes, PROT_READ | PROT_WRITE);
+    if (!ptr) {
+        buf_unreserve(p, bytes);
+        return NULL;
+    }
     buf_count_out(p, bytes);
     return ptr;
 }
@@ -431,7 +466,7 @@ void buf_pool_free(struct buf_pool *p, void *ptr, size_t n)
         SL_ASSERT(!buf_in_slabs(p, ptr));
         SL_ASSERT(munmap(ptr, bytes) == 0);
         p->in_use -= bytes;
-        p->reserved -= bytes;
+        buf_unreserve(p, bytes);
         return;
     }
     SL_ASSERT(buf_in_slabs(p, ptr));
@@ -453,7 +488,7 @@ void buf_pool_free(struct buf_pool *p, void *ptr, size_t n)
     }
     buf_list_push(p, block, order);
     if (order == TOP_ORDER && !p->cfg.on_surplus)
-        buf_pool_trim(p, p->cfg.keep_free);
+        buf_pool_trim(p, buf_keep(p));
     else if (order == TOP_ORDER && buf_has_surplus(p))
         p->cfg.on_surplus(p->cfg.ctx);
 }
@@ -474,6 +509,8 @@ void buf_pool_get_stats(const struct buf_pool *p, struct buf_pool_stats *out)
 {
     *out = (struct buf_pool_stats){
         .limit = p->cfg.limit,
+        .most = (size_t)p->nslabs * BUF_POOL_SLAB,
+        .borrowed = p->borrowed,
         .reserved = p->reserved,
         .in_use = p->in_use,
         .peak = p->peak,

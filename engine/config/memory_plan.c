@@ -12,12 +12,14 @@
 #define GIB (UINT64_C(1) << 30)
 
 static const uint64_t UNKNOWN_MEMORY = 8 * GIB;
-static const uint64_t PROGRAM = 10 * MIB;    /* and an eighth of the limit */
+static const uint64_t PROGRAM = 10 * MIB;    /* and, with the indexes, an eighth of the limit */
 static const uint64_t REACTOR = 3 * MIB / 2; /* io_uring's rings, stacks, the allocator's caches */
-static const uint64_t RING = 256 * KIB;      /* messages from one reactor to another */
+static const uint64_t RING = 64 * KIB;       /* messages from one reactor to another */
 static const uint64_t POOL_LEAST = 8 * MIB, POOL_MOST = 256 * MIB;
 /* Pools grow by slabs of 2 MiB, and a batch of the default size takes one. With two of each kind, work goes on meanwhile. */
 static const uint64_t REQUESTS_LEAST = 4 * MIB, SHARD_LEAST = 8 * MIB;
+/* Where the limit allows: of each reactor, and of each shard. */
+static const uint64_t REQUESTS_WANTED = 32 * MIB, READ_CACHE_WANTED = 16 * MIB;
 static const uint64_t DIRTY_MOST = 512 * MIB, RESPONSES_MOST = 2 * GIB;
 enum { RECV_BUFFERS_LEAST = 32, RECV_BUFFERS_MOST = 256 };
 
@@ -44,15 +46,21 @@ static uint64_t plan_fixed(struct memory_plan *p, uint32_t n)
     while (p->recv_buffers > RECV_BUFFERS_LEAST &&
            (uint64_t)n * p->recv_buffers * MEMORY_RECV_BUFFER_BYTES > p->limit / 32)
         p->recv_buffers /= 2;
-    p->program = PROGRAM + p->limit / 8;
+    p->indexes = p->limit / 32;
+    p->program = PROGRAM + p->limit / 8 - p->indexes;
     p->reactor_own = n * (REACTOR + (uint64_t)p->recv_buffers * MEMORY_RECV_BUFFER_BYTES + n * RING);
-    return less(p->limit, p->program + p->reactor_own);
+    return less(p->limit, p->program + p->indexes + p->reactor_own);
 }
 
 /* Each log directory has a shard on each reactor. */
+static uint64_t shards_of_reactor(const struct config *cfg)
+{
+    return cfg_is_broker(cfg) ? cfg_list(cfg, CFG_LOG_DIRS)->count : 0;
+}
+
 static uint64_t pool_of_reactor(const struct config *cfg)
 {
-    return REQUESTS_LEAST + (cfg_is_broker(cfg) ? SHARD_LEAST * cfg_list(cfg, CFG_LOG_DIRS)->count : 0);
+    return REQUESTS_LEAST + SHARD_LEAST * shards_of_reactor(cfg);
 }
 
 /* With one slab for each pool of a shard, and as much again for everything else. */
@@ -67,6 +75,17 @@ static uint64_t least_limit(const struct config *cfg)
 
 /* libcurl's two buffers, and a quarter of an upload's three MiB. */
 #define TIER_CONNECTION (1280 * KIB)
+
+/* Raises the parts of the pool to what this machine can use, within `share`. */
+static void plan_beyond_pool(struct memory_plan *p, const struct config *cfg, uint64_t share)
+{
+    uint64_t quarter = SL_ALIGN_DOWN(share / 4, MIB);
+    uint64_t cache = SL_MAX(p->limit / 16, p->reactors * shards_of_reactor(cfg) * READ_CACHE_WANTED);
+    p->requests = SL_MAX(p->requests, SL_MIN(quarter, p->reactors * REQUESTS_WANTED));
+    p->read_cache = SL_MAX(p->read_cache, SL_MIN(quarter, cache));
+    uint64_t left = SL_ALIGN_DOWN(less(share, p->requests + p->read_cache), MIB);
+    p->recent = SL_MAX(p->recent, SL_MIN(p->limit / 4, left));
+}
 
 /* Returns what the records take in all. */
 static uint64_t plan_records(struct memory_plan *p, const struct config *cfg, uint64_t share)
@@ -86,12 +105,13 @@ static uint64_t plan_records(struct memory_plan *p, const struct config *cfg, ui
         p->pool = set ? p->pool : SL_MIN(p->pool, SL_MAX(SL_ALIGN_DOWN(share, MIB), POOL_LEAST));
     }
     p->recent = p->pool / 2;
+    p->requests = p->read_cache = p->pool / 4;
     if (!set)
-        p->recent = SL_MAX(p->recent, SL_MIN(p->limit / 4, SL_ALIGN_DOWN(less(share, p->pool / 2), MIB)));
+        plan_beyond_pool(p, cfg, share);
     p->dirty = SL_MIN(p->recent / 4, is_set(cfg, CFG_SLUICE_WRITEBACK_DIRTY_BYTES)
                                          ? bytes_of(cfg, CFG_SLUICE_WRITEBACK_DIRTY_BYTES)
                                          : DIRTY_MOST);
-    return p->pool / 2 + p->recent + p->tier + p->tier_buffers;
+    return p->requests + p->read_cache + p->recent + p->tier + p->tier_buffers;
 }
 
 static uint64_t plan_registry(const struct config *cfg, uint64_t rest)
@@ -124,7 +144,8 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
     p.coordinators = SL_MAX(SL_MIN(others / 4, less(rest, records + p.compaction) / 3), floor);
     p.responses = SL_MIN(2 * p.coordinators, RESPONSES_MOST);
     p.recovery = 3 * p.coordinators;
-    p.total = p.program + p.reactor_own + p.registry + records + p.responses + p.coordinators + p.compaction;
+    p.total = p.program + p.indexes + p.reactor_own + p.registry + records + p.responses + p.coordinators +
+              p.compaction;
     return p;
 }
 
@@ -151,12 +172,12 @@ static void describe(const struct memory_plan *p, char *text, size_t cap)
                  p->tier_connections);
     snprintf(text, cap,
              "limit %llu MiB (%s): program %llu, reactors %llu (%u of %u), requests %llu, read cache %llu, "
-             "recent records %llu, %s%sresponses %llu, coordinators %llu, compaction %llu; recovery %llu at "
-             "startup; "
+             "recent records %llu, indexes %llu, "
+             "%s%sresponses %llu, coordinators %llu, compaction %llu; recovery %llu at startup; "
              "total %llu%s",
              mib(p->limit), p->source, mib(p->program), mib(p->reactor_own), p->reactors, p->reactors_wanted,
-             mib(p->pool / 4), mib(p->pool / 4), mib(p->recent), tier, registry, mib(p->responses),
-             mib(p->coordinators), mib(p->compaction), mib(p->recovery), mib(p->total),
+             mib(p->requests), mib(p->read_cache), mib(p->recent), mib(p->indexes), tier, registry,
+             mib(p->responses), mib(p->coordinators), mib(p->compaction), mib(p->recovery), mib(p->total),
              p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
 }
 

@@ -3,8 +3,8 @@
  * It is made once, at startup. Every figure is a ceiling in bytes, taken only when it is used, and is for the whole
  * process unless it says otherwise: a module that runs on each reactor divides it by their number.
  *
- * After the program, its reactors and the schema registry, half of the limit is for records, a quarter for responses, and an
- * eighth each for coordinators and compaction. Recovery runs before responses and compaction do, and has their memory. A key
+ * After the program, its reactors, the indexes and the schema registry, half of the limit is for records, a quarter for responses,
+ * and an eighth each for coordinators and compaction. Recovery runs before responses and compaction do, and has their memory. A key
  * that is set explicitly wins; the other parts shrink around it, and `total` may then exceed `limit`.
  */
 #ifndef SLUICE_ENGINE_CONFIG_MEMORY_PLAN_H
@@ -28,11 +28,13 @@ struct memory_plan {
 
     uint64_t program;     /* code, metadata, the state of partitions and connections, the kernel's share */
     uint64_t reactor_own; /* rings, receive buffers and stacks */
-    uint64_t
-        pool; /* sluice.pool.bytes: half for recent records, a quarter each for the read cache and requests */
-    uint64_t recent; /* recent records: the pool's half, or more if sluice.pool.bytes is not set */
-    uint64_t dirty;  /* the part of `recent` that may await write-back; as much again may await flush.ms */
-    uint64_t tier;   /* records from the remote store; 0 without tiered storage */
+    uint64_t indexes;     /* offset and time indexes of segments */
+    uint64_t pool;     /* sluice.pool.bytes. Unless it is set, the next three may exceed their parts of it */
+    uint64_t requests; /* frames that were received: a quarter of the pool */
+    uint64_t read_cache; /* records that were read from disk: a quarter */
+    uint64_t recent;     /* recent records: half */
+    uint64_t dirty; /* the part of `recent` that may await write-back; as much again may await flush.ms */
+    uint64_t tier;  /* records from the remote store; 0 without tiered storage */
     uint64_t tier_buffers; /* of its connections; likewise */
     uint64_t registry;     /* the schema registry's schemas and requests; 0 without its listener */
     uint64_t responses;    /* what handlers build, and responses that are not sent yet */

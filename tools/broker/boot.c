@@ -105,7 +105,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
     struct shard_config sc = {
         .tail_pool_bytes = plan.recent / n,
         .recent_bytes = pool / 2,
-        .read_pool_bytes = pool / 4,
+        .read_pool_bytes = plan.read_cache / n,
         .largest_batch = (uint32_t)cfg_int(c, CFG_SOCKET_REQUEST_MAX_BYTES), // none comes in a larger request
         .growth_bytes = plan.growth / 2 / n,
         .prefault = b->prefault,

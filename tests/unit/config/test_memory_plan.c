@@ -45,7 +45,8 @@ static void defaults_fit_any_limit(void **state)
             struct machine m = {.memory = least + sl_rand_below(&r, UINT64_C(1) << sl_rand_below(&r, 41))};
             uint32_t wanted = 1 + (uint32_t)sl_rand_below(&r, 64);
             struct memory_plan p = memory_plan_make(&m, c, wanted);
-            uint64_t serving = p.program + p.reactor_own + p.pool / 2 + p.recent + p.coordinators;
+            uint64_t records = p.requests + p.read_cache + p.recent;
+            uint64_t serving = p.program + p.indexes + p.reactor_own + records + p.coordinators;
             assert_int_equal(p.total, serving + p.responses + p.compaction);
             assert_true(p.total <= m.memory && serving + p.recovery <= m.memory);
             assert_in_range(p.reactors, 1, wanted);
@@ -56,8 +57,9 @@ static void defaults_fit_any_limit(void **state)
             assert_true(p.responses >= MIB && p.coordinators >= MIB && p.recovery >= MIB);
             assert_int_equal(p.recv_buffers & (p.recv_buffers - 1), 0);
             /* A slab for each pool of each shard, and one for requests. */
-            assert_true(p.pool / 2 + p.recent >= 2 * MIB * p.reactors * (2 * (d == 2 ? 6 : d + 1) + 1) ||
-                        p.pool == 256 * MIB);
+            uint64_t slabs = 2 * MIB * p.reactors * (d == 2 ? 6 : d + 1);
+            assert_true(records >= 2 * slabs + 2 * MIB * p.reactors);
+            assert_true(p.reactors == 1 || (p.read_cache >= slabs && p.requests >= 2 * MIB * p.reactors));
         }
         config_free(c);
     }
@@ -102,6 +104,9 @@ static void a_large_machine(void **state)
     struct memory_plan p = plan_of(23 * GIB, 16, NULL);
     assert_int_equal(p.pool, 256 * MIB);
     assert_int_equal(p.recent, 23 * GIB / 4);
+    assert_int_equal(p.requests, 16 * 32 * MIB);
+    assert_int_equal(p.read_cache, 23 * GIB / 16);
+    assert_int_equal(p.indexes, 23 * GIB / 32);
     assert_int_equal(p.dirty, 512 * MIB);
     assert_int_equal(p.compaction, 128 * MIB);
     assert_int_equal(p.recv_buffers, 256);
@@ -113,6 +118,7 @@ static void keys_win(void **state)
     struct memory_plan p = plan_of(8 * GIB, 4, "sluice.pool.bytes=6442450944");
     assert_int_equal(p.pool, 6 * GIB);
     assert_int_equal(p.recent, 3 * GIB);
+    assert_int_equal(p.requests + p.read_cache, 3 * GIB);
     assert_true(p.total <= p.limit); /* the others shrink */
     p = plan_of(128 * MIB, 1, "sluice.pool.bytes=268435456");
     assert_int_equal(p.pool, 256 * MIB);
