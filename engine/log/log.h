@@ -194,12 +194,16 @@ bool log_note_high_watermark(struct log *l);
 void log_restore_high_watermark(struct log *l, int64_t offset);
 
 // ---- read ----------------------------------------------------------------------------------------------------------------
+struct cache_ticket;
 struct log_read {
     // in
     int64_t offset; // first wanted offset: the batch containing it is returned whole from its start
     int64_t limit;  // offsets at or above are not returned (high watermark, last stable offset)
     uint32_t max_bytes;
-    bool min_one;                      // the first batch is returned whole even above max_bytes (KIP-74)
+    bool min_one;     // the first batch is returned whole even above max_bytes (KIP-74)
+    uint32_t window;  // bytes to take from the read cache at most, or the first batch if that is more; 0: any
+    bool memory_only; // records that are not among the recent ones are not read: -EAGAIN
+    struct cache_ticket *ticket;       // the reader's claim to the read cache's memory (cache.h); may be NULL
     void (*done)(struct log_read *rd); // only when log_read_start returned -EINPROGRESS
     void *arg;
     // out
@@ -207,6 +211,7 @@ struct log_read {
     struct log_piece *pieces; // malloc'd by the log; log_pieces_free
     uint32_t pieces_n;
     uint32_t bytes;
+    bool shortened; // the read cache gave less than max_bytes allows
 };
 // 0: finished at once from memory; -EINPROGRESS: a cold read was started, done will run. Fewer bytes than allowed may
 // come back at a segment's or extent window's end; never 0 while there is data below the limit, unless err is set.

@@ -145,6 +145,8 @@ struct shard_fetch_part {
     int64_t high_watermark, last_stable, log_start;
     int64_t log_end;    // the durable one; for a follower and with `to_end` the appended one
     bool under_min_isr; // the high watermark stands still
+    bool on_disk;       // SHARD_READ_MEMORY has left its records for SHARD_READ_DISK
+    bool skipped;       // it has records, but the limits or the memory allowed none
     bool downloading; // its records are on their way from the remote store, and their arrival fires the watch
     uint32_t arrivals; // the shard's: how many there had been
     bool urgent;       // worth an answer without records
@@ -163,7 +165,7 @@ struct shard_fetch_part {
 // Whether its answer should leave without waiting for records.
 static inline bool shard_fetch_urgent(const struct shard_fetch_part *p)
 {
-    return p->error || p->diverging || p->urgent;
+    return p->error || p->diverging || p->urgent || p->on_disk;
 }
 // Who asks. Zeros: a consumer, whom only the leader serves.
 struct shard_reader {
@@ -173,12 +175,21 @@ struct shard_reader {
     int64_t broker_epoch; // and -1 if it does not say
     uint64_t rack;        // of a consumer: shard_rack
     uint64_t id;          // the same in each of its fetches, for which recent records are kept; 0: none are
+    uint64_t connection;  // likewise, for which the shard notes where a fetch stopped; 0: it does not
 };
 // A rack by its name; 0: none.
 static inline uint64_t shard_rack(const char *name, size_t n)
 {
     return n ? sl_hash64(name, n, 0) | 1 : 0;
 }
+// A fetch of several shards learns first what each has, and then says how much each may read from disk. The last two passes
+// continue the previous reply: its parts, total and pins are sent along, and are added to.
+enum shard_read_pass {
+    SHARD_READ_ALL,     // from memory and disk; with no records it waits for the read cache's memory
+    SHARD_READ_MEMORY,  // recent records only
+    SHARD_READ_DISK,    // the parts that are `on_disk`
+    SHARD_READ_SKIPPED, // the parts that were `skipped`, when no shard had records; waits like SHARD_READ_ALL
+};
 struct shard_fetch {
     struct shard_fetch_part *parts;
     uint32_t n;
@@ -189,6 +200,11 @@ struct shard_fetch {
     int32_t session; // id of the fetch session, for parts with may_park
     // nothing was returned before this request's parts: KIP-74 holds for its first non-empty part
     bool min_one;
+    bool divided; // max_bytes is this shard's share of a larger limit
+    enum shard_read_pass pass;
+    // In place of max_bytes and min_one when a reply is continued. SHARD_READ_MEMORY sets the first to the most that it would read.
+    uint32_t disk_bytes;
+    bool disk_min_one;
     uint64_t watch_key; // 0: none
     uint32_t watch_bytes;
     bool push;
@@ -364,8 +380,9 @@ struct shard_config {
     void (*offline)(void *arg,
                     struct shard *s); // its directory failed: on its reactor, at most once; NULL: nobody asks
     uint64_t tail_pool_bytes, read_pool_bytes;
-    uint64_t recent_bytes; // of the tail pool, for records that no reader waits for (recent.h); 0: all
-    struct disk *disk;     // shared by the shards on its volume, and outlives them; NULL: it has one alone
+    struct lender *read_lender; // lends to the read pool, and outlives the shard; NULL: nobody does
+    uint64_t recent_bytes;      // of the tail pool, for records that no reader waits for (recent.h); 0: all
+    struct disk *disk; // shared by the shards on its volume, and outlives them; NULL: it has one alone
     // The largest batch that may come. What the journal's files or the pools have too little for makes them grow when it
     // comes, and they stay so. 0: what they have is the limit.
     uint32_t largest_batch;

@@ -161,9 +161,10 @@ struct shard_row {
     struct list_node proposals; // struct replica
     uint64_t joins;             // how often a follower began to join its leader's remote log
     // move.c
-    struct list_node moves; // struct move
-    bool moving;            // their fiber runs
-    uint32_t movers;        // all fibers of that file
+    struct list_node moves;       // struct move
+    bool moving;                  // their fiber runs
+    uint32_t movers;              // all fibers of that file
+    struct fetch_cursor *cursors; // hash (fetch_cursor.h)
     // watch.c
     struct watch *watches; // hash
     uint32_t watches_n;

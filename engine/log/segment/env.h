@@ -69,8 +69,9 @@ struct log_env {
     // sequential readers of all logs (stream.h), the one that was here last at the end
     struct list_node streams;
     uint32_t streams_n;
-    uint32_t read_ahead;   // bytes that one of them is read ahead at most; 0: never
-    struct list_node idle; // open files of finished segments that nobody reads
+    uint32_t streams_ahead; // of these, how many get read-ahead
+    uint32_t read_ahead;    // bytes that one of them is read ahead at most; 0: never
+    struct list_node idle;  // open files of finished segments that nobody reads
     uint32_t idle_n;
     struct list_node trash; // files of removed segments and deleted topics (trash.h)
     uint64_t trash_no;      // the last number given

@@ -17,7 +17,7 @@
 struct segment;
 struct log_env;
 
-enum files_lane { FILES_APPENDS, FILES_READS, FILES_LANES };
+enum files_lane { FILES_APPENDS, FILES_READS, FILES_FETCHES, FILES_LANES };
 
 struct files {
     struct list_node open;                 // segments by files_node, the one used longest ago first
