@@ -1,7 +1,10 @@
 // See canaries.h.
 #include "tests/sim/canaries.h"
 
+#include <stdio.h>
+
 #include "tests/sim/cluster/plots/plots.h"
+#include "tests/sim/progress/scripts.h"
 
 // A canary that is missing here has a plot (cluster/plots/plots.c).
 static const struct canary_story STORIES[SL_CANARY_COUNT] = {
@@ -191,6 +194,12 @@ static const struct canary_story STORIES[SL_CANARY_COUNT] = {
 
 struct canary_story canary_story(enum sl_canary c)
 {
+    static char options[100];
+    const struct progress_script *script = progress_script_of(c);
+    if (script) {
+        snprintf(options, sizeof(options), "--progress %s --seeds 1..1", script->name);
+        return (struct canary_story){.options = options};
+    }
     uint64_t plot = plot_seed_of(c);
     return plot ? (struct canary_story){"--plots", plot} : STORIES[c];
 }

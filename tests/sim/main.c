@@ -15,6 +15,7 @@
 //   sluice-sim --mirror ...                       a cluster that mirrors a standalone broker, up to the promotion; also with --tier
 //   sluice-sim --registry ...                     a cluster with three schema registries
 //   sluice-sim --plots ...                        a cluster's rare histories, step by step: the seed picks one
+//   sluice-sim --progress NAME ...                a script in which many clients exhaust one resource (progress/scripts.c)
 //   sluice-sim --saturated ...                    one shard on a disk with rate limits, at full load
 //   sluice-sim --shapes ...                       the same with a drawn shape of load, on each write path
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
@@ -40,6 +41,7 @@
 #include "engine/base/log.h"
 #include "tests/sim/canaries.h"
 #include "tests/sim/cluster/plots/plots.h"
+#include "tests/sim/progress/scripts.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/run.h"
 #include "tests/sim/saturated.h"
@@ -53,6 +55,7 @@ struct options {
     bool follower, cluster, tiered, mirror, registry;
     bool ranged; // seeds were given
     bool quorum, plots, saturated, shapes;
+    const struct progress_script *script;
     enum sl_canary canary;
     uint32_t without, with, origin;
     char form[512]; // the arguments that decide what a seed plays, each after a space
@@ -103,6 +106,8 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .sum = sum};
     if (o->quorum)
         story_quorum(&r);
+    else if (o->script)
+        progress_script_play(o->script, &r);
     else if (o->saturated)
         story_saturated(&r);
     else if (o->shapes)
@@ -303,7 +308,7 @@ static void note_form(struct options *o, int argc, char **argv);
 static bool names_story(const struct options *o)
 {
     return o->broker || o->follower || o->cluster || o->tiered || o->quorum || o->plots || o->saturated ||
-           o->shapes;
+           o->shapes || o->script;
 }
 
 static void add_options(struct options *o, const char *options)
@@ -412,9 +417,23 @@ static int run_other_plots(struct options o)
     return failed;
 }
 
+// The same for the scripts of --progress.
+static int run_other_scripts(struct options o)
+{
+    struct totals sum = {0};
+    uint64_t ran;
+    int failed = 0;
+    o.from = o.to = 1;
+    for (size_t i = 0; (o.script = progress_script_at(i)); i++) {
+        snprintf(o.form, sizeof(o.form), " --progress %s", o.script->name);
+        failed += o.script->canaries[0] == SL_CANARY_NONE && play(&o, &sum, &ran);
+    }
+    return failed;
+}
+
 static int run_canaries(const struct options *o)
 {
-    int missed = names_story(o) ? 0 : run_other_plots(*o);
+    int missed = names_story(o) ? 0 : run_other_plots(*o) + run_other_scripts(*o);
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
         missed += !run_canary(o, (enum sl_canary)c);
     for (int rule = 1; rule <= STORAGE_RULES; rule++)
@@ -435,7 +454,7 @@ static int usage(void)
             "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
             "                  [--cluster [--origin NAME]] [--mirror] [--registry] [--tier] [--plots] "
             "[--saturated] "
-            "[--shapes]\n"
+            "[--shapes] [--progress NAME]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
             "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
@@ -483,6 +502,28 @@ static bool parse_origin(const char *name, struct options *o)
     return o->origin != 0;
 }
 
+static bool parse_value(struct options *o, const char *option, const char *value)
+{
+    if (strcmp(option, "--seed") == 0) {
+        o->from = o->to = strtoull(value, NULL, 10);
+        o->ranged = true;
+        return true;
+    }
+    if (strcmp(option, "--seeds") == 0)
+        return parse_range(value, o);
+    if (strcmp(option, "--without") == 0)
+        return parse_parts(value, &o->without);
+    if (strcmp(option, "--with") == 0)
+        return parse_parts(value, &o->with);
+    if (strcmp(option, "--origin") == 0)
+        return parse_origin(value, o);
+    if (strcmp(option, "--progress") == 0)
+        return (o->script = progress_script_named(value)) != NULL;
+    if (strcmp(option, "--jobs") == 0)
+        return (o->jobs = (uint32_t)strtoul(value, NULL, 10)) != 0;
+    return strcmp(option, "--canary") == 0 && (o->canary = sl_canary_find(value)) != SL_CANARY_NONE;
+}
+
 static bool parse(struct options *o, int argc, char **argv)
 {
     for (int k = 1; k < argc; k++) {
@@ -525,30 +566,9 @@ static bool parse(struct options *o, int argc, char **argv)
             o->shapes = true;
         else if (strcmp(a, "--canaries") == 0)
             o->canaries = true;
-        else if (!v)
-            return false;
-        else if (strcmp(a, "--seed") == 0 && ++k) {
-            o->from = o->to = strtoull(v, NULL, 10);
-            o->ranged = true;
-        } else if (strcmp(a, "--seeds") == 0 && ++k) {
-            if (!parse_range(v, o))
-                return false;
-        } else if (strcmp(a, "--without") == 0 && ++k) {
-            if (!parse_parts(v, &o->without))
-                return false;
-        } else if (strcmp(a, "--with") == 0 && ++k) {
-            if (!parse_parts(v, &o->with))
-                return false;
-        } else if (strcmp(a, "--origin") == 0 && ++k) {
-            if (!parse_origin(v, o))
-                return false;
-        } else if (strcmp(a, "--jobs") == 0 && ++k)
-            o->jobs = (uint32_t)strtoul(v, NULL, 10);
-        else if (strcmp(a, "--canary") == 0 && ++k) {
-            o->canary = sl_canary_find(v);
-            if (o->canary == SL_CANARY_NONE)
-                return false;
-        } else
+        else if (v && parse_value(o, a, v))
+            k++;
+        else
             return false;
     }
     return o->jobs >= 1 && o->jobs <= MAX_JOBS;

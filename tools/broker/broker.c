@@ -8,6 +8,12 @@ enum { RING_SLOTS = 1024 };
 struct broker *broker_create(const struct config *cfg, uint32_t n, struct io *const *ios,
                              struct metrics *metrics)
 {
+    return broker_create_with_rings(cfg, n, ios, metrics, 0);
+}
+
+struct broker *broker_create_with_rings(const struct config *cfg, uint32_t n, struct io *const *ios,
+                                        struct metrics *metrics, uint32_t ring_slots)
+{
     struct broker *b = calloc(1, sizeof(*b));
     if (!b)
         return NULL;
@@ -15,7 +21,7 @@ struct broker *broker_create(const struct config *cfg, uint32_t n, struct io *co
     b->reactors = n;
     b->metrics = metrics;
     placement_make(&b->placement, n, !strcmp(cfg_str(cfg, CFG_SLUICE_PLACEMENT), "split"));
-    b->group = reactor_group_create(n, ios, RING_SLOTS, metrics);
+    b->group = reactor_group_create(n, ios, ring_slots ? ring_slots : RING_SLOTS, metrics);
     if (!b->group) {
         free(b);
         return NULL;

@@ -14,6 +14,9 @@ struct broker;
 // `cfg` (finished) and ios[0..n) outlive the broker; n: 1..REACTOR_MAX. NULL on lack of memory.
 struct broker *broker_create(const struct config *cfg, uint32_t n, struct io *const *ios,
                              struct metrics *metrics);
+// The same, for the simulator: a ring between two reactors holds `ring_slots` messages. 0 selects the default.
+struct broker *broker_create_with_rings(const struct config *cfg, uint32_t n, struct io *const *ios,
+                                        struct metrics *metrics, uint32_t ring_slots);
 // Before broker_boot: the thread that gets memory of the broker's pools ready, which outlives the broker. Without one each
 // reactor does so itself, as in the simulator.
 void broker_set_prefault(struct broker *b, struct prefault *f);

@@ -1,0 +1,50 @@
+// See scripts.h.
+#include "tests/sim/progress/scripts.h"
+
+#include <string.h>
+
+#include "tests/sim/progress/progress.h"
+
+static const struct progress_script SCRIPTS[] = {
+    // Requests that wait
+
+    // Reads from disk
+
+    // Unsent responses
+
+    // Every role at once
+    {"mixed-broker", script_mixed_broker, {SL_CANARY_NONE}},
+    {"mixed-cluster", script_mixed_cluster, {SL_CANARY_NONE}},
+};
+
+const struct progress_script *progress_script_at(size_t i)
+{
+    return i < SL_ARRAY_LEN(SCRIPTS) ? &SCRIPTS[i] : NULL;
+}
+
+const struct progress_script *progress_script_named(const char *name)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(SCRIPTS); i++)
+        if (strcmp(SCRIPTS[i].name, name) == 0)
+            return &SCRIPTS[i];
+    return NULL;
+}
+
+const struct progress_script *progress_script_of(enum sl_canary canary)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(SCRIPTS); i++)
+        for (size_t k = 0; k < SL_ARRAY_LEN(SCRIPTS[i].canaries); k++)
+            if (SCRIPTS[i].canaries[k] == canary)
+                return &SCRIPTS[i];
+    return NULL;
+}
+
+void progress_script_play(const struct progress_script *script, struct run *r)
+{
+    struct progress p = {.r = r};
+    script->play(&p);
+    progress_end(&p);
+    r->sum->events = sim_world_stats(r->w)->events;
+    r->sum->virtual_ns = sim_now_ns(r->w);
+    r->sum->hash = sim_trace_hash(r->w);
+}

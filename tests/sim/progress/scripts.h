@@ -1,0 +1,31 @@
+// The scripts of `sluice-sim --progress` (progress.h).
+#ifndef SLUICE_TESTS_SIM_PROGRESS_SCRIPTS_H
+#define SLUICE_TESTS_SIM_PROGRESS_SCRIPTS_H
+
+#include "tests/sim/run.h"
+
+struct progress;
+
+struct progress_script {
+    const char *name;
+    void (*play)(struct progress *p);
+    enum sl_canary canaries[4]; // each makes the script fail with every seed
+};
+
+// NULL beyond the last one, or if none matches.
+const struct progress_script *progress_script_at(size_t i);
+const struct progress_script *progress_script_named(const char *name);
+const struct progress_script *progress_script_of(enum sl_canary canary);
+void progress_script_play(const struct progress_script *script, struct run *r);
+
+// Requests that wait
+
+// Reads from disk
+
+// Unsent responses
+
+// Every role at once
+void script_mixed_broker(struct progress *p);
+void script_mixed_cluster(struct progress *p);
+
+#endif
