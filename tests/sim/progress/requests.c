@@ -1,6 +1,7 @@
 // The Produce and Fetch requests that workers and idlers share. See client.h.
 #include "tests/sim/progress/client.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "engine/batch/record.h"
@@ -80,8 +81,10 @@ int64_t crowd_check_records(struct crowd_client *c, const struct kp_fetch_respon
     struct batch_info b;
     for (int32_t at = 0; at < data->records.n; at += (int32_t)b.size) {
         const uint8_t *p = data->records.p + at;
-        if (batch_parse(p, (size_t)(data->records.n - at), &b) || !batch_crc_ok(p) ||
-            batch_info_last_offset(&b) < offset)
+        int rc = batch_parse(p, (size_t)(data->records.n - at), &b);
+        if (rc == -EAGAIN) // a response may end within a batch
+            break;
+        if (rc || !batch_crc_ok(p) || batch_info_last_offset(&b) < offset)
             run_fail(c->crowd->r,
                      "%s gets a corrupt or misplaced batch: partition=%s-%d offset=%lld position=%d", c->name,
                      c->is.topic, data->partition_index, (long long)offset, at);
