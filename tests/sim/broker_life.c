@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "engine/config/memory_plan.h"
+#include "engine/meta/meta.h"
+#include "tests/sim/bounds.h"
 #include "tests/sim/dir_mistakes.h"
 #include "tests/sim/life.h"
 #include "tests/sim/model.h"
@@ -81,7 +83,7 @@ static void set_dirs(struct config *c, const struct run *r)
         set(c, "metadata.log.dir", "/meta", 0);
 }
 
-static struct config *config_make(struct run *r)
+static struct config *config_make(struct run *r, const struct bounds *bounds)
 {
     const struct knobs *k = &r->k;
     struct config *c = config_new();
@@ -124,11 +126,13 @@ static struct config *config_make(struct run *r)
         set(c, "transaction.state.log.num.partitions", "2", 0);
         set(c, "offsets.topic.num.partitions", "2", 0);
     }
+    bounds_configure(bounds, c);
     tiering_configure(r->tiering, 1, c);
     if (config_finish(c, err, sizeof(err)))
         sl_panic("sim: %s", err);
     struct memory_plan plan = memory_plan_of(c);
     plan.recovery = life_recovery_bytes(r);
+    bounds_plan(bounds, &plan);
     memory_plan_adopt(c, &plan);
     return c;
 }
@@ -139,15 +143,18 @@ struct blife *blife_start(struct run *r)
     SL_ASSERT(l);
     l->r = r;
     l->no = ++r->life_no;
-    l->n = 1 + run_below(r, SL_ARRAY_LEN(l->ios));
-    l->cfg = config_make(r);
+    struct bounds bounds = bounds_of_story(r, 1 + run_below(r, 4), SL_ARRAY_LEN(l->ios));
+    l->n = bounds.reactors;
+    l->cfg = config_make(r, &bounds);
     l->p = sim_process_create(r->w, r->host);
     for (uint32_t k = 0; k < l->n; k++)
         l->ios[k] = sim_io_create(l->p);
     l->metrics = metrics_create(l->n);
-    l->b = broker_create(l->cfg, l->n, l->ios, l->metrics);
+    l->b = broker_create_with_rings(l->cfg, l->n, l->ios, l->metrics, bounds.ring_slots);
     SL_ASSERT(l->b && l->metrics);
     run_say(r, "life %u: %u reactors, %s", l->no, l->n, cfg_str(l->cfg, CFG_SLUICE_PLACEMENT));
+    bounds_say(&bounds, r);
+    r->blife = l;
     sim_trace(r->w, "life", l->no, l->n, 0);
     r->sum->lives++;
     sim_attach(l->p, broker_group(l->b));
@@ -169,6 +176,13 @@ bool blife_serving(struct blife *l)
         l->extended = sim_world_stats(l->r->w)->extending_writes;
     l->boot_said = true;
     return true;
+}
+
+const struct meta_image *blife_image(void *run)
+{
+    const struct blife *l = ((struct run *)run)->blife;
+    bool serves = l && broker_serving(l->b) && !reactor_group_stopping(broker_group(l->b));
+    return serves ? meta_image_get(reactor_group_get(broker_group(l->b), 0)) : NULL;
 }
 
 bool blife_up(void *blife)
@@ -208,6 +222,7 @@ static void ended(struct blife *l)
     check_extending(l);
     l->r->sum->boots_broken += !l->boot_said;
     l->over = true;
+    l->r->blife = NULL;
     tiering_detach(l->r->tiering, 1);
     sim_detach(l->p);
     model_crashed(l->r->model);
@@ -234,6 +249,7 @@ void blife_stop(struct blife *l)
     run_say(l->r, "  stops");
     check_online(l);
     l->stops = true;
+    l->r->blife = NULL;
     reactor_group_stop(broker_group(l->b));
 }
 

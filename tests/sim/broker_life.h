@@ -9,7 +9,7 @@ struct blife {
     struct run *r;
     uint32_t no, n;
     struct sim_process *p;
-    struct io *ios[4];
+    struct io *ios[8];
     struct config *cfg;
     struct metrics *metrics;
     struct broker *b;
@@ -27,6 +27,7 @@ void blife_stop(struct blife *l);
 bool blife_stopped(void *blife);
 void blife_finish(struct blife *l);
 bool blife_finished(void *blife);
+const struct meta_image *blife_image(void *run); // of the broker that serves; NULL if none does
 bool blife_has_offline_dir(struct blife *l);
 void blife_free(struct blife *l); // after blife_finished
 

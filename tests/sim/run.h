@@ -73,6 +73,8 @@ enum {
     WITHOUT_SHORTAGES = 1u << 20,    // only with --with: shortages.h
     WITHOUT_STORE_FAULTS = 1u << 21, // of the remote store (tier/tiering.h)
     WITHOUT_MISTAKES = 1u << 22,     // of the operator (cluster/mistakes.c, dir_mistakes.h)
+    WITHOUT_BOUNDS = 1u << 23,       // bounds.h
+    WITHOUT_CROWDS = 1u << 24,       // progress/drawn.h
 };
 
 // How a cluster came to be (cluster/origins.c).
@@ -133,6 +135,7 @@ struct run {
     bool shares;      // with members of share groups
     bool several;     // log directories, on drives of their own that may break
     bool tiered;      // with tiered storage (tier/tiering.h)
+    bool bounded;     // its brokers have drawn bounds (bounds.h)
     uint32_t without; // WITHOUT_*
     uint32_t with;    // the same, for parts that every seed is to have
     uint32_t origin;  // of the cluster, plus one; 0: the seed chooses
@@ -149,6 +152,8 @@ struct run {
     struct movers *movers;
     struct tiering *tiering;       // NULL: none
     struct dir_mistakes *mistakes; // NULL: none
+    struct crowd *idlers;          // NULL: none
+    struct blife *blife;           // the standalone broker that runs; NULL: none
     struct totals *sum;
     uint32_t life_no;
     uint32_t dirs;                 // of log.dirs: run_dirs[0..n)

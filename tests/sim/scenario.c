@@ -13,9 +13,11 @@
 
 #include "engine/base/bytes.h"
 #include "engine/batch/batch.h"
+#include "tests/sim/bounds.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/follower.h"
 #include "tests/sim/laid.h"
+#include "tests/sim/progress/drawn.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/story.h"
 #include "tests/sim/stray.h"
@@ -742,6 +744,9 @@ void scenario_run(struct run *r)
     c.let_sleep = r->cluster || r->broker;
     if (r->cluster && cluster_has_rush(r->seed))
         c.disk_write = c.disk_sync = (struct sim_latency){2 * MS, 3 * MS, 0, 0};
+    r->bounded = (r->cluster || r->broker) && !(r->without & WITHOUT_BOUNDS);
+    struct bounds bounds = bounds_of_story(r, 1, 1);
+    bounds_world(&bounds, &c);
     c.on_fail = failed;
     c.on_fail_arg = r;
     r->w = sim_world_create(&c);
@@ -784,4 +789,5 @@ void scenario_run(struct run *r)
     r->sum->lost_sectors += s->lost_sectors;
     r->sum->virtual_ns += sim_now_ns(r->w);
     r->sum->hash = sim_trace_hash(r->w);
+    drawn_epilogue(r);
 }

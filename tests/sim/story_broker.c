@@ -14,6 +14,7 @@
 #include "tests/sim/movers.h"
 #include "tests/sim/people.h"
 #include "tests/sim/plots.h"
+#include "tests/sim/progress/drawn.h"
 #include "tests/sim/sharers.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/stray.h"
@@ -372,6 +373,7 @@ static void calm_end(struct run *r, struct people *p)
         movers_drain(r->movers);
         sim_run(r->w, 200 * MS, movers_gone, r->movers);
     }
+    drawn_idlers_stop(r);
     people_stop(p);
     wait_or_fail(r, p, people_gone, p, "draining the clients");
     if (r->movers)
@@ -418,6 +420,8 @@ void story_broker(struct run *r)
     tiering_start(r->tiering, is_expendable);
     struct people *p = people_create(r);
     people_start(p);
+    drawn_idlers_start(
+        r, &(struct crowd_target){.arg = r, .image = blife_image, .port = BROKER_PORT, .loopback = true});
     if (r->groups) {
         r->members = members_create(r);
         members_start(r->members);

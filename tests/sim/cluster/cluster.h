@@ -25,7 +25,7 @@
 enum {
     CLUSTER_NODES = 5,
     CLUSTER_VOTERS = 3,
-    CLUSTER_REACTORS = 2,
+    CLUSTER_REACTORS = 4,
     CLUSTER_DRIVES = 3,
     CLUSTER_DIRS = 5, // one on each of these drives, and two stand-ins
     CLUSTER_TOPICS = 2,

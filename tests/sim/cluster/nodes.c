@@ -8,6 +8,7 @@
 #include "engine/base/log.h"
 #include "engine/config/memory_plan.h"
 #include "engine/shard/health.h"
+#include "tests/sim/bounds.h"
 #include "tests/sim/shortages.h"
 
 void machine_set(struct config *cfg, const char *key, const char *fmt, ...)
@@ -66,7 +67,7 @@ static bool joins_zookeeper(const struct cluster *c)
     return cluster_has_zookeeper(c) && !c->standalone;
 }
 
-static struct config *config_make(struct cluster *c, struct machine *m)
+static struct config *config_make(struct cluster *c, struct machine *m, const struct bounds *bounds)
 {
     struct run *r = c->r;
     struct config *cfg = config_new();
@@ -108,6 +109,7 @@ static struct config *config_make(struct cluster *c, struct machine *m)
         machine_set(cfg, "metadata.log.max.record.bytes.between.snapshots", "2000");
         machine_set(cfg, "metadata.max.retention.bytes", "1");
     }
+    bounds_configure(bounds, cfg);
     tiering_configure(r->tiering, m->id, cfg);
     if (c->configure)
         c->configure(c, m, cfg);
@@ -117,6 +119,7 @@ static struct config *config_make(struct cluster *c, struct machine *m)
     struct memory_plan plan = memory_plan_of(cfg);
     if ((c->r->seed + (uint64_t)m->id) % 2) // too little for its journals
         plan.recovery = 16384;
+    bounds_plan(bounds, &plan);
     memory_plan_adopt(cfg, &plan);
     return cfg;
 }
@@ -159,15 +162,17 @@ static void start(struct cluster *c, struct machine *m)
     m->admitted = false;
     m->life = ++r->life_no;
     m->broker_epoch = 0;
-    m->reactors = 1 + run_below(r, CLUSTER_REACTORS);
-    m->cfg = config_make(c, m);
+    struct bounds bounds = bounds_of_story(r, 1 + run_below(r, 2), CLUSTER_REACTORS);
+    m->reactors = bounds.reactors;
+    m->cfg = config_make(c, m, &bounds);
     m->p = sim_process_create(r->w, m->host);
     for (uint32_t k = 0; k < m->reactors; k++)
         m->ios[k] = sim_io_create(m->p);
     m->metrics = metrics_create(m->reactors);
-    m->b = broker_create(m->cfg, m->reactors, m->ios, m->metrics);
+    m->b = broker_create_with_rings(m->cfg, m->reactors, m->ios, m->metrics, bounds.ring_slots);
     SL_ASSERT(m->b && m->metrics);
     run_say(r, "node %d starts with %u reactors", m->id, m->reactors);
+    bounds_say(&bounds, r);
     r->sum->lives++;
     sim_attach(m->p, broker_group(m->b));
     if (joins_zookeeper(c))

@@ -9,6 +9,7 @@
 #include "engine/base/canary.h"
 #include "proto/gen/keys.h"
 #include "tests/sim/mirror/mirroring.h"
+#include "tests/sim/progress/drawn.h"
 #include "tests/sim/registry/registries.h"
 #include "tests/sim/shortages.h"
 
@@ -400,6 +401,7 @@ static void end(struct cluster *c)
     registries_finish(c->registries);
     run_say(c->r, "the clients go");
     c->ending = true;
+    drawn_idlers_stop(c->r);
     cluster_await(c, deserted, "the clients are through");
     cluster_await(c, level, "the replicas are level and no transaction is open");
     if (c->r->tiering) {
@@ -458,6 +460,11 @@ static void choose_settings(struct cluster *c)
     origin_choose(c);
 }
 
+static const struct meta_image *image_of(void *cluster)
+{
+    return cluster_image(cluster);
+}
+
 void story_cluster(struct run *r)
 {
     struct cluster *c = calloc(1, sizeof(*c));
@@ -489,6 +496,7 @@ void story_cluster(struct run *r)
         r->tiering = tiering_create(r, 4 * CLUSTER_TIERED_VALUE, true);
     tiering_start(r->tiering, is_expendable);
     origin_begin(c);
+    drawn_idlers_start(r, &(struct crowd_target){.arg = c, .image = image_of, .port = CLUSTER_PORT});
     if (r->mirror)
         c->mirroring = mirroring_start(c);
     else if (r->registry)

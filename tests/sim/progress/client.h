@@ -21,6 +21,7 @@ struct crowd {
     struct sl_rand rng;
     struct list_node workers; // that have not finished; the first has waited longest
     uint32_t clients;         // so far
+    bool dismissed;
 };
 
 struct crowd_client {

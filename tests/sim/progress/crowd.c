@@ -103,7 +103,7 @@ static void client_fiber(void *arg)
 {
     struct crowd_client *c = arg;
     arena_init(&c->arena, 0);
-    for (; c->round < c->is.rounds; c->round++) {
+    for (; c->round < c->is.rounds && !c->crowd->dismissed; c->round++) {
         c->is.role->round(c);
         crowd_advance(c);
         arena_reset(&c->arena);
@@ -133,6 +133,11 @@ void crowd_add(struct crowd *c, struct crowd_clients clients)
         crowd_advance(client);
         SL_ASSERT(fiber_spawn(c->reactor, client_fiber, client, 0));
     }
+}
+
+void crowd_dismiss(struct crowd *c)
+{
+    c->dismissed = true;
 }
 
 void *crowd_alloc(struct crowd_client *c, size_t bytes)

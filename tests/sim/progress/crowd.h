@@ -64,6 +64,8 @@ struct crowd_clients {
 struct crowd *crowd_create(struct run *r, const struct crowd_target *target);
 // The clients start when the world next runs. Producers take the partitions in turn.
 void crowd_add(struct crowd *c, struct crowd_clients clients);
+// No client begins another round.
+void crowd_dismiss(struct crowd *c);
 
 // The remaining functions run the world, under the oracle.
 void crowd_pass(struct crowd *c, uint64_t ns);

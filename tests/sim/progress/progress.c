@@ -30,6 +30,7 @@ static struct config *make_config(const struct progress *p, int32_t id)
         machine_set(cfg, "controller.quorum.voters", "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093");
         machine_set(cfg, "sluice.cluster.id", CLUSTER_ID);
     }
+    bounds_configure(&s->bounds, cfg);
     for (size_t i = 0; i < SL_ARRAY_LEN(s->settings) && s->settings[i][0]; i++)
         machine_set(cfg, s->settings[i][0], "%s", s->settings[i][1]);
     if (config_finish(cfg, err, sizeof(err)))
@@ -48,6 +49,7 @@ static void boot(struct progress *p, int32_t id)
     uint32_t reactors = p->setup.bounds.reactors;
     SL_ASSERT(!n->broker);
     run_say(p->r, "node %d starts with %u reactors", id, reactors);
+    bounds_say(&p->setup.bounds, p->r);
     p->r->sum->lives++;
     n->cfg = make_config(p, id);
     n->process = sim_process_create(p->r->w, n->host);
@@ -176,6 +178,7 @@ static void make_world(struct progress *p)
     c.let_sleep = true;
     c.on_fail = on_fail;
     c.on_fail_arg = r;
+    bounds_world(&p->setup.bounds, &c);
     if (p->setup.world)
         p->setup.world(&c);
     r->w = sim_world_create(&c);

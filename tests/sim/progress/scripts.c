@@ -15,6 +15,8 @@ static const struct progress_script SCRIPTS[] = {
     // Every role at once
     {"mixed-broker", script_mixed_broker, {SL_CANARY_NONE}},
     {"mixed-cluster", script_mixed_cluster, {SL_CANARY_NONE}},
+    {"drawn-broker", script_drawn_broker, {SL_CANARY_NONE}},
+    {"drawn-cluster", script_drawn_cluster, {SL_CANARY_NONE}},
 };
 
 const struct progress_script *progress_script_at(size_t i)

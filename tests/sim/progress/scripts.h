@@ -27,5 +27,7 @@ void progress_script_play(const struct progress_script *script, struct run *r);
 // Every role at once
 void script_mixed_broker(struct progress *p);
 void script_mixed_cluster(struct progress *p);
+void script_drawn_broker(struct progress *p);
+void script_drawn_cluster(struct progress *p);
 
 #endif
