@@ -49,7 +49,7 @@ static void report(const struct req *r, uint64_t bytes, const char *reason)
                  (unsigned long long)(b ? b->limit : 0), r->client);
 }
 
-static void note_wanted(struct net *n)
+void net_budget_wanted(struct net *n)
 {
     __atomic_store_n(&n->cfg.budget->requests.wanted_at, reactor_now(n->r), __ATOMIC_RELAXED);
 }
@@ -80,7 +80,7 @@ void req_no_room(struct req *r, bool repeatable)
     uint64_t bytes = SL_MAX(r->arena.charged, r->arena.refused) + r->lent_bytes;
     bool too_large = !b || bytes > budget_holder_max(b);
     if (!too_large)
-        note_wanted(r->net);
+        net_budget_wanted(r->net);
     // The budget may admit it again and again, while malloc fails or others take the room first.
     bool overdue = r->starved_since && reactor_now(r->net->r) - r->starved_since >= WAIT_MAX_NS;
     // Without its frame it has no body to start from, and an envelope has become the request inside it.
@@ -165,7 +165,7 @@ static void retry(struct timer *t)
     budget_adjust(b, -taken, -admitted);
     if (list_empty(&n->starved))
         return;
-    note_wanted(n);
+    net_budget_wanted(n);
     timer_set(n->r, t, reactor_now(n->r) + RETRY_NS);
 }
 
@@ -175,7 +175,7 @@ int req_reserve(struct req *r, struct arena *a, size_t bytes, bool wait)
     while (!arena_reserve(a, bytes)) {
         bool too_large = bytes > budget_holder_max(a->budget);
         if (wait && !too_large && !r->conn->closing && reactor_now(r->net->r) - since < patience(r)) {
-            note_wanted(r->net);
+            net_budget_wanted(r->net);
             fiber_sleep(RETRY_NS);
             continue;
         }
@@ -242,6 +242,7 @@ static struct holding holding_of(const struct conn *c)
     struct holding h = {0};
     add_responses(&h, &c->leaving);
     add_responses(&h, &c->out);
+    h.uncounted += pace_window_bytes(c) + (c->wire.tls ? tls_unsent(c->wire.tls) : 0);
     if (c->on_close && !list_empty(&c->requests)) {
         const struct req *r = list_entry(c->requests.next, struct req, node);
         h.charged += arena_charged(&r->arena);

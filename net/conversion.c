@@ -13,6 +13,7 @@ struct conversions {
     struct list_node queue;
     struct conversion *current;
     bool working; // the fiber lives
+    bool waiting; // for memory
     uint64_t resumed_at;
     struct transcoder t;
     struct arena charge; // holds nothing; it is charged for the transcoder's memory
@@ -29,10 +30,33 @@ static void clock_stop(struct conversions *x)
     x->current->r->busy_ns += io_now_ns(reactor_io(x->net->r)) - x->resumed_at;
 }
 
+static void starve(struct conversion *c)
+{
+    list_remove(&c->node);
+    c->starved = true;
+    c->done(c);
+}
+
 static int reserve_for(struct conversions *x, struct arena *a, size_t bytes)
 {
+    struct conversion *c = x->current;
+    int rc = req_reserve(c->r, a, bytes, false);
+    if (!rc || !c->wait)
+        return rc;
+    if (rc == -ENOBUFS && c->pins) {
+        c->starved = true;
+        net_budget_wanted(x->net);
+        return rc;
+    }
     clock_stop(x);
-    int rc = req_reserve(x->current->r, a, bytes, x->current->wait);
+    x->waiting = rc == -ENOBUFS;
+    list_foreach_safe(node, &x->queue)
+    {
+        if (x->waiting && list_entry(node, struct conversion, node)->pins)
+            starve(list_entry(node, struct conversion, node));
+    }
+    rc = req_reserve(c->r, a, bytes, true);
+    x->waiting = false;
     clock_start(x);
     return rc;
 }
@@ -111,6 +135,10 @@ void conversion_submit(struct conversion *c)
     struct conversions *x = conversions_of(c->r->net);
     req_commit(c->r);
     list_init(&c->node);
+    if (x->waiting && c->pins) {
+        starve(c);
+        return;
+    }
     list_push_back(&x->queue, &c->node);
     if (!x->working && !fiber_spawn(x->net->r, work, x, 0))
         sl_panic("out of memory for a conversion");

@@ -18,6 +18,9 @@ struct conversion {
     void (*run)(struct conversion *c, struct transcoder *t);
     void (*done)(struct conversion *c); // afterwards; it may end the request, or submit `c` again
     bool wait;                          // for memory, if there is none; `run` may change it
+    // It holds the shards' memory, so it neither waits for memory nor behind one that does. It is `starved` instead, and `done` may
+    // come without `run`, even from conversion_submit.
+    bool pins, starved;
 };
 
 // Commits the request (req_commit), and queues the conversion.

@@ -25,6 +25,7 @@
 #include "engine/meta/meta.h"
 #include "net/limits.h"
 #include "net/net.h"
+#include "net/pace.h"
 #include "net/quota.h"
 #include "net/wire.h"
 #include "proto/codec.h"
@@ -65,6 +66,12 @@ struct out_item {
     uint32_t refs; // send operations that still hold its bytes
     bool sent;
     struct req *req; // to be freed with it
+    // pace.c
+    enum pace_pins pins;                // what `req` holds for it
+    uint32_t zero_copies;               // among `refs`
+    const struct splice_bytes *splices; // until it is unpinned
+    struct out_source *sources;         // afterwards: malloc'd, one for each of `iov`
+    size_t kept_bytes;                  // and the memory that it has then
     uint8_t buf[];
 };
 
@@ -123,8 +130,10 @@ struct req {
     struct audit_note *audit;      // its line for the audit log, or NULL
     void *state;                   // the handler's, usually from the arena
     void (*on_free)(struct req *); // called before the request is freed: releases what the answer pinned
-    struct out_item *answer;       // NULL with done: no answer
-    const char *close_why;         // with done: the connection ends here
+    enum pace_pins
+        pins; // what on_free gives back to shards; set before the response, whose splices then lie in extents
+    struct out_item *answer; // NULL with done: no answer
+    const char *close_why;   // with done: the connection ends here
 };
 
 // ---- handlers ----------------------------------------------------------------------------------------------------------
@@ -166,6 +175,11 @@ const struct api_handler *const *api_all(uint32_t *n);
 struct splice_bytes {
     const struct log_piece *pieces;
     uint32_t n;
+    struct sl_uuid topic_id; // of their log
+    int32_t partition;
+    // req.c: its place in the response
+    uint32_t first_iov;
+    const struct splice_bytes *next;
 };
 typedef int64_t (*kp_size_fn)(const void *m, int16_t version);
 typedef int (*kp_encode_fn)(const void *m, int16_t version, struct kp_writer *w);
@@ -217,6 +231,8 @@ void req_no_room(struct req *r, bool repeatable);
 // Fiber. Reserves `bytes` in all for `a`, which serves `r`; with `wait`, as patiently as a request waits to start. 0; -EFBIG: no
 // request may have so much; -ENOBUFS: others hold it. With `wait` a failure is logged.
 int req_reserve(struct req *r, struct arena *a, size_t bytes, bool wait);
+// Somebody has gone without memory, so connections that hold much of it for long are to be closed.
+void net_budget_wanted(struct net *n);
 // A large request is done. Its handler may still look at its state, so net_budget_flush frees that, at the end of the turn.
 void req_shrink_later(struct req *r);
 void net_budget_flush(struct net *n);
@@ -355,9 +371,12 @@ struct conn {
     struct list_node leaving; // those wholly sent whose bytes the kernel still holds
     uint32_t out_n;           // on out
     uint64_t out_bytes;
-    bool sending, flush_queued;
+    struct io_op *sending; // the send that has yet to return, or NULL
+    struct pace pace;
+    bool flush_queued;
     struct list_node flush_node; // on net->flush
     uint8_t zc_copied;           // notifications in a row that said "copied"
+    uint32_t zc_sends;           // that the kernel still holds
     bool zc_off;
     struct census_seen seen;
 };
@@ -403,6 +422,7 @@ struct net {
     struct timer starved_retry;
     struct list_node shrinking;
     int64_t unsent_bytes, unsent_holders; // of small responses, as the budget last heard
+    uint64_t window_bytes;                // of the large windows of unpinned responses (pace.c)
     struct obj_pool reqs, sends;
     struct list_node conns, in_flight, closes; // in_flight: sends; closes: sockets whose close is under way
     uint32_t conns_n;

@@ -1,13 +1,14 @@
 // Output of a connection: items in order, one send operation at a time, zero-copy where it pays.
 //
 // A zero-copy send holds its items until the kernel's notification; the next send starts before that.
+// That takes the peer's acknowledgement and cannot be cancelled, so only bytes within the peer's receive window go that way.
 // Loopback always copies: after a few notifications that say so, the connection goes back to plain sends.
 // It also locks what it sends, and the kernel refuses it where a plain send goes through: beyond the limit on locked memory,
 // which one reader that stands still can use up for everyone. The same bytes then go plainly, and the whole service does so
 // for a while.
 //
 // How much can wait here is bounded: no request is started while OUT_START_MAX bytes wait (conn.c), and a
-// connection whose peer does not read is closed like an idle one (net.c).
+// connection whose peer does not read is closed like an idle one (net.c). The shards' memory is given back long before (pace.h).
 #include "net/net_private.h"
 
 #include <errno.h>
@@ -39,17 +40,22 @@ void out_item_free(struct out_item *it)
     SL_ASSERT(it->refs == 0);
     if (it->iov != &it->one)
         free(it->iov);
+    free(it->sources);
     if (it->req)
         req_free(it->req);
     free(it);
 }
 
-static void item_unref(struct out_item *it)
+static void item_unref(struct conn *c, struct out_item *it, bool zc)
 {
     SL_ASSERT(it->refs > 0);
+    it->zero_copies -= zc;
+    if (zc)
+        pace_release(c, it);
     if (--it->refs || !it->sent)
         return;
     list_remove(&it->node);
+    pace_item_gone(c, it);
     out_item_free(it);
 }
 
@@ -58,6 +64,8 @@ void out_push(struct conn *c, struct out_item *it)
     list_push_back(&c->out, &it->node);
     c->out_n++;
     c->out_bytes += it->bytes;
+    it->pins = it->req->pins;
+    c->pace.pinning += it->pins != PINS_NONE;
     if (c->out_n == 1)
         c->last_active = reactor_now(c->net->r); // the time it has to be read begins
     if (!c->flush_queued) {
@@ -66,24 +74,55 @@ void out_push(struct conn *c, struct out_item *it)
     }
 }
 
-// Fills the operation with the next bytes of the queue.
-static void gather(struct conn *c, struct send_op *s)
+// Adds what follows of one item, up to `limit` bytes in all. False: that was not all of it.
+static bool gather_item(struct send_op *s, struct out_item *it, size_t limit)
 {
+    size_t off = it->at_off;
+    for (uint32_t i = it->at; i < it->iov_n; i++, off = 0) {
+        struct iovec v = {0};
+        size_t left = it->iov[i].iov_len - off;
+        if (sl_likely(it->iov[i].iov_base))
+            v = (struct iovec){.iov_base = (uint8_t *)it->iov[i].iov_base + off, .iov_len = left};
+        else if (!s->iov_n)
+            v = pace_window(s->c);
+        v.iov_len = SL_MIN(v.iov_len, limit - s->bytes);
+        if (!v.iov_len || s->iov_n == IOV_MAX_SEND || s->bytes >= SEND_MAX)
+            return false;
+        if (i == it->at)
+            s->items[s->items_n++] = it;
+        s->iov[s->iov_n++] = v;
+        s->bytes += v.iov_len;
+        if (v.iov_len < left)
+            return false;
+    }
+    return true;
+}
+
+// Fills the operation with the next bytes of the queue. There are none while the first have to be read again.
+static void gather(struct conn *c, struct send_op *s, size_t limit)
+{
+    s->iov_n = s->items_n = 0;
+    s->bytes = 0;
     list_foreach(n, &c->out)
     {
-        struct out_item *it = list_entry(n, struct out_item, node);
-        if (s->items_n == ITEMS_MAX || s->iov_n == IOV_MAX_SEND || s->bytes >= SEND_MAX)
+        if (s->items_n == ITEMS_MAX || !gather_item(s, list_entry(n, struct out_item, node), limit))
             return;
-        it->refs++;
-        s->items[s->items_n++] = it;
-        size_t off = it->at_off;
-        for (uint32_t i = it->at; i < it->iov_n && s->iov_n < IOV_MAX_SEND && s->bytes < SEND_MAX; i++) {
-            s->iov[s->iov_n++] = (struct iovec){.iov_base = (uint8_t *)it->iov[i].iov_base + off,
-                                                .iov_len = it->iov[i].iov_len - off};
-            s->bytes += it->iov[i].iov_len - off;
-            off = 0;
-        }
     }
+}
+
+// Whether it is to be a zero-copy send, for which it may be shortened.
+static bool fit_zero_copy(struct conn *c, struct send_op *s)
+{
+    uint64_t least = c->net->zc_min;
+    if (!least || c->wire.tls || c->zc_off || s->bytes < least || c->net->zc_from > reactor_now(c->net->r))
+        return false;
+    for (uint32_t i = 0; i < s->items_n; i++)
+        if (s->items[i]->sources) // its window is freed as soon as the socket has taken it
+            return false;
+    uint32_t window = io_send_window(c->wire.io, c->wire.sock);
+    if (window >= least && window < s->bytes)
+        gather(c, s, window);
+    return window >= least;
 }
 
 // Moves the queue forward by what the kernel took.
@@ -95,6 +134,8 @@ static void advance(struct conn *c, size_t n)
         struct out_item *it = list_entry(node, struct out_item, node);
         size_t left = it->iov[it->at].iov_len - it->at_off;
         size_t k = SL_MIN(n, left);
+        if (sl_unlikely(!it->iov[it->at].iov_base))
+            pace_window_sent(c, k);
         it->at_off += k;
         n -= k;
         if (k < left)
@@ -117,7 +158,8 @@ static void send_release(struct send_op *s)
 {
     struct conn *c = s->c;
     for (uint32_t i = 0; i < s->items_n; i++)
-        item_unref(s->items[i]);
+        item_unref(c, s->items[i], s->zc);
+    c->zc_sends -= s->zc;
     list_remove(&s->node);
     obj_pool_free(&c->net->sends, s);
     c->ops--;
@@ -141,15 +183,16 @@ static void zc_rest(struct net *n, int32_t res)
 static void send_result(struct send_op *s, int32_t res)
 {
     struct conn *c = s->c;
-    c->sending = false;
+    c->sending = NULL;
     s->refused = s->zc && zc_refused(res);
     if (res > 0) {
         reactor_count(c->net->r, METRIC_NET_BYTES_OUT, (uint64_t)res);
         c->last_active = reactor_now(c->net->r);
+        pace_sent(c, (uint32_t)res);
         advance(c, (size_t)res);
     } else if (s->refused) {
         zc_rest(c->net, res);
-    } else if (res != -EAGAIN && res != -EINTR) {
+    } else if (res != -EAGAIN && res != -EINTR && !(res == -ECANCELED && c->pace.overdue)) {
         conn_close(c, NULL);
         return;
     }
@@ -168,6 +211,7 @@ static void send_done(struct io_op *op, int32_t res)
     if (!(op->flags & IO_OP_NOTIF)) {
         send_result(s, res);
     } else if (!s->refused) { // else it says nothing of the connection
+        c->pace.acknowledged_at = reactor_now(c->net->r);
         c->zc_copied = op->flags & IO_OP_ZC_COPIED ? (uint8_t)SL_MIN(c->zc_copied + 1, ZC_COPIED_MAX) : 0;
         c->zc_off |= c->zc_copied >= ZC_COPIED_MAX;
     }
@@ -179,6 +223,7 @@ static void send_done(struct io_op *op, int32_t res)
 
 void out_flush(struct conn *c)
 {
+    pace_check(c);
     if (c->sending || c->closing || list_empty(&c->out))
         return;
     struct send_op *s = obj_pool_alloc(&c->net->sends);
@@ -186,15 +231,21 @@ void out_flush(struct conn *c)
         sl_panic("out of memory for a send");
     s->op = (struct io_op){.done = send_done};
     s->c = c;
+    gather(c, s, SIZE_MAX);
+    if (!s->bytes) {
+        obj_pool_free(&c->net->sends, s);
+        return;
+    }
     list_push_back(&c->net->in_flight, &s->node);
-    s->iov_n = s->items_n = 0;
-    s->bytes = 0;
-    gather(c, s);
-    uint64_t zc_min = c->net->zc_min;
-    s->zc = zc_min && !c->wire.tls && !c->zc_off && s->bytes >= zc_min &&
-            c->net->zc_from <= reactor_now(c->net->r);
+    s->zc = fit_zero_copy(c, s);
+    for (uint32_t i = 0; i < s->items_n; i++) {
+        s->items[i]->refs++;
+        s->items[i]->zero_copies += s->zc;
+    }
+    if (s->zc && !c->zc_sends++)
+        c->pace.acknowledged_at = reactor_now(c->net->r);
     s->refused = false;
-    c->sending = true;
+    c->sending = &s->op;
     c->ops++;
     wire_send(&c->wire, &s->op, s->iov, s->iov_n, s->zc ? IO_SEND_ZC : 0);
 }
@@ -208,6 +259,7 @@ void out_drop_all(struct conn *c)
         out_item_free(list_entry(n, struct out_item, node));
     c->out_n = 0;
     c->out_bytes = 0;
+    pace_free(c);
 }
 
 void out_destroy(struct net *n)

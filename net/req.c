@@ -106,6 +106,7 @@ void req_release(struct req *r)
     if (r->on_free)
         r->on_free(r);
     r->on_free = NULL;
+    r->pins = PINS_NONE;
     r->state = NULL;
     r->audit = NULL;
     r->who = NULL;
@@ -260,10 +261,13 @@ static int item_build(struct out_item *it, const struct kp_writer *w, size_t hea
         sl_panic("out of memory for an answer of %u pieces", splice_pieces(w));
     size_t from = 0;
     for (uint32_t i = 0; i < w->splices_n; i++) {
-        const struct splice_bytes *b = w->splices[i].ext;
+        struct splice_bytes *b = w->splices[i].ext;
         size_t at = head + w->splices[i].at;
         item_add(it, it->buf + from, at - from);
         size_t len = it->bytes;
+        b->first_iov = it->iov_n;
+        b->next = it->splices;
+        it->splices = b;
         for (uint32_t k = 0; k < b->n; k++)
             item_add(it, b->pieces[k].p, b->pieces[k].len);
         SL_ASSERT(it->bytes - len == (size_t)w->splices[i].len);

@@ -1,6 +1,7 @@
 // Fetch on a shard: reads each part in turn within the request's budget, from memory or from disk, and answers with
 // references to extents. There is no waiting here: what is missing leaves a watch (watch.c), which may come back here for
 // its answer when it fired.
+#include "engine/shard/pins.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -34,6 +35,7 @@ struct fetch_run {
 void fetch_release(struct shard *s, struct shard_pins *pins)
 {
     for (uint32_t i = 0; i < pins->n; i++) {
+        pins_uncount(s, pins->pins[i].pieces, pins->pins[i].n);
         log_pieces_free(&s->env, pins->pins[i].pieces, pins->pins[i].n); // of whichever directory
         free(pins->pins[i].aborted);
     }
@@ -50,6 +52,7 @@ static void pins_add(struct fetch_run *run, const struct pin *pin)
         f->pins->n = 0;
     }
     f->pins->pins[f->pins->n++] = *pin;
+    f->scarce |= pins_count(run->part->s, pin->pieces, pin->n);
 }
 
 static void fetch_reply(struct fetch_run *run)
@@ -348,6 +351,7 @@ static void fetch_start(struct shard *s, struct shard_fetch *f, struct watch *w)
         sl_panic("shard %u: out of memory for a fetch", s->cfg.shard);
     f->pins = NULL;
     f->total = 0;
+    f->scarce = false;
     *run = (struct fetch_run){.s = s, .f = f, .w = w, .left = SL_MIN(f->max_bytes, s->cfg.fetch_window)};
     run->again.run = fetch_again;
     fetch_go(run);

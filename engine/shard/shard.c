@@ -2,6 +2,7 @@
 #include "engine/base/canary.h"
 #include "engine/log/segment/cache.h"
 #include "engine/io/shortage.h"
+#include "engine/shard/pins.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -151,6 +152,9 @@ static void shard_on_msg(struct service *svc, uint32_t reactor, const struct sps
         break;
     case SHARD_RELEASE:
         fetch_release(s, req);
+        break;
+    case SHARD_REREAD:
+        pins_reread(s, from, req);
         break;
     case SHARD_SETTLE:
         watch_settle(s, from, m);
@@ -366,6 +370,8 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     acks_init(s);
     upkeep_init(s);
     log_env_init(&s->env, r, store);
+    s->env.next_file_id += (uint64_t)cfg->dir_no
+                           << 48; // a log that moves here must not get one of its old ids
     s->env.files.max = cfg->files_max;
     s->env.recent_bytes = cfg->recent_bytes;
     if (cfg->disk)

@@ -6,7 +6,7 @@
 // waits. Where any shard's records suffice (min_bytes of 1, or one shard only), a watch that fires brings them with its notice
 // (shard.h), and that is the answer. Else a next round runs when one fires. At the deadline a last round answers whatever it
 // brings; a shard that had nothing, and whose watch is still alive, need not be asked again. Watches outlive their fetch: see
-// fetch_keep.c. Records are spliced into the answer from the shards' memory, which is pinned until the answer was sent.
+// fetch_keep.c. Records are spliced into the response from the shards' memory, which is pinned until they are sent (net/pace.h).
 //
 // A follower's fetch tells the leader how far it has come, and that it lives: every shard is asked each time, but not about the
 // partitions that its session has parked (fetch_session.h). When one of those changes, a last round includes it.
@@ -60,10 +60,14 @@ static void fetch_finish(struct fetch_state *st)
         req_respond_none(r);
         return;
     }
-    if (sl_unlikely(r->version < BATCHES_SINCE))
+    if (sl_unlikely(r->version < BATCHES_SINCE)) {
         fetch_convert(st, converted);
-    else
-        fetch_answer(st);
+        return;
+    }
+    for (uint32_t i = 0; i < st->groups_n; i++)
+        if (st->groups[i].pins)
+            pace_note_pins(&r->pins, st->groups[i].kept->f.scarce);
+    fetch_answer(st);
 }
 
 // ---- rounds ------------------------------------------------------------------------------------------------------------
@@ -339,6 +343,8 @@ static void limits_set(struct fetch_state *st, const struct kp_fetch_request *m)
     int64_t own = cfg_int(st->r->net->cfg.cfg, CFG_FETCH_MAX_BYTES);
     if (!st->who.follower)
         own = SL_MIN(own, (int64_t)quota_window_bytes(st->r, META_QUOTA_CONSUME)); // more could never be sent
+    if (st->r->conn->pace.fetch_max)
+        own = SL_MIN(own, (int64_t)st->r->conn->pace.fetch_max);
     st->max_bytes = (uint32_t)SL_MAX(SL_MIN((int64_t)m->max_bytes, own), 0);
     st->min_bytes = SL_MIN((uint32_t)SL_MAX(m->min_bytes, 0), SL_MIN(st->max_bytes, (uint32_t)MIN_BYTES_MAX));
     st->read_committed = m->isolation_level == API_READ_COMMITTED;

@@ -42,12 +42,14 @@ struct fetch_kept {
     bool watched;            // a watch is alive there under the keep's key
     bool again;              // FETCH_HELD: the watch waits on behind that answer
     struct shard_pins *pins; // FETCH_HELD
+    uint64_t held_until;     // FETCH_HELD: monotonic ns
 };
 struct fetch_keep {
     struct net *net;
     struct net_watch watch;
     struct fetch_state *st; // the fetch under way, or NULL
     struct timer hold;      // until when answers are held
+    uint64_t hold_until;    // when that fires
     bool once;              // of one request only, in its memory
     struct fetch_kept shards[];
 };

@@ -364,7 +364,10 @@ static void part_fill(struct fetch_state *st, const struct fetch_part *p, const 
     }
     if (n->bytes) {
         struct splice_bytes *b = req_alloc(st->r, sizeof(*b));
-        *b = (struct splice_bytes){.pieces = p->in->pieces, .n = p->in->pieces_n};
+        *b = (struct splice_bytes){.pieces = p->in->pieces,
+                                   .n = p->in->pieces_n,
+                                   .topic_id = p->want.id,
+                                   .partition = p->want.partition};
         o->records = (struct kp_records){.n = (int32_t)n->bytes, .ext = b};
     }
 }

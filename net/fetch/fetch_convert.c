@@ -15,7 +15,7 @@
 
 #include <errno.h>
 
-enum { FORMAT_1_SINCE = 2, READS_MAX = 64 };
+enum { FORMAT_1_SINCE = 2, READS_MAX = 64, STARVED_PAUSE_MS = 250 };
 
 struct converted { // of a partition
     struct shard_fetch_part in;
@@ -175,7 +175,12 @@ static void converted(struct conversion *job)
 {
     struct fetch_conversion *x = SL_CONTAINER_OF(job, struct fetch_conversion, job);
     struct fetch_state *st = x->st;
-    if (!x->skipped || ++x->reads == READS_MAX || st->r->conn->closing) {
+    for (uint32_t i = 0; job->starved && i < st->parts_n; i++)
+        if (!x->parts[i].done)
+            x->parts[i].in.bytes = x->parts[i].in.pieces_n = 0;
+    if (job->starved && !x->total) // the consumer would come again at once
+        conn_throttle(st->r->conn, STARVED_PAUSE_MS);
+    if (job->starved || !x->skipped || ++x->reads == READS_MAX || st->r->conn->closing) {
         x->done(st, FETCH_RESPOND);
         return;
     }
@@ -192,8 +197,8 @@ void fetch_convert(struct fetch_state *st, void (*done)(struct fetch_state *st, 
     bool records = false;
     if (!x) {
         x = st->conversion = req_alloc(r, sizeof(*x));
-        *x =
-            (struct fetch_conversion){.job = {.r = r, .run = run, .done = converted}, .st = st, .done = done};
+        *x = (struct fetch_conversion){
+            .job = {.r = r, .run = run, .done = converted, .pins = true}, .st = st, .done = done};
         x->parts = req_alloc_array(r, st->parts_n, sizeof(*x->parts));
     }
     x->skipped = false;

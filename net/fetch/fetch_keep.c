@@ -48,8 +48,16 @@ static void held_drop(struct fetch_keep *keep, struct fetch_kept *k, uint32_t to
 static void hold_over(struct timer *t)
 {
     struct fetch_keep *keep = SL_CONTAINER_OF(t, struct fetch_keep, hold);
-    for (uint32_t s = 0; s < net_shards(keep->net); s++)
-        held_drop(keep, &keep->shards[s], net_shard_reactor(keep->net, s));
+    keep->hold_until = UINT64_MAX;
+    for (uint32_t s = 0; s < net_shards(keep->net); s++) {
+        struct fetch_kept *k = &keep->shards[s];
+        if (k->held_until <= reactor_now(keep->net->r))
+            held_drop(keep, k, net_shard_reactor(keep->net, s));
+        else if (k->known >= FETCH_HELD)
+            keep->hold_until = SL_MIN(keep->hold_until, k->held_until);
+    }
+    if (keep->hold_until != UINT64_MAX)
+        timer_set(keep->net->r, t, keep->hold_until);
 }
 
 static void keep_init(struct fetch_keep *k, struct net *n, fetch_fired_fn fired, bool once)
@@ -229,6 +237,7 @@ bool fetch_answer_keep(struct fetch_kept *k, struct shard_fired_key *f)
     for (uint32_t i = 0; i < answer->n; i++)
         k->f.parts[i] = answer->parts[i];
     k->f.total = answer->total;
+    k->f.scarce = answer->scarce;
     return true;
 }
 
@@ -237,10 +246,12 @@ void fetch_hold(struct fetch_keep *keep, struct fetch_kept *k, uint32_t to, bool
     k->known = FETCH_HELD;
     k->again = again;
     keep->net->held_bytes += k->f.total;
+    uint64_t until = reactor_now(keep->net->r) + (k->f.scarce ? PACE_STALL_NS : HELD_NS);
+    k->held_until = until;
     if (keep->net->held_bytes > HELD_BYTES_MAX)
         held_drop(keep, k, to);
-    else if (!keep->hold.armed)
-        timer_set(keep->net->r, &keep->hold, reactor_now(keep->net->r) + HELD_NS);
+    else if (!keep->hold.armed || until < keep->hold_until)
+        timer_set(keep->net->r, &keep->hold, keep->hold_until = until);
 }
 
 void fetch_go_on(struct fetch_kept *k, bool again)
@@ -293,7 +304,8 @@ void fetch_keep_free(struct conn *c, bool tell)
     SL_ASSERT(!k->st || !tell);
     timer_cancel(k->net->r, &k->hold);
     if (tell) {
-        hold_over(&k->hold);
+        for (uint32_t s = 0; s < net_shards(k->net); s++)
+            held_drop(k, &k->shards[s], net_shard_reactor(k->net, s));
         unwatch_all(k);
         net_watch_remove(k->net, &k->watch);
     }

@@ -91,6 +91,7 @@ static void came_back(struct net *n, uint32_t from, uint64_t job)
 {
     struct share_job *j = (struct share_job *)(uintptr_t)job;
     j->r->conn->on_close = NULL;
+    j->r->pins = j->pins;
     j->answer(j);
 }
 

@@ -54,6 +54,7 @@ struct share_job {
     int32_t lock_ms;
     struct share_item *found;
     uint64_t bytes;
+    enum pace_pins pins;
     // the home's
     struct net *home;
     struct share_session *session; // while it looks for records

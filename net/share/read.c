@@ -121,6 +121,9 @@ bool share_read_acquire(struct share_part *p, struct share_job *j)
     it->records.pieces =
         memcpy(req_alloc_array(j->r, kept.n, sizeof(*kept.v)), kept.v, kept.n * sizeof(*kept.v));
     it->records.n = kept.n;
+    it->records.topic_id = p->key.id;
+    it->records.partition = p->key.partition;
+    pace_note_pins(&j->pins, p->fetch.scarce);
     SHARE_BATCHES_COPY(&j->r->arena, it->acquired, g->got.v, g->got.n);
     p->fetch.pins = NULL;
     j->found = it;

@@ -256,6 +256,11 @@ void tls_bye(struct wire *w)
     tls_push(w);
 }
 
+size_t tls_unsent(const struct tls *t)
+{
+    return t->sending ? t->left.iov_len : 0;
+}
+
 bool tls_busy(const struct tls *t)
 {
     return t->sending || t->working;

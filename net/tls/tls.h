@@ -82,6 +82,7 @@ void tls_bye(struct wire *w); // says that nothing more will come
 bool tls_busy(const struct tls *t);
 bool tls_full(const struct tls *t); // it is busy, and has enough received bytes waiting
 bool tls_ready(const struct tls *t);
+size_t tls_unsent(const struct tls *t); // bytes of encrypted output that it holds
 const char *
 tls_user(const struct tls *t); // whom the peer's certificate names; NULL: nobody. Lives as long as t
 // While the handshake waits for the peer: when it began, moved on by the time that it waited for us. Else 0.

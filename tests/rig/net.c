@@ -1,6 +1,8 @@
 // See net.h.
 #include "tests/rig/net.h"
 
+#include "engine/shard/pins.h"
+
 // ---- the image -----------------------------------------------------------------------------------------------------------
 struct meta_image image = {
     .version = 1, .cluster_id = "test", .node_id = 1, .controller_id = 1, .features_epoch = 77};
@@ -20,6 +22,7 @@ static void image_make(struct rig *g)
 
 // ---- the rig --------------------------------------------------------------------------------------------------------------
 uint8_t fetch_data[FETCH_DATA];
+static struct extent fetch_extent = {.mem = fetch_data, .file_id = 7, .pos = 4096};
 
 static uint8_t batch_byte(uint32_t client, uint32_t seq, uint32_t i)
 {
@@ -86,6 +89,8 @@ static void shard_take_fetch(struct fake_shard *s, struct shard_fetch *f)
     g->fetches++;
     f->pins = NULL;
     f->total = 0;
+    f->scarce = g->scarce;
+    g->fetch_max = f->max_bytes;
     for (uint32_t k = 0; k < f->n; k++) {
         struct shard_fetch_part *p = &f->parts[k];
         p->error = 0;
@@ -96,7 +101,8 @@ static void shard_take_fetch(struct fake_shard *s, struct shard_fetch *f)
             continue;
         struct log_piece *pieces = calloc(g->fetch_pieces + 1, sizeof(*pieces));
         for (uint32_t i = 0; i <= g->fetch_pieces; i++) // one of them empty
-            pieces[i] = (struct log_piece){.p = fetch_data, .len = i == 1 ? 0 : FETCH_DATA};
+            pieces[i] =
+                (struct log_piece){.ext = &fetch_extent, .p = fetch_data, .len = i == 1 ? 0 : FETCH_DATA};
         p->pieces = pieces;
         p->pieces_n = g->fetch_pieces + 1;
         p->bytes = g->fetch_pieces * FETCH_DATA;
@@ -104,6 +110,19 @@ static void shard_take_fetch(struct fake_shard *s, struct shard_fetch *f)
         f->pins = (struct shard_pins *)pieces; // one part per shard in these tests
         g->pins++;
     }
+}
+
+static void shard_take_reread(struct rig *g, struct shard_reread *q)
+{
+    uint32_t at = q->span.pos - fetch_extent.pos;
+    assert_true(q->span.file_id == fetch_extent.file_id && at < FETCH_DATA && q->bytes <= FETCH_DATA - at);
+    q->err = g->reread_error;
+    q->missed = g->reread_misses;
+    if (sl_rand_chance(sim_rand(g->w), 1, 4))
+        q->bytes = (uint32_t)sl_rand_range(sim_rand(g->w), 1, q->bytes);
+    if (!q->err)
+        memcpy(q->to, fetch_data + at, q->bytes);
+    g->reread += q->err ? 0 : q->bytes;
 }
 
 static void shard_answer(struct pending *p)
@@ -135,6 +154,8 @@ void shard_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
         shard_take_append(s, (struct shard_append *)(uintptr_t)m->u[0]);
     else if (m->op == SHARD_FETCH)
         shard_take_fetch(s, (struct shard_fetch *)(uintptr_t)m->u[0]);
+    else if (m->op == SHARD_REREAD)
+        shard_take_reread(g, (struct shard_reread *)(uintptr_t)m->u[0]);
     else
         fail_msg("a shard was sent %#x", m->op);
     struct pending *p = calloc(1, sizeof(*p));
@@ -257,6 +278,7 @@ void rig_down(struct rig *g)
         assert_int_equal(g->nets[i]->conns_n, 0);
         assert_true(list_empty(&g->shards[i].pending));
         assert_int_equal(g->nets[i]->large_bytes, 0);
+        assert_int_equal(g->nets[i]->window_bytes, 0);
         assert_int_equal(g->nets[i]->reqs.in_use, 0);
         assert_int_equal(g->nets[i]->sends.in_use, 0);
         struct buf_pool_stats st;

@@ -79,6 +79,10 @@ struct rig {
     uint64_t delay_min, delay_max; // of a shard's answer
     bool hold;                     // shards do not answer at all
     int16_t append_error;
+    bool scarce, reread_misses; // what fetches and SHARD_REREAD report
+    int reread_error;
+    uint64_t reread;                                 // bytes
+    uint32_t fetch_max;                              // of the last fetch
     uint32_t appends, fetches, pins;                 // pins: given out and not yet back
     uint32_t fetch_pieces;                           // pieces of FETCH_DATA bytes that a fetch brings
     uint32_t last_seq[CLIENTS_MAX * TOPICS * PARTS]; // of the batches that a client sent to a partition

@@ -206,6 +206,7 @@ part_machine() {
     long && all=(--long)
     counted tests/clients/memory "$BUILD" "${all[@]}"
     counted tests/clients/overload "$BUILD" "${all[@]}"
+    counted tests/clients/paused "$BUILD" "${all[@]}"
     counted tests/clients/open_files "$BUILD" "${all[@]}"
 }
 

@@ -345,6 +345,14 @@ static void size_socket_buffer(const struct config *cfg, enum cfg_key key, enum 
                cfg_key_name(key), bytes, limit, granted);
 }
 
+// The kernel would queue 4 MiB for each paused consumer, and a control group counts that as the broker's memory.
+static void limit_unsent(uint64_t memory)
+{
+    enum { PART = 2048, LEAST = 128 << 10, KERNEL_DEFAULT = 4 << 20 };
+    if (memory / PART < KERNEL_DEFAULT)
+        sys_listener_unsent((int)SL_MAX(memory / PART, (uint64_t)LEAST));
+}
+
 // Only for a new broker: later a missing parent means a missing disk. The directory's own error follows when it is opened.
 static void make_parents(const struct config *cfg)
 {
@@ -388,6 +396,7 @@ int main(int argc, char **argv)
     sys_names_in_background();
     size_socket_buffer(a.cfg, CFG_SOCKET_SEND_BUFFER_BYTES, SYS_SEND_BUFFER, "net.core.wmem_max");
     size_socket_buffer(a.cfg, CFG_SOCKET_RECEIVE_BUFFER_BYTES, SYS_RECEIVE_BUFFER, "net.core.rmem_max");
+    limit_unsent(plan.limit);
     say_limits(a.cfg, &machine);
     sandbox_warn(a.cfg);
     close_files_to_others(a.cfg);

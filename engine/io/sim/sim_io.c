@@ -285,6 +285,7 @@ const struct io_vtable sim_vtable = {
     .shutdown = sim_sock_shutdown,
     .abort = sim_sock_abort,
     .close_sock = sim_sock_close,
+    .send_window = sim_sock_send_window,
     .sock_name = sim_sock_name,
     .cancel = sim_cancel,
     .register_slab = sim_register_slab,

@@ -35,6 +35,7 @@ struct sim_sock {
     uint8_t *buf;
     uint32_t head, len; // visible bytes
     uint32_t coming;    // sent, not yet visible
+    uint64_t taken;     // read by its program so far
     uint64_t last_arrival;
     bool fin, reset;           // visible after the bytes
     uint32_t arrivals;         // events under way to this end
@@ -210,6 +211,7 @@ static void take_bytes(struct sim_sock *s, uint8_t *b, uint32_t n)
     memcpy(b + first, s->buf, n - first);
     s->head = (s->head + n) % cap;
     s->len -= n;
+    s->taken += n;
 }
 
 // ---- links between places ----------------------------------------------------------------------------------------------
@@ -594,17 +596,28 @@ static void check_sent(struct sim_op *o)
                  (unsigned long long)o->len);
 }
 
-// The peer's window is closed: what was sent is still here, and has to be.
-static bool unacknowledged(const struct sim_sock *s)
+// Half of the buffer stands for the peer's receive window, and the other half for the sender's queue.
+uint32_t sim_sock_send_window(struct io *io, io_sock f)
 {
-    const struct sim_sock *to = s->peer;
-    return to && !to->closed && !to->reset && !s->reset && to->len + to->coming > s->w->cfg.sock_buffer / 2;
+    struct sim_io *q = sim_io_of(io);
+    const struct sim_sock *s = q->dead ? NULL : sock_get(q->p, f), *to = s ? s->peer : NULL;
+    uint32_t window = q->w->cfg.sock_buffer / 2;
+    return to ? window - SL_MIN(window, to->len + to->coming) : 0;
+}
+
+// Its last byte lies beyond the peer's window, or waits at a link that is cut: what was sent is still here, and has to be.
+static bool unacknowledged(const struct sim_op *o)
+{
+    const struct sim_sock *s = o->sock, *to = s->peer;
+    if (!to || to->closed || to->reset || s->reset)
+        return false;
+    return o->pos > to->taken + s->w->cfg.sock_buffer / 2 || (o->pos > to->taken + to->len && is_cut_off(to));
 }
 
 static void land_notif(struct sim_event *e)
 {
     struct sim_op *o = SL_CONTAINER_OF(e, struct sim_op, ev);
-    if (unacknowledged(o->sock)) {
+    if (unacknowledged(o)) {
         sim_event_at(o->w, &o->ev, o->w->now + 1000000, land_notif);
         return;
     }
@@ -693,6 +706,7 @@ static void serve_senders(struct sim_sock *s)
         send_arrival(to, first, false, false);
         if (n > first)
             send_arrival(to, n - first, false, false);
+        o->pos = to->taken + to->len + to->coming;
         list_remove(&o->disk_node);
         sent(o, (int32_t)n);
     }

@@ -54,6 +54,12 @@ static void opt_on(int fd, int level, int name)
 
 static int buffer_bytes[SYS_BUFFERS]; // 0: the kernel sizes it
 static const int buffer_options[SYS_BUFFERS] = {SO_SNDBUF, SO_RCVBUF};
+static int unsent_bytes; // 0: as many as fit
+
+void sys_listener_unsent(int bytes)
+{
+    unsent_bytes = bytes;
+}
 
 int sys_listener_buffer(enum sys_buffer which, int bytes)
 {
@@ -76,6 +82,8 @@ static void set_buffers(int fd)
     for (int i = 0; i < SYS_BUFFERS; i++)
         if (buffer_bytes[i])
             (void)setsockopt(fd, SOL_SOCKET, buffer_options[i], &buffer_bytes[i], sizeof(buffer_bytes[i]));
+    if (unsent_bytes)
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof(unsent_bytes));
 }
 
 // ---- listen, connect ---------------------------------------------------------------------------------------------

@@ -69,12 +69,18 @@ void up_recv_multi(struct io *io, struct io_op *op, io_sock s)
 
 // ---- send --------------------------------------------------------------------------------------------------------
 
+// MSG_EOR keeps later bytes out of the last packet of a zero-copy send, whose notification would wait for them too.
+static uint32_t send_flags(bool zc)
+{
+    return MSG_NOSIGNAL | MSG_WAITALL | (zc ? MSG_EOR : 0);
+}
+
 // One piece needs no msghdr; from a registered slab the kernel need not pin its pages.
 static void send_one(struct uring *u, struct io_op *op, io_sock s, const struct iovec *iov, bool zc)
 {
     struct up_op *o =
         up_prep(op, zc ? UK_SEND_ZC : UK_SOCK, zc ? IORING_OP_SEND_ZC : IORING_OP_SEND, s, iov->iov_base,
-                (uint32_t)SL_MIN(iov->iov_len, (size_t)INT32_MAX), 0, MSG_NOSIGNAL | MSG_WAITALL);
+                (uint32_t)SL_MIN(iov->iov_len, (size_t)INT32_MAX), 0, send_flags(zc));
     int slab = zc ? up_slab_find(u, iov->iov_base, o->len) : -1;
     if (slab >= 0) {
         o->ioprio |= IORING_RECVSEND_FIXED_BUF;
@@ -93,7 +99,7 @@ void up_send(struct io *io, struct io_op *op, io_sock s, const struct iovec *iov
         struct up_aux *aux = up_aux_get(u);
         struct up_op *o =
             up_prep(op, zc ? UK_SEND_ZC : UK_SENDMSG, zc ? IORING_OP_SENDMSG_ZC : IORING_OP_SENDMSG, s,
-                    aux ? &aux->msg : NULL, 1, 0, MSG_NOSIGNAL | MSG_WAITALL);
+                    aux ? &aux->msg : NULL, 1, 0, send_flags(zc));
         if (!aux) {
             up_local(u, op, -ENOMEM);
             return;

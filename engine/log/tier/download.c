@@ -1,13 +1,16 @@
 // This file downloads remote records into memory. A chunk is made for an offset, and its fiber finds the
 // object and the blocks, waits for memory, and makes one GET. Chunks take three quarters of the shard's
 // memory for remote reads, in the order of their arrival; one that was served to its end gives way at once,
-// and any other after UNUSED_MS.
+// and any other after UNUSED_MS, or after PAUSED_MS without its reader while others wait.
 #include "engine/log/tier/tier_private.h"
+
+#include "engine/base/bytes.h"
 
 #include <errno.h>
 
 enum {
     UNUSED_MS = 10000,
+    PAUSED_MS = 500,
     INDEX_UNUSED_MS = 60000,
     FAILED_MS = 1000, // after which a download is tried again
     AGING_MS = 250,
@@ -44,7 +47,8 @@ static bool make_room(struct tier_env *env, uint64_t bytes, uint64_t limit)
         struct chunk *c = list_entry(n, struct chunk, by_use);
         if (env->chunk_bytes + bytes <= limit)
             break;
-        bool overdue = !list_empty(&env->starved) && reactor_now(env->r) - c->ready_at >= UNUSED_MS * TIER_MS;
+        uint64_t due = SL_MIN(c->ready_at + UNUSED_MS * TIER_MS, c->used_at + PAUSED_MS * TIER_MS);
+        bool overdue = !list_empty(&env->starved) && reactor_now(env->r) >= due;
         if (c->state == CHUNK_READY && (c->served || overdue))
             drop(c);
     }
@@ -202,6 +206,10 @@ static int load(struct tier *t, struct chunk *c, int64_t offset, bool relist)
     if (!f)
         return 0;
     uint32_t pos = take_blocks(c, f);
+    c->ext.file_id = be64_load(o.md5);
+    c->ext.first_offset = c->index.base;
+    c->ext.pos = pos;
+    c->ext.cap = c->index.bytes;
     rc = await_memory(c);
     if (rc)
         return rc;

@@ -119,6 +119,33 @@ enum tier_read tier_read(struct log *l, struct log_read *rd, struct aborted_txn 
     return TIER_READ_LOCAL;
 }
 
+// Chunks are found by offset, and may be divided differently than the first time, so it walks from one to the next.
+int tier_reread(struct log *l, struct log_span *span, uint8_t *to, uint32_t *n)
+{
+    struct tier *t = tier_of(l);
+    if (!t)
+        return -ESTALE;
+    span->near = SL_MAX(span->near, log_start_offset(l));
+    while (span->near >= log_start_offset(l) && span->near < l->log_start) {
+        struct chunk *c = download_chunk(t, span->near);
+        if (c && c->state == CHUNK_FAILED && !c->served)
+            download_used(c, true);
+        if (!c || c->state != CHUNK_READY)
+            return -EAGAIN;
+        if (!c->index.bytes || c->ext.file_id != span->file_id)
+            break;
+        uint32_t at = span->pos - c->ext.pos;
+        if (span->pos >= c->ext.pos && at < c->index.bytes) {
+            *n = SL_MIN(*n, c->index.bytes - at);
+            memcpy(to, c->ext.mem + at, *n);
+            return 0;
+        }
+        span->near = span->pos < c->ext.pos ? c->index.base - 1 : c->end;
+        download_used(c, true);
+    }
+    return -ESTALE;
+}
+
 uint32_t tier_arrivals(const struct log *l)
 {
     return tier_of(l) ? tier_of(l)->arrivals : 0;

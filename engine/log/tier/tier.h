@@ -83,6 +83,9 @@ enum tier_read {
 // Of an offset in [log start, local start). `aborted`, unless NULL, gets what a read_committed reader must know, on malloc.
 enum tier_read tier_read(struct log *l, struct log_read *rd, struct aborted_txn **aborted,
                          uint32_t *aborted_n);
+// Copies up to *n bytes that tier_read has returned, from the same object, and sets *n. It changes span->near. 0; -EAGAIN: they are
+// being downloaded, or the store fails; -ESTALE: the log no longer has them in that object.
+int tier_reread(struct log *l, struct log_span *span, uint8_t *to, uint32_t *n);
 // How often a download of the log has ended.
 uint32_t tier_arrivals(const struct log *l);
 // A time that the record at a remote offset is not newer than, as log_time_of. 0, or -ENOENT: it is not listed.
