@@ -141,7 +141,9 @@ static uint64_t patience(const struct req *r)
     if ((r->granted || r->frame.kind == FRAME_IS_LARGE) &&
         !(list_empty(&waiters[FRAME_IS_SMALL]) && list_empty(&waiters[FRAME_IS_BIG])))
         return 0;
-    return frame_pressed(r->net) && r->frame.kind != FRAME_IS_SMALL ? WAIT_PRESSED_NS : WAIT_MAX_NS;
+    return frame_pressed(r->net) && r->frame.kind != FRAME_IS_SMALL && r->frame.kind != FRAME_IS_PRIVATE
+               ? WAIT_PRESSED_NS
+               : WAIT_MAX_NS;
 }
 
 // Room is taken only to find out how many fit together: a request's memory lies in several arenas, which take it again.

@@ -8,6 +8,10 @@ void call_send(struct call *c, struct req *r, uint32_t to, uint16_t op, void *pt
                void (*done)(struct call *c))
 {
     req_commit(r);
+    if (op == SHARD_APPEND && !r->pipelined_bytes) { // the budget for responses counts the rest
+        r->pipelined_bytes = (uint32_t)(sizeof(*r) + SL_MIN(r->arena.reserved, (size_t)ARENA_UNCOUNTED));
+        r->net->pipelined_bytes += r->pipelined_bytes;
+    }
     c->req = r;
     call_begin(c, r->net, to, op, ptr, done);
 }
@@ -20,6 +24,7 @@ void call_begin(struct call *c, struct net *n, uint32_t to, uint16_t op, void *p
     c->op = op;
     c->ptr = ptr;
     c->done = done;
+    c->since = reactor_now(n->r);
     n->calls_n++;
     HASH_ADD_PTR(n->calls, ptr, c);
     reactor_request(n->r, to, op, SVC_NET)->u[0] = (uint64_t)(uintptr_t)ptr;

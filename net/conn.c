@@ -5,7 +5,8 @@
 // connections that send large frames, and for all that begin a frame while memory is short. A connection moves to
 // DIRECT when a frame is larger than what provided buffers are good for, and back after a row of small frames or
 // when it is idle. A direct receive is armed only when the multishot receive before it has had its last completion
-// and its bytes are in the assembly buffer, so bytes keep their order.
+// and its bytes are in the assembly buffer, so bytes keep their order. With TLS a direct receive fills a small buffer of
+// the connection's own, and is used only while memory is short: those who wait for it may hold every provided buffer.
 //
 //   reading ──eof, bad frame──► eof ──all answered and sent──► closing ──last operation home──► freed
 //      └────────────── error, stop, idle ──────────────────────►┘
@@ -13,6 +14,8 @@
 // Nothing is freed under a caller: conn_close and conn_end only mark, and `go` does the rest in this turn or the
 // next. Whatever may allow progress ends in conn_wake or conn_read_more: an answer, bytes sent, memory given back.
 #include "net/login/login.h"
+#include "engine/base/canary.h"
+#include "engine/base/must.h"
 #include "engine/base/vec.h"
 #include "net/net_private.h"
 #include "net/share/share.h"
@@ -30,8 +33,10 @@ enum {
     DIRECT_ROOM = 64 << 10,
     DIRECT_PIECE = 512 << 10,
     SMALL_FRAMES = 16,
-    SEALED_ROOM = 4096
+    SEALED_ROOM = 4096,
+    SEALED_PIECE = 32 << 10
 };
+#define HELD_SEALED UINT32_MAX // as the id of a held buffer: it is conn->sealed
 
 // ---- freeing -----------------------------------------------------------------------------------------------------------
 struct close_op {
@@ -78,6 +83,7 @@ static void conn_free(struct conn *c)
     frame_grant_end(n, &c->granted);
     SL_ASSERT(c->held_n == 0 && c->frame_bytes == 0);
     free(c->held);
+    free(c->sealed);
     free(c->own_user);
     list_remove(&c->mem_wait);
     list_remove(&c->node);
@@ -124,9 +130,19 @@ void conn_destroy(struct conn *c)
     conn_free(c);
 }
 
+static void sealed_free(struct conn *c)
+{
+    free(c->sealed);
+    c->sealed = NULL;
+}
+
 static void held_pop(struct conn *c)
 {
-    wire_give(&c->wire, c->held[c->held_at++].id);
+    uint32_t id = c->held[c->held_at++].id;
+    if (id == HELD_SEALED)
+        sealed_free(c);
+    else
+        wire_give(&c->wire, id);
     if (c->held_at == c->held_n)
         c->held_at = c->held_n = 0;
 }
@@ -149,8 +165,8 @@ static void drop_input(struct conn *c)
     if (c->wire.tls)
         tls_drop(c->wire.tls);
     list_remove(&c->mem_wait);
-    if (c->receiving && c->mode == CONN_DIRECT)
-        return; // the kernel still writes into its buffer
+    if (conn_fills_assembly(c))
+        return;
     frame_drop(c);
     frame_grant_end(c->net, &c->granted);
 }
@@ -168,11 +184,17 @@ void conn_wake(struct conn *c)
     ready_push(c->net->r, &c->go);
 }
 
+static bool may_pipeline(const struct net *n)
+{
+    return n->pipelined_bytes < n->pipelined_limit;
+}
+
 bool conn_may_take(const struct conn *c)
 {
     return !c->closing && !c->throttled && !list_linked(&c->mem_wait) &&
            !(c->wire.tls && tls_full(c->wire.tls)) && c->requests_n + c->out_n < CONN_REQUESTS_MAX &&
-           !(c->logs_in && c->requests_n) && (c->frame_bytes < c->net->frame_share || !c->requests_n);
+           !(c->logs_in && c->requests_n) &&
+           ((c->frame_bytes < c->net->frame_share && may_pipeline(c->net)) || !c->requests_n);
 }
 
 void conn_close(struct conn *c, const char *why)
@@ -252,7 +274,7 @@ static bool wants_direct(const struct conn *c)
 static bool held_drain(struct conn *c)
 {
     while (c->held_n) {
-        const struct held_buf *h = &c->held[c->held_at];
+        struct held_buf *h = &c->held[c->held_at];
         uint32_t have = c->in_len - c->in_at, need = frame_need(c);
         uint32_t want = have + h->n;
         if (!have && h->n >= 4)
@@ -263,9 +285,13 @@ static bool held_drain(struct conn *c)
             return false;
         if (!have)
             c->frame_since = reactor_now(c->net->r);
-        memcpy(c->in + c->in_len, h->p, h->n);
-        c->in_len += h->n;
-        held_pop(c);
+        uint32_t n = SL_MIN(h->n, c->in_cap - c->in_len);
+        memcpy(c->in + c->in_len, h->p, n);
+        c->in_len += n;
+        h->p += n;
+        h->n -= n;
+        if (!h->n)
+            held_pop(c);
         if (!frame_take_all(c))
             return false;
     }
@@ -356,11 +382,11 @@ static bool sealed_drain(struct conn *c)
 
 // Bytes that find no memory stay in their provided buffers, which throttles everyone's receives, until frames
 // are freed.
-static void held_push(struct conn *c, const struct io_op *op, uint32_t n)
+static void held_push(struct conn *c, uint8_t *p, uint32_t id, uint32_t n)
 {
     if (!VEC_ROOM(c->held, c->held_n, c->held_cap))
         sl_panic("out of memory for received bytes");
-    c->held[c->held_n++] = (struct held_buf){.p = op->buf, .id = op->buf_id, .n = n};
+    c->held[c->held_n++] = (struct held_buf){.p = p, .id = id, .n = n};
 }
 
 static void multi_done(struct io_op *op, int32_t res)
@@ -373,7 +399,7 @@ static void multi_done(struct io_op *op, int32_t res)
     if (has && res > 0 && !c->eof) {
         reactor_count(n->r, METRIC_NET_BYTES_IN, (uint64_t)res);
         c->last_active = reactor_now(n->r);
-        held_push(c, op, (uint32_t)res);
+        held_push(c, op->buf, op->buf_id, (uint32_t)res);
     } else if (has) {
         wire_give(&c->wire, op->buf_id);
     }
@@ -397,6 +423,8 @@ static void direct_done(struct io_op *op, int32_t res)
     bool ours = c->cancelling;
     c->receiving = c->cancelling = false;
     c->ops++;
+    if (res <= 0)
+        sealed_free(c);
     if (c->eof) {
         frame_drop(c);
         frame_grant_end(c->net, &c->granted);
@@ -406,7 +434,10 @@ static void direct_done(struct io_op *op, int32_t res)
         c->last_active = reactor_now(c->net->r);
         if (c->in_len == c->in_at)
             c->frame_since = c->last_active;
-        c->in_len += (uint32_t)res;
+        if (c->sealed)
+            held_push(c, c->sealed, HELD_SEALED, (uint32_t)res);
+        else
+            c->in_len += (uint32_t)res;
         conn_read_more(c);
     } else if (res == -ECANCELED && ours) { // conn_relax
         c->mode = CONN_MULTI;
@@ -424,19 +455,27 @@ static void direct_done(struct io_op *op, int32_t res)
 static void choose_mode(struct conn *c)
 {
     bool between = c->in_len == c->in_at;
-    if (c->mode == CONN_MULTI && wants_direct(c))
+    if (frame_pressed(c->net) || (c->mode == CONN_MULTI && wants_direct(c)))
         c->mode = CONN_DIRECT;
-    else if (c->mode == CONN_DIRECT && c->small_frames >= SMALL_FRAMES && between)
+    else if (c->wire.tls || (c->small_frames >= SMALL_FRAMES && between))
         c->mode = CONN_MULTI;
-    bool pressed = between && !c->wire.tls && frame_pressed(c->net);
-    if (between && (c->mode == CONN_MULTI || pressed || c->in_cap > BUF_POOL_SLAB)) {
+    bool scarce = c->mode == CONN_DIRECT && frame_scarce(c->net);
+    if (between && (c->mode == CONN_MULTI || scarce || c->in_cap > BUF_POOL_SLAB)) {
         frame_drop(c);
         frame_grant_end(c->net, &c->granted);
     }
-    if (pressed) {
-        c->mode = CONN_DIRECT;
+    if (between && scarce && !c->wire.tls)
         frame_use_head(c);
-    }
+}
+
+static void arm_sealed(struct conn *c)
+{
+    uint32_t n = frame_need(c) > SEALED_PIECE ? SEALED_PIECE : SEALED_ROOM;
+    SL_ASSERT(!c->sealed && !c->held_n);
+    c->sealed = must_have(malloc(n));
+    c->recv_op = (struct io_op){.done = direct_done};
+    c->receiving = true;
+    wire_recv(&c->wire, &c->recv_op, c->sealed, n, false);
 }
 
 // To the end of the frame in assembly; between frames, as much as the last one had.
@@ -450,7 +489,7 @@ static void arm_direct(struct conn *c)
     if (frame_reserve(c, want, need))
         return;
     uint32_t room = c->in_cap - c->in_at;
-    uint32_t end = need ? SL_MIN(need, room) : want;
+    uint32_t end = SL_MIN(need ? need : want, room);
     SL_ASSERT(end > have);
     c->recv_op = (struct io_op){.done = direct_done};
     c->receiving = true;
@@ -461,13 +500,17 @@ static void arm_direct(struct conn *c)
 
 void conn_read_more(struct conn *c)
 {
-    if (c->closing || list_linked(&c->mem_wait) || (c->receiving && c->mode == CONN_DIRECT))
+    if (c->closing || frame_waits(c) || conn_fills_assembly(c))
         return;
-    if (!(c->wire.tls ? sealed_drain(c) : held_drain(c)) || !frame_take_all(c) || !may_receive(c))
+    // Whole frames go first: they must not wait for the memory of what follows them.
+    bool drained = frame_take_all(c) && (c->wire.tls ? sealed_drain(c) : held_drain(c));
+    if (c->mode == CONN_MULTI && !conn_may_take(c))
+        cancel_receive(c);
+    if (!drained || !may_receive(c))
         return; // whatever it waits for wakes it
     choose_mode(c);
     if (c->mode == CONN_DIRECT) {
-        arm_direct(c);
+        (c->wire.tls ? arm_sealed : arm_direct)(c);
         return;
     }
     c->recv_op = (struct io_op){.done = multi_done};
@@ -477,8 +520,12 @@ void conn_read_more(struct conn *c)
 
 void conn_relax(struct conn *c)
 {
-    bool head = c->mem.kind == FRAME_IN_HEAD && frame_pressed(c->net); // it holds nothing
-    if (!c->closing && !c->eof && c->mode == CONN_DIRECT && c->receiving && c->in_len == c->in_at && !head)
+    bool pressed = frame_pressed(c->net);
+    bool holds = c->in && c->mem.kind != FRAME_IN_HEAD;
+    if (c->closing || c->eof)
+        return;
+    // A multishot receive may be waiting for a provided buffer.
+    if (c->mode == CONN_MULTI ? pressed : c->in_len == c->in_at && (holds || !pressed))
         cancel_receive(c);
 }
 
@@ -491,7 +538,8 @@ static bool may_start(const struct conn *c, const struct req *r)
         return true;
     // Behind others: only a pipelined API behind the same API, and not behind one that was dropped, whose records it would overtake.
     const struct req *last = list_entry(c->requests.prev, struct req, node);
-    return r->api->pipelined && last->api == r->api && !last->close_why && !c->converting;
+    return r->api->pipelined && last->api == r->api && !last->close_why && !c->converting &&
+           may_pipeline(c->net);
 }
 
 // Its time counts for a quota on requests, if there is one.
@@ -515,6 +563,8 @@ static void start_requests(struct conn *c)
     struct list_node *n;
     while ((n = list_first(&c->backlog))) {
         struct req *r = list_entry(n, struct req, node);
+        if (SL_CANARY(CALLS_RATIONED) && c->net->calls_n >= 16)
+            conn_throttle(c, 100);
         if (!may_start(c, r))
             break;
         list_remove(n);

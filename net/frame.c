@@ -18,11 +18,18 @@
 // until its frame is answered (or it stalls: net.c). Every service has a grant, so the large frames of all of them together have a
 // limit of their own, which only a frame that is alone may exceed. Who stalls with a part of that is closed for the waiters
 // of any service.
+//
+// Those who hold the pool may be waiting for requests that have yet to be read: a follower's fetch, a vote, a heartbeat. So nobody
+// waits before the frame's API key is known, and a request without records that can start at once does not depend on the pool.
+// If it is small, it gets memory of its own. Larger ones of replication and the quorum have a reserve.
 #include "net/login/login.h"
 #include "net/net_private.h"
 
 #include "net/cluster/cluster.h"
 #include "engine/base/bytes.h"
+#include "engine/base/canary.h"
+#include "engine/base/must.h"
+#include "engine/base/lender.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/request_header.h"
 
@@ -31,7 +38,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-enum { FRAME_MIN = 4096, FRAME_TRUST = 64 << 10, FRAME_SMALL = 32 << 10 };
+enum { FRAME_MIN = 4096, FRAME_TRUST = 64 << 10, FRAME_SMALL = 32 << 10, RESERVE_PART = 4 };
 
 // ---- memory ------------------------------------------------------------------------------------------------------------
 static bool is_large(uint64_t want)
@@ -39,12 +46,12 @@ static bool is_large(uint64_t want)
     return want > BUF_POOL_SLAB;
 }
 
-static uint8_t *map(struct net *n, uint64_t cap)
+static uint8_t *map(uint64_t *counter, uint64_t cap)
 {
     void *p = mmap(NULL, cap, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (p == MAP_FAILED)
         return NULL;
-    n->large_bytes += cap;
+    *counter += cap;
     return p;
 }
 
@@ -56,9 +63,21 @@ static enum frame_class class_of(uint32_t want, uint32_t need)
     return SL_MAX(want, need) > FRAME_SMALL ? FRAME_IS_BIG : FRAME_IS_SMALL;
 }
 
+// What the pool has borrowed, and could still borrow.
+static uint64_t loans(const struct net *n)
+{
+    struct buf_pool_stats st;
+    if (!n->cfg.frame_lender)
+        return 0;
+    buf_pool_get_stats(n->frames, &st);
+    return SL_MIN(st.borrowed + SL_ALIGN_DOWN(lender_left(n->cfg.frame_lender), BUF_POOL_SLAB),
+                  st.most - st.limit);
+}
+
 static uint8_t *pool_alloc(struct net *n, size_t size, enum frame_class k)
 {
-    if (k == FRAME_IS_BIG && n->big_bytes + size > n->big_limit)
+    if (k == FRAME_IS_BIG && n->big_bytes + size > n->big_limit &&
+        n->big_bytes + size > n->big_limit + loans(n))
         return NULL;
     uint8_t *p = buf_pool_alloc(n->frames, size, NULL);
     if (p && k == FRAME_IS_BIG)
@@ -96,15 +115,61 @@ static bool frame_alloc(struct conn *c, uint32_t want, uint32_t need, struct fra
     if (m->kind != FRAME_IS_LARGE)
         m->p = pool_alloc(n, size, m->kind);
     else if (n->large_bytes + size <= n->large_limit)
-        m->p = map(n, size);
+        m->p = map(&n->large_bytes, size);
     if (m->p || !c->granted)
         return m->p;
     m->cap = (uint32_t)SL_MAX(size, BUF_POOL_SLAB + FRAME_MIN);
     m->kind = FRAME_IS_LARGE;
-    m->p = oversized_take(n, m, want) ? map(n, m->cap) : NULL;
+    m->p = oversized_take(n, m, want) ? map(&n->large_bytes, m->cap) : NULL;
     if (!m->p)
         oversized_give(n, m);
     return m->p;
+}
+
+// Where the frame in assembly may lie outside of the pool: FRAME_IS_PRIVATE or FRAME_IS_RESERVED. FRAME_CLASSES: nowhere.
+static enum frame_class bypass_of(const struct conn *c)
+{
+    uint32_t need = frame_need(c);
+    if (c->requests_n || c->out_bytes >= OUT_START_MAX || c->throttled ||
+        c->in_len - c->in_at < CONN_TYPE_BYTES || is_large(need) || SL_CANARY(FETCH_BEHIND_PRODUCE))
+        return FRAME_CLASSES;
+    uint16_t key = be16_load(c->in + c->in_at + 4);
+    if (key == KEY_PRODUCE || key == KEY_APPEND_AT)
+        return FRAME_CLASSES;
+    if (need <= FRAME_SMALL)
+        return FRAME_IS_PRIVATE;
+    bool replication =
+        key == KEY_FETCH || key == KEY_OFFSET_FOR_LEADER_EPOCH || api_between_nodes(c, (int16_t)key);
+    return replication && !c->logs_in ? FRAME_IS_RESERVED : FRAME_CLASSES;
+}
+
+// For all of the frame in assembly, so that nobody holds some of the reserve while it waits for more. On failure `m->kind` is
+// the queue to wait in.
+static bool bypass_alloc(struct conn *c, struct frame_mem *m)
+{
+    struct net *n = c->net;
+    enum frame_class kind = bypass_of(c);
+    if (kind == FRAME_CLASSES)
+        return false;
+    *m = (struct frame_mem){.cap = frame_need(c), .kind = kind};
+    if (kind == FRAME_IS_PRIVATE)
+        m->p = must_have(malloc(m->cap));
+    else if ((n->mem_serving || list_empty(&n->mem_waiters[kind])) &&
+             (!n->reserved_bytes || n->reserved_bytes + m->cap <= n->cfg.frame_pool_bytes / RESERVE_PART))
+        m->p = map(&n->reserved_bytes, m->cap);
+    return m->p;
+}
+
+bool frame_waits(struct conn *c)
+{
+    if (list_linked(&c->mem_wait) && c->mem_line != FRAME_IS_RESERVED && bypass_of(c) != FRAME_CLASSES)
+        list_remove(&c->mem_wait);
+    return list_linked(&c->mem_wait);
+}
+
+bool frame_scarce(const struct net *n)
+{
+    return n->big_bytes > n->big_limit / 2 || frame_pressed(n);
 }
 
 bool frame_pressed(const struct net *n)
@@ -125,9 +190,13 @@ void frame_free(struct net *n, const struct frame_mem *m)
 {
     if (m->kind == FRAME_IN_HEAD)
         return;
-    if (m->kind == FRAME_IS_LARGE) {
+    if (m->kind == FRAME_IS_PRIVATE) {
+        free(m->p);
+        return;
+    }
+    if (m->kind == FRAME_IS_LARGE || m->kind == FRAME_IS_RESERVED) {
         munmap(m->p, m->cap);
-        n->large_bytes -= m->cap;
+        *(m->kind == FRAME_IS_LARGE ? &n->large_bytes : &n->reserved_bytes) -= m->cap;
         oversized_give(n, m);
     } else {
         buf_pool_free(n->frames, m->p, m->cap);
@@ -153,10 +222,16 @@ void frame_drop(struct conn *c)
     assembly_set(c, &(struct frame_mem){0}, 0);
 }
 
+static struct frame_mem head_of(struct conn *c)
+{
+    return (struct frame_mem){.p = c->head, .cap = sizeof(c->head), .kind = FRAME_IN_HEAD};
+}
+
 void frame_use_head(struct conn *c)
 {
     SL_ASSERT(!c->in);
-    assembly_set(c, &(struct frame_mem){.p = c->head, .cap = sizeof(c->head), .kind = FRAME_IN_HEAD}, 0);
+    struct frame_mem head = head_of(c);
+    assembly_set(c, &head, 0);
 }
 
 void frame_grant_end(struct net *n, bool *granted)
@@ -173,6 +248,7 @@ static int frame_wait(struct conn *c, enum frame_class kind)
     list_push_back(&c->net->mem_waiters[kind], &c->mem_wait);
     c->mem_since = reactor_now(c->net->r);
     c->mem_line = kind;
+    net_tick_soon(c->net);
     if (!c->net->mem_serving) // or it would be tried again in every turn
         waiters_wake(c->net); // the grant may be free
     return -ENOMEM;
@@ -185,7 +261,7 @@ static bool serve_one(struct conn *c, struct list_node *waiters)
     enum frame_class line = c->mem_line;
     list_remove(&c->mem_wait);
     conn_read_more(c);
-    if (list_linked(&c->mem_wait) && !c->net->granted) {
+    if (list_linked(&c->mem_wait) && c->mem_line == line && !c->net->granted) {
         list_remove(&c->mem_wait);
         c->granted = c->net->granted = true;
         c->frame_since = now; // from now on it has no excuse
@@ -196,10 +272,13 @@ static bool serve_one(struct conn *c, struct list_node *waiters)
         c->frame_since = SL_MIN(c->frame_since + (now - since), now); // the wait does not count against it
         return true;
     }
+    if (c->mem_line != line) { // it waits for other memory now, and must not hold up this queue
+        waiters_wake(c->net);
+        return true;
+    }
     list_remove(&c->mem_wait); // still short: it keeps its place
     list_push_front(waiters, &c->mem_wait);
     c->mem_since = since;
-    c->mem_line = line;
     return false;
 }
 
@@ -220,7 +299,7 @@ int frame_reserve(struct conn *c, uint32_t want, uint32_t need)
 {
     uint32_t have = c->in_len - c->in_at;
     struct frame_mem m;
-    SL_ASSERT(want >= have && (!c->receiving || c->mode == CONN_MULTI));
+    SL_ASSERT(want >= have && !conn_fills_assembly(c));
     if (c->in_cap - c->in_at >= want)
         return 0;
     if (c->in_cap >= want) {
@@ -229,10 +308,16 @@ int frame_reserve(struct conn *c, uint32_t want, uint32_t need)
         c->in_len = have;
         return 0;
     }
-    if (!frame_alloc(c, want, need, &m))
-        return frame_wait(c, m.kind);
+    if (have < need && c->in_cap - c->in_at >= need) // what follows this frame gets its memory later
+        return 0;
+    if (!frame_alloc(c, want, need, &m)) {
+        if (have < CONN_TYPE_BYTES)
+            m = head_of(c);
+        else if (have >= need || !bypass_alloc(c, &m))
+            return frame_wait(c, m.kind);
+    }
     if (have)
-        memcpy(m.p, c->in + c->in_at, have);
+        memmove(m.p, c->in + c->in_at, have);
     frame_drop(c);
     assembly_set(c, &m, have);
     return 0;
@@ -325,6 +410,8 @@ static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at,
     list_init(&r->node);
     arena_init(&r->arena, REQ_ARENA_LIMIT);
     r->arena.budget = n->cfg.budget ? &n->cfg.budget->requests : NULL;
+    if (m->kind == FRAME_IS_PRIVATE)
+        frame_grant_end(n, &c->granted);
     r->granted = c->granted; // until it is answered
     c->granted = false;
     c->frame_bytes += m->cap;
@@ -347,26 +434,35 @@ static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at,
     return true;
 }
 
+// Memory for what was received behind the first `size` bytes of the assembly.
+static bool rest_alloc(struct conn *c, uint32_t size, struct frame_mem *m)
+{
+    uint32_t rest = c->in_len - c->in_at - size;
+    uint32_t need = rest < 4 ? 0 : frame_need_at(c, c->in + c->in_at + size);
+    uint32_t want = need > rest ? frame_want(c, need, rest) : rest;
+    if (c->mem.oversized) // room for all of the next one would have to wait for this one
+        want = SL_MAX(SL_MIN(want, (uint32_t)BUF_POOL_SLAB), rest);
+    return !rest || frame_alloc(c, want, need, m);
+}
+
 // The first `size` bytes of the assembly are a frame. False: it waits for memory, or the connection ends.
 static bool frame_take(struct conn *c, uint32_t size)
 {
     struct net *n = c->net;
     uint32_t rest = c->in_len - c->in_at - size, at = c->in_at;
+    // It may wait for long, as a fetch or a commit does, and then holds nothing that others need.
+    bool leaves_pool = c->mem.kind != FRAME_IS_PRIVATE && bypass_of(c) == FRAME_IS_PRIVATE;
     // The frame takes the buffer, and the rest moves; or the frame moves.
     bool move = size >= rest && buf_pool_size(size) * 2 > c->in_cap && c->mem.kind != FRAME_IN_HEAD;
     struct frame_mem other = {0};
-    if (!move || rest) {
-        uint32_t want = size, need = size;
-        if (move) {
-            need = rest < 4 ? 0 : frame_need_at(c, c->in + at + size);
-            want = need > rest ? frame_want(c, need, rest) : rest;
-            if (c->mem.oversized) // room for all of the next one would have to wait for this one
-                want = SL_MAX(SL_MIN(want, (uint32_t)BUF_POOL_SLAB), rest);
-        }
-        if (!frame_alloc(c, want, need, &other)) {
+    if (leaves_pool || !(move ? rest_alloc(c, size, &other) : frame_alloc(c, size, size, &other))) {
+        move = !bypass_alloc(c, &other);
+        if (move && (rest || c->mem.kind == FRAME_IN_HEAD)) {
             frame_wait(c, other.kind);
             return false;
         }
+        if (move) // its buffer is too large for it, but waiting would keep that for longer
+            other = (struct frame_mem){0};
     }
     c->frame_since = reactor_now(n->r);
     if (c->mem_since)
@@ -374,7 +470,11 @@ static bool frame_take(struct conn *c, uint32_t size)
     c->mem_since = 0;
     if (!move) {
         memcpy(other.p, c->in + at, size);
+        if (c->logs_in) // it may hold a password, and the buffer serves others next
+            explicit_bzero(c->in + at, size);
         c->in_at += size;
+        if (!rest && c->mode == CONN_MULTI)
+            frame_drop(c);
         return request_make(c, &other, 0, size);
     }
     struct frame_mem taken = c->mem;

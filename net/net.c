@@ -7,6 +7,7 @@
 #include "net/share/share.h"
 #include "net/renew.h"
 
+#include "engine/base/lender.h"
 #include "net/cluster/cluster.h"
 
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #define TICK_PRESSED_NS  (100 * MS)  // while someone waits for frame memory
 #define RELAX_NS         (1000 * MS) // an idle direct receive gives its buffer back...
 #define RELAX_PRESSED_NS (100 * MS)  // ...sooner then
+#define DETACH_NS        (200 * MS)  // a request that has waited so long then gives its frame back
 #define PRESSED_NS       (2000 * MS) // someone waits for so long: those who keep memory and do not move...
 #define HOLD_MAX_NS      (10 * 1000 * MS)  // ...for so long are closed
 #define GRANT_QUIET_NS   (2000 * MS)       // and who has the grant is closed when nothing comes for so long
@@ -25,7 +27,7 @@
 #define ABORT_STOP_NS    (100 * MS)        // ...or so long at a stop
 #define OUT_STALL_MAX_NS (600 * 1000 * MS) // a peer that reads nothing of its answers
 
-enum { SLABS_AHEAD = 2 };
+enum { SLABS_AHEAD = 2, FRAME_LOANS = 8 }; // a service borrows at most so many times its own frame memory
 
 // ---- each turn, each second ----------------------------------------------------------------------------------------------
 static bool net_on_flush(struct service *svc)
@@ -122,6 +124,23 @@ static uint64_t pressed_since(const struct net *n)
     return since;
 }
 
+// Requests keep their frames at first: that costs no copy, and slows producers down to the pace of the followers.
+static void detach_waiting(struct conn *c, uint64_t now)
+{
+    list_foreach(node, &c->requests)
+    {
+        struct req *r = list_entry(node, struct req, node);
+        if (now - r->t_received >= DETACH_NS)
+            req_detach(r);
+    }
+}
+
+static void tick_in(struct net *n, uint64_t ns)
+{
+    n->tick_at = reactor_now(n->r) + ns;
+    timer_set(n->r, &n->tick, n->tick_at);
+}
+
 static void net_tick(struct timer *t)
 {
     struct net *n = SL_CONTAINER_OF(t, struct net, tick);
@@ -140,6 +159,8 @@ static void net_tick(struct timer *t)
         conn_abort_overdue(c, ABORT_NS);
         if (c->login && !c->closing)
             login_tick(c);
+        if (pressed)
+            detach_waiting(c, now);
         if (c->closing)
             continue;
         note_wanted(c, now);
@@ -152,12 +173,22 @@ static void net_tick(struct timer *t)
     }
     if (pressed) // the first in line may have left, or the kernel may have memory again
         ready_push(n->r, &n->mem_go);
-    timer_set(n->r, t, now + (pressed ? TICK_PRESSED_NS : TICK_NS));
+    if (now - n->decayed_at >= BUF_POOL_DECAY_NS) {
+        n->decayed_at = now;
+        (void)buf_pool_decay(n->frames);
+    }
+    tick_in(n, frame_pressed(n) ? TICK_PRESSED_NS : TICK_NS);
 }
 
 void net_tick_start(struct net *n)
 {
-    timer_set(n->r, &n->tick, reactor_now(n->r) + TICK_NS);
+    tick_in(n, TICK_NS);
+}
+
+void net_tick_soon(struct net *n)
+{
+    if (!n->stopping && n->tick_at > reactor_now(n->r) + TICK_PRESSED_NS)
+        tick_in(n, TICK_PRESSED_NS);
 }
 
 // ---- set-up and stop -----------------------------------------------------------------------------------------------------
@@ -237,10 +268,17 @@ static void net_on_stop(struct service *svc)
     net_maybe_stopped(n);
 }
 
+static void left_to_the_tick(void *ctx) {}
+
 struct net *net_create(struct reactor *r, const struct net_config *cfg)
 {
     struct net *n = calloc(1, sizeof(*n));
+    uint64_t loans =
+        cfg->frame_lender ? SL_MIN(cfg->frame_lender->limit, FRAME_LOANS * cfg->frame_pool_bytes) : 0;
     struct buf_pool_config pc = {.limit = cfg->frame_pool_bytes,
+                                 .most = cfg->frame_pool_bytes + loans,
+                                 .lender = cfg->frame_lender,
+                                 .on_surplus = loans ? left_to_the_tick : NULL,
                                  .max_large = BUF_POOL_SLAB,
                                  .keep_free = 8u << 20,
                                  .prefault = cfg->prefault,
@@ -259,7 +297,7 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
         n->frame_max = (uint32_t)SL_MIN((uint64_t)n->frame_max, cfg->budget->oversized_max);
     n->zc_min = (uint64_t)cfg_int(cfg->cfg, CFG_SLUICE_ZERO_COPY_MIN_BYTES);
     n->large_limit = cfg->frame_pool_bytes;
-    n->frame_share = cfg->frame_pool_bytes / 2;
+    n->frame_share = n->pipelined_limit = cfg->frame_pool_bytes / 2;
     n->big_limit = cfg->frame_pool_bytes - cfg->frame_pool_bytes / 8;
     obj_pool_init(&n->reqs, sizeof(struct req), SIZE_MAX / sizeof(struct req));
     obj_pool_init(&n->sends, out_send_op_size(), SIZE_MAX / out_send_op_size());

@@ -27,12 +27,13 @@ void net_budget_init(struct net_budget *b, uint64_t responses, uint64_t memory);
 struct net_config {
     const struct config *cfg; // outlives the service
     const struct placement *placement;
-    struct net_limits *limits; // one for all services; outlives them
-    struct net_budget *budget; // one for all services; outlives them; NULL: no limit
-    uint64_t frame_pool_bytes; // frames in flight of this service
-    struct prefault *prefault; // gets memory for frames ready; outlives the service; NULL: nobody does
-    struct tls_listeners *tls; // of listeners that speak SSL; outlives the service; NULL: none does
-    struct metrics *metrics;   // of all reactors, for the metrics endpoint; NULL: there is none
+    struct net_limits *limits;   // one for all services; outlives them
+    struct net_budget *budget;   // one for all services; outlives them; NULL: no limit
+    uint64_t frame_pool_bytes;   // frames in flight of this service
+    struct lender *frame_lender; // lends more for frames; outlives the service; NULL: nobody does
+    struct prefault *prefault;   // gets memory for frames ready; outlives the service; NULL: nobody does
+    struct tls_listeners *tls;   // of listeners that speak SSL; outlives the service; NULL: none does
+    struct metrics *metrics;     // of all reactors, for the metrics endpoint; NULL: there is none
     uint32_t metrics_n;
     const struct sasl_realm *realms; // of listeners that speak SASL; outlive the service
     struct login_failures *failures; // one for all services; outlives them; NULL: no limit

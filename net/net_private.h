@@ -36,6 +36,7 @@ struct req;
 enum {
     CONN_REQUESTS_MAX = 64,     // requests read, and answers not yet sent, per connection
     CONN_HEAD = 64,             // first bytes of a frame, received into the connection
+    CONN_TYPE_BYTES = 6,        // of a frame, up to the end of its API key
     CONN_SMALL_FRAME = 8 << 10, // a row of such frames ends direct receives
     OUT_START_MAX = 64 << 10,   // bytes not yet sent beyond which no further request is started
     REQ_ARENA_LIMIT = 16 << 20, // decoded structures of one request
@@ -81,8 +82,10 @@ enum frame_class {
     FRAME_IS_SMALL,
     FRAME_IS_BIG,
     FRAME_IS_LARGE,
+    FRAME_IS_RESERVED, // mapped, from the reserve for replication and the quorum
     FRAME_CLASSES,
-    FRAME_IN_HEAD = FRAME_CLASSES
+    FRAME_IN_HEAD = FRAME_CLASSES,
+    FRAME_IS_PRIVATE // malloc'd: the one small request without records that every connection may have
 };
 struct frame_mem {
     uint8_t *p;
@@ -119,6 +122,7 @@ struct req {
     uint64_t t_received;
     uint64_t t[REQ_STAGES]; // stage stamps, see below
     uint32_t frame_len;
+    uint32_t pipelined_bytes; // its part of net->pipelined_bytes
     uint64_t busy_ns;         // spent on it, for quotas
     uint32_t throttle_ms;     // by the quota of what it moved
     bool counted;             // its time was
@@ -142,6 +146,8 @@ struct api_handler {
     int16_t min, max; // versions served
     void (*start)(struct req *r);
     bool pipelined; // may start behind unanswered requests of the same API
+    // Copies what a started request still needs of its body into its arena. False: it needs the frame itself. May be NULL.
+    bool (*detach)(struct req *r);
 };
 // A controller's (net/cluster/scope.c).
 extern const struct api_handler api_get_telemetry_subscriptions, api_push_telemetry,
@@ -200,6 +206,10 @@ void req_respond_bare(struct req *r, const void *p, size_t n);
 void req_respond_none(struct req *r); // acks=0
 // For a request that may wait long: the body and the client id move into the arena, the frame's memory is given back.
 void req_keep_body(struct req *r);
+// A copy in the request's arena; a null or empty string as it is.
+struct kp_str req_keep_str(struct req *r, struct kp_str s);
+// Gives back the frame of a started request, if its handler can do without (api_handler.detach).
+void req_detach(struct req *r);
 // Bad input: the connection closes without an answer, but earlier requests are answered first. `why`: static
 // text.
 void req_close(struct req *r, const char *why);
@@ -257,6 +267,7 @@ struct call {
     uint16_t op;
     void *ptr;
     void (*done)(struct call *c);
+    uint64_t since;    // when it was sent, monotonic ns
     UT_hash_handle hh; // by ptr, while under way
 };
 // `c` is the caller's memory (the request's arena) and lives until done ran.
@@ -343,6 +354,7 @@ struct conn {
     uint32_t in_cap, in_at, in_len;
     uint8_t head[CONN_HEAD]; // it may lie here: FRAME_IN_HEAD
     struct held_buf *held;   // received after them
+    uint8_t *sealed;         // malloc'd: with TLS, what a direct receive fills in place of a provided buffer
     uint32_t held_at, held_n, held_cap;
     struct list_node mem_wait; // on net->mem_waiters
     uint64_t mem_since;        // when it began to wait; 0 once it has completed a frame since
@@ -415,6 +427,10 @@ struct net {
     bool admitted;           // the listeners for clients are open
     struct buf_pool *frames; // frames up to BUF_POOL_SLAB; larger ones are mapped one by one
     uint64_t large_bytes, large_limit;
+    uint64_t reserved_bytes; // of FRAME_IS_RESERVED
+    // What started requests with records use beside their frames, and from how much on a connection has only one
+    uint64_t pipelined_bytes, pipelined_limit;
+    uint64_t decayed_at;  // when `frames` last gave back its surplus
     uint64_t frame_share; // frame memory that the requests of one connection may hold before it is read on
     uint64_t zc_min;      // sluice.zero.copy.min.bytes
     uint64_t zc_from;     // until then (ns) every send is a plain one
@@ -441,7 +457,8 @@ struct net {
     uint64_t kept_bytes,
         held_bytes; // of what connections' fetches left, of answers that wait for one (fetch/fetch_keep.c)
     struct call *calls;
-    uint32_t calls_n;  // under way
+    uint32_t calls_n; // under way
+    uint64_t tick_at;
     struct timer tick; // idle connections, memory waiters
     // accepted beyond the rate of their address, closed when their time is over (accept.c)
     struct list_node turned_away;
@@ -471,6 +488,11 @@ struct net {
 };
 
 // conn.c
+// The kernel may be writing into the assembly buffer.
+static inline bool conn_fills_assembly(const struct conn *c)
+{
+    return c->receiving && c->mode == CONN_DIRECT && !c->wire.tls;
+}
 void conn_new(struct net *n, struct listener *l, io_sock sock, const char *peer);
 void conn_set_user(struct conn *c, const char *name,
                    size_t n);                     // copies a name that principal_name_ok has passed
@@ -485,20 +507,24 @@ void conn_read_more(struct conn *c);      // takes frames and receives, if it ma
 void conn_wake(
     struct conn *c); // something was answered or sent: starts, reads or closes in this turn or the next
 void conn_throttle(struct conn *c, uint32_t ms); // nothing is read or started for so long
-void conn_relax(struct conn *c);                 // gives the buffer of an idle direct receive back
-void conn_destroy(struct conn *c);               // tear-down without I/O
-void conn_discard(struct net *n, io_sock sock);  // closes a socket
-void conn_discards_destroy(struct net *n);       // tear-down
+void conn_relax(struct conn *c);   // an idle connection gives back its buffer, or stops waiting for one
+void conn_destroy(struct conn *c); // tear-down without I/O
+void conn_discard(struct net *n, io_sock sock); // closes a socket
+void conn_discards_destroy(struct net *n);      // tear-down
 // frame.c
 bool frame_take_all(struct conn *c);       // takes whole frames. False: memory is short, or it ends
 uint32_t frame_need(const struct conn *c); // of the frame in assembly, with its prefix; 0: not known yet
 uint32_t frame_want(const struct conn *c, uint32_t need,
                     uint32_t have); // how much of it to make room for now
-// Room for `want` bytes from in_at on, of a frame of `need` (0: not known): 0, or -ENOMEM: waits for memory
+// Room for `want` bytes from in_at on, of a frame of `need` (0: not known); while memory is short, for at least one more byte.
+// 0, or -ENOMEM: it waits for memory.
 int frame_reserve(struct conn *c, uint32_t want, uint32_t need);
 void frame_use_head(struct conn *c);     // assembles in the connection itself; there is no other buffer
 bool frame_pressed(const struct net *n); // someone waits for memory
-void frame_drop(struct conn *c);         // the assembly buffer
+bool frame_scarce(const struct net *n);  // no buffer is taken for a frame that has not begun
+bool frame_waits(
+    struct conn *c);             // for memory; it leaves the queue here if its request need not wait any more
+void frame_drop(struct conn *c); // the assembly buffer
 void frame_free(struct net *n, const struct frame_mem *m);
 uint32_t frame_need_at(const struct conn *c, const uint8_t *p); // of a frame whose prefix lies at p
 void frame_grant_end(struct net *n, bool *granted);             // nothing if it has no grant
@@ -530,6 +556,7 @@ void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m);
 // net.c
 void net_maybe_stopped(struct net *n); // tells the reactor when the stop is complete
 void net_tick_start(struct net *n);
+void net_tick_soon(struct net *n); // a connection has begun to wait for frame memory
 // accept.c
 enum { NET_DOORS = 2 }; // sockets that a listener may need
 void listeners_tick(struct net *n);

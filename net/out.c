@@ -198,7 +198,7 @@ static void send_result(struct send_op *s, int32_t res)
     }
     out_flush(c);
     // It may start or read what had to wait, or close.
-    if (c->eof || !c->receiving || !list_empty(&c->backlog))
+    if (c->eof || !c->receiving || c->sealed || !list_empty(&c->backlog))
         conn_wake(c);
 }
 

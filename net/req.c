@@ -3,6 +3,7 @@
 
 #include "net/cluster/cluster.h"
 #include "engine/base/bytes.h"
+#include "engine/base/canary.h"
 #include "net/auth/audit.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/request_header.h"
@@ -45,18 +46,31 @@ static void drop_frame(struct req *r)
     r->client_id = KP_STR_NULL;
 }
 
+struct kp_str req_keep_str(struct req *r, struct kp_str s)
+{
+    if (s.n > 0)
+        s.p = memcpy(req_alloc(r, (size_t)s.n), s.p, (size_t)s.n);
+    return s;
+}
+
+void req_detach(struct req *r)
+{
+    if (!r->frame.p || r->frame.kind == FRAME_IS_PRIVATE || !r->state || !r->api->detach ||
+        SL_CANARY(WAITING_KEEPS_FRAME) || !r->api->detach(r))
+        return;
+    struct kp_str id = req_keep_str(r, r->client_id);
+    drop_frame(r);
+    r->client_id = id;
+    conn_wake(r->conn);
+}
+
 void req_keep_body(struct req *r)
 {
     req_expect(r, (1 + BODY_COPIES) * r->body_len); // while it has its frame, it can wait for room
     uint8_t *body = req_alloc(r, r->body_len);
-    struct kp_str id = r->client_id;
+    struct kp_str id = req_keep_str(r, r->client_id);
     if (r->body_len)
         memcpy(body, r->body, r->body_len);
-    if (id.n > 0) {
-        char *copy = req_alloc(r, (size_t)id.n);
-        memcpy(copy, id.p, (size_t)id.n);
-        id.p = copy;
-    }
     size_t len = r->body_len;
     drop_frame(r);
     r->body = body;
@@ -120,6 +134,7 @@ static void leave(struct conn *c, struct req *r)
     struct out_item *it = r->answer;
     list_remove(&r->node);
     c->requests_n--;
+    c->net->pipelined_bytes -= r->pipelined_bytes;
     if (r->close_why)
         conn_end(c, r->close_why, true);
     req_stamp(r, REQ_ANSWERED);
@@ -152,7 +167,7 @@ void req_finish(struct req *r)
             break;
         leave(c, first);
     }
-    if (!c->receiving || c->eof || !list_empty(&c->backlog))
+    if (!c->receiving || c->sealed || c->eof || !list_empty(&c->backlog))
         conn_wake(c);
     conn_maybe_free(c);
 }

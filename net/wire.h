@@ -4,7 +4,7 @@
 //
 // Each call is the io layer's of the same name (engine/io/io.h): `done` runs once per result, buffers belong to the kernel
 // until then, and provided buffers go back with wire_give. Own reactor. Without TLS nothing is copied and nothing is allocated.
-// With it what arrives in provided buffers is sealed, and tls_open gives the plaintext; other receives are not for it.
+// With it what arrives is sealed, and tls_open gives the plaintext.
 #ifndef SLUICE_NET_WIRE_H
 #define SLUICE_NET_WIRE_H
 

@@ -20,6 +20,9 @@
     X(RECYCLE_EARLY, "S5: a journal file is recycled before its logs' segments are synced")                  \
     X(CHECKPOINT_SKIPS_DIRTY, "S5: a checkpoint only syncs a log of which its journal files hold more")      \
     X(PART_BEFORE_FINISH, "S9: a checkpoint's part passes over a sealed segment that is not finished")       \
+    X(CALLS_RATIONED, "I4: waiting requests use up a limit that followers' fetches need too")                \
+    X(FETCH_BEHIND_PRODUCE, "I4: a fetch waits for the request memory that producers hold")                  \
+    X(WAITING_KEEPS_FRAME, "I4: a Produce that awaits followers keeps its request memory")                   \
     X(LAZY_GROUP, "S12: a group waits for a producer that is in a hurry, not for the commit interval")       \
     X(PREPARE_STARVED, "scheduling: appends wait until a journal file is filled with zeros")                 \
     X(FLOOR_ONLY, "scheduling: write-back that appends wait for has no more than its floor")                 \

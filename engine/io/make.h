@@ -16,10 +16,8 @@ struct io_config {
     uint32_t entries;      // operations on files in flight before others queue behind them; a power of two
     uint32_t recv_buffers; // provided buffers for io_recv_multi: a power of two, at most 32768; 0: none
     uint32_t recv_size;    // and bytes of each
-    uint32_t
-        sockets; // sockets open at once that there is room for; 0: as many as `entries`. Above it operations
-                 // on sockets may queue behind others
-    uint32_t sharing; // ios of the process, which share its limits; io_make fills it in
+    uint32_t sockets;      // sizes the completion queue; 0: as `entries`. More sockets work too
+    uint32_t sharing;      // ios of the process, which share its limits; io_make fills it in
 };
 
 // What io_make tells of it, in words for a person.

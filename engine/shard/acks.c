@@ -97,6 +97,7 @@ static void replicating_add(struct part *p, struct shard_append_part *ap)
         append_unsure(s, ap, p->closing ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_NOT_LEADER_OR_FOLLOWER);
         return;
     }
+    __atomic_store_n(&ap->stored, true, __ATOMIC_RELEASE);
     list_push_back(&p->replicating, &ap->node);
     if (!list_linked(&p->lagging_node))
         list_push_back(&s->lagging, &p->lagging_node);

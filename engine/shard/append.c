@@ -70,6 +70,7 @@ static void append_part_done(struct shard *s, struct shard_append_part *ap, int1
         ap->base_offset = -1;
         ap->log_append_time = -1;
     }
+    __atomic_store_n(&ap->stored, true, __ATOMIC_RELEASE);
     SL_ASSERT(a->pending > 0);
     a->pending--;
 }

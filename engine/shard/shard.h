@@ -91,6 +91,8 @@ struct shard_append_part {
     uint32_t bad_n;                    // records at fault that are told; there may be more
     int32_t bad_index[SHARD_BAD_RECORDS]; // of the first bad_n: their indexes in the batch
     uint8_t bad_fault[SHARD_BAD_RECORDS]; // and enum validate_fault
+    bool
+        stored; // false when sent; set atomically, before the reply, once the shard will not touch `records` again
     // the shard's while in progress
     struct shard_append *req;
     uint8_t *converted; // the batch in the topic's compression.type
@@ -119,6 +121,15 @@ struct shard_append {
     uint32_t pending;  // the shard's
     struct asker from; // the shard's: whom to answer
 };
+// For the sender, before the reply: whether only followers are awaited, so that the records' memory may be freed.
+static inline bool shard_appends_stored(const struct shard_append *all, uint32_t n)
+{
+    for (const struct shard_append *a = all; a < all + n; a++)
+        for (uint32_t i = 0; i < a->n; i++)
+            if (!__atomic_load_n(&a->parts[i].stored, __ATOMIC_ACQUIRE))
+                return false;
+    return true;
+}
 
 // ---- fetch -----------------------------------------------------------------------------------------------------------
 // A fetch is answered at once (after cold reads): there is no waiting request inside the shard. If `watch_key` is not 0 and

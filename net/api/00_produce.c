@@ -602,4 +602,17 @@ static void start(struct req *r)
     }
 }
 
-const struct api_handler api_produce = {.key = 0, .min = 0, .max = 13, .start = start, .pipelined = true};
+static bool detach(struct req *r)
+{
+    struct state *st = r->state;
+    if (!st->pending || !shard_appends_stored(st->appends, net_shards(r->net)))
+        return false;
+    for (int32_t i = 0; i < st->out.responses_n; i++) {
+        in_topic *t = &st->m.topic_data[st->topics[i] - st->m.topic_data];
+        st->out.responses[i].name = t->name = req_keep_str(r, t->name);
+    }
+    return true;
+}
+
+const struct api_handler api_produce = {
+    .key = 0, .min = 0, .max = 13, .start = start, .pipelined = true, .detach = detach};

@@ -30,6 +30,7 @@ struct state {
     struct kp_append_at_request m;
     struct kp_append_at_response out;
     struct part *parts;
+    struct shard_append *appends; // by shard
     uint32_t parts_n, pending;
 };
 
@@ -189,7 +190,7 @@ static void start(struct req *r)
     st->parts = req_alloc_array(r, named, sizeof(*st->parts));
     for (int32_t i = 0; i < st->m.topics_n; i++)
         topic_add(r, st, &st->m.topics[i], &st->out.topics[i]);
-    struct shard_append *appends = plan(r, st);
+    struct shard_append *appends = st->appends = plan(r, st);
     struct call *calls = req_alloc_array(r, net_shards(r->net), sizeof(*calls));
     st->pending = 1;
     for (uint32_t s = 0; s < net_shards(r->net); s++) {
@@ -201,5 +202,11 @@ static void start(struct req *r)
     pending_done(r);
 }
 
+static bool detach(struct req *r)
+{
+    const struct state *st = r->state;
+    return shard_appends_stored(st->appends, net_shards(r->net));
+}
+
 const struct api_handler api_append_at = {
-    .key = KEY_APPEND_AT, .min = 0, .max = 0, .start = start, .pipelined = true};
+    .key = KEY_APPEND_AT, .min = 0, .max = 0, .start = start, .pipelined = true, .detach = detach};

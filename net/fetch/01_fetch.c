@@ -408,4 +408,17 @@ static void start(struct req *r)
     rounds_begin(st, st->wait_until != 0);
 }
 
-const struct api_handler api_fetch = {.key = 1, .min = 0, .max = 18, .start = start};
+static bool detach(struct req *r)
+{
+    struct fetch_state *st = r->state;
+    if (st->conversion) // its fiber may have a name at hand
+        return false;
+    for (uint32_t i = 0; i < st->parts_n; i++) {
+        struct fetch_part *p = &st->parts[i];
+        bool same = i && kp_str_eq(p[-1].want.name, p->want.name);
+        p->want.name = same ? p[-1].want.name : req_keep_str(r, p->want.name);
+    }
+    return true;
+}
+
+const struct api_handler api_fetch = {.key = 1, .min = 0, .max = 18, .start = start, .detach = detach};

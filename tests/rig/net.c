@@ -165,13 +165,17 @@ void shard_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
     timer_init(&p->timer, shard_timer);
     list_push_back(&s->pending, &p->node);
     uint64_t delay = sl_rand_range(sim_rand(g->w), g->delay_min, SL_MAX(g->delay_min, g->delay_max));
-    if (!g->hold)
+    struct shard_append *a = m->op == SHARD_APPEND ? (struct shard_append *)(uintptr_t)m->u[0] : NULL;
+    bool replicating = a && g->no_followers && a->acks == -1;
+    for (uint32_t i = 0; replicating && i < a->n; i++)
+        a->parts[i].stored = true;
+    if (!g->hold && !replicating)
         timer_set(s->r, &p->timer, reactor_now(s->r) + delay);
 }
 
 void rig_release(struct rig *g)
 {
-    g->hold = false;
+    g->hold = g->no_followers = false;
     for (uint32_t i = 0; i < REACTORS; i++)
         list_foreach(n, &g->shards[i].pending)
         {

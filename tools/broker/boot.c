@@ -232,10 +232,22 @@ static int place_storage(struct broker *b)
     return rc ? rc : place_coordinators(b);
 }
 
+// Returns what each net service has for itself; the rest is lent. Loans need spare address space.
+static uint64_t divide_request_memory(struct broker *b)
+{
+    struct memory_plan plan = memory_plan_of(b->cfg);
+    uint64_t share = plan.requests / b->placement.nets;
+    if (b->placement.nets == 1 || plan.growth)
+        return share;
+    uint64_t own = SL_MIN(share, SL_MAX(SL_ALIGN_DOWN(share / 2, BUF_POOL_SLAB), 2 * BUF_POOL_SLAB));
+    b->request_memory.limit = (share - own) * b->placement.nets;
+    return own;
+}
+
 static int place_services(struct broker *b)
 {
     uint32_t controller = b->placement.shard_reactor[shard_of(&meta_topic_uuid, 0, b->placement.shards)];
-    uint64_t frames = (uint64_t)cfg_int(b->cfg, CFG_SLUICE_POOL_BYTES) / 4 / b->placement.nets;
+    uint64_t frames = divide_request_memory(b);
     int rc = cfg_is_broker(b->cfg) ? place_storage(b) : 0;
     if (rc)
         return rc;
@@ -254,6 +266,7 @@ static int place_services(struct broker *b)
                                 .realms = b->realms,
                                 .failures = b->failures,
                                 .frame_pool_bytes = frames,
+                                .frame_lender = &b->request_memory,
                                 .prefault = b->prefault,
                                 .census = b->census,
                                 .health = &b->health,

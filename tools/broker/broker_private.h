@@ -8,6 +8,7 @@
 #include "engine/base/log.h"
 #include "engine/coord/runtime/coord.h"
 #include "engine/repl/repl.h"
+#include "engine/base/lender.h"
 #include "engine/shard/health.h"
 #include "engine/shard/move.h"
 #include "net/login/failures.h"
@@ -59,6 +60,7 @@ struct broker {
     struct tls_listeners *tls;
     struct net_limits *limits;
     struct net_budget budget;
+    struct lender request_memory;
     struct sasl_realm *realms;
     struct login_failures *failures;
     struct peer_security security;

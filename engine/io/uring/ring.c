@@ -516,14 +516,12 @@ static const struct io_vtable up_vtable = {
     .destroy = up_destroy,
 };
 
-// Shares the completion queue out between files and sockets. `want`: the entries that all of them need; where the queue has
-// less, the kernel keeps what does not fit, which costs time, but a receive that is never submitted would wait for ever.
-static void budgets_set(struct uring *u, const struct io_config *cfg, uint32_t want)
+// Sockets have no cap: idle receives would use it up, and the sends that their peers wait for would never be submitted. The kernel
+// keeps the completions that do not fit the queue, which only costs time.
+static void budgets_set(struct uring *u, const struct io_config *cfg)
 {
-    uint32_t cq = SL_MAX(u->ring.cq.ring_entries, want);
-    uint32_t fixed = UP_CQ_SLACK + cfg->recv_buffers;
     u->file.cap = SL_MIN(2 * cfg->entries, u->ring.cq.ring_entries / 4);
-    u->sock.cap = cq > fixed + u->file.cap + 64 ? cq - fixed - u->file.cap : 64;
+    u->sock.cap = UINT32_MAX;
 }
 
 // Rings count against the limit on locked memory of the user (RLIMIT_MEMLOCK; from Linux 6.14 on again), which zero-copy sends
@@ -568,7 +566,7 @@ static int uring_init(struct uring *u, const struct io_config *cfg, char *err, s
         return rc;
     }
     u->features = up_features_of(&u->ring) | (flags & IORING_SETUP_DEFER_TASKRUN ? UP_DEFER_TASKRUN : 0u);
-    budgets_set(u, cfg, cq);
+    budgets_set(u, cfg);
     u->efd = eventfd(0, EFD_CLOEXEC);
     if (u->efd < 0) {
         rc = -errno;

@@ -1,9 +1,8 @@
 // What the files of this folder share.
 //
 // An operation's state lives in io_op.priv (struct up_op): enough to fill a submission entry later. An op whose entry
-// cannot be filled at once, because the submission queue is full or because the operations in flight could post more
-// completions than the completion queue holds, waits in a software queue: the completion queue never overflows.
-// Files and sockets have a budget each, since receives may wait for ever and must not keep writes from the disk.
+// cannot be filled at once, because the submission queue is full or because file operations have used up their part of the
+// completion queue, waits in a software queue. Files and sockets have one each, so that neither waits behind the other.
 #ifndef SLUICE_ENGINE_IO_URING_PRIVATE_H
 #define SLUICE_ENGINE_IO_URING_PRIVATE_H
 

@@ -42,7 +42,7 @@ int32_t crowd_make_produce(struct crowd_client *c, const struct batch_options *o
     topic->partition_data = parts;
     topic->partition_data_n = (int32_t)n;
     *out = (struct kp_produce_request){.transactional_id = kp_str_of(options->transactional ? c->name : NULL),
-                                       .acks = -1,
+                                       .acks = c->is.acks_one ? 1 : -1,
                                        .timeout_ms = 30000,
                                        .topic_data = topic,
                                        .topic_data_n = 1};

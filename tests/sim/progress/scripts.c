@@ -7,6 +7,9 @@
 
 static const struct progress_script SCRIPTS[] = {
     // Requests that wait
+    {"many-waiting", script_many_waiting, {SL_CANARY_CALLS_RATIONED}},
+    {"request-memory", script_request_memory, {SL_CANARY_FETCH_BEHIND_PRODUCE}},
+    {"silent-follower", script_silent_follower, {SL_CANARY_WAITING_KEEPS_FRAME}},
 
     // Reads from disk
 

@@ -112,7 +112,7 @@ static void test_abort(void **state)
     test_io_end(io);
 }
 
-// More sockets than the ring was made for: operations wait in the queue, files do not.
+// Operations on sockets that wait in their queue do not hold up files.
 static void test_socket_budget(void **state)
 {
     enum { N = 64 };
@@ -148,12 +148,40 @@ static void test_socket_budget(void **state)
     test_io_end(io);
 }
 
+// More idle receives than the completion queue holds keep no send from leaving.
+static void test_send_beside_idle_receives(void **state)
+{
+    struct io *io = test_io_with(&(struct io_config){.entries = 64});
+    uint32_t n = up_ring(io)->ring.cq.ring_entries + 1;
+    struct test_op *idle = calloc(n, sizeof(*idle)), sent;
+    io_sock s[2];
+    char byte = 'x';
+    struct iovec one = {&byte, 1};
+    sock_pair(io, s);
+    for (uint32_t i = 0; i < n; i++) {
+        test_op_init(&idle[i]);
+        io_recv(io, &idle[i].op, s[0], &byte, 1);
+    }
+    test_op_init(&sent);
+    io_send(io, &sent.op, s[0], &one, 1, 0);
+    assert_int_equal(test_wait(io, &sent), 1);
+    for (uint32_t i = 0; i < n; i++) {
+        io_cancel(io, &idle[i].op);
+        assert_int_equal(test_wait(io, &idle[i]), -ECANCELED);
+    }
+    free(idle);
+    sock_close(io, s[0]);
+    sock_close(io, s[1]);
+    test_io_end(io);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_zero_copy),
         cmocka_unit_test(test_abort),
         cmocka_unit_test(test_socket_budget),
+        cmocka_unit_test(test_send_beside_idle_receives),
     };
     return TEST_RUN_RING(tests, NULL, NULL);
 }
