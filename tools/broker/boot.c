@@ -314,6 +314,8 @@ static int boot(struct broker *b)
         rc = dirs_open(b, &id);
     }
     if (!rc && cfg_is_broker(b->cfg))
+        dirs_limit_shards(b, journal_settings(b).first_file_bytes);
+    if (!rc && cfg_is_broker(b->cfg))
         rc = tier_host_make(b, id.cluster_id);
     if (!rc && cfg_is_broker(b->cfg))
         rc = shards_make(b, shard_ready);

@@ -87,6 +87,8 @@ void boot_fiber(void *arg);
 // Fiber. 0, or an error with its text.
 int dirs_open(struct broker *b, struct meta_identity *id);
 bool dir_up(const struct bdir *d); // opened, and not given up
+// Fiber, after dirs_open. Lowers the number of shards to what every directory has space for, but not below its last run's.
+void dirs_limit_shards(struct broker *b, uint64_t first_file_bytes);
 // Makes the shards of every open directory. After dirs_open.
 int dirs_make_shards(struct broker *b, const struct shard_config *common, void (*ready)(void *, int));
 // Joins the shards of each reactor in a row, and starts them.

@@ -361,11 +361,11 @@ int store_remove_file(struct store *s, const char *name, bool *present)
 
 int store_mark_dirty(struct store *s)
 {
-    store_drop_ballast(s);
-    if (!s->has_clean_file)
-        return 0;
+    int rc = store_free_space(s);
+    if (rc || !s->has_clean_file)
+        return rc;
     // A flag beside the clean file is stale: a release that does not know it has stopped cleanly.
-    int rc = store_remove_file(s, JOURNAL_FLAG, &s->has_journal_flag);
+    rc = store_remove_file(s, JOURNAL_FLAG, &s->has_journal_flag);
     return rc ? rc : store_remove_file(s, CLEAN_FILE, &s->has_clean_file);
 }
 

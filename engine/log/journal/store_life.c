@@ -164,6 +164,14 @@ static int remove_files(struct store *s, const struct sl_uuid *keep)
     return rc ? rc : fio_sync_dir(s->journal_dir);
 }
 
+// `current` may have been renamed by a process that died before its sync. A power cut would then bring the earlier run back, so the
+// name is made durable before that run's files go (S4).
+static int remove_inactive_runs(struct store *s)
+{
+    int rc = fio_sync_dir(s->journal_dir);
+    return rc ? rc : remove_files(s, s->has_life ? &s->life : NULL);
+}
+
 // ---- a new life -----------------------------------------------------------------------------------------------------
 // Syncs the log directory in any case: what a predecessor changed there (the journal directory, meta.properties, a clean
 // shutdown file removed) is visible, but need not be durable.
@@ -227,6 +235,8 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
         return sl_fail(err, cap, rc, "cannot prepare %s: %s", s->journal_dir, strerror(-rc));
     store_new_life(s, &life);
     rc = make_life(s, cfg, shards, begin, &life);
+    if (rc == -ENOSPC)
+        (void)remove_inactive_runs(s); // or the next start does
     if (rc)
         return sl_fail(err, cap, rc, "cannot make the journals in %s: %s", s->journal_dir, strerror(-rc));
     rc = write_current(s, shards, &life, JOURNAL_DATA_FORMAT);
@@ -258,14 +268,22 @@ int store_raise_format(struct store *s)
 
 // ---- space for a start ----------------------------------------------------------------------------------------------
 
-void store_drop_ballast(struct store *s)
+int store_free_space(struct store *s)
 {
     char path[STORE_PATH_MAX];
-    if (s->kind != STORE_OURS || s->no_ballast)
-        return;
+    // Journal files that have lost their `current` may hold records, and stay until a new run has begun.
+    if (!s->has_journal_dir || store_lost_journal(s) || s->no_ballast)
+        return 0;
     s->no_ballast = true;
     store_journal_path(s, BALLAST_FILE, path);
-    (void)fio_unlink(path, false); // without it a start has the space that there is
+    (void)fio_unlink(path, false); // first, because a sync may need space
+    int rc = remove_inactive_runs(s);
+    return io_is_shortage(rc) ? 0 : rc; // the start has the space that there is
+}
+
+uint32_t store_shards(const struct store *s)
+{
+    return s->has_life ? s->shards : 0;
 }
 
 int store_make_ballast(struct store *s, uint64_t bytes)

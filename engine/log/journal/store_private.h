@@ -45,8 +45,8 @@ struct store {
 // <dir>/<name> and <journal dir>/<name>; out has STORE_PATH_MAX bytes.
 void store_path(const struct store *s, const char *name, char *out);
 void store_journal_path(const struct store *s, const char *name, char *out);
-// Fiber. Frees the space that was kept back for this start, if there is any.
-void store_drop_ballast(struct store *s);
+// Fiber. Once for a start: removes the ballast, and the files of every run but the one that `current` names. 0 or -errno.
+int store_free_space(struct store *s);
 // Fiber. If *present, removes <dir>/<name> durably and clears it. 0 or -errno.
 int store_remove_file(struct store *s, const char *name, bool *present);
 // <journal dir>/<life8>-s<shard>.<suffix>

@@ -503,9 +503,11 @@ static void no_space_for_a_life(void **state)
     bench_next(&b);
     open_as(&b, 0, STORE_OURS);
     t_life_run(&b.life, do_read, &b);
-    sim_disk_set_capacity(b.host, sim_disk_used(b.host) + 48 * 1024);
+    uint64_t used = sim_disk_used(b.host);
+    sim_disk_set_capacity(b.host, used + 48 * 1024);
     t_life_run(&b.life, do_begin, &b);
     assert_int_equal(b.begin_rc, -ENOSPC);
+    assert_int_equal(sim_disk_used(b.host), used); // the attempt has left nothing behind
     assert_non_null(strstr(b.err, "No space"));
     assert_log(&b, 1, 101); // what was read is still there
     sim_disk_set_capacity(b.host, 0);
