@@ -86,7 +86,8 @@ def run(ctx):
     if ctx.upstream:
         return
     metrics = f"127.0.0.1:{free_port()}"
-    broker = ctx.broker({"log.flush.interval.ms": HOUR, "sluice.metrics.listener": metrics})
+    # A full journal file brings a checkpoint, which would flush the records that these tests expect to be in memory only.
+    broker = ctx.broker({"log.flush.interval.ms": HOUR, "sluice.metrics.listener": metrics, "sluice.journal.file.bytes": 16 << 20})
     broker.metrics = metrics
     ctx.results.run("flush_ms/kill-9", lambda: killed(broker), ctx.logs)
     ctx.results.run("flush_ms/clean-stop", lambda: stopped(broker), ctx.logs)
