@@ -75,6 +75,15 @@ static uint32_t send_flags(bool zc)
     return MSG_NOSIGNAL | MSG_WAITALL | (zc ? MSG_EOR : 0);
 }
 
+// A zero-copy send ends only when the peer has acknowledged it, even after the process has died, and until then its ring keeps the
+// log directories locked (rule S1). With a linger time of zero, the close at the process's death resets the connection and drops
+// what is queued, also after a shutdown. That needs the descriptor, so a socket is closed only after its last notification or io_abort.
+static bool set_reset_on_close(io_sock s, bool reset)
+{
+    const struct linger linger = {.l_onoff = reset};
+    return setsockopt(s, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger)) == 0;
+}
+
 // One piece needs no msghdr; from a registered slab the kernel need not pin its pages.
 static void send_one(struct uring *u, struct io_op *op, io_sock s, const struct iovec *iov, bool zc)
 {
@@ -91,7 +100,8 @@ static void send_one(struct uring *u, struct io_op *op, io_sock s, const struct 
 void up_send(struct io *io, struct io_op *op, io_sock s, const struct iovec *iov, uint32_t n, uint32_t fl)
 {
     struct uring *u = up_ring(io);
-    bool zc = (fl & IO_SEND_ZC) && (u->features & (n == 1 ? UP_SEND_ZC : UP_SENDMSG_ZC));
+    bool zc = (fl & IO_SEND_ZC) && (u->features & (n == 1 ? UP_SEND_ZC : UP_SENDMSG_ZC)) &&
+              set_reset_on_close(s, true);
     SL_ASSERT(n > 0);
     if (n == 1) {
         send_one(u, op, s, iov, zc);
@@ -117,6 +127,7 @@ void up_send(struct io *io, struct io_op *op, io_sock s, const struct iovec *iov
 void up_close_sock(struct io *io, struct io_op *op, io_sock s)
 {
     SL_ASSERT(s >= 0);
+    (void)set_reset_on_close(s, false); // the last response may still be queued
     // Counted with the files: it always completes, however many sockets wait.
     up_prep(op, UK_FILE, IORING_OP_CLOSE, s, NULL, 0, 0, 0);
     up_issue(up_ring(io), op);

@@ -1,10 +1,13 @@
 // Sockets through io_uring, beyond the contract (test_contract_sock.c): zero copy, budgets.
 #include "sock_test.h"
 
+#include <signal.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 
 #include "engine/io/uring/uring_private.h"
+
+enum { UNREAD_BYTES = 300 << 10 };
 
 struct zc {
     struct io_op op;
@@ -175,11 +178,86 @@ static void test_send_beside_idle_receives(void **state)
     test_io_end(io);
 }
 
+// Sends more than the peer's buffer takes, so the rest stays in the sender's queue while the peer does not read.
+static void send_unread(struct io *io, io_sock s, struct zc *z, uint32_t flags)
+{
+    static uint8_t bytes[UNREAD_BYTES];
+    static struct iovec iov = {bytes, sizeof(bytes)};
+    int room = 2 * UNREAD_BYTES;
+    assert_int_equal(setsockopt(s, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room)), 0);
+    *z = (struct zc){.op = {.done = zc_done}};
+    io_send(io, &z->op, s, &iov, 1, flags);
+    while (!z->firsts)
+        io_poll(io, TEST_SECOND);
+}
+
+static void die_with_unread_send(const char *lock_path, uint16_t port, bool shut_down)
+{
+    struct io *io = test_io_with(&(struct io_config){.entries = 64});
+    struct zc z;
+    int lock = io_lock_file(io, lock_path, false, 0);
+    if (lock < 0 || io_lock_register(io, lock))
+        _exit(1);
+    io_sock s = sock_connect(io, "127.0.0.1", port);
+    send_unread(io, s, &z, IO_SEND_ZC);
+    if (shut_down)
+        io_shutdown(io, s);
+    raise(SIGKILL);
+}
+
+// A ring keeps the directory's lock until its last operation has ended (S1), and a stalled peer must not prolong that.
+static void test_stalled_peer_keeps_no_lock(void **state)
+{
+    struct io *io = test_io_with(&(struct io_config){.entries = 64});
+    char lock_dir[128], lock_path[160];
+    test_dir(lock_dir);
+    snprintf(lock_path, sizeof(lock_path), "%s/lock", lock_dir);
+    for (int shut_down = 0; shut_down < 2; shut_down++) {
+        struct acceptor a;
+        int status;
+        uint16_t port = acceptor_start(&a, io, "127.0.0.1", 1);
+        fflush(NULL);
+        pid_t pid = fork();
+        if (pid == 0)
+            die_with_unread_send(lock_path, port, shut_down);
+        test_until(io, &a.full);
+        assert_int_equal(waitpid(pid, &status, 0), pid);
+        assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
+        int lock = io_lock_file(io, lock_path, false, TEST_PATIENCE / 4000000);
+        assert_true(lock >= 0);
+        io_unlock(io, lock);
+        sock_close(io, a.socks[0]);
+        acceptor_stop(&a);
+    }
+    test_dir_remove(lock_dir);
+    test_io_end(io);
+}
+
+static void test_close_after_zero_copy_delivers(void **state)
+{
+    static uint8_t got[UNREAD_BYTES];
+    struct io *io = test_io_with(&(struct io_config){.entries = 64});
+    struct zc z;
+    io_sock s[2];
+    sock_pair(io, s);
+    zc_case(io, s, &(struct iovec){got, 4096}, 1, 4096);
+    send_unread(io, s[0], &z, 0);
+    assert_int_equal(z.res, UNREAD_BYTES);
+    io_shutdown(io, s[0]);
+    sock_close(io, s[0]);
+    sock_recv_all(io, s[1], got, UNREAD_BYTES);
+    assert_int_equal(sock_recv(io, s[1], got, 1), 0);
+    sock_close(io, s[1]);
+    test_io_end(io);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_zero_copy),
         cmocka_unit_test(test_abort),
+        cmocka_unit_test(test_stalled_peer_keeps_no_lock),
+        cmocka_unit_test(test_close_after_zero_copy_delivers),
         cmocka_unit_test(test_socket_budget),
         cmocka_unit_test(test_send_beside_idle_receives),
     };
