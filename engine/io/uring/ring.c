@@ -525,16 +525,32 @@ static void budgets_set(struct uring *u, const struct io_config *cfg)
 }
 
 // Rings count against the limit on locked memory of the user (RLIMIT_MEMLOCK; from Linux 6.14 on again), which zero-copy sends
-// need as well: all rings of the process take half of it at most, if their queues can be so small.
-static uint32_t cq_allowed(const struct io_config *cfg, uint32_t cq)
+// need as well. If they can be so small, the completion queues of the process take half of it, and the submission queues a quarter.
+static uint64_t locked_share(const struct io_config *cfg)
 {
     struct rlimit rl;
     if (getrlimit(RLIMIT_MEMLOCK, &rl) || rl.rlim_cur == RLIM_INFINITY)
-        return cq;
-    uint64_t each = rl.rlim_cur / 2 / SL_MAX(cfg->sharing, 1u);
-    while (cq > UP_CQ_PER_ENTRY * cfg->entries && (uint64_t)cq * sizeof(struct io_uring_cqe) > each)
+        return UINT64_MAX;
+    return rl.rlim_cur / SL_MAX(cfg->sharing, 1u);
+}
+
+static uint32_t cq_allowed(const struct io_config *cfg, uint32_t cq)
+{
+    uint64_t bytes = locked_share(cfg) / 2;
+    while (cq > UP_CQ_PER_ENTRY * cfg->entries && (uint64_t)cq * sizeof(struct io_uring_cqe) > bytes)
         cq /= 2;
     return cq;
+}
+
+// A smaller one only takes more system calls in a busy turn.
+static uint32_t sq_allowed(const struct io_config *cfg)
+{
+    enum { SQ_MIN = 64, ENTRY_BYTES = sizeof(struct io_uring_sqe) + sizeof(uint32_t) };
+    uint64_t bytes = locked_share(cfg) / 4, header = (uint64_t)getpagesize();
+    uint32_t sq = cfg->entries;
+    while (sq > SQ_MIN && (uint64_t)sq * ENTRY_BYTES + header > bytes)
+        sq /= 2;
+    return sq;
 }
 
 // Without memory a smaller queue may do; and what a process that has just ended had locked comes back a moment later
@@ -546,7 +562,7 @@ static int setup(struct io_uring *ring, const struct io_config *cfg, uint32_t cq
         if (tries)
             usleep(UP_LOCKED_BACK_US);
         for (uint32_t n = cq; rc == -ENOMEM && n >= UP_CQ_PER_ENTRY * cfg->entries; n /= 2)
-            rc = up_ring_setup(ring, cfg->entries, n, flags);
+            rc = up_ring_setup(ring, sq_allowed(cfg), n, flags);
     }
     return rc;
 }

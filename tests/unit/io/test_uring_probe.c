@@ -5,6 +5,7 @@
 #include <linux/seccomp.h>
 #include <sys/personality.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 
 #include "engine/io/uring/uring_private.h"
@@ -135,11 +136,31 @@ static void test_fallbacks(void **state)
     up_setup_skip = 0;
 }
 
+// Some kernels charge both queues of every ring to `ulimit -l`.
+static void test_rings_fit_locked_memory(void **state)
+{
+    enum { USUAL_LIMIT = 8 << 20, PAGE = 4096 };
+    struct rlimit was, limit;
+    assert_int_equal(getrlimit(RLIMIT_MEMLOCK, &was), 0);
+    limit = (struct rlimit){SL_MIN(was.rlim_max, (rlim_t)USUAL_LIMIT), was.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_MEMLOCK, &limit), 0);
+    for (uint32_t rings = 1; rings <= 64; rings *= 2) {
+        struct io *io = test_io_with(&(struct io_config){.entries = 1024, .sockets = 8192, .sharing = rings});
+        const struct io_uring_sq *sq = &up_ring(io)->ring.sq;
+        size_t bytes =
+            SL_ALIGN_UP(sq->ring_sz, (size_t)PAGE) + sq->ring_entries * sizeof(struct io_uring_sqe);
+        assert_in_range(rings * bytes, 1, USUAL_LIMIT / 4 * 3);
+        test_io_end(io);
+    }
+    assert_int_equal(setrlimit(RLIMIT_MEMLOCK, &was), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_probe),   cmocka_unit_test(test_number),    cmocka_unit_test(test_words),
-        cmocka_unit_test(test_seccomp), cmocka_unit_test(test_fallbacks),
+        cmocka_unit_test(test_probe),     cmocka_unit_test(test_number),
+        cmocka_unit_test(test_words),     cmocka_unit_test(test_seccomp),
+        cmocka_unit_test(test_fallbacks), cmocka_unit_test(test_rings_fit_locked_memory),
     };
     return TEST_RUN_RING(tests, NULL, NULL);
 }
