@@ -376,6 +376,20 @@ static void make_place(struct shard *s, uint32_t bytes)
     s->big_batch = bytes;
 }
 
+// Whatever refuses calls append_on_room later.
+static enum backpressure backpressure_of(struct part *p, uint32_t bytes)
+{
+    struct shard *s = p->s;
+    const struct defer_env *d = &s->env.defer;
+    if (writeback_is_behind(s)) {
+        s->writeback.holds_appends = true;
+        return BACKPRESSURE_WRITEBACK;
+    }
+    if (sl_unlikely(d->runs_n || d->writing || d->cached) && defer_holds_back(p->log))
+        return log_is_cached_at_once(p->log) ? BACKPRESSURE_CACHED : BACKPRESSURE_DEFERRED;
+    return journal_room(s->journal, bytes) ? BACKPRESSURE_NONE : BACKPRESSURE_JOURNAL;
+}
+
 bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
 {
     struct shard *s = p->s;
@@ -390,13 +404,9 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
         log_make_room(p->log, bytes, max_timestamp, append_room_made, p);
         return false;
     }
-    bool slowed = writeback_is_behind(s);
-    s->writeback.holds_appends |= slowed;
-    const struct defer_env *d = &s->env.defer;
-    slowed = slowed || (sl_unlikely(d->runs_n || d->writing || d->cached) && defer_holds_back(p->log));
-    if (slowed)
-        reactor_count(s->r, METRIC_APPENDS_SLOWED, 1);
-    if (slowed || !journal_room(s->journal, bytes)) {
+    p->backpressure = backpressure_of(p, bytes);
+    if (p->backpressure) {
+        reactor_count(s->r, METRIC_APPENDS_SLOWED, p->backpressure != BACKPRESSURE_JOURNAL);
         if (list_empty(&s->holds[HOLD_JOURNAL]))
             s->journal_waits_since = reactor_now(s->r);
         part_hold(p, HOLD_JOURNAL);

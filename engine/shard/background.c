@@ -78,29 +78,22 @@ void background_direct_failed(void *ctx, int err)
 }
 
 // ---- all logs, several at a time --------------------------------------------------------------------------------------------
-// NULL: it was deleted meanwhile.
-static struct part *sweep_take(struct sweep *w)
+struct part *shard_take_part(struct shard *s, const struct part_key *key)
 {
-    struct part **slot = &w->parts[w->next++], *p = *slot;
-    if (p && p->sweep_slot == slot)
-        p->sweep_slot = NULL;
+    struct part *p;
+    HASH_FIND(hh, s->parts, key, sizeof(*key), p);
+    if (!p || p->closing)
+        return NULL;
+    p->refs++;
     return p;
 }
 
-void shard_sweep_skip(struct part *p)
-{
-    if (!p->sweep_slot)
-        return;
-    *p->sweep_slot = NULL;
-    p->sweep_slot = NULL;
-    shard_part_unref(p);
-}
-
+// A sweep refers to a partition only during its turn. Its deletion must not wait for another log, which may be waiting for that space.
 static void sweep_worker(void *arg)
 {
     struct sweep *w = arg;
     while (w->next < w->n && !w->rc) {
-        struct part *p = sweep_take(w);
+        struct part *p = shard_take_part(w->s, &w->keys[w->next++]);
         if (!p)
             continue;
         // A checkpoint must have the log unless it has left.
@@ -108,8 +101,7 @@ static void sweep_worker(void *arg)
         int rc = p->closing || p->s != w->s ? 0 : w->fn(w, p);
         if (rc && !w->rc)
             w->rc = rc;
-        shard_part_unref(
-            p); // its deletion must not wait for another log, which may be waiting for that space
+        shard_part_unref(p);
         if (reactor_turn_spent(w->s->r))
             fiber_yield();
     }
@@ -121,15 +113,12 @@ static int sweep(struct sweep w, uint32_t flushers)
 {
     struct shard *s = w.s;
     struct part *p, *tmp;
-    w.parts = malloc((HASH_COUNT(s->parts) + 1) * sizeof(struct part *));
-    if (!w.parts)
+    w.keys = malloc((HASH_COUNT(s->parts) + 1) * sizeof(*w.keys));
+    if (!w.keys)
         return -ENOMEM;
     HASH_ITER(hh, s->parts, p, tmp)
     {
-        if (!p->sweep_slot)
-            p->sweep_slot = &w.parts[w.n];
-        w.parts[w.n++] = p;
-        p->refs++;
+        w.keys[w.n++] = p->key;
     }
     uint32_t workers = files_workers(&s->env.files, SL_MIN(flushers, w.n));
     fiber_wait_add(&w.wait, workers);
@@ -137,10 +126,7 @@ static int sweep(struct sweep w, uint32_t flushers)
         if (!fiber_spawn(s->r, sweep_worker, &w, 0))
             sl_panic("shard %u: out of memory for a fiber", s->cfg.shard);
     fiber_wait(&w.wait);
-    while (w.next < w.n)
-        if ((p = sweep_take(&w)))
-            shard_part_unref(p);
-    free(w.parts);
+    free(w.keys);
     return w.rc;
 }
 
@@ -175,6 +161,23 @@ uint64_t background_short_since(const struct shard *s)
     return journal && direct ? SL_MIN(journal, direct) : SL_MAX(journal, direct);
 }
 
+static const char *backpressure_text(const struct part *p)
+{
+    if (background_short_since(p->s))
+        return "the disk has no space for the writes in flight";
+    switch (p->backpressure) {
+    case BACKPRESSURE_WRITEBACK:
+        return "write-back to the segments is behind";
+    case BACKPRESSURE_CACHED:
+        return "too many records of topics with write.caching wait for the disk";
+    case BACKPRESSURE_DEFERRED:
+        return "the flushes of topics with flush.ms are behind";
+    default:
+        return journal_is_short(p->s->journal) ? "the journal is full and waits for a checkpoint"
+                                               : "writes to the journal do not complete";
+    }
+}
+
 // What waits for the journal for that long waits for the disk to get space: it is told, and consumers are served on (S8).
 static void journal_wait_check(struct shard *s)
 {
@@ -183,11 +186,13 @@ static void journal_wait_check(struct shard *s)
     if (list_empty(&s->holds[HOLD_JOURNAL]) ||
         (now < s->journal_waits_since + HELD_NS && (!since || now < since + HELD_NS)))
         return;
-    SL_LOG_EVERY(10000, SL_ERROR, "shard",
-                 "shard=%u dir=%s the journal has had no room for %llu s: produce is refused", s->cfg.shard,
-                 s->cfg.dir, (unsigned long long)(HELD_NS / (1000 * MS)));
     while ((n = list_pop_front(&s->holds[HOLD_JOURNAL]))) {
         struct part *p = list_entry(n, struct part, hold_node);
+        SL_LOG_EVERY(10000, SL_ERROR, "shard",
+                     "produce is refused: an append has had no room for %llu s, because %s partition=%s-%d "
+                     "shard=%u dir=%s",
+                     (unsigned long long)(HELD_NS / (1000 * MS)), backpressure_text(p), log_topic(p->log),
+                     log_partition(p->log), s->cfg.shard, s->cfg.dir);
         part_resume(p, HOLD_JOURNAL);
         append_fail_all(p, KERR_KAFKA_STORAGE_ERROR);
     }

@@ -12,9 +12,9 @@ static const uint64_t MS = 1000 * 1000;
 enum { SETTINGS_MS = 5000 };
 
 struct choice {
-    struct part *part;
-    double ratio;
-    uint32_t held; // partitions that keep tombstones past their time
+    struct part_key key; // a reference would hold up that partition's deletion
+    double ratio;        // 0: there is none yet
+    uint32_t held;       // partitions that keep tombstones past their time
 };
 
 static double ratio_of(const struct compactable *w)
@@ -79,12 +79,9 @@ static void consider(struct part *p, struct choice *c)
     double ratio = ratio_of(&w);
     if (!w.must && ratio <= cfg->min_cleanable_dirty_ratio)
         return;
-    if (c->part && ratio <= c->ratio)
+    if (ratio <= c->ratio)
         return;
-    if (c->part)
-        shard_part_unref(c->part);
-    p->refs++;
-    c->part = p;
+    c->key = p->key;
     c->ratio = ratio;
 }
 
@@ -102,7 +99,7 @@ static struct part *choose(struct shard *s)
     (void)shard_sweep(s, consider_one, NULL);
     s->cleaner_choice = NULL;
     report_held(s, c.held);
-    return c.part;
+    return c.ratio > 0 ? shard_take_part(s, &c.key) : NULL;
 }
 
 static void compacted(struct shard *s, struct part *p, int rc)

@@ -188,7 +188,6 @@ static int delete_one(struct part *p, bool stray)
     if (p->replica && p->s->journal)
         log_void(p->log);
     part_close(p);
-    shard_sweep_skip(p);
     // The table has one reference, and so has every append, read and query in flight.
     FIBER_AWAIT(part_changed(p), UINT64_MAX, p->refs == 1);
     int rc = p->s->journal ? log_delete(p->log, stray) : 0;

@@ -23,10 +23,18 @@ struct part_key {
 enum hold {
     HOLD_NONE,
     HOLD_ROOM,    // log_make_room is under way
-    HOLD_JOURNAL, // the journal has no room, or write-back is behind
+    HOLD_JOURNAL, // the disk is behind; part.backpressure says with what
     HOLD_SLICE,   // the first one is validated or converted in slices, or waits for its turn at that
     HOLD_UNDO,    // a move was undone, and a start would not know that yet
     HOLDS
+};
+
+enum backpressure {
+    BACKPRESSURE_NONE,
+    BACKPRESSURE_JOURNAL,   // it has no room
+    BACKPRESSURE_WRITEBACK, // it is behind the journal
+    BACKPRESSURE_CACHED,    // write caching has too many bytes that are not durable
+    BACKPRESSURE_DEFERRED,  // the same with flush.ms
 };
 
 // A partition of this shard. Freed at the end of a turn when closed and nothing refers to it.
@@ -35,32 +43,32 @@ struct part {
     UT_hash_handle hh;
     struct shard *s;
     struct log *log;
-    struct replica *replica;  // NULL on a standalone broker
-    uint32_t readers;         // reads and moves of the log start that are suspended: a cut waits for them
-    int64_t journal_end;      // the journal is durable up to this offset, if anything was appended
-    int64_t replicated;       // the lowest end of the other replicas in sync; INT64_MAX: there are none
-    uint64_t hidden;          // bytes that came while the high watermark stood still
-    uint64_t marker_skipped;  // when it last acknowledged a marker without writing it, as a mirror; 0: never
-    uint32_t refs;            // in-flight appends, reads, fibers
-    struct part **sweep_slot; // where it waits for its turn in a sweep, which holds a reference
-    bool closing;             // being deleted: new requests find nothing
-    bool uncleanable;         // compaction gave it up
-    struct move *move;        // to another log directory; NULL: it stays
+    struct replica *replica; // NULL on a standalone broker
+    uint32_t readers;        // reads and moves of the log start that are suspended: a cut waits for them
+    int64_t journal_end;     // the journal is durable up to this offset, if anything was appended
+    int64_t replicated;      // the lowest end of the other replicas in sync; INT64_MAX: there are none
+    uint64_t hidden;         // bytes that came while the high watermark stood still
+    uint64_t marker_skipped; // when it last acknowledged a marker without writing it, as a mirror; 0: never
+    uint32_t refs;           // in-flight appends, reads, fibers
+    bool closing;            // being deleted: new requests find nothing
+    bool uncleanable;        // compaction gave it up
+    struct move *move;       // to another log directory; NULL: it stays
     bool settled; // it is frozen, and its files are whole and synced, so a checkpoint only has to describe it
     bool marked;  // shard_note_marked
     struct shard_use use;
-    struct refusals *refusals;     // producers that have to come again
-    uint64_t first_batches_until;  // append_expect_first_batches
-    struct damage *damage;         // NULL: none was suspected
-    struct reread reread;          // of consumers
-    enum hold hold;                // only part_hold and part_resume write it
-    struct list_node hold_node;    // on shard->holds[hold], unless shard->slice works on the partition
-    uint64_t room_since;           // with HOLD_ROOM: when the oldest append that is held came to wait
-    struct list_node held;         // struct shard_append_part, in arrival order
-    struct list_node waiting;      // struct shard_append_part appended and not yet durable, in order
-    struct list_node replicating;  // those that are durable, and wait for the high watermark (acks.c)
-    struct list_node lagging_node; // on shard->lagging while there are any
-    struct list_node watches;      // struct watch_node
+    struct refusals *refusals;      // producers that have to come again
+    uint64_t first_batches_until;   // append_expect_first_batches
+    struct damage *damage;          // NULL: none was suspected
+    struct reread reread;           // of consumers
+    enum hold hold;                 // only part_hold and part_resume write it
+    enum backpressure backpressure; // the cause of HOLD_JOURNAL
+    struct list_node hold_node;     // on shard->holds[hold], unless shard->slice works on the partition
+    uint64_t room_since;            // with HOLD_ROOM: when the oldest append that is held came to wait
+    struct list_node held;          // struct shard_append_part, in arrival order
+    struct list_node waiting;       // struct shard_append_part appended and not yet durable, in order
+    struct list_node replicating;   // those that are durable, and wait for the high watermark (acks.c)
+    struct list_node lagging_node;  // on shard->lagging while there are any
+    struct list_node watches;       // struct watch_node
 };
 
 // One append on its way to the disk: the log's end once group `sequence` is durable.
@@ -362,7 +370,7 @@ void manage_delete(struct shard *s, struct asker from, struct shard_delete *d);
 struct sweep {
     bool checkpoint; // it does not wait for a settled partition
     struct shard *s;
-    struct part **parts;
+    struct part_key *keys;
     uint32_t n, next;
     int (*fn)(struct sweep *w, struct part *p);
     struct sbuf *image;
@@ -371,8 +379,8 @@ struct sweep {
 };
 // Fiber. Runs fn over every partition; stops at the first error and returns it.
 int shard_sweep(struct shard *s, int (*fn)(struct sweep *w, struct part *p), struct sbuf *image);
-// For a deletion, which must not wait for a sweep: that may be held up by another log that waits for the space.
-void shard_sweep_skip(struct part *p);
+// The partition in this very shard, with a reference for shard_part_unref. NULL: it was deleted or has moved.
+struct part *shard_take_part(struct shard *s, const struct part_key *key);
 // Starts a fiber that counts as the shard's, or ends the process. `fn` calls shard_fiber_ends last.
 void shard_spawn(struct shard *s, fiber_fn fn, void *arg);
 void shard_fiber_ends(struct shard *s);

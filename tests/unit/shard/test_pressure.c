@@ -171,6 +171,48 @@ static void full_disk(struct broker *b)
 }
 T_SIM(full_disk, 63)
 
+// ---- a deletion beside sweeps that wait for its space -----------------------------------------------------------------------------
+static bool space_freed;
+static uint32_t sweeps_ended;
+
+static int wait_for_space(struct sweep *w, struct part *p)
+{
+    assert_string_equal(log_topic(p->log), "stuck");
+    for (int seconds = 0; !space_freed; seconds++) {
+        assert_true(seconds < 60);
+        fiber_sleep(T_SECOND);
+    }
+    return 0;
+}
+
+static void stuck_sweep(void *arg)
+{
+    assert_int_equal(shard_sweep(arg, wait_for_space, NULL), 0);
+    sweeps_ended++;
+}
+
+static void delete_beside_sweeps(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    assert_int_equal(t_open(b, 0, "stuck", T_PARTS, &c), 0); // one for each fiber of a sweep
+    assert_int_equal(t_open(b, 1, "deleted", 1, &c), 0);
+    for (int i = 0; i < 2; i++)
+        assert_non_null(fiber_spawn(b->r, stuck_sweep, b->s, 0));
+    fiber_sleep(T_SECOND);
+    assert_int_equal(t_delete(b, 1), 0);
+    space_freed = true;
+    fiber_sleep(2 * T_SECOND);
+    assert_int_equal(sweeps_ended, 2);
+}
+
+static void deletion_passes_sweeps(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, delete_beside_sweeps);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(deletion_passes_sweeps, 64)
+
 // ---- a full disk that copies on write --------------------------------------------------------------------------------------------
 // Written blocks need space to be written again there. Nothing becomes durable until there is some: producers are told so in time,
 // and the directory stays in service.
@@ -651,6 +693,7 @@ int main(void)
         T_BOTH_ENTRIES(pieces),
         T_BOTH_ENTRIES(slices),
         T_SIM_ENTRY(full_disk),
+        T_SIM_ENTRY(deletion_passes_sweeps),
         cmocka_unit_test(full_cow),
         T_SIM_ENTRY(deletion_makes_space),
         T_SIM_ENTRY(retention_makes_space),
