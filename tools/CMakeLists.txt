@@ -85,7 +85,7 @@ sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_mir
 if(TARGET sluice-sim AND NOT SLUICE_SANITIZE MATCHES address)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/engine/base/canary_table.h)
   # log_hit_holds has its canary in a header, and fiber_await_end checks for lost wake-ups.
-  execute_process(COMMAND grep -rlE --include=*.c "SL_CANARY|log_hit_holds|fiber_await_end" engine net tools/broker
+  execute_process(COMMAND grep -rlE --include=*.c "SL_CANARY|SL_POINT|log_hit_holds|fiber_await_end" engine net tools/broker
                   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE srcs OUTPUT_STRIP_TRAILING_WHITESPACE)
   string(REPLACE "\n" ";" srcs "${srcs}")
   list(SORT srcs)

@@ -4,7 +4,10 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "engine/base/point.h"
+
 enum sl_canary sl_canary_active = SL_CANARY_NONE;
+void (*sl_point_hook)(const char *name);
 int16_t sl_canary_first_epoch;
 bool sl_canary_old_controller;
 bool sl_canary_kafka3_controller;

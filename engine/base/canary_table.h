@@ -12,6 +12,7 @@
     X(REPLAY_UNBOUNDED, "S4: replay keeps the whole journal in memory, whatever the memory plan allows")     \
     X(LOCK_NOT_REGISTERED, "S1: the directory lock is not registered in the rings that write")               \
     X(UNREADABLE_IS_TORN, "S5: a start takes what the disk cannot read now for a write that was torn")       \
+    X(REREAD_ENDS_JOURNAL, "S5: a failed second read of a journal file's first block ends the replay")       \
     X(NO_PREFIX, "S5: the first touch of a block after a checkpoint does not log its prefix")                \
     X(NO_SYNC_ON_RECOVERY, "S4: recovery does not sync the files that it accepted")                          \
     X(NO_DIR_SYNC, "S9: new segments' directory entries are not synced")                                     \
@@ -28,6 +29,7 @@
     X(FLOOR_ONLY, "scheduling: write-back that appends wait for has no more than its floor")                 \
     X(DIRECT_NOT_TRIED, "shapes: records stay on the journal's path although bytes are the disk's limit")    \
     X(SLOW_DIRECT_KEPT, "shapes: records stay on the direct path although the journal was faster")           \
+    X(WAVES_DELAY_TRIAL, "shapes: direct writes are not tried while write-back comes in waves")              \
     X(DIRECT_NOT_AWAITED, "S7: the durable end does not wait for the segment's own bytes")                   \
     X(RANGE_NOT_SYNCED, "S7: a direct write that is to be synced later counts at once")                      \
     X(DIRECT_OVER_BLOCK, "S5: a direct write goes over a block that write-back wrote before")                \
@@ -38,15 +40,20 @@
     X(SMALL_BATCH_NOWHERE, "S2: the journal leaves out a small batch whose block no direct write includes")  \
     X(FORMAT_NOT_RAISED, "S4: the journal names a data format whose builds do not know all its entries")     \
     X(CONFIRM_EARLY, "S2: direct bytes are confirmed before they are synced")                                \
+    X(TORN_SEGMENT_KEPT, "S2: a log continues in a segment that is torn below the log start")                \
     X(FENCE_LATE, "S3: files are deleted before the fence is durable")                                       \
+    X(UNREAD_STARTS_IGNORED, "S3: a start goes on without log start offsets that it could not read")         \
     X(CRC_NOT_CHECKED, "S2: replay takes a group of this life without looking at its CRCs")                  \
     X(OUT_OF_SEQUENCE, "S7: a group that is written counts as durable before those in front of it")          \
     X(HELD_ON_FULL_DISK, "S8: what is held for space on a full disk is not answered")                        \
+    X(DELETED_SWAP_FAILS, "S8: deleting a log whose compaction waits for space fails the directory")         \
+    X(SWEEP_HOLDS_ALL, "S8: a deletion waits for a checkpoint that another log holds up")                    \
     X(SHORT_JOURNAL_FAILS, "S8: a journal block that finds no space to be written again is the end")         \
     X(SHORTAGE_IS_BROKEN, "S8: a lack of descriptors or memory counts as a broken disk")                     \
     X(SHORTAGE_NOT_AWAITED, "S8: file operations give up when descriptors or memory stay short")             \
     X(ONLY_EIO_IS_BROKEN, "S8: a broken disk counts as one only if the kernel says EIO")                     \
     X(SYNC_TRIED_AGAIN, "S8: a segment's sync that failed is tried again")                                   \
+    X(OWN_FAILURE_ONLY, "S8: a shard serves reads after another shard's sync of its files has failed")       \
     X(INDEX_BELIEVED, "S10: an index entry is not verified at the batch that it points to")                  \
     X(TXNINDEX_BELIEVED, "S10: a start does not compare the transaction indexes with their checksums")       \
     X(CLEAN_TOO_EARLY, "S11: .kafka_cleanshutdown is written while the journals are still in force")         \
@@ -92,6 +99,7 @@
     X(ONE_STOPS_ALL, "replication: a partition that cannot be stored holds up all of its fetcher")           \
     X(CHANGE_NOT_REPORTED, "replication: a parked partition that changes stays out of its session")          \
     X(FOLLOWER_STAYS_PARKED, "replication: a follower leaves a changed partition out of its fetch")          \
+    X(HW_NOT_RESENT, "replication: a fetch session does not repeat the high watermark in a new epoch")       \
     X(TOMBSTONE_NOT_HELD, "replication: tombstones and markers go while a replica is out of sync")           \
     X(FIRST_BATCH_SKIPPED, "replication: a new leader takes a new producer's second batch first")            \
     X(DAMAGE_UNNOTICED, "replication: a leader goes on serving a damaged batch")                             \
@@ -222,6 +230,8 @@
     X(COORD_FORGETS, "a generation's assignment is given out without being written")                         \
     X(COORD_TWO_OWNERS, "a partition of a consumer group is given out while another member holds it")        \
     X(COORD_NO_EPOCH_FENCE, "a consumer group takes commits of any member epoch, and of no member")          \
+    X(COORD_DOWNGRADE_STABLE, "groups: a downgrade leaves a member waiting for its partitions")              \
+    X(COORD_FENCES_FORGOTTEN, "groups: a static member whose new id a crash has undone is fenced")           \
     X(SHARE_COMPACTED, "of the updates of a share partition only the last counts, as if compacted")          \
     X(SHARE_START_NOT_WRITTEN, "a share group gives records out before its start offset is durable")         \
     X(SHARE_CUT_EARLY, "the log of share state is cut before the snapshots behind the cut are durable")      \
@@ -339,6 +349,7 @@
     X(TIER_OLD_EPOCHS_KEPT, "T5: without a journal the epochs of the last clean shutdown are believed")      \
     X(TIER_SWEEP_BLOCKS, "T7: uploads wait for a sweep that fails")                                          \
     X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")               \
+    X(STRAY_KEEPS_OFFLINE, "a new partition waits for a failed disk that has only a deleted topic's log")    \
     X(STALE_COPY_LEADS, "mistakes: an outdated copy is served while the partition's directory is missing")   \
     X(PARTIAL_COPY_LEADS, "mistakes: a copy that lacks segments is served while the original is missing")    \
     X(DISPLACED_IS_NEW, "mistakes: a log that was moved to a missing directory is created empty")            \
@@ -354,9 +365,12 @@
     X(COPY_SIZE_UNNOTICED, "mistakes: a copy that is smaller than its log was is served")                    \
     X(EARLIER_STAY_APPLIED, "mistakes: old journal entries are applied to a log that was moved back")        \
     X(METADATA_CUT_AT_DAMAGE, "mistakes: recovery truncates the metadata log before sound batches")          \
+    X(METADATA_DAMAGE_IS_FULL, "mistakes: a damaged active metadata segment is reported as a full disk")     \
+    X(EMPTIED_SEGMENT_ENDS, "mistakes: without a recovery point, segments emptied by compaction end a log")  \
     X(MOVE_NO_ENTRY, "S15: the journal of the new log directory does not get the log's state")               \
     X(MOVE_NOT_SYNCED, "S15: the copy of a segment is not synced")                                           \
     X(MOVE_UNMARKED, "S15: the two copies of a partition are not marked")                                    \
+    X(MOVE_BLOCKS_CHECKPOINT, "S15: a checkpoint waits for a move that waits for the metadata log")          \
     X(TIER_TOMBSTONE_BY_ABSENCE, "T8: a topic that the metadata merely lacks gets a tombstone")              \
     X(TIER_NOTE_LATE, "T8: a topic's deletion is not durable on the broker before its logs go")              \
     X(TIER_MOVE_DELETES, "T8: a replica that moves away makes a tombstone")                                  \

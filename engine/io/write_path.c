@@ -54,7 +54,8 @@ static void change(struct write_path *p, uint64_t now, bool direct)
 // Where it comes in waves, it slows the producers down in the very periods that could start a trial, so their mean counts too.
 static bool needs_more(const struct write_path *p, const struct period *last)
 {
-    return SL_MAX(last->produced, p->produced) >= p->journal_rate - p->journal_rate / 8;
+    uint64_t mean = SL_CANARY(WAVES_DELAY_TRIAL) ? 0 : p->produced;
+    return SL_MAX(last->produced, mean) >= p->journal_rate - p->journal_rate / 8;
 }
 
 // Only a saturated disk shows that the journal's rate has fallen. It falls slowly, because a stall looks the same.

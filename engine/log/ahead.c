@@ -18,6 +18,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/file_names.h"
+#include "engine/base/point.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -163,6 +164,7 @@ int ahead_name(struct log *l)
     fiber_lock(&l->name_lock);
     while (!rc && (s = called(l, SEG_SPARE)))
         rc = rename_spare(l, s);
+    SL_POINT_IF(called(l, SEG_RENAMED), "spare-renamed");
     if (!rc && called(l, SEG_RENAMED) && !SL_CANARY(NAME_NOT_SYNCED))
         rc = fio_sync_dir(l->dir);
     while (!rc && (s = called(l, SEG_RENAMED)))

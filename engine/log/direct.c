@@ -2,6 +2,7 @@
 #include "engine/log/direct.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 #include "engine/log/log_private.h"
 
 #include <errno.h>
@@ -121,6 +122,7 @@ static bool by_chance(struct log *l)
 
 static bool has_file(const struct log *l, const struct segment *s)
 {
+    SL_POINT_IF(s->name != SEG_NAMED, "append-to-unnamed");
     if (s->name != SEG_NAMED && !SL_CANARY(DIRECT_UNNAMED))
         return false; // until its name is durable (S9)
     // A range needs the file, and keeps it open.

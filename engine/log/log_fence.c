@@ -3,6 +3,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 
 #include <errno.h>
 
@@ -93,12 +94,14 @@ int log_wait_journal(struct log *l, uint64_t sequence)
 
 int log_fence_wait(struct log *l, uint64_t sequence, uint64_t until)
 {
+    SL_POINT("fence-added");
     return wait_journal(l, SL_CANARY(FENCE_LATE) ? 0 : sequence, until, true);
 }
 
 int log_start_fenced(struct log *l, int64_t offset, uint64_t sequence, uint64_t until)
 {
     int rc = log_fence_wait(l, sequence, until);
+    SL_POINT_IF(!rc && l->durable.offset < offset, "start-passes-durable-end");
     if (!rc)
         log_move_start(l, offset);
     return rc;

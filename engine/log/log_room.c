@@ -4,6 +4,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -66,6 +67,7 @@ static int roll_file(struct log *l, struct segment *s, uint32_t bytes, bool *mad
     int rc = segment_open(s, true);
     if (!rc)
         rc = segment_allocate(s, bytes, l->cfg.segment_bytes);
+    SL_POINT("segment-created");
     if (!rc && !SL_CANARY(NO_DIR_SYNC))
         rc = fio_sync_dir(l->dir);
     return rc;

@@ -4,6 +4,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
@@ -25,7 +26,7 @@ struct seal_run {
 // Nothing is appended to a log that is being deleted, so its files may stay as a crash would leave them. The deletion frees space.
 static bool may_stay_unfinished(const struct log *l, int err)
 {
-    return l->gate.op == LOG_OP_DELETE && io_is_shortage(err);
+    return l->gate.op == LOG_OP_DELETE && io_is_shortage(err) && !SL_CANARY(DELETED_SWAP_FAILS);
 }
 
 void log_fail(struct log *l, int err)
@@ -358,8 +359,11 @@ static bool is_written_through(const struct log *l, uint64_t through)
     const struct segment *s = log_active(l);
     if (!s || s->name != SEG_NAMED || s->cov_n || !list_empty(&l->directs))
         return false;
+    SL_POINT_IF(l->finished_n + 1 < l->segments_n && l->dirty.bytes && l->dirty.written_through >= through,
+                "checkpoint-meets-unfinished");
     if (l->finished_n + 1 < l->segments_n && !SL_CANARY(PART_BEFORE_FINISH))
         return false;
+    SL_POINT_IF(l->dirty.bytes && l->dirty.written_through < through, "checkpoint-meets-dirty");
     return l->dirty.bytes && (l->dirty.written_through >= through || SL_CANARY(CHECKPOINT_SKIPS_DIRTY));
 }
 

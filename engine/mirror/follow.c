@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
+#include "engine/base/point.h"
 #include "engine/mirror/copier_private.h"
 
 struct following {
@@ -270,6 +271,7 @@ static void skip_to(struct mirror *m, struct part *p, int64_t start)
         return;
     if (p->sent_end > 0 || p->skipped_to >= 0) // otherwise the copy begins here
         count_missed(m, p, p->sent_end, start);
+    SL_POINT("mirror-skipping");
     p->skipped_to = start;
     // Once the offsets are filled, only the report tells a later copier to trim them, or that they were missed.
     p->skip_unsaved = !SL_CANARY(MIRROR_SKIP_UNSAVED);

@@ -3,6 +3,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
+#include "engine/base/point.h"
 #include "engine/client/parts.h"
 #include "engine/mirror/copier_private.h"
 #include "proto/gen/keys.h"
@@ -218,6 +219,7 @@ static void locate_at(struct mirror *m, int32_t node, struct probes *probes, str
 {
     struct probes starts = mirror_probes_copy(probes, a);
     struct search *searches = must_array(a, probes->n, sizeof(*searches));
+    SL_POINT("mirror-locating");
     if (mirror_probes_list(m, node, &starts, CLIENT_EARLIEST, a) ||
         mirror_probes_list(m, node, probes, CLIENT_LATEST, a))
         mirror_probes_fail(m, probes, m->s.error);

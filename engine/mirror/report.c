@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
+#include "engine/base/point.h"
 #include "engine/base/sort.h"
 #include "engine/mirror/copier_private.h"
 
@@ -205,6 +206,7 @@ static int report(struct mirror *m, struct arena *a)
     struct mirror_status status;
     if (!m->loaded)
         return 0;
+    SL_POINT("mirror-reporting");
     int rc = mirror_state_load(&m->s.state);
     if (rc)
         return mirror_of_target(&m->s, rc);

@@ -1,6 +1,7 @@
 // This file builds a fetcher's requests, in a session (KIP-227), and applies the responses to its partitions.
 #include "engine/repl/repl_private.h"
 
+#include "engine/base/canary.h"
 #include "engine/log/tier/tier.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
@@ -303,7 +304,8 @@ bool round_take(struct fetcher *f, const struct kp_fetch_response *m)
             struct followed *t = fetcher_find(f, &m->responses[k].topic_id, in->partition_index);
             if (t && t->asked)
                 take_part(t, in);
-            else if (t) // Its epoch or leader has changed. The session counts this high watermark as sent.
+            else if (t && !SL_CANARY(HW_NOT_RESENT))
+                // Its epoch or leader has changed. The session counts this high watermark as sent.
                 f->session_epoch = 0;
         }
     return true;

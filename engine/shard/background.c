@@ -8,6 +8,7 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 #include "engine/io/shortage.h"
 #include "engine/log/journal/bulk.h"
 
@@ -62,7 +63,7 @@ void background_fail(struct shard *s, const char *what, int err)
 
 int shard_failure(const struct shard *s)
 {
-    return s->env.failed ? s->env.failed : store_failed(s->store);
+    return s->env.failed || SL_CANARY(OWN_FAILURE_ONLY) ? s->env.failed : store_failed(s->store);
 }
 
 void background_on_failed(void *ctx, int err)
@@ -97,7 +98,9 @@ static void sweep_worker(void *arg)
         if (!p)
             continue;
         // A checkpoint must have the log unless it has left.
-        FIBER_AWAIT(part_changed(p), UINT64_MAX, !part_is_frozen(p) || (p->settled && w->checkpoint));
+        FIBER_AWAIT(part_changed(p), UINT64_MAX,
+                    !part_is_frozen(p) ||
+                        (p->settled && w->checkpoint && !SL_CANARY(MOVE_BLOCKS_CHECKPOINT)));
         int rc = p->closing || p->s != w->s ? 0 : w->fn(w, p);
         if (rc && !w->rc)
             w->rc = rc;
@@ -119,6 +122,7 @@ static int sweep(struct sweep w, uint32_t flushers)
     HASH_ITER(hh, s->parts, p, tmp)
     {
         w.keys[w.n++] = p->key;
+        p->refs += SL_CANARY(SWEEP_HOLDS_ALL);
     }
     uint32_t workers = files_workers(&s->env.files, SL_MIN(flushers, w.n));
     fiber_wait_add(&w.wait, workers);
@@ -126,6 +130,11 @@ static int sweep(struct sweep w, uint32_t flushers)
         if (!fiber_spawn(s->r, sweep_worker, &w, 0))
             sl_panic("shard %u: out of memory for a fiber", s->cfg.shard);
     fiber_wait(&w.wait);
+    for (uint32_t i = 0; SL_CANARY(SWEEP_HOLDS_ALL) && i < w.n; i++) {
+        HASH_FIND(hh, s->parts, &w.keys[i], sizeof(*w.keys), p);
+        if (p)
+            shard_part_unref(p);
+    }
     free(w.keys);
     return w.rc;
 }
@@ -341,6 +350,7 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
     if (!rc)
         rc = fio_write_file(path, image.data, image.len);
     sbuf_free(&image);
+    SL_POINT_IF(!rc, "checkpoint-written");
     if (!rc)
         journal_recycle(s->journal, generation);
     return rc;

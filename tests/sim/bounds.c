@@ -14,7 +14,7 @@ struct bounds bounds_draw(const struct run *r, uint32_t reactors)
     struct sl_rand g;
     struct bounds b = {.reactors = reactors};
     uint64_t shards = (uint64_t)reactors * SL_MAX(r->dirs, 1U);
-    sl_rand_seed(&g, r->seed * 1009 + r->life_no);
+    sl_rand_seed(&g, run_salted_seed(r) * 1009 + r->life_no);
     b.ring_slots = draw(&g, 2, 7);
     b.requests = (uint64_t)reactors * draw(&g, 128 << 10, 5);
     b.read_cache = shards * draw(&g, 128 << 10, 6);
@@ -35,7 +35,7 @@ struct bounds bounds_of_story(const struct run *r, uint32_t reactors, uint32_t m
     struct sl_rand g;
     if (!r->bounded)
         return (struct bounds){.reactors = reactors};
-    sl_rand_seed(&g, r->seed * 1013 + r->life_no);
+    sl_rand_seed(&g, run_salted_seed(r) * 1013 + r->life_no);
     return bounds_draw(r, sl_rand_chance(&g, 1, 12) ? (uint32_t)sl_rand_range(&g, reactors, most) : reactors);
 }
 

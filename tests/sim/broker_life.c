@@ -28,7 +28,7 @@ static void set(struct config *c, const char *key, const char *fmt, long long v)
 static void config_metadata(struct run *r, struct config *c)
 {
     struct sl_rand g;
-    sl_rand_seed(&g, r->seed * 53 + r->life_no); // another one for each life
+    sl_rand_seed(&g, run_salted_seed(r) * 53 + r->life_no); // another one for each run
     if (r->seed % 2)
         return;
     set(c, "internal.metadata.log.segment.bytes", "%lld", 4096 << sl_rand_below(&g, 3));

@@ -8,7 +8,9 @@
 
 #include "engine/batch/record.h"
 #include "tests/sim/payload.h"
+#include "tests/sim/script.h"
 #include "tests/sim/shortages.h"
+#include "tests/sim/steer.h"
 #include "tests/sim/story.h"
 
 enum { COPIES = 4, FEED_MAX = 6 };
@@ -230,6 +232,17 @@ static void stop(struct run *r, struct life *l, struct copy *copies)
     (l->rc ? life_kill : life_free)(l);
 }
 
+static void follow_script(struct run *r, struct life *l, struct copy *copies)
+{
+    await(r, all_verified, copies, "verification");
+    enum script_request how = script_serve();
+    if (how == SCRIPT_STOP)
+        stop(r, l, copies);
+    else
+        (how == SCRIPT_POWER_CUT ? life_power_cut : life_kill)(l);
+    script_heal();
+}
+
 static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
 {
     static struct replica_owner owner = {
@@ -248,6 +261,10 @@ static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
         SL_ASSERT(fiber_spawn(at, voice, c, 256 << 10));
     }
     bool serves = l->serving;
+    if (serves && script_is_playing()) {
+        follow_script(r, l, copies);
+        return;
+    }
     if (serves) {
         await(r, all_verified, copies, "verification");
         sim_run(r->w, MS * (1 + run_below(r, 400)) + run_below(r, MS), all_stopped, copies);
@@ -271,7 +288,7 @@ void story_follower(struct run *r)
     r->k.map_bytes = 1 << 16;
     for (uint32_t i = 0, n = 1 + run_below(r, COPIES); i < n; i++) {
         struct mtopic *t = model_topic_add(r->model, (char[]){'t', (char)('0' + i), 0}, 1);
-        t->keyed = run_chance(r, 1, 3);
+        t->keyed = CHOICE("compacted", run_chance(r, 1, 3));
         copies[i] = (struct copy){.r = r, .of = t->parts, .cut = -1, .anew = -1};
     }
     for (uint32_t k = 0; k < r->k.lives; k++) {
@@ -281,7 +298,7 @@ void story_follower(struct run *r)
     story_faults_off(r);
     one_life(r, copies, leader);
     one_life(r, copies, leader); // from the files alone
-    if (r->seed % 16 == 1) {
+    if (CHOICE("leader-races", r->seed % 16 == 1)) {
         copies[0] = (struct copy){.r = r, .of = model_topic_add(r->model, "led", 1)->parts};
         copies[1].of = NULL;
         one_life(r, copies, leader_races);

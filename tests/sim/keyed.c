@@ -11,6 +11,7 @@
 #include "engine/log/log.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/txnindex.h"
+#include "tests/sim/steer.h"
 
 enum { RECORDS_MAX = 12, KEYS_MAX = 24 };
 
@@ -30,17 +31,17 @@ void keyed_policy(struct model *m, struct mtopic *t)
     struct sl_rand g;
     struct mpolicy *k = &t->policy;
     t->keyed = true;
-    sl_rand_seed(&g, m->r->seed * 1009 + ++m->policies);
-    k->compacted = sl_rand_chance(&g, 3, 4);
+    sl_rand_seed(&g, run_salted_seed(m->r) * 1009 + ++m->policies);
+    k->compacted = CHOICE("compacted", sl_rand_chance(&g, 3, 4));
     k->deletes = !k->compacted || sl_rand_chance(&g, 1, 3);
     k->converts = sl_rand_chance(&g, 1, 2);
     k->codec = k->converts ? (uint8_t)sl_rand_below(&g, 5) : 0;
-    k->min_lag_ms = PICK(&g, 0, 0, 0, 30, 400);
+    k->min_lag_ms = CHOICE("compaction-lag-ms", PICK(&g, 0, 0, 0, 30, 400));
     k->max_lag_ms = SL_MAX(PICK(&g, INT64_MAX, INT64_MAX, 50), k->min_lag_ms);
-    k->delete_retention_ms = PICK(&g, 0, 50, 86400000, 86400000);
+    k->delete_retention_ms = CHOICE("tombstone-ms", PICK(&g, 0, 50, 86400000, 86400000));
     k->segment_ms = PICK(&g, INT64_MAX, INT64_MAX, 20, 200);
     k->dirty_percent = (uint32_t)PICK(&g, 0, 1, 50);
-    k->keys = (uint32_t)PICK(&g, 2, 6, KEYS_MAX);
+    k->keys = (uint32_t)CHOICE("keys", PICK(&g, 2, 6, KEYS_MAX));
 }
 
 void keyed_log_config(const struct mtopic *t, struct log_config *c)

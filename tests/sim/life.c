@@ -11,6 +11,7 @@
 #include "tests/sim/formats.h"
 #include "tests/sim/keyed.h"
 #include "tests/sim/shortages.h"
+#include "tests/sim/steer.h"
 #include "tests/sim/traffic.h"
 
 enum { RING_SLOTS = 16 };
@@ -53,7 +54,7 @@ static struct journal_config journal_settings(const struct run *r)
         .file_bytes = k->journal_bytes,
         .first_file_bytes = k->journal_first,
         .files = k->journal_files,
-        .bytes_most = r->seed % 3 ? 0 : 1 << 20,
+        .bytes_most = CHOICE("journal-bytes-most", r->seed % 3 ? 0 : 1u << 20),
         .slots = r->seed % 11 ? k->slots : 0,
         .interval_us = r->seed % 2 ? JOURNAL_INTERVAL_BY_DISK : 0,
         .max_group = k->max_group,
@@ -135,7 +136,7 @@ static int make_shards(struct life *l)
 uint64_t life_recovery_bytes(const struct run *r)
 {
     uint64_t k = (r->seed / 2 + r->life_no) % 10;
-    return k % 2 ? 0 : UINT64_C(8192) << k / 2;
+    return CHOICE("recovery-bytes", k % 2 ? 0 : UINT64_C(8192) << k / 2);
 }
 
 static int open_store(struct life *l)
@@ -268,9 +269,9 @@ struct life *life_start(struct run *r)
     SL_ASSERT(l);
     l->r = r;
     l->no = ++r->life_no;
-    l->torn = r->calm || r->unread || r->seed % 2;
+    l->torn = r->calm || r->unread || CHOICE("unreadable-is-torn", r->seed % 2);
     l->drivers = 1 + run_below(r, 2);
-    l->shards_n = 1 + run_below(r, LIFE_SHARDS);
+    l->shards_n = CHOICE("shards", 1 + run_below(r, LIFE_SHARDS));
     l->first_shard = run_chance(r, 1, 2) ? l->drivers : 0;
     l->reactors = SL_MAX(l->drivers, l->first_shard + l->shards_n);
     l->p = sim_process_create(r->w, r->host);

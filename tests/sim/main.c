@@ -20,7 +20,11 @@
 //   sluice-sim --shapes ...                       the same with a drawn shape of load, on each write path
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
 //   sluice-sim --canary NAME ...                  with one rule broken: exit 0 if a seed notices, 1 if none does
-//   sluice-sim --canaries [--seeds A..B]          every canary in turn, each with those seeds, or with its own (canaries.h)
+//   sluice-sim --canaries [--seeds A..B]          every canary in turn, in its own story (canaries.h), from seed 1 or with those seeds
+//   sluice-sim --canary NAME --rate N             goes on until N seeds have noticed; exit 1 if that takes more than 5 N seeds
+//   sluice-sim --set NAME=NUMBER,... ...          fixes choices of the story (steer.h)
+//   sluice-sim --script STEP,... ...              injects faults at named points in the code (script.h)
+//   sluice-sim --salt N ...                       changes all random draws of the world, as a change of the code would
 //   sluice-sim --without LIST ...                 leaves parts out: deletes,faults,tight-disk,imitation,kills,cuts,caching,front,keyed
 //   sluice-sim --with LIST ...                    every seed has them: faults,tight-disk,imitation,caching,direct,keyed,stops,shortages
 //                                                 README.md lists those of --cluster
@@ -45,8 +49,10 @@
 #include "tests/sim/quorum.h"
 #include "tests/sim/run.h"
 #include "tests/sim/saturated.h"
+#include "tests/sim/script.h"
+#include "tests/sim/steer.h"
 
-enum { MAX_JOBS = 64, SEED_SECONDS = 120 };
+enum { MAX_JOBS = 64, SEED_SECONDS = 120, LIST_BYTES = 400 };
 
 struct options {
     uint64_t from, to;
@@ -58,7 +64,9 @@ struct options {
     const struct progress_script *script;
     enum sl_canary canary;
     uint32_t without, with, origin;
-    char form[512]; // the arguments that decide what a seed plays, each after a space
+    uint64_t salt, rate;
+    char set[LIST_BYTES], steps[LIST_BYTES];
+    char form[1024]; // the arguments that decide what a seed plays, each after a space
 };
 
 struct job {
@@ -87,6 +95,7 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
     if (o->canary != SL_CANARY_NONE && !o->verbose && !freopen("/dev/null", "w", stderr))
         _exit(2);
     struct run r = {.seed = seed,
+                    .salt = o->salt,
                     .verbose = o->verbose,
                     .trace = o->trace,
                     .broker = o->broker || (o->tiered && !o->cluster),
@@ -104,6 +113,7 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .with = o->with,
                     .origin = o->origin,
                     .sum = sum};
+    script_start(&r);
     if (o->quorum)
         story_quorum(&r);
     else if (o->script)
@@ -181,6 +191,8 @@ static uint64_t play(const struct options *o, struct totals *sum, uint64_t *ran)
     uint64_t next = o->from, bad = 0;
     uint32_t running = 0;
     *ran = failing = 0;
+    if (!steer_load(o->set) || !script_load(o->steps))
+        exit(2);
     while (running || (next <= o->to && (!bad || o->keep_going))) {
         struct job *j;
         while (running < o->jobs && next <= o->to && (!bad || o->keep_going) &&
@@ -300,7 +312,9 @@ static int run_seeds(const struct options *o)
 }
 
 // ---- canaries ----------------------------------------------------------------------------------------------------------
-enum { STORAGE_RULES = 15, SEARCH_SEEDS = 3000, PLOT_ROUNDS = 100, STORY_WORDS = 16 };
+enum { STORAGE_RULES = 15, STORY_WORDS = 32 };
+// One seed in ONE_IN should detect a canary. Then one search in 7,500 takes more than RARE_SEEDS, and none reaches SEARCH_SEEDS.
+enum { ONE_IN = 5, RARE_SEEDS = 40, SEARCH_SEEDS = 300 };
 
 static bool parse(struct options *o, int argc, char **argv);
 static void note_form(struct options *o, int argc, char **argv);
@@ -344,54 +358,58 @@ static bool passes_unbroken(struct options o, uint64_t seed)
     return true;
 }
 
-// Returns a seed that fails with the canary, or 0. What a power failure loses differs between the rounds of a plot.
-static uint64_t search(struct options o, uint64_t pinned, uint64_t *tried)
+struct search {
+    uint64_t seed; // that fails with the canary; 0: none
+    uint64_t tried, noticed;
+};
+
+// One seed at a time, so that the result does not depend on --jobs. A canary with a plot gets the rounds of that plot.
+static struct search search(struct options o)
 {
     struct totals sum = {0};
-    uint64_t bad = 0, ran;
-    if (o.ranged || !pinned)
-        return play(&o, &sum, tried);
-    for (*tried = 0; !bad && *tried < (o.plots ? PLOT_ROUNDS : 1); ++*tried) {
-        o.from = o.to = pinned + *tried * plot_count();
-        bad = play(&o, &sum, &ran);
+    struct search s = {0};
+    uint64_t plot = o.plots ? plot_seed_of(o.canary) : 0, ran;
+    if (o.ranged) {
+        s.seed = play(&o, &sum, &s.tried);
+        s.noticed = failing;
+        return s;
     }
-    if (bad || o.plots)
-        return bad;
-    o.from = 1;
-    o.to = SEARCH_SEEDS;
-    bad = play(&o, &sum, &ran);
-    *tried += ran;
-    return bad;
+    for (; s.noticed < (o.rate ? o.rate : 1) && s.tried < (o.rate ? ONE_IN * o.rate : SEARCH_SEEDS);
+         s.tried++) {
+        o.from = o.to = plot ? plot + s.tried * plot_count() : s.tried + 1;
+        if (play(&o, &sum, &ran) && !s.noticed++)
+            s.seed = o.from;
+    }
+    return s;
 }
 
-// True: some seed noticed the broken rule. A story on the command line replaces the canary's own.
+// True: some seed noticed the broken rule. A story, --set or --script on the command line replaces the canary's own story.
 static bool run_canary(const struct options *o, enum sl_canary c)
 {
-    const char *name = sl_canary_name(c);
-    struct canary_story story = names_story(o) ? (struct canary_story){.options = ""} : canary_story(c);
+    const char *name = sl_canary_name(c),
+               *story = names_story(o) || o->set[0] || o->steps[0] ? "" : canary_story(c);
     struct options with = *o;
-    uint64_t tried;
-    if (!story.options) {
+    if (!story) {
         printf("canary %-24s has NO story: add it to tests/sim/canaries.c, or give it a plot\n", name);
         return false;
     }
-    add_options(&with, story.options);
+    add_options(&with, story);
     with.canary = sl_canary_active = c;
-    uint64_t bad = search(with, story.seed, &tried), noticed = failing;
+    struct search s = search(with);
     sl_canary_active = SL_CANARY_NONE;
-    if (!bad) {
-        printf("canary %-24s NOT noticed in %" PRIu64 " seeds: %s\n", name, tried, sl_canary_text(c));
+    if (!s.seed) {
+        printf("canary %-24s NOT noticed in %" PRIu64 " seeds: %s\n", name, s.tried, sl_canary_text(c));
         return false;
     }
-    if (!passes_unbroken(with, bad)) {
-        printf("canary %-24s NOT noticed: seed %" PRIu64 " fails without it too\n", name, bad);
+    if (!passes_unbroken(with, s.seed)) {
+        printf("canary %-24s NOT noticed: seed %" PRIu64 " fails without it too\n", name, s.seed);
         return false;
     }
-    bool stale = story.seed && bad != story.seed && !with.plots && !with.ranged;
-    printf("canary %-24s noticed: %" PRIu64 " of %" PRIu64 " seeds (%s%sseed %" PRIu64 ")%s\n", name, noticed,
-           tried, story.options, story.options[0] ? " --" : "--", bad,
-           stale ? ", not by its pinned seed" : "");
-    return true;
+    bool rare = s.noticed < o->rate || s.tried > RARE_SEEDS * s.noticed;
+    printf("canary %-24s noticed: %" PRIu64 " of %" PRIu64 " seeds (%s%sseed %" PRIu64 ")%s\n", name,
+           s.noticed, s.tried, story, story[0] ? " --" : "--", s.seed,
+           rare ? ", too rarely: steer its story" : "");
+    return s.noticed >= o->rate;
 }
 
 // Whether some canary's text names rule S`rule`.
@@ -456,9 +474,12 @@ static int usage(void)
             "[--saturated] "
             "[--shapes] [--progress NAME]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
+            "                  [--set NAME=NUMBER,...] [--script STEP,...] [--salt N] [--rate N]\n"
             "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
         fprintf(stderr, "  %-24s %s\n", sl_canary_name((enum sl_canary)c), sl_canary_text((enum sl_canary)c));
+    steer_print_names();
+    script_print_names();
     return 2;
 }
 
@@ -502,26 +523,45 @@ static bool parse_origin(const char *name, struct options *o)
     return o->origin != 0;
 }
 
-static bool parse_value(struct options *o, const char *option, const char *value)
+static bool extend_list(char list[LIST_BYTES], const char *more)
 {
-    if (strcmp(option, "--seed") == 0) {
-        o->from = o->to = strtoull(value, NULL, 10);
+    size_t n = strlen(list);
+    return (size_t)snprintf(list + n, LIST_BYTES - n, "%s%s", n ? "," : "", more) < LIST_BYTES - n;
+}
+
+// An option that has a value.
+static bool parse_value(struct options *o, const char *a, const char *v)
+{
+    if (strcmp(a, "--seeds") == 0)
+        return parse_range(v, o);
+    if (strcmp(a, "--without") == 0)
+        return parse_parts(v, &o->without);
+    if (strcmp(a, "--with") == 0)
+        return parse_parts(v, &o->with);
+    if (strcmp(a, "--origin") == 0)
+        return parse_origin(v, o);
+    if (strcmp(a, "--progress") == 0)
+        return (o->script = progress_script_named(v)) != NULL;
+    if (strcmp(a, "--set") == 0)
+        return extend_list(o->set, v);
+    if (strcmp(a, "--script") == 0)
+        return extend_list(o->steps, v);
+    if (strcmp(a, "--canary") == 0)
+        return (o->canary = sl_canary_find(v)) != SL_CANARY_NONE;
+    char *end;
+    uint64_t number = strtoull(v, &end, 10);
+    if (strcmp(a, "--seed") == 0) {
+        o->from = o->to = number;
         o->ranged = true;
-        return true;
-    }
-    if (strcmp(option, "--seeds") == 0)
-        return parse_range(value, o);
-    if (strcmp(option, "--without") == 0)
-        return parse_parts(value, &o->without);
-    if (strcmp(option, "--with") == 0)
-        return parse_parts(value, &o->with);
-    if (strcmp(option, "--origin") == 0)
-        return parse_origin(value, o);
-    if (strcmp(option, "--progress") == 0)
-        return (o->script = progress_script_named(value)) != NULL;
-    if (strcmp(option, "--jobs") == 0)
-        return (o->jobs = (uint32_t)strtoul(value, NULL, 10)) != 0;
-    return strcmp(option, "--canary") == 0 && (o->canary = sl_canary_find(value)) != SL_CANARY_NONE;
+    } else if (strcmp(a, "--jobs") == 0)
+        o->jobs = (uint32_t)number;
+    else if (strcmp(a, "--salt") == 0)
+        o->salt = number;
+    else if (strcmp(a, "--rate") == 0)
+        o->rate = number;
+    else
+        return false;
+    return end != v && !*end;
 }
 
 static bool parse(struct options *o, int argc, char **argv)
@@ -574,13 +614,14 @@ static bool parse(struct options *o, int argc, char **argv)
     return o->jobs >= 1 && o->jobs <= MAX_JOBS;
 }
 
-// After parse. All arguments but those that choose seeds, jobs, output and all canaries.
+// After parse. All arguments but those that choose seeds, jobs, output and canaries.
 static void note_form(struct options *o, int argc, char **argv)
 {
     for (int k = 1; k < argc; k++) {
         const char *a = argv[k];
         size_t n = strlen(o->form);
-        if (!strcmp(a, "--seed") || !strcmp(a, "--seeds") || !strcmp(a, "--jobs"))
+        if (!strcmp(a, "--seed") || !strcmp(a, "--seeds") || !strcmp(a, "--jobs") || !strcmp(a, "--rate") ||
+            !strcmp(a, "--canary"))
             k++;
         else if (strcmp(a, "--verbose") != 0 && strcmp(a, "--trace") != 0 && strcmp(a, "--keep-going") != 0 &&
                  strcmp(a, "--canaries") != 0)

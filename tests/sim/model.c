@@ -9,6 +9,7 @@
 #include "engine/base/hash.h"
 #include "engine/batch/batch.h"
 #include "tests/sim/keyed.h"
+#include "tests/sim/steer.h"
 #include "tests/sim/tier/tiering.h"
 
 static void *grow(void *p, size_t n)
@@ -51,7 +52,7 @@ uint32_t model_draw_flush_ms(const struct run *r, uint64_t which)
 {
     static const uint32_t values[] = {
         0, 0, 1, 10, 50, MODEL_FLUSH_SHORT_MS, MODEL_FLUSH_SHORT_MS, MODEL_FLUSH_LONG_MS};
-    uint32_t ms = values[sl_hash_pair(r->seed, which) % SL_ARRAY_LEN(values)];
+    uint32_t ms = CHOICE("flush-ms", values[sl_hash_pair(r->seed, which) % SL_ARRAY_LEN(values)]);
     return r->tiered ? SL_MIN(ms, (uint32_t)MODEL_FLUSH_SHORT_MS) : ms; // idle time is costly there
 }
 
@@ -70,7 +71,7 @@ struct mtopic *model_topic_add(struct model *m, const char *name, uint32_t parti
     snprintf(t->name, sizeof(t->name), "%s", name);
     sl_rand_bytes(m->r->rng, t->id.b, sizeof(t->id.b));
     t->parts_n = partitions;
-    t->caching = m->r->k.caching && run_chance(m->r, 1, 2);
+    t->caching = m->r->k.caching && CHOICE("topic-caches", run_chance(m->r, 1, 2));
     t->flush_ms = t->caching ? model_draw_flush_ms(m->r, t->id.b[0]) : 0;
     t->parts = zeroed(partitions * sizeof(*t->parts));
     for (uint32_t k = 0; k < partitions; k++) {

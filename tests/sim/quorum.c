@@ -3,6 +3,7 @@
 #include "tests/sim/quorum.h"
 
 #include "engine/base/log.h"
+#include "tests/sim/steer.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -317,7 +318,7 @@ void story_quorum(struct run *r)
 {
     static struct quorum all;
     struct sim_config c;
-    sim_config_default(&c, r->seed);
+    sim_config_default(&c, run_salted_seed(r));
     c.verbose = r->trace;
     c.on_fail = on_fail;
     c.on_fail_arg = r;
@@ -332,10 +333,11 @@ void story_quorum(struct run *r)
     r->rng = sim_rand(r->w);
     r->host = sim_host_create(r->w);
     all.run = r;
-    all.kind = (enum quorum_kind)(r->seed % QUORUM_KINDS);
-    all.controllers = (all.kind == QUORUM_ARBITER ? 2 : 3) + (run_chance(r, 1, 2) ? 0 : 1 + run_below(r, 2));
+    all.kind = (enum quorum_kind)(CHOICE("quorum-kind", r->seed % QUORUM_KINDS));
+    all.controllers = (all.kind == QUORUM_ARBITER ? 2 : 3) +
+                      (CHOICE("extra-nodes", run_chance(r, 1, 2) ? 0 : 1 + run_below(r, 2)));
     all.n = all.controllers + (all.kind != QUORUM_ARBITER);
-    all.loses_disks = run_chance(r, 1, 2);
+    all.loses_disks = CHOICE("loses-disks", run_chance(r, 1, 2));
     sl_log_set_sink(say, &all);
     run_say(r, "kind %d, %u controllers", all.kind, all.controllers);
     for (uint32_t i = 0; i < all.n; i++)
@@ -347,7 +349,7 @@ void story_quorum(struct run *r)
     if (all.kind == QUORUM_FORMED)
         form(&all);
     start_all(&all);
-    for (int i = 0; i < FAULTS; i++)
+    for (int i = 0; i < CHOICE("troubles", FAULTS); i++)
         fault(&all);
     r->calm = true;
     heal(&all);

@@ -2,6 +2,7 @@
 #include "tests/sim/quorum.h"
 
 #include "engine/io/fiber.h"
+#include "tests/sim/steer.h"
 
 struct drill {
     struct quorum *all;
@@ -130,6 +131,43 @@ static void leader_is_cut_off(struct drill *d)
     holds(d, 8, "while a node is cut off");
 }
 
+static bool successor_is_elected(void *arg)
+{
+    struct drill *d = arg;
+    for (struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->controllers; n++)
+        if (n != d->leader && status_of(n)->leader_id == n->key.id) {
+            d->follower = n;
+            return true;
+        }
+    return false;
+}
+
+// The first to fetch from a new leader is the old one, whose last records nobody else has. The new one crashes at its first commit.
+static void diverged_voter_fetches_first(struct drill *d)
+{
+    struct quorum *all = d->all;
+    struct sim_world *w = all->run->w;
+    if (all->controllers != 3 || all->kind == QUORUM_ARBITER)
+        return;
+    quorum_cut_off(d->leader, true);
+    if (!sim_run(w, 30 * SEC, successor_is_elected, d))
+        run_fail(all->run, "no other voter is elected after the leader was cut off");
+    struct qnode *next = d->follower, *third = all->nodes;
+    while (third == next || third == d->leader)
+        third++;
+    quorum_cut_off(d->leader, false);
+    quorum_cut_off(third, true);
+    sim_link_delay(w, (uint32_t)next->key.id, (uint32_t)d->leader->key.id, 50 * MS);
+    sim_run(w, 3 * SEC, replaced, d);
+    sim_run(w, MS, NULL, NULL);
+    qnode_crash(next, true);
+    qnode_crash(d->leader, true);
+    qnode_start(d->leader);
+    quorum_cut_off(third, false);
+    sim_run(w, 8 * SEC, NULL, NULL);
+    quorum_await_whole(all);
+}
+
 static void crash_all(struct quorum *all)
 {
     for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++)
@@ -231,9 +269,10 @@ void quorum_drill(struct quorum *all)
                                                      all_move,
                                                      quorum_is_lost,
                                                      election_beside_hanging_disk,
-                                                     election_on_slow_disks};
+                                                     election_on_slow_disks,
+                                                     diverged_voter_fetches_first};
     struct drill d = {.all = all};
-    uint32_t which = (uint32_t)(all->run->seed / QUORUM_KINDS % SL_ARRAY_LEN(drills));
+    uint32_t which = (uint32_t)(CHOICE("drill", all->run->seed / QUORUM_KINDS) % SL_ARRAY_LEN(drills));
     run_say(all->run, "drill %u", which);
     all->quiet = false;
     for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++) {

@@ -124,6 +124,7 @@ enum { RUN_DIRS = 5 };
 
 struct run {
     uint64_t seed;
+    uint64_t salt; // --salt
     bool verbose, trace;
     bool broker;      // the whole broker over sockets, not storage alone
     bool groups;      // with members of groups
@@ -172,6 +173,11 @@ __attribute__((noreturn, format(printf, 2, 3))) void run_fail(struct run *r, con
 // A line of the story, when asked for.
 __attribute__((format(printf, 2, 3))) void run_say(struct run *r, const char *fmt, ...);
 
+// For sim_config_default, and for any other generator of a story.
+static inline uint64_t run_salted_seed(const struct run *r)
+{
+    return r->seed + r->salt * UINT64_C(0xd1342543de82ef95);
+}
 static inline uint32_t run_below(struct run *r, uint32_t n)
 {
     return (uint32_t)sl_rand_below(r->rng, n);

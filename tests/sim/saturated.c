@@ -11,6 +11,7 @@
 
 #include "engine/batch/record.h"
 #include "engine/shard/start.h"
+#include "tests/sim/steer.h"
 
 enum {
     PARTITIONS_MAX = 96,
@@ -196,7 +197,7 @@ static struct story *story_begin(struct run *r, const struct load *load)
     static struct story story;
     struct story *x = &story;
     struct sim_config c;
-    sim_config_default(&c, r->seed);
+    sim_config_default(&c, run_salted_seed(r));
     c.disk_write = c.disk_read =
         (struct sim_latency){load->latency_ns, load->latency_ns + load->latency_ns / 4, 0, 0};
     c.disk_sync = (struct sim_latency){MS / 10, MS / 5, 0, 0};
@@ -284,13 +285,13 @@ void story_shapes(struct run *r)
 {
     enum { FLYING = 64, WINDOW_BYTES_MAX = 4 << 20 };
     struct sl_rand g;
-    sl_rand_seed(&g, r->seed);
+    sl_rand_seed(&g, run_salted_seed(r));
     struct load load = {.batches = UINT32_MAX, .as_volume = true};
-    load.partitions = draw(&g, 1, PARTITIONS_MAX);
-    load.value_bytes = draw(&g, 1000, VALUE_MAX);
+    load.partitions = CHOICE("partitions", draw(&g, 1, PARTITIONS_MAX));
+    load.value_bytes = CHOICE("value-bytes", draw(&g, 1000, VALUE_MAX));
     uint32_t window_max = SL_MIN((uint32_t)FLIGHTS_MAX, WINDOW_BYTES_MAX / load.value_bytes);
-    load.window = draw(&g, 5, window_max);
-    load.latency_ns = draw(&g, 500, 4000) * 1000ULL;
+    load.window = CHOICE("in-flight", draw(&g, 5, window_max));
+    load.latency_ns = CHOICE("latency-us", draw(&g, 500, 4000)) * 1000ULL;
     double journal = share_in_child(r, load, (struct direct_config){.flying = FLYING});
     double direct = share_in_child(r, load, (struct direct_config){.min = 1, .flying = FLYING});
     double chosen =

@@ -18,7 +18,9 @@
 #include "tests/sim/follower.h"
 #include "tests/sim/laid.h"
 #include "tests/sim/progress/drawn.h"
+#include "tests/sim/script.h"
 #include "tests/sim/shortages.h"
+#include "tests/sim/steer.h"
 #include "tests/sim/story.h"
 #include "tests/sim/stray.h"
 #include "tests/sim/tier/tiering.h"
@@ -81,7 +83,7 @@ static void cache_knobs(struct run *r)
 {
     struct knobs *k = &r->k;
     struct sl_rand g;
-    sl_rand_seed(&g, r->seed * 31 + 7); // apart: the rest of the story stays as it is
+    sl_rand_seed(&g, run_salted_seed(r) * 31 + 7); // apart: the rest of the story stays as it is
     k->cache_bytes = sl_rand_chance(&g, 1, 3) ? 0 : 65536u << sl_rand_below(&g, 3);
     k->cache_extent = 4096u << sl_rand_below(&g, 4);
     k->read_ahead = sl_rand_chance(&g, 1, 4) ? 0 : 8192u << sl_rand_below(&g, 6);
@@ -93,7 +95,7 @@ static void keyed_knobs(struct run *r)
 {
     struct knobs *k = &r->k;
     struct sl_rand g;
-    sl_rand_seed(&g, r->seed * 41 + 3); // apart
+    sl_rand_seed(&g, run_salted_seed(r) * 41 + 3); // apart
     k->keyed = (r->seed % 3 == 2 || r->with & WITHOUT_KEYED) && !r->groups && !(r->without & WITHOUT_KEYED);
     if (!k->keyed)
         return;
@@ -228,16 +230,43 @@ static void knobs_make(struct run *r)
         k->max_batch = SL_MIN(2 * k->max_batch, k->segment_bytes);
 }
 
+static void steer_knobs(struct knobs *k)
+{
+    STEER("segment-bytes", k->segment_bytes);
+    STEER("max-batch", k->max_batch);
+    STEER("direct", k->direct);
+    STEER("bulk", k->bulk);
+    STEER("late-names", k->late_names);
+    STEER("late-seals", k->late_seals);
+    STEER("files-max", k->files_max);
+    STEER("slots", k->slots);
+    STEER("dirty-bytes", k->dirty_bytes);
+    STEER("writeback-ms", k->writeback_ms);
+    STEER("topics", k->topics);
+    STEER("partitions", k->partitions);
+    STEER("producers", k->producers);
+    STEER("consumers", k->consumers);
+    STEER("pause-us", k->pause_us);
+    STEER("lives", k->lives);
+    STEER("front", k->front);
+    STEER("retention-bytes", k->retention_bytes);
+    STEER("retention-ms", k->retention_ms);
+    STEER("cleaner-ms", k->cleaner_ms);
+    STEER("map-bytes", k->map_bytes);
+    STEER("cache-bytes", k->cache_bytes);
+    STEER("max-group", k->max_group);
+}
+
 static void world_config(struct sim_config *c, uint64_t seed, bool slow)
 {
     struct sl_rand g;
     sl_rand_seed(&g, seed * 77 + 5);
     sim_config_default(c, seed);
     c->poll_batch = sl_rand_chance(&g, 1, 2) ? 0 : 1 + (uint32_t)sl_rand_below(&g, 3);
-    if (sl_rand_chance(&g, 1, 3) || slow) { // a slow disk: much is in flight
+    if (CHOICE("slow-disk", sl_rand_chance(&g, 1, 3) || slow)) { // a slow disk: much is in flight
         c->disk_write = (struct sim_latency){200000, 4000000, 60000000, 20000};
         c->disk_sync = (struct sim_latency){500000, 8000000, 100000000, 20000};
-    } else if (sl_rand_chance(&g, 1, 3)) { // a very fast one
+    } else if (CHOICE("fast-disk", sl_rand_chance(&g, 1, 3))) { // a very fast one
         c->disk_write = (struct sim_latency){1000, 10000, 0, 0};
         c->disk_sync = (struct sim_latency){2000, 20000, 0, 0};
         c->disk_read = (struct sim_latency){1000, 10000, 0, 0};
@@ -245,7 +274,7 @@ static void world_config(struct sim_config *c, uint64_t seed, bool slow)
     c->turn_max_ns = sl_rand_chance(&g, 1, 2) ? 5000 : 100000;
     c->late_ns = sl_rand_chance(&g, 1, 2) ? 80 * MS : SEC;
     c->trace_records = 4096;
-    c->faults.unreadable = 300000;
+    c->faults.unreadable = CHOICE("unreadable-ppm", 300000u);
     c->recv_buffers = 16;
     c->recv_size = 1024;
     c->sock_buffer = 16384;
@@ -255,6 +284,8 @@ void story_faults_on(struct run *r)
 {
     struct sim_faults *f = sim_world_faults(r->w);
     r->calm = false;
+    if (script_is_playing()) // it injects the faults; --with says which errors the oracles accept
+        return;
     if (shortages_on(r)) {
         shortages_at_start(r);
         return;
@@ -349,9 +380,19 @@ static bool boot_life(struct run *r, struct life *l)
     return false;
 }
 
+// False: the script asks for no crash.
+static bool crash_as_asked(struct life *l, enum script_request how)
+{
+    if (how)
+        (how == SCRIPT_POWER_CUT ? life_power_cut : life_kill)(l);
+    return how != SCRIPT_NOTHING;
+}
+
 // True: the life ended in the middle of its clean stop.
 static bool cut_short(struct run *r, struct life *l, bool (*done)(void *), uint64_t within)
 {
+    if (script_is_playing())
+        return crash_as_asked(l, script_run(120 * SEC, done, l));
     if (r->calm || !run_chance(r, 1, 2) ||
         sim_run(r->w, run_chance(r, 1, 2) ? run_skewed(r, 1000, within) : 1 + run_below(r, (uint32_t)within),
                 done, l))
@@ -369,8 +410,8 @@ static void stop_life(struct run *r, struct life *l)
     if (sim_disk_cow(r->host)) // markers that are in the log, and new topics, wait until there is space
         sim_disk_set_capacity(r->host, 0);
     wait_or_fail(r, l, traffic_idle, l->t, "draining the clients");
-    if (r->k.faults && !shortages_on(r) && !r->calm && r->life_no % 2) // nothing syncs as much as a stop does
-        sim_world_faults(r->w)->lost_sync = 300000;
+    if (r->k.faults && !shortages_on(r) && !r->calm && !script_is_playing() && r->life_no % 2)
+        sim_world_faults(r->w)->lost_sync = 300000; // nothing syncs as much as a stop does
     life_stop(l);
     if (cut_short(r, l, life_stopped, 60 * MS))
         return;
@@ -448,13 +489,26 @@ static void heal(struct run *r, struct life *l)
 static void lose_path(struct run *r, struct life *l)
 {
     struct sl_rand g;
-    sl_rand_seed(&g, r->seed * 97 + l->no); // apart
+    sl_rand_seed(&g, run_salted_seed(r) * 97 + l->no); // apart
     if (l->torn || !r->k.faults || shortages_on(r) || sl_rand_chance(&g, 1, 2) ||
         sim_run(r->w, sl_rand_below(&g, 20 * MS), life_booted, l))
         return;
     sim_world_faults(r->w)->eio_read = 1000000;
     sim_run(r->w, sl_rand_below(&g, sl_rand_chance(&g, 1, 2) ? 10 * SEC : 10 * MS), life_booted, l);
     sim_world_faults(r->w)->eio_read = 0;
+}
+
+static void follow_script(struct run *r, struct life *l)
+{
+    if (!crash_as_asked(l, script_run(120 * SEC, life_booted, l)) && boot_life(r, l)) {
+        traffic_start(l->t, true, false);
+        enum script_request how = script_serve();
+        if (how == SCRIPT_STOP)
+            stop_life(r, l);
+        else
+            (void)crash_as_asked(l, how);
+    }
+    script_heal();
 }
 
 static void one_life(struct run *r)
@@ -464,6 +518,10 @@ static void one_life(struct run *r)
         sim_disk_set_lower(r->host);
     story_faults_on(r);
     struct life *l = life_start(r);
+    if (script_is_playing()) {
+        follow_script(r, l);
+        return;
+    }
     lose_path(r, l);
     if (run_chance(r, 1, 4) && !sim_run(r->w, run_skewed(r, 1000, 40 * MS), life_booted, l)) {
         end_life(r, l);
@@ -629,7 +687,7 @@ static void spoil(struct run *r, const struct rot *x)
 {
     static const char *const what[] = {"a bit rots", "a write was lost", "a write went astray"};
     uint8_t b[4096] = {0};
-    uint32_t how = run_below(r, x->index ? 5 : 3);
+    uint32_t how = CHOICE("rot-kind", run_below(r, x->index ? 5 : 3));
     if (how >= 3) {
         mislead(r, x);
         return;
@@ -657,7 +715,7 @@ static void spoil(struct run *r, const struct rot *x)
 static void rot(struct run *r, uint64_t content)
 {
     struct sim_host *sound = r->host;
-    struct rot x = {.r = r, .index = run_chance(r, 1, 3)};
+    struct rot x = {.r = r, .index = CHOICE("rot-in-index", run_chance(r, 1, 3))};
     uint64_t now;
     while (sim_disk_busy(r->host) && sim_step(r->w))
         ;
@@ -705,7 +763,7 @@ static void calm_end(struct run *r)
         life_kill(l);
     else
         life_power_cut(l);
-    if (run_chance(r, 1, 2))
+    if (CHOICE("rot", run_chance(r, 1, 2)))
         rot(r, first);
     l = look(r, &again);
     same(r, first, again, "after a recovery");
@@ -739,7 +797,7 @@ static void dirs_make(struct run *r)
 void scenario_run(struct run *r)
 {
     struct sim_config c;
-    world_config(&c, r->seed, (r->with & WITHOUT_DIRECT) != 0);
+    world_config(&c, run_salted_seed(r), (r->with & WITHOUT_DIRECT) != 0);
     c.verbose = r->trace;
     c.let_sleep = r->cluster || r->broker;
     if (r->cluster && cluster_has_rush(r->seed))
@@ -757,6 +815,7 @@ void scenario_run(struct run *r)
     knobs_make(r);
     if (r->tiered)
         tier_knobs(r);
+    steer_knobs(&r->k);
     dirs_make(r);
     run_say(
         r,

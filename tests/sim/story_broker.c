@@ -15,8 +15,10 @@
 #include "tests/sim/people.h"
 #include "tests/sim/plots.h"
 #include "tests/sim/progress/drawn.h"
+#include "tests/sim/script.h"
 #include "tests/sim/sharers.h"
 #include "tests/sim/shortages.h"
+#include "tests/sim/steer.h"
 #include "tests/sim/stray.h"
 #include "tests/sim/tier/tiering.h"
 
@@ -218,14 +220,30 @@ static void repair_drives(struct run *r)
             sim_disk_break_drive(r->host, r->drives[i], false);
 }
 
+static void follow_script(struct run *r, struct people *p, struct blife *l)
+{
+    enum script_request how = script_run(120 * SEC, blife_up, l);
+    if (!how && boot(r, p, l))
+        how = script_serve();
+    if (how == SCRIPT_STOP && blife_serving(l))
+        stop_run(r, p, l, false);
+    else if (how)
+        (how == SCRIPT_POWER_CUT ? blife_power_cut : blife_kill)(l);
+    script_heal();
+}
+
 static void one_life(struct run *r, struct people *p)
 {
     story_faults_on(r);
     if (r->several && run_chance(r, 3, 4))
         repair_drives(r);
-    if (r->several && !r->k.tight_disk && !shortages_on(r) && run_chance(r, 1, 2))
+    if (r->several && !r->k.tight_disk && !shortages_on(r) && CHOICE("drive-breaks", run_chance(r, 1, 2)))
         sim_at(r->w, run_chance(r, 1, 8) ? 0 : run_skewed(r, MS, SEC), break_drive, r);
     struct blife *l = blife_start(r);
+    if (script_is_playing()) {
+        follow_script(r, p, l);
+        return;
+    }
     if (run_chance(r, 1, 4) && !sim_run(r->w, run_skewed(r, 1000, 60 * MS), blife_up, l)) {
         end_life(r, p, l);
         return;

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "tests/sim/keyed.h"
+#include "tests/sim/script.h"
+#include "tests/sim/steer.h"
 
 enum { MAX_PRODUCERS = 16, MAX_IN_FLIGHT = 5, HUSH_NS = 50 * 1000 * 1000 };
 
@@ -642,7 +644,7 @@ static void admin_once(struct traffic *t)
         open_topic(t, m);
     } else if (m->state == TOPIC_CREATING) {
         open_topic(t, m);
-    } else if (run->k.deletes && run_chance(run, 1, 6)) {
+    } else if (script_take(SCRIPT_DELETE_TOPIC) || (run->k.deletes && run_chance(run, 1, 6))) {
         delete_topic(t, m);
     }
 }
@@ -705,7 +707,8 @@ void traffic_start(struct traffic *t, bool verify, bool quiet)
     for (uint32_t k = 0; k < run->k.producers && !quiet; k++) {
         struct producer *pr = &producers[k];
         if (!pr->m.id)
-            pr->m = (struct mproducer){.id = k + 1, .idempotent = run_chance(run, 1, 2), .pid = 1000 + k};
+            pr->m = (struct mproducer){
+                .id = k + 1, .idempotent = CHOICE("idempotent", run_chance(run, 1, 2)), .pid = 1000 + k};
         spawn(t, producer_fiber, pr);
     }
     for (uint32_t k = 0; k < run->k.consumers && !quiet; k++)

@@ -154,7 +154,7 @@ static int locate(struct recovery *run, struct job *j, int *dir)
         if (j->found >> i & 1 && (int)i != *dir && dir_up(&b->dirs[i])) {
             struct sl_uuid id; // another topic's is no reason to wait for this directory, should it fail
             if (!scan_read_id(&b->dirs[i], j->topic->name, j->partition, &id) &&
-                !sl_uuid_eq(&id, &j->topic->id))
+                !sl_uuid_eq(&id, &j->topic->id) && !SL_CANARY(STRAY_KEEPS_OFFLINE))
                 j->found &= ~(1u << i);
             rc = start_set_aside(b->dirs[i].path, j->topic->name, j->partition);
             rc = rc ? dir_give_up(b, i, rc, strerror(-rc)) : 0;

@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/canary.h"
+
 // The UUID as text begins with tttttttt-tttt-7, where t is the time in ms.
 enum { UUID_CHARS = 36, DASH_AT = 8, TIME_CHARS = 13, VERSION_AT = 14 };
 static const int64_t TIME_MAX = (INT64_C(1) << 48) - 1;
@@ -47,6 +49,6 @@ void classic_id_draw(struct coord_ctx *x, bool is_static, const char *replaced, 
 bool classic_id_is_forgotten(struct kp_str id, struct kp_str instance, const char *holder)
 {
     int64_t held_since = issued_at(kp_str_of(holder));
-    return held_since && id.n == instance.n + 1 + UUID_CHARS &&
+    return held_since && !SL_CANARY(COORD_FENCES_FORGOTTEN) && id.n == instance.n + 1 + UUID_CHARS &&
            kp_str_eq((struct kp_str){id.p, instance.n}, instance) && issued_at(id) > held_since;
 }

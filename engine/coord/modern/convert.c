@@ -4,6 +4,7 @@
 // Both conversions happen within the operation that asks for them: the records of the new kind lie in one batch with the
 // tombstones of the old one.
 #include "engine/coord/modern/consumer_protocol.h"
+#include "engine/base/canary.h"
 #include "engine/coord/modern/modern_private.h"
 
 #include "engine/base/log.h"
@@ -227,7 +228,8 @@ void cg_downgrade(struct cg_op *op, const struct cg_member *const *gone, uint32_
 {
     struct group *g = op->cg->group, beside = {0};
     // A member that still waits for partitions would never ask for them.
-    bool rebalance = n > 0 || op->cg->target_epoch < op->epoch || cg_state_of(op->cg) != CG_STABLE;
+    bool rebalance = n > 0 || op->cg->target_epoch < op->epoch ||
+                     (cg_state_of(op->cg) != CG_STABLE && !SL_CANARY(COORD_DOWNGRADE_STABLE));
     SL_ASSERT(!op->error);
     cg_tombstones(op->gs, g);
     if (joins)

@@ -5,6 +5,7 @@
 
 #include "engine/base/crc32c.h"
 #include "engine/base/hash.h"
+#include "engine/base/point.h"
 #include "engine/base/vec.h"
 #include "engine/io/file_error.h"
 
@@ -514,6 +515,7 @@ static void do_write(struct io *io, struct io_op *op, io_file f, const struct io
         o->copy = gather(o);
     sim_trace(o->w, "write", o->ino->id, pos, o->len);
     sim_trace(o->w, "  bytes", o->hash, 0, 0);
+    SL_POINT("disk-write");
     launch(o, &o->w->cfg.disk_write, land_write);
     bool commits = o->w->cfg.first_writes_commit && is_first_write(o);
     o->ino->awaits_commit |= commits && !(fl & IO_WRITE_DSYNC);

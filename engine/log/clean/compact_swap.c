@@ -14,6 +14,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/base/point.h"
 #include "engine/base/vec.h"
 
 #include <errno.h>
@@ -253,6 +254,7 @@ static int swap_locked(struct compact_out *o)
     files_opened(o->s);
     files_open_end(l->env);
     replace(o, old, &n);
+    SL_POINT("compaction-swapping");
     rc = take_names_surely(o, old, n);
     for (uint32_t i = 0; i < n; i++)
         segment_retire(old[i]);

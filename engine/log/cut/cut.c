@@ -1,5 +1,6 @@
 // This file has the steps of a truncation; see cut.h.
 #include "engine/log/cut/cut_private.h"
+#include "engine/base/point.h"
 #include "engine/log/stream.h"
 
 #include <errno.h>
@@ -134,6 +135,7 @@ static void take_over(struct segment *s, struct segment *old, int64_t end)
     s->first_timestamp = s->size ? old->first_timestamp : -1;
     if (SL_CANARY(CUT_KEEPS_FLUSHED))
         s->wb_end = old->flushed;
+    SL_POINT_IF(old->synced > s->size, "synced-bytes-truncated");
     if (SL_CANARY(CUT_KEEPS_SYNCED))
         s->synced = old->synced;
 }

@@ -1,6 +1,7 @@
 #include "engine/log/journal/bulk.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 
 void bulk_begin(struct bulk *b, const char *dir, uint32_t n, uint32_t min)
 {
@@ -18,6 +19,7 @@ int bulk_end(struct bulk *b)
     int rc = 0;
     if (!b->on)
         return 0;
+    SL_POINT("bulk-syncing");
     if (!SL_CANARY(BULK_NOT_SYNCED))
         rc = fio_syncfs(b->dir);
     // Names that syncfs handed to the drive may be in its cache still: a sync empties that.

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 
 // Where the chain stands: what the next group must say of itself.
 struct cursor {
@@ -226,9 +227,11 @@ int replay_chain(struct replay_chain *c)
             return rc;
         if (f->walked == 0)
             break;
+        SL_POINT("journal-file-replayed");
         c->last_generation = generation++;
     }
-    rc = unread_heads(c); // the walk has read them again
+    SL_POINT("journal-replayed");
+    rc = SL_CANARY(REREAD_ENDS_JOURNAL) ? 0 : unread_heads(c); // the walk has read them again
     if (rc)
         return rc;
     c->last_sequence = cur.known ? cur.sequence - 1 : 0;

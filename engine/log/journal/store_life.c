@@ -10,6 +10,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
 #include "engine/base/log.h"
+#include "engine/base/point.h"
 #include "engine/log/format/textfiles.h"
 
 #define CURRENT_MAGIC 0x5543454349554c53ull // "SLUICECU", little-endian
@@ -422,6 +423,7 @@ static int write_clean_file(struct store *s, int64_t broker_epoch)
 int store_end_clean(struct store *s, int64_t broker_epoch)
 {
     int rc = SL_CANARY(CLEAN_TOO_EARLY) ? write_clean_file(s, broker_epoch) : 0;
+    SL_POINT("journal-removing");
     if (rc == 0)
         rc = store_remove_file(s, JOURNAL_FLAG, &s->has_journal_flag);
     if (rc == 0 && s->has_journal_dir)

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/canary.h"
+#include "engine/base/point.h"
 #include "engine/base/vec.h"
 #include "engine/log/clean/compact.h"
 #include "engine/log/recover/recover.h"
@@ -85,8 +87,10 @@ static void load_or_warn(struct points *p, const char *dir, const char *name, co
 // Nothing else knows them. A damaged file is lost for good, but a failed read may succeed at the next startup.
 static void load_starts(struct start_points *p, const char *dir)
 {
+    SL_POINT("log-starts-loading");
     int rc = points_load(&p->starts, dir, LOG_STARTS_FILE);
-    if (rc == -EBADMSG || rc == -EFBIG)
+    SL_POINT("log-starts-loaded");
+    if (rc == -EBADMSG || rc == -EFBIG || (rc && SL_CANARY(UNREAD_STARTS_IGNORED)))
         warn_left_out(rc, dir, LOG_STARTS_FILE, "records that were deleted may show again");
     else
         p->starts_error = rc;

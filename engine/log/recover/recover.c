@@ -428,7 +428,7 @@ static int begin(struct log_recovery *x, const struct log_left *left, char *err,
         whole = SL_MAX(whole, sl->settled); // compaction may leave an empty segment
     x->high_watermark = left->kind == STORE_OURS ? 0 : -1;
     int rc = survey(l, &x->dir, left->keeps_mark);
-    if (!ours)
+    if (!ours && !SL_CANARY(EMPTIED_SEGMENT_ENDS))
         whole = SL_MAX(whole, recover_last_snapshot(&x->dir));
     rc = rc ? rc : forget_empty(l, &x->dir, whole);
     if (rc)

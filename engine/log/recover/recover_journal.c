@@ -6,6 +6,7 @@
 #include "engine/log/recover/recover.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
@@ -227,7 +228,7 @@ static int check_direct(struct recovery *r, struct segment *s, const struct stor
            "%s-%d ends at offset %lld: what follows was not written whole and never acknowledged",
            r->l->topic, r->l->partition, (long long)e->base_offset);
     r->cut = true;
-    if (r->end < r->l->log_start && s->base_offset <= r->l->log_start)
+    if (r->end < r->l->log_start && s->base_offset <= r->l->log_start && !SL_CANARY(TORN_SEGMENT_KEPT))
         r->l->torn_segment = s->base_offset;
     return 0;
 }
@@ -261,6 +262,7 @@ static int replay_entry(struct recovery *r, const struct store_entry *se)
         rc = check_direct(r, s, se);
     if (rc || r->cut)
         return rc ? rc : pass_torn(r, se);
+    SL_POINT_IF(s && se->payload, "entry-replaying");
     if (s && se->payload)
         rc = lay(r, s, se);
     if (s)

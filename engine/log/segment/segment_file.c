@@ -2,6 +2,7 @@
 #include "engine/log/segment/segment.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 #include "engine/io/shortage.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/journal/store.h"
@@ -339,6 +340,7 @@ int segment_write(struct segment *s, uint32_t upto)
 int segment_sync_file(struct segment *s, bool datasync)
 {
     fiber_lock(&s->sync_lock);
+    SL_POINT("segment-syncing");
     int rc = s->sync_failed ? -EIO : fio_fsync(s->file, datasync);
     if (rc && SL_CANARY(SYNC_TRIED_AGAIN))
         rc = fio_fsync(s->file, datasync);

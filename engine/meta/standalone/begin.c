@@ -10,6 +10,7 @@
 //   clean stop:  BrokerRegistrationChange (fence)
 #include "engine/meta/standalone/standalone_private.h"
 
+#include "engine/base/canary.h"
 #include "engine/log/recover/recover.h"
 #include "engine/config/config_tier.h"
 #include "engine/batch/record.h"
@@ -280,7 +281,7 @@ static int begin(struct meta *m, char *err, size_t cap)
         return -EINVAL;
     if (!rc)
         rc = append_start(m);
-    if (rc == -ENOSPC &&
+    if (rc == -ENOSPC && !SL_CANARY(METADATA_DAMAGE_IS_FULL) &&
         recover_check_active(m->standalone->adopted, err, cap)) // any refusal looks like that
         return -EUCLEAN;
     if (rc)

@@ -12,6 +12,7 @@
 #include "tests/sim/progress/drawn.h"
 #include "tests/sim/registry/registries.h"
 #include "tests/sim/shortages.h"
+#include "tests/sim/steer.h"
 
 static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
 static const uint64_t SHORTAGE_NS = 4 * SEC; // several sessions, but less than a start or a stop waits
@@ -427,13 +428,13 @@ static void end(struct cluster *c)
 static void choose_settings(struct cluster *c)
 {
     struct run *r = c->r;
-    c->n = CLUSTER_VOTERS + run_below(r, CLUSTER_NODES - CLUSTER_VOTERS + 1);
+    c->n = CLUSTER_VOTERS + CHOICE("extra-nodes", run_below(r, CLUSTER_NODES - CLUSTER_VOTERS + 1));
     if (r->tiered && run_chance(r, 3, 4))
         c->n = CLUSTER_VOTERS;
     c->session_ms = 500u << run_below(r, 2);
     c->lag_ms = cluster_has_rush(r->seed) ? 400 : 200u << run_below(r, 4);
     c->pause_us = 50000u << run_below(r, 3);
-    c->min_isr = 1 + run_chance(r, 1, 3);
+    c->min_isr = CHOICE("min-isr", 1u + run_chance(r, 1, 3));
     c->restless = run_chance(r, 1, 32) && !r->tiered;
     c->remakes = run_chance(r, 1, 5) && cluster_has(c, WITHOUT_DELETES);
     c->compacts = run_chance(r, 1, 4);
@@ -512,7 +513,7 @@ void story_cluster(struct run *r)
         cluster_await(c, created, "the cluster has formed");
     if (!c->default_timeouts) { // with those it would take minutes: such a story is for the progress oracle
         c->erring = c->errs;
-        troubles(c, 4 + run_below(r, r->tiered ? 8 : CLUSTER_TROUBLES - 4), trouble);
+        troubles(c, CHOICE("troubles", 4 + run_below(r, r->tiered ? 8 : CLUSTER_TROUBLES - 4)), trouble);
         cluster_pass(c, cluster_a_while(c));
     }
     end(c);

@@ -4,6 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/script.h"
+#include "tests/sim/steer.h"
+
 static const char *const SOURCE_SETTINGS[][2] = {
     {"node.id", "1"},
     {"listeners", "PLAINTEXT://10.0.0.6:9092"},
@@ -200,6 +203,8 @@ void mirroring_tend(struct mirroring *x)
     if (x->crash_source)
         crash(x, &x->source, false);
     x->crash_source = false;
+    if (script_take(SCRIPT_KILL))
+        crash(x, x->copiers, false);
     tend_promoter(x);
     if (!x->source.p && now(x) >= x->source.due)
         start_source(x);
@@ -240,12 +245,12 @@ struct mirroring *mirroring_start(struct cluster *c)
     SL_ASSERT(x);
     x->c = c;
     x->r = r;
-    x->scene = SCENES[r->seed % SL_ARRAY_LEN(SCENES)];
-    x->namesake = r->seed % 4 == 0;
-    x->append_time = run_chance(r, 1, 4);
-    x->copiers_n = 1 + run_below(r, COPIERS);
+    x->scene = CHOICE("scene", SCENES[r->seed % SL_ARRAY_LEN(SCENES)]);
+    x->namesake = CHOICE("namesake", r->seed % 4 == 0);
+    x->append_time = CHOICE("append-time", run_chance(r, 1, 4));
+    x->copiers_n = CHOICE("copiers", 1 + run_below(r, COPIERS));
     x->copiers_from = UINT64_MAX;
-    x->trouble_at = now(x) + SEC;
+    x->trouble_at = CHOICE("mirror-troubles", true) ? now(x) + SEC : UINT64_MAX;
     x->cfg = (struct mirror_config){
         .name = MIRROR_NAME,
         .source = {.brokers = "10.0.0.6", .id = "copier", .timeout_ms = CLUSTER_TIMEOUT_MS},
@@ -261,7 +266,7 @@ struct mirroring *mirroring_start(struct cluster *c)
     x->source.host = host_at(r, SOURCE_PLACE);
     for (struct station *s = x->copiers; s < x->copiers + x->copiers_n; s++) {
         s->host = host_at(r, place_of(x, s));
-        if (r->seed % 7 == 0)
+        if (CHOICE("wrong-offsets", r->seed % 7 == 0))
             sim_link_alter(r->w, SOURCE_PLACE, place_of(x, s), source_damage_offset, x);
     }
     c->configure = configure_target;

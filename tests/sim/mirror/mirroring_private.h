@@ -139,6 +139,8 @@ void actor_create_topic(struct actor *a, const char *topic,
 void source_create_topic(struct actor *a, const char *topic, bool starts_high);
 void source_delete_topic(struct actor *a, const char *topic);
 void source_start_writers(struct mirroring *x);
+// While no copier runs: waits for new records in the first partition, and deletes them.
+void source_outrun_copiers(struct actor *a);
 // It counts as a writer until it has opened one transaction, which it commits two seconds later.
 void source_start_slow_writer(struct mirroring *x);
 // For sim_link_alter: now and then raises the base offset of a batch that the source sends, as a damaged replica would.

@@ -22,6 +22,7 @@
 #include "proto/gen/offset_commit_response.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
+#include "tests/sim/steer.h"
 
 static const int64_t MONTH_MS = INT64_C(30) * 86400 * 1000;
 static const struct client_to ANY_BROKER = {.route = CLIENT_ANY};
@@ -234,7 +235,7 @@ void source_delete_topic(struct actor *a, const char *topic)
 static void plain_writer(void *mirroring)
 {
     struct mirroring *x = mirroring;
-    bool deletes = x->scene <= SCENE_FORCED && run_chance(x->r, 1, 2);
+    bool deletes = x->scene <= SCENE_FORCED && CHOICE("source-deletes", run_chance(x->r, 1, 2));
     struct batch_options as = BATCH_OPTIONS_DEFAULT;
     struct actor a;
     actor_init(&a, x, true);
@@ -255,6 +256,15 @@ static void plain_writer(void *mirroring)
     }
     actor_end(&a);
     x->writers--;
+}
+
+void source_outrun_copiers(struct actor *a)
+{
+    struct mirroring *x = a->x;
+    for (uint32_t before = x->stored[0].n; x->stored[0].n < before + 2;)
+        fiber_sleep(10 * MS);
+    while (!delete_records(a, 0, x->acknowledged[0]))
+        actor_retry(a);
 }
 
 static bool write_transaction(struct actor *a, const char *id, struct batch_options *as)
@@ -319,7 +329,7 @@ void source_start_slow_writer(struct mirroring *x)
 void source_start_writers(struct mirroring *x)
 {
     x->writing = true;
-    x->writers = 1 + run_below(x->r, x->scene == SCENE_TRUNCATED ? 2 : 3);
+    x->writers = CHOICE("source-writers", 1 + run_below(x->r, x->scene == SCENE_TRUNCATED ? 2 : 3));
     for (uint32_t i = 0; i < x->writers; i++)
         mirroring_spawn(x, i ? txn_writer : plain_writer, x);
 }

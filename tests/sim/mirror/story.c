@@ -7,8 +7,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "engine/base/point.h"
 #include "proto/gen/offset_fetch_request.h"
 #include "proto/gen/offset_fetch_response.h"
+#include "tests/sim/steer.h"
 
 enum { SILENT_REPORTS = 6 };
 
@@ -60,12 +62,26 @@ static void move_group(struct director *d)
         actor_retry(&d->target);
 }
 
+static void outrun_copiers(struct director *d)
+{
+    d->x->copiers_from = UINT64_MAX;
+    fiber_sleep(100 * MS);
+    source_outrun_copiers(&d->source);
+    SL_POINT("copiers-outrun");
+    d->x->copiers_from = 0;
+    fiber_sleep(2 * SEC);
+}
+
 // A copier that is away meanwhile finds a source whose end has passed its own again.
 static void mishap(struct director *d)
 {
     struct mirroring *x = d->x;
-    uint32_t away_ms = x->scene == SCENE_STALE || run_chance(x->r, 1, 2) ? 2500 + run_below(x->r, 2000) : 0;
+    uint32_t away_ms = x->scene == SCENE_STALE || CHOICE("copiers-away", run_chance(x->r, 1, 2))
+                           ? 2500 + run_below(x->r, 2000)
+                           : 0;
     if (x->scene <= SCENE_FORCED) {
+        if (CHOICE("source-outruns", run_chance(x->r, 1, 8)))
+            outrun_copiers(d);
         move_group(d);
         return;
     }
@@ -175,7 +191,7 @@ static int64_t draw_gap(struct run *r)
 
 static void interrupt_promotions(struct mirroring *x, struct mirror_cutover *how)
 {
-    for (uint32_t n = run_below(x->r, 4); n; n--) {
+    for (uint32_t n = CHOICE("killed-promotions", run_below(x->r, 4)); n; n--) {
         how->gap = draw_gap(x->r);
         for (x->doomed = how; x->doomed;)
             fiber_sleep(10 * MS);
@@ -194,14 +210,14 @@ static void promote(struct director *d)
     for (uint32_t part = 0; part < KEYED_PART && x->scene <= SCENE_FORCED; part++)
         if (x->deleted[part])
             check_missed(d, part);
-    if (run_chance(x->r, 1, 3)) { // so that the copy is behind
+    if (CHOICE("copy-behind", run_chance(x->r, 1, 3))) { // so that the copy is behind
         stop_copiers(x, 1000);
         sleep_between(x->r, 100, 500);
     }
-    if (!how.force && run_chance(x->r, 1, 4))
+    if (!how.force && CHOICE("open-transaction", run_chance(x->r, 1, 4)))
         source_start_slow_writer(x);
     if (how.force)
-        x->isolate_source = run_chance(x->r, 2, 3);
+        x->isolate_source = CHOICE("source-isolated", run_chance(x->r, 2, 3));
     else
         stop_writers(x);
     x->promoting = true;
@@ -324,7 +340,7 @@ void story_direct_mirror(void *mirroring)
     run_say(x->r, "the mirror: scene %d, %u copiers", x->scene, x->copiers_n);
     actor_init(&d.source, x, true);
     actor_init(&d.target, x, false);
-    source_create_topic(&d.source, PLAIN_TOPIC, run_chance(x->r, 1, 3));
+    source_create_topic(&d.source, PLAIN_TOPIC, CHOICE("starts-high", run_chance(x->r, 1, 3)));
     source_create_topic(&d.source, KEYED_TOPIC, run_chance(x->r, 1, 6));
     source_start_writers(x);
     target_start_clients(x);

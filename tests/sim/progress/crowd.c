@@ -20,7 +20,7 @@ struct crowd *crowd_create(struct run *r, const struct crowd_target *target)
     SL_ASSERT(c && g);
     sim_attach(p, g);
     *c = (struct crowd){.r = r, .target = *target, .reactor = reactor_group_get(g, 0)};
-    sl_rand_seed(&c->rng, r->seed * 101 + 13);
+    sl_rand_seed(&c->rng, run_salted_seed(r) * 101 + 13);
     list_init(&c->workers);
     return c;
 }

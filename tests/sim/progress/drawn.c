@@ -22,7 +22,7 @@ void drawn_idlers_start(struct run *r, const struct crowd_target *target)
     struct sl_rand g;
     if (r->without & WITHOUT_CROWDS)
         return;
-    sl_rand_seed(&g, r->seed * 103 + 17);
+    sl_rand_seed(&g, run_salted_seed(r) * 103 + 17);
     r->idlers = crowd_create(r, target);
     for (size_t i = 0; i < SL_ARRAY_LEN(IDLING_CONSUMERS); i++) {
         uint32_t pause_ms =
@@ -49,7 +49,7 @@ struct shape {
 static struct shape draw_shape(const struct run *r, bool cluster)
 {
     struct shape s;
-    sl_rand_seed(&s.g, r->seed * 107 + 19);
+    sl_rand_seed(&s.g, run_salted_seed(r) * 107 + 19);
     bool large = sl_rand_chance(&s.g, 1, cluster ? 8 : 4);
     s.volume = large ? draw(&s.g, 3 << 20, 6 << 20) : draw(&s.g, 64 << 10, 512 << 10);
     s.clients = large ? 128 : 16;
@@ -132,7 +132,11 @@ void drawn_epilogue(const struct run *story)
     if (!story->idlers || variant)
         return;
     struct totals sum = {0};
-    struct run r = {.seed = story->seed, .verbose = story->verbose, .trace = story->trace, .sum = &sum};
+    struct run r = {.seed = story->seed,
+                    .salt = story->salt,
+                    .verbose = story->verbose,
+                    .trace = story->trace,
+                    .sum = &sum};
     progress_script_play(progress_script_named(story->cluster ? "drawn-cluster" : "drawn-broker"), &r);
     story->sum->hash ^= sum.hash;
 }

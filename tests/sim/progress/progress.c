@@ -172,7 +172,7 @@ static void make_world(struct progress *p)
 {
     struct run *r = p->r;
     struct sim_config c;
-    sim_config_default(&c, r->seed);
+    sim_config_default(&c, run_salted_seed(r));
     c.recv_size = MEMORY_RECV_BUFFER_BYTES;
     c.verbose = r->trace;
     c.let_sleep = true;

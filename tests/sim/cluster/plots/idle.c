@@ -146,3 +146,25 @@ void plot_parked_changes(struct stage *s)
     stage_pass(s, PARKED_NS);
     stage_fail_over(s, "v");
 }
+
+// The response with the last high watermark is on its way to node 2 when the leader epoch changes, so it is dropped. No record follows.
+void plot_epoch_overtakes_watermark(struct stage *s)
+{
+    static const char *const SESSIONS[] = {"max.incremental.fetch.session.cache.slots", "1000", NULL};
+    s->settings = SESSIONS;
+    stage_allow_hangs(s);
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", "2");
+    stage_create(s, "u", "123", "2");
+    disks_freeze(&s->c, stage_node(s, 3), DISK_DATA, true);
+    stage_begin_write(s, "t");
+    stage_pass(s, 100 * MS);
+    sim_link_cut(s->r->w, 1, 2, true);
+    disks_repair(&s->c, stage_node(s, 3));
+    STAGE_AWAIT(s, !sum_over_replicas(s, 1, add_uncommitted), "the record is not committed");
+    stage_pass(s, 500 * MS);
+    stage_move(s, "t", "12");
+    stage_pass(s, 200 * MS);
+    sim_link_cut(s->r->w, 1, 2, false);
+    STAGE_AWAIT(s, !sum_over_replicas(s, 2, add_uncommitted), "the high watermark does not reach node 2");
+}

@@ -24,28 +24,42 @@ enum {
 };
 #define TXN_ID KP_STR_LIT("txn")
 
-// One record to the leader of "t"; `value` NULL: a tombstone. Returns its offset, or -1.
+struct produce {
+    struct batch_builder batch;
+    struct kp_produce_request_partition_produce_data part;
+    struct kp_produce_request_topic_produce_data topic;
+    struct kp_produce_request request;
+    struct kp_produce_response response;
+};
+
+// One record for "t"; `value` NULL: a tombstone. The caller destroys the batch.
+static void produce_init(struct produce *p, struct stage *s, const char *key, const char *value,
+                         const struct batch_options *o)
+{
+    size_t size = 0;
+    *p = (struct produce){
+        .topic = {.name = KP_STR_LIT("t"), .partition_data = &p->part, .partition_data_n = 1},
+        .request = {.transactional_id = o->transactional ? TXN_ID : KP_STR_NULL,
+                    .acks = -1,
+                    .timeout_ms = 100,
+                    .topic_data = &p->topic,
+                    .topic_data_n = 1}};
+    SL_ASSERT(!batch_builder_append(&p->batch, sim_wall_ms(s->r->w) + AHEAD_MS, record_bytes_text(key),
+                                    value ? record_bytes_text(value) : RECORD_NULL, NULL, 0));
+    SL_ASSERT(!batch_builder_finish(&p->batch, o, NULL, &p->part.records.p, &size));
+    p->part.records.n = (int32_t)size;
+}
+
+// Sends such a record to the leader. Returns its offset, or -1.
 static int64_t put(struct stage *s, const char *key, const char *value, const struct batch_options *o,
                    int16_t acks)
 {
-    struct batch_builder b = {0};
-    const uint8_t *batch = NULL;
-    size_t size = 0;
-    SL_ASSERT(!batch_builder_append(&b, sim_wall_ms(s->r->w) + AHEAD_MS, record_bytes_text(key),
-                                    value ? record_bytes_text(value) : RECORD_NULL, NULL, 0));
-    SL_ASSERT(!batch_builder_finish(&b, o, NULL, &batch, &size));
-    struct kp_produce_request_partition_produce_data part = {.records = {.p = b.buf, .n = (int32_t)size}};
-    struct kp_produce_request_topic_produce_data t = {
-        .name = KP_STR_LIT("t"), .partition_data = &part, .partition_data_n = 1};
-    struct kp_produce_request request = {.transactional_id = o->transactional ? TXN_ID : KP_STR_NULL,
-                                         .acks = acks,
-                                         .timeout_ms = 100,
-                                         .topic_data = &t,
-                                         .topic_data_n = 1};
-    struct kp_produce_response m;
-    bool responded = stage_ask(s, stage_leader(s, "t"), KEY_PRODUCE, 12, &request, &m);
-    batch_builder_destroy(&b);
-    return responded ? m.responses[0].partition_responses[0].base_offset : -1;
+    struct produce p;
+    produce_init(&p, s, key, value, o);
+    p.request.acks = acks;
+    bool responded = stage_ask(s, stage_leader(s, "t"), KEY_PRODUCE, 12, &p.request, &p.response);
+    batch_builder_destroy(&p.batch);
+    return responded ? p.response.responses[0].partition_responses[0].base_offset : -1;
 }
 
 static void put_surely(struct stage *s, const char *key, const char *value)
@@ -65,6 +79,7 @@ static bool try_fetch(struct stage *s, int32_t node, int64_t offset, const char 
     part.fetch_offset = offset;
     part.partition_max_bytes = 1 << 20;
     request.rack_id = kp_str_of(rack);
+    request.isolation_level = (int8_t)s->reads_committed;
     request.topics = &t;
     request.topics_n = 1;
     if (!stage_ask(s, node, KEY_FETCH, 12, &request, &m))
@@ -258,6 +273,15 @@ static struct batch_options transactional_producer(struct stage *s)
                                   .transactional = true};
 }
 
+static void abort_transaction(struct stage *s, const struct batch_options *o, int16_t version)
+{
+    struct kp_end_txn_request end = {
+        .transactional_id = TXN_ID, .producer_id = o->producer_id, .producer_epoch = o->producer_epoch};
+    struct kp_end_txn_response ended;
+    STAGE_AWAIT(s, stage_ask(s, coordinator(s), KEY_END_TXN, version, &end, &ended) && !ended.error_code,
+                "the abort is refused");
+}
+
 // One replica's disk hangs. If all crashed after the commit, that replica could be elected without the batch.
 void plot_cached_transaction(struct stage *s)
 {
@@ -283,15 +307,11 @@ void plot_cached_transaction(struct stage *s)
 // Node 3 has the record of a transaction that is aborted while it is away. Without the marker its readers would wait for ever.
 void plot_missed_marker(struct stage *s)
 {
-    struct kp_end_txn_response ended;
     begin_compacted(s);
     struct batch_options o = transactional_producer(s);
-    struct kp_end_txn_request end = {
-        .transactional_id = TXN_ID, .producer_id = o.producer_id, .producer_epoch = o.producer_epoch};
     STAGE_AWAIT(s, put(s, "gone", "aborted", &o, -1) >= 0, "t takes no transaction");
     stage_stop(s, 3);
-    STAGE_AWAIT(s, stage_ask(s, coordinator(s), KEY_END_TXN, 5, &end, &ended) && !ended.error_code,
-                "the abort is refused");
+    abort_transaction(s, &o, 5);
     churn(s);
     churn(s);
     stage_up(s, "3");
@@ -302,6 +322,74 @@ void plot_missed_marker(struct stage *s)
     churn(s);
     if (newest_of_key(s, 3) != NO_RECORD)
         run_fail(s->r, "node 3 keeps an aborted record as if it were committed");
+}
+
+// The coordinator has verified a batch, and its marker overtakes that response. Under the rules of transaction.version 0 the epoch
+// stays the same, so the batch would open a transaction that nobody ends.
+void plot_marker_overtakes_batch(struct stage *s)
+{
+    struct produce late;
+    s->one_reactor = true;
+    stage_allow_hangs(s);
+    stage_up(s, "4123");
+    struct batch_options o = transactional_producer(s);
+    int32_t from = coordinator(s), leader = from % 3 + 1;
+    stage_create(s, "t", (char[]){(char)('0' + leader), 0}, "1");
+    STAGE_AWAIT(s, put(s, "key", "first", &o, -1) >= 0, "t takes no transaction");
+    stage_pass(s, 50 * MS);
+    o.base_sequence++;
+    produce_init(&late, s, "key", "late", &o);
+    sim_link_delay(s->r->w, (uint32_t)from, (uint32_t)leader, 500 * MS);
+    struct stage_call *call = stage_begin_ask(s, leader, KEY_PRODUCE, 11, &late.request, &late.response);
+    stage_pass(s, 20 * MS);
+    sim_link_delay(s->r->w, (uint32_t)from, (uint32_t)leader, 0);
+    abort_transaction(s, &o, 4);
+    SL_ASSERT(stage_await_answer(call));
+    batch_builder_destroy(&late.batch);
+    stage_pass(s, SEC);
+    fetched in = fetch(s, leader, 0, "");
+    if (in.last_stable_offset != in.high_watermark)
+        run_fail(s->r, "a batch after its transaction's marker has opened another one");
+}
+
+static struct batch_options begin_standalone_transaction(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"transaction.state.log.replication.factor", "1",
+                                           "transaction.state.log.min.isr", "1", NULL};
+    s->settings = SETTINGS;
+    s->c.standalone = true;
+    stage_up(s, "1");
+    stage_create(s, "t", "1", "1");
+    struct batch_options o = transactional_producer(s);
+    STAGE_AWAIT(s, put(s, "key", "first", &o, -1) >= 0, "t takes no transaction");
+    o.base_sequence++;
+    return o;
+}
+
+// The commit could become durable without the batch.
+void plot_standalone_cached_transaction(struct stage *s)
+{
+    struct batch_options o = begin_standalone_transaction(s);
+    stage_set_config(s, "t", "write.caching", "true");
+    stage_pass(s, SEC);
+    disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, true);
+    if (put(s, "key", "second", &o, -1) >= 0)
+        run_fail(s->r, "a transaction's batch is acknowledged, and the disk lacks it");
+    disks_repair(&s->c, stage_node(s, 1));
+    STAGE_AWAIT(s, put(s, "key", "second", &o, -1) >= 0, "the batch is never acknowledged");
+}
+
+void plot_transaction_index_removed(struct stage *s)
+{
+    struct batch_options o = begin_standalone_transaction(s);
+    abort_transaction(s, &o, 5);
+    stage_pass(s, SEC);
+    stage_stop(s, 1);
+    stage_remove(s, 1, "/data/t-0/00000000000000000000.txnindex");
+    stage_up(s, "1");
+    s->reads_committed = true;
+    if (fetch(s, 1, 0, "").aborted_transactions_n != 1)
+        run_fail(s->r, "a fetch does not list an aborted transaction");
 }
 
 // ---- the log start ------------------------------------------------------------------------------------------------------------

@@ -16,7 +16,7 @@
 enum { ANSWER_MS = 3000, PRODUCE_MS = 100 };
 
 // One request on a connection of its own.
-struct call {
+struct stage_call {
     struct stage *s;
     int32_t node;
     int16_t api, version;
@@ -28,7 +28,7 @@ struct call {
 
 static void call_fiber(void *arg)
 {
-    struct call *c = arg;
+    struct stage_call *c = arg;
     struct link link;
     struct ask a;
     char host[32];
@@ -41,7 +41,7 @@ static void call_fiber(void *arg)
     c->over = true;
 }
 
-static void call_begin(struct call *c)
+static void call_begin(struct stage_call *c)
 {
     SL_ASSERT(fiber_spawn(c->s->c.people, call_fiber, c, 0));
     io_doorbell(NULL, reactor_io(c->s->c.people));
@@ -49,24 +49,29 @@ static void call_begin(struct call *c)
 
 static bool call_is_over(void *arg)
 {
-    return ((struct call *)arg)->over;
+    return ((struct stage_call *)arg)->over;
 }
 
-static bool call_wait(struct call *c)
+bool stage_await_answer(struct stage_call *c)
 {
     SL_ASSERT(sim_run(c->s->r->w, 2 * MS * ANSWER_MS, call_is_over, c));
     return !c->rc;
 }
 
+struct stage_call *stage_begin_ask(struct stage *s, int32_t node, int16_t api, int16_t version,
+                                   const void *request, void *response)
+{
+    struct stage_call *c = arena_alloc(&s->arena, sizeof(*c));
+    *c = (struct stage_call){
+        .s = s, .node = node, .api = api, .version = version, .request = request, .response = response};
+    call_begin(c);
+    return c;
+}
+
 bool stage_ask(struct stage *s, int32_t node, int16_t api, int16_t version, const void *request,
                void *response)
 {
-    struct call c = {
-        .s = s, .node = node, .api = api, .version = version, .request = request, .response = response};
-    if (node < 0)
-        return false;
-    call_begin(&c);
-    return call_wait(&c);
+    return node >= 0 && stage_await_answer(stage_begin_ask(s, node, api, version, request, response));
 }
 
 // ---- the operator -----------------------------------------------------------------------------------------------------------
@@ -95,19 +100,19 @@ uint32_t stage_create_at(struct stage *s, const char *nodes, const char *topic, 
                                                          .configs_n = 1};
     struct kp_create_topics_request request = {.topics = &t, .topics_n = 1, .timeout_ms = ANSWER_MS};
     struct kp_create_topics_response m[CLUSTER_NODES];
-    struct call calls[CLUSTER_NODES];
+    struct stage_call calls[CLUSTER_NODES];
     uint32_t n = 0, created = 0;
     for (; nodes[n]; n++) {
-        calls[n] = (struct call){.s = s,
-                                 .node = nodes[n] - '0',
-                                 .api = KEY_CREATE_TOPICS,
-                                 .version = 7,
-                                 .request = &request,
-                                 .response = &m[n]};
+        calls[n] = (struct stage_call){.s = s,
+                                       .node = nodes[n] - '0',
+                                       .api = KEY_CREATE_TOPICS,
+                                       .version = 7,
+                                       .request = &request,
+                                       .response = &m[n]};
         call_begin(&calls[n]);
     }
     while (n--)
-        created += call_wait(&calls[n]) && !m[n].topics[0].error_code;
+        created += stage_await_answer(&calls[n]) && !m[n].topics[0].error_code;
     return created;
 }
 
@@ -158,7 +163,7 @@ int32_t stage_leader(struct stage *s, const char *topic)
 }
 
 struct write {
-    struct call call;
+    struct stage_call call;
     struct kp_produce_request_partition_produce_data part;
     struct kp_produce_request_topic_produce_data topic;
     struct kp_produce_request request;
@@ -186,12 +191,12 @@ static struct write *write_begin(struct stage *s, int32_t node, const char *topi
                                              .timeout_ms = PRODUCE_MS,
                                              .topic_data = &w->topic,
                                              .topic_data_n = 1};
-    w->call = (struct call){.s = s,
-                            .node = node,
-                            .api = KEY_PRODUCE,
-                            .version = 12,
-                            .request = &w->request,
-                            .response = &w->response};
+    w->call = (struct stage_call){.s = s,
+                                  .node = node,
+                                  .api = KEY_PRODUCE,
+                                  .version = 12,
+                                  .request = &w->request,
+                                  .response = &w->response};
     call_begin(&w->call);
     return w;
 }
@@ -204,7 +209,8 @@ void stage_begin_write(struct stage *s, const char *topic)
 bool stage_try_write_at(struct stage *s, int32_t node, const char *topic, int16_t acks)
 {
     struct write *w = node < 0 ? NULL : write_begin(s, node, topic, acks);
-    bool done = w && call_wait(&w->call) && !w->response.responses[0].partition_responses[0].error_code;
+    bool done =
+        w && stage_await_answer(&w->call) && !w->response.responses[0].partition_responses[0].error_code;
     if (done && acks < 0) {
         SL_ASSERT(s->acks_n < STAGE_ACKS);
         s->acks[s->acks_n++] = (struct stage_ack){

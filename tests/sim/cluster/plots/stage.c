@@ -59,7 +59,7 @@ static void on_fail(void *run, const char *what)
 void stage_init(struct stage *s, struct run *r)
 {
     struct sim_config world;
-    sim_config_default(&world, r->seed);
+    sim_config_default(&world, run_salted_seed(r));
     world.verbose = r->trace;
     world.on_fail = on_fail;
     world.on_fail_arg = r;

@@ -24,6 +24,7 @@ struct stage {
     bool two_voters;
     bool combined; // the two voters are brokers too
     bool one_reactor;
+    bool reads_committed;        // the consumer of replicas.c
     const char *const *settings; // of all nodes: key, value, ..., NULL; or NULL
     uint32_t acks_n;
     struct stage_ack {
@@ -81,6 +82,10 @@ void stage_await_sets(struct stage *s, const char *topic, const char *isr, const
 // False: no answer came.
 bool stage_ask(struct stage *s, int32_t node, int16_t api, int16_t version, const void *request,
                void *response);
+// The same in two steps. Request and response must stay valid in between.
+struct stage_call *stage_begin_ask(struct stage *s, int32_t node, int16_t api, int16_t version,
+                                   const void *request, void *response);
+bool stage_await_answer(struct stage_call *c);
 // The machine that the metadata sends clients to; -1: none.
 int32_t stage_leader(struct stage *s, const char *topic);
 // Asks all `nodes` at once. Returns how many say that they have created it.
@@ -165,6 +170,16 @@ void plot_copy_lacks_end(struct stage *s);
 void plot_copy_lacks_beginning(struct stage *s);
 void plot_compacted_copy_lacks_middle(struct stage *s);
 void plot_moved_back_by_hand(struct stage *s);
+void plot_standalone_without_journal(struct stage *s);
+void plot_hole_in_metadata(struct stage *s);
+void plot_first_metadata_batch_damaged(struct stage *s);
+void plot_outdated_copy(struct stage *s);
+void plot_stray_on_failing_disk(struct stage *s);
+void plot_checkpoint_beside_move(struct stage *s);
+void plot_crash_in_move(struct stage *s);
+// members.c
+void plot_static_id_forgotten(struct stage *s);
+void plot_downgrade_while_waiting(struct stage *s);
 // controller.c
 void plot_late_proposal(struct stage *s);
 void plot_flap(struct stage *s);
@@ -213,6 +228,9 @@ void plot_missed_tombstone(struct stage *s);
 void plot_reassigned_back(struct stage *s);
 void plot_added_and_eligible(struct stage *s);
 void plot_missed_marker(struct stage *s);
+void plot_transaction_index_removed(struct stage *s);
+void plot_standalone_cached_transaction(struct stage *s);
+void plot_marker_overtakes_batch(struct stage *s);
 void plot_diverged_at_start(struct stage *s);
 void plot_second_batch_first(struct stage *s);
 void plot_second_batch_after_full_disk(struct stage *s);
@@ -242,6 +260,7 @@ void plot_mirror_on_old_broker(struct stage *s);
 // idle.c
 void plot_idle_partitions(struct stage *s);
 void plot_parked_changes(struct stage *s);
+void plot_epoch_overtakes_watermark(struct stage *s);
 // leaders.c
 void plot_answer_before_image(struct stage *s);
 void plot_damaged_batch(struct stage *s);

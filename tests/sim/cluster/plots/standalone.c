@@ -14,6 +14,7 @@
 #define METADATA_LOG  DISKS_METADATA_PATH "/" META_TOPIC_NAME "-0"
 #define FIRST_SEGMENT "00000000000000000000.log"
 enum { FIRST = 1, SECOND = 2 }; // as in struct machine's `unmounted`
+enum { SECOND_DRIVE = 2 };      // as disks_mount numbers them
 
 static struct machine *begin(struct stage *s)
 {
@@ -61,6 +62,18 @@ static void refuses_without(struct stage *s, const char *path, const char *words
     rename_by_hand(s, "/removed", path);
     stage_up(s, "1");
     stage_verify(s, "t");
+}
+
+// Of "t", to the second directory.
+static void begin_move(struct stage *s)
+{
+    int32_t partition = 0;
+    struct kp_alter_replica_log_dirs_request_alter_replica_log_dir_topic topic = {KP_STR_LIT("t"), &partition,
+                                                                                  1};
+    struct kp_alter_replica_log_dirs_request_alter_replica_log_dir to = {KP_STR_LIT("/data2"), &topic, 1};
+    struct kp_alter_replica_log_dirs_response response;
+    SL_ASSERT(stage_ask(s, 1, KEY_ALTER_REPLICA_LOG_DIRS, 2,
+                        &(struct kp_alter_replica_log_dirs_request){&to, 1}, &response));
 }
 
 // ---- partition.metadata -------------------------------------------------------------------------------------------------------
@@ -113,6 +126,55 @@ void plot_emptied_metadata_log(struct stage *s)
     (void)begin(s);
     stage_stop(s, 1);
     refuses_without(s, METADATA_LOG "/" FIRST_SEGMENT, "but the metadata log is empty");
+}
+
+// ---- damage -------------------------------------------------------------------------------------------------------------------
+void plot_standalone_without_journal(struct stage *s)
+{
+    (void)begin(s);
+    stage_kill(s, 1);
+    refuses_without(s, "/data/sluice.journal.d", "is missing after an unclean shutdown");
+}
+
+static void flip_metadata_byte(struct stage *s, uint64_t position)
+{
+    struct sim_host *host = stage_node(s, 1)->host;
+    uint8_t byte;
+    SL_ASSERT(sim_disk_read(host, METADATA_LOG "/" FIRST_SEGMENT, position, &byte, 1) == 1);
+    byte = (uint8_t)~byte;
+    SL_ASSERT(!sim_disk_poke(host, METADATA_LOG "/" FIRST_SEGMENT, position, &byte, 1));
+}
+
+static void refuses_damaged_metadata(struct stage *s, uint64_t position, const char *words)
+{
+    flip_metadata_byte(s, position);
+    expect_refusal(s, words);
+    flip_metadata_byte(s, position);
+    stage_up(s, "1");
+    stage_verify(s, "t");
+}
+
+void plot_hole_in_metadata(struct stage *s)
+{
+    (void)begin(s);
+    stage_stop(s, 1);
+    refuses_damaged_metadata(s, BATCH_LENGTH, "sound batches follow");
+}
+
+// A snapshot and the index let the start pass over the first batch. Only the first append reads it.
+void plot_first_metadata_batch_damaged(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"internal.metadata.log.segment.bytes", "1048576",
+                                           "metadata.log.max.record.bytes.between.snapshots", "1", NULL};
+    (void)begin(s);
+    stage_stop(s, 1);
+    s->settings = SETTINGS;
+    stage_up(s, "1");
+    for (int i = 0; i < 100; i++)
+        stage_set_config(s, "t", "segment.ms", i % 2 ? "600000" : "700000");
+    stage_pass(s, SEC);
+    stage_stop(s, 1);
+    refuses_damaged_metadata(s, BATCH_LENGTH, "is damaged at position 0: restore a backup");
 }
 
 // ---- a directory is missing ---------------------------------------------------------------------------------------------------
@@ -228,13 +290,7 @@ void plot_compacted_copy_lacks_middle(struct stage *s)
 void plot_moved_back_by_hand(struct stage *s)
 {
     struct machine *m = begin(s);
-    int32_t partition = 0;
-    struct kp_alter_replica_log_dirs_request_alter_replica_log_dir_topic topic = {KP_STR_LIT("t"), &partition,
-                                                                                  1};
-    struct kp_alter_replica_log_dirs_request_alter_replica_log_dir to = {KP_STR_LIT("/data2"), &topic, 1};
-    struct kp_alter_replica_log_dirs_response response;
-    SL_ASSERT(stage_ask(s, 1, KEY_ALTER_REPLICA_LOG_DIRS, 2,
-                        &(struct kp_alter_replica_log_dirs_request){&to, 1}, &response));
+    begin_move(s);
     STAGE_AWAIT(s, sim_disk_size(m->host, "/data/t-0") == -ENOENT, "the move does not end");
     stage_pass(s, SEC);
     stage_kill(s, 1);
@@ -246,6 +302,96 @@ void plot_moved_back_by_hand(struct stage *s)
     rename_by_hand(s, "/data2/t-0", "/data/t-0");
     expect_refusal(s, "move it back");
     rename_by_hand(s, "/data/t-0", "/data2/t-0");
+    stage_up(s, "1");
+    stage_verify(s, "t");
+}
+
+static void copy_to_second(void *from_and_to, const char *path, uint64_t size)
+{
+    struct sim_host **hosts = from_and_to;
+    char copy[128], bytes[4096];
+    snprintf(copy, sizeof(copy), "/data2%s", path + strlen("/data"));
+    SL_ASSERT(sim_disk_read(hosts[0], path, 0, bytes, sizeof(bytes)) == (int64_t)size);
+    SL_ASSERT(!sim_disk_create(hosts[1], copy) && (!size || !sim_disk_poke(hosts[1], copy, 0, bytes, size)));
+}
+
+// The log was copied by hand, and the original has got records since. Then its disk is missing.
+void plot_outdated_copy(struct stage *s)
+{
+    struct machine *m = begin(s);
+    stage_stop(s, 1);
+    struct sim_host *backup = stage_snapshot(s, 1);
+    stage_up(s, "1");
+    stage_write(s, "t");
+    stage_stop(s, 1);
+    SL_ASSERT(!sim_disk_mkdir(m->host, "/data2/t-0"));
+    sim_disk_walk(backup, "/data/t-0", copy_to_second, (struct sim_host *[]){backup, m->host});
+    m->unmounted = FIRST;
+    stage_up(s, "1");
+    if (stage_leader(s, "t") >= 0)
+        run_fail(s->r, "an outdated copy is served");
+}
+
+static bool is_set_aside(void *host)
+{
+    return sim_disk_size(host, "/data/t-0") == -ENOENT;
+}
+
+// A crash has left a new partition's directory empty. The second disk has that of a deleted namesake, and fails as it is renamed.
+void plot_stray_on_failing_disk(struct stage *s)
+{
+    static const char PATH[] = "/data2/t-0/partition.metadata",
+                      OTHER[] = "version: 0\ntopic_id: AAAAAAAAAAEAAAAAAAAABw";
+    struct machine *m = begin(s);
+    scene_delete_topic(s);
+    s->acks_n = 0;
+    SL_ASSERT(stage_create_at(s, "1", "t", "1", "1"));
+    stage_kill(s, 1);
+    rename_by_hand(s, "/data/t-0", "/removed");
+    SL_ASSERT(!sim_disk_mkdir(m->host, "/data/t-0") && !sim_disk_mkdir(m->host, "/data2/t-0"));
+    SL_ASSERT(!sim_disk_create(m->host, PATH) && !sim_disk_poke(m->host, PATH, 0, OTHER, strlen(OTHER)));
+    m->due = 0;
+    machine_tend(&s->c, m, true);
+    SL_ASSERT(sim_run(s->r->w, 10 * SEC, is_set_aside, m->host));
+    m->ails = m->ailed = true;
+    sim_disk_break_drive(m->host, SECOND_DRIVE, true);
+    stage_up(s, "1");
+    stage_verify(s, "t");
+}
+
+// ---- a move waits for the metadata log ----------------------------------------------------------------------------------------
+static void move_until_assignment(struct stage *s, struct machine *m)
+{
+    disks_freeze(&s->c, m, DISK_METADATA, true);
+    begin_move(s);
+    STAGE_AWAIT(s, sim_disk_size(m->host, "/data2/t-0") >= 0, "the copy never gets the partition's name");
+}
+
+// The metadata log could be in the same directory, and wait for room in its journal. So checkpoints must go on.
+void plot_checkpoint_beside_move(struct stage *s)
+{
+    s->one_reactor = true;
+    struct machine *m = begin(s);
+    stage_create(s, "u", "1", "1");
+    stage_create(s, "v", "1", "1");
+    SL_ASSERT(sim_disk_size(m->host, "/data/v-0") >= 0);
+    move_until_assignment(s, m);
+    uint64_t before = stage_metric(s, 1, METRIC_CHECKPOINTS), until = sim_now_ns(s->r->w) + SEC;
+    while (stage_metric(s, 1, METRIC_CHECKPOINTS) == before)
+        if (!stage_try_write(s, "v", 1) || sim_now_ns(s->r->w) > until)
+            run_fail(s->r, "no checkpoint ends while a move waits for the metadata log");
+    disks_repair(&s->c, m);
+    stage_verify(s, "t");
+}
+
+// Both directories have the partition.
+void plot_crash_in_move(struct stage *s)
+{
+    struct machine *m = begin(s);
+    move_until_assignment(s, m);
+    stage_pass(s, 100 * MS);
+    stage_power_cut(s, 1);
+    disks_repair(&s->c, m);
     stage_up(s, "1");
     stage_verify(s, "t");
 }
