@@ -110,42 +110,32 @@ part_tsan() {
 
 # The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. The sample is the first
 # quarter of each kind's seeds. The long form runs all of them with sanitizers, which takes four times as long, and many more without.
+# Those are new on each day, or those of SLUICE_TEST_DATE=YYYYMMDD. The date also salts the canaries, which must not depend on any draw.
 part_sim() {
     build release sluice-sim
     if long; then
+        local day=${SLUICE_TEST_DATE:-$(date -u +%Y%m%d)}
+        local base=$((day * 100000))
+        say "simulator seeds of SLUICE_TEST_DATE=$day"
         build asan sluice-sim
-        seeds "$BUILD/sluice-sim" 24 408
-        checked "$BUILD/sluice-sim" --seeds 5101..10000 --jobs "$JOBS"
+        checked "$BUILD/sluice-sim" --canaries --salt "$day"
+        seeds "$BUILD/sluice-sim" 24 408 "$base"
+        checked "$BUILD/sluice-sim" --seeds "$((base + 5101))..$((base + 10000))" --jobs "$JOBS"
         seeds "$BUILD/asan/sluice-sim" 0 24
-        checked "$BUILD/asan/sluice-sim" --seeds 301..1500 --jobs "$JOBS"
+        checked "$BUILD/asan/sluice-sim" --seeds "$((base + 10001))..$((base + 11200))" --jobs "$JOBS"
     else
         seeds "$BUILD/sluice-sim" 0 6 # each canary plays one more seed of its story, and every plot is played there
     fi
     checked "$BUILD/sluice-sim" --seeds 1..20 --replay-check --jobs "$JOBS"
-    checked "$BUILD/sluice-sim" --broker --txns --with direct --seed 24 # a move waits for the metadata log, whose journal is full
-    checked "$BUILD/sluice-sim" --with caching --seed 242 # a topic is deleted while another log waits for disk space
-    checked "$BUILD/sluice-sim" --seed 101 # the same while the topic still waits for its turn in a checkpoint
-    checked "$BUILD/sluice-sim" --seed 102 # the first block of a journal file is unreadable when it is read a second time
-    checked "$BUILD/sluice-sim" --seed 980696 # a topic is deleted while its compacted segment waits for disk space
-    checked "$BUILD/sluice-sim" --with caching --seed 984370 # a direct write is torn below the log start
-    checked "$BUILD/sluice-sim" --with keyed --seed 983124 # the log start offsets cannot be read after a clean shutdown
-    checked "$BUILD/sluice-sim" --shapes --seed 79 # write-back comes in waves, and producers are slow during each
-    checked "$BUILD/sluice-sim" --with faults --seed 111 # one shard's failed syncfs loses what another has written and then reads
-    checked "$BUILD/sluice-sim" --dirs --seed 187 # a disk fails while a deleted topic's directory on it is renamed
-    checked "$BUILD/sluice-sim" --groups --seed 894 # a crash undoes the new id of a static member
-    checked "$BUILD/sluice-sim" --groups --seed 57 # a consumer group becomes a classic one while a member waits for partitions
-    checked "$BUILD/sluice-sim" --dirs --with mistakes --seed 901217 # a compacted log with empty segments has no recovery point
-    checked "$BUILD/sluice-sim" --dirs --with mistakes --seed 902940 # the first batch of the active metadata segment is damaged
-    checked "$BUILD/sluice-sim" --cluster --seed 960115 # a new epoch makes a follower drop the response with the last high watermark
-    checked "$BUILD/sluice-sim" --canaries --jobs "$JOBS"
+    checked "$BUILD/sluice-sim" --canaries
 }
 
-# seeds PROGRAM FROM TO: of each kind of story the seeds between so many 24ths of its usual number, rounded up.
+# seeds PROGRAM FROM TO [BASE]: of each kind of story the seeds between so many 24ths of its usual number, rounded up, above BASE.
 seeds() {
-    local kind count
+    local kind count base=${4:-0}
     while read -r count kind; do
         # shellcheck disable=SC2086
-        checked "$1" $kind --seeds "$(((count * $2 + 23) / 24 + 1))..$(((count * $3 + 23) / 24))" --jobs "$JOBS"
+        checked "$1" $kind --seeds "$((base + (count * $2 + 23) / 24 + 1))..$((base + (count * $3 + 23) / 24))" --jobs "$JOBS"
     done <<'END'
 300
 150 --with keyed
