@@ -7,7 +7,7 @@ source "$ROOT/tools/lib/foreign.sh"
 
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
-PARTS=(lint unit micro proto tsan fuzz sim machine clients hostile kill9 cluster chaos interop noring containers helm packages arm64 timed bare)
+PARTS=(lint unit micro proto tsan fuzz sim machine clients hostile kill9 cluster chaos crowd interop noring containers helm packages arm64 timed bare)
 # Those that run only with --long or when named: they take long, or install heavy tools.
 # shellcheck disable=SC2034
 LONG_ONLY=(helm arm64 timed bare)
@@ -19,7 +19,7 @@ ALONE=(timed bare)
 QUICK=(lint unit)
 # Those that talk to brokers, and so wait much of the time, by lane.
 # shellcheck disable=SC2034
-TALKING=("clients" "hostile kill9 interop noring" "cluster chaos" "machine containers helm packages")
+TALKING=("clients" "hostile kill9 interop noring" "cluster chaos" "machine crowd containers helm packages")
 # The others compute, in two lanes, because the lint and the canaries mostly use one core. These have the second, and open no port.
 # shellcheck disable=SC2034
 PORTLESS="lint sim"
@@ -30,7 +30,7 @@ COMPUTING_NICENESS=10
 declare -A NEEDS=(
     [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
     [machine]="clients" [clients]="test clients browser zookeeper kerberos" [hostile]="test clients" [kill9]="test clients"
-    [cluster]="test clients zookeeper" [chaos]="test clients"
+    [cluster]="test clients zookeeper" [chaos]="test clients" [crowd]="clients"
     [noring]="test clients browser zookeeper kerberos" [interop]="clients" [containers]="clients"
     [helm]="clients" [packages]="deb" [arm64]="deb clients" [timed]="clients" [bare]="clients"
 )
@@ -259,6 +259,14 @@ part_chaos() {
     long && args+=(--long --jobs 3)
     programs asan
     counted tests/clients/chaos "$BUILD/asan" --deps "$BUILD" "${args[@]}"
+}
+
+# Many ordinary clients, of which some pause. Sanitizers would hide whether memory stays within the plan.
+part_crowd() {
+    local args=()
+    long && args+=(--long)
+    programs release
+    counted tests/clients/crowd "$BUILD" "${args[@]}"
 }
 
 # Without io_uring, as in containers: a sample of other parts with its system calls forbidden. Each can be run so as a whole:
