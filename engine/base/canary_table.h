@@ -68,6 +68,11 @@
     X(DEFER_STALLS_MOVE, "S12: a move waits for flush.ms")                                                   \
     X(DEFER_UNBOOKED, "S8: the journal gives away the space that deferred records need")                     \
     X(PUBLISHED_CHANGES, "S13: write-back pads the last block in the extent, over what was published")       \
+    X(FETCH_AWAITS_ITSELF, "S13: a fetch pins the whole read cache, and then waits for its memory")          \
+    X(FETCH_NO_CURSOR, "S13: a fetch that was cut short begins at the same partition again")                 \
+    X(FETCH_UNDIVIDED, "S13: every shard reads its share from disk, and the excess is dropped")              \
+    X(CACHE_KEEPS_LOAN, "S13: an idle shard keeps the read cache that it has borrowed")                      \
+    X(SHARE_SKIPS_LARGE, "a share fetch that has records passes over a batch above its estimate")            \
     X(CUT_UNFENCED, "S14: a log is cut without an entry in the journal")                                     \
     X(CUT_NOT_SYNCED, "S14: what stays of a log that is cut is not synced before its entries are void")      \
     X(CUT_IN_FLIGHT, "S14: a cut does not wait for what is under way")                                       \

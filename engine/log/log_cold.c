@@ -1,5 +1,5 @@
 // Reading what left memory: through the cold cache (cache.h), for sequential readers ahead of them (stream.h). What is there
-// is handed out at once; what is not, a fiber waits for.
+// is handed out at once; what is not, a fiber waits for. Nothing here waits for memory: a read that gets none ends with -ENOMEM.
 #include "engine/base/sort.h"
 #include "engine/log/segment/cache.h"
 #include "engine/log/stream.h"
@@ -8,37 +8,42 @@
 #include <stdlib.h>
 #include <string.h>
 
-// Waits for memory that replies hold, in turn, before an empty answer leaves it to the client to come again.
-enum { MEMORY_TRIES = 50 };
-static const uint64_t MEMORY_WAIT_NS = 2ull * 1000 * 1000;
-
 struct cold {
     struct files_job job;
     struct log *l;
     struct log_read *rd;
 };
 
-// Bytes from `pos` to the end of its extent, of a segment's file, or of `n`.
-static uint32_t within(const struct cache *c, const struct segment *s, uint32_t pos, uint32_t n)
+// How many of `n` bytes from `pos` the entry has.
+static uint32_t within(const struct cache_entry *e, uint32_t pos, uint32_t n)
 {
-    uint32_t step = cache_extent_bytes(c), to_end = step - pos % step;
-    return SL_MIN(SL_MIN(n, to_end), s->mem_start - pos);
+    return SL_MIN(n, cache_entry_end(e) - pos);
 }
 
 // ---- headers --------------------------------------------------------------------------------------------------------------
-// Fiber: copies [pos, pos + n) out of file and memory.
-static int copy_cached(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n)
+// A header costs one block. A walk over small batches, where the index is sparse, reads twice as much each time.
+static uint32_t header_read_end(const struct segment *s, uint32_t pos, uint32_t n)
+{
+    const struct cache *c = s->log->env->cache;
+    uint32_t block = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK), end = pos + n;
+    uint32_t most = cache_has(c, s, pos, pos + 1) ? 0 : SL_MIN(block, cache_extent_bytes(c) / 4);
+    for (uint32_t span = 2 * IO_BLOCK; span <= most && cache_has(c, s, block - span, block); span *= 2)
+        end = block + span;
+    return SL_MIN(end, s->mem_start);
+}
+
+// Copies [pos, pos + n) out of cache and memory. With `reads` it runs in a fiber; without, -EAGAIN: it is not all there.
+static int copy_cached(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n, bool reads)
 {
     struct cache *c = s->log->env->cache;
-    int rc = segment_open(s, false);
-    while (n && !rc) {
-        if (segment_peek(s, pos, dst, n))
-            return 0;
-        uint32_t k = within(c, s, pos, n);
-        struct cache_entry *e = cache_want(c, s, pos, pos + k);
+    int rc = reads ? segment_open(s, false) : 0;
+    while (n && !rc && !segment_peek(s, pos, dst, n)) {
+        struct cache_entry *e =
+            reads ? cache_want(c, s, pos, header_read_end(s, pos, n)) : cache_ready(c, s, pos, pos + 1);
         if (!e)
-            return -ENOMEM;
-        rc = cache_wait(e);
+            return reads ? -ENOMEM : -EAGAIN;
+        uint32_t k = within(e, pos, n);
+        rc = reads ? cache_wait(e) : 0;
         if (!rc)
             memcpy(dst, e->e.mem + (pos - e->e.pos), k);
         cache_unhold(e);
@@ -49,29 +54,11 @@ static int copy_cached(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n
     return rc;
 }
 
-// The same without suspension. False: it is not all there.
-static bool copy_ready(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n)
-{
-    struct cache *c = s->log->env->cache;
-    while (n && !segment_peek(s, pos, dst, n)) {
-        uint32_t k = pos < s->mem_start ? within(c, s, pos, n) : 0;
-        struct cache_entry *e = k ? cache_ready(c, s, pos, pos + k) : NULL;
-        if (!e)
-            return false;
-        memcpy(dst, e->e.mem + (pos - e->e.pos), k);
-        cache_unhold(e);
-        pos += k;
-        dst += k;
-        n -= k;
-    }
-    return true;
-}
-
 static int header_cached(struct segment *s, uint32_t pos, struct batch_info *out)
 {
     uint8_t head[BATCH_HEADER_SIZE];
     uint32_t n = segment_header_bytes(s, pos);
-    int rc = n ? copy_cached(s, pos, head, n) : -EBADMSG;
+    int rc = n ? copy_cached(s, pos, head, n, true) : -EBADMSG;
     return rc ? rc : segment_header_check(s, pos, head, out);
 }
 
@@ -144,11 +131,11 @@ static int find_first(struct log *l, struct segment *s, const struct log_read *r
         if (rc && rc != -EBADMSG)
             return rc;
     }
-    *st = (struct stream){.file_id = s->file_id};
+    *st = (struct stream){.file_id = s->file_id, .offset = rd->offset};
     int rc = log_find_cached(s, rd->offset, pos, b);
-    if (!rc && *pos == 0) // whoever begins at the beginning goes on
-        stream_widen(l, st);
-    st->passed = *pos;
+    st->advanced = !rc && *pos == 0; // whoever begins at the beginning goes on
+    stream_widen(l, st);
+    st->pos = st->passed = rc ? 0 : *pos;
     return rc;
 }
 
@@ -231,6 +218,7 @@ static void stream_goes_on(struct log *l, struct segment *s, uint32_t pos, const
         at = walk_read(rd, pos, &hit, &st->offset);
     }
     st->pos = pos + at;
+    st->advanced = true;
     st->passed = SL_MAX(st->passed, pos + rd->bytes);
     if (st->offset < 0)
         return;
@@ -238,8 +226,11 @@ static void stream_goes_on(struct log *l, struct segment *s, uint32_t pos, const
         const struct segment *next = log_segment_behind(l, s->base_offset);
         if (!next)
             return;
-        *st = (struct stream){.file_id = next->file_id, .offset = st->offset, .window = st->window};
+        *st = (struct stream){
+            .file_id = next->file_id, .offset = st->offset, .window = st->window, .advanced = true};
     }
+    if (!s->sealed && st->pos >= s->mem_start) // it has caught up, and needs no share of the read-ahead
+        st->window = 0;
     stream_put(l, st);
 }
 
@@ -250,8 +241,8 @@ static int piece_add(struct log_read *rd, struct cache_entry *e, uint32_t pos, u
     struct log_piece *p = realloc(rd->pieces, (rd->pieces_n + 1) * sizeof(*p));
     if (!p)
         return -ENOMEM;
-    uint32_t end = e->e.pos + e->want;
-    if (pos + n == end && e->indexed && e->seg->log->cfg.registry) // its readers keep what they have read
+    uint32_t end = cache_entry_end(e);
+    if (pos + n == end && e->slot && e->seg->log->cfg.registry) // its readers keep what they have read
         cache_discard(e);
     else if (pos + n == end && end > st->passed)
         cache_passed(e);
@@ -261,67 +252,60 @@ static int piece_add(struct log_read *rd, struct cache_entry *e, uint32_t pos, u
     return 0;
 }
 
-// Fiber. Asks for all extents of [pos, pos + n), n > 0, of the file, then for what lies ahead, and waits in order.
-static int collect_file(struct segment *s, uint32_t pos, uint32_t n, struct log_read *rd, struct stream *st)
+static void pieces_drop(struct log *l, struct log_read *rd)
 {
-    struct cache *c = s->log->env->cache;
-    uint32_t most = n / cache_extent_bytes(c) + 2, k = 0, got = 0, done = 0;
-    struct cache_entry **e = calloc(most, sizeof(struct cache_entry *));
-    int rc = e ? segment_open(s, false) : -ENOMEM;
-    while (got < n && !rc) {
-        uint32_t len = within(c, s, pos + got, n - got);
-        SL_ASSERT(k < most);
-        if (!(e[k++] = cache_want(c, s, pos + got, pos + got + len)))
-            break;
-        got += len;
-    }
-    if (got == n && !rc)
-        stream_read_ahead(log_of(s->log), s, st, pos + n);
-    for (uint32_t i = 0, at = pos; i < k; i++) {
-        uint32_t len = e[i] ? SL_MIN(e[i]->e.pos + cache_extent_bytes(c), pos + n) - at : 0;
-        rc = rc ? rc : e[i] ? cache_wait(e[i]) : -ENOMEM;
-        if (!rc)
-            rc = piece_add(rd, e[i], at, len, st);
-        if (rc && e[i])
-            cache_unhold(e[i]);
-        done += rc ? 0 : len;
-        at += len;
-    }
-    free(e);
-    return rc == -ENOMEM && done ? 0 : rc;
-}
-
-// [pos, pos + n): what left memory from the file, the rest from extents. A shortage of memory ends it early.
-static int collect(struct segment *s, uint32_t pos, uint32_t n, struct log_read *rd, struct stream *st)
-{
-    while (n) {
-        uint32_t before = rd->bytes, k = pos < s->mem_start ? SL_MIN(n, s->mem_start - pos) : n;
-        int rc = pos < s->mem_start ? collect_file(s, pos, k, rd, st) : log_add_pieces(s, pos, k, rd);
-        if (rc)
-            return rc == -ENOMEM && rd->bytes ? 0 : rc;
-        if (rd->bytes - before < k)
-            return 0;
-        pos += k;
-        n -= k;
-    }
-    return 0;
-}
-
-// KIP-74: less than the first batch is nothing.
-static int whole_or_nothing(struct log *l, struct log_read *rd, uint32_t first)
-{
-    if (rd->bytes >= first)
-        return 0;
     log_pieces_free(l->env, rd->pieces, rd->pieces_n);
     rd->pieces = NULL;
     rd->pieces_n = rd->bytes = 0;
+}
+
+// NULL: it is of the tail.
+static struct cache_entry *entry_of(const struct log_piece *p)
+{
+    return p->ext->cache ? SL_CONTAINER_OF(p->ext, struct cache_entry, e) : NULL;
+}
+
+// Adds [pos, pos + n) and starts the reads that it needs. A shortage of memory ends it early, but less than the first batch is
+// nothing (KIP-74): -ENOMEM.
+static int collect(struct segment *s, uint32_t pos, uint32_t n, uint32_t first, struct log_read *rd,
+                   const struct stream *st)
+{
+    struct cache *c = s->log->env->cache;
+    int rc = rd->ticket && !cache_admit(c, rd->ticket, first) ? -ENOMEM : 0;
+    while (!rc && rd->bytes < n && pos + rd->bytes < s->mem_start) {
+        uint32_t at = pos + rd->bytes, upto = SL_MIN(pos + n, s->mem_start);
+        struct cache_entry *e = cache_want(c, s, at, upto);
+        rc = e ? piece_add(rd, e, at, within(e, at, upto - at), st) : -ENOMEM;
+        if (rc && e)
+            cache_unhold(e);
+    }
+    if (!rc && rd->bytes < n)
+        rc = log_add_pieces(s, pos + rd->bytes, n - rd->bytes, rd);
+    rd->shortened |= rc != 0;
+    if (rd->bytes >= SL_MIN(first, n))
+        return 0;
+    for (uint32_t i = 0; i < rd->pieces_n;
+         i++) // many small entries may take more memory than the batch would
+        if (entry_of(&rd->pieces[i]) && rd->pieces[i].ext->refs == 1)
+            cache_discard(entry_of(&rd->pieces[i]));
+    pieces_drop(log_of(s->log), rd);
     return -ENOMEM;
 }
 
-// No reply holds more than its share of the pool, but for a first batch.
-static uint32_t bounded(const struct log *l, uint32_t n, const struct batch_info *first)
+// How much of [pos, end) to read. A client drops an incomplete last batch and fetches it again, so little of that is read: whole
+// batches end within one interval of the last index entry. A wrong entry only shortens the read.
+static uint32_t read_size(struct segment *s, struct log_read *rd, uint32_t pos, uint32_t end,
+                          const struct batch_info *first)
 {
-    return SL_MIN(n, SL_MAX(cache_window(l->env->cache), first->size));
+    uint32_t allowed = log_want_bytes(rd, pos, end, first);
+    uint64_t n = rd->window ? SL_MIN(allowed, SL_MAX(rd->window, first->size)) : allowed;
+    if (n > first->size && n < end - pos) {
+        uint32_t last = last_entry(s, pos, pos + (uint32_t)n + 1).position - pos;
+        if (last >= first->size)
+            n = SL_MIN(n, (uint64_t)last + s->log->cfg.index_interval_bytes);
+    }
+    rd->shortened = n < allowed;
+    return (uint32_t)n;
 }
 
 static int cold_segment(struct log *l, struct segment *s, struct log_read *rd)
@@ -341,14 +325,22 @@ static int cold_segment(struct log *l, struct segment *s, struct log_read *rd)
             return rc;
         end = rc == -ENOENT ? s->size : at;
     }
-    uint32_t n = end > pos ? log_want_bytes(rd, pos, (uint32_t)end, &b) : 0;
-    if (!n)
+    if (end <= pos)
         return 0;
-    if (!cache_allow(l->env->cache, b.size))
+    rc = segment_open(s, false);
+    if (rc)
+        return rc;
+    uint32_t n = read_size(s, rd, pos, (uint32_t)end, &b);
+    if (n && !cache_allow(l->env->cache, b.size))
         return -E2BIG;
-    rc = collect(s, pos, bounded(l, n, &b), rd, &st);
-    if (!rc)
-        rc = whole_or_nothing(l, rd, SL_MIN(b.size, n));
+    if (!n || (rc = collect(s, pos, n, b.size, rd, &st))) {
+        st.advanced = false;
+        stream_put(l, &st); // its reader comes back for the same batch
+        return rc;
+    }
+    stream_read_ahead(l, s, &st, pos + rd->bytes);
+    for (uint32_t i = 0; i < rd->pieces_n && !rc; i++)
+        rc = entry_of(&rd->pieces[i]) ? cache_wait(entry_of(&rd->pieces[i])) : 0;
     if (!rc)
         stream_goes_on(l, s, pos, rd, &st);
     return rc;
@@ -373,15 +365,8 @@ static void cold_job(struct files_job *job)
     struct log *l = c->l;
     struct log_read *rd = c->rd;
     int rc = cold_read(l, rd);
-    for (int i = 0; rc == -ENOMEM && i < MEMORY_TRIES && !gate_is_closed(&l->gate); i++) {
-        fiber_sleep(MEMORY_WAIT_NS);
-        rc = cold_read(l, rd);
-    }
-    if (rd->offset < l->log_start || (rc && rc != -ENOENT)) {
-        log_pieces_free(l->env, rd->pieces, rd->pieces_n);
-        rd->pieces = NULL;
-        rd->pieces_n = rd->bytes = 0;
-    }
+    if (rd->offset < l->log_start || (rc && rc != -ENOENT))
+        pieces_drop(l, rd);
     if (rd->offset < l->log_start) // it was deleted meanwhile
         rc = -ERANGE;
     rd->err = rc == -ENOENT ? 0 : rc;
@@ -399,40 +384,11 @@ int log_read_cold(struct log *l, struct log_read *rd)
         return 0;
     }
     *c = (struct cold){.l = l, .rd = rd};
-    files_submit(l->env, FILES_READS, &c->job, cold_job);
+    files_submit(l->env, FILES_FETCHES, &c->job, cold_job);
     return -EINPROGRESS;
 }
 
 // ---- at once ----------------------------------------------------------------------------------------------------------------
-static bool all_ready(const struct segment *s, uint32_t pos, uint32_t n)
-{
-    const struct cache *c = s->log->env->cache;
-    for (uint32_t k; n && pos < s->mem_start; pos += k, n -= k) {
-        k = within(c, s, pos, n);
-        if (!cache_has(c, s, pos, pos + k))
-            return false;
-    }
-    return true;
-}
-
-// [pos, pos + n), which is all there.
-static int collect_ready(struct segment *s, uint32_t pos, uint32_t n, struct log_read *rd, struct stream *st)
-{
-    struct cache *c = s->log->env->cache;
-    while (n && pos < s->mem_start) {
-        uint32_t k = within(c, s, pos, n);
-        struct cache_entry *e = cache_ready(c, s, pos, pos + k);
-        SL_ASSERT(e);
-        if (piece_add(rd, e, pos, k, st)) {
-            cache_unhold(e);
-            return -ENOMEM;
-        }
-        pos += k;
-        n -= k;
-    }
-    return n ? log_add_pieces(s, pos, n, rd) : 0;
-}
-
 bool log_read_cached(struct log *l, struct segment *s, struct log_read *rd)
 {
     uint8_t head[BATCH_HEADER_SIZE];
@@ -442,26 +398,21 @@ bool log_read_cached(struct log *l, struct segment *s, struct log_read *rd)
     if (end < 0 || !stream_look(l, s->file_id, rd->offset, &st) || end <= st.pos)
         return false;
     uint32_t head_n = segment_header_bytes(s, st.pos);
-    if (!head_n || !copy_ready(s, st.pos, head, head_n) || segment_header_check(s, st.pos, head, &b) ||
+    if (!head_n || copy_cached(s, st.pos, head, head_n, false) || segment_header_check(s, st.pos, head, &b) ||
         !batch_info_holds(&b, rd->offset))
         return false;
-    uint32_t n = log_want_bytes(rd, st.pos, (uint32_t)end, &b), pos = st.pos;
+    uint32_t pos = st.pos, n = read_size(s, rd, pos, (uint32_t)end, &b);
     if (!n)
         return true;
-    n = bounded(l, n, &b);
-    struct log_read got = *rd;
-    if (!all_ready(s, pos, n))
+    if (!cache_has(l->env->cache, s, pos, SL_MIN(pos + n, s->mem_start)) ||
+        !cache_allow(l->env->cache, b.size))
         return false;
-    if (collect_ready(s, pos, n, &got, &st)) {
-        log_pieces_free(l->env, got.pieces, got.pieces_n);
-        return false;
-    }
+    rd->err = collect(s, pos, n, b.size, rd, &st);
+    if (rd->err)
+        return true;
     (void)stream_take(l, s->file_id, rd->offset, &st);
     stream_widen(l, &st);
-    if (s->file >= 0)
-        stream_read_ahead(l, s, &st, pos + n);
-    *rd = got;
-    reactor_count(l->env->r, METRIC_COLD_HITS, got.pieces_n);
+    stream_read_ahead(l, s, &st, pos + rd->bytes);
     stream_goes_on(l, s, pos, rd, &st);
     return true;
 }

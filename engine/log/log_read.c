@@ -117,6 +117,7 @@ int log_read_start(struct log *l, struct log_read *rd)
 {
     uint32_t i = 0;
     rd->err = 0;
+    rd->shortened = false;
     rd->pieces = NULL;
     rd->pieces_n = rd->bytes = 0;
     if (rd->offset < l->log_start || rd->offset > l->appended.offset) {
@@ -130,7 +131,7 @@ int log_read_start(struct log *l, struct log_read *rd)
     for (; s; s = ++i < l->segments_n ? l->segments[i] : NULL)
         if ((rc = read_memory(l, s, rd)) != -ENOENT)
             break;
-    if (rc != -EAGAIN) {
+    if (rc != -EAGAIN || rd->memory_only) {
         rd->err = rc == -ENOENT ? 0 : rc;
         return 0;
     }

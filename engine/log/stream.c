@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-enum { STREAMS_MAX = 1024, STREAMS_PER_LOG = 64 };
+enum { STREAMS_MAX = 4096, STREAMS_PER_LOG = 64 };
 static const uint64_t IDLE_NS = 10ull * 1000 * 1000 * 1000;
 
 static void unlink_stream(struct stream *st)
@@ -13,6 +13,7 @@ static void unlink_stream(struct stream *st)
     list_remove(&st->of_env);
     st->log->streams_n--;
     st->log->env->streams_n--;
+    st->log->env->streams_ahead -= st->window > 0;
     free(st);
 }
 
@@ -87,11 +88,14 @@ void stream_put(struct log *l, const struct stream *st)
     list_push_back(&l->env->streams, &own->of_env);
     l->streams_n++;
     l->env->streams_n++;
+    l->env->streams_ahead += st->window > 0;
 }
 
 void stream_widen(struct log *l, struct stream *st)
 {
     uint32_t first = 2 * cache_extent_bytes(l->env->cache);
+    if (!st->advanced)
+        return;
     // A schema registry reads its topic once, more slowly than any disk, and the cache does not return memory.
     st->window = SL_MIN(st->window && !l->cfg.registry ? 2 * st->window : first, l->env->read_ahead);
 }
@@ -100,13 +104,16 @@ void stream_read_ahead(struct log *l, struct segment *s, struct stream *st, uint
 {
     struct cache *c = l->env->cache;
     uint32_t step = cache_extent_bytes(c);
-    uint64_t to = (uint64_t)from + st->window;
-    for (uint64_t at = SL_MAX(SL_ALIGN_UP((uint64_t)from, step), st->ahead); at < to; at += step) {
+    // What does not stay in memory until its reader comes back would be read twice.
+    uint64_t share = SL_MIN(c->limit, c->fair_limit) / 2 / (l->env->streams_ahead + 1);
+    if (share < 2 * (uint64_t)step)
+        return;
+    uint64_t to = SL_MIN(from + SL_MIN((uint64_t)st->window, share), (uint64_t)s->mem_start);
+    for (uint32_t at = SL_MAX(from, st->ahead); at < to; st->ahead = at) {
         // Where appends go on an extent is read when it is whole, or asked for.
-        bool there = at + step <= s->mem_start || (at < s->mem_start && s->sealed);
-        if (!there || !cache_read_ahead(c, s, (uint32_t)at))
+        bool there = s->sealed || SL_ALIGN_DOWN(at, step) + step <= s->mem_start;
+        if (!there || !(at = cache_read_ahead(c, s, at)))
             return;
-        st->ahead = (uint32_t)SL_MIN(at + step, (uint64_t)UINT32_MAX);
     }
 }
 

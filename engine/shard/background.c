@@ -5,6 +5,7 @@
 // the log's part is serialized at its appended end; when the journal has made all of that durable the file replaces the
 // old one durably, and the journal may recycle generations <= g. (A part never runs ahead of durable_end: S6.) A log that is
 // created meanwhile has its entries in later generations.
+#include "engine/log/segment/cache.h"
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/canary.h"
@@ -473,6 +474,7 @@ static void stop_one(struct shard *s)
     timer_cancel(s->r, &s->background);
     timer_cancel(s->r, &s->disk.tick);
     timer_cancel(s->r, &s->decay);
+    cache_stop(s->env.cache);
     acks_stop(s);
     upkeep_stop(s);
     if (!SL_CANARY(DEFER_OVER_STOP))

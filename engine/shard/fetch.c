@@ -1,6 +1,11 @@
 // Fetch on a shard: reads each part in turn within the request's budget, from memory or from disk, and answers with
-// references to extents. There is no waiting here: what is missing leaves a watch (watch.c), which may come back here for
+// references to extents. It does not wait for records: what is missing leaves a watch (watch.c), which may come back here for
 // its answer when it fired.
+//
+// A fetch pins at most a quarter of the room in the read cache. When that, its window or its time is spent, it replies with what
+// it has, and the next one begins where it stopped (fetch_cursor.h). It waits for memory only if it has found no records at all.
+#include "engine/log/segment/cache.h"
+#include "engine/shard/fetch_cursor.h"
 #include "engine/shard/pins.h"
 #include "engine/shard/shard_private.h"
 
@@ -9,6 +14,9 @@
 
 // Parts after which a fetch asks whether its turn is spent.
 enum { PARTS_A_LOOK = 32 };
+#define NO_PART UINT32_MAX
+// After so long, a fetch that has records starts no further read from disk.
+static const uint64_t DISK_NS = 500ull * 1000 * 1000;
 
 struct pin {
     struct log_piece *pieces;
@@ -25,8 +33,20 @@ struct fetch_run {
     struct shard *s;
     struct shard_fetch *f;
     struct watch *w; // whose question it is; NULL: that of a message
+    enum shard_read_pass pass;
+    uint32_t first, visited; // the part at which the pass began, and how many it has been through
     uint32_t at;
-    uint32_t left;     // of the request's budget
+    uint32_t left;   // of the request's budget
+    uint32_t bytes;  // that this run has read
+    uint64_t pinned; // bytes of read caches
+    uint64_t began;
+    bool min_one;
+    bool own_limit;            // `left` began below the client's limit
+    bool cut_short;            // a part was skipped for the shard's own reasons
+    uint32_t served, unserved; // the last part that got records, and the first that was skipped; or NO_PART
+    uint32_t spent_dirs;       // bits: log directories whose disk is not read any more
+    struct cache *short_cache; // the last one that had no memory
+    struct cache_ticket ticket;
     struct part *part; // that is being read
     struct log_read rd;
     struct ready again; // when the turn was spent
@@ -55,13 +75,34 @@ static void pins_add(struct fetch_run *run, const struct pin *pin)
     f->scarce |= pins_count(run->part->s, pin->pieces, pin->n);
 }
 
+// An error is worth a reply now.
+static bool is_urgent(const struct shard_fetch *f)
+{
+    bool urgent = false;
+    for (uint32_t i = 0; i < f->n; i++)
+        urgent |= shard_fetch_urgent(&f->parts[i]);
+    return urgent;
+}
+
+// Whether the fetch has been here before. It is counted and reported once.
+static bool is_continued(const struct fetch_run *run)
+{
+    return run->pass >= SHARD_READ_DISK;
+}
+
 static void fetch_reply(struct fetch_run *run)
 {
     struct shard *s = run->s;
     struct shard_fetch *f = run->f;
-    bool state = false; // an error is worth an answer now
-    for (uint32_t i = 0; i < f->n; i++)
-        state |= shard_fetch_urgent(&f->parts[i]);
+    cache_ticket_end(&run->ticket);
+    if (run->cut_short && run->bytes) {
+        f->parts[run->served].urgent = true; // whatever min_bytes: waiting would bring no more
+        if (!run->w)
+            fetch_cursor_set(s, f, run->served, run->unserved);
+    } else if (!run->cut_short && !run->w) {
+        fetch_cursor_drop(s, f);
+    }
+    bool state = is_urgent(f);
     if (!run->w && f->watch_key) {
         if (!state && f->total < f->watch_bytes)
             watch_register(s, f->from.reactor, f);
@@ -110,7 +151,7 @@ static void part_of_replica(const struct fetch_run *run, struct part *p, struct 
         fp->urgent = fp->preferred >= 0;
         return;
     }
-    if (!run->w) {
+    if (!run->w && !is_continued(run)) {
         leader_on_fetch(p, who, fp);
         fp->parked = leader_park(p, run->f, fp);
     }
@@ -161,6 +202,7 @@ static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch
     fp->high_watermark = fp->last_stable = fp->log_start = -1;
     fp->leader_epoch = -1;
     fp->log_end = fp->preferred = -1;
+    fp->on_disk = fp->skipped = false;
     fp->downloading = fp->diverging = fp->urgent = fp->under_min_isr = fp->parked = false;
     struct part *p = shard_find(run->s, &fp->topic_id, fp->partition);
     fp->error = part_check(run, p, fp);
@@ -218,16 +260,56 @@ static void part_too_large(const struct part *p, struct shard_fetch_part *fp)
         log_topic(p->log), log_partition(p->log), (long long)fp->fetch_offset);
 }
 
-// Fewer bytes now: the client comes again. Where the answer has nothing else either, somebody should know.
-static void part_without_memory(const struct fetch_run *run, struct shard_fetch_part *fp)
+// The part has records and gets none. `own`: not because of a limit of the client's.
+static void part_skip(struct fetch_run *run, struct shard_fetch_part *fp, bool own)
 {
-    fp->error = 0;
-    if (run->rd.min_one)
-        SL_LOG_EVERY(
-            10000, SL_WARN, "shard",
-            "%s-%d: a fetch at offset %lld gets nothing for now: answers that clients are still reading "
-            "hold all memory for it (sluice.pool.bytes)",
-            log_topic(run->part->log), fp->partition, (long long)fp->fetch_offset);
+    fp->skipped = true;
+    run->cut_short |= own;
+    if (run->unserved == NO_PART)
+        run->unserved = run->at;
+}
+
+static void part_without_memory(struct fetch_run *run, struct shard_fetch_part *fp)
+{
+    run->short_cache = run->part->s->env.cache;
+    run->spent_dirs |= 1u << run->part->s->cfg.dir_no;
+    part_skip(run, fp, true);
+}
+
+static void part_on_disk(struct fetch_run *run, struct shard_fetch_part *fp)
+{
+    if (run->pass != SHARD_READ_MEMORY) {
+        part_skip(run, fp, true);
+        return;
+    }
+    uint64_t window = SL_MIN(run->part->s->env.cache->limit / 4, (uint64_t)run->s->cfg.fetch_window);
+    fp->on_disk = true;
+    run->f->disk_bytes = SL_MAX(run->f->disk_bytes, (uint32_t)window);
+}
+
+// Its next batch exceeds the rest of the budget, or its own limit. To look for a smaller one would cost a read for each part.
+static void part_does_not_fit(struct fetch_run *run, struct shard_fetch_part *fp)
+{
+    bool spent = (int64_t)run->rd.max_bytes < fp->max_bytes;
+    fp->skipped = true;
+    if (spent)
+        run->spent_dirs = UINT32_MAX;
+    if (spent || run->min_one) // else beginning with it would not help
+        part_skip(run, fp, spent && run->own_limit);
+}
+
+static void part_count(struct fetch_run *run, struct shard_fetch_part *fp)
+{
+    const struct log_read *rd = &run->rd;
+    run->f->total += rd->bytes;
+    run->bytes += rd->bytes;
+    run->left -= SL_MIN(rd->bytes, run->left);
+    if (rd->bytes > rd->max_bytes && run->first) // KIP-74: no part before it in the request may have records
+        run->left = 0;
+    run->served = run->at;
+    fp->urgent |= rd->shortened;
+    for (uint32_t i = 0; i < rd->pieces_n && rd->pieces[i].ext->cache; i++) // the tail's come last
+        run->pinned += rd->pieces[i].ext->cap;
 }
 
 // `remote`: the aborted transactions of records that came from the store; NULL: they are local ones.
@@ -238,10 +320,14 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
         part_went(run->s, fp);
     else if (rd->err == -ENOMEM)
         part_without_memory(run, fp);
+    else if (rd->err == -EAGAIN && rd->memory_only)
+        part_on_disk(run, fp);
     else if (rd->err == -E2BIG)
         part_too_large(run->part, fp);
     else if (rd->err || shard_failure(run->part->s))
         fp->error = KERR_KAFKA_STORAGE_ERROR;
+    else if (!rd->bytes && !rd->min_one)
+        part_does_not_fit(run, fp);
     run->part->use.fetches_failed += fp->error == KERR_UNKNOWN_SERVER_ERROR;
     if (!remote)
         damage_on_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd);
@@ -258,8 +344,7 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
     fp->bytes = rd->bytes;
     if (run->w && !run->f->who.follower)
         fp->next_offset = log_read_end(rd);
-    run->f->total += rd->bytes;
-    run->left = rd->bytes < run->left ? run->left - rd->bytes : 0;
+    part_count(run, fp);
     struct pin pin = {.pieces = rd->pieces, .n = rd->pieces_n};
     if (remote)
         pin.aborted = remote->aborted;
@@ -282,7 +367,7 @@ static void fetch_read_done(struct log_read *rd)
     struct fetch_run *run = rd->arg;
     fetch_part_done(run, &run->f->parts[run->at], NULL);
     part_read_ends(run->part);
-    run->at++;
+    run->visited++;
     fetch_go(run);
 }
 
@@ -290,6 +375,11 @@ static void fetch_read_done(struct log_read *rd)
 static bool read_remote(struct fetch_run *run, struct shard_fetch_part *fp)
 {
     struct pin pin = {0};
+    if (run->pass == SHARD_READ_MEMORY || run->spent_dirs == UINT32_MAX ||
+        run->bytes >= run->s->cfg.fetch_window) {
+        part_on_disk(run, fp);
+        return true;
+    }
     enum tier_read got =
         tier_read(run->part->log, &run->rd, run->f->read_committed ? &pin.aborted : NULL, &fp->aborted_n);
     fp->downloading = got == TIER_READ_PENDING;
@@ -299,48 +389,145 @@ static bool read_remote(struct fetch_run *run, struct shard_fetch_part *fp)
     return got != TIER_READ_LOCAL;
 }
 
+// How much the next read may take from the read cache of `s`; 0: nothing.
+static uint32_t disk_window(const struct fetch_run *run, struct shard *s)
+{
+    uint32_t window = s->cfg.fetch_window;
+    if (run->spent_dirs >> s->cfg.dir_no & 1 || run->bytes >= window ||
+        (run->bytes && reactor_now(s->r) - run->began >= DISK_NS))
+        return 0;
+    if (SL_CANARY(FETCH_AWAITS_ITSELF))
+        return window;
+    // Small records pin whole blocks, so more may be pinned than is delivered.
+    uint64_t budget = SL_MIN((cache_room(s->env.cache) + run->pinned) / 4, 2 * (uint64_t)window);
+    budget = SL_MAX(budget, (uint64_t)cache_extent_bytes(s->env.cache));
+    return (uint32_t)SL_MIN(budget - SL_MIN(run->pinned, budget), (uint64_t)(window - run->bytes));
+}
+
+// A fetch of other partitions too may find records in those, and then does not wait.
+static enum cache_rank rank_of(const struct fetch_run *run)
+{
+    const struct shard_fetch *f = run->f;
+    if (f->who.follower || f->from.kind == SVC_COORD)
+        return CACHE_GOES_FIRST;
+    return !run->pinned && (f->n > 1 || run->pass == SHARD_READ_DISK) ? CACHE_MAY_PASS : CACHE_IN_TURN;
+}
+
+// Memory is tried first, so that a consumer at the tail never looks at the read cache. False: it waits for the disk.
+static bool read_local(struct fetch_run *run, struct part *p)
+{
+    struct log_read *rd = &run->rd;
+    (void)log_read_start(p->log, rd);
+    if (rd->err != -EAGAIN || run->pass == SHARD_READ_MEMORY || !(rd->window = disk_window(run, p->s)))
+        return true;
+    rd->memory_only = false;
+    run->ticket.rank = rank_of(run);
+    if (log_read_start(p->log, rd) != -EINPROGRESS)
+        return true;
+    p->refs++; // until it is done
+    p->readers++;
+    return false;
+}
+
+// False: it waits for the disk.
+static bool part_read(struct fetch_run *run, struct shard_fetch_part *fp)
+{
+    struct shard_fetch *f = run->f;
+    struct log_ends e = {0};
+    struct part *p = part_prepare(run, fp, &e);
+    if (!p)
+        return true;
+    p->use.fetches += !is_continued(run);
+    if (f->who.id && fp->fetch_offset >= e.local_start)
+        log_note_reader(p->log, f->who.id, fp->fetch_offset);
+    int64_t limit = part_limit(f, p, &e);
+    uint32_t max = fp->max_bytes > 0 ? (uint32_t)fp->max_bytes : 0;
+    bool first = run->min_one && !run->bytes;
+    if (part_is_frozen(p)) // its watch fires when that ends
+        return true;
+    if (fp->fetch_offset >= limit || (!first && !max))
+        return true;
+    if (!first && !run->left) {
+        part_skip(run, fp, run->own_limit);
+        return true;
+    }
+    run->rd = (struct log_read){.offset = fp->fetch_offset,
+                                .limit = limit,
+                                .max_bytes = SL_MIN(max, run->left),
+                                .min_one = first,
+                                .memory_only = true,
+                                .ticket = &run->ticket,
+                                .done = fetch_read_done,
+                                .arg = run};
+    run->part = p;
+    if (fp->fetch_offset < e.local_start && read_remote(run, fp))
+        return true;
+    if (!read_local(run, p))
+        return false;
+    fetch_part_done(run, fp, NULL);
+    return true;
+}
+
+// False: its last result holds.
+static bool is_due(const struct fetch_run *run, const struct shard_fetch_part *fp)
+{
+    if (run->w)
+        return run->w->all || run->w->nodes[run->at].news;
+    return !is_continued(run) || (run->pass == SHARD_READ_DISK ? fp->on_disk : fp->skipped);
+}
+
+// In SHARD_READ_DISK the same request may pin memory of other shards, for which their readers wait.
+static bool awaits_memory(struct fetch_run *run)
+{
+    if (!run->short_cache || run->w || run->pass == SHARD_READ_DISK || run->f->has_pins)
+        return false;
+    if ((run->f->total || is_urgent(run->f)) && !SL_CANARY(FETCH_AWAITS_ITSELF))
+        return false;
+    return cache_enqueue(run->short_cache, &run->ticket);
+}
+
 // Reads parts until the end, or until one has to wait for the disk. A loop, not recursion: most parts end at once.
 static void fetch_go(struct fetch_run *run)
 {
     struct shard_fetch *f = run->f;
-    for (uint32_t done = 1; run->at < f->n; run->at++, done++) {
+    for (uint32_t done = 1; run->visited < f->n; run->visited++, done++) {
         if (done % PARTS_A_LOOK == 0 && reactor_turn_spent(run->s->r)) {
             ready_push(run->s->r, &run->again);
             return;
         }
-        struct shard_fetch_part *fp = &f->parts[run->at];
-        struct log_ends e = {0};
-        if (run->w && !run->w->all && !run->w->nodes[run->at].news)
-            continue; // its last answer holds
-        struct part *p = part_prepare(run, fp, &e);
-        if (!p)
-            continue;
-        p->use.fetches++;
-        if (f->who.id && fp->fetch_offset >= e.local_start)
-            log_note_reader(p->log, f->who.id, fp->fetch_offset);
-        int64_t limit = part_limit(f, p, &e);
-        uint32_t max = fp->max_bytes > 0 ? (uint32_t)fp->max_bytes : 0;
-        bool first = f->min_one && f->total == 0;
-        if (part_is_frozen(p)) // its watch fires when that ends
-            continue;
-        if (fp->fetch_offset >= limit || (!first && (max == 0 || run->left == 0)))
-            continue;
-        run->rd = (struct log_read){.offset = fp->fetch_offset,
-                                    .limit = limit,
-                                    .max_bytes = SL_MIN(max, run->left),
-                                    .min_one = first,
-                                    .done = fetch_read_done,
-                                    .arg = run};
-        run->part = p;
-        if (fp->fetch_offset < e.local_start && read_remote(run, fp))
-            continue;
-        if (log_read_start(p->log, &run->rd) == -EINPROGRESS) {
-            p->refs++; // until it is done
-            p->readers++;
+        run->at = run->first + run->visited;
+        run->at -= run->at >= f->n ? f->n : 0;
+        if (is_due(run, &f->parts[run->at]) && !part_read(run, &f->parts[run->at]))
             return;
-        }
-        fetch_part_done(run, fp, NULL);
     }
+    if (!awaits_memory(run))
+        fetch_reply(run);
+}
+
+static void pass_begin(struct fetch_run *run)
+{
+    run->began = reactor_now(run->s->r);
+    run->visited = run->spent_dirs = 0;
+    run->unserved = NO_PART;
+    run->cut_short = false;
+    run->short_cache = NULL;
+    fetch_go(run);
+}
+
+static void memory_wait_over(struct ready *w)
+{
+    struct fetch_run *run = SL_CONTAINER_OF(w, struct fetch_run, ticket.resume);
+    if (run->ticket.promised_by && !run->s->stopping) {
+        run->pass = SHARD_READ_SKIPPED;
+        pass_begin(run);
+        return;
+    }
+    if (!run->s->stopping)
+        SL_LOG_EVERY(
+            10000, SL_WARN, "shard",
+            "read cache exhausted, a fetch returns no records; raise the memory limit or sluice.pool.bytes "
+            "shard=%u pinned_bytes=%llu",
+            run->s->cfg.shard, (unsigned long long)run->short_cache->pinned);
     fetch_reply(run);
 }
 
@@ -349,12 +536,26 @@ static void fetch_start(struct shard *s, struct shard_fetch *f, struct watch *w)
     struct fetch_run *run = malloc(sizeof(*run));
     if (!run)
         sl_panic("shard %u: out of memory for a fetch", s->cfg.shard);
-    f->pins = NULL;
-    f->total = 0;
-    f->scarce = false;
-    *run = (struct fetch_run){.s = s, .f = f, .w = w, .left = SL_MIN(f->max_bytes, s->cfg.fetch_window)};
-    run->again.run = fetch_again;
-    fetch_go(run);
+    *run = (struct fetch_run){.s = s,
+                              .f = f,
+                              .w = w,
+                              .pass = w ? SHARD_READ_ALL : f->pass,
+                              .first = w ? 0 : fetch_cursor_get(s, f),
+                              .left = SL_MIN(f->max_bytes, s->cfg.fetch_window),
+                              .min_one = f->min_one,
+                              .own_limit = f->divided || f->max_bytes > s->cfg.fetch_window,
+                              .served = NO_PART,
+                              .ticket.resume.run = memory_wait_over,
+                              .again.run = fetch_again};
+    if (is_continued(run)) {
+        run->left = f->disk_bytes;
+        run->min_one = f->disk_min_one;
+    } else {
+        f->pins = NULL;
+        f->total = f->disk_bytes = 0;
+        f->scarce = false;
+    }
+    pass_begin(run);
 }
 
 void fetch_handle(struct shard *s, struct asker from, struct shard_fetch *f)

@@ -3,6 +3,7 @@
 #include "engine/log/segment/cache.h"
 #include "engine/io/shortage.h"
 #include "engine/shard/pins.h"
+#include "engine/shard/fetch_cursor.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -266,12 +267,6 @@ static void start_fiber(void *arg)
     shard_fiber_ends(s);
 }
 
-static int slab_register(void *ctx, void *base, size_t len, uint32_t slab_index)
-{
-    struct shard *s = ctx;
-    return io_register_slab(reactor_io(s->r), base, len, slab_index);
-}
-
 static void pools_on_surplus(void *ctx)
 {
     struct shard *s = ctx;
@@ -288,17 +283,17 @@ static void pools_decay(struct timer *t)
 }
 
 // `most`: what it may grow to.
-static struct buf_pool *pool_make(struct shard *s, uint64_t bytes, uint64_t most, bool register_slabs)
+static struct buf_pool *pool_make(struct shard *s, uint64_t bytes, uint64_t most, struct lender *lender)
 {
     struct buf_pool_config c = {.limit = bytes,
                                 .most = s->cfg.growth_bytes ? SL_MIN(most, s->cfg.growth_bytes) : most,
                                 .max_large = 128u << 20,
                                 .keep_free = 8u << 20,
+                                .lender = lender,
                                 .prefault = s->cfg.prefault,
                                 .ahead = SLABS_AHEAD,
                                 .on_surplus = pools_on_surplus,
                                 .ctx = s};
-    c.on_slab = register_slabs ? slab_register : NULL;
     return buf_pool_create(&c);
 }
 
@@ -306,6 +301,7 @@ static struct cache *cache_make(struct shard *s)
 {
     const struct shard_config *cfg = &s->cfg;
     struct cache_config c = {.pool = s->env.read_pool,
+                             .lender = cfg->read_lender,
                              .limit = cfg->cache_bytes,
                              .extent_bytes = cfg->cache_extent ? cfg->cache_extent : CACHE_EXTENT,
                              .in_flight = cfg->cold_reads ? cfg->cold_reads : CACHE_READS,
@@ -336,6 +332,10 @@ static struct shard_row *row_create(struct shard *front)
 // Watches and moves are linked to the partitions of the whole row, so they go before any of those.
 static void row_destroy(struct shard_row *row)
 {
+    for (uint32_t i = 0; i < row->n; i++) // what is released arms no timer
+        if (row->shards[i]->env.cache)
+            row->shards[i]->env.cache->stopping = true;
+    fetch_cursors_free(row->shards[0]);
     watch_destroy_all(row->shards[0]);
     for (uint32_t i = 0; i < row->n; i++) {
         for (struct part *p = row->shards[i]->parts; p; p = p->hh.next)
@@ -385,8 +385,8 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
                    &(struct defer_owner){.ctx = s, .flushed = acks_on_flushed, .resume = append_on_room});
     uint64_t most = cfg->largest_batch ? READ_MOST : 0; // others' segments may have larger ones than may come
     s->env.tail_pool =
-        pool_make(s, cfg->tail_pool_bytes, 2 * (uint64_t)cfg->largest_batch + BUF_POOL_SLAB, false);
-    s->env.read_pool = pool_make(s, cfg->read_pool_bytes, most, false);
+        pool_make(s, cfg->tail_pool_bytes, 2 * (uint64_t)cfg->largest_batch + BUF_POOL_SLAB, NULL);
+    s->env.read_pool = pool_make(s, cfg->read_pool_bytes, most, cfg->read_lender);
     if (s->env.read_pool)
         s->env.cache = cache_make(s);
     if (s->env.tail_pool && s->env.cache &&

@@ -211,7 +211,8 @@ struct shard_fetch {
     int32_t session; // id of the fetch session, for parts with may_park
     // nothing was returned before this request's parts: KIP-74 holds for its first non-empty part
     bool min_one;
-    bool divided; // max_bytes is this shard's share of a larger limit
+    bool has_pins; // its sender pins other records, so it must not wait for memory
+    bool divided;  // max_bytes is this shard's share of a larger limit
     enum shard_read_pass pass;
     // In place of max_bytes and min_one when a reply is continued. SHARD_READ_MEMORY sets the first to the most that it would read.
     uint32_t disk_bytes;

@@ -8,6 +8,8 @@
 // brings; a shard that had nothing, and whose watch is still alive, need not be asked again. Watches outlive their fetch: see
 // fetch_keep.c. Records are spliced into the response from the shards' memory, which is pinned until they are sent (net/pace.h).
 //
+// With several shards, records on disk are read in a second step of the round (fetch_divide.c).
+//
 // A follower's fetch tells the leader how far it has come, and that it lives: every shard is asked each time, but not about the
 // partitions that its session has parked (fetch_session.h). When one of those changes, a last round includes it.
 //
@@ -17,6 +19,7 @@
 #include "net/api/quorum.h"
 #include "net/fetch/fetch.h"
 
+#include "engine/base/canary.h"
 #include "engine/shard/health.h"
 enum { MIN_BYTES_MAX = 2 << 20, BATCHES_SINCE = 4, RACKS_SINCE = 11 };
 
@@ -25,7 +28,10 @@ enum { MIN_BYTES_MAX = 2 << 20, BATCHES_SINCE = 4, RACKS_SINCE = 11 };
 static void group_settle(struct fetch_state *st, struct fetch_group *g)
 {
     struct net *n = st->r->net;
-    if (g->pins)
+    if (g->pins && !g->pusher &&
+        st->r->pins == PINS_SCARCE) // readers may be waiting there: this wakes the shard
+        reactor_send(n->r, g->to, SHARD_RELEASE)->u[0] = (uint64_t)(uintptr_t)g->pins;
+    else if (g->pins)
         net_settle(n, g->to, g->pins, 0, g->pusher);
     g->pins = NULL;
     g->pusher = 0;
@@ -120,15 +126,35 @@ static void group_forget(struct fetch_group *g)
     f->total = 0;
 }
 
+static void group_send(struct fetch_state *st, struct fetch_group *g)
+{
+    g->asked = g->busy = true;
+    st->pending++;
+    call_send(&g->call, st->r, g->to, SHARD_FETCH, &g->kept->f, replied);
+}
+
+// True: some shards go on to read from disk. They add to the pins that they have.
+static bool round_continue(struct fetch_state *st)
+{
+    uint64_t shards = st->r->conn->closing ? 0 : fetch_divide(st);
+    for (uint32_t i = 0; shards && i < st->groups_n; i++) {
+        struct fetch_group *g = &st->groups[i];
+        if (!(shards >> g->shard & 1))
+            continue;
+        g->kept->f.pins = g->pins;
+        g->pins = NULL;
+        group_send(st, g);
+    }
+    return shards != 0;
+}
+
 static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t missing)
 {
     struct shard_fetch *f = &g->kept->f;
     if (!st->push)
         f->watch_bytes = f->total + (missing + st->groups_n - 1) / st->groups_n;
     f->watch_key = st->phase == FETCH_ANSWERS ? 0 : st->keep->watch.key;
-    g->asked = g->busy = true;
-    st->pending++;
-    call_send(&g->call, st->r, g->to, SHARD_FETCH, f, replied);
+    group_send(st, g);
 }
 
 // `phase`: FETCH_ASKS or FETCH_ANSWERS. Without `push` each shard watches for its part of what is missing, so that the sum
@@ -142,6 +168,8 @@ static void round_start(struct fetch_state *st, enum fetch_phase phase)
     st->pending = 1;
     for (uint32_t i = 0; i < st->groups_n; i++) {
         struct fetch_group *g = &st->groups[i];
+        g->kept->f.pass =
+            st->groups_n > 1 && !SL_CANARY(FETCH_UNDIVIDED) ? SHARD_READ_MEMORY : SHARD_READ_ALL;
         fetch_held_use(st, g, phase != FETCH_ANSWERS);
         if (!g->pusher && group_idle(st, g))
             group_forget(g);
@@ -223,7 +251,7 @@ static void gathered(struct fetch_state *st)
     st->total = 0;
     for (uint32_t i = 0; i < st->groups_n; i++)
         st->total += st->groups[i].kept->f.total;
-    if (await_download(st))
+    if (round_continue(st) || await_download(st))
         return;
     if (st->r->conn->closing || worth_answering(st)) {
         req_stamp(st->r, REQ_STORED);
@@ -335,6 +363,7 @@ static void limits_set(struct fetch_state *st, const struct kp_fetch_request *m)
     uint64_t id = st->r->conn->id * REACTOR_MAX + reactor_id(st->r->net->r) + 1;
     st->who = (struct shard_reader){.follower = replica >= 0,
                                     .id = follows ? id : 0,
+                                    .connection = id,
                                     .any_replica = replica == API_DEBUGGING_REPLICA ||
                                                    (replica < 0 && st->r->version >= RACKS_SINCE),
                                     .broker = replica,

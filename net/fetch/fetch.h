@@ -109,6 +109,8 @@ struct fetch_state {
 
 // Divides the parts among their shards, in request order: makes the groups.
 void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired);
+// After all replies: prepares the next pass (shard_read_pass) of the shards that are to read from disk. Returns them, a bit for each.
+uint64_t fetch_divide(struct fetch_state *st);
 // What was left at the shard of this reactor.
 struct fetch_kept *fetch_kept_at(struct fetch_keep *keep, uint32_t reactor);
 // An answer that a watch brought becomes the shard's last one; false: it is none to the question as it stands. Then it is the

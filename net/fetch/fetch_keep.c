@@ -137,6 +137,7 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n,
     f->session = st->begin.session_id;
     f->n = n;
     f->max_bytes = max_bytes;
+    f->divided = max_bytes < st->max_bytes;
     f->read_committed = st->read_committed;
     f->push = st->push;
     f->watch_bytes = need;

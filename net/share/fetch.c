@@ -6,6 +6,8 @@
 // it looks every LOOK_MS how much there is.
 #include "net/share/share_private.h"
 
+#include "engine/base/canary.h"
+
 enum {
     LOOK_MS = 25,
     RETRY_MS = 100, // a read that brought nothing and left no watch
@@ -57,11 +59,17 @@ static bool judge_read(struct share_part *p)
     if (fp->error == KERR_OFFSET_OUT_OF_RANGE && fp->fetch_offset < fp->log_start) {
         share_window_skip(&p->window, fp->fetch_offset, fp->log_start - 1);
         share_window_settle(&p->window);
-    } else if (at_end || fp->error || (!fp->bytes && p->fetch.min_one)) {
+    } else if (at_end || fp->error || (!fp->bytes && !p->fetch.has_pins)) {
         p->dry_at = fp->fetch_offset;
         p->dry_until = at_end ? UINT64_MAX : share_after_ms(p->group->net, RETRY_MS);
     }
     return !fp->error && fp->bytes;
+}
+
+// Only the first batch of a response may exceed its limit.
+static bool is_full(const struct share_job *j, const struct shard_fetch_part *fp)
+{
+    return j->bytes && (fp->skipped || j->bytes + fp->bytes > j->max_bytes) && !SL_CANARY(SHARE_SKIPS_LARGE);
 }
 
 // A read that only found records to skip is followed by the next one, as long as the job has time and nothing else.
@@ -75,6 +83,9 @@ static void use_read(struct share_job *j, struct share_part *p, bool records)
     if (error && error != KERR_OFFSET_OUT_OF_RANGE) {
         tell_error(j, l, error);
         j->due = true;
+    } else if (is_full(j, &p->fetch_part)) {
+        j->full = true;
+        s->cursor = l; // the next fetch begins with it
     } else if (records && only_looks(j)) {
         j->seen += p->fetch_part.bytes;
     } else if (records && share_read_acquire(p, j)) {
@@ -127,7 +138,9 @@ static void read_begin(struct share_part *p, struct share_job *j)
                                     .n = 1,
                                     .max_bytes = bytes,
                                     .read_committed = share_settings(p->group)->read_committed,
-                                    .min_one = !j->bytes,
+                                    .min_one = !j->bytes ||
+                                               !SL_CANARY(SHARE_SKIPS_LARGE), // `bytes` is only an estimate
+                                    .has_pins = j->bytes > 0,
                                     .watch_key = p->watch.key,
                                     .watch_bytes = 1};
     call_begin(&p->fetch_call, j->home, p->shard_reactor, SHARD_FETCH, &p->fetch, read_done);
@@ -178,7 +191,7 @@ static void go_on(struct share_session *s)
         j->min_bytes = 1;
         new_round(s);
     }
-    bool wants = j->grant.left > 0 && (!j->bytes || j->bytes < j->max_bytes);
+    bool wants = !j->full && j->grant.left > 0 && (!j->bytes || j->bytes < j->max_bytes);
     struct share_link *l = s->cursor;
     for (uint32_t left = wants ? HASH_COUNT(s->links) : 0; left; left--, l = l->hh.next) {
         l = l ? l : s->links;

@@ -60,6 +60,7 @@ struct share_job {
     struct share_session *session; // while it looks for records
     uint32_t holds;                // it goes back when none is left
     bool reading, due;
+    bool full; // the next batch did not fit the response, or the read cache
     uint64_t deadline;
     uint64_t seen; // bytes that are there, while it waits for min_bytes
 };

@@ -105,7 +105,7 @@ bool share_read_acquire(struct share_part *p, struct share_job *j)
     struct pieces kept = {0};
     int64_t before = g->taken;
     g->expires = share_after_ms(j->home, j->lock_ms);
-    if (walk(p, g, &kept) == p->fetch_part.fetch_offset && p->fetch.min_one) {
+    if (walk(p, g, &kept) == p->fetch_part.fetch_offset && !p->fetch.has_pins) {
         p->dry_at = p->fetch_part.fetch_offset;
         p->dry_until = share_after_ms(j->home, UNREADABLE_PAUSE_MS);
     }

@@ -92,6 +92,15 @@ static void cleaner_now(void *arg, struct reactor *r, struct shard_config *sc)
     cleaner_settings(b, img ? img->config : b->cfg, sc);
 }
 
+// Returns the read cache that each of `n` shards has for itself. About half, or more of a large one, is left for them to borrow.
+static uint64_t divide_read_cache(struct broker *b, const struct memory_plan *plan, uint32_t n)
+{
+    uint64_t reserves = SL_MIN(n > 1 ? plan->read_cache / 2 : plan->read_cache, plan->pool / 4);
+    uint64_t reserve = SL_MAX(SL_ALIGN_DOWN(reserves / n, BUF_POOL_SLAB), BUF_POOL_SLAB);
+    b->read_lender.limit = plan->read_cache - SL_MIN(n * reserve, plan->read_cache);
+    return reserve;
+}
+
 // What the shards of all directories have in common. Each directory has its share of the memory, so that one that fails keeps
 // no other's.
 static int shards_make(struct broker *b, void (*ready)(void *, int))
@@ -105,7 +114,8 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
     struct shard_config sc = {
         .tail_pool_bytes = plan.recent / n,
         .recent_bytes = pool / 2,
-        .read_pool_bytes = plan.read_cache / n,
+        .read_pool_bytes = divide_read_cache(b, &plan, n),
+        .read_lender = &b->read_lender,
         .largest_batch = (uint32_t)cfg_int(c, CFG_SOCKET_REQUEST_MAX_BYTES), // none comes in a larger request
         .growth_bytes = plan.growth / 2 / n,
         .prefault = b->prefault,

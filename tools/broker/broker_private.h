@@ -61,6 +61,7 @@ struct broker {
     struct net_limits *limits;
     struct net_budget budget;
     struct lender request_memory;
+    struct lender read_lender; // what the shards' read caches borrow
     struct sasl_realm *realms;
     struct login_failures *failures;
     struct peer_security security;

@@ -1,12 +1,11 @@
-#include "engine/log/segment/cache.h"
+#include "engine/log/segment/cache_private.h"
 
 #include "engine/base/log.h"
+#include "engine/base/must.h"
 #include "engine/log/segment/segment.h"
 
 #include <errno.h>
 #include <stdlib.h>
-
-enum { EXTENTS_MIN = 32 }; // a pool holds at least so many
 
 struct waiter {
     struct list_node node;
@@ -19,16 +18,12 @@ static void pause_over(struct timer *t);
 
 struct cache *cache_create(struct log_env *env, const struct cache_config *cfg)
 {
-    struct buf_pool_stats st;
     struct cache *c = calloc(1, sizeof(*c));
     if (!c)
         return NULL;
-    buf_pool_get_stats(cfg->pool, &st);
     c->cfg = *cfg;
     c->env = env;
-    c->limit = cfg->limit ? SL_MIN(cfg->limit, (uint64_t)st.limit) : st.limit;
-    while (c->cfg.extent_bytes > IO_BLOCK && c->cfg.extent_bytes > c->limit / EXTENTS_MIN)
-        c->cfg.extent_bytes /= 2;
+    cache_memory_init(c);
     SL_ASSERT(cfg->in_flight && cfg->in_flight_low);
     SL_ASSERT(c->cfg.extent_bytes >= IO_BLOCK && !(c->cfg.extent_bytes & (c->cfg.extent_bytes - 1)));
     for (int i = 0; i < CACHE_CLASSES; i++)
@@ -45,12 +40,18 @@ void cache_destroy(struct cache *c)
     struct list_node *n;
     if (!c)
         return;
+    if (c->cfg.lender)
+        lender_set_need(c->cfg.lender, &c->claim, LENDER_IDLE);
+    struct cache_slot *slot = c->table;
     HASH_CLEAR(hh, c->table);
+    for (struct cache_slot *next; slot; slot = next) {
+        next = slot->hh.next;
+        free(slot);
+    }
     while ((n = list_pop_front(&c->all))) {
         struct cache_entry *e = list_entry(n, struct cache_entry, all);
         list_remove(&e->of_segment);
-        if (e->e.mem)
-            buf_pool_free(c->cfg.pool, e->e.mem, e->e.cap);
+        buf_pool_free(c->cfg.pool, e->e.mem, e->e.cap);
         free(e);
     }
     free(c);
@@ -72,39 +73,34 @@ static bool in_flight(const struct cache_entry *e)
     return e->state == CACHE_QUEUED || e->state == CACHE_READING;
 }
 
+// It is on no class's list.
 static void not_ahead(struct cache_entry *e)
 {
-    if (e->ahead)
-        e->e.cache->ahead_bytes -= e->e.cap;
-    e->ahead = false;
-}
-
-static void drop_memory(struct cache_entry *e)
-{
-    struct cache *c = e->e.cache;
-    if (!e->e.mem)
+    if (e->cls != CACHE_AHEAD)
         return;
-    buf_pool_free(c->cfg.pool, e->e.mem, e->e.cap);
-    e->e.mem = NULL;
-    c->held -= e->e.cap;
-    count(c, METRIC_COLD_HELD, (uint64_t) - (int64_t)e->e.cap);
+    e->e.cache->ahead_bytes -= e->e.cap;
+    e->cls = CACHE_FRESH;
 }
 
-static void set_class(struct cache_entry *e, enum cache_class cls)
+// Takes it off its class's list, if it is on that.
+static void unshelve(struct cache_entry *e)
 {
-    struct cache *c = e->e.cache;
-    c->kept_bytes -= e->cls == CACHE_KEPT ? e->e.cap : 0;
-    c->kept_bytes += cls == CACHE_KEPT ? e->e.cap : 0;
-    e->cls = cls;
+    if (e->state != CACHE_READY || !list_linked(&e->node))
+        return;
+    list_remove(&e->node);
+    e->e.cache->evictable[e->cls] -= e->e.cap;
 }
 
 // Freed when nothing leads to it any more.
 static void maybe_free(struct cache_entry *e)
 {
-    if (e->indexed || e->e.refs || in_flight(e))
+    struct cache *c = e->e.cache;
+    if (e->slot || e->e.refs || in_flight(e))
         return;
     SL_ASSERT(!list_linked(&e->node) && list_empty(&e->waiters));
-    drop_memory(e);
+    buf_pool_free(c->cfg.pool, e->e.mem, e->e.cap);
+    c->held -= e->e.cap;
+    count(c, METRIC_COLD_HELD, (uint64_t) - (int64_t)e->e.cap);
     list_remove(&e->all);
     free(e);
 }
@@ -112,55 +108,57 @@ static void maybe_free(struct cache_entry *e)
 // Out of the table; the caller goes on to maybe_free.
 static void unindex(struct cache_entry *e)
 {
-    struct cache *c = e->e.cache;
-    if (!e->indexed)
+    if (!e->slot)
         return;
-    e->indexed = false;
+    unshelve(e);
     not_ahead(e);
-    set_class(e, CACHE_FRESH);
-    HASH_DEL(c->table, e);
     list_remove(&e->of_segment);
-    if (e->state == CACHE_READY)
-        list_remove(&e->node);
+    list_remove(&e->of_slot);
+    if (list_empty(&e->slot->entries)) {
+        HASH_DEL(e->e.cache->table, e->slot);
+        free(e->slot);
+    }
+    e->slot = NULL;
 }
 
-static void evict(struct cache_entry *e)
+bool cache_evict(struct cache *c, enum cache_class last)
 {
-    count(e->e.cache, METRIC_COLD_EVICTIONS, 1);
-    if (e->ahead)
-        count(e->e.cache, METRIC_COLD_WASTED, e->e.len);
-    unindex(e);
-    maybe_free(e);
-}
-
-// What is read ahead takes the place of nothing that somebody may be coming for.
-static bool evict_one(struct cache *c, bool for_ahead)
-{
-    for (int i = 0; i < (for_ahead ? CACHE_KEPT : CACHE_CLASSES); i++) {
-        struct list_node *n = list_first(&c->classes[i]);
-        struct cache_entry *e = n ? list_entry(n, struct cache_entry, node) : NULL;
-        if (!e || (for_ahead && e->ahead))
+    for (enum cache_class cls = 0; cls <= last; cls++) {
+        if (list_empty(&c->classes[cls]))
             continue;
-        evict(e);
+        struct cache_entry *e = list_entry(list_first(&c->classes[cls]), struct cache_entry, node);
+        count(c, METRIC_COLD_EVICTIONS, 1);
+        count(c, METRIC_COLD_WASTED, cls == CACHE_AHEAD ? e->e.len : 0);
+        unindex(e);
+        maybe_free(e);
         return true;
     }
     return false;
 }
 
 // Ready, and nobody holds it.
-static void shelve(struct cache_entry *e)
+static void shelve(struct cache_entry *e, enum cache_class cls)
 {
     struct cache *c = e->e.cache;
-    list_push_back(&c->classes[e->cls], &e->node);
-    while (c->kept_bytes > c->limit / 2) {
-        struct list_node *n = list_first(&c->classes[CACHE_KEPT]);
-        if (!n)
-            return; // the rest is held
-        struct cache_entry *old = list_entry(n, struct cache_entry, node);
-        list_remove(&old->node);
-        set_class(old, CACHE_ONCE);
-        list_push_back(&c->classes[CACHE_ONCE], &old->node);
-    }
+    unshelve(e);
+    e->cls = cls;
+    list_push_back(&c->classes[cls], &e->node);
+    c->evictable[cls] += e->e.cap;
+}
+
+// Its last holder has gone, or its read has ended.
+static void settle(struct cache_entry *e)
+{
+    struct cache *c = e->e.cache;
+    if (e->e.refs || in_flight(e))
+        return;
+    if (e->slot)
+        shelve(e, e->cls);
+    else
+        maybe_free(e);
+    while (c->evictable[CACHE_KEPT] > c->limit / 2)
+        shelve(list_entry(list_first(&c->classes[CACHE_KEPT]), struct cache_entry, node), CACHE_ONCE);
+    cache_memory_released(c);
 }
 
 static void hold(struct cache_entry *e)
@@ -168,8 +166,7 @@ static void hold(struct cache_entry *e)
     if (e->e.refs++)
         return;
     e->e.cache->pinned += e->e.cap;
-    if (e->state == CACHE_READY)
-        list_remove(&e->node);
+    unshelve(e);
 }
 
 void cache_unhold(struct cache_entry *e)
@@ -178,10 +175,7 @@ void cache_unhold(struct cache_entry *e)
     if (--e->e.refs)
         return;
     e->e.cache->pinned -= e->e.cap;
-    if (e->state == CACHE_READY && e->indexed)
-        shelve(e);
-    else
-        maybe_free(e);
+    settle(e);
 }
 
 // ---- reading ------------------------------------------------------------------------------------------------------------
@@ -222,10 +216,7 @@ static void finish(struct cache_entry *e, int err)
     e->e.len = err ? 0 : e->want;
     if (err)
         unindex(e);
-    if (!err && e->indexed && !e->e.refs)
-        shelve(e);
-    else
-        maybe_free(e);
+    settle(e);
     let_go(s);
 }
 
@@ -258,17 +249,6 @@ static void read_go(struct cache_entry *e)
     io_read(reactor_io(e->e.cache->env->r), &e->op, e->seg->file, e->e.mem + e->got, n, e->e.pos + e->got);
 }
 
-static bool take_memory(struct cache_entry *e)
-{
-    struct cache *c = e->e.cache;
-    while (c->held + e->e.cap > c->limit || !(e->e.mem = buf_pool_alloc(c->cfg.pool, e->e.cap, NULL)))
-        if (!evict_one(c, e->ahead))
-            return false;
-    c->held += e->e.cap;
-    count(c, METRIC_COLD_HELD, e->e.cap);
-    return true;
-}
-
 static void pause_over(struct timer *t)
 {
     pump(SL_CONTAINER_OF(t, struct cache, pause));
@@ -292,12 +272,8 @@ static void pump(struct cache *c)
     while ((!list_empty(&c->demand) || !list_empty(&c->ahead)) && may_start(c)) {
         struct list_node *n = list_pop_front(list_empty(&c->demand) ? &c->ahead : &c->demand);
         struct cache_entry *e = list_entry(n, struct cache_entry, node);
-        if (!e->e.refs && (!e->indexed || gate_is_closed(&e->seg->log->gate))) { // nobody wants it any more
+        if (!e->e.refs && (!e->slot || gate_is_closed(&e->seg->log->gate))) { // nobody wants it any more
             finish(e, -ECANCELED);
-            continue;
-        }
-        if (!take_memory(e)) {
-            finish(e, -ENOMEM);
             continue;
         }
         e->state = CACHE_READING;
@@ -313,45 +289,83 @@ static struct cache_key key_of(const struct cache *c, const struct segment *s, u
     return (struct cache_key){.file_id = s->file_id, .index = pos / c->cfg.extent_bytes};
 }
 
-static struct cache_entry *find(const struct cache *c, const struct segment *s, uint32_t pos)
+static struct cache_slot *slot_of(const struct cache *c, const struct segment *s, uint32_t pos)
 {
     struct cache_key key = key_of(c, s, pos);
-    struct cache_entry *e = NULL;
-    HASH_FIND(hh, c->table, &key, sizeof(key), e);
-    return e;
+    struct cache_slot *slot = NULL;
+    HASH_FIND(hh, c->table, &key, sizeof(key), slot);
+    return slot;
 }
 
-static bool reaches(const struct cache_entry *e, uint32_t upto)
+// The entry with the byte at `pos`. If there is none, *upto is lowered to where the next one begins. Two entries share a block
+// only where mem_start lay within it.
+static struct cache_entry *find(const struct cache *c, const struct segment *s, uint32_t pos, uint32_t *upto)
 {
-    return e->e.pos + e->want >= upto;
+    const struct cache_slot *slot = slot_of(c, s, pos);
+    if (!slot)
+        return NULL;
+    list_foreach(n, &slot->entries)
+    {
+        struct cache_entry *e = list_entry(n, struct cache_entry, of_slot);
+        if (e->e.pos > pos)
+            *upto = SL_MIN(*upto, e->e.pos);
+        else if (cache_entry_end(e) > pos)
+            return e;
+    }
+    return NULL;
 }
 
-// Queued, in the table.
-static struct cache_entry *make(struct cache *c, struct segment *s, uint32_t pos, bool ahead)
+// Where the pool has only small pieces left, a reader takes one of those. Read-ahead takes the place of nothing that somebody
+// may be coming for.
+static bool take_memory(struct cache *c, struct cache_entry *e, bool ahead)
 {
-    uint32_t from = SL_ALIGN_DOWN(pos, c->cfg.extent_bytes);
+    for (e->e.cap = (uint32_t)buf_pool_size(e->want); e->e.cap >= IO_BLOCK; e->want = e->e.cap /= 2)
+        if ((e->e.mem = cache_memory_take(c, e->e.cap, ahead ? CACHE_FRESH : CACHE_KEPT)) || ahead)
+            break;
+    return e->e.mem != NULL;
+}
+
+static void enter_table(struct cache *c, struct cache_entry *e)
+{
+    e->slot = slot_of(c, e->seg, e->e.pos);
+    if (!e->slot) {
+        e->slot = must_calloc(1, sizeof(*e->slot));
+        e->slot->key = key_of(c, e->seg, e->e.pos);
+        list_init(&e->slot->entries);
+        HASH_ADD(hh, c->table, key, sizeof(e->slot->key), e->slot);
+    }
+    list_push_front(&e->slot->entries, &e->of_slot);
+    list_push_back(&e->seg->cached, &e->of_segment);
+}
+
+// Queued, in the table, and with its memory.
+static struct cache_entry *make(struct cache *c, struct segment *s, uint32_t pos, uint32_t upto, bool ahead)
+{
+    uint32_t from = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK), step = c->cfg.extent_bytes;
     struct cache_entry *e = calloc(1, sizeof(*e));
     if (!e)
         return NULL;
-    SL_ASSERT(s->file >= 0 && pos < s->mem_start);
+    SL_ASSERT(s->file >= 0 && pos < upto && upto <= s->mem_start);
+    e->want = SL_ALIGN_UP(SL_MIN(upto - from, step - from % step), (uint32_t)IO_BLOCK);
+    e->want = SL_MIN(e->want, s->mem_start - from);
+    e->e = (struct extent){.cache = c, .file_id = s->file_id, .pos = from};
+    if (!take_memory(c, e, ahead)) {
+        free(e);
+        return NULL;
+    }
+    c->held += e->e.cap;
+    count(c, METRIC_COLD_HELD, e->e.cap);
     segment_hold(s);
     gate_join(&s->log->gate);
-    e->key = key_of(c, s, pos);
     e->seg = s;
-    e->want = SL_MIN(c->cfg.extent_bytes, s->mem_start - from);
-    e->e = (struct extent){.cache = c, .file_id = s->file_id, .pos = from};
-    e->e.cap = (uint32_t)buf_pool_size(e->want);
-    e->indexed = true;
-    e->ahead = ahead;
-    e->cls = CACHE_FRESH;
+    e->cls = ahead ? CACHE_AHEAD : CACHE_FRESH;
     c->ahead_bytes += ahead ? e->e.cap : 0;
     list_init(&e->e.node);
     list_init(&e->e.lru);
     list_init(&e->waiters);
     list_init(&e->node);
     list_push_back(&c->all, &e->all);
-    list_push_back(&s->cached, &e->of_segment);
-    HASH_ADD(hh, c->table, key, sizeof(e->key), e);
+    enter_table(c, e);
     list_push_back(ahead ? &c->ahead : &c->demand, &e->node);
     return e;
 }
@@ -359,7 +373,7 @@ static struct cache_entry *make(struct cache *c, struct segment *s, uint32_t pos
 // Somebody waits for it now.
 static void urge(struct cache *c, struct cache_entry *e)
 {
-    if (e->state == CACHE_QUEUED && e->ahead) {
+    if (e->state == CACHE_QUEUED && e->cls == CACHE_AHEAD) {
         list_remove(&e->node);
         list_push_back(&c->demand, &e->node);
     }
@@ -368,17 +382,11 @@ static void urge(struct cache *c, struct cache_entry *e)
 
 struct cache_entry *cache_want(struct cache *c, struct segment *s, uint32_t pos, uint32_t upto)
 {
-    struct cache_entry *e = find(c, s, pos);
-    SL_ASSERT(upto > pos && upto <= s->mem_start);
-    if (e && !reaches(e, upto)) { // mem_start has moved since
-        unindex(e);
-        maybe_free(e);
-        e = NULL;
-    }
+    struct cache_entry *e = find(c, s, pos, &upto);
     bool made = !e;
-    count(c, made ? METRIC_COLD_MISSES : in_flight(e) ? METRIC_COLD_JOINED : METRIC_COLD_HITS, 1);
-    if (made && !(e = make(c, s, pos, false)))
+    if (made && !(e = make(c, s, pos, upto, false)))
         return NULL;
+    count(c, made ? METRIC_COLD_MISSES : in_flight(e) ? METRIC_COLD_JOINED : METRIC_COLD_HITS, 1);
     hold(e);
     urge(c, e);
     if (made)
@@ -397,16 +405,24 @@ int cache_wait(struct cache_entry *e)
     return e->err;
 }
 
+static struct cache_entry *find_ready(const struct cache *c, const struct segment *s, uint32_t pos)
+{
+    uint32_t unused = 0;
+    struct cache_entry *e = find(c, s, pos, &unused);
+    return e && e->state == CACHE_READY ? e : NULL;
+}
+
 bool cache_has(const struct cache *c, const struct segment *s, uint32_t pos, uint32_t upto)
 {
-    const struct cache_entry *e = find(c, s, pos);
-    return e && e->state == CACHE_READY && reaches(e, upto);
+    for (const struct cache_entry *e; pos < upto && (e = find_ready(c, s, pos));)
+        pos = cache_entry_end(e);
+    return pos >= upto;
 }
 
 struct cache_entry *cache_ready(struct cache *c, const struct segment *s, uint32_t pos, uint32_t upto)
 {
-    struct cache_entry *e = find(c, s, pos);
-    if (!e || e->state != CACHE_READY || !reaches(e, upto))
+    struct cache_entry *e = find_ready(c, s, pos);
+    if (!e || cache_entry_end(e) < upto)
         return NULL;
     hold(e);
     not_ahead(e);
@@ -416,8 +432,7 @@ struct cache_entry *cache_ready(struct cache *c, const struct segment *s, uint32
 void cache_passed(struct cache_entry *e)
 {
     SL_ASSERT(e->e.refs);
-    if (e->indexed)
-        set_class(e, e->cls == CACHE_FRESH ? CACHE_ONCE : CACHE_KEPT);
+    e->cls = e->cls == CACHE_FRESH ? CACHE_ONCE : CACHE_KEPT;
 }
 
 void cache_discard(struct cache_entry *e)
@@ -426,32 +441,46 @@ void cache_discard(struct cache_entry *e)
     unindex(e);
 }
 
-bool cache_read_ahead(struct cache *c, struct segment *s, uint32_t pos)
+uint32_t cache_read_ahead(struct cache *c, struct segment *s, uint32_t pos)
 {
-    if (gate_is_closed(&s->log->gate) || s->file < 0 || c->ahead_bytes >= c->limit / 2)
-        return false;
-    if (find(c, s, pos))
-        return true;
-    if (!make(c, s, pos, true))
-        return false;
+    uint32_t upto = s->mem_start;
+    uint64_t limit = SL_MIN(c->limit, c->fair_limit);
+    if (gate_is_closed(&s->log->gate) || s->file < 0 || !list_empty(&c->waiting) ||
+        c->ahead_bytes >= limit / 2 || c->ahead_bytes + c->pinned + c->promised >= limit / 4 * 3)
+        return 0;
+    struct cache_entry *e = find(c, s, pos, &upto);
+    if (!e && !(e = make(c, s, pos, upto, true)))
+        return 0;
+    upto = cache_entry_end(e);
     pump(c);
-    return true;
+    return upto;
+}
+
+static struct cache_entry *first_ahead(const struct cache_slot *slot)
+{
+    if (!slot)
+        return NULL;
+    list_foreach(n, &slot->entries)
+    {
+        struct cache_entry *e = list_entry(n, struct cache_entry, of_slot);
+        if (e->cls == CACHE_AHEAD)
+            return e;
+    }
+    return NULL;
 }
 
 void cache_not_wanted(struct cache *c, const struct segment *s, uint32_t pos)
 {
-    struct cache_entry *e = find(c, s, pos);
-    if (!e || !e->ahead)
-        return;
-    if (e->state != CACHE_READY) { // the queue drops it; a read under way ends first
-        unindex(e);
-        return;
+    for (struct cache_entry *e; (e = first_ahead(slot_of(c, s, pos)));) {
+        if (e->state != CACHE_READY) { // the queue drops it; a read under way ends first
+            unindex(e);
+            continue;
+        }
+        count(c, METRIC_COLD_WASTED, e->e.len);
+        unshelve(e);
+        not_ahead(e);
+        shelve(e, CACHE_ONCE);
     }
-    set_class(e, CACHE_ONCE);
-    list_remove(&e->node);
-    list_push_front(&c->classes[CACHE_ONCE], &e->node);
-    count(c, METRIC_COLD_WASTED, e->e.len);
-    not_ahead(e);
 }
 
 void cache_forget(struct segment *s)
@@ -463,22 +492,4 @@ void cache_forget(struct segment *s)
         unindex(e);
         maybe_free(e);
     }
-}
-
-bool cache_allow(struct cache *c, uint32_t bytes)
-{
-    uint64_t need = (uint64_t)bytes + 4 * (uint64_t)c->cfg.extent_bytes;
-    if (need <= c->limit)
-        return true;
-    if (!buf_pool_allow(c->cfg.pool, need + need / 4))
-        return false;
-    sl_log(SL_INFO, "log", "a batch of %u bytes: the memory for reading grows for it", bytes);
-    c->limit = need;
-    return true;
-}
-
-uint32_t cache_window(const struct cache *c)
-{
-    uint64_t left = c->limit > c->pinned ? c->limit - c->pinned : 0;
-    return (uint32_t)SL_MIN(SL_MAX(left / 8, (uint64_t)c->cfg.extent_bytes), (uint64_t)UINT32_MAX);
 }

@@ -4,6 +4,7 @@
 
 // A fiber costs two mappings, of which a process has 65,530 (vm.max_map_count).
 enum { LANE_MAX = 256, WORKERS_PART = 8, WORKERS_MIN = 2 };
+enum { FETCHES_MAX = 16 }; // twice as many as the read cache has reads in flight
 static const uint64_t AGAIN_NS = 100ull * 1000 * 1000;
 
 static void on_again(struct timer *t);
@@ -137,7 +138,8 @@ static void job_fiber(void *arg)
 static void start_jobs(struct log_env *env, enum files_lane lane)
 {
     struct files *f = &env->files;
-    uint32_t most = files_over_limit(f) ? 1 : files_workers(f, LANE_MAX);
+    uint32_t most =
+        files_over_limit(f) ? 1 : files_workers(f, lane == FILES_FETCHES ? FETCHES_MAX : LANE_MAX);
     struct list_node *n;
     while (f->running[lane] < most && (n = list_first(&f->waiting[lane]))) {
         if (!fiber_spawn(env->r, job_fiber, list_entry(n, struct files_job, node), 0)) {

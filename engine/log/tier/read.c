@@ -75,12 +75,9 @@ enum tier_read tier_read(struct log *l, struct log_read *rd, struct aborted_txn 
     struct tier *t = tier_of(l);
     struct aborted_set set = {0};
     int64_t offset = rd->offset;
-    *rd = (struct log_read){.offset = offset,
-                            .limit = rd->limit,
-                            .max_bytes = rd->max_bytes,
-                            .min_one = rd->min_one,
-                            .done = rd->done,
-                            .arg = rd->arg};
+    rd->err = 0;
+    rd->pieces = NULL;
+    rd->pieces_n = rd->bytes = 0;
     if (!t->env->port) {
         rd->err = tier_failed(t, -EIO, "reading from the remote store", "this broker has none");
         return TIER_READ_DONE;

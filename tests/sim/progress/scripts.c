@@ -12,6 +12,13 @@ static const struct progress_script SCRIPTS[] = {
     {"silent-follower", script_silent_follower, {SL_CANARY_WAITING_KEEPS_FRAME}},
 
     // Reads from disk
+    {"wide-fetch", script_wide_fetch, {SL_CANARY_FETCH_AWAITS_ITSELF}},
+    {"wide-follower", script_wide_follower, {SL_CANARY_NONE}},
+    {"fetch-turns", script_fetch_turns, {SL_CANARY_FETCH_NO_CURSOR}},
+    {"fetch-divided", script_fetch_divided, {SL_CANARY_FETCH_UNDIVIDED}},
+    {"many-cold-fetches", script_many_cold_fetches, {SL_CANARY_NONE}},
+    {"cache-loans", script_cache_loans, {SL_CANARY_CACHE_KEEPS_LOAN}},
+    {"share-large-batch", script_share_large_batch, {SL_CANARY_SHARE_SKIPS_LARGE}},
 
     // Unsent responses
 

@@ -24,6 +24,13 @@ void script_request_memory(struct progress *p);
 void script_silent_follower(struct progress *p);
 
 // Reads from disk
+void script_wide_fetch(struct progress *p);
+void script_wide_follower(struct progress *p);
+void script_fetch_turns(struct progress *p);
+void script_fetch_divided(struct progress *p);
+void script_many_cold_fetches(struct progress *p);
+void script_cache_loans(struct progress *p);
+void script_share_large_batch(struct progress *p);
 
 // Unsent responses
 

@@ -286,7 +286,7 @@ static void fill_rolling(struct broker *b)
 
 static uint32_t cached_of(struct broker *b, uint64_t file_id)
 {
-    struct cache_entry *e, *tmp;
+    struct cache_slot *e, *tmp;
     uint32_t n = 0;
     HASH_ITER(hh, cache_of(b)->table, e, tmp)
     n += e->key.file_id == file_id;

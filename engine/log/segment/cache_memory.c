@@ -1,0 +1,246 @@
+// The read cache's memory: its reserve, what it borrows and returns, and the queue of readers that wait for it. See cache.h.
+#include "engine/log/segment/cache_private.h"
+
+#include "engine/base/canary.h"
+#include "engine/base/log.h"
+#include "engine/log/segment/env.h"
+
+#define MS (UINT64_C(1000) * 1000)
+
+enum { EXTENTS_MIN = 32, EXTENTS_RESERVED = 16 };  // that fit the cache with all loans, and without any
+enum { RETURN_SLABS = 16, RETURN_ENTRIES = 4096 }; // at most, in one turn
+enum { TRIES_MAX = 3 }; // of a ticket: promised memory may be lost to another shard's loan
+
+static const uint64_t LOAN_CHECK_NS = 100 * MS;
+// A cache that was not used for so long returns its loan when another needs it, and when none does.
+static const uint64_t IDLE_NS = 1000 * MS, UNUSED_NS = 30000 * MS;
+// A reader gives up when the queue has not moved for so long, and in any case.
+static const uint64_t STALL_NS = 300 * MS, WAIT_MAX_NS = 2000 * MS;
+// The queue is served at each release. But a returned loan, or a release that was sent lazily, does not wake this reactor.
+static const uint64_t QUEUE_CHECK_NS = 10 * MS;
+
+static uint64_t now_of(const struct cache *c)
+{
+    return reactor_now(c->env->r);
+}
+
+// ---- loans --------------------------------------------------------------------------------------------------------------
+static void update_limits(struct cache *c)
+{
+    const struct lender *l = c->cfg.lender;
+    struct buf_pool_stats pool;
+    c->limit = c->fair_limit = c->reserve;
+    if (!l)
+        return;
+    buf_pool_get_stats(c->cfg.pool, &pool);
+    reactor_count(c->env->r, METRIC_COLD_BORROWED, pool.borrowed - c->borrowed);
+    c->borrowed = pool.borrowed;
+    uint64_t addresses = pool.most - pool.limit;
+    uint64_t loan = SL_MIN(lender_allowance(l, &c->claim), pool.borrowed + lender_left(l));
+    c->limit += SL_ALIGN_DOWN(SL_MIN(loan, addresses), BUF_POOL_SLAB);
+    c->fair_limit += SL_ALIGN_DOWN(SL_MIN(lender_share(l), addresses), BUF_POOL_SLAB);
+}
+
+static void note_use(struct cache *c)
+{
+    if (!c->cfg.lender || c->stopping)
+        return;
+    c->used_at = now_of(c);
+    if (c->claim.need == LENDER_IDLE)
+        lender_set_need(c->cfg.lender, &c->claim, LENDER_ACTIVE);
+    if (!c->loan_check.armed)
+        timer_set(c->env->r, &c->loan_check, c->used_at + LOAN_CHECK_NS);
+    update_limits(c);
+}
+
+// A refusal stands until the cache has its share or is idle. Else the others would take back at once what they returned.
+static enum lender_need need_of(const struct cache *c)
+{
+    if (now_of(c) - c->used_at >= IDLE_NS && list_empty(&c->waiting))
+        return LENDER_IDLE;
+    if (c->reserve + c->borrowed >= c->fair_limit)
+        return LENDER_ACTIVE;
+    bool wants = c->held > c->limit / 2 || !list_empty(&c->waiting);
+    return wants && c->limit < c->fair_limit ? LENDER_REFUSED : c->claim.need;
+}
+
+// Only whole slabs go back, so more may have to be evicted than is returned. A busy cache spends no read-ahead on that.
+static void return_loan(struct cache *c, uint64_t keep)
+{
+    uint64_t returned = 0, due = SL_MIN(c->borrowed - keep, RETURN_SLABS * BUF_POOL_SLAB);
+    for (uint32_t i = 0; i < RETURN_ENTRIES; i++) {
+        struct buf_pool_stats pool;
+        buf_pool_get_stats(c->cfg.pool, &pool);
+        bool any = c->claim.need == LENDER_IDLE || c->held > c->reserve + keep;
+        if (pool.slabs_free)
+            returned += buf_pool_trim(c->cfg.pool, (pool.slabs_free - 1) * BUF_POOL_SLAB);
+        else if (!cache_evict(c, any ? CACHE_KEPT : CACHE_FRESH))
+            break;
+        if (returned >= due)
+            break;
+    }
+}
+
+static void check_loan(struct timer *t)
+{
+    struct cache *c = SL_CONTAINER_OF(t, struct cache, loan_check);
+    update_limits(c);
+    lender_set_need(c->cfg.lender, &c->claim, need_of(c));
+    uint64_t keep = lender_allowance(c->cfg.lender, &c->claim);
+    if (now_of(c) - c->used_at >= UNUSED_NS) // nobody waits for it, so as slowly as pools do
+        keep = SL_MIN(keep, c->borrowed - SL_MIN(c->borrowed, BUF_POOL_SLAB));
+    if (c->borrowed > keep && !SL_CANARY(CACHE_KEEPS_LOAN))
+        return_loan(c, keep);
+    update_limits(c);
+    if (c->borrowed || c->claim.need != LENDER_IDLE)
+        timer_set(c->env->r, t, now_of(c) + LOAN_CHECK_NS);
+}
+
+uint8_t *cache_memory_take(struct cache *c, uint32_t bytes, enum cache_class last)
+{
+    note_use(c);
+    // Nothing is borrowed to keep what a scan has left behind.
+    while (c->held + bytes > c->reserve && c->evictable[CACHE_ONCE] > c->reserve / 2)
+        (void)cache_evict(c, CACHE_ONCE);
+    do {
+        uint8_t *mem = c->held + bytes <= c->limit ? buf_pool_alloc(c->cfg.pool, bytes, NULL) : NULL;
+        if (mem)
+            return mem;
+    } while (cache_evict(c, last));
+    return NULL;
+}
+
+bool cache_allow(struct cache *c, uint32_t bytes)
+{
+    uint64_t need = (uint64_t)bytes + 4 * (uint64_t)c->cfg.extent_bytes;
+    note_use(c);
+    if (need <= c->fair_limit)
+        return true;
+    if (!buf_pool_allow(c->cfg.pool, need + need / 4))
+        return false;
+    sl_log(SL_INFO, "log", "a batch of %u bytes: the memory for reading grows for it", bytes);
+    c->reserve = need;
+    update_limits(c);
+    return true;
+}
+
+// ---- readers that wait --------------------------------------------------------------------------------------------------
+uint64_t cache_room(struct cache *c)
+{
+    uint64_t taken = c->held + c->promised;
+    update_limits(c);
+    for (int i = 0; i < CACHE_CLASSES; i++)
+        taken -= c->evictable[i];
+    return c->limit - SL_MIN(taken, c->limit);
+}
+
+// Consumers leave a little for followers, and for readers that pass the queue.
+static bool fits(struct cache *c, uint64_t need, bool leaves_some)
+{
+    uint64_t room = cache_room(c);
+    return room >= need && (!leaves_some || room - need >= SL_MIN(c->limit / 8, (c->limit - need) / 2));
+}
+
+void cache_ticket_end(struct cache_ticket *t)
+{
+    struct cache *c = t->promised_by;
+    if (!c)
+        return;
+    t->promised_by = NULL;
+    c->promised -= t->need;
+    cache_memory_released(c);
+}
+
+bool cache_admit(struct cache *c, struct cache_ticket *t, uint32_t batch_bytes)
+{
+    bool promised = t->promised_by == c;
+    note_use(c);
+    cache_ticket_end(t);
+    t->need = (uint64_t)batch_bytes + 2 * (uint64_t)c->cfg.extent_bytes; // it shares an entry at each end
+    if (promised || t->rank == CACHE_GOES_FIRST)
+        return fits(c, t->need, false);
+    if (list_empty(&c->waiting))
+        return fits(c, t->need, t->rank == CACHE_IN_TURN);
+    if (t->rank != CACHE_MAY_PASS || !c->may_pass || !fits(c, t->need, false))
+        return false;
+    c->may_pass = false;
+    return true;
+}
+
+static bool gives_up(const struct cache *c, const struct cache_ticket *t)
+{
+    uint64_t now = now_of(c);
+    return c->stopping || now - t->since >= WAIT_MAX_NS || now - SL_MAX(t->since, c->moved_at) >= STALL_NS;
+}
+
+static void serve_queue(struct timer *timer)
+{
+    struct cache *c = SL_CONTAINER_OF(timer, struct cache, queue_check);
+    struct list_node *n;
+    while ((n = list_first(&c->waiting))) {
+        struct cache_ticket *t = list_entry(n, struct cache_ticket, node);
+        if (!c->stopping && fits(c, t->need, t->rank != CACHE_GOES_FIRST)) {
+            t->promised_by = c;
+            c->promised += t->need;
+            c->moved_at = now_of(c);
+            c->may_pass = true;
+        } else if (!gives_up(c, t)) {
+            timer_set(c->env->r, timer, now_of(c) + QUEUE_CHECK_NS);
+            return;
+        }
+        list_remove(n);
+        ready_push(c->env->r, &t->resume);
+    }
+}
+
+void cache_memory_released(struct cache *c)
+{
+    if (!list_empty(&c->waiting) && !c->stopping)
+        timer_set(c->env->r, &c->queue_check, now_of(c));
+}
+
+static bool goes_first(const struct cache_ticket *t)
+{
+    return t->rank == CACHE_GOES_FIRST || t->tries > 1; // the latter has had its turn
+}
+
+bool cache_enqueue(struct cache *c, struct cache_ticket *t)
+{
+    cache_ticket_end(t);
+    if (c->stopping || t->tries == TRIES_MAX)
+        return false;
+    if (!t->tries++) {
+        t->since = now_of(c);
+        reactor_count(c->env->r, METRIC_COLD_WAITS, 1);
+    }
+    t->need = SL_MAX(t->need, (uint64_t)c->cfg.extent_bytes); // it may not have got as far as a batch header
+    struct list_node *before = goes_first(t) ? c->waiting.next : &c->waiting;
+    while (before != &c->waiting && goes_first(list_entry(before, struct cache_ticket, node)))
+        before = before->next;
+    list_insert_before(before, &t->node);
+    cache_memory_released(c);
+    return true;
+}
+
+// ---- beginning and end --------------------------------------------------------------------------------------------------
+void cache_memory_init(struct cache *c)
+{
+    struct buf_pool_stats pool;
+    buf_pool_get_stats(c->cfg.pool, &pool);
+    c->reserve = c->cfg.limit ? SL_MIN(c->cfg.limit, (uint64_t)pool.limit) : pool.limit;
+    list_init(&c->waiting);
+    timer_init(&c->loan_check, check_loan);
+    timer_init(&c->queue_check, serve_queue);
+    update_limits(c);
+    uint64_t most = SL_MIN(c->limit / EXTENTS_MIN, c->reserve / EXTENTS_RESERVED);
+    while (c->cfg.extent_bytes > IO_BLOCK && c->cfg.extent_bytes > most)
+        c->cfg.extent_bytes /= 2;
+}
+
+void cache_stop(struct cache *c)
+{
+    c->stopping = true;
+    serve_queue(&c->queue_check);
+    timer_cancel(c->env->r, &c->queue_check);
+    timer_cancel(c->env->r, &c->loan_check);
+}
