@@ -43,7 +43,7 @@ static int request_line(char *line, struct httpd_head *out)
         return 400;
     out->path = strsep(&target, "?");
     out->query = target;
-    out->close = !strcmp(line, "HTTP/1.0");
+    out->close = out->http_1_0 = !strcmp(line, "HTTP/1.0");
     return out->close || !strcmp(line, "HTTP/1.1") ? 0 : 400;
 }
 

@@ -13,9 +13,10 @@ struct httpd_head {
     const char *query, *accept;                             // NULL: not sent
     const char *host, *origin, *type, *authorization, *tag; // NULL: not sent. tag: If-None-Match
     uint32_t length;                                        // of the body
-    bool chunked; // the body's length is not known, and `length` is 0
-    bool expects; // the client waits for 100 Continue
-    bool close;   // no request follows
+    bool chunked;  // the body's length is not known, and `length` is 0
+    bool expects;  // the client waits for 100 Continue
+    bool http_1_0; // the client does not know chunked responses
+    bool close;    // no request follows
 };
 
 // `text`: n bytes up to and with the empty line; it is cut into the strings of *out. 0, or the status that refuses it.

@@ -1,7 +1,10 @@
 #include "engine/httpd/server.h"
 
+#include "engine/base/log.h"
+#include "engine/base/must.h"
 #include "engine/httpd/chunks.h"
 #include "engine/httpd/stream_private.h"
+#include "engine/io/descriptors.h"
 #include "engine/io/fiber.h"
 
 #include <errno.h>
@@ -11,7 +14,12 @@
 
 #define MS     UINT64_C(1000000)
 #define SECOND (1000 * MS)
-enum { STACK = 256 << 10, SOCKETS = 2, BACKLOG = 128, DRAIN_MAX = 4 << 20, TLS_HANDSHAKE_RECORD = 22 };
+// While others wait for a place or for memory:
+#define LOOK_NS    (20 * MS)                       // between searches for connections to close
+#define IDLE_NS    SECOND                          // allowed between two requests
+#define STALLED_NS (5 * SECOND)                    // allowed for 16 KiB; at most a fifth of head_ns
+enum { QUEUED_MAX = 1024, DESCRIPTORS_PART = 16 }; // further ones wait in the kernel's backlog
+enum { STACK = 256 << 10, SOCKETS = 2, BACKLOG = 4096, DRAIN_MAX = 4 << 20, TLS_HANDSHAKE_RECORD = 22 };
 enum { JOINED_MAX = 16 << 10 }; // a body up to this size leaves with its head, in one packet or TLS record
 
 struct peer {
@@ -20,19 +28,29 @@ struct peer {
     struct httpd_stream stream;
     uint64_t until; // it is waited for, so long; 0: it waits for us
     struct httpd_request request;
-    bool in_request;
+    bool idle;      // it has had a response, and nothing of another request has come
+    bool streaming; // the response has begun, and more of it is wanted
+    size_t held;    // its part of the server's `bodies`
     bool unread, sent,
-        last; // of this request: bytes of it may still come; its response has left; none follows
+        last;          // of this request: bytes of it may still come; its response has left; none follows
+    struct sbuf chunk; // of a streamed response
     char address[64];
     size_t have, used; // bytes of `in`: received, and taken by this request
     char in[HTTPD_HEAD_MAX];
+};
+
+// A connection that waits for a place.
+struct queued {
+    struct list_node node;
+    io_sock sock;
+    uint64_t since;
 };
 
 struct listening {
     struct httpd *server;
     io_sock sock;
     struct io_op accept;
-    bool accepting;
+    bool accepting, cancelled;
 };
 
 struct httpd {
@@ -43,9 +61,56 @@ struct httpd {
     bool stopping;
     struct list_node peers; // the one that has been silent for longest is first
     uint32_t peers_n;
-    struct timer tick;
+    struct list_node queue;
+    uint32_t queued_n, queued_max;
+    size_t bodies; // bytes
+    struct peer *
+        overdraws; // this one may exceed bodies_max, so that incomplete bodies cannot all wait for each other
+    uint32_t starved_n; // bodies that wait on `room`
+    struct fiber_cond room;
+    struct timer tick, look;
     struct fiber_wait running;
 };
+
+// ---- memory for bodies --------------------------------------------------------------------------------------------------
+static void look_soon(struct httpd *s)
+{
+    if (!s->look.armed && !s->stopping)
+        timer_set(s->r, &s->look, reactor_now(s->r) + LOOK_NS);
+}
+
+// Counts a body that has `bytes` so far, and waits until it may grow. That time is not the client's.
+static void hold_body(struct peer *p, size_t bytes)
+{
+    struct httpd *s = p->server;
+    if (bytes <= HTTPD_SMALL_BODY)
+        return;
+    s->bodies += bytes - HTTPD_SMALL_BODY - p->held;
+    p->held = bytes - HTTPD_SMALL_BODY;
+    if (s->bodies <= s->cfg.bodies_max || s->overdraws == p)
+        return;
+    uint64_t until = p->until, began = reactor_now(s->r);
+    p->until = 0;
+    s->starved_n++;
+    look_soon(s);
+    (void)FIBER_AWAIT(&s->room, UINT64_MAX, !s->overdraws || s->bodies <= s->cfg.bodies_max);
+    s->starved_n--;
+    if (s->bodies > s->cfg.bodies_max)
+        s->overdraws = p;
+    p->until = until + reactor_now(s->r) - began;
+}
+
+static void release_body(struct peer *p)
+{
+    struct httpd *s = p->server;
+    if (!p->held)
+        return;
+    s->bodies -= p->held;
+    p->held = 0;
+    if (s->overdraws == p)
+        s->overdraws = NULL;
+    fiber_cond_broadcast(&s->room);
+}
 
 // ---- responses ----------------------------------------------------------------------------------------------------------
 const char *httpd_reason(int status)
@@ -92,18 +157,47 @@ void httpd_respond(struct httpd_request *q, const struct httpd_response *a)
     struct peer *p = SL_CONTAINER_OF(q, struct peer, request);
     struct sbuf head = {0};
     bool bare = a->status == 304 || (q->head.method && !strcmp(q->head.method, "HEAD"));
-    p->last = a->close || p->unread || q->head.close;
-    sbuf_printf(&head, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n%s%s\r\n", a->status,
-                a->reason ? a->reason : httpd_reason(a->status), a->type, a->body->len,
-                a->headers ? a->headers : "", p->last ? "Connection: close\r\n" : "");
-    bool joined = !bare && a->body->len <= JOINED_MAX;
+    release_body(p);
+    p->last = a->close || p->unread || q->head.close || p->server->queued_n;
+    sbuf_printf(&head, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\n", a->status,
+                a->reason ? a->reason : httpd_reason(a->status), a->type);
+    if (!a->more)
+        sbuf_printf(&head, "Content-Length: %zu\r\n", a->body->len);
+    else if (!q->head.http_1_0)
+        sbuf_puts(&head, "Transfer-Encoding: chunked\r\n");
+    sbuf_printf(&head, "%s%s\r\n", a->headers ? a->headers : "", p->last ? "Connection: close\r\n" : "");
+    bool joined = !bare && !a->more && a->body->len <= JOINED_MAX;
     if (joined)
         sbuf_append(&head, sbuf_cstr(a->body), a->body->len);
     allow(p, p->server->cfg.transfer_ns);
-    p->sent =
-        !head.failed && !a->body->failed && write_all(p, &head) && (bare || joined || write_all(p, a->body));
-    p->until = 0;
+    bool begun = !head.failed && !a->body->failed && write_all(p, &head);
     sbuf_free(&head);
+    p->streaming = begun && a->more && !bare;
+    if (!p->streaming) {
+        p->sent = begun && (bare || joined || write_all(p, a->body));
+        p->until = 0;
+    } else if (a->body->len) {
+        (void)httpd_respond_more(q, a->body);
+    }
+}
+
+bool httpd_respond_more(struct httpd_request *q, const struct sbuf *piece)
+{
+    struct peer *p = SL_CONTAINER_OF(q, struct peer, request);
+    struct sbuf *chunk = &p->chunk;
+    if (!p->streaming)
+        return false;
+    if (!q->head.http_1_0) {
+        sbuf_printf(chunk, "%zx\r\n", piece->len);
+        sbuf_reserve(chunk, piece->len + 2);
+        sbuf_append(chunk, sbuf_cstr(piece), piece->len);
+        sbuf_puts(chunk, "\r\n");
+    }
+    bool written = !piece->failed && !chunk->failed && write_all(p, q->head.http_1_0 ? piece : chunk);
+    sbuf_reset(chunk);
+    p->sent = written && !piece->len;
+    p->streaming = written && piece->len;
+    return p->streaming;
 }
 
 // ---- requests -----------------------------------------------------------------------------------------------------------
@@ -113,6 +207,8 @@ static int read_head(struct peer *p)
     const char *end;
     memmove(p->in, p->in + p->used, p->have -= p->used);
     allow(p, p->server->cfg.head_ns);
+    p->stream.waited = 0;
+    p->idle = p->sent && !p->have;
     for (size_t from = 0; !(end = memmem(p->in + from, p->have - from, "\r\n\r\n", 4));) {
         if (p->have == sizeof(p->in))
             return 431;
@@ -123,6 +219,9 @@ static int read_head(struct peer *p)
         if (!n)
             return -1;
         p->have += n;
+        if (p->idle)
+            p->stream.waited = 0;
+        p->idle = false;
     }
     p->until = 0;
     p->used = (size_t)(end + 4 - p->in);
@@ -159,10 +258,32 @@ static int read_chunks(struct peer *p, struct sbuf *body)
         if (p->used == p->have)
             return -1;
         p->used += httpd_chunks_feed(&chunks, p->in + p->used, p->have - p->used, body);
+        hold_body(p, body->len);
     }
     p->until = 0;
     p->unread = !chunks.done;
     return chunks.done || chunks.status ? chunks.status : 431;
+}
+
+static int read_counted(struct peer *p, struct sbuf *body)
+{
+    size_t n = p->request.head.length, first = SL_MIN(n, p->have - p->used);
+    if (sbuf_append(body, p->in + p->used, first))
+        return -1;
+    p->used += first;
+    while (body->len < n) {
+        size_t most = SL_MIN(n - body->len, (size_t)HTTPD_SMALL_BODY);
+        size_t got =
+            sbuf_reserve(body, most) ? 0 : httpd_stream_read(&p->stream, body->data + body->len, most);
+        if (!got)
+            return -1;
+        body->len += got;
+        body->data[body->len] = 0;
+        hold_body(p, body->len);
+    }
+    p->until = 0;
+    p->unread = false;
+    return 0;
 }
 
 int httpd_read_all(struct httpd_request *q, struct sbuf *body)
@@ -172,13 +293,7 @@ int httpd_read_all(struct httpd_request *q, struct sbuf *body)
     allow(p, p->server->cfg.transfer_ns);
     if (q->head.expects && !write_all(p, &(struct sbuf){.data = go_on, .len = strlen(go_on)}))
         return -1;
-    if (q->head.chunked)
-        return read_chunks(p, body);
-    if (sbuf_reserve(body, q->head.length) || !httpd_read_body(q, body->data))
-        return -1;
-    body->len = q->head.length;
-    body->data[body->len] = 0;
-    return 0;
+    return q->head.chunked ? read_chunks(p, body) : read_counted(p, body);
 }
 
 // A socket that is closed with bytes unread is reset, and its peer may lose the response that says why.
@@ -200,10 +315,10 @@ static bool serve_one(struct peer *p)
         return false;
     p->unread = q->malformed || q->head.length || q->head.chunked;
     p->sent = false;
-    p->in_request = true;
     p->server->cfg.serve(p->server->cfg.arg, q);
-    p->in_request = false;
-    if (p->sent && p->unread)
+    release_body(p);
+    sbuf_free(&p->chunk);
+    if (p->sent && (p->unread || (p->last && p->have > p->used)))
         drain(p);
     return p->sent && !p->last;
 }
@@ -255,6 +370,8 @@ static void discard(struct httpd *s, io_sock sock)
     io_close_sock(reactor_io(s->r), &c->op, sock);
 }
 
+static void admit_queued(struct httpd *s);
+
 static void peer_fiber(void *arg)
 {
     struct peer *p = arg;
@@ -268,29 +385,48 @@ static void peer_fiber(void *arg)
     s->peers_n--;
     discard(s, p->stream.sock);
     free(p);
+    admit_queued(s);
     fiber_wait_done(&s->running);
 }
 
-// Of those that we wait for, in a request or between two.
-static bool cut_most_silent(struct httpd *s, bool in_request)
+// It takes two looks at the same wait: at the first, its bytes may have arrived without this thread having seen them.
+static bool cut_if_late(struct peer *p)
 {
-    list_foreach(node, &s->peers)
-    {
-        struct peer *p = list_entry(node, struct peer, node);
-        if (p->until && !p->stream.cut && p->in_request == in_request) {
-            httpd_stream_cut(&p->stream);
-            return true;
-        }
-    }
-    return false;
+    const struct httpd_config *cfg = &p->server->cfg;
+    uint64_t delay = httpd_stream_delay(&p->stream);
+    bool again = p->stream.suspected;
+    p->stream.suspected = delay >= (p->idle ? IDLE_NS : SL_MIN(STALLED_NS, cfg->head_ns / 5));
+    if (p->stream.cut || !again || !p->stream.suspected)
+        return false;
+    if (!p->idle)
+        SL_LOG_EVERY(
+            10000, SL_WARN, "http",
+            "closing a stalled connection, since others are waiting port=%u address=%s waited_ms=%llu",
+            cfg->port, p->address, (unsigned long long)(delay / MS));
+    httpd_stream_cut(&p->stream);
+    return true;
 }
 
-static void admit(struct httpd *s, io_sock sock)
+static void make_room(struct timer *t)
+{
+    struct httpd *s = SL_CONTAINER_OF(t, struct httpd, look);
+    uint32_t freed = 0;
+    for (int idle = 1; idle >= 0; idle--) {
+        list_foreach(node, &s->peers)
+        {
+            struct peer *p = list_entry(node, struct peer, node);
+            if (p->idle == idle && (freed < s->queued_n || (s->starved_n && p->held)))
+                freed += cut_if_late(p);
+        }
+    }
+    if (s->queued_n || s->starved_n)
+        look_soon(s);
+}
+
+static void admit(struct httpd *s, io_sock sock, uint64_t since)
 {
     uint16_t port;
-    if (s->peers_n >= s->cfg.connections && !cut_most_silent(s, false))
-        (void)cut_most_silent(s, true);
-    struct peer *p = !s->stopping && s->peers_n < 2 * s->cfg.connections ? calloc(1, sizeof(*p)) : NULL;
+    struct peer *p = s->stopping ? NULL : calloc(1, sizeof(*p));
     if (!p || io_sock_name(reactor_io(s->r), sock, true, p->address, sizeof(p->address), &port) ||
         !fiber_spawn(s->r, peer_fiber, p, STACK)) {
         free(p);
@@ -299,7 +435,7 @@ static void admit(struct httpd *s, io_sock sock)
     }
     fiber_wait_add(&s->running, 1);
     p->server = s;
-    p->stream = (struct httpd_stream){.io = reactor_io(s->r), .sock = sock};
+    p->stream = (struct httpd_stream){.io = reactor_io(s->r), .sock = sock, .since = since};
     allow(p, s->cfg.head_ns);
     list_push_back(&s->peers, &p->node);
     s->peers_n++;
@@ -307,22 +443,54 @@ static void admit(struct httpd *s, io_sock sock)
 
 static void accept_more(struct listening *l)
 {
-    if (l->accepting || l->server->stopping)
+    if (l->accepting || l->server->stopping || l->server->queued_n >= l->server->queued_max)
         return;
     l->accepting = true;
+    l->cancelled = false;
     fiber_wait_add(&l->server->running, 1);
     io_accept(reactor_io(l->server->r), &l->accept, l->sock);
+}
+
+static void admit_queued(struct httpd *s)
+{
+    while (s->queued_n && s->peers_n < s->cfg.connections) {
+        struct queued *w = list_entry(list_pop_front(&s->queue), struct queued, node);
+        s->queued_n--;
+        admit(s, w->sock, w->since);
+        free(w);
+    }
+    for (uint32_t i = 0; i < s->sockets_n; i++)
+        accept_more(&s->sockets[i]);
+}
+
+static void enqueue(struct httpd *s, io_sock sock)
+{
+    struct queued *w = must_calloc(1, sizeof(*w));
+    *w = (struct queued){.sock = sock, .since = reactor_now(s->r)};
+    list_push_back(&s->queue, &w->node);
+    s->queued_n++;
+    admit_queued(s);
+    if (!s->queued_n)
+        return;
+    SL_LOG_EVERY(60000, SL_INFO, "http", "connection limit reached, new connections wait port=%u limit=%u",
+                 s->cfg.port, s->cfg.connections);
+    look_soon(s);
 }
 
 static void accepted(struct io_op *op, int32_t res)
 {
     struct listening *l = SL_CONTAINER_OF(op, struct listening, accept);
     if (res >= 0)
-        admit(l->server, res);
-    if (op->flags & IO_OP_MORE)
+        enqueue(l->server, res);
+    if (op->flags & IO_OP_MORE) {
+        if (l->server->queued_n >= l->server->queued_max && !l->cancelled) {
+            l->cancelled = true;
+            io_cancel(reactor_io(l->server->r), op);
+        }
         return;
+    }
     l->accepting = false;
-    if (res >= 0) // after an error the tick does it: at once, it might fail at once
+    if (res >= 0 || l->cancelled) // after an error the tick does it: at once, it might fail at once
         accept_more(l);
     fiber_wait_done(&l->server->running);
 }
@@ -377,7 +545,11 @@ int httpd_open(struct reactor *r, const struct httpd_config *cfg, struct httpd *
     s->r = r;
     s->cfg = *cfg;
     list_init(&s->peers);
+    list_init(&s->queue);
+    s->queued_max = SL_MIN(descriptors_limit() / DESCRIPTORS_PART + 1, (uint32_t)QUEUED_MAX);
+    fiber_cond_init(&s->room);
     timer_init(&s->tick, tick);
+    timer_init(&s->look, make_room);
     int rc = strcasecmp(cfg->host, "localhost") ? listen_at(s, cfg->host) : listen_on_loopback(s);
     if (rc)
         httpd_close(s);
@@ -397,6 +569,7 @@ void httpd_close(struct httpd *s)
         return;
     s->stopping = true;
     timer_cancel(s->r, &s->tick);
+    timer_cancel(s->r, &s->look);
     for (uint32_t i = 0; i < s->sockets_n; i++)
         if (s->sockets[i].accepting)
             io_cancel(reactor_io(s->r), &s->sockets[i].accept);
@@ -405,5 +578,7 @@ void httpd_close(struct httpd *s)
     for (uint32_t i = 0; i < s->sockets_n; i++)
         discard(s, s->sockets[i].sock);
     fiber_wait(&s->running);
+    SL_ASSERT(!s->queued_n && !s->bodies);
+    fiber_cond_destroy(&s->room);
     free(s);
 }

@@ -2,14 +2,18 @@
 // docs/ARCHITECTURE.md says why it is not libmicrohttpd.
 //
 // A server belongs to one reactor's thread, which its TLS handshakes keep busy: not one of the broker's. Each connection is a fiber.
-// Memory is bounded by twice `connections` heads, and by what the handler allocates. When all places are taken, the connection that has
-// been silent for longest is closed, so that idle connections cannot lock a health check out.
+// Memory is bounded by `connections` heads, by `bodies_max` and one body, and by what the handler allocates.
+//
+// When all places are taken, new connections wait in the order of their arrival. Meanwhile every response ends its connection, and
+// connections that have been idle or stalled for a while are closed, so that they cannot lock a health check out.
 #ifndef SLUICE_ENGINE_HTTPD_SERVER_H
 #define SLUICE_ENGINE_HTTPD_SERVER_H
 
 #include "engine/base/sbuf.h"
 #include "engine/httpd/head.h"
 #include "engine/io/reactor.h"
+
+enum { HTTPD_SMALL_BODY = 32 << 10 }; // bytes of each body that do not count for `bodies_max`
 
 struct httpd;
 struct ssl_ctx_st;
@@ -27,6 +31,7 @@ struct httpd_response {
     const char *type;    // Content-Type
     const char *headers; // more lines, each with CR LF; may be NULL
     const struct sbuf *body;
+    bool more;  // the body goes on in httpd_respond_more
     bool close; // the connection ends afterwards
 };
 
@@ -42,6 +47,7 @@ struct httpd_config {
     uint32_t connections;
     uint32_t
         body_max; // bytes of a body, which may be chunked: see httpd_read_all. 0: HTTPD_BODY_MAX, and not chunked
+    size_t bodies_max;    // bytes that httpd_read_all holds for all large bodies together
     uint64_t head_ns;     // allowed for a TLS handshake with a request's head
     uint64_t transfer_ns; // allowed for a request's body, and for a response
     struct httpd_tls tls;
@@ -60,10 +66,13 @@ void httpd_close(struct httpd *s);
 // For a handler. Reads head.length bytes; false: the connection has ended. A body that is left unread ends the connection.
 bool httpd_read_body(struct httpd_request *q, char *body);
 // For a handler of a server with `body_max`. Reads the body into the empty buffer. 0, the status that refuses it, or -1: the connection has
-// ended.
+// ended. The bytes count from their arrival until httpd_respond; a large body waits while there is no room.
 int httpd_read_all(struct httpd_request *q, struct sbuf *body);
 // For a handler, once. Returns when the response is sent, or the connection has ended.
 void httpd_respond(struct httpd_request *q, const struct httpd_response *a);
+// Sends the next piece of a body that was begun with `more`; an empty one ends it. False: no more is wanted, since the connection has
+// ended or the method is HEAD. If the handler returns before the end, the connection is closed.
+bool httpd_respond_more(struct httpd_request *q, const struct sbuf *piece);
 const char *httpd_reason(int status);
 
 #endif

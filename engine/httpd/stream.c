@@ -11,14 +11,31 @@ enum { RECORD = 16 << 10 };
 
 struct awaited {
     struct io_op op;
+    struct httpd_stream *stream;
     struct fiber *fiber;
     int32_t res;
     bool over;
 };
 
+uint64_t httpd_stream_delay(const struct httpd_stream *s)
+{
+    return s->waiting ? s->waited + io_now_ns(s->io) - s->since : 0;
+}
+
+static void end_wait(struct httpd_stream *s, size_t bytes)
+{
+    s->waited = httpd_stream_delay(s);
+    s->moved += bytes;
+    if (s->moved >= RECORD || !s->heard)
+        s->waited = s->moved = 0;
+    s->heard |= bytes > 0;
+    s->waiting = s->suspected = false;
+}
+
 static void awaited_done(struct io_op *op, int32_t res)
 {
     struct awaited *w = SL_CONTAINER_OF(op, struct awaited, op);
+    end_wait(w->stream, (size_t)SL_MAX(res, 0));
     w->res = res;
     w->over = true;
     fiber_wake(w->fiber);
@@ -27,8 +44,11 @@ static void awaited_done(struct io_op *op, int32_t res)
 static size_t transfer(struct httpd_stream *s, bool send, char *bytes, size_t n)
 {
     while (!s->cut) {
-        struct awaited w = {.op.done = awaited_done, .fiber = fiber_current()};
+        struct awaited w = {.op.done = awaited_done, .stream = s, .fiber = fiber_current()};
         struct iovec iov = {bytes, n};
+        s->waiting = true;
+        if (s->heard)
+            s->since = io_now_ns(s->io);
         if (send)
             io_send(s->io, &w.op, s->sock, &iov, 1, 0);
         else

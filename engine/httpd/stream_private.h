@@ -11,6 +11,12 @@ struct httpd_stream {
     io_sock sock;
     SSL *ssl; // NULL: plaintext
     bool cut;
+    bool waiting;    // for the socket, since `since`
+    bool suspected;  // the server's; cleared when a wait ends
+    bool heard;      // the client has sent something
+    uint64_t since;  // ns; until `heard`, when it was accepted
+    uint64_t waited; // ns of earlier waits, in which `moved` bytes passed
+    size_t moved;
 };
 
 // From now on the bytes are those of TLS, of which `first` were received already. False: out of memory.
@@ -18,6 +24,8 @@ bool httpd_stream_secure(struct httpd_stream *s, SSL_CTX *ctx, const char *first
 // Some of the bytes. 0: the connection has ended.
 size_t httpd_stream_read(struct httpd_stream *s, char *bytes, size_t n);
 size_t httpd_stream_write(struct httpd_stream *s, const char *bytes, size_t n);
+// How long the client has kept the server waiting since it last moved 16 KiB, in ns. 0: the server does not wait for it now.
+uint64_t httpd_stream_delay(const struct httpd_stream *s);
 // Also from outside of the fiber: ends whatever it waits for.
 void httpd_stream_cut(struct httpd_stream *s);
 // Ends TLS and frees its state. The socket stays open.

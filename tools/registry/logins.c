@@ -1,5 +1,7 @@
 // This file checks passwords by authenticating to the cluster with them. Each user's last accepted and last rejected password are
 // remembered, so that a read costs no hashing, and a client with a wrong password keeps nobody else waiting.
+//
+// Users are checked side by side, since the cluster delays each rejection. A user has one check at a time, which limits guessing.
 #include "tools/registry/server_private.h"
 
 #include <errno.h>
@@ -13,6 +15,7 @@
 #define UNCHECKED_NS                                                                                         \
     (60 * SECOND_NS) // an accepted password counts this long while the cluster cannot be asked
 enum { USERS_MAX = 1024, CHECK_MS = 10000 };
+enum { RETRIES_MAX = 4 }; // a rejected password is tried again early only beside fewer checks than this
 
 static const char *const MECHANISMS[] = {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"};
 
@@ -57,7 +60,7 @@ void registry_logins_expire(struct registry_logins *l, uint64_t now)
     for (struct registry_login *login = l->users, *next; login; login = next) {
         next = login->hh.next;
         if ((!login->accepted.password || now - login->accepted.at >= UNCHECKED_NS) &&
-            now - login->rejected.at >= REJECTED_NS)
+            now - login->rejected.at >= RECHECK_NS)
             forget(l, login);
     }
 }
@@ -84,19 +87,19 @@ static struct registry_login *find_or_add(struct registry_logins *l, const char 
 }
 
 // ---- asking the cluster ----------------------------------------------------------------------------------------------
-static int try_mechanism(struct registry_server *s, const char *mechanism, const char *user,
+static int try_mechanism(struct registry_server *s, const char *mechanism, struct password_check *k,
                          const char *password)
 {
     char err[1024];
     struct client_config cfg = s->cfg.logins;
     cfg.timeout_ms = CHECK_MS;
-    cfg.security = link_security_as(s->cfg.logins.security, mechanism, user, password, err, sizeof(err));
-    struct client *c = s->logins.checking = cfg.security ? client_create(s->r, &cfg, err, sizeof(err)) : NULL;
+    cfg.security = link_security_as(s->cfg.logins.security, mechanism, k->user, password, err, sizeof(err));
+    struct client *c = k->client = cfg.security ? client_create(s->r, &cfg, err, sizeof(err)) : NULL;
     int rc = c ? client_learn_nodes(c) : -EINVAL;
     if (rc && rc != -EACCES && !s->stopping)
         SL_LOG_EVERY(1000, SL_WARN, "registry", "a password cannot be checked: %s",
                      c ? client_error(c) : err);
-    s->logins.checking = NULL;
+    k->client = NULL;
     if (c)
         client_destroy(c);
     link_security_free(cfg.security);
@@ -104,7 +107,8 @@ static int try_mechanism(struct registry_server *s, const char *mechanism, const
 }
 
 // *mechanism: the one to begin with, and afterwards the last one tried.
-static int try_password(struct registry_server *s, const char *user, const char *password, size_t *mechanism)
+static int try_password(struct registry_server *s, struct password_check *k, const char *password,
+                        size_t *mechanism)
 {
     const char *offered =
         s->cfg.mechanisms ? s->cfg.mechanisms : link_security_get(s->cfg.logins.security, "sasl.mechanism");
@@ -112,7 +116,7 @@ static int try_password(struct registry_server *s, const char *user, const char 
     for (size_t i = 0, first = *mechanism; i < SL_ARRAY_LEN(MECHANISMS) && rc == -EACCES; i++) {
         *mechanism = (first + i) % SL_ARRAY_LEN(MECHANISMS);
         if (!offered || strcasestr(offered, MECHANISMS[*mechanism]))
-            rc = s->stopping ? -ECANCELED : try_mechanism(s, MECHANISMS[*mechanism], user, password);
+            rc = s->stopping ? -ECANCELED : try_mechanism(s, MECHANISMS[*mechanism], k, password);
     }
     return rc;
 }
@@ -122,12 +126,20 @@ static int check(struct registry_server *s, const char *user, const char *passwo
 {
     struct registry_login *login = find(&s->logins, user);
     size_t mechanism = login ? login->mechanism : 0;
-    int rc = try_password(s, user, password, &mechanism);
+    struct password_check *k = s->logins.checks;
+    while (k->user)
+        k++;
+    k->user = user;
+    int rc = try_password(s, k, password, &mechanism);
+    k->user = NULL;
+    fiber_cond_broadcast(&s->logins.ended);
     uint64_t now = reactor_now(s->r);
     login = find_or_add(&s->logins, user);
     if (!rc) {
         remember(&login->accepted, password, now);
         login->mechanism = mechanism;
+        if (is_recent(&login->rejected, password, now, UINT64_MAX))
+            remember(&login->rejected, NULL, 0);
     } else if (rc == -EACCES) {
         remember(&login->rejected, password, now);
     }
@@ -139,27 +151,36 @@ static int check(struct registry_server *s, const char *user, const char *passwo
     return rc == -EACCES ? rc : 0;
 }
 
-// -EAGAIN: the cluster has to be asked. `waits`: that would have to wait for another check.
-static int recall(struct registry_server *s, const char *user, const char *password, bool waits)
+// Whether fewer than `most` checks are under way, and none of this user.
+static bool may_check(const struct registry_logins *l, const char *user, size_t most)
+{
+    size_t n = 0;
+    for (const struct password_check *k = l->checks; k < l->checks + CHECKS_MAX; k++) {
+        if (k->user && !strcmp(k->user, user))
+            return false;
+        n += k->user != NULL;
+    }
+    return n < most;
+}
+
+// -EAGAIN: the cluster has to be asked. An earlier result counts for longer if a new one would have to wait.
+static int recall(struct registry_server *s, const char *user, const char *password)
 {
     const struct registry_login *login = find(&s->logins, user);
     uint64_t now = reactor_now(s->r);
-    if (login && is_recent(&login->accepted, password, now, UNCHECKED_NS) &&
-        (waits || now - login->tried < RECHECK_NS))
+    if (!login)
+        return -EAGAIN;
+    if (is_recent(&login->accepted, password, now, UNCHECKED_NS) &&
+        (now - login->tried < RECHECK_NS || !may_check(&s->logins, user, CHECKS_MAX)))
         return 0;
-    return login && is_recent(&login->rejected, password, now, REJECTED_NS) ? -EACCES : -EAGAIN;
+    uint64_t age = may_check(&s->logins, user, RETRIES_MAX) ? REJECTED_NS : RECHECK_NS;
+    return is_recent(&login->rejected, password, now, age) ? -EACCES : -EAGAIN;
 }
 
-// One password is checked at a time, since brokers see all guesses come from the registry's address.
 int registry_login(struct registry_server *s, const char *user, const char *password)
 {
-    int rc = recall(s, user, password, s->logins.lock.held);
-    if (rc != -EAGAIN)
-        return rc;
-    fiber_lock(&s->logins.lock);
-    rc = recall(s, user, password, false);
-    if (rc == -EAGAIN)
-        rc = check(s, user, password);
-    fiber_unlock(&s->logins.lock);
-    return rc;
+    int rc;
+    while ((rc = recall(s, user, password)) == -EAGAIN && !may_check(&s->logins, user, CHECKS_MAX))
+        (void)fiber_cond_wait(&s->logins.ended, UINT64_MAX);
+    return rc == -EAGAIN ? check(s, user, password) : rc;
 }

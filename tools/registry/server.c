@@ -1,8 +1,9 @@
 // This file opens the registry's port, receives requests and sends responses.
 //
-// Of the server's memory, three quarters are for the store, and an eighth each for large requests and large responses. A large request
-// waits for its turn. A large response that finds no room is replaced by an error, since waiting would not free its memory. Small ones
-// are bounded by the number of connections.
+// Of the server's memory, three quarters are for the store, and an eighth each for large requests and large responses. Small ones
+// are bounded by the number of connections. A large request takes memory in two steps, and may wait for each: for its bytes as they
+// arrive (engine/httpd/server.h), and for its copies once it is complete. A large response that finds no room is replaced by an error,
+// since waiting would not free its memory.
 #include "tools/registry/server_private.h"
 
 #include <stdio.h>
@@ -15,9 +16,9 @@
 #define IDLE_NS     (120 * SECOND_NS) // clients keep connections for about a minute
 #define TRANSFER_NS (30 * SECOND_NS)
 enum {
-    BODY_MAX = 4 << 20, // a schema of the largest size, escaped
-    SMALL = 32 << 10,   // bytes of a body that is not counted
-    COPIES = 5,         // of a request's body: as received, parsed, printed, in a batch and in the response
+    BODY_MAX = 4 << 20,         // a schema of the largest size, escaped
+    SMALL = HTTPD_SMALL_BODY,   // bytes of a body that is not counted
+    COPIES = 4,                 // of a request's body: parsed, printed, in a batch and in the response
     PER_CONNECTION = 256 << 10, // bytes of the server's memory that allow one more
     CONNECTIONS_LEAST = 16,
     CONNECTIONS_MOST = 256,
@@ -54,19 +55,13 @@ static int parse_body(struct exchange *x, const struct sbuf *body, struct arena 
 static int serve_with_body(struct exchange *x, const struct registry_route *to)
 {
     struct registry_server *s = x->server;
-    size_t length = x->request->head.chunked ? s->body_max : x->request->head.length,
-           counted = length > SMALL ? COPIES * length : 0;
     struct sbuf body = {0};
     struct arena parsed;
-    (void)FIBER_AWAIT(&s->room, UINT64_MAX,
-                      !counted || !s->receiving || s->receiving + counted <= s->transfer_max);
-    s->receiving += counted;
     int rc = httpd_read_all(x->request, &body);
-    if (body.len <= SMALL) { // a chunked body need not keep others waiting any longer
-        s->receiving -= counted;
-        counted = 0;
-        fiber_cond_broadcast(&s->room);
-    }
+    size_t counted = !rc && body.len > SMALL ? COPIES * body.len : 0;
+    (void)FIBER_AWAIT(&s->room, UINT64_MAX,
+                      !counted || !s->working || s->working + counted <= s->transfer_max / 2);
+    s->working += counted;
     arena_init(&parsed, registry_parse_limit(body.len));
     if (rc >= 0)
         rc = rc ? refuse_http(x, rc) : parse_body(x, &body, &parsed);
@@ -74,7 +69,7 @@ static int serve_with_body(struct exchange *x, const struct registry_route *to)
         rc = registry_route_serve(x, to);
     arena_free(&parsed);
     sbuf_free(&body);
-    s->receiving -= counted;
+    s->working -= counted;
     fiber_cond_broadcast(&s->room);
     return rc;
 }
@@ -181,6 +176,7 @@ static int open_port(struct registry_server *s, char *err, size_t cap)
         .connections = (uint32_t)SL_MIN(SL_MAX(s->cfg.memory / PER_CONNECTION, (size_t)CONNECTIONS_LEAST),
                                         (size_t)CONNECTIONS_MOST),
         .body_max = (uint32_t)s->body_max,
+        .bodies_max = s->transfer_max / 4,
         .head_ns = IDLE_NS,
         .transfer_ns = TRANSFER_NS,
         .tls = s->cfg.tls,
@@ -206,7 +202,7 @@ struct registry_server *registry_server_open(struct reactor *r, const struct reg
                                  .store_max = cfg->memory / 4 * 3,
                                  .body_max = SL_MIN(cfg->memory / 8, (size_t)BODY_MAX),
                                  .transfer_max = cfg->memory / 8};
-    fiber_mutex_init(&s->logins.lock);
+    fiber_cond_init(&s->logins.ended);
     fiber_mutex_init(&s->acls.lock);
     fiber_cond_init(&s->room);
     timer_init(&s->tick, tick);
@@ -247,8 +243,9 @@ void registry_server_close(struct registry_server *s)
         registry_give_up(s->registry);
     if (s->acls.client)
         client_give_up(s->acls.client);
-    if (s->logins.checking)
-        client_give_up(s->logins.checking);
+    for (size_t i = 0; i < CHECKS_MAX; i++)
+        if (s->logins.checks[i].client)
+            client_give_up(s->logins.checks[i].client);
     httpd_close(s->httpd);
     registry_stop(s->registry);
     if (s->acls.client)
@@ -257,6 +254,7 @@ void registry_server_close(struct registry_server *s)
     registry_logins_expire(&s->logins, UINT64_MAX);
     checker_free(s->checker);
     checker_free(s->formatter);
+    fiber_cond_destroy(&s->logins.ended);
     fiber_cond_destroy(&s->room);
     free(s);
 }

@@ -12,13 +12,19 @@
 #define MS_NS     UINT64_C(1000000)
 #define SECOND_NS (1000 * MS_NS)
 
-enum { USER_MAX = 256, STATUS_CLASSES = 6 };
+enum { USER_MAX = 256, STATUS_CLASSES = 6, CHECKS_MAX = 32 };
 enum anonymous { ANONYMOUS_NONE, ANONYMOUS_READ, ANONYMOUS_WRITE, ANONYMOUS_AUTO };
+
+// A password that the cluster is being asked about.
+struct password_check {
+    const char *user;      // NULL: the slot is free
+    struct client *client; // may be NULL
+};
 
 struct registry_logins {
     struct registry_login *users;
-    struct client *checking; // the one that is trying a password, or NULL
-    struct fiber_mutex lock;
+    struct password_check checks[CHECKS_MAX];
+    struct fiber_cond ended; // a check has
 };
 
 struct registry_acls {
@@ -44,7 +50,7 @@ struct registry_server {
     struct timer tick;
     // Bytes: the limits of the store, of a body and of each of the next two.
     size_t store_max, body_max, transfer_max;
-    size_t receiving, sending; // for large requests and responses
+    size_t working, sending; // for large requests and responses
     struct fiber_cond room;
     uint64_t responses[STATUS_CLASSES]; // by the first digit of the status
 };

@@ -258,18 +258,37 @@ static void who_says_nothing_is_closed(void **state)
 {
     struct rig g;
     up(&g, &(struct rig_opts){.seed = 2, .cfg = http_cfg});
-    struct client *all[9];
-    for (int i = 0; i < 9; i++) { // one more than there are places
+    struct client *all[200];
+    for (size_t i = 0; i < SL_ARRAY_LEN(all); i++)
         all[i] = client_new_at(&g, HTTP_PORT);
-        assert_true(sim_run(g.w, SEC, client_is_up, all[i]));
-    }
-    assert_true(sim_run(g.w, SEC, has_ended, all[0])); // for the last one
-    assert_false(all[1]->ended || all[8]->ended);
+    sim_run(g.w, SEC / 2, has_ended, all[0]);
+    for (size_t i = 0; i < SL_ARRAY_LEN(all); i++)
+        assert_true(all[i]->connected && !all[i]->ended);                   // its request may be on its way
     starts(ask(&g, "GET /readyz HTTP/1.1\r\n\r\n"), "HTTP/1.1 200 OK\r\n"); // nobody is kept out
-    assert_true(all[1]->ended);
-    assert_false(all[2]->ended);
-    for (int i = 2; i < 9; i++)
+    for (size_t i = 0; i < SL_ARRAY_LEN(all); i++)
         assert_true(sim_run(g.w, 7 * SEC, has_ended, all[i]));
+    down(&g);
+}
+
+// More than the server's own queue holds. The second crowd is still waiting at the stop.
+static void a_crowd_waits_its_turn(void **state)
+{
+    static const char request[] = "GET /readyz HTTP/1.1\r\n\r\n";
+    struct client *all[1200];
+    struct rig g;
+    up(&g, &(struct rig_opts){.seed = 12, .cfg = http_cfg});
+    for (size_t i = 0; i < SL_ARRAY_LEN(all); i++)
+        all[i] = client_new_at(&g, HTTP_PORT);
+    assert_false(sim_run(g.w, SEC / 2, has_ended, all[0]));
+    for (size_t i = 0; i < SL_ARRAY_LEN(all); i++)
+        client_send(all[i], request, strlen(request));
+    for (size_t i = 0; i < SL_ARRAY_LEN(all); i++) {
+        assert_true(sim_run(g.w, SEC, has_ended, all[i]));
+        starts(text_of(all[i]), "HTTP/1.1 200 OK\r\n");
+    }
+    for (size_t i = 0; i < 100; i++)
+        all[i] = client_new_at(&g, HTTP_PORT);
+    assert_false(sim_run(g.w, SEC / 2, has_ended, all[0]));
     down(&g);
 }
 
@@ -334,6 +353,7 @@ int main(void)
         cmocka_unit_test(in_sync_once_since_the_start),
         cmocka_unit_test(trouble_is_reported),
         cmocka_unit_test(who_says_nothing_is_closed),
+        cmocka_unit_test(a_crowd_waits_its_turn),
         cmocka_unit_test(a_stop_does_not_wait),
         cmocka_unit_test(a_produce_is_stamped),
         cmocka_unit_test(bad_addresses),
