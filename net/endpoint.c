@@ -1,7 +1,9 @@
 #include "net/endpoint.h"
 
+#include "engine/base/must.h"
 #include "engine/httpd/server.h"
 #include "engine/io/fiber.h"
+#include "net/http_pages.h"
 #include "net/tls/https.h"
 
 #include <errno.h>
@@ -14,7 +16,13 @@
 #define SECOND   (1000 * MS)
 #define STARTING "the broker is starting: it is loading and recovering its logs"
 #define STOPPING "the broker is stopping"
-enum { CONNECTIONS = 8 };
+#define TYPE     "text/plain; version=0.0.4; charset=utf-8"
+enum {
+    CONNECTIONS = 32,
+    SCRAPES_MAX = CONNECTIONS / 2, // of /metrics/kafka; the other places are kept for probes
+    SNAPSHOTS_MAX = 2,
+    PIECE = 64 << 10, // bytes
+};
 
 static const struct route {
     const char *path;
@@ -32,6 +40,10 @@ struct endpoint {
     struct https *https;
     struct httpd *server;
     bool closing;
+    uint32_t scrapes;
+    struct fiber_mutex gathering;
+    struct kafka_snapshot *snapshots[SNAPSHOTS_MAX]; // those being sent, the oldest first
+    uint32_t snapshots_n;
     _Atomic bool any_waiting;
     pthread_mutex_t lock; // of what follows, and of a call's `taken` and `done`
     struct io *io;        // of the net service; NULL: there is none, and `absent` says why
@@ -42,6 +54,7 @@ struct endpoint {
 // ---- between the threads ------------------------------------------------------------------------------------------------
 static void call_free(struct endpoint_call *c)
 {
+    kafka_snapshot_free(c->snapshot);
     sbuf_free(&c->body);
     free(c);
 }
@@ -137,23 +150,26 @@ static void respond(struct httpd_request *q, int status, const char *why, const 
     sbuf_printf(&line, "%d %s\n", status, sbuf_cstr(&reason));
     httpd_respond(q, &(struct httpd_response){.status = status,
                                               .reason = sbuf_cstr(&reason),
-                                              .type = "text/plain; version=0.0.4; charset=utf-8",
+                                              .type = TYPE,
                                               .body = body ? body : &line,
                                               .close = true});
     sbuf_free(&reason);
     sbuf_free(&line);
 }
 
-static void serve_page(struct endpoint *e, struct httpd_request *q, const struct route *to)
+// The finished call, or NULL.
+static struct endpoint_call *ask_broker(struct endpoint *e, enum endpoint_page page, uint64_t limit_ns)
 {
-    struct endpoint_call *c = calloc(1, sizeof(*c));
-    if (!c) {
-        respond(q, 503, NULL, NULL);
-        return;
-    }
-    c->page = to->page;
+    struct endpoint_call *c = must_calloc(1, sizeof(*c));
+    c->page = page;
     submit(e, c);
-    if (!await_reply(e, c, to->wait_ns)) {
+    return await_reply(e, c, limit_ns) ? c : NULL;
+}
+
+// Takes the result of ask_broker.
+static void respond_with(struct httpd_request *q, struct endpoint_call *c)
+{
+    if (!c) {
         respond(q, 503, "the broker's reactor does not respond", NULL);
         return;
     }
@@ -162,8 +178,84 @@ static void serve_page(struct endpoint *e, struct httpd_request *q, const struct
     call_free(c);
 }
 
+// Slow clients must neither hold a snapshot each nor keep others waiting, so beyond the limit the newest is shared. NULL: the
+// request has had its response.
+static struct kafka_snapshot *take_snapshot(struct endpoint *e, struct httpd_request *q, uint64_t limit_ns)
+{
+    uint64_t began = reactor_now(reactor_current());
+    fiber_lock(&e->gathering);
+    if (e->snapshots_n < SNAPSHOTS_MAX) {
+        uint64_t waited = reactor_now(reactor_current()) - began;
+        struct endpoint_call *c = waited < limit_ns ? ask_broker(e, PAGE_KAFKA, limit_ns - waited) : NULL;
+        if (!c || c->status != 200) {
+            fiber_unlock(&e->gathering);
+            respond_with(q, c);
+            return NULL;
+        }
+        e->snapshots[e->snapshots_n++] = c->snapshot;
+        c->snapshot = NULL;
+        call_free(c);
+    }
+    struct kafka_snapshot *s = e->snapshots[e->snapshots_n - 1];
+    s->readers++;
+    fiber_unlock(&e->gathering);
+    return s;
+}
+
+static void release_snapshot(struct endpoint *e, struct kafka_snapshot *s)
+{
+    uint32_t kept = 0;
+    if (--s->readers)
+        return;
+    for (uint32_t i = 0; i < e->snapshots_n; i++)
+        if (e->snapshots[i] != s)
+            e->snapshots[kept++] = e->snapshots[i];
+    e->snapshots_n = kept;
+    kafka_snapshot_free(s);
+}
+
+struct scrape {
+    struct httpd_request *request;
+    struct sbuf piece;
+    bool begun;
+};
+
+static bool send_full_piece(void *arg)
+{
+    struct scrape *x = arg;
+    if (x->piece.len < PIECE)
+        return true;
+    if (!x->begun)
+        httpd_respond(
+            x->request,
+            &(struct httpd_response){
+                .status = 200, .type = TYPE, .body = &(struct sbuf){0}, .more = true, .close = true});
+    x->begun = true;
+    bool wanted = httpd_respond_more(x->request, &x->piece);
+    sbuf_reset(&x->piece);
+    return wanted;
+}
+
+static void serve_kafka(struct endpoint *e, struct httpd_request *q, uint64_t limit_ns)
+{
+    struct scrape x = {.request = q};
+    e->scrapes++;
+    struct kafka_snapshot *s = take_snapshot(e, q, limit_ns);
+    if (s) {
+        int rc = http_kafka_print(&s->overview, s->sum, s->parts_max, &x.piece, send_full_piece, &x);
+        release_snapshot(e, s);
+        if (!x.begun)
+            respond(q, rc ? 503 : 200, NULL, rc ? NULL : &x.piece);
+        else if (httpd_respond_more(q, &x.piece))
+            (void)httpd_respond_more(q, &(struct sbuf){0});
+    }
+    sbuf_free(&x.piece);
+    e->scrapes--;
+}
+
 static void serve(void *arg, struct httpd_request *q)
 {
+    struct endpoint *e = arg;
     if (q->malformed) {
         respond(q, q->malformed, NULL, NULL);
         return;
@@ -178,8 +270,12 @@ static void serve(void *arg, struct httpd_request *q)
         respond(q, 404,
                 "there are /metrics, /metrics/kafka, /metrics/clients, /slow, /healthz, /readyz and /insyncz",
                 NULL);
+    else if (to->page != PAGE_KAFKA)
+        respond_with(q, ask_broker(e, to->page, to->wait_ns));
+    else if (e->scrapes == SCRAPES_MAX)
+        respond(q, 503, "too many scrapes at once", NULL);
     else
-        serve_page(arg, q, to);
+        serve_kafka(e, q, to->wait_ns);
 }
 
 // ---- life ---------------------------------------------------------------------------------------------------------------
@@ -211,6 +307,7 @@ int endpoint_create(const struct config *cfg, struct endpoint **out, char *err, 
     SL_ASSERT(e);
     *e = (struct endpoint){.address = address, .lock = PTHREAD_MUTEX_INITIALIZER, .absent = STARTING};
     list_init(&e->waiting);
+    fiber_mutex_init(&e->gathering);
     if (!read_address(e)) {
         snprintf(err, cap, "sluice.metrics.listener=%s: must be host:port or :port, port from 1 to 65535",
                  address);

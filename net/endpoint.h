@@ -10,6 +10,7 @@
 //
 // Its server runs on a reactor of its own, so it can open before the broker has booted. Once the broker's reactors run, the first net
 // service makes every response (http.c). For /healthz it waits for a turn of every reactor. One request a connection.
+// /metrics/kafka can have hundreds of megabytes: the service only gathers its numbers, and the server prints them as the client reads.
 #ifndef SLUICE_NET_ENDPOINT_H
 #define SLUICE_NET_ENDPOINT_H
 
@@ -46,9 +47,10 @@ struct endpoint_call {
     _Atomic bool abandoned; // nobody waits for it any more
     bool taken, done;
     int status;
-    const char *why;  // static text for the status line; may be NULL
-    struct sbuf body; // empty with a status other than 200: the status line's text
-    void *owner;      // the net service's
+    const char *why;                 // static text for the status line; may be NULL
+    struct sbuf body;                // empty with a status other than 200: the status line's text
+    struct kafka_snapshot *snapshot; // of PAGE_KAFKA, instead of `body`; freed with the call
+    void *owner;                     // the net service's
 };
 
 // From now on calls wait for that service, and ring the doorbell of `io`.

@@ -177,24 +177,27 @@ static void page_ready(const struct net *n, struct endpoint_call *c)
 static void breathe(void *arg)
 {
     const struct http *h = arg;
-    if (reactor_turn_spent(h->net->r))
-        fiber_yield();
+    overview_breathe(h->net);
 }
 
-static int kafka_page(struct http *h, struct sbuf *body)
+void kafka_snapshot_free(struct kafka_snapshot *s)
+{
+    if (!s)
+        return;
+    overview_free(&s->overview);
+    metrics_destroy(s->sum);
+    free(s);
+}
+
+static int kafka_page(struct http *h, struct endpoint_call *c)
 {
     struct net *n = h->net;
-    struct overview o;
-    struct metrics *sum = metrics_create(1);
-    if (!sum)
+    struct kafka_snapshot *s = c->snapshot = calloc(1, sizeof(*s));
+    if (!s || !(s->sum = metrics_create(1)))
         return -ENOMEM;
-    int rc = overview_gather(n, &h->times, &h->counters, &o);
-    metrics_snapshot(n->cfg.metrics, n->cfg.metrics_n, sum);
-    if (!rc)
-        rc = http_kafka_print(&o, sum, (uint32_t)cfg_int(n->cfg.cfg, CFG_SLUICE_METRICS_PARTITIONS_MAX), body,
-                              breathe, h);
-    overview_free(&o);
-    metrics_destroy(sum);
+    int rc = overview_gather(n, &h->times, &h->counters, &s->overview);
+    metrics_snapshot(n->cfg.metrics, n->cfg.metrics_n, s->sum);
+    s->parts_max = (uint32_t)cfg_int(n->cfg.cfg, CFG_SLUICE_METRICS_PARTITIONS_MAX);
     return rc;
 }
 
@@ -221,7 +224,7 @@ static void page_fiber(void *arg)
     int rc = -ECANCELED;
     fiber_lock(&h->looking);
     if (!c->abandoned && !h->net->stopping)
-        rc = c->page == PAGE_KAFKA ? kafka_page(h, &c->body) : clients_page(h, &c->body);
+        rc = c->page == PAGE_KAFKA ? kafka_page(h, c) : clients_page(h, &c->body);
     fiber_unlock(&h->looking);
     reply(h, c, rc);
     h->fibers--;
@@ -353,7 +356,7 @@ void http_destroy(struct net *n)
         return;
     http_stop(n);
     pushed_expire(&n->http->series, UINT64_MAX);
-    free(n->http->times.v);
+    overview_times_free(&n->http->times);
     free(n->http->counters.v);
     free(n->http);
     n->http = NULL;

@@ -22,8 +22,9 @@ struct page {
     const struct metrics *sum; // of all reactors
     struct sbuf *out;
     enum kafka_metric id;
-    bool parts;                 // what there is a value of for each partition is printed
-    void (*breathe)(void *arg); // between lines
+    bool parts;               // what there is a value of for each partition is printed
+    bool stopped;             // nobody reads the rest
+    bool (*flush)(void *arg); // between lines
     void *arg;
 };
 
@@ -33,7 +34,7 @@ static size_t character(const char *p)
 {
     static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
     uint32_t c;
-    size_t n = sl_utf8_next((const uint8_t *)p, strlen(p), &c);
+    size_t n = sl_utf8_next((const uint8_t *)p, strnlen(p, 4), &c);
     for (size_t i = 1; i < n; i++)
         if (((uint8_t)p[i] & 0xc0) != 0x80)
             return 0;
@@ -42,11 +43,21 @@ static size_t character(const char *p)
     return c < least[n] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ? 0 : n;
 }
 
+// How many bytes at the beginning are ASCII that needs no escape.
+static size_t plain_prefix(const char *text)
+{
+    const uint8_t *p = (const uint8_t *)text;
+    while (*p >= ' ' && *p < 0x80 && *p != '"' && *p != '\\')
+        p++;
+    return (size_t)(p - (const uint8_t *)text);
+}
+
 void http_label(struct sbuf *out, const char *name, const char *text)
 {
-    sbuf_printf(out, "%s=\"", name);
+    sbuf_puts(out, name);
+    sbuf_puts(out, "=\"");
     while (*text) {
-        size_t n = character(text);
+        size_t plain = plain_prefix(text), n = plain ? plain : character(text);
         if (*text == '"' || *text == '\\')
             sbuf_printf(out, "\\%c", *text);
         else if (*text == '\n')
@@ -60,9 +71,25 @@ void http_label(struct sbuf *out, const char *name, const char *text)
     sbuf_putc(out, '"');
 }
 
+// As %.16g, which is slow for the whole numbers that most values are.
+static void put_number(struct sbuf *out, double value)
+{
+    char digits[16];
+    size_t at = sizeof(digits);
+    if (!(value >= 0 && value < 1e15) || value != (double)(uint64_t)value) {
+        sbuf_printf(out, "%.16g", value);
+        return;
+    }
+    for (uint64_t n = (uint64_t)value; n || at == sizeof(digits); n /= 10)
+        digits[--at] = (char)('0' + n % 10);
+    sbuf_append(out, digits + at, sizeof(digits) - at);
+}
+
 // One line: the labels that are not NULL, then the value.
 static void line(struct page *p, const char *group, const char *topic, int32_t partition, double value)
 {
+    if (p->stopped)
+        return;
     sbuf_puts(p->out, ROWS[p->id].name);
     if (group || topic)
         sbuf_putc(p->out, '{');
@@ -72,10 +99,15 @@ static void line(struct page *p, const char *group, const char *topic, int32_t p
         sbuf_puts(p->out, group ? "," : "");
         http_label(p->out, "topic", topic);
     }
-    if (partition >= 0)
-        sbuf_printf(p->out, ",partition=\"%d\"", partition);
-    sbuf_printf(p->out, "%s %.16g\n", group || topic ? "}" : "", value);
-    p->breathe(p->arg);
+    if (partition >= 0) {
+        sbuf_puts(p->out, ",partition=\"");
+        put_number(p->out, partition);
+        sbuf_putc(p->out, '"');
+    }
+    sbuf_puts(p->out, group || topic ? "} " : " ");
+    put_number(p->out, value);
+    sbuf_putc(p->out, '\n');
+    p->stopped = !p->flush(p->arg);
 }
 
 // ---- values -----------------------------------------------------------------------------------------------------------
@@ -251,11 +283,11 @@ static void group_topics(struct page *p)
     const struct overview *o = p->o;
     for (uint32_t i = 0; i < o->groups_n; i++) {
         const struct overview_group *g = &o->groups[i];
-        for (uint32_t k = g->first; k < g->first + g->n;) {
-            uint32_t topic = o->parts[o->offsets[k].part].topic;
+        for (uint32_t k = 0; k < g->n;) {
+            uint32_t topic = o->parts[g->offsets[k].part].topic;
             double sum = 0;
-            for (; k < g->first + g->n && o->parts[o->offsets[k].part].topic == topic; k++)
-                sum += of_offset(o, &o->offsets[k], p->id);
+            for (; k < g->n && o->parts[g->offsets[k].part].topic == topic; k++)
+                sum += of_offset(o, &g->offsets[k], p->id);
             line(p, g->id, o->topics[topic].name, -1, sum);
         }
     }
@@ -267,12 +299,12 @@ static void group_maxima(struct page *p)
     const struct overview *o = p->o;
     for (uint32_t i = 0; i < o->groups_n; i++) {
         const struct overview_group *g = &o->groups[i];
-        for (uint32_t k = g->first; k < g->first + g->n;) {
-            uint32_t topic = o->parts[o->offsets[k].part].topic;
+        for (uint32_t k = 0; k < g->n;) {
+            uint32_t topic = o->parts[g->offsets[k].part].topic;
             double most = -1;
-            for (; k < g->first + g->n && o->parts[o->offsets[k].part].topic == topic; k++)
-                if (overview_has_time(o, &o->offsets[k]))
-                    most = SL_MAX(most, of_offset(o, &o->offsets[k], p->id));
+            for (; k < g->n && o->parts[g->offsets[k].part].topic == topic; k++)
+                if (overview_has_time(o, &g->offsets[k]))
+                    most = SL_MAX(most, of_offset(o, &g->offsets[k], p->id));
             if (most >= 0)
                 line(p, g->id, o->topics[topic].name, -1, most);
         }
@@ -287,12 +319,12 @@ static void group_parts(struct page *p)
         group_maxima(p);
     for (uint32_t i = 0; i < o->groups_n && each; i++) {
         const struct overview_group *g = &o->groups[i];
-        for (uint32_t k = g->first; k < g->first + g->n; k++) {
-            const struct overview_part *x = &o->parts[o->offsets[k].part];
+        for (uint32_t k = 0; k < g->n; k++) {
+            const struct overview_part *x = &o->parts[g->offsets[k].part];
             if (p->id == KAFKA_GROUP_LAG_S
-                    ? overview_has_time(o, &o->offsets[k])
-                    : x->end_known && (p->id == KAFKA_GROUP_LAG || o->offsets[k].offset >= 0))
-                line(p, g->id, o->topics[x->topic].name, x->index, of_offset(o, &o->offsets[k], p->id));
+                    ? overview_has_time(o, &g->offsets[k])
+                    : x->end_known && (p->id == KAFKA_GROUP_LAG || g->offsets[k].offset >= 0))
+                line(p, g->id, o->topics[x->topic].name, x->index, of_offset(o, &g->offsets[k], p->id));
         }
     }
 }
@@ -303,7 +335,7 @@ static void broker(struct page *p)
 }
 
 int http_kafka_print(const struct overview *o, const struct metrics *sum, uint32_t parts_max,
-                     struct sbuf *out, void (*breathe)(void *arg), void *arg)
+                     struct sbuf *out, bool (*flush)(void *arg), void *arg)
 {
     static void (*const lines[])(struct page *) = {[KAFKA_OF_BROKER] = broker,
                                                    [KAFKA_OF_NODE] = nodes,
@@ -315,8 +347,8 @@ int http_kafka_print(const struct overview *o, const struct metrics *sum, uint32
                                                    [KAFKA_OF_GROUP_TOPIC] = group_topics,
                                                    [KAFKA_OF_GROUP_PART] = group_parts};
     struct page p = {
-        .o = o, .sum = sum, .out = out, .parts = o->parts_n <= parts_max, .breathe = breathe, .arg = arg};
-    for (p.id = 0; p.id < KAFKA_METRICS_N; p.id++) {
+        .o = o, .sum = sum, .out = out, .parts = o->parts_n <= parts_max, .flush = flush, .arg = arg};
+    for (p.id = 0; p.id < KAFKA_METRICS_N && !p.stopped; p.id++) {
         sbuf_printf(out, "# HELP %s %s.\n# TYPE %s %s\n", ROWS[p.id].name, ROWS[p.id].prose, ROWS[p.id].name,
                     ROWS[p.id].kind);
         lines[ROWS[p.id].scope](&p);

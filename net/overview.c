@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/base/lag.h"
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/coord/runtime/coord.h"
@@ -15,29 +14,31 @@
 
 enum {
     LATE_MARGIN_MS = 5 * 60 * 1000, // Kafka's
-    OFFSETS_A_PARTITION = 100,      // for each of sluice.metrics.partitions.max
+    DESCRIBED_MAX = 256,            // partitions in one question to a shard
+    SLICE_NS = 250 * 1000,
+    OFFSETS_A_PARTITION = 100, // for each of sluice.metrics.partitions.max
 };
 
-static void breathe(struct net *n)
+// It has a slice of its own, or on a busy reactor it would take one step in each turn.
+void overview_breathe(struct net *n)
 {
-    if (reactor_turn_spent(n->r))
-        fiber_yield();
+    static _Thread_local uint64_t resumed;
+    if (!reactor_turn_spent(n->r) || io_now_ns(reactor_io(n->r)) - resumed < SLICE_NS)
+        return;
+    fiber_yield();
+    resumed = io_now_ns(reactor_io(n->r));
 }
 
 // ---- questions to other reactors --------------------------------------------------------------------------------------
-struct asked {
-    struct call call;
-    struct fiber_wait *wait;
-};
-
 static void asked_done(struct call *c)
 {
-    fiber_wait_done(SL_CONTAINER_OF(c, struct asked, call)->wait);
+    fiber_wait_done(SL_CONTAINER_OF(c, struct overview_call, call)->wait);
 }
 
-static void ask(struct net *n, struct asked *a, struct fiber_wait *wait, uint32_t to, uint16_t op, void *what)
+void overview_ask(struct net *n, struct overview_call *a, struct fiber_wait *wait, uint32_t to, uint16_t op,
+                  void *what)
 {
-    *a = (struct asked){.wait = wait};
+    *a = (struct overview_call){.wait = wait};
     fiber_wait_add(wait, 1);
     call_begin(&a->call, n, to, op, what, asked_done);
 }
@@ -143,8 +144,9 @@ static void take_offset(struct overview *o, const struct overview_topic *t, int3
     if (!t || t->internal || partition < 0 || (uint32_t)partition >= t->n)
         return;
     uint32_t part = t->first + (uint32_t)partition;
+    struct overview_group *g = &o->groups[o->groups_n - 1];
     if (o->parts[part].last_group != o->groups_n)
-        o->offsets[o->offsets_n++] = (struct overview_offset){.part = part, .offset = offset, .since_ms = -1};
+        g->offsets[g->n++] = (struct overview_offset){.part = part, .offset = offset, .since_ms = -1};
     o->parts[part].last_group = o->groups_n;
 }
 
@@ -164,12 +166,21 @@ static size_t most_offsets(const struct overview *o, const struct coord_group *g
 
 static int take_group(struct overview *o, const struct coord_group *g)
 {
+    const struct overview_topic *last = NULL;
+    if (!VEC_ROOM(o->groups, o->groups_n, o->groups_cap))
+        return -ENOMEM;
     struct overview_group *out = &o->groups[o->groups_n++];
-    *out = (struct overview_group){.id = arena_strndup(&o->arena, g->id.p, (size_t)g->id.n),
-                                   .members = g->members,
-                                   .first = o->offsets_n};
-    for (uint32_t i = 0; i < g->offsets_n; i++)
-        take_offset(o, overview_topic(o, g->offsets[i].topic), g->offsets[i].partition, g->offsets[i].offset);
+    *out =
+        (struct overview_group){.id = arena_strndup(&o->arena, g->id.p, (size_t)g->id.n),
+                                .members = g->members,
+                                .offsets = arena_array(&o->arena, most_offsets(o, g), sizeof(*out->offsets))};
+    if (!out->id || !out->offsets)
+        return -ENOMEM;
+    for (uint32_t i = 0; i < g->offsets_n; i++) {
+        if (!i || g->offsets[i].topic.p != g->offsets[i - 1].topic.p)
+            last = overview_topic(o, g->offsets[i].topic);
+        take_offset(o, last, g->offsets[i].partition, g->offsets[i].offset);
+    }
     for (const struct coord_assigned *a = g->assigned; a; a = a->next) {
         // The name is a client's, and the search would end at a zero byte.
         const struct overview_topic *t =
@@ -177,76 +188,54 @@ static int take_group(struct overview *o, const struct coord_group *g)
         for (uint32_t i = 0; i < a->n; i++)
             take_offset(o, t, a->partitions[i], -1);
     }
-    out->n = o->offsets_n - out->first;
+    o->offsets_n += out->n;
     if (g->assigned)
-        sl_sort(o->offsets + out->first, out->n, sizeof(*o->offsets), by_part);
-    return out->id ? 0 : -ENOMEM;
+        sl_sort(out->offsets, out->n, sizeof(*out->offsets), by_part);
+    return 0;
 }
 
-static int take_groups(struct net *n, struct overview *o, const struct coord_req *q, uint32_t k)
+// The groups of one partition of their topic, a few at a time.
+static int take_groups(struct net *n, struct overview *o, const struct sl_uuid *topic_id, int32_t partition)
 {
-    size_t groups = 0, offsets = 0;
+    uint32_t to = net_shard_reactor(n, net_shard_of(n, topic_id, partition));
+    bool more = false;
     int rc = 0;
-    for (uint32_t i = 0; i < k; i++) {
-        const struct coord_groups *g = q[i].error ? NULL : q[i].out;
-        groups += g ? g->n : 0;
-        for (uint32_t j = 0; g && j < g->n; j++)
-            offsets += most_offsets(o, &g->v[j]);
-    }
-    o->groups = arena_array(&o->arena, groups + 1, sizeof(*o->groups));
-    o->offsets = arena_array(&o->arena, offsets + 1, sizeof(*o->offsets));
-    if (!o->groups || !o->offsets)
-        return -ENOMEM;
-    for (uint32_t i = 0; i < k && !rc; i++) {
-        const struct coord_groups *g = q[i].error ? NULL : q[i].out;
-        for (uint32_t j = 0; g && j < g->n && !rc; j++) {
-            rc = take_group(o, &g->v[j]);
-            breathe(n);
-        }
-    }
+    do {
+        struct overview_call asked;
+        struct fiber_wait wait = {0};
+        struct coord_req q = {.api = COORD_OVERVIEW,
+                              .topic_id = *topic_id,
+                              .partition = partition,
+                              .group = KP_STR_LIT(""),
+                              .in = more ? &more : NULL,
+                              .fresh_pid = -1};
+        arena_init(&q.arena, 0);
+        overview_ask(n, &asked, &wait, to, COORD_REQUEST, &q);
+        fiber_wait(&wait);
+        const struct coord_groups *g = q.error ? NULL : q.out;
+        for (uint32_t i = 0; g && i < g->n && !rc; i++)
+            rc = take_group(o, &g->v[i]);
+        more = g && g->more;
+        arena_free(&q.arena);
+    } while (more && !rc);
     return rc;
 }
 
-// Every partition of the groups' topic is asked; those of one reactor travel together.
 static int gather_groups(struct net *n, struct overview *o)
 {
     const struct overview_topic *t = overview_topic(o, KP_STR_LIT(COORD_GROUP_TOPIC));
-    uint32_t k = t ? t->n : 0;
-    struct coord_req *q = calloc(k + 1, sizeof(*q)), *last[REACTOR_MAX] = {0}, *first[REACTOR_MAX] = {0};
-    struct asked asked[REACTOR_MAX];
-    struct fiber_wait wait = {0};
-    if (!q)
-        return -ENOMEM;
-    for (uint32_t i = 0; i < k; i++) {
-        uint32_t to = net_shard_reactor(n, net_shard_of(n, &t->id, (int32_t)i));
-        q[i] = (struct coord_req){.api = COORD_OVERVIEW,
-                                  .topic_id = t->id,
-                                  .partition = (int32_t)i,
-                                  .group = KP_STR_LIT(""),
-                                  .fresh_pid = -1};
-        arena_init(&q[i].arena, 0);
-        if (last[to])
-            last[to]->next = &q[i];
-        else
-            first[to] = &q[i];
-        last[to] = &q[i];
-    }
-    for (uint32_t r = 0; r < REACTOR_MAX; r++)
-        if (first[r])
-            ask(n, &asked[r], &wait, r, COORD_REQUEST, first[r]);
-    fiber_wait(&wait);
-    int rc = take_groups(n, o, q, k);
-    for (uint32_t i = 0; i < k; i++)
-        arena_free(&q[i].arena);
-    free(q);
+    int rc = 0;
+    for (uint32_t i = 0; t && i < t->n && !rc; i++)
+        rc = take_groups(n, o, &t->id, (int32_t)i);
     return rc;
 }
 
 // ---- partitions -------------------------------------------------------------------------------------------------------
 struct shard_ask {
-    struct asked asked;
+    struct overview_call asked;
     struct shard_describe q;
-    uint32_t *at; // which partition of all
+    struct shard_describe_part parts[DESCRIBED_MAX];
+    uint32_t at[DESCRIBED_MAX]; // which partition of all
 };
 
 static void use_add(struct shard_use *sum, const struct shard_use *u)
@@ -281,157 +270,39 @@ static void take_described(struct overview *o, const struct shard_ask *a)
     }
 }
 
-static int gather_parts(struct net *n, struct overview *o)
+// Asks the shards about the partitions from *next on, until one of them has enough to do for a turn.
+static void describe_some(struct net *n, struct overview *o, struct shard_ask *asks, uint32_t *next)
 {
-    uint32_t shards = net_shards(n);
-    struct shard_ask *asks = arena_array(&o->arena, shards, sizeof(*asks));
     struct fiber_wait wait = {0};
-    if (!asks)
-        return -ENOMEM;
-    memset(asks, 0, shards * sizeof(*asks));
-    for (uint32_t i = 0; i < o->parts_n; i++)
-        asks[net_shard_of(n, &o->topics[o->parts[i].topic].id, o->parts[i].index)].q.n++;
-    for (uint32_t s = 0; s < shards; s++) {
-        asks[s].q.parts = arena_array(&o->arena, asks[s].q.n + 1, sizeof(*asks[s].q.parts));
-        asks[s].at = arena_array(&o->arena, asks[s].q.n + 1, sizeof(*asks[s].at));
-        if (!asks[s].q.parts || !asks[s].at)
-            return -ENOMEM;
+    for (bool full = false; !full && *next < o->parts_n; ++*next) {
+        const struct overview_part *p = &o->parts[*next];
+        const struct sl_uuid *id = &o->topics[p->topic].id;
+        struct shard_ask *a = &asks[net_shard_of(n, id, p->index)];
+        a->at[a->q.n] = *next;
+        a->parts[a->q.n++] = (struct shard_describe_part){.topic_id = *id, .partition = p->index};
+        full = a->q.n == DESCRIBED_MAX;
+    }
+    for (uint32_t s = 0; s < net_shards(n); s++) {
+        asks[s].q.parts = asks[s].parts;
+        if (asks[s].q.n)
+            overview_ask(n, &asks[s].asked, &wait, net_shard_reactor(n, s), SHARD_DESCRIBE, &asks[s].q);
+    }
+    fiber_wait(&wait);
+    for (uint32_t s = 0; s < net_shards(n); s++) {
+        take_described(o, &asks[s]);
         asks[s].q.n = 0;
     }
-    for (uint32_t i = 0; i < o->parts_n; i++) {
-        const struct sl_uuid *id = &o->topics[o->parts[i].topic].id;
-        struct shard_ask *a = &asks[net_shard_of(n, id, o->parts[i].index)];
-        a->at[a->q.n] = i;
-        a->q.parts[a->q.n++] = (struct shard_describe_part){.topic_id = *id, .partition = o->parts[i].index};
-        breathe(n);
-    }
-    for (uint32_t s = 0; s < shards; s++)
-        if (asks[s].q.n)
-            ask(n, &asks[s].asked, &wait, net_shard_reactor(n, s), SHARD_DESCRIBE, &asks[s].q);
-    fiber_wait(&wait);
-    for (uint32_t s = 0; s < shards; s++)
-        take_described(o, &asks[s]);
-    return 0;
 }
 
-// ---- lag --------------------------------------------------------------------------------------------------------------
-static int by_record(const void *a, const void *b)
+static int gather_parts(struct net *n, struct overview *o)
 {
-    const struct shard_time_part *x = a, *y = b;
-    int c = memcmp(&x->topic_id, &y->topic_id, sizeof(x->topic_id));
-    if (!c)
-        c = (x->partition > y->partition) - (x->partition < y->partition);
-    return c ? c : (x->offset > y->offset) - (x->offset < y->offset);
-}
-
-static struct shard_time_part *time_of(const struct overview_times *t, const struct shard_time_part *key)
-{
-    return t->n ? bsearch(key, t->v, t->n, sizeof(*t->v), by_record) : NULL;
-}
-
-// The first offset from `i` on, and before `end`, whose time is wanted; *next is where to go on. NULL: there is none up to *next.
-static const struct overview_offset *timed(const struct overview *o, uint32_t i, uint32_t end, uint32_t *next)
-{
-    const struct overview_offset *worst = &o->offsets[i];
-    uint32_t topic = o->parts[worst->part].topic;
-    for (i++; o->offsets_summed && i < end && o->parts[o->offsets[i].part].topic == topic; i++)
-        if (overview_has_time(o, &o->offsets[i]) &&
-            (o->offsets[i].lag > worst->lag || !overview_has_time(o, worst)))
-            worst = &o->offsets[i];
-    *next = i;
-    return worst->lag > 0 && worst->offset >= 0 ? worst : NULL;
-}
-
-// What groups have not read, each record once, with the times that are known.
-static int times_wanted(struct net *n, struct overview *o, const struct overview_times *known,
-                        struct overview_times *out)
-{
-    uint32_t k = 0, cap = 0;
-    for (const struct overview_group *g = o->groups; g < o->groups + o->groups_n; g++) {
-        for (uint32_t i = g->first; i < g->first + g->n;) {
-            const struct overview_offset *f = timed(o, i, g->first + g->n, &i);
-            if (!f)
-                continue;
-            if (!VEC_ROOM(out->v, out->n, cap))
-                return -ENOMEM;
-            const struct overview_part *p = &o->parts[f->part];
-            out->v[out->n++] = (struct shard_time_part){.topic_id = o->topics[p->topic].id,
-                                                        .partition = p->index,
-                                                        .offset = f->offset,
-                                                        .timestamp = -1};
-        }
-        breathe(n);
-    }
-    if (out->n)
-        qsort(out->v, out->n, sizeof(*out->v), by_record);
-    for (uint32_t i = 0; i < out->n; i++)
-        if (!k || by_record(&out->v[k - 1], &out->v[i]))
-            out->v[k++] = out->v[i];
-    out->n = k;
-    for (uint32_t i = 0; i < k; i++) {
-        const struct shard_time_part *had = time_of(known, &out->v[i]);
-        out->v[i].timestamp = had ? had->timestamp : -1;
-    }
-    return 0;
-}
-
-struct times_ask {
-    struct asked asked;
-    struct shard_times q;
-};
-
-// Asks the shards for the times that are missing.
-static int times_ask(struct net *n, struct overview *o, struct overview_times *t)
-{
-    uint32_t shards = net_shards(n);
-    struct times_ask *asks = arena_array(&o->arena, shards, sizeof(*asks));
-    struct fiber_wait wait = {0};
+    struct shard_ask *asks = calloc(net_shards(n), sizeof(*asks));
     if (!asks)
         return -ENOMEM;
-    for (uint32_t s = 0; s < shards; s++) {
-        asks[s].q = (struct shard_times){.parts = arena_array(&o->arena, t->n + 1, sizeof(*t->v))};
-        if (!asks[s].q.parts)
-            return -ENOMEM;
-    }
-    for (uint32_t i = 0; i < t->n; i++)
-        if (t->v[i].timestamp < 0) {
-            struct shard_times *q = &asks[net_shard_of(n, &t->v[i].topic_id, t->v[i].partition)].q;
-            q->parts[q->n++] = t->v[i];
-        }
-    for (uint32_t s = 0; s < shards; s++)
-        if (asks[s].q.n)
-            ask(n, &asks[s].asked, &wait, net_shard_reactor(n, s), SHARD_TIMES, &asks[s].q);
-    fiber_wait(&wait);
-    for (uint32_t s = 0; s < shards; s++)
-        for (uint32_t i = 0; i < asks[s].q.n; i++)
-            time_of(t, &asks[s].q.parts[i])->timestamp = asks[s].q.parts[i].timestamp;
+    for (uint32_t next = 0; next < o->parts_n;)
+        describe_some(n, o, asks, &next);
+    free(asks);
     return 0;
-}
-
-static int gather_lag(struct net *n, struct overview_times *known, struct overview *o)
-{
-    struct overview_times t = {0};
-    for (uint32_t i = 0; i < o->offsets_n; i++) {
-        struct overview_offset *f = &o->offsets[i];
-        const struct overview_part *p = &o->parts[f->part];
-        f->lag = p->end_known ? consumer_lag(f->offset, p->log_start, p->high_watermark) : 0;
-        breathe(n);
-    }
-    int rc = times_wanted(n, o, known, &t);
-    rc = rc ? rc : times_ask(n, o, &t);
-    for (uint32_t i = 0; i < o->offsets_n && !rc; i++) {
-        struct overview_offset *f = &o->offsets[i];
-        const struct overview_part *p = &o->parts[f->part];
-        const struct shard_time_part key = {
-            .topic_id = o->topics[p->topic].id, .partition = p->index, .offset = f->offset};
-        const struct shard_time_part *time = f->lag > 0 ? time_of(&t, &key) : NULL;
-        if (time)
-            f->since_ms = time->timestamp;
-        breathe(n);
-    }
-    free(known->v);
-    *known = t;
-    return rc;
 }
 
 int overview_gather(struct net *n, struct overview_times *known, struct overview_counters *counters,
@@ -451,10 +322,11 @@ int overview_gather(struct net *n, struct overview_times *known, struct overview
     rc = rc ? rc : overview_carry_counters(counters, o);
     if (!rc && cfg_clustered(n->cfg.cfg))
         rc = overview_ends_elsewhere(n, o);
-    return rc ? rc : gather_lag(n, known, o);
+    return rc ? rc : overview_gather_lag(n, known, o);
 }
 
 void overview_free(struct overview *o)
 {
+    free(o->groups);
     arena_free(&o->arena);
 }

@@ -2,7 +2,7 @@
 // from it (http_kafka.c). Gathered from the metadata image, the coordinators and the shards, in this order,
 // so that no group is ahead of its topics.
 //
-// The metrics endpoint's reactor only.
+// It is gathered on the first net service's reactor, in short turns. It points to nothing else, so any thread may then read and free it.
 #ifndef SLUICE_NET_OVERVIEW_H
 #define SLUICE_NET_OVERVIEW_H
 
@@ -36,7 +36,8 @@ struct overview_offset {
 };
 struct overview_group {
     const char *id;
-    uint32_t members, first, n;
+    struct overview_offset *offsets; // those of a topic follow each other
+    uint32_t members, n;
 };
 struct overview_node {
     int32_t id;
@@ -62,8 +63,7 @@ struct overview {
     struct overview_topic *topics; // by name
     struct overview_part *parts;   // by topic and index
     struct overview_group *groups;
-    struct overview_offset *offsets; // by group
-    uint32_t nodes_n, dirs_n, topics_n, parts_n, groups_n, offsets_n;
+    uint32_t nodes_n, dirs_n, topics_n, parts_n, groups_n, groups_cap, offsets_n;
 };
 
 // Whether there is a lag in seconds. Without an offset nobody knows which record the group reads next.
@@ -74,9 +74,9 @@ static inline bool overview_has_time(const struct overview *o, const struct over
 
 // When records came that groups had not read at the last look. A group that stands still costs one read of a disk, not one a look.
 struct overview_times {
-    struct shard_time_part *v; // sorted
-    uint32_t n;
+    struct partition_times *table; // NULL at first
 };
+void overview_times_free(struct overview_times *t);
 
 // A topic's counters are sums over its partitions here, and fall when one leaves. Prometheus would take that for a restart, and
 // the rest of the sum for new traffic. So they are carried on from one look to the next. Zeroed at first.
@@ -93,6 +93,19 @@ int overview_gather(struct net *n, struct overview_times *known, struct overview
 void overview_free(struct overview *o);
 const struct overview_topic *overview_topic(const struct overview *o,
                                             struct kp_str name); // NULL: there is none
+
+// ---- for the steps of overview_gather, on its fiber ---------------------------------------------------------------------
+// Lets a turn pass if this one has lasted long enough.
+void overview_breathe(struct net *n);
+// Sends a request to a reactor; `wait` counts it until its reply. `a` lives until then.
+struct overview_call {
+    struct call call;
+    struct fiber_wait *wait;
+};
+void overview_ask(struct net *n, struct overview_call *a, struct fiber_wait *wait, uint32_t to, uint16_t op,
+                  void *what);
+// Sets `lag` and `since_ms` of all offsets, and renews `known` (overview_lag.c). 0 or -ENOMEM.
+int overview_gather_lag(struct net *n, struct overview_times *known, struct overview *o);
 // Fiber; a step of overview_gather in a cluster (cluster/ends.c). 0 or -ENOMEM.
 int overview_ends_elsewhere(struct net *n, struct overview *o);
 

@@ -64,8 +64,12 @@ int overview_ends_elsewhere(struct net *n, struct overview *o)
         arena_array(&o->arena, (size_t)2 * o->parts_n, sizeof(*parts));
     if (!wanted || !all || !topics || !parts)
         return -ENOMEM;
-    for (uint32_t i = 0; i < o->offsets_n; i++)
-        wanted[o->offsets[i].part] = !o->parts[o->offsets[i].part].here;
+    for (uint32_t i = 0; i < o->groups_n; i++) {
+        const struct overview_group *g = &o->groups[i];
+        for (uint32_t k = 0; k < g->n; k++)
+            wanted[g->offsets[k].part] = !o->parts[g->offsets[k].part].here;
+        overview_breathe(n);
+    }
     for (uint32_t i = 0; i < 2 * o->nodes_n && !n->stopping; i++) {
         struct question *q = &all[i];
         *q = (struct question){.request = {.replica_id = -1, .topics = topics, .timeout_ms = ASK_MS},

@@ -121,6 +121,10 @@ void groups_collect(struct groups *gs, struct group *g)
         gs->sweep_next = g->hh.next;
     if (gs->purge_next == g)
         gs->purge_next = g->hh.next;
+    if (gs->overview_next == g)
+        gs->overview_next = g == gs->overview_last ? NULL : g->hh.next;
+    if (gs->overview_last == g)
+        gs->overview_last = g->hh.prev;
     gs->env->count--;
     groups_account(gs, -(int64_t)(GROUP_COST + g->id_len));
     HASH_DEL(gs->table, g);

@@ -139,14 +139,15 @@ struct deleted_topic {
 struct groups {
     struct coord_ctx *x;
     struct groups_env *env;
-    struct group *table;           // hash by id
-    uint64_t memory;               // this partition's share of env->memory
-    uint64_t order;                // counts offset commits as they are applied
-    struct offset_txn *txns;       // hash by producer id: open transactions
-    struct topic_use *topics;      // hash by name: topics that offsets were committed for
-    struct coord_timer sweep;      // expired offsets and groups
-    struct group *sweep_next;      // where the sweep goes on; NULL: from the start
-    struct deleted_topic *deleted; // whose offsets are being removed
+    struct group *table;                         // hash by id
+    uint64_t memory;                             // this partition's share of env->memory
+    uint64_t order;                              // counts offset commits as they are applied
+    struct offset_txn *txns;                     // hash by producer id: open transactions
+    struct topic_use *topics;                    // hash by name: topics that offsets were committed for
+    struct coord_timer sweep;                    // expired offsets and groups
+    struct group *sweep_next;                    // where the sweep goes on; NULL: from the start
+    struct group *overview_next, *overview_last; // what COORD_OVERVIEW has yet to list; NULL: nothing
+    struct deleted_topic *deleted;               // whose offsets are being removed
     uint32_t deleted_n, deleted_cap;
     struct coord_timer purge; // the next step of that
     struct group *purge_next; // where it goes on; NULL: all groups were visited

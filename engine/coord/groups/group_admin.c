@@ -151,17 +151,25 @@ static void overview_of(struct groups *gs, struct coord_req *q, const struct gro
         cg_overview(gs, q, cg_of(g), out);
 }
 
+// Groups that are created meanwhile are left out, so that no name comes twice. It does not wait for commits that are being
+// written: its reader asks many times in a row.
 void groups_overview(struct groups *gs, struct coord_req *q)
 {
-    struct group *g, *tmp;
+    enum { GROUPS_MAX = 256, BYTES_MAX = 256 << 10 };
     struct coord_groups *out = req_zalloc(q, sizeof(*out));
-    out->v = req_zalloc(q, (HASH_COUNT(gs->table) + 1) * sizeof(*out->v));
-    coord_see_gone(gs->x);
-    HASH_ITER(hh, gs->table, g, tmp)
-    {
-        coord_see(gs->x, g->mark);
-        overview_of(gs, q, g, &out->v[out->n++]);
+    size_t before = req_arena(q)->reserved;
+    out->v = req_zalloc(q, GROUPS_MAX * sizeof(*out->v));
+    if (!q->in) {
+        gs->overview_next = gs->table;
+        gs->overview_last = gs->table ? ELMT_FROM_HH(gs->table->hh.tbl, gs->table->hh.tbl->tail) : NULL;
     }
+    while (gs->overview_next && out->n < GROUPS_MAX &&
+           (!out->n || req_arena(q)->reserved - before < BYTES_MAX)) {
+        struct group *g = gs->overview_next;
+        overview_of(gs, q, g, &out->v[out->n++]);
+        gs->overview_next = g == gs->overview_last ? NULL : g->hh.next;
+    }
+    out->more = gs->overview_next;
     q->out = out;
     coord_answer(gs->x, q);
 }

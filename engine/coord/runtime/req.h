@@ -31,7 +31,7 @@ struct coord_txn; // ctx.h
 //                             Its producer ids are sorted by sl_compare_i64
 //  42 DeleteGroups            nothing: `group`                                          nothing: `error`
 //  69 ConsumerGroupDescribe   nothing: `group`                                          one ..._described_group
-//  COORD_OVERVIEW         nothing; one a partition                                  struct coord_groups
+//  COORD_OVERVIEW         NULL: a partition's first groups; else: the next ones     struct coord_groups
 //
 // With `error` set, `out` is NULL and the sender makes the answer that upstream's request class makes of an error,
 // unless the table above says otherwise.
@@ -58,6 +58,7 @@ struct coord_group {
 struct coord_groups {
     struct coord_group *v;
     uint32_t n;
+    bool more; // a partition remembers the position of one reader
 };
 
 struct coord_req {

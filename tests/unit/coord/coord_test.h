@@ -17,7 +17,7 @@
 #include "engine/coord/classic/classic.h"
 #include "proto/gen/all.h"
 
-enum { T_ASKS = 256, T_LOG = 4096 };
+enum { T_ASKS = 512, T_LOG = 4096 };
 
 // The log: keys and values as they would lie in it.
 struct t_rec {

@@ -49,6 +49,31 @@ static void values(void **s)
     t_free(t);
 }
 
+// The next group, the last one and one that was listed are deleted and come back meanwhile.
+static void overview_in_pieces(void **s)
+{
+    enum { N = 300 };
+    static char ids[N][16];
+    const struct t_commit c = {.generation = -1, .topic = "x"};
+    struct t_group *t = t_new();
+    for (int i = 0; i < N; i++) {
+        snprintf(ids[i], sizeof(ids[i]), "g%d", i);
+        assert_int_equal(t_commit_with(t, ids[i], c), 0);
+    }
+    const struct coord_groups *some = t_ask(t, COORD_OVERVIEW, 0, "", NULL)->out;
+    uint32_t listed = some->n, changed[] = {0, listed, N - 1};
+    assert_true(some->more && listed < N - 2);
+    for (size_t i = 0; i < SL_ARRAY_LEN(changed); i++) {
+        assert_int_equal(t_ask(t, 42, 0, ids[changed[i]], NULL)->error, 0);
+        assert_int_equal(t_commit_with(t, ids[changed[i]], c), 0);
+    }
+    some = t_ask(t, COORD_OVERVIEW, 0, "", &listed)->out;
+    assert_true(!some->more && some->n == N - listed - 2);
+    for (uint32_t i = 0; i < some->n; i++)
+        assert_true(kp_str_eq(some->v[i].id, kp_str_of(ids[listed + 1 + i])));
+    t_free(t);
+}
+
 // Every group with its members and offsets, in one answer.
 static void overview(void **s)
 {
@@ -409,6 +434,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(overview),
+        cmocka_unit_test(overview_in_pieces),
         cmocka_unit_test(partition_of),
         cmocka_unit_test(values),
         cmocka_unit_test(metadata_limit),

@@ -28,8 +28,9 @@ static struct overview_part parts[] = {
 };
 static struct overview_offset offsets[] = {{.part = 1, .offset = 100, .lag = 5, .since_ms = 8500},
                                            {.part = 1, .offset = 105, .since_ms = -1}};
-static struct overview_group groups[] = {{.id = "a\"b\\c\nd\xff\xc3\xa9\xed\xa0\x80", .members = 2, .n = 1},
-                                         {.id = "done", .first = 1, .n = 1}};
+static struct overview_group groups[] = {
+    {.id = "a\"b\\c\nd\xff\xc3\xa9\xed\xa0\x80", .offsets = offsets, .members = 2, .n = 1},
+    {.id = "done", .offsets = offsets + 1, .n = 1}};
 static const struct overview all = {.now_ms = 10000,
                                     .node_id = 1,
                                     .controller_id = 1,
@@ -38,16 +39,16 @@ static const struct overview all = {.now_ms = 10000,
                                     .topics = topics,
                                     .parts = parts,
                                     .groups = groups,
-                                    .offsets = offsets,
                                     .nodes_n = 2,
                                     .topics_n = 2,
                                     .parts_n = 3,
                                     .groups_n = 2,
                                     .offsets_n = 2};
 
-static void count(void *arg)
+static bool count(void *arg)
 {
     (*(uint32_t *)arg)++;
+    return true;
 }
 
 static void print(uint32_t parts_max, struct sbuf *out)
