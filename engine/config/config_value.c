@@ -2,6 +2,8 @@
  * form: numbers in decimal, booleans in lower case, lists joined by a comma. */
 #include "engine/config/config_private.h"
 
+#include "engine/base/sort.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <math.h>
@@ -281,15 +283,17 @@ static void drop_repeated(struct cfg_list *l)
 /* What is wrong with a list whatever its row says; NULL when nothing is. */
 static const char *list_fault(const struct cfg_list *l)
 {
-    for (size_t i = 0; i < l->count; i++) {
-        if (l->items[i][0] == '\0')
-            return "has an empty item";
-        for (size_t j = 0; j < i; j++) {
-            if (strcmp(l->items[i], l->items[j]) == 0)
-                return "has an item twice";
-        }
+    const char **sorted = config_calloc(l->count, sizeof(*sorted)), *fault = NULL;
+    memcpy(sorted, l->items, l->count * sizeof(*sorted));
+    sl_sort(sorted, l->count, sizeof(*sorted), sl_compare_text);
+    for (size_t i = 0; i < l->count && !fault; i++) {
+        if (sorted[i][0] == '\0')
+            fault = "has an empty item";
+        else if (i && strcmp(sorted[i], sorted[i - 1]) == 0)
+            fault = "has an item twice";
     }
-    return NULL;
+    free(sorted);
+    return fault;
 }
 
 static int parse_list(const struct cfg_spec *s, const char *text, struct cfg_value *v, char *err,

@@ -67,6 +67,7 @@ static const int32_t *take_ids(struct cursor *c, const int32_t *ids, uint32_t n)
 static struct meta_partition take_partition(struct cursor *c, struct meta_partition p)
 {
     size_t dirs = p.replicas_n * sizeof(*p.directories);
+    p.leader_throttled = p.follower_throttled = false;
     p.replicas = take_ids(c, p.replicas, p.replicas_n);
     p.isr = take_ids(c, p.isr, p.isr_n);
     p.adding = take_ids(c, p.adding, p.adding_n);
@@ -81,6 +82,25 @@ static char *take_text(struct cursor *c, const char *s)
 {
     size_t n = strlen(s) + 1;
     return memcpy(take(c, n), s, n);
+}
+
+// A list of throttled replicas is "*", or partition:broker,...
+static void mark_throttled(const struct meta_config_entry *e, int32_t self, struct meta_partition *parts,
+                           uint32_t n)
+{
+    bool leader = !strcmp(e->key, "leader.replication.throttled.replicas"), all = false;
+    if (!leader && strcmp(e->key, "follower.replication.throttled.replicas") != 0)
+        return;
+    for (const char *at = e->value; at && !all; at = strchr(at, ',')) {
+        char *end;
+        at += strspn(at, ", \t");
+        all = *at == '*';
+        unsigned long first = strtoul(at, &end, 10);
+        if (!all && (first >= n || *end != ':' || strtol(end + 1, NULL, 10) != self))
+            continue;
+        for (size_t i = first; i < (all ? n : first + 1); i++)
+            *(leader ? &parts[i].leader_throttled : &parts[i].follower_throttled) = true;
+    }
 }
 
 static struct meta_topic *freeze_topic(const struct meta *m, const struct topic_state *t)
@@ -98,6 +118,8 @@ static struct meta_topic *freeze_topic(const struct meta *m, const struct topic_
     for (uint32_t i = 0; i < d->configs_n; i++)
         configs[i] = (struct meta_config_entry){.key = take_text(&c, d->configs[i].key),
                                                 .value = take_text(&c, d->configs[i].value)};
+    for (uint32_t i = 0; i < d->configs_n; i++)
+        mark_throttled(&configs[i], m->id.node_id, parts, d->parts_n);
     *f = (struct meta_topic){.id = t->id,
                              .name = take_text(&c, t->name),
                              .name_len = t->name_len,

@@ -23,6 +23,8 @@ extern const struct sl_uuid meta_topic_uuid; // AAAAAAAAAAAAAAAAAAAAAQ
 struct meta_partition {
     int32_t leader, leader_epoch, partition_epoch;
     bool recovering; // LeaderRecoveryState: elected uncleanly, and the leader has not reported yet
+    // The topic's leader. and follower.replication.throttled.replicas name this node. Only in images.
+    bool leader_throttled, follower_throttled;
     const int32_t *replicas, *isr;
     uint32_t replicas_n, isr_n;
     struct sl_uuid directory;            // of our own replica; zero: unassigned

@@ -11,21 +11,33 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static bool collides(const char *a, const char *b, size_t n)
+// Topics in the order of their names.
+struct topic_range {
+    const struct meta_topic *const *v;
+    uint32_t n;
+};
+
+// Of topics that agree in their first `at` bytes, those that go on with these n.
+static struct topic_range narrow(struct topic_range r, size_t at, const char *text, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        if ((a[i] == '.' ? '_' : a[i]) != (b[i] == '.' ? '_' : b[i]))
-            return false;
-    return true;
+    uint32_t from = SL_LOWER_BOUND(uint32_t, i, r.n, strncmp(r.v[i]->name + at, text, n) < 0);
+    uint32_t to = SL_LOWER_BOUND(uint32_t, i, r.n, strncmp(r.v[i]->name + at, text, n) <= 0);
+    return (struct topic_range){r.v + from, to - from};
 }
 
-// The first topic by name that differs from `name` in '.' and '_' only.
-static const struct meta_topic *find_collision(const struct meta *m, const char *name, size_t n)
+// The first topic by name that differs from `name` in '.' and '_' only, from byte `at` on. It follows only prefixes that exist.
+static const struct meta_topic *find_collision(struct topic_range r, const char *name, size_t at, size_t n)
 {
-    for (uint32_t i = 0; i < m->sorted_n; i++)
-        if (m->sorted[i]->name_len == n && collides(m->sorted[i]->name, name, n))
-            return m->sorted[i];
-    return NULL;
+    size_t end = at;
+    if (!r.n)
+        return NULL;
+    while (end < n && name[end] != '.' && name[end] != '_')
+        end++;
+    r = narrow(r, at, name + at, end - at);
+    if (end == n)
+        return r.n && r.v[0]->name_len == n ? r.v[0] : NULL;
+    const struct meta_topic *t = find_collision(narrow(r, end, ".", 1), name, end + 1, n);
+    return t ? t : find_collision(narrow(r, end, "_", 1), name, end + 1, n);
 }
 
 int16_t topic_name_form(const char *name, int32_t len, char *msg, size_t cap)
@@ -42,7 +54,8 @@ int16_t topic_name_check(const struct meta *m, const char *name, int32_t len, ch
     int16_t error = topic_name_form(name, len, msg, cap);
     if (error || (!memchr(name, '.', (size_t)len) && !memchr(name, '_', (size_t)len)))
         return error;
-    const struct meta_topic *t = find_collision(m, name, (size_t)len);
+    const struct meta_topic *t =
+        find_collision((struct topic_range){m->sorted, m->sorted_n}, name, 0, (size_t)len);
     if (!t)
         return KERR_NONE;
     snprintf(msg, cap, "Topic '%.*s' collides with existing topic: %s", len, name, t->name);

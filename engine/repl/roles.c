@@ -15,23 +15,6 @@ static uint64_t throttled_rate(const struct meta_image *img, enum cfg_key key)
     return rate == INT64_MAX ? 0 : (uint64_t)SL_MAX(rate, INT64_C(1));
 }
 
-// The topic's value is "*", or partition:broker,...
-static bool is_throttled(const struct meta_topic *t, const char *key, int32_t partition, int32_t broker)
-{
-    const char *at = NULL;
-    for (uint32_t i = 0; i < t->configs_n; i++)
-        if (!strcmp(t->configs[i].key, key))
-            at = t->configs[i].value;
-    for (; at; at = strchr(at, ',')) {
-        char *end;
-        at += strspn(at, ", \t");
-        if (*at == '*' ||
-            (strtol(at, &end, 10) == partition && *end == ':' && strtol(end + 1, NULL, 10) == broker))
-            return true;
-    }
-    return false;
-}
-
 // ---- roles ------------------------------------------------------------------------------------------------------------------
 static uint64_t rack_of(const struct meta_broker *b)
 {
@@ -66,8 +49,7 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
                                 .min_in_sync = (uint32_t)t->config->min_insync_replicas,
                                 .rack = rack_of(meta_find_broker(img, img->node_id)),
                                 .peers = peers};
-    role.throttled = x->owner.leader_throttle.rate &&
-                     is_throttled(t, "leader.replication.throttled.replicas", partition, img->node_id);
+    role.throttled = x->owner.leader_throttle.rate && mp->leader_throttled;
     for (uint32_t i = 0; i < mp->replicas_n; i++)
         if (mp->replicas[i] != img->node_id)
             peers[role.peers_n++] = peer_of(img, mp, i);
@@ -96,8 +78,7 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
     f->f->proving |= f->proving;
     f->partition_epoch = mp->partition_epoch;
     fetcher_check_readers(p);
-    f->throttled = x->follower_throttle.rate &&
-                   is_throttled(t, "follower.replication.throttled.replicas", partition, self);
+    f->throttled = x->follower_throttle.rate && mp->follower_throttled;
 }
 
 // A replica takes no records before the metadata names its directory (KIP-858). So a broker that starts without one of its disks

@@ -6,7 +6,10 @@
 
 #include <cmocka.h>
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "engine/base/rand.h"
 #include "proto/gen/begin_transaction_record.h"
@@ -483,10 +486,104 @@ static void test_names(void **state)
     assert_false(meta_topic_is_internal("__consumer_offset", 17));
 }
 
+// Against a comparison with every topic, over an alphabet in which names often collide.
+static void collisions_seeded(void **state)
+{
+    struct sl_rand r;
+    uint32_t collisions = 0;
+    sl_rand_seed(&r, 1);
+    for (uint64_t id = 1; id < 1500; id++) {
+        char name[8] = "t", msg[256];
+        size_t n = 2 + sl_rand_below(&r, 5);
+        for (size_t i = 1; i < n; i++)
+            name[i] = "._-Aa"[sl_rand_below(&r, 5)];
+        const char *first = NULL;
+        for (uint32_t k = 0; k < m->sorted_n && !first && strpbrk(name, "._"); k++) {
+            const char *other = m->sorted[k]->name;
+            bool same = strlen(other) == n;
+            for (size_t i = 0; i < n && same; i++)
+                same = other[i] == name[i] || (strchr("._", other[i]) && strchr("._", name[i]));
+            first = same ? other : NULL;
+        }
+        assert_int_equal(topic_name_check(m, name, (int32_t)n, msg, sizeof(msg)) != 0, first != NULL);
+        if (first)
+            assert_string_equal(strrchr(msg, ' ') + 1, first);
+        collisions += first != NULL;
+        if (!state_find_name(m, name, n))
+            assert_int_equal(add_topic(name, id), 0);
+        publish();
+    }
+    assert_in_range(collisions, 200, 1300);
+}
+
+static size_t page;
+static volatile sig_atomic_t pages_read;
+
+static void count_page(int signal, siginfo_t *info, void *context)
+{
+    pages_read++;
+    SL_ASSERT(!mprotect((char *)info->si_addr - (uintptr_t)info->si_addr % page, page, PROT_READ));
+}
+
+// Each topic has a page of its own, and faults when it is first read.
+static void a_name_is_compared_with_few_topics(void **state)
+{
+    enum { N = 1000 };
+    static const char name[] = "prod.tenant-0700_events";
+    static const struct meta_topic *sorted[N];
+    static struct meta many = {.sorted = sorted, .sorted_n = N};
+    struct sigaction old;
+    page = (size_t)sysconf(_SC_PAGESIZE);
+    char *pages = mmap(NULL, N * page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    assert_true(pages != MAP_FAILED);
+    for (size_t i = 0; i < N; i++) {
+        struct meta_topic *t = (void *)(pages + i * page);
+        t->name = (char *)(t + 1);
+        t->name_len = (uint16_t)sprintf((char *)(t + 1), "prod.tenant-%04zu.events", i);
+        sorted[i] = t;
+    }
+    assert_int_equal(mprotect(pages, N * page, PROT_NONE), 0);
+    sigaction(SIGSEGV, &(struct sigaction){.sa_sigaction = count_page, .sa_flags = SA_SIGINFO}, &old);
+    int16_t error = topic_name_check(&many, name, sizeof(name) - 1, err, sizeof(err));
+    sigaction(SIGSEGV, &old, NULL);
+    munmap(pages, N * page);
+    assert_int_equal(error, KERR_INVALID_TOPIC_EXCEPTION);
+    assert_in_range(pages_read, 1, 40);
+}
+
+// Bits by partition.
+static void check_throttled(unsigned leaders, unsigned followers)
+{
+    publish();
+    for (uint32_t p = 0; p < find("t")->partitions_n; p++) {
+        assert_int_equal(find("t")->partitions[p].leader_throttled, leaders >> p & 1);
+        assert_int_equal(find("t")->partitions[p].follower_throttled, followers >> p & 1);
+    }
+}
+
+static void throttle_lists_are_parsed_into_the_image(void **state)
+{
+    assert_int_equal(add_topic("t", 1), 0);
+    for (int32_t p = 0; p < 3; p++)
+        assert_int_equal(add_part(1, p, 1), 0);
+    assert_int_equal(
+        topic_setting("t", "leader.replication.throttled.replicas", "0:11,1:2, 2:1 ,3:1,4294967296:1"), 0);
+    check_throttled(4, 0);
+    assert_int_equal(topic_setting("t", "follower.replication.throttled.replicas", "*"), 0);
+    assert_int_equal(add_part(1, 3, 1), 0);
+    check_throttled(12, 15);
+    assert_int_equal(topic_setting("t", "leader.replication.throttled.replicas", ""), 0);
+    assert_int_equal(topic_setting("t", "follower.replication.throttled.replicas", NULL), 0);
+    check_throttled(0, 0);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, make, end)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(collisions_seeded, make, end),
+        cmocka_unit_test_setup_teardown(a_name_is_compared_with_few_topics, make, end),
+        cmocka_unit_test_setup_teardown(throttle_lists_are_parsed_into_the_image, make, end),
         T(test_topic),
         T(test_partition_change),
         T(test_snapshot_of_a_cluster),
