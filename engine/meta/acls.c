@@ -9,6 +9,8 @@
 
 #include <stdlib.h>
 
+enum { MATCHES_PER_TURN = 1 << 15 };
+
 struct frozen_acls {
     uint32_t refs; // images and the controller
     uint64_t version;
@@ -238,14 +240,24 @@ static bool remove_matching(const struct acl_set *set, struct meta_acls *q, stru
     return rs->n <= META_ACLS_MAX;
 }
 
+// A filter without a resource name is compared with every ACL. Only this fiber changes the set, so it may yield.
 static void remove_all(struct meta *m, struct meta_acls *q, struct recs *rs)
 {
     uint32_t n, left = 10 * META_ACLS_MAX; // filters may overlap, and each lists all that it matches
     (void)acl_set_all(m->acls->set, &n);
     bool *gone = room(q, n, sizeof(*gone));
-    for (uint32_t i = 0; i < q->n && !q->error; i++)
-        if (!remove_matching(m->acls->set, q, &q->items[i], gone, &left, rs))
+    for (uint32_t i = 0, matched = 0; i < q->n && !q->error; i++) {
+        if (matched >= MATCHES_PER_TURN) {
+            fiber_yield();
+            matched = 0;
+        }
+        (void)acl_set_range(m->acls->set, &q->items[i].acl, &n);
+        matched += n;
+        if (!meta_active(m))
+            refuse(q, KERR_NOT_CONTROLLER, "This node is not the active controller.");
+        else if (!remove_matching(m->acls->set, q, &q->items[i], gone, &left, rs))
             refuse(q, KERR_INVALID_REQUEST, "One request may delete at most 10000 ACLs.");
+    }
 }
 
 void op_change_acls(struct meta *m, struct meta_acls *q)

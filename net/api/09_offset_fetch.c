@@ -1,6 +1,7 @@
 // OffsetFetch (key 9), versions 0-10: one group, from version 8 several; all topics when none are given; topics by id from
 // version 10. Version 0 reads from ZooKeeper, and gets UNSUPPORTED_VERSION as from Kafka 3.9 in KRaft mode.
 #include "net/api/groups.h"
+#include "net/api/long_list.h"
 
 #include "proto/gen/offset_fetch_request.h"
 #include "proto/gen/offset_fetch_response.h"
@@ -160,22 +161,29 @@ static void single_fill(struct req *r, const out_group *g, struct kp_offset_fetc
     }
 }
 
+static void add_group(struct req *r, struct long_list *l, uint32_t i)
+{
+    out_group group;
+    const struct kp_offset_fetch_response one = {.groups = &group, .groups_n = 1};
+    group_fill(r, r->state, i, &group);
+    LONG_LIST_ADD(l, &one, offset_fetch_response);
+}
+
 static void answered(struct req *r)
 {
     struct state *st = r->state;
     struct kp_offset_fetch_response out;
-    kp_offset_fetch_response_init(&out);
-    out_group *groups = req_alloc_array(r, st->n, sizeof(*groups));
-    for (uint32_t i = 0; i < st->n; i++)
-        group_fill(r, st, i, &groups[i]);
+    out_group group;
     if (r->version >= GROUPS_SINCE) {
-        out.groups = groups;
-        out.groups_n = (int32_t)st->n;
-    } else if (groups[0].error_code && r->version < TOP_ERROR_SINCE) {
-        error_everywhere(r, st->given, &out, groups[0].error_code);
-    } else {
-        single_fill(r, &groups[0], &out);
+        long_list_respond(r, st->n, true, add_group);
+        return;
     }
+    kp_offset_fetch_response_init(&out);
+    group_fill(r, st, 0, &group);
+    if (group.error_code && r->version < TOP_ERROR_SINCE)
+        error_everywhere(r, st->given, &out, group.error_code);
+    else
+        single_fill(r, &group, &out);
     REQ_RESPOND(r, &out, offset_fetch_response);
 }
 

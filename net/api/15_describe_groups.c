@@ -1,10 +1,11 @@
 // DescribeGroups (key 15), versions 0-6. A group that is not there is "Dead"; from version 6 it is an error as well.
 #include "net/api/groups.h"
+#include "net/api/long_list.h"
 
 #include "proto/gen/describe_groups_request.h"
 #include "proto/gen/describe_groups_response.h"
 
-enum { OPERATIONS_SINCE = 3 };
+enum { THROTTLE_SINCE = 1, OPERATIONS_SINCE = 3 };
 
 struct state {
     struct group_asks asks;
@@ -27,16 +28,18 @@ static void fill(struct req *r, uint32_t i, struct kp_describe_groups_response_d
         o->authorized_operations = auth_operations(r, ACL_GROUP, q->group);
 }
 
+static void add_group(struct req *r, struct long_list *l, uint32_t i)
+{
+    struct kp_describe_groups_response_described_group group;
+    const struct kp_describe_groups_response one = {.groups = &group, .groups_n = 1};
+    fill(r, i, &group);
+    LONG_LIST_ADD(l, &one, describe_groups_response);
+}
+
 static void answered(struct req *r)
 {
     const struct state *st = r->state;
-    struct kp_describe_groups_response out;
-    kp_describe_groups_response_init(&out);
-    out.groups_n = SL_MAX(st->m.groups_n, 0);
-    out.groups = req_alloc_array(r, (size_t)out.groups_n, sizeof(*out.groups));
-    for (int32_t i = 0; i < out.groups_n; i++)
-        fill(r, (uint32_t)i, &out.groups[i]);
-    REQ_RESPOND(r, &out, describe_groups_response);
+    long_list_respond(r, st->asks.n, r->version >= THROTTLE_SINCE, add_group);
 }
 
 static void start(struct req *r)

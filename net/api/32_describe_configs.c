@@ -11,6 +11,7 @@
 // - There is one logger, "root".
 // - A resource that is named twice is answered once.
 #include "net/api/common.h"
+#include "net/api/long_list.h"
 
 #include "engine/base/sbuf.h"
 #include "engine/io/threads/threads.h"
@@ -23,6 +24,26 @@
 typedef struct kp_describe_configs_request_describe_configs_resource in_resource;
 typedef struct kp_describe_configs_response_describe_configs_result out_resource;
 typedef struct kp_describe_configs_response_describe_configs_resource_result out_config;
+
+struct state {
+    struct kp_describe_configs_request m;
+    struct api_set seen;
+    bool known;
+    // Topics share what they do not override. By key; one that is not listed has no name.
+    out_config *topic_defaults;
+    out_config *configs; // of the resource that is being described
+    size_t configs_cap;
+};
+
+static out_config *configs_room(struct req *r, size_t n)
+{
+    struct state *st = r->state;
+    if (n > st->configs_cap) {
+        st->configs = req_alloc_array(r, n, sizeof(*st->configs));
+        st->configs_cap = n;
+    }
+    return st->configs;
+}
 
 static bool wanted(const in_resource *in, const char *name)
 {
@@ -79,6 +100,20 @@ static const char *override_of(const struct meta_topic *t, const char *key)
     return NULL;
 }
 
+static const out_config *topic_defaults(struct req *r)
+{
+    struct state *st = r->state;
+    if (st->topic_defaults)
+        return st->topic_defaults;
+    st->topic_defaults = req_alloc_array(r, TOPIC_KEY_COUNT, sizeof(*st->topic_defaults));
+    for (int k = 0; k < TOPIC_KEY_COUNT; k++) {
+        struct cfg_view v;
+        topic_config_view(net_config(r->net), (enum topic_key)k, NULL, &v);
+        config_add(r, &st->m, &(in_resource){0}, &v, &(out_resource){.configs = &st->topic_defaults[k]});
+    }
+    return st->topic_defaults;
+}
+
 static void describe_topic(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
                            out_resource *out)
 {
@@ -92,15 +127,23 @@ static void describe_topic(struct req *r, const struct kp_describe_configs_reque
         out->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
         return;
     }
-    out->configs = req_alloc_array(r, TOPIC_KEY_COUNT, sizeof(*out->configs));
+    const out_config *defaults = topic_defaults(r);
+    out->configs = configs_room(r, TOPIC_KEY_COUNT);
     for (int k = 0; k < TOPIC_KEY_COUNT; k++) {
         struct cfg_view v;
-        const char *own = override_of(t, topic_key_name((enum topic_key)k));
+        const char *name = topic_key_name((enum topic_key)k);
+        if (!wanted(in, name))
+            continue;
+        const char *own = override_of(t, name);
         if (k == TOPIC_SEGMENT_BYTES)
             own =
                 topic_config_segment_bytes(own, override_of(t, topic_key_name(TOPIC_INTERNAL_SEGMENT_BYTES)));
-        topic_config_view(net_config(r->net), (enum topic_key)k, own, &v);
-        config_add(r, m, in, &v, out);
+        if (own) {
+            topic_config_view(net_config(r->net), (enum topic_key)k, own, &v);
+            config_add(r, m, in, &v, out);
+        } else if (defaults[k].name.p) {
+            out->configs[out->configs_n++] = defaults[k];
+        }
     }
 }
 
@@ -127,7 +170,7 @@ static void describe_cluster(struct req *r, const struct kp_describe_configs_req
                              const in_resource *in, out_resource *out)
 {
     const struct meta_resource *c = meta_find_resource(net_image(r->net), META_RES_BROKER, "");
-    out->configs = req_alloc_array(r, c ? c->configs_n : 0, sizeof(*out->configs));
+    out->configs = configs_room(r, c ? c->configs_n : 0);
     for (uint32_t i = 0; c && i < c->configs_n; i++) {
         struct cfg_view v;
         config_layer_view(net_config(r->net), c->configs[i].key, NULL, c->configs[i].value, false, &v);
@@ -237,7 +280,7 @@ static void describe_broker(struct req *r, const struct kp_describe_configs_requ
     struct cfg_view v;
     for (size_t i = 0; config_listener_view(net_config(r->net), i, &v); i++)
         more++;
-    out->configs = req_alloc_array(r, CFG_KEY_COUNT + more + 2, sizeof(*out->configs));
+    out->configs = configs_room(r, CFG_KEY_COUNT + more + 3);
     for (int k = 0; k < CFG_KEY_COUNT; k++) {
         config_view(net_config(r->net), (enum cfg_key)k, &v);
         config_add(r, m, in, &v, out);
@@ -268,7 +311,7 @@ static void describe_logger(struct req *r, const in_resource *in, out_resource *
     }
     if (check_broker(r, in, false, out) || !wanted(in, "root"))
         return;
-    out->configs = req_alloc_array(r, 1, sizeof(*out->configs));
+    out->configs = configs_room(r, 1);
     out->configs_n = 1;
     kp_describe_configs_response_describe_configs_resource_result_init(out->configs);
     out->configs->name = KP_STR_LIT("root");
@@ -292,7 +335,7 @@ static void describe_resource(struct req *r, const struct kp_describe_configs_re
     }
     const struct meta_resource *own =
         meta_find_resource(net_image(r->net), in->resource_type, api_cstr(r, in->resource_name));
-    out->configs = req_alloc_array(r, n, sizeof(*out->configs));
+    out->configs = configs_room(r, n);
     for (size_t i = 0; i < n; i++) {
         struct cfg_view v;
         config_resource_view(kind, net_config(r->net), i,
@@ -304,9 +347,6 @@ static void describe_resource(struct req *r, const struct kp_describe_configs_re
 static void describe(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
                      out_resource *out)
 {
-    kp_describe_configs_response_describe_configs_result_init(out);
-    out->resource_type = in->resource_type;
-    out->resource_name = in->resource_name;
     int16_t denied = auth_configs(r, ACL_DESCRIBE_CONFIGS, in->resource_type, in->resource_name);
     if (denied) {
         fail(out, denied, kp_str_of(kerr_text(denied)));
@@ -350,34 +390,34 @@ static bool repeated(struct req *r, struct api_set *seen, const in_resource *in,
     return api_set_put(seen, key, n + 1, i) != i;
 }
 
+static void add_resource(struct req *r, struct long_list *l, uint32_t i)
+{
+    struct state *st = r->state;
+    const in_resource *in = &st->m.resources[i];
+    out_resource out;
+    const struct kp_describe_configs_response one = {.results = &out, .results_n = 1};
+    if (repeated(r, &st->seen, in, i))
+        return;
+    kp_describe_configs_response_describe_configs_result_init(&out);
+    out.resource_type = in->resource_type;
+    out.resource_name = in->resource_name;
+    if (st->known)
+        describe(r, &st->m, in, &out);
+    else
+        fail(&out, KERR_INVALID_REQUEST, kp_str_of(kerr_text(KERR_INVALID_REQUEST)));
+    LONG_LIST_ADD(l, &one, describe_configs_response);
+}
+
 static void start(struct req *r)
 {
-    struct kp_describe_configs_request m;
-    struct kp_describe_configs_response out;
-    struct api_set seen;
-    if (!REQ_DECODE(r, &m, describe_configs_request))
+    struct state *st = req_alloc(r, sizeof(*st));
+    r->state = st;
+    if (!REQ_DECODE(r, &st->m, describe_configs_request) || !api_require_image(r))
         return;
-    if (!api_require_image(r))
-        return;
-    uint32_t n = (uint32_t)SL_MAX(m.resources_n, 0);
-    bool known = known_kinds(&m);
-    kp_describe_configs_response_init(&out);
-    out.results = req_alloc_array(r, n, sizeof(*out.results));
-    api_set_init(r, &seen, n);
-    for (uint32_t i = 0; i < n; i++) {
-        if (repeated(r, &seen, &m.resources[i], i))
-            continue;
-        out_resource *o = &out.results[out.results_n++];
-        if (known) {
-            describe(r, &m, &m.resources[i], o);
-            continue;
-        }
-        kp_describe_configs_response_describe_configs_result_init(o);
-        o->resource_type = m.resources[i].resource_type;
-        o->resource_name = m.resources[i].resource_name;
-        fail(o, KERR_INVALID_REQUEST, kp_str_of(kerr_text(KERR_INVALID_REQUEST)));
-    }
-    REQ_RESPOND(r, &out, describe_configs_response);
+    uint32_t n = (uint32_t)SL_MAX(st->m.resources_n, 0);
+    st->known = known_kinds(&st->m);
+    api_set_init(r, &st->seen, n);
+    long_list_respond(r, n, true, add_resource);
 }
 
 const struct api_handler api_describe_configs = {.key = 32, .min = 0, .max = 4, .start = start};

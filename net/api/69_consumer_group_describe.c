@@ -1,5 +1,6 @@
 // ConsumerGroupDescribe (key 69), versions 0-1 (KIP-848).
 #include "net/api/groups.h"
+#include "net/api/long_list.h"
 
 #include "proto/gen/consumer_group_describe_request.h"
 #include "proto/gen/consumer_group_describe_response.h"
@@ -46,16 +47,18 @@ static void fill(struct req *r, uint32_t i, described *o)
         o->authorized_operations = auth_operations(r, ACL_GROUP, q->group);
 }
 
+static void add_group(struct req *r, struct long_list *l, uint32_t i)
+{
+    described group;
+    const struct kp_consumer_group_describe_response one = {.groups = &group, .groups_n = 1};
+    fill(r, i, &group);
+    LONG_LIST_ADD(l, &one, consumer_group_describe_response);
+}
+
 static void answered(struct req *r)
 {
     const struct state *st = r->state;
-    struct kp_consumer_group_describe_response out;
-    kp_consumer_group_describe_response_init(&out);
-    out.groups_n = SL_MAX(st->m.group_ids_n, 0);
-    out.groups = req_alloc_array(r, (size_t)out.groups_n, sizeof(*out.groups));
-    for (int32_t i = 0; i < out.groups_n; i++)
-        fill(r, (uint32_t)i, &out.groups[i]);
-    REQ_RESPOND(r, &out, consumer_group_describe_response);
+    long_list_respond(r, st->asks.n, true, add_group);
 }
 
 static void start(struct req *r)

@@ -16,13 +16,32 @@ static void release(struct req *r)
     arena_free(&((struct acls_change *)r->state)->q.arena);
 }
 
+static void audit_some(struct ready *w)
+{
+    enum { STEPS_PER_TURN = 256 };
+    struct acls_change *c = SL_CONTAINER_OF(w, struct acls_change, auditing);
+    struct req *r = c->call.req;
+    for (int left = STEPS_PER_TURN; left && c->item < c->q.n; left--) {
+        const struct meta_acl_item *it = &c->q.items[c->item];
+        if (c->acl < it->changed_n)
+            audit_acl(r, &it->changed[c->acl++], c->q.remove ? "deleted" : "created");
+        if (c->acl == it->changed_n) {
+            c->item++;
+            c->acl = 0;
+        }
+    }
+    if (c->item < c->q.n)
+        ready_push(r->net->r, w);
+    else
+        c->done(r);
+}
+
 static void changed(struct call *call)
 {
     struct acls_change *c = call->req->state;
-    for (uint32_t i = 0; i < c->q.n; i++)
-        for (uint32_t k = 0; k < c->q.items[i].changed_n; k++)
-            audit_acl(call->req, &c->q.items[i].changed[k], c->q.remove ? "deleted" : "created");
-    c->done(call->req);
+    c->auditing.run = audit_some;
+    list_init(&c->auditing.node);
+    audit_some(&c->auditing);
 }
 
 void acls_send(struct req *r, void (*done)(struct req *r))

@@ -24,6 +24,8 @@ struct acls_change {
     struct meta_acls q;
     struct call call;
     void (*done)(struct req *r);
+    struct ready auditing;
+    uint32_t item, acl; // the next change to audit
 };
 // Asks the controller unless q.error is set or there is no authorizer, and audits what changed. `done` may run at once.
 void acls_send(struct req *r, void (*done)(struct req *r));

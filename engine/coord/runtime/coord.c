@@ -29,8 +29,8 @@ struct coord {
     struct txns_env txns;
     struct crt rt;
     struct coord_limits limits;
-    struct list_node listings; // struct coord_req.node: they wait for a turn
-    uint64_t image;            // the version that the parts were made of
+    struct list_node paused; // struct coord_req.node: where long chains go on in a later turn
+    uint64_t image;          // the version that the parts were made of
     struct done_box done[REACTOR_MAX];
     bool stopping, stopped;
 };
@@ -118,25 +118,40 @@ static void run_request(struct coord *c, struct coord_req *q)
     crt_request(p, q);
 }
 
-// These visit everything in a partition, and come for all partitions at once.
-static bool is_listing(const struct coord_req *q)
+// Other requests change transactions, and must not be overtaken.
+static bool may_pause(const struct coord_req *q)
 {
-    return q->api == KEY_LIST_GROUPS || q->api == KEY_LIST_TRANSACTIONS || q->api == COORD_OVERVIEW;
+    return coord_api_reads(q->api) || q->api == KEY_DELETE_GROUPS;
 }
 
-static bool run_listings(struct coord *c)
+// Runs a chain from `q` on, for a slice. That has its own time, or a busy reactor would serve one request in each turn.
+static void run_chain(struct coord *c, struct coord_req *q)
 {
-    bool did = false;
-    while (!list_empty(&c->listings) && !(did && reactor_turn_spent(c->r))) {
-        run_request(c, list_entry(list_pop_front(&c->listings), struct coord_req, node));
-        did = true;
+    enum { SLICE_REQUESTS = 256, SLICE_NS = 500 * 1000 };
+    struct io *io = reactor_io(c->r);
+    uint64_t began = q->next ? io_now_ns(io) : 0;
+    for (uint32_t n = 0; q; n++) {
+        struct coord_req *next = q->next;
+        if (n && may_pause(q) && (n >= SLICE_REQUESTS || io_now_ns(io) - began >= SLICE_NS)) {
+            list_push_back(&c->paused, &q->node);
+            return;
+        }
+        run_request(c, q);
+        q = next;
     }
-    return did;
+}
+
+static bool resume_chain(struct coord *c)
+{
+    struct list_node *n = list_pop_front(&c->paused);
+    if (n)
+        run_chain(c, list_entry(n, struct coord_req, node));
+    return n;
 }
 
 static void take_chain(struct coord *c, uint32_t from, const struct spsc_msg *m)
 {
-    struct coord_req *head = (struct coord_req *)(uintptr_t)m->u[0], *next;
+    struct coord_req *head = (struct coord_req *)(uintptr_t)m->u[0];
     struct asker who = asker_of(from, m);
     bool alone = !head->next;
     head->pending = 0;
@@ -152,13 +167,10 @@ static void take_chain(struct coord *c, uint32_t from, const struct spsc_msg *m)
         head->pending++;
     }
     head->pending++; // ours, until all were run
-    for (struct coord_req *q = head; q; q = next) {
-        next = q->next;
-        if (is_listing(q) && reactor_turn_spent(c->r))
-            list_push_back(&c->listings, &q->node);
-        else
-            run_request(c, q);
-    }
+    if (!alone && may_pause(head) && reactor_turn_spent(c->r))
+        list_push_back(&c->paused, &head->node);
+    else
+        run_chain(c, head);
     if (--head->pending == 0) {
         chain_reply(c, head);
     } else if (head->may_wait && !head->answered) {
@@ -294,7 +306,7 @@ static bool on_flush(struct service *svc)
         c->image = version;
         place(c);
     }
-    bool did = run_listings(c);
+    bool did = resume_chain(c);
     did |= crt_flush(&c->rt);
     coord_limits_sync(&c->limits);
     for (uint32_t i = 0; i < reactor_group_size(reactor_get_group(c->r)); i++)
@@ -344,7 +356,7 @@ struct coord *coord_create(struct reactor *r, const struct config *cfg, const st
     txns_env_init(&c->txns, &c->rt, pl, topics, cfg);
     c->limits = (struct coord_limits){.totals = totals, .groups = &c->groups, .txns = &c->txns, .rt = &c->rt};
     coord_limits_configure(&c->limits, cfg, pl->shards);
-    list_init(&c->listings);
+    list_init(&c->paused);
     c->rt.patience_ns = (uint64_t)cfg_int(cfg, CFG_OFFSETS_COMMIT_TIMEOUT_MS) * 1000000;
     c->rt.reply = reply;
     c->rt.idle = maybe_stopped;

@@ -145,11 +145,11 @@ class Broker:
         found = FINDINGS.search(log)
         return log[found.start() : found.start() + 4000] if found else None
 
-    def rss_bytes(self):
+    def rss_bytes(self, field="VmRSS"):
         for line in pathlib.Path(f"/proc/{self.proc.pid}/status").read_text().splitlines():
-            if line.startswith("VmRSS:"):
+            if line.startswith(f"{field}:"):
                 return int(line.split()[1]) * 1024
-        raise OSError("no VmRSS")
+        raise OSError(f"no {field}")
 
     def segments(self, topic):
         """The .log files of a topic, ordered by partition and base offset."""
