@@ -34,6 +34,7 @@ struct mixed {
     uint32_t *order;          /* topics by urgency */
     uint32_t *begin, *end;    /* per member: its range in `places` */
     int32_t *places;          /* partitions of one topic, grouped by owner */
+    uint32_t *starts;         /* sort_by_load: members + 1 counters */
     uint64_t work;
 };
 
@@ -119,14 +120,35 @@ static int by_load(const void *p, const void *q, void *arg)
     return (a > b) - (a < b);
 }
 
+/* In the order of by_load. Loads are mostly close together, and then counting takes the place of comparing. */
+static void sort_by_load(const struct mixed *x, const struct subscribers *s, uint32_t *out)
+{
+    uint32_t least = UINT32_MAX, most = 0;
+    for (uint32_t i = 0; i < s->n; i++) {
+        least = SL_MIN(least, x->load[s->v[i]]);
+        most = SL_MAX(most, x->load[s->v[i]]);
+    }
+    if (most - least >= SL_MIN(x->job->members_n, 16 * s->n)) {
+        memcpy(out, s->v, s->n * sizeof(*s->v));
+        qsort_r(out, s->n, sizeof(*out), by_load, x->load);
+        return;
+    }
+    memset(x->starts, 0, (most - least + 2) * sizeof(*x->starts));
+    for (uint32_t i = 0; i < s->n; i++)
+        x->starts[x->load[s->v[i]] - least + 1]++;
+    for (uint32_t k = 1; k <= most - least; k++)
+        x->starts[k] += x->starts[k - 1];
+    for (uint32_t i = 0; i < s->n; i++)
+        out[x->starts[x->load[s->v[i]] - least]++] = s->v[i];
+}
+
 /* Returns the difference between the largest and the smallest load. */
 static uint32_t balance_begin(struct balance *b, struct mixed *x, const struct subscribers *s)
 {
     SL_ASSERT(s->n > 0);
-    memcpy(b->sorted, s->v, s->n * sizeof(*s->v));
     b->load = x->load;
     b->n = s->n;
-    qsort_r(b->sorted, b->n, sizeof(*b->sorted), by_load, x->load);
+    sort_by_load(x, s, b->sorted);
     b->lower_end = b->lower_next = 0;
     b->lower_load = (int64_t)b->load[b->sorted[0]] - 1;
     b->upper_start = b->upper_end = b->n;
@@ -295,7 +317,8 @@ int cg_assign_mixed(struct cg_assign *job)
     x.end = arena_array(job->arena, job->members_n, sizeof(*x.end));
     x.order = arena_array(job->arena, job->topics_n, sizeof(*x.order));
     x.places = arena_array(job->arena, x.o.base[job->topics_n], sizeof(*x.places));
-    if (!x.load || !x.begin || !x.end || !x.order || !x.places)
+    x.starts = arena_array(job->arena, job->members_n + 1u, sizeof(*x.starts));
+    if (!x.starts || !x.load || !x.begin || !x.end || !x.order || !x.places)
         return -ENOMEM;
     for (uint32_t t = 0; t < job->topics_n; t++)
         x.order[t] = t;

@@ -5,6 +5,7 @@
 #define XXH_STATIC_LINKING_ONLY /* a state on the stack */
 #include <xxhash.h>
 
+#include <endian.h>
 #include <stdlib.h>
 
 struct sink {
@@ -14,8 +15,9 @@ struct sink {
 
 static void put_le(struct sink *s, uint64_t v, int bytes)
 {
-    for (int i = 0; i < bytes; i++)
-        s->p[s->n++] = (uint8_t)(v >> (8 * i));
+    v = htole64(v);
+    memcpy(s->p + s->n, &v, (size_t)bytes);
+    s->n += (size_t)bytes;
 }
 
 /* UTF-16 units of s, into the sink unless it is NULL; returns their number. At most s.n. */
@@ -24,8 +26,8 @@ static uint32_t put_utf16(struct sink *s, struct kp_str str)
     const uint8_t *p = (const uint8_t *)str.p, *end = p + SL_MAX(str.n, 0);
     uint32_t units = 0;
     while (p < end) {
-        uint32_t c;
-        p += sl_utf8_next(p, (size_t)(end - p), &c);
+        uint32_t c = *p;
+        p += c < 0x80 ? 1 : sl_utf8_next(p, (size_t)(end - p), &c);
         units += c > 0xffff ? 2 : 1;
         if (!s)
             continue;

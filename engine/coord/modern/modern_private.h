@@ -41,6 +41,7 @@ struct cg_op {
     int32_t target_epoch;
     struct cg_parts target; // of the member
     bool homogeneous, homogeneous_known;
+    bool assigned;  // this operation has computed the target
     bool search;    // look for what patterns match, afterwards
     uint64_t image; // that the hash was computed of; 0: it was not
     enum { CG_TIMER_KEEP, CG_TIMER_SET, CG_TIMER_CANCEL } rebalance_timer;
@@ -93,6 +94,7 @@ struct cg_after {
     bool homogeneous;
 };
 void cg_subscriptions_after(struct cg_op *op, const struct cg_change *change, struct cg_after *out);
+bool cg_homogeneous_after(struct cg_op *op, const struct cg_change *change); // the same without the hash
 // Topics of a member that exist: their ids, ascending.
 bool cg_member_subscribes(const struct cg *c, const struct cg_meta *m, struct kp_str topic);
 

@@ -200,6 +200,9 @@ static void finish(struct cg *c, struct cg_search *s)
     c->searched_ms = s->start_ms;
     if (!cg_op_end(&op))
         sl_log(SL_WARN, "coord", "group=%s what its patterns match is too large to record", c->group->id);
+    else if (c->patterns_used ==
+             HASH_COUNT(c->patterns)) // then the next heartbeat would compute the same hash
+        c->image_seen = c->gs->env->topics->version(c->gs->env->r);
     cg_op_free(&op);
     cg_search_stop(c);
 }

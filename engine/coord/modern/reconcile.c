@@ -52,8 +52,8 @@ static bool drop_unreleased(const struct cg_reconcile *in, const struct cg_progr
 
 static int advance(const struct cg_reconcile *in, struct cg_progress *m, int32_t epoch, struct arena *arena)
 {
-    struct cg_parts target, kept, revoke, gain, all;
-    if (select_subscribed(in, in->target, &target, arena) ||
+    struct cg_parts target = *in->target, kept, revoke, gain, all;
+    if ((!in->target_is_fresh && select_subscribed(in, in->target, &target, arena)) ||
         cg_parts_intersect(&m->assigned, &target, &kept, arena) ||
         cg_parts_subtract(&m->assigned, &kept, &revoke, arena) ||
         cg_parts_subtract(&target, &kept, &gain, arena))

@@ -17,9 +17,12 @@ static void *must(void *p)
 
 uint32_t cg_str_sort(struct kp_str *v, uint32_t n)
 {
-    uint32_t kept = 0;
-    if (n)
-        qsort(v, n, sizeof(*v), kp_str_order);
+    uint32_t kept = 0, sorted = 1;
+    while (sorted < n && kp_str_cmp(v[sorted - 1], v[sorted]) < 0)
+        sorted++;
+    if (sorted >= n) // as what a pattern has matched is
+        return n;
+    qsort(v, n, sizeof(*v), kp_str_order);
     for (uint32_t i = 0; i < n; i++)
         if (!i || kp_str_cmp(v[i], v[kept - 1]) != 0)
             v[kept++] = v[i];

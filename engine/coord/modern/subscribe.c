@@ -97,7 +97,7 @@ static void scan_new_names(struct subscription_scan *s)
     }
 }
 
-void cg_subscriptions_after(struct cg_op *op, const struct cg_change *change, struct cg_after *out)
+static struct subscription_scan scan(struct cg_op *op, const struct cg_change *change)
 {
     struct subscription_scan s = {.op = op, .change = change};
     struct cg_use *u, *tmp;
@@ -108,6 +108,17 @@ void cg_subscriptions_after(struct cg_op *op, const struct cg_change *change, st
     HASH_ITER(hh, op->cg->uses, u, tmp)
     scan_use(&s, u);
     scan_new_names(&s);
+    return s;
+}
+
+bool cg_homogeneous_after(struct cg_op *op, const struct cg_change *change)
+{
+    return scan(op, change).homogeneous;
+}
+
+void cg_subscriptions_after(struct cg_op *op, const struct cg_change *change, struct cg_after *out)
+{
+    struct subscription_scan s = scan(op, change);
     s.names_n = cg_str_sort(s.names, s.names_n);
     out->hash = groups_hash_topics(op->gs->env, s.names, s.names_n);
     out->homogeneous = s.homogeneous;

@@ -1,5 +1,4 @@
 // The target assignment of a group, and a member's way to it.
-#include "engine/base/sort.h"
 #include "engine/coord/modern/modern_private.h"
 
 #include <stdlib.h>
@@ -20,6 +19,8 @@ struct topic_list {
     int64_t *index; // per name: its place in `topics`, or -1: no such topic
     struct cg_assign_topic *topics;
     uint32_t topics_n;
+    uint32_t *slots, mask; // a hash table of `names`: a place plus one, or 0
+    uint64_t *chosen;      // a bit for each of `topics`; all clear between members
 };
 
 struct name_id {
@@ -71,6 +72,15 @@ static uint32_t names_room(const struct cg *c, const struct cg_meta *m)
     return m->topics_n + (p ? p->topics_n : 0);
 }
 
+// Where the name is, or would be.
+static uint32_t *slot_of(const struct topic_list *l, struct kp_str name)
+{
+    uint32_t i = (uint32_t)sl_hash64(name.p, (size_t)name.n, 0) & l->mask;
+    while (l->slots[i] && !kp_str_eq(l->names[l->slots[i] - 1], name))
+        i = (i + 1) & l->mask;
+    return &l->slots[i];
+}
+
 static void list_names(struct cg_op *op, struct topic_list *l)
 {
     struct cg_use *u, *tmp;
@@ -81,40 +91,35 @@ static void list_names(struct cg_op *op, struct topic_list *l)
     l->names_n += names_of(op->cg, &op->m.meta, l->names + l->names_n);
     l->names_n = cg_str_sort(l->names, l->names_n);
     find_topics(op, l);
+    while (l->mask < 2 * l->names_n)
+        l->mask = 2 * l->mask + 1;
+    l->slots = scratch(op, ((size_t)l->mask + 1) * sizeof(*l->slots));
+    for (uint32_t i = 0; i < l->names_n; i++)
+        if (l->index[i] >= 0)
+            *slot_of(l, l->names[i]) = i + 1;
+    l->chosen = scratch(op, (l->topics_n / 64 + 1) * sizeof(*l->chosen));
 }
 
-static int64_t name_place(const struct topic_list *l, struct kp_str name)
+static void choose(const struct topic_list *l, const struct kp_str *names, uint32_t n)
 {
-    uint32_t lo = 0, hi = l->names_n;
-    while (lo < hi) {
-        uint32_t mid = lo + (hi - lo) / 2;
-        int c = kp_str_cmp(l->names[mid], name);
-        if (c == 0)
-            return l->index[mid];
-        if (c < 0)
-            lo = mid + 1;
-        else
-            hi = mid;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t slot = *slot_of(l, names[i]);
+        if (slot)
+            l->chosen[l->index[slot - 1] / 64] |= UINT64_C(1) << l->index[slot - 1] % 64;
     }
-    return -1;
 }
 
 static void list_member_topics(struct cg_op *op, const struct topic_list *l, const struct cg_meta *m,
                                struct cg_assign_member *out)
 {
-    uint32_t room = names_room(op->cg, m), n = 0;
-    struct kp_str *names = scratch(op, room * sizeof(*names));
-    uint32_t *topics = scratch(op, room * sizeof(*topics));
-    room = names_of(op->cg, m, names);
-    for (uint32_t i = 0; i < room; i++) {
-        int64_t at = name_place(l, names[i]);
-        if (at >= 0)
-            topics[n++] = (uint32_t)at;
-    }
-    qsort(topics, n, sizeof(*topics), sl_compare_u32);
-    for (uint32_t i = 0; i < n; i++)
-        if (!i || topics[i] != topics[out->topics_n - 1])
-            topics[out->topics_n++] = topics[i];
+    const struct cg_pattern *p = cg_pattern_find(op->cg, m->regex);
+    uint32_t *topics = scratch(op, names_room(op->cg, m) * sizeof(*topics));
+    choose(l, m->topics, m->topics_n);
+    if (p)
+        choose(l, p->topics, p->topics_n);
+    for (uint32_t w = 0; w <= l->topics_n / 64; w++)
+        for (; l->chosen[w]; l->chosen[w] &= l->chosen[w] - 1)
+            topics[out->topics_n++] = 64 * w + (uint32_t)__builtin_ctzll(l->chosen[w]);
     out->topics = topics;
 }
 
@@ -226,11 +231,10 @@ void cg_update_target(struct cg_op *op)
         return;
     if (!op->homogeneous_known) {
         struct cg_change none = {.members = op->cg->joined_n + (op->present == NULL)};
-        struct cg_after after;
-        cg_subscriptions_after(op, &none, &after);
-        op->homogeneous = after.homogeneous;
+        op->homogeneous = cg_homogeneous_after(op, &none);
     }
     assign(op);
+    op->assigned = true;
     op->target_epoch = op->epoch;
 }
 
@@ -260,6 +264,7 @@ void cg_move_on(struct cg_op *op, bool subscription_changed, const struct cg_par
 {
     struct cg_reconcile in = {.target_epoch = op->target_epoch,
                               .target = &op->target,
+                              .target_is_fresh = op->assigned,
                               .subscription_changed = subscription_changed,
                               .owned = owned,
                               .ctx = op,

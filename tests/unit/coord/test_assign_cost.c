@@ -1,0 +1,93 @@
+// What the assignment of a consumer group costs, counted in lookups of topics and in sorted elements.
+#include "modern_rig.h"
+
+static size_t lookups, sorted;
+
+// Takes the place of the C library's, to count. Its callers sort indexes.
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the library's names are reserved
+void qsort_r(void *base, size_t n, size_t size, int (*compare)(const void *, const void *, void *), void *arg)
+{
+    uint32_t *v = base;
+    assert_int_equal(size, sizeof(*v));
+    sorted += n;
+    for (size_t i = 1; i < n; i++) {
+        uint32_t x = v[i];
+        size_t k = i;
+        for (; k && compare(&v[k - 1], &x, arg) > 0; k--)
+            v[k] = v[k - 1];
+        v[k] = x;
+    }
+}
+
+static bool counted_by_name(struct reactor *r, const char *name, size_t len, struct coord_topic *out)
+{
+    lookups++;
+    return rig_by_name(r, name, len, out);
+}
+
+static bool counted_by_id(struct reactor *r, const struct sl_uuid *id, struct coord_topic *out)
+{
+    lookups++;
+    return rig_by_id(r, id, out);
+}
+
+static void a_matched_topic_is_looked_up_once(void **state)
+{
+    struct coord_topics view = rig_view;
+    struct rig_client c;
+    view.by_name = counted_by_name;
+    view.by_id = counted_by_id;
+    rig_start(NULL);
+    rig.env.topics = &view;
+    rig_client_init(&c, "member");
+    c.regex = ".*";
+    c.names_n = -1;
+    assert_int_equal(rig_beat(&c, "g", true, false), 0);
+    for (int i = 0; i < RIG_TOPICS; i++)
+        rig_set_topic(i, 1);
+    rig_pass(2000);
+    lookups = 0;
+    assert_int_equal(rig_beat(&c, "g", false, false), 0);
+    assert_int_equal(c.owned.n, RIG_TOPICS);
+    assert_int_equal(lookups, RIG_TOPICS);
+    rig_reload(true);
+    int32_t epoch = c.epoch;
+    assert_int_equal(rig_beat(&c, "g", false, false), 0);
+    assert_int_equal(c.epoch, epoch); // the hash of the search was the right one
+    rig_own_nothing(&c);
+    rig_stop();
+}
+
+static void subscribers_are_not_sorted_for_each_topic(void **state)
+{
+    enum { MEMBERS = 200, TOPICS = 40, PARTITIONS = 30 };
+    static struct cg_assign_topic topics[TOPICS];
+    static struct cg_assign_member members[MEMBERS];
+    uint32_t indexes[TOPICS], assigned = 0;
+    struct arena a;
+    arena_init(&a, 0);
+    for (uint32_t t = 0; t < TOPICS; t++) {
+        topics[t] = (struct cg_assign_topic){sl_uuid_make(1, t), PARTITIONS};
+        indexes[t] = t;
+    }
+    for (uint32_t i = 0; i < MEMBERS; i++)
+        members[i] =
+            (struct cg_assign_member){.topics = indexes + i % (TOPICS / 2 + 1), .topics_n = TOPICS / 2};
+    sorted = 0;
+    assert_int_equal(cg_assign(CG_UNIFORM, &(struct cg_assign){topics, TOPICS, members, MEMBERS, false, &a}),
+                     0);
+    for (uint32_t i = 0; i < MEMBERS; i++)
+        assigned += members[i].after.n;
+    assert_int_equal(assigned, TOPICS * PARTITIONS);
+    assert_int_equal(sorted, TOPICS);
+    arena_free(&a);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_matched_topic_is_looked_up_once),
+        cmocka_unit_test(subscribers_are_not_sorted_for_each_topic),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
