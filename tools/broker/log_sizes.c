@@ -81,6 +81,8 @@ void log_sizes_forget(const struct broker *b, bool some_offline)
         (void)fio_unlink(path, false);
 }
 
+enum { ROWS_PER_TURN = 2048 };
+
 struct listing {
     const struct broker *b;
     uint32_t dir, rows;
@@ -97,7 +99,8 @@ static int list_log(void *arg, struct log *l)
         name_row(name, &l->topic_id, row);
         points_forget(&x->kept, name, l->partition);
         rc = offset_checkpoint_print(&x->text, name, l->partition, measure(x->b, l, x->dir, row));
-        x->rows++;
+        if (++x->rows % ROWS_PER_TURN == 0) // the shards have stopped, so their logs stay
+            fiber_yield();
     }
     return rc;
 }

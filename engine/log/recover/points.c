@@ -7,9 +7,12 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
+#include "engine/base/arena.h"
 #include "engine/base/vec.h"
 #include "engine/log/clean/compact.h"
 #include "engine/log/recover/recover.h"
+
+enum { ROWS_PER_TURN = 2048 };
 
 static int by_partition(const void *a, const void *b)
 {
@@ -18,12 +21,62 @@ static int by_partition(const void *a, const void *b)
     return c ? c : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
+// The rows of a file that is being read. They are large, so only pointers to them are grown and sorted.
+struct loading {
+    struct arena arena;
+    const struct offset_checkpoint **rows;
+    size_t n, cap, steps;
+};
+
+static void step(struct loading *l)
+{
+    if (++l->steps % ROWS_PER_TURN == 0)
+        fiber_yield();
+}
+
 static int add(void *arg, const struct offset_checkpoint *c)
 {
-    struct points *p = arg;
-    if (!VEC_ROOM(p->v, p->n, p->cap))
+    struct loading *l = arg;
+    struct offset_checkpoint *copy = arena_alloc(&l->arena, sizeof(*copy));
+    if (!copy || !VEC_ROOM(l->rows, l->n, l->cap))
         return -ENOMEM;
-    p->v[p->n++] = *c;
+    *copy = *c;
+    l->rows[l->n++] = copy;
+    step(l);
+    return 0;
+}
+
+static int by_row(const void *a, const void *b)
+{
+    return by_partition(*(const void *const *)a, *(const void *const *)b);
+}
+
+// A merge sort, since qsort cannot yield. `spare` has room for half of the n rows.
+static void sort_rows(struct loading *l, const struct offset_checkpoint **v, size_t n,
+                      const struct offset_checkpoint **spare)
+{
+    size_t half = n / 2;
+    if (n <= ROWS_PER_TURN) {
+        qsort(v, n, sizeof(void *), by_row);
+        return;
+    }
+    sort_rows(l, v, half, spare);
+    sort_rows(l, v + half, n - half, spare);
+    memcpy(spare, v, half * sizeof(void *));
+    for (size_t a = 0, b = half, to = 0; a < half; step(l))
+        v[to++] = b < n && by_partition(v[b], spare[a]) < 0 ? v[b++] : spare[a++];
+}
+
+static int take_sorted(struct points *p, struct loading *l)
+{
+    const struct offset_checkpoint **spare = arena_array(&l->arena, l->n / 2, sizeof(void *));
+    p->v = spare ? malloc(l->n * sizeof(*p->v)) : NULL;
+    if (!p->v)
+        return -ENOMEM;
+    sort_rows(l, l->rows, l->n, spare);
+    for (; p->n < l->n; p->n++, step(l))
+        p->v[p->n] = *l->rows[p->n];
+    p->cap = p->n;
     return 0;
 }
 
@@ -37,12 +90,14 @@ int points_load(struct points *p, const char *dir, const char *name)
     int rc = fio_read_file(path, 64u << 20, &text, &len);
     if (rc)
         return rc == -ENOENT ? 0 : rc;
-    rc = offset_checkpoint_parse((const char *)text, len, add, p);
+    struct loading l = {0};
+    arena_init(&l.arena, 0);
+    rc = offset_checkpoint_parse((const char *)text, len, add, &l);
     free(text);
-    if (rc)
-        points_free(p);
-    else if (p->n)
-        qsort(p->v, p->n, sizeof(*p->v), by_partition);
+    if (!rc && l.n)
+        rc = take_sorted(p, &l);
+    free(l.rows);
+    arena_free(&l.arena);
     return rc;
 }
 

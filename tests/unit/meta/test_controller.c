@@ -1,6 +1,8 @@
 // The controller with real shards in the simulated world: requests, and lives one after another.
 #include "tests/rig/meta.h"
 
+#include "engine/log/recover/points.h"
+
 // ---- creating, adding, deleting ---------------------------------------------------------------------------
 static void script_topics(struct rig *r, void *arg)
 {
@@ -241,14 +243,43 @@ static void test_full_disk_that_copies(void **state)
     rig_end(&r);
 }
 
+// ---- the checkpoint files that a start reads --------------------------------------------------------------
+static void script_long_checkpoint(struct rig *r, void *arg)
+{
+    enum { ROWS = 30011, STRIDE = 7919 };
+    struct sbuf text = {0};
+    struct points p;
+    sbuf_printf(&text, "0\n%d\n", ROWS);
+    for (int i = 0, k = 0; i < ROWS; i++, k = (k + STRIDE) % ROWS)
+        sbuf_printf(&text, "t%02d %d %d\n", k / 1000, k % 1000, k);
+    assert_int_equal(fio_mkdir("/rows", 0700), 0);
+    assert_int_equal(fio_write_file("/rows/all", text.data, text.len), 0);
+    uint64_t turns = metric_get(r->metrics, METRIC_TURNS);
+    assert_int_equal(points_load(&p, "/rows", "all"), 0);
+    assert_in_range(metric_get(r->metrics, METRIC_TURNS) - turns, 60, 1000);
+    assert_int_equal(p.n, ROWS);
+    for (int k = 0; k < ROWS; k++)
+        assert_int_equal(p.v[k].offset, k);
+    points_free(&p);
+    sbuf_free(&text);
+}
+
+static void test_long_checkpoint_takes_many_turns(void **state)
+{
+    struct rig r;
+    rig_new(&r, 1);
+    assert_int_equal(rig_start(&r), 0);
+    rig_do(&r, script_long_checkpoint, NULL);
+    rig_stop(&r);
+    rig_end(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_topics),
-        cmocka_unit_test(test_full_disk),
-        cmocka_unit_test(test_full_disk_that_copies),
-        cmocka_unit_test(test_lives),
-        cmocka_unit_test(test_many),
+        cmocka_unit_test(test_topics),    cmocka_unit_test(test_long_checkpoint_takes_many_turns),
+        cmocka_unit_test(test_full_disk), cmocka_unit_test(test_full_disk_that_copies),
+        cmocka_unit_test(test_lives),     cmocka_unit_test(test_many),
     };
     sl_log_set_sink(rig_quiet, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
