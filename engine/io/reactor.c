@@ -86,9 +86,17 @@ static void stall_report(struct reactor *r, uint64_t total, enum reactor_phase w
     uint64_t cpu = SL_MIN(io_cpu_ns(r->io) - r->cpu_ns, total);
     reactor_count(r, phases[worst].counter, 1);
     reactor_count(r, METRIC_STALLS_BUSY, cpu > r->stall_ns);
-    SL_LOG_EVERY(1000, SL_WARN, "reactor", "stall reactor=%u ms=%llu cpu_ms=%llu phase=%s phase_ms=%llu",
-                 r->id, (unsigned long long)(total / 1000000), (unsigned long long)(cpu / 1000000),
-                 phases[worst].name, (unsigned long long)(r->phase_ns[worst] / 1000000));
+    // One line a second, but a short stall must not hide a longer one that follows it.
+    static struct sl_log_every every;
+    static uint64_t logged_cpu_ms;
+    uint64_t suppressed = 0, cpu_ms = cpu / 1000000;
+    if (!sl_log_enabled(SL_WARN) || (!sl_log_every_due(&every, 1000, &suppressed) &&
+                                     cpu_ms <= __atomic_load_n(&logged_cpu_ms, __ATOMIC_RELAXED)))
+        return;
+    __atomic_store_n(&logged_cpu_ms, cpu_ms, __ATOMIC_RELAXED);
+    sl_log(SL_WARN, "reactor", "stall reactor=%u ms=%llu cpu_ms=%llu phase=%s phase_ms=%llu suppressed=%llu",
+           r->id, (unsigned long long)(total / 1000000), (unsigned long long)cpu_ms, phases[worst].name,
+           (unsigned long long)(r->phase_ns[worst] / 1000000), (unsigned long long)suppressed);
 }
 
 static void stall_check(struct reactor *r)
