@@ -14,7 +14,7 @@
 
 enum {
     LATE_MARGIN_MS = 5 * 60 * 1000, // Kafka's
-    DESCRIBED_MAX = 256,            // partitions in one question to a shard
+    DESCRIBED_MAX = 256,            // partitions in one request to a shard
     SLICE_NS = 250 * 1000,
     OFFSETS_A_PARTITION = 100, // for each of sluice.metrics.partitions.max
 };

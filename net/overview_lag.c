@@ -9,7 +9,7 @@
 #include "engine/base/vec.h"
 #include "engine/io/fiber.h"
 
-enum { ASKED_MAX = 128 }; // records in one question to a shard
+enum { ASKED_MAX = 128 }; // records in one request to a shard
 
 struct record_time {
     int64_t offset;
@@ -27,7 +27,7 @@ struct partition_times {
 };
 SL_STATIC_ASSERT(sizeof(struct partition_key) == 20, "hashed as bytes");
 
-struct question {
+struct times_request {
     struct overview_call call;
     struct shard_times q;
     struct shard_time_part parts[ASKED_MAX];
@@ -39,7 +39,7 @@ struct lags {
     struct overview *o;
     struct overview_times times;
     struct partition_times **of_part; // as o->parts; NULL: nothing is wanted of it
-    struct question *questions;       // by shard
+    struct times_request *requests;   // by shard
 };
 
 void overview_times_free(struct overview_times *t)
@@ -132,23 +132,23 @@ static void ask_shards(struct lags *l)
     struct fiber_wait wait = {0};
     uint32_t shards = net_shards(l->net);
     for (uint32_t s = 0; s < shards; s++) {
-        struct question *a = &l->questions[s];
+        struct times_request *a = &l->requests[s];
         a->q.parts = a->parts;
         if (a->q.n && !l->net->stopping)
             overview_ask(l->net, &a->call, &wait, net_shard_reactor(l->net, s), SHARD_TIMES, &a->q);
     }
     fiber_wait(&wait);
-    for (struct question *a = l->questions; a < l->questions + shards; a++) {
+    for (struct times_request *a = l->requests; a < l->requests + shards; a++) {
         for (uint32_t i = 0; i < a->q.n; i++)
             a->results[i]->timestamp = a->parts[i].timestamp;
         a->q.n = 0;
     }
 }
 
-// Some of the questions may be left for the next ask_shards.
+// Some of the requests may be left for the next ask_shards.
 static void find_times(struct lags *l, struct partition_times *t, const struct overview_times *known)
 {
-    struct question *a = &l->questions[net_shard_of(l->net, &t->key.topic_id, t->key.partition)];
+    struct times_request *a = &l->requests[net_shard_of(l->net, &t->key.topic_id, t->key.partition)];
     const struct partition_times *had;
     HASH_FIND(hh, known->table, &t->key, sizeof(t->key), had);
     for (struct record_time *r = t->v; r < t->v + t->n; r++) {
@@ -183,8 +183,8 @@ int overview_gather_lag(struct net *n, struct overview_times *known, struct over
     struct lags l = {.net = n,
                      .o = o,
                      .of_part = calloc(o->parts_n + 1, sizeof(struct partition_times *)),
-                     .questions = calloc(net_shards(n), sizeof(*l.questions))};
-    int rc = l.of_part && l.questions ? 0 : -ENOMEM;
+                     .requests = calloc(net_shards(n), sizeof(*l.requests))};
+    int rc = l.of_part && l.requests ? 0 : -ENOMEM;
     for (uint32_t i = 0; i < o->groups_n && !rc; i++)
         rc = count_lag(&l, &o->groups[i]);
     if (!rc)
@@ -193,6 +193,6 @@ int overview_gather_lag(struct net *n, struct overview_times *known, struct over
     if (!rc)
         *known = l.times;
     free(l.of_part);
-    free(l.questions);
+    free(l.requests);
     return rc;
 }

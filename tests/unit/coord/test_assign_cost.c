@@ -54,6 +54,8 @@ static void a_matched_topic_is_looked_up_once(void **state)
     int32_t epoch = c.epoch;
     assert_int_equal(rig_beat(&c, "g", false, false), 0);
     assert_int_equal(c.epoch, epoch); // the hash of the search was the right one
+    assert_int_equal(rig_leave(&c, "g", CG_LEAVE_EPOCH), 0);
+    assert_null(rig_group("g")->uses);
     rig_own_nothing(&c);
     rig_stop();
 }
