@@ -78,7 +78,7 @@ int16_t rig_create(struct rig *r, const char *name, int32_t partitions, struct m
 int16_t rig_delete(struct rig *r, const char *name);
 int16_t rig_describe(struct rig *r, const struct sl_uuid *id, int32_t p, struct log_ends *ends);
 // Lives end in the middle of writes here, and say so.
-static inline void rig_quiet(void *ctx) {}
+static inline void rig_quiet(void *ctx, enum sl_log_level level, const char *line, size_t len) {}
 
 const struct meta_topic *rig_find(struct rig *r, uint32_t reactor, const char *name);
 
