@@ -39,15 +39,16 @@ static uint64_t less(uint64_t a, uint64_t b)
 }
 
 /* Sets what `n` reactors cost whatever they do, and returns what is left of the limit. */
-static uint64_t plan_fixed(struct memory_plan *p, uint32_t n)
+static uint64_t plan_fixed(struct memory_plan *p, const struct config *cfg, uint32_t n)
 {
     p->reactors = n;
     p->recv_buffers = RECV_BUFFERS_MOST;
     while (p->recv_buffers > RECV_BUFFERS_LEAST &&
            (uint64_t)n * p->recv_buffers * MEMORY_RECV_BUFFER_BYTES > p->limit / 32)
         p->recv_buffers /= 2;
-    p->indexes = p->limit / 32;
-    p->program = PROGRAM + p->limit / 8 - p->indexes;
+    uint64_t indexes = bytes_of(cfg, CFG_SLUICE_INDEX_CACHE_BYTES);
+    p->indexes = indexes ? indexes : p->limit / 32;
+    p->program = PROGRAM + p->limit / 8 - p->limit / 32;
     p->reactor_own = n * (REACTOR + (uint64_t)p->recv_buffers * MEMORY_RECV_BUFFER_BYTES + n * RING);
     return less(p->limit, p->program + p->indexes + p->reactor_own);
 }
@@ -68,7 +69,7 @@ static uint64_t least_limit(const struct config *cfg)
 {
     uint64_t need = SL_MAX(pool_of_reactor(cfg), 2 * POOL_LEAST - MIB);
     struct memory_plan p = {.limit = PROGRAM};
-    while (plan_fixed(&p, 1) < need)
+    while (plan_fixed(&p, cfg, 1) < need)
         p.limit += MIB;
     return p.limit;
 }
@@ -129,9 +130,9 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
                             .source = m->memory ? machine_limit_name(m->limit) : "assumed",
                             .growth = m->addresses,
                             .reactors_wanted = reactors};
-    uint64_t rest = plan_fixed(&p, reactors);
+    uint64_t rest = plan_fixed(&p, cfg, reactors);
     while (p.reactors > 1 && p.reactors * pool_of_reactor(cfg) > rest / 2)
-        rest = plan_fixed(&p, p.reactors - 1);
+        rest = plan_fixed(&p, cfg, p.reactors - 1);
     p.registry = plan_registry(cfg, rest);
     rest = less(rest, p.registry);
     uint64_t records = plan_records(&p, cfg, rest / 2);

@@ -224,4 +224,5 @@ void ahead_forget(struct log *l)
     later_forget(&l->env->names, &l->home);
     later_forget(&l->env->seals, &l->home);
     later_forget(&l->env->grows, &l->home);
+    later_forget(&l->env->index_writes, &l->home);
 }

@@ -52,6 +52,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
     fiber_mutex_init(&l->name_lock);
     ahead_init(l);
     log_room_init(l);
+    log_index_init(l);
     if (l->topic && l->dir)
         return l;
     log_destroy(l);
@@ -113,6 +114,8 @@ void log_env_init(struct log_env *env, struct reactor *r, struct store *store)
     later_init(&env->names, 2);
     later_init(&env->seals, 2);
     later_init(&env->grows, 2);
+    later_init(&env->index_writes, 1);
+    index_cache_init(&env->indexes, r, log_index_write_later);
     iosched_init(&env->sched, r);
 }
 
@@ -138,6 +141,7 @@ bool log_env_wait(struct log_env *env, uint64_t until)
 void log_adopt(struct log *l, struct log_env *env)
 {
     SL_ASSERT(!l->dirty.bytes);
+    log_index_move(l, env);
     l->env = env;
 }
 
@@ -292,7 +296,7 @@ static bool must_roll(const struct log *l, const struct segment *s, uint32_t byt
         return false;
     if ((uint64_t)s->size + bytes > l->cfg.segment_bytes || s->sealed)
         return true;
-    if (offset_index_is_full(&s->index) || time_index_is_full(&s->timeindex))
+    if (segment_index_is_full(s))
         return true;
     if (l->appended.offset - s->base_offset > INT32_MAX - BATCH_SPAN_MAX) // relative offsets could run out
         return true;
@@ -312,7 +316,7 @@ bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp)
         return true; // the append itself will say so
     log_env_trim(l->env);
     if (l->rolling || log_wants_roll(l, bytes, max_timestamp) || (s->file < 0 && !s->evicted) ||
-        !s->index_loaded || !segment_tail_in_memory(s))
+        !s->index.loaded || !segment_tail_in_memory(s))
         return false;
     if (!segment_has_space(s, bytes))
         return false;
@@ -464,8 +468,7 @@ void log_index_batch(struct log *l, struct segment *s, uint32_t pos, const struc
         s->max_timestamp = b->max_timestamp;
         s->max_timestamp_offset = last;
     }
-    if (offset_index_on_batch(&s->index, l->cfg.index_interval_bytes, last, pos, b->size) == 1)
-        time_index_append(&s->timeindex, s->max_timestamp, s->max_timestamp_offset, false);
+    segment_index_add(s, pos, b);
 }
 
 // What is in the journal cannot be taken back: state that does not follow it is the end.
@@ -524,6 +527,7 @@ int log_append(struct log *l, struct log_append *a)
     a->sequence = deferred ? 0 : log_journal_batch(l, &at, &b, a, want);
     l->appended = (struct log_mark){.offset = a->last_offset + 1, .seg = s, .pos = s->size};
     log_index_batch(l, s, pos, &b);
+    log_index_write_if_due(l, s);
     apply_state(l, a->batch, &b);
     if (!deferred) {
         log_note_journalled(l, a->bytes, a->sequence);

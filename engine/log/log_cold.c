@@ -67,9 +67,12 @@ static int header_cached(struct segment *s, uint32_t pos, struct batch_info *out
 static int find_from(struct segment *s, int64_t offset, struct segment_scan *sc, uint32_t *pos,
                      struct batch_info *b)
 {
-    struct offset_position hit = offset_index_lookup(&s->index, offset);
+    struct offset_position hit;
     int64_t last = -1;
-    int rc = -ENOENT;
+    int rc = segment_index_find(s, offset, &hit);
+    if (rc)
+        return rc;
+    rc = -ENOENT;
     if (!hit.position)
         hit.offset = -1;
     for (uint32_t at = hit.position; at < s->size; at += b->size) {
@@ -95,6 +98,7 @@ static int find_batch(struct segment *s, int64_t offset, struct segment_scan *sc
     int rc = segment_load_index(s);
     if (rc)
         return rc;
+    log_index_write_if_due(log_of(s->log), s); // an earlier attempt may have failed, or given way
     rc = find_from(s, offset, sc, pos, b);
     if (rc != -EBADMSG)
         return rc;
@@ -171,12 +175,8 @@ static bool read_header(const struct log_read *rd, uint32_t at, struct batch_inf
 // The last index entry within [pos, end): the walk to the end of what was read begins there.
 static struct offset_position last_entry(const struct segment *s, uint32_t pos, uint32_t end)
 {
-    uint32_t lo =
-        SL_LOWER_BOUND(uint32_t, i, s->index_loaded ? s->index.count : 0, s->index.e[i].position < end);
-    if (!lo || s->index.e[lo - 1].position <= pos)
-        return (struct offset_position){.offset = -1, .position = pos};
-    return (struct offset_position){.offset = s->base_offset + s->index.e[lo - 1].relative_offset,
-                                    .position = s->index.e[lo - 1].position};
+    struct offset_position hit = segment_index_peek_position(s, end);
+    return hit.position > pos ? hit : (struct offset_position){.offset = -1, .position = pos};
 }
 
 // Walks from `hit` to the first batch that was not read whole. *next: the offset behind the last whole one; -1: none was, or

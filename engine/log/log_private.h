@@ -80,6 +80,8 @@ struct log {
     int64_t torn_segment;
     bool clustered; // log_left
     bool rolling;   // log_roll: appends wait
+    struct later_work index_work;
+    uint64_t index_retry_at; // reactor_now from which appends may ask for index_work again
     struct later_work grow;
     bool allocating;     // it allocates space ahead of the writer, or waits for its turn
     uint32_t finished_n; // segments before this one are finished
@@ -220,5 +222,12 @@ void log_move_marks(struct log *l, const struct segment *gone, struct segment *n
 uint64_t log_add_fence(struct log *l, int64_t floor, int64_t settled);
 bool log_wants_roll(const struct log *l, uint32_t bytes, int64_t max_timestamp);
 void log_index_batch(struct log *l, struct segment *s, uint32_t pos, const struct batch_info *b);
+
+// log_index.c. None of these suspends.
+void log_index_init(struct log *l);
+void log_index_write_later(struct log_home *home);
+void log_index_write_if_due(struct log *l, const struct segment *s);
+// The log's indexes count in the cache of `to` from now on.
+void log_index_move(struct log *l, struct log_env *to);
 
 #endif

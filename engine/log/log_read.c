@@ -45,17 +45,18 @@ static int find_in_memory(struct segment *s, int64_t offset, uint32_t from, cons
     return -ENOENT;
 }
 
-// Where to look from. *hit: what the index says of that position, to be verified; its offset is -1 when it says nothing.
-static uint32_t floor_position(const struct log *l, const struct segment *s, int64_t offset,
-                               struct offset_position *hit)
+// Where to look from. The offset of *hit is to be verified at its position; it is -1 when the index says nothing of that.
+// False: only the index file knows a position nearby.
+static bool floor_position(const struct log *l, const struct segment *s, int64_t offset,
+                           struct offset_position *hit)
 {
-    *hit = offset_index_lookup(&s->index, offset);
+    bool near = segment_index_peek(s, offset, hit);
     if (!hit->position)
         hit->offset = -1;
     if (l->hint.seg != s || l->hint.offset > offset || l->hint.pos <= hit->position)
-        return hit->position;
-    hit->offset = -1;
-    return l->hint.pos;
+        return near;
+    *hit = (struct offset_position){.offset = -1, .position = l->hint.pos};
+    return near || l->hint.offset == offset;
 }
 
 int log_add_pieces(struct segment *s, uint32_t pos, uint32_t n, struct log_read *rd)
@@ -86,19 +87,18 @@ static int read_memory(struct log *l, struct segment *s, struct log_read *rd)
         return 0;
     if (s->mem_start >= s->size)
         return s->size ? -EAGAIN : -ENOENT;
-    if (!s->index_loaded)
+    if (!floor_position(l, s, rd->offset, &hit) || hit.position < s->mem_start)
         return -EAGAIN;
-    uint32_t floor = floor_position(l, s, rd->offset, &hit);
-    if (floor < s->mem_start)
-        return -EAGAIN;
-    int rc = find_in_memory(s, rd->offset, floor, &hit, &pos, &b);
+    int rc = find_in_memory(s, rd->offset, hit.position, &hit, &pos, &b);
     if (rc)
         return rc;
     int64_t end = log_limit_position(l, s, rd->limit);
     if (end < 0) {
         struct batch_info e;
         uint32_t at;
-        struct offset_position near = offset_index_lookup(&s->index, rd->limit);
+        struct offset_position near;
+        if (!segment_index_peek(s, rd->limit, &near))
+            return -EAGAIN;
         if (near.position <= pos)
             near = (struct offset_position){.offset = -1, .position = pos};
         rc = find_in_memory(s, rd->limit, near.position, &near, &at, &e);

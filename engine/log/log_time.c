@@ -158,9 +158,9 @@ static int record_at_time(struct segment *s, uint32_t pos, const struct batch_in
 static int time_floor(struct segment *s, int64_t ts, uint32_t *pos)
 {
     struct batch_info b;
+    struct timestamp_offset t;
     *pos = 0;
-    int rc = segment_load_index(s);
-    struct timestamp_offset t = time_index_lookup(&s->timeindex, ts);
+    int rc = segment_index_find_time(s, ts, &t);
     if (rc || t.timestamp < 0)
         return rc;
     rc = log_find_batch(s, t.offset, pos, &b);

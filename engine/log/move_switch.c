@@ -250,6 +250,7 @@ void log_move_commit(struct log_move *m)
     new_path(m, path);
     m->old_dir = l->dir;
     l->dir = must_have(strdup(path));
+    log_index_move(l, m->to);
     l->env = m->to;
     fiber_cond_broadcast(&m->from->changed); // those that wait for the log go on to wait in the target
     l->linked = false;

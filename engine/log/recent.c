@@ -34,7 +34,9 @@ static bool is_needed(const struct extent *e)
     int64_t end = log_segment_end(l, s);
     if (s->retired || offset >= (end < 0 ? l->appended.offset : end))
         return false;
-    return offset < s->base_offset || offset_index_lookup(&s->index, offset).position < e->pos + e->len;
+    struct offset_position at;
+    (void)segment_index_peek(s, offset, &at);
+    return at.position < e->pos + e->len;
 }
 
 // Takes it off its list. One behind another extent, or one that is being written, comes back when that has changed.

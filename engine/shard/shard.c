@@ -372,6 +372,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     log_env_init(&s->env, r, store);
     s->env.next_file_id += (uint64_t)cfg->dir_no
                            << 48; // a log that moves here must not get one of its old ids
+    s->env.indexes.limit = cfg->index_bytes ? cfg->index_bytes : UINT64_MAX;
     s->env.files.max = cfg->files_max;
     s->env.recent_bytes = cfg->recent_bytes;
     if (cfg->disk)

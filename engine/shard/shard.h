@@ -412,6 +412,7 @@ struct shard_config {
     int64_t retention_check_ms; // how often segments are looked for that may go; 0: never
     int64_t cleaner_backoff_ms; // pause between two looks for logs to compact; 0: never
     struct compactor_config compactor;
+    uint64_t index_bytes; // of the index cache (index_table.h); 0: without limit
     uint32_t max_watches;
     uint32_t fetch_window; // bytes that one fetch request pins at most; its first batch may exceed it
     uint32_t bulk_logs; // so many logs made or closed together are made durable together (bulk.h); 0: never

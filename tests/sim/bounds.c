@@ -20,7 +20,7 @@ struct bounds bounds_draw(const struct run *r, uint32_t reactors)
     b.read_cache = shards * draw(&g, 128 << 10, 6);
     b.recent = shards * draw(&g, 256 << 10, 5);
     b.responses = draw(&g, 1 << 20, 6);
-    b.index_cache = draw(&g, 1024, 10);
+    b.index_cache = draw(&g, 128, 7);
     b.journal_bytes = draw(&g, 128 << 10, 1);
     b.segment_files = draw(&g, 8, 7);
     b.fetch_sessions = draw(&g, 1, 10);

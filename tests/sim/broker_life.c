@@ -15,6 +15,7 @@
 #include "tests/sim/sharers.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/tier/tiering.h"
+#include "tests/sim/index_cache.h"
 
 static void set(struct config *c, const char *key, const char *fmt, long long v)
 {
@@ -107,6 +108,7 @@ static struct config *config_make(struct run *r, const struct bounds *bounds)
     set(c, "sluice.writeback.age.ms", "%lld", k->writeback_ms);
     set(c, "sluice.zero.copy.min.bytes", "%lld", run_chance(r, 1, 2) ? 0 : 1000);
     set(c, "sluice.placement", run_chance(r, 1, 2) ? "fused" : "split", 0);
+    set(c, "log.index.interval.bytes", "%lld", index_knobs_of(r->seed, 4096).interval_bytes);
     config_metadata(r, c);
     if (k->keyed)
         config_keyed(r, c);

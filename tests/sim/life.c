@@ -13,6 +13,7 @@
 #include "tests/sim/shortages.h"
 #include "tests/sim/steer.h"
 #include "tests/sim/traffic.h"
+#include "tests/sim/index_cache.h"
 
 enum { RING_SLOTS = 16 };
 
@@ -21,7 +22,7 @@ void life_log_config(const struct run *r, const struct mtopic *t, struct log_con
     *c = (struct log_config){
         .segment_bytes = r->k.segment_bytes,
         .segment_ms = INT64_MAX,
-        .index_interval_bytes = 512,
+        .index_interval_bytes = index_knobs_of(r->seed, 512).interval_bytes,
         .segment_index_bytes = 4096,
         .max_message_bytes = r->k.max_batch,
         .timestamp_before_max_ms = INT64_MAX,
@@ -104,6 +105,7 @@ static int make_shards(struct life *l)
                                  .retention_check_ms = l->r->calm ? 0 : k->retention_ms,
                                  .cleaner_backoff_ms = l->r->calm ? 0 : k->cleaner_ms,
                                  .compactor = {k->map_bytes, 0.9, 1e9},
+                                 .index_bytes = index_knobs_of(l->r->seed, 0).cache_bytes,
                                  .max_watches = 64,
                                  .fetch_window = k->fetch_window,
                                  .cache_bytes = k->cache_bytes,

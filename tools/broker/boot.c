@@ -120,6 +120,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .growth_bytes = plan.growth / 2 / n,
         .prefault = b->prefault,
         .read_ahead = (uint32_t)cfg_int(c, CFG_SLUICE_READ_AHEAD_BYTES),
+        .index_bytes = SL_MAX(plan.indexes / n, UINT64_C(1)),
         .dirty_bytes = plan.dirty / n,
         .writeback_age_ms = (uint32_t)cfg_int(c, CFG_SLUICE_WRITEBACK_AGE_MS),
         .writeback_gap_ms = is_default(c, CFG_SLUICE_WRITEBACK_AGE_MS) ? WRITEBACK_GAP_MS : 0,

@@ -165,12 +165,9 @@ static int find_resumption(struct walk *w, uint32_t *pos, int64_t *offset)
         rc = batch_at(w, *pos, &p, &b);
     }
     if (rc == -EBADMSG)
-        (void)segment_load_index(w->s);
-    for (uint32_t i = 0; rc == -EBADMSG && i < w->s->index.count; i++) {
-        *pos = w->s->index.e[i].position;
-        if (*pos > w->pos && *pos < w->size)
-            rc = batch_at(w, *pos, &p, &b);
-    }
+        *pos = w->pos;
+    while (rc == -EBADMSG && !segment_index_next_position(w->s, pos) && *pos < w->size)
+        rc = batch_at(w, *pos, &p, &b);
     *offset = rc ? w->end : b.base_offset;
     *pos = rc ? w->size : *pos;
     return rc == -EBADMSG ? 0 : rc;

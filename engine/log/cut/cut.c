@@ -49,14 +49,9 @@ static void leave_log(struct log *l)
 }
 
 // Before the entry: a start could not tell what the index files say of batches that were cut off from what is true.
-static int drop_index_files(struct cut *c)
+static int cut_index_files(struct cut *c)
 {
-    struct segment *s = c->l->segments[c->keep - 1];
-    s->index_written = s->timeindex_written = 0;
-    int rc = recover_unlink(c->l, s->base_offset, "index");
-    if (!rc)
-        rc = recover_unlink(c->l, s->base_offset, "timeindex");
-    return rc ? rc : fio_sync_dir(c->l->dir);
+    return segment_truncate_indexes(c->l->segments[c->keep - 1], c->end, c->last);
 }
 
 // ---- the entry --------------------------------------------------------------------------------------------------------------
@@ -120,16 +115,8 @@ static int journal_cut(const struct cut *c)
 }
 
 // ---- memory -----------------------------------------------------------------------------------------------------------------
-static void take_over(struct segment *s, struct segment *old, int64_t end)
+static void take_over(struct segment *s, const struct segment *old)
 {
-    struct offset_index no_index = s->index;
-    struct time_index no_times = s->timeindex;
-    s->index = old->index;
-    s->timeindex = old->timeindex;
-    old->index = no_index;
-    old->timeindex = no_times;
-    offset_index_truncate(&s->index, end);
-    time_index_truncate(&s->timeindex, end);
     s->allocated = old->allocated;
     s->jitter_ms = old->jitter_ms;
     s->first_timestamp = s->size ? old->first_timestamp : -1;
@@ -146,7 +133,7 @@ static struct segment *switch_memory(struct cut *c)
     struct log *l = c->l;
     struct segment *s = c->last, *old = s ? l->segments[c->keep - 1] : NULL;
     if (s) {
-        take_over(s, old, c->end);
+        take_over(s, old);
         l->segments[c->keep - 1] = s;
     }
     l->segments_n = c->keep;
@@ -213,8 +200,6 @@ static int switch_files(struct cut *c, uint32_t *left)
         rc = shorten(s);
     if (!rc && s && c->dir.txnindexes.n && !SL_CANARY(CUT_KEEPS_TXNINDEX))
         rc = log_aborted_rewrite_active(l);
-    if (!rc && s)
-        rc = segment_write_indexes(s, c->end);
     if (!rc && !s && has_remote(c))
         rc = log_keep_producers(l);
     return rc ? rc : fio_sync_dir(l->dir);
@@ -272,7 +257,7 @@ static int cut_taken(struct cut *c, int64_t offset, bool anew)
     if (!rc && !anew)
         rc = plan(c, offset);
     if (!rc && c->keep)
-        rc = drop_index_files(c);
+        rc = cut_index_files(c);
     if (!rc && l->tier)
         rc = lower_log_start(c);
     if (!rc && !SL_CANARY(CUT_UNFENCED))

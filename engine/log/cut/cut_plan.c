@@ -66,20 +66,21 @@ static int find_end(struct cut *c, struct segment *s)
     if (!c->last)
         return -ENOMEM;
     c->producers.end_offset = s->base_offset;
+    struct offset_position near;
+    struct timestamp_offset t = {.timestamp = -1};
     segment_hold(s);
-    int rc = segment_load_index(s);
-    segment_release(s);
+    int rc = segment_index_find(s, c->end - 1, &near);
     if (!rc && c->end > s->base_offset)
-        rc = keep_from(c, s, offset_index_lookup(&s->index, c->end - 1).offset);
+        rc = keep_from(c, s, near.offset);
     if (!rc && !c->last->size) // or the index was wrong
         rc = keep_from(c, s, s->base_offset);
     c->end = c->producers.end_offset;
-    for (uint32_t i = 0; i < s->timeindex.count; i++) {
-        struct timestamp_offset t = time_index_at(&s->timeindex, i);
-        if (t.offset < c->end && t.timestamp >= c->last->max_timestamp) {
-            c->last->max_timestamp = t.timestamp;
-            c->last->max_timestamp_offset = t.offset;
-        }
+    if (!rc)
+        rc = segment_index_newest_below(s, c->end, &t);
+    segment_release(s);
+    if (t.timestamp >= 0 && t.timestamp >= c->last->max_timestamp) {
+        c->last->max_timestamp = t.timestamp;
+        c->last->max_timestamp_offset = t.offset;
     }
     return rc;
 }

@@ -142,7 +142,7 @@ struct segment *recover_add_segment(struct log *l, int64_t base, uint32_t size, 
     segment_set_on_disk(s, size);
     s->allocated = size;
     s->sealed = true;
-    s->index_loaded = size == 0;
+    s->index.loaded = size == 0;
     return s;
 }
 
@@ -415,6 +415,14 @@ static int survey(struct log *l, struct recover_dir *d, bool keeps_mark)
     return rc ? rc : log_aborted_check(l, d->logs.n ? d->logs.v[0] : INT64_MAX, d->aborted_sums);
 }
 
+// Where index files were missing, their entries are in memory now, and nothing writes them before the broker serves.
+static void unload_rebuilt_indexes(struct log *l)
+{
+    for (uint32_t i = 0; i < l->segments_n; i++)
+        if (index_cache_is_crowded(&l->env->indexes) && segment_index_wants_write(l->segments[i]))
+            segment_index_unload(l->segments[i]);
+}
+
 static int begin(struct log_recovery *x, const struct log_left *left, char *err, size_t cap)
 {
     struct log *l = x->l;
@@ -433,8 +441,11 @@ static int begin(struct log_recovery *x, const struct log_left *left, char *err,
     rc = rc ? rc : forget_empty(l, &x->dir, whole);
     if (rc)
         return rc;
-    if (!ours)
-        return recover_from_files(l, &x->dir, left, err, cap);
+    if (!ours) {
+        rc = recover_from_files(l, &x->dir, left, err, cap);
+        unload_rebuilt_indexes(l);
+        return rc;
+    }
     struct store_memory *memory = l->env->store ? store_memory(l->env->store) : NULL;
     x->sl = sl;
     x->high_watermark = SL_MAX(sl->has_checkpoint ? sl->ckpt.high_watermark : 0, sl->watermark);

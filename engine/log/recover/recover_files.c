@@ -270,7 +270,7 @@ static int clean_end(struct scan *sc, struct segment *s, bool *sound)
     sc->end = s->base_offset;
     if (rc)
         return *sound ? rc : 0;
-    uint32_t pos = offset_index_last(&s->index).position;
+    uint32_t pos = segment_index_peek_position(s, s->size).position;
     for (; pos < s->size; pos += b.size) {
         rc = segment_header_at(s, pos, &b);
         if (rc)

@@ -60,7 +60,7 @@ static int load_segments(struct recovery *r, const struct ckpt_log *c)
         struct segment *s =
             recover_add_segment(l, base, settled ? (uint32_t)r->dir->sizes[i] : c->end_position, &rc);
         if (s)
-            s->index_doubted = true;
+            s->index.trust = active ? INDEX_UNSYNCED : INDEX_DOUBTED;
         if (s && active) {
             s->allocated = (uint32_t)SL_MIN(r->dir->sizes[i], (uint64_t)UINT32_MAX);
             s->touched = true;
@@ -164,7 +164,7 @@ static int apply_batch(struct recovery *r, struct segment *s, const struct store
     if (rc)
         return rc;
     s->size += e->bytes;
-    if (s->index_loaded)
+    if (s->index.loaded)
         log_index_batch(l, s, e->position, &b);
     if (b.max_timestamp > s->max_timestamp) {
         s->max_timestamp = b.max_timestamp;

@@ -9,6 +9,7 @@
 #include "engine/log/segment/direct_env.h"
 #include "engine/log/segment/files.h"
 #include "engine/log/segment/gate.h"
+#include "engine/log/segment/index_table.h"
 #include "engine/log/segment/later.h"
 
 struct journal;
@@ -86,6 +87,8 @@ struct log_env {
     struct defer_env defer;
     struct iosched sched;
     struct files files;
+    struct index_cache indexes;
+    struct later index_writes;                // log_index.c
     struct later spares, names, seals, grows; // what is done for logs a few at a time: ahead.h, log_room.c
 };
 

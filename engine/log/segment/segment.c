@@ -24,14 +24,12 @@ struct segment *segment_new(struct log_home *log, int64_t base_offset)
     s->first_timestamp = s->max_timestamp = -1;
     s->max_timestamp_offset = -1;
     s->created_ms = reactor_wall_ms(log->env->r);
-    s->index_loaded = true;
     list_init(&s->extents);
     list_init(&s->cached);
     list_init(&s->idle);
     list_init(&s->files_node);
     fiber_mutex_init(&s->sync_lock);
-    offset_index_init(&s->index, base_offset, log->cfg.segment_index_bytes);
-    time_index_init(&s->timeindex, base_offset, log->cfg.segment_index_bytes);
+    segment_index_init(s);
     return s;
 }
 
@@ -58,8 +56,7 @@ void segment_free(struct segment *s)
     if (s->trash)
         trash_unread(s->trash);
     files_closed(s);
-    offset_index_destroy(&s->index);
-    time_index_destroy(&s->timeindex);
+    segment_index_unload(s);
     free(s);
 }
 

@@ -14,9 +14,8 @@
 #include "engine/batch/batch.h"
 #include "engine/log/segment/env.h"
 #include "engine/log/segment/extent.h"
-#include "engine/log/format/index.h"
+#include "engine/log/segment/indexes.h"
 #include "engine/batch/legacy.h"
-#include "engine/log/format/timeindex.h"
 
 struct trash;
 
@@ -54,12 +53,7 @@ struct segment {
     struct list_node cached;     // struct cache_entry: what the cold cache has of it
     struct list_node idle;       // on log_env.idle
     struct list_node files_node; // while its file is open
-    struct offset_index index;
-    struct time_index timeindex;
-    bool index_loaded;
-    bool index_doubted;     // a crash lies between its index files and now
-    uint32_t index_written; // entries that the file has; never any at or above the log's durable end
-    uint32_t timeindex_written;
+    struct segment_index index;
     int64_t first_timestamp; // of its first batch: age for segment.ms; -1: empty
     int64_t max_timestamp, max_timestamp_offset;
     // wall clock when this was made, here: age for segment.ms of records without a timestamp
@@ -129,23 +123,14 @@ int segment_write(struct segment *s, uint32_t upto);
 int segment_sync(struct segment *s);
 // Syncs the open file. The kernel reports a lost write to one sync only, so they take turns, and all fail after the first (S8).
 int segment_sync_file(struct segment *s, bool datasync);
-// Writes the index files' new entries, those below the log's durable end. segment_put_indexes: the whole of them, cut, and synced
-// if `sync`.
-int segment_write_indexes(struct segment *s, int64_t durable_end);
-int segment_put_indexes(struct segment *s, bool sync);
 // Cuts the file to its size and syncs it (S9), the latter unless a bulk does (bulk.h).
 int segment_cut(struct segment *s, bool sync);
-// Loads the indexes: the files' entries as far as they rise and the last one fits the batch that it points to, then what
-// lies behind it is walked. 0 or -errno.
-int segment_load_index(struct segment *s);
 // Fiber. The timestamp of its first batch; -1: it is empty, or that has none. 0 or -errno.
 int segment_first_ms(struct segment *s, int64_t *ms);
 // Fiber. When its newest record was written, by the record's timestamp; of records without one (-1), by the file's: 0 or -errno.
 int segment_newest_ms(struct segment *s, int64_t *ms);
 // Fiber. When its file was last written; now, if some of it is still to be.
 int segment_modified_ms(struct segment *s, int64_t *ms);
-// From the batches alone.
-int segment_rebuild_index(struct segment *s);
 
 // Room for `bytes` more in extents; allocates them. False when the pool is at its limit.
 bool segment_reserve(struct segment *s, struct buf_pool *pool, uint32_t bytes);

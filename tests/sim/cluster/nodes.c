@@ -10,6 +10,7 @@
 #include "engine/shard/health.h"
 #include "tests/sim/bounds.h"
 #include "tests/sim/shortages.h"
+#include "tests/sim/index_cache.h"
 
 void machine_set(struct config *cfg, const char *key, const char *fmt, ...)
 {
@@ -89,6 +90,7 @@ static struct config *config_make(struct cluster *c, struct machine *m, const st
                 1024u << (cluster_has_rush(r->seed) ? 10 : run_below(r, 10)));
     machine_set(cfg, "num.replica.fetchers", "%u", 1 + run_chance(r, 1, 4));
     machine_set(cfg, "max.incremental.fetch.session.cache.slots", "%u", run_chance(r, 1, 6) ? 1 : 1000);
+    machine_set(cfg, "log.index.interval.bytes", "%u", index_knobs_of(r->seed, 4096).interval_bytes);
     machine_set(cfg, "sluice.journal.slots", "%u", r->k.slots);
     machine_set(cfg, "sluice.writeback.age.ms", "%u", r->k.writeback_ms);
     if (c->caches &&

@@ -227,11 +227,11 @@ static void load(void *arg)
     uint32_t pos;
     spoil(c, "/d/t-0/00000000000000000000.index", c->bytes);
     spoil(c, "/d/t-0/00000000000000000000.timeindex", c->time_bytes);
-    s->index_loaded = false;
+    segment_index_unload(s);
     s->max_timestamp = -1;
     assert_int_equal(segment_load_index(s), 0);
     assert_int_equal(s->max_timestamp, (x->next - 1) * 10);
-    assert_true(s->index.count > 100);
+    assert_true(s->index.tables.of[INDEX_OF_OFFSETS].count > 100);
     for (int i = 0; i < 50; i++) {
         int64_t offset = (int64_t)sl_rand_below(&x->rand, (uint64_t)x->next);
         assert_int_equal(log_find_batch(s, offset, &pos, &b), 0);

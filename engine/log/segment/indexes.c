@@ -1,0 +1,530 @@
+// This file loads, rebuilds, searches and writes the indexes of a segment. See indexes.h.
+#include "engine/log/segment/segment.h"
+
+#include "engine/base/canary.h"
+#include "engine/base/log.h"
+#include "engine/io/file_error.h"
+#include "engine/log/segment/trash.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+// Numbers of unwritten entries. A checkpoint leaves fewer than FEW: after a crash their batches are soon read, and thousands of
+// logs' files are not opened for a few entries each. MANY are worth a write between checkpoints.
+enum { FEW = 64, MANY = 512 };
+enum { PATH_BYTES = 1600 };
+
+static struct index_cache *cache_of(const struct segment *s)
+{
+    return &s->log->env->indexes;
+}
+
+static uint32_t many(const struct segment *s)
+{
+    return (uint32_t)SL_MIN(cache_of(s)->limit / 256 + 2, (uint64_t)MANY);
+}
+
+// ---- memory -------------------------------------------------------------------------------------------------------------------
+static void pair_init(struct index_pair *p, const struct segment *s)
+{
+    *p = (struct index_pair){.stale = true};
+    for (enum index_kind k = 0; k < INDEX_KINDS; k++)
+        index_table_init(&p->of[k], cache_of(s), k);
+}
+
+static void pair_clear(struct index_pair *p)
+{
+    for (enum index_kind k = 0; k < INDEX_KINDS; k++)
+        index_table_clear(&p->of[k]);
+    p->bytes_since = 0;
+    p->stale = true;
+}
+
+static uint32_t unwritten(const struct index_pair *p)
+{
+    return p->of[INDEX_OF_OFFSETS].count - p->of[INDEX_OF_OFFSETS].written;
+}
+
+static bool has_room(const struct segment *s, const struct index_table *t, uint32_t entries)
+{
+    return index_table_bytes(t, t->count + entries) <= s->log->cfg.segment_index_bytes;
+}
+
+// Kafka's rule. The time index keeps its last place for the entry that seals it.
+static void pair_add(struct index_pair *p, const struct segment *s, uint32_t pos, const struct batch_info *b,
+                     struct index_entry newest)
+{
+    struct index_table *offsets = &p->of[INDEX_OF_OFFSETS], *times = &p->of[INDEX_OF_TIMES];
+    if (p->bytes_since > s->log->cfg.index_interval_bytes && has_room(s, offsets, 1)) {
+        struct index_entry e = {.offset = batch_info_last_offset(b) - s->base_offset, .value = pos};
+        int rc = has_room(s, times, 2) ? index_table_append(times, newest) : 0;
+        if (rc != -ENOMEM && !index_table_append(offsets, e))
+            p->bytes_since = 0;
+    }
+    p->bytes_since += b->size;
+}
+
+static struct index_entry newest_of(const struct segment *s)
+{
+    return (struct index_entry){.offset = s->max_timestamp_offset - s->base_offset,
+                                .value = s->max_timestamp};
+}
+
+void segment_index_init(struct segment *s)
+{
+    s->index = (struct segment_index){.loaded = true, .usable = {UINT32_MAX, UINT32_MAX}};
+    pair_init(&s->index.tables, s);
+    fiber_mutex_init(&s->index.lock);
+}
+
+void segment_index_unload(struct segment *s)
+{
+    for (enum index_kind k = 0; k < INDEX_KINDS && s->index.loaded; k++)
+        s->index.usable[k] = s->index.tables.of[k].written;
+    pair_clear(&s->index.tables);
+    s->index.loaded = false;
+}
+
+void segment_index_move(struct segment *s, struct index_cache *to)
+{
+    for (enum index_kind k = 0; k < INDEX_KINDS; k++)
+        index_table_move(&s->index.tables.of[k], to);
+}
+
+void segment_index_add(struct segment *s, uint32_t pos, const struct batch_info *b)
+{
+    SL_ASSERT(s->index.loaded);
+    pair_add(&s->index.tables, s, pos, b, newest_of(s));
+}
+
+bool segment_index_is_full(const struct segment *s)
+{
+    const struct index_table *of = s->index.tables.of;
+    return !has_room(s, &of[INDEX_OF_OFFSETS], 1) || !has_room(s, &of[INDEX_OF_TIMES], 2);
+}
+
+bool segment_index_wants_write(const struct segment *s)
+{
+    uint32_t n = unwritten(&s->index.tables);
+    return s->finished ? n > 0 : index_cache_is_crowded(cache_of(s)) && n >= many(s);
+}
+
+// ---- reading the files ----------------------------------------------------------------------------------------------------------
+// The readers of a segment that has left its log find its files in the trash: their old names may be a compacted segment's.
+static void path_of(const struct segment *s, enum index_kind kind, char path[PATH_BYTES])
+{
+    enum segment_file which = kind == INDEX_OF_TIMES ? SEG_TIMEINDEX : SEG_INDEX;
+    if (s->trash_no)
+        trash_path(s->log->dir, s->base_offset, s->trash_no, which, path, PATH_BYTES);
+    else
+        segment_path(s, which, path, PATH_BYTES);
+}
+
+// `st` may be NULL.
+static io_file open_to_read(const struct segment *s, enum index_kind kind, struct io_stat *st)
+{
+    for (;;) {
+        char path[PATH_BYTES];
+        uint64_t trash_no = s->trash_no;
+        path_of(s, kind, path);
+        int rc = st ? fio_stat(path, st) : 0;
+        io_file f = rc ? rc : fio_open(path, IO_RDONLY, 0);
+        if (s->trash_no == trash_no)
+            return f;
+        if (f >= 0)
+            fio_close(f);
+    }
+}
+
+static int search_table(const struct segment *s, struct index_table *t, struct index_search *q)
+{
+    if (index_table_peek(t, q))
+        return 0;
+    io_file f = open_to_read(s, t->kind, NULL);
+    if (f < 0)
+        return f;
+    int rc = index_table_search(t, f, q);
+    fio_close(f);
+    return rc;
+}
+
+// ---- loading and rebuilding -----------------------------------------------------------------------------------------------------
+struct build {
+    struct segment *s;
+    struct index_pair tables;
+    struct segment_scan scan;
+};
+
+// Returns 1 if the table has the whole file, 0 if it has less, or the -errno of a shortage. An unreadable file has no entries.
+static int open_table(struct build *b, enum index_kind kind)
+{
+    const struct segment *s = b->s;
+    struct index_table *t = &b->tables.of[kind];
+    struct io_stat st = {0};
+    io_file f = open_to_read(s, kind, &st);
+    int rc = SL_MIN(f, 0);
+    if (!rc) {
+        uint64_t count = SL_MIN(st.size / index_table_bytes(t, 1), (uint64_t)s->index.usable[kind]);
+        int64_t max_value = kind == INDEX_OF_TIMES ? INT64_MAX : (int64_t)s->size - 1;
+        rc = index_table_open(t, f, (uint32_t)count, max_value, s->index.trust == INDEX_UNSYNCED);
+        fio_close(f);
+    }
+    return io_is_shortage(rc) ? rc : !rc && st.size == index_table_bytes(t, t->count);
+}
+
+// If the time index lacks its end, a batch after its last entry is newer. Then the offset index is cut back to that entry, and the
+// walk finds both anew. Sound files stay as they are.
+static int check_times(struct build *b)
+{
+    struct index_table *offsets = &b->tables.of[INDEX_OF_OFFSETS];
+    const struct index_entry newest = b->tables.of[INDEX_OF_TIMES].last;
+    struct index_search q = {.by = INDEX_BY_OFFSET, .key = newest.offset};
+    struct batch_info i = {.max_timestamp = -1};
+    int rc = search_table(b->s, offsets, &q);
+    if (q.count == offsets->count)
+        return 0;
+    for (int64_t pos = q.found.value; !rc && pos <= offsets->last.value && i.max_timestamp <= newest.value;
+         pos += i.size)
+        rc = segment_scan_header(&b->scan, (uint32_t)pos, &i);
+    if (io_is_shortage(rc))
+        return rc;
+    if (rc || i.max_timestamp > newest.value) {
+        index_table_truncate(offsets, &q);
+        b->tables.stale = true;
+    }
+    return 0;
+}
+
+// Sets *pos after the batch of the last entry. If that entry does not fit its batch, nothing of the files is believed.
+static int check_last(struct build *b, uint32_t *pos)
+{
+    const struct index_entry last = b->tables.of[INDEX_OF_OFFSETS].last;
+    struct batch_info i = {0};
+    int rc = last.value ? segment_header_at(b->s, (uint32_t)last.value, &i) : -EBADMSG;
+    if (!rc && (SL_CANARY(INDEX_BELIEVED) || batch_info_last_offset(&i) - b->s->base_offset == last.offset)) {
+        *pos = (uint32_t)last.value + i.size;
+        b->tables.bytes_since = i.size;
+    } else {
+        pair_clear(&b->tables);
+    }
+    return rc == -EBADMSG ? 0 : rc;
+}
+
+static int open_tables(struct build *b, uint32_t *pos)
+{
+    int offsets = open_table(b, INDEX_OF_OFFSETS);
+    int times = offsets < 0 ? offsets : open_table(b, INDEX_OF_TIMES);
+    if (times < 0)
+        return times;
+    b->tables.stale = !offsets || !times;
+    bool doubted = b->s->index.trust != INDEX_TRUSTED || !times || !b->tables.of[INDEX_OF_TIMES].count;
+    int rc = doubted ? check_times(b) : 0;
+    return rc ? rc : check_last(b, pos);
+}
+
+// Indexes the batches from `pos` to the end, which may move meanwhile. It does not suspend after it has reached the end.
+static int walk(struct build *b, uint32_t pos)
+{
+    struct segment *s = b->s;
+    struct index_entry newest = b->tables.of[INDEX_OF_TIMES].last;
+    struct batch_info i;
+    bool has_turn = false;
+    int rc = 0;
+    for (; pos < s->size && !(rc = segment_scan_header(&b->scan, pos, &i)); pos += i.size) {
+        if (i.max_timestamp > newest.value)
+            newest = (struct index_entry){batch_info_last_offset(&i) - s->base_offset, i.max_timestamp};
+        pair_add(&b->tables, s, pos, &i, newest);
+        if (!has_turn && unwritten(&b->tables) > many(s) && index_cache_is_crowded(cache_of(s))) {
+            fiber_lock(&cache_of(s)->walk);
+            has_turn = true;
+        }
+    }
+    if (has_turn)
+        fiber_unlock(&cache_of(s)->walk);
+    if (!rc && newest.value > s->max_timestamp) {
+        s->max_timestamp = newest.value;
+        s->max_timestamp_offset = s->base_offset + newest.offset;
+    }
+    return rc;
+}
+
+// The caller holds the lock.
+static int build(struct segment *s, bool from_files)
+{
+    struct segment_index *x = &s->index;
+    struct build b = {.s = s, .scan = {.seg = s}};
+    uint32_t pos = 0;
+    pair_init(&b.tables, s);
+    int rc = from_files ? open_tables(&b, &pos) : 0;
+    if (!rc)
+        rc = walk(&b, pos);
+    free(b.scan.buf);
+    if (rc) {
+        pair_clear(&b.tables);
+        return rc;
+    }
+    for (enum index_kind k = 0; k < INDEX_KINDS; k++)
+        index_table_replace(&x->tables.of[k], &b.tables.of[k]);
+    x->tables.bytes_since = b.tables.bytes_since;
+    x->tables.stale = b.tables.stale;
+    x->loaded = true;
+    x->trust = INDEX_TRUSTED;
+    x->rebuilds += !from_files;
+    if (segment_index_wants_write(s))
+        cache_of(s)->write_later(s->log);
+    return 0;
+}
+
+// The caller has the lock afterwards, whatever the result.
+static int lock_and_load(struct segment *s)
+{
+    fiber_lock(&s->index.lock);
+    return s->index.loaded ? 0 : build(s, true);
+}
+
+static int unlock(struct segment *s, int rc)
+{
+    fiber_unlock(&s->index.lock);
+    return rc;
+}
+
+int segment_load_index(struct segment *s)
+{
+    return s->index.loaded ? 0 : unlock(s, lock_and_load(s));
+}
+
+// One rebuild serves all readers that met the same wrong entry.
+int segment_rebuild_index(struct segment *s)
+{
+    uint32_t rebuilds = s->index.rebuilds;
+    fiber_lock(&s->index.lock);
+    return unlock(s, s->index.rebuilds == rebuilds ? build(s, false) : 0);
+}
+
+static int rebuild_for_file(struct segment *s, int why)
+{
+    sl_log(SL_WARN, "log", "an index file is %s: rebuilding it dir=%s segment=%lld",
+           why == -ENOENT ? "missing" : "damaged", s->log->dir, (long long)s->base_offset);
+    return build(s, false);
+}
+
+// ---- searching ----------------------------------------------------------------------------------------------------------------
+// The files of a segment that has left its log may be gone. Its last readers then walk on from an earlier entry.
+static int search_locked(struct segment *s, enum index_kind kind, struct index_search *q)
+{
+    int rc = search_table(s, &s->index.tables.of[kind], q);
+    if (!rc || io_is_shortage(rc))
+        return rc;
+    if (s->trash_no)
+        return 0;
+    rc = rebuild_for_file(s, rc);
+    return rc ? rc : search_table(s, &s->index.tables.of[kind], q);
+}
+
+static bool peek(const struct segment *s, enum index_kind kind, struct index_search *q)
+{
+    return index_table_peek(&s->index.tables.of[kind], q) && s->index.loaded;
+}
+
+static int search(struct segment *s, enum index_kind kind, struct index_search *q)
+{
+    if (peek(s, kind, q))
+        return 0;
+    int rc = lock_and_load(s);
+    return unlock(s, rc ? rc : search_locked(s, kind, q));
+}
+
+static struct index_search up_to(const struct segment *s, int64_t offset)
+{
+    return (struct index_search){.by = INDEX_BY_OFFSET,
+                                 .key = offset < s->base_offset ? -1 : offset - s->base_offset};
+}
+
+static struct offset_position position_found(const struct segment *s, const struct index_search *q)
+{
+    return (struct offset_position){.offset = s->base_offset + q->found.offset,
+                                    .position = (uint32_t)q->found.value};
+}
+
+bool segment_index_peek(const struct segment *s, int64_t offset, struct offset_position *out)
+{
+    struct index_search q = up_to(s, offset);
+    bool exact = peek(s, INDEX_OF_OFFSETS, &q);
+    *out = position_found(s, &q);
+    return exact;
+}
+
+struct offset_position segment_index_peek_position(const struct segment *s, uint32_t end)
+{
+    struct index_search q = {.by = INDEX_BY_VALUE, .key = (int64_t)end - 1};
+    (void)peek(s, INDEX_OF_OFFSETS, &q);
+    return position_found(s, &q);
+}
+
+int segment_index_find(struct segment *s, int64_t offset, struct offset_position *out)
+{
+    struct index_search q = up_to(s, offset);
+    int rc = offset > s->base_offset ? search(s, INDEX_OF_OFFSETS, &q) : 0; // the first batch has no entry
+    *out = position_found(s, &q);
+    return rc;
+}
+
+static int search_times(struct segment *s, struct index_search q, struct timestamp_offset *out)
+{
+    int rc = search(s, INDEX_OF_TIMES, &q);
+    *out = (struct timestamp_offset){.timestamp = q.found.value, .offset = s->base_offset + q.found.offset};
+    return rc;
+}
+
+int segment_index_find_time(struct segment *s, int64_t timestamp, struct timestamp_offset *out)
+{
+    return search_times(s, (struct index_search){.by = INDEX_BY_VALUE, .key = timestamp}, out);
+}
+
+int segment_index_newest_below(struct segment *s, int64_t end, struct timestamp_offset *out)
+{
+    return search_times(s, up_to(s, end - 1), out);
+}
+
+int segment_index_next_position(struct segment *s, uint32_t *pos)
+{
+    struct index_search q = {.by = INDEX_BY_VALUE, .key = *pos};
+    int rc = search(s, INDEX_OF_OFFSETS, &q);
+    q = (struct index_search){.by = INDEX_BY_NUMBER, .key = q.count};
+    if (!rc)
+        rc = search(s, INDEX_OF_OFFSETS, &q);
+    if (rc || q.found.value <= *pos)
+        return rc ? rc : -ENOENT;
+    *pos = (uint32_t)q.found.value;
+    return 0;
+}
+
+// ---- writing ------------------------------------------------------------------------------------------------------------------
+// Durably, and only if the file exists.
+static int truncate_file(const struct segment *s, enum index_kind kind, uint32_t entries)
+{
+    char path[PATH_BYTES];
+    path_of(s, kind, path);
+    io_file f = fio_open(path, IO_RDWR, 0);
+    if (f < 0)
+        return f == -ENOENT ? 0 : f;
+    int rc = fio_ftruncate(f, index_table_bytes(&s->index.tables.of[kind], entries));
+    if (!rc)
+        rc = fio_fsync(f, false);
+    fio_close(f);
+    return rc;
+}
+
+static int write_file(const struct segment *s, enum index_kind kind, uint32_t upto, bool sync)
+{
+    char path[PATH_BYTES];
+    const struct index_table *t = &s->index.tables.of[kind];
+    path_of(s, kind, path);
+    io_file f = fio_open(path, IO_RDWR | (t->written ? 0 : IO_CREATE), 0644);
+    if (f < 0)
+        return f;
+    int rc = index_table_write(t, f, upto);
+    if (!rc && s->index.tables.stale)
+        rc = fio_ftruncate(f, index_table_bytes(t, upto));
+    if (!rc && sync)
+        rc = fio_fsync(f, false);
+    fio_close(f);
+    return rc;
+}
+
+// Unwritten entries are in memory, so this needs no file.
+static uint32_t count_below(const struct segment *s, enum index_kind kind, int64_t end)
+{
+    struct index_search q = up_to(s, end - 1);
+    (void)peek(s, kind, &q);
+    return SL_MAX(q.count, s->index.tables.of[kind].written);
+}
+
+// Writes the entries below `end`. INT64_MAX also seals the time index with the segment's newest timestamp.
+static int write_files(struct segment *s, int64_t end, bool sync)
+{
+    struct index_pair *p = &s->index.tables;
+    if (end == INT64_MAX && has_room(s, &p->of[INDEX_OF_TIMES], 1) &&
+        index_table_append(&p->of[INDEX_OF_TIMES], newest_of(s)) == -ENOMEM)
+        return -ENOMEM;
+    uint32_t times = count_below(s, INDEX_OF_TIMES, end), offsets = count_below(s, INDEX_OF_OFFSETS, end);
+    int rc = write_file(s, INDEX_OF_TIMES, times, sync);
+    if (!rc)
+        rc = write_file(s, INDEX_OF_OFFSETS, offsets, sync);
+    if (rc)
+        return rc;
+    index_table_set_written(&p->of[INDEX_OF_TIMES], times);
+    index_table_set_written(&p->of[INDEX_OF_OFFSETS], offsets);
+    p->stale = false;
+    return 0;
+}
+
+static int write_locked(struct segment *s, int64_t end, bool sync)
+{
+    SL_ASSERT(s->index.loaded && !s->trash_no);
+    int rc = write_files(s, end, sync);
+    if (rc == -ENOENT && !(rc = rebuild_for_file(s, rc)))
+        rc = write_files(s, end, sync);
+    return rc;
+}
+
+// A checkpoint must not wait for a rebuild, which reads the whole segment. A start takes an index without its .log for a lost segment.
+int segment_write_indexes(struct segment *s, int64_t durable_end)
+{
+    if (!s->index.loaded || s->index.lock.held || s->name != SEG_NAMED)
+        return 0;
+    uint32_t n = count_below(s, INDEX_OF_OFFSETS, durable_end) - s->index.tables.of[INDEX_OF_OFFSETS].written;
+    if (n < SL_MIN(many(s), (uint32_t)FEW))
+        return 0;
+    fiber_lock(&s->index.lock);
+    return unlock(s, write_locked(s, durable_end, false));
+}
+
+int segment_put_indexes(struct segment *s, bool sync)
+{
+    int rc = lock_and_load(s);
+    return unlock(s, rc ? rc : write_locked(s, INT64_MAX, sync));
+}
+
+// The offset index shrinks first and grows last, so it never reaches further than the time index.
+static int repair_locked(struct segment *s)
+{
+    int rc = truncate_file(s, INDEX_OF_OFFSETS, s->index.tables.of[INDEX_OF_OFFSETS].written);
+    return rc ? rc : write_locked(s, INT64_MAX, true);
+}
+
+int segment_repair_indexes(struct segment *s)
+{
+    int rc = lock_and_load(s);
+    if (!rc)
+        rc = repair_locked(s);
+    if (rc && index_cache_is_crowded(cache_of(s))) // on a full disk, rebuilt indexes must not fill the memory
+        segment_index_unload(s);
+    return unlock(s, rc);
+}
+
+static int truncate_locked(struct segment *s, int64_t end)
+{
+    struct index_search q[INDEX_KINDS] = {up_to(s, end - 1), up_to(s, end - 1)};
+    // This only saves the next load a walk, so a full disk does not stop the truncation.
+    int rc = !unwritten(&s->index.tables) ? 0 : s->finished ? repair_locked(s) : write_locked(s, end, false);
+    if (io_is_shortage(rc))
+        rc = 0;
+    for (enum index_kind k = 0; k < INDEX_KINDS && !rc; k++)
+        rc = search_locked(s, k, &q[k]);
+    if (rc)
+        return rc;
+    segment_index_unload(s);
+    for (enum index_kind k = 0; k < INDEX_KINDS; k++)
+        s->index.usable[k] = SL_MIN(s->index.usable[k], q[k].count);
+    for (enum index_kind k = 0; k < INDEX_KINDS && !rc; k++)
+        rc = truncate_file(s, k, s->index.usable[k]);
+    return rc;
+}
+
+int segment_truncate_indexes(struct segment *s, int64_t end, struct segment *heir)
+{
+    int rc = lock_and_load(s);
+    heir->index.loaded = false;
+    return unlock(s, rc ? rc : truncate_locked(s, end));
+}

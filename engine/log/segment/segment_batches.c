@@ -1,0 +1,100 @@
+// This file finds the batches of a segment by position, and its times. Fibers only.
+#include "engine/log/segment/segment.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+int segment_header_check(const struct segment *s, uint32_t pos, const uint8_t *head, struct batch_info *out)
+{
+    uint32_t n = segment_header_bytes(s, pos);
+    int rc = stored_parse(head, n, out);
+    if (rc == -EBADMSG || (rc && n < BATCH_HEADER_SIZE))
+        return -EBADMSG;
+    return out->size > s->size - pos || out->base_offset < s->base_offset ? -EBADMSG : 0;
+}
+
+int segment_header_at(struct segment *s, uint32_t pos, struct batch_info *out)
+{
+    uint8_t head[BATCH_HEADER_SIZE];
+    uint32_t n = segment_header_bytes(s, pos);
+    if (!n)
+        return -EBADMSG;
+    if (!segment_peek(s, pos, head, n)) {
+        int rc = segment_read_file(s, pos, head, n);
+        if (rc)
+            return rc;
+    }
+    return segment_header_check(s, pos, head, out);
+}
+
+int segment_scan_header(struct segment_scan *sc, uint32_t pos, struct batch_info *out)
+{
+    struct segment *s = sc->seg;
+    uint32_t need = segment_header_bytes(s, pos);
+    if (!need)
+        return -EBADMSG;
+    if (pos < sc->pos || pos + need > sc->pos + sc->len) {
+        if (!sc->buf && !(sc->buf = malloc(SEGMENT_SCAN_WINDOW)))
+            return -ENOMEM;
+        uint32_t n = SL_MIN((uint32_t)SEGMENT_SCAN_WINDOW, s->size - pos);
+        int rc = segment_peek(s, pos, sc->buf, n) ? 0 : segment_read_bytes(s, pos, sc->buf, n);
+        if (rc)
+            return rc;
+        sc->pos = pos;
+        sc->len = n;
+    }
+    return segment_header_check(s, pos, sc->buf + (pos - sc->pos), out);
+}
+
+// What is on disk from the file, what is not (yet) from memory.
+int segment_read_bytes(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n)
+{
+    while (n) {
+        uint32_t k = pos >= s->mem_start ? n : SL_MIN(n, s->mem_start - pos);
+        int rc = segment_peek(s, pos, dst, k) ? 0 : segment_read_file(s, pos, dst, k);
+        if (rc)
+            return rc;
+        pos += k;
+        dst += k;
+        n -= k;
+    }
+    return 0;
+}
+
+int segment_first_ms(struct segment *s, int64_t *ms)
+{
+    struct batch_info b;
+    int rc = 0;
+    segment_hold(s);
+    if (s->first_timestamp < 0 && s->size) {
+        rc = segment_header_at(s, 0, &b);
+        if (!rc)
+            s->first_timestamp = b.max_timestamp;
+    }
+    segment_release(s);
+    *ms = s->first_timestamp;
+    return rc;
+}
+
+int segment_modified_ms(struct segment *s, int64_t *ms)
+{
+    char path[1300];
+    struct io_stat st = {.modified_ms = reactor_wall_ms(s->log->env->r)};
+    segment_path(s, SEG_LOG, path, sizeof(path));
+    int rc = s->flushed < s->size || s->name != SEG_NAMED ? 0 : fio_stat(path, &st);
+    *ms = st.modified_ms;
+    return rc;
+}
+
+int segment_newest_ms(struct segment *s, int64_t *ms)
+{
+    int rc = 0;
+    segment_hold(s);
+    if (s->max_timestamp < 0)
+        rc = segment_load_index(s);
+    *ms = s->max_timestamp;
+    if (!rc && *ms < 0 && s->size)
+        rc = segment_modified_ms(s, ms);
+    segment_release(s);
+    return rc;
+}
