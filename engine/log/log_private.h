@@ -78,8 +78,9 @@ struct log {
     int64_t noted; // the high watermark that a start would find
     // The base offset of a segment that recovery found torn below the log start, and whose files wait for log_drop_torn. -1: none.
     int64_t torn_segment;
-    bool clustered; // log_left
-    bool rolling;   // log_roll: appends wait
+    bool clustered;     // log_left
+    bool rolling;       // log_roll: appends wait
+    uint64_t map_bytes; // that its next compaction begins with, at least
     struct later_work index_work;
     uint64_t index_retry_at; // reactor_now from which appends may ask for index_work again
     struct later_work grow;

@@ -1,5 +1,6 @@
 // Compaction in the background: one log of the shard at a time, the one that is dirty for the largest part first, as upstream's
-// cleaner chooses. It looks each backoff_ms, and goes on without a pause while there is something to do.
+// cleaner chooses. It looks each backoff_ms, and goes on without a pause while there is something to do. While a log with many keys
+// waits for a large map (engine/log/clean/budget.h), the others are compacted; when the map is there, such a log goes first.
 //
 // In a cluster tombstones and transaction markers go only while all replicas are in sync. One that missed them would keep the
 // deleted key, or the transaction open, for ever. Everything else is compacted regardless.
@@ -9,12 +10,14 @@
 #include <string.h>
 
 static const uint64_t MS = 1000 * 1000;
-enum { SETTINGS_MS = 5000 };
+enum { SETTINGS_MS = 5000, TURN_POLL_MS = 10 };
 
 struct choice {
     struct part_key key; // a reference would hold up that partition's deletion
     double ratio;        // 0: there is none yet
     uint32_t held;       // partitions that keep tombstones past their time
+    const struct compactor *compactor;
+    enum cleaner_turn turn;
 };
 
 static double ratio_of(const struct compactable *w)
@@ -76,6 +79,8 @@ static void consider(struct part *p, struct choice *c)
     int rc = log_compactable(p->log, &w);
     if (rc || !w.dirty_bytes)
         return;
+    if (c->turn == (log_compaction_borrows(p->log, c->compactor, &w) ? CLEANER_WAITS : CLEANER_READY))
+        return;
     double ratio = ratio_of(&w);
     if (!w.must && ratio <= cfg->min_cleanable_dirty_ratio)
         return;
@@ -92,9 +97,9 @@ static int consider_one(struct sweep *w, struct part *p)
     return 0;
 }
 
-static struct part *choose(struct shard *s)
+static struct part *choose(struct shard *s, enum cleaner_turn turn)
 {
-    struct choice c = {0};
+    struct choice c = {.compactor = s->compactor, .turn = turn};
     s->cleaner_choice = &c;
     (void)shard_sweep(s, consider_one, NULL);
     s->cleaner_choice = NULL;
@@ -119,7 +124,7 @@ static void compacted(struct shard *s, struct part *p, int rc)
                "%s-%d: a batch decompresses to more than a quarter of the memory limit: it is not compacted "
                "until the broker starts with more memory",
                topic, n);
-    } else if (rc < 0 && rc != -ECANCELED && !s->env.failed) {
+    } else if (rc < 0 && rc != -ECANCELED && rc != -EINPROGRESS && !s->env.failed) {
         SL_LOG_EVERY(10000, SL_WARN, "shard", "%s-%d could not be compacted: %s; it is tried again", topic, n,
                      upkeep_why(rc));
     }
@@ -150,22 +155,43 @@ static void cleaner_again(struct shard *s)
     cleaner_wait(s);
 }
 
+// Fiber. Returns whether to go on with the next log.
+static bool compact_part(struct shard *s, struct part *p)
+{
+    cleaner_settings(s);
+    compactor_keep_deletes(s->compactor, on_all_replicas(p));
+    int rc = p->s == s ? log_compact(p->log, s->compactor) : 0;
+    reactor_count(s->r, METRIC_COMPACTIONS, rc > 0);
+    compacted(s, p, rc);
+    bool more = rc > 0 || rc == -EINPROGRESS || (rc < 0 && p->uncleanable);
+    shard_part_unref(p);
+    upkeep_trash_later(s);
+    return more;
+}
+
+// Fiber. Other threads end this wait, so it polls; but only until it is time to look for other logs.
+static void await_turn(struct shard *s)
+{
+    uint64_t since = reactor_now(s->r);
+    do
+        fiber_sleep(TURN_POLL_MS * MS);
+    while (compactor_turn(s->compactor) == CLEANER_WAITS && !s->stopping && !s->env.failed &&
+           (int64_t)((reactor_now(s->r) - since) / MS) < s->cfg.cleaner_backoff_ms);
+}
+
 static void cleaner_fiber(void *arg)
 {
     struct shard *s = arg;
-    struct part *p;
-    int rc = 1;
-    while (rc > 0 && !s->stopping && !s->env.failed && (p = choose(s))) {
-        cleaner_settings(s);
-        compactor_keep_deletes(s->compactor, on_all_replicas(p));
-        rc = p->s == s ? log_compact(p->log, s->compactor) : 0;
-        reactor_count(s->r, METRIC_COMPACTIONS, rc > 0);
-        compacted(s, p, rc);
-        if (rc < 0 && p->uncleanable)
-            rc = 1; // the others go on
-        shard_part_unref(p);
-        upkeep_trash_later(s);
+    for (bool more = true; more && !s->stopping && !s->env.failed;) {
+        enum cleaner_turn turn = compactor_turn(s->compactor);
+        struct part *p = choose(s, turn);
+        more = p && compact_part(s, p);
+        if (!more && turn == CLEANER_WAITS) { // also after another log's error, which must not cost the place
+            await_turn(s);
+            more = true;
+        }
     }
+    compactor_leave_queue(s->compactor);
     shard_fiber_ends(s);
     s->cleaning = false;
     cleaner_again(s);

@@ -93,6 +93,7 @@ static void shard_ready(void *arg, int err)
 static int make_shards(struct life *l)
 {
     const struct knobs *k = &l->r->k;
+    cleaner_budget_init(&l->cleaner_budget, l->shards_n);
     for (uint32_t i = 0; i < l->shards_n; i++) {
         struct shard_config c = {.shard = i,
                                  .shards = l->shards_n,
@@ -104,7 +105,7 @@ static int make_shards(struct life *l)
                                  .recent_bytes = l->r->seed % 5 < 3 ? 32 << 10 : 0,
                                  .retention_check_ms = l->r->calm ? 0 : k->retention_ms,
                                  .cleaner_backoff_ms = l->r->calm ? 0 : k->cleaner_ms,
-                                 .compactor = {k->map_bytes, 0.9, 1e9},
+                                 .compactor = {k->map_bytes, 0.9, 1e9, .budget = &l->cleaner_budget},
                                  .index_bytes = index_knobs_of(l->r->seed, 0).cache_bytes,
                                  .max_watches = 64,
                                  .fetch_window = k->fetch_window,

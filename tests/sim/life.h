@@ -23,6 +23,7 @@ struct life {
     struct reactor_group *g;
     struct store *store;
     struct shard *shards[LIFE_SHARDS];
+    struct cleaner_budget cleaner_budget;
     uint32_t ready;
     bool serving;      // boot is over and every shard opened its journal
     bool over;         // killed: nothing that its reactors still do counts

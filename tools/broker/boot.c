@@ -70,24 +70,24 @@ static struct journal_config journal_settings(const struct broker *b)
 enum { DIRECT_FLYING = 64 };
 
 // The cleaner's keys are the cluster's to change (kafka-configs), too: what is set in the metadata holds after a start as well.
-static void cleaner_settings(const struct broker *b, const struct config *c, struct shard_config *sc)
+static void cleaner_settings(struct broker *b, const struct config *c, struct shard_config *sc)
 {
-    uint32_t n = b->shards_n;
     uint64_t maps = cfg_value_from(c, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE) == CFG_FROM_DEFAULT
                         ? memory_plan_of(c).compaction
                         : (uint64_t)SL_MAX(cfg_int(c, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE), 0);
     sc->cleaner_backoff_ms =
         cfg_bool(c, CFG_LOG_CLEANER_ENABLE) ? SL_MAX(cfg_int(c, CFG_LOG_CLEANER_BACKOFF_MS), 1) : 0;
-    sc->compactor = (struct compactor_config){
-        .map_bytes = maps / n,
-        .batch_bytes = memory_plan_of(c).limit / 4,
-        .load_factor = cfg_double(c, CFG_LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
-        .bytes_per_second = cfg_double(c, CFG_LOG_CLEANER_IO_MAX_BYTES_PER_SECOND) / n};
+    sc->compactor =
+        (struct compactor_config){.map_bytes = maps,
+                                  .budget = &b->cleaner_budget,
+                                  .batch_bytes = memory_plan_of(c).limit / 4,
+                                  .load_factor = cfg_double(c, CFG_LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
+                                  .bytes_per_second = cfg_double(c, CFG_LOG_CLEANER_IO_MAX_BYTES_PER_SECOND)};
 }
 
 static void cleaner_now(void *arg, struct reactor *r, struct shard_config *sc)
 {
-    const struct broker *b = arg;
+    struct broker *b = arg;
     const struct meta_image *img = meta_image_get(r);
     cleaner_settings(b, img ? img->config : b->cfg, sc);
 }
@@ -137,9 +137,9 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .direct = {.min = (uint32_t)cfg_int(c, CFG_SLUICE_DIRECT_MIN_BYTES),
                    .flying = DIRECT_FLYING,
                    .adaptive = is_default(c, CFG_SLUICE_DIRECT_MIN_BYTES)}};
-    b->shards_n = n;
     b->tier.memory_bytes = plan.tier / n;
     b->tier.reads_max = SL_MAX(TIER_READS / n, 2u);
+    cleaner_budget_init(&b->cleaner_budget, n);
     cleaner_settings(b, c, &sc);
     return dirs_make_shards(b, &sc, ready);
 }

@@ -62,13 +62,13 @@ struct broker {
     struct net_budget budget;
     struct lender request_memory;
     struct lender read_lender; // what the shards' read caches borrow
+    struct cleaner_budget cleaner_budget;
     struct sasl_realm *realms;
     struct login_failures *failures;
     struct peer_security security;
     bool booted, finished;
     int rc;
     char text[1024];
-    uint32_t shards_n; // of all directories that were opened
     uint32_t shards_started;
     _Atomic uint32_t shards_ready;
     _Atomic int failed;      // first error after boot

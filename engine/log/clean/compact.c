@@ -6,6 +6,7 @@
 #include <string.h>
 
 enum { WINDOW = 512 << 10, UNPACKED_MAX = 256 << 20, SLICE = 64 << 10 };
+enum { MAP_GROWTH = 8 };
 static const uint64_t SECOND = 1000ull * 1000 * 1000;
 
 struct compactor *compactor_create(struct reactor *r, const struct compactor_config *cfg)
@@ -15,6 +16,8 @@ struct compactor *compactor_create(struct reactor *r, const struct compactor_con
         return NULL;
     c->r = r;
     c->cfg = *cfg;
+    cleaner_budget_init(&c->alone, 1);
+    c->budget = cfg->budget ? cfg->budget : &c->alone;
     c->keep_deletes = INT64_MAX;
     return c;
 }
@@ -45,10 +48,28 @@ void compactor_keep_deletes(struct compactor *c, int64_t offset)
     c->keep_deletes = offset;
 }
 
+static void count_waiting(struct compactor *c)
+{
+    reactor_count(c->r, METRIC_COMPACTIONS_WAITING, (uint64_t)c->share.queued - c->counted_waiting);
+    c->counted_waiting = c->share.queued;
+}
+
+enum cleaner_turn compactor_turn(struct compactor *c)
+{
+    return cleaner_budget_turn(c->budget, &c->share, c->cfg.map_bytes, reactor_now(c->r));
+}
+
+void compactor_leave_queue(struct compactor *c)
+{
+    cleaner_budget_leave(c->budget, &c->share);
+    count_waiting(c);
+}
+
 void compactor_destroy(struct compactor *c)
 {
     if (!c)
         return;
+    cleaner_budget_leave(c->budget, &c->share);
     buffers_free(c);
     free(c);
 }
@@ -69,7 +90,7 @@ int compactor_grow(uint8_t **buf, size_t *cap, size_t want)
 void compactor_pace(struct compactor *c, uint64_t n)
 {
     uint64_t now = reactor_now(c->r);
-    c->paced_bytes += n;
+    c->paced_bytes += n * cleaner_budget_progress(c->budget, &c->share, now);
     double due = (double)c->paced_bytes / SL_MAX(c->cfg.bytes_per_second, 1.0) * (double)SECOND;
     double gone = (double)(now - c->paced_since);
     if (gone > (double)SECOND && gone > due) { // what was not used is not saved up
@@ -259,6 +280,9 @@ struct round {
     struct compact_map map;
     struct aborted_txn *aborted;
     uint32_t aborted_n;
+    uint64_t map_bytes; // taken from the budget
+    bool may_grow;      // a larger map could be had, and filled
+    bool again;         // the round ended for the sake of such a map
     bool full;
     bool has_transactions; // among the batches of the map
 };
@@ -318,21 +342,74 @@ static int map_segment(struct round *r, struct segment *s, struct compact_txns *
     return SL_MIN(rc, 0);
 }
 
-// Slots for as many keys as the dirty part can hold, or the memory that is allowed.
+// Bytes for as many keys as the dirty part can hold, or the memory that is allowed.
+static uint64_t map_most(const struct compactor *c, const struct compactable *w)
+{
+    uint64_t slots = compact_map_slots(w->dirty_bytes, w->first_dirty, w->end, c->cfg.load_factor);
+    return SL_MIN(slots * sizeof(struct compact_slot), cleaner_budget_most(c->budget, c->cfg.map_bytes));
+}
+
+static uint64_t map_reserve(const struct compactor *c)
+{
+    return cleaner_budget_reserve(c->budget, c->cfg.map_bytes);
+}
+
+// More than half of the most is not worth the risk of another attempt.
+static uint64_t map_wanted(const struct log *l, const struct compactor *c, const struct compactable *w)
+{
+    uint64_t most = map_most(c, w);
+    if (l->map_bytes <= map_reserve(c))
+        return SL_MIN(map_reserve(c), most);
+    return l->map_bytes > most / 2 ? most : l->map_bytes;
+}
+
+bool log_compaction_borrows(const struct log *l, const struct compactor *c, const struct compactable *w)
+{
+    return map_wanted(l, c, w) > map_reserve(c);
+}
+
 static int map_begin(struct round *r)
 {
-    uint64_t seed[2];
-    uint64_t most = SL_MAX(r->c->cfg.map_bytes / sizeof(struct compact_slot), (uint64_t)4);
-    uint64_t need =
-        compact_map_slots(r->what.dirty_bytes, r->what.first_dirty, r->what.end, r->c->cfg.load_factor);
-    io_random(reactor_io(r->c->r), seed, sizeof(seed));
-    return compact_map_init(&r->map, SL_MIN(most, need), r->c->cfg.load_factor, seed);
+    struct compactor *c = r->c;
+    uint64_t seed[2], bytes = map_wanted(r->l, c, &r->what);
+    bool stalled = compactor_turn(c) == CLEANER_STALLED;
+    if (stalled)
+        bytes = SL_MIN(bytes, map_reserve(c));
+    bool begun = cleaner_budget_begin(c->budget, &c->share, c->cfg.map_bytes, bytes, reactor_now(c->r));
+    count_waiting(c);
+    if (!begun)
+        return -EINPROGRESS;
+    r->map_bytes = bytes;
+    r->may_grow = !stalled && bytes < map_most(c, &r->what);
+    reactor_count(c->r, METRIC_COMPACTION_MAP_BYTES, bytes);
+    io_random(reactor_io(c->r), seed, sizeof(seed));
+    return compact_map_init(&r->map, bytes / sizeof(struct compact_slot), c->cfg.load_factor, seed);
+}
+
+static void map_end(struct round *r)
+{
+    while (compact_map_drop_some(&r->map))
+        fiber_yield();
+    cleaner_budget_end(r->c->budget, &r->c->share, reactor_now(r->c->r));
+    reactor_count(r->c->r, METRIC_COMPACTION_MAP_BYTES, -r->map_bytes);
+}
+
+// Reading the dirty part again is far cheaper than another round, which rewrites the whole log.
+static void map_learn(struct round *r)
+{
+    double bytes = (double)(r->map.n * sizeof(struct compact_slot));
+    if (r->full)
+        r->l->map_bytes = SL_MAX(r->l->map_bytes, (uint64_t)bytes * MAP_GROWTH);
+    else // for twice as many keys
+        r->l->map_bytes =
+            SL_MIN(r->map_bytes, (uint64_t)(bytes * 2 * (double)r->map.used / (double)r->map.most));
+    r->again = r->full && r->may_grow;
 }
 
 static int map_make(struct round *r)
 {
     struct compact_txns txns;
-    int rc = map_begin(r);
+    int rc = 0;
     compact_txns_begin(&txns, r->aborted, r->aborted_n, r->what.first_dirty);
     for (uint32_t i = 0; i < r->segments_n && !rc && !r->full; i++) {
         struct segment *s = r->l->segments[i];
@@ -446,9 +523,15 @@ static int round_locked(struct round *r)
     int rc = look(l, &r->what, &r->segments_n);
     if (rc || !r->what.dirty_bytes)
         return rc;
-    rc = log_aborted_begun(l, r->what.end, &r->aborted, &r->aborted_n);
+    rc = map_begin(r);
+    if (!rc)
+        rc = log_aborted_begun(l, r->what.end, &r->aborted, &r->aborted_n);
     if (!rc)
         rc = map_make(r);
+    if (!rc && !stops(r))
+        map_learn(r);
+    if (r->again)
+        return 0;
     // A wrong entry would remove committed records, or let an aborted one replace them. The next round has the right ones.
     if (!rc && (r->has_transactions || r->aborted_n) && (rc = log_aborted_verify_below(l, r->what.end)) > 0)
         rc = -ECANCELED;
@@ -464,15 +547,18 @@ static int round_locked(struct round *r)
 
 int log_compact(struct log *l, struct compactor *c)
 {
-    struct round r = {.l = l, .c = c};
+    int rc = 0;
     if (!gate_enter(&l->gate))
         return 0;
-    fiber_lock(&l->life_lock);
-    int rc = l->env->failed ? l->env->failed : round_locked(&r);
-    fiber_unlock(&l->life_lock);
-    while (compact_map_drop_some(&r.map))
-        fiber_yield();
-    free(r.aborted);
+    for (bool again = true; again;) {
+        struct round r = {.l = l, .c = c};
+        fiber_lock(&l->life_lock);
+        rc = l->env->failed ? l->env->failed : round_locked(&r);
+        fiber_unlock(&l->life_lock);
+        map_end(&r);
+        free(r.aborted);
+        again = r.again;
+    }
     buffers_free(c);
     gate_leave(&l->gate);
     return rc;

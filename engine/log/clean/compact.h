@@ -11,20 +11,23 @@
 //      delete.retention.ms, in the batch's base timestamp) the first time it is seen so.
 //   3. The new file takes the old ones' place (compact_swap.c).
 //
-// One compactor per shard works on one log at a time; its buffers and its map are reused. Fibers of the shard's reactor.
+// One compactor per shard works on one log at a time. Fibers of the shard's reactor. The number of keys is not known beforehand, so
+// step 1 begins with the map that the log's last round needed. If that fills, it begins again with a larger one (budget.h).
 #ifndef SLUICE_ENGINE_LOG_CLEAN_COMPACT_H
 #define SLUICE_ENGINE_LOG_CLEAN_COMPACT_H
 
+#include "engine/log/clean/budget.h"
 #include "engine/log/log.h"
 
 struct compactor;
 
 struct compactor_config {
-    uint64_t map_bytes; // log.cleaner.dedupe.buffer.size, this shard's share
-    double load_factor; // of the map: log.cleaner.io.buffer.load.factor
-    double
-        bytes_per_second; // read and written, at most: log.cleaner.io.max.bytes.per.second, this shard's share
-    uint64_t batch_bytes; // of a decompressed batch: a larger one ends the round with -EMSGSIZE; 0: any
+    uint64_t map_bytes;      // log.cleaner.dedupe.buffer.size
+    double load_factor;      // of the map: log.cleaner.io.buffer.load.factor
+    double bytes_per_second; // read and written, at most: log.cleaner.io.max.bytes.per.second
+    uint64_t batch_bytes;    // of a decompressed batch: a larger one ends the round with -EMSGSIZE; 0: any
+    struct cleaner_budget
+        *budget; // shares the map and the rate with other compactors; NULL: it has them alone
 };
 struct compactor *compactor_create(struct reactor *r,
                                    const struct compactor_config *cfg);      // NULL: out of memory
@@ -32,6 +35,9 @@ void compactor_set(struct compactor *c, const struct compactor_config *cfg); // 
 // From the next round on, tombstones and transaction markers at `offset` and above stay, however old: a replica may lack them.
 // INT64_MAX at first.
 void compactor_keep_deletes(struct compactor *c, int64_t offset);
+// Where it stands in the budget's queue. A place there holds up others, so its owner polls this, and uses the place or leaves.
+enum cleaner_turn compactor_turn(struct compactor *c);
+void compactor_leave_queue(struct compactor *c);
 void compactor_destroy(struct compactor *c);
 
 // What there is to compact of a log.
@@ -43,8 +49,10 @@ struct compactable {
 };
 // 0, or -errno. dirty_bytes is 0 when there is nothing.
 int log_compactable(struct log *l, struct compactable *out);
+// Whether the next round would need more than the reserve. No suspension.
+bool log_compaction_borrows(const struct log *l, const struct compactor *c, const struct compactable *w);
 // One round. 1: the first dirty offset moved, more may be left; 0: there was nothing; -errno. -EBADMSG: a batch does not hold;
-// the log stays as it is.
+// the log stays as it is. -EINPROGRESS: nothing was done, and the compactor is in the queue for a larger map.
 int log_compact(struct log *l, struct compactor *c);
 // The first dirty offset, kept in checkpoints and in upstream's cleaner-offset-checkpoint; 0: nothing was compacted.
 int64_t log_first_dirty(const struct log *l);

@@ -57,6 +57,9 @@ bool compact_txns_marker(struct compact_txns *t, const struct batch_info *b, int
 struct compactor {
     struct reactor *r;
     struct compactor_config cfg;
+    struct cleaner_budget *budget, alone;
+    struct cleaner_share share;
+    bool counted_waiting; // in METRIC_COMPACTIONS_WAITING
     struct decompress_ctx unpack;
     struct compress_ctx pack;
     uint64_t paced_bytes, paced_since;

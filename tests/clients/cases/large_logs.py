@@ -14,7 +14,7 @@ import time
 from lib import batch, wire
 from lib.results import check, same
 from lib.tiering import metric
-from lib.wait import free_port
+from lib.wait import free_port, wait_until
 
 MIB = 1 << 20
 TOPIC = "vast"
@@ -103,7 +103,28 @@ def sparse_segments(ctx):
         broker.kill()
 
 
+def compaction_with_many_reactors(ctx):
+    """Each log's keys need more than half of the map, so the shards must take turns with all of it."""
+    partitions, keys = 4, 6000
+    config = {"sluice.metrics.listener": f"127.0.0.1:{free_port()}", "sluice.reactors": 16, "sluice.journal.file.bytes": 2 * MIB}
+    broker = ctx.broker(config | {"log.cleaner.dedupe.buffer.size": MIB // 4, "log.cleaner.backoff.ms": 100}, name="compacting")
+    each_twice = batch.encode([(b"%d" % (i % keys), b"v") for i in range(2 * keys)], timestamp=T0)
+    with wire.Connection(broker.host, broker.port) as c:
+        topic = {"cleanup.policy": "compact", "segment.ms": 60000, "min.cleanable.dirty.ratio": 0}
+        same(0, c.create_topic("keys", partitions, topic), "error of CreateTopics")
+        c.wait_for_leaders("keys", partitions)
+        for records in (each_twice, batch.encode([(b"rolls", b"v")])):
+            same({0}, {c.produce("keys", p, records).error for p in range(partitions)}, "errors of Produce")
+        wait_until(lambda: metric(broker, "sluice_compactions_total") >= partitions, 60, "a pass for each partition")
+        first = [next(batch.batches(c.fetch("keys", p, 0, max_wait_ms=10000).records)) for p in range(partitions)]
+        same([keys] * partitions, [header.count for header, _ in first], "records that are left after one pass for each partition")
+    wait_until(lambda: not metric(broker, "sluice_compaction_map_bytes"), 60, "the map to be given back")
+    same(partitions, metric(broker, "sluice_compactions_total"), "compaction passes")
+    broker.stop()
+
+
 def run(ctx):
     if ctx.upstream:
         return
     ctx.results.run("large_logs/sparse-segments", lambda: sparse_segments(ctx), ctx.logs)
+    ctx.results.run("large_logs/compaction-with-many-reactors", lambda: compaction_with_many_reactors(ctx), ctx.logs)

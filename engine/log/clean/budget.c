@@ -1,0 +1,114 @@
+// This file lends the memory and the rate of compaction to the shards that are compacting. See budget.h.
+#include "engine/log/clean/budget.h"
+
+static const uint64_t STALL_NS = UINT64_C(60) * 1000 * 1000 * 1000;
+
+void cleaner_budget_init(struct cleaner_budget *b, uint32_t shards)
+{
+    SL_ASSERT(shards > 0);
+    *b = (struct cleaner_budget){.shards = shards, .lock = PTHREAD_MUTEX_INITIALIZER};
+    list_init(&b->queue);
+}
+
+uint64_t cleaner_budget_reserve(const struct cleaner_budget *b, uint64_t total)
+{
+    return b->shards == 1 ? total : total / 8 / b->shards;
+}
+
+static uint64_t lendable(const struct cleaner_budget *b, uint64_t total)
+{
+    return total - b->shards * cleaner_budget_reserve(b, total);
+}
+
+uint64_t cleaner_budget_most(const struct cleaner_budget *b, uint64_t total)
+{
+    return cleaner_budget_reserve(b, total) + lendable(b, total);
+}
+
+static bool is_first(const struct cleaner_budget *b, const struct cleaner_share *s)
+{
+    return list_first(&b->queue) == &s->node;
+}
+
+// The total may have been lowered below what it asked for. It then asks again, for less.
+static bool is_ready(const struct cleaner_budget *b, const struct cleaner_share *s, uint64_t total)
+{
+    return is_first(b, s) && (!b->lent || b->lent + s->wanted <= lendable(b, total));
+}
+
+static void dequeue(struct cleaner_share *s)
+{
+    if (s->queued)
+        list_remove(&s->node);
+    s->queued = false;
+}
+
+static bool borrow(struct cleaner_budget *b, struct cleaner_share *s, uint64_t total, uint64_t bytes,
+                   uint64_t now)
+{
+    if (!s->queued) {
+        list_init(&s->node);
+        list_push_back(&b->queue, &s->node);
+    }
+    s->queued = true;
+    s->wanted = bytes;
+    if (!is_ready(b, s, total))
+        return false;
+    dequeue(s);
+    s->loan = bytes;
+    b->lent += bytes;
+    b->moved_at = now;
+    return true;
+}
+
+bool cleaner_budget_begin(struct cleaner_budget *b, struct cleaner_share *s, uint64_t total, uint64_t bytes,
+                          uint64_t now)
+{
+    uint64_t reserve = cleaner_budget_reserve(b, total);
+    SL_ASSERT(!s->running && bytes <= cleaner_budget_most(b, total));
+    pthread_mutex_lock(&b->lock);
+    s->running = bytes <= reserve || borrow(b, s, total, bytes - reserve, now);
+    b->running += s->running;
+    pthread_mutex_unlock(&b->lock);
+    return s->running;
+}
+
+void cleaner_budget_end(struct cleaner_budget *b, struct cleaner_share *s, uint64_t now)
+{
+    pthread_mutex_lock(&b->lock);
+    if (s->loan)
+        b->moved_at = now;
+    b->lent -= s->loan;
+    b->running -= s->running;
+    pthread_mutex_unlock(&b->lock);
+    s->loan = 0;
+    s->running = false;
+}
+
+uint32_t cleaner_budget_progress(struct cleaner_budget *b, struct cleaner_share *s, uint64_t now)
+{
+    pthread_mutex_lock(&b->lock);
+    if (s->loan || (!b->lent && is_first(b, s)))
+        b->moved_at = now;
+    uint32_t sharing = b->running + !s->running;
+    pthread_mutex_unlock(&b->lock);
+    return sharing;
+}
+
+enum cleaner_turn cleaner_budget_turn(struct cleaner_budget *b, struct cleaner_share *s, uint64_t total,
+                                      uint64_t now)
+{
+    if (!s->queued)
+        return CLEANER_IDLE;
+    pthread_mutex_lock(&b->lock);
+    bool ready = is_ready(b, s, total), stalled = now > b->moved_at + STALL_NS;
+    pthread_mutex_unlock(&b->lock);
+    return ready ? CLEANER_READY : stalled ? CLEANER_STALLED : CLEANER_WAITS;
+}
+
+void cleaner_budget_leave(struct cleaner_budget *b, struct cleaner_share *s)
+{
+    pthread_mutex_lock(&b->lock);
+    dequeue(s);
+    pthread_mutex_unlock(&b->lock);
+}
