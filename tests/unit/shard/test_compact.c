@@ -601,12 +601,13 @@ static void crashes_at_any_moment(void **state)
             t_run(b, crash_part);
             t_crash(b, i & 1);
         }
-        t_boot_ok(b);
-        t_run(b, crash_part);
-        assert_int_equal(t_stop(b), 0);
-        t_boot_ok(b);
-        t_run(b, crash_part);
-        assert_int_equal(t_stop(b), 0);
+        for (int i = 0; i < 2; i++) {
+            t_boot_ok(b);
+            make_compactor(b);
+            t_run(b, crash_part);
+            assert_int_equal(t_stop(b), 0);
+            compactor_destroy(compactor);
+        }
         t_down(b);
         free(b);
     }

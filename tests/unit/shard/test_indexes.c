@@ -1,7 +1,8 @@
 // The index cache: with room for a few entries, reads and searches by time agree with a model, memory stays bounded, and the
 // index files are those that Kafka's rule gives.
 #include "engine/log/cut/cut.h"
-#include "engine/log/log_private.h"
+#include "engine/log/format/index.h"
+#include "engine/log/format/timeindex.h"
 #include "tests/rig/shard.h"
 
 enum { BATCHES = 1500, CACHE_BYTES = 8192, SEGMENT_BYTES = 100000 };
@@ -144,10 +145,11 @@ static void make_hole(void *arg, const char *path, uint64_t size)
 
 static void remove_index_files(struct broker *b)
 {
-    const struct log *l = t_log(b, 0, 0);
-    for (uint32_t i = 0; i < 2 * l->segments_n; i++) {
-        char path[100];
-        segment_path(l->segments[i / 2], i % 2 ? SEG_INDEX : SEG_TIMEINDEX, path, sizeof(path));
+    char path[100];
+    for (int64_t base = 0; base < end; base += SEGMENT_BYTES / b->topics[0].parts[0].claims[0].bytes) {
+        snprintf(path, sizeof(path), "/data/t-0/%020lld.index", (long long)base);
+        assert_int_equal(fio_unlink(path, false), 0);
+        snprintf(path, sizeof(path), "/data/t-0/%020lld.timeindex", (long long)base);
         assert_int_equal(fio_unlink(path, false), 0);
     }
 }
