@@ -172,11 +172,12 @@ static bool read_header(const struct log_read *rd, uint32_t at, struct batch_inf
     return !rc || (rc == -EAGAIN && n == BATCH_HEADER_SIZE);
 }
 
-// The last index entry within [pos, end): the walk to the end of what was read begins there.
+// The last index entry within [pos, end), if it is in memory: the walk to the end of what was read begins there.
 static struct offset_position last_entry(const struct segment *s, uint32_t pos, uint32_t end)
 {
-    struct offset_position hit = segment_index_peek_position(s, end);
-    return hit.position > pos ? hit : (struct offset_position){.offset = -1, .position = pos};
+    struct offset_position hit;
+    bool cached = segment_index_peek_position(s, end, &hit);
+    return cached && hit.position > pos ? hit : (struct offset_position){.offset = -1, .position = pos};
 }
 
 // Walks from `hit` to the first batch that was not read whole. *next: the offset behind the last whole one; -1: none was, or
@@ -292,13 +293,18 @@ static int collect(struct segment *s, uint32_t pos, uint32_t n, uint32_t first, 
     return -ENOMEM;
 }
 
+static uint32_t within_window(const struct log_read *rd, uint32_t n, const struct batch_info *first)
+{
+    return rd->window ? SL_MIN(n, SL_MAX(rd->window, first->size)) : n;
+}
+
 // How much of [pos, end) to read. A client drops an incomplete last batch and fetches it again, so little of that is read: whole
 // batches end within one interval of the last index entry. A wrong entry only shortens the read.
 static uint32_t read_size(struct segment *s, struct log_read *rd, uint32_t pos, uint32_t end,
                           const struct batch_info *first)
 {
     uint32_t allowed = log_want_bytes(rd, pos, end, first);
-    uint64_t n = rd->window ? SL_MIN(allowed, SL_MAX(rd->window, first->size)) : allowed;
+    uint64_t n = within_window(rd, allowed, first);
     if (n > first->size && n < end - pos) {
         uint32_t last = last_entry(s, pos, pos + (uint32_t)n + 1).position - pos;
         if (last >= first->size)
@@ -327,6 +333,9 @@ static int cold_segment(struct log *l, struct segment *s, struct log_read *rd)
     }
     if (end <= pos)
         return 0;
+    uint32_t most = within_window(rd, log_want_bytes(rd, pos, (uint32_t)end, &b), &b);
+    if (most > b.size)
+        segment_index_prefetch(s, pos + most + 1); // for read_size
     rc = segment_open(s, false);
     if (rc)
         return rc;

@@ -270,8 +270,9 @@ static int clean_end(struct scan *sc, struct segment *s, bool *sound)
     sc->end = s->base_offset;
     if (rc)
         return *sound ? rc : 0;
-    uint32_t pos = segment_index_peek_position(s, s->size).position;
-    for (; pos < s->size; pos += b.size) {
+    struct offset_position last;
+    (void)segment_index_peek_position(s, s->size, &last);
+    for (uint32_t pos = last.position; pos < s->size; pos += b.size) {
         rc = segment_header_at(s, pos, &b);
         if (rc)
             return rc;

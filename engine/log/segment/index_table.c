@@ -243,9 +243,14 @@ void index_table_truncate(struct index_table *t, const struct index_search *q)
 }
 
 // ---- searching ----------------------------------------------------------------------------------------------------------------
+static int64_t key_of(const struct index_search *q, struct index_entry e, uint32_t number)
+{
+    return q->by == INDEX_BY_OFFSET ? e.offset : q->by == INDEX_BY_VALUE ? e.value : number;
+}
+
 static bool matches(const struct index_search *q, struct index_entry e, uint32_t number)
 {
-    return (q->by == INDEX_BY_OFFSET ? e.offset : q->by == INDEX_BY_VALUE ? e.value : number) <= q->key;
+    return key_of(q, e, number) <= q->key;
 }
 
 // Narrows the search by `n` entries, which begin with number `first`.
@@ -287,16 +292,26 @@ bool index_table_peek(const struct index_table *t, struct index_search *q)
     return q->count == q->end;
 }
 
-// The first read is at the end of what is unknown, because consumers are mostly a little behind. A small cache gets small chunks.
+// The number that the entry would have if the keys rose evenly from the one found so far to the last.
+static uint32_t interpolate(const struct index_table *t, const struct index_search *q)
+{
+    double low = (double)key_of(q, q->found, q->count), high = (double)key_of(q, t->last, t->count);
+    double part = high > low ? ((double)q->key - low) / (high - low) : 0;
+    return q->count + (uint32_t)(SL_MIN(SL_MAX(part, 0.0), 1.0) * (t->count - q->count));
+}
+
+// The first read is a guess, which is right for a reader that has just left a chunk or is near the end. A small cache gets
+// small chunks.
 int index_table_search(struct index_table *t, io_file f, struct index_search *q)
 {
     uint8_t buf[READ_MOST * TIME_INDEX_ENTRY_SIZE];
     uint32_t most = (uint32_t)SL_MIN(t->cache->limit / 256 + 2, (uint64_t)READ_MOST);
     (void)index_table_peek(t, q);
-    for (bool at_end = true; q->count < q->end; at_end = false) {
+    for (bool guess = true; q->count < q->end; guess = false) {
         SL_ASSERT(q->end <= t->written);
         uint32_t n = SL_MIN(q->end - q->count, most);
-        uint32_t first = at_end ? q->end - n : q->count + (q->end - q->count - n) / 2;
+        uint32_t middle = guess ? interpolate(t, q) : q->count + (q->end - q->count) / 2;
+        uint32_t first = SL_MIN(SL_MAX(middle, q->count + n / 2) - n / 2, q->end - n);
         struct index_entry last = q->found;
         int rc = read_rising(t, f, buf, first, n, t->last.value, &last);
         if (rc != (int)n)

@@ -354,11 +354,21 @@ bool segment_index_peek(const struct segment *s, int64_t offset, struct offset_p
     return exact;
 }
 
-struct offset_position segment_index_peek_position(const struct segment *s, uint32_t end)
+bool segment_index_peek_position(const struct segment *s, uint32_t end, struct offset_position *out)
 {
     struct index_search q = {.by = INDEX_BY_VALUE, .key = (int64_t)end - 1};
-    (void)peek(s, INDEX_OF_OFFSETS, &q);
-    return position_found(s, &q);
+    bool exact = peek(s, INDEX_OF_OFFSETS, &q);
+    *out = position_found(s, &q);
+    return exact;
+}
+
+void segment_index_prefetch(struct segment *s, uint32_t end)
+{
+    struct index_search q = {.by = INDEX_BY_VALUE, .key = (int64_t)end - 1};
+    if (s->index.lock.held)
+        return;
+    fiber_lock(&s->index.lock);
+    (void)unlock(s, search_table(s, &s->index.tables.of[INDEX_OF_OFFSETS], &q));
 }
 
 int segment_index_find(struct segment *s, int64_t offset, struct offset_position *out)

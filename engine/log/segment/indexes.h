@@ -67,8 +67,10 @@ int segment_index_find_time(struct segment *s, int64_t timestamp, struct timesta
 int segment_index_newest_below(struct segment *s, int64_t end, struct timestamp_offset *out);
 // Fiber. Moves *pos to the next position that has an entry. -ENOENT: there is none.
 int segment_index_next_position(struct segment *s, uint32_t *pos);
-// The last entry below a position, among those in memory.
-struct offset_position segment_index_peek_position(const struct segment *s, uint32_t end);
+// As segment_index_peek, for the last entry below a position.
+bool segment_index_peek_position(const struct segment *s, uint32_t end, struct offset_position *out);
+// Fiber. Tries to bring that entry into memory. It neither rebuilds nor waits for a rebuild.
+void segment_index_prefetch(struct segment *s, uint32_t end);
 
 // Whether entries should be written before the next checkpoint: the cache is crowded, or a finished segment's files lack some.
 bool segment_index_wants_write(const struct segment *s);
