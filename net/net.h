@@ -52,6 +52,9 @@ int net_listen_controller(struct net *n, char *err, size_t cap);
 // the service, and may be NULL.
 struct endpoint;
 void net_attach_endpoint(struct net *n, struct endpoint *e);
+// Fills in its own of the BOUNDED_COUNT zeroed samples (engine/shard/resources.h). On its reactor.
+struct resource_sample;
+void net_sample_resources(struct net *n, struct resource_sample *out);
 void net_destroy(struct net *n);
 
 #endif

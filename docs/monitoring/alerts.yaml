@@ -18,6 +18,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Writes to a disk of {{ $labels.instance }} do not complete: /readyz names the directory"
+      - alert: SluiceRequestsStuck
+        expr: sluice_stuck > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Requests to {{ $labels.instance }} wait without any progress: /readyz names the resource"
       - alert: SluiceLogDirectoryFull
         expr: sluice_full_log_dirs > 0
         labels: {severity: critical}

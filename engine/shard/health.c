@@ -1,6 +1,8 @@
 // See health.h.
 #include "engine/shard/health.h"
 
+#include "engine/shard/resources.h"
+
 #include <stdio.h>
 
 enum { SESSION_MIN_MS = 1500 }; // a stall lasts several ticks of disk_watch.c
@@ -71,6 +73,17 @@ static bool describe_if(bool so, const char *what, char *text)
     return so;
 }
 
+static bool describe_stuck(const struct health *h, char *text)
+{
+    uint32_t stuck = 0;
+    for (uint32_t i = 0; i < REACTOR_MAX; i++)
+        stuck |= h->stuck[i];
+    if (stuck)
+        snprintf(text, HEALTH_TEXT_MAX, "requests are stuck, waiting without progress for the resource %s",
+                 resource_name(__builtin_ctz(stuck)));
+    return stuck;
+}
+
 enum health_verdict health_describe(const struct health *h, bool paths, char text[HEALTH_TEXT_MAX])
 {
     text[0] = 0;
@@ -82,7 +95,8 @@ enum health_verdict health_describe(const struct health *h, bool paths, char tex
         describe_if(membership == MEMBERSHIP_FENCED, "the broker is fenced and its metadata is stale",
                     text) ||
         describe_if(membership == MEMBERSHIP_ISOLATED, "the broker reaches no controller and no other broker",
-                    text))
+                    text) ||
+        describe_stuck(h, text))
         return HEALTH_UNREADY;
     if (describe_dir(h, DIR_FULL, paths, text) ||
         describe_if(h->unreachable, "followers cannot reach this broker", text) ||

@@ -43,7 +43,8 @@ struct health {
     _Atomic bool was_in_sync;                // since this start; net services write it (http_not_in_sync)
     _Atomic uint64_t metadata_waiting_since; // as dir_health.waiting_since
     _Atomic uint64_t fetched_at[HEALTH_FOLLOWERS]; // by health_follower: a broker's last replica fetch
-    struct dir_health dirs[SHARD_DIRS_MAX];        // by shard_config.dir_no
+    _Atomic uint32_t stuck[REACTOR_MAX];    // by reactor, which writes it: bits of enum bounded_resource
+    struct dir_health dirs[SHARD_DIRS_MAX]; // by shard_config.dir_no
 };
 
 // Brokers that share a slot count as heard from when either is.

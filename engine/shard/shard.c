@@ -363,6 +363,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     s->max_batch = SL_MAX(s->big_batch, SL_MIN(journal_most_bytes(), (uint64_t)cfg->largest_batch));
     for (int why = 0; why < HOLDS; why++)
         list_init(&s->holds[why]);
+    list_init(&s->trims);
     list_init(&s->resends);
     s->slice_work.run = append_run_slices;
     timer_init(&s->decay, pools_decay);

@@ -201,6 +201,8 @@ struct shard {
     struct list_node holds[HOLDS]; // parts by their hold, in order
     uint64_t journal_waits_since;
     struct ready slice_work;
+    struct list_node trims;   // DeleteRecords requests that wait for a fiber (upkeep.c)
+    uint32_t trimmers;        // fibers that serve them
     struct list_node resends; // batches whose originals are to be searched for (resends.c)
     uint32_t searchers;       // fibers that do so
     uint64_t pinned_tail, pinned_cold, pinned_remote; // bytes of extents that responses hold (pins.h)

@@ -133,8 +133,11 @@ static void trash_tick(struct timer *t)
 // ---- DeleteRecords ----------------------------------------------------------------------------------------------------------
 static const uint64_t TIERED = UINT64_MAX; // for a sequence: no fence was asked for
 
+enum { TRIMMERS_MAX = 128 }; // fibers of a shard: each takes two of the process's memory mappings
+
 struct trim_run {
-    struct shard *s;
+    struct list_node node; // on shard->trims
+    uint64_t deadline;     // for the followers, monotonic ns
     struct shard_trim *t;
 };
 
@@ -224,23 +227,28 @@ static const struct part *first_frozen(struct shard *s, const struct shard_trim 
 }
 
 // All fences first, so that one group carries them.
-static void trim_fiber(void *arg)
+static void trim_all(struct shard *s, struct trim_run *run)
 {
-    struct trim_run *run = arg;
-    struct shard *s = run->s;
     const struct part *frozen;
     FIBER_AWAIT(part_changed(frozen), UINT64_MAX, !(frozen = first_frozen(s, run->t)));
     uint64_t until = reactor_now(s->r) + TRIM_WAIT_MS * MS;
-    uint64_t deadline = reactor_now(s->r) + (uint64_t)SL_MAX(run->t->timeout_ms, 0) * MS;
     for (uint32_t i = 0; i < run->t->n; i++)
         trim_begin(s, &run->t->parts[i]);
     for (uint32_t i = 0; i < run->t->n; i++)
         trim_end(s, &run->t->parts[i], run->t->remove, until);
     for (uint32_t i = 0; i < run->t->n && s->cfg.clustered; i++)
-        trim_replicate(s, &run->t->parts[i], deadline);
+        trim_replicate(s, &run->t->parts[i], run->deadline);
     shard_reply(s, run->t->from, SHARD_DELETE_RECORDS, run->t);
-    shard_fiber_ends(s);
     free(run);
+}
+
+static void trim_fiber(void *arg)
+{
+    struct shard *s = arg;
+    for (struct list_node *n; (n = list_pop_front(&s->trims));)
+        trim_all(s, list_entry(n, struct trim_run, node));
+    s->trimmers--;
+    shard_fiber_ends(s);
 }
 
 void upkeep_delete_records(struct shard *s, struct asker from, struct shard_trim *t)
@@ -249,8 +257,12 @@ void upkeep_delete_records(struct shard *s, struct asker from, struct shard_trim
     if (!run)
         sl_panic("shard %u: out of memory for a request", s->cfg.shard);
     t->from = from;
-    *run = (struct trim_run){.s = s, .t = t};
-    shard_spawn(s, trim_fiber, run);
+    *run = (struct trim_run){.t = t, .deadline = reactor_now(s->r) + (uint64_t)SL_MAX(t->timeout_ms, 0) * MS};
+    list_push_back(&s->trims, &run->node);
+    if (s->trimmers < TRIMMERS_MAX) {
+        s->trimmers++;
+        shard_spawn(s, trim_fiber, s);
+    }
 }
 
 // ---- start and stop -----------------------------------------------------------------------------------------------------------

@@ -292,6 +292,7 @@ static int place_services(struct broker *b)
         *run = (struct listen_run){.b = b, .net = b->nets[i]};
         fiber_spawn(r, listen_fiber, run, 0);
     }
+    stuck_monitors_start(b);
     fiber_spawn(reactor_group_get(b->group, controller), register_fiber, b, 0);
     return 0;
 }

@@ -22,6 +22,8 @@ struct broker *broker_create_with_rings(const struct config *cfg, uint32_t n, st
 void broker_set_prefault(struct broker *b, struct prefault *f);
 // Before broker_boot: where it lists its connections (net/census.h), which outlives the broker; NULL: nowhere.
 void broker_set_census(struct broker *b, struct census *c);
+// Before the shutdown: `fn` is called, on any reactor, if stuck requests hold it up. It should end the process.
+void broker_on_stuck_shutdown(struct broker *b, void (*fn)(void));
 // Before broker_boot: the metrics endpoint (net/endpoint.h), which outlives the broker; NULL: none.
 void broker_set_endpoint(struct broker *b, struct endpoint *e);
 // Before broker_boot, for the simulator: a store in place of the configured one, which outlives the broker; and smaller blocks.

@@ -10,6 +10,7 @@
 #include "engine/repl/repl.h"
 #include "engine/base/lender.h"
 #include "engine/shard/health.h"
+#include "engine/shard/resources.h"
 #include "engine/shard/move.h"
 #include "net/login/failures.h"
 #include "net/net.h"
@@ -35,6 +36,18 @@ struct bdir {
     _Atomic bool offline; // it failed while the broker ran
 };
 
+// Of one reactor (stuck.c).
+struct stuck_monitor {
+    struct broker *b;
+    struct reactor *r;
+    struct net *net; // NULL: the reactor has no net service
+    struct timer timer;
+    struct resource_history history[BOUNDED_COUNT];
+    uint32_t in_shutdown; // samples in which it was stuck during the shutdown
+};
+// In the boot fiber, when all services are placed.
+void stuck_monitors_start(struct broker *b);
+
 struct broker {
     const struct config *cfg;
     uint32_t reactors;
@@ -48,6 +61,8 @@ struct broker {
     uint32_t dirs_n, meta_dir;
     int64_t clean_epoch; // in a cluster: the broker epoch of the last stop, if that was clean; else -1
     struct health health;
+    struct stuck_monitor monitors[REACTOR_MAX];
+    void (*on_stuck_shutdown)(void);
     struct meta *meta;
     struct tier_host tier;
     struct move_host moves;

@@ -263,6 +263,14 @@ static void warn_of_single_replica(const struct config *cfg)
     }
 }
 
+static void abandon_shutdown(void)
+{
+    sl_log(SL_ERROR, "broker",
+           "stuck requests prevent a clean shutdown, exiting; the next start recovers as after a crash");
+    sl_log_drain(LOG_WAIT_MS);
+    _exit(1);
+}
+
 static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, struct metrics *metrics,
                struct prefault *prefault)
 {
@@ -271,6 +279,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     if (b) {
         broker_set_prefault(b, prefault);
         daemon_zookeeper_attach(b);
+        broker_on_stuck_shutdown(b, abandon_shutdown);
         broker_set_census(b, daemon_console_census());
         broker_set_endpoint(b, daemon_metrics_endpoint());
     }

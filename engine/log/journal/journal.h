@@ -196,6 +196,8 @@ void journal_unbook(struct journal *j, uint64_t bytes);
 bool journal_is_short(const struct journal *j);
 // Bytes that its files may come to have together.
 uint64_t journal_capacity(const struct journal *j);
+// Bytes of the files that are full and await a checkpoint.
+uint64_t journal_used_bytes(const struct journal *j);
 // Files are added, as they are needed and as far as the volume has space to spare, until they have `bytes` together.
 void journal_want(struct journal *j, uint64_t bytes);
 // The largest payload that journal_room can ever accept with this configuration. Pure.

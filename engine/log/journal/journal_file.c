@@ -296,6 +296,14 @@ uint64_t journal_generation_through(const struct journal *j, uint64_t sequence)
     return newest;
 }
 
+uint64_t journal_used_bytes(const struct journal *j)
+{
+    uint64_t bytes = 0, full = journal_generation_through(j, UINT64_MAX);
+    for (uint64_t generation = journal_oldest_generation(j); generation <= full; generation++)
+        bytes += file_of(j, generation)->bytes;
+    return bytes;
+}
+
 uint64_t journal_generation_freeing(const struct journal *j, uint64_t bytes)
 {
     uint64_t generation = journal_oldest_generation(j), full = journal_generation_through(j, UINT64_MAX);

@@ -160,7 +160,7 @@ static void on_again(struct timer *t)
 void files_submit(struct log_env *env, enum files_lane lane, struct files_job *job,
                   void (*run)(struct files_job *job))
 {
-    *job = (struct files_job){.env = env, .lane = lane, .run = run};
+    *job = (struct files_job){.env = env, .lane = lane, .since = reactor_now(env->r), .run = run};
     list_push_back(&env->files.waiting[lane], &job->node);
     start_jobs(env, lane);
     if (list_linked(&job->node))

@@ -60,6 +60,7 @@ struct files_job {
     struct list_node node;
     struct log_env *env;
     enum files_lane lane;
+    uint64_t since; // when it was submitted, monotonic ns
     void (*run)(struct files_job *job);
 };
 // Calls `run` in a fiber of its own, never inside this call, when the jobs ahead of it in the lane leave a place.

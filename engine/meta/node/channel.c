@@ -120,6 +120,8 @@ enum {
     META_CAUGHT_UP = MSG_OP(SVC_META, 104), // as META_DOUBT
 };
 
+enum { FORWARDED_MAX = 8192 }; // each has a fiber, which takes two of the process's memory mappings
+
 struct errand {
     struct node *n;
     uint32_t from;
@@ -156,6 +158,12 @@ bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg
         return false;
     if (msg->flags & MSG_REPLY) {
         call_done(((struct meta_ask *)req)->owner);
+        return true;
+    }
+    if ((msg->op == META_ASK || msg->op == META_PRESENT) && asker_of(from, msg).kind == SVC_NET &&
+        a->m->node->fibers.n >= FORWARDED_MAX) {
+        ((struct meta_ask *)req)->rc = -ETIMEDOUT;
+        reactor_reply(a->r, from, msg->op, SVC_NET)->u[0] = msg->u[0];
         return true;
     }
     struct errand *e = malloc(sizeof(*e));

@@ -13,6 +13,8 @@ tests:
         values: "0x10 1x20"
       - series: 'sluice_oldest_write_age_ms{instance="a"}'
         values: "2500x10 60000x20"
+      - series: 'sluice_stuck{instance="a"}'
+        values: "0x10 1x20"
       - series: 'sluice_full_log_dirs{instance="a"}'
         values: "0x10 1x20"
       - series: 'sluice_broker_suspended{instance="a"}'
@@ -66,6 +68,14 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "Writes to a disk of a do not complete: /readyz names the directory"
+      - eval_time: 5m
+        alertname: SluiceRequestsStuck
+      - eval_time: 14m
+        alertname: SluiceRequestsStuck
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "Requests to a wait without any progress: /readyz names the resource"
       - eval_time: 5m
         alertname: SluiceLogDirectoryFull
       - eval_time: 14m

@@ -9,6 +9,7 @@ static const struct progress_script SCRIPTS[] = {
     // Requests that wait
     {"many-waiting", script_many_waiting, {SL_CANARY_CALLS_RATIONED}},
     {"request-memory", script_request_memory, {SL_CANARY_FETCH_BEHIND_PRODUCE}},
+    {"stuck-is-visible", script_stuck_is_visible, {SL_CANARY_NONE}},
     {"silent-follower", script_silent_follower, {SL_CANARY_WAITING_KEEPS_FRAME}},
 
     // Reads from disk

@@ -21,6 +21,7 @@ void progress_script_play(const struct progress_script *script, struct run *r);
 // Requests that wait
 void script_many_waiting(struct progress *p);
 void script_request_memory(struct progress *p);
+void script_stuck_is_visible(struct progress *p);
 void script_silent_follower(struct progress *p);
 
 // Reads from disk

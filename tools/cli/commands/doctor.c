@@ -8,6 +8,9 @@
 #include "engine/config/config.h"
 #include "engine/config/config_start.h"
 #include "engine/config/memory_plan.h"
+#include "engine/shard/health.h"
+#include "proto/gen/describe_cluster_request.h"
+#include "proto/gen/describe_cluster_response.h"
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"
 #include "proto/gen/metadata_request.h"
@@ -206,6 +209,20 @@ static void check_single_replica(struct cli *c, const struct kp_metadata_respons
     }
 }
 
+// A Sluice broker that fails /readyz gives the reason in DescribeCluster.
+static void check_ready(struct cli *c, int32_t node, const char *where)
+{
+    const struct kp_describe_cluster_request req = {.endpoint_type = 1};
+    struct kp_describe_cluster_response resp;
+    struct client_to to = {.route = CLIENT_NODE, .node = node};
+    char said[sizeof(HEALTH_NOT_READY) + HEALTH_TEXT_MAX];
+    if (client_ask(c->client, to, KEY_DESCRIBE_CLUSTER, &req, &resp, &c->arena) || resp.error_message.n <= 0)
+        return;
+    snprintf(said, sizeof(said), "%.*s", resp.error_message.n, resp.error_message.p);
+    if (!strncmp(said, HEALTH_NOT_READY, strlen(HEALTH_NOT_READY)))
+        finding(c, "readiness", where, false, said);
+}
+
 static void check_broker(struct cli *c, const struct kp_metadata_response *m, int32_t i,
                          const struct client_address *first)
 {
@@ -229,6 +246,7 @@ static void check_broker(struct cli *c, const struct kp_metadata_response *m, in
     sbuf_free(&said);
     if (!same)
         return;
+    check_ready(c, b->node_id, where);
     check_settings(c, b->node_id, where);
     check_disk(c, b->node_id, where);
     check_store(c, b->node_id, where);
