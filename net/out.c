@@ -11,6 +11,8 @@
 // connection whose peer does not read is closed like an idle one (net.c). The shards' memory is given back long before (pace.h).
 #include "net/net_private.h"
 
+#include "engine/base/canary.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -119,7 +121,8 @@ static bool fit_zero_copy(struct conn *c, struct send_op *s)
     for (uint32_t i = 0; i < s->items_n; i++)
         if (s->items[i]->sources) // its window is freed as soon as the socket has taken it
             return false;
-    uint32_t window = io_send_window(c->wire.io, c->wire.sock);
+    uint32_t window =
+        SL_CANARY(ZERO_COPY_BEYOND_WINDOW) ? UINT32_MAX : io_send_window(c->wire.io, c->wire.sock);
     if (window >= least && window < s->bytes)
         gather(c, s, window);
     return window >= least;

@@ -332,7 +332,7 @@ void pace_check(struct conn *c)
     struct pace *p = &c->pace;
     if (sl_unlikely(p->overdue) && !c->sending)
         give_back(c);
-    if (p->timer.armed || !holds(c))
+    if (p->timer.armed || !holds(c) || SL_CANARY(PAUSED_PINS_CACHE) || SL_CANARY(PAUSED_PINS_TAIL))
         return;
     timer_init(&p->timer, look);
     timer_set(c->net->r, &p->timer, reactor_now(c->net->r) + PACE_STALL_NS);

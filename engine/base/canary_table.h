@@ -73,6 +73,9 @@
     X(FETCH_UNDIVIDED, "S13: every shard reads its share from disk, and the excess is dropped")              \
     X(CACHE_KEEPS_LOAN, "S13: an idle shard keeps the read cache that it has borrowed")                      \
     X(SHARE_SKIPS_LARGE, "a share fetch that has records passes over a batch above its estimate")            \
+    X(PAUSED_PINS_CACHE, "S13: an unread response keeps its extents of the read cache")                      \
+    X(PAUSED_PINS_TAIL, "S13: an unread response keeps its extents of recent records")                       \
+    X(ZERO_COPY_BEYOND_WINDOW, "S13: a zero-copy send waits for a paused peer")                              \
     X(CUT_UNFENCED, "S14: a log is cut without an entry in the journal")                                     \
     X(CUT_NOT_SYNCED, "S14: what stays of a log that is cut is not synced before its entries are void")      \
     X(CUT_IN_FLIGHT, "S14: a cut does not wait for what is under way")                                       \

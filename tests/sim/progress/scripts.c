@@ -22,6 +22,10 @@ static const struct progress_script SCRIPTS[] = {
     {"share-large-batch", script_share_large_batch, {SL_CANARY_SHARE_SKIPS_LARGE}},
 
     // Unsent responses
+    {"paused-on-disk",
+     script_paused_on_disk,
+     {SL_CANARY_PAUSED_PINS_CACHE, SL_CANARY_ZERO_COPY_BEYOND_WINDOW}},
+    {"paused-at-tail", script_paused_at_tail, {SL_CANARY_PAUSED_PINS_TAIL}},
 
     // Every role at once
     {"mixed-broker", script_mixed_broker, {SL_CANARY_NONE}},

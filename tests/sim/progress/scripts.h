@@ -34,6 +34,8 @@ void script_cache_loans(struct progress *p);
 void script_share_large_batch(struct progress *p);
 
 // Unsent responses
+void script_paused_on_disk(struct progress *p);
+void script_paused_at_tail(struct progress *p);
 
 // Every role at once
 void script_mixed_broker(struct progress *p);
