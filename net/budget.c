@@ -49,9 +49,15 @@ static void report(const struct req *r, uint64_t bytes, const char *reason)
                  (unsigned long long)(b ? b->limit : 0), r->client);
 }
 
-void net_budget_wanted(struct net *n)
+static void note_wanted(struct net *n)
 {
     __atomic_store_n(&n->cfg.budget->requests.wanted_at, reactor_now(n->r), __ATOMIC_RELAXED);
+}
+
+// It does not stay to repeat its wish, so that lasts until those who hold the memory now have had their time.
+void net_budget_wanted(struct net *n)
+{
+    __atomic_store_n(&n->cfg.budget->requests.wanted_at, reactor_now(n->r) + HOLD_MAX_NS, __ATOMIC_RELAXED);
 }
 
 // ---- requests that find no room ------------------------------------------------------------------------------------------
@@ -80,7 +86,7 @@ void req_no_room(struct req *r, bool repeatable)
     uint64_t bytes = SL_MAX(r->arena.charged, r->arena.refused) + r->lent_bytes;
     bool too_large = !b || bytes > budget_holder_max(b);
     if (!too_large)
-        net_budget_wanted(r->net);
+        note_wanted(r->net);
     // The budget may admit it again and again, while malloc fails or others take the room first.
     bool overdue = r->starved_since && reactor_now(r->net->r) - r->starved_since >= WAIT_MAX_NS;
     // Without its frame it has no body to start from, and an envelope has become the request inside it.
@@ -167,7 +173,7 @@ static void retry(struct timer *t)
     budget_adjust(b, -taken, -admitted);
     if (list_empty(&n->starved))
         return;
-    net_budget_wanted(n);
+    note_wanted(n);
     timer_set(n->r, t, reactor_now(n->r) + RETRY_NS);
 }
 
@@ -177,7 +183,7 @@ int req_reserve(struct req *r, struct arena *a, size_t bytes, bool wait)
     while (!arena_reserve(a, bytes)) {
         bool too_large = bytes > budget_holder_max(a->budget);
         if (wait && !too_large && !r->conn->closing && reactor_now(r->net->r) - since < patience(r)) {
-            net_budget_wanted(r->net);
+            note_wanted(r->net);
             fiber_sleep(RETRY_NS);
             continue;
         }

@@ -136,7 +136,7 @@ struct req {
     void (*on_free)(struct req *); // called before the request is freed: releases what the answer pinned
     enum pace_pins
         pins; // what on_free gives back to shards; set before the response, whose splices then lie in extents
-    struct out_item *answer; // NULL with done: no answer
+    struct out_item *answer; // NULL with done: no response
     const char *close_why;   // with done: the connection ends here
 };
 

@@ -332,6 +332,7 @@ void pace_check(struct conn *c)
     struct pace *p = &c->pace;
     if (sl_unlikely(p->overdue) && !c->sending)
         give_back(c);
+    // NOLINTNEXTLINE(misc-redundant-expression): both canaries are false outside of the simulator
     if (p->timer.armed || !holds(c) || SL_CANARY(PAUSED_PINS_CACHE) || SL_CANARY(PAUSED_PINS_TAIL))
         return;
     timer_init(&p->timer, look);
