@@ -99,6 +99,8 @@ bool cg_homogeneous_after(struct cg_op *op, const struct cg_change *change); // 
 bool cg_member_subscribes(const struct cg *c, const struct cg_meta *m, struct kp_str topic);
 
 // ---- target.c ----------------------------------------------------------------------------------------------------------
+// An operation of its own: computes the target, if it is due, so that the next heartbeat has less to do in its turn.
+void cg_assign_ahead(struct cg *c);
 // Computes a new target when the present one is older than op->epoch and the last one is not too young; fills
 // op->target_epoch and op->target either way.
 void cg_update_target(struct cg_op *op);

@@ -1,5 +1,6 @@
 // The search for topics that the patterns of a group match. It goes over all topics, some at a time, as operations of a
-// timer's, and ends with one that records what was found and asks for a new assignment if something changed.
+// timer's, and ends with one that records what was found and asks for a new assignment if something changed. With many topics
+// one more operation computes that assignment.
 //
 // It begins when a pattern was not searched for yet, when the metadata changed, or every
 // group.consumer.regex.refresh.interval.ms; not within MIN_INTERVAL_MS of the last one, so that many new topics make few
@@ -205,13 +206,17 @@ static void finish(struct cg *c, struct cg_search *s)
         c->image_seen = c->gs->env->topics->version(c->gs->env->r);
     cg_op_free(&op);
     cg_search_stop(c);
+    if (HASH_COUNT(c->uses) > SLICE)
+        coord_timer_set(c->gs->x, &c->search_timer, SLICE_PAUSE_MS);
 }
 
 void cg_fire_search(struct coord_timer *t, void *co)
 {
     struct cg *c = SL_CONTAINER_OF(t, struct cg, search_timer);
     coord_see(c->gs->x, c->group->mark);
-    if (search_on(c, c->search))
+    if (!c->search)
+        cg_assign_ahead(c);
+    else if (search_on(c, c->search))
         finish(c, c->search);
     else
         coord_timer_set(c->gs->x, &c->search_timer, SLICE_PAUSE_MS);

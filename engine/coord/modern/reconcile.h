@@ -43,7 +43,7 @@ struct cg_progress {
 struct cg_reconcile {
     int32_t target_epoch;
     const struct cg_parts *target;
-    bool target_is_fresh;         /* made just now: all its topics exist and are subscribed to */
+    bool target_is_fresh;         /* all its topics exist and are subscribed to */
     bool subscription_changed;    /* in this request: topics it left must go at once */
     const struct cg_parts *owned; /* as the member says; NULL: it did not say */
     void *ctx;

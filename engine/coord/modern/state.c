@@ -145,6 +145,7 @@ static uint64_t pattern_cost(const struct cg_pattern *p)
 
 static void unresolve(struct cg *c, struct cg_pattern *p)
 {
+    c->target_image = 0;
     groups_account(c->gs, -(int64_t)pattern_cost(p));
     for (uint32_t i = 0; i < p->topics_n; i++) {
         struct cg_use *u = use_of(c, p->topics[i]);
@@ -362,6 +363,7 @@ static void *copy_meta(const struct cg_meta *m, struct cg_meta *out)
 
 static void count_meta(struct cg *c, struct cg_member *m, int by)
 {
+    c->target_image = 0;
     count_names(c, &m->meta, by);
     count_regex(c, &m->meta, by);
     c->classic_n += m->meta.classic ? (uint32_t)by : 0;
@@ -423,6 +425,7 @@ static void entry_free(struct cg *c, struct cg_member *m)
 
 void cg_set_target(struct cg *c, struct cg_member *m, const struct cg_parts *target)
 {
+    c->target_image = 0;
     m->has_target = target != NULL;
     if (cg_parts_keep(&m->target, target ? target : &(struct cg_parts){0}))
         must(NULL);

@@ -238,6 +238,23 @@ void cg_update_target(struct cg_op *op)
     op->target_epoch = op->epoch;
 }
 
+void cg_assign_ahead(struct cg *c)
+{
+    const struct groups_env *env = c->gs->env;
+    const struct cg_member *any = c->members;
+    struct cg_op op;
+    while (any && !any->joined)
+        any = any->hh.next;
+    if (!any || c->image_seen != env->topics->version(env->r))
+        return;
+    cg_op_begin(&op, c->gs, group_id(c->group));
+    cg_find_dynamic(&op, kp_str_of(any->id), 0, NULL, false, false);
+    cg_update_target(&op);
+    if (cg_op_end(&op) && op.assigned)
+        c->target_image = c->image_seen;
+    cg_op_free(&op);
+}
+
 // ---- a member's way to it --------------------------------------------------------------------------------------------
 static bool held(void *ctx, const struct cg_part *p)
 {
@@ -262,9 +279,11 @@ static bool same_progress(const struct cg_progress *a, const struct cg_progress 
 
 void cg_move_on(struct cg_op *op, bool subscription_changed, const struct cg_parts *owned)
 {
+    const struct groups_env *env = op->gs->env;
+    bool ahead = op->cg->target_image && op->cg->target_image == env->topics->version(env->r);
     struct cg_reconcile in = {.target_epoch = op->target_epoch,
                               .target = &op->target,
-                              .target_is_fresh = op->assigned,
+                              .target_is_fresh = op->assigned || (ahead && !subscription_changed),
                               .subscription_changed = subscription_changed,
                               .owned = owned,
                               .ctx = op,

@@ -60,6 +60,60 @@ static void a_matched_topic_is_looked_up_once(void **state)
     rig_stop();
 }
 
+enum { MANY = 1500 };
+
+static bool many_at(struct reactor *r, uint32_t at, struct coord_topic *out)
+{
+    static char names[MANY][16];
+    if (at >= MANY)
+        return false;
+    lookups++;
+    snprintf(names[at], sizeof(names[at]), "%04u", at);
+    *out = (struct coord_topic){.id = sl_uuid_make(1, at), .name = names[at], .name_len = 4, .partitions = 1};
+    return true;
+}
+
+static bool many_by_name(struct reactor *r, const char *name, size_t len, struct coord_topic *out)
+{
+    uint32_t at = 0;
+    for (size_t i = 0; i < len; i++)
+        at = 10 * at + (uint32_t)(name[i] - '0');
+    return many_at(r, at, out);
+}
+
+static bool many_by_id(struct reactor *r, const struct sl_uuid *id, struct coord_topic *out)
+{
+    return many_at(r, (uint32_t)sl_uuid_lsb(id), out);
+}
+
+// A member that has changed its pattern meanwhile gets nothing of that target.
+static void many_topics_are_assigned_before_the_heartbeat(void **state)
+{
+    struct coord_topics view = rig_view;
+    view.at = many_at;
+    view.by_name = many_by_name;
+    view.by_id = many_by_id;
+    for (int changes = 0; changes < 2; changes++) {
+        struct rig_client c;
+        rig_start(NULL);
+        rig.env.topics = &view;
+        rig_client_init(&c, "member");
+        c.regex = ".*";
+        c.names_n = -1;
+        assert_int_equal(rig_beat(&c, "g", true, false), 0);
+        rig_pass(100);
+        lookups = 0;
+        c.regex = changes ? "other" : c.regex;
+        assert_int_equal(rig_beat(&c, "g", true, false), 0);
+        assert_int_equal(c.owned.n, changes ? 0 : MANY);
+        assert_int_equal(lookups, changes ? MANY : 0);
+        rig_reload(false);
+        cg_check(rig_group("g"));
+        rig_own_nothing(&c);
+        rig_stop();
+    }
+}
+
 static void subscribers_are_not_sorted_for_each_topic(void **state)
 {
     enum { MEMBERS = 200, TOPICS = 40, PARTITIONS = 30 };
@@ -89,6 +143,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_matched_topic_is_looked_up_once),
+        cmocka_unit_test(many_topics_are_assigned_before_the_heartbeat),
         cmocka_unit_test(subscribers_are_not_sorted_for_each_topic),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
