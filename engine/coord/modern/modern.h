@@ -118,7 +118,7 @@ struct cg {
     struct cg_held *held;  // hash
     bool conflict;         // its records, as they were loaded, name two owners of a partition
     bool old_metadata;     // a ConsumerGroupPartitionMetadata record of an older Kafka is to be removed
-    uint64_t image_seen;   // of which `hash` was computed; 0: none in this life
+    uint64_t image_seen;   // of which `hash` was computed; 0: none in this run
     uint64_t target_image; // of cg_assign_ahead; 0 once a subscription or a target has changed
     uint64_t searched_image;
     int64_t searched_ms; // -1: never
