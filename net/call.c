@@ -38,7 +38,7 @@ static void call_reply(struct net *n, const struct spsc_msg *m)
     SL_ASSERT(c && c->op == m->op);
     HASH_DEL(n->calls, c);
     n->calls_n--;
-    n->replies[MSG_KIND(c->op)]++;
+    n->replies[c->to][MSG_KIND(c->op)]++;
     c->done(c);
     net_maybe_stopped(n);
 }

@@ -130,7 +130,7 @@ static bool frame_alloc(struct conn *c, uint32_t want, uint32_t need, struct fra
 static enum frame_class bypass_of(const struct conn *c)
 {
     uint32_t need = frame_need(c);
-    if (c->requests_n || c->out_bytes >= OUT_START_MAX || c->throttled ||
+    if (c->requests_n || c->out_n >= CONN_REQUESTS_MAX || c->out_bytes >= OUT_START_MAX || c->throttled ||
         c->in_len - c->in_at < CONN_TYPE_BYTES || is_large(need) || SL_CANARY(FETCH_BEHIND_PRODUCE))
         return FRAME_CLASSES;
     uint16_t key = be16_load(c->in + c->in_at + 4);

@@ -457,8 +457,8 @@ struct net {
     uint64_t kept_bytes,
         held_bytes; // of what connections' fetches left, of answers that wait for one (fetch/fetch_keep.c)
     struct call *calls;
-    uint32_t calls_n;            // under way
-    uint64_t replies[SVC_COUNT]; // to calls, by the kind of service that was called
+    uint32_t calls_n;                         // under way
+    uint64_t replies[REACTOR_MAX][SVC_COUNT]; // to calls, by the service that was called
     uint64_t tick_at;
     struct timer tick; // idle connections, memory waiters
     // accepted beyond the rate of their address, closed when their time is over (accept.c)

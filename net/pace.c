@@ -330,8 +330,11 @@ static void look(struct timer *t)
 void pace_check(struct conn *c)
 {
     struct pace *p = &c->pace;
-    if (sl_unlikely(p->overdue) && !c->sending)
-        give_back(c);
+    if (sl_unlikely(p->overdue) && !c->sending) {
+        p->overdue = false;
+        if (overdue_at(c) <= reactor_now(c->net->r)) // the cancelled send has only now shown how far it came
+            give_back(c);
+    }
     // NOLINTNEXTLINE(misc-redundant-expression): both canaries are false outside of the simulator
     if (p->timer.armed || !holds(c) || SL_CANARY(PAUSED_PINS_CACHE) || SL_CANARY(PAUSED_PINS_TAIL))
         return;

@@ -56,7 +56,7 @@ static void sample_calls(const struct net *n, struct resource_sample *s)
     while (c && !n->stopping && !is_local(n, c))
         c = c->hh.next;
     s->excused = !c;
-    s->progress = c ? c->since + n->replies[MSG_KIND(c->op)] : 0;
+    s->progress = c ? c->since + n->replies[c->to][MSG_KIND(c->op)] : 0;
 }
 
 void net_sample_resources(struct net *n, struct resource_sample *out)

@@ -79,7 +79,7 @@ static int reread_start(struct part *p, struct shard_reread *q)
     *x = (struct reread_job){.p = p, .q = q};
     p->refs++;
     p->readers++;
-    files_submit(&p->s->env, FILES_READS, &x->job, reread_file);
+    files_submit(&p->s->env, FILES_FETCHES, &x->job, reread_file);
     return -EINPROGRESS;
 }
 

@@ -49,23 +49,30 @@ static void sample_appends(struct shard *s, struct resource_sample *memory, stru
         background_short_since(s) || s->disk.health->dirs[s->cfg.dir_no].state == DIR_FULL;
 }
 
-// Of a queue that is served in order: it has moved if another is first.
-static void note_first(struct resource_sample *s, uint64_t since)
+// Waits for the cache end soon, with or without memory. Only the former is progress.
+static void sample_cache(struct cache *c, struct resource_sample *s)
 {
-    resource_note_waiter(s, since);
-    s->progress += since;
+    struct list_node *first = list_first(&c->waiting);
+    s->used += c->pinned;
+    s->progress += c->moved_at;
+    if (first)
+        resource_note_waiter(s, list_entry(first, struct cache_ticket, node)->since);
+    if (c->refused_since)
+        resource_note_waiter(s, c->refused_since);
+    c->refused_since = 0;
 }
 
-static void sample_reads(struct log_env *env, struct resource_sample *cache, struct resource_sample *files)
+// A lane has moved if another job is first.
+static void sample_files(struct files *f, struct resource_sample *s)
 {
-    struct list_node *first;
-    cache->used += env->cache->pinned;
-    if ((first = list_first(&env->cache->waiting)))
-        note_first(cache, list_entry(first, struct cache_ticket, node)->since);
-    files->used += env->files.n;
-    for (int lane = 0; lane < FILES_LANES; lane++)
-        if ((first = list_first(&env->files.waiting[lane])))
-            note_first(files, list_entry(first, struct files_job, node)->since);
+    s->used += f->n;
+    for (int lane = 0; lane < FILES_LANES; lane++) {
+        if (list_empty(&f->waiting[lane]))
+            continue;
+        uint64_t since = list_entry(f->waiting[lane].next, struct files_job, node)->since;
+        resource_note_waiter(s, since);
+        s->progress += since;
+    }
 }
 
 void resources_sample_shards(struct reactor *r, struct resource_sample out[BOUNDED_COUNT])
@@ -76,6 +83,7 @@ void resources_sample_shards(struct reactor *r, struct resource_sample out[BOUND
         if (!s->journal || s->env.failed)
             continue;
         sample_appends(s, &out[BOUNDED_APPEND_MEMORY], &out[BOUNDED_JOURNAL]);
-        sample_reads(&s->env, &out[BOUNDED_READ_CACHE], &out[BOUNDED_SEGMENT_FILES]);
+        sample_cache(s->env.cache, &out[BOUNDED_READ_CACHE]);
+        sample_files(&s->env.files, &out[BOUNDED_SEGMENT_FILES]);
     }
 }

@@ -446,6 +446,8 @@ static bool detach(struct req *r)
         struct fetch_part *p = &st->parts[i];
         bool same = i && kp_str_eq(p[-1].want.name, p->want.name);
         p->want.name = same ? p[-1].want.name : req_keep_str(r, p->want.name);
+        if (st->begin.kind == FETCH_FULL) // its session is made of these, which lie in the request's arena
+            ((struct fetch_want *)st->begin.wants)[i].name = p->want.name;
     }
     return true;
 }

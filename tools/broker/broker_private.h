@@ -43,7 +43,8 @@ struct stuck_monitor {
     struct net *net; // NULL: the reactor has no net service
     struct timer timer;
     struct resource_history history[BOUNDED_COUNT];
-    uint32_t in_shutdown; // samples in which it was stuck during the shutdown
+    _Atomic bool disk_full; // for one of the reactor's shards; all monitors read it
+    uint32_t in_shutdown;   // samples in which it was stuck during the shutdown
 };
 // In the boot fiber, when all services are placed.
 void stuck_monitors_start(struct broker *b);

@@ -42,6 +42,10 @@ static void sample(struct timer *t)
     if (m->net)
         net_sample_resources(m->net, all);
     resources_sample_shards(m->r, all);
+    m->disk_full = all[BOUNDED_JOURNAL].excused;
+    // A coordinator waits for disk space as long as it takes.
+    for (uint32_t i = 0; i < m->b->reactors && !reactor_group_stopping(m->b->group); i++)
+        all[BOUNDED_INTERNAL_REQUESTS].excused |= m->b->monitors[i].disk_full;
     for (enum bounded_resource i = 0; i < BOUNDED_COUNT; i++)
         stuck |= (uint32_t)report(m, i, &all[i]) << i;
     m->b->health.stuck[reactor_id(m->r)] = stuck;

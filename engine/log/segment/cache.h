@@ -112,6 +112,7 @@ struct cache {
     struct list_node waiting;   // struct cache_ticket
     uint64_t promised;          // bytes, to tickets that have left the queue
     uint64_t used_at, moved_at; // monotonic ns: the last read, and when a ticket last got its memory
+    uint64_t refused_since; // `since` of the last ticket that gave up; the resource monitor resets it to 0
     bool may_pass, stopping;
 };
 

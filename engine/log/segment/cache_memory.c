@@ -187,6 +187,8 @@ static void serve_queue(struct timer *timer)
         } else if (!gives_up(c, t)) {
             timer_set(c->env->r, timer, now_of(c) + QUEUE_CHECK_NS);
             return;
+        } else {
+            c->refused_since = t->since;
         }
         list_remove(n);
         ready_push(c->env->r, &t->resume);

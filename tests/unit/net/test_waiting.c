@@ -37,6 +37,7 @@ static void fetch_padded(struct client *c, uint32_t bytes, int32_t wait_ms)
     m.topics = &topic;
     m.forgotten_topics_data = &pad;
     m.topics_n = m.forgotten_topics_data_n = m.min_bytes = 1;
+    m.session_epoch = 0; // its session is made when the wait is over, perhaps without the frame
     m.max_wait_ms = wait_ms;
     uint8_t *frame = FRAME_OF(1, 11, (int32_t)c->next_corr++, &m, fetch_request, &len);
     client_send(c, frame, len);
