@@ -217,7 +217,7 @@ const struct meta_quota *meta_find_ip_quota(const struct meta_image *img,
                                             const char *ip); // connection_creation_rate
 
 // Requests to the controller: a pointer to a struct that the sender lends until the reply (same op, same pointer;
-// sent with reactor_request, answered with reactor_reply(.., m->flags & MSG_ASKER)). Strings are
+// sent with reactor_request, replied to with reactor_reply(.., m->flags & MSG_ASKER)). Strings are
 // borrowed for that time. The sender names each topic once, and has looked at delete.topic.enable.
 enum meta_op {
     META_IMAGE = MSG_OP(SVC_META, 1), // controller -> agent: u[0] image; answered with META_IMAGE_ACK

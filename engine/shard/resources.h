@@ -1,4 +1,4 @@
-// The bounded resources that requests wait for, and how a stuck one is told from a busy one: docs/internals/resources.md.
+// The bounded resources that requests wait for, and how a stuck one differs from a busy one: docs/internals/resources.md.
 #ifndef SLUICE_ENGINE_SHARD_RESOURCES_H
 #define SLUICE_ENGINE_SHARD_RESOURCES_H
 

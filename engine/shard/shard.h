@@ -2,7 +2,7 @@
 //
 // Others speak to it by message only. A request message carries a pointer to a request struct that the sender owns
 // and lends until the reply; the shard answers with the same op and the same pointer (reactor_request,
-// reactor_reply). Every answer waits on an offset (S6): acks=1 on
+// reactor_reply). Every reply waits on an offset (S6): acks=1 on
 // durable_end, acks=all on the high watermark, a duplicate on its original's last offset; with write caching or
 // acks=0 on nothing.
 //

@@ -24,7 +24,7 @@
 enum { MIN_BYTES_MAX = 2 << 20, BATCHES_SINCE = 4, RACKS_SINCE = 11 };
 
 // ---- pins --------------------------------------------------------------------------------------------------------------
-// Gives back the pins of the shard's last answer.
+// Gives back the pins of the shard's last reply.
 static void group_settle(struct fetch_state *st, struct fetch_group *g)
 {
     struct net *n = st->r->net;

@@ -78,7 +78,7 @@ struct rig {
     // the script
     uint64_t delay_min, delay_max; // of a shard's answer
     bool hold;                     // shards do not answer at all
-    bool no_followers;             // appends with acks=all are stored, and not answered
+    bool no_followers;             // appends with acks=all are stored, and get no reply
     int16_t append_error;
     bool scarce, reread_misses; // what fetches and SHARD_REREAD report
     int reread_error;

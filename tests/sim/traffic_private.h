@@ -50,7 +50,7 @@ int32_t traffic_append(struct traffic *t, struct mpart *p, uint8_t *batch, uint3
 // Whether an answer may be this error, in the story that is told.
 bool traffic_may_fail(struct traffic *t, struct mpart *p, int16_t error);
 
-// Fiber. Sends a request, and waits for its answer.
+// Fiber. Sends a request, and waits for its reply.
 void traffic_ask(struct traffic *t, struct reactor *r, uint32_t to, uint16_t op, void *req, struct call *c);
 
 // readers.c. Fibers, all but readers_fired, which takes a notice and acknowledges it.

@@ -3,9 +3,9 @@
 //
 // A group belongs to partition abs(hash of its id) mod (partitions of __consumer_offsets), as upstream has it, and lives
 // on the reactor of the shard which owns that partition. Net services send it requests (req.h) by message: COORD_REQUEST
-// with a chain of requests to one reactor. The reply comes when all of them are answered. A
+// with a chain of requests to one reactor. The reply comes when all of them are done. A
 // JoinGroup or SyncGroup that has to wait for other members gets its reply at once, with `parked` set.
-// Its end is told with COORD_DONE, one message at a time to each net service.
+// Its end is reported with COORD_DONE, one message at a time to each net service.
 //
 // How it hangs together:
 //

@@ -1,4 +1,4 @@
-// The runtime over a played shard: loading in slices, group commit, answers that wait for the disk, a failed append.
+// The runtime over a played shard: loading in slices, group commit, responses that wait for the disk, a failed append.
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -735,7 +735,7 @@ static void test_named_twice(void **state)
 }
 
 // ---- crowds ------------------------------------------------------------------------------------------------------------------
-// Many connections whose answers are never sent hold up no others.
+// Many connections whose responses are never sent hold up no others.
 static void crowd(uint32_t slots, uint32_t conns)
 {
     struct rig *t = rig_new_with(slots, NULL);
