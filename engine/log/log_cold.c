@@ -394,6 +394,8 @@ int log_read_cold(struct log *l, struct log_read *rd)
     }
     *c = (struct cold){.l = l, .rd = rd};
     files_submit(l->env, FILES_FETCHES, &c->job, cold_job);
+    if (rd->ticket && rd->ticket->rank == CACHE_GOES_FIRST)
+        files_put_first(&c->job);
     return -EINPROGRESS;
 }
 

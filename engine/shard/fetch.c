@@ -42,9 +42,10 @@ struct fetch_run {
     uint64_t began;
     bool min_one;
     bool own_limit;            // `left` began below the client's limit
+    bool budget_spent;         // a batch did not fit `left`, so no disk is read any more
     bool cut_short;            // a part was skipped for the shard's own reasons
     uint32_t served, unserved; // the last part that got records, and the first that was skipped; or NO_PART
-    uint32_t spent_dirs;       // bits: log directories whose disk is not read any more
+    uint32_t short_dirs;       // bits: log directories whose read cache had no memory
     struct cache *short_cache; // the last one that had no memory
     struct cache_ticket ticket;
     struct part *part; // that is being read
@@ -272,14 +273,14 @@ static void part_skip(struct fetch_run *run, struct shard_fetch_part *fp, bool o
 static void part_without_memory(struct fetch_run *run, struct shard_fetch_part *fp)
 {
     run->short_cache = run->part->s->env.cache;
-    run->spent_dirs |= 1u << run->part->s->cfg.dir_no;
+    run->short_dirs |= 1u << run->part->s->cfg.dir_no;
     part_skip(run, fp, true);
 }
 
 static void part_on_disk(struct fetch_run *run, struct shard_fetch_part *fp)
 {
     if (run->pass != SHARD_READ_MEMORY) {
-        part_skip(run, fp, true);
+        part_skip(run, fp, run->own_limit || !run->budget_spent);
         return;
     }
     uint64_t window = SL_MIN(run->part->s->env.cache->limit / 4, (uint64_t)run->s->cfg.fetch_window);
@@ -292,8 +293,7 @@ static void part_does_not_fit(struct fetch_run *run, struct shard_fetch_part *fp
 {
     bool spent = (int64_t)run->rd.max_bytes < fp->max_bytes;
     fp->skipped = true;
-    if (spent)
-        run->spent_dirs = UINT32_MAX;
+    run->budget_spent |= spent;
     if (spent || run->min_one) // else beginning with it would not help
         part_skip(run, fp, spent && run->own_limit);
 }
@@ -375,8 +375,7 @@ static void fetch_read_done(struct log_read *rd)
 static bool read_remote(struct fetch_run *run, struct shard_fetch_part *fp)
 {
     struct pin pin = {0};
-    if (run->pass == SHARD_READ_MEMORY || run->spent_dirs == UINT32_MAX ||
-        run->bytes >= run->s->cfg.fetch_window) {
+    if (run->pass == SHARD_READ_MEMORY || run->budget_spent || run->bytes >= run->s->cfg.fetch_window) {
         part_on_disk(run, fp);
         return true;
     }
@@ -393,7 +392,7 @@ static bool read_remote(struct fetch_run *run, struct shard_fetch_part *fp)
 static uint32_t disk_window(const struct fetch_run *run, struct shard *s)
 {
     uint32_t window = s->cfg.fetch_window;
-    if (run->spent_dirs >> s->cfg.dir_no & 1 || run->bytes >= window ||
+    if (run->budget_spent || run->short_dirs >> s->cfg.dir_no & 1 || run->bytes >= window ||
         (run->bytes && reactor_now(s->r) - run->began >= DISK_NS))
         return 0;
     if (SL_CANARY(FETCH_AWAITS_ITSELF))
@@ -507,9 +506,9 @@ static void fetch_go(struct fetch_run *run)
 static void pass_begin(struct fetch_run *run)
 {
     run->began = reactor_now(run->s->r);
-    run->visited = run->spent_dirs = 0;
+    run->visited = run->short_dirs = 0;
     run->unserved = NO_PART;
-    run->cut_short = false;
+    run->cut_short = run->budget_spent = false;
     run->short_cache = NULL;
     fetch_go(run);
 }

@@ -197,6 +197,7 @@ part_machine() {
     counted tests/clients/memory "$BUILD" "${all[@]}"
     counted tests/clients/overload "$BUILD" "${all[@]}"
     counted tests/clients/paused "$BUILD" "${all[@]}"
+    if long; then counted tests/clients/backlog "$BUILD"; fi
     counted tests/clients/open_files "$BUILD" "${all[@]}"
 }
 

@@ -166,3 +166,11 @@ void files_submit(struct log_env *env, enum files_lane lane, struct files_job *j
     if (list_linked(&job->node))
         reactor_count(env->r, METRIC_SEGMENT_OPEN_WAITS, 1);
 }
+
+void files_put_first(struct files_job *job)
+{
+    if (!list_linked(&job->node))
+        return;
+    list_remove(&job->node);
+    list_push_front(&job->env->files.waiting[job->lane], &job->node);
+}

@@ -66,5 +66,7 @@ struct files_job {
 // Calls `run` in a fiber of its own, never inside this call, when the jobs ahead of it in the lane leave a place.
 void files_submit(struct log_env *env, enum files_lane lane, struct files_job *job,
                   void (*run)(struct files_job *job));
+// Moves a job that was just submitted to the front of its lane, if it has to wait.
+void files_put_first(struct files_job *job);
 
 #endif

@@ -276,6 +276,51 @@ static void stuck(void **state)
     run_cold(105, fill_two, get_stuck);
 }
 
+// ---- waiting for memory ---------------------------------------------------------------------------------------------------------
+// Sends a fetch, and lets it finish or reach the queue.
+static void send_fetch(struct broker *b, struct stuck *x, int64_t offset)
+{
+    x->part = (struct shard_fetch_part){.topic_id = b->topics[1].id,
+                                        .fetch_offset = offset,
+                                        .max_bytes = 1,
+                                        .current_leader_epoch = -1,
+                                        .last_fetched_epoch = -1};
+    x->f =
+        (struct shard_fetch){.parts = &x->part, .n = 1, .max_bytes = 1, .min_one = true, .owner = &x->call};
+    uint64_t waits = metric(b, METRIC_COLD_WAITS);
+    t_send(b, SHARD_FETCH, &x->f, &x->call);
+    while (!x->call.done && metric(b, METRIC_COLD_WAITS) == waits)
+        fiber_sleep(T_SECOND / 10000);
+}
+
+// Fetches wait without a fiber, and get released memory in the order of their arrival.
+static void wait_in_turn(struct broker *b)
+{
+    enum { WAITING = 10, MOST = 100 };
+    struct stuck *x = calloc(MOST, sizeof(*x));
+    int n = 0;
+    for (; metric(b, METRIC_COLD_WAITS) < WAITING; n++) {
+        assert_true(n < MOST);
+        send_fetch(b, &x[n], 100 * (n + 1));
+    }
+    assert_int_equal(b->s->env.files.running[FILES_FETCHES], 0);
+    for (int i = 0; i < n; i++) {
+        assert_true(x[i].call.done && x[i].part.bytes > 0);
+        release(b, &x[i]);
+        fiber_sleep(T_SECOND / 20);
+        assert_true(i > WAITING / 2 || !x[n - 1].call.done);
+        for (int k = 1; k < n; k++)
+            assert_true(x[k - 1].call.done || !x[k].call.done);
+    }
+    assert_int_equal(cache_of(b)->pinned + cache_of(b)->promised, 0);
+    free(x);
+}
+
+static void waiters_are_served_in_order(void **state)
+{
+    run_cold(109, fill_two, wait_in_turn);
+}
+
 // ---- what went ------------------------------------------------------------------------------------------------------------------
 static void fill_rolling(struct broker *b)
 {
@@ -356,6 +401,7 @@ int main(void)
         cmocka_unit_test(scan_resistant),
         cmocka_unit_test(read_ahead),
         cmocka_unit_test(stuck),
+        cmocka_unit_test(waiters_are_served_in_order),
         cmocka_unit_test(removed),
         cmocka_unit_test(faults),
         cmocka_unit_test(registry_not_kept),
