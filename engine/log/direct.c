@@ -183,6 +183,7 @@ struct direct_choice direct_choose(struct log *l, struct segment *s, uint32_t po
     uint32_t from = joins ? SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK) : range_from(s, pos);
     bool completes_block = SL_ALIGN_DOWN(pos + bytes, (uint32_t)IO_BLOCK) > from;
     bool headless = from < pos || (from > pos && SL_CANARY(HEAD_NOWHERE));
+    SL_POINT_IF(completes_block && from > pos, "direct-write-after-head");
     if (completes_block)
         way.flags = headless ? JE_EDGES | JE_HEADLESS : JE_EDGES;
     way.step = !joins ? RUN_ENDS : completes_block ? RUN_GROWS : RUN_WAITS;

@@ -1,5 +1,6 @@
 // A log's memory: ends, segments, append on the data path. See log.h.
 #include "engine/base/sort.h"
+#include "engine/base/point.h"
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
@@ -352,6 +353,7 @@ void log_journal_head(struct log *l, struct segment *s, uint32_t pos, const uint
     if (l->touched == generation)
         return;
     l->touched = generation;
+    SL_POINT_IF(in, "block-reopened");
     if (!in || SL_CANARY(NO_PREFIX))
         return;
     struct jentry e = {.type = JE_PREFIX,

@@ -101,7 +101,7 @@ int log_fence_wait(struct log *l, uint64_t sequence, uint64_t until)
 int log_start_fenced(struct log *l, int64_t offset, uint64_t sequence, uint64_t until)
 {
     int rc = log_fence_wait(l, sequence, until);
-    SL_POINT_IF(!rc && l->durable.offset < offset, "start-passes-durable-end");
+    SL_POINT_IF(!rc && l->durable.offset < offset && !list_empty(&l->directs), "start-passes-durable-end");
     if (!rc)
         log_move_start(l, offset);
     return rc;

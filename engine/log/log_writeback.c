@@ -395,6 +395,7 @@ static int checkpoint_locked(struct log *l, uint64_t through, struct sbuf *out, 
             break;
         }
     }
+    SL_POINT_IF(l->durable.offset < l->appended.offset, "checkpoint-meets-appended");
     if (!rc && !SL_CANARY(DEFER_OVER_CHECKPOINT))
         log_flush(l); // the checkpoint counts when the journal and the ranges have all that it describes
     return rc ? rc : encode_checkpoint(l, out);

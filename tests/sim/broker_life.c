@@ -14,6 +14,7 @@
 #include "tests/sim/people.h"
 #include "tests/sim/sharers.h"
 #include "tests/sim/shortages.h"
+#include "tests/sim/steer.h"
 #include "tests/sim/tier/tiering.h"
 #include "tests/sim/index_cache.h"
 
@@ -30,7 +31,7 @@ static void config_metadata(struct run *r, struct config *c)
 {
     struct sl_rand g;
     sl_rand_seed(&g, run_salted_seed(r) * 53 + r->life_no); // another one for each run
-    if (r->seed % 2)
+    if (!CHOICE("metadata-trimmed", r->seed % 2 == 0))
         return;
     set(c, "internal.metadata.log.segment.bytes", "%lld", 4096 << sl_rand_below(&g, 3));
     set(c, "metadata.log.segment.ms", "%lld", sl_rand_chance(&g, 1, 2) ? 100 : 604800000);
@@ -145,7 +146,7 @@ struct blife *blife_start(struct run *r)
     SL_ASSERT(l);
     l->r = r;
     l->no = ++r->life_no;
-    struct bounds bounds = bounds_of_story(r, 1 + run_below(r, 4), SL_ARRAY_LEN(l->ios));
+    struct bounds bounds = bounds_of_story(r, CHOICE("reactors", 1 + run_below(r, 4)), SL_ARRAY_LEN(l->ios));
     l->n = bounds.reactors;
     l->cfg = config_make(r, &bounds);
     l->p = sim_process_create(r->w, r->host);

@@ -6,130 +6,206 @@
 #include "tests/sim/cluster/plots/plots.h"
 #include "tests/sim/progress/scripts.h"
 
-// A canary that is missing here has a plot (cluster/plots/plots.c).
+// Lists continue each other, and the last value of a choice counts.
+#define SET(choices)  " --set " choices
+#define SCRIPT(steps) " --script " steps
+
+// clang-format off
+#define PLAIN           " --without imitation,front,deletes"
+#define QUIET           PLAIN ",faults,tight-disk,caching,keyed" SET("lives=12")
+#define FAULTY          PLAIN ",tight-disk,caching,keyed --with faults" SET("lives=6")
+#define CACHING         PLAIN ",faults,tight-disk,keyed --with caching" SET("topic-caches=1,idempotent=0,direct=1")
+#define COMPACTED       PLAIN ",faults,caching --with keyed" SET("compacted=1,compaction-lag-ms=0,cleaner-ms=1") \
+                        SET("map-bytes=65536,segment-bytes=8192,max-batch=3000,slow-disk=0,lives=2")
+#define ONE_LOG         SET("topics=1,partitions=1")
+#define TORN            SET("torn-ppm=600000,unreadable-ppm=0") // a power cut garbles most sectors that are being written
+#define EAGER_WRITEBACK SET("direct=0,writeback-ms=1,dirty-bytes=4096")
+#define DIRECT_ROLLS    ONE_LOG SET("direct=1,segment-bytes=32768,max-batch=16000,late-seals=1,slow-disk=0,pause-us=1000")
+#define LEADER_RACES    "--follower" SET("leader-races=1,lives=0")
+#define READS_FAIL_IN_REPLAY FAULTY SET("unreadable-is-torn=0,recovery-bytes=8192,shards=1,slow-disk=0") \
+                        SCRIPT("checkpoint-written,within=20,kill,journal-file-replayed,fail-reads,journal-replayed,heal")
+
+// A whole broker on sound disks, with little other traffic.
+#define BACKDROP        QUIET " --without mistakes,bounds,crowds" SET("pause-us=100000,drive-breaks=0")
+#define QUIET_CLUSTER   " --origin formed --without wipes,mistakes,caching,faults,bounds,crowds" SET("troubles=0,extra-nodes=0")
+
+// `quorum-kind` is an enum quorum_kind, and `drill` an index of the list in quorum_drill.
+#define FORMED          "--quorum" SET("quorum-kind=0,troubles=0")
+#define ARBITER         "--quorum" SET("quorum-kind=3")
+
+// `scene` is an enum scene. OUTRUN: once, and only once, the source deletes records that were not copied.
+#define MIRROR          "--mirror" QUIET_CLUSTER SET("mirror-troubles=0,scene=0,source-outruns=0,source-deletes=1") \
+                        SET("source-writers=3,starts-high=1,early-producer=1")
+#define OUTRUN          MIRROR SET("source-outruns=1,source-deletes=0")
+
+// A canary that is missing here has a plot (cluster/plots/plots.c) or a crowd (progress/scripts.c).
 static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_ANSWER_BEFORE_DURABLE] = "",
-    [SL_CANARY_REPLAY_WITHOUT_LIFE_ID] = "",
+    [SL_CANARY_REPLAY_WITHOUT_LIFE_ID] = QUIET SET("lives=30,shards=1") SCRIPT("serving,within=30,kill"),
     [SL_CANARY_ZERO_PADDED_REPLAY] = "",
-    [SL_CANARY_REPLAY_UNBOUNDED] = "",
-    [SL_CANARY_LOCK_NOT_REGISTERED] = "",
-    [SL_CANARY_UNREADABLE_IS_TORN] = "--with faults",
-    [SL_CANARY_REREAD_ENDS_JOURNAL] = "",
-    [SL_CANARY_NO_PREFIX] = "",
-    [SL_CANARY_NO_SYNC_ON_RECOVERY] = "",
-    [SL_CANARY_NO_DIR_SYNC] = "",
-    [SL_CANARY_DIRECT_UNNAMED] = "--with direct",
-    [SL_CANARY_NAME_NOT_SYNCED] = "",
-    [SL_CANARY_RECYCLE_EARLY] = "",
-    [SL_CANARY_CHECKPOINT_SKIPS_DIRTY] = "",
-    [SL_CANARY_PART_BEFORE_FINISH] = "",
+    [SL_CANARY_REPLAY_UNBOUNDED] = QUIET SET("recovery-bytes=8192,lives=3") SCRIPT("serving,wait=50,kill"),
+    [SL_CANARY_LOCK_NOT_REGISTERED] = QUIET
+        SET("late-writes-ms=30,slow-disk=0,direct=0,writeback-ms=1000,dirty-bytes=1048576")
+        SET("max-batch=600,pause-us=20000")
+        SCRIPT("serving,wait=30,kill,entry-replaying,disk-write,kill,serving,wait=5,stop"),
+    [SL_CANARY_UNREADABLE_IS_TORN] = READS_FAIL_IN_REPLAY,
+    [SL_CANARY_REREAD_ENDS_JOURNAL] = READS_FAIL_IN_REPLAY,
+    [SL_CANARY_NO_PREFIX] = QUIET TORN EAGER_WRITEBACK SCRIPT("serving,block-reopened,within=20,power-cut"),
+    [SL_CANARY_NO_SYNC_ON_RECOVERY] = QUIET SET("bulk=0")
+        SCRIPT("serving,within=50,power-cut,serving,power-cut"),
+    [SL_CANARY_NO_DIR_SYNC] = QUIET SET("segment-bytes=65536,shards=1")
+        SCRIPT("segment-created,checkpoint-written,checkpoint-written,power-cut"),
+    [SL_CANARY_DIRECT_UNNAMED] = QUIET DIRECT_ROLLS SET("late-names=1")
+        SCRIPT("append-to-unnamed,within=3,power-cut"),
+    [SL_CANARY_NAME_NOT_SYNCED] = QUIET DIRECT_ROLLS SET("late-names=0")
+        SCRIPT("spare-renamed,within=3,power-cut"),
+    [SL_CANARY_RECYCLE_EARLY] = QUIET SET("direct=0") SCRIPT("checkpoint-written,within=10,power-cut"),
+    [SL_CANARY_CHECKPOINT_SKIPS_DIRTY] = QUIET
+        SET("shards=1,direct=0,segment-bytes=65536,dirty-bytes=1048576,writeback-ms=1000")
+        SCRIPT("checkpoint-meets-dirty,checkpoint-written,power-cut"),
+    [SL_CANARY_PART_BEFORE_FINISH] = QUIET
+        SET("shards=1,direct=0,segment-bytes=8192,max-batch=3000,late-seals=1,late-names=0")
+        SCRIPT("checkpoint-meets-unfinished,checkpoint-written,power-cut"),
     [SL_CANARY_LAZY_GROUP] = "",
     [SL_CANARY_PREPARE_STARVED] = "--saturated",
     [SL_CANARY_FLOOR_ONLY] = "--saturated",
     [SL_CANARY_DIRECT_NOT_TRIED] = "--shapes",
-    [SL_CANARY_SLOW_DIRECT_KEPT] = "--shapes",
-    [SL_CANARY_WAVES_DELAY_TRIAL] = "--shapes",
+    [SL_CANARY_SLOW_DIRECT_KEPT] = "--shapes"
+        SET("in-flight=700,value-bytes=1100,partitions=64,latency-us=550"),
+    [SL_CANARY_WAVES_DELAY_TRIAL] = "--shapes" SET("waves=1"),
     [SL_CANARY_DIRECT_NOT_AWAITED] = "--with direct",
     [SL_CANARY_RANGE_NOT_SYNCED] = "--with direct",
-    [SL_CANARY_DIRECT_OVER_BLOCK] = "--with direct",
-    [SL_CANARY_HEAD_NOWHERE] = "--with direct",
+    [SL_CANARY_DIRECT_OVER_BLOCK] = "--with direct" TORN SCRIPT("direct-write-after-head,within=3,power-cut"),
+    [SL_CANARY_HEAD_NOWHERE] = "--with direct" SCRIPT("direct-write-after-head,within=20,power-cut"),
     [SL_CANARY_REPLAY_REWRITES_HEAD] = "",
     [SL_CANARY_RUN_OPEN_AT_SEAL] = "--with direct",
     [SL_CANARY_INLINE_INSIDE_RUN] = "--with direct",
     [SL_CANARY_SMALL_BATCH_NOWHERE] = "--with direct",
     [SL_CANARY_FORMAT_NOT_RAISED] = "--with direct",
     [SL_CANARY_CONFIRM_EARLY] = "--with direct",
-    [SL_CANARY_TORN_SEGMENT_KEPT] = "",
-    [SL_CANARY_FENCE_LATE] = "",
-    [SL_CANARY_UNREAD_STARTS_IGNORED] = "",
-    [SL_CANARY_CRC_NOT_CHECKED] = "",
-    [SL_CANARY_OUT_OF_SEQUENCE] = "",
-    [SL_CANARY_HELD_ON_FULL_DISK] = "--with tight-disk",
-    [SL_CANARY_DELETED_SWAP_FAILS] = "",
-    [SL_CANARY_SWEEP_HOLDS_ALL] = "",
-    [SL_CANARY_SHORT_JOURNAL_FAILS] = "--with tight-disk",
+    [SL_CANARY_TORN_SEGMENT_KEPT] = CACHING TORN ONE_LOG
+        SET("lives=30,front=1,retention-bytes=0,slow-disk=1,segment-bytes=262144,max-batch=24000")
+        SET("flush-ms=10,pause-us=20000,files-max=0,late-names=0,slots=4")
+        SCRIPT("start-passes-durable-end,power-cut,serving,stop"),
+    [SL_CANARY_FENCE_LATE] = QUIET SET("front=1,slow-disk=0")
+        SCRIPT("fence-added,delay-commits=50,wait=20,power-cut"),
+    [SL_CANARY_UNREAD_STARTS_IGNORED] = FAULTY SET("front=1")
+        SCRIPT("serving,wait=50,stop,log-starts-loading,fail-reads,log-starts-loaded,heal"),
+    [SL_CANARY_CRC_NOT_CHECKED] = QUIET TORN SET("torn-ppm=100000,direct=0,max-batch=6000")
+        SCRIPT("serving,within=30,disk-write,power-cut"),
+    [SL_CANARY_OUT_OF_SEQUENCE] = QUIET SET("slots=4,slow-disk=1,max-group=4096,producers=5,pause-us=1000")
+        SCRIPT("serving,within=100,power-cut"),
+    [SL_CANARY_HELD_ON_FULL_DISK] = "--with tight-disk" SET("lives=2")
+        SCRIPT("serving,wait=30,fill-disk,wait=100,stop"),
+    [SL_CANARY_DELETED_SWAP_FAILS] = "--with tight-disk" COMPACTED SET("topics=1")
+        SCRIPT("compaction-swapping,fill-disk,wait=20,delete-topic,wait=20,stop"),
+    [SL_CANARY_SWEEP_HOLDS_ALL] = "--with tight-disk" COMPACTED SET("topics=3,shards=1")
+        SCRIPT("serving,wait=50,compaction-swapping,hold=100,wait=90,fill-disk,delete-topic,wait=20")
+        SCRIPT("stop"),
+    [SL_CANARY_SHORT_JOURNAL_FAILS] = "--with tight-disk --without faults" SET("copy-on-write=1,lives=16"),
     [SL_CANARY_SHORTAGE_IS_BROKEN] = "--with shortages",
-    [SL_CANARY_SHORTAGE_NOT_AWAITED] = "--with shortages",
+    [SL_CANARY_SHORTAGE_NOT_AWAITED] = "--with shortages" SET("shortage-ms=8000,lives=10,pause-us=20000"),
     [SL_CANARY_ONLY_EIO_IS_BROKEN] = "--with faults",
-    [SL_CANARY_SYNC_TRIED_AGAIN] = "--with faults",
-    [SL_CANARY_OWN_FAILURE_ONLY] = "",
-    [SL_CANARY_INDEX_BELIEVED] = "",
-    [SL_CANARY_CLEAN_TOO_EARLY] = "--with stops --without faults,tight-disk",
+    [SL_CANARY_SYNC_TRIED_AGAIN] = FAULTY
+        SCRIPT("serving,wait=30,segment-syncing,lose-syncs,segment-synced,heal,wait=20,stop"),
+    [SL_CANARY_OWN_FAILURE_ONLY] = FAULTY EAGER_WRITEBACK
+        SET("bulk=1,shards=4,topics=3,partitions=2,consumers=12,slow-disk=0,segment-bytes=65536")
+        SET("cache-bytes=65536")
+        SCRIPT("serving,wait=20,delete-topic,bulk-syncing,lose-syncs,bulk-synced,heal,wait=30,kill"),
+    [SL_CANARY_INDEX_BELIEVED] = QUIET ONE_LOG
+        SET("lives=2,rot=1,rot-in-index=1,rot-kind=3,segment-bytes=65536,max-batch=600")
+        SET("pause-us=20000"),
+    [SL_CANARY_CLEAN_TOO_EARLY] = QUIET SET("lives=4") SCRIPT("serving,within=20,stop,journal-removing,kill"),
     [SL_CANARY_BULK_NOT_SYNCED] = "",
-    [SL_CANARY_CACHING_NOT_SUBMITTED] = "",
-    [SL_CANARY_DEFER_LATE] = "--with caching",
+    [SL_CANARY_CACHING_NOT_SUBMITTED] = CACHING SET("flush-ms=1,lives=2,pause-us=20000")
+        SCRIPT("serving,wait=1500,kill"),
+    [SL_CANARY_DEFER_LATE] = CACHING SET("flush-ms=50,lives=3,pause-us=200000,producers=1")
+        SCRIPT("serving,wait=1500,kill"),
     [SL_CANARY_DEFER_OVERTAKEN] = "--follower --with caching",
-    [SL_CANARY_DEFER_OVER_CHECKPOINT] = "--with caching",
-    [SL_CANARY_DEFER_OVER_ROLL] = "--with caching",
-    [SL_CANARY_DEFER_OVER_STOP] = "--with caching",
-    [SL_CANARY_DEFER_STALLS_CUT] = "--follower --with caching",
-    [SL_CANARY_DEFER_STALLS_MOVE] = "--dirs --with caching",
-    [SL_CANARY_DEFER_UNBOOKED] = "--with caching",
+    [SL_CANARY_DEFER_OVER_CHECKPOINT] = CACHING SET("flush-ms=1000,shards=1,lives=12")
+        SCRIPT("checkpoint-meets-appended,checkpoint-written,power-cut"),
+    [SL_CANARY_DEFER_OVER_ROLL] = CACHING SET("flush-ms=1000,lives=12"),
+    [SL_CANARY_DEFER_OVER_STOP] = CACHING
+        SET("flush-ms=150000,lives=4,slow-disk=0,pause-us=20000,max-batch=600")
+        SCRIPT("serving,wait=50,stop"),
+    [SL_CANARY_DEFER_STALLS_CUT] = "--follower" CACHING SET("flush-ms=150000"),
+    [SL_CANARY_DEFER_UNBOOKED] = CACHING
+        SET("flush-ms=300,shards=1,partitions=8,topics=3,journal-bytes-most=0,segment-bytes=65536")
+        SET("lives=4,pause-us=100,producers=5,max-batch=600") SCRIPT("serving,wait=100,kill"),
     [SL_CANARY_PUBLISHED_CHANGES] = "",
     [SL_CANARY_CUT_UNFENCED] = "--follower",
     [SL_CANARY_CUT_NOT_SYNCED] = "--follower",
     [SL_CANARY_CUT_IN_FLIGHT] = "--follower",
-    [SL_CANARY_CUT_NO_PREFIX] = "--follower",
-    [SL_CANARY_SWAP_AFTER_CUT] = "--follower",
+    [SL_CANARY_CUT_NO_PREFIX] = "--follower" QUIET TORN EAGER_WRITEBACK SET("lives=24")
+        SCRIPT("synced-bytes-truncated,within=10,power-cut"),
+    [SL_CANARY_SWAP_AFTER_CUT] = "--follower" QUIET SET("compacted=1,segment-bytes=8192,max-batch=3000"),
     [SL_CANARY_CUT_KEEPS_FLUSHED] = "--follower",
-    [SL_CANARY_CUT_KEEPS_SYNCED] = "--follower",
+    [SL_CANARY_CUT_KEEPS_SYNCED] = "--follower" QUIET TORN
+        SET("lives=30,direct=0,shards=1,segment-bytes=65536,max-batch=600,pause-us=1000,slow-disk=0")
+        SCRIPT("synced-bytes-truncated,checkpoint-written,power-cut"),
     [SL_CANARY_CUT_KEEPS_TXNINDEX] = "--follower",
     [SL_CANARY_CUT_KEEPS_PRODUCERS] = "--follower",
     [SL_CANARY_CUT_KEEPS_EPOCHS] = "--follower",
-    [SL_CANARY_REPORT_APPENDED] = "--follower",
+    [SL_CANARY_REPORT_APPENDED] = "--follower" QUIET SET("slow-disk=1"),
     [SL_CANARY_HW_ABOVE_OWN_DISK] = "--cluster",
-    [SL_CANARY_PENDING_NOT_COUNTED] = "--follower",
-    [SL_CANARY_EXPAND_BELOW_EPOCH_START] = "--follower",
+    [SL_CANARY_PENDING_NOT_COUNTED] = LEADER_RACES,
+    [SL_CANARY_EXPAND_BELOW_EPOCH_START] = LEADER_RACES,
     [SL_CANARY_GROW_BEFORE_H] = "--cluster",
-    [SL_CANARY_MOVE_BELOW_MIN_ISR] = "--cluster",
-    [SL_CANARY_SHRINK_UNCOMMITTED] = "--follower",
+    [SL_CANARY_MOVE_BELOW_MIN_ISR] = "--cluster" SET("min-isr=2"),
+    [SL_CANARY_SHRINK_UNCOMMITTED] = LEADER_RACES,
     [SL_CANARY_EPOCH_BY_FOLLOWER] = "--follower",
     [SL_CANARY_CUT_TO_HW] = "--cluster",
-    [SL_CANARY_COUNT_DIVERGING] = "--follower",
+    [SL_CANARY_COUNT_DIVERGING] = LEADER_RACES,
     [SL_CANARY_TAKE_NEWER_EPOCH] = "--follower",
     [SL_CANARY_BEGIN_AT_START] = "--follower",
-    [SL_CANARY_LAG_BY_APPENDED] = "--cluster",
-    [SL_CANARY_STALE_ROLE] = "--follower",
-    [SL_CANARY_COMPACT_NEWEST_GOES] = "--with keyed",
-    [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = "--with keyed",
-    [SL_CANARY_COMPACT_FORGETS_SEQUENCE] = "--with keyed",
-    [SL_CANARY_COMPACT_SWAP_UNSYNCED] = "--with keyed",
-    [SL_CANARY_RESEND_NOT_SEARCHED] = "",
+    [SL_CANARY_LAG_BY_APPENDED] = "--cluster" QUIET_CLUSTER SET("rush=1"),
+    [SL_CANARY_STALE_ROLE] = LEADER_RACES,
+    [SL_CANARY_COMPACT_NEWEST_GOES] = COMPACTED ONE_LOG SCRIPT("serving,wait=200,kill"),
+    [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = COMPACTED ONE_LOG SET("tombstone-ms=86400000,keys=24")
+        SCRIPT("serving,wait=200,kill"),
+    [SL_CANARY_COMPACT_FORGETS_SEQUENCE] = COMPACTED SET("idempotent=1,keys=2")
+        SCRIPT("serving,wait=200,kill"),
+    [SL_CANARY_COMPACT_SWAP_UNSYNCED] = COMPACTED SET("lives=6")
+        SCRIPT("compaction-swapping,within=5,power-cut"),
+    [SL_CANARY_RESEND_NOT_SEARCHED] = QUIET ONE_LOG SET("idempotent=1,pause-us=100")
+        SCRIPT("serving,within=30,kill,serving,kill"),
     [SL_CANARY_CONVERT_IGNORED] = "--with keyed",
-    [SL_CANARY_ABORTED_NOT_TOLD] = "--with keyed",
+    [SL_CANARY_ABORTED_NOT_TOLD] = COMPACTED SET("consumers=3") SCRIPT("serving,wait=200,kill"),
     [SL_CANARY_VOTE_NOT_SYNCED] = "--quorum",
     [SL_CANARY_COMMIT_OLD_EPOCH] = "--quorum",
     [SL_CANARY_APPLY_UNCOMMITTED] = "--quorum",
-    [SL_CANARY_FORM_BY_MAJORITY] = "--quorum",
-    [SL_CANARY_WIPED_VOTES] = "--quorum",
-    [SL_CANARY_QUORUM_COUNTS_DIVERGING] = "--quorum",
-    [SL_CANARY_QUORUM_NO_PREFIX] = "--quorum",
-    [SL_CANARY_QUORUM_STALL_UNNOTICED] = "--quorum",
-    [SL_CANARY_QUORUM_SLOW_IS_SILENT] = "--quorum",
-    [SL_CANARY_QUORUM_OLD_VOTERS_STAND] = "--quorum",
-    [SL_CANARY_QUORUM_OLD_LOG_REPLACED] = "--quorum",
-    [SL_CANARY_QUORUM_LOGGED_ADDRESS_ONLY] = "--quorum",
-    [SL_CANARY_QUORUM_HASTY_ELECTION] = "--quorum",
-    [SL_CANARY_ZK_DROPS_MAJORITY] = "--quorum",
-    [SL_CANARY_ZK_EPOCH_RESTARTS] = "--quorum",
-    [SL_CANARY_ZK_LOSS_DECIDES] = "--quorum",
-    [SL_CANARY_ZK_LOSS_IS_NO] = "--quorum",
-    [SL_CANARY_ZK_EMPTY_WINS] = "--quorum",
-    [SL_CANARY_META_CUT_EARLY] = "--broker",
-    [SL_CANARY_COORD_ANSWERS_EARLY] = "--groups",
-    [SL_CANARY_COORD_NO_FENCE] = "--groups",
+    [SL_CANARY_FORM_BY_MAJORITY] = FORMED,
+    [SL_CANARY_WIPED_VOTES] = FORMED SET("loses-disks=1,extra-nodes=0,troubles=160"),
+    [SL_CANARY_QUORUM_COUNTS_DIVERGING] = FORMED SET("extra-nodes=0,drill=8"),
+    [SL_CANARY_QUORUM_NO_PREFIX] = "--quorum" SET("quorum-fault=5,troubles=100"),
+    [SL_CANARY_QUORUM_STALL_UNNOTICED] = FORMED SET("drill=0"),
+    [SL_CANARY_QUORUM_SLOW_IS_SILENT] = FORMED SET("drill=2"),
+    [SL_CANARY_QUORUM_OLD_VOTERS_STAND] = FORMED SET("drill=5"),
+    [SL_CANARY_QUORUM_OLD_LOG_REPLACED] = FORMED SET("drill=5"),
+    [SL_CANARY_QUORUM_LOGGED_ADDRESS_ONLY] = FORMED SET("drill=4"),
+    [SL_CANARY_QUORUM_HASTY_ELECTION] = FORMED SET("drill=7"),
+    [SL_CANARY_ZK_DROPS_MAJORITY] = ARBITER SET("troubles=0,drill=3,extra-nodes=1"),
+    [SL_CANARY_ZK_EPOCH_RESTARTS] = ARBITER SET("loses-disks=1,troubles=120"),
+    [SL_CANARY_ZK_LOSS_DECIDES] = ARBITER,
+    [SL_CANARY_ZK_LOSS_IS_NO] = ARBITER,
+    [SL_CANARY_ZK_EMPTY_WINS] = ARBITER SET("loses-disks=0,troubles=160"),
+    [SL_CANARY_META_CUT_EARLY] = "--broker" BACKDROP SET("metadata-trimmed=1")
+        SCRIPT("serving,metadata-snapshot-writing,hold=500,wait=200,kill"),
+    [SL_CANARY_COORD_ANSWERS_EARLY] = "--groups" BACKDROP SET("slow-disk=1,lives=4")
+        SCRIPT("serving,wait=500,delay-commits=200,wait=100,power-cut"),
+    [SL_CANARY_COORD_NO_FENCE] = "--groups" BACKDROP SET("lives=1") SCRIPT("serving,wait=6000,kill"),
     [SL_CANARY_COORD_FORGETS] = "--groups",
     [SL_CANARY_COORD_TWO_OWNERS] = "--groups",
-    [SL_CANARY_COORD_NO_EPOCH_FENCE] = "--groups",
+    [SL_CANARY_COORD_NO_EPOCH_FENCE] = "--groups" BACKDROP SET("lives=1") SCRIPT("serving,wait=6000,kill"),
     [SL_CANARY_SHARE_COMPACTED] = "--shares",
     [SL_CANARY_SHARE_START_NOT_WRITTEN] = "--shares",
     [SL_CANARY_SHARE_CUT_EARLY] = "--shares",
     [SL_CANARY_SHARE_ACK_EARLY] = "--shares",
     [SL_CANARY_SHARE_ANY_HOLDER] = "--shares",
-    [SL_CANARY_TXN_MARKER_EARLY] = "--txns",
-    [SL_CANARY_TXN_NEXT_EARLY] = "--txns",
-    [SL_CANARY_TXN_LISTED_LATE] = "--txns",
-    [SL_CANARY_TXN_OFFLINE_IS_DELETED] = "--txns --dirs",
+    [SL_CANARY_TXN_NEXT_EARLY] = "--txns" BACKDROP SET("slow-disk=1,reactors=3")
+        SCRIPT("transaction-deciding,wait=5,within=15,power-cut"),
+    [SL_CANARY_TXN_LISTED_LATE] = "--txns" BACKDROP SET("slow-disk=1,reactors=3")
+        SCRIPT("transaction-growing,within=8,power-cut"),
     [SL_CANARY_TXN_EPOCH_FIRST] = "--txns",
     [SL_CANARY_TXN_MARKER_UNCHECKED] = "--txns",
     [SL_CANARY_TXN_REFUSAL_UNLOADS] = "--txns",
@@ -138,56 +214,62 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_TXN_BATCHES_OVERTAKE] = "--txns",
     [SL_CANARY_TXN_REFUSAL_FORGOTTEN] = "--txns",
     [SL_CANARY_COORD_EPOCH_KEPT] = "--txns",
-    [SL_CANARY_APPEND_AT_ANY_END] = "--mirror",
-    [SL_CANARY_APPEND_AT_FIRST_ONLY] = "--mirror",
-    [SL_CANARY_APPEND_AT_ANY_TOPIC] = "--mirror",
+    [SL_CANARY_APPEND_AT_ANY_END] = MIRROR SET("copiers=2"),
+    [SL_CANARY_APPEND_AT_FIRST_ONLY] = MIRROR SET("copiers=2"),
+    [SL_CANARY_APPEND_AT_ANY_TOPIC] = MIRROR,
     [SL_CANARY_REGISTRY_TRUSTS_CONFLICT] = "--registry",
     [SL_CANARY_REGISTRY_FORGETS_HIGHEST] = "--registry",
     [SL_CANARY_REGISTRY_READS_STALE] = "--registry",
     [SL_CANARY_REGISTRY_KEEPS_VERDICT] = "--registry",
     [SL_CANARY_REGISTRY_TAKES_PRODUCE] = "--registry",
-    [SL_CANARY_MIRROR_TAKES_PRODUCE] = "--mirror",
-    [SL_CANARY_MIRROR_WRITES_MARKERS] = "--mirror",
-    [SL_CANARY_MIRROR_LEAVES_GAPS] = "--mirror",
-    [SL_CANARY_MIRROR_AHEAD_OUT_OF_RANGE] = "--mirror",
-    [SL_CANARY_FILLER_STAMPED_NOW] = "--mirror",
-    [SL_CANARY_FILLER_EMPTIED] = "--mirror",
-    [SL_CANARY_MIRROR_TRUSTS_CONFLICT] = "--mirror",
-    [SL_CANARY_MIRROR_NO_COMPARE] = "--mirror",
-    [SL_CANARY_MIRROR_NO_PIN] = "--mirror",
-    [SL_CANARY_MIRROR_COPIES_ABORTED] = "--mirror",
-    [SL_CANARY_MIRROR_KEEPS_PRODUCER] = "--mirror",
-    [SL_CANARY_MIRROR_NO_FILLER] = "--mirror",
-    [SL_CANARY_MIRROR_NO_TRIM] = "--mirror",
-    [SL_CANARY_MIRROR_COMMITS_EPOCH] = "--mirror",
-    [SL_CANARY_MIRROR_COMMITS_AHEAD] = "--mirror",
-    [SL_CANARY_MIRROR_REWINDS_GROUP] = "--mirror",
-    [SL_CANARY_MIRROR_OWN_RETENTION] = "--mirror",
-    [SL_CANARY_MIRROR_NEVER_STALE] = "--mirror",
-    [SL_CANARY_MIRROR_NO_GAP] = "--mirror",
-    [SL_CANARY_MIRROR_PROMOTES_EARLY] = "--mirror",
-    [SL_CANARY_MIRROR_SIZE_CHECKED] = "--mirror",
-    [SL_CANARY_MIRROR_TIME_CHECKED] = "--mirror",
-    [SL_CANARY_MIRROR_RESTAMPS] = "--mirror",
-    [SL_CANARY_MIRROR_SETTING_DELETED] = "--mirror",
-    [SL_CANARY_MIRROR_LATE_UNSEEN] = "--mirror",
-    [SL_CANARY_MIRROR_GAP_IS_COPIED] = "--mirror",
-    [SL_CANARY_MIRROR_MISSED_UNSEEN] = "--mirror",
-    [SL_CANARY_MIRROR_SKIP_UNSAVED] = "--mirror",
-    [SL_CANARY_MIRROR_MISSED_REPLACED] = "--mirror",
-    [SL_CANARY_MIRROR_TRUSTS_OFFSETS] = "--mirror",
-    [SL_CANARY_MIRROR_COPIES_DELETIONS] = "--mirror",
-    [SL_CANARY_MIRROR_KEEPS_START] = "--mirror",
-    [SL_CANARY_MIRROR_DELETES_TOPIC] = "--mirror",
-    [SL_CANARY_MIRROR_ADOPTS] = "--mirror",
+    [SL_CANARY_MIRROR_TAKES_PRODUCE] = MIRROR,
+    [SL_CANARY_MIRROR_WRITES_MARKERS] = MIRROR,
+    [SL_CANARY_MIRROR_LEAVES_GAPS] = MIRROR,
+    [SL_CANARY_MIRROR_AHEAD_OUT_OF_RANGE] = MIRROR,
+    [SL_CANARY_FILLER_STAMPED_NOW] = MIRROR,
+    [SL_CANARY_FILLER_EMPTIED] = MIRROR,
+    [SL_CANARY_MIRROR_TRUSTS_CONFLICT] = MIRROR SET("copiers=2"),
+    [SL_CANARY_MIRROR_NO_COMPARE] = MIRROR SET("scene=2,copiers-away=1,source-writers=1"),
+    [SL_CANARY_MIRROR_NO_PIN] = MIRROR SET("scene=3,copiers-away=1"),
+    [SL_CANARY_MIRROR_COPIES_ABORTED] = MIRROR,
+    [SL_CANARY_MIRROR_KEEPS_PRODUCER] = MIRROR,
+    [SL_CANARY_MIRROR_NO_FILLER] = MIRROR,
+    [SL_CANARY_MIRROR_NO_TRIM] = OUTRUN,
+    [SL_CANARY_MIRROR_COMMITS_EPOCH] = MIRROR,
+    [SL_CANARY_MIRROR_COMMITS_AHEAD] = OUTRUN SET("scene=1,copy-behind=0,copiers=1,killed-promotions=0")
+        SCRIPT("copiers-outrun,mirror-locating,hold=10000,end"),
+    [SL_CANARY_MIRROR_REWINDS_GROUP] = MIRROR,
+    [SL_CANARY_MIRROR_OWN_RETENTION] = MIRROR,
+    [SL_CANARY_MIRROR_NEVER_STALE] = MIRROR SET("scene=4,starts-high=0,source-writers=1"),
+    [SL_CANARY_MIRROR_NO_GAP] = MIRROR SET("scene=1"),
+    [SL_CANARY_MIRROR_PROMOTES_EARLY] = MIRROR SET("open-transaction=1,copy-behind=0"),
+    [SL_CANARY_MIRROR_SIZE_CHECKED] = MIRROR,
+    [SL_CANARY_MIRROR_TIME_CHECKED] = MIRROR,
+    [SL_CANARY_MIRROR_RESTAMPS] = MIRROR SET("append-time=1"),
+    [SL_CANARY_MIRROR_SETTING_DELETED] = MIRROR,
+    [SL_CANARY_MIRROR_LATE_UNSEEN] = MIRROR,
+    [SL_CANARY_MIRROR_GAP_IS_COPIED] = MIRROR
+        SET("scene=1,copy-behind=1,source-isolated=0,killed-promotions=3,source-deletes=0"),
+    [SL_CANARY_MIRROR_MISSED_UNSEEN] = OUTRUN,
+    [SL_CANARY_MIRROR_SKIP_UNSAVED] = OUTRUN SET("copiers=1")
+        SCRIPT("copiers-outrun,mirror-skipping,mirror-reporting,hold=5000,wait=500,kill,end"),
+    [SL_CANARY_MIRROR_MISSED_REPLACED] = OUTRUN SET("copiers=2")
+        SCRIPT("copiers-outrun,mirror-locating,hold=1000,end"),
+    [SL_CANARY_MIRROR_TRUSTS_OFFSETS] = MIRROR SET("wrong-offsets=1,source-writers=1,source-deletes=0"),
+    [SL_CANARY_MIRROR_COPIES_DELETIONS] = OUTRUN,
+    [SL_CANARY_MIRROR_KEEPS_START] = MIRROR,
+    [SL_CANARY_MIRROR_DELETES_TOPIC] = MIRROR SET("scene=3,copiers-away=0"),
+    [SL_CANARY_MIRROR_ADOPTS] = MIRROR SET("namesake=1"),
     [SL_CANARY_TIER_ABOVE_HW] = "--tier --cluster",
-    [SL_CANARY_TIER_ABOVE_LSO] = "--tier --txns",
+    [SL_CANARY_TIER_ABOVE_LSO] = "--tier --txns --without store-faults" BACKDROP
+        SET("lives=1,segment-bytes=4096,max-batch=1024") SCRIPT("serving,wait=3000,kill"),
     [SL_CANARY_TIER_FILE_LATE] = "--tier",
     [SL_CANARY_DIR_MADE_ANEW] = "--dirs",
     [SL_CANARY_MOVE_NO_ENTRY] = "--dirs",
     [SL_CANARY_MOVE_NOT_SYNCED] = "--dirs",
-    [SL_CANARY_TIER_IDS_REUSED] = "--tier",
+    [SL_CANARY_TIER_IDS_REUSED] = "--tier" SET("restore=1"),
 };
+// clang-format on
 
 const char *canary_story(enum sl_canary c)
 {

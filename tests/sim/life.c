@@ -301,7 +301,9 @@ static void check_extending(struct life *l)
 
 static void check_online(struct life *l)
 {
-    if (shortages_on(l->r) && l->serving && !reactor_group_stopping(l->g) && store_failed(l->store))
+    if (!l->serving || reactor_group_stopping(l->g) || !store_failed(l->store))
+        return;
+    if (shortages_on(l->r) || store_failed(l->store) == -ENOSPC)
         run_fail(l->r, "a shortage has taken the directory offline: %s", strerror(-store_failed(l->store)));
 }
 

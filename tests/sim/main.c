@@ -407,7 +407,7 @@ static bool run_canary(const struct options *o, enum sl_canary c)
     }
     bool rare = s.noticed < o->rate || s.tried > RARE_SEEDS * s.noticed;
     printf("canary %-24s noticed: %" PRIu64 " of %" PRIu64 " seeds (%s%sseed %" PRIu64 ")%s\n", name,
-           s.noticed, s.tried, story, story[0] ? " --" : "--", s.seed,
+           s.noticed, s.tried, story + (story[0] == ' '), story[0] ? " --" : "--", s.seed,
            rare ? ", too rarely: steer its story" : "");
     return s.noticed >= o->rate;
 }

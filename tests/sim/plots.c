@@ -272,6 +272,16 @@ static void first_batch_refused(struct plots *p)
     ended(p, end(p, OLD));
 }
 
+// The decision has raised the epoch, and the producer has not heard of that.
+static void end_is_repeated(struct plots *p)
+{
+    begin(p, "end-repeated");
+    struct kp_end_txn_request again = {kp_str_of(p->name), p->pid, p->epoch, true};
+    struct sent *ending = end_slowly(p, NEW);
+    ended(p, post(p, SIDE, KEY_END_TXN, 4 + NEW, &again));
+    ended(p, ending);
+}
+
 // ---- the whole -------------------------------------------------------------------------------------------------------
 static void play(void *arg)
 {
@@ -285,6 +295,7 @@ static void play(void *arg)
     client_leaves(p);
     batches_wait(p);
     first_batch_refused(p);
+    end_is_repeated(p);
     for (int i = 0; i < LINKS; i++)
         dial_end(&p->links[i]);
     arena_free(&p->arena);

@@ -225,7 +225,7 @@ static void fault(struct quorum *all)
 {
     struct run *r = all->run;
     struct qnode *n = victim(all);
-    uint32_t id = (uint32_t)n->key.id, dice = run_below(r, 22);
+    uint32_t id = (uint32_t)n->key.id, dice = CHOICE("quorum-fault", run_below(r, 22));
     if (dice < 5) {
         qnode_crash(n, dice < 3);
     } else if (dice < 6) {

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "engine/batch/record.h"
+#include "engine/io/write_path.h"
 #include "engine/shard/start.h"
 #include "tests/sim/steer.h"
 
@@ -281,10 +282,33 @@ static uint32_t draw(struct sl_rand *g, double low, double high)
     return (uint32_t)(low * pow(high / low, (double)sl_rand_below(g, 1000) / 1000));
 }
 
+// A disk is saturated, and write-back comes in waves, in which the producers are slow. A drawn load seldom keeps such a rhythm, so the
+// measurements are made up: for three periods commits have the disk, and for two a fifth of it.
+static void check_waves(struct run *r)
+{
+    enum { PERIODS_A_SECOND = 10, BYTES = DISK_BYTES_PER_S / PERIODS_A_SECOND };
+    struct write_path path = {0};
+    for (uint64_t i = 0; !write_path_is_direct(&path); i++) {
+        uint64_t records = i % 5 < 3 ? BYTES : BYTES / 5, ns = SECOND / PERIODS_A_SECOND;
+        write_path_count_write(&path, BYTES);
+        write_path_count_group(&path, records, records);
+        write_path_observe(&path, (i + 1) * ns, ns, true);
+        if (i > PERIODS_A_SECOND) {
+            fprintf(stderr, "FAILED seed=%llu: direct writes are not tried while write-back comes in waves\n",
+                    (unsigned long long)r->seed);
+            _exit(1);
+        }
+    }
+}
+
 void story_shapes(struct run *r)
 {
     enum { FLYING = 64, WINDOW_BYTES_MAX = 4 << 20 };
     struct sl_rand g;
+    if (CHOICE("waves", false)) {
+        check_waves(r);
+        return;
+    }
     sl_rand_seed(&g, run_salted_seed(r));
     struct load load = {.batches = UINT32_MAX, .as_volume = true};
     load.partitions = CHOICE("partitions", draw(&g, 1, PARTITIONS_MAX));

@@ -250,7 +250,6 @@ static void steer_knobs(struct knobs *k)
     STEER("lives", k->lives);
     STEER("front", k->front);
     STEER("retention-bytes", k->retention_bytes);
-    STEER("retention-ms", k->retention_ms);
     STEER("cleaner-ms", k->cleaner_ms);
     STEER("map-bytes", k->map_bytes);
     STEER("cache-bytes", k->cache_bytes);
@@ -266,15 +265,17 @@ static void world_config(struct sim_config *c, uint64_t seed, bool slow)
     if (CHOICE("slow-disk", sl_rand_chance(&g, 1, 3) || slow)) { // a slow disk: much is in flight
         c->disk_write = (struct sim_latency){200000, 4000000, 60000000, 20000};
         c->disk_sync = (struct sim_latency){500000, 8000000, 100000000, 20000};
-    } else if (CHOICE("fast-disk", sl_rand_chance(&g, 1, 3))) { // a very fast one
+    } else if (sl_rand_chance(&g, 1, 3)) { // a very fast one
         c->disk_write = (struct sim_latency){1000, 10000, 0, 0};
         c->disk_sync = (struct sim_latency){2000, 20000, 0, 0};
         c->disk_read = (struct sim_latency){1000, 10000, 0, 0};
     }
     c->turn_max_ns = sl_rand_chance(&g, 1, 2) ? 5000 : 100000;
-    c->late_ns = sl_rand_chance(&g, 1, 2) ? 80 * MS : SEC;
+    c->late_ns = CHOICE("late-writes-ms", sl_rand_chance(&g, 1, 2) ? 80u : 1000u) * MS;
     c->trace_records = 4096;
     c->faults.unreadable = CHOICE("unreadable-ppm", 300000u);
+    STEER("torn-ppm", c->faults.garbage_in_flight);
+    STEER("torn-ppm", c->faults.garbage_unsynced);
     c->recv_buffers = 16;
     c->recv_size = 1024;
     c->sock_buffer = 16384;
@@ -301,7 +302,7 @@ void story_faults_on(struct run *r)
         f->eio_sync = run_chance(r, 1, 16) ? 500 : 0;
     }
     f->no_thread = r->k.faults && (r->seed + r->life_no) % 4 == 0 ? 2000 : 0;
-    sim_disk_set_cow(r->host, (r->seed + r->life_no) % 3 == 0);
+    sim_disk_set_cow(r->host, CHOICE("copy-on-write", (r->seed + r->life_no) % 3 == 0));
     if (r->k.tight_disk)
         sim_disk_set_capacity(r->host,
                               run_chance(r, 1, 2) ? sim_disk_used(r->host) + 4096u * run_below(r, 256) : 0);

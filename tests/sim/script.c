@@ -58,7 +58,7 @@ static void delay_commits(uint64_t ns)
 
 static void fill_disk(void)
 {
-    sim_disk_set_capacity(script.r->host, sim_disk_used(script.r->host));
+    sim_world_faults(script.r->w)->enospc = ALWAYS_PPM; // deletions do not help
 }
 
 static void fail_reads(void)
@@ -74,9 +74,8 @@ static void lose_syncs(void)
 void script_heal(void)
 {
     struct sim_faults *f = sim_world_faults(script.r->w);
-    f->eio_read = f->lost_sync = 0;
+    f->eio_read = f->lost_sync = f->enospc = 0;
     f->writes_wait_until = 0;
-    sim_disk_set_capacity(script.r->host, 0);
 }
 
 static void end(void)

@@ -2,6 +2,7 @@
 #include "tests/sim/shortages.h"
 
 #include "engine/io/shortage.h"
+#include "tests/sim/steer.h"
 #include "tests/sim/story.h"
 
 static const uint64_t LONGEST_NS = 20 * SEC;
@@ -27,7 +28,8 @@ uint64_t shortages_strike(struct run *r, struct sim_host *h, uint32_t one_in, ui
     uint64_t ns = 0;
     if (run_chance(r, 1, one_in)) {
         uint32_t what = run_below(r, 4);
-        ns = MS * (1 + run_below(r, run_chance(r, 1, 2) ? 300 : (uint32_t)(most_ns / MS)));
+        ns = MS *
+             (CHOICE("shortage-ms", 1 + run_below(r, run_chance(r, 1, 2) ? 300 : (uint32_t)(most_ns / MS))));
         s.no_descriptors_until = what < 3 ? sim_now_ns(r->w) + ns : 0;
         s.no_memory_until = what > 1 ? sim_now_ns(r->w) + ns : 0;
         r->shortage_lasted |= ns >= PATIENCE_NS;

@@ -15,6 +15,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/point.h"
 #include "engine/coord/groups/group.h"
 #include "engine/coord/txn/remote.h"
 #include "engine/batch/record.h"
@@ -390,6 +391,7 @@ static void finish_begin(struct txns_env *env, struct txn_entry *e)
     list_init(&f->durable.node);
     arena_init(&f->durable.arena, 0);
     f->durable.home = decided;
+    SL_POINT("transaction-deciding");
     if (SL_CANARY(TXN_MARKER_EARLY)) {
         ready_push(env->r, &f->go);
         return;

@@ -4,6 +4,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/point.h"
 #include "engine/coord/groups/group.h"
 
 #include "proto/gen/add_partitions_to_txn_request.h"
@@ -196,6 +197,7 @@ static int16_t add_all(struct txn_entry *e, struct coord_req *q, const add_reque
         for (int32_t k = 0; k < in->topics[i].partitions_n; k++)
             news |=
                 txn_add(&e->m, in->topics[i].name, in->topics[i].partitions[k], q->txn_version, txns_now(ts));
+    SL_POINT_IF(news, "transaction-growing");
     if (news)
         txns_changed(e);
     q->ticket = e->work ? e->work->ticket : 0;

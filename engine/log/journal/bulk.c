@@ -22,6 +22,7 @@ int bulk_end(struct bulk *b)
     SL_POINT("bulk-syncing");
     if (!SL_CANARY(BULK_NOT_SYNCED))
         rc = fio_syncfs(b->dir);
+    SL_POINT("bulk-synced");
     // Names that syncfs handed to the drive may be in its cache still: a sync empties that.
     if (!rc)
         rc = fio_fsync(b->dir, false);

@@ -230,7 +230,6 @@ int replay_chain(struct replay_chain *c)
         SL_POINT("journal-file-replayed");
         c->last_generation = generation++;
     }
-    SL_POINT("journal-replayed");
     rc = SL_CANARY(REREAD_ENDS_JOURNAL) ? 0 : unread_heads(c); // the walk has read them again
     if (rc)
         return rc;
@@ -238,5 +237,7 @@ int replay_chain(struct replay_chain *c)
     if (!last && c->n > 0)
         last = &c->files[0];
     set_break(c, last);
-    return c->failed ? c->failed : judge_break(c, &cur, last);
+    rc = c->failed ? c->failed : judge_break(c, &cur, last);
+    SL_POINT("journal-replayed");
+    return rc;
 }

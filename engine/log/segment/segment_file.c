@@ -344,6 +344,7 @@ int segment_sync_file(struct segment *s, bool datasync)
     int rc = s->sync_failed ? -EIO : fio_fsync(s->file, datasync);
     if (rc && SL_CANARY(SYNC_TRIED_AGAIN))
         rc = fio_fsync(s->file, datasync);
+    SL_POINT("segment-synced");
     s->sync_failed = rc == -EIO;
     fiber_unlock(&s->sync_lock);
     return rc;

@@ -2,6 +2,7 @@
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/point.h"
 #include "engine/raft/format.h"
 
 #include <stdio.h>
@@ -41,6 +42,7 @@ static void snapshot_write(struct meta *m)
     int rc = rs.rc ? rs.rc : encode(m, &rs, now, &bytes);
     if (SL_CANARY(META_CUT_EARLY))
         (void)meta_start_log_at(m, id.offset);
+    SL_POINT("metadata-snapshot-writing");
     rc = rc ? rc : fio_write_file(path, bytes.data, bytes.len);
     if (rc)
         sl_log(SL_WARN, "meta", "no snapshot was written path=%s: %s", path, strerror(-rc));

@@ -176,10 +176,7 @@ static inline bool cluster_is_backdrop(const struct run *r)
     return r->mirror || r->registry;
 }
 // These seeds begin with a rush on steady, slow disks, in which no follower may fall out of sync.
-static inline bool cluster_has_rush(uint64_t seed)
-{
-    return seed % 64 == 1;
-}
+bool cluster_has_rush(uint64_t seed);
 static inline bool cluster_has_zookeeper(const struct cluster *c)
 {
     return c->origin == ORIGIN_ZOOKEEPER || c->origin == ORIGIN_ZOOKEEPER_GROWN;

@@ -22,6 +22,11 @@ bool cluster_has(const struct cluster *c, uint32_t part)
     return !(c->r->without & part);
 }
 
+bool cluster_has_rush(uint64_t seed)
+{
+    return CHOICE("rush", seed % 64 == 1);
+}
+
 // In one of so many seeds, or as --with and --without say.
 static bool sometimes(struct cluster *c, uint32_t part, uint32_t one_in)
 {

@@ -263,7 +263,7 @@ void source_outrun_copiers(struct actor *a)
     struct mirroring *x = a->x;
     for (uint32_t before = x->stored[0].n; x->stored[0].n < before + 2;)
         fiber_sleep(10 * MS);
-    while (!delete_records(a, 0, x->acknowledged[0]))
+    while (!delete_records(a, 0, x->acknowledged[0] - 1)) // mostly inside a batch
         actor_retry(a);
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "tests/sim/cluster/setting.h"
+#include "tests/sim/steer.h"
 
 bool actor_set(struct actor *a, const char *topic, const char *key, const char *value)
 {
@@ -127,7 +128,7 @@ void target_start_clients(struct mirroring *x)
 {
     mirroring_spawn(x, reader, x);
     mirroring_spawn(x, operator_of_mirrors, x);
-    if (run_chance(x->r, 1, 2))
+    if (CHOICE("early-producer", run_chance(x->r, 1, 2)))
         mirroring_spawn(x, early_producer, x);
     if (x->namesake)
         mirroring_spawn(x, owner_of_namesake, x);

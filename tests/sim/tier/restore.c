@@ -14,6 +14,7 @@
 #include "proto/gen/produce_response.h"
 #include "tests/sim/broker_life.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/steer.h"
 
 enum { TRIES = 500 };
 
@@ -195,7 +196,7 @@ static void check_fiber(void *arg)
 
 void tiering_restore(struct tiering *t)
 {
-    if (!t || !t->moment.n || t->r->seed % 4 != 2)
+    if (!t || !t->moment.n || !CHOICE("restore", t->r->seed % 4 == 2))
         return;
     struct run *r = t->r;
     struct restoring x = {.t = t};

@@ -152,17 +152,20 @@ void plot_epoch_overtakes_watermark(struct stage *s)
 {
     static const char *const SESSIONS[] = {"max.incremental.fetch.session.cache.slots", "1000", NULL};
     s->settings = SESSIONS;
+    s->one_reactor = true; // "u" keeps the fetch session of "t" alive
+    s->c.racks = true;     // followers serve consumers, so the leader sends each high watermark at once
     stage_allow_hangs(s);
     stage_up(s, "4123");
     stage_create(s, "t", "123", "2");
     stage_create(s, "u", "123", "2");
+    stage_pass(s, SEC); // the first fetches of a partition wait only briefly
     disks_freeze(&s->c, stage_node(s, 3), DISK_DATA, true);
     stage_begin_write(s, "t");
     stage_pass(s, 100 * MS);
     sim_link_cut(s->r->w, 1, 2, true);
     disks_repair(&s->c, stage_node(s, 3));
     STAGE_AWAIT(s, !sum_over_replicas(s, 1, add_uncommitted), "the record is not committed");
-    stage_pass(s, 500 * MS);
+    stage_pass(s, 500 * MS); // a fetch that is not overdue would be cancelled
     stage_move(s, "t", "12");
     stage_pass(s, 200 * MS);
     sim_link_cut(s->r->w, 1, 2, false);

@@ -211,6 +211,9 @@ static const struct plot {
     {plot_marker_overtakes_batch, SL_CANARY_TXN_NO_TICKET},
     {plot_standalone_cached_transaction, SL_CANARY_TXN_CACHED},
     {plot_transaction_index_removed, SL_CANARY_TXNINDEX_BELIEVED},
+    {plot_move_of_deferred_records, SL_CANARY_DEFER_STALLS_MOVE},
+    {plot_commit_on_frozen_disk, SL_CANARY_TXN_MARKER_EARLY},
+    {plot_marker_for_failed_disk, SL_CANARY_TXN_OFFLINE_IS_DELETED},
     {plot_compacted_by_kafka, SL_CANARY_NONE},
     {plot_short_leader_follows, SL_CANARY_NONE},
 };

@@ -324,20 +324,50 @@ void plot_missed_marker(struct stage *s)
         run_fail(s->r, "node 3 keeps an aborted record as if it were committed");
 }
 
+static const char *const ONE_COORDINATOR[] = {"transaction.state.log.replication.factor", "1",
+                                              "transaction.state.log.min.isr", "1", NULL};
+
+// The only replica of "t" is on another node than the coordinator.
+static struct batch_options begin_remote_transaction(struct stage *s)
+{
+    s->settings = ONE_COORDINATOR;
+    s->one_reactor = true;
+    stage_up(s, "4123");
+    struct batch_options o = transactional_producer(s);
+    int32_t leader = coordinator(s) % 3 + 1;
+    stage_create(s, "t", (char[]){(char)('0' + leader), 0}, "1");
+    STAGE_AWAIT(s, put(s, "key", "first", &o, -1) >= 0, "t takes no transaction");
+    o.base_sequence++;
+    return o;
+}
+
+// A coordinator that crashed now would abort the transaction.
+void plot_commit_on_frozen_disk(struct stage *s)
+{
+    stage_allow_hangs(s);
+    struct batch_options o = begin_remote_transaction(s);
+    struct kp_end_txn_request commit = {TXN_ID, o.producer_id, o.producer_epoch, true};
+    struct kp_end_txn_response ended;
+    struct machine *m = stage_node(s, coordinator(s));
+    int32_t leader = stage_leader(s, "t");
+    int64_t stable = fetch(s, leader, 0, "").last_stable_offset;
+    disks_freeze(&s->c, m, DISK_DATA, true);
+    struct stage_call *call = stage_begin_ask(s, m->id, KEY_END_TXN, 5, &commit, &ended);
+    stage_pass(s, 300 * MS);
+    if (fetch(s, leader, 0, "").last_stable_offset != stable)
+        run_fail(s->r, "consumers see a transaction whose commit is not durable");
+    disks_repair(&s->c, m);
+    SL_ASSERT(stage_await_answer(call));
+    STAGE_AWAIT(s, fetch(s, leader, 0, "").last_stable_offset > stable, "the transaction does not end");
+}
+
 // The coordinator has verified a batch, and its marker overtakes that response. Under the rules of transaction.version 0 the epoch
 // stays the same, so the batch would open a transaction that nobody ends.
 void plot_marker_overtakes_batch(struct stage *s)
 {
     struct produce late;
-    s->one_reactor = true;
-    stage_allow_hangs(s);
-    stage_up(s, "4123");
-    struct batch_options o = transactional_producer(s);
-    int32_t from = coordinator(s), leader = from % 3 + 1;
-    stage_create(s, "t", (char[]){(char)('0' + leader), 0}, "1");
-    STAGE_AWAIT(s, put(s, "key", "first", &o, -1) >= 0, "t takes no transaction");
-    stage_pass(s, 50 * MS);
-    o.base_sequence++;
+    struct batch_options o = begin_remote_transaction(s);
+    int32_t from = coordinator(s), leader = stage_leader(s, "t");
     produce_init(&late, s, "key", "late", &o);
     sim_link_delay(s->r->w, (uint32_t)from, (uint32_t)leader, 500 * MS);
     struct stage_call *call = stage_begin_ask(s, leader, KEY_PRODUCE, 11, &late.request, &late.response);
@@ -354,9 +384,7 @@ void plot_marker_overtakes_batch(struct stage *s)
 
 static struct batch_options begin_standalone_transaction(struct stage *s)
 {
-    static const char *const SETTINGS[] = {"transaction.state.log.replication.factor", "1",
-                                           "transaction.state.log.min.isr", "1", NULL};
-    s->settings = SETTINGS;
+    s->settings = ONE_COORDINATOR;
     s->c.standalone = true;
     stage_up(s, "1");
     stage_create(s, "t", "1", "1");
@@ -377,6 +405,30 @@ void plot_standalone_cached_transaction(struct stage *s)
         run_fail(s->r, "a transaction's batch is acknowledged, and the disk lacks it");
     disks_repair(&s->c, stage_node(s, 1));
     STAGE_AWAIT(s, put(s, "key", "second", &o, -1) >= 0, "the batch is never acknowledged");
+}
+
+// The marker must wait for the partition's disk.
+void plot_marker_for_failed_disk(struct stage *s)
+{
+    struct machine *m = stage_node(s, 1);
+    m->metadata_drive = true;
+    struct batch_options o = begin_standalone_transaction(s);
+    stage_stop(s, 1);
+    m->second_drive = 1;
+    stage_up(s, "1");
+    stage_stop(s, 1);
+    SL_ASSERT(!sim_disk_rename(m->host, "/data/t-0", "/data2/t-0"));
+    stage_up(s, "1");
+    stage_write(s, "t");
+    m->ails = m->ailed = true;
+    sim_disk_break_drive(m->host, STAGE_SECOND_DRIVE, true);
+    (void)stage_try_write(s, "t", -1); // the directory goes offline
+    abort_transaction(s, &o, 5);
+    stage_pass(s, SEC);
+    stage_power_cut(s, 1);
+    sim_disk_break_drive(m->host, STAGE_SECOND_DRIVE, false);
+    stage_up(s, "1");
+    STAGE_AWAIT(s, fetch(s, 1, 0, "").last_stable_offset > 1, "the transaction stays open");
 }
 
 void plot_transaction_index_removed(struct stage *s)

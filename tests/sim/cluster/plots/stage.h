@@ -15,6 +15,7 @@ enum {
     STAGE_SESSION_MS = 2000,
     STAGE_LAG_MS = 400,
     STAGE_ACKS = 64,
+    STAGE_SECOND_DRIVE = 2, // that of /data2, as disks_mount numbers them
 };
 
 struct stage {
@@ -177,6 +178,7 @@ void plot_outdated_copy(struct stage *s);
 void plot_stray_on_failing_disk(struct stage *s);
 void plot_checkpoint_beside_move(struct stage *s);
 void plot_crash_in_move(struct stage *s);
+void plot_move_of_deferred_records(struct stage *s);
 // members.c
 void plot_static_id_forgotten(struct stage *s);
 void plot_downgrade_while_waiting(struct stage *s);
@@ -228,6 +230,8 @@ void plot_missed_tombstone(struct stage *s);
 void plot_reassigned_back(struct stage *s);
 void plot_added_and_eligible(struct stage *s);
 void plot_missed_marker(struct stage *s);
+void plot_marker_for_failed_disk(struct stage *s);
+void plot_commit_on_frozen_disk(struct stage *s);
 void plot_transaction_index_removed(struct stage *s);
 void plot_standalone_cached_transaction(struct stage *s);
 void plot_marker_overtakes_batch(struct stage *s);

@@ -14,7 +14,6 @@
 #define METADATA_LOG  DISKS_METADATA_PATH "/" META_TOPIC_NAME "-0"
 #define FIRST_SEGMENT "00000000000000000000.log"
 enum { FIRST = 1, SECOND = 2 }; // as in struct machine's `unmounted`
-enum { SECOND_DRIVE = 2 };      // as disks_mount numbers them
 
 static struct machine *begin(struct stage *s)
 {
@@ -43,12 +42,18 @@ static void rename_by_hand(struct stage *s, const char *from, const char *to)
     sim_disk_settle(host);
 }
 
+static bool serves_or_fails(void *broker)
+{
+    return broker_serving(broker) || broker_error(broker, NULL);
+}
+
 // Twice, because a service manager starts the broker again.
 static void expect_refusal(struct stage *s, const char *words)
 {
     for (int i = 0; i < 2; i++) {
         const char *text = "";
         stage_start(s, 1);
+        sim_run(s->r->w, 10 * SEC, serves_or_fails, stage_node(s, 1)->b);
         if (broker_error(stage_node(s, 1)->b, &text) != -EUCLEAN || !strstr(text, words))
             run_fail(s->r, "the start is not refused with \"%s\": %s", words, text);
         stage_kill(s, 1);
@@ -161,7 +166,7 @@ void plot_hole_in_metadata(struct stage *s)
     refuses_damaged_metadata(s, BATCH_LENGTH, "sound batches follow");
 }
 
-// A snapshot and the index let the start pass over the first batch. Only the first append reads it.
+// A snapshot and the journal let the start pass over the first batch. Only the first append reads it.
 void plot_first_metadata_batch_damaged(struct stage *s)
 {
     static const char *const SETTINGS[] = {"internal.metadata.log.segment.bytes", "1048576",
@@ -170,11 +175,13 @@ void plot_first_metadata_batch_damaged(struct stage *s)
     stage_stop(s, 1);
     s->settings = SETTINGS;
     stage_up(s, "1");
-    for (int i = 0; i < 100; i++)
+    for (int i = 0; i < 100; i++) // several index entries
         stage_set_config(s, "t", "segment.ms", i % 2 ? "600000" : "700000");
-    stage_pass(s, SEC);
     stage_stop(s, 1);
-    refuses_damaged_metadata(s, BATCH_LENGTH, "is damaged at position 0: restore a backup");
+    stage_up(s, "1");
+    stage_pass(s, SEC);
+    stage_kill(s, 1);
+    refuses_damaged_metadata(s, BATCH_LENGTH, ""); // the broker only logs the text
 }
 
 // ---- a directory is missing ---------------------------------------------------------------------------------------------------
@@ -354,7 +361,7 @@ void plot_stray_on_failing_disk(struct stage *s)
     machine_tend(&s->c, m, true);
     SL_ASSERT(sim_run(s->r->w, 10 * SEC, is_set_aside, m->host));
     m->ails = m->ailed = true;
-    sim_disk_break_drive(m->host, SECOND_DRIVE, true);
+    sim_disk_break_drive(m->host, STAGE_SECOND_DRIVE, true);
     stage_up(s, "1");
     stage_verify(s, "t");
 }
@@ -393,5 +400,18 @@ void plot_crash_in_move(struct stage *s)
     stage_power_cut(s, 1);
     disks_repair(&s->c, m);
     stage_up(s, "1");
+    stage_verify(s, "t");
+}
+
+// Records that wait in memory for flush.ms must not hold the move up.
+void plot_move_of_deferred_records(struct stage *s)
+{
+    struct machine *m = begin(s);
+    stage_set_config(s, "t", "write.caching", "true");
+    stage_set_config(s, "t", "flush.ms", "600000");
+    stage_pass(s, SEC);
+    stage_write(s, "t");
+    begin_move(s);
+    STAGE_AWAIT(s, sim_disk_size(m->host, "/data/t-0") == -ENOENT, "the move does not end");
     stage_verify(s, "t");
 }
