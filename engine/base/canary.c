@@ -11,6 +11,7 @@ void (*sl_point_hook)(const char *name);
 int16_t sl_canary_first_epoch;
 bool sl_canary_old_controller;
 bool sl_canary_kafka3_controller;
+bool sl_canary_small_state;
 
 static const struct {
     const char *name;

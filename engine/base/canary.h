@@ -14,11 +14,13 @@
 #define SL_CANARY_FIRST_EPOCH       sl_canary_first_epoch
 #define SL_CANARY_OLD_CONTROLLER    sl_canary_old_controller
 #define SL_CANARY_KAFKA3_CONTROLLER sl_canary_kafka3_controller
+#define SL_CANARY_SMALL_STATE       sl_canary_small_state
 #else
 #define SL_CANARY(name)             ((void)0, false)
 #define SL_CANARY_FIRST_EPOCH       ((int16_t)0)
 #define SL_CANARY_OLD_CONTROLLER    false
 #define SL_CANARY_KAFKA3_CONTROLLER false
+#define SL_CANARY_SMALL_STATE       false
 #endif
 
 #endif

@@ -20,6 +20,9 @@
     X(NAME_NOT_SYNCED, "S9: a checkpoint counts on the name of a segment that began in a spare file")        \
     X(RECYCLE_EARLY, "S5: a journal file is recycled before its logs' segments are synced")                  \
     X(CHECKPOINT_SKIPS_DIRTY, "S5: a checkpoint only syncs a log of which its journal files hold more")      \
+    X(PRODUCERS_NOT_SYNCED, "S16: a checkpoint names blocks of the producer file that are not synced")       \
+    X(PRODUCERS_REMOVED_EARLY, "S16: a producer file is removed while the checkpoint still names it")        \
+    X(PRODUCER_CHANGE_UNSAVED, "S16: a producer that was saved once is not saved again when it changes")     \
     X(PART_BEFORE_FINISH, "S9: a checkpoint's part passes over a sealed segment that is not finished")       \
     X(CALLS_RATIONED, "I4: waiting requests use up a limit that followers' fetches need too")                \
     X(FETCH_BEHIND_PRODUCE, "I4: a fetch waits for the request memory that producers hold")                  \
@@ -56,6 +59,7 @@
     X(OWN_FAILURE_ONLY, "S8: a shard serves reads after another shard's sync of its files has failed")       \
     X(INDEX_BELIEVED, "S10: an index entry is not verified at the batch that it points to")                  \
     X(TXNINDEX_BELIEVED, "S10: a start does not compare the transaction indexes with their checksums")       \
+    X(TXNINDEX_DROPS_SYNCED, "S10: a start drops appended aborts that the journal no longer has")            \
     X(CLEAN_TOO_EARLY, "S11: .kafka_cleanshutdown is written while the journals are still in force")         \
     X(BULK_NOT_SYNCED, "S11: a clean stop of many logs does not sync the files that it wrote")               \
     X(CACHING_NOT_SUBMITTED, "S12: groups wait for seconds before they are submitted")                       \
@@ -412,6 +416,10 @@ extern bool sl_canary_old_controller;
 /* Controllers register a new incarnation without taking its leaderships away, as Kafka 3's do when the last session has expired
  * and the broker was not fenced yet. Written between runs of the simulation. */
 extern bool sl_canary_kafka3_controller;
+
+/* A handful of producers or aborted transactions are stored as thousands would be: by appending what has changed. Written before the
+ * simulation starts. */
+extern bool sl_canary_small_state;
 
 /* Name as in the table, in lower case with '-' for '_'; NULL out of range. Static storage. */
 const char *sl_canary_name(enum sl_canary c);

@@ -312,7 +312,8 @@ static int write_whole(const char *path, const void *buf, size_t len, bool sync)
     io_file f = fio_open(path, IO_RDWR | IO_CREATE | IO_TRUNC, 0644);
     if (f < 0)
         return f;
-    int rc = fio_write(f, buf, len, 0, 0);
+    // XFS would copy all of a large file to the page cache on the reactor's thread.
+    int rc = fio_write(f, buf, len, 0, len > (1 << 20) ? IO_WRITE_BUSY : 0);
     if (rc == 0 && sync)
         rc = fio_fsync(f, false);
     int rc2 = fio_close(f);

@@ -3,6 +3,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/point.h"
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/io/file_error.h"
@@ -15,10 +16,12 @@
 #include <string.h>
 
 enum { FILE_MAX = 1 << 30, SUMS_ROW = 20 };
+enum { REPLACED_MAX = 512 }; // entries of a file that is still replaced as a whole
 
 void aborted_list_free(struct aborted_list *x)
 {
     free(x->v);
+    free(x->known.v);
     *x = (struct aborted_list){0};
 }
 
@@ -55,6 +58,16 @@ static void erase(struct aborted_list *x, uint32_t from, uint32_t to)
     x->n -= to - from;
 }
 
+// The entries of the markers in [from, upto) change.
+static void forget_sums(struct aborted_list *x, int64_t from, int64_t upto)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < x->known.n; i++)
+        if (x->known.v[i].highest < from || x->known.v[i].lowest >= upto)
+            x->known.v[kept++] = x->known.v[i];
+    x->known.n = kept;
+}
+
 void log_aborted_cut_start(struct log *l, int64_t start)
 {
     erase(&l->aborted, 0, lower(&l->aborted, start));
@@ -66,6 +79,8 @@ void log_aborted_cut_end(struct log *l, int64_t end)
     l->aborted.sums_stale |= kept < l->aborted.n;
     l->aborted.n = kept;
     l->aborted.written = SL_MIN(l->aborted.written, end);
+    l->aborted.appending = SL_MIN(l->aborted.appending, end);
+    forget_sums(&l->aborted, end, INT64_MAX);
     l->aborted.loaded_end = SL_MIN(l->aborted.loaded_end, end);
     l->aborted.verified_stable = 0;
 }
@@ -87,6 +102,7 @@ void log_aborted_keep(struct log *l, int64_t base, int64_t next, const int64_t *
             x->v[kept++] = x->v[i];
     }
     x->sums_stale |= kept < to;
+    forget_sums(x, base, next);
     erase(x, kept, to);
 }
 
@@ -150,20 +166,190 @@ uint32_t log_aborted_read(const struct log *l, const struct log_read *rd, struct
     return log_aborted_between(l, rd->offset, log_read_end(rd), out);
 }
 
+// ---- checksums ------------------------------------------------------------------------------------------------------------
+static void sums_path(const struct log *l, char *out, size_t cap)
+{
+    snprintf(out, cap, "%s/" ABORTED_SUMS_FILE, l->dir);
+}
+
+// Continues `crc` over the list's places [from, to).
+static uint32_t sum_of(const struct aborted_list *x, uint32_t crc, uint32_t from, uint32_t to)
+{
+    uint8_t entry[TXN_INDEX_ENTRY_SIZE];
+    for (uint32_t i = from; i < to; i++) {
+        aborted_txn_encode(&x->v[i], entry);
+        crc = crc32c(crc, entry, sizeof(entry));
+    }
+    return crc;
+}
+
+static int sums_push(struct aborted_sums *sums, struct aborted_sum row)
+{
+    if (!VEC_ROOM(sums->v, sums->n, sums->cap))
+        return -ENOMEM;
+    sums->v[sums->n++] = row;
+    return 0;
+}
+
+// Without the rows below `first`, whose segments retention has removed.
+static int read_sums(const struct log *l, int64_t first, struct aborted_sums *out)
+{
+    char path[1500];
+    uint8_t *p = NULL;
+    size_t n = 0;
+    sums_path(l, path, sizeof(path));
+    int rc = fio_read_file(path, FILE_MAX, &p, &n);
+    for (size_t at = 0; !rc && at + SUMS_ROW <= n; at += SUMS_ROW) {
+        struct aborted_sum row = {(int64_t)be64_load(p + at), (int64_t)be64_load(p + at + 8),
+                                  be32_load(p + at + 16)};
+        if (row.lowest >= first)
+            rc = sums_push(out, row);
+    }
+    free(p);
+    return rc;
+}
+
+// 0, or -EBADMSG if one of the known rows does not match.
+static int compare_sums(struct log *l)
+{
+    struct aborted_list *x = &l->aborted;
+    uint64_t covered = 0;
+    for (uint32_t i = 0; i < x->known.n; i++) {
+        const struct aborted_sum *row = &x->known.v[i];
+        uint32_t from = lower(x, row->lowest), last = lower(x, row->highest);
+        if (last == x->n || from > last || sum_of(x, 0, from, last + 1) != row->crc) {
+            sl_log(SL_WARN, "log",
+                   "the transaction index does not match its checksums, and is rebuilt from the batches "
+                   "partition=%s-%d",
+                   l->topic, l->partition);
+            return -EBADMSG;
+        }
+        covered += last + 1 - from;
+    }
+    x->sums_stale |= covered != x->n;
+    return 0;
+}
+
+// Adds the row of the markers in [base, next), if there are any. It continues a known one where it can.
+static int add_row(const struct aborted_list *x, int64_t base, int64_t next, struct aborted_sums *out)
+{
+    uint32_t from = lower(x, base), to = lower(x, next);
+    if (from >= to)
+        return 0;
+    struct aborted_sum row = {x->v[from].last_offset, x->v[to - 1].last_offset, 0};
+    uint32_t k = SL_LOWER_BOUND(uint32_t, i, x->known.n, x->known.v[i].lowest < row.lowest);
+    if (k < x->known.n && x->known.v[k].lowest == row.lowest && x->known.v[k].highest <= row.highest) {
+        row.crc = x->known.v[k].crc;
+        from = lower(x, x->known.v[k].highest) + 1;
+    }
+    row.crc = sum_of(x, row.crc, from, to);
+    return sums_push(out, row);
+}
+
+// Rows describe only entries that the files have, or are about to get by an append.
+static int encode_sums(struct log *l, struct sbuf *out)
+{
+    struct aborted_list *x = &l->aborted;
+    struct aborted_sums rows = {0};
+    int rc = 0;
+    for (uint32_t i = 0; i < l->segments_n && !rc; i++) {
+        int64_t next = i + 1 < l->segments_n ? l->segments[i + 1]->base_offset : INT64_MAX;
+        rc = add_row(x, l->segments[i]->base_offset, SL_MIN(next, x->written), &rows);
+    }
+    if (!rc)
+        rc = add_row(x, x->written, x->appending, &rows);
+    for (uint32_t i = 0; i < rows.n && !rc; i++) {
+        uint8_t row[SUMS_ROW];
+        be64_store(row, (uint64_t)rows.v[i].lowest);
+        be64_store(row + 8, (uint64_t)rows.v[i].highest);
+        be32_store(row + 16, rows.v[i].crc);
+        rc = sbuf_append(out, row, sizeof(row));
+    }
+    free(x->known.v);
+    x->known = rows;
+    return rc;
+}
+
+static int write_sums(struct log *l)
+{
+    char path[1500];
+    struct sbuf rows;
+    l->aborted.sums_stale = false;
+    sums_path(l, path, sizeof(path));
+    sbuf_init(&rows);
+    int rc = encode_sums(l, &rows);
+    if (!rc)
+        rc = rows.len ? fio_write_file(path, rows.data, rows.len) : fio_unlink(path, false);
+    sbuf_free(&rows);
+    if (!rc || rc == -ENOENT)
+        return 0;
+    l->aborted.sums_stale = true;
+    return rc;
+}
+
+int log_aborted_write_sums(struct log *l)
+{
+    int rc = l->aborted.sums_stale ? write_sums(l) : 0;
+    return io_is_shortage(rc) ? 0 : rc;
+}
+
 // ---- files ----------------------------------------------------------------------------------------------------------------
 static void path_of(const struct log *l, int64_t base, char *out, size_t cap)
 {
     text_segment_path(out, cap, l->dir, base, "txnindex");
 }
 
-static int load_file(struct log *l, int64_t base)
+// Makes a file consist of its first `at` bytes and then `n` more, durably. `n` is 0, or the file ends at `at`.
+static int set_tail(const char *path, uint64_t at, const uint8_t *p, size_t n)
+{
+    io_file f = fio_open(path, IO_RDWR, 0);
+    if (f < 0)
+        return f;
+    int rc = n ? fio_write(f, p, n, at, 0) : fio_ftruncate(f, at);
+    SL_POINT("txnindex-syncing");
+    if (!rc)
+        rc = fio_fsync(f, false);
+    int closed = fio_close(f);
+    return rc ? rc : closed;
+}
+
+// The last row is of an append that may be torn or not synced. Removes it and its entries, if the journal has them all.
+static int undo_append(struct aborted_list *x, const char *path, const uint8_t *p, size_t *len,
+                       int64_t replayed)
+{
+    const struct aborted_sum *appended = &x->known.v[x->known.n - 1], *before = appended - 1;
+    struct aborted_txn t = {.last_offset = -1};
+    size_t kept = 0;
+    if (appended->lowest < replayed)
+        return 0;
+    for (; t.last_offset != before->highest; kept += TXN_INDEX_ENTRY_SIZE)
+        if (kept + TXN_INDEX_ENTRY_SIZE > *len || aborted_txn_decode(p + kept, &t))
+            return -EBADMSG;
+    if (kept + TXN_INDEX_ENTRY_SIZE <= *len && !aborted_txn_decode(p + kept, &t) &&
+        t.last_offset > before->highest && t.last_offset < replayed)
+        return -EBADMSG; // the rows are from before a truncation
+    x->known.n--;
+    x->sums_stale = true;
+    int rc = kept < *len ? set_tail(path, kept, NULL, 0) : 0;
+    *len = kept;
+    return rc;
+}
+
+static int load_file(struct log *l, const struct aborted_files *files, uint32_t i)
 {
     char path[1500];
     uint8_t *p = NULL;
     size_t len = 0;
     struct aborted_txn t;
+    const struct aborted_sums *rows = &l->aborted.known;
+    int64_t base = files->bases[i];
+    bool appended = i + 1 == files->n && rows->n >= 2 && rows->v[rows->n - 2].lowest >= base;
     path_of(l, base, path, sizeof(path));
     int rc = fio_read_file(path, FILE_MAX, &p, &len);
+    if (appended && rc == -EIO) // a power cut may leave the block that was being written unreadable
+        rc = -EBADMSG;
+    if (appended && !rc)
+        rc = undo_append(&l->aborted, path, p, &len, files->replayed);
     if (!rc && txn_index_check(p, len, base) < 0)
         rc = -EBADMSG;
     for (size_t at = 0; at < len && !rc; at += TXN_INDEX_ENTRY_SIZE) {
@@ -179,31 +365,43 @@ static int load_file(struct log *l, int64_t base)
     return rc == -ENOENT ? 0 : rc;
 }
 
-int log_aborted_load(struct log *l, const int64_t *bases, uint32_t n)
+int log_aborted_load(struct log *l, const struct aborted_files *files)
 {
-    int rc = 0;
-    aborted_list_free(&l->aborted);
-    for (uint32_t i = 0; i < n && !rc; i++)
-        rc = load_file(l, bases[i]);
-    if (rc != -EBADMSG) {
-        l->aborted.written = l->aborted.n ? l->aborted.v[l->aborted.n - 1].last_offset + 1 : 0;
-        return rc;
-    }
-    aborted_list_free(&l->aborted);
-    l->aborted.lost = true;
-    return 0;
+    struct aborted_list *x = &l->aborted;
+    bool compares = !files->lost && !SL_CANARY(TXNINDEX_BELIEVED);
+    aborted_list_free(x);
+    int rc = files->has_sums ? read_sums(l, files->first, &x->known) : 0;
+    for (uint32_t i = 0; i < files->n && !rc; i++)
+        rc = load_file(l, files, i);
+    if (!compares)
+        x->known.n = 0;
+    else if (!rc)
+        rc = compare_sums(l);
+    if (rc == -EBADMSG)
+        aborted_list_free(x);
+    x->lost = files->lost || rc == -EBADMSG;
+    x->written = x->n ? x->v[x->n - 1].last_offset + 1 : 0;
+    return rc == -EBADMSG ? 0 : rc;
+}
+
+// The list's places [from, to), malloc'd. NULL: out of memory.
+static uint8_t *encode_entries(const struct aborted_list *x, uint32_t from, uint32_t to, size_t *n)
+{
+    *n = (size_t)(to - from) * TXN_INDEX_ENTRY_SIZE;
+    uint8_t *p = malloc(*n + 1);
+    for (uint32_t i = from; p && i < to; i++)
+        aborted_txn_encode(&x->v[i], p + (size_t)(i - from) * TXN_INDEX_ENTRY_SIZE);
+    return p;
 }
 
 // Those of the list's places [from, to).
 static int write_file(struct log *l, int64_t base, uint32_t from, uint32_t to)
 {
     char path[1500];
-    size_t n = (size_t)(to - from) * TXN_INDEX_ENTRY_SIZE;
-    uint8_t *p = malloc(n + 1);
+    size_t n;
+    uint8_t *p = encode_entries(&l->aborted, from, to, &n);
     if (!p)
         return -ENOMEM;
-    for (uint32_t i = from; i < to; i++)
-        aborted_txn_encode(&l->aborted.v[i], p + (size_t)(i - from) * TXN_INDEX_ENTRY_SIZE);
     path_of(l, base, path, sizeof(path));
     l->aborted.sums_stale = true;
     int rc = fio_write_file(path, p, n);
@@ -242,6 +440,7 @@ int log_aborted_replace(struct log *l, int64_t from, int64_t upto, const struct 
     uint32_t at = lower(x, from), had = lower(x, upto) - at;
     if (had == n && (!n || !memcmp(x->v + at, v, n * sizeof(*v))))
         return 0;
+    forget_sums(x, from, upto);
     erase(x, at, at + had);
     for (uint32_t i = 0; i < n; i++)
         push(l, &v[i]);
@@ -291,6 +490,28 @@ int log_aborted_sync(struct log *l)
     return rc;
 }
 
+// Gives the file of the segment at `base` its entries from `written` to `next`. Its size tells whether it has just the earlier ones:
+// it has more after a failed append, and after the log start has passed some.
+static int extend_segment(struct log *l, int64_t base, int64_t next)
+{
+    struct aborted_list *x = &l->aborted;
+    char path[1500];
+    struct io_stat st;
+    uint32_t had = x->written > base ? lower(x, x->written) - lower(x, base) : 0;
+    path_of(l, base, path, sizeof(path));
+    if (had <= (SL_CANARY_SMALL_STATE ? 0 : REPLACED_MAX) || fio_stat(path, &st) ||
+        st.size != (uint64_t)had * TXN_INDEX_ENTRY_SIZE)
+        return log_aborted_write_segment(l, base, next);
+    size_t n;
+    uint8_t *p = encode_entries(x, lower(x, x->written), lower(x, next), &n);
+    x->appending = next;
+    int rc = p ? write_sums(l) : -ENOMEM;
+    if (!rc)
+        rc = set_tail(path, st.size, p, n);
+    free(p);
+    return rc;
+}
+
 // The list may grow meanwhile, at its end, or lose what lies below the log start.
 int log_aborted_write(struct log *l)
 {
@@ -302,106 +523,11 @@ int log_aborted_write(struct log *l)
         if (!s || l->aborted.v[i].last_offset >= end)
             break;
         int64_t next = k + 1 < l->segments_n ? SL_MIN(l->segments[k + 1]->base_offset, end) : end;
-        rc = log_aborted_write_segment(l, s->base_offset, next);
-        at = next;
+        rc = extend_segment(l, s->base_offset, next);
+        if (!rc)
+            l->aborted.written = at = next;
     }
     if (!rc)
         l->aborted.written = SL_MAX(l->aborted.written, end);
     return rc ? rc : log_aborted_write_sums(l);
-}
-
-// ---- checksums ------------------------------------------------------------------------------------------------------------
-static void sums_path(const struct log *l, char *out, size_t cap)
-{
-    snprintf(out, cap, "%s/" ABORTED_SUMS_FILE, l->dir);
-}
-
-// Of the list's places [from, to).
-static uint32_t sum_of(const struct aborted_list *x, uint32_t from, uint32_t to)
-{
-    uint8_t entry[TXN_INDEX_ENTRY_SIZE];
-    uint32_t crc = 0;
-    for (uint32_t i = from; i < to; i++) {
-        aborted_txn_encode(&x->v[i], entry);
-        crc = crc32c(crc, entry, sizeof(entry));
-    }
-    return crc;
-}
-
-// Returns how many entries the rows cover, or -1 if one does not match.
-static int64_t compare_sums(const struct aborted_list *x, int64_t first, const uint8_t *rows, size_t n)
-{
-    int64_t covered = 0;
-    for (const uint8_t *row = rows; n >= SUMS_ROW; row += SUMS_ROW, n -= SUMS_ROW) {
-        int64_t lowest = (int64_t)be64_load(row), highest = (int64_t)be64_load(row + 8);
-        if (lowest < first) // retention has removed that segment
-            continue;
-        uint32_t from = lower(x, lowest), last = lower(x, highest);
-        if (last == x->n || sum_of(x, from, last + 1) != be32_load(row + 16))
-            return -1;
-        covered += last + 1 - from;
-    }
-    return covered;
-}
-
-int log_aborted_check(struct log *l, int64_t first, bool has_sums)
-{
-    struct aborted_list *x = &l->aborted;
-    char path[1500];
-    uint8_t *rows = NULL;
-    size_t n = 0;
-    if (x->lost || SL_CANARY(TXNINDEX_BELIEVED))
-        return 0;
-    sums_path(l, path, sizeof(path));
-    int rc = has_sums ? fio_read_file(path, FILE_MAX, &rows, &n) : 0;
-    int64_t covered = rc ? 0 : compare_sums(x, first, rows, n);
-    free(rows);
-    if (covered < 0) {
-        sl_log(SL_WARN, "log",
-               "the transaction index does not match its checksums, and is rebuilt from the batches "
-               "partition=%s-%d",
-               l->topic, l->partition);
-        aborted_list_free(x);
-        x->lost = true;
-    }
-    x->sums_stale = covered != x->n;
-    return rc;
-}
-
-// Rows describe only entries that the files have.
-static int encode_sums(const struct log *l, struct sbuf *out)
-{
-    const struct aborted_list *x = &l->aborted;
-    int rc = 0;
-    for (uint32_t i = 0; i < l->segments_n && !rc; i++) {
-        int64_t next = i + 1 < l->segments_n ? l->segments[i + 1]->base_offset : INT64_MAX;
-        uint32_t from = lower(x, l->segments[i]->base_offset), to = lower(x, SL_MIN(next, x->written));
-        uint8_t row[SUMS_ROW];
-        if (from >= to)
-            continue;
-        be64_store(row, (uint64_t)x->v[from].last_offset);
-        be64_store(row + 8, (uint64_t)x->v[to - 1].last_offset);
-        be32_store(row + 16, sum_of(x, from, to));
-        rc = sbuf_append(out, row, sizeof(row));
-    }
-    return rc;
-}
-
-int log_aborted_write_sums(struct log *l)
-{
-    char path[1500];
-    struct sbuf rows;
-    if (!l->aborted.sums_stale)
-        return 0;
-    l->aborted.sums_stale = false;
-    sums_path(l, path, sizeof(path));
-    sbuf_init(&rows);
-    int rc = encode_sums(l, &rows);
-    if (!rc)
-        rc = rows.len ? fio_write_file(path, rows.data, rows.len) : fio_unlink(path, false);
-    sbuf_free(&rows);
-    if (!rc || rc == -ENOENT)
-        return 0;
-    l->aborted.sums_stale = true;
-    return io_is_shortage(rc) ? 0 : rc;
 }

@@ -12,6 +12,10 @@
 // of 20 bytes for each segment with entries, big-endian: the offsets of the first and the last marker (8 each), and the CRC32C of the
 // entries from the one to the other (4). It is written after the indexes. If a row does not match at a start, the list is read from the
 // batches. A row that is outdated or damaged only costs that time. Entries without a row, such as Kafka's, are taken as they are.
+//
+// A small index is replaced as a whole, and a large one is appended to. The appended entries get a second row for their segment, which
+// is durable before the append begins, so a torn append is noticed. If the journal still has their markers, a start truncates the index
+// to its first row and takes them from there, without reading any batches.
 #ifndef SLUICE_ENGINE_LOG_ABORTED_H
 #define SLUICE_ENGINE_LOG_ABORTED_H
 
@@ -21,11 +25,23 @@
 
 struct log;
 
+// A row of ABORTED_SUMS_FILE.
+struct aborted_sum {
+    int64_t lowest, highest;
+    uint32_t crc;
+};
+struct aborted_sums {
+    struct aborted_sum *v;
+    uint32_t n, cap;
+};
+
 // Zeroed is empty.
 struct aborted_list {
     struct aborted_txn *v; // last offsets rise
     uint32_t n, cap;
-    int64_t written; // the files have those whose last offset lies below
+    int64_t written;           // the files have those whose last offset lies below
+    int64_t appending;         // those from `written` to here may be in their file partly
+    struct aborted_sums known; // rows that match the list, in order, and need not be computed again
     // Entries of markers below `loaded_end` may come from files without checksums. log_aborted_verify has confirmed those from
     // `verified_from` to `verified_end`, and no transaction that began below `verified_stable` was open there.
     int64_t loaded_end, verified_from, verified_end, verified_stable;
@@ -48,12 +64,19 @@ int64_t log_aborted_first_unreplicated(const struct log *l);
 // A copy of those that began below `end` and whose marker lies below the high watermark, by first offset; *out is malloc'd. 0 or -ENOMEM.
 int log_aborted_begun(const struct log *l, int64_t end, struct aborted_txn **out, uint32_t *n);
 
+// What a start has found of a log.
+struct aborted_files {
+    const int64_t *bases; // of the segments that have a file, ascending
+    uint32_t n;
+    int64_t first;    // the base offset of the first segment
+    int64_t replayed; // the journal will add the markers from this offset on; INT64_MAX: none
+    bool has_sums;    // the directory has ABORTED_SUMS_FILE
+    bool lost;        // files may have been removed
+};
+
 // Fibers. 0 or -errno.
-// Reads the files of the segments that start at `bases` (ascending). One that is damaged empties the list, and
-// log_aborted_recovered makes it anew.
-int log_aborted_load(struct log *l, const int64_t *bases, uint32_t n);
-// After log_aborted_load. `first`: the base offset of the first segment. `has_sums`: the directory has ABORTED_SUMS_FILE.
-int log_aborted_check(struct log *l, int64_t first, bool has_sums);
+// Reads the files and compares them with their checksums. One that is damaged empties the list, and log_aborted_recovered makes it anew.
+int log_aborted_load(struct log *l, const struct aborted_files *files);
 // Holds io_lock, or is the recovery. Brings ABORTED_SUMS_FILE up to date. A shortage is no error: the next call tries again.
 int log_aborted_write_sums(struct log *l);
 // Makes the list anew from the batches (aborted_scan.c).

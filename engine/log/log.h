@@ -247,9 +247,14 @@ uint32_t log_segment_bounds(const struct log *l, int64_t from, int64_t *out, uin
 int log_write_back(struct log *l, bool sync);
 // Fiber. Makes all that commit groups up to `through` have of the log durable in its files, finishes sealed segments, and then
 // appends this log's part of a checkpoint to `out` (ckpt_add) at its present appended end. Nothing for a log that is being closed:
-// its fence comes. 0 or -errno.
-int log_checkpoint(struct log *l, uint64_t through, struct sbuf *out);
+// its fence comes. Its changed producers are queued in `file`; if that is NULL, the part has them all. 0 or -errno.
+struct producer_file;
+int log_checkpoint(struct log *l, uint64_t through, struct producer_file *file, struct sbuf *out);
 // The part alone, of a log that was just recovered: nothing of it is in memory only.
-int log_describe_checkpoint(struct log *l, struct sbuf *out);
+int log_describe_checkpoint(struct log *l, struct producer_file *file, struct sbuf *out);
+// Fiber. Forgets the producers that have expired by `now_ms`, a slice in each turn.
+void log_expire_producers(struct log *l, int64_t now_ms);
+// Fiber, while appends wait for a roll. The producers' snapshot, malloc'd and encoded a slice in each turn. NULL: out of memory.
+uint8_t *log_snapshot_for_roll(const struct log *l, size_t *n);
 
 #endif

@@ -154,6 +154,7 @@ struct log_state {
     int64_t start, end, high_watermark;
     const struct segment *active; // NULL: it has none
     const struct producer_state *producers;
+    bool producers_in_file; // so only their number is encoded
     const struct epoch_cache *epochs;
 };
 // `put`: ckpt_add or ckpt_part_encode. 0 or -ENOMEM.
@@ -190,8 +191,8 @@ static inline bool log_hit_holds(const struct offset_position *hit, const struct
 int log_find_batch(struct segment *s, int64_t offset, uint32_t *pos, struct batch_info *b);
 // The same through the cold cache: for readers.
 int log_find_cached(struct segment *s, int64_t offset, uint32_t *pos, struct batch_info *b);
-// A segment that was rolled is written, cut and synced in the background.
-void log_seal_later(struct log *l, struct segment *s);
+// A segment that was rolled is written, cut and synced in the background. Takes `snapshot`, which may be NULL.
+void log_seal_later(struct log *l, struct segment *s, uint8_t *snapshot, size_t snapshot_len);
 // Fiber. A new active segment, though the present one has room.
 int log_roll(struct log *l);
 // How many segments from the first on lie below the log start or are beyond these limits (-1: none), as retention.c counts; the active

@@ -85,13 +85,17 @@ static int roll(struct log *l, int64_t base, uint32_t bytes)
     s->jitter_ms = jitter(l);
     bool made = false;
     int rc = roll_file(l, s, bytes, &made);
+    size_t snapshot_len = 0;
+    uint8_t *snapshot = !rc && old ? log_snapshot_for_roll(l, &snapshot_len) : NULL;
     // Nothing may suspend from here on: a checkpoint would take `old` for the active segment, and free the entry with its tail.
     if (!rc && old)
         rc = log_hold_tail(l, old, true);
     if (!rc)
         rc = log_push_segment(l, s);
-    if (rc)
+    if (rc) {
+        free(snapshot);
         return roll_undo(l, s, made, rc);
+    }
     if (l->marks_n == 0 && l->appended.seg == NULL)
         l->appended = l->durable = l->visible =
             (struct log_mark){.offset = l->appended.offset, .seg = s, .pos = 0};
@@ -106,7 +110,7 @@ static int roll(struct log *l, int64_t base, uint32_t bytes)
         ahead_name_later(l);
     }
     if (old)
-        log_seal_later(l, old);
+        log_seal_later(l, old, snapshot, snapshot_len);
     return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/journal/producer_file.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -213,6 +214,23 @@ int log_encode_snapshot(const struct log *l, uint8_t **image, size_t *n)
     return 0;
 }
 
+// Only expiry can change the state meanwhile. It moves entries, so the encoding begins again.
+uint8_t *log_snapshot_for_roll(const struct log *l, size_t *n)
+{
+    const struct producer_state *state = &l->producers;
+    uint8_t *image = malloc(producer_state_snapshot_size(state));
+    for (uint32_t at = 0; image && (at = producer_state_snapshot_slice(state, image, at)) < state->count;) {
+        uint32_t count = state->count;
+        int64_t end = l->appended.offset;
+        fiber_yield();
+        SL_ASSERT(l->appended.offset == end && state->count <= count);
+        if (state->count < count)
+            at = 0;
+    }
+    *n = producer_state_snapshot_size(state);
+    return image;
+}
+
 int log_write_snapshot(struct log *l, int64_t offset, const uint8_t *image, size_t n)
 {
     char path[1500];
@@ -266,14 +284,17 @@ static void seal_run(struct later_work *w, bool go)
     free(run);
 }
 
-void log_seal_later(struct log *l, struct segment *s)
+void log_seal_later(struct log *l, struct segment *s, uint8_t *snapshot, size_t snapshot_len)
 {
     struct seal_run *run = calloc(1, sizeof(*run));
     s->sealed = true;
-    if (!run)
+    if (!run) {
+        free(snapshot);
         return; // the next checkpoint and the clean close finish it as well
+    }
     run->next_base = l->appended.offset;
-    (void)log_encode_snapshot(l, &run->snapshot, &run->snapshot_len);
+    run->snapshot = snapshot;
+    run->snapshot_len = snapshot_len;
     later_work_init(&run->work, &l->home, seal_run);
     later_add(&l->env->seals, &run->work, false);
 }
@@ -283,12 +304,15 @@ int log_encode_state(const struct log *l, const struct log_state *st,
                      int (*put)(struct sbuf *out, const struct ckpt_log *c), struct sbuf *out)
 {
     const struct segment *s = st->active;
-    size_t n = producer_state_snapshot_size(st->producers);
+    size_t n = st->producers_in_file ? sizeof(uint32_t) : producer_state_snapshot_size(st->producers);
     uint8_t *snapshot = malloc(n);
     uint8_t *epochs = malloc((size_t)st->epochs->count * EPOCH_PAIR_SIZE + 1);
     int rc = epochs && snapshot ? 0 : -ENOMEM;
     if (!rc) {
-        producer_state_snapshot_encode(st->producers, snapshot);
+        if (st->producers_in_file)
+            le32_store(snapshot, st->producers->count);
+        else
+            producer_state_snapshot_encode(st->producers, snapshot);
         epoch_cache_encode(st->epochs, epochs);
         struct ckpt_log c = {.topic_id = l->topic_id,
                              .partition = l->partition,
@@ -314,21 +338,24 @@ int log_encode_state(const struct log *l, const struct log_state *st,
     return rc;
 }
 
-static int encode_checkpoint(struct log *l, struct sbuf *out)
+static int encode_checkpoint(struct log *l, struct producer_file *file, struct sbuf *out)
 {
     struct log_state now = {.start = SL_MAX(l->log_start, l->floor),
                             .end = l->appended.offset,
                             .high_watermark = l->visible.offset,
                             .active = log_active(l),
                             .producers = &l->producers,
+                            .producers_in_file = file != NULL,
                             .epochs = &l->epochs};
-    return log_encode_state(l, &now, ckpt_add, out);
+    const struct store_log_id id = {l->topic_id, l->partition};
+    int rc = file ? producer_file_add(file, &id, &l->producers, 0, UINT32_MAX) : 0;
+    return rc ? rc : log_encode_state(l, &now, ckpt_add, out);
 }
 
-int log_describe_checkpoint(struct log *l, struct sbuf *out)
+int log_describe_checkpoint(struct log *l, struct producer_file *file, struct sbuf *out)
 {
     SL_ASSERT(l->appended.offset == l->durable.offset);
-    return encode_checkpoint(l, out);
+    return encode_checkpoint(l, file, out);
 }
 
 // What the entries of full journal files tell of was durable in the journal when the checkpoint began. Ranges that hold the
@@ -378,7 +405,8 @@ static int sync_for_checkpoint(struct log *l)
 }
 
 // A failed write of the indexes' new entries costs time after a crash, nothing else, unless the disk is broken.
-static int checkpoint_locked(struct log *l, uint64_t through, struct sbuf *out, bool write)
+static int checkpoint_locked(struct log *l, uint64_t through, struct producer_file *file, struct sbuf *out,
+                             bool write)
 {
     int rc = 0;
     while (write && !rc) {
@@ -398,15 +426,16 @@ static int checkpoint_locked(struct log *l, uint64_t through, struct sbuf *out, 
     SL_POINT_IF(l->durable.offset < l->appended.offset, "checkpoint-meets-appended");
     if (!rc && !SL_CANARY(DEFER_OVER_CHECKPOINT))
         log_flush(l); // the checkpoint counts when the journal and the ranges have all that it describes
-    return rc ? rc : encode_checkpoint(l, out);
+    return rc ? rc : encode_checkpoint(l, file, out);
 }
 
-int log_checkpoint(struct log *l, uint64_t through, struct sbuf *out)
+int log_checkpoint(struct log *l, uint64_t through, struct producer_file *file, struct sbuf *out)
 {
     if (!gate_enter(&l->gate))
         return 0;
     fiber_lock(&l->io_lock);
-    int rc = l->env->failed ? l->env->failed : checkpoint_locked(l, through, out, !SL_CANARY(RECYCLE_EARLY));
+    int rc =
+        l->env->failed ? l->env->failed : checkpoint_locked(l, through, file, out, !SL_CANARY(RECYCLE_EARLY));
     fiber_unlock(&l->io_lock);
     gate_leave(&l->gate);
     return rc;

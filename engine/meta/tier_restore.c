@@ -54,7 +54,7 @@ static void note_producers(struct run *run, const struct tier_footer *f)
     if (f->producers_bytes)
         (void)producer_state_snapshot_load(&s, f->producers, f->producers_bytes, f->end, 0, INT64_MAX);
     for (uint32_t i = 0; i < s.count; i++)
-        run->pid = SL_MAX(run->pid, s.entries[i].producer_id);
+        run->pid = SL_MAX(run->pid, producer_state_at(&s, i)->producer_id);
     for (uint32_t i = 0; i < f->aborted_n; i++)
         run->pid = SL_MAX(run->pid, f->aborted[i].producer_id);
     producer_state_destroy(&s);

@@ -12,6 +12,7 @@
 #include "engine/base/point.h"
 #include "engine/io/shortage.h"
 #include "engine/log/journal/bulk.h"
+#include "engine/log/journal/producer_file.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -303,16 +304,59 @@ int background_first_image(struct shard *s, const struct sl_uuid *life, struct s
     struct part *p, *tmp;
     HASH_ITER(hh, s->parts, p, tmp)
     {
-        rc = rc ? rc : log_describe_checkpoint(p->log, out);
+        rc = rc ? rc : log_describe_checkpoint(p->log, NULL, out);
     }
     return rc ? rc : ckpt_finish(out);
 }
 
+// Saves a large change in slices, ahead of the log's part, which then adds only what has changed again.
+static int save_producers(struct sweep *w, struct part *p)
+{
+    struct producer_file *file = w->s->producer_file;
+    const struct store_log_id id = {p->key.topic_id, p->key.partition};
+    const uint32_t slice = SL_CANARY_SMALL_STATE ? 2 : PRODUCER_SLICE, count = log_producers(p->log)->count;
+    int rc = 0;
+    if (producer_file_lacks(file, log_producers(p->log)) <= slice)
+        return 0;
+    for (uint32_t at = 0; at < count && !rc && !p->closing && p->s == w->s; at += slice) {
+        rc = producer_file_add(file, &id, log_producers(p->log), at, at + slice);
+        if (!rc)
+            rc = producer_file_write(file);
+        fiber_yield();
+    }
+    return rc;
+}
+
+static uint64_t count_producers(const struct shard *s)
+{
+    uint64_t entries = 0;
+    for (struct part *p = s->parts; p; p = p->hh.next)
+        entries += log_producers(p->log)->count;
+    return entries;
+}
+
+// A producer file costs each checkpoint a write and a sync, so a shard begins one only when its producers are a noticeable part of
+// what it writes.
+static int checkpoint_producers(struct shard *s)
+{
+    uint64_t entries = count_producers(s);
+    uint64_t inline_bytes = SL_MIN(s->cfg.journal.file_bytes / 64, UINT64_C(512) << 10);
+    if (!s->producer_file) {
+        if (entries * PRODUCER_SNAPSHOT_ENTRY_SIZE <= (SL_CANARY_SMALL_STATE ? 0 : inline_bytes))
+            return 0;
+        s->producer_file = producer_file_create(s->store, s->cfg.shard);
+    }
+    int rc =
+        s->producer_file ? producer_file_begin(s->producer_file, HASH_COUNT(s->parts), entries) : -ENOMEM;
+    return rc ? rc : sweep((struct sweep){.s = s, .fn = save_producers, .checkpoint = true}, 1);
+}
+
 static int checkpoint_one(struct sweep *w, struct part *p)
 {
-    if (p->settled)
-        return log_describe_checkpoint(p->log, w->image);
-    return log_checkpoint(p->log, w->s->checkpoint_through, w->image);
+    struct producer_file *file = w->s->producer_file;
+    int rc = p->settled ? log_describe_checkpoint(p->log, file, w->image)
+                        : log_checkpoint(p->log, w->s->checkpoint_through, file, w->image);
+    return rc || !file ? rc : producer_file_write(file);
 }
 
 static int settle_one(struct sweep *w, struct part *p)
@@ -335,8 +379,12 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
     s->checkpoint_through = journal_last_sequence(s->journal, generation);
     int rc = image_begin(s, &image, &s->cfg.journal.life, generation + 1);
     if (!rc)
+        rc = checkpoint_producers(s);
+    if (!rc)
         rc = sweep((struct sweep){.s = s, .fn = checkpoint_one, .image = &image, .checkpoint = true},
                    checkpoint_flushers(s));
+    if (!rc && s->producer_file)
+        rc = producer_file_sync(s->producer_file, &image);
     if (!rc)
         rc = ckpt_finish(&image);
     if (!rc)
@@ -350,10 +398,17 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
     store_checkpoint_path(s->store, s->cfg.shard, path, sizeof(path));
     if (!rc)
         rc = fio_write_file(path, image.data, image.len);
+    uint64_t whole_bytes = image.len;
+    if (s->producer_file)
+        whole_bytes += count_producers(s) * PRODUCER_SNAPSHOT_ENTRY_SIZE;
     sbuf_free(&image);
     SL_POINT_IF(!rc, "checkpoint-written");
     if (!rc)
         journal_recycle(s->journal, generation);
+    if (!rc && s->producer_file)
+        rc = producer_file_commit(s->producer_file);
+    if (!rc)
+        store_reserve_checkpoint(s->store, s->cfg.shard, whole_bytes);
     return rc;
 }
 

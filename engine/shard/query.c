@@ -375,7 +375,7 @@ static void list_producers(const struct producer_state *ps, struct shard_produce
     if (!o->producers)
         sl_panic("shard: out of memory for a list of producers");
     for (uint32_t i = 0; i < ps->count; i++) {
-        const struct producer_entry *e = &ps->entries[i];
+        const struct producer_entry *e = producer_state_at(ps, i);
         uint32_t last =
             (e->batch_first + e->batch_count + PRODUCER_BATCHES_KEPT - 1u) % PRODUCER_BATCHES_KEPT;
         o->producers[o->producers_n++] =

@@ -1,5 +1,6 @@
 // The storage service: message dispatch, the partition table, life cycle. See shard.h.
 #include "engine/base/canary.h"
+#include "engine/log/journal/producer_file.h"
 #include "engine/log/segment/cache.h"
 #include "engine/io/shortage.h"
 #include "engine/shard/pins.h"
@@ -537,6 +538,7 @@ void shard_destroy(struct shard *s)
         buf_pool_destroy(s->env.tail_pool);
     if (s->env.read_pool)
         buf_pool_destroy(s->env.read_pool);
+    producer_file_destroy(s->producer_file);
     compactor_destroy(s->compactor);
     log_env_destroy(&s->env);
     free(s->inflight);

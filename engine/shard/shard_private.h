@@ -226,8 +226,9 @@ struct shard {
     struct move_host *move_host;
     // From this generation on the journal has the entry of a log that a checkpoint would lack; 0: none.
     uint64_t move_holds;
-    uint64_t checkpoint_through; // the last group that the checkpoint under way frees
-    uint32_t fibers;             // background fibers alive
+    struct producer_file *producer_file; // NULL: its checkpoints hold the producers themselves
+    uint64_t checkpoint_through;         // the last group that the checkpoint under way frees
+    uint32_t fibers;                     // background fibers alive
     int stop_error;
 };
 

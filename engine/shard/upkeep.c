@@ -73,8 +73,7 @@ static void retention_tick(struct timer *t)
 // ---- producers that are gone ------------------------------------------------------------------------------------------------
 static int expire_one(struct sweep *w, struct part *p)
 {
-    producer_state_expire(log_producers(p->log), reactor_wall_ms(w->s->r),
-                          log_get_config(p->log)->producer_expiration_ms);
+    log_expire_producers(p->log, reactor_wall_ms(w->s->r));
     return 0;
 }
 

@@ -21,6 +21,7 @@
 #define TORN            SET("torn-ppm=600000,unreadable-ppm=0") // a power cut garbles most sectors that are being written
 #define EAGER_WRITEBACK SET("direct=0,writeback-ms=1,dirty-bytes=4096")
 #define DIRECT_ROLLS    ONE_LOG SET("direct=1,segment-bytes=32768,max-batch=16000,late-seals=1,slow-disk=0,pause-us=1000")
+#define SAVES_CHANGES   "--follower" SET("small-state=1")
 #define LEADER_RACES    "--follower" SET("leader-races=1,lives=0")
 #define READS_FAIL_IN_REPLAY FAULTY SET("unreadable-is-torn=0,recovery-bytes=8192,shards=1,slow-disk=0") \
                         SCRIPT("checkpoint-written,within=20,kill,journal-file-replayed,fail-reads,journal-replayed,heal")
@@ -63,6 +64,10 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_CHECKPOINT_SKIPS_DIRTY] = QUIET
         SET("shards=1,direct=0,segment-bytes=65536,dirty-bytes=1048576,writeback-ms=1000")
         SCRIPT("checkpoint-meets-dirty,checkpoint-written,power-cut"),
+    [SL_CANARY_PRODUCERS_NOT_SYNCED] = SAVES_CHANGES SCRIPT("checkpoint-written,power-cut"),
+    [SL_CANARY_PRODUCERS_REMOVED_EARLY] = SAVES_CHANGES SCRIPT("producer-file-replacing,power-cut"),
+    [SL_CANARY_PRODUCER_CHANGE_UNSAVED] = SAVES_CHANGES SCRIPT("checkpoint-written,checkpoint-written,power-cut"),
+    [SL_CANARY_TXNINDEX_DROPS_SYNCED] = SAVES_CHANGES SCRIPT("txnindex-syncing,checkpoint-written,power-cut"),
     [SL_CANARY_PART_BEFORE_FINISH] = QUIET
         SET("shards=1,direct=0,segment-bytes=8192,max-batch=3000,late-seals=1,late-names=0")
         SCRIPT("checkpoint-meets-unfinished,checkpoint-written,power-cut"),

@@ -1,23 +1,25 @@
 #include "tests/sim/formats.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
 #include "tests/sim/life.h"
 
-enum { CURRENT_FORMAT_AT = 10 }; // store.h
+enum { CURRENT_FORMAT_AT = 10, CURRENT_LIFE_AT = 16 }; // store.h
 
 // What each format brought, as it was released. A new entry type or flag needs a new row.
 static const struct {
     uint8_t last_type, flags;
     bool small_direct; // a direct batch need not hold a whole block
-} KNOWN[] = {[1] = {5, 0x3}, [2] = {7, 0x3},       [3] = {7, 0x7},
-             [4] = {7, 0xf}, [6] = {7, 0xf, true}, [7] = {7, 0xf, true}};
+} KNOWN[] = {[1] = {5, 0x3},       [2] = {7, 0x3},       [3] = {7, 0x7},      [4] = {7, 0xf},
+             [6] = {7, 0xf, true}, [7] = {7, 0xf, true}, [8] = {7, 0xf, true}};
 
 struct check {
     struct run *r;
     uint16_t format;
+    char prefix[16]; // of the files of that run
 };
 
 static int check_entry(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload)
@@ -36,6 +38,8 @@ static int check_entry(void *arg, const struct jgroup *g, const struct jentry *e
 static void check_file(void *arg, const char *path, uint64_t size)
 {
     const struct check *c = arg;
+    if (strstr(path, ".producers") && strstr(path, c->prefix) && c->format < 8)
+        run_fail(c->r, "a producer file is unknown to data format %u", c->format);
     uint8_t *data = strstr(path, ".journal.d/") && size ? malloc(size) : NULL;
     uint64_t n = 0;
     struct jgroup g;
@@ -49,10 +53,11 @@ static void check_file(void *arg, const char *path, uint64_t size)
 
 void formats_check(struct run *r)
 {
-    uint8_t field[2];
-    if (sim_disk_read(r->host, LIFE_DIR "/sluice.journal.d/current", CURRENT_FORMAT_AT, field, 2) != 2)
+    uint8_t head[CURRENT_LIFE_AT + 4];
+    if (sim_disk_read(r->host, LIFE_DIR "/sluice.journal.d/current", 0, head, sizeof(head)) != sizeof(head))
         return;
-    struct check c = {.r = r, .format = le16_load(field)};
+    struct check c = {.r = r, .format = le16_load(head + CURRENT_FORMAT_AT)};
+    snprintf(c.prefix, sizeof(c.prefix), "/%08x-", be32_load(head + CURRENT_LIFE_AT));
     if (!c.format || c.format >= SL_ARRAY_LEN(KNOWN))
         run_fail(r, "data format %u has no row in the simulator's table", c.format);
     sim_disk_walk(r->host, LIFE_DIR, check_file, &c);

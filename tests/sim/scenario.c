@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/canary.h"
+#include "engine/base/hash.h"
 #include "engine/base/bytes.h"
 #include "engine/batch/batch.h"
 #include "tests/sim/bounds.h"
@@ -806,6 +808,7 @@ void scenario_run(struct run *r)
     r->bounded = (r->cluster || r->broker) && !(r->without & WITHOUT_BOUNDS);
     struct bounds bounds = bounds_of_story(r, 1, 1);
     bounds_world(&bounds, &c);
+    sl_canary_small_state = CHOICE("small-state", sl_hash_u64(run_salted_seed(r)) % 2);
     c.on_fail = failed;
     c.on_fail_arg = r;
     r->w = sim_world_create(&c);

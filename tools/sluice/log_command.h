@@ -27,6 +27,7 @@ struct batch_info;
 int log_inflate(const uint8_t *p, const struct batch_info *b, uint8_t **out, size_t *n);
 int log_dump_journal(const struct logfile *f, const struct log_dump_options *o);
 int log_dump_shard_checkpoint(const struct logfile *f);
+int log_dump_producer_file(const struct logfile *f);
 /* A producer snapshot's entries; its length and CRC were checked. */
 void log_print_producers(const uint8_t *p, size_t n);
 

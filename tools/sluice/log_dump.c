@@ -89,6 +89,8 @@ static int dump_file(const struct logfile *f, const struct log_dump_options *o)
         return log_dump_journal(f, o);
     case LOGFILE_SHARD:
         return log_dump_shard_checkpoint(f);
+    case LOGFILE_CHANGES:
+        return log_dump_producer_file(f);
     case LOGFILE_TIER:
         return dump_tier(f);
     case LOGFILE_TEXT:
@@ -115,7 +117,7 @@ static int dump_path(const char *path, const struct log_dump_options *o)
         fprintf(
             stderr,
             "%s: not a file that can be dumped: allowed are .log, .index, .timeindex, .txnindex, .snapshot, "
-            ".checkpoint, .journal and the text files of a log directory\n",
+            ".checkpoint, .producers, .journal and the text files of a log directory\n",
             path);
     else if (rc)
         fprintf(stderr, "%s: damaged: what was printed is what could be read\n", path);

@@ -6,6 +6,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/log/journal/checkpoint.h"
+#include "engine/log/journal/producer_file.h"
 #include "engine/log/format/epoch.h"
 #include "engine/log/journal/journal.h"
 #include "tools/sluice/log_command.h"
@@ -80,13 +81,16 @@ int log_dump_journal(const struct logfile *f, const struct log_dump_options *o)
 static int print_log(void *arg, const struct ckpt_head *h, const struct ckpt_log *l)
 {
     char id[SL_UUID_TEXT_LEN + 1];
-    (void)arg, (void)h;
+    (void)arg;
     sl_uuid_to_text(&l->topic_id, id);
     printf("log %s-%d incarnation %u log start %" PRId64 " end %" PRId64 " segment %" PRId64
            " position %u leader epoch %d index entries %u, %u\n",
            id, l->partition, l->incarnation, l->log_start, l->end_offset, l->segment_base, l->end_position,
            l->leader_epoch, l->index_entries, l->timeindex_entries);
-    if (l->producers)
+    if (h->producer_file)
+        printf("  %u producers in the first %u blocks of producer file %u\n", le32_load(l->producers),
+               h->producer_blocks, h->producer_file);
+    else if (l->producers)
         log_print_producers(l->producers, l->producers_len);
     for (uint32_t at = 0; at + EPOCH_PAIR_SIZE <= l->epochs_len; at += EPOCH_PAIR_SIZE)
         printf("  epoch %d from offset %" PRId64 "\n", (int32_t)be32_load(l->epochs + at),
@@ -107,14 +111,40 @@ int log_dump_shard_checkpoint(const struct logfile *f)
     return 0;
 }
 
+static void print_producer(const uint8_t *p)
+{
+    printf("  producer %" PRId64 " epoch %d last sequence %d last offset %" PRId64
+           " delta %d timestamp %" PRId64 " coordinator epoch %d open transaction from %" PRId64 "\n",
+           (int64_t)be64_load(p), (int16_t)be16_load(p + 8), (int32_t)be32_load(p + 10),
+           (int64_t)be64_load(p + 14), (int32_t)be32_load(p + 22), (int64_t)be64_load(p + 26),
+           (int32_t)be32_load(p + 34), (int64_t)be64_load(p + 38));
+}
+
 void log_print_producers(const uint8_t *p, size_t n)
 {
-    enum { HEAD = 10, ENTRY = 46 };
-    for (size_t at = HEAD; at + ENTRY <= n; at += ENTRY)
-        printf("  producer %" PRId64 " epoch %d last sequence %d last offset %" PRId64
-               " delta %d timestamp %" PRId64 " coordinator epoch %d open transaction from %" PRId64 "\n",
-               (int64_t)be64_load(p + at), (int16_t)be16_load(p + at + 8), (int32_t)be32_load(p + at + 10),
-               (int64_t)be64_load(p + at + 14), (int32_t)be32_load(p + at + 22),
-               (int64_t)be64_load(p + at + 26), (int32_t)be32_load(p + at + 34),
-               (int64_t)be64_load(p + at + 38));
+    enum { ENTRY = PRODUCER_SNAPSHOT_ENTRY_SIZE };
+    for (size_t at = PRODUCER_SNAPSHOT_HEADER; at + ENTRY <= n; at += ENTRY)
+        print_producer(p + at);
+}
+
+static void print_change(void *arg, const struct store_log_id *log, uint32_t index, const uint8_t *entry)
+{
+    char id[SL_UUID_TEXT_LEN + 1];
+    (void)arg;
+    sl_uuid_to_text(&log->topic_id, id);
+    printf("  log %s-%d index %u", id, log->partition, index);
+    print_producer(entry);
+}
+
+int log_dump_producer_file(const struct logfile *f)
+{
+    int failed = 0;
+    for (size_t i = 0; i < f->len / IO_BLOCK; i++) {
+        printf("block %zu\n", i);
+        if (producer_block_walk(f->data + i * IO_BLOCK, print_change, NULL)) {
+            printf("# it does not verify, which matters only if the checkpoint counts it\n");
+            failed = -EBADMSG;
+        }
+    }
+    return failed;
 }

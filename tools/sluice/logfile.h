@@ -19,6 +19,7 @@ enum logfile_kind {
     LOGFILE_JOURNAL,   /* <life>-sN-fN.journal */
     LOGFILE_SHARD,     /* <life>-sN.checkpoint: a shard's checkpoint */
     LOGFILE_TIER,      /* sluice.tier */
+    LOGFILE_CHANGES,   /* <run>-sN.N.producers: a shard's changed producers */
     LOGFILE_TEXT,      /* checkpoint and properties files */
 };
 

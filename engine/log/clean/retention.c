@@ -186,3 +186,10 @@ int log_retain(struct log *l)
     gate_leave(&l->gate);
     return rc;
 }
+
+void log_expire_producers(struct log *l, int64_t now_ms)
+{
+    uint32_t below = UINT32_MAX;
+    while ((below = producer_state_expire_slice(&l->producers, below, now_ms, l->cfg.producer_expiration_ms)))
+        fiber_yield();
+}

@@ -3,12 +3,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "engine/base/hash.h"
 #include "engine/log/format/producer_state_private.h"
 #include "engine/batch/record.h"
-
-/* Up to this many producers a scan of the array is as fast as a table. */
-#define SCAN_MAX 8
 
 void producer_state_init(struct producer_state *s, int64_t end_offset)
 {
@@ -17,8 +13,7 @@ void producer_state_init(struct producer_state *s, int64_t end_offset)
 
 void producer_state_destroy(struct producer_state *s)
 {
-    free(s->entries);
-    free(s->slots);
+    producer_table_free(s);
     free(s->ongoing.t);
     free(s->unreplicated.t);
     producer_state_init(s, 0);
@@ -30,64 +25,10 @@ void producer_state_clear(struct producer_state *s, int64_t end_offset)
     s->end_offset = end_offset;
 }
 
-/* ---- the table: open addressing, linear probing, entry index + 1 in a slot, 0 for an empty one ---- */
-
-static uint32_t slot_of(const struct producer_state *s, int64_t producer_id)
-{
-    return (uint32_t)sl_hash_u64((uint64_t)producer_id) & s->slot_mask;
-}
-
-static void slot_insert(struct producer_state *s, uint32_t index)
-{
-    uint32_t at = slot_of(s, s->entries[index].producer_id);
-    while (s->slots[at])
-        at = (at + 1) & s->slot_mask;
-    s->slots[at] = index + 1;
-}
-
-/* Fills the table anew, as large as it is. */
-static void slots_rebuild(struct producer_state *s)
-{
-    if (!s->slots)
-        return;
-    memset(s->slots, 0, ((size_t)s->slot_mask + 1) * sizeof(*s->slots));
-    for (uint32_t i = 0; i < s->count; i++)
-        slot_insert(s, i);
-}
-
-/* Makes the table fit for `count` entries at half load. */
-static int slots_reserve(struct producer_state *s, uint32_t count)
-{
-    if (count <= SCAN_MAX || (s->slots && count <= (s->slot_mask + 1) / 2))
-        return 0;
-    uint32_t size = 4 * SCAN_MAX;
-    while (size / 2 < count)
-        size *= 2;
-    uint32_t *slots = malloc((size_t)size * sizeof(*slots));
-    if (!slots)
-        return -ENOMEM;
-    free(s->slots);
-    s->slots = slots;
-    s->slot_mask = size - 1;
-    slots_rebuild(s);
-    return 0;
-}
-
 static struct producer_entry *find(const struct producer_state *s, int64_t producer_id)
 {
-    if (!s->slots) {
-        for (uint32_t i = 0; i < s->count; i++) {
-            if (s->entries[i].producer_id == producer_id)
-                return &s->entries[i];
-        }
-        return NULL;
-    }
-    for (uint32_t at = slot_of(s, producer_id); s->slots[at]; at = (at + 1) & s->slot_mask) {
-        struct producer_entry *e = &s->entries[s->slots[at] - 1];
-        if (e->producer_id == producer_id)
-            return e;
-    }
-    return NULL;
+    uint32_t index = producer_table_find(s, producer_id);
+    return index < s->count ? producer_state_at(s, index) : NULL;
 }
 
 const struct producer_entry *producer_state_find(const struct producer_state *s, int64_t producer_id)
@@ -114,30 +55,7 @@ int producer_state_reserve(struct producer_state *s, bool txn)
     if (txn && (txns_reserve(&s->ongoing, s->ongoing.count + 1) < 0 ||
                 txns_reserve(&s->unreplicated, s->unreplicated.count + 1) < 0))
         return -ENOMEM;
-    if (s->count < s->cap)
-        return slots_reserve(s, s->count + 1);
-    uint32_t cap = s->cap < 4 ? s->cap + 1 : s->cap + s->cap / 2;
-    struct producer_entry *e = realloc(s->entries, (size_t)cap * sizeof(*e));
-    if (!e)
-        return -ENOMEM;
-    s->entries = e;
-    s->cap = cap;
-    return slots_reserve(s, s->count + 1);
-}
-
-/* Adds a producer of which nothing is known. Room was reserved. */
-struct producer_entry *producer_state_add(struct producer_state *s, int64_t producer_id)
-{
-    SL_ASSERT(s->count < s->cap);
-    struct producer_entry *e = &s->entries[s->count++];
-    *e = (struct producer_entry){.producer_id = producer_id,
-                                 .last_timestamp = BATCH_NO_TIMESTAMP,
-                                 .txn_first_offset = -1,
-                                 .coordinator_epoch = -1,
-                                 .epoch = BATCH_NO_PRODUCER_EPOCH};
-    if (s->slots)
-        slot_insert(s, s->count - 1);
-    return e;
+    return producer_table_reserve(s);
 }
 
 /* Inserts by first offset; nearly always at the end. Room was reserved. */
@@ -305,8 +223,7 @@ int producer_state_apply(struct producer_state *s, const struct batch_info *b)
     if (batch_info_has_producer(b)) {
         if (producer_state_reserve(s, batch_info_is_transactional(b)) < 0)
             return -ENOMEM;
-        struct producer_entry *e = find(s, b->producer_id);
-        e = e ? e : producer_state_add(s, b->producer_id);
+        struct producer_entry *e = producer_table_change(s, b->producer_id);
         set_epoch(e, b->producer_epoch);
         e->last_timestamp = b->max_timestamp;
         producer_entry_add_batch(e, (struct producer_batch){.last_offset = last_offset,
@@ -349,8 +266,7 @@ int producer_state_apply_marker(struct producer_state *s, const struct producer_
     done->first_offset = -1;
     if (producer_state_reserve(s, true) < 0)
         return -ENOMEM;
-    struct producer_entry *e = find(s, m->producer_id);
-    e = e ? e : producer_state_add(s, m->producer_id);
+    struct producer_entry *e = producer_table_change(s, m->producer_id);
     done->first_offset = e->txn_first_offset;
     if (done->first_offset >= 0)
         complete(s, m, done);
@@ -426,7 +342,7 @@ int producer_state_rewind(struct producer_state *out, const struct producer_stat
 {
     producer_state_clear(out, end);
     for (uint32_t i = 0; i < s->count; i++) {
-        struct producer_entry e = s->entries[i];
+        struct producer_entry e = *producer_state_at(s, i);
         while (e.batch_count && batch_at(&e, e.batch_count - 1u)->last_offset >= end) {
             if (--e.batch_count == 0)
                 return -ERANGE;
@@ -496,25 +412,21 @@ bool producer_entry_expired(const struct producer_entry *e, int64_t now_ms, int6
     return e->txn_first_offset < 0 && idle >= expiration_ms;
 }
 
+/* Backwards, so that the entry that fills a gap has been looked at. */
+uint32_t producer_state_expire_slice(struct producer_state *s, uint32_t below, int64_t now_ms,
+                                     int64_t expiration_ms)
+{
+    below = SL_MIN(below, s->count);
+    for (uint32_t n = 0; below && n < PRODUCER_SLICE; n++)
+        if (producer_entry_expired(producer_state_at(s, --below), now_ms, expiration_ms))
+            producer_table_remove(s, below);
+    return below;
+}
+
 uint32_t producer_state_expire(struct producer_state *s, int64_t now_ms, int64_t expiration_ms)
 {
-    uint32_t kept = 0, before = s->count;
-    for (uint32_t i = 0; i < before; i++) {
-        if (producer_entry_expired(&s->entries[i], now_ms, expiration_ms))
-            continue;
-        if (kept != i)
-            s->entries[kept] = s->entries[i];
-        kept++;
-    }
-    s->count = kept;
-    if (kept == 0) {
-        free(s->entries);
-        free(s->slots);
-        s->entries = NULL;
-        s->slots = NULL;
-        s->cap = s->slot_mask = 0;
-    } else if (kept != before) {
-        slots_rebuild(s);
-    }
-    return before - kept;
+    uint32_t before = s->count;
+    for (uint32_t below = before; below;)
+        below = producer_state_expire_slice(s, below, now_ms, expiration_ms);
+    return before - s->count;
 }

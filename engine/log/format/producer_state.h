@@ -17,7 +17,7 @@
 //         8 timestamp, 4 coordinator epoch, 8 first offset of the open transaction (-1: none)
 // Only the last batch of each producer survives a snapshot; engine/log/resend.h finds the others in the log.
 //
-// Memory: 160 bytes a producer in one array, and from 9 producers on a hash table of 4 bytes a slot; nothing
+// Memory: 160 bytes a producer in a paged array, and from 9 producers on a hash table of 4 bytes a slot; nothing
 // for a log without producers. One owner thread.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_H
 #define SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_H
@@ -62,14 +62,40 @@ struct producer_txns {
     uint32_t count, cap;
 };
 
+enum {
+    PRODUCER_PAGE = 256,   /* entries */
+    PRODUCER_SLICE = 4096, /* entries that a fiber works on before it may yield */
+};
+
+/* A hash table of the first `count` entries. */
+struct producer_index {
+    uint32_t *slots; /* NULL: there is none */
+    uint32_t mask, count;
+};
+
+/* Names a copy of the entries on disk. It is only compared. */
+struct producer_copy {
+    const void *owner;
+    uint32_t number;
+};
+
 struct producer_state {
-    struct producer_entry *entries; /* dense, any order */
-    uint32_t *slots;                /* hash table of entry index + 1; NULL while there are few */
-    uint32_t count, cap, slot_mask;
+    struct producer_entry *entries, **pages; /* the first page and the others; dense, in any order */
+    uint32_t count, cap;
+    struct producer_index index, next_index;
+    uint64_t *saved; /* a bit for each entry that `saved_in` has, unchanged and at the same index */
+    uint32_t saved_words;
+    struct producer_copy saved_in;
     struct producer_txns ongoing;
     struct producer_txns unreplicated; /* completed, the marker not yet below the high watermark */
     int64_t end_offset;                /* of the log, as of the last apply */
 };
+
+/* `index` is below s->count. Only this module may change the entry. */
+static inline struct producer_entry *producer_state_at(const struct producer_state *s, uint32_t index)
+{
+    return (index < PRODUCER_PAGE ? s->entries : s->pages[index / PRODUCER_PAGE - 1]) + index % PRODUCER_PAGE;
+}
 
 enum producer_origin {
     PRODUCER_FROM_CLIENT,      /* sequences and epochs are checked */
@@ -189,11 +215,35 @@ void producer_state_on_log_start(struct producer_state *s, int64_t log_start);
  * many. */
 uint32_t producer_state_expire(struct producer_state *s, int64_t now_ms, int64_t expiration_ms);
 
+/* The same for up to PRODUCER_SLICE entries below index `below`, which is UINT32_MAX at first. Returns `below` for the next call,
+ * before which the state may change; 0: done. */
+uint32_t producer_state_expire_slice(struct producer_state *s, uint32_t below, int64_t now_ms,
+                                     int64_t expiration_ms);
+
+/* How many entries `copy` lacks. The state remembers one copy, so any other lacks them all. */
+uint32_t producer_state_unsaved(const struct producer_state *s, struct producer_copy copy);
+
+/* Makes `copy` the one that it remembers. The next two functions may follow until the state changes. 0 or -ENOMEM. */
+int producer_state_track(struct producer_state *s, struct producer_copy copy);
+
+/* The first index in [from, to) whose entry that copy lacks, or `to`, which is at most s->count. */
+uint32_t producer_state_next_unsaved(const struct producer_state *s, uint32_t from, uint32_t to);
+
+/* Writes an entry's PRODUCER_SNAPSHOT_ENTRY_SIZE bytes. It counts as saved until it changes. */
+void producer_state_save(struct producer_state *s, uint32_t index, uint8_t *dst);
+
 /* Bytes of a snapshot now. */
 size_t producer_state_snapshot_size(const struct producer_state *s);
 
 /* Writes the snapshot: producer_state_snapshot_size bytes. */
 void producer_state_snapshot_encode(const struct producer_state *s, uint8_t *dst);
+
+/* The same for up to PRODUCER_SLICE entries from index `from` on, which is 0 at first. Returns `from` for the next call, before which
+ * the state must not change; s->count: done. */
+uint32_t producer_state_snapshot_slice(const struct producer_state *s, uint8_t *dst, uint32_t from);
+
+/* Writes the header of a snapshot whose `count` entries are in place. 0, or -EBADMSG if one has a negative producer id. */
+int producer_snapshot_seal(uint8_t *image, uint32_t count);
 
 /* Replaces the state by a snapshot's of a log that ends at end_offset, leaving out what is expired by now.
  * Returns 0; -EBADMSG, with the state empty, when version, length or CRC are wrong or a producer is there

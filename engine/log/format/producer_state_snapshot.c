@@ -25,7 +25,7 @@ size_t producer_state_snapshot_size(const struct producer_state *s)
     return PRODUCER_SNAPSHOT_HEADER + (size_t)s->count * PRODUCER_SNAPSHOT_ENTRY_SIZE;
 }
 
-static void entry_encode(const struct producer_entry *e, uint8_t *p)
+void producer_entry_encode(const struct producer_entry *e, uint8_t *p)
 {
     const struct producer_batch *b = producer_entry_last_batch(e);
     be64_store(p + ENTRY_ID, (uint64_t)e->producer_id);
@@ -38,15 +38,51 @@ static void entry_encode(const struct producer_entry *e, uint8_t *p)
     be64_store(p + ENTRY_TXN_FIRST_OFFSET, (uint64_t)e->txn_first_offset);
 }
 
+static uint8_t *entry_in(uint8_t *image, uint32_t index)
+{
+    return image + PRODUCER_SNAPSHOT_HEADER + (size_t)index * PRODUCER_SNAPSHOT_ENTRY_SIZE;
+}
+
+static void header_encode(uint8_t *image, uint32_t count)
+{
+    be16_store(image + AT_VERSION, PRODUCER_SNAPSHOT_VERSION);
+    be32_store(image + AT_COUNT, count);
+    be32_store(image + AT_CRC, crc32c(0, image + AT_COUNT, PRODUCER_SNAPSHOT_HEADER - AT_COUNT));
+}
+
+static void extend_crc(uint8_t *image, uint32_t from, uint32_t to)
+{
+    size_t bytes = (size_t)(to - from) * PRODUCER_SNAPSHOT_ENTRY_SIZE;
+    be32_store(image + AT_CRC, crc32c(be32_load(image + AT_CRC), entry_in(image, from), bytes));
+}
+
+uint32_t producer_state_snapshot_slice(const struct producer_state *s, uint8_t *dst, uint32_t from)
+{
+    uint32_t to = SL_MIN(from + PRODUCER_SLICE, s->count);
+    if (!from)
+        header_encode(dst, s->count);
+    for (uint32_t i = from; i < to; i++)
+        producer_entry_encode(producer_state_at(s, i), entry_in(dst, i));
+    extend_crc(dst, from, to);
+    return to;
+}
+
 void producer_state_snapshot_encode(const struct producer_state *s, uint8_t *dst)
 {
-    size_t n = producer_state_snapshot_size(s);
-    be16_store(dst + AT_VERSION, PRODUCER_SNAPSHOT_VERSION);
-    be32_store(dst + AT_COUNT, s->count);
-    for (uint32_t i = 0; i < s->count; i++)
-        entry_encode(&s->entries[i],
-                     dst + PRODUCER_SNAPSHOT_HEADER + (size_t)i * PRODUCER_SNAPSHOT_ENTRY_SIZE);
-    be32_store(dst + AT_CRC, crc32c(0, dst + AT_COUNT, n - AT_COUNT));
+    uint32_t from = 0;
+    do
+        from = producer_state_snapshot_slice(s, dst, from);
+    while (from < s->count);
+}
+
+int producer_snapshot_seal(uint8_t *image, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if ((int64_t)be64_load(entry_in(image, i) + ENTRY_ID) < 0)
+            return -EBADMSG;
+    header_encode(image, count);
+    extend_crc(image, 0, count);
+    return 0;
 }
 
 static void entry_decode(const uint8_t *p, struct producer_entry *e)

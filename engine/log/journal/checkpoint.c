@@ -11,15 +11,17 @@
 enum {
     CKPT_VERSION = 1,
     CKPT_VERSION_CLUSTERED = 2,
+    CKPT_HAS_PRODUCER_FILE = 1,
     H_MAGIC = 0,
     H_VERSION = 8,
-    H_ZERO16 = 10,
+    H_FLAGS = 10,
     H_CRC = 12,
     H_LIFE = 16,
     H_SHARD = 32,
     H_LOGS = 36,
     H_GENERATION = 40,
-    H_ZERO64 = 48,
+    H_PRODUCER_FILE = 48,
+    H_PRODUCER_BLOCKS = 52,
     CKPT_HEADER = 56,
 };
 enum {
@@ -41,7 +43,8 @@ enum {
     CKPT_EPOCH = 12,
     CKPT_WATERMARK = 8,
 };
-SL_STATIC_ASSERT(H_ZERO64 + 8 == CKPT_HEADER && L_EPOCHS_LEN + 4 == CKPT_LOG, "the parts have no holes");
+SL_STATIC_ASSERT(H_PRODUCER_BLOCKS + 4 == CKPT_HEADER && L_EPOCHS_LEN + 4 == CKPT_LOG,
+                 "the parts have no holes");
 
 int ckpt_begin(struct sbuf *out, const struct sl_uuid *life, uint32_t shard, uint64_t first_generation)
 {
@@ -110,6 +113,14 @@ int ckpt_add(struct sbuf *out, const struct ckpt_log *l)
     return rc;
 }
 
+void ckpt_set_producer_file(struct sbuf *out, uint32_t number, uint32_t blocks)
+{
+    SL_ASSERT(out->len >= CKPT_HEADER && number);
+    le16_store(out->data + H_FLAGS, CKPT_HAS_PRODUCER_FILE);
+    le32_store(out->data + H_PRODUCER_FILE, number);
+    le32_store(out->data + H_PRODUCER_BLOCKS, blocks);
+}
+
 int ckpt_finish(struct sbuf *out)
 {
     if (out->failed)
@@ -168,7 +179,7 @@ int ckpt_part_decode(struct ckpt_log *l, const uint8_t *p, size_t n)
 static int head_decode(struct ckpt_head *head, const uint8_t *p, size_t n)
 {
     if (n < CKPT_HEADER || le64_load(p + H_MAGIC) != CKPT_MAGIC ||
-        (le16_load(p + H_VERSION) != CKPT_VERSION && !is_clustered(p)) || le16_load(p + H_ZERO16) != 0)
+        (le16_load(p + H_VERSION) != CKPT_VERSION && !is_clustered(p)))
         return -EBADMSG;
     if (crc32c(0, p + H_LIFE, n - H_LIFE) != le32_load(p + H_CRC))
         return -EBADMSG;
@@ -176,6 +187,10 @@ static int head_decode(struct ckpt_head *head, const uint8_t *p, size_t n)
     head->shard = le32_load(p + H_SHARD);
     head->logs = le32_load(p + H_LOGS);
     head->first_generation = le64_load(p + H_GENERATION);
+    head->producer_file = le32_load(p + H_PRODUCER_FILE);
+    head->producer_blocks = le32_load(p + H_PRODUCER_BLOCKS);
+    if (le16_load(p + H_FLAGS) != (head->producer_file ? CKPT_HAS_PRODUCER_FILE : 0))
+        return -EBADMSG;
     return head->logs <= (n - CKPT_HEADER) / CKPT_LOG ? 0 : -EBADMSG;
 }
 
@@ -186,7 +201,7 @@ int ckpt_walk(const uint8_t *p, size_t n, struct ckpt_head *head, ckpt_fn fn, vo
     for (uint32_t i = 0; rc == 0 && i < head->logs; i++) {
         struct ckpt_log l;
         size_t len = log_decode(&l, p + at, n - at, is_clustered(p));
-        if (len == 0)
+        if (len == 0 || (head->producer_file && l.producers_len != sizeof(uint32_t)))
             return -EBADMSG;
         at += len;
         rc = fn ? fn(arg, head, &l) : 0;

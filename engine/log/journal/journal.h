@@ -72,8 +72,9 @@ enum {
     JOURNAL_HEADER = 128,
     JOURNAL_ENTRY = 128,
     JOURNAL_VERSION = 1,
-    JOURNAL_DATA_FORMAT = 6,    // in the file `current` (store.h); each format can read those before it
-    JOURNAL_CACHING_FORMAT = 7, // instead, from a run's first caching flag on
+    JOURNAL_DATA_FORMAT = 6,      // in the file `current` (store.h); each format can read those before it
+    JOURNAL_CACHING_FORMAT = 7,   // instead, from a run's first caching flag on
+    JOURNAL_PRODUCERS_FORMAT = 8, // instead, from a run's first producer file on
     JOURNAL_SLOTS_MAX =
         4, // groups in flight at most: a group's sequence is at most this much beyond its durable-through
     JOURNAL_FILES_MAX = 64,

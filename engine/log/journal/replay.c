@@ -6,10 +6,12 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/canary.h"
 #include "engine/base/table.h"
 #include "engine/base/vec.h"
 #include "engine/log/journal/journal_private.h"
+#include "engine/log/journal/producer_file.h"
 
 struct log_key {
     uint8_t topic_id[16];
@@ -39,8 +41,10 @@ struct replay_log {
     uint32_t fences_n, fences_cap, fence_next;
     struct span *spans;
     uint32_t spans_n, spans_cap;
-    uint8_t *cut; // the payload that log.ckpt points into
-    bool gone;    // a fence has deleted it
+    uint8_t *cut;      // the payload that log.ckpt points into
+    uint8_t *snapshot; // what log.ckpt.producers points to, if they came from a producer file
+    uint32_t producers;
+    bool gone; // a fence has deleted it
     UT_hash_handle hh;
 };
 struct kept {
@@ -152,6 +156,7 @@ void replay_destroy(struct replay *r)
         free(l->fences);
         free(l->spans);
         free(l->cut);
+        free(l->snapshot);
         free(l);
     }
     while (r->kept) {
@@ -241,6 +246,44 @@ int replay_add_checkpoint(struct replay *r, uint8_t *image, size_t n, const stru
         return -EBADMSG;
     *first_generation = head.first_generation;
     return ckpt_walk(image, n, &head, add_checkpoint_log, r);
+}
+
+// An entry that the file lacks keeps a producer id of -1.
+static int snapshot_begin(struct replay_log *l, const struct ckpt_head *head)
+{
+    l->producers = le32_load(l->log.ckpt.producers);
+    uint64_t bytes = (uint64_t)l->producers * PRODUCER_SNAPSHOT_ENTRY_SIZE;
+    if (bytes > (uint64_t)head->producer_blocks * IO_BLOCK || bytes > UINT32_MAX - PRODUCER_SNAPSHOT_HEADER)
+        return -EBADMSG;
+    bytes += PRODUCER_SNAPSHOT_HEADER;
+    l->snapshot = malloc(bytes);
+    if (!l->snapshot)
+        return -ENOMEM;
+    l->log.ckpt.producers = memset(l->snapshot, 0xff, bytes);
+    l->log.ckpt.producers_len = (uint32_t)bytes;
+    return 0;
+}
+
+static void snapshot_put(void *arg, const struct store_log_id *id, uint32_t index, const uint8_t *entry)
+{
+    struct replay_log *l = log_lookup(arg, &id->topic_id, id->partition);
+    if (l && index < l->producers)
+        memcpy(l->snapshot + PRODUCER_SNAPSHOT_HEADER + (size_t)index * PRODUCER_SNAPSHOT_ENTRY_SIZE, entry,
+               PRODUCER_SNAPSHOT_ENTRY_SIZE);
+}
+
+int replay_add_producers(struct replay *r, const char *path, const struct ckpt_head *head)
+{
+    int rc = 0;
+    for (struct replay_log *l = r->logs; l && !rc; l = l->hh.next)
+        if (l->shard == head->shard)
+            rc = snapshot_begin(l, head);
+    if (!rc)
+        rc = producer_file_read(path, head, snapshot_put, r);
+    for (struct replay_log *l = r->logs; l && !rc; l = l->hh.next)
+        if (l->shard == head->shard)
+            rc = producer_snapshot_seal(l->snapshot, l->producers);
+    return rc;
 }
 
 // ---- fences ---------------------------------------------------------------------------------------------------------

@@ -72,6 +72,8 @@ uint64_t replay_peak(const struct replay *r); // the most that it has held
 // 0, -EBADMSG (also for another life or shard), -EUCLEAN (a log in two shards), -ENOMEM.
 int replay_add_checkpoint(struct replay *r, uint8_t *image, size_t n, const struct sl_uuid *life,
                           uint32_t shard, uint64_t *first_generation);
+// Fiber, next, if that checkpoint names a producer file: gives its logs their snapshots. 0, -EBADMSG or another -errno.
+int replay_add_producers(struct replay *r, const char *path, const struct ckpt_head *head);
 // A jentry_fn, `arg` the replay: adds the entry to its log. 0, -EUCLEAN (a log in two shards), -ENOMEM.
 int replay_add_entry(void *arg, const struct jgroup *g, const struct jentry *e, const uint8_t *payload);
 // After all were added: drops every entry that a later fence of its log does not keep. Fences stay.

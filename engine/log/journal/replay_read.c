@@ -9,6 +9,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/log/journal/producer_file.h"
 
 enum {
     READ_PIECE = 4 * 1024 * 1024,
@@ -216,6 +217,11 @@ static int read_checkpoint(struct shard_files *s, uint64_t *first_generation)
     int rc = fio_read_file(path, CHECKPOINT_MAX, &image, &n);
     if (rc == 0)
         rc = replay_add_checkpoint(s->r, image, n, s->from->life, s->shard, first_generation);
+    struct ckpt_head head;
+    if (rc == 0 && !ckpt_walk(image, n, &head, NULL, NULL) && head.producer_file) {
+        producer_file_path(s->from->dir, &head, path, sizeof(path));
+        rc = replay_add_producers(s->r, path, &head);
+    }
     if (rc == 0)
         return 0;
     shard_error(s, rc, "checkpoint %s: %s", path, rc == -EBADMSG ? "not what was written" : strerror(-rc));

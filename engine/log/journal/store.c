@@ -73,7 +73,7 @@ static int read_identity(struct store *s, char *err, size_t cap)
     if (rc)
         return sl_fail(err, cap, rc, "%s is malformed", path);
     s->has_identity = true;
-    s->tiered.done = m.tiered;
+    s->tiered.value = m.tiered;
     s->identity.node_id = m.node_id;
     snprintf(s->identity.cluster_id, sizeof(s->identity.cluster_id), "%s", m.cluster_id);
     if (m.has_directory_id)
@@ -308,7 +308,7 @@ static int write_properties(const struct store *s, const struct store_identity *
 
 int store_write_identity(struct store *s, const struct store_identity *id)
 {
-    int rc = write_properties(s, id, s->tiered.done);
+    int rc = write_properties(s, id, s->tiered.value);
     if (rc == 0) {
         s->identity = *id;
         s->has_identity = true;
@@ -318,32 +318,33 @@ int store_write_identity(struct store *s, const struct store_identity *id)
 
 bool store_is_tiered(const struct store *s)
 {
-    return s->tiered.done;
+    return s->tiered.value;
 }
 
-int store_do_once(struct store *s, struct store_once *once, int (*write)(struct store *))
+int store_raise(struct store *s, struct store_level *level, uint16_t value,
+                int (*write)(struct store *, uint16_t value))
 {
     int rc = 0;
-    while (!once->done && !rc) {
-        if (atomic_exchange(&once->busy, true)) { // on another thread, which cannot signal this fiber
+    while (level->value < value && !rc) {
+        if (atomic_exchange(&level->busy, true)) { // on another thread, which cannot signal this fiber
             fiber_sleep(UINT64_C(1000) * 1000);
             continue;
         }
-        rc = once->done ? 0 : write(s);
-        once->done = !rc;
-        once->busy = false;
+        if (level->value < value && !(rc = write(s, value)))
+            level->value = value;
+        level->busy = false;
     }
     return rc;
 }
 
-static int write_tiered(struct store *s)
+static int write_tiered(struct store *s, uint16_t tiered)
 {
-    return write_properties(s, &s->identity, true);
+    return write_properties(s, &s->identity, tiered);
 }
 
 int store_mark_tiered(struct store *s)
 {
-    return store_do_once(s, &s->tiered, write_tiered);
+    return store_raise(s, &s->tiered, true, write_tiered);
 }
 
 int store_remove_file(struct store *s, const char *name, bool *present)

@@ -20,7 +20,7 @@ int store_write_caching(struct store *s, uint32_t shard, const struct store_log_
 {
     char path[STORE_PATH_MAX];
     size_t size = HEADER + (size_t)n * ENTRY;
-    int rc = store_raise_format(s);
+    int rc = store_raise_format(s, JOURNAL_CACHING_FORMAT);
     uint8_t *image = rc ? NULL : malloc(size);
     if (!image)
         return rc ? rc : -ENOMEM;
@@ -57,7 +57,8 @@ int store_parse_caching(const uint8_t *image, size_t size, store_log_id_fn each,
 int store_read_caching(struct store *s, store_log_id_fn each, void *arg)
 {
     int rc = 0;
-    for (uint32_t shard = 0; s->has_life && s->caching.done && shard < s->shards && !rc; shard++) {
+    bool has_flags = s->has_life && s->format.value >= JOURNAL_CACHING_FORMAT;
+    for (uint32_t shard = 0; has_flags && shard < s->shards && !rc; shard++) {
         char path[STORE_PATH_MAX];
         uint8_t *image = NULL;
         size_t size = 0;

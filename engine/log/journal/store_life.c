@@ -50,7 +50,7 @@ static int current_decode(const uint8_t *p, size_t n, struct sl_uuid *life, uint
         le32_load(p + C_CRC) != crc32c(0, p + C_LIFE, n - C_LIFE))
         return -EBADMSG;
     uint16_t format = le16_load(p + C_JOURNAL_VERSION);
-    if (le16_load(p + C_VERSION) != CURRENT_VERSION || format < 1 || format > JOURNAL_CACHING_FORMAT)
+    if (le16_load(p + C_VERSION) != CURRENT_VERSION || format < 1 || format > JOURNAL_PRODUCERS_FORMAT)
         return -EPROTONOSUPPORT;
     memcpy(life->b, p + C_LIFE, 16);
     *shards = le32_load(p + C_SHARDS);
@@ -71,7 +71,7 @@ int store_read_current(struct store *s, char *err, size_t cap)
     if (rc)
         return sl_fail(err, cap, rc, "cannot read %s: %s", path, strerror(-rc));
     rc = current_decode(image, n, &s->life, &s->shards);
-    s->caching.done = !rc && le16_load(image + C_JOURNAL_VERSION) >= JOURNAL_CACHING_FORMAT;
+    s->format.value = rc ? 0 : le16_load(image + C_JOURNAL_VERSION);
     free(image);
     if (rc == -EPROTONOSUPPORT)
         return sl_fail(err, cap, rc, "%s was written by a newer version", path);
@@ -190,6 +190,7 @@ static int make_shard(struct store *s, const struct journal_config *cfg,
                       const struct store_shard_begin *begin)
 {
     char path[STORE_PATH_MAX];
+    s->checkpoint_bytes[cfg->shard] = begin->checkpoint_len;
     uint8_t *image = malloc(begin->checkpoint_len + 1);
     if (!image)
         return -ENOMEM;
@@ -247,7 +248,7 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
     s->shards = shards;
     s->has_life = true;
     s->has_next = false;
-    s->caching.done = false;
+    s->format.value = JOURNAL_DATA_FORMAT;
     replay_destroy(s->replay);
     s->replay = NULL;
     *out = (struct store_life){.life = life, .shards = shards};
@@ -256,15 +257,15 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
     return rc ? sl_fail(err, cap, rc, "cannot clear %s: %s", s->journal_dir, strerror(-rc)) : 0;
 }
 
-static int write_caching_format(struct store *s)
+static int write_format(struct store *s, uint16_t format)
 {
-    return write_current(s, s->shards, &s->life, JOURNAL_CACHING_FORMAT);
+    return write_current(s, s->shards, &s->life, format);
 }
 
-int store_raise_format(struct store *s)
+int store_raise_format(struct store *s, uint16_t format)
 {
     SL_ASSERT(s->has_life);
-    return store_do_once(s, &s->caching, write_caching_format);
+    return store_raise(s, &s->format, format, write_format);
 }
 
 // ---- space for a start ----------------------------------------------------------------------------------------------
@@ -287,10 +288,22 @@ uint32_t store_shards(const struct store *s)
     return s->has_life ? s->shards : 0;
 }
 
+// It grows in steps, and its base has space for less than a step.
+static uint64_t ballast_wanted(const struct store *s)
+{
+    const uint64_t step = 256 << 10;
+    uint64_t checkpoints = 0;
+    for (uint32_t i = 0; i < s->shards; i++)
+        checkpoints += s->checkpoint_bytes[i];
+    return s->ballast_base + SL_ALIGN_DOWN(checkpoints, step);
+}
+
 int store_make_ballast(struct store *s, uint64_t bytes)
 {
     char path[STORE_PATH_MAX];
     SL_ASSERT(s->has_life && bytes > 0);
+    s->ballast_base = bytes;
+    bytes = ballast_wanted(s);
     store_journal_path(s, BALLAST_FILE, path);
     io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0600);
     if (f < 0)
@@ -320,6 +333,18 @@ static int resize_ballast(struct store *s, uint64_t borrowed)
         s->borrowed = borrowed;
     (void)fio_close(f);
     return rc;
+}
+
+void store_reserve_checkpoint(struct store *s, uint32_t shard, uint64_t bytes)
+{
+    s->checkpoint_bytes[shard] = bytes;
+    if (!s->ballast || s->borrowed || ballast_wanted(s) <= s->ballast || atomic_exchange(&s->resizing, true))
+        return;
+    uint64_t had = s->ballast, wanted = ballast_wanted(s);
+    s->ballast = SL_MAX(had, wanted);
+    if (resize_ballast(s, s->borrowed))
+        s->ballast = had; // the next checkpoint tries again
+    s->resizing = false;
 }
 
 bool store_borrow_ballast(struct store *s, uint64_t bytes, bool urgent)

@@ -393,7 +393,7 @@ static int journal_failed(const struct log *l, int rc, char *err, size_t cap)
     return rc;
 }
 
-static int survey(struct log *l, struct recover_dir *d, bool keeps_mark)
+static int survey(struct log *l, struct recover_dir *d, bool keeps_mark, int64_t replayed)
 {
     int rc = recover_list(l, d);
     if (!rc)
@@ -409,10 +409,13 @@ static int survey(struct log *l, struct recover_dir *d, bool keeps_mark)
     }
     if (!rc && d->tiered)
         rc = tier_state_load(l);
-    if (!rc)
-        rc = log_aborted_load(l, d->txnindexes.v, d->txnindexes.n);
-    l->aborted.lost |= lost;
-    return rc ? rc : log_aborted_check(l, d->logs.n ? d->logs.v[0] : INT64_MAX, d->aborted_sums);
+    const struct aborted_files files = {.bases = d->txnindexes.v,
+                                        .n = d->txnindexes.n,
+                                        .first = d->logs.n ? d->logs.v[0] : INT64_MAX,
+                                        .replayed = replayed,
+                                        .has_sums = d->aborted_sums,
+                                        .lost = lost};
+    return rc ? rc : log_aborted_load(l, &files);
 }
 
 // Where index files were missing, their entries are in memory now, and nothing writes them before the broker serves.
@@ -435,7 +438,8 @@ static int begin(struct log_recovery *x, const struct log_left *left, char *err,
     if (ours)
         whole = SL_MAX(whole, sl->settled); // compaction may leave an empty segment
     x->high_watermark = left->kind == STORE_OURS ? 0 : -1;
-    int rc = survey(l, &x->dir, left->keeps_mark);
+    int64_t replayed = ours ? SL_MAX(sl->ckpt.end_offset, sl->settled) : INT64_MAX;
+    int rc = survey(l, &x->dir, left->keeps_mark, SL_CANARY(TXNINDEX_DROPS_SYNCED) ? 0 : replayed);
     if (!ours && !SL_CANARY(EMPTIED_SEGMENT_ENDS))
         whole = SL_MAX(whole, recover_last_snapshot(&x->dir));
     rc = rc ? rc : forget_empty(l, &x->dir, whole);

@@ -3,15 +3,16 @@
 import pathlib
 import subprocess
 
-from lib import golden, golden_more, golden_runs, golden_small, golden_tiered
+from lib import golden, golden_more, golden_producers, golden_runs, golden_small, golden_tiered
 from lib.results import check, same
 
 DIRS = pathlib.Path(__file__).resolve().parents[2] / "golden" / "dirs"
+KINDS = {"more": golden_more, "producers": golden_producers, "runs": golden_runs, "small": golden_small, "tiered": golden_tiered}
 
 
 def opens(ctx, archive):
     name = archive.name.split(".")[0]
-    what = {"more": golden_more, "runs": golden_runs, "small": golden_small, "tiered": golden_tiered}.get(name.split("-")[1], golden)
+    what = KINDS.get(name.split("-")[1], golden)
     broker = ctx.broker(what.CONFIG | {"sluice.reactors": 1, "log.retention.ms": -1}, name=name, start=False)
     golden.unpack(archive, broker.data)
     done = subprocess.run([str(ctx.build / "sluice"), "log", "check", str(broker.data)], capture_output=True, text=True,

@@ -1,11 +1,12 @@
-// Checkpoint images of any content, with and without a right crc: nothing is read outside them, and what is handed out
-// lies inside.
+// Checkpoint images and blocks of producer files of any content, with and without a right crc: nothing is read outside them, and
+// what is handed out lies inside.
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/crc32c.h"
 #include "engine/log/journal/checkpoint.h"
+#include "engine/log/journal/producer_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -24,15 +25,31 @@ static int see(void *arg, const struct ckpt_head *h, const struct ckpt_log *l)
     return 0;
 }
 
+static void see_producer(void *block, const struct store_log_id *log, uint32_t index, const uint8_t *entry)
+{
+    SL_ASSERT(entry > (uint8_t *)block &&
+              entry + PRODUCER_SNAPSHOT_ENTRY_SIZE <= (uint8_t *)block + IO_BLOCK);
+}
+
+static void walk_block(const uint8_t *data, size_t size)
+{
+    uint8_t block[IO_BLOCK] = {0};
+    memcpy(block, data, SL_MIN(size, sizeof(block)));
+    le32_store(block, crc32c(0, block + 4, sizeof(block) - 4));
+    (void)producer_block_walk(block, see_producer, block);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0)
         return 0;
+    walk_block(data, size);
     size_t n = size - 1;
     uint8_t *p = malloc(n + 1);
     memcpy(p, data + 1, n);
     if ((data[0] & 1) && n >= 56) {
         memcpy(p, "SLUICECP\1\0\0", 12);
+        p[10] = le32_load(p + 48) != 0;
         le32_store(p + 12, crc32c(0, p + 16, n - 16));
     }
     struct bounds b = {p, p + n, 0};

@@ -497,12 +497,93 @@ static void compaction_verifies(struct broker *b)
 }
 T_SIM(compaction_verifies, 54)
 
+// ---- a large index ------------------------------------------------------------------------------------------------------
+#define INDEX_FILE "/data/t-0/00000000000000000000.txnindex"
+enum { LARGE = 600 };
+static uint32_t rebuilds;
+
+static void count_rebuilds(void *ctx, enum sl_log_level level, const char *line, size_t len)
+{
+    rebuilds += memmem(line, len, "from the batches", 16) != NULL;
+}
+
+static void abort_and_sync(struct broker *b, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        data(b, i % PIDS);
+        marker(b, i % PIDS, false);
+    }
+    assert_int_equal(log_write_back(t_log(b, 0, 0), true), 0);
+}
+
+static void abort_many(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    assert_int_equal(t_open(b, 0, "t", 1, &c), 0);
+    abort_and_sync(b, LARGE);
+}
+
+static void abort_few(struct broker *b)
+{
+    int64_t file = sim_disk_id(b->host, INDEX_FILE);
+    abort_and_sync(b, 3);
+    assert_int_equal(sim_disk_id(b->host, INDEX_FILE), file);
+}
+
+static void assert_index_is_whole(struct broker *b)
+{
+    uint64_t at = 0;
+    for (int64_t offset = 0, first = 0; offset < end; offset++) {
+        uint8_t want[TXN_INDEX_ENTRY_SIZE], got[TXN_INDEX_ENTRY_SIZE];
+        if (fate[offset] != MARKER)
+            continue;
+        const struct aborted_txn t = {pid_of[first], first, offset, offset + 1};
+        aborted_txn_encode(&t, want);
+        assert_int_equal(sim_disk_read(b->host, INDEX_FILE, at, got, sizeof(got)), sizeof(got));
+        assert_memory_equal(got, want, sizeof(got));
+        assert_memory_equal(log_aborted_at(t_log(b, 0, 0), offset), &t, sizeof(t));
+        at += sizeof(got);
+        first = offset + 1;
+    }
+    assert_int_equal(sim_disk_size(b->host, INDEX_FILE), at);
+}
+
+// A start takes a torn append from the journal. It reads the batches only if earlier entries are damaged too, or the journal is gone.
+static void large_index_is_appended_to(struct broker *b)
+{
+    static const struct {
+        bool crash;
+        uint32_t damaged, rebuilds; // damaged: the entry, counted from the end; 0: none
+    } cases[] = {{false, 0, 0}, {true, 0, 0}, {true, 1, 0}, {true, 3, 0}, {true, 4, 1}, {false, 1, 1}};
+    reset();
+    sl_log_set_sink(count_rebuilds, NULL);
+    t_boot_ok(b);
+    t_run(b, abort_many);
+    for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++) {
+        t_run(b, abort_few);
+        if (cases[i].crash)
+            t_crash(b, true);
+        else
+            assert_int_equal(t_stop(b), 0);
+        uint64_t producer_id = (uint64_t)(aborts - cases[i].damaged) * TXN_INDEX_ENTRY_SIZE + 5;
+        if (cases[i].damaged)
+            assert_int_equal(sim_disk_poke(b->host, INDEX_FILE, producer_id, "!", 1), 0);
+        rebuilds = 0;
+        t_boot_ok(b);
+        assert_int_equal(rebuilds, cases[i].rebuilds);
+        assert_index_is_whole(b);
+    }
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(large_index_is_appended_to, 56)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T_BOTH_ENTRIES(pushed),           T_BOTH_ENTRIES(over_restarts), T_SIM_ENTRY(after_upstream),
-        T_BOTH_ENTRIES(front_goes),       T_BOTH_ENTRIES(compacted),     T_SIM_ENTRY(compaction_verifies),
-        T_SIM_ENTRY(start_compares_sums),
+        T_BOTH_ENTRIES(pushed),           T_BOTH_ENTRIES(over_restarts),
+        T_SIM_ENTRY(after_upstream),      T_BOTH_ENTRIES(front_goes),
+        T_BOTH_ENTRIES(compacted),        T_SIM_ENTRY(compaction_verifies),
+        T_SIM_ENTRY(start_compares_sums), T_SIM_ENTRY(large_index_is_appended_to),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -213,6 +213,57 @@ static void deletion_passes_sweeps(struct broker *b)
 }
 T_SIM(deletion_passes_sweeps, 64)
 
+// ---- the cause of a refusal -------------------------------------------------------------------------------------------------------
+static char refusal[512];
+
+static void keep_refusal(void *ctx, enum sl_log_level level, const char *line, size_t len)
+{
+    if (memmem(line, len, "produce is refused", 18))
+        snprintf(refusal, sizeof(refusal), "%.*s", (int)len, line);
+}
+
+// For the log's rate limit.
+static uint64_t simulated_us(void *world)
+{
+    return (uint64_t)sim_wall_ms(world) * 1000;
+}
+
+static void produce_until_refused(struct broker *b, const char *cause)
+{
+    for (int i = 0; !t_produce(b, 0, 0, &(struct t_spec){.records = 1, .value = 4000}, NULL); i++)
+        assert_true(i < 1000);
+    if (!strstr(refusal, cause))
+        fail_msg("%s", refusal);
+}
+
+static void stall_in_two_ways(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    c.write_caching = true;
+    assert_int_equal(t_open(b, 0, "cached", 1, &c), 0);
+    b->s->checkpointing = true; // as if one did not end
+    produce_until_refused(b, "the journal is full");
+    b->s->checkpointing = false;
+    background_check_checkpoint(b->s);
+    fiber_sleep(20 * T_SECOND);
+    sim_disk_freeze_drive(b->host, 0, true);
+    produce_until_refused(b, "write.caching");
+    sim_disk_freeze_drive(b->host, 0, false);
+}
+
+static void refusal_names_its_cause(struct broker *b)
+{
+    b->cfg.journal.file_bytes = b->cfg.journal.first_file_bytes = 256 << 10;
+    b->cfg.dirty_bytes = 32 << 10;
+    sl_log_set_sink(keep_refusal, NULL);
+    sl_log_set_clock(simulated_us, b->w);
+    t_boot_ok(b);
+    t_run(b, stall_in_two_ways);
+    sl_log_set_clock(NULL, NULL);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(refusal_names_its_cause, 65)
+
 // ---- a full disk that copies on write --------------------------------------------------------------------------------------------
 // Written blocks need space to be written again there. Nothing becomes durable until there is some: producers are told so in time,
 // and the directory stays in service.
@@ -689,6 +740,7 @@ T_BOTH(stop_under_load, 64)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T_SIM_ENTRY(refusal_names_its_cause),
         T_BOTH_ENTRIES(memory),
         T_BOTH_ENTRIES(pieces),
         T_BOTH_ENTRIES(slices),

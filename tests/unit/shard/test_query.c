@@ -669,7 +669,7 @@ static void late_written(struct broker *b)
     assert_int_equal(t_produce(b, 0, 0, &first, NULL), 0); // the index is in memory from here on
     sbuf_init(&out);
     assert_int_equal(ckpt_begin(&out, &b->topics[0].id, 0, 0), 0);
-    assert_int_equal(log_checkpoint(t_log(b, 0, 0), UINT64_MAX, &out), 0);
+    assert_int_equal(log_checkpoint(t_log(b, 0, 0), UINT64_MAX, NULL, &out), 0);
     sbuf_free(&out);
     for (int i = 0; i < 20; i++) {
         struct t_spec s = {.records = 1, .value = 3000, .flat = true, .timestamp = 2000 + i};

@@ -1,0 +1,255 @@
+// This file stores a log's producer entries, finds them by id, and tracks which ones a checkpoint has saved. No call but the ones
+// that free everything takes time in proportion to the number of entries: they lie in pages, which never move, and a larger hash
+// table is filled a few entries at a time beside the one in use.
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/canary.h"
+#include "engine/base/hash.h"
+#include "engine/log/format/producer_state_private.h"
+
+enum {
+    SCAN_MAX = 8,  // up to so many producers a scan is as fast as a table
+    FILL_STEP = 8, // entries that each reservation adds to the next table
+    WORD_BITS = 64,
+};
+
+// ---- the hash table: linear probing, with an entry's index + 1 in a slot, or 0 -----------------------------------------------------
+static uint32_t home_of(const struct producer_index *x, int64_t producer_id)
+{
+    return (uint32_t)sl_hash_u64((uint64_t)producer_id) & x->mask;
+}
+
+// The first slot that holds `value`, from where the entry at `index` belongs.
+static uint32_t probe(const struct producer_state *s, const struct producer_index *x, uint32_t index,
+                      uint32_t value)
+{
+    uint32_t at = home_of(x, producer_state_at(s, index)->producer_id);
+    while (x->slots[at] != value)
+        at = (at + 1) & x->mask;
+    return at;
+}
+
+static void index_extend(const struct producer_state *s, struct producer_index *x)
+{
+    x->slots[probe(s, x, x->count, 0)] = x->count + 1;
+    x->count++;
+}
+
+static void index_free(struct producer_index *x)
+{
+    free(x->slots);
+    *x = (struct producer_index){0};
+}
+
+// Later slots of the same run move up, so that no search ends at the gap.
+static void index_erase(struct producer_state *s, uint32_t index)
+{
+    struct producer_index *x = &s->index;
+    uint32_t gap = probe(s, x, index, index + 1);
+    for (uint32_t at = (gap + 1) & x->mask; x->slots[at]; at = (at + 1) & x->mask) {
+        uint32_t home = home_of(x, producer_state_at(s, x->slots[at] - 1)->producer_id);
+        if (((at - home) & x->mask) >= ((at - gap) & x->mask)) {
+            x->slots[gap] = x->slots[at];
+            gap = at;
+        }
+    }
+    x->slots[gap] = 0;
+    x->count--;
+}
+
+// The next table is begun at half load. Removals discard it, so at three quarters it is completed at once.
+static int index_reserve(struct producer_state *s)
+{
+    struct producer_index *next = &s->next_index;
+    uint32_t size = s->index.slots ? s->index.mask + 1 : 2 * SCAN_MAX;
+    if (s->count < size / 2)
+        return 0;
+    if (!next->slots)
+        next->slots = calloc(2 * (size_t)size, sizeof(*next->slots));
+    if (!next->slots)
+        return -ENOMEM;
+    next->mask = 2 * size - 1;
+    uint32_t upto = s->count >= size / 4 * 3 ? s->count : SL_MIN(next->count + FILL_STEP, s->count);
+    while (next->count < upto)
+        index_extend(s, next);
+    if (next->count == s->count) {
+        free(s->index.slots);
+        s->index = *next;
+        *next = (struct producer_index){0};
+    }
+    return 0;
+}
+
+uint32_t producer_table_find(const struct producer_state *s, int64_t producer_id)
+{
+    const struct producer_index *x = &s->index;
+    if (!x->slots) {
+        uint32_t i = 0;
+        while (i < s->count && s->entries[i].producer_id != producer_id)
+            i++;
+        return i;
+    }
+    for (uint32_t at = home_of(x, producer_id); x->slots[at]; at = (at + 1) & x->mask)
+        if (producer_state_at(s, x->slots[at] - 1)->producer_id == producer_id)
+            return x->slots[at] - 1;
+    return s->count;
+}
+
+// ---- entries ----------------------------------------------------------------------------------------------------------------------
+static int grow_first_page(struct producer_state *s)
+{
+    uint32_t cap = s->cap < 4 ? s->cap + 1 : SL_MIN(s->cap + s->cap / 2, (uint32_t)PRODUCER_PAGE);
+    struct producer_entry *entries = reallocarray(s->entries, cap, sizeof(*entries));
+    if (!entries)
+        return -ENOMEM;
+    s->entries = entries;
+    s->cap = cap;
+    return 0;
+}
+
+static int add_page(struct producer_state *s)
+{
+    uint32_t n = s->cap / PRODUCER_PAGE;
+    struct producer_entry **pages = reallocarray(s->pages, n, sizeof(struct producer_entry *));
+    if (!pages)
+        return -ENOMEM;
+    s->pages = pages;
+    pages[n - 1] = malloc(PRODUCER_PAGE * sizeof(struct producer_entry));
+    if (!pages[n - 1])
+        return -ENOMEM;
+    s->cap += PRODUCER_PAGE;
+    return 0;
+}
+
+static void free_unused_pages(struct producer_state *s)
+{
+    while (s->cap > PRODUCER_PAGE && s->cap - s->count > PRODUCER_PAGE) {
+        s->cap -= PRODUCER_PAGE;
+        free(s->pages[s->cap / PRODUCER_PAGE - 1]);
+    }
+}
+
+int producer_table_reserve(struct producer_state *s)
+{
+    int rc = 0;
+    if (s->count == s->cap)
+        rc = s->cap < PRODUCER_PAGE ? grow_first_page(s) : add_page(s);
+    return rc ? rc : index_reserve(s);
+}
+
+static void mark_unsaved(struct producer_state *s, uint32_t index)
+{
+    if (index / WORD_BITS < s->saved_words)
+        s->saved[index / WORD_BITS] &= ~(UINT64_C(1) << index % WORD_BITS);
+}
+
+struct producer_entry *producer_state_add(struct producer_state *s, int64_t producer_id)
+{
+    SL_ASSERT(s->count < s->cap);
+    struct producer_entry *e = producer_state_at(s, s->count++);
+    *e = (struct producer_entry){.producer_id = producer_id,
+                                 .last_timestamp = BATCH_NO_TIMESTAMP,
+                                 .txn_first_offset = -1,
+                                 .coordinator_epoch = -1,
+                                 .epoch = BATCH_NO_PRODUCER_EPOCH};
+    if (s->index.slots)
+        index_extend(s, &s->index);
+    return e;
+}
+
+struct producer_entry *producer_table_change(struct producer_state *s, int64_t producer_id)
+{
+    uint32_t index = producer_table_find(s, producer_id);
+    if (index == s->count)
+        return producer_state_add(s, producer_id);
+    if (!SL_CANARY(PRODUCER_CHANGE_UNSAVED))
+        mark_unsaved(s, index);
+    return producer_state_at(s, index);
+}
+
+void producer_table_remove(struct producer_state *s, uint32_t index)
+{
+    SL_ASSERT(index < s->count);
+    uint32_t last = s->count - 1;
+    index_free(&s->next_index);
+    if (s->index.slots)
+        index_erase(s, index);
+    if (index != last) {
+        if (s->index.slots)
+            s->index.slots[probe(s, &s->index, last, last + 1)] = index + 1;
+        *producer_state_at(s, index) = *producer_state_at(s, last);
+        mark_unsaved(s, index);
+    }
+    mark_unsaved(s, last);
+    if (--s->count)
+        free_unused_pages(s);
+    else
+        producer_table_free(s);
+}
+
+void producer_table_free(struct producer_state *s)
+{
+    s->count = 0;
+    free_unused_pages(s);
+    free(s->entries);
+    free(s->pages);
+    free(s->saved);
+    index_free(&s->index);
+    index_free(&s->next_index);
+    s->entries = NULL;
+    s->pages = NULL;
+    s->saved = NULL;
+    s->cap = s->saved_words = 0;
+}
+
+// ---- what a checkpoint has saved --------------------------------------------------------------------------------------------------
+static bool is_tracking(const struct producer_state *s, struct producer_copy copy)
+{
+    return s->saved_in.owner == copy.owner && s->saved_in.number == copy.number;
+}
+
+uint32_t producer_state_unsaved(const struct producer_state *s, struct producer_copy copy)
+{
+    uint32_t n = s->count, words = is_tracking(s, copy) ? s->saved_words : 0;
+    for (uint32_t i = 0; i < words; i++)
+        n -= (uint32_t)__builtin_popcountll(s->saved[i]);
+    SL_ASSERT(n <= s->count);
+    return n;
+}
+
+int producer_state_track(struct producer_state *s, struct producer_copy copy)
+{
+    uint32_t words = (s->count + WORD_BITS - 1) / WORD_BITS;
+    if (!is_tracking(s, copy))
+        s->saved_words = 0;
+    s->saved_in = copy;
+    if (words <= s->saved_words)
+        return 0;
+    uint64_t *saved = reallocarray(s->saved, words, sizeof(*saved));
+    if (!saved)
+        return -ENOMEM;
+    memset(saved + s->saved_words, 0, (words - s->saved_words) * sizeof(*saved));
+    s->saved = saved;
+    s->saved_words = words;
+    return 0;
+}
+
+uint32_t producer_state_next_unsaved(const struct producer_state *s, uint32_t from, uint32_t to)
+{
+    SL_ASSERT(to <= (uint64_t)s->saved_words * WORD_BITS);
+    for (; from < to; from += WORD_BITS - from % WORD_BITS) {
+        uint64_t unsaved = ~s->saved[from / WORD_BITS] >> from % WORD_BITS;
+        if (unsaved)
+            return SL_MIN(from + (uint32_t)__builtin_ctzll(unsaved), to);
+    }
+    return to;
+}
+
+void producer_state_save(struct producer_state *s, uint32_t index, uint8_t *dst)
+{
+    SL_ASSERT(index < s->count && index / WORD_BITS < s->saved_words);
+    producer_entry_encode(producer_state_at(s, index), dst);
+    s->saved[index / WORD_BITS] |= UINT64_C(1) << index % WORD_BITS;
+}
