@@ -68,6 +68,8 @@ def killed(ctx, broker):
     for f, content in before.items():
         check(f.read_bytes() == content, f"{f} was changed")
     journal = sorted((broker.data / "sluice.journal.d").glob("*.journal"))
+    for checkpoint in broker.data.glob("sluice.journal.d/*.checkpoint"):
+        check("needed from generation 1," in sluice(ctx, "dump", checkpoint)[1], "the journal's first file is too small for this test")
     status, text = sluice(ctx, "dump", *journal)
     same(0, status, f"exit status of dump; {text[-500:]}")
     check(text.count("\ngroup ") >= 60 and "  batch " in text, f"groups and batches of the journal:\n{text[:500]}")
@@ -264,7 +266,9 @@ def run(ctx):
     ctx.results.run("logtools/missing-journal", lambda: missing_journal(ctx), ctx.logs)
     ctx.results.run("logtools/torn-header", lambda: torn_header(ctx), ctx.logs)
     # The tests look for the batches in the journal, so its first file holds them all: a checkpoint follows a full one.
-    broker = ctx.broker({"sluice.direct.min.bytes": 0, "sluice.journal.file.bytes": 32 << 20}, start=False)
+    # That file is only 4 MiB larger than two of the largest batches.
+    config = {"sluice.direct.min.bytes": 0, "sluice.journal.file.bytes": 16 << 20, "message.max.bytes": 6 << 20}
+    broker = ctx.broker(config, start=False)
     steps = ("running", "killed", "stopped", "dumped", "damaged_index", "damaged_batch", "still_good")
     for name in (*steps, *["damaged_journal"] * ctx.long):
         if not ctx.results.run(f"logtools/{name.replace('_', '-')}", lambda: globals()[name](ctx, broker), ctx.logs):
