@@ -199,15 +199,20 @@ struct cg_news cg_take_over(struct cg_op *op)
 }
 
 // ---- the group's epoch -----------------------------------------------------------------------------------------------
+struct cg_change cg_member_change(const struct cg_op *op)
+{
+    return (struct cg_change){.old_meta = op->present ? &op->old.meta : NULL,
+                              .new_meta = &op->m.meta,
+                              .members = op->cg->joined_n + (op->present == NULL)};
+}
+
 void cg_update_epoch(struct cg_op *op, bool bump)
 {
     const struct groups_env *env = op->gs->env;
     uint64_t image = env->topics->version(env->r);
     if (op->error || (!bump && op->cg->image_seen == image))
         return;
-    struct cg_change change = {.old_meta = op->present ? &op->old.meta : NULL,
-                               .new_meta = &op->m.meta,
-                               .members = op->cg->joined_n + (op->present == NULL)};
+    struct cg_change change = cg_member_change(op);
     struct cg_after after;
     cg_subscriptions_after(op, &change, &after);
     op->homogeneous = after.homogeneous;

@@ -95,6 +95,8 @@ struct cg_after {
 };
 void cg_subscriptions_after(struct cg_op *op, const struct cg_change *change, struct cg_after *out);
 bool cg_homogeneous_after(struct cg_op *op, const struct cg_change *change); // the same without the hash
+// The change that the operation's own member makes.
+struct cg_change cg_member_change(const struct cg_op *op);
 // Topics of a member that exist: their ids, ascending.
 bool cg_member_subscribes(const struct cg *c, const struct cg_meta *m, struct kp_str topic);
 

@@ -230,8 +230,8 @@ void cg_update_target(struct cg_op *op)
     if (op->error || op->target_epoch >= op->epoch || !due(op))
         return;
     if (!op->homogeneous_known) {
-        struct cg_change none = {.members = op->cg->joined_n + (op->present == NULL)};
-        op->homogeneous = cg_homogeneous_after(op, &none);
+        struct cg_change change = cg_member_change(op); // a new regex comes without a new epoch
+        op->homogeneous = cg_homogeneous_after(op, &change);
     }
     assign(op);
     op->assigned = true;

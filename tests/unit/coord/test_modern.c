@@ -301,6 +301,33 @@ static void test_assignment_interval(void **state)
     rig_stop();
 }
 
+// The heartbeat that computes a pending target also brings a new regex, which does not bump the epoch.
+static void test_new_regex_while_assigning(void **state)
+{
+    rig_start(NULL);
+    rig_set_topic(0, 4);
+    struct rig_client a = client("a", NULL), b = client("b", NULL);
+    a.regex = b.regex = "a.*";
+    rig_beat(&a, "g", true, false);
+    rig_pass(1100);
+    rig_beat(&a, "g", false, false);
+    assert_int_equal(count(&a), 4);
+    rig_beat(&b, "g", true, false);
+    rig_pass(1100);
+    assert_int_equal(cg_state_of(rig_group("g")), CG_ASSIGNING);
+    b.regex = "nothing";
+    for (int i = 0; i < 5; i++) {
+        assert_int_equal(rig_beat(&b, "g", true, false), 0);
+        assert_int_equal(rig_beat(&a, "g", false, false), 0);
+        assert_int_equal(count(&a), 4);
+        assert_int_equal(count(&b), 0);
+        rig_pass(5000);
+    }
+    rig_own_nothing(&a);
+    rig_own_nothing(&b);
+    rig_stop();
+}
+
 // A target of the future says that the clock was set back: nobody waits until it has caught up.
 static void test_clock_set_back(void **state)
 {
@@ -676,6 +703,7 @@ int main(void)
         cmocka_unit_test(test_topics_change),
         cmocka_unit_test(test_refusals),
         cmocka_unit_test(test_assignment_interval),
+        cmocka_unit_test(test_new_regex_while_assigning),
         cmocka_unit_test(test_clock_set_back),
         cmocka_unit_test(test_describe_and_claims),
         cmocka_unit_test(test_zero_bytes),
