@@ -21,7 +21,7 @@ struct index_cache {
     uint64_t bytes;          // of all chunks
     uint64_t evictable;      // bytes of the chunks on `lru`
     struct list_node lru;    // the chunk that was used longest ago comes first
-    struct fiber_mutex walk; // while the cache is crowded, long indexes are rebuilt one at a time
+    struct fiber_mutex walk; // while the cache is crowded, finished segments take turns for long rebuilds
     // Asks for the log's unwritten entries to be written soon. It does not suspend.
     void (*write_later)(struct log_home *log);
 };

@@ -223,6 +223,7 @@ static int open_tables(struct build *b, uint32_t *pos)
 }
 
 // Indexes the batches from `pos` to the end, which may move meanwhile. It does not suspend after it has reached the end.
+// Appends and checkpoints wait for an unfinished segment, so it does not queue behind the rebuilds of other logs.
 static int walk(struct build *b, uint32_t pos)
 {
     struct segment *s = b->s;
@@ -234,7 +235,8 @@ static int walk(struct build *b, uint32_t pos)
         if (i.max_timestamp > newest.value)
             newest = (struct index_entry){batch_info_last_offset(&i) - s->base_offset, i.max_timestamp};
         pair_add(&b->tables, s, pos, &i, newest);
-        if (!has_turn && unwritten(&b->tables) > many(s) && index_cache_is_crowded(cache_of(s))) {
+        if (!has_turn && s->finished && unwritten(&b->tables) > many(s) &&
+            index_cache_is_crowded(cache_of(s))) {
             fiber_lock(&cache_of(s)->walk);
             has_turn = true;
         }
@@ -517,7 +519,7 @@ static int truncate_locked(struct segment *s, int64_t end)
 {
     struct index_search q[INDEX_KINDS] = {up_to(s, end - 1), up_to(s, end - 1)};
     // This only saves the next load a walk, so a full disk does not stop the truncation.
-    int rc = !unwritten(&s->index.tables) ? 0 : s->finished ? repair_locked(s) : write_locked(s, end, false);
+    int rc = !unwritten(&s->index.tables) ? 0 : write_locked(s, end, false);
     if (io_is_shortage(rc))
         rc = 0;
     for (enum index_kind k = 0; k < INDEX_KINDS && !rc; k++)
@@ -532,9 +534,28 @@ static int truncate_locked(struct segment *s, int64_t end)
     return rc;
 }
 
+// Nothing would complete a finished segment's shortened files if the truncation gave up or crashed, and Kafka would believe them.
+// It rebuilds both if the offset index is missing, so that goes first.
+static int remove_locked(struct segment *s)
+{
+    segment_index_unload(s);
+    for (enum index_kind k = 0; k < INDEX_KINDS; k++) {
+        char path[PATH_BYTES];
+        path_of(s, k, path);
+        int rc = fio_unlink(path, false);
+        if (rc && rc != -ENOENT)
+            return rc;
+    }
+    return fio_sync_dir(s->log->dir);
+}
+
 int segment_truncate_indexes(struct segment *s, int64_t end, struct segment *heir)
 {
-    int rc = lock_and_load(s);
     heir->index.loaded = false;
+    if (s->finished) {
+        fiber_lock(&s->index.lock);
+        return unlock(s, remove_locked(s));
+    }
+    int rc = lock_and_load(s);
     return unlock(s, rc ? rc : truncate_locked(s, end));
 }

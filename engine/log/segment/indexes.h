@@ -82,6 +82,7 @@ int segment_put_indexes(struct segment *s, bool sync);
 int segment_repair_indexes(struct segment *s);
 // Fiber. Durably removes the entries from offset `end` on from the files. `heir`, the new segment with the batches below `end`,
 // will load the others. `s` stays usable, for a truncation that gives up. All its batches must be durable.
+// A finished segment's files are removed instead, and the next load rebuilds them.
 int segment_truncate_indexes(struct segment *s, int64_t end, struct segment *heir);
 
 #endif

@@ -195,12 +195,70 @@ static void evicted_indexes_are_truncated(struct broker *b)
 }
 T_SIM(evicted_indexes_are_truncated, 3)
 
+// This fiber stands for a reader that rebuilds a long index of another log.
+static void append_during_rebuild(struct broker *b)
+{
+    remove_index_files(b);
+    fiber_lock(&b->s->env.indexes.walk);
+    append(b, 1);
+    fiber_unlock(&b->s->env.indexes.walk);
+}
+
+static void appends_do_not_wait_for_other_rebuilds(struct broker *b)
+{
+    start_filled(b);
+    assert_int_equal(t_stop(b), 0);
+    t_boot_ok(b);
+    t_crash(b, false);
+    t_boot_ok(b);
+    t_run(b, append_during_rebuild);
+    look_up_and_stop(b);
+}
+T_SIM(appends_do_not_wait_for_other_rebuilds, 4)
+
+static const char FIRST_INDEX[] = "/data/t-0/00000000000000000000.index";
+
+static void truncate_first_segment(void *log)
+{
+    assert_int_equal(log_acquire(log, LOG_OP_TRUNCATE, UINT64_MAX), 0);
+    fail_msg("the truncation ended before the crash, with %d", log_cut(log, 300));
+}
+
+// Returns when the index has lost its end, which is before the truncation is in the journal.
+static void begin_truncation(struct broker *b)
+{
+    uint8_t byte;
+    assert_non_null(fiber_spawn(b->r, truncate_first_segment, t_log(b, 0, 0), 0));
+    while (sim_disk_read(b->host, FIRST_INDEX, (uint64_t)400 * OFFSET_INDEX_ENTRY_SIZE, &byte, 1) == 1)
+        fiber_sleep(1000);
+}
+
+// Kafka rebuilds the indexes of a segment that has no .index file, and believes them otherwise.
+static void abandoned_truncation_leaves_no_short_index(struct broker *b)
+{
+    uint8_t byte;
+    start_filled(b);
+    assert_int_equal(t_stop(b), 0);
+    t_boot_ok(b);
+    t_run(b, begin_truncation);
+    t_crash(b, false);
+    t_boot_ok(b);
+    assert_int_equal(t_stop(b), 0);
+    if (sim_disk_read(b->host, FIRST_INDEX, 0, &byte, 1) != -ENOENT)
+        check_files(b);
+    t_boot_ok(b);
+    look_up_and_stop(b);
+}
+T_SIM(abandoned_truncation_leaves_no_short_index, 5)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T_SIM_ENTRY(indexes_leave_memory),
         T_SIM_ENTRY(rebuilt_indexes_are_written),
         T_SIM_ENTRY(evicted_indexes_are_truncated),
+        T_SIM_ENTRY(appends_do_not_wait_for_other_rebuilds),
+        T_SIM_ENTRY(abandoned_truncation_leaves_no_short_index),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
