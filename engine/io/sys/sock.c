@@ -226,8 +226,10 @@ void sys_shutdown(struct io *io, io_sock s)
 void sys_abort(struct io *io, io_sock s)
 {
     struct sockaddr none = {.sa_family = AF_UNSPEC};
-    (void)shutdown(s, SHUT_RDWR); // operations that wait on it end with what they have
-    (void)connect(s, &none, sizeof(none));
+    // Not SHUT_RDWR: the peer would take its FIN for an orderly end, and never see the reset.
+    (void)shutdown(s, SHUT_RD); // receives that wait on it end with what they have
+    if (connect(s, &none, sizeof(none)))
+        (void)shutdown(s, SHUT_RDWR);
 }
 
 int sys_sock_name(struct io *io, io_sock s, bool peer, char *host, size_t cap, uint16_t *port)

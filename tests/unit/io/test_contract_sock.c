@@ -433,6 +433,25 @@ static void test_abort(void **state)
     contract_end(io);
 }
 
+// With nothing left to send, an orderly end could reach the peer before the reset.
+static void test_abort_when_idle(void **state)
+{
+    struct io *io = contract_io();
+    io_sock s[2];
+    struct test_op r;
+    char c;
+    sock_pair(io, s);
+    test_op_init(&r);
+    io_recv(io, &r.op, s[0], &c, 1);
+    contract_pass(io, 5);
+    io_abort(io, s[0]);
+    assert_true(test_wait(io, &r) <= 0);
+    assert_int_equal(sock_recv(io, s[1], &c, 1), -ECONNRESET);
+    sock_close(io, s[0]);
+    sock_close(io, s[1]);
+    contract_end(io);
+}
+
 static void test_cancel(void **state)
 {
     struct io *io = contract_io();
@@ -639,6 +658,7 @@ int main(void)
         CONTRACT_KERNEL(test_zero_copy),
         CONTRACT(test_cancel),
         CONTRACT(test_abort),
+        CONTRACT(test_abort_when_idle),
         CONTRACT(test_shutdown_ends_receives),
         CONTRACT_KERNEL(test_send_blocked),
         CONTRACT(test_close_waits),
