@@ -31,6 +31,7 @@ struct peer {
     bool idle;      // it has had a response, and nothing of another request has come
     bool streaming; // the response has begun, and more of it is wanted
     size_t held;    // its part of the server's `bodies`
+    size_t unsent;  // and of its `unsent`
     bool unread, sent,
         last;          // of this request: bytes of it may still come; its response has left; none follows
     struct sbuf chunk; // of a streamed response
@@ -68,6 +69,8 @@ struct httpd {
         overdraws; // this one may exceed bodies_max, so that incomplete bodies cannot all wait for each other
     uint32_t starved_n; // bodies that wait on `room`
     struct fiber_cond room;
+    size_t unsent;    // bytes of the responses that are being sent
+    bool room_wanted; // httpd_has_room has said no since the last look
     struct timer tick, look;
     struct fiber_wait running;
 };
@@ -110,6 +113,21 @@ static void release_body(struct peer *p)
     if (s->overdraws == p)
         s->overdraws = NULL;
     fiber_cond_broadcast(&s->room);
+}
+
+static void count_unsent(struct peer *p, size_t bytes)
+{
+    p->server->unsent += bytes - p->unsent;
+    p->unsent = bytes;
+}
+
+bool httpd_has_room(struct httpd *s, size_t unsent_max)
+{
+    if (s->unsent <= unsent_max)
+        return true;
+    s->room_wanted = true;
+    look_soon(s);
+    return false;
 }
 
 // ---- responses ----------------------------------------------------------------------------------------------------------
@@ -170,6 +188,8 @@ void httpd_respond(struct httpd_request *q, const struct httpd_response *a)
     if (joined)
         sbuf_append(&head, sbuf_cstr(a->body), a->body->len);
     allow(p, p->server->cfg.transfer_ns);
+    p->stream.resets = a->more && !bare && q->head.http_1_0;
+    count_unsent(p, a->body->len);
     bool begun = !head.failed && !a->body->failed && write_all(p, &head);
     sbuf_free(&head);
     p->streaming = begun && a->more && !bare;
@@ -179,6 +199,7 @@ void httpd_respond(struct httpd_request *q, const struct httpd_response *a)
     } else if (a->body->len) {
         (void)httpd_respond_more(q, a->body);
     }
+    count_unsent(p, 0);
 }
 
 bool httpd_respond_more(struct httpd_request *q, const struct sbuf *piece)
@@ -196,6 +217,7 @@ bool httpd_respond_more(struct httpd_request *q, const struct sbuf *piece)
     bool written = !piece->failed && !chunk->failed && write_all(p, q->head.http_1_0 ? piece : chunk);
     sbuf_reset(chunk);
     p->sent = written && !piece->len;
+    p->stream.resets &= !p->sent;
     p->streaming = written && piece->len;
     return p->streaming;
 }
@@ -228,20 +250,6 @@ static int read_head(struct peer *p)
     list_remove(&p->node);
     list_push_back(&p->server->peers, &p->node);
     return httpd_head_parse_up_to(p->in, p->used, p->server->cfg.body_max, &p->request.head);
-}
-
-bool httpd_read_body(struct httpd_request *q, char *body)
-{
-    struct peer *p = SL_CONTAINER_OF(q, struct peer, request);
-    size_t n = q->head.length, at = SL_MIN(n, p->have - p->used);
-    memcpy(body, p->in + p->used, at);
-    p->used += at;
-    allow(p, p->server->cfg.transfer_ns);
-    for (size_t k; at < n && (k = httpd_stream_read(&p->stream, body + at, n - at));)
-        at += k;
-    p->until = 0;
-    p->unread = at < n;
-    return !p->unread;
 }
 
 // The head stays at the beginning of `in`, and the chunks pass through the rest.
@@ -415,10 +423,12 @@ static void make_room(struct timer *t)
         list_foreach(node, &s->peers)
         {
             struct peer *p = list_entry(node, struct peer, node);
-            if (p->idle == idle && (freed < s->queued_n || (s->starved_n && p->held)))
+            if (p->idle == idle &&
+                (freed < s->queued_n || (s->starved_n && p->held) || (s->room_wanted && p->unsent)))
                 freed += cut_if_late(p);
         }
     }
+    s->room_wanted = false;
     if (s->queued_n || s->starved_n)
         look_soon(s);
 }
@@ -578,7 +588,7 @@ void httpd_close(struct httpd *s)
     for (uint32_t i = 0; i < s->sockets_n; i++)
         discard(s, s->sockets[i].sock);
     fiber_wait(&s->running);
-    SL_ASSERT(!s->queued_n && !s->bodies);
+    SL_ASSERT(!s->queued_n && !s->bodies && !s->unsent);
     fiber_cond_destroy(&s->room);
     free(s);
 }

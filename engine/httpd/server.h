@@ -63,15 +63,17 @@ void httpd_start(struct httpd *s);
 // Fiber. Closes all connections, waits for their handlers, and frees the server. NULL is allowed.
 void httpd_close(struct httpd *s);
 
-// For a handler. Reads head.length bytes; false: the connection has ended. A body that is left unread ends the connection.
-bool httpd_read_body(struct httpd_request *q, char *body);
 // For a handler of a server with `body_max`. Reads the body into the empty buffer. 0, the status that refuses it, or -1: the connection has
 // ended. The bytes count from their arrival until httpd_respond; a large body waits while there is no room.
+// A body that is left unread ends the connection.
 int httpd_read_all(struct httpd_request *q, struct sbuf *body);
+// Whether the responses that are being sent have at most so many bytes. While a handler keeps asking in vain, clients that have
+// stalled in a response are disconnected.
+bool httpd_has_room(struct httpd *s, size_t unsent_max);
 // For a handler, once. Returns when the response is sent, or the connection has ended.
 void httpd_respond(struct httpd_request *q, const struct httpd_response *a);
 // Sends the next piece of a body that was begun with `more`; an empty one ends it. False: no more is wanted, since the connection has
-// ended or the method is HEAD. If the handler returns before the end, the connection is closed.
+// ended or the method is HEAD. If the handler returns before the end, the connection is closed, or reset in HTTP/1.0.
 bool httpd_respond_more(struct httpd_request *q, const struct sbuf *piece);
 const char *httpd_reason(int status);
 

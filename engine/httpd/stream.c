@@ -118,13 +118,17 @@ size_t httpd_stream_write(struct httpd_stream *s, const char *bytes, size_t n)
 
 void httpd_stream_cut(struct httpd_stream *s)
 {
-    if (!s->cut)
+    if (!s->cut && s->resets)
+        io_abort(s->io, s->sock);
+    else if (!s->cut)
         io_shutdown(s->io, s->sock);
     s->cut = true;
 }
 
 void httpd_stream_end(struct httpd_stream *s)
 {
+    if (s->resets)
+        httpd_stream_cut(s);
     if (s->ssl && !s->cut && SSL_is_init_finished(s->ssl) && SSL_shutdown(s->ssl) >= 0)
         (void)send_records(s);
     SSL_free(s->ssl);

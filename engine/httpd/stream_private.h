@@ -11,7 +11,8 @@ struct httpd_stream {
     io_sock sock;
     SSL *ssl; // NULL: plaintext
     bool cut;
-    bool waiting;    // for the socket, since `since`
+    bool resets;  // a cut resets the connection, since the client would take a close for the end of the body
+    bool waiting; // for the socket, since `since`
     bool suspected;  // the server's; cleared when a wait ends
     bool heard;      // the client has sent something
     uint64_t since;  // ns; until `heard`, when it was accepted

@@ -302,6 +302,7 @@ static void client_got(struct io_op *op, int32_t res)
     c->receiving = false;
     if (res <= 0) {
         c->ended = true;
+        c->reset = res == -ECONNRESET;
         return;
     }
     c->in_n += (size_t)res;

@@ -128,7 +128,7 @@ struct client {
     io_sock s;
     struct io_op connect_op, recv_op, close_op;
     struct list_node sends;
-    bool connected, refused, reading, receiving, ended, closed;
+    bool connected, refused, reading, receiving, ended, reset, closed;
     uint8_t *in;
     size_t in_n, in_cap, taken;
     uint32_t frames; // whole ones received so far

@@ -71,7 +71,7 @@ struct console {
     // server.c
     struct httpd *server;
     bool stopping;
-    uint32_t working; // requests that hold a body or a response
+    uint32_t working; // requests whose handler is running
     struct timer tick;
     struct fiber_wait running;
 };

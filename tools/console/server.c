@@ -1,6 +1,6 @@
 // This file opens the console's port, and starts and stops the console. Memory is bounded by the heads of
-// PEERS_MAX connections and WORKING_MAX bodies with their responses; a visitor without any right gets no more
-// than a head's worth.
+// PEERS_MAX connections, BODIES_MAX, UNSENT_MAX and WORKING_MAX requests at work; a visitor without any right
+// gets no more than a head's worth.
 #include "tools/console/console_private.h"
 
 #include <stdio.h>
@@ -9,7 +9,8 @@
 #include <strings.h>
 
 enum { PEERS_MAX = 64, WORKING_MAX = 6, DECODED_MIB = 4, SCHEMA_BODY_MAX = 3 << 20 };
-#define PATIENCE (30 * SECOND) // for a whole head, a whole body, a whole answer
+enum { BODIES_MAX = 4 << 20, UNSENT_MAX = 8 << 20 }; // bytes of all requests, and of all responses
+#define PATIENCE (30 * SECOND)                       // for a whole head, a whole body, a whole response
 
 #define GUARDS                                                                                               \
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "     \
@@ -48,6 +49,18 @@ static void refuse_head(struct exchange *x, int status)
                  x->k->cfg.tls.context ? "HTTP/1.1" : "plain HTTP/1.1");
 }
 
+// A request counts as working only here, where it never waits for its client.
+static void work(struct exchange *x, const struct route *to, const char *body)
+{
+    struct console *k = x->k;
+    bool works = to->needs != CONSOLE_NONE;
+    while (works && (k->working == WORKING_MAX || !httpd_has_room(k->server, UNSENT_MAX)))
+        fiber_sleep(5 * MS);
+    k->working += works;
+    route_serve(x, to, body);
+    k->working -= works;
+}
+
 static void serve(void *arg, struct httpd_request *q)
 {
     struct console *k = arg;
@@ -61,19 +74,15 @@ static void serve(void *arg, struct httpd_request *q)
         refuse_head(&x, 413);
         to = NULL;
     }
-    bool works = to && to->needs != CONSOLE_NONE;
-    while (works && k->working == WORKING_MAX)
-        fiber_sleep(5 * MS);
-    k->working += works;
-    char *body = to ? arena_zalloc(&x.arena, x.head.length + 1) : NULL;
-    bool whole = body && httpd_read_body(q, body);
+    struct sbuf body = {0};
+    bool whole = to && !httpd_read_all(q, &body);
     if (whole)
-        route_serve(&x, to, body);
+        work(&x, to, sbuf_cstr(&body));
+    sbuf_free(&body);
     arena_free(&x.arena);
     view_release(x.view);
     if (whole || !to)
         respond(q, &x);
-    k->working -= works;
     sbuf_free(&x.out);
 }
 
@@ -127,6 +136,7 @@ static bool open_port(struct console *k, char *err, size_t cap)
                                      .port = port,
                                      .connections = PEERS_MAX,
                                      .body_max = SCHEMA_BODY_MAX,
+                                     .bodies_max = BODIES_MAX,
                                      .head_ns = PATIENCE,
                                      .transfer_ns = PATIENCE,
                                      .tls = k->cfg.tls,

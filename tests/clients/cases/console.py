@@ -2,6 +2,8 @@
 
 import base64
 import contextlib
+import http.client
+import json
 import socket
 import subprocess
 
@@ -79,6 +81,33 @@ def bad_input(c, token):
         for _ in range(150):
             silent.enter_context(socket.create_connection(("127.0.0.1", c.port))).sendall(b"GET / HT")
             c.ask("session")
+
+
+def stalled(c, token):
+    """Clients that pause within a request or a response hold nobody up: others are served before they time out."""
+    c.ask("call", token, **creation("large"))
+    for _ in range(2):
+        c.ask("produce", token, topic="large", value="v" * 200000)
+    body = json.dumps({"topic": "large", "parts": [{"partition": 0, "at": 0, "until": 2}], "bytes": 200000})
+    head = f"POST /api/records HTTP/1.1\r\nHost: {c.address}\r\nAuthorization: Bearer {token}\r\nContent-Type: application/json\r\n"
+    request = f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode()
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(socket.socket()) for _ in range(8)]
+        for s in clients:
+            s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            s.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 536)  # this keeps the server's send buffer small
+            s.settimeout(60)
+            s.connect(("127.0.0.1", c.port))
+            s.sendall(request[:-1])
+        c.ask("topics", token)
+        responses = [stack.enter_context(http.client.HTTPResponse(s)) for s in clients]
+        for s, response in zip(clients, responses, strict=True):
+            s.sendall(request[-1:])
+            response.begin()
+        c.ask("topics", token)
+        for response in responses:
+            check(len(response.read()) > 400000, "a client that paused gets its whole response")
+    c.ask("call", token, api="DeleteTopics", request={"topicNames": ["large"], "timeoutMs": 30000})
 
 
 def rules(c, token):
@@ -175,6 +204,7 @@ def run(ctx):
         ("bad-input", lambda: bad_input(c, token_of(broker))),
         ("rules", lambda: rules(c, token_of(broker))),
         ("units", lambda: units(c, token_of(broker))),
+        ("stalled", lambda: stalled(c, token_of(broker))),
         ("links", lambda: links(c, Cli(ctx, broker.bootstrap), broker)),
         ("taken-port", lambda: taken_port(ctx, c)),
     ):

@@ -1,6 +1,7 @@
 // The metrics endpoint: pages, bad requests, slow ones, too many at once, and stage stamps of a produce.
 #include "tests/rig/net.h"
 
+#include "engine/httpd/server.h"
 #include "engine/io/fiber.h"
 #include "engine/shard/health.h"
 #include "net/endpoint.h"
@@ -342,6 +343,92 @@ static void bad_addresses(void **state)
     }
 }
 
+// ---- the HTTP server, with a handler of the test's own --------------------------------------------------------------------
+static struct httpd *server;
+
+static void serve_pieces(void *arg, struct httpd_request *q)
+{
+    const struct sbuf piece = {.data = (char[]){"piece"}, .len = 5};
+    httpd_respond(
+        q, &(struct httpd_response){.status = 200, .type = "text/plain", .body = &piece, .more = true});
+    if (!strcmp(q->head.path, "/late"))
+        fiber_sleep(32 * SEC);
+    if (strcmp(q->head.path, "/abandoned") != 0)
+        (void)httpd_respond_more(q, &(struct sbuf){0});
+}
+
+static struct httpd_config server_cfg = {
+    .host = "127.0.0.1", .port = HTTP_PORT, .connections = 8, .head_ns = 30 * SEC, .transfer_ns = 30 * SEC};
+
+static void open_server(void *arg)
+{
+    SL_ASSERT(!httpd_open(reactor_current(), &server_cfg, &server));
+    httpd_start(server);
+    fiber_ended = true;
+}
+
+static void close_server(void *arg)
+{
+    httpd_close(server);
+    fiber_ended = true;
+}
+
+static struct client *get(struct rig *g, const char *path)
+{
+    char request[64];
+    struct client *c = client_new_at(g, HTTP_PORT);
+    assert_true(sim_run(g->w, SEC, client_is_up, c));
+    client_send(c, request, (size_t)snprintf(request, sizeof(request), "GET %s HTTP/1.0\r\n\r\n", path));
+    return c;
+}
+
+// In HTTP/1.0, an orderly close says that the page is complete.
+static void an_incomplete_page_ends_with_a_reset(void **state)
+{
+    static const char *const paths[] = {"/whole", "/abandoned", "/late"};
+    struct rig g;
+    rig_up(&g, &(struct rig_opts){.seed = 13});
+    server_cfg.serve = serve_pieces;
+    run_fiber(&g, open_server);
+    for (size_t i = 0; i < SL_ARRAY_LEN(paths); i++) {
+        struct client *c = get(&g, paths[i]);
+        assert_true(sim_run(g.w, 40 * SEC, has_ended, c));
+        assert_int_equal(c->reset, i > 0);
+    }
+    sim_run(g.w, 3 * SEC, NULL, NULL);
+    run_fiber(&g, close_server);
+    rig_down(&g);
+}
+
+static void serve_large(void *arg, struct httpd_request *q)
+{
+    static char bytes[8 << 20];
+    const struct sbuf body = {.data = bytes, .len = strcmp(q->head.path, "/large") ? 1 : sizeof(bytes)};
+    while (!httpd_has_room(server, sizeof(bytes)))
+        fiber_sleep(5 * MSEC);
+    httpd_respond(q, &(struct httpd_response){.status = 200, .type = "text/plain", .body = &body});
+}
+
+// The first unread response fits. After the second, others wait until the stalled clients are disconnected.
+static void unread_responses_give_way(void **state)
+{
+    struct rig g;
+    rig_up(&g, &(struct rig_opts){.seed = 14});
+    server_cfg.serve = serve_large;
+    run_fiber(&g, open_server);
+    for (int i = 0; i < 2; i++) {
+        struct client *c = get(&g, "/large");
+        c->reading = false;
+        assert_false(sim_run(g.w, SEC, has_ended, c));
+        c = get(&g, "/small");
+        assert_int_equal(sim_run(g.w, SEC, has_ended, c), i == 0);
+        assert_true(sim_run(g.w, 5 * SEC, has_ended, c));
+        starts(text_of(c), "HTTP/1.1 200 OK\r\n");
+    }
+    run_fiber(&g, close_server);
+    rig_down(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -357,6 +444,8 @@ int main(void)
         cmocka_unit_test(a_stop_does_not_wait),
         cmocka_unit_test(a_produce_is_stamped),
         cmocka_unit_test(bad_addresses),
+        cmocka_unit_test(an_incomplete_page_ends_with_a_reset),
+        cmocka_unit_test(unread_responses_give_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
