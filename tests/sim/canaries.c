@@ -17,6 +17,7 @@
 #define CACHING         PLAIN ",faults,tight-disk,keyed --with caching" SET("topic-caches=1,idempotent=0,direct=1")
 #define COMPACTED       PLAIN ",faults,caching --with keyed" SET("compacted=1,compaction-lag-ms=0,cleaner-ms=1") \
                         SET("map-bytes=65536,segment-bytes=8192,max-batch=3000,slow-disk=0,lives=2")
+#define MANY_KEYS       COMPACTED SET("topics=3,partitions=4,pause-us=20000,keys=24") SCRIPT("serving,wait=500,kill")
 #define ONE_LOG         SET("topics=1,partitions=1")
 #define TORN            SET("torn-ppm=600000,unreadable-ppm=0") // a power cut garbles most sectors that are being written
 #define EAGER_WRITEBACK SET("direct=0,writeback-ms=1,dirty-bytes=4096")
@@ -58,8 +59,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
         SCRIPT("segment-created,checkpoint-written,checkpoint-written,power-cut"),
     [SL_CANARY_DIRECT_UNNAMED] = QUIET DIRECT_ROLLS SET("late-names=1")
         SCRIPT("append-to-unnamed,within=3,power-cut"),
-    [SL_CANARY_NAME_NOT_SYNCED] = QUIET DIRECT_ROLLS SET("late-names=0")
-        SCRIPT("spare-renamed,within=3,power-cut"),
+    [SL_CANARY_NAME_NOT_SYNCED] = QUIET DIRECT_ROLLS SET("late-names=0,segment-bytes=65536,pause-us=20000")
+        SCRIPT("spare-renamed,checkpoint-written,power-cut"),
     [SL_CANARY_RECYCLE_EARLY] = QUIET SET("direct=0") SCRIPT("checkpoint-written,within=10,power-cut"),
     [SL_CANARY_CHECKPOINT_SKIPS_DIRTY] = QUIET
         SET("shards=1,direct=0,segment-bytes=65536,dirty-bytes=1048576,writeback-ms=1000")
@@ -165,9 +166,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_BEGIN_AT_START] = "--follower",
     [SL_CANARY_LAG_BY_APPENDED] = "--cluster" QUIET_CLUSTER SET("rush=1"),
     [SL_CANARY_STALE_ROLE] = LEADER_RACES,
-    [SL_CANARY_COMPACT_NEWEST_GOES] = COMPACTED ONE_LOG SCRIPT("serving,wait=200,kill"),
-    [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = COMPACTED ONE_LOG SET("tombstone-ms=86400000,keys=24")
-        SCRIPT("serving,wait=200,kill"),
+    [SL_CANARY_COMPACT_NEWEST_GOES] = MANY_KEYS,
+    [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = MANY_KEYS SET("tombstone-ms=86400000,lives=3"),
     [SL_CANARY_COMPACT_FORGETS_SEQUENCE] = COMPACTED SET("idempotent=1,keys=2")
         SCRIPT("serving,wait=200,kill"),
     [SL_CANARY_COMPACT_SWAP_UNSYNCED] = COMPACTED SET("lives=6")
@@ -268,7 +268,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_TIER_ABOVE_HW] = "--tier --cluster",
     [SL_CANARY_TIER_ABOVE_LSO] = "--tier --txns --without store-faults" BACKDROP
         SET("lives=1,segment-bytes=4096,max-batch=1024") SCRIPT("serving,wait=3000,kill"),
-    [SL_CANARY_TIER_FILE_LATE] = "--tier",
+    [SL_CANARY_TIER_FILE_LATE] = "--tier --without store-faults" BACKDROP SET("pause-us=20000")
+        SCRIPT("remote-start-moved,within=20,kill"),
     [SL_CANARY_DIR_MADE_ANEW] = "--dirs",
     [SL_CANARY_MOVE_NO_ENTRY] = "--dirs",
     [SL_CANARY_MOVE_NOT_SYNCED] = "--dirs",

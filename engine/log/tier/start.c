@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "engine/base/point.h"
+
 int tier_remove_local(struct log *l, int64_t offset, uint64_t until)
 {
     uint64_t sequence;
@@ -32,6 +34,7 @@ static int advance_locked(struct log *l, int64_t offset, uint64_t until)
             l->tier->file.log_start = offset;
         else
             rc = tier_state_write(l, next);
+        SL_POINT("remote-start-moved");
         log_trim_epochs(l);
     }
     return rc || offset <= l->log_start ? rc : tier_remove_local(l, offset, until);
