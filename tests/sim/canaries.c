@@ -92,6 +92,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_TORN_SEGMENT_KEPT] = CACHING TORN ONE_LOG
         SET("lives=30,front=1,retention-bytes=0,slow-disk=1,segment-bytes=262144,max-batch=24000")
         SET("flush-ms=10,pause-us=20000,files-max=0,late-names=0,slots=4")
+        SET("producers=1,dirty-bytes=1048576,writeback-ms=1000,max-group=16384")
         SCRIPT("start-passes-durable-end,power-cut,serving,stop"),
     [SL_CANARY_FENCE_LATE] = QUIET SET("front=1,slow-disk=0")
         SCRIPT("fence-added,delay-commits=50,wait=20,power-cut"),
@@ -118,9 +119,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
         SET("bulk=1,shards=4,topics=3,partitions=2,consumers=12,slow-disk=0,segment-bytes=65536")
         SET("cache-bytes=65536")
         SCRIPT("serving,wait=20,delete-topic,bulk-syncing,lose-syncs,bulk-synced,heal,wait=30,kill"),
-    [SL_CANARY_INDEX_BELIEVED] = QUIET ONE_LOG
-        SET("lives=2,rot=1,rot-in-index=1,rot-kind=3,segment-bytes=65536,max-batch=600")
-        SET("pause-us=20000"),
+    [SL_CANARY_INDEX_BELIEVED] = QUIET ONE_LOG SET("lives=1,rot=1,rot-in-index=1,rot-kind=3")
+        SET("segment-bytes=262144,max-batch=600,pause-us=20000,producers=2,slow-disk=0") SCRIPT("serving,wait=500,stop"),
     [SL_CANARY_CLEAN_TOO_EARLY] = QUIET SET("lives=4") SCRIPT("serving,within=20,stop,journal-removing,kill"),
     [SL_CANARY_BULK_NOT_SYNCED] = "",
     [SL_CANARY_CACHING_NOT_SUBMITTED] = CACHING SET("flush-ms=1,lives=2,pause-us=20000")
@@ -163,7 +163,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_CUT_TO_HW] = "--cluster",
     [SL_CANARY_COUNT_DIVERGING] = LEADER_RACES,
     [SL_CANARY_TAKE_NEWER_EPOCH] = "--follower",
-    [SL_CANARY_BEGIN_AT_START] = "--follower",
+    [SL_CANARY_BEGIN_AT_START] = "--follower" QUIET SET("slow-disk=0"),
     [SL_CANARY_LAG_BY_APPENDED] = "--cluster" QUIET_CLUSTER SET("rush=1"),
     [SL_CANARY_STALE_ROLE] = LEADER_RACES,
     [SL_CANARY_COMPACT_NEWEST_GOES] = MANY_KEYS,
@@ -203,9 +203,9 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_COORD_TWO_OWNERS] = "--groups",
     [SL_CANARY_COORD_NO_EPOCH_FENCE] = "--groups" BACKDROP SET("lives=1") SCRIPT("serving,wait=6000,kill"),
     [SL_CANARY_SHARE_COMPACTED] = "--shares",
-    [SL_CANARY_SHARE_START_NOT_WRITTEN] = "--shares",
+    [SL_CANARY_SHARE_START_NOT_WRITTEN] = "--shares" BACKDROP,
     [SL_CANARY_SHARE_CUT_EARLY] = "--shares",
-    [SL_CANARY_SHARE_ACK_EARLY] = "--shares",
+    [SL_CANARY_SHARE_ACK_EARLY] = "--shares" BACKDROP SET("slow-disk=1"),
     [SL_CANARY_SHARE_ANY_HOLDER] = "--shares",
     [SL_CANARY_TXN_NEXT_EARLY] = "--txns" BACKDROP SET("slow-disk=1,reactors=3")
         SCRIPT("transaction-deciding,wait=5,within=15,power-cut"),
@@ -272,7 +272,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
         SCRIPT("remote-start-moved,within=20,kill"),
     [SL_CANARY_DIR_MADE_ANEW] = "--dirs",
     [SL_CANARY_MOVE_NO_ENTRY] = "--dirs",
-    [SL_CANARY_MOVE_NOT_SYNCED] = "--dirs",
+    [SL_CANARY_MOVE_NOT_SYNCED] = "--dirs --without kills" BACKDROP SET("pause-us=20000"),
     [SL_CANARY_TIER_IDS_REUSED] = "--tier" SET("restore=1"),
 };
 // clang-format on
