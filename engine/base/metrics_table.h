@@ -364,9 +364,9 @@
     X(COLD_WASTED, "sluice_cold_wasted_bytes_total", "", COUNTER, "bytes", \
       "Read-ahead bytes that no fetch used") \
     X(COLD_WAITS, "sluice_cold_memory_waits_total", "", COUNTER, "reads", \
-      "Reads from disk that had to wait for memory of the read cache.") \
+      "Reads from disk that had to wait for memory of the read cache") \
     X(COLD_BORROWED, "sluice_cold_borrowed_bytes", "", GAUGE, "bytes", \
-      "Memory that read caches have borrowed beyond their shards' reserves.") \
+      "Memory that read caches have borrowed beyond their shards' reserves") \
     X(COLD_HELD, "sluice_cold_bytes", "", GAUGE, "bytes", \
       "Bytes in the read cache") \
     X(TIER_REQUESTS_PUT, "sluice_tier_requests_total", "op=\"put\"", COUNTER, "requests", \
