@@ -44,11 +44,10 @@ class Program:
 class Bench(Program):
     """One run of `sluice bench`. `keys` are its arguments, separated by spaces."""
 
-    def __init__(self, site, name, keys, tls):
+    def __init__(self, site, name, keys):
         self.keys, self.json = keys, site.ctx.tmp / f"{name}.json"
-        brokers = site.crowd_bootstrap if tls else site.bootstrap
-        command = [site.ctx.build / "sluice", "bench", "-b", brokers, "-j", self.json, *keys.split()]
-        if tls:
+        command = [site.ctx.build / "sluice", "bench", "-b", site.crowd_bootstrap, "-j", self.json, *keys.split()]
+        if site.ca:
             properties = site.ctx.tmp / f"{name}.properties"
             properties.write_text(f"security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location={site.ca.crt}\n")
             command += ["-X", properties]

@@ -14,8 +14,6 @@ from .site import Site
 WIDE, NARROW, BULK = "wide", "narrow", "bulk"
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1000, "min.cleanable.dirty.ratio": 0.01}
 BURST_BYTES, BURST_REQUESTS = 60 * MB, 20000
-# `sluice bench` does all its handshakes at once, on one thread and at 4 ms each. With many it misses the broker's login time-out.
-BENCH_TLS_MAX = 200
 
 
 def clients_of(shape, library):
@@ -55,7 +53,7 @@ class Crowd:
         return part
 
     def bench(self, name, keys):
-        return self.add(Bench(self.site, f"bench-{name}", keys, self.shape.tls and self.shape.connections <= BENCH_TLS_MAX))
+        return self.add(Bench(self.site, f"bench-{name}", keys))
 
     def close(self):
         for part in self.parts:

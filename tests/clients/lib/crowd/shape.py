@@ -40,7 +40,7 @@ def draw(seed):
         """Each order of magnitude is equally likely, and the limits themselves occur too."""
         return round(least * math.pow(most / least, min(max(rng.uniform(-0.05, 1.05), 0), 1)))
 
-    shape = Shape(
+    return Shape(
         nodes=rng.choice((1, 3)),
         reactors=size(1, 32),
         memory_mib=rng.choice((0, 0, 1024, 2048)),
@@ -61,5 +61,3 @@ def draw(seed):
         vanishing=size(1, 3),
         restart=rng.random() < 0.8,
     )
-    # A JVM without its optimizing compiler decrypts slowly.
-    return dataclasses.replace(shape, backlog_bytes=shape.backlog_bytes // 4) if shape.tls else shape
