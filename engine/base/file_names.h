@@ -13,6 +13,7 @@
 #define JOURNAL_DIR      "sluice.journal.d"
 #define JOURNAL_FLAG     "sluice.journal.active"
 #define GENERATIONS_FILE "sluice.generation"
+#define IOPS_FILE        "sluice.iops"
 #define PROBE_FILE       "sluice.probe"
 
 // In JOURNAL_DIR.

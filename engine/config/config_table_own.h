@@ -20,9 +20,15 @@
     X(SLUICE_IO, "sluice.io", STRING, "auto", ONE_OF("auto|uring|threads"), MEDIUM, READ_ONLY, USED, 0, \
       "I/O interface. uring: io_uring. threads: epoll and threads, which need no permission but use more CPU. auto: " \
       "io_uring, or threads with a warning where io_uring is not permitted.") \
-    X(SLUICE_PLACEMENT, "sluice.placement", STRING, "fused", ONE_OF("fused|split"), MEDIUM, \
+    X(SLUICE_SHARDS, "sluice.shards", INT, "0", RANGE(0, 64), MEDIUM, READ_ONLY, USED, 0, \
+      "Number of reactors that store partitions (storage threads), each with a journal in every log directory. 0: the " \
+      "largest power of two within a quarter of the reactors and one for every 4,000 IOPS of the slowest data disk, " \
+      "and at least 1. It may change at any restart.") \
+    X(SLUICE_PLACEMENT, "sluice.placement", STRING, "auto", ONE_OF("auto|fused|split"), MEDIUM, \
       READ_ONLY, USED, 0, \
-      "fused: every reactor handles connections and partitions. split: half of the reactors handle each.") \
+      "auto: from four reactors on, storage threads take no connections, unless they are more than half of all. " \
+      "fused: every reactor handles connections and partitions. split: half of the reactors handle each. With either, " \
+      "sluice.shards can set another number of storage threads.") \
     X(SLUICE_PIN_CORES, "sluice.pin.cores", BOOLEAN, "true", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Whether each reactor is pinned to a core, if there is one for each.") \
     X(SLUICE_POOL_BYTES, "sluice.pool.bytes", LONG, "268435456", RANGE(8388608, INT64_C(1) << 42), \
@@ -30,7 +36,7 @@
       "Memory for requests and cached records across all reactors, reserved at startup and used on demand. Half " \
       "holds the newest records, and a quarter caches records read from disk. A batch larger than a reactor's share " \
       "grows that share permanently. Unless this is set, each part follows the machine: up to a quarter of the memory " \
-      "limit for unread recent records, a sixteenth for the read cache, and 32 MiB per reactor for requests. Under a " \
+      "limit for unread recent records, a sixteenth for the read cache, and 32 MiB per network thread for requests. Under a " \
       "memory limit below about 610 MiB the default is smaller: see sluice.memory.plan.") \
     X(SLUICE_MEMORY_PLAN, "sluice.memory.plan", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "Shows how the broker divided its memory limit at startup. A value that is set here is ignored.") \
@@ -51,7 +57,7 @@
       "How long a transactional id must have been idle before a new one may replace it. If none has, new ids are refused.") \
     X(SLUICE_READ_AHEAD_BYTES, "sluice.read.ahead.bytes", INT, "4194304", RANGE(0, 1073741824), MEDIUM, \
       READ_ONLY, USED, 0, \
-      "Maximum read-ahead for a consumer that reads old records sequentially. All consumers of a reactor together " \
+      "Maximum read-ahead for a consumer that reads old records sequentially. All consumers of a shard together " \
       "use at most half of its cache. 0 turns read-ahead off.") \
     X(SLUICE_JOURNAL_FILE_BYTES, "sluice.journal.file.bytes", LONG, "33554432", \
       RANGE(65536, 1073741824), MEDIUM, READ_ONLY, USED, 0, \
@@ -71,7 +77,8 @@
       "Throughput limit of each data volume, reads and writes together, as its provider states it. Background work " \
       "stays below it. 0: it is learned from the disk's latency.") \
     X(SLUICE_DISK_REQUESTS_PER_SECOND, "sluice.disk.requests.per.second", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
-      READ_ONLY, USED, 0, "IOPS limit of each data volume, in the same way. 0: it is learned.") \
+      READ_ONLY, USED, 0, "IOPS limit of each data volume, in the same way. The default of sluice.shards follows it. " \
+      "0: it is learned, and a broker with eight or more reactors probes each disk once.") \
     X(SLUICE_COMMIT_MAX_BYTES, "sluice.commit.max.bytes", INT, "4194304", RANGE(65536, 67108864), \
       MEDIUM, READ_ONLY, USED, 0, "Maximum size of a commit group.") \
     X(SLUICE_DIRECT_MIN_BYTES, "sluice.direct.min.bytes", INT, "65536", RANGE(0, 1073741824), MEDIUM, \

@@ -23,6 +23,7 @@ struct memory_plan {
     const char *source;        /* of `limit`: machine_limit_name */
     uint32_t reactors_wanted;  /* by sluice.reactors, or by the cores */
     uint32_t reactors;         /* as many of these as memory allows; at least 1 */
+    uint32_t shards, nets;     /* the most of them that do storage, and that serve connections (roles.h) */
     uint32_t recv_buffers;     /* of each reactor, MEMORY_RECV_BUFFER_BYTES each; a power of two */
     uint32_t tier_connections; /* sluice.tier.connections, or fewer if that is not set */
 
@@ -53,6 +54,9 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
  * sluice.memory.plan. After
  * config_finish, before other threads read `cfg`. A test may change the plan's figures first. */
 void memory_plan_adopt(struct config *cfg, const struct memory_plan *plan);
+
+/* Returns the bytes that one fetch may take from one of `shards` storage threads, which serve `dirs` log directories. */
+uint32_t memory_plan_fetch_window(const struct memory_plan *plan, uint32_t shards, uint32_t dirs);
 
 /* sluice.memory.plan ends so where `total` exceeds `limit`. */
 #define MEMORY_PLAN_EXCEEDED "exceeds the limit"

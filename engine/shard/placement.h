@@ -12,15 +12,13 @@ struct placement {
     uint32_t net_reactor[REACTOR_MAX]; // net service -> reactor
 };
 
-// fused: a net service and a shard on every reactor. split: net services on the first half (at least one reactor),
-// shards on the rest; one reactor has both.
-static inline void placement_make(struct placement *p, uint32_t reactors, bool split)
+// Net services take the first reactors and shards the last ones. engine/config/roles.h has their numbers.
+static inline void placement_make(struct placement *p, uint32_t reactors, uint32_t shards, uint32_t nets)
 {
-    uint32_t nets = split && reactors > 1 ? reactors / 2 : reactors;
-    uint32_t first_shard = split && reactors > 1 ? nets : 0;
-    *p = (struct placement){.reactors = reactors, .shards = reactors - first_shard, .nets = nets};
-    for (uint32_t i = 0; i < p->shards; i++)
-        p->shard_reactor[i] = first_shard + i;
+    SL_ASSERT(shards >= 1 && shards <= reactors && nets >= 1 && nets <= reactors);
+    *p = (struct placement){.reactors = reactors, .shards = shards, .nets = nets};
+    for (uint32_t i = 0; i < shards; i++)
+        p->shard_reactor[i] = reactors - shards + i;
     for (uint32_t i = 0; i < nets; i++)
         p->net_reactor[i] = i;
 }

@@ -69,7 +69,7 @@ void rig_spawn(struct rig *r)
     r->metrics = metrics_create(RIG_REACTORS);
     r->broker = broker_create(r->cfg, RIG_REACTORS, r->ios, r->metrics);
     r->g = broker_group(r->broker);
-    placement_make(&r->pl, RIG_REACTORS, false);
+    placement_make(&r->pl, RIG_REACTORS, RIG_REACTORS, RIG_REACTORS);
     // A kind of service that a lone broker does not have.
     r->client = (struct service){.kind = SVC_REPL, .name = "client", .on_msg = rig_on_msg};
     reactor_add_service(reactor_group_get(r->g, 0), &r->client);

@@ -234,7 +234,7 @@ void rig_up(struct rig *g, const struct rig_opts *o)
     g->cg = reactor_group_create(1, &g->cio, 4, NULL);
     g->cfg = rig_config(o->cfg);
     image_make(g);
-    placement_make(&g->pl, REACTORS, false);
+    placement_make(&g->pl, REACTORS, REACTORS, REACTORS);
     char err[256] = "";
     g->limits = net_limits_create(g->cfg, err, sizeof(err));
     g->failures = login_failures_create((uint32_t)cfg_int(g->cfg, CFG_SLUICE_LOGIN_FAILURES_PER_IP));

@@ -495,7 +495,7 @@ struct rig *rig_new_with(uint32_t slots, const char *const *pairs)
     }
     t->m = metrics_create(RIG_SHARDS);
     t->g = reactor_group_create(RIG_SHARDS, ios, slots, t->m);
-    placement_make(&t->pl, RIG_SHARDS, false);
+    placement_make(&t->pl, RIG_SHARDS, RIG_SHARDS, RIG_SHARDS);
     sl_rand_seed(&t->rand, 1);
     arena_init(&t->arena, 0);
     t->n.svc = (struct service){.kind = SVC_NET, .name = "net", .on_msg = net_on_msg};

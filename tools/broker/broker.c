@@ -1,5 +1,7 @@
 #include "tools/broker/broker_private.h"
 
+#include "engine/config/roles.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -20,7 +22,8 @@ struct broker *broker_create_with_rings(const struct config *cfg, uint32_t n, st
     b->cfg = cfg;
     b->reactors = n;
     b->metrics = metrics;
-    placement_make(&b->placement, n, !strcmp(cfg_str(cfg, CFG_SLUICE_PLACEMENT), "split"));
+    uint32_t shards = roles_follow_disk(cfg) ? n : roles_shards_max(cfg, n);
+    placement_make(&b->placement, n, shards, roles_nets(cfg, n, shards));
     b->group = reactor_group_create(n, ios, ring_slots ? ring_slots : RING_SLOTS, metrics);
     if (!b->group) {
         free(b);
