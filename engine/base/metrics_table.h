@@ -351,6 +351,10 @@
       "Records of share groups, by event; given_up: the delivery count limit was reached") \
     X(SHARE_GIVEN_UP, "sluice_share_records_total", "event=\"given_up\"", COUNTER, "records", \
       "Records of share groups, by event; given_up: the delivery count limit was reached") \
+    X(RETAINED_BYTES, "sluice_retained_bytes", "", GAUGE, "bytes", \
+      "Memory of recent records beyond the newest, which the kernel may reclaim like page cache") \
+    X(RECLAIMED_BYTES, "sluice_cache_reclaimed_bytes_total", "", COUNTER, "bytes", \
+      "Cached records that were dropped because a fetch found that the kernel had reclaimed their memory") \
     X(COLD_HITS, "sluice_cold_hits_total", "", COUNTER, "extents", \
       "Read cache hits: segment extents that a fetch of older records found in memory") \
     X(COLD_JOINED, "sluice_cold_joined_total", "", COUNTER, "extents", \
