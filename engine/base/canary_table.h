@@ -32,6 +32,7 @@
     X(FLOOR_ONLY, "scheduling: write-back that appends wait for has no more than its floor")                 \
     X(DIRECT_NOT_TRIED, "shapes: records stay on the journal's path although bytes are the disk's limit")    \
     X(SLOW_DIRECT_KEPT, "shapes: records stay on the direct path although the journal was faster")           \
+    X(READS_NOT_COUNTED, "shapes: records are written twice although a consumer waits for the disk")         \
     X(WAVES_DELAY_TRIAL, "shapes: direct writes are not tried while write-back comes in waves")              \
     X(DIRECT_NOT_AWAITED, "S7: the durable end does not wait for the segment's own bytes")                   \
     X(RANGE_NOT_SYNCED, "S7: a direct write that is to be synced later counts at once")                      \
