@@ -365,6 +365,8 @@ struct conn {
     struct list_node requests; // struct req: started, not answered; answers leave in this order
     // Produce requests that wait for their transaction's coordinator (api/00_produce.c)
     struct list_node in_txns;
+    // Produce requests of which the first is being validated (prevalidate.h)
+    struct list_node validating;
     uint32_t requests_n; // on both
     // The most that there were at a Produce of late, and how many Produces ago
     uint8_t window, window_age;
@@ -409,6 +411,15 @@ struct listener {
 
 enum { NET_USED = MSG_OP(SVC_NET, 210) }; // quota.c: to the other net services; replied with the same op
 
+enum { NET_HAND_OVER = MSG_OP(SVC_NET, 211) }; // accept.c: a new connection; replied with the same op
+
+// What the other net services read to choose a thread for a new connection (accept.c).
+struct net_load {
+    _Atomic uint32_t connections; // with those that are being handed over to it
+    _Atomic uint32_t listeners;   // that are open
+    _Atomic uint32_t held;        // connections that wait for a limit
+};
+
 struct renew_state { // renew.c
     bool busy;
     uint64_t last, configs; // when the stores were last looked at, and a hash of the dynamic configs then
@@ -445,6 +456,10 @@ struct net {
     uint64_t next_conn, next_watch;
     struct listener *listeners;
     uint32_t listeners_n;
+    struct net_load load;
+    uint32_t handovers; // without a reply yet
+    // prevalidate.c; NULL: the reactor has a shard
+    struct prevalidator *prevalidator;
     struct list_node mem_waiters[FRAME_CLASSES];
     uint64_t big_bytes, big_limit; // of the pool: the rest is for small frames
     bool mem_serving, granted;     // granted: some connection or request has the grant (frame.c)
@@ -553,6 +568,7 @@ void http_destroy(struct net *n);
 void fetch_sessions_destroy(struct net *n);
 void fetch_on_changes(struct net *n, const struct shard_changes *changed);
 // call.c
+void req_count_pipelined(struct req *r); // in net->pipelined_bytes; may be called again
 void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m);
 // net.c
 void net_maybe_stopped(struct net *n); // tells the reactor when the stop is complete
@@ -561,6 +577,7 @@ void net_tick_soon(struct net *n); // a connection has begun to wait for frame m
 // accept.c
 enum { NET_DOORS = 2 }; // sockets that a listener may need
 void listeners_tick(struct net *n);
+void listeners_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m);
 void listeners_room(struct net *n); // a connection has left: one that waits may come in
 void listeners_stop(struct net *n);
 bool listeners_closed(const struct net *n);

@@ -218,6 +218,9 @@
     X(COMPACT_SWAP_UNSYNCED, "compaction: old files go before the new one is durable")                       \
     X(RESEND_NOT_SEARCHED, "producers: a resent batch that a snapshot left out counts as out of sequence")   \
     X(CONVERT_IGNORED, "compression.type: batches are stored as they were sent")                             \
+    X(PREVALIDATION_OVERTAKEN, "I5: a small batch overtakes one that a network thread is validating")        \
+    X(PREVALIDATION_STALE, "a shard trusts a validation by rules that have changed since")                   \
+    X(PREVALIDATION_REFUSES, "a network thread gives a damaged batch an error that is not retried")          \
     X(ABORTED_NOT_TOLD, "readers of committed records are not told of aborted transactions")                 \
     X(VOTE_NOT_SYNCED, "quorum: a vote is given without being stored")                                       \
     X(COMMIT_OLD_EPOCH, "quorum: a leader commits earlier epochs' records by counting copies")               \

@@ -83,6 +83,9 @@ uint64_t metrics_hist_percentile(const struct metrics *m, enum metric_id id, dou
 /* Appends all rows as text in Prometheus' exposition format 0.0.4. m: a snapshot. Returns 0 or -ENOMEM. */
 int metrics_print(const struct metrics *m, struct sbuf *out);
 
+/* The same, with a series of METRIC_REACTOR_CPU for each of the n reactors' sets at `each`. */
+int metrics_print_reactors(const struct metrics *m, const struct metrics *each, uint32_t n, struct sbuf *out);
+
 /* Appends the table as Markdown: docs/METRICS.md. Returns 0 or -ENOMEM. */
 int metrics_print_docs(struct sbuf *out);
 

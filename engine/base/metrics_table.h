@@ -133,6 +133,12 @@
       "I/O completions received from the kernel") \
     X(PRODUCE_REQUESTS, "sluice_produce_requests_total", "", COUNTER, "requests", \
       "Produce requests handled") \
+    X(PREVALIDATED_USED, "sluice_prevalidated_batches_total", "result=\"used\"", COUNTER, "batches", \
+      "Batches that a network thread validated: the shard used the result") \
+    X(PREVALIDATED_RECOMPRESSED, "sluice_prevalidated_batches_total", "result=\"recompressed\"", COUNTER, "batches", \
+      "Batches that a network thread validated: the shard used the result, and a copy in the topic's compression.type") \
+    X(PREVALIDATED_REPEATED, "sluice_prevalidated_batches_total", "result=\"repeated\"", COUNTER, "batches", \
+      "Batches that a network thread validated: the shard validated again, since the topic's configuration had changed") \
     X(FETCH_REQUESTS, "sluice_fetch_requests_total", "", COUNTER, "requests", \
       "Fetch requests handled") \
     X(APPEND_BATCHES, "sluice_append_batches_total", "", COUNTER, "batches", \
@@ -252,7 +258,7 @@
     X(THROTTLED_REQUESTS, "sluice_throttled_requests_total", "", COUNTER, "requests", \
       "Requests throttled by a client quota") \
     X(PRODUCE_PARSED, "sluice_produce_stage_ns", "stage=\"parsed\"", HISTOGRAM, "ns", \
-      "Produce request latency, by stage: decoding and planning") \
+      "Produce request latency, by stage: decoding, planning and validation in a network thread") \
     X(PRODUCE_QUEUED, "sluice_produce_stage_ns", "stage=\"queued\"", HISTOGRAM, "ns", \
       "Produce request latency, by stage: queued for the partition's shard") \
     X(PRODUCE_APPENDED, "sluice_produce_stage_ns", "stage=\"appended\"", HISTOGRAM, "ns", \
@@ -421,6 +427,12 @@
       "Completion queue overflows; must stay 0") \
     X(TURNS, "sluice_reactor_turns_total", "", COUNTER, "turns", \
       "Event loop iterations (reactor turns)") \
+    X(REACTOR_CPU, "sluice_reactor_cpu_ns_total", "", COUNTER, "ns", \
+      "CPU time of each reactor's thread, whose number is in the label `reactor`") \
+    X(BUSIEST_STORAGE, "sluice_busiest_reactor_cpu_percent", "role=\"storage\"", PEAK, "percent", \
+      "CPU use of the busiest thread in the last few seconds: among those with a shard") \
+    X(BUSIEST_NETWORK, "sluice_busiest_reactor_cpu_percent", "role=\"network\"", PEAK, "percent", \
+      "CPU use of the busiest thread in the last few seconds: among those with connections") \
     X(STALLS_MESSAGES, "sluice_reactor_stalls_total", "phase=\"messages\"", COUNTER, "turns", \
       "Reactor turns longer than sluice.stall.warn.ms, by the phase that took longest") \
     X(STALLS_COMPLETIONS, "sluice_reactor_stalls_total", "phase=\"completions\"", COUNTER, "turns", \

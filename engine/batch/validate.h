@@ -17,7 +17,7 @@
  * compressed stream are refused; a length field that holds less than a v2 header is CORRUPT_MESSAGE always.
  * Recompression for `compression.type` is not done here.
  *
- * Functions that return int16_t return a Kafka error. Pure; the shard's thread. */
+ * Functions that return int16_t return a Kafka error. Pure; any thread. */
 #ifndef SLUICE_ENGINE_BATCH_VALIDATE_H
 #define SLUICE_ENGINE_BATCH_VALIDATE_H
 
@@ -128,8 +128,17 @@ int16_t validator_begin(struct validator *v, const struct validate_rules *r, str
  * there is more to do, 0 when the walk is over and out is complete; out->error then says how it ended. */
 int validator_step(struct validator *v, uint64_t budget);
 
+/* The work done so far, in the unit of validator_step's budget. */
+uint64_t validator_work(const struct validator *v);
+
 /* Releases the context; also in the middle of a walk. */
 void validator_end(struct validator *v);
+
+/* Whether the rules differ in nothing but now_ms. */
+bool validate_rules_equal(const struct validate_rules *a, const struct validate_rules *b);
+
+/* With LogAppendTime, gives a successful result the append time r->now_ms. */
+void validate_set_append_time(const struct validate_rules *r, struct validate_result *out);
 
 /* Writes the result's attributes, max timestamp and a new CRC into the batch when header_changed. The whole
  * batch must lie at `batch`. */

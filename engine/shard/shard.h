@@ -78,6 +78,8 @@ struct shard_append_part {
     // takes none that the producer has sent behind it.
     int16_t withheld;
     struct shard_condition *at; // NULL: it is appended wherever the log ends
+    // What the sender has validated (prevalidated.h), or NULL. The shard clears it if it cannot use it.
+    const struct prevalidated *prevalidated;
     // out
     int32_t fenced_by; // TRANSACTION_COORDINATOR_FENCED: the coordinator epoch that the log has seen
     int16_t error;     // KERR_*
