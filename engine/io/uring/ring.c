@@ -1,4 +1,4 @@
-// The ring: set-up, submission with a budget of completions, the poll, doorbells, cancels.
+// The ring: set-up, submission, the poll, doorbells, cancels.
 //
 // Submission entries carry the op's address as user_data; the low bits tag the few entries that have no op:
 enum up_tag {
@@ -51,14 +51,21 @@ void up_aux_put(struct uring *u, struct up_aux *a)
 
 // ---- submission --------------------------------------------------------------------------------------------------
 
-uint32_t up_cqes_of(enum up_kind kind)
+static bool is_file_op(const struct up_op *o)
 {
-    return kind == UK_SEND_ZC ? 2 : 1;
+    return o->kind <= UK_STAT;
 }
 
-static struct up_budget *budget_of(struct uring *u, enum up_kind kind)
+static struct sys_fifo *queue_of(struct uring *u, const struct up_op *o)
 {
-    return kind <= UK_STAT ? &u->file : &u->sock;
+    return is_file_op(o) ? &u->file_queue : &u->sock_queue;
+}
+
+// Sockets have no limit: idle receives would use it up, and the sends that their peers wait for would never be submitted. The kernel
+// keeps the completions that do not fit the queue, which only costs time.
+static bool may_submit(const struct uring *u, const struct up_op *o)
+{
+    return !is_file_op(o) || u->file_ops < u->file_ops_max;
 }
 
 static int ring_enable(struct uring *u)
@@ -104,6 +111,8 @@ static void op_fly(struct uring *u, struct io_op *op, struct io_uring_sqe *sqe)
     u->writes_staged |=
         o->opcode == IORING_OP_WRITE || o->opcode == IORING_OP_WRITEV || o->opcode == IORING_OP_WRITE_FIXED;
     o->state = US_FLYING;
+    u->ops++;
+    u->file_ops += is_file_op(o);
     if (o->kind == UK_SYNCED)
         up_synced_fly(u, op, sqe);
 }
@@ -111,20 +120,18 @@ static void op_fly(struct uring *u, struct io_op *op, struct io_uring_sqe *sqe)
 void up_issue(struct uring *u, struct io_op *op)
 {
     struct up_op *o = up_of(op);
-    struct up_budget *b = budget_of(u, o->kind);
-    uint32_t weight = up_cqes_of(o->kind);
+    struct sys_fifo *q = queue_of(u, o);
     struct io_uring_sqe *sqe = NULL;
     SL_DASSERT(((uintptr_t)op & TAG_MASK) == 0);
     // Behind what waits already, to stay in order.
-    if (!b->q.first && b->used + weight <= b->cap)
+    if (!q->first && may_submit(u, o))
         sqe = io_uring_get_sqe(&u->ring);
     if (!sqe) {
         o->state = US_QUEUED;
-        sys_fifo_push(&b->q, op);
+        sys_fifo_push(q, op);
         return;
     }
     up_count(u, IO_CTR_SQES);
-    b->used += weight;
     op_fly(u, op, sqe);
 }
 
@@ -136,20 +143,11 @@ void up_local(struct uring *u, struct io_op *op, int32_t res)
     sys_fifo_push(&u->local, op);
 }
 
-static void budget_drain(struct uring *u, struct up_budget *b)
+static void queue_drain(struct uring *u, struct sys_fifo *q)
 {
-    while (b->q.first) {
-        struct io_op *op = b->q.first;
-        uint32_t weight = up_cqes_of(up_of(op)->kind);
-        if (b->used + weight > b->cap)
-            break;
-        struct io_uring_sqe *sqe = ring_sqe(u);
-        if (!sqe)
-            break;
-        sys_fifo_pop(&b->q);
-        b->used += weight;
-        op_fly(u, op, sqe);
-    }
+    struct io_uring_sqe *sqe;
+    while (q->first && may_submit(u, up_of(q->first)) && (sqe = ring_sqe(u)))
+        op_fly(u, sys_fifo_pop(q), sqe);
 }
 
 // Without an entry now, the next poll tries again.
@@ -225,7 +223,8 @@ static bool op_again(struct uring *u, struct io_op *op, bool by_sync, int32_t *r
         up_synced_took(u, o);
     if (o->kind != UK_LINKED || up_synced_linked(op, by_sync, res))
         return false;
-    u->file.used -= up_cqes_of(UK_FILE);
+    u->ops--;
+    u->file_ops--;
     up_issue(u, op);
     return true;
 }
@@ -245,9 +244,9 @@ static void op_complete(struct uring *u, struct io_op *op, int32_t res, uint32_t
         op_take_buffer(u, op, res, cqe_flags);
     u->buf_dry |= res == -ENOBUFS && o->kind == UK_RECV_MULTI;
     if (!(cqe_flags & IORING_CQE_F_MORE)) {
-        struct up_budget *b = budget_of(u, o->kind);
-        SL_ASSERT(b->used >= up_cqes_of(o->kind));
-        b->used -= up_cqes_of(o->kind);
+        SL_ASSERT(u->ops > 0);
+        u->ops--;
+        u->file_ops -= is_file_op(o);
         o->state = US_IDLE;
         res = op_finish(u, op, res);
     }
@@ -375,8 +374,8 @@ static int up_poll(struct io *io, uint64_t wait_ns)
     if (sl_unlikely(!u->event_armed))
         event_arm(u);
     SL_DASSERT(u->owner == gettid());
-    budget_drain(u, &u->file);
-    budget_drain(u, &u->sock);
+    queue_drain(u, &u->file_queue);
+    queue_drain(u, &u->sock_queue);
     if (sl_unlikely(u->starved.first || u->buf_dry) && starved_drain(u))
         wait_ns = 0;
     rc = ring_enter(u, wait_ns);
@@ -397,7 +396,7 @@ static void up_cancel(struct io *io, struct io_op *op)
     switch ((enum up_state)o->state) {
     case US_QUEUED:
     case US_STARVED:
-        sys_fifo_remove(o->state == US_STARVED ? &u->starved : &budget_of(u, o->kind)->q, op);
+        sys_fifo_remove(o->state == US_STARVED ? &u->starved : queue_of(u, o), op);
         up_local(u, op, op_finish(u, op, -ECANCELED));
         return;
     case US_FLYING:
@@ -516,14 +515,6 @@ static const struct io_vtable up_vtable = {
     .destroy = up_destroy,
 };
 
-// Sockets have no cap: idle receives would use it up, and the sends that their peers wait for would never be submitted. The kernel
-// keeps the completions that do not fit the queue, which only costs time.
-static void budgets_set(struct uring *u, const struct io_config *cfg)
-{
-    u->file.cap = SL_MIN(2 * cfg->entries, u->ring.cq.ring_entries / 4);
-    u->sock.cap = UINT32_MAX;
-}
-
 // Rings count against the limit on locked memory of the user (RLIMIT_MEMLOCK; from Linux 6.14 on again), which zero-copy sends
 // need as well. If they can be so small, the completion queues of the process take half of it, and the submission queues a quarter.
 static uint64_t locked_share(const struct io_config *cfg)
@@ -582,7 +573,7 @@ static int uring_init(struct uring *u, const struct io_config *cfg, char *err, s
         return rc;
     }
     u->features = up_features_of(&u->ring) | (flags & IORING_SETUP_DEFER_TASKRUN ? UP_DEFER_TASKRUN : 0u);
-    budgets_set(u, cfg);
+    u->file_ops_max = SL_MIN(2 * cfg->entries, u->ring.cq.ring_entries / 4);
     u->efd = eventfd(0, EFD_CLOEXEC);
     if (u->efd < 0) {
         rc = -errno;

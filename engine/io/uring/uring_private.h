@@ -34,7 +34,7 @@ enum up_kind {
 };
 enum up_state {
     US_IDLE,    // not with us
-    US_QUEUED,  // in a budget's queue
+    US_QUEUED,  // in file_queue or sock_queue
     US_STARVED, // a multishot receive that waits for a provided buffer: starved_drain
     US_LOCAL,   // complete without the kernel; runs in the next poll
     US_FLYING,  // the kernel's
@@ -71,13 +71,6 @@ struct up_synced {
     uint64_t until_us, crowded_until_us;
 };
 
-// Completions that ops of one sort may have outstanding. An op weighs as many as it may post at once.
-struct up_budget {
-    uint32_t used;
-    uint32_t cap;
-    struct sys_fifo q;
-};
-
 // Kernel-visible memory that an op needs beyond its own; recycled.
 struct up_aux {
     struct up_aux *next;
@@ -109,8 +102,9 @@ struct uring {
     bool self_wake;     // a doorbell to ourselves: the next poll does not wait
     bool writes_staged; // entries that write files are to be submitted
     uint32_t features;
-    struct up_budget file;
-    struct up_budget sock;
+    uint32_t ops;                    // in the kernel
+    uint32_t file_ops, file_ops_max; // those of them on files
+    struct sys_fifo file_queue, sock_queue;
     struct up_synced synced;
     struct sys_fifo local;
     struct sys_fifo starved;
@@ -172,7 +166,6 @@ void up_issue(struct uring *u, struct io_op *op);              // to the kernel,
 void up_local(struct uring *u, struct io_op *op, int32_t res); // completes in the next poll
 struct up_aux *up_aux_get(struct uring *u);                    // NULL on lack of memory
 void up_aux_put(struct uring *u, struct up_aux *a);
-uint32_t up_cqes_of(enum up_kind kind); // completions that one op may have outstanding
 
 // memory.c
 int up_buffers_create(struct uring *u, uint32_t n, uint32_t size);

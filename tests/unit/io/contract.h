@@ -60,8 +60,8 @@ static inline int contract_pass(struct io *io, uint32_t ms)
 static inline void uring_end(struct io *io)
 {
     struct uring *u = up_ring(io);
-    assert_int_equal(u->sock.used, 0);
-    assert_int_equal(u->file.used, 0);
+    assert_int_equal(u->ops, 0);
+    assert_int_equal(u->file_ops, 0);
     assert_int_equal(u->buf_out, 0);
     test_io_end(io);
 }

@@ -111,8 +111,8 @@ static void test_budget(void **state)
         io_write(io, &ops[i].op, f, &want[i], 4, i * 4, 0);
     }
     assert_int_equal(ops[0].runs, 0); // never from inside the call
-    assert_true(up_ring(io)->file.used <= up_ring(io)->file.cap);
-    assert_non_null(up_ring(io)->file.q.first);
+    assert_true(up_ring(io)->file_ops <= up_ring(io)->file_ops_max);
+    assert_non_null(up_ring(io)->file_queue.first);
     for (uint32_t i = 0; i < N; i++)
         assert_int_equal(test_wait(io, &ops[i]), 4);
     for (uint32_t i = 0; i < N; i++) {
@@ -124,7 +124,7 @@ static void test_budget(void **state)
         assert_int_equal(ops[i].runs, 1);
     }
     assert_memory_equal(got, want, N * sizeof(*got));
-    assert_int_equal(up_ring(io)->file.used, 0);
+    assert_int_equal(up_ring(io)->file_ops, 0);
     test_close(io, f);
     free(ops);
     free(got);

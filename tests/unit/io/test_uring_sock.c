@@ -73,7 +73,7 @@ static void test_zero_copy(void **state)
         struct iovec fixed[1] = {{p + 4096, 65536}};
         zc_case(io, s, fixed, 1, 65536);
     }
-    assert_int_equal(up_ring(io)->sock.used, 0);
+    assert_int_equal(up_ring(io)->ops, 0);
     sock_close(io, s[0]);
     sock_close(io, s[1]);
     test_io_end(io);
@@ -115,29 +115,27 @@ static void test_abort(void **state)
     test_io_end(io);
 }
 
-// Operations on sockets that wait in their queue do not hold up files.
-static void test_socket_budget(void **state)
+// More receives than the submission queue holds all reach the kernel, and do not hold up files.
+static void test_many_idle_receives(void **state)
 {
-    enum { N = 64 };
+    enum { N = 200 };
     struct io *io = test_io_with(&(struct io_config){.entries = 64, .recv_buffers = 64, .recv_size = 4096});
     struct uring *u = up_ring(io);
     io_sock s[2];
     struct test_op r[N], w;
     char c[N];
     sock_pair(io, s);
-    u->sock.cap = 16;
     for (int i = 0; i < N; i++) {
         test_op_init(&r[i]);
         io_recv(io, &r[i].op, s[0], &c[i], 1);
     }
     assert_int_equal(io_poll(io, TEST_SECOND / 200), 0);
-    assert_int_equal(u->sock.used, 16);
+    assert_int_equal(u->ops, N);
     test_op_init(&w);
     struct io_stat st;
     io_stat(io, &w.op, "/", &st);
     assert_int_equal(test_wait(io, &w), 0);
     assert_true(st.is_dir);
-    // Queued receives go on as others end; a raw send, since the budget is the receives'.
     char bytes[N];
     memset(bytes, 'y', N);
     assert_int_equal(send(s[1], bytes, N, 0), N);
@@ -145,7 +143,7 @@ static void test_socket_budget(void **state)
         assert_int_equal(test_wait(io, &r[i]), 1);
         assert_int_equal(c[i], 'y');
     }
-    assert_int_equal(u->sock.used, 0);
+    assert_int_equal(u->ops, 0);
     sock_close(io, s[0]);
     sock_close(io, s[1]);
     test_io_end(io);
@@ -258,7 +256,7 @@ int main(void)
         cmocka_unit_test(test_abort),
         cmocka_unit_test(test_stalled_peer_keeps_no_lock),
         cmocka_unit_test(test_close_after_zero_copy_delivers),
-        cmocka_unit_test(test_socket_budget),
+        cmocka_unit_test(test_many_idle_receives),
         cmocka_unit_test(test_send_beside_idle_receives),
     };
     return TEST_RUN_RING(tests, NULL, NULL);

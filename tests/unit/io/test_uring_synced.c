@@ -68,7 +68,7 @@ static void test_linked(void **state)
     assert_memory_equal(r, w, 8192);
     assert_int_equal(io_counter(io, IO_CTR_DSYNC_WRITES), N + 1);
     assert_true(io_counter(io, IO_CTR_LINKED_SYNCS) > N / 2); // where the queue has room for two
-    assert_int_equal(up_ring(io)->file.used, 0);
+    assert_int_equal(up_ring(io)->file_ops, 0);
     test_close(io, f);
     free(w);
     free(r);
@@ -94,7 +94,7 @@ static void test_short(void **state)
         assert_int_equal(part, 6000);
         assert_int_equal(none, -EFBIG);
         assert_int_equal(io_counter(io, IO_CTR_LINKED_SYNCS), linked ? 2 : 0);
-        assert_int_equal(up_ring(io)->file.used, 0);
+        assert_int_equal(up_ring(io)->file_ops, 0);
         assert_int_equal(op_read(io, f, text, 8192, 0), 6000);
         test_close(io, f);
         test_io_end(io);
