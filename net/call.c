@@ -60,10 +60,7 @@ static void fired(struct net *n, uint32_t from, const struct spsc_msg *m)
 
 void net_settle(struct net *n, uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
 {
-    struct spsc_msg *m = reactor_send_lazy(n->r, to, SHARD_SETTLE);
-    m->u[0] = (uint64_t)(uintptr_t)pins;
-    m->u[1] = unwatch;
-    m->u[3] = read;
+    shard_settle(reactor_send_lazy(n->r, to, SHARD_SETTLE), pins, unwatch, read);
 }
 
 static void coord_done(struct net *n, uint32_t from, const struct spsc_msg *m)

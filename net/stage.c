@@ -9,7 +9,7 @@ SL_STATIC_ASSERT((int)REQ_STAGES == (int)SLOW_STAGES, "a kept request has every 
 
 enum { API_PRODUCE = 0, API_FETCH = 1, NO_ROW = METRIC_COUNT };
 
-static const uint8_t rows[2][REQ_STAGES] = {
+static const uint16_t rows[2][REQ_STAGES] = {
     [API_PRODUCE] = {[REQ_RECEIVED] = METRIC_PRODUCE_TOTAL,
                      [REQ_PARSED] = METRIC_PRODUCE_PARSED,
                      [REQ_QUEUED] = METRIC_PRODUCE_QUEUED,
@@ -27,7 +27,6 @@ static const uint8_t rows[2][REQ_STAGES] = {
                    [REQ_ANSWERED] = METRIC_FETCH_ANSWERED,
                    [REQ_SENT] = METRIC_FETCH_SENT},
 };
-SL_STATIC_ASSERT(METRIC_COUNT < 256, "rows are bytes");
 
 const char *req_stage_name(bool fetch, enum req_stage s)
 {

@@ -141,6 +141,8 @@
       "Batches that a network thread validated: the shard validated again, since the topic's configuration had changed") \
     X(FETCH_REQUESTS, "sluice_fetch_requests_total", "", COUNTER, "requests", \
       "Fetch requests handled") \
+    X(FETCHES_COALESCED, "sluice_fetches_coalesced_total", "", COUNTER, "responses", \
+      "Small fetch responses that waited for further records, to save CPU (sluice.coalesce.us)") \
     X(APPEND_BATCHES, "sluice_append_batches_total", "", COUNTER, "batches", \
       "Record batches appended to logs") \
     X(APPEND_RECORDS, "sluice_append_records_total", "", COUNTER, "records", \

@@ -72,6 +72,9 @@
     X(SLUICE_COMMIT_INTERVAL_US, "sluice.commit.interval.us", INT, "-1", RANGE(-1, 100000), MEDIUM, READ_ONLY, USED, \
       0, "Least time between the fsyncs of small commit groups whose producers send further requests meanwhile. " \
       "A producer that waits for each response is never delayed. -1: 600, and up to 1000 while the disk is slow. 0: none.") \
+    X(SLUICE_COALESCE_US, "sluice.coalesce.us", INT, "1000", RANGE(0, 100000), LOW, READ_ONLY, USED, 0, \
+      "Longest time for which a busy broker delays small requests and fetch responses, to handle several together " \
+      "with less CPU. Nothing is delayed under a light load. 0: never.") \
     X(SLUICE_DISK_BYTES_PER_SECOND, "sluice.disk.bytes.per.second", LONG, "0", RANGE(0, INT64_C(1) << 40), MEDIUM, \
       READ_ONLY, USED, 0, \
       "Throughput limit of each data volume, reads and writes together, as its provider states it. Background work " \

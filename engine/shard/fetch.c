@@ -23,7 +23,7 @@ struct pin {
     uint32_t n;
     struct aborted_txn *aborted;
 };
-// What a reply holds on to until SHARD_RELEASE.
+// What a reply holds on to until SHARD_SETTLE.
 struct shard_pins {
     uint32_t n;
     struct pin pins[];

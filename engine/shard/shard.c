@@ -152,9 +152,6 @@ static void shard_on_msg(struct service *svc, uint32_t reactor, const struct sps
     case SHARD_FETCH:
         fetch_handle(s, from, req);
         break;
-    case SHARD_RELEASE:
-        fetch_release(s, req);
-        break;
     case SHARD_REREAD:
         pins_reread(s, from, req);
         break;

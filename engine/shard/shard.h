@@ -26,12 +26,9 @@ struct shard;
 struct tier_host;
 
 enum shard_op {
-    SHARD_APPEND = MSG_OP(SVC_SHARD, 1),  // u[0]: struct shard_append *
-    SHARD_FETCH = MSG_OP(SVC_SHARD, 2),   // u[0]: struct shard_fetch *
-    SHARD_RELEASE = MSG_OP(SVC_SHARD, 3), // notice; u[0]: struct shard_pins *
-    // Notice. Gives pins back: u[0]: struct shard_pins *, or 0; drops a watch: u[1]: its
-    // key, or 0. u[3]: key of the watch that brought what the pins held, or 0.
-    SHARD_SETTLE = MSG_OP(SVC_SHARD, 4),
+    SHARD_APPEND = MSG_OP(SVC_SHARD, 1),       // u[0]: struct shard_append *
+    SHARD_FETCH = MSG_OP(SVC_SHARD, 2),        // u[0]: struct shard_fetch *
+    SHARD_SETTLE = MSG_OP(SVC_SHARD, 4),       // a notice: shard_settle
     SHARD_LIST_OFFSETS = MSG_OP(SVC_SHARD, 5), // u[0]: struct shard_offsets *
     SHARD_EPOCH_END = MSG_OP(SVC_SHARD, 6),    // u[0]: struct shard_epochs *
     SHARD_OPEN = MSG_OP(SVC_SHARD, 7),         // u[0]: struct shard_open *
@@ -173,7 +170,7 @@ struct shard_fetch_part {
     uint32_t bytes;
     const struct aborted_txn *aborted; // read_committed: those among the bytes; valid until released
     uint32_t aborted_n;
-    int64_t next_offset; // of a pushed answer: behind the bytes
+    int64_t next_offset; // of a pushed answer, or with `again`: behind the bytes
 };
 // Whether its answer should leave without waiting for records.
 static inline bool shard_fetch_urgent(const struct shard_fetch_part *p)
@@ -222,15 +219,26 @@ struct shard_fetch {
     uint64_t watch_key; // 0: none
     uint32_t watch_bytes;
     bool push;
-    struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_RELEASE
+    bool
+        prompt; // with `push`: its reader came back at once, so a watch may wait behind this reply's records too
+    bool again;              // out: one does, as in shard_fired_key
+    struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_SETTLE
     uint32_t total;          // out: bytes of all parts
     bool scarce;             // out: responses pin so much here that these pins are wanted back soon (pins.h)
     void *owner;
     struct asker from;
 };
 struct shard_pins; // what a fetch reply holds on to
+// Fills a SHARD_SETTLE, which gives `pins` back, drops the watch `unwatch`, and says that the last answer of the watch `read` was
+// read. Each may be NULL or 0.
+static inline void shard_settle(struct spsc_msg *m, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
+{
+    m->u[0] = (uint64_t)(uintptr_t)pins;
+    m->u[1] = unwatch;
+    m->u[3] = read;
+}
 // The shard's, lent until SHARD_FIRED_ACK. Of an answer the receiver copies what it needs; it takes the pins by setting them to
-// NULL there, and then owes their SHARD_RELEASE. Pins that are left go home with the acknowledgement.
+// NULL there, and then owes their SHARD_SETTLE. Pins that are left go home with the acknowledgement.
 struct shard_fired_key {
     uint64_t key;
     struct shard_fetch *answer; // parts in the order of the fetch; NULL: fetch again
@@ -416,6 +424,7 @@ struct shard_config {
     struct compactor_config compactor;
     uint64_t index_bytes; // of the index cache (index_table.h); 0: without limit
     uint32_t max_watches;
+    uint32_t coalesce_ns;  // sluice.coalesce.us; 0: nothing is delayed
     uint32_t fetch_window; // bytes that one fetch request pins at most; its first batch may exceed it
     uint32_t bulk_logs; // so many logs made or closed together are made durable together (bulk.h); 0: never
     uint32_t files_max; // open segment files, about (files.h); 0: without limit

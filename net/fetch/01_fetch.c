@@ -30,7 +30,7 @@ static void group_settle(struct fetch_state *st, struct fetch_group *g)
     struct net *n = st->r->net;
     if (g->pins && !g->pusher &&
         st->r->pins == PINS_SCARCE) // readers may be waiting there: this wakes the shard
-        reactor_send(n->r, g->to, SHARD_RELEASE)->u[0] = (uint64_t)(uintptr_t)g->pins;
+        shard_settle(reactor_send(n->r, g->to, SHARD_SETTLE), g->pins, 0, 0);
     else if (g->pins)
         net_settle(n, g->to, g->pins, 0, g->pusher);
     g->pins = NULL;

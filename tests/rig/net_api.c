@@ -288,9 +288,6 @@ static void rig_shard_msg(struct service *svc, uint32_t from, const struct spsc_
     case SHARD_DELETE_RECORDS:
         rig_trim(s, ptr);
         break;
-    case SHARD_RELEASE:
-        rig_unpin(s, ptr);
-        return;
     case SHARD_SETTLE:
         rig_unpin(s, ptr);
         if (m->u[1]) {

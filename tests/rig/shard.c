@@ -508,10 +508,7 @@ void t_settle(struct broker *b, struct shard_pins *pins, uint64_t key, uint64_t 
 {
     struct t_call behind = {0}; // its reply shows that the notice was handled
     struct shard_describe nothing = {.owner = &behind};
-    struct spsc_msg *m = reactor_request(b->r, 0, SHARD_SETTLE, SVC_NET);
-    m->u[0] = (uint64_t)(uintptr_t)pins;
-    m->u[1] = key;
-    m->u[3] = read;
+    shard_settle(reactor_request(b->r, 0, SHARD_SETTLE, SVC_NET), pins, key, read);
     t_send(b, SHARD_DESCRIBE, &nothing, &behind);
     while (!behind.done)
         fiber_yield();
@@ -575,7 +572,7 @@ uint8_t *t_fetch(struct broker *b, int topic, int32_t part, int64_t offset, uint
     }
     assert_int_equal(n, fp->bytes);
     if (f.pins) {
-        reactor_send(b->r, 0, SHARD_RELEASE)->u[0] = (uint64_t)(uintptr_t)f.pins;
+        shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), f.pins, 0, 0);
     }
     return out;
 }

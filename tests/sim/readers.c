@@ -79,7 +79,7 @@ uint8_t *readers_fetch(struct traffic *t, struct mpart *p, int64_t offset, uint3
     traffic_ask(t, r, to, SHARD_FETCH, &f, &c);
     uint8_t *b = answer_bytes(t, p, part, committed, n);
     if (f.pins)
-        reactor_request(r, to, SHARD_RELEASE, SVC_NET)->u[0] = (uint64_t)(uintptr_t)f.pins;
+        shard_settle(reactor_request(r, to, SHARD_SETTLE, SVC_NET), f.pins, 0, 0);
     return b;
 }
 static void check_range(struct traffic *t, struct mpart *p, int64_t offset, int64_t known,
@@ -95,10 +95,7 @@ static void check_range(struct traffic *t, struct mpart *p, int64_t offset, int6
 static void settle(uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
 {
     struct reactor *r = fiber_reactor(fiber_current());
-    struct spsc_msg *m = reactor_request(r, to, SHARD_SETTLE, SVC_NET);
-    m->u[0] = (uint64_t)(uintptr_t)pins;
-    m->u[1] = unwatch;
-    m->u[3] = read;
+    shard_settle(reactor_request(r, to, SHARD_SETTLE, SVC_NET), pins, unwatch, read);
 }
 
 // Before the question is sent: what its watch brings before the reader is there to wait for it is known to be missed.

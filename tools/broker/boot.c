@@ -127,6 +127,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .producer_check_ms = cfg_int(c, CFG_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
         .retention_check_ms = cfg_int(c, CFG_LOG_RETENTION_CHECK_INTERVAL_MS),
         .cleaner_now = cleaner_now,
+        .coalesce_ns = (uint32_t)cfg_int(c, CFG_SLUICE_COALESCE_US) * 1000,
         .clustered = cfg_clustered(c),
         .max_watches = SL_MAX(broker_sockets(b), 50000u) * 2, // a connection has one, or two in passing
         .fetch_window = 4u << 20,

@@ -151,7 +151,7 @@ static void fetch_go(struct rig *t, struct shard_fetch *f)
 static void shard_on_msg(struct service *s, uint32_t from, const struct spsc_msg *m)
 {
     struct rig *t = SL_CONTAINER_OF(s, struct rig, shard);
-    if (m->op == SHARD_RELEASE) {
+    if (m->op == SHARD_SETTLE) {
         t->releases++;
     } else if (m->op == SHARD_FETCH) {
         fetch_go(t, (struct shard_fetch *)(uintptr_t)m->u[0]);

@@ -535,7 +535,7 @@ static int64_t committed_end(struct broker *b)
         }
         free(bytes);
         if (f.pins) {
-            reactor_send(b->r, 0, SHARD_RELEASE)->u[0] = (uint64_t)(uintptr_t)f.pins;
+            shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), f.pins, 0, 0);
         }
         assert_true(next <= fp.last_stable);
         if (next == fp.last_stable)
