@@ -197,8 +197,12 @@ static void count_done(struct disk *d, uint64_t now, enum io_class cls, uint64_t
     ADD(d->done[DISK_REQUESTS], disk_requests_of(bytes));
     if (cls == IO_READ)
         ADD(d->read_bytes, bytes);
-    if (cls == IO_COMMIT || cls == IO_WRITEBACK)
-        write_path_count_write(&d->path, bytes);
+    bool writes = cls == IO_COMMIT || cls == IO_WRITEBACK;
+    write_path_count(&d->path,
+                     writes                  ? FLOW_WRITTEN
+                     : cls == IO_PREPARATION ? FLOW_ZEROS
+                                             : FLOW_OTHER,
+                     bytes);
     if (cls != IO_COMMIT) {
         ADD(d->background, 1);
         return;

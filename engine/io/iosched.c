@@ -51,6 +51,8 @@ uint64_t iosched_when(struct iosched *s, enum io_class cls)
 {
     const struct iosched_queue *q = &s->queues[cls];
     uint64_t at = disk_room_at(s->disk, reactor_now(s->r));
+    if (cls == IO_READ && at > reactor_now(s->r))
+        write_path_reader_waits(&s->disk->path);
     return q->transfers ? at : SL_MIN(at, q->floor_at);
 }
 

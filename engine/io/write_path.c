@@ -3,102 +3,119 @@
 #include "engine/base/canary.h"
 #include "engine/base/err.h"
 
-static const uint64_t MS = 1000ULL * 1000, SECOND = 1000 * MS;
-static const uint64_t PERIOD_NS = 100 * MS;
+static const uint64_t SECOND = 1000ULL * 1000 * 1000;
 // The waits begin at a second, and grow up to these.
-static const uint64_t TRIAL_WAIT_MAX_NS = 16 * SECOND, CHECK_WAIT_MAX_NS = 512 * SECOND;
-enum {
-    STREAK = 2,        // a single period may hold a stall
-    TRIAL_PERIODS = 8, // direct writes that end within so many have failed
+static const uint64_t RETRY_WAIT_MAX_NS = 16 * SECOND, CHECK_WAIT_MAX_NS = 512 * SECOND;
+static const double MEAN_S = 0.3;    // means cover about so long
+static const double SETTLED = 0.5;   // the weight from which they count
+static const double QUEUE_S = 0.02;  // of the disk's time: the excess demand that ends the journal's path
+static const double MARGIN = 1. / 8; // of the capacity: a smaller reserve or saving does not count
+
+struct sample {
+    double rate[FLOWS];
+    double seconds; // that it counts for: a stall must not outweigh all other samples
+    bool saturated;
 };
 
-struct period {
-    uint64_t rate;
-    uint64_t produced; // bytes of records a second
-    double queued;     // the share of it for which commits did; 0 if that is less than half
-    bool writes_back;  // segments got at least half as many bytes as arrived
-};
-
-static uint64_t take(_Atomic uint64_t *counter)
+static double transferred(const double *rate)
 {
-    return atomic_exchange_explicit(counter, 0, memory_order_relaxed);
+    return rate[FLOW_WRITTEN] + rate[FLOW_OTHER] + rate[FLOW_ZEROS];
 }
 
-// On either path a byte of records is written to its segment once, and the groups come on top of that.
-static struct period period_end(struct write_path *p, uint64_t now)
+static double demand(const struct write_path *p, const double *rate)
 {
-    uint64_t ns = now - p->period_at, written = take(&p->written), groups = take(&p->groups),
-             records = take(&p->records);
-    double useful = records ? (double)records / (double)(records + groups) : 0;
-    struct period done = {.rate = (uint64_t)((double)written * useful * (double)SECOND / (double)ns),
-                          .produced = (uint64_t)((double)records * (double)SECOND / (double)ns),
-                          .queued =
-                              p->queued_ns >= ns / 2 ? SL_MIN((double)p->queued_ns / (double)ns, 1.0) : 0,
-                          .writes_back = written >= groups + records / 2};
-    p->period_at = now;
+    return (2 + p->overhead) * rate[FLOW_RECORDS] + (SL_CANARY(READS_NOT_COUNTED) ? 0 : rate[FLOW_OTHER]);
+}
+
+static struct sample sample_end(struct write_path *p, uint64_t now)
+{
+    uint64_t ns = now - p->sample_at;
+    double seconds = (double)ns / (double)SECOND;
+    bool reader_waited = atomic_exchange_explicit(&p->reader_waited, false, memory_order_relaxed);
+    struct sample s = {.saturated = reader_waited || p->queued_ns >= ns / 2};
+    s.seconds = SL_MIN(seconds, s.saturated ? MEAN_S / 4 : 1.0);
+    double weight = SL_MIN(s.seconds / MEAN_S, 1.0);
+    p->weight += (1 - p->weight) * weight;
+    for (int f = 0; f < FLOWS; f++) {
+        s.rate[f] = (double)atomic_exchange_explicit(&p->bytes[f], 0, memory_order_relaxed) / seconds;
+        p->mean[f] += (s.rate[f] - p->mean[f]) * weight / p->weight;
+    }
+    p->sample_at = now;
     p->queued_ns = 0;
-    p->periods++;
-    (void)take(&p->longest_ns);
-    return done;
+    atomic_store_explicit(&p->longest_ns, 0, memory_order_relaxed);
+    return s;
 }
 
 static void change(struct write_path *p, uint64_t now, bool direct)
 {
     atomic_store_explicit(&p->direct, direct, memory_order_relaxed);
-    p->since = now;
-    p->streak = 0;
-    p->periods = 0;
+    p->since = p->limited_at = now;
+    p->overload = (struct path_overload){0};
 }
 
-// Commits also queue while write-back catches up, under a load that the journal carries. Direct writes would only delay that load.
-// Where it comes in waves, it slows the producers down in the very periods that could start a trial, so their mean counts too.
-static bool needs_more(const struct write_path *p, const struct period *last)
+// Sums up the demand that a saturated disk does not meet. So a large excess is noticed within a sample or two, before producers feel
+// it, and write-back that catches up under a load that fits is never taken for one. Where write-back comes in waves, it slows the
+// producers down in the very samples that count here, so their mean counts too.
+static bool is_overloaded(struct write_path *p, const struct sample *s)
 {
-    uint64_t mean = SL_CANARY(WAVES_DELAY_TRIAL) ? 0 : p->produced;
-    return SL_MAX(last->produced, mean) >= p->journal_rate - p->journal_rate / 8;
+    struct path_overload *o = &p->overload;
+    double mean = SL_CANARY(WAVES_DELAY_TRIAL) ? 0 : demand(p, p->mean);
+    o->seconds += s->seconds;
+    o->transferred += s->seconds * transferred(s->rate);
+    o->demanded += s->seconds * SL_MAX(demand(p, s->rate), mean);
+    double capacity = SL_MAX(p->capacity, o->transferred / o->seconds);
+    double excess = o->demanded - (1 - MARGIN) * capacity * o->seconds;
+    if (excess <= 0)
+        *o = (struct path_overload){0};
+    if (excess <= capacity * QUEUE_S)
+        return false;
+    p->capacity = capacity;
+    return true;
 }
 
-// Only a saturated disk shows that the journal's rate has fallen. It falls slowly, because a stall looks the same.
-static void observe_journal(struct write_path *p, uint64_t now, const struct period *last)
+static void observe_journal(struct write_path *p, uint64_t now, const struct sample *s)
 {
-    bool queued = last->queued > 0;
-    // The load has ended, and the next may be of another shape. Its rate does not show that, because write-back goes on.
-    if (!queued && last->produced < p->journal_rate / 4)
-        p->journal_rate = p->trial_wait = p->check_wait = 0;
-    uint64_t mean = (p->journal_rate + last->rate) / 2;
-    p->journal_rate = SL_MAX(mean, p->journal_rate - (queued ? p->journal_rate / 32 : 0));
-    bool is_check = p->check_wait != 0; // of a load that has long outlasted what the journal can absorb
-    p->streak = queued && (last->writes_back || is_check) ? p->streak + last->queued : 0;
-    if (p->streak < STREAK - 0.5 || now < p->since + p->trial_wait || SL_CANARY(DIRECT_NOT_TRIED))
-        return;
-    p->journal_rate = SL_MAX(p->journal_rate, last->rate); // the mean may still be rising
-    if (!is_check && !needs_more(p, last))
-        return;
-    p->check_wait = SL_MIN(8 * SL_MAX(p->check_wait, SECOND), CHECK_WAIT_MAX_NS);
-    change(p, now, true);
-}
-
-// The mean of all periods on this path, later of about the last four.
-static uint64_t mean_with(const struct write_path *p, uint64_t mean, uint64_t last)
-{
-    uint64_t n = SL_MIN(p->periods, (uint32_t)TRIAL_PERIODS / 2);
-    return (mean * (n - 1) + last) / n;
-}
-
-// At equal rates the journal has the lower latency. The producers must get more too: write-back that catches up also raises the rate.
-// Means decide, because a stall must not end the direct path: on the journal's, a backlog for write-back builds up again.
-static void observe_direct(struct write_path *p, uint64_t now, const struct period *last, bool at_byte_limit)
-{
-    p->direct_rate = mean_with(p, p->direct_rate, last->rate);
-    p->limited_at = at_byte_limit || p->periods == 1 ? now : p->limited_at;
-    bool gains = p->direct_rate > p->journal_rate + p->journal_rate / 16 && p->produced > p->journal_rate;
-    if (!gains && p->periods >= STREAK && !SL_CANARY(SLOW_DIRECT_KEPT)) {
-        bool failed = p->periods <= TRIAL_PERIODS;
-        p->trial_wait = failed ? SL_MIN(SL_MAX(4 * p->trial_wait, SECOND), TRIAL_WAIT_MAX_NS) : 0;
+    double records = p->mean[FLOW_RECORDS];
+    if (p->mean[FLOW_GROUPS] >= records && records >= 1) // else some went direct
+        p->overhead = SL_MIN(p->mean[FLOW_GROUPS] / records - 1, 2 * MARGIN);
+    if (s->saturated) // over a second, because a stall looks the same
+        p->capacity += (transferred(s->rate) - p->capacity) * s->seconds;
+    // Direct writes would save too little. What was learned fades, because the next load may be of another shape.
+    bool light = records < MARGIN * p->capacity;
+    if (light) {
+        p->capacity = SL_MAX(records / MARGIN, transferred(p->mean));
+        p->retry_wait = 0;
+    }
+    if (light || now > p->since + RETRY_WAIT_MAX_NS)
         p->check_wait = 0;
+    // Until write-back begins, the journal takes a burst as fast as the disk does.
+    bool lasts = p->check_wait || p->overload.seconds > 0 ||
+                 s->rate[FLOW_WRITTEN] >= s->rate[FLOW_GROUPS] + s->rate[FLOW_RECORDS] / 2;
+    if (!s->saturated || light || !lasts || now < p->since + p->retry_wait) {
+        p->overload = (struct path_overload){0};
+    } else if (is_overloaded(p, s) && !SL_CANARY(DIRECT_NOT_TRIED)) {
+        p->journal_rate = SL_MIN(records, (p->capacity - p->mean[FLOW_OTHER]) / (2 + p->overhead));
+        p->check_wait = SL_MIN(8 * SL_MAX(p->check_wait, SECOND), CHECK_WAIT_MAX_NS);
+        p->weight = 0; // direct writes are judged by their own rates
+        change(p, now, true);
+    }
+}
+
+// At equal rates the journal has the lower latency. Readers must not gain at the producers' expense.
+static void observe_direct(struct write_path *p, uint64_t now, bool at_byte_limit)
+{
+    double load = demand(p, p->mean) / p->capacity;
+    bool slower = load < 1 - MARGIN / 4 || p->mean[FLOW_RECORDS] < (1 - MARGIN) * p->journal_rate;
+    if (at_byte_limit)
+        p->limited_at = now;
+    if ((slower || load < 1 + MARGIN / 4) && !SL_CANARY(SLOW_DIRECT_KEPT)) {
+        bool failed = slower && now < p->since + SECOND;
+        p->retry_wait = failed ? SL_MIN(SL_MAX(4 * p->retry_wait, SECOND), RETRY_WAIT_MAX_NS) : 0;
+        p->check_wait = 0;
+        p->weight = 0;
         change(p, now, false);
     } else if (now >= SL_MIN(p->limited_at + p->check_wait, p->since + CHECK_WAIT_MAX_NS)) {
-        p->trial_wait = 0;
+        p->retry_wait = 0;
         change(p, now, false);
     }
 }
@@ -106,14 +123,25 @@ static void observe_direct(struct write_path *p, uint64_t now, const struct peri
 void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, bool at_byte_limit)
 {
     p->queued_ns += queued_ns;
-    // Behind a long queue, what arrives and what completes come in waves. A period holds at least two.
-    if (now <
-        p->period_at + SL_MAX(PERIOD_NS, 2 * atomic_load_explicit(&p->longest_ns, memory_order_relaxed)))
+    // Behind a long queue, what arrives and what completes come in waves. A sample holds at least two.
+    if (now <= p->sample_at + 2 * atomic_load_explicit(&p->longest_ns, memory_order_relaxed))
         return;
-    const struct period last = period_end(p, now);
-    p->produced = mean_with(p, p->produced, last.produced);
+    const struct sample s = sample_end(p, now);
+    if (p->weight >= SETTLED)
+        p->capacity = SL_MAX(p->capacity, transferred(p->mean));
+    if (!write_path_is_direct(p))
+        observe_journal(p, now, &s);
+    else if (p->weight >= SETTLED)
+        observe_direct(p, now, at_byte_limit);
+}
+
+// Requests are scarce, so they go to the logs with the largest backlogs. Below three blocks a log's edge in the journal and the file
+// system's metadata cost as much as a direct write saves. Behind a long queue a backlog that fills whole requests costs neither time
+// nor requests, so it needs no measurement.
+uint64_t write_path_backlog_needed(const struct write_path *p, uint64_t usual, uint64_t committing)
+{
+    const uint64_t least = 12 << 10, enough = 64 << 10, request = 256 << 10, long_queue = 4 << 20;
     if (write_path_is_direct(p))
-        observe_direct(p, now, &last, at_byte_limit);
-    else if (p->periods > 1) // in the first, direct writes still complete
-        observe_journal(p, now, &last);
+        return SL_MIN(SL_MAX(usual / 4, least), enough);
+    return committing >= long_queue ? request : UINT64_MAX;
 }

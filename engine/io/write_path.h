@@ -2,16 +2,13 @@
 // (engine/log/direct.h). All shards that use the disk share the choice.
 //
 // The journal has the shorter round trip, but every byte is written twice. A direct write saves those bytes, but costs a request
-// for each log and waits for the file system's own journal. Which is faster depends on the disk, the file system and the load, so
-// both are measured, in periods of 100 ms, or longer where commits take long. A period's *rate* is the bytes of records per second
-// that its writes would sustain: it counts the write-back that the period leaves for later, and that which it catches up on.
+// for each log and waits for the file system's own journal. So records go direct while the *demand* exceeds the *capacity*:
 //
-// - Records take the journal until commits queue while write-back runs, and producers send all that it can sustain. Large commits
-//   without a pause count as a queue. Without write-back the journal is as fast as the disk.
-// - Then they go direct, for as long as that gives a higher mean rate than the journal's. So the journal takes over again when direct
-//   writes are slow, and also when the load has fallen to what the journal can carry.
-// - A trial that fails soon is repeated ever more rarely. So is a new measurement of the journal's rate, which a stall may have
-//   made too low. It waits longest while direct writes seem to use all of the disk's bytes, since the journal would double them.
+// - The demand is what the disk would have to transfer if all records took the journal: the commit groups, their write-back,
+//   whenever that happens, and all other work, such as consumers' reads. It can be computed on either path.
+// - The capacity is the highest rate that the disk has kept up. It falls only on the journal's path.
+//
+// Direct writes that are slow lower the demand, and so end themselves. docs/internals/write-path.md has the rules and their reasons.
 //
 // Plain arithmetic, without I/O or a clock of its own; times are monotonic ns. A zeroed struct is ready for use.
 #ifndef SLUICE_ENGINE_IO_WRITE_PATH_H
@@ -21,30 +18,45 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct write_path {
-    // Bytes completed in this period: of commits and write-back; of commit groups alone; of the batches that those describe.
-    _Atomic uint64_t written, groups, records;
-    _Atomic uint64_t longest_ns; // of a commit in this period
-    _Atomic bool direct;
-    // The rest belongs to the caller of write_path_observe.
-    uint64_t period_at, queued_ns;
-    uint64_t journal_rate, direct_rate;
-    uint64_t produced;   // bytes of records a second on the current path: a mean
-    double streak;       // periods for which commits have queued without a break
-    uint32_t periods;    // since the path last changed
-    uint64_t since;      // when the path last changed
-    uint64_t limited_at; // when direct writes began, or last seemed to use all of the disk's bytes
-    uint64_t trial_wait; // on the journal's path, before direct writes are tried again
-    uint64_t check_wait; // from limited_at, before the journal is measured again
+// What completed bytes are counted as. The first three add up to all that the disk transfers.
+enum path_flow {
+    FLOW_WRITTEN, // commit groups, direct writes and write-back
+    FLOW_OTHER,   // reads, compaction, uploads and moves
+    FLOW_ZEROS,   // for new journal files: they show the capacity, but are no lasting demand
+    FLOW_GROUPS,  // commit groups alone
+    FLOW_RECORDS, // the batches that those describe
+    FLOWS
 };
 
-// Any thread. A commit or a write-back of `bytes` has completed.
-static inline void write_path_count_write(struct write_path *p, uint64_t bytes)
+struct write_path {
+    // Of the current sample.
+    _Atomic uint64_t bytes[FLOWS];
+    _Atomic uint64_t longest_ns; // of a commit
+    _Atomic bool reader_waited;
+    _Atomic bool direct;
+    // The rest belongs to the caller of write_path_observe. Rates are bytes a second.
+    uint64_t sample_at, queued_ns;
+    double mean[FLOWS]; // recent rates
+    double weight;      // of the samples in those means: it grows from 0 towards 1
+    double capacity;
+    struct path_overload {
+        double seconds, transferred, demanded; // the latter two in bytes
+    } overload;                                // the current stretch of saturation on the journal's path
+    double overhead;     // bytes of headers and padding in the journal for a byte of records
+    double journal_rate; // of records, that it sustained before direct writes began
+    uint64_t since;      // when the path last changed
+    uint64_t limited_at; // when direct writes began, or last seemed to use all of the disk's bytes
+    uint64_t retry_wait; // on the journal's path, after direct writes were slower
+    uint64_t check_wait; // from limited_at, before the capacity is measured again
+};
+
+// Any thread. A transfer has completed.
+static inline void write_path_count(struct write_path *p, enum path_flow flow, uint64_t bytes)
 {
-    atomic_fetch_add_explicit(&p->written, bytes, memory_order_relaxed);
+    atomic_fetch_add_explicit(&p->bytes[flow], bytes, memory_order_relaxed);
 }
 
-// Any thread. It was a commit, and took so long. An update that races with another may be lost, which only shortens a period.
+// Any thread. It was a commit, and took so long. An update that races with another may be lost, which only shortens a sample.
 static inline void write_path_count_commit(struct write_path *p, uint64_t took_ns)
 {
     if (took_ns > atomic_load_explicit(&p->longest_ns, memory_order_relaxed))
@@ -54,8 +66,14 @@ static inline void write_path_count_commit(struct write_path *p, uint64_t took_n
 // Any thread. That commit was a group of the journal, with entries for batches of `records` bytes.
 static inline void write_path_count_group(struct write_path *p, uint64_t bytes, uint64_t records)
 {
-    atomic_fetch_add_explicit(&p->groups, bytes, memory_order_relaxed);
-    atomic_fetch_add_explicit(&p->records, records, memory_order_relaxed);
+    write_path_count(p, FLOW_GROUPS, bytes);
+    write_path_count(p, FLOW_RECORDS, records);
+}
+
+// Any thread. A consumer's read was held back because the disk has no room for it.
+static inline void write_path_reader_waits(struct write_path *p)
+{
+    atomic_store_explicit(&p->reader_waited, true, memory_order_relaxed);
 }
 
 // Any thread.
@@ -63,6 +81,10 @@ static inline bool write_path_is_direct(const struct write_path *p)
 {
     return atomic_load_explicit(&p->direct, memory_order_relaxed);
 }
+
+// Any thread. The backlog of a log, in bytes that are not durable, from which its batches go direct; UINT64_MAX: none do.
+// `usual`: the mean backlog of the shard's logs. `committing`: the bytes of its commits in flight.
+uint64_t write_path_backlog_needed(const struct write_path *p, uint64_t usual, uint64_t committing);
 
 // One thread at a time, while there are commits. `queued_ns`: for how long commits queued since the previous call.
 // `at_byte_limit`: the disk is saturated, by requests that are large enough for bytes to be the cause.

@@ -86,17 +86,13 @@ static uint32_t range_from(const struct segment *s, uint32_t pos)
     return block >= written ? block : SL_ALIGN_UP(pos, (uint32_t)IO_BLOCK);
 }
 
-// The backlog from which a log is worth a request of its own. Requests are scarce, so they go to the logs with the largest ones.
-// Below three blocks its edge in the journal and the file system's metadata cost as much as a direct write saves.
-// Behind a long queue a backlog that fills whole requests costs neither time nor requests, so it needs no measurement.
+// The backlog from which a log is worth a request of its own.
 static uint64_t backlog_needed(const struct log_env *env)
 {
     const struct direct_env *d = &env->direct;
     if (!d->cfg.adaptive)
         return d->cfg.min;
-    if (!write_path_is_direct(&env->sched.disk->path))
-        return env->sched.queues[IO_COMMIT].bytes >= DIRECT_RANGE_MAX ? DISK_REQUEST_BYTES : UINT64_MAX;
-    return SL_MIN(SL_MAX(d->backlog / 4, 3 * (uint64_t)IO_BLOCK), d->cfg.min);
+    return write_path_backlog_needed(&env->sched.disk->path, d->backlog, env->sched.queues[IO_COMMIT].bytes);
 }
 
 // What a log has waiting for the disk is about what its next range would hold.

@@ -40,7 +40,7 @@
 //   all ranges below `offset`, with the next append of any log of the shard; a checkpoint confirms what it tells of. Confirmed
 //   ones are not read but for the header (of headless ones a sample); one that does not fit its entry refuses the start.
 //
-// Which batches: while direct writes are the faster path on the disk (engine/io/write_path.h), those of the logs with the largest
+// Which batches: while the disk has no room to write records twice (engine/io/write_path.h), those of the logs with the largest
 // backlogs, whatever the batches' sizes. A log's backlog is its bytes that are not durable yet. With a configured threshold
 // (direct_config.min) that alone decides. On a saturated disk ranges queue, and grow while they wait. Never control batches, nor
 // those of a segment whose name is not durable yet (ahead.c).

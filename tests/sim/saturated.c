@@ -18,6 +18,7 @@ enum {
     PARTITIONS_MAX = 96,
     WINDOW = 400,
     FLIGHTS_MAX = 1024,
+    WAITS_MAX = 1 << 18,
     VALUE_BYTES = 6000,
     VALUE_MAX = 256 << 10,
     DISK_BYTES_PER_S = 32 << 20,
@@ -33,6 +34,7 @@ struct flight {
     struct shard_append_part part;
     uint64_t sent;
     uint8_t *batch;
+    bool busy;
 };
 
 struct load {
@@ -41,6 +43,10 @@ struct load {
     uint64_t latency_ns;
     bool as_volume; // as perf/volume with ext4: a first write costs more, and unused bytes are kept for 10 ms
     struct direct_config direct;
+    uint32_t scale;    // of the disk's bytes and the shard's sizes; 0: 1
+    uint32_t requests; // a second, of the disk; 0: 1,000
+    uint32_t
+        percent; // of the disk's bytes that arrive, whatever the latency; 0: as many as the window allows
 };
 
 struct story {
@@ -55,7 +61,21 @@ struct story {
     struct flight flights[FLIGHTS_MAX];
     uint32_t sent, acked;
     uint64_t began, burst_ns, warm_at, warm_written, longest;
+    // Of a paced load.
+    struct timer pace;
+    uint64_t due; // of the next batch
+    uint32_t waits_us[WAITS_MAX], waits_n;
+    // A consumer that reads the first `backlog` offsets of each partition, again and again.
+    struct shard_fetch fetch;
+    struct shard_fetch_part fetched;
+    int64_t backlog;
+    uint64_t consumed;
 };
+
+static uint64_t disk_rate(const struct load *load)
+{
+    return (uint64_t)DISK_BYTES_PER_S * SL_MAX(load->scale, 1U);
+}
 
 static void send_next(struct story *x, struct flight *f)
 {
@@ -70,9 +90,57 @@ static void send_next(struct story *x, struct flight *f)
     reactor_request(x->re, 0, SHARD_APPEND, SVC_NET)->u[0] = (uint64_t)(uintptr_t)&f->a;
 }
 
+static void fetch_next(struct story *x)
+{
+    enum { FETCH_BYTES = 1 << 20 };
+    int64_t offset = x->fetched.fetch_offset + x->fetched.bytes / x->batch_bytes;
+    bool ends = offset >= x->backlog;
+    x->fetched =
+        (struct shard_fetch_part){.topic_id = x->topic,
+                                  .partition = (x->fetched.partition + ends) % (int32_t)x->load.partitions,
+                                  .fetch_offset = ends ? 0 : offset,
+                                  .max_bytes = FETCH_BYTES,
+                                  .current_leader_epoch = -1,
+                                  .last_fetched_epoch = -1};
+    x->fetch = (struct shard_fetch){.parts = &x->fetched, .n = 1, .max_bytes = FETCH_BYTES, .min_one = true};
+    reactor_request(x->re, 0, SHARD_FETCH, SVC_NET)->u[0] = (uint64_t)(uintptr_t)&x->fetch;
+}
+
+static void on_fetched(struct story *x)
+{
+    if (x->fetched.error)
+        run_fail(x->r, "saturated: a fetch failed: %s", kerr_name(x->fetched.error));
+    struct spsc_msg *m = reactor_send(x->re, 0, SHARD_SETTLE);
+    memset(m->u, 0, sizeof(m->u));
+    m->u[0] = (uint64_t)(uintptr_t)x->fetch.pins;
+    x->consumed += x->fetched.bytes;
+    if (x->backlog)
+        fetch_next(x);
+}
+
+// A batch that finds no room in the window is sent late, and its latency counts from when it was due.
+static void on_pace(struct timer *t)
+{
+    struct story *x = SL_CONTAINER_OF(t, struct story, pace);
+    uint64_t now = sim_now_ns(x->r->w),
+             gap = SECOND * 100 * x->batch_bytes / (disk_rate(&x->load) * x->load.percent);
+    for (struct flight *f; x->due <= now && !(f = &x->flights[x->sent % FLIGHTS_MAX])->busy; x->due += gap) {
+        send_next(x, f);
+        f->sent = x->due;
+        f->busy = true;
+    }
+    if (x->backlog && !x->fetch.n)
+        fetch_next(x);
+    timer_set(x->re, t, reactor_now(x->re) + (x->due > now ? x->due - now : gap));
+}
+
 static void on_response(struct service *svc, uint32_t from, const struct spsc_msg *m)
 {
     struct story *x = SL_CONTAINER_OF(svc, struct story, net);
+    if (m->op == SHARD_FETCH) {
+        on_fetched(x);
+        return;
+    }
     // NOLINTNEXTLINE(performance-no-int-to-ptr): messages carry pointers as numbers
     struct flight *f = ((struct shard_append *)(uintptr_t)m->u[0])->owner;
     uint64_t now = sim_now_ns(x->r->w);
@@ -85,6 +153,9 @@ static void on_response(struct service *svc, uint32_t from, const struct spsc_ms
         x->warm_at = now;
         x->warm_written = sim_world_stats(x->r->w)->bytes_written;
     }
+    f->busy = false;
+    if (x->waits_n < WAITS_MAX)
+        x->waits_us[x->waits_n++] = (uint32_t)((now - f->sent) / 1000);
     if (x->sent < x->load.batches)
         send_next(x, f);
 }
@@ -94,7 +165,10 @@ static void shard_ready(void *arg, int err)
     struct story *x = arg;
     SL_ASSERT(!err);
     fiber_sleep(2 * SECOND);
-    x->began = sim_now_ns(x->r->w);
+    x->began = x->due = sim_now_ns(x->r->w);
+    timer_init(&x->pace, on_pace);
+    if (x->load.percent)
+        on_pace(&x->pace);
     for (uint32_t i = 0; i < x->load.window; i++)
         send_next(x, &x->flights[i]);
 }
@@ -120,20 +194,22 @@ static void boot(void *arg)
     struct store *store;
     struct start st;
     char err[600] = "";
+    uint64_t mib = (uint64_t)SL_MAX(x->load.scale, 1U) << 20;
     struct shard_config c = {.shards = 1,
-                             .tail_pool_bytes = 64 << 20,
+                             .tail_pool_bytes = 64 * mib,
                              .recent_bytes = 2 << 20,
-                             .read_pool_bytes = 2 << 20,
-                             .dirty_bytes = 24 << 20,
+                             .read_pool_bytes = 8 << 20,
+                             .read_ahead = 1 << 20,
+                             .dirty_bytes = 24 * mib,
                              .writeback_age_ms = 1000,
                              .writeback_gap_ms = 20,
                              .dir = "/data",
                              .direct = x->load.direct,
                              .journal = {.dir = "/data/sluice.journal.d",
-                                         .file_bytes = 4 << 20,
+                                         .file_bytes = 4 * mib,
                                          .first_file_bytes = 1 << 20,
                                          .files = 3,
-                                         .bytes_most = 128 << 20,
+                                         .bytes_most = 128 * mib,
                                          .max_group = 1 << 20,
                                          .large_group = 64 << 10,
                                          .interval_us = JOURNAL_INTERVAL_BY_DISK}};
@@ -202,8 +278,8 @@ static struct story *story_begin(struct run *r, const struct load *load)
     c.disk_write = c.disk_read =
         (struct sim_latency){load->latency_ns, load->latency_ns + load->latency_ns / 4, 0, 0};
     c.disk_sync = (struct sim_latency){MS / 10, MS / 5, 0, 0};
-    c.disk_bytes_per_s = DISK_BYTES_PER_S;
-    c.disk_requests_per_s = 1000;
+    c.disk_bytes_per_s = disk_rate(load);
+    c.disk_requests_per_s = load->requests ? load->requests : 1000;
     c.first_writes_commit = load->as_volume;
     c.disk_burst_ns = load->as_volume ? 10 * MS : 0;
     r->w = sim_world_create(&c);
@@ -244,36 +320,76 @@ static bool has_begun(void *arg)
     return ((struct story *)arg)->began;
 }
 
-// The share of the disk's bytes that the producers get at steady state.
-static double share_of(struct run *r, const struct load *load)
+// What clients saw in some time.
+struct seen {
+    double produced, consumed; // shares of the disk's bytes
+    double p50_ms, p99_ms;
+};
+
+static int by_value(const void *a, const void *b)
 {
-    static const uint64_t WARM_NS = 4 * SECOND, MEASURED_NS = 3 * SECOND;
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x > y) - (x < y);
+}
+
+static struct seen watch(struct story *x, uint64_t warm_ns, uint64_t ns)
+{
+    (void)sim_run(x->r->w, warm_ns, NULL, NULL);
+    uint32_t before = x->acked;
+    x->consumed = x->waits_n = 0;
+    (void)sim_run(x->r->w, ns, NULL, NULL);
+    qsort(x->waits_us, x->waits_n, sizeof(x->waits_us[0]), by_value);
+    uint32_t p50 = x->waits_us[x->waits_n / 2], p99 = x->waits_us[x->waits_n * 99 / 100];
+    double disk = (double)disk_rate(&x->load) * (double)ns / (double)SECOND;
+    return (struct seen){.produced = (double)(x->acked - before) * x->batch_bytes / disk,
+                         .consumed = (double)x->consumed / disk,
+                         .p50_ms = p50 / 1e3,
+                         .p99_ms = p99 / 1e3};
+}
+
+// A load at full rate has only the first.
+enum phase { HEAVY, READING, LIGHT, PHASES };
+enum { LIGHT_PERCENT = 30 };
+
+static void play(struct run *r, const struct load *load, struct seen *seen)
+{
     struct story *x = story_begin(r, load);
     SL_ASSERT(sim_run(r->w, 60 * SECOND, has_begun, x));
-    (void)sim_run(r->w, WARM_NS, NULL, NULL);
-    uint32_t before = x->acked;
-    (void)sim_run(r->w, MEASURED_NS, NULL, NULL);
+    seen[HEAVY] = watch(x, 4 * SECOND, (load->percent ? 10 : 3) * SECOND);
+    if (load->percent) {
+        x->load.percent = LIGHT_PERCENT;
+        x->due = sim_now_ns(r->w); // what a path could not carry is dropped
+        (void)sim_run(r->w, 2 * SECOND, NULL, NULL);
+        x->backlog = x->acked / x->load.partitions / 2;
+        seen[READING] = watch(x, 2 * SECOND, 3 * SECOND);
+        x->backlog = 0;
+        seen[LIGHT] = watch(x, SECOND, 2 * SECOND);
+    }
     r->sum->batches_acked += x->acked;
     r->sum->virtual_ns += sim_now_ns(r->w);
     r->sum->hash ^= sim_trace_hash(r->w);
-    return (double)(x->acked - before) * x->batch_bytes * (double)SECOND / (double)MEASURED_NS /
-           DISK_BYTES_PER_S;
 }
 
-static double share_in_child(struct run *r, struct load load, struct direct_config direct)
+enum { FLYING = 64 };
+static const struct direct_config JOURNAL = {.flying = FLYING}, DIRECT = {.min = 1, .flying = FLYING},
+                                  CHOSEN = {.min = 64 << 10, .flying = FLYING, .adaptive = true};
+
+// One result for each phase, valid until the process ends.
+static const struct seen *play_in_child(struct run *r, struct load load, struct direct_config direct)
 {
-    double *share = mmap(NULL, sizeof(*share), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct seen *seen =
+        mmap(NULL, PHASES * sizeof(*seen), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     int status;
     load.direct = direct;
     pid_t pid = fork();
-    SL_ASSERT(share != MAP_FAILED && pid >= 0);
+    SL_ASSERT(seen != MAP_FAILED && pid >= 0);
     if (!pid) {
-        *share = share_of(r, &load);
+        play(r, &load, seen);
         _exit(0);
     }
     if (waitpid(pid, &status, 0) != pid || status)
         _exit(1);
-    return *share;
+    return seen;
 }
 
 // Evenly over the logarithms.
@@ -290,7 +406,7 @@ static void check_waves(struct run *r)
     struct write_path path = {0};
     for (uint64_t i = 0; !write_path_is_direct(&path); i++) {
         uint64_t records = i % 5 < 3 ? BYTES : BYTES / 5, ns = SECOND / PERIODS_A_SECOND;
-        write_path_count_write(&path, BYTES);
+        write_path_count(&path, FLOW_WRITTEN, BYTES);
         write_path_count_group(&path, records, records);
         write_path_observe(&path, (i + 1) * ns, ns, true);
         if (i > PERIODS_A_SECOND) {
@@ -301,25 +417,60 @@ static void check_waves(struct run *r)
     }
 }
 
+// First a load near or beyond what the journal carries, then a light one beside a consumer that catches up, then that one alone.
+static void check_paced(struct run *r, struct sl_rand *g, struct load load)
+{
+    load.partitions = CHOICE("partitions", draw(g, 1, 24));
+    load.value_bytes = CHOICE("value-bytes", draw(g, 16000, 64000));
+    load.latency_ns = CHOICE("latency-us", draw(g, 500, 4000)) * 1000ULL;
+    load.percent = CHOICE("load-percent", draw(g, 40, 70));
+    const struct seen *journal = play_in_child(r, load, JOURNAL), *direct = play_in_child(r, load, DIRECT),
+                      *chosen = play_in_child(r, load, CHOSEN);
+    const char *fault = NULL;
+    if (chosen[HEAVY].p99_ms > 2 * SL_MIN(journal[HEAVY].p99_ms, direct[HEAVY].p99_ms) + 20)
+        fault = "the choice makes a latency tail";
+    if (chosen[READING].consumed < 0.85 * SL_MAX(journal[READING].consumed, direct[READING].consumed))
+        fault = "the consumer is slow";
+    if (chosen[LIGHT].p50_ms > 1.25 * journal[LIGHT].p50_ms)
+        fault = "a light load stays slow";
+    if (fault || r->verbose)
+        fprintf(stderr,
+                "%sseed=%llu: %s: %u %% in batches of %u bytes to %u partitions, %llu us a request; journal, "
+                "direct, default: "
+                "p99 %.0f, %.0f, %.0f ms; the consumer %.2f, %.2f, %.2f; then p50 %.1f, %.1f, %.1f ms\n",
+                fault ? "FAILED " : "", (unsigned long long)r->seed, fault ? fault : "paced", load.percent,
+                load.value_bytes, load.partitions, (unsigned long long)load.latency_ns / 1000,
+                journal[HEAVY].p99_ms, direct[HEAVY].p99_ms, chosen[HEAVY].p99_ms, journal[READING].consumed,
+                direct[READING].consumed, chosen[READING].consumed, journal[LIGHT].p50_ms,
+                direct[LIGHT].p50_ms, chosen[LIGHT].p50_ms);
+    if (fault)
+        _exit(1);
+}
+
 void story_shapes(struct run *r)
 {
-    enum { FLYING = 64, WINDOW_BYTES_MAX = 4 << 20 };
+    enum { WINDOW_BYTES_MAX = 4 << 20 };
     struct sl_rand g;
     if (CHOICE("waves", false)) {
         check_waves(r);
         return;
     }
     sl_rand_seed(&g, run_salted_seed(r));
-    struct load load = {.batches = UINT32_MAX, .as_volume = true};
+    struct load load = {
+        .as_volume = true, .scale = CHOICE("disk-scale", 1U), .requests = CHOICE("disk-requests", 1000U)};
+    if (CHOICE("paced", false)) {
+        check_paced(r, &g, load);
+        return;
+    }
+    load.batches = UINT32_MAX;
     load.partitions = CHOICE("partitions", draw(&g, 1, PARTITIONS_MAX));
     load.value_bytes = CHOICE("value-bytes", draw(&g, 1000, VALUE_MAX));
     uint32_t window_max = SL_MIN((uint32_t)FLIGHTS_MAX, WINDOW_BYTES_MAX / load.value_bytes);
     load.window = CHOICE("in-flight", draw(&g, 5, window_max));
     load.latency_ns = CHOICE("latency-us", draw(&g, 500, 4000)) * 1000ULL;
-    double journal = share_in_child(r, load, (struct direct_config){.flying = FLYING});
-    double direct = share_in_child(r, load, (struct direct_config){.min = 1, .flying = FLYING});
-    double chosen =
-        share_in_child(r, load, (struct direct_config){.min = 64 << 10, .flying = FLYING, .adaptive = true});
+    double journal = play_in_child(r, load, JOURNAL)->produced,
+           direct = play_in_child(r, load, DIRECT)->produced,
+           chosen = play_in_child(r, load, CHOSEN)->produced;
     // Producers that respond in no time can fall into step with the file system's commits, which costs any direct run up to a
     // fifth. The wrong path costs up to a half, or more.
     bool slow = chosen < SL_MAX(0.85 * journal, 0.75 * direct);

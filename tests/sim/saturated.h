@@ -8,6 +8,7 @@
 // Many partitions through the journal: the producers get their share of the disk, and none of them stalls.
 void story_saturated(struct run *r);
 // A drawn shape of load on a drawn disk: the default write path is nearly as fast as the better of the two fixed ones.
+// With the choice `paced`, records arrive at a fixed rate, and latency and the rate of a consumer that catches up are compared.
 void story_shapes(struct run *r);
 
 #endif

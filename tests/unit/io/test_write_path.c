@@ -44,7 +44,7 @@ static double run(struct world *w, uint64_t ns)
         double records = SL_MIN(most, w->demand) * between(w, 0.9, 1.1) * (double)STEP_NS / (double)SECOND;
         double groups = records * (direct ? 0.1 : 1.05);
         write_path_count_group(&w->p, (uint64_t)groups, (uint64_t)records);
-        write_path_count_write(&w->p, (uint64_t)(groups + records));
+        write_path_count(&w->p, FLOW_WRITTEN, (uint64_t)(groups + records));
         w->now += STEP_NS;
         write_path_observe(&w->p, w->now, w->demand >= most ? STEP_NS : 0, w->at_byte_limit);
         w->direct_ns += direct ? STEP_NS : 0;
@@ -115,7 +115,7 @@ static void bursts_of_write_back_start_no_trial(void **state)
             double back = writing ? 2 * step - records : 0;
             dirty += records - back;
             write_path_count_group(&w.p, (uint64_t)records, (uint64_t)records);
-            write_path_count_write(&w.p, (uint64_t)(records + back));
+            write_path_count(&w.p, FLOW_WRITTEN, (uint64_t)(records + back));
             write_path_observe(&w.p, w.now += STEP_NS, writing ? STEP_NS : 0, writing);
             assert_false(write_path_is_direct(&w.p));
         }
@@ -130,9 +130,9 @@ static void waves_of_write_back_do_not_hide_the_limit(void **state)
         world_init(&w, seed);
         double step = w.journal * (double)STEP_NS / (double)SECOND, slow = between(&w, 0.6, 0.8);
         for (int i = 0; i < 150 && !write_path_is_direct(&w.p); i++) {
-            uint64_t records = (uint64_t)(step * (w.p.periods % 3 ? slow : 3 - 2 * slow));
+            uint64_t records = (uint64_t)(step * (i / 5 % 3 ? slow : 3 - 2 * slow));
             write_path_count_group(&w.p, records, records);
-            write_path_count_write(&w.p, (uint64_t)(2 * step));
+            write_path_count(&w.p, FLOW_WRITTEN, (uint64_t)(2 * step));
             write_path_observe(&w.p, w.now += STEP_NS, STEP_NS, true);
         }
         assert_true(write_path_is_direct(&w.p));
@@ -150,7 +150,7 @@ static void a_pause_forgets_the_previous_load(void **state)
         uint64_t back = (uint64_t)(w.journal * between(&w, 0.3, 1) * (double)STEP_NS / (double)SECOND);
         for (uint64_t end = w.now + SECOND; w.now < end;) {
             write_path_count_group(&w.p, 4096, 4096);
-            write_path_count_write(&w.p, 4096 + back);
+            write_path_count(&w.p, FLOW_WRITTEN, 4096 + back);
             write_path_observe(&w.p, w.now += STEP_NS, 0, false);
         }
         w.journal /= 2;
@@ -255,10 +255,95 @@ static void a_measurement_does_not_wait_for_write_back(void **state)
         uint64_t records = (uint64_t)(step * between(&w, 0.4, 0.8));
         for (uint64_t end = w.now + SECOND; w.now < end && !write_path_is_direct(&w.p);) {
             write_path_count_group(&w.p, records, records);
-            write_path_count_write(&w.p, (uint64_t)(2 * step));
+            write_path_count(&w.p, FLOW_WRITTEN, (uint64_t)(2 * step));
             write_path_observe(&w.p, w.now += STEP_NS, STEP_NS, false);
         }
         assert_true(write_path_is_direct(&w.p));
+    }
+}
+
+// Returns the rate of a consumer that takes all that the producers leave of the disk.
+static double run_with_reader(struct world *w, uint64_t ns)
+{
+    double sum = 0, disk = 2.05 * w->journal;
+    for (uint64_t end = w->now + ns; w->now < end;) {
+        double writes = write_path_is_direct(&w->p) ? 1.1 * SL_MIN(w->demand, w->direct) : 2.05 * w->demand;
+        double read = (disk - writes) * (double)STEP_NS / (double)SECOND;
+        write_path_count(&w->p, FLOW_OTHER, (uint64_t)read);
+        write_path_reader_waits(&w->p);
+        (void)run(w, STEP_NS);
+        sum += read;
+    }
+    return sum * (double)SECOND / (double)ns;
+}
+
+static void a_reader_gets_the_bytes_of_the_second_write(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        w.direct = 2 * w.journal;
+        w.demand = w.journal * between(&w, 0.35, 0.9);
+        (void)run(&w, 5 * SECOND);
+        assert_true(run_with_reader(&w, 20 * SECOND) > 0.95 * (2.05 * w.journal - 1.1 * w.demand));
+        (void)run(&w, SECOND);
+        assert_false(write_path_is_direct(&w.p));
+    }
+}
+
+// Neither a light load, which has little to give, nor one that direct writes would slow down.
+static void a_reader_does_not_gain_at_any_price(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        bool light = seed % 2;
+        w.demand = w.journal * (light ? between(&w, 0.01, 0.2) : between(&w, 0.5, 0.9));
+        w.direct = light ? 2 * w.journal : w.demand * between(&w, 0.3, 0.75);
+        (void)run(&w, 5 * SECOND);
+        (void)run_with_reader(&w, 10 * SECOND);
+        uint64_t direct_ns = 0;
+        for (uint64_t end = w.now + 60 * SECOND; w.now < end; direct_ns += w.direct_ns)
+            (void)run_with_reader(&w, STEP_NS);
+        assert_in_range(direct_ns, 0, light ? 0 : SECOND);
+    }
+}
+
+// Records queue for as long as a load beyond the journal's rate is on its path.
+static void a_paced_load_visits_the_journal_only_briefly(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        w.direct = 2 * w.journal;
+        w.demand = w.journal * between(&w, 1.1, 1.8);
+        (void)run(&w, 5 * SECOND);
+        for (uint64_t end = w.now + 100 * SECOND, visit_ns = 0; w.now < end;) {
+            (void)run(&w, STEP_NS);
+            visit_ns = w.direct_ns ? 0 : visit_ns + STEP_NS;
+            assert_true((double)visit_ns * (1 - w.journal / w.demand) < 30.0 * (double)MS);
+        }
+    }
+}
+
+// A volume whose burst credits run out, and come back.
+static void follows_a_disk_that_changes_its_rate(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        double base = w.journal, burst = base * between(&w, 2, 10);
+        w.journal = burst;
+        w.direct = 1.8 * burst;
+        (void)run(&w, 20 * SECOND);
+        w.journal = base;
+        w.direct = 1.8 * base;
+        w.demand = 1.5 * base;
+        (void)run(&w, 5 * SECOND);
+        assert_true(run(&w, 5 * SECOND) > 0.95 * w.demand);
+        w.journal = burst;
+        (void)run(&w, 70 * SECOND);
+        assert_false(write_path_is_direct(&w.p));
     }
 }
 
@@ -277,6 +362,10 @@ int main(void)
         cmocka_unit_test(the_journal_is_rarely_measured_at_the_byte_limit),
         cmocka_unit_test(a_second_below_the_byte_limit_starts_no_measurement),
         cmocka_unit_test(a_measurement_does_not_wait_for_write_back),
+        cmocka_unit_test(a_reader_gets_the_bytes_of_the_second_write),
+        cmocka_unit_test(a_reader_does_not_gain_at_any_price),
+        cmocka_unit_test(a_paced_load_visits_the_journal_only_briefly),
+        cmocka_unit_test(follows_a_disk_that_changes_its_rate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
