@@ -2,6 +2,7 @@
 
 #include "engine/config/config_private.h"
 #include "engine/config/config_tier.h"
+#include "engine/config/roles.h"
 #include "engine/base/machine.h"
 
 #include <inttypes.h>
@@ -18,9 +19,11 @@ static const uint64_t RING = 64 * KIB;       /* messages from one reactor to ano
 static const uint64_t POOL_LEAST = 8 * MIB, POOL_MOST = 256 * MIB;
 /* Pools grow by slabs of 2 MiB, and a batch of the default size takes one. With two of each kind, work goes on meanwhile. */
 static const uint64_t REQUESTS_LEAST = 4 * MIB, SHARD_LEAST = 8 * MIB;
-/* Where the limit allows: of each reactor, and of each shard. */
+/* Where the limit allows: of each network thread, and of each shard. */
 static const uint64_t REQUESTS_WANTED = 32 * MIB, READ_CACHE_WANTED = 16 * MIB;
 static const uint64_t DIRTY_MOST = 512 * MIB, RESPONSES_MOST = 2 * GIB;
+/* A response's size over the round trip limits the rate of a distant reader. All shards together, and the least of one. */
+static const uint64_t FETCH_WINDOWS = 64 * MIB, FETCH_WINDOW_LEAST = 4 * MIB;
 enum { RECV_BUFFERS_LEAST = 32, RECV_BUFFERS_MOST = 256 };
 
 static bool is_set(const struct config *cfg, enum cfg_key key)
@@ -42,6 +45,8 @@ static uint64_t less(uint64_t a, uint64_t b)
 static uint64_t plan_fixed(struct memory_plan *p, const struct config *cfg, uint32_t n)
 {
     p->reactors = n;
+    p->shards = roles_shards_max(cfg, n);
+    p->nets = roles_nets(cfg, n, roles_shards(cfg, n, 0));
     p->recv_buffers = RECV_BUFFERS_MOST;
     while (p->recv_buffers > RECV_BUFFERS_LEAST &&
            (uint64_t)n * p->recv_buffers * MEMORY_RECV_BUFFER_BYTES > p->limit / 32)
@@ -53,7 +58,7 @@ static uint64_t plan_fixed(struct memory_plan *p, const struct config *cfg, uint
     return less(p->limit, p->program + p->indexes + p->reactor_own);
 }
 
-/* Each log directory has a shard on each reactor. */
+/* Each log directory has a shard on each storage thread. */
 static uint64_t shards_of_reactor(const struct config *cfg)
 {
     return cfg_is_broker(cfg) ? cfg_list(cfg, CFG_LOG_DIRS)->count : 0;
@@ -62,6 +67,13 @@ static uint64_t shards_of_reactor(const struct config *cfg)
 static uint64_t pool_of_reactor(const struct config *cfg)
 {
     return REQUESTS_LEAST + SHARD_LEAST * shards_of_reactor(cfg);
+}
+
+/* Requests get a fixed part of the records' memory, so a network thread needs as much of it as a reactor with one shard. */
+static uint64_t pool_of_roles(const struct memory_plan *p, const struct config *cfg)
+{
+    uint64_t net = SL_MIN(pool_of_reactor(cfg), REQUESTS_LEAST + SHARD_LEAST);
+    return SL_MAX(p->nets * net, p->shards * pool_of_reactor(cfg));
 }
 
 /* With one slab for each pool of a shard, and as much again for everything else. */
@@ -81,8 +93,8 @@ static uint64_t least_limit(const struct config *cfg)
 static void plan_beyond_pool(struct memory_plan *p, const struct config *cfg, uint64_t share)
 {
     uint64_t quarter = SL_ALIGN_DOWN(share / 4, MIB);
-    uint64_t cache = SL_MAX(p->limit / 16, p->reactors * shards_of_reactor(cfg) * READ_CACHE_WANTED);
-    p->requests = SL_MAX(p->requests, SL_MIN(quarter, p->reactors * REQUESTS_WANTED));
+    uint64_t cache = SL_MAX(p->limit / 16, p->shards * shards_of_reactor(cfg) * READ_CACHE_WANTED);
+    p->requests = SL_MAX(p->requests, SL_MIN(quarter, p->nets * REQUESTS_WANTED));
     p->read_cache = SL_MAX(p->read_cache, SL_MIN(quarter, cache));
     uint64_t left = SL_ALIGN_DOWN(less(share, p->requests + p->read_cache), MIB);
     p->recent = SL_MAX(p->recent, SL_MIN(p->limit / 4, left));
@@ -131,7 +143,7 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
                             .growth = m->addresses,
                             .reactors_wanted = reactors};
     uint64_t rest = plan_fixed(&p, cfg, reactors);
-    while (p.reactors > 1 && p.reactors * pool_of_reactor(cfg) > rest / 2)
+    while (p.reactors > 1 && pool_of_roles(&p, cfg) > rest / 2)
         rest = plan_fixed(&p, cfg, p.reactors - 1);
     p.registry = plan_registry(cfg, rest);
     rest = less(rest, p.registry);
@@ -148,6 +160,13 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
     p.total = p.program + p.indexes + p.reactor_own + p.registry + records + p.responses + p.coordinators +
               p.compaction;
     return p;
+}
+
+/* Two responses together pin no more than the quarter of a shard's memory from which pins count as scarce. */
+uint32_t memory_plan_fetch_window(const struct memory_plan *plan, uint32_t shards, uint32_t dirs)
+{
+    uint64_t all = SL_MIN(SL_MIN(plan->recent, plan->read_cache) / dirs / 8, FETCH_WINDOWS);
+    return (uint32_t)SL_MAX(all / shards, FETCH_WINDOW_LEAST);
 }
 
 static void set_default(struct config *cfg, enum cfg_key key, const char *text, uint64_t number)

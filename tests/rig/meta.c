@@ -18,6 +18,7 @@ void rig_config(struct rig *r)
     rig_set(r, "listeners", "PLAINTEXT://127.0.0.1:9092");
     rig_set(r, "log.dirs", "/data");
     rig_set(r, "sluice.journal.file.bytes", "262144");
+    rig_set(r, "sluice.placement", "fused");
     rig_set(r, "sluice.commit.max.bytes", "65536");
     rig_set(r, "message.max.bytes", "100000"); // or the journal files would grow at every start
     for (const char *const *s = r->settings; s && *s; s += 2)

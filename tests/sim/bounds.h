@@ -8,6 +8,8 @@
 // Zero leaves a limit as it is.
 struct bounds {
     uint32_t reactors;
+    bool auto_placement;                              // in place of a story's or script's placement
+    uint32_t shards;                                  // sluice.shards
     uint32_t ring_slots;                              // for messages from one reactor to another
     uint64_t requests, read_cache, recent, responses; // bytes for the whole broker, as in the memory plan
     uint32_t index_cache;                             // bytes

@@ -130,7 +130,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .coalesce_ns = (uint32_t)cfg_int(c, CFG_SLUICE_COALESCE_US) * 1000,
         .clustered = cfg_clustered(c),
         .max_watches = SL_MAX(broker_sockets(b), 50000u) * 2, // a connection has one, or two in passing
-        .fetch_window = 4u << 20,
+        .fetch_window = memory_plan_fetch_window(&plan, b->placement.shards, n / b->placement.shards),
         .bulk_logs = BROKER_BULK_LOGS,
         .files_max = broker_segment_files(b, n),
         .tier = &b->tier,
@@ -327,7 +327,7 @@ static int boot(struct broker *b)
         rc = dirs_open(b, &id);
     }
     if (!rc && cfg_is_broker(b->cfg))
-        dirs_limit_shards(b, journal_settings(b).first_file_bytes);
+        shard_count_choose(b, journal_settings(b).first_file_bytes);
     if (!rc && cfg_is_broker(b->cfg))
         rc = tier_host_make(b, id.cluster_id);
     if (!rc && cfg_is_broker(b->cfg))

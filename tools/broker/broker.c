@@ -22,7 +22,7 @@ struct broker *broker_create_with_rings(const struct config *cfg, uint32_t n, st
     b->cfg = cfg;
     b->reactors = n;
     b->metrics = metrics;
-    uint32_t shards = roles_follow_disk(cfg) ? n : roles_shards_max(cfg, n);
+    uint32_t shards = roles_shards_max(cfg, n); // the boot may lower it
     placement_make(&b->placement, n, shards, roles_nets(cfg, n, shards));
     b->group = reactor_group_create(n, ios, ring_slots ? ring_slots : RING_SLOTS, metrics);
     if (!b->group) {

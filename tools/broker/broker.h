@@ -34,6 +34,7 @@ struct reactor_group *broker_group(struct broker *b);
 // Before the boot: who takes the place of the quorum's votes. It runs on the metadata's reactor, and outlives the reactors.
 struct raft_arbiter;
 void broker_set_arbiter(struct broker *b, struct raft_arbiter *a);
+// The boot can change it, if the disks allow fewer shards than the configuration does.
 struct reactor *broker_metadata_reactor(struct broker *b);
 
 // Starts the boot fiber on reactor 0. *broker_booted becomes true when it ended; broker_error then tells how (0 or

@@ -104,9 +104,7 @@ void boot_fiber(void *arg);
 // Fiber. 0, or an error with its text.
 int dirs_open(struct broker *b, struct meta_identity *id);
 bool dir_up(const struct bdir *d); // opened, and not given up
-// Fiber, after dirs_open. Lowers the number of shards to what every directory has space for, but not below its last run's.
-void dirs_limit_shards(struct broker *b, uint64_t first_file_bytes);
-// Makes the shards of every open directory. After dirs_open.
+// Makes the shards of every open directory. After shard_count_choose.
 int dirs_make_shards(struct broker *b, const struct shard_config *common, void (*ready)(void *, int));
 // Joins the shards of each reactor in a row, and starts them.
 int dirs_place_shards(struct broker *b);
@@ -119,6 +117,8 @@ int dirs_begin_life(struct broker *b, const struct journal_config *jc);
 // Clean ends, of those that were stopped cleanly. The first error of one that had not failed before.
 int dirs_end(struct broker *b);
 void dirs_destroy(struct broker *b);
+// shard_count.c. Fiber, after dirs_open. Finds the directories' devices, and makes the placement final.
+void shard_count_choose(struct broker *b, uint64_t first_file_bytes);
 // cluster.c: in place of the metadata log of a lone broker. Fiber.
 int cluster_load(struct broker *b, const struct meta_identity *id);
 void cluster_make_room(struct broker *b, const struct journal_config *jc); // Fiber. Before dirs_begin_life

@@ -6,7 +6,6 @@
 #include "engine/base/file_names.h"
 #include "engine/config/memory_plan.h"
 #include "engine/io/shortage.h"
-#include "engine/io/space.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/dir_moves.h"
 #include "engine/meta/tiered.h"
@@ -443,56 +442,12 @@ static void went_offline(void *arg, struct shard *s)
 // Directories on one file system share its limits.
 static struct disk *disk_of(struct broker *b, struct bdir *d)
 {
-    struct io_stat st;
-    d->device = fio_stat(d->path, &st) ? 0 : st.device;
     for (struct bdir *other = b->dirs; other < d; other++)
         if (d->device && other->device == d->device)
             return &other->disk;
     disk_init(&d->disk, (uint64_t)cfg_int(b->cfg, CFG_SLUICE_DISK_BYTES_PER_SECOND),
               (uint64_t)cfg_int(b->cfg, CFG_SLUICE_DISK_REQUESTS_PER_SECOND));
     return &d->disk;
-}
-
-// How many directories need journals on the file system of `d`, including itself.
-static uint32_t dirs_sharing(const struct broker *b, const struct bdir *d)
-{
-    struct io_stat own, st;
-    uint32_t n = 1;
-    if (fio_stat(d->path, &own))
-        return n;
-    for (const struct bdir *other = b->dirs; other < b->dirs + b->dirs_n; other++)
-        n += other != d && dir_up(other) && other->shards_n && !fio_stat(other->path, &st) &&
-             st.device == own.device;
-    return n;
-}
-
-// A shard needs its first journal file, and as much for the next start's ballast. The last run's ballast had space for its shards.
-static uint64_t shards_that_fit(const struct broker *b, const struct bdir *d, uint64_t first_file_bytes)
-{
-    uint64_t total, usable, last_run = store_shards(d->store);
-    if (io_space(d->path, &total, &usable))
-        return UINT64_MAX;
-    if (usable < first_file_bytes && !last_run && d != &b->dirs[b->meta_dir])
-        return UINT64_MAX; // it goes offline with any number
-    uint64_t fit = usable / dirs_sharing(b, d) / (2 * first_file_bytes);
-    return SL_MAX(fit, SL_MAX(last_run, UINT64_C(1)));
-}
-
-void dirs_limit_shards(struct broker *b, uint64_t first_file_bytes)
-{
-    for (const struct bdir *d = b->dirs; d < b->dirs + b->dirs_n; d++) {
-        uint64_t fit = dir_up(d) && d->data ? shards_that_fit(b, d, first_file_bytes) : UINT64_MAX;
-        if (fit >= b->placement.shards)
-            continue;
-        sl_log(
-            SL_WARN, "broker",
-            "the disk is too full for more journals, so the broker runs with fewer shards: free some space "
-            "and restart it dir=%s shards=%u wanted=%u",
-            d->path, (uint32_t)fit, b->placement.shards);
-        b->placement.shards = (uint32_t)fit;
-    }
-    for (struct bdir *d = b->dirs; d < b->dirs + b->dirs_n; d++)
-        d->shards_n = SL_MIN(d->shards_n, b->placement.shards);
 }
 
 int dirs_make_shards(struct broker *b, const struct shard_config *common, void (*ready)(void *, int))

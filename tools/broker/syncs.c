@@ -42,21 +42,28 @@ static const char *of_mounts(const char *path, const char *root)
     return why;
 }
 
-// Whether a file of the block device, or of the one that it is a partition of, begins so.
-static bool device_says(dev_t device, const char *root, const char *files, const char *text)
+bool syncs_read_device(dev_t device, const char *root, const char *files, char *line, int cap)
 {
-    char pattern[1200], line[64] = "";
+    char pattern[1200];
     glob_t found;
     snprintf(pattern, sizeof(pattern), "%.900s/sys/dev/block/%u:%u/{.,..}/%.100s", root, major(device),
              minor(device), files);
+    line[0] = 0;
     if (glob(pattern, GLOB_BRACE, NULL, &found))
         return false;
     FILE *f = fopen(found.gl_pathv[0], "re");
-    bool says = f && fgets(line, sizeof(line), f) && !strncmp(line, text, strlen(text));
+    bool got = f && fgets(line, cap, f);
+    line[got ? strcspn(line, "\n") : 0] = 0;
     if (f)
         fclose(f);
     globfree(&found);
-    return says;
+    return got;
+}
+
+static bool device_says(dev_t device, const char *root, const char *files, const char *text)
+{
+    char line[64];
+    return syncs_read_device(device, root, files, line, sizeof(line)) && !strncmp(line, text, strlen(text));
 }
 
 const char *syncs_doubt(const char *path, dev_t device, const char *root)

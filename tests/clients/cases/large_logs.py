@@ -13,6 +13,7 @@ import time
 
 from lib import batch, wire
 from lib.results import check, same
+from lib.threads import fused
 from lib.tiering import metric
 from lib.wait import free_port, wait_until
 
@@ -106,7 +107,7 @@ def sparse_segments(ctx):
 def compaction_with_many_reactors(ctx):
     """Each log's keys need more than half of the map, so the shards must take turns with all of it."""
     partitions, keys = 4, 6000
-    config = {"sluice.metrics.listener": f"127.0.0.1:{free_port()}", "sluice.reactors": 16, "sluice.journal.file.bytes": 2 * MIB}
+    config = {"sluice.metrics.listener": f"127.0.0.1:{free_port()}", **fused(16), "sluice.journal.file.bytes": 2 * MIB}
     broker = ctx.broker(config | {"log.cleaner.dedupe.buffer.size": MIB // 4, "log.cleaner.backoff.ms": 100}, name="compacting")
     each_twice = batch.encode([(b"%d" % (i % keys), b"v") for i in range(2 * keys)], timestamp=T0)
     with wire.Connection(broker.host, broker.port) as c:

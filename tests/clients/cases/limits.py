@@ -11,6 +11,7 @@ from lib import batch, logins, share, wire
 from lib import coordinators as co
 from lib.results import check, same
 from lib.spec import Caller
+from lib.threads import fused
 from lib.wait import wait_until
 
 OFFSETS, TOPIC = "__consumer_offsets", "orders"
@@ -60,7 +61,7 @@ def states(caller):
 
 def full_of_ids(ctx):
     """Three reactors share the limit."""
-    config = {"sluice.transactional.ids.max.bytes": 50000, "sluice.reactors": 3, "transaction.state.log.num.partitions": 12}
+    config = {"sluice.transactional.ids.max.bytes": 50000, **fused(3), "transaction.state.log.num.partitions": 12}
     with serving(ctx, "ids", config) as (b, caller):
         (_, pid, epoch), *_ = co.init_ids(b, ["open"], 900000)
         produce(caller, "open", pid, epoch)
@@ -133,7 +134,7 @@ def hanging(ctx):
 
 # ---- groups ------------------------------------------------------------------------------------------------------------------
 def full_of_groups(ctx):
-    with serving(ctx, "groups", {"sluice.groups.max.bytes": 50000, "sluice.reactors": 3, "offsets.topic.num.partitions": 12}) as (b, _):
+    with serving(ctx, "groups", {"sluice.groups.max.bytes": 50000, **fused(3), "offsets.topic.num.partitions": 12}) as (b, _):
         with wire.Connection(b.host, b.port) as c:
             next(i for i in range(1000) if co.NOT_AVAILABLE in c.commit(f"app-{i}", TOPIC, 1, 4))
             used, most = co.limit(b, "groups_bytes")

@@ -46,7 +46,7 @@ def large_records(ctx):
     kcat = ["kcat", "-b", broker.bootstrap, "-t", "large", "-p", "0"]
     subprocess.run([*kcat, "-P", "-X", "message.max.bytes=50000000", str(record)], check=True, timeout=60)
     broker.kill()
-    broker.config["sluice.reactors"] = "8"
+    broker.config["sluice.reactors"] = broker.config["sluice.shards"] = "8"
     broker.start()
     read = [*kcat, "-C", "-o", "0", "-c", "1", "-D", ""]
     got = subprocess.run(read, stdout=subprocess.PIPE, check=True, timeout=60).stdout

@@ -9,6 +9,7 @@ import threading
 from lib import batch, tiering, wire
 from lib.results import check, same
 from lib.spec import Apis, Caller
+from lib.threads import fused
 from lib.tiering import LIMIT, SEGMENT_RECORDS, STORAGE_ERROR
 from lib.wait import wait_until
 
@@ -263,7 +264,7 @@ def newest_is_deleted(ctx, name, store):
 
 def impatient_lookups(ctx, name, store):
     """Each leaves a search behind, which waits for the store. There are more than a process could have stacks for."""
-    broker = ctx.broker({**tiering.config(store), "sluice.reactors": 16, "sluice.pin.cores": "false"}, name)
+    broker = ctx.broker({**tiering.config(store), **fused(16), "sluice.pin.cores": "false"}, name)
     tiering.create(broker, "orders", 160, {**tiering.SMALL, "local.retention.ms": 1, "local.retention.bytes": -1})
     with wire.Connection(broker.host, broker.port) as c:
         for partition in range(160):

@@ -13,7 +13,7 @@ import signal
 import subprocess
 import time
 
-from . import wire
+from . import threads, wire
 from .jvm import SHORT_LIVED, java_command
 from .wait import Timeout, free_port, wait_until
 
@@ -178,13 +178,13 @@ class Sluice(Broker):
             "log.dirs": str(self.data),
             "node.id": "1",
         }
-        if reactors := os.environ.get("SLUICE_TEST_REACTORS"):
+        if reactors := os.environ.get("SLUICE_TEST_REACTORS") or (threads.SEED and threads.DRAWN):
             conf["sluice.reactors"] = reactors
         if size := os.environ.get("SLUICE_TEST_JOURNAL_BYTES"):
             conf["sluice.journal.file.bytes"] = size
         conf.update(self.config)
         args = [str(self.binary)]
-        for key, value in conf.items():
+        for key, value in threads.resolve(conf, self.dir).items():
             if value is not None:  # None: the broker's default, whatever the environment asks for
                 args += ["--set", f"{key}={value}"]
         return args

@@ -19,7 +19,7 @@ import os
 import subprocess
 from collections import namedtuple
 
-from . import batch, broker, spec, wire
+from . import batch, broker, spec, threads, wire
 from .jvm import SHORT_LIVED, java_command
 from .results import Failure, check, same
 from .wait import Timeout, free_port, wait_until
@@ -47,7 +47,7 @@ BASE = {
     "sluice.journal.file.bytes": int(os.environ.get("SLUICE_TEST_JOURNAL_BYTES") or 8 << 20),
     "sluice.pool.bytes": 64 << 20,
     "sluice.pin.cores": "false",
-    "sluice.reactors": 2,
+    "sluice.reactors": threads.DRAWN,
     "sluice.stall.warn.ms": 2000,
 }
 Partition = namedtuple("Partition", "error index leader replicas isr")
@@ -68,7 +68,7 @@ class Node(broker.Sluice):
     def settings(self):
         listeners = {BROKER: f"PLAINTEXT://{self.bootstrap}", CONTROLLER: f"CONTROLLER://{self.host}:{self.controller_port}"}
         voters = (f"{n.id}@{n.host}:{n.controller_port}" for n in self.cluster.nodes if CONTROLLER in n.roles)
-        return {
+        settings = {
             "node.id": self.id,
             "process.roles": self.roles,
             "listeners": ",".join(listeners[role] for role in self.roles.split(",")),
@@ -79,6 +79,7 @@ class Node(broker.Sluice):
             **self.cluster.config,
             **self.config,
         }
+        return threads.resolve(settings, self.dir)
 
     def prepare(self):
         """A setting of None is left out. Of upstream's nodes only controllers need its format tool."""

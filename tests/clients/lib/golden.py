@@ -11,6 +11,7 @@ from .results import same
 # The smallest journals, so that a directory packs small; two shards, whatever the machine has.
 CONFIG = {
     "sluice.reactors": 2,
+    "sluice.placement": "fused",
     "message.max.bytes": 60_000,
     "sluice.journal.file.bytes": 1 << 20,
     "sluice.journal.files": 3,

@@ -92,8 +92,10 @@ static void play(struct progress *p, bool cluster)
     struct shape s = draw_shape(p->r, cluster);
     uint32_t reactors = draw(&s.g, 1, sl_rand_chance(&s.g, 1, 8) ? 16 : 3);
     struct progress_setup setup = {.cluster = cluster, .bounds = bounds_draw(p->r, reactors)};
-    setup.settings[0][0] = "sluice.placement";
-    setup.settings[0][1] = sl_rand_chance(&s.g, 1, 4) ? "split" : "fused";
+    if (sl_rand_chance(&s.g, 1, 4)) {
+        setup.settings[0][0] = "sluice.placement";
+        setup.settings[0][1] = "split";
+    }
     // Megabytes in pieces of a few hundred bytes would only cost time.
     setup.bounds.socket_bytes = SL_MAX(setup.bounds.socket_bytes, s.volume / 64);
     setup.bounds.recv_bytes = SL_MAX(setup.bounds.recv_bytes, s.volume / 512);

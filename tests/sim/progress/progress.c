@@ -10,6 +10,7 @@ static const char *const SETTINGS[][2] = {
     {"transaction.state.log.num.partitions", "2"},
     {"sluice.journal.file.bytes",
      "524288"}, // filling larger files with zeros would take most of a script's time
+    {"sluice.placement", "fused"},
     {"sluice.commit.max.bytes", "131072"},
 };
 

@@ -87,6 +87,7 @@ static int start(const char *dirs, const char *meta, const char *node, const cha
     set("listeners", "PLAINTEXT://127.0.0.1:9092");
     set("sluice.journal.file.bytes", "1048576");
     set("message.max.bytes", "100000");
+    set("sluice.shards", "2");
     set("sluice.pool.bytes", "33554432");
     if (meta)
         set("metadata.log.dir", meta);

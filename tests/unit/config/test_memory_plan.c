@@ -36,12 +36,15 @@ static struct memory_plan plan_of(uint64_t memory, uint32_t reactors, const char
 static void defaults_fit_any_limit(void **state)
 {
     static const char *const dirs[] = {"log.dirs=/a", "log.dirs=/a,/b", "log.dirs=/a,/b,/c,/d,/e,/f"};
+    static const char *const roles[] = {NULL, "sluice.placement=fused", "sluice.placement=split",
+                                        "sluice.shards=5"};
     struct sl_rand r;
     sl_rand_seed(&r, 1);
-    for (size_t d = 0; d < SL_ARRAY_LEN(dirs); d++) {
-        struct config *c = config_of((const char *[]){dirs[d], NULL});
+    for (size_t k = 0; k < SL_ARRAY_LEN(dirs) * SL_ARRAY_LEN(roles); k++) {
+        size_t d = k / SL_ARRAY_LEN(roles);
+        struct config *c = config_of((const char *[]){dirs[d], roles[k % SL_ARRAY_LEN(roles)], NULL});
         uint64_t least = memory_plan_of(c).least;
-        for (int i = 0; i < 3000; i++) {
+        for (int i = 0; i < 1000; i++) {
             struct machine m = {.memory = least + sl_rand_below(&r, UINT64_C(1) << sl_rand_below(&r, 41))};
             uint32_t wanted = 1 + (uint32_t)sl_rand_below(&r, 64);
             struct memory_plan p = memory_plan_make(&m, c, wanted);
@@ -57,9 +60,9 @@ static void defaults_fit_any_limit(void **state)
             assert_true(p.responses >= MIB && p.coordinators >= MIB && p.recovery >= MIB);
             assert_int_equal(p.recv_buffers & (p.recv_buffers - 1), 0);
             /* A slab for each pool of each shard, and one for requests. */
-            uint64_t slabs = 2 * MIB * p.reactors * (d == 2 ? 6 : d + 1);
-            assert_true(records >= 2 * slabs + 2 * MIB * p.reactors);
-            assert_true(p.reactors == 1 || (p.read_cache >= slabs && p.requests >= 2 * MIB * p.reactors));
+            uint64_t slabs = 2 * MIB * p.shards * (d == 2 ? 6 : d + 1);
+            assert_true(records >= 2 * slabs + 2 * MIB * p.nets);
+            assert_true(p.reactors == 1 || (p.read_cache >= slabs && p.requests >= 2 * MIB * p.nets));
         }
         config_free(c);
     }
@@ -93,7 +96,7 @@ static void memory_bounds_the_reactors(void **state)
 {
     assert_int_equal(plan_of(64 * MIB, 16, NULL).reactors, 1);
     assert_in_range(plan_of(128 * MIB, 64, NULL).reactors, 2, 4);
-    assert_int_equal(plan_of(128 * MIB, 64, "log.dirs=/a,/b,/c").reactors, 1);
+    assert_int_equal(plan_of(128 * MIB, 64, "log.dirs=/a,/b,/c").shards, 1);
     assert_int_equal(plan_of(GIB, 16, NULL).reactors, 16);
     assert_int_equal(plan_of(8 * GIB, 64, NULL).reactors, 64);
     assert_in_range(plan_of(MIB, 1, NULL).least, 24 * MIB, 40 * MIB);
@@ -104,13 +107,52 @@ static void a_large_machine(void **state)
     struct memory_plan p = plan_of(23 * GIB, 16, NULL);
     assert_int_equal(p.pool, 256 * MIB);
     assert_int_equal(p.recent, 23 * GIB / 4);
-    assert_int_equal(p.requests, 16 * 32 * MIB);
+    assert_int_equal(p.requests, 15 * 32 * MIB);
     assert_int_equal(p.read_cache, 23 * GIB / 16);
     assert_int_equal(p.indexes, 23 * GIB / 32);
     assert_int_equal(p.dirty, 512 * MIB);
     assert_int_equal(p.compaction, 128 * MIB);
     assert_int_equal(p.recv_buffers, 256);
     assert_true(p.coordinators >= 2 * GIB && p.responses >= GIB && p.recovery >= 4 * GIB);
+}
+
+static void roles_follow_the_keys(void **state)
+{
+    static const struct {
+        const char *pair;
+        uint32_t reactors, shards, nets;
+    } cases[] = {
+        {NULL, 1, 1, 1},
+        {NULL, 3, 1, 3},
+        {NULL, 4, 1, 3},
+        {NULL, 7, 1, 6},
+        {NULL, 15, 2, 14}, /* two shards on a fast disk, and 14 network threads on a slow one */
+        {NULL, 64, 4, 63},
+        {"sluice.disk.requests.per.second=7999", 64, 1, 63},
+        {"sluice.disk.requests.per.second=8000", 64, 2, 63},
+        {"sluice.disk.requests.per.second=500000", 64, 16, 63},
+        {"sluice.shards=3", 16, 3, 13},
+        {"sluice.shards=9", 16, 9, 16},
+        {"sluice.shards=9", 4, 4, 4},
+        {"sluice.placement=fused", 16, 16, 16},
+        {"sluice.placement=split", 5, 3, 2},
+        {"sluice.placement=split", 1, 1, 1},
+    };
+    for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++) {
+        struct memory_plan p = plan_of(8 * GIB, cases[i].reactors, cases[i].pair);
+        assert_int_equal(p.shards, cases[i].shards);
+        assert_int_equal(p.nets, cases[i].nets);
+    }
+}
+
+static void the_fetch_window_follows_shards_and_memory(void **state)
+{
+    struct memory_plan large = plan_of(23 * GIB, 16, NULL), small = plan_of(128 * MIB, 1, NULL);
+    assert_int_equal(memory_plan_fetch_window(&large, 1, 1), 64 * MIB);
+    assert_int_equal(memory_plan_fetch_window(&large, 4, 1), 16 * MIB);
+    assert_int_equal(memory_plan_fetch_window(&large, 64, 1), 4 * MIB);
+    assert_in_range(memory_plan_fetch_window(&large, 1, 12), 5 * MIB, large.read_cache / 12 / 8);
+    assert_int_equal(memory_plan_fetch_window(&small, 1, 1), 4 * MIB);
 }
 
 static void keys_win(void **state)
@@ -152,6 +194,8 @@ int main(void)
         cmocka_unit_test(defaults_fit_any_limit),
         cmocka_unit_test(memory_bounds_the_reactors),
         cmocka_unit_test(a_large_machine),
+        cmocka_unit_test(roles_follow_the_keys),
+        cmocka_unit_test(the_fetch_window_follows_shards_and_memory),
         cmocka_unit_test(keys_win),
         cmocka_unit_test(in_force_for_overlays_too),
         cmocka_unit_test(memory_bounds_the_connections_to_the_store),

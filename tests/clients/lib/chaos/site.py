@@ -38,6 +38,7 @@ SETTINGS = {
     "controller.quorum.fetch.timeout.ms": 2000,
     "leader.imbalance.check.interval.seconds": 7,
     "sluice.pool.bytes": 32 << 20,
+    "sluice.placement": "fused",
 }
 DRAWN = {
     "sluice.reactors": [1, 1, 2],

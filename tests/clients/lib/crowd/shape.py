@@ -12,6 +12,7 @@ GROUPS = ("java/classic", "java/consumer", "java/share", "java/streams", "librdk
 class Shape:
     nodes: int = 1
     reactors: int = 1  # 0: the broker's default
+    shards: int = 0  # at most one for each reactor; 0: the broker's default
     memory_mib: int = 0  # the limit that the memory plan divides; 0: the machine's
     io: str = "auto"
     tls: bool = False
@@ -60,4 +61,5 @@ def draw(seed):
         slow=size(1, 10),
         vanishing=size(1, 3),
         restart=rng.random() < 0.8,
+        shards=rng.choice((0, size(1, 32))),
     )

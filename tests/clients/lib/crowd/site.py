@@ -40,12 +40,13 @@ class Site(Cluster):
     def __init__(self, ctx, shape):
         base = {
             "sluice.reactors": shape.reactors,
+            "sluice.shards": shape.shards or None,
             "sluice.io": shape.io,
             "sluice.pin.cores": "false",  # the nodes share a machine
             "sluice.journal.file.bytes": os.environ.get("SLUICE_TEST_JOURNAL_BYTES"),
             "log.cleaner.backoff.ms": 1000 if shape.compaction else None,  # the default is longer than most crowds
         }
-        if shape.reactors > 1:  # zeroing 128 MiB for each reactor would take longer than the crowd
+        if shape.reactors > 1:  # zeroing 128 MiB for each shard would take longer than the crowd
             base["sluice.journal.file.bytes"] = 2 << 20
         self.ca = Authority(ctx.tmp / "certificates") if shape.tls else None
         if self.ca:
