@@ -121,6 +121,7 @@ part_sim() {
         checked "$BUILD/sluice-sim" --canaries --salt "$day"
         seeds "$BUILD/sluice-sim" 24 408 "$base"
         checked "$BUILD/sluice-sim" --seeds "$((base + 5101))..$((base + 10000))" --jobs "$JOBS"
+        checked "$BUILD/sluice-sim" --progress more-reactors --seeds 1..5 --jobs "$JOBS"
         seeds "$BUILD/asan/sluice-sim" 0 24
         checked "$BUILD/asan/sluice-sim" --seeds "$((base + 10001))..$((base + 11200))" --jobs "$JOBS"
     else
@@ -231,7 +232,7 @@ part_kill9() {
     long && rounds=(--rounds 60) all=(--long)
     programs asan
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" "${rounds[@]}"
-    counted tests/clients/diskfull "$BUILD/asan" "${all[@]}"
+    counted tests/clients/diskfull "$BUILD/asan" --deps "$BUILD" "${all[@]}"
     counted tests/clients/diskfaults "$BUILD/asan" --deps "$BUILD"
     long || return 0
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds 20 --tls

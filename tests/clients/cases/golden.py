@@ -10,17 +10,21 @@ DIRS = pathlib.Path(__file__).resolve().parents[2] / "golden" / "dirs"
 KINDS = {"more": golden_more, "producers": golden_producers, "runs": golden_runs, "small": golden_small, "tiered": golden_tiered}
 
 
-def opens(ctx, archive):
+def opens(ctx, archive, shards, disk=None):
+    """With `disk`, the first start finds no free space there."""
     name = archive.name.split(".")[0]
     what = KINDS.get(name.split("-")[1], golden)
-    broker = ctx.broker(what.CONFIG | {"sluice.reactors": 1, "log.retention.ms": -1}, name=name, start=False)
+    broker = ctx.broker(what.CONFIG | golden.threads(shards) | {"log.retention.ms": -1}, name=f"{name}-{shards}", start=False)
+    golden.place(broker, disk)
     golden.unpack(archive, broker.data)
     done = subprocess.run([str(ctx.build / "sluice"), "log", "check", str(broker.data)], capture_output=True, text=True,
                           check=False)
     same(0, done.returncode, f"exit status of log check; {done.stdout}{done.stderr}")
-    broker.start()
-    what.verify(broker)
+    with golden.full(disk, broker):
+        broker.start()
+        what.verify(broker)
     broker.stop()  # and once more, as this build leaves it
+    broker.config |= golden.threads(1)
     broker.start()
     what.verify(broker)
     broker.stop()
@@ -31,5 +35,6 @@ def run(ctx):
         return
     archives = sorted(a for a in DIRS.glob("*.tar.xz") if "-cluster" not in a.name)  # those: clustered/replicas.py
     check(archives, f"no archives in {DIRS}")
-    for archive in archives:
-        ctx.results.run(f"golden/{archive.name.split('.')[0]}", lambda a=archive: opens(ctx, a), ctx.logs)
+    for i, archive in enumerate(archives):
+        counts = golden.SHARDS if ctx.long else [(1, 3)[i % 2]]
+        ctx.results.run(f"golden/{archive.name.split('.')[0]}", lambda a=archive, ns=counts: [opens(ctx, a, n) for n in ns], ctx.logs)

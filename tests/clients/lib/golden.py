@@ -3,6 +3,7 @@
 Every record can be computed from its place, so the directories carry no list of their content.
 """
 
+import contextlib
 import subprocess
 
 from . import batch, wire
@@ -18,6 +19,7 @@ CONFIG = {
     "num.partitions": 1,
 }
 TOPICS = {"gold": 3, "gold.idempotent": 1, "gold_empty": 2}
+SHARDS = (0, 1, 2, 3, 16)  # with which the directories are opened
 ROUNDS = 30
 PER_BATCH = 4
 
@@ -73,6 +75,26 @@ def verify(broker):
         same((0, sequence - PER_BATCH), (answer.error, answer.base_offset), "answer to a duplicate")
         gap = batch.encode([b"gap"], pid=last.pid, epoch=last.epoch, sequence=sequence + 1)
         same(wire.OUT_OF_ORDER_SEQUENCE_NUMBER, c.produce("gold.idempotent", 0, gap).error, "error of a gap")
+
+
+def threads(shards):
+    """Settings for so many shards; 0: the default of eight reactors, which probe the disk."""
+    return {"sluice.reactors": shards or 8, "sluice.shards": shards, "sluice.placement": "auto"}
+
+
+def place(broker, disk):
+    if disk:
+        broker.data = disk.dir / broker.dir.name
+
+
+@contextlib.contextmanager
+def full(disk, broker):
+    """Fills the disk, if there is one. The oldest directory has no ballast, and is left as much space as that would hold."""
+    if disk:
+        disk.fill(0 if (broker.data / "sluice.journal.d/ballast").exists() else 3 << 20)
+    yield
+    if disk:
+        disk.release()
 
 
 def pack(directory, archive):

@@ -51,16 +51,18 @@ def disguise_copy(node):
     path.write_text(" ".join(fields))
 
 
-def opens(ctx, archive):
-    c = Cluster(ctx, {**QUICK, **golden.CONFIG})
+def opens(ctx, archive, shards=3, disk=None):
+    c = Cluster(ctx, {**QUICK, **golden.CONFIG, **golden.threads(shards)})
     golden.unpack(archive, ctx.tmp / "golden")
     for n in map(c.add, ROLES):
+        golden.place(n, n.id == 2 and disk)
         shutil.copytree(ctx.tmp / "golden" / str(n.id), n.data, dirs_exist_ok=True)
         run([ctx.build / "sluice", "log", "check", n.data])
     for n in c.brokers:
         disguise_copy(n)
     same([7, 7], [data_format(n) for n in c.brokers], "data formats")
-    c.start()
+    with golden.full(disk, c.brokers[0]):
+        c.start()
     for n in c.brokers:
         check("cached records, and has to catch up partition=cached-0" in n.said(), f"node {n.id} has not read its caching flag")
         check("catch up partition=synced-0" not in n.said(), f"node {n.id} doubts a synced topic")

@@ -49,15 +49,17 @@ def make(ctx, archive):
     golden.pack(ctx.tmp / "golden", archive)
 
 
-def opens(ctx, archive):
-    c = Cluster(ctx, {**QUICK, **CONFIG})
+def opens(ctx, archive, shards=1, disk=None):
+    c = Cluster(ctx, {**QUICK, **CONFIG, **golden.threads(shards)})
     golden.unpack(archive, ctx.tmp / "golden")
     for n in (c.add(CONTROLLER), c.add(BROKER)):
+        golden.place(n, n.roles == BROKER and disk)
         shutil.copytree(ctx.tmp / "golden" / n.roles, n.data, dirs_exist_ok=True)
         run([ctx.build / "sluice", "log", "check", n.data])
-    for _ in range(2):  # and once more, as this build leaves it
-        c.start()
-        c.read("gold", 1)
+    for full in (disk, None):  # and once more, as this build leaves it
+        with golden.full(full, c.brokers[0]):
+            c.start()
+            c.read("gold", 1)
         with c.brokers[0].connect() as connection:
             same(KEPT, golden.read(connection, "gold", 0)[0], "records")
         c.stop()

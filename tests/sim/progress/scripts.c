@@ -27,6 +27,11 @@ static const struct progress_script SCRIPTS[] = {
      {SL_CANARY_PAUSED_PINS_CACHE, SL_CANARY_ZERO_COPY_BEYOND_WINDOW}},
     {"paused-at-tail", script_paused_at_tail, {SL_CANARY_PAUSED_PINS_TAIL}},
 
+    // More reactors than shards
+    {"more-reactors", script_more_reactors, {SL_CANARY_NONE}},
+    {"one-write-per-replica", script_one_write_per_replica, {SL_CANARY_NONE}},
+    {"fetch-window", script_fetch_window, {SL_CANARY_NONE}},
+
     // Every role at once
     {"mixed-broker", script_mixed_broker, {SL_CANARY_NONE}},
     {"mixed-cluster", script_mixed_cluster, {SL_CANARY_NONE}},

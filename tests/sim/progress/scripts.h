@@ -37,6 +37,11 @@ void script_share_large_batch(struct progress *p);
 void script_paused_on_disk(struct progress *p);
 void script_paused_at_tail(struct progress *p);
 
+// More reactors than shards
+void script_more_reactors(struct progress *p);
+void script_one_write_per_replica(struct progress *p);
+void script_fetch_window(struct progress *p);
+
 // Every role at once
 void script_mixed_broker(struct progress *p);
 void script_mixed_cluster(struct progress *p);

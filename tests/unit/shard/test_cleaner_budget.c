@@ -129,6 +129,44 @@ static void rate_is_shared(struct broker *b)
     assert_in_range(time_of_pass(b, 1), 600, 900);
 }
 
+// The simulator's clock stands still within a turn. With this one, work costs a microsecond whenever it looks at the time.
+static const struct io_vtable *simulated;
+static uint64_t worked_ns;
+
+static uint64_t working_clock(struct io *io)
+{
+    return simulated->now_ns(io) + (worked_ns += 1000);
+}
+
+// Plays the appends, which need `busy_ns` in each turn. Returns the turns that a pass takes, and checks how long it holds up each.
+static uint32_t turns_of_pass(struct broker *b, int32_t partition, uint64_t busy_ns)
+{
+    uint32_t turns = 0;
+    fill(b, partition, 10);
+    while (!counted(b, METRIC_COMPACTION_MAP_BYTES))
+        fiber_sleep(10000);
+    for (; !is_compacted(b, partition); turns++) {
+        uint64_t since = worked_ns;
+        fiber_yield();
+        assert_in_range(worked_ns - since, 0, 250000);
+        worked_ns += busy_ns;
+        if (busy_ns)
+            sim_advance(b->w, busy_ns);
+    }
+    return turns;
+}
+
+static void slices_beside_appends(struct broker *b)
+{
+    static struct io_vtable working;
+    simulated = b->io->vt;
+    working = *simulated;
+    working.now_ns = working_clock;
+    b->io->vt = &working;
+    assert_true(turns_of_pass(b, 0, 0) > 1);
+    assert_in_range(turns_of_pass(b, 1, 480000), 1, 100); // appends that nearly fill a turn do not starve it
+}
+
 static void play(void (*script)(struct broker *b), double bytes_per_second)
 {
     struct broker *b = malloc(sizeof(*b));
@@ -155,6 +193,7 @@ SCRIPT(test_in_turn, in_turn, 1e300)
 SCRIPT(test_beside_a_frozen_shard, beside_a_frozen_shard, 1e300)
 SCRIPT(test_deleted_while_waiting, deleted_while_waiting, 1e300)
 SCRIPT(test_stopped_while_waiting, wait_behind_another, 1e300)
+SCRIPT(test_slices_beside_appends, slices_beside_appends, 1e300)
 SCRIPT(test_rate_is_shared, rate_is_shared, 200000)
 
 int main(void)
@@ -164,6 +203,7 @@ int main(void)
         cmocka_unit_test(test_beside_a_frozen_shard),
         cmocka_unit_test(test_deleted_while_waiting),
         cmocka_unit_test(test_stopped_while_waiting),
+        cmocka_unit_test(test_slices_beside_appends),
         cmocka_unit_test(test_rate_is_shared),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,144 @@
+// The disk probe on simulated disks.
+#include "tools/broker/disk_probe.h"
+
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+#include "engine/base/file_names.h"
+#include "engine/config/roles.h"
+#include "engine/io/fiber.h"
+#include "engine/io/sim/sim.h"
+
+static const uint64_t MS = 1000000;
+
+static struct sim_world *world;
+static struct sim_host *host;
+static void (*script)(void);
+
+static void run_script(void *arg)
+{
+    script();
+    script = NULL;
+}
+
+static bool script_ended(void *arg)
+{
+    return !script;
+}
+
+static void on_disk(uint64_t write_us, uint64_t iops, void (*fn)(void))
+{
+    struct sim_config c;
+    sim_config_default(&c, 1);
+    c.disk_write = (struct sim_latency){.min_ns = write_us * 1000, .max_ns = write_us * 1000};
+    c.disk_sync = c.meta = (struct sim_latency){.min_ns = 1000, .max_ns = 1000};
+    c.disk_requests_per_s = iops;
+    world = sim_world_create(&c);
+    host = sim_host_create(world);
+    assert_int_equal(sim_disk_mkdir(host, "/a"), 0);
+    struct sim_process *process = sim_process_create(world, host);
+    struct io *io = sim_io_create(process);
+    struct reactor_group *group = reactor_group_create(1, &io, 16, NULL);
+    sim_attach(process, group);
+    script = fn;
+    assert_non_null(fiber_spawn(reactor_group_get(group, 0), run_script, NULL, 0));
+    assert_true(sim_run(world, 10000 * MS, script_ended, NULL));
+    assert_int_equal(sim_disk_size(host, "/a/" PROBE_FILE), -ENOENT);
+    sim_detach(process);
+    reactor_group_destroy(group);
+    sim_world_destroy(world);
+}
+
+static void passes(void)
+{
+    assert_int_equal(disk_probe_run("/a"), ROLES_PROBED_IOPS);
+    assert_true(sim_world_stats(world)->writes >= ROLES_PROBED_IOPS);
+    assert_int_equal(disk_probe_load("/a"), ROLES_PROBED_IOPS);
+}
+
+static void fails_quickly(void)
+{
+    uint64_t began = sim_now_ns(world);
+    assert_int_equal(disk_probe_load("/a"), -ENOENT);
+    assert_int_equal(disk_probe_run("/a"), 0);
+    assert_in_range(sim_now_ns(world) - began, 20 * MS, 100 * MS);
+    assert_int_equal(disk_probe_load("/a"), 0);
+}
+
+static void needs_both_iops_and_latency(void **state)
+{
+    on_disk(50, 200000, passes);
+    on_disk(50, 3000, fails_quickly);
+    on_disk(1000, 16000, fails_quickly);
+    on_disk(4000, 250, fails_quickly);
+}
+
+static void end_burst(void *arg)
+{
+    sim_disk_slow_drive(host, 0, MS);
+}
+
+static void bursts(void)
+{
+    sim_at(world, 50 * MS, end_burst, NULL);
+    assert_int_equal(disk_probe_run("/a"), 0);
+}
+
+static void a_short_burst_does_not_pass(void **state)
+{
+    on_disk(50, 0, bursts);
+}
+
+static void damages_each_byte(void)
+{
+    char text[256];
+    fails_quickly();
+    int64_t n = sim_disk_read(host, "/a/" IOPS_FILE, 0, text, sizeof(text));
+    for (int64_t i = 0; i < n; i++) {
+        text[i] ^= 1;
+        assert_int_equal(fio_write_file("/a/" IOPS_FILE, text, (size_t)n), 0);
+        assert_int_equal(disk_probe_load("/a"), -ENOENT);
+        text[i] ^= 1;
+        assert_int_equal(fio_write_file("/a/" IOPS_FILE, text, (size_t)i), 0);
+        assert_int_equal(disk_probe_load("/a"), -ENOENT);
+    }
+}
+
+static void a_damaged_or_foreign_result_is_ignored(void **state)
+{
+    on_disk(1000, 0, damages_each_byte);
+}
+
+static void fail_writes(void *arg)
+{
+    sim_world_faults(world)->eio_write = 1000000;
+}
+
+static void meets_errors(void)
+{
+    sim_disk_set_capacity(host, 512 << 10);
+    assert_int_equal(disk_probe_run("/a"), -ENOSPC);
+    sim_disk_set_capacity(host, 0);
+    sim_at(world, 5 * MS, fail_writes, NULL);
+    assert_int_equal(disk_probe_run("/a"), -EIO);
+    assert_int_equal(disk_probe_load("/a"), -ENOENT);
+}
+
+static void an_error_leaves_nothing(void **state)
+{
+    on_disk(50, 0, meets_errors);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(needs_both_iops_and_latency),
+        cmocka_unit_test(a_short_burst_does_not_pass),
+        cmocka_unit_test(a_damaged_or_foreign_result_is_ignored),
+        cmocka_unit_test(an_error_leaves_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
