@@ -103,6 +103,20 @@ void compactor_pace(struct compactor *c, uint64_t n)
         fiber_yield();
 }
 
+// An append takes several turns, and all partitions and the quorum may share this reactor, so a slice is short. It counts from its own
+// beginning, or appends that fill the turns would leave compaction nothing.
+void compactor_end_slice(struct compactor *c)
+{
+    enum { SLICE_NS = 100000 };
+    uint64_t turn = reactor_now(c->r), now = io_now_ns(reactor_io(c->r));
+    if (turn != c->slice_turn) {
+        c->slice_turn = turn;
+        c->slice_began = now;
+    }
+    if (now - c->slice_began >= SLICE_NS)
+        fiber_yield();
+}
+
 // ---- reading ------------------------------------------------------------------------------------------------------------------
 static int load(struct compact_reader *rd, uint32_t pos, uint32_t need)
 {
@@ -139,13 +153,12 @@ static int at_hand(struct compact_reader *rd, uint32_t pos, uint32_t need)
 
 static void breathe(void *arg)
 {
-    if (reactor_turn_spent(arg))
-        fiber_yield();
+    compactor_end_slice(arg);
 }
 
 static int read_legacy(struct compactor *c, const uint8_t **p, struct batch_info *b)
 {
-    const struct legacy_unpack u = {.ctx = &c->unpack, .limit = UNPACKED_MAX, .pause = breathe, .arg = c->r};
+    const struct legacy_unpack u = {.ctx = &c->unpack, .limit = UNPACKED_MAX, .pause = breathe, .arg = c};
     int rc = legacy_to_batch(&u, *p, &c->legacy, &c->legacy_cap);
     if (rc)
         return rc == -EFBIG ? 0 : rc;
@@ -196,8 +209,7 @@ int compact_records(struct compactor *c, const uint8_t *batch, const struct batc
         bool fits = !c->cfg.batch_bytes || *n <= c->cfg.batch_bytes;
         rc = fits ? compactor_grow(&c->plain, &c->plain_cap, *n + SLICE) : -EMSGSIZE;
         k = rc ? 0 : decompressor_next(&d, c->plain + *n, SLICE);
-        if (reactor_turn_spent(c->r))
-            fiber_yield();
+        compactor_end_slice(c);
     }
     decompressor_destroy(&d);
     *p = c->plain;
@@ -312,8 +324,7 @@ static int map_records(struct round *r, const uint8_t *batch, const struct batch
                 r->map.latest = offset - 1;
             return 0;
         }
-        if (reactor_turn_spent(r->c->r))
-            fiber_yield();
+        compactor_end_slice(r->c);
     }
     return rc;
 }

@@ -96,8 +96,8 @@ static int judge_records(struct compactor *c, const struct compact_rules *k, con
         v->max_timestamp = SL_MAX(v->max_timestamp, time_of(b, &r));
         // Their time begins when the older records of all their keys go.
         v->tombstones += r.value.len < 0 && batch_info_last_offset(b) <= k->map->latest;
-        if (i % 64 == 0 && reactor_turn_spent(c->r))
-            fiber_yield();
+        if (i % 64 == 0)
+            compactor_end_slice(c);
     }
     return rc;
 }
@@ -147,8 +147,8 @@ static int64_t put_records(struct compactor *c, const struct batch_info *b, cons
     for (int32_t i = 0; (rc = record_iter_next(&it, &r)) > 0; i++) {
         if (c->keep[i / 8] & 1u << (i % 8))
             at += put_record(c->out + at, &r, it.p - r.size, time_of(b, &r) - base_timestamp);
-        if (i % 64 == 0 && reactor_turn_spent(c->r))
-            fiber_yield();
+        if (i % 64 == 0)
+            compactor_end_slice(c);
     }
     return rc < 0 ? rc : (int64_t)at - BATCH_HEADER_SIZE;
 }

@@ -63,6 +63,8 @@ struct compactor {
     struct decompress_ctx unpack;
     struct compress_ctx pack;
     uint64_t paced_bytes, paced_since;
+    uint64_t slice_turn,
+        slice_began;      // reactor_now of the turn in which it last worked, and when it began there
     int64_t keep_deletes; // compactor_keep_deletes
     // buffers, grown as needed and given back after a log
     uint8_t *in; // read window, aligned
@@ -80,6 +82,8 @@ struct compactor {
 };
 // Fiber. Waits as long as the rate demands after n more bytes, and lets others have their turn.
 void compactor_pace(struct compactor *c, uint64_t n);
+// Fiber. Yields if the compactor has used up its slice of this turn.
+void compactor_end_slice(struct compactor *c);
 // Grows a buffer to `want` at least, keeping its content. -ENOMEM.
 int compactor_grow(uint8_t **buf, size_t *cap, size_t want);
 
