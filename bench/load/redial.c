@@ -3,6 +3,8 @@
 #include "bench/load/run.h"
 
 enum { PAUSE_NS = 20000000, PAUSE_MAX_NS = 500000000, CLOSING_NS = 5000000 };
+// A TLS handshake or a SCRAM exchange takes milliseconds. With thousands in one turn the broker would give up waiting for each.
+enum { CONNECTS_PER_TURN = 8 };
 
 static uint64_t now_of(const struct redial *rd)
 {
@@ -13,6 +15,22 @@ static void again_in(struct redial *rd, uint64_t ns)
 {
     rd->waiting = true;
     timer_set(rd->w->r, &rd->timer, now_of(rd) + ns);
+}
+
+static void connect_soon(struct redial *rd)
+{
+    if (!rd->link->security)
+        link_connect(rd->link);
+    else if (!list_linked(&rd->queued))
+        list_push_back(&rd->w->to_connect, &rd->queued);
+}
+
+bool redial_connect_some(struct worker *w)
+{
+    uint32_t n = 0;
+    for (struct list_node *node; n < CONNECTS_PER_TURN && (node = list_pop_front(&w->to_connect)); n++)
+        link_connect(list_entry(node, struct redial, queued)->link);
+    return n > 0;
 }
 
 static void fire(struct timer *t)
@@ -29,7 +47,8 @@ static void fire(struct timer *t)
         return;
     }
     rd->link->r = rd->w->r;
-    link_reopen(rd->link, n->host, n->port);
+    link_prepare_again(rd->link, n->host, n->port);
+    connect_soon(rd);
     rd->up(rd);
 }
 
@@ -38,6 +57,7 @@ void redial_init(struct redial *rd, struct worker *w, struct link *link, void (*
 {
     *rd = (struct redial){.w = w, .link = link, .up = up, .lost = lost};
     timer_init(&rd->timer, fire);
+    list_init(&rd->queued);
 }
 
 void redial_open(struct redial *rd, void *owner, void (*on_broken)(struct link *))
@@ -45,11 +65,12 @@ void redial_open(struct redial *rd, void *owner, void (*on_broken)(struct link *
     int32_t id = rd->link->node_id;
     const struct node *n = view_node(rd->w->view, id);
     SL_ASSERT(n);
-    link_open(rd->link, rd->w->r, LOAD_CLIENT_ID, n->host, n->port);
+    link_prepare(rd->link, rd->w->r, LOAD_CLIENT_ID, n->host, n->port);
     link_secure(rd->link, rd->w->run->security, NULL);
     rd->link->node_id = id;
     rd->link->owner = owner;
     rd->link->on_broken = on_broken;
+    connect_soon(rd);
 }
 
 void redial_start(struct redial *rd)
@@ -72,4 +93,5 @@ void redial_worked(struct redial *rd)
 void redial_cancel(struct redial *rd)
 {
     timer_cancel(rd->w->r, &rd->timer);
+    list_remove(&rd->queued);
 }

@@ -11,7 +11,8 @@ struct redial {
     struct worker *w;
     struct link *link; // its node_id says where to
     struct timer timer;
-    uint64_t since; // ns: when it broke; 0: it works
+    struct list_node queued; // in the worker's `to_connect`
+    uint64_t since;          // ns: when it broke; 0: it works
     uint32_t tries;
     bool waiting;
     void (*up)(struct redial *rd);   // it connects: calls may be sent
@@ -27,6 +28,9 @@ void redial_open(struct redial *rd, void *owner, void (*on_broken)(struct link *
 
 // The link broke, or was never open: opens it after a pause. Nothing, if that is under way.
 void redial_start(struct redial *rd);
+
+// Once in each turn: lets a few of the opened links connect. False: none was waiting.
+bool redial_connect_some(struct worker *w);
 
 // Behind redial_works: the end of an outage.
 void redial_worked(struct redial *rd);

@@ -1,4 +1,5 @@
 // A worker: the producers and consumers of one reactor, and the conductor's messages.
+#include "bench/load/redial.h"
 #include "bench/load/run.h"
 
 #include <stdlib.h>
@@ -135,6 +136,11 @@ static void on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
     a->u[1] = state;
 }
 
+static bool on_flush(struct service *svc)
+{
+    return redial_connect_some(SL_CONTAINER_OF(svc, struct worker, svc));
+}
+
 struct worker *worker_create(struct run *run, uint32_t reactor)
 {
     const struct plan *p = run->plan;
@@ -143,7 +149,8 @@ struct worker *worker_create(struct run *run, uint32_t reactor)
     SL_ASSERT(w);
     w->run = run;
     w->r = reactor_group_get(run->group, reactor);
-    w->svc = (struct service){.kind = SVC_LOAD, .name = "load", .on_msg = on_msg};
+    w->svc = (struct service){.kind = SVC_LOAD, .name = "load", .on_msg = on_msg, .on_flush = on_flush};
+    list_init(&w->to_connect);
     stats_init(&w->now);
     arena_init(&w->arena, 0);
     w->view = view_create(w);

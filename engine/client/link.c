@@ -74,6 +74,8 @@ static void break_now(struct link *l, int why)
         wake(l);
         if (l->sock >= 0)
             io_shutdown(reactor_io(l->r), l->sock);
+        else if (l->prepared)
+            l->prepared = l->connecting = false;
         else if (l->connecting)
             io_cancel(reactor_io(l->r), &l->connect_op);
         if (l->on_broken)
@@ -526,7 +528,7 @@ int link_wait(struct link *l)
     return l->broken ? l->why : 0;
 }
 
-void link_open(struct link *l, struct reactor *r, const char *client_id, const char *host, uint16_t port)
+void link_prepare(struct link *l, struct reactor *r, const char *client_id, const char *host, uint16_t port)
 {
     SL_ASSERT(strlen(client_id) <= LINK_ID_MAX);
     *l = (struct link){
@@ -535,7 +537,21 @@ void link_open(struct link *l, struct reactor *r, const char *client_id, const c
     list_init(&l->calls);
     list_init(&l->parked);
     l->untried = sys_name_cached(l->host, l->address) - 1;
+    l->prepared = true;
+}
+
+void link_connect(struct link *l)
+{
+    if (!l->prepared)
+        return;
+    l->prepared = false;
     connect_now(l);
+}
+
+void link_open(struct link *l, struct reactor *r, const char *client_id, const char *host, uint16_t port)
+{
+    link_prepare(l, r, client_id, host, port);
+    link_connect(l);
 }
 
 void link_secure(struct link *l, struct link_security *security, const char *name)
@@ -551,7 +567,7 @@ void link_secure(struct link *l, struct link_security *security, const char *nam
         link_login_begin(l);
 }
 
-void link_reopen(struct link *l, const char *host, uint16_t port)
+void link_prepare_again(struct link *l, const char *host, uint16_t port)
 {
     struct link_security *security = l->security;
     void *owner = l->owner;
@@ -559,11 +575,17 @@ void link_reopen(struct link *l, const char *host, uint16_t port)
     int32_t node_id = l->node_id;
     uint64_t out = l->bytes_out, in = l->bytes_in;
     SL_ASSERT(link_closed(l));
-    link_open(l, l->r, l->client_id, host, port);
+    link_prepare(l, l->r, l->client_id, host, port);
     link_secure(l, security, NULL);
     l->owner = owner;
     l->on_broken = on_broken;
     l->node_id = node_id;
     l->bytes_out = out;
     l->bytes_in = in;
+}
+
+void link_reopen(struct link *l, const char *host, uint16_t port)
+{
+    link_prepare_again(l, host, port);
+    link_connect(l);
 }

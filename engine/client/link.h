@@ -34,8 +34,9 @@ struct link {
     struct reactor *r;
     io_sock sock;
     bool connecting, broken, sending, receiving, held, closing, ended;
-    bool met; // connected and logged in, or broken
-    int why;  // broken: -errno
+    bool prepared; // it counts as connecting, but awaits link_connect
+    bool met;      // connected and logged in, or broken
+    int why;       // broken: -errno
     int32_t node_id;
     struct list_node calls; // sent or to be sent, in order
     uint32_t calls_n;
@@ -74,6 +75,9 @@ const char *link_strerror(int rc);
 // `l` is the caller's and lives until link_closed says true. `client_id`: how
 // the program names itself in each request.
 void link_open(struct link *l, struct reactor *r, const char *client_id, const char *host, uint16_t port);
+// link_open in two steps, between which calls may be sent. link_connect does nothing if the link was closed meanwhile.
+void link_prepare(struct link *l, struct reactor *r, const char *client_id, const char *host, uint16_t port);
+void link_connect(struct link *l);
 
 // Right after link_open: the link speaks TLS and logs in as `security` says (finished; NULL: neither), and logs in again when the
 // broker wants that. Calls wait meanwhile. `name`: what the broker's certificate must be for; NULL: the link's host. A refused
@@ -83,6 +87,8 @@ void link_secure(struct link *l, struct link_security *security, const char *nam
 // Connects anew, after link_closed said true, to where the broker is now. Owner, on_broken, node_id, client id, security and the
 // counts of bytes stay.
 void link_reopen(struct link *l, const char *host, uint16_t port);
+// The same, but link_connect has to follow.
+void link_prepare_again(struct link *l, const char *host, uint16_t port);
 
 // Writes the request's length and header into `out` (LINK_HEAD_MAX bytes); the body of `body` bytes follows.
 // Sets the call's api, version and correlation. Returns the bytes written.

@@ -50,10 +50,12 @@ bool login_room(struct listener *l, uint64_t *until)
     uint64_t now = reactor_now(l->net->r);
     if (l->strangers_n < STRANGERS_MIN || l->strangers_n < strangers_max(l->net))
         return true;
+    // The oldest quarter keep their places until the timeout. Otherwise busy clients could displace one another for ever.
+    uint32_t rank = 0, kept = strangers_max(l->net) / 4;
     list_foreach(node, &l->strangers)
     {
         struct login *g = list_entry(node, struct login, stranger);
-        if (dawdles(g, now)) {
+        if (rank++ >= kept && dawdles(g, now)) {
             leave_place(g);
             conn_close(g->conn, "it did not authenticate, and other connections are waiting");
             return true;

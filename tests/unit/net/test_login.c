@@ -70,6 +70,24 @@ static void strangers_are_few_and_make_room(void **state)
     rig_down(&rig);
 }
 
+// One process with thousands of connections takes seconds to get round to each. If all of them lost their places, and connected again,
+// none would ever authenticate.
+static void a_busy_client_makes_progress_in_a_crowd(void **state)
+{
+    struct client *first[100];
+    up(LOGIN_CONFIG(NULL));
+    for (int i = 0; i < 100; i++)
+        first[i] = client_up(&rig);
+    for (int i = 0; i < 1200; i++)
+        client_up(&rig);
+    pass(5 * SEC);
+    for (int i = 0; i < 100; i++) {
+        assert_false(first[i]->ended);
+        assert_true(client_wait(client_login(first[i], true), 2, SEC));
+    }
+    rig_down(&rig);
+}
+
 static void a_listener_has_limits_of_its_own(void **state)
 {
     up(LOGIN_CONFIG("listener.name.other.max.connections=2"));
@@ -325,6 +343,7 @@ int main(void)
         cmocka_unit_test(a_stranger_has_its_time),
         cmocka_unit_test(strangers_are_few_and_make_room),
         cmocka_unit_test(a_listener_has_limits_of_its_own),
+        cmocka_unit_test(a_busy_client_makes_progress_in_a_crowd),
         cmocka_unit_test(strangers_get_little_memory),
         cmocka_unit_test(a_stranger_earns_no_memory),
         cmocka_unit_test(a_source_fails_at_its_rate),
