@@ -540,11 +540,21 @@ void link_prepare(struct link *l, struct reactor *r, const char *client_id, cons
     l->prepared = true;
 }
 
+static void count_from_now(struct link *l, struct list_node *calls)
+{
+    list_foreach(n, calls)
+    {
+        list_entry(n, struct link_call, node)->t_send = reactor_now(l->r);
+    }
+}
+
 void link_connect(struct link *l)
 {
     if (!l->prepared)
         return;
     l->prepared = false;
+    count_from_now(l, &l->calls);
+    count_from_now(l, &l->parked);
     connect_now(l);
 }
 

@@ -25,7 +25,7 @@ struct link_call {
     int32_t correlation;
     int16_t api, version;
     bool no_answer, in_send;
-    uint64_t t_send; // when it was handed to the link
+    uint64_t t_send; // when it was handed to the link, or when that began to connect if later
 };
 
 enum { LINK_IOV = 64, LINK_SEND_BYTES = 4 << 20, LINK_ID_MAX = 40, LINK_HEAD_MAX = 64, LINK_SAID_MAX = 400 };

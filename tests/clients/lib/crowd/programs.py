@@ -79,7 +79,8 @@ class Bench(Program):
 class Library(Program):
     def __init__(self, site, name, clients):
         deps = site.ctx.deps
-        java = java_command(deps, ["-Xms128m", "-Xmx2g", *SHORT_LIVED, ERRORS_ONLY], "Crowd")
+        tuning = ["-XX:+UseSerialGC"] if site.ca else SHORT_LIVED  # only the optimizing compiler uses the processor's AES instructions
+        java = java_command(deps, ["-Xms128m", "-Xmx2g", *tuning, ERRORS_ONLY], "Crowd")
         program = java if name == "java" else [deps / "venv/bin/python", HERE / "py/crowd.py"]
         arguments = [site.crowd_bootstrap, site.ca.crt if site.ca else "", *(",".join(map(str, c)) for c in clients)]
         super().__init__(site, name, program + arguments, subprocess.PIPE)
