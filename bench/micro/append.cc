@@ -1,6 +1,5 @@
 // These benchmarks measure what an append does with a batch: header validation, the pass over its records,
-// CRC and copy, and the index. The references: a plain copy of the batch, and a binary search of the standard
-// library.
+// CRC and copy. The reference is a plain copy of the batch.
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
@@ -10,7 +9,6 @@
 
 #include "bench/load/prep.h"
 #include "engine/base/crc32c.h"
-#include "engine/log/format/index.h"
 #include "engine/batch/validate.h"
 
 namespace
@@ -132,59 +130,5 @@ void PrepHeader(benchmark::State &state)
     prep_free(p);
 }
 BENCHMARK(PrepHeader)->Arg(16384)->Arg(262144);
-
-constexpr int64_t kInterval = 16; // records an entry
-
-void IndexLookup(benchmark::State &state)
-{
-    offset_index x;
-    int64_t n = state.range(0);
-    uint64_t v = 1;
-    offset_index_init(&x, 0, 1 << 30);
-    for (int64_t i = 1; i <= n; i++)
-        if (offset_index_append(&x, i * kInterval, static_cast<uint32_t>(i * 4096)))
-            abort();
-    for (auto _ : state) {
-        v = v * 6364136223846793005u + 1442695040888963407u;
-        benchmark::DoNotOptimize(
-            offset_index_lookup(&x, static_cast<int64_t>((v >> 33) % static_cast<uint64_t>(n * kInterval))));
-    }
-    offset_index_destroy(&x);
-}
-BENCHMARK(IndexLookup)->Arg(100)->Arg(10000)->Arg(250000);
-
-void IndexUpperBound(benchmark::State &state)
-{
-    std::vector<std::pair<uint32_t, uint32_t>> x;
-    int64_t n = state.range(0);
-    uint64_t v = 1;
-    for (int64_t i = 1; i <= n; i++)
-        x.emplace_back(static_cast<uint32_t>(i * kInterval), static_cast<uint32_t>(i * 4096));
-    for (auto _ : state) {
-        v = v * 6364136223846793005u + 1442695040888963407u;
-        uint32_t target = static_cast<uint32_t>((v >> 33) % static_cast<uint64_t>(n * kInterval));
-        benchmark::DoNotOptimize(std::upper_bound(x.begin(), x.end(), std::make_pair(target, UINT32_MAX)));
-    }
-}
-BENCHMARK(IndexUpperBound)->Arg(100)->Arg(10000)->Arg(250000);
-
-void IndexAppend(benchmark::State &state)
-{
-    offset_index x;
-    int64_t offset = 0;
-    uint32_t position = 0;
-    offset_index_init(&x, 0, 1 << 30);
-    for (auto _ : state) {
-        if (position > 1u << 30 || offset_index_is_full(&x)) {
-            offset_index_truncate(&x, 0);
-            offset = position = 0;
-        }
-        offset += 4;
-        position += 4096;
-        benchmark::DoNotOptimize(offset_index_on_batch(&x, 4096, offset, position, 4096));
-    }
-    offset_index_destroy(&x);
-}
-BENCHMARK(IndexAppend);
 
 } // namespace
