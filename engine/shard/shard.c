@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-// Measured: perf/results/cold.md.
+// perf/BUDGET.md has the reasons for these sizes.
 enum { CACHE_EXTENT = 256 << 10, CACHE_READS = 8, CACHE_READS_LOW = 2 };
 enum { SLABS_AHEAD = 2 };
 static const uint64_t READ_MOST = UINT64_C(2) << 30; // a batch is smaller

@@ -3,22 +3,17 @@
 import concurrent.futures
 import pathlib
 import tempfile
-from collections.abc import Callable
-from typing import Any
 
 from . import steps
-from .device import costs, rest, sample, sync
+from .device import Result, costs, rest, sample, sync
 from .subjects import Subject
-
-Result = dict[str, Any]
-Step = Callable[[steps.Runner, Subject, Result], Result]
-PARTITIONS = 12
+from .sustained import Topic, new_group, stored_records
 
 
 def perf_test(run: steps.Runner, subject: Subject, topic: str, records: int, seconds: float) -> Result:
     """kafka-producer-perf-test; its own rate leaves out the JVM's start, and the final sync of a broker that does not sync is added."""
     first = sample(subject)
-    out = run.java(subject, "org.apache.kafka.tools.ProducerPerformance", [
+    out = run.java("org.apache.kafka.tools.ProducerPerformance", [
         "--topic", topic, "--num-records", records, "--throughput", -1, "--record-size", 1000,
         "--command-property", f"bootstrap.servers={subject.address}"], seconds)
     acknowledged = sample(subject).at
@@ -39,44 +34,39 @@ def record_count(run: steps.Runner, subject: Subject) -> int:
     return int((3000 if subject.name == "upstream-synced" else 160000) * run.scale)
 
 
-def java(partitions: int) -> Step:
-    def step(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
-        steps.topic(run, subject, f"java-{partitions}", partitions)
-        rest(subject)
-        return perf_test(run, subject, f"java-{partitions}", record_count(run, subject), run.scale * 8)
-
-    return step
-
-
-def java_with_group(partitions: int) -> Step:
-    """The same while kafka-consumer-perf-test reads every record, and the one that created the topic, in a consumer group."""
-
-    def step(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
-        records, topic = record_count(run, subject), f"java-group-{partitions}"
-        steps.topic(run, subject, topic, partitions)
-        rest(subject)
-        with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            reading = pool.submit(run.java, subject, "org.apache.kafka.tools.ConsumerPerformance", [
-                "--bootstrap-server", subject.address, "--topic", topic, "--num-records", records + 1, "--timeout", 60000,
-                "--group", topic, "--hide-header"], run.scale * 4)
-            result = perf_test(run, subject, topic, records, run.scale * 4)
-            read = int(reading.result().strip().splitlines()[-1].split(",")[4])
-        if read != records + 1:
-            raise RuntimeError(f"the group read {read} records of {records + 1}")
-        return result
-
-    return step
+def consumer_perf_test(run: steps.Runner, subject: Subject, topic: str, records: int) -> float:
+    """The MB/s of kafka-consumer-perf-test in a new group, without the time that it takes to join."""
+    out = run.java("org.apache.kafka.tools.ConsumerPerformance", [
+        "--bootstrap-server", subject.address, "--topic", topic, "--num-records", records, "--timeout", 60000,
+        "--group", new_group(), "--hide-header"], run.scale * 4)
+    # start, end, MiB, MiB/s, records, records/s, rebalance ms, fetch ms, fetch MiB/s, fetch records/s
+    fields = out.strip().splitlines()[-1].split(",")
+    if int(fields[4]) < records:
+        raise RuntimeError(f"the group read {fields[4]} records of {records}")
+    return float(fields[9]) / 1000
 
 
-def kcat(run: steps.Runner, subject: Subject, _memory: Result) -> Result:
+def java(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
+    rest(subject)
+    return perf_test(run, subject, topic.name, record_count(run, subject), run.scale * 8)
+
+
+def java_with_group(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
+    """The same while kafka-consumer-perf-test reads every record of the topic."""
+    records = stored_records(subject, topic) + record_count(run, subject)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        reading = pool.submit(consumer_perf_test, run, subject, topic.name, records)
+        return java(run, subject, topic) | {"read_mb_per_s": reading.result()}
+
+
+def kcat(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
     records = int(60000 * run.scale)
-    steps.topic(run, subject, "kcat", PARTITIONS)
     with tempfile.TemporaryDirectory(dir="/dev/shm") as tmp:  # not on the disk that is measured
         lines = pathlib.Path(tmp, "lines")
         lines.write_text(("k" * 1000 + "\n") * records, encoding="ascii")
         rest(subject)
         first = sample(subject)
-        run.execute(["kcat", "-P", "-b", subject.address, "-t", "kcat", "-l", str(lines)], run.scale * 4)
+        run.execute(["kcat", "-P", "-b", subject.address, "-t", topic.name, "-l", str(lines)], run.scale * 4)
     if subject.durability != "synced":
         sync(subject)
     last = sample(subject)

@@ -1,5 +1,6 @@
 """What the block device under a broker did, by the kernel's counters."""
 
+import contextlib
 import dataclasses
 import os
 import pathlib
@@ -9,7 +10,7 @@ import time
 import urllib.request
 from typing import Any
 
-from .subjects import Subject
+from .subjects import Subject, is_upstream
 
 Result = dict[str, Any]
 
@@ -25,10 +26,24 @@ class Sample:
     written: int = 0
     flushes: int = 0
     read: int = 0
+    prefault_s: float = 0  # the part of cpu_s in which Sluice touched new memory
+
+
+def thread_seconds(pid: int) -> dict[str, float]:
+    """The CPU time of each thread, by "ID NAME"."""
+    found = {}
+    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(OSError):  # io_uring's workers come and go
+            name = "reactor-0" if task.name == str(pid) else (task / "comm").read_text().strip()
+            found[f"{task.name} {name}"] = int((task / "schedstat").read_text().split()[0]) / 1e9
+    return found
 
 
 def sample(subject: Subject) -> Sample:
-    return sample_directory(subject.broker.dir, subject.reading().cpu_s)
+    now = sample_directory(subject.broker.dir, subject.reading().cpu_s)
+    if not is_upstream(subject.name):
+        now.prefault_s = sum(s for thread, s in thread_seconds(subject.broker.pid).items() if thread.endswith(" prefault"))
+    return now
 
 
 def sample_directory(directory: pathlib.Path, cpu_s: float) -> Sample:
@@ -60,15 +75,32 @@ def rest(subject: Subject) -> None:
     """Waits, 10 s at most, until the device is nearly idle: the previous step's write-back must not count for this one."""
     sync(subject)
     for _ in range(40):
-        before = sample(subject)
-        time.sleep(0.25)
-        if sample(subject).written - before.written < 1 << 20:
+        if not is_writing(subject):
             return
+
+
+def is_writing(subject: Subject) -> bool:
+    before = sample(subject)
+    time.sleep(0.25)
+    return sample(subject).written - before.written >= 1 << 20
+
+
+def evict(subject: Subject, topic: str) -> None:
+    """Leaves the topic's records only on disk. Kafka keeps running, so that its compiled code is kept."""
+    if not is_upstream(subject.name):
+        subject.broker.stop()
+        subject.broker.start()
+    sync(subject)
+    for path in subject.broker.segments(topic):
+        with path.open("rb") as segment:
+            os.posix_fadvise(segment.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def costs(first: Sample, last: Sample, produced: int) -> Result:
     seconds, written = last.at - first.at, last.written - first.written
-    result = {"cores": (last.cpu_s - first.cpu_s) / seconds}
+    result = {"cores": (last.cpu_s - first.cpu_s) / seconds, "device_read_mb_per_s": (last.read - first.read) / 1e6 / seconds}
+    if last.prefault_s:
+        result["prefault_cores"] = (last.prefault_s - first.prefault_s) / seconds
     if written and produced:
         result |= {"writes_per_s": max(last.writes - first.writes, 0) / seconds, "flushes_per_s": (last.flushes - first.flushes) / seconds,
                    "device_mb_per_s": written / 1e6 / seconds, "amplification": written / produced}

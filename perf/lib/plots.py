@@ -2,10 +2,12 @@
 
 import math
 
-COLOURS = {"upstream": "#c0392b", "upstream-synced": "#e69f00", "sluice": "#0b6e4f", "sluice-cached": "#2980b9"}
+COLOURS = {"upstream": "#c0392b", "upstream-synced": "#e69f00", "sluice": "#0b6e4f", "sluice-cached": "#2980b9",
+           "sluice-before": "#888", "sluice-2": "#56b48c", "sluice-16": "#7b4ea3"}
 NAMES = {"sluice": "Sluice, synced", "upstream-synced": "Kafka, synced", "sluice-cached": "Sluice, not synced",
-         "upstream": "Kafka, not synced", "sluice-before": "Earlier Sluice, synced"}
-W, H, LEFT, RIGHT, TOP, BOTTOM = 760, 420, 70, 170, 40, 50
+         "upstream": "Kafka, not synced", "sluice-before": "Earlier Sluice, synced", "sluice-2": "Sluice, 2 reactors",
+         "sluice-16": "Sluice, 16 reactors"}
+W, H, LEFT, RIGHT, TOP, BOTTOM = 780, 380, 70, 190, 40, 50
 
 
 def name_of(subject):
@@ -17,8 +19,9 @@ def escape(text):
 
 
 def log_ticks(low, high):
-    first, last = math.floor(math.log10(low)), math.ceil(math.log10(high))
-    return [10.0**e for e in range(first, last + 1)]
+    exponents = range(math.floor(math.log10(low)) - 1, math.ceil(math.log10(high)) + 2)
+    ticks = [m * 10.0**e for e in exponents for m in (1, 2, 5)]
+    return [t for t in ticks if max(x for x in ticks if x <= low) <= t <= min(x for x in ticks if x >= high)]
 
 
 def linear_ticks(low, high):
@@ -30,16 +33,14 @@ def linear_ticks(low, high):
 
 
 class Axis:
-    def __init__(self, values, log, low_px, high_px, ticks=None, transform=None):
-        self.transform = transform or (math.log10 if log else float)
+    def __init__(self, values, log, low_px, high_px):
+        self.transform = math.log10 if log else float
         if log:
             found = log_ticks(min(values), max(values))
             low, high = found[0], found[-1]
         else:
             low, high = min(0, min(values)), max(values) * 1.05 or 1
             found = linear_ticks(low, high)
-        if ticks:
-            found, low, high = ticks, ticks[0], ticks[-1]
         self.ticks = found
         self.a, self.b = self.transform(low), self.transform(high)
         self.low_px, self.high_px = low_px, high_px
@@ -55,25 +56,14 @@ def nice(value):
     return f"{value:g}"
 
 
-def nines(percent):
-    """Percentiles spread by their nines: 90, 99, 99.9 and so on stand equally far apart."""
-    return -math.log10(max(1 - percent / 100, 1e-6))
-
-
-def chart(title, x_name, y_name, series, log_y=True, percentiles=False, dots=False):
-    """series: {name: [(x, y), ...]}. Returns SVG text, or None when there is nothing to draw."""
-    series = {k: [(x, y) for x, y in v if y is not None and (y > 0 or not log_y)] for k, v in series.items()}
+def chart(title, x_name, y_name, series):
+    """series: {name: [(x, p50, p99), ...]}. Returns SVG text, or None when there is nothing to draw."""
     series = {k: v for k, v in series.items() if v}
     if not series:
         return None
-    xs = [x for v in series.values() for x, _ in v]
-    ys = [y for v in series.values() for _, y in v]
     right = W - RIGHT
-    if percentiles:
-        xa = Axis(xs, False, LEFT, right, ticks=[0, 90, 99, 99.9, 99.99], transform=nines)
-    else:
-        xa = Axis(xs, False, LEFT, right)
-    ya = Axis(ys, log_y, H - BOTTOM, TOP)
+    xa = Axis([point[0] for v in series.values() for point in v], False, LEFT, right)
+    ya = Axis([y for v in series.values() for point in v for y in point[1:]], True, H - BOTTOM, TOP)
     out = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {W} {H}" font-family="sans-serif" font-size="12">',
         f'<rect width="{W}" height="{H}" fill="white"/><text x="{LEFT}" y="22" font-size="15">{escape(title)}</text>',
@@ -88,15 +78,18 @@ def chart(title, x_name, y_name, series, log_y=True, percentiles=False, dots=Fal
         out.append(f'<text x="{LEFT - 6}" y="{y + 4:.1f}" text-anchor="end">{nice(t)}</text>')
     out.append(f'<text x="{(LEFT + right) / 2}" y="{H - 12}" text-anchor="middle">{escape(x_name)}</text>')
     out.append(f'<text transform="translate(16 {H / 2}) rotate(-90)" text-anchor="middle">{escape(y_name)}</text>')
-    for i, (name, points) in enumerate(series.items()):
-        colour = COLOURS.get(name, "#555")
-        line = " ".join(f"{xa.at(x):.1f},{ya.at(y):.1f}" for x, y in points)
-        out.append(f'<polyline points="{line}" fill="none" stroke="{colour}" stroke-width="2"/>')
-        if dots:
-            out += [f'<circle cx="{xa.at(x):.1f}" cy="{ya.at(y):.1f}" r="3" fill="{colour}"/>' for x, y in points]
+    styles = {"p50": 'stroke-width="2"', "p99": 'stroke-width="2" stroke-dasharray="5 3"'}
+    for name, points in series.items():
+        for column, style in enumerate(styles.values(), 1):
+            places = [(xa.at(point[0]), ya.at(point[column])) for point in points]
+            line = " ".join(f"{x:.1f},{y:.1f}" for x, y in places)
+            out.append(f'<polyline points="{line}" fill="none" stroke="{COLOURS[name]}" {style}/>')
+            out += [f'<circle cx="{x:.1f}" cy="{y:.1f}" r="3" fill="{COLOURS[name]}"/>' for x, y in places]
+    legend = [(name_of(name), COLOURS[name], 'stroke-width="8"') for name in series] + [(p, "black", styles[p]) for p in ("p99", "p50")]
+    for i, (text, colour, style) in enumerate(legend):
         y = TOP + 18 * i + 10
-        out.append(f'<line x1="{right + 10}" x2="{right + 30}" y1="{y - 4}" y2="{y - 4}" stroke="{colour}" stroke-width="3"/>')
-        out.append(f'<text x="{right + 36}" y="{y}">{escape(name_of(name))}</text>')
+        out.append(f'<line x1="{right + 10}" x2="{right + 31}" y1="{y - 4}" y2="{y - 4}" stroke="{colour}" {style}/>')
+        out.append(f'<text x="{right + 36}" y="{y}">{escape(text)}</text>')
     out.append("</svg>\n")
     return "\n".join(out)
 
@@ -139,10 +132,10 @@ def bars(title, y_name, groups, log_y=False):
     return "\n".join(out)
 
 
-def heat_map(title, columns, bound):
-    """columns: {column: {row: ratio or None}}. Cells are green from 1, pale at `bound` and red below it."""
+def heat_map(title, columns):
+    """columns: {column: {row: ratio or None}}. Cells are green from 1 and red below it."""
     rows = list(dict.fromkeys(row for cells in columns.values() for row in cells))
-    left, top, cell_w, cell_h = 130, 60, 110, 18
+    left, top, cell_w, cell_h = 20 + 7 * max(map(len, rows), default=0), 60, 110, 18
     width, height = max(left + cell_w * len(columns) + 10, 420), top + cell_h * len(rows) + 10
     out = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" width="{width}" font-family="sans-serif" font-size="12">',
@@ -155,8 +148,8 @@ def heat_map(title, columns, bound):
         for row, value in cells.items():
             if value is None:
                 continue
-            y, depth = top + cell_h * rows.index(row), min(abs(value - bound) / (1 - bound), 1)
-            colour = f"hsl({150 if value >= bound else 5}, 55%, {92 - 27 * depth:.0f}%)"
+            y, depth = top + cell_h * rows.index(row), min(abs(value - 1) / 0.2, 1)
+            colour = f"hsl({150 if value >= 1 else 5}, 55%, {92 - 27 * depth:.0f}%)"
             out.append(f'<rect x="{x}" y="{y}" width="{cell_w - 2}" height="{cell_h - 2}" fill="{colour}"/>')
             out.append(f'<text x="{x + cell_w / 2}" y="{y + 13}" text-anchor="middle">{value:.2f}</text>')
     out.append("</svg>\n")

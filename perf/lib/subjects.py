@@ -28,7 +28,12 @@ SUBJECTS = {
     "upstream-synced": (UpstreamFull, {"log.flush.interval.messages": "1"}, "synced"),
     "sluice-cached": (brokers.Sluice, {"write.caching.default": "true", "sluice.metrics.partitions.max": "100000"}, "write-cached"),
     "sluice-before": (brokers.Sluice, {}, "synced"),  # another build of ours
+    "sluice-2": (brokers.Sluice, {"sluice.reactors": "2"}, "synced"),
+    "sluice-16": (brokers.Sluice, {"sluice.reactors": "16"}, "synced"),
 }
+# The product's defaults, whatever the tests' environment asks for. The first rebalance is not delayed, as with the tests' Kafka.
+SLUICE = {"sluice.reactors": None, "sluice.shards": None, "sluice.journal.file.bytes": None, "group.initial.rebalance.delay.ms": "0"}
+ALL_CPUS = ",".join(map(str, sorted(os.sched_getaffinity(0))))
 # Both sides, so that neither deletes or compacts while it is measured.
 COMMON = {"log.retention.hours": "24", "auto.create.topics.enable": "false"}
 
@@ -57,9 +62,9 @@ class Cgroup:
         except OSError:
             self.path = None
 
-    def add(self, pid):
-        if self.path:
-            (self.path / "cgroup.procs").write_text(str(pid))
+    def wrapper(self):
+        """The broker joins before it starts, because Sluice plans its memory from the limit that it finds then."""
+        return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(self.path / "cgroup.procs")] if self.path else []
 
     def remove(self):
         if self.path:
@@ -82,16 +87,13 @@ class Subject:
         self.metrics = None
         if not is_upstream(name):
             self.metrics = f"127.0.0.1:{brokers.free_port()}"
-            config = {**config, "sluice.metrics.listener": self.metrics}
-        self.broker = cls(build, deps, work / name, {**COMMON, **config}, wrapper=["taskset", "-c", cpus])
+            config = {**SLUICE, **config, "sluice.metrics.listener": self.metrics}
+        self.broker = cls(build, deps, work / name, {**COMMON, **config}, wrapper=[*self.cgroup.wrapper(), "taskset", "-c", cpus])
+        self.topics = set()  # those that are ready for a load
         self.start_s = None
-        self.rss_idle = None
 
     def __enter__(self):
         self.start_s = self.broker.start()
-        self.cgroup.add(self.broker.pid)
-        time.sleep(1)
-        self.rss_idle = self.broker.rss_bytes()
         return self
 
     def __exit__(self, *exc):

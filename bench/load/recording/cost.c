@@ -1,5 +1,5 @@
 // What a load costs on Sluice. The constants are measurements on one machine: docs/SIZING.md has those for bytes, and
-// perf/results/replay.md compares the estimate with real applications.
+// perf/replay compares the estimate with real applications.
 #include "bench/load/recording/summary.h"
 
 static const double COPIES = 2;            // the journal and the segment

@@ -5,7 +5,7 @@
 //
 // A long file goes in steps from its end, with pauses between them, which get shorter when it is late by some ten seconds. A file
 // system that is mounted with `discard` tells the device of freed blocks before the call returns (mount(8), ext4), and a device
-// that hears of a GiB at once may let everybody else's writes wait meanwhile: measured in perf/results/engine.md. What would miss
+// that hears of a GiB at once may let everybody else's writes wait meanwhile: perf/deletion measures that. What would miss
 // the bytes is unlinked whole: a file that a reader still has open, and one that has a name elsewhere.
 #ifndef SLUICE_ENGINE_LOG_SEGMENT_TRASH_H
 #define SLUICE_ENGINE_LOG_SEGMENT_TRASH_H

@@ -1,0 +1,75 @@
+"""What all generated pages share: tables, the command, commit and machine that they name, and the index of perf/results."""
+
+import json
+import os
+import pathlib
+import platform
+import re
+import shlex
+import subprocess
+import time
+from collections.abc import Sequence
+from typing import Any
+
+RESULTS = pathlib.Path(__file__).resolve().parent.parent / "results"
+TRIAL = "**A trial with shortened steps. Its figures are not results.**\n"
+INDEX = """# Benchmark results
+
+These pages are generated, and each names its command, commit and machine. Compare figures within a page, not across pages.
+[METHOD](../METHOD.md) has the method, its limits, and the benchmarks that have no page here.
+"""
+
+
+def show(value: float | None) -> str:
+    if value is None:
+        return "-"
+    return f"{value:,.{0 if value >= 20 else 1 if value >= 2 else 2}f}"
+
+
+def table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    lines = ["| " + " | ".join(row) + " |\n" for row in (head, *rows)]
+    return lines[0] + "|---" * len(head) + "|\n" + "".join(lines[1:]) if rows else ""
+
+
+def command(words: Sequence[str]) -> str:
+    """Absolute paths mean nothing on another machine, so a placeholder stands for each."""
+    return shlex.join(re.sub(r"(^|=)/.*", r"\1DIR", word) for word in words)
+
+
+def commit(build: pathlib.Path) -> str:
+    version = subprocess.check_output([build / "sluice", "version"], text=True)
+    found = re.search(r"^commit: (.+)", version, re.M)
+    return found[1] if found else version.splitlines()[0]
+
+
+def today() -> str:
+    return time.strftime("%Y-%m-%d", time.gmtime())
+
+
+def machine() -> str:
+    info = pathlib.Path("/proc/cpuinfo").read_text()
+    model = re.search(r"^model name\s*: (.*)", info, re.M)
+    gib = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30
+    return (f"{os.cpu_count()} {'virtual ' if 'hypervisor' in info else ''}cores ({model[1] if model else platform.machine()}), "
+            f"{gib:.0f} GiB, Linux {platform.release().split('-')[0]}")
+
+
+def origin(words: Sequence[str], build: pathlib.Path) -> str:
+    return f"`{command(words)}`, commit {commit(build)}, {today()}, on {machine()}"
+
+
+def save(path: pathlib.Path, data: dict[str, Any]) -> None:
+    """An interruption leaves the old content or the new."""
+    rounded = json.loads(json.dumps(data), parse_float=lambda text: round(float(text), 4))
+    new = path.with_suffix(".tmp")
+    new.write_text(json.dumps(rounded, separators=(",", ":")) + "\n")
+    new.replace(path)
+
+
+def write(path: pathlib.Path, text: str) -> None:
+    """A page below perf/results is listed in its index, by its heading."""
+    path.write_text(text)
+    if path.resolve().is_relative_to(RESULTS):
+        found = sorted(page for page in RESULTS.rglob("*.md") if page.name != "README.md")
+        links = [f"- [{page.read_text().splitlines()[0].lstrip('# ')}]({page.relative_to(RESULTS)})\n" for page in found]
+        (RESULTS / "README.md").write_text(INDEX + "\n" + "".join(links))

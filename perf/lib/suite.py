@@ -1,0 +1,95 @@
+"""The steps of perf/compare, and the plans that say how many rounds of them each subject runs."""
+
+from typing import NamedTuple
+
+from . import clients, reading, sustained
+from .sustained import Load, Topic, acknowledged, beside_busy, full, paced
+
+
+class Step(NamedTuple):
+    section: str  # of the report
+    title: str
+    topic: Topic
+    load: Load
+
+
+def shared(partitions: int) -> Topic:
+    return Topic(f"shared-{partitions}", partitions)
+
+
+LIKE_JAVA = "producers=4 spread=sticky linger.ms=5"
+LOADS = {f"load-{mb}": mb for mb in (10, 40, 70, 90)}
+CODECS = ("gzip", "zstd", "lz4")
+PERF_TEST = "`kafka-producer-perf-test`"
+
+# They run in this order. Light loads come first, so that they inherit neither a large journal nor Kafka's dirty pages.
+STEPS = {
+    "write": Step("other", "A synced 4 KiB write without a broker", shared(12), sustained.bare_write),
+    "idle": Step("other", "100 idle connections", shared(12), sustained.idle),
+    "synchronous": Step("acknowledged", "one record at a time", shared(12),
+                        acknowledged("producers=1 inflight=1 batch.bytes=1100 request.bytes=1100", 0.4)),
+    "transactions": Step("other", "One producer of transactions on 8 partitions", Topic("txn", 8), sustained.transactions),
+    "calm": Step("paced", "2 MB/s, 1 partition", shared(1), paced(2000)),
+    "busy-first": Step("paced", "2 MB/s, the first CPU busy", shared(1), beside_busy(paced(2000), 0)),
+    "busy-last": Step("paced", "2 MB/s, the last CPU busy", shared(1), beside_busy(paced(2000), -1)),
+    "conns-500": Step("paced", "20 MB/s, 500 producers", shared(12), paced(20000, "producers=500 buffer.bytes=1m")),
+    "fan-out": Step("paced", "5 MB/s, 20 groups", shared(24), paced(5000, "producers=4", groups=20, warm_share=0.15)),
+    "many-clients": Step("paced", "20 MB/s, 100 producers, 288 partitions, 12 consumers", shared(288),
+                         paced(20000, "producers=100", groups=1, members=12, warm_share=0.15)),
+    **{name: Step("paced", f"{mb} MB/s, one group", shared(24), paced(mb * 1000, LIKE_JAVA, groups=1)) for name, mb in LOADS.items()},
+    "steady-12": Step("paced", "10 MB/s, 12 partitions, no linger", shared(12), paced(10000)),
+    "steady-100": Step("paced", "50 MB/s, 100 partitions", shared(100), paced(50000, "linger.ms=5")),
+    # Its journal still grows in the first 20 s, by files that are filled with zeros.
+    "steady-1000": Step("paced", "10 MB/s, 1,000 partitions", shared(1000), paced(10000, "linger.ms=5", warm_share=1)),
+    "catch-up": Step("reading", "catching up from disk while 40 MB/s arrive", shared(24), reading.catch_up(40000, LIKE_JAVA)),
+    "cold-1": Step("reading", "one consumer reads from disk", shared(48), reading.cold(1)),
+    "cold-4": Step("reading", "four consumers read the same from disk", shared(48), reading.cold(4)),
+    "java-1": Step("full", f"{PERF_TEST}, 1 partition", shared(1), clients.java),
+    "java": Step("full", f"{PERF_TEST}, 12 partitions", shared(12), clients.java),
+    "java-group-1": Step("full", f"{PERF_TEST} and a group, 1 partition", Topic("java-group-1", 1), clients.java_with_group),
+    "java-group": Step("full", f"{PERF_TEST} and a group, 12 partitions", Topic("java-group", 12), clients.java_with_group),
+    "librdkafka": Step("full", "`kcat`, 12 partitions", shared(12), clients.kcat),
+    "recent": Step("reading", "`kafka-consumer-perf-test` on recent records", Topic("recent", 12), reading.recent),
+    "full-12": Step("full", "12 partitions", shared(12), full()),
+    "full-100": Step("full", "100 partitions", shared(100), full()),
+    "full-group": Step("full", "100 partitions and a group", shared(100), full(groups=1)),
+    "large": Step("full", "8 partitions, 256 KiB batches", shared(8), full("batch.bytes=256k", share=0.6)),
+    "burst-1000": Step("full", "a burst after a rest, 1,000 partitions", shared(1000), sustained.burst),
+    "full-1000": Step("full", "1,000 partitions", shared(1000), full()),
+    "deferred-1000": Step("full", "1,000 partitions, `flush.ms=1000`", Topic("deferred", 1000), sustained.deferred),
+    **{codec: Step("acknowledged", f"{codec}, 200 B records", shared(24), acknowledged(f"record.bytes=200 compression={codec}"))
+       for codec in CODECS},
+    "small": Step("acknowledged", "100 B records", shared(24), acknowledged("record.bytes=100")),
+    "batch-128k": Step("acknowledged", "128 KB batches", shared(24), acknowledged("batch.bytes=128000")),
+    "restart": Step("other", "`kill -9` at full load on 1,000 partitions", shared(1000), sustained.restart),
+}
+
+Plan = dict[str, dict[str, int]]  # subject: step: rounds
+
+
+def once(*names: str) -> dict[str, int]:
+    return dict.fromkeys(names, 1)
+
+
+HEADLINE = {"load-10": 3, "recent": 3, "full-group": 3}
+DISK_RATES = ("full-12", "full-100", "full-1000", "java", "synchronous")
+MORE_RATES = ("java-1", "librdkafka", "large", "burst-1000", "transactions")
+CPU_RATES = (*CODECS, "small", "batch-128k")
+SMALL_REQUESTS = ("many-clients", "fan-out")
+
+DISK_BOUND: Plan = {
+    "sluice": once(*LOADS, "catch-up", *DISK_RATES, *MORE_RATES) | HEADLINE | {"write": 3},
+    "sluice-before": once("load-70", "load-90", "catch-up", *DISK_RATES, *MORE_RATES),
+    "upstream": once(*LOADS, "catch-up", *DISK_RATES) | HEADLINE,
+    "upstream-synced": once("full-12"),
+    "sluice-cached": once("full-12"),
+}
+CPU_BOUND: Plan = {
+    "sluice-16": once("idle"),
+    "sluice-before": once(*SMALL_REQUESTS),
+    "sluice": once("write", "load-10", "load-90", *SMALL_REQUESTS, *CPU_RATES),
+    "sluice-2": once(*SMALL_REQUESTS, *CPU_RATES),
+    "upstream": once("load-10", "load-90", *SMALL_REQUESTS, *CPU_RATES),
+}
+QUICK = (*HEADLINE, *CPU_RATES)
+WITHOUT_GOAL = ("write", "load-10", "load-40", "full-group")
