@@ -28,7 +28,7 @@ COMPUTING_NICENESS=10
 # The package groups (packages.sh) that each part needs besides `build`. All are installed before any part starts: a build that is
 # configured while another part installs would lack what comes later.
 declare -A NEEDS=(
-    [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
+    [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test clients" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
     [machine]="clients" [clients]="test clients browser zookeeper kerberos" [hostile]="test clients" [kill9]="test clients"
     [cluster]="test clients zookeeper" [chaos]="test clients" [crowd]="clients"
     [noring]="test clients browser zookeeper kerberos" [interop]="clients" [containers]="clients"
@@ -106,6 +106,9 @@ part_tsan() {
     build tsan "${targets[@]}"
     export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
     counted tools/lib/units.py --jobs "$JOBS" "$BUILD/tsan/bin" "${programs[@]}"
+    long || return 0
+    programs tsan
+    counted tests/clients/crowd "$BUILD/tsan" --deps "$BUILD" --only 'threads*'
 }
 
 # The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. The sample is the first

@@ -88,6 +88,8 @@ class Site(Cluster):
         self.until(lambda: time.monotonic() >= moment, "time to pass", float("inf"))
 
     def check_memory(self, node):
+        if re.search(r"/lib[at]san\.so", pathlib.Path(f"/proc/{node.pid}/maps").read_text()):
+            return  # a sanitizer's shadow memory is outside the plan
         planned = int(re.search(r"memory plan: .* total (\d+)", node.said())[1])
         peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.pid}/status").read_text())[1]) >> 10
         check(peak <= planned, f"node {node.id} has used {peak} MiB, and its memory plan allows {planned}")
