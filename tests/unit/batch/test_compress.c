@@ -444,12 +444,30 @@ static void test_streams(void **state)
     decompress_ctx_destroy(&r);
 }
 
+/* Consumers that use zlib cannot read a block whose Huffman code leaves a code word unused. ISA-L accepts it. Both members hold "a",
+ * and their end-of-block codes have one bit and two. */
+static void test_gzip_incomplete_code(void **state)
+{
+    static const uint8_t complete[] = {31, 139, 8,  0,   0,   0,  0,  0,  0,   0,   5,   192, 129, 0, 0, 0,
+                                       0,  128, 32, 214, 252, 37, 74, 67, 190, 183, 232, 1,   0,   0, 0};
+    static const uint8_t incomplete[] = {31, 139, 8,  0,   0,   0,  0,  0,  0,   0,   5,   192, 129, 0, 0, 0,
+                                         0,  128, 32, 214, 252, 37, 78, 67, 190, 183, 232, 1,   0,   0, 0};
+    struct decompress_ctx ctx = {0};
+    uint8_t out[64];
+    assert_int_equal(read_all(&ctx, BATCH_CODEC_GZIP, complete, sizeof(complete), 16, 0, out, sizeof(out)),
+                     1);
+    assert_int_equal(
+        read_all(&ctx, BATCH_CODEC_GZIP, incomplete, sizeof(incomplete), 16, 0, out, sizeof(out)), -EBADMSG);
+    decompress_ctx_destroy(&ctx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_streams),
         cmocka_unit_test(test_reads_upstream),
         cmocka_unit_test(test_reads_upstream_blocks),
+        cmocka_unit_test(test_gzip_incomplete_code),
         cmocka_unit_test(test_round_trips),
         cmocka_unit_test(test_levels_and_space),
         cmocka_unit_test(test_raw_snappy),
