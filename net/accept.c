@@ -3,11 +3,16 @@
 // A connection that has to wait (max.connections, max.connection.creation.rate) is kept as a bare socket, first come,
 // first served, and its listener accepts nothing behind it but what was on its way already: clients then wait in the
 // kernel's backlog, as with upstream.
+//
+// The kernel picks the accepting thread by a hash, which spreads a few connections badly. So a new socket is handed over to the net
+// service with the fewest connections, before any limit counts it and before any operation on it. While a connection waits anywhere,
+// none is handed over: its acceptor has to meet the limit itself in order to stop accepting.
 #include "net/login/login.h"
 #include "net/net_private.h"
 #include "net/renew.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -149,6 +154,7 @@ static void unhold(struct listener *l, struct arrival *a)
     list_remove(&a->node);
     free(a);
     l->held_n--;
+    l->net->load.held--;
     net_limits_unhold(l->net->cfg.limits);
 }
 
@@ -169,6 +175,7 @@ static void hold(struct listener *l, const struct arrival *a, uint64_t until)
     *h = *a;
     list_push_back(&l->held, &h->node);
     l->held_n++;
+    l->net->load.held++;
     admit_at(l->net, until);
     if (l->armed)
         io_cancel(reactor_io(l->net->r), &l->op);
@@ -227,13 +234,81 @@ static void accept_one(struct listener *l, io_sock sock)
         hold(l, &a, until);
 }
 
+// The service for a new connection, which is counted there. A tie stays with the acceptor: in strict rotation, clients that each open an
+// idle connection and then a busy one would load only every other thread.
+static struct net *least_loaded(const struct listener *l)
+{
+    const struct placement *p = l->net->cfg.placement;
+    struct reactor_group *g = reactor_get_group(l->net->r);
+    for (;;) {
+        struct net *best = l->net;
+        uint32_t fewest = best->load.connections;
+        for (uint32_t i = 0; i < p->nets; i++) {
+            struct reactor *r = reactor_group_get(g, p->net_reactor[(reactor_id(l->net->r) + i) % p->nets]);
+            struct net *other = SL_CONTAINER_OF(reactor_service(r, SVC_NET), struct net, svc);
+            uint32_t has = other->load.connections;
+            if (other->load.held) {
+                l->net->load.connections++;
+                return l->net;
+            }
+            // All services open their listeners in the same order.
+            if (has < fewest && other->load.listeners > (uint32_t)(l - l->net->listeners)) {
+                best = other;
+                fewest = has;
+            }
+        }
+        if (atomic_compare_exchange_strong(&best->load.connections, &fewest, fewest + 1))
+            return best;
+    }
+}
+
+static void assign(struct listener *l, io_sock sock)
+{
+    struct net *n = l->net, *to = least_loaded(l);
+    if (to == n) {
+        accept_one(l, sock);
+        n->load.connections--;
+        return;
+    }
+    struct spsc_msg *m = reactor_request(n->r, reactor_id(to->r), NET_HAND_OVER, SVC_NET);
+    m->u[0] = (uint64_t)sock;
+    m->u[1] = (uintptr_t)l->cfg;
+    n->handovers++;
+}
+
+static bool take_over(struct net *n, io_sock sock, uintptr_t listener)
+{
+    for (uint32_t i = 0; i < n->listeners_n && !n->stopping; i++)
+        if ((uintptr_t)n->listeners[i].cfg == listener) {
+            accept_one(&n->listeners[i], sock);
+            return true;
+        }
+    return false;
+}
+
+// A service that has stopped can start no operation, so it returns the socket. The sender does not stop before the reply.
+void listeners_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m)
+{
+    io_sock sock = (io_sock)m->u[0];
+    if (m->flags & MSG_REPLY) {
+        if (sock >= 0)
+            conn_discard(n, sock);
+        n->handovers--;
+        net_maybe_stopped(n);
+        return;
+    }
+    bool taken = take_over(n, sock, m->u[1]);
+    n->load.connections--;
+    reactor_reply(n->r, from, NET_HAND_OVER, SVC_NET)->u[0] = (uint64_t)(taken ? -1 : sock);
+}
+
 static void accepted(struct io_op *op, int32_t res)
 {
     struct listener *l = SL_CONTAINER_OF(op, struct listener, op);
     struct net *n = l->net;
     l->armed = op->flags & IO_OP_MORE;
     if (res >= 0)
-        accept_one(l, res);
+        assign(l, res);
     else if (res != -ECANCELED && res != -ECONNABORTED)
         SL_LOG_EVERY(1000, SL_WARN, "net", "accept failed: %s%s", strerror(-res),
                      res == -EMFILE ? " (raise the limit of open files, ulimit -n)" : "");
@@ -330,6 +405,7 @@ static int listen_one(struct net *n, const struct cfg_listener *cl, char *err, s
         list_init(&l->held);
         listener_arm(l);
     }
+    n->load.listeners = n->listeners_n;
     return 0;
 }
 
@@ -417,7 +493,7 @@ bool listeners_closed(const struct net *n)
     for (uint32_t i = 0; i < n->listeners_n; i++)
         if (n->listeners[i].sock >= 0)
             return false;
-    return true;
+    return !n->handovers;
 }
 
 void listeners_destroy(struct net *n)

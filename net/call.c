@@ -4,14 +4,21 @@
 #include "net/share/share.h"
 #include "net/telemetry/telemetry.h"
 
+// The budget for responses counts the rest.
+void req_count_pipelined(struct req *r)
+{
+    if (r->pipelined_bytes)
+        return;
+    r->pipelined_bytes = (uint32_t)(sizeof(*r) + SL_MIN(r->arena.reserved, (size_t)ARENA_UNCOUNTED));
+    r->net->pipelined_bytes += r->pipelined_bytes;
+}
+
 void call_send(struct call *c, struct req *r, uint32_t to, uint16_t op, void *ptr,
                void (*done)(struct call *c))
 {
     req_commit(r);
-    if (op == SHARD_APPEND && !r->pipelined_bytes) { // the budget for responses counts the rest
-        r->pipelined_bytes = (uint32_t)(sizeof(*r) + SL_MIN(r->arena.reserved, (size_t)ARENA_UNCOUNTED));
-        r->net->pipelined_bytes += r->pipelined_bytes;
-    }
+    if (op == SHARD_APPEND)
+        req_count_pipelined(r);
     c->req = r;
     call_begin(c, r->net, to, op, ptr, done);
 }
@@ -79,6 +86,8 @@ void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
     struct net *n = SL_CONTAINER_OF(svc, struct net, svc);
     if (m->op == SHARD_FIRED)
         fired(n, from, m);
+    else if (m->op == NET_HAND_OVER)
+        listeners_on_msg(n, from, m);
     else if (m->op == NET_USED)
         quota_on_msg(n, from, m);
     else if (m->op == NET_SHARE && !(m->flags & MSG_REPLY))

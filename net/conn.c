@@ -90,6 +90,7 @@ static void conn_free(struct conn *c)
     if (c->flush_queued)
         list_remove(&c->flush_node);
     n->conns_n--;
+    n->load.connections--;
     login_free(c);
     tls_free(c->wire.tls);
     net_limits_leave(n->cfg.limits, c->peer, c->listener);
@@ -666,11 +667,13 @@ void conn_new(struct net *n, struct listener *l, io_sock sock, const char *peer)
     list_init(&c->backlog);
     list_init(&c->requests);
     list_init(&c->in_txns);
+    list_init(&c->validating);
     list_init(&c->out);
     list_init(&c->leaving);
     list_init(&c->flush_node);
     list_push_back(&n->conns, &c->node);
     n->conns_n++;
+    n->load.connections++;
     reactor_count(n->r, METRIC_NET_CONNECTIONS, 1);
     login_open(c, l);
     conn_read_more(c);

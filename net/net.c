@@ -4,6 +4,7 @@
 #include "net/login/login.h"
 #include "net/conversion.h"
 #include "net/net_private.h"
+#include "net/prevalidate.h"
 #include "net/share/share.h"
 #include "net/renew.h"
 
@@ -37,6 +38,7 @@ static bool net_on_flush(struct service *svc)
     bool any = n->offloaded.expected && offload_drain(&n->offloaded);
     if (any)
         net_maybe_stopped(n);
+    any |= n->prevalidator && prevalidator_run(n->prevalidator);
     net_budget_flush(n);
     any |= n->http && http_flush(n);
     while ((node = list_pop_front(&n->flush))) {
@@ -319,6 +321,7 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
         free(n);
         return NULL;
     }
+    n->prevalidator = prevalidator_create(n);
     auth_create(n);
     return n;
 }
@@ -339,6 +342,7 @@ void net_destroy(struct net *n)
     peers_destroy(n->peers);
     free(n->enlisted);
     share_destroy(n);
+    prevalidator_destroy(n->prevalidator);
     list_foreach_safe(node, &n->conns) conn_destroy(list_entry(node, struct conn, node));
     login_salter_destroy(n);
     out_destroy(n);

@@ -162,6 +162,23 @@ void validate_complete(const struct validate_rules *r, struct validate_result *o
         (uint16_t)((out->info.attributes & BATCH_ATTR_KNOWN & ~BATCH_ATTR_LOG_APPEND_TIME) | type);
 }
 
+bool validate_rules_equal(const struct validate_rules *a, const struct validate_rules *b)
+{
+    return a->timestamp_before_max_ms == b->timestamp_before_max_ms &&
+           a->timestamp_after_max_ms == b->timestamp_after_max_ms &&
+           a->max_decompressed == b->max_decompressed && a->max_message_bytes == b->max_message_bytes &&
+           a->segment_bytes == b->segment_bytes && a->produce_version == b->produce_version &&
+           a->timestamp_type == b->timestamp_type && a->origin == b->origin && a->compacted == b->compacted &&
+           a->header_only == b->header_only && a->no_producer == b->no_producer;
+}
+
+void validate_set_append_time(const struct validate_rules *r, struct validate_result *out)
+{
+    SL_ASSERT(out->error == KERR_NONE);
+    if (r->timestamp_type == BATCH_LOG_APPEND_TIME)
+        validate_complete(r, out, r->now_ms);
+}
+
 void validate_apply(const struct validate_result *out, uint8_t *batch)
 {
     /* Only the first bytes under the CRC change, so the rest's share is kept: crc(rest) comes out of the

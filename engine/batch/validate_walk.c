@@ -464,6 +464,11 @@ int16_t validator_begin(struct validator *v, const struct validate_rules *r, str
     return KERR_NONE;
 }
 
+uint64_t validator_work(const struct validator *v)
+{
+    return v->work;
+}
+
 void validator_end(struct validator *v)
 {
     if (v->compressed)

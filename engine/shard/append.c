@@ -8,12 +8,13 @@
 //                                 └───── held ───────┘
 //
 // `convert` is there for compression.type: the batch in the topic's codec (engine/batch/convert.h), in memory of the shard's
-// until it is appended, or refused.
+// until it is appended, or refused. A network thread may have done the first three steps already (prevalidated.h).
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
 #include "engine/io/shortage.h"
+#include "engine/shard/prevalidated.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -56,6 +57,8 @@ static bool is_copy(const struct shard_append_part *ap)
 // What is appended.
 static uint8_t *batch_of(const struct shard_append_part *ap)
 {
+    if (ap->prevalidated && ap->prevalidated->recompressed)
+        return ap->prevalidated->recompressed;
     return ap->converted ? ap->converted : ap->records;
 }
 
@@ -136,19 +139,14 @@ static void rules_fill(const struct shard *s, const struct log_config *c, const 
                                      .no_producer = true};
         return;
     }
-    *r = (struct validate_rules){
-        .now_ms = reactor_wall_ms(s->r),
-        .timestamp_before_max_ms = c->timestamp_before_max_ms,
-        .timestamp_after_max_ms = c->timestamp_after_max_ms,
-        .max_message_bytes = a->internal ? UINT32_MAX : c->max_message_bytes,
-        .segment_bytes = c->segment_bytes,
-        .produce_version = a->api_version,
-        .timestamp_type = c->log_append_time ? BATCH_LOG_APPEND_TIME : BATCH_CREATE_TIME,
-        .origin = a->internal ? VALIDATE_COORDINATOR : VALIDATE_CLIENT,
-        .compacted = c->compacted && !a->internal,
-        .header_only = !c->validate_records || a->internal,
-        .no_producer = ap->at != NULL,
-    };
+    *r = producer_rules(c, a->api_version, reactor_wall_ms(s->r));
+    r->no_producer = ap->at != NULL;
+    if (a->internal) {
+        r->max_message_bytes = UINT32_MAX;
+        r->origin = VALIDATE_COORDINATOR;
+        r->compacted = false;
+        r->header_only = true;
+    }
 }
 
 // ---- one append --------------------------------------------------------------------------------------------------------
@@ -489,7 +487,7 @@ static bool convert_wanted(const struct part *p, const struct shard_append_part 
                            const struct validate_result *res)
 {
     const struct log_config *c = log_get_config(p->log);
-    return !res->error && c->converts && !SL_CANARY(CONVERT_IGNORED) && !ap->converted &&
+    return !res->error && c->converts && !SL_CANARY(CONVERT_IGNORED) && batch_of(ap) == ap->records &&
            !ap->req->internal && !is_copy(ap) && batch_attr_codec(res->info.attributes) != c->codec;
 }
 
@@ -654,6 +652,27 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
     return sl_unlikely(ap->at || c->mirror || c->registry || p->marker_skipped) && !append_at_admit(p, ap);
 }
 
+// Fills *res if the batch has been validated already, here or by its sender.
+static bool earlier_result(struct part *p, struct shard_append_part *ap, const struct validate_rules *r,
+                           struct validate_result *res)
+{
+    const struct prevalidated *sent = ap->prevalidated;
+    if (ap->checked) {
+        *res = *ap->checked;
+        return true;
+    }
+    if (!sent)
+        return false;
+    if (!prevalidated_take(sent, log_get_config(p->log), r, p->s->max_batch, res)) {
+        reactor_count(p->s->r, METRIC_PREVALIDATED_REPEATED, 1);
+        ap->prevalidated = NULL;
+        return false;
+    }
+    reactor_count(p->s->r, sent->recompressed ? METRIC_PREVALIDATED_RECOMPRESSED : METRIC_PREVALIDATED_USED,
+                  1);
+    return true;
+}
+
 // True when the append is past the point of holding: answered, or waiting for the disk.
 static bool append_try(struct part *p, struct shard_append_part *ap)
 {
@@ -664,12 +683,12 @@ static bool append_try(struct part *p, struct shard_append_part *ap)
     if (sl_unlikely(ap->at) && ap->at->skips)
         return append_at_skip(p, ap) == APPEND_ANSWERED;
     rules_fill(p->s, log_get_config(p->log), ap, &r);
-    if (ap->checked)
-        res = *ap->checked;
-    else if (!append_header(p, ap, &r, &res))
-        return true;
-    else if (append_walk(p, ap, &r, &res))
-        return false;
+    if (!earlier_result(p, ap, &r, &res)) {
+        if (!append_header(p, ap, &r, &res))
+            return true;
+        if (append_walk(p, ap, &r, &res))
+            return false;
+    }
     if (convert_wanted(p, ap, &res) && append_convert(p, ap, &res))
         return false;
     enum append_step step = !res.error && is_copy(ap) ? append_at_bridge(p, ap, &res.info) : APPEND_GOES_ON;

@@ -20,6 +20,7 @@
 #include "engine/batch/batch.h"
 #include "engine/batch/validate.h"
 #include "net/conversion.h"
+#include "net/prevalidate.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
@@ -50,6 +51,8 @@ struct state {
     struct shard_append *appends;
     struct call *calls; // per shard
     uint32_t pending;
+    bool recompresses; // one of its topics has a compression.type
+    struct prevalidation *prevalidation;
     // of a transaction
     struct kp_add_partitions_to_txn_request_add_partitions_to_txn_transaction txn;
     uint32_t txn_parts;
@@ -149,6 +152,8 @@ static void finish(struct req *r)
 {
     struct state *st = r->state;
     bool failed = false;
+    if (st->prevalidation)
+        prevalidation_end(st->prevalidation);
     for (uint32_t k = 0; k < st->parts_n; k++) {
         if (st->parts[k].ask)
             part_answer(r, st->parts[k].ask, st->parts[k].out);
@@ -303,6 +308,7 @@ static void check_parts(struct req *r, struct state *st)
         if (p->out->error_code)
             continue;
         p->topic_id = t->id;
+        st->recompresses |= t->config->compression_type != CFG_COMPRESSION_PRODUCER;
         p->shard = net_shard_of(r->net, &t->id, p->in->index);
     }
 }
@@ -366,8 +372,9 @@ static bool is_patient(struct conn *c)
     return n < c->window;
 }
 
-static void send_all(struct req *r, struct state *st)
+static void send_to_shards(struct req *r)
 {
+    struct state *st = r->state;
     bool patient = !st->m.acks || is_patient(r->conn);
     st->pending = 1;
     req_stamp(r, REQ_PARSED);
@@ -385,6 +392,14 @@ static void send_all(struct req *r, struct state *st)
     }
     if (--st->pending == 0)
         finish(r);
+}
+
+static void send_all(struct req *r, struct state *st)
+{
+    if (r->net->prevalidator)
+        st->prevalidation = prevalidation_begin(r, st->appends, st->recompresses, send_to_shards);
+    if (!st->prevalidation)
+        send_to_shards(r);
 }
 
 // ---- transactions --------------------------------------------------------------------------------------------------
@@ -421,8 +436,6 @@ static int16_t txn_make(struct req *r, struct state *st)
     }
     return KERR_NONE;
 }
-
-static void send_all(struct req *r, struct state *st);
 
 // The coordinator's word for each partition.
 static void txn_apply(struct req *r, struct state *st)

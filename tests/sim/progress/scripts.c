@@ -32,6 +32,11 @@ static const struct progress_script SCRIPTS[] = {
     {"one-write-per-replica", script_one_write_per_replica, {SL_CANARY_NONE}},
     {"fetch-window", script_fetch_window, {SL_CANARY_NONE}},
 
+    // Validation in network threads
+    {"validation-order", script_validation_order, {SL_CANARY_PREVALIDATION_OVERTAKEN}},
+    {"validation-rules", script_validation_rules, {SL_CANARY_PREVALIDATION_STALE}},
+    {"validation-damage", script_validation_damage, {SL_CANARY_PREVALIDATION_REFUSES}},
+
     // Every role at once
     {"mixed-broker", script_mixed_broker, {SL_CANARY_NONE}},
     {"mixed-cluster", script_mixed_cluster, {SL_CANARY_NONE}},

@@ -43,6 +43,11 @@ void script_more_reactors(struct progress *p);
 void script_one_write_per_replica(struct progress *p);
 void script_fetch_window(struct progress *p);
 
+// Validation in network threads
+void script_validation_order(struct progress *p);
+void script_validation_rules(struct progress *p);
+void script_validation_damage(struct progress *p);
+
 // Every role at once
 void script_mixed_broker(struct progress *p);
 void script_mixed_cluster(struct progress *p);

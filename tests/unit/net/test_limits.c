@@ -222,6 +222,57 @@ static void the_brokers_listener_is_let_in(void **state)
     rig_down(&g);
 }
 
+static void new_connections_go_to_the_thread_with_the_fewest(void **state)
+{
+    static struct rig g;
+    struct client *of_first[20];
+    uint32_t n = 0;
+    rig_up(&g, &(struct rig_opts){.seed = 7});
+    for (uint32_t i = 1; i <= 40; i++) {
+        uint32_t before = g.nets[0]->conns_n;
+        struct client *c = client_up(&g);
+        client_ask_versions(c);
+        assert_true(client_wait(c, 1, SEC));
+        assert_in_range(g.nets[0]->conns_n, i / 2, (i + 1) / 2);
+        if (g.nets[0]->conns_n > before)
+            of_first[n++] = c;
+    }
+    while (n)
+        client_close(of_first[--n]);
+    sim_run(g.w, SEC, NULL, NULL);
+    assert_int_equal(g.nets[0]->conns_n, 0);
+    for (uint32_t i = 0; i < 60; i++)
+        client_new(&g);
+    sim_run(g.w, SEC, NULL, NULL);
+    assert_int_equal(g.nets[0]->conns_n, 40);
+    assert_int_equal(g.nets[1]->conns_n, 40);
+    rig_down(&g);
+}
+
+static bool hands_over(void *rig)
+{
+    const struct rig *g = rig;
+    return g->nets[0]->load.connections > g->nets[0]->conns_n;
+}
+
+static void a_shutdown_closes_sockets_that_are_being_handed_over(void **state)
+{
+    static struct rig g;
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        rig_up(&g, &(struct rig_opts){.seed = seed});
+        do
+            client_new(&g);
+        while (!sim_run(g.w, 10 * MSEC, hands_over, &g));
+        reactor_group_stop(g.g);
+        g.nets[0]->stopping = true; // it sees the shutdown before the message
+        assert_true(sim_run(g.w, SEC, rig_stopped, &g));
+        assert_int_equal(g.nets[0]->load.connections + g.nets[1]->handovers, 0);
+        for (uint32_t i = 0; i < g.clients_n; i++)
+            assert_true(client_wait_end(g.clients[i], SEC));
+        rig_down(&g);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +285,8 @@ int main(void)
         cmocka_unit_test(an_address_beyond_its_share_is_closed),
         cmocka_unit_test(connections_come_at_their_rate),
         cmocka_unit_test(the_brokers_listener_is_let_in),
+        cmocka_unit_test(new_connections_go_to_the_thread_with_the_fewest),
+        cmocka_unit_test(a_shutdown_closes_sockets_that_are_being_handed_over),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
