@@ -57,7 +57,7 @@ static int page_metrics(const struct net *n, struct sbuf *out)
     metric_set(sum, METRIC_PROCESS_OPEN_FDS, descriptors_open());
     metric_set(sum, METRIC_PROCESS_MAX_FDS, descriptors_limit());
     add_oauth(n, sum);
-    int rc = metrics_print(sum, out);
+    int rc = metrics_print_reactors(sum, n->cfg.metrics, n->cfg.metrics_n, out);
     metrics_destroy(sum);
     return rc;
 }

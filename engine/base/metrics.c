@@ -146,6 +146,11 @@ static int metrics_help_length(size_t i)
 
 int metrics_print(const struct metrics *m, struct sbuf *out)
 {
+    return metrics_print_reactors(m, NULL, 0, out);
+}
+
+int metrics_print_reactors(const struct metrics *m, const struct metrics *each, uint32_t n, struct sbuf *out)
+{
     for (size_t i = 0; i < METRIC_COUNT; i++) {
         const struct metric_info *info = &rows[i];
         const uint64_t *w = &m->words[info->at];
@@ -154,6 +159,10 @@ int metrics_print(const struct metrics *m, struct sbuf *out)
                         info->prose, info->name, kind_names[info->kind]);
         if (info->kind == METRIC_HISTOGRAM)
             metrics_print_hist(info, w, out);
+        else if (i == METRIC_REACTOR_CPU && n)
+            for (uint32_t r = 0; r < n; r++)
+                sbuf_printf(out, "%s{reactor=\"%u\"} %llu\n", info->name, r,
+                            (unsigned long long)metric_get(&each[r], METRIC_REACTOR_CPU));
         else
             sbuf_printf(out, "%s%s%s%s %llu\n", info->name, info->labels[0] ? "{" : "", info->labels,
                         info->labels[0] ? "}" : "", (unsigned long long)metrics_shown(info, w[0]));

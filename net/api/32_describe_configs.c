@@ -7,7 +7,7 @@
 // - Our own keys (sluice.*, write.caching) are listed as well; documentation is in our words.
 // - Version 0 says which values are defaults; Kafka 3.9 says so of none.
 // - inter.broker.protocol.version is listed as in Kafka 3, and the other keys of Kafka 3 when they are set.
-// - sluice.disk.limit.reached and sluice.disk.shared.folders, states and no settings, are described when asked for by name.
+// - The states for `sluice doctor`, such as sluice.disk.limit.reached, are no settings, and are described when asked for by name.
 // - There is one logger, "root".
 // - A resource that is named twice is answered once.
 #include "net/api/common.h"
@@ -15,6 +15,7 @@
 
 #include "engine/base/sbuf.h"
 #include "engine/io/threads/threads.h"
+#include "engine/shard/cpu_use.h"
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"
 
@@ -264,6 +265,22 @@ static void add_store_problem(struct req *r, const struct kp_describe_configs_re
         config_add(r, m, in, &v, out);
 }
 
+// Also for `sluice doctor`.
+static void add_shard_advice(struct req *r, const struct kp_describe_configs_request *m,
+                             const in_resource *in, out_resource *out)
+{
+    char text[CPU_ADVICE_MAX];
+    const struct cfg_view v = {.name = "sluice.shards.advice",
+                               .value = text,
+                               .doc = "Why the number of shards does not suit the present load.",
+                               .type = CFG_STRING,
+                               .origin = CFG_ORIGIN_DEFAULT,
+                               .read_only = true};
+    cpu_use_advise(r->net->cfg.placement, r->net->cfg.metrics, r->net->cfg.metrics_n, text);
+    if (in->configuration_keys_n > 0)
+        config_add(r, m, in, &v, out);
+}
+
 static void describe_broker(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
                             out_resource *out)
 {
@@ -280,7 +297,7 @@ static void describe_broker(struct req *r, const struct kp_describe_configs_requ
     struct cfg_view v;
     for (size_t i = 0; config_listener_view(net_config(r->net), i, &v); i++)
         more++;
-    out->configs = configs_room(r, CFG_KEY_COUNT + more + 3);
+    out->configs = configs_room(r, CFG_KEY_COUNT + more + 4);
     for (int k = 0; k < CFG_KEY_COUNT; k++) {
         config_view(net_config(r->net), (enum cfg_key)k, &v);
         config_add(r, m, in, &v, out);
@@ -293,6 +310,7 @@ static void describe_broker(struct req *r, const struct kp_describe_configs_requ
     add_disk_limit(r, m, in, out);
     add_shared_folders(r, m, in, out);
     add_store_problem(r, m, in, out);
+    add_shard_advice(r, m, in, out);
 }
 
 static const char *log_level(void)

@@ -10,6 +10,7 @@
 #include "engine/repl/repl.h"
 #include "engine/base/lender.h"
 #include "engine/shard/health.h"
+#include "engine/shard/cpu_use.h"
 #include "engine/shard/resources.h"
 #include "engine/shard/move.h"
 #include "net/login/failures.h"
@@ -43,6 +44,7 @@ struct stuck_monitor {
     struct net *net; // NULL: the reactor has no net service
     struct timer timer;
     struct resource_history history[BOUNDED_COUNT];
+    struct cpu_use cpu;
     _Atomic bool disk_full; // for one of the reactor's shards; all monitors read it
     uint32_t in_shutdown;   // samples in which it was stuck during the shutdown
 };

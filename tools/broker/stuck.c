@@ -1,5 +1,5 @@
 // Each reactor samples its bounded resources once a second (engine/shard/resources.h), exports them as metrics, and reports those
-// for which requests wait without progress.
+// for which requests wait without progress. It samples its CPU time too.
 #include "tools/broker/broker_private.h"
 
 #define MS        1000000ULL
@@ -49,8 +49,11 @@ static void sample(struct timer *t)
     for (enum bounded_resource i = 0; i < BOUNDED_COUNT; i++)
         stuck |= (uint32_t)report(m, i, &all[i]) << i;
     m->b->health.stuck[reactor_id(m->r)] = stuck;
-    if (reactor_metrics(m->r))
+    if (reactor_metrics(m->r)) {
         metric_set(reactor_metrics(m->r), METRIC_STUCK, stuck != 0);
+        cpu_use_sample(&m->cpu, &m->b->placement, reactor_id(m->r), reactor_now(m->r),
+                       io_cpu_ns(reactor_io(m->r)), reactor_metrics(m->r));
+    }
     if (stuck && reactor_group_stopping(m->b->group) && ++m->in_shutdown == SHUTDOWN_SAMPLES &&
         m->b->on_stuck_shutdown)
         m->b->on_stuck_shutdown();

@@ -456,7 +456,8 @@ const struct cli_command cli_commands[] = {
     {"doctor", "", "troubleshoot client connections to the cluster",
      "Connects from this host to every address in the brokers' advertised.listeners, and reports those that "
      "are unreachable or belong to another cluster. Warns about settings that a Sluice broker accepts but "
-     "cannot honor, a disk at its limit and a log directory on a laptop's bind mount, and shows each "
+     "cannot honor, a disk at its limit, too few or too many shards and a log directory on a laptop's bind "
+     "mount, and shows each "
      "broker's memory plan.",
      NULL, doctor, 0, 0, CLI_WORD},
     {"console serve", "", "run the web console for any Kafka cluster",

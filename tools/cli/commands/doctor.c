@@ -170,6 +170,18 @@ static void check_disk(struct cli *c, int32_t node, const char *where)
                  "system or a named volume");
 }
 
+static void check_shards(struct cli *c, int32_t node, const char *where)
+{
+    const struct kp_describe_configs_response_describe_configs_result *r =
+        describe(c, node, "sluice.shards.advice");
+    if (!r || r->configs_n != 1 || r->configs[0].value.n <= 0)
+        return;
+    out_text(&c->out, "shards");
+    out_text(&c->out, where);
+    out_text(&c->out, "warning");
+    out_text(&c->out, cli_text(c, r->configs[0].value));
+}
+
 static void check_store(struct cli *c, int32_t node, const char *where)
 {
     const struct kp_describe_configs_response_describe_configs_result *r =
@@ -249,6 +261,7 @@ static void check_broker(struct cli *c, const struct kp_metadata_response *m, in
     check_ready(c, b->node_id, where);
     check_settings(c, b->node_id, where);
     check_disk(c, b->node_id, where);
+    check_shards(c, b->node_id, where);
     check_store(c, b->node_id, where);
     check_single_replica(c, m, where);
     if (!i)
