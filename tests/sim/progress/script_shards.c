@@ -106,11 +106,11 @@ void script_one_write_per_replica(struct progress *p)
              fetches = cluster_metric(p, METRIC_REPLICA_FETCHES);
     crowd_add(c, (struct crowd_clients){&crowd_producer, "t", .rounds = (uint32_t)requests, .width = WIDTH});
     crowd_wait(c);
-    // Timers add a few of each.
+    // Timers add a few of each, and so do the idle fetchers of other topics.
     expect(p, "synced writes", cluster_metric(p, METRIC_COMMIT_GROUPS) - writes, 3 * requests,
            3 * requests + links);
     expect(p, "replica fetches", cluster_metric(p, METRIC_REPLICA_FETCHES) - fetches, 2 * requests - links,
-           2 * requests + 2 * links);
+           3 * requests);
 }
 
 // ---- the fetch window -------------------------------------------------------------------------------------------------------

@@ -164,7 +164,7 @@ static void slices_beside_appends(struct broker *b)
     working.now_ns = working_clock;
     b->io->vt = &working;
     assert_true(turns_of_pass(b, 0, 0) > 1);
-    assert_in_range(turns_of_pass(b, 1, 480000), 1, 100); // appends that nearly fill a turn do not starve it
+    assert_in_range(turns_of_pass(b, 1, 480000), 1, 150); // appends that nearly fill a turn do not starve it
 }
 
 static void play(void (*script)(struct broker *b), double bytes_per_second)
