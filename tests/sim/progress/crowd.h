@@ -57,6 +57,7 @@ struct crowd_clients {
     uint32_t width;      // partitions in a Produce request, if their leader has so many; default 1
     uint32_t pause_ms;   // default: an hour
     bool acks_one;       // a producer does not wait for the followers
+    uint8_t codec;       // of a producer's batches; its records do not shrink
     int32_t leader;      // for crowd_create_topic
     int64_t offset;      // where the first consumer starts
     int64_t offset_step; // each further one starts so much later

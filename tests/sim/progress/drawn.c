@@ -70,7 +70,7 @@ static void add_idlers(struct crowd *c, struct shape *s)
     if (sl_rand_chance(&s->g, 1, 4))
         crowd_add(c, (struct crowd_clients){&crowd_paused_producer, "backlog", .bytes = s->bytes});
     crowd_add(c, (struct crowd_clients){&crowd_vanishing_producer, "backlog", .in_flight = draw(&s->g, 1, 16),
-                                        .pause_ms = 1});
+                                        .pause_ms = 1, .codec = BATCH_CODEC_LZ4});
     crowd_pass(c, draw(&s->g, 1, 500) * MS);
 }
 
@@ -80,10 +80,11 @@ static void add_workers(struct crowd *c, struct shape *s)
     producers.in_flight = draw(&s->g, 1, SL_MIN(64U, 4 * s->clients / producers.count));
     producers.width = draw(&s->g, 1, 4);
     producers.bytes = SL_MIN(s->volume / producers.count / producers.in_flight / producers.width, 900000U);
+    producers.codec = producers.count % 2 ? BATCH_CODEC_LZ4 : BATCH_CODEC_NONE;
     crowd_add(c, producers);
     crowd_add(c, (struct crowd_clients){&crowd_committer, "backlog", .count = draw(&s->g, 1, s->clients)});
-    crowd_add(c,
-              (struct crowd_clients){&crowd_transactor, "backlog", .count = draw(&s->g, 1, s->clients / 4)});
+    crowd_add(c, (struct crowd_clients){&crowd_transactor, "backlog", .count = draw(&s->g, 1, s->clients / 4),
+                                        .codec = producers.codec});
     crowd_add(c, (struct crowd_clients){&crowd_consumer, "backlog", .bytes = draw(&s->g, 16 << 10, 1 << 20)});
 }
 

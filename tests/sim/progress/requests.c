@@ -4,12 +4,16 @@
 #include <errno.h>
 #include <string.h>
 
+#include "engine/batch/compress.h"
 #include "engine/batch/record.h"
 
 static void make_batch(struct crowd_client *c, const struct batch_options *options,
                        struct kp_produce_request_partition_produce_data *out)
 {
     struct batch_builder builder = {0};
+    struct compress_ctx ctx = {0};
+    struct batch_options with_codec = *options;
+    with_codec.codec = c->is.codec;
     const uint8_t *bytes = NULL;
     size_t size = c->is.bytes ? c->is.bytes : 100;
     uint8_t *value = crowd_alloc(c, size);
@@ -17,10 +21,11 @@ static void make_batch(struct crowd_client *c, const struct batch_options *optio
     batch_builder_reset(&builder);
     SL_ASSERT(!batch_builder_append(&builder, sim_wall_ms(c->crowd->r->w), (struct record_bytes){value, 1},
                                     (struct record_bytes){value, (int32_t)size}, NULL, 0));
-    SL_ASSERT(!batch_builder_finish(&builder, options, NULL, &bytes, &size));
+    SL_ASSERT(!batch_builder_finish(&builder, &with_codec, &ctx, &bytes, &size));
     out->records.p = memcpy(crowd_alloc(c, size), bytes, size);
     out->records.n = (int32_t)size;
     batch_builder_destroy(&builder);
+    compress_ctx_destroy(&ctx);
 }
 
 int32_t crowd_make_produce(struct crowd_client *c, const struct batch_options *options,

@@ -174,6 +174,16 @@ void script_validation_order(struct progress *p)
            play(p, send_large_and_small, METRIC_PREVALIDATED_USED), 3);
     expect(p->r, "the number of recompressed batches",
            play(p, send_for_recompression, METRIC_PREVALIDATED_RECOMPRESSED), 6);
+    // Transactions are validated after their coordinator's reply, and a shutdown finds requests in the queues.
+    crowd_add(p->crowd, (struct crowd_clients){&crowd_transactor, "t", .count = 3, .in_flight = 3});
+    crowd_wait(p->crowd);
+    crowd_add(p->crowd, (struct crowd_clients){&crowd_vanishing_producer, "t", .count = 6, .in_flight = 4,
+                                               .bytes = 300000});
+    uint64_t before = progress_metric(p, 1, METRIC_PREVALIDATED_RECOMPRESSED);
+    for (int ms = 0; ms < 1000 && progress_metric(p, 1, METRIC_PREVALIDATED_RECOMPRESSED) == before; ms++)
+        crowd_pass(p->crowd, MS);
+    progress_stop(p, 1);
+    progress_start(p, 1);
 }
 
 // The change comes after the first batch was validated and before the last. It can only get there if the work is done in slices.
