@@ -23,7 +23,8 @@ def perf_test(run: steps.Runner, subject: Subject, topic: str, records: int, sec
     found = steps.PERF.findall(out)[-1]
     first.at = acknowledged - records / float(found[0])
     latency = {"count": records, "p50": int(found[4]) * 1e3, "p99": int(found[6]) * 1e3, "max": float(found[3]) * 1e3}
-    return {"mb_per_s": records / 1000 / (last.at - first.at), "latency": latency} | costs(first, last, records * 1000)
+    return {"mb_per_s": records / 1000 / (last.at - first.at), "acknowledged_mb_per_s": float(found[0]) / 1000,
+            "latency": latency} | costs(first, last, records * 1000)
 
 
 def record_count(run: steps.Runner, subject: Subject) -> int:

@@ -51,8 +51,6 @@ class Axis:
 
 
 def nice(value):
-    if value >= 1000:
-        return f"{value / 1000:g}k"
     return f"{value:g}"
 
 

@@ -16,10 +16,11 @@ SECTIONS = {
               {"MB/s": "mb_per_s", **PRODUCE, "End to end p50 ms": "e2e.p50", "End to end p99": "e2e.p99", **CORES}),
     "reading": ("Reading earlier records", "Records that come from memory need no bytes from disk.",
                 {"MB/s read": "read_mb_per_s", "Bytes from disk per byte": "read_amplification", "Produce p99 ms": "latency.p99", **CORES}),
-    "full": ("Full rate, on disk", "Only bytes that have reached the disk count. Latency at full rate is mostly queueing.",
-             {"MB/s": "mb_per_s", **PRODUCE, "Device writes/s": "writes_per_s", "Write amplification": "amplification", **CORES}),
+    "full": ("Full rate, on disk", "*MB/s* counts only bytes that have reached the disk. Latency at full rate is mostly queueing.",
+             {"MB/s": "mb_per_s", "MB/s acknowledged": "acknowledged_mb_per_s", **PRODUCE, "Device writes/s": "writes_per_s",
+              "Write amplification": "amplification", "CPU s/GB acknowledged": "cpu_s_per_gb", **CORES}),
     "acknowledged": ("Full rate, acknowledged", "Bytes count before compression, and also if they are only in Kafka's page cache.",
-                     {"MB/s": "mb_per_s", **PRODUCE, "CPU s/GB": "cpu_s_per_gb", **CORES}),
+                     {"MB/s": "mb_per_s", "In the best second": "best_mb_per_s", **PRODUCE, "CPU s/GB": "cpu_s_per_gb", **CORES}),
     "other": ("Other steps", "",
               {"p50 ms": "latency.p50", "p99": "latency.p99", "Transactions/s": "per_s", "Restart s": "restart_s",
                "Journal MB": "journal_mb", **CORES}),
@@ -75,8 +76,9 @@ def goals(r):
         found += [("`catch-up`: MB/s", r.median("sluice", "catch-up", "read_mb_per_s"), "≥", 70)]
         found += [(f"`{step}`: produce p99, ms", r.median("sluice", step, "latency.p99"), "≤", ms)
                   for step, ms in (("load-70", 30), ("load-90", 60))]
-    found += [(f"`{step}`: rate over Kafka's, with the better of one and two reactors",
-               r.ratio(step, "mb_per_s", "upstream", ("sluice", "sluice-2")), "≥", 1) for step in suite.CPU_RATES]
+    found += [(f"`{step}`: {what} over Kafka's, with the better of one and two reactors",
+               r.ratio(step, key, "upstream", ("sluice", "sluice-2")), "≥", 1)
+              for step in suite.CPU_RATES for what, key in (("rate", "mb_per_s"), ("best second", "best_mb_per_s"))]
     found += [(f"`{step}`: cores over the earlier build's", r.ratio(step, "cores", "sluice-before"), "≤", 0.67)
               for step in suite.SMALL_REQUESTS]
     found += [(f"`{step}`: rate over the earlier build's", r.ratio(step, "per_s" if step == "transactions" else "mb_per_s", "sluice-before"),
@@ -106,7 +108,7 @@ def draw(data):
     curves = {s: [(mb, r.median(s, step, "e2e.p50"), r.median(s, step, "e2e.p99")) for step, mb in suite.LOADS.items()
                   if r.values(s, step, "e2e.p50")] for s in r.subjects if s != "sluice-before"}
     rates = {step: {s: r.median(s, step, key) for s in ("sluice", "sluice-2", "upstream")}
-             for key, names in (("mb_per_s", ("full-12", "full-100", "full-1000", "full-group", "java", *suite.CPU_RATES)),
+             for key, names in (("mb_per_s", ("full-12", "full-100", "full-1000", "full-group", *suite.CPU_RATES)),
                                 ("read_mb_per_s", ("recent", "catch-up"))) for step in names}
     made = {"latency.svg": plots.chart("End-to-end latency against load", "MB/s produced, and read by a consumer group", "ms", curves),
             "throughput.svg": plots.bars("Throughput by step", "MB/s", rates)}
@@ -134,8 +136,9 @@ def markdown(data, figures):
 
 def kafka_wins(r):
     """Every rate and paced latency in which Kafka's defaults beat Sluice's by more than 5 %, for the README's author."""
+    keys = {"paced": ("e2e.p50", "e2e.p99", "cores"), "reading": ("read_mb_per_s",), "full": ("mb_per_s", "acknowledged_mb_per_s")}
     for name, step in suite.STEPS.items():
-        for key in {"paced": ("e2e.p50", "e2e.p99", "cores"), "reading": ("read_mb_per_s",)}.get(step.section, ("mb_per_s",)):
+        for key in keys.get(step.section, ("mb_per_s",)):
             ratio = r.ratio(name, key, "upstream")
             if ratio and (ratio > 1.05 if step.section == "paced" else ratio < 0.95):
                 yield f"{step.title}, {key}: Kafka {r.cell('upstream', name, key)}, Sluice {r.cell('sluice', name, key)}"
@@ -143,9 +146,9 @@ def kafka_wins(r):
 
 README_ROWS = [
     ("Full rate on disk with a consumer group, MB/s", "full-group", ["mb_per_s"]),
-    ("Broker cores at that rate", "full-group", ["cores"]),
+    ("Broker CPU at that rate, s/GB", "full-group", ["cpu_s_per_gb"]),
     ("End to end at 10 MB/s, p50 / p99 ms", "load-10", ["e2e.p50", "e2e.p99"]),
-    ("`kafka-producer-perf-test`, MB/s on disk", "java", ["mb_per_s"]),
+    ("`kafka-producer-perf-test`, MB/s", "java", ["acknowledged_mb_per_s"]),
     ("`kafka-consumer-perf-test` on recent records, MB/s", "recent", ["read_mb_per_s"]),
     ("Catching up from disk while 40 MB/s arrive, MB/s", "catch-up", ["read_mb_per_s"]),
     ("Idle memory, MiB", "start", ["rss_mib"]),
@@ -157,7 +160,8 @@ def readme(data, chart):
     r, both = Results(data), ("sluice", "upstream")
     rows = [[title, *(" / ".join(show(r.median(s, step, key)) for key in keys) for s in both),
              " and ".join(dict.fromkeys(str(len(r.rows(s, step))) for s in both))] for title, step, keys in README_ROWS]
-    ours, theirs = (f"{show(r.median(s, 'full-group', 'mb_per_s'))} MB/s with {show(r.median(s, 'full-group', 'cores'))} cores" for s in both)
+    ours, theirs = (f"{show(r.median(s, 'full-group', 'mb_per_s'))} MB/s for {show(r.median(s, 'full-group', 'cpu_s_per_gb'))} CPU s/GB"
+                    for s in both)
     return (f"With a consumer group reading along, Sluice stores {ours} and syncs before every acknowledgement; "
             f"Kafka {data['kafka']} stores {theirs} and does not.\n\n![End-to-end p50 and p99 against load]({chart})\n\n"
             + table(["With default settings", *map(plots.name_of, both), "Rounds"], rows))

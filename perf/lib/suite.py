@@ -57,7 +57,8 @@ STEPS = {
     "burst-1000": Step("full", "a burst after a rest, 1,000 partitions", shared(1000), sustained.burst),
     "full-1000": Step("full", "1,000 partitions", shared(1000), full()),
     "deferred-1000": Step("full", "1,000 partitions, `flush.ms=1000`", Topic("deferred", 1000), sustained.deferred),
-    **{codec: Step("acknowledged", f"{codec}, 200 B records", shared(24), acknowledged(f"record.bytes=200 compression={codec}"))
+    **{codec: Step("acknowledged", f"{codec}, 200 B records, 64 KiB batches", shared(24),
+                   acknowledged(f"batch.bytes=64k record.bytes=200 compression={codec}"))
        for codec in CODECS},
     "small": Step("acknowledged", "100 B records", shared(24), acknowledged("record.bytes=100")),
     "batch-128k": Step("acknowledged", "128 KB batches", shared(24), acknowledged("batch.bytes=128000")),

@@ -85,6 +85,10 @@ def steady_load(run: steps.Runner, subject: Subject, args: list[str], seconds: f
     raw, samples = sampled_load(run, subject, [*args, f"warmup.s={warm:.3f}", f"duration.s={seconds:.3f}"], warm + seconds)
     first, last = [s for in_warm_up, s in samples if in_warm_up][-1], samples[-1][1]
     result, stored = steps.summary(raw), raw["produced"]["bytes"]
+    result["acknowledged_mb_per_s"] = result["mb_per_s"]
+    result["cpu_s_per_gb"] = (last.cpu_s - first.cpu_s) * 1e9 / stored if stored else None
+    result["best_mb_per_s"] = max(row["mb_per_s"]
+                                  for row, (in_warm_up, _) in zip(raw["series"], samples, strict=False) if not in_warm_up)
     if on_disk:
         stored = max(stored - (last.dirty - first.dirty), 0)
         result["mb_per_s"] = stored / 1e6 / raw["seconds"]
@@ -155,7 +159,8 @@ def acknowledged(keys: str, share: float = 0.8) -> Load:
 
     def step(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
         args, seconds = prepared(run, subject, *topic, ["producers=4", *keys.split()]), run.scale * share
-        return steady_load(run, subject, args, seconds, seconds * (1.25 if is_upstream(subject.name) else 0.5))
+        seconds *= 2 if is_upstream(subject.name) else 1  # the kernel's write-back comes in bursts of seconds
+        return steady_load(run, subject, args, seconds, seconds / 2)
 
     return step
 
@@ -250,7 +255,7 @@ def bare_write(run: steps.Runner, subject: Subject, _topic: Topic) -> Result:
 
 def warm(run: steps.Runner, subject: Subject, seconds: float) -> None:
     """Many small produce, fetch and commit requests warm a JVM's compilers, and leave little to sync. It creates the offsets topic too."""
-    rate = 200 if subject.name == "upstream-synced" else 20000
+    rate, groups = (100, 0) if subject.name == "upstream-synced" else (20000, 1)
     args = prepared(run, subject, "warm", 8, ["producers=4", "record.bytes=100", f"rate={rate}", "spread=sticky", "linger.ms=1"])
-    run.bench(subject, [*args, *in_groups(1), "commit.ms=100", f"duration.s={seconds}"], seconds)
+    run.bench(subject, [*args, *in_groups(groups), "commit.ms=100", f"duration.s={seconds}"], seconds)
     sync(subject)
