@@ -95,6 +95,7 @@ def problems(data):
         found = ["error" in step and f"failed ({step['error']})", "skipped" in step and f"skipped ({step['skipped']})",
                  r.get("unanswered") and f"{r['unanswered']} records were not acknowledged",
                  r.get("records_per_s", 0) < 0.95 * r.get("rate", 0) and "the broker did not keep up",
+                 r.get("catchup_mb_per_s") and r["read_amplification"] < 0.95 and "part of the backlog came from memory",
                  r.get("generator_late") and f"the generator was late (p99 {r['late']['p99'] / 1e3:.1f} ms)",
                  r.get("stolen_percent", 0) > STOLEN and f"steal time was {r['stolen_percent']:.0f} %"]
         if any(found):

@@ -80,7 +80,7 @@ SMALL_REQUESTS = ("many-clients", "fan-out")
 
 DISK_BOUND: Plan = {
     "sluice": once(*LOADS, "catch-up", *DISK_RATES, *MORE_RATES) | HEADLINE | {"write": 3},
-    "sluice-before": once("load-70", "load-90", "catch-up", *DISK_RATES, *MORE_RATES),
+    "sluice-before": once("load-90", *DISK_RATES, *MORE_RATES),
     "upstream": once(*LOADS, "catch-up", *DISK_RATES) | HEADLINE,
     "upstream-synced": once("full-12"),
     "sluice-cached": once("full-12"),
@@ -88,9 +88,9 @@ DISK_BOUND: Plan = {
 CPU_BOUND: Plan = {
     "sluice-16": once("idle"),
     "sluice-before": once(*SMALL_REQUESTS),
-    "sluice": once("write", "load-10", "load-90", *SMALL_REQUESTS, *CPU_RATES),
+    "sluice": once("write", *SMALL_REQUESTS, *CPU_RATES),
     "sluice-2": once(*SMALL_REQUESTS, *CPU_RATES),
-    "upstream": once("load-10", "load-90", *SMALL_REQUESTS, *CPU_RATES),
+    "upstream": once(*SMALL_REQUESTS, *CPU_RATES),
 }
 QUICK = (*HEADLINE, *CPU_RATES)
 WITHOUT_GOAL = ("write", "load-10", "load-40", "full-group")
