@@ -407,8 +407,10 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
         journal_recycle(s->journal, generation);
     if (!rc && s->producer_file)
         rc = producer_file_commit(s->producer_file);
-    if (!rc)
+    if (!rc) {
+        store_refill_ballast(s->store);
         store_reserve_checkpoint(s->store, s->cfg.shard, whole_bytes);
+    }
     return rc;
 }
 

@@ -270,7 +270,11 @@ static int begin(struct meta *m, char *err, size_t cap)
     if (m->kraft_version < 0)
         m->kraft_version = fresh && !m->has_bootstrap;
     warn_of_others(m);
-    int rc = write_quorum_state(m);
+    uint64_t since = reactor_now(m->r);
+    int rc;
+    do
+        rc = write_quorum_state(m);
+    while (meta_start_awaits_space(m, rc, since));
     if (!rc)
         rc = append_control(m);
     if (!rc && state_feature(m, "metadata.version") == 0)

@@ -9,7 +9,7 @@
 
 // One batch to the metadata log; returns when it is durable. The offsets are known beforehand: nobody else
 // appends there.
-int meta_append_batch(struct meta *m, const uint8_t *batch, size_t n, uint32_t count)
+static int append_once(struct meta *m, const uint8_t *batch, size_t n, uint32_t count)
 {
     struct meta_wait w = {0};
     struct shard_append_part part = {
@@ -36,6 +36,27 @@ int meta_append_batch(struct meta *m, const uint8_t *batch, size_t n, uint32_t c
     m->next_offset += count;
     m->standalone->snapshot_bytes += (int64_t)n;
     return 0;
+}
+
+bool meta_start_awaits_space(struct meta *m, int rc, uint64_t since)
+{
+    static const uint64_t PATIENCE_NS = 3000000000, PAUSE_NS = 130000000, BORROWED_BYTES = 128 << 10;
+    if (rc != -ENOSPC || !m->beginning || reactor_now(m->r) - since > PATIENCE_NS)
+        return false;
+    fiber_sleep(PAUSE_NS);
+    if (store_borrow_ballast(m->store, BORROWED_BYTES, false))
+        store_end_borrowing(m->store); // the log's segment may need it; a checkpoint takes it back
+    return true;
+}
+
+int meta_append_batch(struct meta *m, const uint8_t *batch, size_t n, uint32_t count)
+{
+    uint64_t since = reactor_now(m->r);
+    int rc;
+    do
+        rc = append_once(m, batch, n, count);
+    while (meta_start_awaits_space(m, rc, since));
+    return rc;
 }
 
 static int append(struct meta *m, const struct raft_record *v, uint32_t count)

@@ -74,4 +74,9 @@ void dirs_note_offline(struct meta *m, uint32_t dir);
 void dirs_offline(struct meta *m); // the task that appends the records for it
 int dirs_assign(struct meta *m, const struct move_assignment *a);
 
+// Fiber. Pauses and returns true if a write at startup, first tried at `since`, found no space and should be tried again. The shards
+// are allocating journal files and the ballast then. They can take exactly what the last run has freed, so this borrows from the
+// ballast; and one that does not fit holds all free space until it is removed.
+bool meta_start_awaits_space(struct meta *m, int rc, uint64_t since);
+
 #endif

@@ -61,8 +61,14 @@ static int end(void **state)
     return 0;
 }
 
+static void (*after_boot)(void);
+
 static bool up(void *arg)
 {
+    if (after_boot && *broker_booted(b)) {
+        after_boot();
+        after_boot = NULL;
+    }
     return broker_serving(b) || broker_error(b, NULL);
 }
 
@@ -306,9 +312,39 @@ static void test_broken_under_it(void **state)
     stop();
 }
 
+static uint64_t full_after_ns;
+
+static void free_space(void *arg)
+{
+    sim_disk_set_capacity(host, 0);
+}
+
+static void take_space(void *arg)
+{
+    sim_disk_set_capacity(host, 1);
+    sim_at(w, SEC / 5, free_space, NULL);
+}
+
+static void take_space_soon(void)
+{
+    sim_at(w, full_after_ns, take_space, NULL);
+}
+
+// On ext4 a journal file or a ballast that does not fit holds all free space until it is removed.
+static void registers_when_space_returns(void **state)
+{
+    for (full_after_ns = 0; full_after_ns < 3000000; full_after_ns += 500000) {
+        after_boot = take_space_soon;
+        serves("/a", NULL);
+        sim_run(w, SEC, NULL, NULL);
+        stop();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(registers_when_space_returns, make, end),
         cmocka_unit_test_setup_teardown(test_formatted_together, make, end),
         cmocka_unit_test_setup_teardown(test_strangers, make, end),
         cmocka_unit_test_setup_teardown(test_metadata_elsewhere, make, end),
