@@ -2,6 +2,7 @@
 // is handed out at once; what is not, a fiber waits for. Nothing here waits for memory: a read that gets none ends with -ENOMEM.
 #include "engine/base/sort.h"
 #include "engine/log/segment/cache.h"
+#include "engine/log/segment/retained.h"
 #include "engine/log/stream.h"
 
 #include <errno.h>
@@ -37,7 +38,7 @@ static int copy_cached(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n
 {
     struct cache *c = s->log->env->cache;
     int rc = reads ? segment_open(s, false) : 0;
-    while (n && !rc && !segment_peek(s, pos, dst, n)) {
+    while (n && !rc && !retained_peek(s, pos, dst, n)) {
         struct cache_entry *e =
             reads ? cache_want(c, s, pos, header_read_end(s, pos, n)) : cache_ready(c, s, pos, pos + 1);
         if (!e)
@@ -230,7 +231,7 @@ static void stream_goes_on(struct log *l, struct segment *s, uint32_t pos, const
         *st = (struct stream){
             .file_id = next->file_id, .offset = st->offset, .window = st->window, .advanced = true};
     }
-    if (!s->sealed && st->pos >= s->mem_start) // it has caught up, and needs no share of the read-ahead
+    if (!s->sealed && st->pos >= retained_start(s)) // it has caught up, and needs no share of the read-ahead
         st->window = 0;
     stream_put(l, st);
 }
@@ -272,9 +273,10 @@ static int collect(struct segment *s, uint32_t pos, uint32_t n, uint32_t first, 
                    const struct stream *st)
 {
     struct cache *c = s->log->env->cache;
+    uint32_t in_memory = retained_secure(s, pos, n);
     int rc = rd->ticket && !cache_admit(c, rd->ticket, first) ? -ENOMEM : 0;
-    while (!rc && rd->bytes < n && pos + rd->bytes < s->mem_start) {
-        uint32_t at = pos + rd->bytes, upto = SL_MIN(pos + n, s->mem_start);
+    while (!rc && rd->bytes < n && pos + rd->bytes < in_memory) {
+        uint32_t at = pos + rd->bytes, upto = SL_MIN(pos + n, in_memory);
         struct cache_entry *e = cache_want(c, s, at, upto);
         rc = e ? piece_add(rd, e, at, within(e, at, upto - at), st) : -ENOMEM;
         if (rc && e)
@@ -415,7 +417,7 @@ bool log_read_cached(struct log *l, struct segment *s, struct log_read *rd)
     uint32_t pos = st.pos, n = read_size(s, rd, pos, (uint32_t)end, &b);
     if (!n)
         return true;
-    if (!cache_has(l->env->cache, s, pos, SL_MIN(pos + n, s->mem_start)) ||
+    if (!cache_has(l->env->cache, s, pos, SL_MIN(pos + n, retained_secure(s, pos, n))) ||
         !cache_allow(l->env->cache, b.size))
         return false;
     rd->err = collect(s, pos, n, b.size, rd, &st);

@@ -65,7 +65,6 @@ struct log {
     bool direct;                   // its batches go direct now
     struct defer defer;
     struct dirty dirty;
-    struct log_reader readers[LOG_READERS];
     struct fiber_mutex io_lock; // one write-back, checkpoint, seal or close at a time
     // One roll, opening or growth of the active segment at a time, beside a write-back: appends wait for this one only.
     // Nobody waits for memory while holding either.
@@ -173,7 +172,7 @@ int log_read_cold(struct log *l, struct log_read *rd);
 // Serves `rd` from what is in memory of `s`, in the cold cache or not, without suspension; where its reader goes on is known.
 // False: that needs the file.
 bool log_read_cached(struct log *l, struct segment *s, struct log_read *rd);
-// Pieces of extents for [pos, pos + n) of a segment, all of it in the tail's memory. 0 or -ENOMEM.
+// Pieces of extents for [pos, pos + n) of a segment, all of it in memory and secured (retained.h). 0 or -ENOMEM.
 int log_add_pieces(struct segment *s, uint32_t pos, uint32_t n, struct log_read *rd);
 // Where reading below `limit` ends in segment `s`. Only ends that the log knows are exact positions; another limit (the
 // last stable offset) is found by walking. Returns the position or -EAGAIN when that needs the file.

@@ -1,6 +1,7 @@
 // Reading: from extents at once, else from the file (log_cold.c). Index hits are hints: each is verified at the batch header
 // it points to (S10); one that does not hold costs a rebuild of that segment's index, never a wrong answer.
 #include "engine/log/log_private.h"
+#include "engine/log/segment/retained.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -30,7 +31,7 @@ static int find_in_memory(struct segment *s, int64_t offset, uint32_t from, cons
 {
     uint8_t head[BATCH_HEADER_SIZE];
     for (uint32_t at = from; at < s->size; at += b->size) {
-        if (!segment_peek(s, at, head, sizeof(head)))
+        if (!retained_peek(s, at, head, sizeof(head)))
             return -EAGAIN;
         if (batch_parse(head, sizeof(head), b) == -EBADMSG || b->size > s->size - at)
             return -EAGAIN; // the way over the file knows older formats, too
@@ -61,12 +62,12 @@ static bool floor_position(const struct log *l, const struct segment *s, int64_t
 
 int log_add_pieces(struct segment *s, uint32_t pos, uint32_t n, struct log_read *rd)
 {
-    uint32_t k = segment_count_pieces(s, pos, n);
+    uint32_t k = retained_pieces(s, pos, n, NULL);
     struct log_piece *p = realloc(rd->pieces, (rd->pieces_n + k) * sizeof(*p));
     if (!p)
         return -ENOMEM;
     rd->pieces = p;
-    rd->pieces_n += segment_pieces(s, pos, n, p + rd->pieces_n, k);
+    rd->pieces_n += retained_pieces(s, pos, n, p + rd->pieces_n);
     rd->bytes += n;
     return 0;
 }
@@ -85,9 +86,9 @@ static int read_memory(struct log *l, struct segment *s, struct log_read *rd)
     uint32_t pos;
     if (s->base_offset >= rd->limit)
         return 0;
-    if (s->mem_start >= s->size)
+    if (retained_start(s) >= s->size)
         return s->size ? -EAGAIN : -ENOENT;
-    if (!floor_position(l, s, rd->offset, &hit) || hit.position < s->mem_start)
+    if (!floor_position(l, s, rd->offset, &hit) || hit.position < retained_start(s))
         return -EAGAIN;
     int rc = find_in_memory(s, rd->offset, hit.position, &hit, &pos, &b);
     if (rc)
@@ -107,6 +108,8 @@ static int read_memory(struct log *l, struct segment *s, struct log_read *rd)
         end = at;
     }
     uint32_t n = end > pos ? log_want_bytes(rd, pos, (uint32_t)end, &b) : 0;
+    if (pos < retained_secure(s, pos, n))
+        return -EAGAIN;
     rc = n ? log_add_pieces(s, pos, n, rd) : 0;
     if (!rc && pos + n == (uint32_t)end)
         l->hint = (struct log_mark){.offset = rd->limit, .seg = s, .pos = pos + n};

@@ -1,98 +1,94 @@
 #include "engine/log/recent.h"
 
 #include "engine/log/log_private.h"
+#include "engine/log/segment/retained.h"
 
-// A consumer's session timeout is 45 s, but one that is so slow gains little from memory.
-static const uint64_t READER_NS = 30ull * 1000 * 1000 * 1000;
+enum { EVICT_EXTENTS = 1024, RETURN_SLABS = 32 }; // at most, in one call
+// A shard whose retained records are all older than this has no claim to a share of the loans.
+static const uint64_t IDLE_NS = 600ull * 1000 * 1000 * 1000;
 
-void log_note_reader(struct log *l, uint64_t id, int64_t offset)
+// Takes it off the lru. One behind another extent, or one that is being written, comes back when that has changed.
+static void retain(struct log_env *env, struct extent *e)
 {
-    uint64_t now = reactor_now(l->env->r);
-    struct log_reader *own = NULL, *gone = NULL, *ahead = NULL;
-    for (struct log_reader *x = l->readers; x < l->readers + LOG_READERS && !own; x++) {
-        if (x->id == id)
-            own = x;
-        else if (x->until <= now)
-            gone = x;
-        else if (x->offset > (ahead ? ahead->offset : offset))
-            ahead = x;
-    }
-    struct log_reader *slot = own ? own : gone ? gone : ahead;
-    if (slot)
-        *slot = (struct log_reader){.id = id, .offset = offset, .until = now + READER_NS};
-}
-
-static bool is_needed(const struct extent *e)
-{
-    const struct segment *s = e->seg;
-    const struct log *l = log_of(s->log);
-    uint64_t now = reactor_now(l->env->r);
-    int64_t offset = INT64_MAX;
-    for (const struct log_reader *x = l->readers; x < l->readers + LOG_READERS; x++)
-        if (x->until > now)
-            offset = SL_MIN(offset, x->offset);
-    int64_t end = log_segment_end(l, s);
-    if (s->retired || offset >= (end < 0 ? l->appended.offset : end))
-        return false;
-    struct offset_position at;
-    (void)segment_index_peek(s, offset, &at);
-    return at.position < e->pos + e->len;
-}
-
-// Takes it off its list. One behind another extent, or one that is being written, comes back when that has changed.
-static uint32_t drop(struct extent *e)
-{
-    uint32_t cap = e->cap;
     list_remove(&e->lru);
-    return list_first(&e->seg->extents) == &e->node && segment_drop_first(e->seg) ? cap : 0;
+    if (list_first(&e->seg->extents) == &e->node && segment_retain_first(e->seg))
+        env->retained_at = reactor_now(env->r);
 }
 
-// A full pool has only small pieces left, so some of it stays free. Dirty and kept extents may fill the budget by themselves; the
-// newest half of it stays all the same.
-static bool is_old(const struct log_env *env, const struct extent *e)
+// Segments are also freed after the reactor is, so they do not update the gauge themselves.
+static void report(struct log_env *env)
 {
-    struct buf_pool_stats pool;
-    buf_pool_get_stats(env->tail_pool, &pool);
-    uint64_t budget = pool.limit - SL_MIN(pool.limit / 8, 2 * BUF_POOL_SLAB);
-    budget = env->recent_bytes ? SL_MIN(budget, env->recent_bytes) : budget;
-    return pool.in_use > budget && env->cleaned - e->cleaned_at >= budget / 2;
+    reactor_count(env->r, METRIC_RETAINED_BYTES, env->retained_bytes - env->retained_reported);
+    env->retained_reported = env->retained_bytes;
 }
 
 void log_env_trim(struct log_env *env)
 {
-    struct list_node *n;
-    while ((n = list_first(&env->lru))) {
+    struct buf_pool_stats pool;
+    buf_pool_get_stats(env->tail_pool, &pool);
+    // A full pool has only small pieces left, so some of it stays free.
+    uint64_t spare = SL_MIN(pool.limit / 8, 2 * BUF_POOL_SLAB), budget = pool.limit - spare;
+    budget = env->recent_bytes ? SL_MIN(budget, env->recent_bytes) : budget;
+    if (pool.in_use < budget / 4 * 3) // from here on, the pool gets memory ready to grow
+        return;
+    for (struct list_node *n; pool.in_use - env->retained_bytes > budget && (n = list_first(&env->lru));) {
         struct extent *e = list_entry(n, struct extent, lru);
-        if (!is_old(env, e))
-            return;
-        if (list_first(&e->seg->extents) == &e->node && is_needed(e)) {
-            list_remove(n);
-            list_push_back(&env->kept, n);
-        } else {
-            (void)drop(e);
-        }
+        if (env->cleaned - e->cleaned_at < budget / 2) // dirty extents may fill the budget by themselves
+            break;
+        retain(env, e);
     }
+    while (env->retained_bytes > env->retained_most)
+        (void)retained_evict(env);
+    for (int i = 0; i < EVICT_EXTENTS && !buf_pool_has_spare(env->tail_pool, spare) && retained_evict(env);
+         i++)
+        env->evicted = true;
+    report(env);
 }
 
-bool log_env_release_kept(struct log_env *env)
+// A refusal stands while the shard takes what the others return.
+static enum lender_need need_of(const struct log_env *env, const struct lender *l, uint64_t borrowed)
 {
-    list_foreach_safe(n, &env->kept)
-    {
-        if (is_needed(list_entry(n, struct extent, lru)))
-            continue;
-        list_remove(n);
-        list_push_front(&env->lru, n);
-    }
-    log_env_trim(env);
-    return !list_empty(&env->kept);
+    if (reactor_now(env->r) - env->retained_at >= IDLE_NS)
+        return LENDER_IDLE;
+    bool wants = env->evicted || env->claim.need == LENDER_REFUSED;
+    bool refused = wants && lender_left(l) < BUF_POOL_SLAB && borrowed + BUF_POOL_SLAB <= lender_share(l);
+    return refused ? LENDER_REFUSED : LENDER_ACTIVE;
 }
 
-// What is kept is older than anything else, so a reader that catches up cannot evict the tail (S13).
+static void return_loan(struct log_env *env, uint64_t keep)
+{
+    for (int i = 0; i < 4 * EVICT_EXTENTS; i++) {
+        struct buf_pool_stats pool;
+        buf_pool_get_stats(env->tail_pool, &pool);
+        if (pool.borrowed <= keep)
+            return;
+        if (pool.slabs_free)
+            (void)buf_pool_trim(env->tail_pool, (pool.slabs_free - 1) * BUF_POOL_SLAB);
+        else if (!retained_evict(env))
+            return;
+    }
+}
+
+bool log_env_balance(struct log_env *env, struct lender *lender)
+{
+    struct buf_pool_stats pool;
+    buf_pool_get_stats(env->tail_pool, &pool);
+    if (lender) {
+        lender_set_need(lender, &env->claim, need_of(env, lender, pool.borrowed));
+        uint64_t least = pool.borrowed - SL_MIN(pool.borrowed, RETURN_SLABS * BUF_POOL_SLAB);
+        return_loan(env, SL_MAX(lender_allowance(lender, &env->claim), least));
+    }
+    env->evicted = false;
+    report(env);
+    return env->retained_bytes || pool.borrowed || env->claim.need != LENDER_IDLE;
+}
+
 void log_env_reclaim(struct log_env *env, uint64_t bytes)
 {
-    struct list_node *n;
-    while (bytes && (n = list_first(list_empty(&env->kept) ? &env->lru : &env->kept))) {
-        uint32_t freed = drop(list_entry(n, struct extent, lru));
-        bytes -= SL_MIN(bytes, (uint64_t)freed);
+    while (bytes && !(list_empty(&env->retained) && list_empty(&env->lru))) {
+        if (list_empty(&env->retained))
+            retain(env, list_entry(list_first(&env->lru), struct extent, lru));
+        uint64_t freed = retained_evict(env);
+        bytes -= SL_MIN(bytes, freed);
     }
 }

@@ -3,6 +3,7 @@
 
 #include "engine/log/log_private.h"
 #include "engine/log/segment/cache.h"
+#include "engine/log/segment/retained.h"
 
 #include <errno.h>
 #include <string.h>
@@ -20,7 +21,7 @@ static struct segment *segment_of(const struct log *l, const struct log_span *sp
 // Returns how many bytes, at most to the end of one extent of the cache.
 static uint32_t copy_some(struct segment *s, uint32_t pos, uint8_t *to, uint32_t n)
 {
-    if (segment_peek(s, pos, to, n))
+    if (retained_peek(s, pos, to, n))
         return n;
     struct cache_entry *e = cache_ready(s->log->env->cache, s, pos, pos + 1);
     if (!e)

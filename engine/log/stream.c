@@ -1,6 +1,7 @@
 #include "engine/log/stream.h"
 
 #include "engine/log/segment/cache.h"
+#include "engine/log/segment/retained.h"
 
 #include <stdlib.h>
 
@@ -108,7 +109,7 @@ void stream_read_ahead(struct log *l, struct segment *s, struct stream *st, uint
     uint64_t share = SL_MIN(c->limit, c->fair_limit) / 2 / (l->env->streams_ahead + 1);
     if (share < 2 * (uint64_t)step)
         return;
-    uint64_t to = SL_MIN(from + SL_MIN((uint64_t)st->window, share), (uint64_t)s->mem_start);
+    uint64_t to = SL_MIN(from + SL_MIN((uint64_t)st->window, share), (uint64_t)retained_start(s));
     for (uint32_t at = SL_MAX(from, st->ahead); at < to; st->ahead = at) {
         // Where appends go on an extent is read when it is whole, or asked for.
         bool there = s->sealed || SL_ALIGN_DOWN(at, step) + step <= s->mem_start;

@@ -60,7 +60,7 @@ const char *mirror_pin_broken(const struct mirror_pin *pin, const struct kp_meta
                               const mirror_topic_metadata *topic, struct arena *a);
 
 // ---- last_record.c ---------------------------------------------------------------------------------------------------
-// A fetch of the target's records is first sent as a lookup, for which the broker keeps nothing in memory. That does not wait for the
+// A fetch of the target's records is first sent as a lookup, which waits for no records. That does not wait for the
 // remote store either. So after an empty response it is repeated as one that waits, up to MIRROR_LOOKUP_TRIES in all.
 enum { MIRROR_LOOKUP_TRIES = 7 };
 static inline void mirror_lookup_wait(struct kp_fetch_request *req)

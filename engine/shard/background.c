@@ -268,8 +268,8 @@ static void background_tick(struct timer *t)
         background_fail(s, "another shard of the directory", store_failed(s->store));
     writeback_look(s);
     background_check_checkpoint(s);
-    bool again = log_env_release_kept(&s->env);
-    again |= iosched_report(&s->env.sched);
+    log_env_trim(&s->env);
+    bool again = iosched_report(&s->env.sched);
     // An idle shard does not tick: appends arm the timer again.
     if (!s->stopping && !s->env.failed && (again || appends_wait(s)))
         timer_set(s->r, t, reactor_now(s->r) + BACKGROUND_NS);
@@ -531,6 +531,7 @@ static void stop_one(struct shard *s)
     timer_cancel(s->r, &s->background);
     timer_cancel(s->r, &s->disk.tick);
     timer_cancel(s->r, &s->decay);
+    timer_cancel(s->r, &s->offer);
     cache_stop(s->env.cache);
     acks_stop(s);
     upkeep_stop(s);

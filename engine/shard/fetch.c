@@ -437,8 +437,6 @@ static bool part_read(struct fetch_run *run, struct shard_fetch_part *fp)
     if (!p)
         return true;
     p->use.fetches += !is_continued(run);
-    if (f->who.id && fp->fetch_offset >= e.local_start)
-        log_note_reader(p->log, f->who.id, fp->fetch_offset);
     int64_t limit = part_limit(f, p, &e);
     uint32_t max = fp->max_bytes > 0 ? (uint32_t)fp->max_bytes : 0;
     bool first = run->min_one && !run->bytes;

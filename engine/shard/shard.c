@@ -265,10 +265,15 @@ static void start_fiber(void *arg)
     shard_fiber_ends(s);
 }
 
+static bool pools_are_live(const struct shard *s)
+{
+    return !s->stopping && !s->env.cache->stopping;
+}
+
 static void pools_on_surplus(void *ctx)
 {
     struct shard *s = ctx;
-    if (!s->decay.armed && !s->stopping)
+    if (!s->decay.armed && pools_are_live(s))
         timer_set(s->r, &s->decay, reactor_now(s->r) + BUF_POOL_DECAY_NS);
 }
 
@@ -276,22 +281,46 @@ static void pools_decay(struct timer *t)
 {
     struct shard *s = SL_CONTAINER_OF(t, struct shard, decay);
     bool tail = buf_pool_decay(s->env.tail_pool), read = buf_pool_decay(s->env.read_pool);
-    if (tail || read)
+    if (log_env_balance(&s->env, s->cfg.tail_lender) || tail || read)
         pools_on_surplus(s);
 }
 
-// `most`: what it may grow to.
-static struct buf_pool *pool_make(struct shard *s, uint64_t bytes, uint64_t most, struct lender *lender)
+static void pools_on_idle(void *ctx)
 {
-    struct buf_pool_config c = {.limit = bytes,
-                                .most = s->cfg.growth_bytes ? SL_MIN(most, s->cfg.growth_bytes) : most,
-                                .max_large = 128u << 20,
-                                .keep_free = 8u << 20,
-                                .lender = lender,
-                                .prefault = s->cfg.prefault,
-                                .ahead = SLABS_AHEAD,
-                                .on_surplus = pools_on_surplus,
-                                .ctx = s};
+    struct shard *s = ctx;
+    if (!s->offer.armed && pools_are_live(s))
+        timer_set(s->r, &s->offer, reactor_now(s->r) + BUF_POOL_OFFER_NS);
+    pools_on_surplus(s); // for log_env_balance
+}
+
+static void pools_offer(struct timer *t)
+{
+    struct shard *s = SL_CONTAINER_OF(t, struct shard, offer);
+    bool tail = buf_pool_offer(s->env.tail_pool), read = buf_pool_offer(s->env.read_pool);
+    if (tail || read)
+        pools_on_idle(s);
+}
+
+// `most`: what it may grow to for a large batch.
+static struct buf_pool *pool_make(struct shard *s, uint64_t bytes, uint64_t most, struct lender *lender,
+                                  uint64_t offer_above)
+{
+    uint64_t with_loans = bytes + (lender ? lender->limit : 0);
+    most = SL_MAX(most, with_loans);
+    struct buf_pool_config c = {
+        .limit = bytes,
+        .most = s->cfg.growth_bytes ? SL_MIN(most, s->cfg.growth_bytes) : most,
+        .max_large = 128u << 20,
+        .keep_free = SL_MIN(SL_MAX(SL_ALIGN_DOWN(with_loans / 32, BUF_POOL_SLAB), 4 * BUF_POOL_SLAB),
+                            32 * BUF_POOL_SLAB),
+        .keeps_loan = true,
+        .offer_above = offer_above,
+        .on_idle = pools_on_idle,
+        .lender = lender,
+        .prefault = s->cfg.prefault,
+        .ahead = SLABS_AHEAD,
+        .on_surplus = pools_on_surplus,
+        .ctx = s};
     return buf_pool_create(&c);
 }
 
@@ -365,6 +394,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     list_init(&s->resends);
     s->slice_work.run = append_run_slices;
     timer_init(&s->decay, pools_decay);
+    timer_init(&s->offer, pools_offer);
     background_init(s);
     acks_init(s);
     upkeep_init(s);
@@ -374,6 +404,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     s->env.indexes.limit = cfg->index_bytes ? cfg->index_bytes : UINT64_MAX;
     s->env.files.max = cfg->files_max;
     s->env.recent_bytes = cfg->recent_bytes;
+    s->env.retained_most = cfg->retain_bytes;
     if (cfg->disk)
         s->env.sched.disk = cfg->disk;
     writeback_init(s);
@@ -384,9 +415,9 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     defer_env_init(&s->env, cfg->dirty_bytes,
                    &(struct defer_owner){.ctx = s, .flushed = acks_on_flushed, .resume = append_on_room});
     uint64_t most = cfg->largest_batch ? READ_MOST : 0; // others' segments may have larger ones than may come
-    s->env.tail_pool =
-        pool_make(s, cfg->tail_pool_bytes, 2 * (uint64_t)cfg->largest_batch + BUF_POOL_SLAB, NULL);
-    s->env.read_pool = pool_make(s, cfg->read_pool_bytes, most, cfg->read_lender);
+    s->env.tail_pool = pool_make(s, cfg->tail_pool_bytes, 2 * (uint64_t)cfg->largest_batch + BUF_POOL_SLAB,
+                                 cfg->tail_lender, 0);
+    s->env.read_pool = pool_make(s, cfg->read_pool_bytes, most, cfg->read_lender, cfg->read_pool_bytes);
     if (s->env.read_pool)
         s->env.cache = cache_make(s);
     if (s->env.tail_pool && s->env.cache &&
@@ -531,6 +562,8 @@ void shard_destroy(struct shard *s)
     if (s->slice.converting)
         free(convert_end(&s->slice.converter));
     convert_ctx_destroy(&s->slice.convert);
+    if (s->cfg.tail_lender)
+        lender_set_need(s->cfg.tail_lender, &s->env.claim, LENDER_IDLE);
     if (s->env.tail_pool)
         buf_pool_destroy(s->env.tail_pool);
     if (s->env.read_pool)

@@ -184,8 +184,7 @@ struct shard_reader {
     int32_t broker;   // of a follower,
     int64_t broker_epoch; // and -1 if it does not say
     uint64_t rack;        // of a consumer: shard_rack
-    uint64_t id;          // the same in each of its fetches, for which recent records are kept; 0: none are
-    uint64_t connection;  // likewise, for which the shard notes where a fetch stopped; 0: it does not
+    uint64_t connection; // the same in each fetch; the shard notes where the last one stopped; 0: it does not
 };
 // A rack by its name; 0: none.
 static inline uint64_t shard_rack(const char *name, size_t n)
@@ -402,9 +401,11 @@ struct shard_config {
     void (*offline)(void *arg,
                     struct shard *s); // its directory failed: on its reactor, at most once; NULL: nobody asks
     uint64_t tail_pool_bytes, read_pool_bytes;
+    struct lender *tail_lender; // lends to the tail pool, and outlives the shard; NULL: nobody does
     struct lender *read_lender; // lends to the read pool, and outlives the shard; NULL: nobody does
-    uint64_t recent_bytes;      // of the tail pool, for records that no reader waits for (recent.h); 0: all
-    struct disk *disk; // shared by the shards on its volume, and outlives them; NULL: it has one alone
+    uint64_t recent_bytes; // of the tail pool, for records that the kernel cannot reclaim (recent.h); 0: all
+    uint64_t retain_bytes; // and at most for older ones; 0: none are kept
+    struct disk *disk;     // shared by the shards on its volume, and outlives them; NULL: it has one alone
     // The largest batch that may come. What the journal's files or the pools have too little for makes them grow when it
     // comes, and they stay so. 0: what they have is the limit.
     uint32_t largest_batch;

@@ -209,7 +209,7 @@ struct shard {
     uint64_t converted_bytes;                         // in memory
     struct slice slice;
     struct decompress_ctx ctx;
-    struct timer background, expiry, retention, trash, cleaner, decay;
+    struct timer background, expiry, retention, trash, cleaner, decay, offer;
     struct disk_watch disk;
     struct { // caching.c
         bool stale, writing;

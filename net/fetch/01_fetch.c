@@ -358,11 +358,8 @@ static void limits_set(struct fetch_state *st, const struct kp_fetch_request *m)
 {
     int32_t replica = st->r->version >= 15 ? m->replica_state.replica_id : m->replica_id;
     st->as_node = replica != -1 && replica != -2;
-    // A fetch that waits for no bytes and no time is a lookup, as of a mirror's last record. No memory is kept for its sender.
-    bool follows = m->min_bytes > 0 || m->max_wait_ms > 0;
     uint64_t id = st->r->conn->id * REACTOR_MAX + reactor_id(st->r->net->r) + 1;
     st->who = (struct shard_reader){.follower = replica >= 0,
-                                    .id = follows ? id : 0,
                                     .connection = id,
                                     .any_replica = replica == API_DEBUGGING_REPLICA ||
                                                    (replica < 0 && st->r->version >= RACKS_SINCE),

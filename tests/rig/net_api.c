@@ -168,7 +168,6 @@ static void rig_unpin(struct rig_shard *s, struct shard_pins *pins)
 static void rig_fetch(struct rig_shard *s, struct shard_fetch *f)
 {
     s->fetches++;
-    s->reader = f->who.id;
     bool good = rig_fetch_read(s, f);
     if (!f->watch_key)
         return;

@@ -47,7 +47,6 @@ struct rig_shard {
     uint32_t index;
     struct rig_watch watches[64];
     uint32_t pins, fetches, pushes, unwatches, read; // read: answers that it was told of
-    uint64_t reader;                                 // the id in the last fetch
     bool goes_on;                                    // watches wait on behind what they brought
     struct shard_fired_key fired_keys[64];
     struct shard_fired fired;

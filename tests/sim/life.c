@@ -103,6 +103,7 @@ static int make_shards(struct life *l)
                                  .writeback_age_ms = k->writeback_ms,
                                  .writeback_gap_ms = l->r->seed % 4 < 2 ? 20 : 0,
                                  .recent_bytes = l->r->seed % 5 < 3 ? 32 << 10 : 0,
+                                 .retain_bytes = l->r->seed % 5 * (48 << 10),
                                  .retention_check_ms = l->r->calm ? 0 : k->retention_ms,
                                  .cleaner_backoff_ms = l->r->calm ? 0 : k->cleaner_ms,
                                  .compactor = {k->map_bytes, 0.9, 1e9, .budget = &l->cleaner_budget},

@@ -101,6 +101,21 @@ static uint64_t divide_read_cache(struct broker *b, const struct memory_plan *pl
     return reserve;
 }
 
+// Of all shards' recent records, those that the kernel cannot reclaim.
+static uint64_t newest_bytes(const struct memory_plan *plan)
+{
+    return SL_MIN(plan->pool / 2, UINT64_C(128) << 20);
+}
+
+// Returns the memory for recent records that each of `n` shards has for itself. That covers all that appends need, so none waits
+// for a loan.
+static uint64_t divide_recent(struct broker *b, const struct memory_plan *plan, uint32_t n)
+{
+    uint64_t reserves = SL_MAX(2 * plan->dirty + newest_bytes(plan), plan->recent / 4);
+    b->tail_lender.limit = n > 1 ? plan->recent - SL_MIN(reserves, plan->recent) : 0;
+    return (plan->recent - b->tail_lender.limit) / n;
+}
+
 // What the shards of all directories have in common. Each directory has its share of the memory, so that one that fails keeps
 // no other's.
 static int shards_make(struct broker *b, void (*ready)(void *, int))
@@ -109,11 +124,12 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
     uint32_t n = 0;
     for (uint32_t i = 0; i < b->dirs_n; i++)
         n += dir_up(&b->dirs[i]) ? b->dirs[i].shards_n : 0;
-    uint64_t pool = (uint64_t)cfg_int(c, CFG_SLUICE_POOL_BYTES) / n;
     const struct memory_plan plan = memory_plan_of(c);
     struct shard_config sc = {
-        .tail_pool_bytes = plan.recent / n,
-        .recent_bytes = pool / 2,
+        .tail_pool_bytes = divide_recent(b, &plan, n),
+        .tail_lender = &b->tail_lender,
+        .recent_bytes = newest_bytes(&plan) / n,
+        .retain_bytes = plan.recent - newest_bytes(&plan),
         .read_pool_bytes = divide_read_cache(b, &plan, n),
         .read_lender = &b->read_lender,
         .largest_batch = (uint32_t)cfg_int(c, CFG_SOCKET_REQUEST_MAX_BYTES), // none comes in a larger request

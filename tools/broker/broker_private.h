@@ -79,6 +79,7 @@ struct broker {
     struct net_limits *limits;
     struct net_budget budget;
     struct lender request_memory;
+    struct lender tail_lender; // what the shards borrow for recent records
     struct lender read_lender; // what the shards' read caches borrow
     struct cleaner_budget cleaner_budget;
     struct sasl_realm *realms;

@@ -2,7 +2,7 @@
 
 #include "engine/base/log.h"
 #include "engine/base/must.h"
-#include "engine/log/segment/segment.h"
+#include "engine/log/segment/retained.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -144,6 +144,7 @@ static void shelve(struct cache_entry *e, enum cache_class cls)
     e->cls = cls;
     list_push_back(&c->classes[cls], &e->node);
     c->evictable[cls] += e->e.cap;
+    buf_pool_set_idle(c->cfg.pool, e->e.mem, cls != CACHE_AHEAD);
 }
 
 // Its last holder has gone, or its read has ended.
@@ -166,6 +167,7 @@ static void hold(struct cache_entry *e)
     if (e->e.refs++)
         return;
     e->e.cache->pinned += e->e.cap;
+    buf_pool_set_idle(e->e.cache->cfg.pool, e->e.mem, false);
     unshelve(e);
 }
 
@@ -299,7 +301,8 @@ static struct cache_slot *slot_of(const struct cache *c, const struct segment *s
 
 // The entry with the byte at `pos`. If there is none, *upto is lowered to where the next one begins. Two entries share a block
 // only where mem_start lay within it.
-static struct cache_entry *find(const struct cache *c, const struct segment *s, uint32_t pos, uint32_t *upto)
+static struct cache_entry *look_up(const struct cache *c, const struct segment *s, uint32_t pos,
+                                   uint32_t *upto)
 {
     const struct cache_slot *slot = slot_of(c, s, pos);
     if (!slot)
@@ -313,6 +316,18 @@ static struct cache_entry *find(const struct cache *c, const struct segment *s, 
             return e;
     }
     return NULL;
+}
+
+// The same, but an entry whose memory the kernel has reclaimed is dropped.
+static struct cache_entry *find(const struct cache *c, const struct segment *s, uint32_t pos, uint32_t *upto)
+{
+    struct cache_entry *e;
+    while ((e = look_up(c, s, pos, upto)) && !buf_pool_secure(c->cfg.pool, e->e.mem)) {
+        count(c, METRIC_RECLAIMED_BYTES, e->e.cap);
+        unindex(e);
+        maybe_free(e);
+    }
+    return e;
 }
 
 // Where the pool has only small pieces left, a reader takes one of those. Read-ahead takes the place of nothing that somebody
@@ -443,7 +458,7 @@ void cache_discard(struct cache_entry *e)
 
 uint32_t cache_read_ahead(struct cache *c, struct segment *s, uint32_t pos)
 {
-    uint32_t upto = s->mem_start;
+    uint32_t upto = retained_start(s);
     uint64_t limit = SL_MIN(c->limit, c->fair_limit);
     if (gate_is_closed(&s->log->gate) || s->file < 0 || !list_empty(&c->waiting) ||
         c->ahead_bytes >= limit / 2 || c->ahead_bytes + c->pinned + c->promised >= limit / 4 * 3)

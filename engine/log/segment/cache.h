@@ -13,7 +13,8 @@
 // start when the I/O scheduler allows (engine/io/iosched.h).
 //
 // Eviction follows enum cache_class, oldest first, so a long scan takes the place of its own past only. An entry that a reader
-// holds stays. The tail's memory is another pool's.
+// holds stays. The tail's memory is another pool's. Once the cache exceeds its reserve, the kernel may reclaim entries that
+// have been used and are not held (engine/base/pool.h).
 //
 // The cache has a reserve, and borrows more from a lender that all shards share (engine/base/lender.h). A reader that finds no
 // memory and holds none may wait in a queue, with a ticket. It needs no fiber and no file meanwhile (cache_memory.c).
@@ -138,7 +139,7 @@ void cache_passed(struct cache_entry *e);
 void cache_discard(struct cache_entry *e);
 // Drops a hold.
 void cache_unhold(struct cache_entry *e);
-// Starts reading from `pos` (< mem_start) to the end of its extent at most, which nobody waits for yet. Returns the position up to
+// Starts reading from `pos` (< retained_start) to the end of its extent at most, which nobody waits for yet. Returns the position up to
 // which it does, or 0: not now (memory is short, the log is being closed).
 uint32_t cache_read_ahead(struct cache *c, struct segment *s, uint32_t pos);
 // Whoever the extent of `pos` was read ahead for does not come.

@@ -9,6 +9,7 @@
 
 enum { EXTENTS_MIN = 32, EXTENTS_RESERVED = 16 };  // that fit the cache with all loans, and without any
 enum { RETURN_SLABS = 16, RETURN_ENTRIES = 4096 }; // at most, in one turn
+enum { REUSE_ENTRIES = 16 };                       // at most, for one new entry
 enum { TRIES_MAX = 3 }; // of a ticket: promised memory may be lost to another shard's loan
 
 static const uint64_t LOAN_CHECK_NS = 100 * MS;
@@ -96,11 +97,20 @@ static void check_loan(struct timer *t)
         timer_set(c->env->r, t, now_of(c) + LOAN_CHECK_NS);
 }
 
+static bool awaits_prefault(struct cache *c)
+{
+    struct buf_pool_stats pool;
+    if (buf_pool_has_spare(c->cfg.pool, BUF_POOL_SLAB))
+        return false;
+    buf_pool_get_stats(c->cfg.pool, &pool);
+    return pool.slabs_pending > 0;
+}
+
 uint8_t *cache_memory_take(struct cache *c, uint32_t bytes, enum cache_class last)
 {
     note_use(c);
-    // Nothing is borrowed to keep what a scan has left behind.
-    while (c->held + bytes > c->reserve && c->evictable[CACHE_ONCE] > c->reserve / 2)
+    // What one group has read stays for the others, unless the reactor would have to fault in new memory for that.
+    for (int i = 0; i < REUSE_ENTRIES && c->evictable[CACHE_ONCE] > c->reserve / 2 && awaits_prefault(c); i++)
         (void)cache_evict(c, CACHE_ONCE);
     do {
         uint8_t *mem = c->held + bytes <= c->limit ? buf_pool_alloc(c->cfg.pool, bytes, NULL) : NULL;

@@ -3,6 +3,7 @@
 #ifndef SLUICE_ENGINE_LOG_SEGMENT_ENV_H
 #define SLUICE_ENGINE_LOG_SEGMENT_ENV_H
 
+#include "engine/base/lender.h"
 #include "engine/io/fiber.h"
 #include "engine/io/iosched.h"
 #include "engine/log/segment/defer_env.h"
@@ -61,12 +62,17 @@ struct log_env {
     uint64_t next_file_id; // extent cache keys are never reused
     uint64_t dirty_bytes;  // appended, not yet written back, over all logs
     uint32_t dirty_logs;
-    struct list_node dirty, ripe; // logs with dirty bytes, oldest first (dirty.h)
-    uint32_t short_of_memory;     // fibers that wait for memory which write-back frees
-    struct list_node lru, kept;   // extents that are clean and may be dropped, oldest first (recent.h)
-    uint64_t cleaned;             // bytes of all extents that were put on `lru`
-    uint64_t recent_bytes;        // of the tail pool that may be used without a reader; 0: all
-    struct cache *cache;          // cold reads; its memory is read_pool
+    struct list_node dirty, ripe;   // logs with dirty bytes, oldest first (dirty.h)
+    uint32_t short_of_memory;       // fibers that wait for memory which write-back frees
+    struct list_node lru, retained; // extents that are clean and may be dropped, oldest first (recent.h)
+    uint64_t cleaned;               // bytes of all extents that were put on `lru`
+    uint64_t recent_bytes; // of the tail pool that the kernel cannot reclaim, beside dirty ones; 0: all
+    uint64_t retained_bytes, retained_reported; // of memory; and as the gauge has them
+    uint64_t retained_most;                     // bytes
+    uint64_t retained_at;                       // monotonic ns: when the last extent was retained
+    struct lender_claim claim;                  // to loans for the tail pool
+    bool evicted;        // appends have displaced retained extents since log_env_balance
+    struct cache *cache; // cold reads; its memory is read_pool
     // sequential readers of all logs (stream.h), the one that was here last at the end
     struct list_node streams;
     uint32_t streams_n;

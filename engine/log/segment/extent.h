@@ -13,7 +13,7 @@
 struct cache;
 struct extent {
     struct list_node node;             // on its segment's list, by position
-    struct list_node lru;              // on log_env.lru or log_env.kept when clean
+    struct list_node lru;              // on log_env.lru or log_env.retained when clean
     uint64_t cleaned_at;               // log_env.cleaned when it became clean
     struct segment *seg;               // NULL once it left the segment, and for extents of the cold cache
     struct cache *cache;               // of the cold cache (cache.h): NULL for the tail's
@@ -24,6 +24,7 @@ struct extent {
     uint32_t pos;
     uint32_t cap, len;
     uint32_t refs;
+    bool retained;    // its memory is idle while only its segment refers to it (retained.h)
     uint32_t pins;    // pieces of fetch responses among `refs` (engine/shard/pins.h)
     uint64_t *pinned; // while there are any: the sum in which `cap` counts
     int64_t

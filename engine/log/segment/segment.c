@@ -3,6 +3,7 @@
 
 #include "engine/base/crc32c.h"
 #include "engine/log/segment/cache.h"
+#include "engine/log/segment/retained.h"
 #include "engine/log/segment/trash.h"
 
 #include <errno.h>
@@ -46,6 +47,7 @@ void segment_forget_memory(struct segment *s)
     struct list_node *n;
     while ((n = list_first(&s->extents)))
         extent_leave(list_entry(n, struct extent, node));
+    retained_forget(s);
     cache_forget(s);
 }
 
@@ -235,13 +237,15 @@ static bool may_leave(const struct segment *s, const struct extent *e)
     return !s->writing || e->pos + e->cap <= SL_ALIGN_DOWN(s->flushed, (uint32_t)IO_BLOCK);
 }
 
-bool segment_drop_first(struct segment *s)
+bool segment_retain_first(struct segment *s)
 {
     struct extent *e = first_extent(s);
     if (!e || !may_leave(s, e))
         return false;
     s->mem_start = e->pos + e->len;
-    extent_leave(e);
+    list_remove(&e->node);
+    list_remove(&e->lru);
+    retained_add(s, e);
     // Reserved extents behind the end have no bytes: without the tail they would not be reached.
     while (s->mem_start == s->size && (e = first_extent(s)))
         extent_leave(e);

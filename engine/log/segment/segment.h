@@ -35,6 +35,12 @@ struct segment_cov {
     uint32_t from, to;
 };
 
+// v[first] to v[n - 1], by position (retained.h). All zeros if there are none.
+struct retained {
+    struct extent **v;
+    uint32_t first, n, cap;
+};
+
 struct segment {
     struct log_home *log;
     int64_t base_offset;
@@ -50,6 +56,7 @@ struct segment {
     uint32_t cov_n;
     uint32_t mem_start; // == size when nothing is in memory
     struct list_node extents;
+    struct retained retained;
     struct list_node cached;     // struct cache_entry: what the cold cache has of it
     struct list_node idle;       // on log_env.idle
     struct list_node files_node; // while its file is open
@@ -149,8 +156,8 @@ uint32_t segment_iov(struct segment *s, uint32_t from, uint32_t to, struct iovec
 bool segment_peek(struct segment *s, uint32_t pos, void *dst, uint32_t n);
 // `flushed` has moved on from `from`: the extents below it go on the lru.
 void segment_mark_clean(struct segment *s, uint32_t from);
-// Drops its first extent from memory, if that may leave. The next one may go on the lru.
-bool segment_drop_first(struct segment *s);
+// Moves the first extent of its tail to the retained ones, if that may leave. The next one may go on the lru.
+bool segment_retain_first(struct segment *s);
 // Reads [pos, pos + n) of the file through aligned memory into dst (n bytes, any alignment). Fiber.
 int segment_read_file(struct segment *s, uint32_t pos, void *dst, uint32_t n);
 

@@ -97,28 +97,6 @@ static void test_records_at_once(void **state)
     }
 }
 
-// The shard keeps records in memory for a reader with an id, until it has fetched them.
-static void test_a_lookup_is_no_reader(void **state)
-{
-    struct rig *t = rig_new();
-    struct meta_topic *mt = rig_topic(t, "a", 1);
-    struct conn *c = &t->conns[0];
-    rig_append(t, mt, 0, 5);
-    for (int waits = 3; waits >= 0; waits--) {
-        struct ask a;
-        ask_init(&a, mt);
-        ask_part(&a, 0, 2);
-        a.m.min_bytes = waits & 1;
-        a.m.max_wait_ms = waits & 2 ? 500 : 0;
-        ask_send(t, c, &a, 13);
-        assert_int_equal(peek(t, c, 13).responses[0].partitions[0].records.n, 300);
-        assert_int_equal(t->shards[shard_at(t, mt, 0)].reader != 0, waits != 0);
-        rig_drop(t, c);
-    }
-    rig_quiet(t);
-    rig_free(t);
-}
-
 static void test_waits_for_records(void **state)
 {
     struct rig *t = rig_new();
@@ -895,7 +873,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records_at_once),
-        cmocka_unit_test(test_a_lookup_is_no_reader),
         cmocka_unit_test(test_waits_for_records),
         cmocka_unit_test(test_deadline),
         cmocka_unit_test(test_asked_once),

@@ -1,4 +1,4 @@
-// When a shard uses its disk and its memory: turns of background work, paced commits, write-back, records kept for readers.
+// When a shard uses its disk and its memory: turns of background work, paced commits, write-back.
 #include "tests/rig/shard.h"
 
 enum { FIBERS = 50, PIECE = 64 << 10 };
@@ -159,55 +159,6 @@ static void leaving(struct broker *b)
 }
 T_BOTH(leaving, 72)
 
-// ---- recent records -----------------------------------------------------------------------------------------------------
-// `mib` more are produced while a reader stays at `offset`, if there is one.
-static void produce_past(struct broker *b, int mib, int64_t offset)
-{
-    for (int i = 0; i < mib; i++) {
-        if (offset >= 0)
-            log_note_reader(t_log(b, 0, 0), 7, offset);
-        produce_mib(b, 1);
-    }
-    fiber_sleep(T_SECOND / 5);
-}
-
-static void keep(struct broker *b)
-{
-    struct log_config c = t_log_config();
-    struct shard_fetch_part fp;
-    c.segment_bytes = 5 << 20;
-    assert_int_equal(t_open(b, 0, "keep", 1, &c), 0);
-    produce_past(b, 8, -1);
-    assert_in_range(in_use(b), 1 << 20, 4 << 20);
-
-    produce_past(b, 8, 8 * 16);
-    assert_in_range(in_use(b), 8 << 20, 12 << 20);
-    for (int64_t offset = 8 * 16; offset < 16 * 16; offset += 8)
-        free(t_fetch(b, 0, 0, offset, 1 << 20, 0, &fp));
-    assert_int_equal(metric_get(b->metrics, METRIC_COLD_READ_BYTES), 0);
-
-    produce_past(b, 1, 16 * 16); // it has caught up
-    assert_in_range(in_use(b), 1 << 20, 4 << 20);
-
-    produce_past(b, 24, 16 * 16); // it needs more than the pool has: the newest stay
-    free(t_fetch(b, 0, 0, 40 * 16, 1 << 20, 0, &fp));
-    assert_int_equal(metric_get(b->metrics, METRIC_COLD_READ_BYTES), 0);
-    assert_in_range(in_use(b), 12 << 20, 16 << 20);
-
-    fiber_sleep(31 * T_SECOND); // it has gone
-    assert_in_range(in_use(b), 1 << 20, 4 << 20);
-    t_verify_all(b, false);
-}
-
-static void kept_for_readers(struct broker *b)
-{
-    b->cfg.recent_bytes = 2 << 20;
-    t_boot_ok(b);
-    t_run(b, keep);
-    assert_int_equal(t_stop(b), 0);
-}
-T_SIM(kept_for_readers, 73)
-
 // ---- commits ------------------------------------------------------------------------------------------------------------
 enum { INTERVAL_US = 20000, APPENDS = 100 };
 
@@ -304,7 +255,7 @@ T_SIM(the_tail_outlives_a_checkpoint, 75)
 int main(void)
 {
     const struct CMUnitTest tests[] = {T_BOTH_ENTRIES(pacing), T_BOTH_ENTRIES(leaving),
-                                       T_SIM_ENTRY(kept_for_readers), T_SIM_ENTRY(only_patient_batches_wait),
+                                       T_SIM_ENTRY(only_patient_batches_wait),
                                        T_SIM_ENTRY(the_tail_outlives_a_checkpoint)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
