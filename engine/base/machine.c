@@ -100,6 +100,11 @@ static uint64_t take_memory(struct machine *m, enum machine_limit limit, uint64_
     return bytes;
 }
 
+static void take_available(struct machine *m, uint64_t limit, uint64_t available)
+{
+    m->ample &= available <= limit && available >= SL_MAX(limit / 2, 4096 * MIB);
+}
+
 /* ---- one group --------------------------------------------------------------------------------------------- */
 
 static void take_quota(struct machine *m, uint64_t quota, uint64_t period)
@@ -114,9 +119,13 @@ static void take_quota(struct machine *m, uint64_t quota, uint64_t period)
 static void take_group(struct machine *m, const char *root, const char *dir)
 {
     uint64_t a[2], b[2];
-    for (enum machine_limit i = MACHINE_MAX; i <= MACHINE_V1; i++)
-        if (read_numbers(root, dir, LIMITS[i].name, a) >= 1)
-            take_memory(m, i, a[0]);
+    for (enum machine_limit i = MACHINE_MAX; i <= MACHINE_V1; i++) {
+        if (read_numbers(root, dir, LIMITS[i].name, a) < 1 || !take_memory(m, i, a[0]))
+            continue;
+        bool known =
+            read_numbers(root, dir, i == MACHINE_V1 ? "memory.usage_in_bytes" : "memory.current", b) >= 1;
+        take_available(m, a[0], known ? a[0] - SL_MIN(a[0], b[0]) : 0);
+    }
     take_memory(m, MACHINE_V1_INHERITED,
                 read_labelled(root, dir, "memory.stat", "hierarchical_memory_limit "));
     if (read_numbers(root, dir, "cpu.max", a) == 2)
@@ -222,14 +231,16 @@ static uint32_t allowed_cores(void)
 void machine_read(struct machine *m, const char *root)
 {
     char line[4 * LINE];
-    *m = (struct machine){.allowed = allowed_cores()};
+    *m = (struct machine){.allowed = allowed_cores(), .ample = true};
     take_memory(m, MACHINE_PHYSICAL, read_labelled(root, "/proc", "meminfo", "MemTotal:") << 10);
+    take_available(m, m->memory, read_labelled(root, "/proc", "meminfo", "MemAvailable:") << 10);
     m->addresses =
         take_memory(m, MACHINE_ADDRESSES, read_labelled(root, "/proc/self", "limits", "Max address space"));
     take_memory(m, MACHINE_DATA, read_labelled(root, "/proc/self", "limits", "Max data size"));
     FILE *f = open_below(root, "/proc/self/mountinfo");
     while (f && fgets(line, sizeof(line), f))
         take_mount(m, root, line);
+    m->ample &= f && m->limit != MACHINE_V1_INHERITED; /* the use of that group may be hidden */
     if (f)
         fclose(f);
 }

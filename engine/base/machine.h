@@ -27,6 +27,8 @@ struct machine {
     uint64_t memory;          /* bytes that it may use, or that there are; 0: not known */
     enum machine_limit limit; /* what sets `memory` */
     uint64_t addresses;       /* bytes of address space that it may reserve beside that memory; 0: any */
+    bool
+        ample; /* the machine and each limited group have half of their memory available, and at least 4 GiB */
 };
 
 SL_EXTERN_C_BEGIN

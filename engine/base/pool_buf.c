@@ -262,18 +262,19 @@ static void buf_slab_seal(struct buf_pool *p, uint32_t i, bool sealed)
 static void buf_slab_requeue(struct buf_pool *p, struct buf_slab *s)
 {
     list_remove(&s->node);
-    if (!s->used || s->idle < s->used || s->offered || s->lost || !p->cfg.on_idle)
+    bool needed = s->used ? s->idle < s->used : p->free_slabs * BUF_POOL_SLAB <= p->cfg.keep_free;
+    if (needed || s->offered || s->lost || !p->cfg.on_idle)
         return;
     s->round = p->round;
     list_push_back(&p->to_offer, &s->node);
-    if (p->in_use > p->cfg.offer_above)
+    if (p->reserved > p->cfg.offer_above)
         p->cfg.on_idle(p->cfg.ctx);
 }
 
 /* Free blocks are marked too: a direct read into a page that is still offered could be lost. */
 __attribute__((no_sanitize_address)) static void buf_slab_offer(struct buf_pool *p, uint32_t i)
 {
-    buf_slab_seal(p, i, true);
+    buf_slab_seal(p, i, p->slabs[i].used > 0);
     for (uint32_t b = i * BLOCKS_PER_SLAB; b < (i + 1) * BLOCKS_PER_SLAB; b++) {
         p->blocks[b].saved = *buf_addr(p, b);
         *buf_addr(p, b) = MARK;
@@ -335,13 +336,13 @@ bool buf_pool_secure(struct buf_pool *p, const void *ptr)
 
 bool buf_pool_offer(struct buf_pool *p)
 {
-    if (p->in_use <= p->cfg.offer_above)
+    if (p->reserved <= p->cfg.offer_above)
         return false;
     for (int k = 0; k < OFFER_SLABS && !list_empty(&p->to_offer); k++) {
         struct buf_slab *s = list_entry(list_first(&p->to_offer), struct buf_slab, node);
         if (s->round == p->round)
             break;
-        SL_ASSERT(s->used && s->idle == s->used);
+        SL_ASSERT(s->idle == s->used);
         list_remove(&s->node);
         buf_slab_offer(p, (uint32_t)(s - p->slabs));
     }
@@ -427,7 +428,7 @@ static void buf_ahead_collect(struct buf_pool *p, bool all)
 static void buf_ahead_request(struct buf_pool *p)
 {
     uint32_t want = SL_MIN(p->ahead_want, p->active - p->free_slabs);
-    for (int k = 0; k < AHEAD_MAX && p->free_slabs + p->pending < want; k++) {
+    for (uint32_t k = 0; k < p->ahead_most && p->free_slabs + p->pending < want; k++) {
         struct buf_ahead *a = &p->ahead[k];
         if (a->slab != NO_BLOCK || !prefault_is_done(&a->job))
             continue;
@@ -485,6 +486,7 @@ static int buf_slab_close(struct buf_pool *p, uint32_t i)
     }
     SL_ASSERT(madvise(base, BUF_POOL_SLAB, MADV_DONTNEED) == 0);
     buf_list_remove(p, i * BLOCKS_PER_SLAB);
+    list_remove(&s->node);
     p->offered -= s->offered;
     s->registered = false;
     s->next_idle = p->idle;
@@ -636,7 +638,7 @@ void buf_pool_free(struct buf_pool *p, void *ptr, size_t n)
     int order = buf_order(n);
     uint32_t block = buf_block_of(p, ptr);
     struct buf_slab *s = &p->slabs[block / BLOCKS_PER_SLAB];
-    SL_ASSERT(p->blocks[block].order == order);
+    SL_ASSERT(p->blocks[block].state == BUF_USED && p->blocks[block].order == order);
     s->idle -= p->blocks[block].idle ? 1u << order : 0;
     SL_ASAN_POISON(ptr, bytes);
     p->blocks[block].state = BUF_INSIDE;

@@ -13,7 +13,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "engine/base/machine.h"
 #include "engine/base/page.h"
+#include "engine/base/prefault_watch.h"
 
 enum { STACK = 256 << 10, NODES_MAX = 1024 };
 enum { SLICE_NS = 100000 };
@@ -26,6 +28,8 @@ struct prefault {
     pthread_t thread;
     bool started;
     bool stop;
+    bool ample, asked; /* prefault_watch.h */
+    uint64_t asked_at;
     bool own_policy; /* the process has a memory policy, which is not to be changed */
     uint32_t node;   /* where this thread's memory comes from now */
 };
@@ -77,6 +81,16 @@ static void prefault_run(struct prefault *f, struct prefault_job *job)
         sem_post(tell); /* the job may be gone now */
 }
 
+static void prefault_watch(struct prefault *f)
+{
+    struct machine m;
+    if (!__atomic_load_n(&f->asked, __ATOMIC_ACQUIRE))
+        return;
+    machine_read(&m, "");
+    __atomic_store_n(&f->ample, m.ample, __ATOMIC_RELAXED);
+    __atomic_store_n(&f->asked, false, __ATOMIC_RELEASE);
+}
+
 void prefault_step(struct prefault *f)
 {
     struct prefault_job *job = __atomic_exchange_n(&f->head, NULL, __ATOMIC_ACQUIRE), *first = NULL;
@@ -89,8 +103,24 @@ void prefault_step(struct prefault *f)
     while (first) {
         job = first;
         first = job->next;
+        prefault_watch(f);
         prefault_run(f, job);
     }
+    prefault_watch(f);
+}
+
+bool prefault_memory_is_ample(struct prefault *f, uint64_t now)
+{
+    bool asked = __atomic_load_n(&f->asked, __ATOMIC_ACQUIRE);
+    uint64_t at = __atomic_load_n(&f->asked_at, __ATOMIC_RELAXED);
+    if (asked && now >= at + 3 * PREFAULT_WATCH_NS)
+        return false;
+    if (!asked && now >= at + PREFAULT_WATCH_NS) {
+        __atomic_store_n(&f->asked_at, now, __ATOMIC_RELAXED);
+        __atomic_store_n(&f->asked, true, __ATOMIC_RELEASE);
+        sem_post(&f->wake);
+    }
+    return __atomic_load_n(&f->ample, __ATOMIC_RELAXED);
 }
 
 /* sched_setattr(2), which the C library does not have yet. */

@@ -1,5 +1,6 @@
 // The storage service: message dispatch, the partition table, life cycle. See shard.h.
 #include "engine/base/canary.h"
+#include "engine/base/prefault_watch.h"
 #include "engine/log/journal/producer_file.h"
 #include "engine/log/segment/cache.h"
 #include "engine/io/shortage.h"
@@ -15,6 +16,7 @@
 // perf/BUDGET.md has the reasons for these sizes.
 enum { CACHE_EXTENT = 256 << 10, CACHE_READS = 8, CACHE_READS_LOW = 2 };
 enum { SLABS_AHEAD = 2 };
+enum { OFFER_BACKLOG = 32 << 20, OFFER_HURRY_NS = 1000 * 1000 };
 static const uint64_t READ_MOST = UINT64_C(2) << 30; // a batch is smaller
 enum { BALLAST_RECOVERY = 1 << 20, BALLAST_TICKS = 60 };
 static const uint64_t BALLAST_TICK_NS = 500ull * 1000 * 1000;
@@ -293,12 +295,33 @@ static void pools_on_idle(void *ctx)
     pools_on_surplus(s); // for log_env_balance
 }
 
+// Bytes that the call has offered.
+static size_t pool_offer(struct buf_pool *p, bool *more)
+{
+    struct buf_pool_stats before, after;
+    buf_pool_get_stats(p, &before);
+    *more |= buf_pool_offer(p);
+    buf_pool_get_stats(p, &after);
+    return after.offered - before.offered;
+}
+
+// Some virtual machines reclaim all idle cache within seconds, so nothing is offered while memory is ample. When that ends, the
+// offers must outrun the program that takes it.
 static void pools_offer(struct timer *t)
 {
     struct shard *s = SL_CONTAINER_OF(t, struct shard, offer);
-    bool tail = buf_pool_offer(s->env.tail_pool), read = buf_pool_offer(s->env.read_pool);
-    if (tail || read)
-        pools_on_idle(s);
+    uint64_t now = reactor_now(s->r), wait = PREFAULT_WATCH_NS;
+    bool more = false;
+    if (!s->decay.armed && !s->env.cache->borrowed) // no retained records, no surplus and no loan
+        return;
+    if (s->cfg.prefault && prefault_memory_is_ample(s->cfg.prefault, now)) {
+        more = true;
+    } else {
+        size_t bytes = pool_offer(s->env.tail_pool, &more) + pool_offer(s->env.read_pool, &more);
+        wait = bytes >= OFFER_BACKLOG ? OFFER_HURRY_NS : BUF_POOL_OFFER_NS;
+    }
+    if (more)
+        timer_set(s->r, t, now + wait);
 }
 
 // `most`: what it may grow to for a large batch.

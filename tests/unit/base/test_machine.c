@@ -199,6 +199,32 @@ static void test_nonsense(void **state)
     assert_int_equal(m.quota, 0);
 }
 
+/* On a machine of 32 GB. */
+static bool ample(int available_gb, const char *max, const char *current)
+{
+    char meminfo[80];
+    snprintf(meminfo, sizeof(meminfo), "MemTotal: 32000000 kB\nMemAvailable: %d000000 kB\n", available_gb);
+    const struct file files[] = {
+        {"/proc/meminfo", meminfo},
+        {"/proc/self/cgroup", "0::/a/b\n"},
+        {"/proc/self/mountinfo", "31 30 0:27 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n"},
+        {"/sys/fs/cgroup/a/memory.max", max},
+        {"/sys/fs/cgroup/a/memory.current", current},
+        {0}};
+    return with(files).ample;
+}
+
+static void test_ample(void **state)
+{
+    assert_true(ample(17, "max", "1"));
+    assert_false(ample(15, "max", "1"));
+    assert_true(ample(30, "16000000000", "7000000000"));
+    assert_false(ample(30, "16000000000", "9000000000"));
+    assert_false(ample(30, "16000000000", ""));
+    assert_false(ample(30, "4000000000", "1"));
+    assert_false(with((const struct file[]){{"/proc/self/mountinfo", ""}, {0}}).ample);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -206,6 +232,7 @@ int main(void)
         cmocka_unit_test(test_version_1),       cmocka_unit_test(test_no_limits),
         cmocka_unit_test(test_nonsense),        cmocka_unit_test(test_memory_high),
         cmocka_unit_test(test_inherited_limit), cmocka_unit_test(test_resource_limits),
+        cmocka_unit_test(test_ample),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -71,6 +71,21 @@ static void holes_in_offered_slabs_are_used_last(void **state)
     buf_pool_destroy(p);
 }
 
+// As after a topic is deleted: buf_pool_decay takes minutes to return gigabytes.
+static void a_surplus_is_offered(void **state)
+{
+    struct buf_pool *p = pool_of(4, NULL);
+    void *b[4];
+    for (int i = 0; i < 4; i++)
+        b[i] = buf_pool_alloc(p, SLAB, NULL);
+    for (int i = 0; i < 4; i++)
+        buf_pool_free(p, b[i], SLAB);
+    assert_int_equal(after_offers(p).offered, 2 * SLAB);
+    assert_int_equal(buf_pool_trim(p, 0), 4 * SLAB);
+    assert_int_equal(after_offers(p).offered, 0);
+    buf_pool_destroy(p);
+}
+
 static void untouched_memory_is_not_spare(void **state)
 {
     struct prefault *f = prefault_create();
@@ -129,6 +144,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_lost_page_is_noticed),
         cmocka_unit_test(holes_in_offered_slabs_are_used_last),
+        cmocka_unit_test(a_surplus_is_offered),
         cmocka_unit_test(untouched_memory_is_not_spare),
         cmocka_unit_test(content_is_intact_or_reported_lost),
     };

@@ -90,7 +90,8 @@ static void reclaimed_records_come_from_disk(struct broker *b)
 {
     produce_mib(b, 16);
     fiber_sleep(10 * T_SECOND);
-    const struct retained *r = &list_entry(list_first(&b->s->env.retained), struct extent, lru)->seg->retained;
+    const struct retained *r =
+        &list_entry(list_first(&b->s->env.retained), struct extent, lru)->seg->retained;
     reclaim_page(r->v[r->n - 3]);
     assert_in_range(read_all(b), 1, 7 * MIB);
     assert_true(metric_get(b->metrics, METRIC_RECLAIMED_BYTES) > 0);
@@ -128,7 +129,8 @@ static void loans_follow_the_load(struct broker *b)
     lender_set_need(&tail_lender, &other, LENDER_REFUSED);
     fiber_sleep(2 * T_SECOND);
     assert_int_equal(tail_lender.lent, 8 * MIB);
-    fiber_sleep(610 * T_SECOND);
+    b->s->env.retained_at -= 600 * T_SECOND; // longer than the rig runs
+    fiber_sleep(2 * T_SECOND);
     assert_int_equal(tail_lender.lent, 0);
     lender_set_need(&tail_lender, &other, LENDER_IDLE);
     (void)read_all(b);
@@ -138,7 +140,10 @@ CASE(loans_follow_the_load, 4)
 // The prefault thread never runs.
 static void appends_reuse_memory(struct broker *b)
 {
-    produce_mib(b, 24);
+    for (int i = 0; i < 24; i++) {
+        produce_mib(b, 1);
+        assert_int_equal(log_write_back(t_log(b, 0, 0), false), 0);
+    }
     assert_in_range(stats(b->s->env.tail_pool).opened_cold, 1, 4);
 }
 
