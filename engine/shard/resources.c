@@ -37,7 +37,7 @@ static void sample_appends(struct shard *s, struct resource_sample *memory, stru
 {
     struct buf_pool_stats pool;
     buf_pool_get_stats(s->env.tail_pool, &pool);
-    memory->used += pool.in_use;
+    memory->used += pool.in_use - s->env.retained_bytes;
     list_foreach(node, &s->holds[HOLD_ROOM])
         resource_note_waiter(memory, list_entry(node, struct part, hold_node)->room_since);
     journal->used += journal_used_bytes(s->journal);

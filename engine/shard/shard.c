@@ -17,6 +17,8 @@
 enum { CACHE_EXTENT = 256 << 10, CACHE_READS = 8, CACHE_READS_LOW = 2 };
 enum { SLABS_AHEAD = 2 };
 enum { OFFER_BACKLOG = 32 << 20, OFFER_HURRY_NS = 1000 * 1000 };
+// A shard that caches nothing new for so long offers its memory, and stops watching the machine.
+static const uint64_t WATCH_IDLE_NS = 600ull * 1000 * 1000 * 1000;
 static const uint64_t READ_MOST = UINT64_C(2) << 30; // a batch is smaller
 enum { BALLAST_RECOVERY = 1 << 20, BALLAST_TICKS = 60 };
 static const uint64_t BALLAST_TICK_NS = 500ull * 1000 * 1000;
@@ -314,7 +316,8 @@ static void pools_offer(struct timer *t)
     bool more = false;
     if (!s->decay.armed && !s->env.cache->borrowed) // no retained records, no surplus and no loan
         return;
-    if (s->cfg.prefault && prefault_memory_is_ample(s->cfg.prefault, now)) {
+    bool idle = now - SL_MAX(s->env.retained_at, s->env.cache->used_at) >= WATCH_IDLE_NS;
+    if (!idle && s->cfg.prefault && prefault_memory_is_ample(s->cfg.prefault, now)) {
         more = true;
     } else {
         size_t bytes = pool_offer(s->env.tail_pool, &more) + pool_offer(s->env.read_pool, &more);

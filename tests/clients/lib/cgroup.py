@@ -46,6 +46,9 @@ class MemoryGroup:
     def __exit__(self, *_):
         self.remove()
 
+    def lower(self, limit):
+        (self.dir / ("memory.limit_in_bytes" if self.version == 1 else "memory.max")).write_text(str(limit))
+
     def wrapper(self):
         """The command in front of a program that starts it in the group."""
         return ["sh", "-c", f'echo $$ >"{self.dir}/cgroup.procs" && exec "$@"', "sh"]
