@@ -28,9 +28,9 @@ struct prevalidation {
     struct list_node in_conn, in_stage, in_holders;
     struct req *r;
     void (*send)(struct req *r);
-    bool recompresses; // a valid batch is not in its topic's codec
-    uint32_t n, at;    // `at` is the next batch for the present stage
-    struct batch batches[];
+    bool recompresses;     // a valid batch is not in its topic's codec
+    uint32_t n, at;        // `at` is the next batch for the present stage
+    struct batch *batches; // not in the request's arena, where it could have to wait for response memory
 };
 
 struct stage {
@@ -48,9 +48,14 @@ struct prevalidator {
     struct convert_ctx convert;
     struct converter converter;
     struct validate_result converted;
-    struct list_node holders; // requests that have recompressed batches
-    uint64_t held_bytes;
+    struct list_node holders; // requests that have `batches`
+    uint64_t held_bytes;      // of those, and of recompressed records
 };
+
+static bool has_memory(const struct prevalidator *v, size_t bytes)
+{
+    return v->held_bytes + bytes < v->net->cfg.frame_pool_bytes / 2;
+}
 
 // False: the batch is left to its shard.
 static bool check_header(const struct req *r, struct batch *b)
@@ -103,8 +108,7 @@ static uint64_t recompress_step(struct prevalidator *v, struct prevalidation *jo
 {
     struct batch *b = &job->batches[job->at];
     if (!v->recompressing.begun) {
-        if (!needs_recompression(b) || job->r->conn->closing ||
-            v->held_bytes >= v->net->cfg.frame_pool_bytes / 2)
+        if (!needs_recompression(b) || job->r->conn->closing || !has_memory(v, 0))
             return 0;
         v->converted = b->out.result;
         (void)convert_begin(&v->converter, &v->convert, b->part->records, b->out.codec, b->out.level,
@@ -117,8 +121,6 @@ static uint64_t recompress_step(struct prevalidator *v, struct prevalidation *jo
     if (b->out.recompressed) {
         b->out.result = v->converted;
         v->held_bytes += v->converted.info.size;
-        if (!list_linked(&job->in_holders))
-            list_push_back(&v->holders, &job->in_holders);
     }
     return b->out.result.records_bytes;
 }
@@ -192,20 +194,28 @@ static uint32_t select_batches(struct shard_append *appends, uint32_t shards, bo
 struct prevalidation *prevalidation_begin(struct req *r, struct shard_append *appends, bool recompresses,
                                           void (*send)(struct req *r))
 {
+    struct prevalidator *v = r->net->prevalidator;
     uint32_t n = select_batches(appends, net_shards(r->net), recompresses, NULL);
+    if (!has_memory(v, n * sizeof(struct batch)))
+        n = 0;
     bool first = list_empty(&r->conn->validating);
     if (!n && (first || SL_CANARY(PREVALIDATION_OVERTAKEN)))
         return NULL;
-    struct prevalidation *job = req_alloc(r, sizeof(*job) + n * sizeof(struct batch));
+    struct prevalidation *job = req_alloc(r, sizeof(*job));
     req_commit(r);
     req_count_pipelined(r);
     job->r = r;
     job->send = send;
-    job->n = select_batches(appends, net_shards(r->net), recompresses, job->batches);
     list_init(&job->in_holders);
+    if (n) {
+        job->batches = must_calloc(n, sizeof(struct batch));
+        job->n = select_batches(appends, net_shards(r->net), recompresses, job->batches);
+        v->held_bytes += n * sizeof(struct batch);
+        list_push_back(&v->holders, &job->in_holders);
+    }
     list_push_back(&r->conn->validating, &job->in_conn);
     if (first)
-        list_push_back(&r->net->prevalidator->validating.queue, &job->in_stage);
+        list_push_back(&v->validating.queue, &job->in_stage);
     return job;
 }
 
@@ -215,9 +225,11 @@ void prevalidation_end(struct prevalidation *job)
         return;
     list_remove(&job->in_holders);
     for (const struct batch *b = job->batches; b < job->batches + job->n; b++) {
-        job->r->net->prevalidator->held_bytes -= b->out.recompressed ? b->out.result.info.size : 0;
+        job->r->net->prevalidator->held_bytes -=
+            sizeof(*b) + (b->out.recompressed ? b->out.result.info.size : 0);
         free(b->out.recompressed);
     }
+    free(job->batches);
 }
 
 struct prevalidator *prevalidator_create(struct net *n)
