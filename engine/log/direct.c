@@ -10,8 +10,10 @@
 #include <string.h>
 
 enum { STUCK_MAX = 64, FEW_RANGES = 12, SLACK_MAX_NS = 25 * 1000 * 1000 };
-enum { SYNC_TICK_NS = 6 * 1000 * 1000 }; // three commits of the file system's journal on a network volume
-enum { BACKLOG_SPAN = 8 };               // appends over which a log's backlog is averaged
+enum {
+    SYNC_TICK_NS = 3 * 1000 * 1000
+};                         // a little more than a commit of the file system's journal on a network volume
+enum { BACKLOG_SPAN = 8 }; // appends over which a log's backlog is averaged
 
 struct direct {
     struct list_node node;  // on the log's list, in order
@@ -255,7 +257,7 @@ static bool syncs_later(const struct direct *x)
     if (env->direct.cfg.random)
         return by_chance(x->l);
     return is_crowded(env) && x->to - x->from < DISK_REQUEST_BYTES &&
-           disk_round_trip(env->sched.disk) >= SYNC_TICK_NS / 8;
+           disk_round_trip(env->sched.disk) >= SYNC_TICK_NS / 4;
 }
 
 static void range_start(struct direct *x)
@@ -421,6 +423,9 @@ static bool may_start(const struct direct *x)
     const struct log *l = x->l;
     if ((l->env->direct.cached >= DEFER_WINDOW && log_is_cached_at_once(l)) || waits_for_group(x))
         return false;
+    // Its group has left. If it waited, the next batch would tie it to the next group, and its producers would wait for both.
+    if (is_crowded(l->env) && slack_ns(l) && x->sequence != journal_open_sequence(l->env->journal))
+        return true;
     return list_first(&l->directs) == &x->node || newest(l) != x ||
            x->to - x->from >=
                SL_MAX(l->backlog / 2, (uint64_t)DISK_REQUEST_BYTES / (is_crowded(l->env) ? 1 : 2));
