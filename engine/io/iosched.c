@@ -125,8 +125,10 @@ void iosched_end(struct iosched *s, const struct io_transfer *t)
     SL_ASSERT(q->transfers > 0 && q->bytes >= t->bytes);
     q->bytes -= t->bytes;
     q->transfers--;
-    // A reader that gets less than producers write would never catch up.
-    bool behind = t->cls == IO_READ && atomic_load_explicit(&s->disk->readers_behind, memory_order_relaxed);
+    // A reader that gets less than producers write would never catch up. And what direct writes save is meant for it.
+    bool behind =
+        t->cls == IO_READ && (atomic_load_explicit(&s->disk->readers_behind, memory_order_relaxed) ||
+                              write_path_is_direct(&s->disk->path));
     q->floor_at = now + (behind ? 0 : SL_MIN(took * PAUSE[t->cls], PAUSE_MAX_NS));
     if (t->direct)
         disk_end_direct(s->disk, now, t->bytes, took);

@@ -4,8 +4,9 @@
 #include "engine/base/err.h"
 
 static const uint64_t SECOND = 1000ULL * 1000 * 1000;
-// The waits begin at a second, and grow up to these.
-static const uint64_t RETRY_WAIT_MAX_NS = 16 * SECOND, CHECK_WAIT_MAX_NS = 512 * SECOND;
+static const uint64_t RETRY_WAIT_MAX_NS = 16 * SECOND;
+// A check delays the records of a few tenths of a second, which must be less than a hundredth of all.
+static const uint64_t CHECK_WAIT_NS = 32 * SECOND, CHECK_WAIT_MAX_NS = 512 * SECOND;
 static const double MEAN_S = 0.3;    // means cover about so long
 static const double SETTLED = 0.5;   // the weight from which they count
 static const double QUEUE_S = 0.02;  // of the disk's time: the excess demand that ends the journal's path
@@ -27,13 +28,23 @@ static double demand(const struct write_path *p, const double *rate)
     return (2 + p->overhead) * rate[FLOW_RECORDS] + (SL_CANARY(READS_NOT_COUNTED) ? 0 : rate[FLOW_OTHER]);
 }
 
+// Whether direct writes have carried more than the journal for a while.
+static bool is_proven(const struct write_path *p, uint64_t now)
+{
+    return write_path_is_direct(p) && now >= p->since + SECOND && p->weight >= SETTLED;
+}
+
 static struct sample sample_end(struct write_path *p, uint64_t now)
 {
     uint64_t ns = now - p->sample_at;
     double seconds = (double)ns / (double)SECOND;
     bool reader_waited = atomic_exchange_explicit(&p->reader_waited, false, memory_order_relaxed);
     struct sample s = {.saturated = reader_waited || p->queued_ns >= ns / 2};
-    s.seconds = SL_MIN(seconds, s.saturated ? MEAN_S / 4 : 1.0);
+    bool busy = atomic_exchange_explicit(&p->longest_ns, 0, memory_order_relaxed) >= ns / 4 || s.saturated;
+    s.seconds = SL_MIN(seconds, busy ? MEAN_S / 4 : 1.0);
+    // A disk that is slow for a moment would be slower still with the journal, which has to catch up afterwards.
+    if (busy && is_proven(p, now))
+        s.seconds /= 4;
     double weight = SL_MIN(s.seconds / MEAN_S, 1.0);
     p->weight += (1 - p->weight) * weight;
     for (int f = 0; f < FLOWS; f++) {
@@ -42,7 +53,6 @@ static struct sample sample_end(struct write_path *p, uint64_t now)
     }
     p->sample_at = now;
     p->queued_ns = 0;
-    atomic_store_explicit(&p->longest_ns, 0, memory_order_relaxed);
     return s;
 }
 
@@ -63,11 +73,12 @@ static bool is_overloaded(struct write_path *p, const struct sample *s)
     o->seconds += s->seconds;
     o->transferred += s->seconds * transferred(s->rate);
     o->demanded += s->seconds * SL_MAX(demand(p, s->rate), mean);
-    double capacity = SL_MAX(p->capacity, o->transferred / o->seconds);
+    // A volume saves up a few milliseconds of its rate, which a short stretch must not take for more capacity.
+    double capacity = SL_MAX(p->capacity, o->transferred / (o->seconds + QUEUE_S / 4));
     double excess = o->demanded - (1 - MARGIN) * capacity * o->seconds;
     if (excess <= 0)
         *o = (struct path_overload){0};
-    if (excess <= capacity * QUEUE_S)
+    if (excess <= (p->check_wait ? 0 : capacity * QUEUE_S)) // a check only confirms what is known
         return false;
     p->capacity = capacity;
     return true;
@@ -81,7 +92,7 @@ static void observe_journal(struct write_path *p, uint64_t now, const struct sam
     if (s->saturated) // over a second, because a stall looks the same
         p->capacity += (transferred(s->rate) - p->capacity) * s->seconds;
     // Direct writes would save too little. What was learned fades, because the next load may be of another shape.
-    bool light = records < MARGIN * p->capacity;
+    bool light = records < MARGIN * SL_MAX(p->capacity, transferred(s->rate));
     if (light) {
         p->capacity = SL_MAX(records / MARGIN, transferred(p->mean));
         p->retry_wait = 0;
@@ -95,21 +106,23 @@ static void observe_journal(struct write_path *p, uint64_t now, const struct sam
         p->overload = (struct path_overload){0};
     } else if (is_overloaded(p, s) && !SL_CANARY(DIRECT_NOT_TRIED)) {
         p->journal_rate = SL_MIN(records, (p->capacity - p->mean[FLOW_OTHER]) / (2 + p->overhead));
-        p->check_wait = SL_MIN(8 * SL_MAX(p->check_wait, SECOND), CHECK_WAIT_MAX_NS);
+        p->check_wait = SL_MIN(SL_MAX(4 * p->check_wait, CHECK_WAIT_NS), CHECK_WAIT_MAX_NS);
         p->weight = 0; // direct writes are judged by their own rates
         change(p, now, true);
     }
 }
 
 // At equal rates the journal has the lower latency. Readers must not gain at the producers' expense.
-static void observe_direct(struct write_path *p, uint64_t now, bool at_byte_limit)
+static void observe_direct(struct write_path *p, uint64_t now, bool saturated, bool at_byte_limit)
 {
-    double load = demand(p, p->mean) / p->capacity;
+    // Write-back that is left from the journal's path displaces other demand for a while.
+    double left = p->mean[FLOW_WRITTEN] - p->mean[FLOW_GROUPS] - p->mean[FLOW_RECORDS];
+    double load = (demand(p, p->mean) + (saturated ? SL_MAX(left, 0.0) : 0)) / p->capacity;
     bool slower = load < 1 - MARGIN / 4 || p->mean[FLOW_RECORDS] < (1 - MARGIN) * p->journal_rate;
     if (at_byte_limit)
         p->limited_at = now;
     if ((slower || load < 1 + MARGIN / 4) && !SL_CANARY(SLOW_DIRECT_KEPT)) {
-        bool failed = slower && now < p->since + SECOND;
+        bool failed = slower && !is_proven(p, now);
         p->retry_wait = failed ? SL_MIN(SL_MAX(4 * p->retry_wait, SECOND), RETRY_WAIT_MAX_NS) : 0;
         p->check_wait = 0;
         p->weight = 0;
@@ -132,7 +145,9 @@ void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, 
     if (!write_path_is_direct(p))
         observe_journal(p, now, &s);
     else if (p->weight >= SETTLED)
-        observe_direct(p, now, at_byte_limit);
+        observe_direct(p, now, s.saturated, at_byte_limit);
+    if (s.seconds >= MEAN_S) // a pause says nothing of the load that follows it
+        p->weight = 0;
 }
 
 // Requests are scarce, so they go to the logs with the largest backlogs. Below three blocks a log's edge in the journal and the file

@@ -108,8 +108,8 @@ static void fetch_next(struct story *x)
 
 static void on_fetched(struct story *x)
 {
-    if (x->fetched.error)
-        run_fail(x->r, "saturated: a fetch failed: %s", kerr_name(x->fetched.error));
+    if (x->fetched.error || !x->fetched.bytes)
+        run_fail(x->r, "saturated: a fetch got no records: %s", kerr_name(x->fetched.error));
     struct spsc_msg *m = reactor_send(x->re, 0, SHARD_SETTLE);
     memset(m->u, 0, sizeof(m->u));
     m->u[0] = (uint64_t)(uintptr_t)x->fetch.pins;
@@ -200,6 +200,7 @@ static void boot(void *arg)
                              .recent_bytes = 2 << 20,
                              .read_pool_bytes = 8 << 20,
                              .read_ahead = 1 << 20,
+                             .fetch_window = 4 << 20,
                              .dirty_bytes = 24 * mib,
                              .writeback_age_ms = 1000,
                              .writeback_gap_ms = 20,
@@ -355,7 +356,7 @@ static void play(struct run *r, const struct load *load, struct seen *seen)
 {
     struct story *x = story_begin(r, load);
     SL_ASSERT(sim_run(r->w, 60 * SECOND, has_begun, x));
-    seen[HEAVY] = watch(x, 4 * SECOND, (load->percent ? 10 : 3) * SECOND);
+    seen[HEAVY] = watch(x, 4 * SECOND, CHOICE("measured-s", load->percent ? 8U : 3U) * SECOND);
     if (load->percent) {
         x->load.percent = LIGHT_PERCENT;
         x->due = sim_now_ns(r->w); // what a path could not carry is dropped

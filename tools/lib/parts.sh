@@ -161,6 +161,7 @@ seeds() {
 12 --cluster --with shortages
 12 --saturated
 12 --shapes
+2 --shapes --set paced=1
 18 --cluster
 12 --tier
 12 --tier --txns

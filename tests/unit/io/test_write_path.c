@@ -326,6 +326,20 @@ static void a_paced_load_visits_the_journal_only_briefly(void **state)
     }
 }
 
+static void a_slow_moment_does_not_end_the_direct_path(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        w.direct = 2 * w.journal;
+        w.demand = w.journal * between(&w, 1.4, 1.8);
+        (void)run(&w, 10 * SECOND);
+        w.direct = 0.7 * w.journal;
+        (void)run(&w, SECOND / 2);
+        assert_int_equal(w.changes, 0);
+    }
+}
+
 // A volume whose burst credits run out, and come back.
 static void follows_a_disk_that_changes_its_rate(void **state)
 {
@@ -365,6 +379,7 @@ int main(void)
         cmocka_unit_test(a_reader_gets_the_bytes_of_the_second_write),
         cmocka_unit_test(a_reader_does_not_gain_at_any_price),
         cmocka_unit_test(a_paced_load_visits_the_journal_only_briefly),
+        cmocka_unit_test(a_slow_moment_does_not_end_the_direct_path),
         cmocka_unit_test(follows_a_disk_that_changes_its_rate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
