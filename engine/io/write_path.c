@@ -73,12 +73,13 @@ static bool is_overloaded(struct write_path *p, const struct sample *s)
     o->seconds += s->seconds;
     o->transferred += s->seconds * transferred(s->rate);
     o->demanded += s->seconds * SL_MAX(demand(p, s->rate), mean);
-    // A volume saves up a few milliseconds of its rate, which a short stretch must not take for more capacity.
-    double capacity = SL_MAX(p->capacity, o->transferred / (o->seconds + QUEUE_S / 4));
+    // One sample is enough to confirm a known capacity, though not to raise it by a little.
+    bool confirms = p->check_wait >= CHECK_WAIT_NS;
+    double capacity = SL_MAX(p->capacity, o->transferred / o->seconds * (confirms ? 1 - MARGIN : 1));
     double excess = o->demanded - (1 - MARGIN) * capacity * o->seconds;
     if (excess <= 0)
         *o = (struct path_overload){0};
-    if (excess <= (p->check_wait ? 0 : capacity * QUEUE_S)) // a check only confirms what is known
+    if (excess <= (confirms ? 0 : capacity * QUEUE_S))
         return false;
     p->capacity = capacity;
     return true;
@@ -106,7 +107,10 @@ static void observe_journal(struct write_path *p, uint64_t now, const struct sam
         p->overload = (struct path_overload){0};
     } else if (is_overloaded(p, s) && !SL_CANARY(DIRECT_NOT_TRIED)) {
         p->journal_rate = SL_MIN(records, (p->capacity - p->mean[FLOW_OTHER]) / (2 + p->overhead));
-        p->check_wait = SL_MIN(SL_MAX(4 * p->check_wait, CHECK_WAIT_NS), CHECK_WAIT_MAX_NS);
+        // Before write-back is in full swing, a slow moment of the disk can pass for its capacity.
+        bool doubtful = !p->check_wait && p->capacity < (1 - MARGIN) * demand(p, s->rate);
+        p->check_wait =
+            doubtful ? SECOND : SL_MIN(SL_MAX(4 * p->check_wait, CHECK_WAIT_NS), CHECK_WAIT_MAX_NS);
         p->weight = 0; // direct writes are judged by their own rates
         change(p, now, true);
     }

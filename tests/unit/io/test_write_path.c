@@ -340,6 +340,26 @@ static void a_slow_moment_does_not_end_the_direct_path(void **state)
     }
 }
 
+// The disk has not shown its capacity yet, and commits are slow for a moment just as write-back begins.
+static void an_early_slow_moment_is_soon_corrected(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        w.direct = 2 * w.journal;
+        w.demand = w.journal * between(&w, 0.1, 0.8);
+        uint64_t records = (uint64_t)(w.demand * (double)STEP_NS / (double)SECOND);
+        for (int i = 0; i < 25; i++) {
+            bool slow = i >= 20;
+            write_path_count_group(&w.p, records, records);
+            write_path_count(&w.p, FLOW_WRITTEN, slow ? records * 8 / 5 : records);
+            write_path_observe(&w.p, w.now += STEP_NS, slow ? STEP_NS : 0, false);
+        }
+        (void)run(&w, 2 * SECOND);
+        assert_false(write_path_is_direct(&w.p));
+    }
+}
+
 // A volume whose burst credits run out, and come back.
 static void follows_a_disk_that_changes_its_rate(void **state)
 {
@@ -380,6 +400,7 @@ int main(void)
         cmocka_unit_test(a_reader_does_not_gain_at_any_price),
         cmocka_unit_test(a_paced_load_visits_the_journal_only_briefly),
         cmocka_unit_test(a_slow_moment_does_not_end_the_direct_path),
+        cmocka_unit_test(an_early_slow_moment_is_soon_corrected),
         cmocka_unit_test(follows_a_disk_that_changes_its_rate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
