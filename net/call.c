@@ -118,7 +118,7 @@ uint32_t net_shards(const struct net *n)
 
 uint32_t net_shard_of(const struct net *n, const struct sl_uuid *topic_id, int32_t partition)
 {
-    return shard_of(topic_id, partition, n->cfg.placement->shards);
+    return net_shards(n) == 1 ? 0 : shard_of(topic_id, partition, net_shards(n));
 }
 
 uint32_t net_shard_reactor(const struct net *n, uint32_t shard)

@@ -19,6 +19,7 @@
 
 enum { IOV_MAX_SEND = 128, SEND_MAX = 1 << 20, ZC_COPIED_MAX = 4, ITEMS_MAX = 64 };
 #define ZC_REST_NS (10 * 1000000000ull)
+#define ROOM_NS    (10 * 1000000ull)
 
 struct send_op {
     struct io_op op;
@@ -112,6 +113,17 @@ static void gather(struct conn *c, struct send_op *s, size_t limit)
     }
 }
 
+// Asking takes a system call. A peer does not take back a window that it has offered, so a recent result serves until it is used up.
+static uint32_t send_room(struct conn *c, size_t wanted)
+{
+    uint64_t now = reactor_now(c->net->r);
+    if (c->pace.room < wanted || now - c->pace.room_at > ROOM_NS) {
+        c->pace.room = io_send_window(c->wire.io, c->wire.sock);
+        c->pace.room_at = now;
+    }
+    return c->pace.room;
+}
+
 // Whether it is to be a zero-copy send, for which it may be shortened.
 static bool fit_zero_copy(struct conn *c, struct send_op *s)
 {
@@ -121,8 +133,7 @@ static bool fit_zero_copy(struct conn *c, struct send_op *s)
     for (uint32_t i = 0; i < s->items_n; i++)
         if (s->items[i]->sources) // its window is freed as soon as the socket has taken it
             return false;
-    uint32_t window =
-        SL_CANARY(ZERO_COPY_BEYOND_WINDOW) ? UINT32_MAX : io_send_window(c->wire.io, c->wire.sock);
+    uint32_t window = SL_CANARY(ZERO_COPY_BEYOND_WINDOW) ? UINT32_MAX : send_room(c, s->bytes);
     if (window >= least && window < s->bytes)
         gather(c, s, window);
     return window >= least;

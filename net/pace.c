@@ -344,6 +344,7 @@ void pace_check(struct conn *c)
 
 void pace_sent(struct conn *c, uint32_t bytes)
 {
+    c->pace.room -= SL_MIN(c->pace.room, bytes);
     c->pace.moved += bytes;
     if (c->pace.moved < STRIDE)
         return;

@@ -29,6 +29,8 @@ struct pace {
     uint32_t moved;             // bytes sent since moved_at
     uint64_t moved_at;          // when the socket last completed a stride (pace.c)
     uint64_t acknowledged_at;   // when a zero-copy send last ended, or the only one began
+    uint64_t room_at;           // when the socket was last asked for its peer's receive window
+    uint32_t room;              // what has not been sent of that
     uint32_t fetch_max;         // bytes that its next fetch should return at most; 0: any number
     bool overdue;               // its send is being cancelled, and then it gives back all that it holds
     struct pace_window *window; // NULL unless an unpinned response is being sent

@@ -24,6 +24,9 @@ static void peer_wake(struct reactor *r, uint32_t to)
     struct reactor *peer = r->group->reactors[to];
     if (!sleep_peer_needs_wake(&peer->sleep))
         return;
+    uint32_t nap_op = __atomic_load_n(&peer->sleep.sleeping, __ATOMIC_RELAXED) >> SLEEP_NAP_SHIFT;
+    if (nap_op && nap_op == r->peers[to].urgent_op)
+        return;
     if (__atomic_exchange_n(&peer->sleep.sleeping, 0, __ATOMIC_ACQ_REL) == 0)
         return;
     reactor_count(r, METRIC_DOORBELLS, 1);
@@ -67,6 +70,7 @@ static struct spsc_msg *msg_stage(struct reactor *r, uint32_t to, uint16_t op)
         if (!out)
             sl_panic("reactor %u: out of memory for messages to reactor %u", r->id, to);
         r->urgent |= 1ull << to; // lazy messages must not pile up before a sleeper
+        r->peers[to].urgent_op = 0;
     }
     m->op = op;
     m->flags = 0;
@@ -78,6 +82,8 @@ static struct spsc_msg *msg_stage(struct reactor *r, uint32_t to, uint16_t op)
 struct spsc_msg *reactor_send(struct reactor *r, uint32_t to, uint16_t op)
 {
     struct spsc_msg *m = msg_stage(r, to, op);
+    struct peer *p = &r->peers[to];
+    p->urgent_op = r->urgent & 1ull << to && p->urgent_op != op ? 0 : op;
     r->urgent |= 1ull << to;
     return m;
 }

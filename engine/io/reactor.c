@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "engine/base/log.h"
+#include "engine/io/nap.h"
 
 _Thread_local struct reactor *reactor_running;
 
@@ -73,7 +74,7 @@ static void phase_end(struct reactor *r, enum reactor_phase p, bool did)
 
 static void cpu_note(struct reactor *r)
 {
-    if (r->phase_start - r->cpu_at < REACTOR_CPU_NOTE_NS)
+    if (r->phase_start - r->cpu_at < r->stall_ns / REACTOR_CPU_NOTES)
         return;
     r->cpu_at = r->phase_start;
     r->cpu_ns = io_cpu_ns(r->io);
@@ -185,6 +186,12 @@ static void ring_counters(struct reactor *r)
     metric_set(r->metrics, METRIC_RING_COMPLETIONS, io_counter(r->io, IO_CTR_CQES));
 }
 
+void reactor_nap(struct reactor *r, uint16_t op, uint64_t max_ns)
+{
+    r->nap_op = op;
+    r->nap_ns = r->n > 1 ? max_ns : 0;
+}
+
 // Step 6. Sleeps if no ring has a message after the peers were told, by the flag, to ring. True if completions ran.
 static bool turn_sleep(struct reactor *r, uint64_t wait_ns)
 {
@@ -194,6 +201,10 @@ static bool turn_sleep(struct reactor *r, uint64_t wait_ns)
     if (r->metrics)
         ring_counters(r);
     sleep_prepare(&r->sleep);
+    if (r->nap_ns) {
+        __atomic_fetch_or(&r->sleep.sleeping, (uint32_t)r->nap_op << SLEEP_NAP_SHIFT, __ATOMIC_RELAXED);
+        wait_ns = SL_MIN(wait_ns, r->nap_ns);
+    }
     if (msg_waiting(r))
         wait_ns = 0;
     time_forget(r); // whoever asks in a completion gets the time after the sleep
@@ -231,6 +242,7 @@ bool reactor_turn(struct reactor *r, uint64_t wait_ns)
     ran |= ready_run(r);
     phase_end(r, PHASE_READY, ran);
 
+    r->nap_ns = 0;
     bool flushed = services_flush(r);
     phase_end(r, PHASE_FLUSH, flushed);
     did |= ran || flushed;
@@ -240,9 +252,12 @@ bool reactor_turn(struct reactor *r, uint64_t wait_ns)
     phase_end(r, PHASE_PUBLISH, sent);
     did |= sent;
 
+    // If the next turn will only sleep, that system call also rings the doorbells.
+    r->poll_put_off = r->belled && did && !flushed && wait_ns == UINT64_MAX && !r->poll_put_off &&
+                      list_empty(&r->ready) && !msg_waiting(r);
     if (!did) {
         did = turn_sleep(r, wait_ns);
-    } else if (r->belled || !polled) {
+    } else if (!r->poll_put_off && (r->belled || !polled)) {
         bool reaped = poll_io(r, 0);
         phase_end(r, PHASE_COMPLETIONS, reaped);
     }

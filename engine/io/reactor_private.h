@@ -7,8 +7,9 @@
 enum {
     // A turn that has run this long is spent: what waits goes on in the next one.
     REACTOR_TURN_NS = 500 * 1000,
-    // How often the thread's CPU time is noted, so that a stall tells how much of it the thread ran: a system call each.
-    REACTOR_CPU_NOTE_NS = 1000 * 1000,
+    // How often the thread's CPU time is noted within the length of a stall, so that one tells how much of it the thread ran:
+    // a system call each.
+    REACTOR_CPU_NOTES = 16,
     // Messages handled before their slots are given back together.
     REACTOR_MSG_BATCH = 32,
 };
@@ -27,8 +28,9 @@ enum { STOP_RUNNING = 0, STOP_NODE, STOP_NET, STOP_COORD, STOP_META, STOP_SHARD,
 
 // One other reactor (or this one) as this reactor sees it.
 struct peer {
-    struct spsc *out; // from us
-    struct spsc *in;  // to us; ours to free
+    struct spsc *out;   // from us
+    struct spsc *in;    // to us; ours to free
+    uint16_t urgent_op; // of all staged messages that wake it; 0: they differ
 };
 
 // How long file operations wait for descriptors and memory (shortage.h).
@@ -38,6 +40,8 @@ struct reactor_shortage {
     uint64_t last_at;
     void (*relieve)(struct reactor *r);
 };
+
+enum { SLEEP_NAP_SHIFT = 16 }; // the upper bits of a sleep flag have the op that does not end the sleep
 
 struct reactor {
     struct sl_sleep_flag sleep; // on a line of its own; peers read it
@@ -51,6 +55,7 @@ struct reactor {
     uint64_t dirty;      // a bit for each peer with staged messages
     uint64_t urgent;     // ... with such among them as wake it
     bool belled;         // a doorbell waits for the next poll
+    bool poll_put_off;   // the last turn left its poll to this one
     struct spsc *taking; // the ring whose batch is being handled, and how much of it is
     uint32_t taken;
     uint32_t first; // the peer served first: rotates
@@ -65,6 +70,8 @@ struct reactor {
     uint64_t stall_ns; // 0: off
     uint64_t cpu_at;   // when cpu_ns was noted
     uint64_t cpu_ns;   // the thread's CPU time by then
+    uint64_t nap_ns;   // of this turn (nap.h); 0: none
+    uint16_t nap_op;
     // work
     struct heap timers;
     struct list_node ready;

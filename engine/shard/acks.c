@@ -19,6 +19,7 @@
 
 #define MS 1000000ull
 enum { OVERDUE_LOOK_MS = 5 }; // looks for requests whose time is over come no faster
+enum { NAP_BATCH_BYTES = 8 << 10, NO_NAPS_MS = 100 };
 
 static void inflight_add(struct shard *s, struct part *p, uint64_t sequence, int64_t end_offset)
 {
@@ -41,6 +42,9 @@ static void inflight_add(struct shard *s, struct part *p, uint64_t sequence, int
 
 void acks_push(struct shard *s, struct part *p, const struct log_append *la)
 {
+    // Followers and cached writes do not wait for the journal, and large batches are better copied while the disk writes.
+    if (la->bytes >= NAP_BATCH_BYTES || p->replicated != INT64_MAX || log_get_config(p->log)->write_caching)
+        s->naps_from = reactor_now(s->r) + NO_NAPS_MS * MS;
     if (la->sequence)
         inflight_add(s, p, la->sequence, la->last_offset + 1);
     if (!p->replica)
@@ -48,6 +52,18 @@ void acks_push(struct shard *s, struct part *p, const struct log_append *la)
     caching_on_append(p, la);
     if (replica_leads(p)) // the followers write while this disk does
         watch_appended(p, la->bytes);
+}
+
+uint64_t acks_nap_ns(const struct shard *s)
+{
+    uint64_t ns = s->cfg.coalesce_ns;
+    for (uint32_t i = 0; i < s->row->n; i++) {
+        const struct shard *dir = s->row->shards[i];
+        if (!dir->journal || reactor_now(s->r) < dir->naps_from)
+            return 0;
+        ns = SL_MIN(ns, journal_busy_for(dir->journal));
+    }
+    return ns;
 }
 
 void acks_on_flushed(void *ctx, struct log *l, int64_t end_offset, uint64_t sequence)

@@ -531,6 +531,7 @@ static void stop_one(struct shard *s)
     timer_cancel(s->r, &s->background);
     timer_cancel(s->r, &s->disk.tick);
     timer_cancel(s->r, &s->decay);
+    timer_cancel(s->r, &s->delay);
     timer_cancel(s->r, &s->offer);
     cache_stop(s->env.cache);
     acks_stop(s);

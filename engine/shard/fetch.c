@@ -104,12 +104,8 @@ static void fetch_reply(struct fetch_run *run)
         fetch_cursor_drop(s, f);
     }
     bool state = is_urgent(f);
-    if (!run->w && f->watch_key) {
-        if (!state && f->total < f->watch_bytes)
-            watch_register(s, f->from.reactor, f);
-        else
-            watch_drop(s, f->from.reactor, f->watch_key);
-    }
+    if (!run->w && f->watch_key)
+        watch_replace(s, f, state);
     if (run->w)
         watch_read_done(s, run->w, state);
     else
@@ -342,7 +338,7 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
     fp->pieces = rd->pieces;
     fp->pieces_n = rd->pieces_n;
     fp->bytes = rd->bytes;
-    if (run->w && !run->f->who.follower)
+    if ((run->w || (run->f->prompt && rd->bytes < WATCH_SMALL_BYTES)) && !run->f->who.follower)
         fp->next_offset = log_read_end(rd);
     part_count(run, fp);
     struct pin pin = {.pieces = rd->pieces, .n = rd->pieces_n};
@@ -558,6 +554,7 @@ static void fetch_start(struct shard *s, struct shard_fetch *f, struct watch *w)
 void fetch_handle(struct shard *s, struct asker from, struct shard_fetch *f)
 {
     f->from = from;
+    f->again = false;
     fetch_start(s, f, NULL);
 }
 

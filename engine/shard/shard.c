@@ -3,6 +3,7 @@
 #include "engine/base/prefault_watch.h"
 #include "engine/log/journal/producer_file.h"
 #include "engine/log/segment/cache.h"
+#include "engine/io/nap.h"
 #include "engine/io/shortage.h"
 #include "engine/shard/pins.h"
 #include "engine/shard/fetch_cursor.h"
@@ -211,6 +212,7 @@ static bool shard_on_flush(struct service *svc)
             did |= journal_flush(s->journal);
         did |= direct_flush(&s->env); // ranges may have waited for that group
     }
+    reactor_nap(row->shards[0]->r, SHARD_APPEND, acks_nap_ns(row->shards[0]));
     return did;
 }
 
@@ -376,6 +378,7 @@ static struct shard_row *row_create(struct shard *front)
     row->shards[row->n++] = front;
     list_init(&row->proposals);
     list_init(&row->moves);
+    list_init(&row->delayed);
     fiber_mutex_init(&row->manage);
     for (uint32_t i = 0; i < REACTOR_MAX; i++)
         list_init(&row->fired[i].fired);

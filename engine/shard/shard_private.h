@@ -103,8 +103,9 @@ struct watch_key {
     uint64_t from;
 };
 enum watch_state {
-    WATCH_WAITS,   // linked to its parts
-    WATCH_FIRED,   // on the fired list; with a question, still linked
+    WATCH_WAITS,   // for enough bytes
+    WATCH_DELAYED, // it has them, and is on the row's `delayed` list
+    WATCH_FIRED,   // on the fired list
     WATCH_READING, // on no list
     WATCH_READ,    // on the fired list, with its answer
     WATCH_DROPPED, // nobody wants it any more, and it is still being read
@@ -119,6 +120,7 @@ struct watch {
     bool all;              // every part is to be read, not only those with news
     bool ahead;            // it waits for more, and nobody has said that its last answer was read
     uint32_t n;
+    uint64_t answered_at; // when it last went on behind a response
     struct list_node fired_node;
     struct watch_node nodes[]; // one for each part of the fetch
 };
@@ -176,6 +178,8 @@ struct shard_row {
     // watch.c
     struct watch *watches; // hash
     uint32_t watches_n;
+    struct list_node delayed; // struct watch
+    uint64_t paced_until;     // when the small responses so far would have left at the highest rate
     struct fired_box fired[REACTOR_MAX];
 };
 
@@ -183,6 +187,8 @@ struct shard_row {
 struct shard {
     struct reactor *r;
     struct shard_row *row;
+    struct timer delay; // of the front one: fires row->delayed
+    uint64_t naps_from; // until then every append wakes the reactor
     struct shard_config cfg;
     struct store *store;
     struct log_env env;
@@ -313,6 +319,8 @@ void append_at_reached(struct part *p, struct shard_append_part *ap); // it has 
 // Of a batch that is out of sequence. True: it lies behind the batches that the producer state lists, and gets its response there.
 bool resends_take(struct part *p, struct shard_append_part *ap, const struct batch_info *b);
 // acks.c
+// For how long appends need not wake the reactor (engine/io/nap.h): they would only join a group that cannot start yet.
+uint64_t acks_nap_ns(const struct shard *s);
 void acks_init(struct shard *s);
 void acks_stop(struct shard *s);
 // The group that carries an append is on its way to the disk.
@@ -333,7 +341,9 @@ void fetch_handle(struct shard *s, struct asker from, struct shard_fetch *f);
 void fetch_release(struct shard *s, struct shard_pins *pins);
 void fetch_watched(struct shard *s, struct watch *w); // reads the parts with news; ends with watch_read_done
 // watch.c
-void watch_register(struct shard *s, uint32_t from, const struct shard_fetch *f);
+enum { WATCH_SMALL_BYTES = 32 << 10 }; // a response below this costs more than its bytes do
+void watch_replace(struct shard *s, struct shard_fetch *f,
+                   bool state);                                     // before the reply to a fetch with a key
 void watch_read_done(struct shard *s, struct watch *w, bool state); // `state`: a part's is worth an answer
 void watch_drop(struct shard *s, uint32_t from, uint64_t key);
 void watch_arrived(struct part *p, int64_t bytes);  // high watermark moved

@@ -10,6 +10,9 @@
 // all sends nothing: the watch waits on. If the answer has all there is, the watch goes on behind it, at most one answer ahead
 // of its reader: one who keeps up at the tail is brought everything without asking.
 //
+// Such readers would take a response for every commit, and use up any CPU that there is. So beyond a sustained rate of small
+// responses, a watch that has just brought one is *delayed*, for sluice.coalesce.us at most, and brings more records at once.
+//
 // The same messages report changes of partitions that followers' sessions have parked (leader_park).
 #include "engine/shard/shard_private.h"
 
@@ -20,6 +23,8 @@
 
 // Watches after which a flush asks whether its turn is spent.
 enum { WATCHES_A_LOOK = 16 };
+// The sustained rate, in small responses for each sluice.coalesce.us: by default 10,000 a second, which take about a sixth of a core.
+enum { RESPONSE_RATE = 10, RESPONSE_BURST = 256 };
 
 static struct watch *watch_find(struct shard *s, uint32_t from, uint64_t key)
 {
@@ -60,12 +65,53 @@ static void watch_free(struct shard *s, struct watch *w)
 // With a question it stays linked, to learn what else is to be read.
 static void watch_fire(struct shard *s, struct watch *w)
 {
-    if (w->state != WATCH_WAITS)
+    if (w->state != WATCH_WAITS && w->state != WATCH_DELAYED)
         return;
+    list_remove(&w->fired_node);
     w->state = WATCH_FIRED;
     if (!w->f)
         watch_unlink(w);
     list_push_back(&s->row->fired[w->id.from].fired, &w->fired_node);
+}
+
+static void delay_over(struct timer *t)
+{
+    struct shard *s = SL_CONTAINER_OF(t, struct shard, delay);
+    for (struct list_node *n; (n = list_first(&s->row->delayed));)
+        watch_fire(s, list_entry(n, struct watch, fired_node));
+}
+
+// It has the bytes that it needs.
+static void watch_fire_paced(struct shard *s, struct watch *w)
+{
+    struct shard_row *row = s->row;
+    uint64_t now = reactor_now(s->r);
+    // A reader with rare records would wait without getting more of them.
+    bool frequent = w->answered_at && now < w->answered_at + s->cfg.coalesce_ns;
+    if (w->need <= -WATCH_SMALL_BYTES || (w->state == WATCH_WAITS && (!frequent || row->paced_until <= now)))
+        watch_fire(s, w);
+    if (w->state != WATCH_WAITS)
+        return;
+    w->state = WATCH_DELAYED;
+    list_push_back(&row->delayed, &w->fired_node);
+    reactor_count(s->r, METRIC_FETCHES_COALESCED, 1);
+    struct timer *t = &shard_front(s)->delay;
+    if (t->armed)
+        return;
+    timer_init(t, delay_over);
+    timer_set(s->r, t, row->paced_until);
+}
+
+// Whether it is a small response to a consumer, and those come faster than they should.
+static bool response_count(struct shard *s, const struct shard_fetch *f)
+{
+    uint64_t now = reactor_now(s->r), each = s->cfg.coalesce_ns / RESPONSE_RATE,
+             *until = &s->row->paced_until;
+    if (!f || !f->total || f->total >= WATCH_SMALL_BYTES || f->who.follower)
+        return false;
+    *until = SL_MAX(*until, now - SL_MIN(now, RESPONSE_BURST * each)) + each;
+    *until = SL_MIN(*until, now + s->cfg.coalesce_ns);
+    return *until > now;
 }
 
 // Over the limit the key fires at once: the client polls, which is slower and never wrong.
@@ -98,18 +144,22 @@ static bool watch_missed(const struct watch *w, const struct part *p, const stru
            e.leader_epoch != fp->leader_epoch;
 }
 
-// From what `f` was answered on.
+// Waits for what follows the result in `f`. A part that has stayed linked, and has no news, is not looked up.
 static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch *f)
 {
     bool missed = false;
     w->state = WATCH_WAITS;
     w->need = (int64_t)f->watch_bytes - (int64_t)f->total;
     for (uint32_t i = 0; i < f->n; i++) {
+        struct watch_node *n = &w->nodes[i];
+        if (list_linked(&n->node) && !n->news && !w->all)
+            continue;
         struct part *p = shard_find(s, &f->parts[i].topic_id, f->parts[i].partition);
         missed |= watch_missed(w, p, &f->parts[i]);
-        w->nodes[i].news = false;
+        n->news = false;
+        list_remove(&n->node);
         if (p)
-            list_push_back(&p->watches, &w->nodes[i].node);
+            list_push_back(&p->watches, &n->node);
     }
     w->all = missed || f->total > 0;
     if (s->row->watches_n > s->cfg.max_watches)
@@ -132,14 +182,12 @@ static struct shard_fetch *question_keep(struct shard *s, const struct shard_fet
     return q;
 }
 
-void watch_register(struct shard *s, uint32_t from, const struct shard_fetch *f)
+static struct watch *watch_create(struct shard *s, const struct shard_fetch *f)
 {
-    watch_drop(s, from, f->watch_key);
     struct watch *w = calloc(1, sizeof(*w) + (size_t)f->n * sizeof(w->nodes[0]));
     if (!w)
         sl_panic("shard %u: out of memory for a watch", s->cfg.shard);
-    w->id = (struct watch_key){.key = f->watch_key, .from = from};
-    w->f = f->push ? question_keep(s, f) : NULL;
+    w->id = (struct watch_key){.key = f->watch_key, .from = f->from.reactor};
     w->n = f->n;
     w->follower = f->who.follower;
     list_init(&w->fired_node);
@@ -152,7 +200,7 @@ void watch_register(struct shard *s, uint32_t from, const struct shard_fetch *f)
     reactor_count(s->r, METRIC_USED_WAITING_FETCHES, 1);
     if (reactor_metrics(s->r))
         metric_set(reactor_metrics(s->r), METRIC_MAX_WAITING_FETCHES, s->cfg.max_watches);
-    watch_arm(s, w, f);
+    return w;
 }
 
 void watch_report_change(struct part *p, uint32_t reactor, int32_t session)
@@ -176,7 +224,7 @@ static void tell(struct part *p, int64_t for_consumers, int64_t for_followers)
         n->news |= w->follower || for_consumers;
         w->need -= w->follower ? for_followers : for_consumers;
         if (w->need <= 0)
-            watch_fire(p->s, w);
+            watch_fire_paced(p->s, w);
     }
 }
 
@@ -247,10 +295,9 @@ void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m)
 }
 
 // Its answer has all that its parts have, and its reader wants any byte that comes.
-static bool may_go_on(const struct watch *w)
+static bool may_go_on(const struct shard_fetch *f)
 {
-    const struct shard_fetch *f = w->f;
-    if (!f || w->ahead || w->follower || f->watch_bytes != 1)
+    if (!f || f->who.follower || f->watch_bytes != 1)
         return false;
     for (uint32_t i = 0; i < f->n; i++) {
         const struct shard_fetch_part *p = &f->parts[i];
@@ -270,7 +317,22 @@ static void watch_go_on(struct shard *s, struct watch *w, const struct shard_fet
         f->parts[i].bytes = f->parts[i].pieces_n = f->parts[i].aborted_n = 0;
     }
     w->ahead = true;
+    w->answered_at = reactor_now(s->r);
     watch_arm(s, w, f);
+}
+
+void watch_replace(struct shard *s, struct shard_fetch *f, bool state)
+{
+    watch_drop(s, f->from.reactor, f->watch_key);
+    if (!state && f->total < f->watch_bytes) {
+        struct watch *w = watch_create(s, f);
+        w->f = f->push ? question_keep(s, f) : NULL;
+        watch_arm(s, w, f);
+    } else if (response_count(s, f) && f->prompt && may_go_on(f)) {
+        // Otherwise a reader that always finds a record would never wait, and so never be delayed.
+        f->again = true;
+        watch_go_on(s, watch_create(s, f), f);
+    }
 }
 
 static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
@@ -278,7 +340,8 @@ static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
     if (!VEC_ROOM(f->keys, f->n, f->cap))
         sl_panic("shard %u: out of memory for fired watches", s->cfg.shard);
     struct shard_fired_key *k = &f->keys[f->n++];
-    *k = (struct shard_fired_key){.key = w->id.key, .answer = w->f, .again = may_go_on(w)};
+    *k = (struct shard_fired_key){.key = w->id.key, .answer = w->f, .again = !w->ahead && may_go_on(w->f)};
+    (void)response_count(s, w->f);
     w->f = NULL;
     if (k->again)
         watch_go_on(s, w, k->answer);
@@ -293,7 +356,6 @@ static bool fired_gather(struct shard *s, struct fired_box *b, struct shard_fire
     for (uint32_t done = 1; (n = list_pop_front(&b->fired)); done++) {
         struct watch *w = list_entry(n, struct watch, fired_node);
         if (w->f && w->state == WATCH_FIRED) {
-            watch_unlink(w);
             w->state = WATCH_READING;
             fetch_watched(s, w);
         } else {

@@ -101,6 +101,11 @@ static void replied(struct call *c)
     if (k->f.watch_key)
         k->watched = current = !state && k->f.total < k->f.watch_bytes;
     k->known = !current ? FETCH_OLD : empty ? FETCH_EMPTY : FETCH_ANSWERED;
+    if (k->f.again) {
+        k->watched = true;
+        g->pusher = k->f.watch_key;
+        fetch_go_on(k, true);
+    }
     g->pins = k->f.pins;
     k->f.pins = NULL;
     g->busy = false;

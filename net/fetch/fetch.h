@@ -50,6 +50,7 @@ struct fetch_keep {
     struct fetch_state *st; // the fetch under way, or NULL
     struct timer hold;      // until when answers are held
     uint64_t hold_until;    // when that fires
+    uint64_t ended_at;      // of the last fetch
     bool once;              // of one request only, in its memory
     struct fetch_kept shards[];
 };

@@ -5,6 +5,9 @@
 // happened there since. All watches of a connection have one key, so a new question replaces the old one's; what is left when
 // the connection ends is taken back.
 //
+// The order of the partitions does not count as a change. Sessions and librdkafka change it with every response, so that all
+// partitions get their turn, but it matters only once a response is too small for them. Then the watch ends.
+//
 // A watch that brought an answer may wait on behind it (shard.h), and bring the next one while its reader is still busy with
 // the first. That one is held for a moment, in bounds, and answers the next fetch if it asks for it.
 //
@@ -21,6 +24,7 @@ enum {
 };
 static const uint64_t KEEP_BYTES_MAX = 32ull << 20;
 static const uint64_t HELD_BYTES_MAX = 16ull << 20; // of a net service
+static const uint64_t PROMPT_NS = 1000ull * 1000;
 static const uint64_t HELD_NS = 200ull * 1000 * 1000;
 
 // On a small machine, as much again as fetch sessions may have.
@@ -140,15 +144,22 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n,
     f->divided = max_bytes < st->max_bytes;
     f->read_committed = st->read_committed;
     f->push = st->push;
+    f->prompt = st->push && st->keep->ended_at && st->began < st->keep->ended_at + PROMPT_NS;
     f->watch_bytes = need;
     f->min_one = true;
 }
 
+static bool part_equals(const struct shard_fetch_part *in, const struct fetch_want *w)
+{
+    return in->partition == w->partition && sl_uuid_eq(&in->topic_id, &w->id) &&
+           in->fetch_offset == w->offset && in->max_bytes == w->max_bytes &&
+           in->current_leader_epoch == w->current_leader_epoch &&
+           in->last_fetched_epoch == w->last_fetched_epoch;
+}
+
 static void part_ask(struct fetch_kept *k, struct shard_fetch_part *in, const struct fetch_want *w)
 {
-    if (sl_uuid_eq(&in->topic_id, &w->id) && in->partition == w->partition && in->fetch_offset == w->offset &&
-        in->max_bytes == w->max_bytes && in->current_leader_epoch == w->current_leader_epoch &&
-        in->last_fetched_epoch == w->last_fetched_epoch)
+    if (part_equals(in, w))
         return;
     outdate(k);
     *in = (struct shard_fetch_part){.topic_id = w->id,
@@ -183,12 +194,54 @@ static uint32_t parts_count(struct fetch_state *st, uint32_t *counts)
     return total;
 }
 
+// Whether its watch will bring, or has brought, all that there is.
+static bool is_current(const struct fetch_kept *k)
+{
+    return k->watched && (k->known == FETCH_EMPTY || (k->known == FETCH_HELD && k->again));
+}
+
+// Where `f` has this part, or NULL. Without a session, one rotation of the order is found. `next`: the place behind the
+// previous part; 0 for the first one.
+static struct shard_fetch_part *part_find(const struct shard_fetch *f, const struct fetch_part *p,
+                                          uint32_t *next)
+{
+    uint32_t at = p->known ? p->known->slot : *next < f->n ? *next : 0;
+    while (!p->known && !*next && at < f->n && !part_equals(&f->parts[at], &p->want))
+        at++;
+    *next = at + 1;
+    return at < f->n && part_equals(&f->parts[at], &p->want) ? &f->parts[at] : NULL;
+}
+
+// Gives each part its place in its shard's request: the same as before if only the order has changed, else in request order.
+static void parts_place(struct fetch_state *st)
+{
+    uint32_t next[REACTOR_MAX] = {0}, placed[REACTOR_MAX] = {0};
+    uint64_t changed = 0; // a bit for each shard
+    for (struct fetch_part *p = st->parts; p < st->parts + st->parts_n; p++) {
+        if (p->error || changed >> p->shard & 1)
+            continue;
+        const struct fetch_kept *k = &st->keep->shards[p->shard];
+        p->in = is_current(k) ? part_find(&k->f, p, &next[p->shard]) : NULL;
+        changed |= (uint64_t)!p->in << p->shard;
+    }
+    for (struct fetch_part *p = st->parts; changed && p < st->parts + st->parts_n; p++) {
+        if (p->error || !(changed >> p->shard & 1))
+            continue;
+        struct fetch_kept *k = &st->keep->shards[p->shard];
+        if (p->known)
+            p->known->slot = placed[p->shard];
+        p->in = &k->f.parts[placed[p->shard]++];
+        part_ask(k, p->in, &p->want);
+        if (st->who.follower)
+            follower_ask(st, p);
+    }
+}
+
 void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
 {
     struct req *r = st->r;
     uint32_t shards = net_shards(r->net), k = 0;
     uint32_t *counts = req_alloc_array(r, shards, sizeof(*counts));
-    uint32_t *at = req_alloc_array(r, shards, sizeof(*at));
     uint32_t total = parts_count(st, counts);
     if (!total)
         return;
@@ -199,26 +252,15 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
     for (uint32_t s = 0; s < shards; s++) {
         if (!counts[s])
             continue;
-        struct fetch_group *g = &st->groups[k];
+        struct fetch_group *g = &st->groups[k++];
         uint64_t share = SL_MAX((uint64_t)st->max_bytes * counts[s] / total, (uint64_t)SHARD_SHARE_MIN);
         g->shard = s;
         g->to = net_shard_reactor(r->net, s);
         g->kept = &st->keep->shards[s];
         parts_room(st, g->kept, counts[s]);
         group_ask(st, g, counts[s], (uint32_t)SL_MIN(share, (uint64_t)st->max_bytes));
-        at[s] = k++;
-        counts[s] = 0;
     }
-    for (uint32_t i = 0; i < st->parts_n; i++) {
-        struct fetch_part *p = &st->parts[i];
-        if (p->error)
-            continue;
-        struct fetch_kept *kept = st->groups[at[p->shard]].kept;
-        p->in = &kept->f.parts[counts[p->shard]++];
-        part_ask(kept, p->in, &p->want);
-        if (st->who.follower)
-            follower_ask(st, p);
-    }
+    parts_place(st);
 }
 
 struct fetch_kept *fetch_kept_at(struct fetch_keep *keep, uint32_t reactor)
@@ -291,6 +333,7 @@ void fetch_keep_end(struct fetch_state *st)
     if (!k)
         return;
     k->st = NULL;
+    k->ended_at = reactor_now(k->net->r);
     if (!k->once)
         return;
     unwatch_all(k);

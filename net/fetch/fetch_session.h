@@ -53,6 +53,7 @@ struct fetch_session_part {
     struct fetch_want want;            // its name points behind this structure
     int64_t high_watermark, log_start; // as last answered; -1: to be answered again
     uint32_t quiet;                    // responses since its last news or change, up to FETCH_PARK_AFTER
+    uint32_t slot;                     // its place in the last request to its shard: only a hint
     uint64_t parked_in;                // it is parked if this is the session's `generation`
 };
 struct fetch_session {

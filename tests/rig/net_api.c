@@ -169,13 +169,16 @@ static void rig_fetch(struct rig_shard *s, struct shard_fetch *f)
 {
     s->fetches++;
     bool good = rig_fetch_read(s, f);
+    f->again = s->busy && good && f->watch_key && f->prompt && f->total;
     if (!f->watch_key)
         return;
     struct rig_watch *w = rig_watch_of(s, f->watch_key);
     *w = (struct rig_watch){.key = f->watch_key, .need = f->watch_bytes - (int64_t)f->total, .f = *f};
-    w->alive = good && f->total < f->watch_bytes;
+    w->alive = f->again || (good && f->total < f->watch_bytes);
     SL_ASSERT(f->n <= RIG_PARTS);
     memcpy(w->parts, f->parts, f->n * sizeof(f->parts[0]));
+    for (uint32_t i = 0; f->again && i < f->n; i++)
+        w->parts[i].fetch_offset = f->parts[i].next_offset;
 }
 
 static void rig_acked(struct rig_shard *s)

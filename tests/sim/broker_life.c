@@ -103,6 +103,8 @@ static struct config *config_make(struct run *r, const struct bounds *bounds)
     set(c, "sluice.journal.files", "%lld", k->journal_files);
     set(c, "sluice.journal.slots", "%lld", k->slots);
     set(c, "sluice.commit.max.bytes", "%lld", 65536);
+    set(c, "sluice.coalesce.us", "%lld",
+        r->seed % 3 ? 1000 : 100000); // the longer, the lower the rate that counts as busy
     set(c, "sluice.writeback.dirty.bytes", "%lld", SL_MAX(k->dirty_bytes, 65536u));
     if (k->caching && k->direct) // else no deferred run of these small segments would be worth a direct write
         set(c, "sluice.direct.min.bytes", "%lld", 4096);

@@ -417,6 +417,11 @@ static uint32_t slots(const struct journal *j)
     return j->cfg.slots ? j->cfg.slots : disk_commit_overlap(j->sched->disk);
 }
 
+static uint64_t overlap_gap(const struct journal *j)
+{
+    return j->cfg.late_us ? j->cfg.late_us * 1000ull : disk_round_trip(j->sched->disk) / slots(j);
+}
+
 // From when the open group may start, if it has a slot. Small groups that start together would also end together, so those in
 // flight are spread over a round trip.
 static uint64_t open_starts_at(const struct journal *j)
@@ -429,10 +434,18 @@ static uint64_t open_starts_at(const struct journal *j)
         gap = j->cfg.interval_us == JOURNAL_INTERVAL_BY_DISK ? disk_commit_interval(d)
                                                              : j->cfg.interval_us * 1000ull;
     if (j->in_flight_n && g->len < j->cfg.large_group)
-        gap = SL_MAX(gap, j->cfg.late_us ? j->cfg.late_us * 1000ull : disk_round_trip(d) / slots(j));
+        gap = SL_MAX(gap, overlap_gap(j));
     if (g->slack_ns != UINT32_MAX && g->len + g->held < j->cfg.max_group && !j->stalled)
         gap = SL_MAX(gap, (uint64_t)g->slack_ns);
     return gap ? j->newest_ns + gap : 0;
+}
+
+uint64_t journal_busy_for(const struct journal *j)
+{
+    if (j->in_flight_n >= slots(j))
+        return UINT64_MAX;
+    uint64_t at = j->in_flight_n ? j->newest_ns + overlap_gap(j) : 0, now = reactor_now(j->r);
+    return at > now ? at - now : 0;
 }
 
 static bool start_next(struct journal *j)

@@ -240,6 +240,8 @@ uint64_t journal_open_generation(const struct journal *j);
 // Once per turn: closes the open group if work waits and a slot is free (self-clocking), unless the group is small and waits for
 // the commit interval. True if a write was started.
 bool journal_flush(struct journal *j);
+// For how many ns no small group can start, unless a write completes.
+uint64_t journal_busy_for(const struct journal *j);
 
 // Asks for a closing header when idle (durable-through of the last acknowledged group); the journal does it by itself
 // `idle_ms` after the last group. Sequences: last handed out, last durable.

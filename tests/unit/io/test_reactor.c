@@ -2,6 +2,7 @@
 #include "stepped.h"
 
 #include "engine/base/rand.h"
+#include "engine/io/nap.h"
 #include "engine/io/reactor_private.h"
 
 enum { N = 3 };
@@ -291,6 +292,74 @@ static void test_lazy(void **state)
     assert_int_equal(shard.n, 4);
     for (uint64_t i = 0; i < 4; i++)
         assert_int_equal(shard.seen[i], i + 1);
+    rig_free(&rig);
+}
+
+enum { OP_PATIENT = MSG_OP(SVC_SHARD, 1), OP_OTHER = MSG_OP(SVC_SHARD, 2), NAP_NS = 1000 };
+static struct reactor *nap_sender;
+static uint64_t polls, last_wait;
+
+static bool allow_nap(struct service *s)
+{
+    reactor_nap(reactor_current(), OP_PATIENT, NAP_NS);
+    return false;
+}
+
+static int count_poll(struct io *io, uint64_t wait_ns)
+{
+    polls++;
+    last_wait = wait_ns;
+    if (nap_sender) // while the other one sleeps
+        msg_publish(nap_sender);
+    return stepped_poll(io, 0);
+}
+
+static void count_polls_of(struct io *io)
+{
+    static struct io_vtable vt;
+    vt = *io->vt;
+    vt.poll = count_poll;
+    io->vt = &vt;
+    polls = 0;
+}
+
+static void test_nap(void **state)
+{
+    struct rig rig;
+    struct echo shard;
+    rig_make(&rig, 16);
+    echo_add(&shard, rig.r[1], SVC_SHARD);
+    count_polls_of(rig.ios[1]);
+    nap_sender = rig.r[0];
+    for (int other = -1; other <= 3;
+         other++) { // none of three messages, each in turn, and none but without a nap
+        shard.s.on_flush = other < 3 ? allow_nap : NULL;
+        for (int i = 0; i < 3; i++)
+            send_u64(rig.r[0], 1, i == other ? OP_OTHER : OP_PATIENT, 0);
+        reactor_turn(rig.r[1], TEST_SECOND);
+        assert_int_equal(last_wait, other < 3 ? NAP_NS : TEST_SECOND);
+        assert_int_equal(metric_get(rig.m, METRIC_DOORBELLS), other + 1);
+        rig_settle(&rig);
+        assert_int_equal(shard.n, 3 * (other + 2));
+    }
+    nap_sender = NULL;
+    rig_free(&rig);
+}
+
+static void test_doorbell_leaves_with_the_sleep(void **state)
+{
+    struct rig rig;
+    rig_make(&rig, 16);
+    count_polls_of(rig.ios[0]);
+    for (uint64_t turn = 1; turn <= 3; turn++) { // it never waits for a second turn
+        sleep_prepare(&rig.r[1]->sleep);
+        send_u64(rig.r[0], 1, OP_OTHER, 0);
+        assert_true(reactor_turn(rig.r[0], UINT64_MAX));
+        assert_int_equal(polls, turn / 2);
+    }
+    assert_false(reactor_turn(rig.r[0], UINT64_MAX));
+    assert_int_equal(polls, 2);
+    assert_int_equal(last_wait, UINT64_MAX);
     rig_free(&rig);
 }
 
@@ -619,13 +688,21 @@ static void test_run_until(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_timers),        cmocka_unit_test(test_ready),
-        cmocka_unit_test(test_turn_bound),    cmocka_unit_test(test_messages),
-        cmocka_unit_test(test_lazy),          cmocka_unit_test(test_request_reply),
-        cmocka_unit_test(test_early_publish), cmocka_unit_test(test_lazy_backlog),
-        cmocka_unit_test(test_slots),         cmocka_unit_test(test_stop_order),
-        cmocka_unit_test(test_stalls),        cmocka_unit_test(test_busy_stalls),
+        cmocka_unit_test(test_timers),
+        cmocka_unit_test(test_ready),
+        cmocka_unit_test(test_turn_bound),
+        cmocka_unit_test(test_messages),
+        cmocka_unit_test(test_lazy),
+        cmocka_unit_test(test_request_reply),
+        cmocka_unit_test(test_early_publish),
+        cmocka_unit_test(test_lazy_backlog),
+        cmocka_unit_test(test_slots),
+        cmocka_unit_test(test_stop_order),
+        cmocka_unit_test(test_stalls),
+        cmocka_unit_test(test_busy_stalls),
         cmocka_unit_test(test_run_until),
+        cmocka_unit_test(test_nap),
+        cmocka_unit_test(test_doorbell_leaves_with_the_sleep),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -251,6 +251,74 @@ static void test_goes_on(void **state)
     rig_free(t);
 }
 
+// A session moves a partition with records to its end, and librdkafka rotates its requests. Neither has the shards asked again.
+static void test_goes_on_in_any_order(void **state)
+{
+    for (int session = 0; session < 2; session++) {
+        struct rig *t = rig_new();
+        struct meta_topic *mt = rig_topic(t, "a", 8);
+        struct conn *c = &t->conns[0];
+        int64_t at[8] = {0};
+        t->shards[0].goes_on = t->shards[1].goes_on = true;
+        for (int32_t round = 0, id = 0; round < 50; round++) {
+            struct ask a;
+            int32_t lucky = (int32_t)sl_rand_below(&t->rand, 8), bytes = 0;
+            ask_init(&a, mt);
+            for (int32_t i = round; i < round + 8; i++)
+                ask_part(&a, i % 8, at[i % 8]);
+            a.m.session_id = id;
+            a.m.session_epoch = session ? round : FETCH_EPOCH_FINAL;
+            if (round % 3 != 2)
+                ask_send(t, c, &a, 13);
+            rig_append(t, mt, lucky, 1);
+            at[lucky]++;
+            rig_turns(t);
+            if (round % 3 == 2)
+                ask_send(t, c, &a, 13);
+            struct kp_fetch_response m = peek(t, c, 13);
+            for (int32_t i = 0; i < m.responses[0].partitions_n; i++) {
+                const out_part *p = &m.responses[0].partitions[i];
+                assert_true(session || p->partition_index == (round + i) % 8);
+                assert_int_equal(p->high_watermark, at[p->partition_index]);
+                assert_int_equal(p->records.n, p->partition_index == lucky ? 100 : 0);
+                bytes += p->records.n;
+            }
+            assert_int_equal(bytes, 100);
+            id = m.session_id;
+            rig_drop(t, c);
+        }
+        assert_int_equal(t->shards[0].fetches + t->shards[1].fetches, 2);
+        rig_quiet(t);
+        rig_free(t);
+    }
+}
+
+// A reader that always finds a record joins those who wait, if it comes back at once and the shard is busy.
+static void test_goes_on_behind_a_reply(void **state)
+{
+    for (uint64_t away_ms = 0; away_ms <= 2; away_ms += 2) {
+        struct rig *t = rig_new();
+        struct meta_topic *mt = rig_topic(t, "a", 1);
+        struct conn *c = &t->conns[0];
+        struct rig_shard *at = &t->shards[shard_at(t, mt, 0)];
+        at->goes_on = at->busy = true;
+        for (int64_t round = 0; round < 10; round++) {
+            struct ask a;
+            ask_init(&a, mt);
+            ask_part(&a, 0, round);
+            rig_append(t, mt, 0, 1);
+            rig_pass(t, away_ms);
+            ask_send(t, c, &a, 13);
+            assert_int_equal(peek(t, c, 13).responses[0].partitions[0].records.n, 100);
+            rig_drop(t, c);
+        }
+        assert_int_equal(at->fetches, away_ms ? 10 : 2);
+        assert_int_equal(at->read, away_ms ? 0 : 9);
+        rig_quiet(t);
+        rig_free(t);
+    }
+}
+
 // An answer that came too early: nobody comes for it, another question is asked, one that must not wait, the connection ends;
 // or a second one follows.
 static void test_held(void **state)
@@ -878,6 +946,8 @@ int main(void)
         cmocka_unit_test(test_asked_once),
         cmocka_unit_test(test_fires_between),
         cmocka_unit_test(test_goes_on),
+        cmocka_unit_test(test_goes_on_in_any_order),
+        cmocka_unit_test(test_goes_on_behind_a_reply),
         cmocka_unit_test(test_held),
         cmocka_unit_test(test_older_answer),
         cmocka_unit_test(test_state_while_waiting),

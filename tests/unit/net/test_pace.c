@@ -77,6 +77,31 @@ static void keeping_up_costs_nothing(void **state)
     rig_down(&g);
 }
 
+static uint32_t window_calls;
+
+static uint32_t count_window_call(struct io *io, io_sock s)
+{
+    window_calls++;
+    return FETCH_DATA * 5 / 2;
+}
+
+static void the_receive_window_is_asked_for_when_it_is_used_up(void **state)
+{
+    struct rig g;
+    rig_up(&g, &(struct rig_opts){.seed = 1, .sock_buffer = 8 * FETCH_DATA});
+    g.fetch_pieces = PIECES; // a send each
+    const struct io_vtable *real = g.ios[0]->vt;
+    struct io_vtable counting = *real;
+    counting.send_window = count_window_call;
+    g.ios[0]->vt = g.ios[1]->vt = &counting;
+    struct client *c = client_up(&g);
+    client_fetch(c, 0);
+    check_response(c, 1);
+    assert_int_equal(window_calls, 2);
+    g.ios[0]->vt = g.ios[1]->vt = real;
+    rig_down(&g);
+}
+
 static void paused_twice_and_resumed(void **state)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
@@ -207,6 +232,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keeping_up_costs_nothing),
+        cmocka_unit_test(the_receive_window_is_asked_for_when_it_is_used_up),
         cmocka_unit_test(paused_twice_and_resumed),
         cmocka_unit_test(a_slow_reader_is_unpinned_too),
         cmocka_unit_test(reading_twice_makes_fetches_smaller_for_a_while),
