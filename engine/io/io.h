@@ -131,7 +131,6 @@ struct io_vtable {
     void (*random)(struct io *, void *buf, size_t len);
     // the loop
     int (*poll)(struct io *, uint64_t wait_ns);
-    int (*nap)(struct io *, uint64_t ns); // NULL: as poll
     void (*doorbell)(struct io *from, struct io *to);
     void (*quiesce)(struct io *); // NULL: there is nothing to wait for
     uint64_t (*counter)(struct io *, uint32_t which);
@@ -359,11 +358,6 @@ static inline void io_random(struct io *io, void *buf, size_t len)
 static inline int io_poll(struct io *io, uint64_t wait_ns)
 {
     return io->vt->poll(io, wait_ns);
-}
-// As io_poll, but a few completions or a doorbell need not end the wait, so that one wake-up serves them all. `ns` is above 0.
-static inline int io_nap(struct io *io, uint64_t ns)
-{
-    return (io->vt->nap ? io->vt->nap : io->vt->poll)(io, ns);
 }
 // Wakes the reactor that waits, or is about to wait, in io_poll(to). Called by `from`'s thread; `to` may belong to another
 // thread; the bell leaves with `from`'s next io_poll. `from` NULL: from any thread or a signal handler, at once.

@@ -148,13 +148,6 @@ void ready_push(struct reactor *r, struct ready *w);
 // Takes `w` off the ready list, if it is there.
 void ready_cancel(struct reactor *r, struct ready *w);
 
-// From on_flush: what arrives before `at_ns` gains little by being handled at once. If this turn ends in a sleep, that is a *nap*:
-// it lasts until then or the first timer, but REACTOR_NAP_NS at most, and neither sockets nor peers need end it.
-enum { REACTOR_NAP_NS = 200 * 1000 };
-void reactor_allow_nap(struct reactor *r, uint64_t at_ns);
-// No naps for the next few milliseconds: they would slow down a transfer that takes many steps.
-void reactor_forbid_naps(struct reactor *r);
-
 // How long this turn has run; long loops ask and cut themselves into slices (design: turns are bounded).
 bool reactor_turn_spent(const struct reactor *r);
 

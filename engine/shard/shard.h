@@ -170,7 +170,7 @@ struct shard_fetch_part {
     uint32_t bytes;
     const struct aborted_txn *aborted; // read_committed: those among the bytes; valid until released
     uint32_t aborted_n;
-    int64_t next_offset; // of a pushed answer, or with `again`: behind the bytes
+    int64_t next_offset; // of a pushed response, or with `again`: behind the bytes
 };
 // Whether its answer should leave without waiting for records.
 static inline bool shard_fetch_urgent(const struct shard_fetch_part *p)
@@ -228,7 +228,7 @@ struct shard_fetch {
     struct asker from;
 };
 struct shard_pins; // what a fetch reply holds on to
-// Fills a SHARD_SETTLE, which gives `pins` back, drops the watch `unwatch`, and says that the last answer of the watch `read` was
+// Fills a SHARD_SETTLE, which gives `pins` back, drops the watch `unwatch`, and says that the last response of the watch `read` was
 // read. Each may be NULL or 0.
 static inline void shard_settle(struct spsc_msg *m, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
 {
