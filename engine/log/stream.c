@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-enum { STREAMS_MAX = 4096, STREAMS_PER_LOG = 64 };
+enum { STREAMS_LEAST = 4096, CACHE_PER_STREAM = 128 << 10, STREAMS_PER_LOG = 64 };
 static const uint64_t IDLE_NS = 10ull * 1000 * 1000 * 1000;
 
 static void unlink_stream(struct stream *st)
@@ -65,10 +65,11 @@ bool stream_take(struct log *l, uint64_t file_id, int64_t offset, struct stream 
 
 static void drop_old(struct log_env *env)
 {
+    uint64_t most = SL_MAX(env->cache->limit / CACHE_PER_STREAM, (uint64_t)STREAMS_LEAST);
     struct list_node *n;
     while ((n = list_first(&env->streams))) {
         struct stream *st = list_entry(n, struct stream, of_env);
-        if (env->streams_n < STREAMS_MAX && reactor_now(env->r) - st->used < IDLE_NS)
+        if (env->streams_n < most && reactor_now(env->r) - st->used < IDLE_NS)
             return;
         give_up(st);
     }

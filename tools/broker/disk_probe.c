@@ -13,7 +13,8 @@
 #include "tools/broker/syncs.h"
 
 enum { WRITERS = ROLES_PROBED_IOPS / ROLES_IOPS_PER_SHARD, BLOCKS = 256, FILE_BYTES = BLOCKS * IO_BLOCK };
-enum { STRIDE = 67 }; // in blocks; a volume may count adjacent writes as one
+enum { STRIDE = 67 };  // in blocks; a volume may count adjacent writes as one
+enum { ATTEMPTS = 3 }; // the result stays, so one pause of the machine must not decide it
 enum { PATH_BYTES = 1100, RESULT_BYTES = 256 };
 static const uint64_t WRITE_NS = 1000000000 / ROLES_PROBED_IOPS, BEHIND_NS = 20000000;
 
@@ -68,6 +69,20 @@ static void writer(void *arg)
     fiber_wait_done(&p->writers);
 }
 
+static void attempt(struct probe *p)
+{
+    p->started = p->finished = 0;
+    p->behind = false;
+    p->began = reactor_now(p->r);
+    for (int i = 0; i < WRITERS && !p->err; i++) {
+        if (fiber_spawn(p->r, writer, p, 0))
+            fiber_wait_add(&p->writers, 1);
+        else
+            p->err = -ENOMEM;
+    }
+    fiber_wait(&p->writers);
+}
+
 // As in a journal, the timed writes overwrite blocks that were written before.
 static int measure(struct probe *p)
 {
@@ -78,14 +93,9 @@ static int measure(struct probe *p)
     int rc = fio_fallocate(p->file, 0, FILE_BYTES);
     rc = rc ? rc : fio_write(p->file, p->bytes, FILE_BYTES, 0, 0);
     p->err = rc ? rc : fio_fsync(p->file, false);
-    p->began = reactor_now(p->r);
-    for (int i = 0; i < WRITERS && !p->err; i++) {
-        if (fiber_spawn(p->r, writer, p, 0))
-            fiber_wait_add(&p->writers, 1);
-        else
-            p->err = -ENOMEM;
-    }
-    fiber_wait(&p->writers);
+    p->behind = true;
+    for (int i = 0; i < ATTEMPTS && p->behind && !p->err; i++)
+        attempt(p);
     free(p->bytes);
     return p->err;
 }

@@ -15,7 +15,8 @@
 // Both run in a fiber, with the directory locked, and return ROLES_PROBED_IOPS if the disk reaches that rate and 0 if it does not.
 // This one returns -ENOENT if no result is stored for the directory's present device.
 int disk_probe_load(const char *dir);
-// Writes for a second at most, into a temporary file of 1 MiB, and stores the result. After an error it returns -errno and stores nothing.
+// Makes up to three attempts of at most a second, in a temporary file of 1 MiB, and stores the result.
+// After an error it returns -errno and stores nothing.
 int disk_probe_run(const char *dir);
 
 #endif

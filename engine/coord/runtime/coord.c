@@ -288,7 +288,7 @@ static void place_kind(struct coord *c, const struct kind *k)
 static void place(struct coord *c)
 {
     struct crt_part *p, *tmp;
-    coord_limits_configure(&c->limits, coord_config(c->topics, c->r, c->cfg), c->pl->shards);
+    coord_limits_configure(&c->limits, coord_config(c->topics, c->r, c->cfg), c->pl->reactors);
     for (size_t i = 0; i < SL_ARRAY_LEN(KINDS); i++)
         place_kind(c, &KINDS[i]);
     HASH_ITER(hh, c->rt.parts, p, tmp)
@@ -355,7 +355,7 @@ struct coord *coord_create(struct reactor *r, const struct config *cfg, const st
     crt_init(&c->rt, r);
     txns_env_init(&c->txns, &c->rt, pl, topics, cfg);
     c->limits = (struct coord_limits){.totals = totals, .groups = &c->groups, .txns = &c->txns, .rt = &c->rt};
-    coord_limits_configure(&c->limits, cfg, pl->shards);
+    coord_limits_configure(&c->limits, cfg, pl->reactors);
     list_init(&c->paused);
     c->rt.patience_ns = (uint64_t)cfg_int(cfg, CFG_OFFSETS_COMMIT_TIMEOUT_MS) * 1000000;
     c->rt.reply = reply;

@@ -4,6 +4,8 @@
 #include "engine/config/memory_plan.h"
 #include "engine/base/metrics.h"
 
+#include <string.h>
+
 // A large write of a group shows in its gauge for one to two periods.
 static const uint64_t PERIOD_NS = UINT64_C(3600) * 1000 * 1000 * 1000;
 
@@ -14,6 +16,8 @@ void coord_limits_configure(struct coord_limits *l, const struct config *cfg, ui
     uint64_t ids = (uint64_t)cfg_int(cfg, CFG_SLUICE_TRANSACTIONAL_IDS_MAX_BYTES);
     // Setting sluice.pool.bytes was the way to raise both limits up to 0.1, and such a file keeps its effect.
     bool pool_set = cfg_value_from(cfg, CFG_SLUICE_POOL_BYTES) != CFG_FROM_DEFAULT;
+    if (!strcmp(cfg_str(cfg, CFG_SLUICE_PLACEMENT), "split"))
+        reactors -= reactors / 2;
     uint64_t least = pool_set ? (uint64_t)cfg_int(cfg, CFG_SLUICE_POOL_BYTES) / 4 * reactors : 0;
     l->txns->memory_max = ids ? ids : SL_MAX(planned / 3, least);
     l->groups_max = groups ? groups : SL_MAX(planned, least);

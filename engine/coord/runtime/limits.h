@@ -26,7 +26,7 @@ struct coord_limits {
     uint64_t period_ends;    // ns
 };
 
-// Reads the limits from the configuration in force. `reactors`: how many have coordinators.
+// Reads the limits from the configuration in force. `reactors`: all that the broker has.
 void coord_limits_configure(struct coord_limits *l, const struct config *cfg, uint32_t reactors);
 // Once a turn.
 void coord_limits_sync(struct coord_limits *l);

@@ -39,6 +39,14 @@ def defaults(ctx):
     broker.stop()
 
 
+def limits_stay(ctx):
+    """A set sluice.pool.bytes allows the coordinators a quarter of it for each reactor, however few have a shard."""
+    config = {"sluice.reactors": 7, "sluice.pool.bytes": 4 << 30, "sluice.metrics.listener": f"127.0.0.1:{free_port()}"}
+    broker = ctx.broker(SMALL | config, "limits")
+    wait_until(lambda: metric(broker, 'sluice_limit_max{limit="transactional_ids_bytes"}') >= 7 << 30, 30, "a limit of 7 GiB")
+    broker.stop()
+
+
 def produce_everywhere(c, partitions, offset):
     for first in range(0, partitions, WIDTH):
         body = wire.string(None) + struct.pack(">hii", -1, 60_000, 1) + wire.string("wide") + struct.pack(">i", WIDTH)
@@ -83,4 +91,5 @@ def run(ctx):
     if ctx.upstream:
         return
     ctx.results.run("shards/defaults", lambda: defaults(ctx), ctx.logs)
+    ctx.results.run("shards/limits-stay", lambda: limits_stay(ctx), ctx.logs)
     ctx.results.run("shards/changed-after-a-crash", lambda: changed_after_a_crash(ctx), ctx.logs)

@@ -64,7 +64,7 @@ static void fails_quickly(void)
     uint64_t began = sim_now_ns(world);
     assert_int_equal(disk_probe_load("/a"), -ENOENT);
     assert_int_equal(disk_probe_run("/a"), 0);
-    assert_in_range(sim_now_ns(world) - began, 20 * MS, 100 * MS);
+    assert_in_range(sim_now_ns(world) - began, 20 * MS, 200 * MS);
     assert_int_equal(disk_probe_load("/a"), 0);
 }
 
@@ -90,6 +90,22 @@ static void bursts(void)
 static void a_short_burst_does_not_pass(void **state)
 {
     on_disk(50, 0, bursts);
+}
+
+static void pause_disk(void *arg)
+{
+    sim_world_faults(world)->writes_wait_until = sim_now_ns(world) + 100 * MS;
+}
+
+static void passes_despite_a_pause(void)
+{
+    sim_at(world, 2 * MS, pause_disk, NULL);
+    passes();
+}
+
+static void one_pause_does_not_decide(void **state)
+{
+    on_disk(50, 200000, passes_despite_a_pause);
 }
 
 static void damages_each_byte(void)
@@ -137,6 +153,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(needs_both_iops_and_latency),
         cmocka_unit_test(a_short_burst_does_not_pass),
+        cmocka_unit_test(one_pause_does_not_decide),
         cmocka_unit_test(a_damaged_or_foreign_result_is_ignored),
         cmocka_unit_test(an_error_leaves_nothing),
     };
