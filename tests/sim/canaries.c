@@ -78,7 +78,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_DIRECT_NOT_TRIED] = "--shapes",
     [SL_CANARY_SLOW_DIRECT_KEPT] = "--shapes"
         SET("in-flight=700,value-bytes=1100,partitions=64,latency-us=550"),
-    [SL_CANARY_READS_NOT_COUNTED] = "--shapes" SET("paced=1,partitions=4,value-bytes=60000,latency-us=2000"),
+    [SL_CANARY_READS_NOT_COUNTED] = "--shapes"
+        SET("paced=1,load-percent=40,partitions=4,value-bytes=60000,latency-us=2000"),
     [SL_CANARY_WAVES_DELAY_TRIAL] = "--shapes" SET("waves=1"),
     [SL_CANARY_DIRECT_NOT_AWAITED] = "--with direct",
     [SL_CANARY_RANGE_NOT_SYNCED] = "--with direct",
