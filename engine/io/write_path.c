@@ -107,8 +107,11 @@ static void observe_journal(struct write_path *p, uint64_t now, const struct sam
         p->overload = (struct path_overload){0};
     } else if (is_overloaded(p, s) && !SL_CANARY(DIRECT_NOT_TRIED)) {
         p->journal_rate = SL_MIN(records, (p->capacity - p->mean[FLOW_OTHER]) / (2 + p->overhead));
+        // Direct writes were given up as no faster, yet the journal is overloaded again.
+        if (!p->check_wait)
+            p->borderline = p->since && !p->retry_wait && now < p->since + RETRY_WAIT_MAX_NS / 4;
         // Before write-back is in full swing, a slow moment of the disk can pass for its capacity.
-        bool doubtful = !p->check_wait && p->capacity < (1 - MARGIN) * demand(p, s->rate);
+        bool doubtful = !p->check_wait && !p->borderline && p->capacity < (1 - MARGIN) * demand(p, s->rate);
         p->check_wait =
             doubtful ? SECOND : SL_MIN(SL_MAX(4 * p->check_wait, CHECK_WAIT_NS), CHECK_WAIT_MAX_NS);
         p->weight = 0; // direct writes are judged by their own rates
@@ -122,6 +125,8 @@ static void observe_direct(struct write_path *p, uint64_t now, bool saturated, b
     // Write-back that is left from the journal's path displaces other demand for a while.
     double left = p->mean[FLOW_WRITTEN] - p->mean[FLOW_GROUPS] - p->mean[FLOW_RECORDS];
     double load = (demand(p, p->mean) + (saturated ? SL_MAX(left, 0.0) : 0)) / p->capacity;
+    if (p->borderline)
+        load += MARGIN;
     bool slower = load < 1 - MARGIN / 4 || p->mean[FLOW_RECORDS] < (1 - MARGIN) * p->journal_rate;
     if (at_byte_limit)
         p->limited_at = now;

@@ -48,6 +48,7 @@ struct write_path {
     uint64_t limited_at; // when direct writes began, or last seemed to use all of the disk's bytes
     uint64_t retry_wait; // on the journal's path, after direct writes were slower
     uint64_t check_wait; // from limited_at, before the capacity is measured again
+    bool borderline;     // the load is at the journal's limit, and must fall clearly for direct writes to end
 };
 
 // Any thread. A transfer has completed.

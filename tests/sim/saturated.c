@@ -428,9 +428,7 @@ static void check_paced(struct run *r, struct sl_rand *g, struct load load)
     const struct seen *journal = play_in_child(r, load, JOURNAL), *direct = play_in_child(r, load, DIRECT),
                       *chosen = play_in_child(r, load, CHOSEN);
     const char *fault = NULL;
-    // Near the journal's limit the paths alternate, and each change comes after a queue has formed.
-    double slack_ms = load.percent >= 46 && load.percent <= 53 ? 150 : 20;
-    if (chosen[HEAVY].p99_ms > 2 * SL_MIN(journal[HEAVY].p99_ms, direct[HEAVY].p99_ms) + slack_ms)
+    if (chosen[HEAVY].p99_ms > 2 * SL_MIN(journal[HEAVY].p99_ms, direct[HEAVY].p99_ms) + 20)
         fault = "the choice makes a latency tail";
     if (chosen[READING].consumed < 0.85 * SL_MAX(journal[READING].consumed, direct[READING].consumed))
         fault = "the consumer is slow";

@@ -162,6 +162,7 @@ seeds() {
 12 --saturated
 12 --shapes
 2 --shapes --set paced=1
+1 --shapes --set paced=1,load-percent=48
 18 --cluster
 12 --tier
 12 --tier --txns
