@@ -2,7 +2,7 @@
 #ifndef SLUICE_TESTS_SIM_PROGRESS_SCRIPTS_H
 #define SLUICE_TESTS_SIM_PROGRESS_SCRIPTS_H
 
-#include "engine/base/canary.h"
+#include "engine/base/canary_table.h"
 #include "tests/sim/run.h"
 
 struct progress;
