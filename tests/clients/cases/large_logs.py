@@ -124,8 +124,37 @@ def compaction_with_many_reactors(ctx):
     broker.stop()
 
 
+def many_producers(ctx):
+    """Checkpoints do not write the state of idle producers again."""
+    broker = ctx.broker({"sluice.reactors": 1, "sluice.journal.file.bytes": 2 * MIB, "sluice.direct.min.bytes": 0}, name="producers")
+    filler = batch.encode([bytes(MIB // 4)])
+
+    def written():
+        return int(re.search(r"^write_bytes: (\d+)", pathlib.Path(f"/proc/{broker.proc.pid}/io").read_text(), re.M)[1])
+
+    def cost(c):
+        before = written()
+        same({0}, {c.produce("other", 0, filler).error for _ in range(200)}, "errors of Produce")
+        return written() - before
+
+    with wire.Connection(broker.host, broker.port) as c:
+        for topic in ("many", "other"):
+            same(0, c.create_topic(topic, 1), "error of CreateTopics")
+            c.wait_for_leaders(topic, 1)
+        alone = cost(c)
+        for first in range(0, 60_000, 200):
+            for pid in range(first, first + 200):
+                c.send(wire.PRODUCE, 7, c.produce_body("many", 0, batch.encode([b"x"], pid=pid, epoch=0, sequence=0)))
+            same({0}, {c.produce_answer(c.receive()).error for _ in range(200)}, "errors of new producers")
+        beside = cost(c)
+    check(beside < 1.2 * alone, f"the same records cost {alone // MIB} MiB of writes, and {beside // MIB} beside many producer ids")
+    broker.stop()
+
+
 def run(ctx):
     if ctx.upstream:
         return
     ctx.results.run("large_logs/sparse-segments", lambda: sparse_segments(ctx), ctx.logs)
     ctx.results.run("large_logs/compaction-with-many-reactors", lambda: compaction_with_many_reactors(ctx), ctx.logs)
+    if ctx.long:
+        ctx.results.run("large_logs/many-producers", lambda: many_producers(ctx), ctx.logs)

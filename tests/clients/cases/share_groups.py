@@ -79,6 +79,22 @@ def full_window(apis, broker):
     same(list(range(100, 150)), list(second.take()), "offsets")
 
 
+def large_batch(apis, broker):
+    """A partition with a large batch is served although the others always have records."""
+    share.prepare(broker, "large", 3)
+    member, ends = share.Member(apis, broker, "large").join(3), [0, 0, 0]
+    request = {**member.ids, "MaxWaitMs": 500, "MinBytes": 1, "MaxRecords": 500, "BatchSize": 500,
+               "Topics": [{"TopicId": member.topic, "Partitions": [{"PartitionIndex": p} for p in range(3)]}]}
+    for epoch in range(30):
+        for p in range(3):
+            send(broker, "large", [bytes(300_000 if epoch == 10 else 100)], p)
+        for topic in member.caller.call("ShareFetch", 2, {**request, "ShareSessionEpoch": epoch})["Responses"]:
+            for p in topic["Partitions"]:
+                for acquired in p["AcquiredRecords"]:
+                    ends[p["PartitionIndex"]] = acquired["LastOffset"] + 1
+    check(min(ends) > 20, f"of 30 records the partitions delivered {ends}")
+
+
 def compacted(apis, broker):
     """Offsets that compaction has emptied hold nobody up."""
     settings = {"cleanup.policy": "compact", "segment.bytes": 1 << 20, "min.cleanable.dirty.ratio": 0.01}
@@ -253,6 +269,7 @@ def run(ctx):
         cases["franz-go"] = lambda: other_client(ctx, apis, broker, "franz-go", "franz-go")
     cases |= {"full-window": lambda: full_window(apis, broker), "compacted": lambda: compacted(apis, broker)}
     cases |= {"switched-on": lambda: switched_on(apis, broker), "right-revoked": lambda: right_revoked(ctx)}
+    cases["large-batch"] = lambda: large_batch(apis, broker)
     cases["command-line"] = lambda: command_line(ctx, apis, broker)
     if ctx.long:
         cases["kills"] = lambda: kills(ctx, apis, broker)
