@@ -1,6 +1,6 @@
 """Checks of files that are newer than the list beside this module (old-files): clang-tidy, ruff, mypy, tsc.
 
-Old files are left as they are, and so is one that was moved and kept its name. Clean results are kept below build/lint by the
+Old files are left as they are. Clean results are kept below build/lint by the
 content of everything that they depend on, so that only what changed is checked again.
 """
 
@@ -28,12 +28,16 @@ def find_tool(name):
     return found
 
 
-def new_files(tree, wanted):
-    """Those of `wanted` that are not on the list, nor moved from a place that is."""
+def old_files(tree):
+    """path -> its line in the list."""
     lines = tree.lines(OLD_FILES) if OLD_FILES in tree.files else []
-    old = {line for line in lines if line and not line.startswith("#")}
-    moved = {path.rsplit("/", 1)[-1] for path in old - set(tree.files)}
-    return [path for path in wanted if path not in old and path.rsplit("/", 1)[-1] not in moved]
+    return {line: number for number, line in enumerate(lines, 1) if line and not line.startswith("#")}
+
+
+def new_files(tree, wanted):
+    """Those of `wanted` that are not on the list."""
+    old = old_files(tree)
+    return [path for path in wanted if path not in old]
 
 
 def python_files(tree):
@@ -100,6 +104,9 @@ def tidy(tree, selection):
     """New C files have no mistake that clang-tidy finds (tools/lint/clang-tidy.yaml)."""
     found = selection(tree.select(".c", ".h"))
     paths = [path for path in new_files(tree, tree.select(".c", ".h")) if path not in tree.unchanged]
+    found.checked = len(paths)
+    gone = {path: number for path, number in old_files(tree).items() if path not in tree.files}
+    found.extend((OLD_FILES, number, f"{path} does not exist: update or remove this line") for path, number in gone.items())
     program = find_tool("clang-tidy-14") if paths else None
     if not program:
         return found
@@ -127,6 +134,7 @@ def ruff(tree, selection):
     """New Python files pass ruff (tools/lint/ruff.toml)."""
     found = selection(python_files(tree))
     paths = new_files(tree, python_files(tree))
+    found.checked = len(paths)
     program = find_tool("ruff") if paths else None
     if program:
         command = [program, "check", "--quiet", "--no-cache", "--output-format=concise",
@@ -145,6 +153,7 @@ def mypy(tree, selection):
         return [path, *(f for f in tree.files if f.startswith(path.rsplit("/", 1)[0] + "/") and f.endswith(".py"))]
 
     paths = [path for path in paths if any(f not in tree.unchanged for f in inputs(path))]
+    found.checked = len(paths)
     program = find_tool("mypy") if paths else None
     if not program:
         return found
