@@ -46,6 +46,8 @@ bool net_limits_over(struct net_limits *l, const struct config *cfg);
 // The inter-broker listener beside others.
 bool net_limits_protected(const struct net_limits *l, const struct cfg_listener *listener);
 uint32_t net_limits_total(struct net_limits *l);
+// The open connections of one listener. Any thread.
+uint32_t net_limits_count(struct net_limits *l, const struct cfg_listener *listener);
 // max.connections, or what the descriptors allow.
 uint64_t net_limits_max(const struct net_limits *l, const struct config *cfg);
 

@@ -42,10 +42,14 @@ enum metric_layout {
         METRIC_WORDS
 };
 
+/* Kafka's API keys are below this. */
+enum { METRIC_API_KEYS = 128 };
+
 /* One reactor's values. */
 struct metrics {
     uint64_t words[METRIC_WORDS] __attribute__((aligned(SL_CACHE_LINE)));
-    struct slow slow; /* whole requests; not summed */
+    uint64_t requests[METRIC_API_KEYS]; /* handled, by API key; written and summed like the words */
+    struct slow slow;                   /* whole requests; not summed */
 };
 
 /* A row of the table. */

@@ -87,6 +87,8 @@
       "Replicas added to the ISR of partitions that this broker leads") \
     X(ISR_REFUSED, "sluice_isr_refused_total", "", COUNTER, "proposals", \
       "ISR changes (AlterPartition) that the controller rejected") \
+    X(UNCLEAN_ELECTIONS, "sluice_unclean_elections_total", "", COUNTER, "partitions", \
+      "Unclean leader elections that this node made as the active controller; records may have been lost") \
     X(RESIGNATIONS, "sluice_isr_resignations_total", "", COUNTER, "replicas", \
       "Times that this broker left an ISR at its own request, handing over the leadership if it had that") \
     X(SUSPENDED, "sluice_broker_suspended", "", GAUGE, "brokers", \
@@ -175,6 +177,16 @@
       "Log directories in which writes stopped completing, and that have not recovered yet") \
     X(OLDEST_WRITE, "sluice_oldest_write_age_ms", "", GAUGE, "ms", \
       "Age of the oldest outstanding write to any log directory or to the metadata log") \
+    X(BUILD_INFO, "sluice_build_info", "", GAUGE, "flag", \
+      "1, with the release in the label `version`") \
+    X(PROCESS_CPU_NS, "process_cpu_seconds_total", "", COUNTER, "seconds", \
+      "User and system CPU time of all threads") \
+    X(PROCESS_RESIDENT, "process_resident_memory_bytes", "", GAUGE, "bytes", \
+      "Resident memory (RSS), including sluice_retained_bytes") \
+    X(PROCESS_THREADS, "process_threads", "", GAUGE, "threads", \
+      "Threads of the process, including the kernel's io_uring workers") \
+    X(PROCESS_START, "process_start_time_seconds", "", GAUGE, "seconds", \
+      "When the process started, as a Unix timestamp") \
     X(PROCESS_OPEN_FDS, "process_open_fds", "", GAUGE, "descriptors", \
       "File descriptors that the broker has open") \
     X(PROCESS_MAX_FDS, "process_max_fds", "", GAUGE, "descriptors", \
