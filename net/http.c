@@ -284,6 +284,8 @@ static void serve(struct http *h, struct endpoint_call *c)
         page_ready(n, c);
         endpoint_reply(h->endpoint, c);
     } else if (c->page == PAGE_METRICS || c->page == PAGE_SLOW) {
+        if (c->page == PAGE_METRICS && reactor_metrics(n->r))
+            metric_add(reactor_metrics(n->r), METRIC_SCRAPES, 1);
         reply(h, c, c->page == PAGE_SLOW ? page_slow(n, &c->body) : page_metrics(n, &c->body));
     } else {
         spawn_page(h, c, page_fiber);

@@ -169,6 +169,8 @@
       "Bytes sent to clients") \
     X(OFFLINE_DIRS, "sluice_offline_log_dirs", "", GAUGE, "directories", \
       "Log directories that could not be opened, or failed since") \
+    X(UNSYNCED_DIRS, "sluice_log_dirs_without_sync", "", GAUGE, "directories", \
+      "Log directories whose file system or drive was found at startup to ignore syncs") \
     X(WAITING_REPLICAS, "sluice_replicas_waiting_for_log_dir", "", GAUGE, "replicas", \
       "Replicas on a cluster's broker that are offline until a log directory returns, or `sluice log give-up` is run") \
     X(FULL_DIRS, "sluice_full_log_dirs", "", GAUGE, "directories", \
@@ -187,6 +189,8 @@
       "Threads of the process, including the kernel's io_uring workers") \
     X(PROCESS_START, "process_start_time_seconds", "", GAUGE, "seconds", \
       "When the process started, as a Unix timestamp") \
+    X(SCRAPES, "sluice_metrics_scrapes_total", "", COUNTER, "requests", \
+      "Requests for /metrics") \
     X(PROCESS_OPEN_FDS, "process_open_fds", "", GAUGE, "descriptors", \
       "File descriptors that the broker has open") \
     X(PROCESS_MAX_FDS, "process_max_fds", "", GAUGE, "descriptors", \

@@ -215,6 +215,8 @@ const struct cfg_list *cfg_list(const struct config *c, enum cfg_key key); /* em
 /* The text of a key of any type for one listener (in upper case): of listener.name.<listener>.<key>, else of the key. Only keys
  * of TLS, of logins and of the number of connections can differ between listeners. */
 const char *cfg_listener_str(const struct config *c, const char *listener, enum cfg_key key);
+/* Whether clients of the listener need neither SASL nor a certificate. */
+bool cfg_admits_anonymous(const struct config *c, const struct cfg_listener *l);
 /* ssl.client.auth of a listener that speaks TLS. With SASL only the key with its prefix counts, as in upstream. */
 const char *cfg_client_auth(const struct config *c, const struct cfg_listener *l);
 /* The text of listener.name.<listener>.<mechanism>.<key>, or with mechanism "" of listener.name.<listener>.<key>; NULL if that very

@@ -548,3 +548,10 @@ int config_finish_quorum(struct config *c, char *err, size_t err_len)
                                                                 : read_servers(c, err, err_len);
     return rc || !c->clustered ? rc : check_reachable(c, err, err_len);
 }
+
+bool cfg_admits_anonymous(const struct config *c, const struct cfg_listener *l)
+{
+    return l->protocol == CFG_PLAINTEXT ||
+           (l->protocol == CFG_SSL &&
+            strcmp(cfg_listener_str(c, l->name, CFG_SSL_CLIENT_AUTH), "required") != 0);
+}

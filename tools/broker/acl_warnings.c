@@ -4,15 +4,6 @@
 #include "engine/auth/acl.h"
 #include "engine/base/log.h"
 
-#include <string.h>
-
-static bool admits_anonymous(const struct config *cfg, const struct cfg_listener *l)
-{
-    return l->protocol == CFG_PLAINTEXT ||
-           (l->protocol == CFG_SSL &&
-            strcmp(cfg_listener_str(cfg, l->name, CFG_SSL_CLIENT_AUTH), "required") != 0);
-}
-
 static bool secures_clients(const struct config *cfg)
 {
     size_t n;
@@ -36,7 +27,8 @@ static void warn_of_open_controllers(const struct config *cfg)
             "controller listener %s is PLAINTEXT: whoever reaches its port can create users and change the "
             "cluster. Map it to SSL or SASL_SSL in listener.security.protocol.map",
             l->name);
-    else if (cfg_is_controller(cfg) && admits_anonymous(cfg, l) && !*cfg_str(cfg, CFG_AUTHORIZER_CLASS_NAME))
+    else if (cfg_is_controller(cfg) && cfg_admits_anonymous(cfg, l) &&
+             !*cfg_str(cfg, CFG_AUTHORIZER_CLASS_NAME))
         sl_log(SL_WARN, "net",
                "controller listener %s does not authenticate: whoever reaches its port can create users and "
                "change the cluster. Set ssl.client.auth=required for it",
@@ -56,7 +48,7 @@ void acl_warn_of_listeners(const struct config *cfg)
     bool super = set && acl_is_super(set, "ANONYMOUS");
     acl_set_free(set);
     for (size_t i = 0; i < n; i++)
-        if (admits_anonymous(cfg, &l[i]) && (!l[i].controller || cfg_clustered(cfg)) &&
+        if (cfg_admits_anonymous(cfg, &l[i]) && (!l[i].controller || cfg_clustered(cfg)) &&
             (super || policy.allow_if_none))
             sl_log(SL_WARN, "net", "listener %s does not authenticate clients, and %s", l[i].name,
                    super ? "super.users has User:ANONYMOUS: whoever reaches it may do everything"

@@ -74,7 +74,7 @@ const char *syncs_doubt(const char *path, dev_t device, const char *root)
     return of_mounts(path, root);
 }
 
-void syncs_warn(const char *dir)
+bool syncs_warn(const char *dir)
 {
     struct stat st;
     char *path = realpath(dir, NULL);
@@ -82,4 +82,5 @@ void syncs_warn(const char *dir)
     if (why)
         sl_log(SL_WARN, "machine", "a power failure can lose acknowledged records of dir=%s: %s", dir, why);
     free(path);
+    return why;
 }

@@ -12,7 +12,7 @@ const char *syncs_doubt(const char *path, dev_t device, const char *root);
 // Reads a line from the first of `files` (a glob) that sysfs has for the block device, or for the one that it is a partition of.
 // If there is none, it returns false and an empty line.
 bool syncs_read_device(dev_t device, const char *root, const char *files, char *line, int cap);
-// Logs a warning if there is one.
-void syncs_warn(const char *dir);
+// Logs a warning if there is one, and then returns true.
+bool syncs_warn(const char *dir);
 
 #endif

@@ -307,7 +307,8 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     warn_of_single_replica(cfg);
     signals_stop_group(broker_group(b));
     for (size_t i = 0; i < cfg_list(cfg, CFG_LOG_DIRS)->count; i++)
-        syncs_warn(cfg_list(cfg, CFG_LOG_DIRS)->items[i]);
+        if (syncs_warn(cfg_list(cfg, CFG_LOG_DIRS)->items[i]) && metrics)
+            metric_add(metrics, METRIC_UNSYNCED_DIRS, 1);
     daemon_console_start();
     daemon_registry_start();
     bool no_port = !daemon_metrics_insist();
