@@ -116,6 +116,8 @@
     X(TOMBSTONE_NOT_HELD, "replication: tombstones and markers go while a replica is out of sync")           \
     X(FIRST_BATCH_SKIPPED, "replication: a new leader takes a new producer's second batch first")            \
     X(DAMAGE_UNNOTICED, "replication: a leader goes on serving a damaged batch")                             \
+    X(SCRUB_SKIPS_ACTIVE, "scrubber: active segments are not checked")                                       \
+    X(SCRUB_FORGETS, "scrubber: every start begins a new pass")                                              \
     X(REPAIR_DROPS, "replication: a repair leaves out the batches that the leader cannot supply")            \
     X(DIVERGED_AT_START, "replication: a follower that ends at the leader's log start keeps its state")      \
     X(STALE_FOLLOWER_SERVES, "replication: a follower that cannot fetch keeps its consumers")                \

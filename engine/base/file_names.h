@@ -14,6 +14,7 @@
 #define JOURNAL_FLAG     "sluice.journal.active"
 #define GENERATIONS_FILE "sluice.generation"
 #define IOPS_FILE        "sluice.iops"
+#define SCRUB_FILE       "sluice.scrub"
 #define PROBE_FILE       "sluice.probe"
 
 // In JOURNAL_DIR.

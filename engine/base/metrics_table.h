@@ -37,6 +37,8 @@
       "Bytes that the I/O scheduler passed to the disks, by class") \
     X(DISK_BYTES_MOVE, "sluice_disk_bytes_total", "class=\"move\"", COUNTER, "bytes", \
       "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_SCRUB, "sluice_disk_bytes_total", "class=\"scrub\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
     X(DISK_REQUESTS_COMMIT, "sluice_disk_requests_total", "class=\"commit\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_REQUESTS_WRITEBACK, "sluice_disk_requests_total", "class=\"writeback\"", COUNTER, "requests", \
@@ -52,6 +54,8 @@
     X(DISK_REQUESTS_UPLOAD, "sluice_disk_requests_total", "class=\"upload\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_REQUESTS_MOVE, "sluice_disk_requests_total", "class=\"move\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_SCRUB, "sluice_disk_requests_total", "class=\"scrub\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_AT_BYTES, "sluice_disks_at_limit", "limit=\"throughput\"", GAUGE, "disks", \
       "Disks that were at a limit for most of the last second") \
@@ -117,6 +121,22 @@
       "Segments in which a damaged batch was found while the broker ran") \
     X(SEGMENTS_REPAIRED, "sluice_segments_repaired_total", "", COUNTER, "segments", \
       "Damaged segments that were repaired from the partition's leader") \
+    X(SCRUB_PASSES, "sluice_scrub_passes_total", "", COUNTER, "passes", \
+      "Completed passes of the scrubber; each shard of each log directory makes its own") \
+    X(SCRUB_PASS_BYTES, "sluice_scrub_pass_bytes", "", GAUGE, "bytes", \
+      "Size of the scrubber's current or last pass; the small files of a segment count as 64 KiB") \
+    X(SCRUB_REMAINING, "sluice_scrub_remaining_bytes", "", GAUGE, "bytes", \
+      "The part of sluice_scrub_pass_bytes that is still to be checked") \
+    X(SCRUB_AGE, "sluice_scrub_age_seconds", "", PEAK, "seconds", \
+      "Time since the scrubber's last complete pass began, or its first pass if none is complete") \
+    X(SCRUB_OVERDUE, "sluice_scrub_overdue", "", PEAK, "boolean", \
+      "1 while some local data has not been checked within sluice.scrub.interval.ms") \
+    X(SCRUB_FOUND_SEGMENT, "sluice_scrub_findings_total", "file=\"segment\"", COUNTER, "files", \
+      "Damaged files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
+    X(SCRUB_FOUND_AUXILIARY, "sluice_scrub_findings_total", "file=\"auxiliary\"", COUNTER, "files", \
+      "Damaged files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
+    X(SCRUB_FOUND_METADATA, "sluice_scrub_findings_total", "file=\"metadata\"", COUNTER, "files", \
+      "Damaged files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
     X(FSYNCS, "sluice_fsyncs_total", "", COUNTER, "calls", \
       "fsync and fdatasync calls") \
     X(DSYNC_WRITES, "sluice_dsync_writes_total", "", COUNTER, "writes", \

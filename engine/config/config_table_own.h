@@ -82,6 +82,9 @@
     X(SLUICE_DISK_REQUESTS_PER_SECOND, "sluice.disk.requests.per.second", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
       READ_ONLY, USED, 0, "IOPS limit of each data volume, in the same way. The default of sluice.shards follows it. " \
       "0: it is learned, and a broker with eight or more reactors probes each disk once.") \
+    X(SLUICE_SCRUB_INTERVAL_MS, "sluice.scrub.interval.ms", LONG, "1209600000", RANGE(0, INT64_C(1) << 40), MEDIUM, \
+      CLUSTER_WIDE, USED, 0, \
+      "The scrubber reads and checks all local data within this time, and has damaged files repaired. 0: it is off.") \
     X(SLUICE_COMMIT_MAX_BYTES, "sluice.commit.max.bytes", INT, "4194304", RANGE(65536, 67108864), \
       MEDIUM, READ_ONLY, USED, 0, "Maximum size of a commit group.") \
     X(SLUICE_DIRECT_MIN_BYTES, "sluice.direct.min.bytes", INT, "65536", RANGE(0, 1073741824), MEDIUM, \

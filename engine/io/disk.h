@@ -35,6 +35,7 @@ enum io_class {
     IO_PREPARATION, // zeros for journal files
     IO_UPLOAD,      // reads of segments for the remote store
     IO_MOVE,        // copying a partition to another log directory
+    IO_SCRUB,       // reads that look for damage
     IO_CLASSES
 };
 

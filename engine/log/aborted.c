@@ -191,6 +191,11 @@ static int sums_push(struct aborted_sums *sums, struct aborted_sum row)
     return 0;
 }
 
+static struct aborted_sum decode_row(const uint8_t *p)
+{
+    return (struct aborted_sum){(int64_t)be64_load(p), (int64_t)be64_load(p + 8), be32_load(p + 16)};
+}
+
 // Without the rows below `first`, whose segments retention has removed.
 static int read_sums(const struct log *l, int64_t first, struct aborted_sums *out)
 {
@@ -200,8 +205,7 @@ static int read_sums(const struct log *l, int64_t first, struct aborted_sums *ou
     sums_path(l, path, sizeof(path));
     int rc = fio_read_file(path, FILE_MAX, &p, &n);
     for (size_t at = 0; !rc && at + SUMS_ROW <= n; at += SUMS_ROW) {
-        struct aborted_sum row = {(int64_t)be64_load(p + at), (int64_t)be64_load(p + at + 8),
-                                  be32_load(p + at + 16)};
+        struct aborted_sum row = decode_row(p + at);
         if (row.lowest >= first)
             rc = sums_push(out, row);
     }
@@ -529,5 +533,38 @@ int log_aborted_write(struct log *l)
     }
     if (!rc)
         l->aborted.written = SL_MAX(l->aborted.written, end);
+    return rc ? rc : log_aborted_write_sums(l);
+}
+
+// ---- scrubbing ------------------------------------------------------------------------------------------------------------
+// The file may have more entries at both ends; see extend_segment.
+bool log_aborted_file_matches(const struct log *l, int64_t base, int64_t next, const uint8_t *p, size_t n)
+{
+    const struct aborted_list *x = &l->aborted;
+    uint32_t i = lower(x, base), end = lower(x, SL_MIN(next, x->written));
+    struct aborted_txn t;
+    for (size_t at = 0; at + TXN_INDEX_ENTRY_SIZE <= n; at += TXN_INDEX_ENTRY_SIZE) {
+        if (aborted_txn_decode(p + at, &t) || t.last_offset < base)
+            return false;
+        i += i < end && !memcmp(&t, &x->v[i], sizeof(t));
+    }
+    return i >= end;
+}
+
+// The file may have further rows, of segments that were removed or compacted since.
+bool log_aborted_sums_match(const struct log *l, const uint8_t *p, size_t n)
+{
+    const struct aborted_sums *known = &l->aborted.known;
+    uint32_t i = 0;
+    for (size_t at = 0; i < known->n && at + SUMS_ROW <= n; at += SUMS_ROW) {
+        const struct aborted_sum row = decode_row(p + at), *want = &known->v[i];
+        i += row.lowest == want->lowest && row.highest == want->highest && row.crc == want->crc;
+    }
+    return i == known->n || l->aborted.sums_stale;
+}
+
+int log_aborted_restore(struct log *l, int64_t base, int64_t next)
+{
+    int rc = rewrite_segment(l, base, SL_MIN(next, l->aborted.written));
     return rc ? rc : log_aborted_write_sums(l);
 }

@@ -101,4 +101,11 @@ int log_aborted_rewrite_active(struct log *l);
 // Writes the file of the segment [base, next) as the list has it, durably, whatever was there.
 int log_aborted_write_segment(struct log *l, int64_t base, int64_t next);
 
+// For the scrubber. Whether the `n` bytes at `p` are right for the file of the segment [base, next), or for ABORTED_SUMS_FILE. A
+// missing file has 0 bytes. No suspension. Without io_lock a file that is being replaced may seem wrong.
+bool log_aborted_file_matches(const struct log *l, int64_t base, int64_t next, const uint8_t *p, size_t n);
+bool log_aborted_sums_match(const struct log *l, const uint8_t *p, size_t n);
+// Fiber; holds io_lock. Replaces the file of the segment [base, next), or removes it if it should have no entries. 0 or -errno.
+int log_aborted_restore(struct log *l, int64_t base, int64_t next);
+
 #endif

@@ -397,7 +397,10 @@ struct shard_config {
     // On its reactor, before it looks for logs to compact: puts what is in force now into cleaner_backoff_ms and compactor.
     // NULL: these do not change.
     void (*cleaner_now)(void *arg, struct reactor *r, struct shard_config *cfg);
-    uint32_t dir_no; // which directory, below SHARD_DIRS_MAX
+    // On its reactor: the present sluice.scrub.interval.ms (scrub.h). NULL: the shard has no scrubber.
+    int64_t (*scrub_interval_ms)(void *arg, struct reactor *r);
+    const char *scrub_metadata; // the log directory whose metadata files it checks too; NULL: none
+    uint32_t dir_no;            // which directory, below SHARD_DIRS_MAX
     void (*offline)(void *arg,
                     struct shard *s); // its directory failed: on its reactor, at most once; NULL: nobody asks
     uint64_t tail_pool_bytes, read_pool_bytes;

@@ -221,6 +221,7 @@ struct shard {
         bool stale, writing;
         uint32_t written; // how many the file has; UINT32_MAX: unknown
     } flags;
+    struct scrubber *scrubber; // NULL: it has none
     struct compactor *compactor;
     struct choice *cleaner_choice;      // while it looks
     uint32_t deletes_held;              // its share of METRIC_TOMBSTONES_HELD

@@ -149,8 +149,11 @@ static int search_table(const struct segment *s, struct index_table *t, struct i
 }
 
 // ---- loading and rebuilding -----------------------------------------------------------------------------------------------------
+enum build_mode { BUILD_FROM_FILES, BUILD_ANEW, BUILD_ANEW_YIELDING };
+
 struct build {
     struct segment *s;
+    enum build_mode mode;
     struct index_pair tables;
     struct segment_scan scan;
 };
@@ -232,6 +235,10 @@ static int walk(struct build *b, uint32_t pos)
     bool has_turn = false;
     int rc = 0;
     for (; pos < s->size && !(rc = segment_scan_header(&b->scan, pos, &i)); pos += i.size) {
+        if (b->mode == BUILD_ANEW_YIELDING && (gate_is_taken(&s->log->gate) || s->log->env->stopping)) {
+            rc = -ECANCELED;
+            break;
+        }
         if (i.max_timestamp > newest.value)
             newest = (struct index_entry){batch_info_last_offset(&i) - s->base_offset, i.max_timestamp};
         pair_add(&b->tables, s, pos, &i, newest);
@@ -251,10 +258,11 @@ static int walk(struct build *b, uint32_t pos)
 }
 
 // The caller holds the lock.
-static int build(struct segment *s, bool from_files)
+static int build(struct segment *s, enum build_mode mode)
 {
+    bool from_files = mode == BUILD_FROM_FILES;
     struct segment_index *x = &s->index;
-    struct build b = {.s = s, .scan = {.seg = s}};
+    struct build b = {.s = s, .mode = mode, .scan = {.seg = s}};
     uint32_t pos = 0;
     pair_init(&b.tables, s);
     int rc = from_files ? open_tables(&b, &pos) : 0;
@@ -281,7 +289,7 @@ static int build(struct segment *s, bool from_files)
 static int lock_and_load(struct segment *s)
 {
     fiber_lock(&s->index.lock);
-    return s->index.loaded ? 0 : build(s, true);
+    return s->index.loaded ? 0 : build(s, BUILD_FROM_FILES);
 }
 
 static int unlock(struct segment *s, int rc)
@@ -300,14 +308,20 @@ int segment_rebuild_index(struct segment *s)
 {
     uint32_t rebuilds = s->index.rebuilds;
     fiber_lock(&s->index.lock);
-    return unlock(s, s->index.rebuilds == rebuilds ? build(s, false) : 0);
+    return unlock(s, s->index.rebuilds == rebuilds ? build(s, BUILD_ANEW) : 0);
+}
+
+int segment_rebuild_index_yielding(struct segment *s)
+{
+    fiber_lock(&s->index.lock);
+    return unlock(s, build(s, BUILD_ANEW_YIELDING));
 }
 
 static int rebuild_for_file(struct segment *s, int why)
 {
     sl_log(SL_WARN, "log", "an index file is %s: rebuilding it dir=%s segment=%lld",
            why == -ENOENT ? "missing" : "damaged", s->log->dir, (long long)s->base_offset);
-    return build(s, false);
+    return build(s, BUILD_ANEW);
 }
 
 // ---- searching ----------------------------------------------------------------------------------------------------------------
@@ -534,11 +548,9 @@ static int truncate_locked(struct segment *s, int64_t end)
     return rc;
 }
 
-// Nothing would complete a finished segment's shortened files if the truncation gave up or crashed, and Kafka would believe them.
-// It rebuilds both if the offset index is missing, so that goes first.
+// Kafka rebuilds both if the offset index is missing, so that goes first.
 static int remove_locked(struct segment *s)
 {
-    segment_index_unload(s);
     for (enum index_kind k = 0; k < INDEX_KINDS; k++) {
         char path[PATH_BYTES];
         path_of(s, k, path);
@@ -549,11 +561,19 @@ static int remove_locked(struct segment *s)
     return fio_sync_dir(s->log->dir);
 }
 
+int segment_remove_indexes(struct segment *s)
+{
+    fiber_lock(&s->index.lock);
+    return unlock(s, remove_locked(s));
+}
+
+// Nothing would complete a finished segment's shortened files if the truncation gave up or crashed, and Kafka would believe them.
 int segment_truncate_indexes(struct segment *s, int64_t end, struct segment *heir)
 {
     heir->index.loaded = false;
     if (s->finished) {
         fiber_lock(&s->index.lock);
+        segment_index_unload(s);
         return unlock(s, remove_locked(s));
     }
     int rc = lock_and_load(s);

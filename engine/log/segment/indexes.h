@@ -50,6 +50,10 @@ void segment_index_move(struct segment *s, struct index_cache *to);
 int segment_load_index(struct segment *s);
 // Fiber. Makes the indexes from the batches alone. On failure they stay as they were.
 int segment_rebuild_index(struct segment *s);
+// Fiber. The same as background work: -ECANCELED as soon as an operation takes the log, or the shard stops.
+int segment_rebuild_index_yielding(struct segment *s);
+// Fiber; holds io_lock. Durably removes the files, which may have unreadable sectors. Their next user rebuilds them.
+int segment_remove_indexes(struct segment *s);
 
 // Indexes the batch at `pos`, which the segment's max_timestamp already covers. The indexes must be loaded.
 void segment_index_add(struct segment *s, uint32_t pos, const struct batch_info *b);
