@@ -399,7 +399,6 @@ struct shard_config {
     void (*cleaner_now)(void *arg, struct reactor *r, struct shard_config *cfg);
     // On its reactor: the present sluice.scrub.interval.ms (scrub.h). NULL: the shard has no scrubber.
     int64_t (*scrub_interval_ms)(void *arg, struct reactor *r);
-    const char *scrub_metadata; // the log directory whose metadata files it checks too; NULL: none
     uint32_t dir_no;            // which directory, below SHARD_DIRS_MAX
     void (*offline)(void *arg,
                     struct shard *s); // its directory failed: on its reactor, at most once; NULL: nobody asks
