@@ -164,6 +164,7 @@
     X(PROGRESS_UNPACED, "node: progress reports queue up in front of a slow controller")                     \
     X(PROGRESS_FALLS, "controller: a delayed registration replaces one with more progress")                  \
     X(HOLE_IN_PLACE_LEADS, "node: a log that lacks a middle segment is trusted in its own directory")        \
+    X(FRONT_LOSS_SPREADS, "node: a log that lacks its first segment starts after it")                        \
     X(PARTIAL_COPY_REJOINS, "node: a copy that was moved by hand and lacks segments is kept")                \
     X(ADDED_REPLACES_ORIGINAL, "node: a missing disk is given up although all other replicas are new")       \
     X(LOST_IS_ROLLBACK, "node: a replica that is LOST and eligible costs its broker every ELR")              \

@@ -117,6 +117,8 @@
       "Log compaction passes that completed") \
     X(TOMBSTONES_HELD, "sluice_tombstones_held_partitions", "", GAUGE, "partitions", \
       "Compacted partitions that keep tombstones past delete.retention.ms, because a replica has been out of sync for longer") \
+    X(LOGS_INCOMPLETE, "sluice_logs_incomplete", "", GAUGE, "logs", \
+      "Logs in which the last startup found records missing") \
     X(SEGMENTS_DAMAGED, "sluice_segments_damaged_total", "", COUNTER, "segments", \
       "Segments in which a damaged batch was found while the broker ran") \
     X(SEGMENTS_REPAIRED, "sluice_segments_repaired_total", "", COUNTER, "segments", \

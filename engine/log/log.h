@@ -54,6 +54,8 @@ struct log_left {
     enum store_kind kind; // its directory
     struct store_log *sl; // what the journal has of it; NULL: nothing
     int64_t recovery_point;
+    // What a clean shutdown noted (recover/judge.h), if the repair can replace a damaged last segment. Otherwise NULL.
+    const struct log_expected *repairable;
     bool clustered; // it has other replicas, maybe: its high watermark is the one that was kept, not its end
     bool bulk; // what is laid is durable with the caller's bulk_end (bulk.h), before anyone is served (S4)
     // its directory is a symbolic link: on another file system, maybe, which no bulk covers; `bulk` is not set

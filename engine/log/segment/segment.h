@@ -75,6 +75,8 @@ struct segment {
     bool finished;       // sealed, written, cut to its length, synced, and so are its indexes (S9)
     bool writing;        // a write-back reads its extents
     bool evicted;        // its file was closed for another (files.h), and `allocated` still holds
+    bool lacks_end;      // recovery found offsets missing between its last batch and the next segment
+    bool unverified;     // recovery could not follow its batches to the log's end
     bool touched;        // recovery laid bytes into it
     bool retired;        // not of the log any more: its last user frees it
     struct trash *trash; // its files wait to be removed; NULL: they do not, or did
