@@ -118,6 +118,10 @@
     X(DAMAGE_UNNOTICED, "replication: a leader goes on serving a damaged batch")                             \
     X(SCRUB_SKIPS_ACTIVE, "scrubber: active segments are not checked")                                       \
     X(SCRUB_FORGETS, "scrubber: every start begins a new pass")                                              \
+    X(READ_UNCHECKED, "damage: a fetch returns batches from disk without checking them")                     \
+    X(READ_ERROR_IGNORED, "damage: a failed read starts no repair")                                          \
+    X(DAMAGE_STOPS_WRITES, "damage: a damaged active segment is not rolled")                                 \
+    X(DAMAGE_HIDES_SOUND, "damage: an unreadable sector fails the reads of the batches around it")           \
     X(REPAIR_DROPS, "replication: a repair leaves out the batches that the leader cannot supply")            \
     X(DIVERGED_AT_START, "replication: a follower that ends at the leader's log start keeps its state")      \
     X(STALE_FOLLOWER_SERVES, "replication: a follower that cannot fetch keeps its consumers")                \

@@ -122,7 +122,13 @@
     X(SEGMENTS_DAMAGED, "sluice_segments_damaged_total", "", COUNTER, "segments", \
       "Segments in which a damaged batch was found while the broker ran") \
     X(SEGMENTS_REPAIRED, "sluice_segments_repaired_total", "", COUNTER, "segments", \
-      "Damaged segments that were repaired from the partition's leader") \
+      "Damaged segments that were repaired") \
+    X(SEGMENTS_UNREPAIRED, "sluice_segments_unrepaired", "", GAUGE, "segments", \
+      "Damaged segments that are not repaired yet") \
+    X(SEGMENT_READ_ERRORS, "sluice_segment_read_errors_total", "", COUNTER, "reads", \
+      "Reads of segments that failed, or found the file too short or missing") \
+    X(INDEXES_REBUILT, "sluice_indexes_rebuilt_total", "", COUNTER, "indexes", \
+      "Offset, time and transaction indexes that turned out to be wrong, and were rebuilt from the batches") \
     X(SCRUB_PASSES, "sluice_scrub_passes_total", "", COUNTER, "passes", \
       "Completed passes of the scrubber; each shard of each log directory makes its own") \
     X(SCRUB_PASS_BYTES, "sluice_scrub_pass_bytes", "", GAUGE, "bytes", \

@@ -14,6 +14,7 @@
 
 #include <stdio.h>
 
+#include "engine/base/offset_range.h"
 #include "engine/config/config_table.h"
 #include "engine/base/err.h"
 
@@ -295,6 +296,7 @@ struct topic_config {
     int64_t lz4_level;
     int64_t zstd_level;
     int64_t internal_segment_bytes; /* 0: not set */
+    struct offset_range give_up;    /* sluice.damage.give.up */
     double min_cleanable_dirty_ratio;
     int8_t compression_type; /* enum cfg_compression */
     uint8_t timestamp_type;  /* enum cfg_timestamp_type */

@@ -3,6 +3,7 @@
 #include "engine/config/config_private.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 size_t topic_synonym_pick(const struct config *c, const struct topic_row *row)
@@ -38,6 +39,27 @@ static uint8_t policy_of(const struct cfg_list *l)
     return bits;
 }
 
+/* A decimal number that `end` follows. */
+static bool take_number(const char **p, char end, int64_t *out)
+{
+    size_t digits = strspn(*p, "0123456789");
+    if (!digits || (*p)[digits] != end)
+        return false;
+    *out = strtoll(*p, NULL, 10);
+    *p += digits + 1;
+    return *out < INT64_MAX;
+}
+
+/* PARTITION:FIRST-LAST. Anything else gives an empty range. */
+static struct offset_range offsets_of(const char *p)
+{
+    int64_t partition, first, last;
+    if (p && take_number(&p, ':', &partition) && take_number(&p, '-', &first) && take_number(&p, 0, &last) &&
+        first <= last)
+        return (struct offset_range){partition, first, last + 1};
+    return (struct offset_range){0};
+}
+
 /* Stores a parsed value in its field; unit scales a number. */
 static void store_field(struct topic_config *t, const struct topic_row *row, const struct cfg_value *v,
                         int64_t unit)
@@ -58,6 +80,9 @@ static void store_field(struct topic_config *t, const struct topic_row *row, con
         break;
     case TOPIC_FIELD_PRESENT:
         *(bool *)field = v->text != NULL;
+        break;
+    case TOPIC_FIELD_OFFSETS:
+        *(struct offset_range *)field = offsets_of(v->text);
         break;
     case TOPIC_FIELD_REAL:
         *(double *)field = v->real;
@@ -112,6 +137,11 @@ int topic_config_set(struct topic_config *t, const char *key, const char *value,
     int rc = config_value_read(&row->spec, value, &v, err, err_len);
     if (rc)
         return rc;
+    if (row->field.kind == TOPIC_FIELD_OFFSETS && v.text && !offsets_of(v.text).upto) {
+        config_value_clear(&v);
+        return config_fail(err, err_len, "%s=%s: must be PARTITION:FIRST-LAST, such as 0:500-509", key,
+                           value);
+    }
     store_field(t, row, &v, 1);
     t->overridden |= UINT64_C(1) << i;
     t->timestamp_after_set |= i == TOPIC_MESSAGE_TIMESTAMP_AFTER_MAX_MS;

@@ -88,6 +88,8 @@ int log_aborted_verify(struct log *l, int64_t from, int64_t upto, const struct p
                        struct aborted_txn **out, uint32_t *n);
 // Holds life_lock. The same for all entries of transactions that began below `end`, once in a run. 1: the list has changed.
 int log_aborted_verify_below(struct log *l, int64_t end);
+// Holds life_lock. The same for all entries, whatever was verified before.
+int log_aborted_verify_all(struct log *l);
 // The entry whose marker is at `offset`; NULL: there is none. No suspension.
 const struct aborted_txn *log_aborted_at(const struct log *l, int64_t offset);
 // Holds life_lock. Makes `v` the entries of the markers in [from, upto). 1: they were others, and their files are written anew.

@@ -138,6 +138,11 @@ static int verify(struct log *l, int64_t from, int64_t upto, const struct produc
     return rc;
 }
 
+int log_aborted_verify_all(struct log *l)
+{
+    return verify(l, l->segments[0]->base_offset, l->visible.offset, NULL);
+}
+
 int log_aborted_verify_below(struct log *l, int64_t end)
 {
     const struct aborted_list *x = &l->aborted;

@@ -151,6 +151,7 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
         .validate_records = !strcmp(cfg_str(cfg, CFG_RECORD_VALIDATION), "full"),
         .mirror = c->mirror,
         .registry = c->registry,
+        .give_up = c->give_up,
         .tiered = tiered,
         .was_tiered = !tiered && c->remote_log_delete_on_disable && cfg_tiers(cfg),
         .copy_disabled = c->remote_log_copy_disable,

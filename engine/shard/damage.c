@@ -106,6 +106,14 @@ bool damage_doubt_gap(struct part *p, int64_t from, int64_t upto)
     return true;
 }
 
+void damage_report(struct part *p, const struct log_damage *at)
+{
+    if (at->gap)
+        (void)damage_doubt_gap(p, SL_MAX(at->segment, at->offset), INT64_MAX);
+    else
+        damage_suspect(p, at->segment, UINT64_MAX);
+}
+
 // Consumers share one count, which only reads from files touch. NULL: this read is not counted.
 static struct reread *reread_of(struct part *p, int32_t follower, const struct log_read *rd)
 {

@@ -23,6 +23,14 @@ struct reread {
 // Of a partition; NULL until something is suspected.
 struct damage;
 
+struct damage_watch {
+    struct list_node parts; // struct damage
+    struct timer timer;
+    bool running; // its fiber
+};
+
+// Has the segment at->segment checked. With at->gap it lacks its end, and readers get an error there from now on.
+void damage_report(struct part *p, const struct log_damage *at);
 // The batches in about `bytes` from `offset` on are checked, in the background.
 void damage_suspect(struct part *p, int64_t offset, uint64_t bytes);
 // An upload found no batches in [from, upto), where a segment ends. True: it has to wait, until the replica has asked another one for

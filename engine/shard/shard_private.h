@@ -217,7 +217,8 @@ struct shard {
     struct decompress_ctx ctx;
     struct timer background, expiry, retention, trash, cleaner, decay, offer;
     struct disk_watch disk;
-    struct { // caching.c
+    struct damage_watch damage; // of the front one, for its row
+    struct {                    // caching.c
         bool stale, writing;
         uint32_t written; // how many the file has; UINT32_MAX: unknown
     } flags;

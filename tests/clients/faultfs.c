@@ -1,13 +1,15 @@
 /* A pass-through file system that fails when it is told to: faultfs BACKING MOUNTPOINT [flock | all], in the foreground, as root.
  * The last argument names the locks that it grants to everybody.
  *
- * Rules are written to the file /.faults of the mounted file system, which no listing shows; each write replaces them all:
+ * Rules are written to the file /.faults of the mounted file system, which no listing shows. Each write replaces them all,
+ * unless it begins with "+":
  *
- *   OP ERRNO COUNT TEXT [lose | from=POSITION | delay=MS]
+ *   OP ERRNO COUNT TEXT [lose | from=POSITION | delay=MS | bytes=POSITION LENGTH]
  *
  * OP is one of OPS below. COUNT operations on paths that contain TEXT fail, all of them when it is negative. `from`: only
  * reads and writes that reach beyond that position. `lose`: an fsync that fails zeros what was written to the file since its last good
  * one, and the next one succeeds: what fsync(2) warns of.
+ * `bytes`: bad sectors in the file whose whole path is TEXT. They follow it through renames, and heal when they are written or cut off.
  * `delay`: a write takes that long, and succeeds if ERRNO is 0. Reading /.faults gives "OP HITS" for each rule.
  *
  * Files are opened without O_DIRECT below and nothing is synced there: it is fast, and only for processes that end.
@@ -24,7 +26,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { PATH_BYTES = 1400, RULES = 16, CONTROL = 1 << 30 };
+enum { PATH_BYTES = 1400, RULES = 256, CONTROL = 1 << 30 };
 
 /* X(name, text) */
 #define OPS(X)                                                                                               \
@@ -49,7 +51,9 @@ struct rule {
     int err, count, hits, delay_ms;
     char text[200];
     bool lose;
-    off_t from;
+    off_t from, upto;
+    int file; /* of `bytes`, or 0. It stays open so that no other file gets its inode number. */
+    ino_t inode;
 };
 struct written {
     char path[300];
@@ -80,6 +84,20 @@ static bool parse_number(char **line, long long *out)
     return word && end != word && !*end;
 }
 
+static bool parse_bytes(char **line, struct rule *r)
+{
+    BELOW(p, r->text);
+    struct stat st;
+    long long from, length;
+    if (!parse_number(line, &from) || !parse_number(line, &length) || stat(p, &st))
+        return false;
+    r->from = from;
+    r->upto = from + length;
+    r->inode = st.st_ino;
+    r->file = open(p, O_PATH | O_CLOEXEC);
+    return r->file > 0;
+}
+
 static bool parse_rule(char *line, struct rule *r)
 {
     char *save, *op = strtok_r(line, " ", &save);
@@ -87,23 +105,26 @@ static bool parse_rule(char *line, struct rule *r)
     if (!op || !parse_number(&save, &err) || !parse_number(&save, &count))
         return false;
     const char *text = strtok_r(NULL, " ", &save), *more = strtok_r(NULL, " =", &save);
-    bool lose = more && strcmp(more, "lose") == 0;
+    bool lose = more && strcmp(more, "lose") == 0, bytes = more && strcmp(more, "bytes") == 0;
     long long *number = !more ? NULL : !strcmp(more, "from") ? &from : !strcmp(more, "delay") ? &delay : NULL;
-    if (!text || (more && !lose && (!number || !parse_number(&save, number))))
+    if (!text || (more && !lose && !bytes && (!number || !parse_number(&save, number))))
         return false;
     *r = (struct rule){
         .err = (int)err, .count = (int)count, .delay_ms = (int)delay, .lose = lose, .from = from};
     snprintf(r->text, sizeof(r->text), "%s", text);
     while (r->op < OP_COUNT && strcmp(op, op_names[r->op]) != 0)
         r->op++;
-    return r->op < OP_COUNT;
+    return r->op < OP_COUNT && (!bytes || parse_bytes(&save, r));
 }
 
 static int set_rules(const char *text, size_t n)
 {
     char *copy = strndup(text, n), *save = NULL;
-    rules_n = 0;
-    for (char *line = strtok_r(copy, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
+    bool adds = *copy == '+';
+    while (rules_n && !adds)
+        if (rules[--rules_n].file)
+            close(rules[rules_n].file);
+    for (char *line = strtok_r(copy + adds, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
         if (rules_n == RULES || !parse_rule(line, &rules[rules_n])) {
             free(copy);
             return -EINVAL;
@@ -133,13 +154,45 @@ static const struct rule *hit(enum op op, const char *path, off_t end)
 {
     for (int i = 0; i < rules_n; i++) {
         struct rule *r = &rules[i];
-        if (r->op != op || r->count == 0 || end <= r->from || !strstr(path, r->text))
+        if (r->file || r->op != op || r->count == 0 || end <= r->from || !strstr(path, r->text))
             continue;
         r->count -= r->count > 0;
         r->hits++;
         return r;
     }
     return NULL;
+}
+
+static bool has_bad_bytes(const struct rule *r, const char *path, off_t from, off_t upto)
+{
+    if (!r->file || r->from >= r->upto || upto <= r->from || from >= r->upto)
+        return false;
+    BELOW(p, path);
+    struct stat st;
+    return !stat(p, &st) && st.st_ino == r->inode;
+}
+
+static const struct rule *hit_bytes(const char *path, off_t from, off_t upto)
+{
+    for (struct rule *r = rules; r < rules + rules_n; r++) {
+        if (has_bad_bytes(r, path, from, upto)) {
+            r->hits++;
+            return r;
+        }
+    }
+    return NULL;
+}
+
+static void heal(const char *path, off_t from, off_t upto)
+{
+    for (struct rule *r = rules; r < rules + rules_n; r++) {
+        if (!has_bad_bytes(r, path, from, upto))
+            continue;
+        if (from <= r->from)
+            r->from = upto;
+        else if (upto >= r->upto)
+            r->upto = from;
+    }
 }
 
 static int fails(enum op op, const char *path)
@@ -206,6 +259,8 @@ static int open_below(const char *path, int flags, mode_t mode, struct fuse_file
     int fd = r ? -1 : open(p, (flags & ~O_DIRECT) | O_CLOEXEC, mode);
     if (fd < 0)
         return r ? -r->err : -errno;
+    if (flags & O_TRUNC)
+        heal(path, 0, INT64_MAX);
     fi->fh = (uint64_t)fd;
     return 0;
 }
@@ -237,6 +292,8 @@ static int on_read(const char *path, char *buf, size_t n, off_t at, struct fuse_
     if (fi->fh == CONTROL)
         return tell_rules(buf, n, at);
     const struct rule *r = hit(OP_READ, path, at + (off_t)n);
+    if (!r)
+        r = hit_bytes(path, at, at + (off_t)n);
     return r ? -r->err : result(pread((int)fi->fh, buf, n, at));
 }
 
@@ -250,8 +307,10 @@ static int on_write(const char *path, const char *buf, size_t n, off_t at, struc
     if (r && r->err)
         return -r->err;
     int rc = result(pwrite((int)fi->fh, buf, n, at));
-    if (rc > 0)
+    if (rc > 0) {
         note(path, at, (size_t)rc);
+        heal(path, at, at + rc);
+    }
     return rc;
 }
 
@@ -259,6 +318,7 @@ static int on_truncate(const char *path, off_t n, struct fuse_file_info *fi)
 {
     BELOW(p, path);
     (void)fi;
+    heal(path, n, INT64_MAX);
     return is_control(path) ? 0 : result(truncate(p, n));
 }
 

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "engine/base/sort.h"
 #include "engine/base/bytes.h"
 #include "engine/base/sort.h"
 #include "engine/log/format/textfiles_private.h"
@@ -73,10 +74,8 @@ struct epoch_end epoch_cache_end_offset(const struct epoch_cache *c, int32_t epo
 
 int32_t epoch_cache_for_offset(const struct epoch_cache *c, int64_t offset)
 {
-    int32_t found = EPOCH_UNDEFINED;
-    for (uint32_t i = 0; i < c->count && c->e[i].start_offset <= offset; i++)
-        found = c->e[i].epoch;
-    return found;
+    uint32_t low = SL_LOWER_BOUND(uint32_t, i, c->count, c->e[i].start_offset <= offset);
+    return low ? c->e[low - 1].epoch : EPOCH_UNDEFINED;
 }
 
 bool epoch_cache_truncate_end(struct epoch_cache *c, int64_t end_offset)

@@ -72,6 +72,7 @@ struct cache_entry {
     struct list_node waiters;
     struct io_op op;
     uint32_t want, got; // bytes to read, and read
+    uint32_t stuck;     // reads in a row that brought less than a block
     struct io_transfer transfer;
     int err;
     enum cache_state state;

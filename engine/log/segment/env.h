@@ -4,6 +4,7 @@
 #define SLUICE_ENGINE_LOG_SEGMENT_ENV_H
 
 #include "engine/base/lender.h"
+#include "engine/base/offset_range.h"
 #include "engine/io/fiber.h"
 #include "engine/io/iosched.h"
 #include "engine/log/segment/defer_env.h"
@@ -14,6 +15,7 @@
 #include "engine/log/segment/later.h"
 
 struct journal;
+struct log_home;
 struct store;
 struct tier_env;
 
@@ -23,6 +25,7 @@ struct log_config {
     int64_t segment_ms, segment_jitter_ms;
     int64_t retention_ms, retention_bytes; // -1: without limit
     int64_t file_delete_delay_ms;
+    struct offset_range give_up; // sluice.damage.give.up
     // Compaction (compact.h).
     double min_cleanable_dirty_ratio;
     int64_t min_compaction_lag_ms, max_compaction_lag_ms, delete_retention_ms;
@@ -89,6 +92,8 @@ struct log_env {
     // fiber leaves a gate or ends, a partition is released, and when the shard fails or stops (docs/internals/storage.md).
     struct fiber_cond changed;
     struct tier_env *tier; // NULL: its logs cannot be tiered
+    // A segment of the log needs a check (segment_suspect). It does not suspend. NULL during recovery.
+    void (*suspected)(struct log_home *log);
     struct direct_env direct;
     struct defer_env defer;
     struct iosched sched;

@@ -46,7 +46,7 @@ void segment_index_unload(struct segment *s);
 // The log continues with another shard's cache.
 void segment_index_move(struct segment *s, struct index_cache *to);
 // Fiber. Reads the last entries of the files and walks the batches after them, which also sets the segment's max_timestamp.
-// -EBADMSG: one of those batches is damaged.
+// If one of those is damaged, recovery gets -EBADMSG. Later the indexes end there (segment_damage.unindexed).
 int segment_load_index(struct segment *s);
 // Fiber. Makes the indexes from the batches alone. On failure they stay as they were.
 int segment_rebuild_index(struct segment *s);

@@ -59,6 +59,7 @@ void segment_free(struct segment *s)
         trash_unread(s->trash);
     files_closed(s);
     segment_index_unload(s);
+    free(s->damage.ranges);
     free(s);
 }
 

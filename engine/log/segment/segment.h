@@ -41,6 +41,29 @@ struct retained {
     uint32_t first, n, cap;
 };
 
+// The bytes [position, end) of a segment, which held the offsets [from, upto).
+struct damaged_range {
+    uint32_t position, end;
+    int64_t from, upto;
+};
+
+// What is wrong with a segment. It is in memory only, and goes with the segment that a repair replaces (clean/repair.h).
+struct segment_damage {
+    const char *cause;            // NULL: no check has found damage
+    struct damaged_range *ranges; // in order
+    uint32_t ranges_n;
+    uint32_t unchecked; // below this position its extents have bytes that were read from the file
+    uint64_t lacking;   // bits, by broker id: followers that have asked for the missing end
+    bool suspect;       // it awaits a check
+    bool no_copy;       // the last repair found no valid copy
+    bool epochs_only;   // its batches are valid unless the log's leader epochs are right
+    bool lacks_end;     // the offsets between its last batch and the next segment are missing, not compacted
+    bool partly_held;   // a follower has some of those
+    bool gap_accepted;  // no replica has them, and readers skip them
+    bool unindexed;     // its indexes and max_timestamp end at a damaged batch
+    bool untrimmed;     // its last block cannot be read, so the file must not be cut there (S5)
+};
+
 struct segment {
     struct log_home *log;
     int64_t base_offset;
@@ -61,6 +84,7 @@ struct segment {
     struct list_node idle;       // on log_env.idle
     struct list_node files_node; // while its file is open
     struct segment_index index;
+    struct segment_damage damage;
     int64_t first_timestamp; // of its first batch: age for segment.ms; -1: empty
     int64_t max_timestamp, max_timestamp_offset;
     // wall clock when this was made, here: age for segment.ms of records without a timestamp
@@ -102,7 +126,8 @@ void segment_free(struct segment *s);          // drops its extents; the file mu
 void segment_forget_memory(struct segment *s); // its extents, and what the cold cache has of it
 void segment_path(const struct segment *s, enum segment_file which, char *out, size_t cap);
 
-// Fibers. Opens the file (creating it when `create`), which has its name. 0 or -errno; -EIO if it should be there and is not.
+// Fibers. Opens the file (creating it when `create`), which has its name. 0 or -errno; if it should be there and is not,
+// as segment_read_result for -EIO.
 int segment_open(struct segment *s, bool create);
 // The same of a file that may have gone: -ENOENT.
 int segment_try_open(struct segment *s);
@@ -162,6 +187,17 @@ void segment_mark_clean(struct segment *s, uint32_t from);
 bool segment_retain_first(struct segment *s);
 // Reads [pos, pos + n) of the file through aligned memory into dst (n bytes, any alignment). Fiber.
 int segment_read_file(struct segment *s, uint32_t pos, void *dst, uint32_t n);
+
+// ---- damage ------------------------------------------------------------------------------------------------------------
+// Any sign of damage ends here: the segment is checked in the background, and repaired if need be. Returns -EBADMSG. No suspension.
+int segment_suspect(struct segment *s);
+// A read at `pos` ended with `rc`; -EBADMSG: the file is too short. Damage is logged, counted and suspected. Returns -EBADMSG for
+// it, because -EIO would take the directory offline as after a write (S8). Other results, and all during recovery, stay as they are.
+int segment_read_result(struct segment *s, uint32_t pos, int rc);
+static inline bool segment_is_doubted(const struct segment *s)
+{
+    return s->damage.suspect || s->damage.cause;
+}
 
 // ---- batches -----------------------------------------------------------------------------------------------------------
 // How many bytes of a header there are at `pos`; 0: too few for any.

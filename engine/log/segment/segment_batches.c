@@ -1,8 +1,34 @@
 // This file finds the batches of a segment by position, and its times. Fibers only.
 #include "engine/log/segment/segment.h"
 
+#include "engine/base/canary.h"
+#include "engine/base/log.h"
+
 #include <errno.h>
 #include <stdlib.h>
+
+int segment_suspect(struct segment *s)
+{
+    const struct log_env *env = s->log->env;
+    if (env->suspected && !s->retired && !segment_is_doubted(s) && !SL_CANARY(DAMAGE_UNNOTICED)) {
+        s->damage.suspect = true;
+        env->suspected(s->log);
+    }
+    return -EBADMSG;
+}
+
+int segment_read_result(struct segment *s, uint32_t pos, int rc)
+{
+    const struct log_env *env = s->log->env;
+    if (!env->suspected || (rc != -EIO && rc != -EBADMSG) || SL_CANARY(READ_ERROR_IGNORED))
+        return rc;
+    reactor_count(env->r, METRIC_SEGMENT_READ_ERRORS, 1);
+    if (!segment_is_doubted(s))
+        SL_LOG_EVERY(1000, SL_WARN, "log",
+                     "a read failed, and the segment is checked file=%s/%020lld.log position=%u", s->log->dir,
+                     (long long)s->base_offset, pos);
+    return segment_suspect(s);
+}
 
 int segment_header_check(const struct segment *s, uint32_t pos, const uint8_t *head, struct batch_info *out)
 {

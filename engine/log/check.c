@@ -1,0 +1,107 @@
+// See check.h.
+#include "engine/log/check.h"
+
+#include "engine/base/crc32c.h"
+#include "engine/log/log_private.h"
+
+#include <errno.h>
+#include <string.h>
+#include <zlib.h>
+
+int64_t segment_end_offset(const struct segment *s)
+{
+    const struct log *l = log_of(s->log);
+    int64_t end = log_segment_end(l, s);
+    return end < 0 ? l->appended.offset : end;
+}
+
+bool batch_is_within(const struct batch_info *b, int64_t next, int64_t end)
+{
+    return b->base_offset >= next && b->base_offset < end && b->last_offset_delta >= 0 &&
+           b->last_offset_delta < end - b->base_offset;
+}
+
+bool batch_epoch_matches(const struct segment *s, const struct batch_info *b)
+{
+    const struct log *l = log_of(s->log);
+    if (b->magic < BATCH_MAGIC_V2 || l->epochs_differ)
+        return true;
+    int32_t epoch = epoch_cache_for_offset(&l->epochs, batch_info_last_offset(b));
+    return epoch < 0 || epoch == b->leader_epoch;
+}
+
+struct batch_check batch_check_at(const struct segment *s, uint32_t pos, int64_t next)
+{
+    return (struct batch_check){.pos = pos, .next = SL_MAX(next, s->base_offset)};
+}
+
+static bool take_header(struct batch_check *c, const struct segment *s, int64_t end, const uint8_t *head,
+                        uint32_t n)
+{
+    struct batch_info *b = &c->batch;
+    if (stored_parse(head, n, b) == -EBADMSG || (uint64_t)c->pos + b->size > s->size ||
+        !batch_is_within(b, c->next, end))
+        return false;
+    c->unconfirmed = c->got = c->crc = 0;
+    return batch_epoch_matches(s, b);
+}
+
+// The next `n` bytes of the batch, from its first on.
+static bool take_bytes(struct batch_check *c, const uint8_t *p, uint32_t n)
+{
+    struct batch_info *b = &c->batch;
+    if (b->magic < BATCH_MAGIC_V2) {
+        uint32_t skip = c->got ? 0 : BATCH_MAGIC;
+        c->crc = (uint32_t)crc32(c->crc, p + skip, n - skip);
+    } else {
+        uint32_t skip = c->got ? 0 : BATCH_ATTRIBUTES;
+        c->crc = crc32c(c->crc, p + skip, n - skip);
+    }
+    c->got += n;
+    if (c->got < b->size)
+        return true;
+    if (c->crc != b->crc)
+        return false;
+    c->unconfirmed = b->base_offset > c->next ? b->size : 0;
+    c->pos += b->size;
+    c->next = batch_info_last_offset(b) + 1;
+    c->got = b->size = 0;
+    return true;
+}
+
+// A message of an older format may be shorter than a batch's header.
+static uint32_t header_bytes(const struct batch_check *c)
+{
+    bool is_batch = c->got > BATCH_MAGIC && batch_magic(c->head) >= BATCH_MAGIC_V2;
+    return is_batch ? (uint32_t)BATCH_HEADER_SIZE : (uint32_t)LEGACY_HEADER_MAX;
+}
+
+// Clients look at the length and the format of an incomplete last batch too.
+static bool take_split_header(struct batch_check *c, const struct segment *s, int64_t end)
+{
+    uint32_t n = c->got;
+    if (n == header_bytes(c))
+        return take_header(c, s, end, c->head, n) && take_bytes(c, c->head, n);
+    return (n < BATCH_LOG_OVERHEAD || batch_length(c->head) >= LEGACY_MIN_LENGTH_V0) &&
+           (n <= BATCH_MAGIC || batch_magic(c->head) <= BATCH_MAGIC_V2) && c->pos + n < s->size;
+}
+
+bool batch_check_feed(struct batch_check *c, const struct segment *s, const uint8_t *p, uint32_t n)
+{
+    int64_t end = segment_end_offset(s);
+    bool valid = true;
+    for (uint32_t k = 0; n && valid; p += k, n -= k) {
+        if (!c->got && n >= BATCH_HEADER_SIZE && !take_header(c, s, end, p, n))
+            return false;
+        if (c->batch.size) {
+            k = SL_MIN(n, c->batch.size - c->got);
+            valid = take_bytes(c, p, k);
+        } else {
+            k = SL_MIN(n, header_bytes(c) - c->got);
+            memcpy(c->head + c->got, p, k);
+            c->got += k;
+            valid = take_split_header(c, s, end);
+        }
+    }
+    return valid;
+}
