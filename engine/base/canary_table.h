@@ -137,6 +137,11 @@
     X(COMMITTED_IN_MEMORY, "caching: a follower reports old records before they are on its disk")            \
     X(TURNS_IGNORE_RETURN, "caching: the turns to resume do not start again when a replica returns")         \
     X(TXN_REPLICATED_IN_MEMORY, "caching: a transaction's batch is committed before it is on the disks")     \
+    X(OFFSET_BEYOND_LOSS, "caching: a group resumes beyond where the log ended after a crash")               \
+    X(CLIENT_EPOCH_BELIEVED, "caching: a commit's outdated leader epoch moves its group back")               \
+    X(SHARE_BEYOND_LOSS, "caching: the state of lost records applies to the new ones")                       \
+    X(GAP_IS_FATAL, "caching: a producer whose batches were lost is out of sequence")                        \
+    X(GAP_TAKEN_AT_ONCE, "caching: a batch that has overtaken another one counts as a gap")                  \
     X(INTERNAL_TOPICS_CACHE, "caching: committed offsets are acknowledged from memory")                      \
     X(TIERED_TOPICS_CACHE, "caching: a tiered topic of a cluster is acknowledged from memory")               \
     X(COMPACTED_TOPICS_CACHE, "caching: a compacted topic of a cluster is acknowledged from memory")         \
@@ -190,6 +195,9 @@
     X(UNREACHABLE_LEADS, "health: a leader that no follower reaches keeps its leaderships")                  \
     X(RESIGN_TO_THE_DEAD, "health: the controller hands a partition to a broker that is silent")             \
     X(FENCED_UNAWARE, "health: a broker without a controller does not ask other brokers")                    \
+    X(SUSPENDED_KEEPS_TXNS, "health: a suspended broker tells a transaction to retry there")                 \
+    X(DEAD_LINK_KEPT, "health: a dead connection between nodes lasts until a request times out")             \
+    X(SLOW_FETCH_DROPPED, "health: a follower gives up a response that is still arriving")                   \
     X(SUSPENDED_COORDINATES, "health: a fenced broker stays coordinator by its old metadata")                \
     X(ISOLATED_LEADS, "health: a broker that reaches nobody goes on leading")                                \
     X(SUSPEND_WITHOUT_QUORUM, "health: brokers stop serving when no controller responds")                    \

@@ -58,6 +58,7 @@ struct link {
     int untried;                   // further addresses
     bool refused;                  // by one that was tried
     uint16_t port;
+    uint32_t keep_alive_ms;         // for io_keep_alive, set right after link_open; 0: none
     const char *client_id;          // the caller's, at most LINK_ID_MAX bytes
     struct link_security *security; // NULL: plaintext, no login
     struct link_tls *tls;

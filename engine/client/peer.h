@@ -17,6 +17,7 @@ enum { PEER_KEYS = 128 };
 // A node's TLS and logins towards others, by kind; for reactor_group_set_security.
 struct peer_security {
     struct link_security *towards[PEER_CONTROLLER + 1];
+    uint32_t keep_alive_ms; // a connection is given up when the other host has been silent for so long
 };
 // At a start; blocks. A lone broker needs none. 0, or -EINVAL with `err`; peer_security_free in any case, after the links.
 int peer_security_load(struct peer_security *s, const struct config *cfg, char *err, size_t cap);

@@ -117,7 +117,8 @@ struct io_vtable {
     void (*recv_multi)(struct io *, struct io_op *, io_sock s);
     void (*buf_return)(struct io *, uint32_t buf_id);
     void (*send)(struct io *, struct io_op *, io_sock s, const struct iovec *iov, uint32_t n, uint32_t fl);
-    uint32_t (*send_window)(struct io *, io_sock s); // NULL: sends always copy
+    uint32_t (*send_window)(struct io *, io_sock s);                 // NULL: sends always copy
+    void (*keep_alive)(struct io *, io_sock s, uint32_t timeout_ms); // NULL: connections cannot die silently
     void (*shutdown)(struct io *, io_sock s);
     void (*abort)(struct io *, io_sock s);
     void (*close_sock)(struct io *, struct io_op *, io_sock s);
@@ -296,6 +297,13 @@ static inline void io_send(struct io *io, struct io_op *op, io_sock s, const str
 static inline uint32_t io_send_window(struct io *io, io_sock s)
 {
     return io->vt->send_window ? io->vt->send_window(io, s) : 0;
+}
+// The connection fails with -ETIMEDOUT once the peer's host has acknowledged nothing for so long; an idle one is probed. A program that
+// is slow to respond does not cause that, unless it leaves its receive buffer full all that time (tcp(7), TCP_USER_TIMEOUT).
+static inline void io_keep_alive(struct io *io, io_sock s, uint32_t timeout_ms)
+{
+    if (io->vt->keep_alive)
+        io->vt->keep_alive(io, s, timeout_ms);
 }
 // Shuts both directions down at once: operations in flight complete with an error or 0.
 static inline void io_shutdown(struct io *io, io_sock s)

@@ -89,7 +89,7 @@ static int64_t timestamp_limit(const struct topic_config *c, int64_t own, bool s
 // In a cluster so does the remote store: after a crash of all nodes a shorter replica would use archived offsets again.
 // So does compaction: a replica that has removed a key's older value would be left with none if the newer one were lost.
 // A promotion relies on a mirror's records, and on the gap that it leaves. The schema registry must never issue an id again.
-static bool caches_writes(const struct config *cfg, const struct meta_topic *t)
+bool meta_caches_writes(const struct config *cfg, const struct meta_topic *t)
 {
     const struct topic_config *c = t->config;
     bool tiered = c->remote_storage_enable && !SL_CANARY(TIERED_TOPICS_CACHE);
@@ -139,7 +139,7 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
         .timestamp_after_max_ms = timestamp_limit(c, c->timestamp_after_max_ms, c->timestamp_after_set),
         .producer_expiration_ms = c->producer_expiration_ms,
         .min_insync_replicas = min_insync(c, &t->partitions[partition]),
-        .flush_ns = caches_writes(cfg, t) ? flush_ns(c) : 0,
+        .flush_ns = meta_caches_writes(cfg, t) ? flush_ns(c) : 0,
         .flush_messages = (uint64_t)c->flush_messages,
         .converts = c->compression_type != CFG_COMPRESSION_PRODUCER,
         .codec = (uint8_t)SL_MAX(c->compression_type, 0),
@@ -147,7 +147,7 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
         .log_append_time = c->timestamp_type == CFG_LOG_APPEND_TIME,
         .deletes = (c->cleanup_policy & CFG_CLEANUP_DELETE) != 0,
         .compacted = (c->cleanup_policy & CFG_CLEANUP_COMPACT) != 0 && !tiered,
-        .write_caching = caches_writes(cfg, t),
+        .write_caching = meta_caches_writes(cfg, t),
         .validate_records = !strcmp(cfg_str(cfg, CFG_RECORD_VALIDATION), "full"),
         .mirror = c->mirror,
         .registry = c->registry,

@@ -444,6 +444,8 @@ void meta_dir_given_up(struct meta *m, uint32_t dir);
 // A directory other than the metadata log's went offline, and others are left. On reactor `r`, any number of times: the
 // controller takes the lead of its partitions away and registers what is left.
 void meta_dir_failed(struct meta *m, struct reactor *r, uint32_t dir);
+// Whether write.caching is set and applies to this kind of topic; `cfg`: the image's config.
+bool meta_caches_writes(const struct config *cfg, const struct meta_topic *t);
 // Resolves a partition's log settings; `cfg`: the image's config.
 void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32_t partition,
                      struct log_config *out);

@@ -57,6 +57,7 @@ struct part {
     bool marked;  // shard_note_marked
     struct shard_use use;
     struct refusals *refusals;      // producers that have to come again
+    struct sequence_gap *gaps;      // sequence_gaps.h
     uint64_t first_batches_until;   // append_expect_first_batches
     struct damage *damage;          // NULL: none was suspected
     struct reread reread;           // of consumers

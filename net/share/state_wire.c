@@ -28,6 +28,8 @@ void share_wire_request(const struct share_ask *a, const char *topic, struct pee
         p->start_offset = a->in.start;
     } else if (a->api == KEY_READ_SHARE_GROUP_STATE) {
         STATE_REQUEST(c, a, read_share_group_state);
+        p->previous_epoch = a->in.previous.given ? a->in.previous.epoch : -1;
+        p->previous_end = a->in.previous.given ? a->in.previous.end : -1;
         p->leader_epoch = a->in.leader_epoch;
     } else if (a->api == KEY_WRITE_SHARE_GROUP_STATE) {
         STATE_REQUEST(c, a, write_share_group_state);

@@ -6,6 +6,7 @@ from kpdef import KINDS, NEVER
 
 CLASSES = {"A": "every producer and consumer", "B": "admin tools", "C": "transactions", "D": "security",
            "E": "between brokers and controllers", "F": "later", "G": "Sluice's own"}
+OWN_TAGS = 10000  # and above. The JSON is compared with Kafka's definitions, so it leaves these fields out.
 
 
 def field_json(f):
@@ -22,7 +23,7 @@ def field_json(f):
 
 
 def struct_json(s):
-    return {"name": s.name, "versions": [s.lo, s.hi], "fields": [field_json(f) for f in s.fields]}
+    return {"name": s.name, "versions": [s.lo, s.hi], "fields": [field_json(f) for f in s.fields if (f.tag or 0) < OWN_TAGS]}
 
 
 def json_text(msgs):
@@ -55,7 +56,8 @@ def markdown(msgs):
     out = ["# Protocol", "",
            "Generated from `proto/defs` by `tools/codegen/protogen.py proto/defs --markdown`; do not edit.",
            "The tables list the versions that Sluice can encode and decode. `sluice api` lists those that a running broker",
-           "supports. *Flexible* is the first version with compact fields and tagged fields (KIP-482).", "", "## APIs", "",
+           "supports. *Flexible* is the first version with compact fields and tagged fields (KIP-482).",
+           f"Tags from {OWN_TAGS} on are Sluice's own, and Kafka ignores them.", "", "## APIs", "",
            "Class: " + "; ".join(f"{c}, {t}" for c, t in CLASSES.items() if any(m.cls == c for m in msgs)) + ".", ""]
     reqs = [m for m in msgs if m.kind == "request"]
     out += table(["Key", "API", "Versions", "Flexible", "Class"],

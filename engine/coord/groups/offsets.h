@@ -21,6 +21,9 @@ struct offset_value {
     uint64_t order;
     struct sl_uuid topic_id; // zero: not known
     int32_t leader_epoch;    // -1: none
+    // Both -1 without write caching (cached_offsets.h).
+    int32_t cached_epoch; // the records before `offset` were read in this leader epoch at the latest
+    int32_t commit_epoch; // the partition's leader epoch at the commit; not stored
     uint32_t metadata_len;
     char *metadata; // NULL: empty
 };

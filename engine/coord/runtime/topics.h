@@ -15,6 +15,7 @@ struct coord_topic {
     uint32_t name_len;
     int32_t partitions;
     uint32_t max_message_bytes; // its topic configuration
+    bool caches_writes;         // a crash may take records that consumers have read
 };
 
 struct coord_topics {

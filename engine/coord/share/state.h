@@ -36,6 +36,14 @@ struct share_state {
     int64_t start;
     struct share_batch *batches;
     uint32_t batches_n;
+    bool
+        cached; // the topic had write caching in `leader_epoch`, so the state may be of records that were lost
+    // Of ReadShareGroupState from a new leader, unless that is Kafka's. The state of offsets from `end` on is dropped if `cached`.
+    struct share_previous {
+        bool given;
+        int32_t epoch; // the stored leader_epoch
+        int64_t end;   // where that ends in the leader's log; -1: it cannot say now
+    } previous;
 };
 
 extern const struct crt_ops share_states_ops;

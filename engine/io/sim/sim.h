@@ -174,6 +174,8 @@ void sim_release_requests(struct sim_world *w);
 // `alter` may change the bytes of each send from one place to another. A message can take several sends. NULL ends it.
 typedef void (*sim_alter_fn)(void *arg, uint8_t *bytes, uint32_t n);
 void sim_link_alter(struct sim_world *w, uint32_t from, uint32_t to, sim_alter_fn alter, void *arg);
+// Nothing arrives any more on the connections that there are between two places, as if a firewall had forgotten them. New ones work.
+void sim_link_forget(struct sim_world *w, uint32_t a, uint32_t b);
 // Breaks the connections that there are between two places.
 void sim_link_reset(struct sim_world *w, uint32_t a, uint32_t b);
 // Its reactors are not run for that long, as under SIGSTOP.

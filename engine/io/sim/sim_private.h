@@ -415,6 +415,7 @@ void sim_sock_send(struct io *, struct io_op *, io_sock, const struct iovec *, u
 void sim_sock_shutdown(struct io *, io_sock);
 void sim_sock_abort(struct io *, io_sock);
 void sim_sock_close(struct io *, struct io_op *, io_sock);
+void sim_sock_keep_alive(struct io *, io_sock, uint32_t timeout_ms);
 uint32_t sim_sock_send_window(struct io *, io_sock);
 int sim_sock_name(struct io *, io_sock, bool, char *, size_t, uint16_t *);
 bool sim_sock_cancel(struct sim_op *o); // false: nothing to cancel there

@@ -28,6 +28,7 @@ io_sock sys_listen(struct io *, const char *host, uint16_t port, uint32_t backlo
 int sys_connect_socket(const char *host, uint16_t port, int type, struct sockaddr_storage *to,
                        uint32_t *to_len);
 void sys_shutdown(struct io *, io_sock s);
+void sys_keep_alive(struct io *, io_sock s, uint32_t timeout_ms);
 void sys_abort(struct io *, io_sock s);
 int sys_sock_name(struct io *, io_sock s, bool peer, char *host, size_t cap, uint16_t *port);
 
