@@ -94,6 +94,7 @@ static const struct api_handler *const HANDLERS[] = {
     &api_alter_share_group_offsets,
     &api_delete_share_group_offsets,
     &api_append_at,
+    &api_describe_activity,
 };
 
 const struct api_handler *const *api_all(uint32_t *n)

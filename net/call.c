@@ -94,6 +94,8 @@ void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
         share_on_msg(n, from, m);
     else if (m->op == NET_TELEMETRY && !(m->flags & MSG_REPLY))
         telemetry_on_msg(n, from, m);
+    else if (m->op == NET_ACTIVITY && !(m->flags & MSG_REPLY))
+        activity_on_msg(n, from, m);
     else if (m->op == COORD_DONE)
         coord_done(n, from, m);
     else

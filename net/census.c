@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "net/traffic.h"
 #include "proto/gen/keys.h"
 
 enum { SASL_HANDSHAKE = 17, SASL_AUTHENTICATE = 36, TELEMETRY_SUBSCRIPTIONS = 71 };
@@ -35,13 +36,80 @@ void census_request(const struct req *r)
         memcpy(seen->client, r->client_id.p, SL_MIN((size_t)r->client_id.n, sizeof(seen->client) - 1));
 }
 
-static void describe(const struct conn *c, struct census_row *row)
+static bool is_client_traffic(const struct req *r)
+{
+    const struct conn *c = r->conn;
+    return !c->listener->controller && !c->logs_in && !(r->key == KEY_FETCH && c->seen.follower);
+}
+
+static void count_topic(struct req *r)
+{
+    struct census_moved *m = &r->moved;
+    if ((m->in || m->out) && is_client_traffic(r))
+        traffic_count_topic(r->net->traffic, reactor_now(r->net->r),
+                            &(struct traffic_row){.user = kp_str_of(r->conn->user),
+                                                  .client = r->client_id,
+                                                  .topic = m->topic,
+                                                  .bytes_in = m->in,
+                                                  .bytes_out = m->out});
+    m->in = m->out = 0;
+}
+
+void census_records(struct req *r, const struct sl_uuid *topic, int32_t partition, uint32_t in, uint32_t out)
+{
+    struct census_moved *m = &r->moved;
+    if (!sl_uuid_eq(topic, &m->topic)) {
+        count_topic(r);
+        m->topic = *topic;
+    }
+    m->in += in;
+    m->out += out;
+    if (!m->awaited && in + out > m->main_bytes) {
+        m->main_topic = *topic;
+        m->main_partition = partition;
+        m->main_bytes = in + out;
+    }
+}
+
+void census_finished(struct req *r)
+{
+    if (!is_client_traffic(r))
+        return;
+    count_topic(r);
+    traffic_count_request(r->net->traffic, reactor_now(r->net->r),
+                          &(struct traffic_row){.user = kp_str_of(r->conn->user),
+                                                .client = r->client_id,
+                                                .bytes_in = r->frame_len,
+                                                .bytes_out = r->answer ? r->answer->bytes : 0});
+}
+
+static bool starts_with(const char *text, const char *prefix)
+{
+    return !strncmp(text, prefix, strlen(prefix));
+}
+
+// A client can claim these names. That folds its connection away in the console, but its traffic is still shown.
+static bool is_internal(const struct conn *c)
+{
+    static const char *const ids[] = {"replica-",    "repair-",        "broker-",         "controller-",
+                                      "membership-", "sluice-console", "sluice-registry", "sluice-in-sync"};
+    const struct census_seen *seen = &c->seen;
+    for (size_t i = 0; i < SL_ARRAY_LEN(ids) && starts_with(seen->software, "sluice "); i++)
+        if (starts_with(seen->client, ids[i]))
+            return true;
+    bool probe = !strcmp(seen->client, "probe") && !seen->software[0] && !seen->requests[CENSUS_LOOKUP];
+    return probe || seen->follower || c->listener->controller;
+}
+
+void census_describe(const struct conn *c, struct census_row *row)
 {
     *row = (struct census_row){.seen = c->seen,
                                .listener = c->listener->name,
                                .active = c->last_active,
                                .open = !c->closing,
-                               .throttled = c->throttled != 0};
+                               .throttled = c->throttled != 0,
+                               .authenticated = !c->logs_in,
+                               .internal = is_internal(c)};
     memcpy(row->user, c->user, strnlen(c->user, sizeof(row->user) - 1));
     memcpy(row->peer, c->peer, SL_MIN(strlen(c->peer), sizeof(row->peer) - 1));
 }
@@ -49,23 +117,5 @@ static void describe(const struct conn *c, struct census_row *row)
 void census_closed(const struct conn *c)
 {
     if (c->seen.client[0]) // not the probes of load balancers
-        describe(c, &c->net->closed[c->net->closed_n++ % CENSUS_CLOSED]);
-}
-
-void census_tick(struct net *n)
-{
-    struct census *census = n->cfg.census;
-    if (__atomic_load_n(&census->wanted_until, __ATOMIC_RELAXED) < reactor_now(n->r))
-        return;
-    uint32_t open = SL_MIN(n->conns_n, CENSUS_ROWS / reactor_group_size(reactor_get_group(n->r)));
-    struct census_list *l = malloc(sizeof(*l) + (open + CENSUS_CLOSED) * sizeof(*l->rows));
-    if (!l)
-        return;
-    l->n = 0;
-    l->unlisted = n->conns_n - open;
-    for (struct list_node *node = n->conns.next; l->n < open; node = node->next)
-        describe(list_entry(node, struct conn, node), &l->rows[l->n++]);
-    for (uint64_t i = 0; i < n->closed_n && i < CENSUS_CLOSED; i++)
-        l->rows[l->n++] = n->closed[i];
-    free(__atomic_exchange_n(&census->lists[reactor_id(n->r)], l, __ATOMIC_ACQ_REL));
+        census_describe(c, &c->net->closed[c->net->closed_n++ % CENSUS_CLOSED]);
 }

@@ -1,15 +1,10 @@
-// The census lists the connected clients for a reader on another thread (the console). While the reader wants
-// it, each net service lists its connections once a second and leaves the list in its place; the reader takes
-// it out. A list belongs to who took it out last. Nobody waits for anybody.
+// The census notes who is connected and what they send, for DescribeActivity. All on the connection's reactor.
 #ifndef SLUICE_NET_CENSUS_H
 #define SLUICE_NET_CENSUS_H
 
-#include <stdlib.h>
-
-#include "engine/io/reactor.h"
+#include "engine/base/uuid.h"
 
 enum { CENSUS_ROWS = 4096, CENSUS_CLOSED = 32 }; // open connections of all services; closed ones of each
-#define CENSUS_NS UINT64_C(1100000000)           // from the first wish until lists are there
 
 enum census_kind { CENSUS_PRODUCE, CENSUS_FETCH, CENSUS_LOOKUP, CENSUS_GREETING, CENSUS_OTHER, CENSUS_KINDS };
 
@@ -17,6 +12,7 @@ enum census_kind { CENSUS_PRODUCE, CENSUS_FETCH, CENSUS_LOOKUP, CENSUS_GREETING,
 struct census_seen {
     uint64_t requests[CENSUS_KINDS];
     char client[64], software[56];
+    bool follower; // its last Fetch was a follower's
 };
 struct census_row {
     struct census_seen seen;
@@ -24,41 +20,30 @@ struct census_row {
     const char *listener; // the configuration's
     uint64_t active;      // ns, monotonic
     bool open, throttled;
+    bool authenticated; // or the listener has no authentication
+    bool internal;      // of another node, a console or a schema registry
 };
-struct census_list {
-    uint32_t n, unlisted;
-    struct census_row rows[];
-};
-// Zeros to begin with.
-struct census {
-    uint64_t wanted_until;
-    struct census_list *lists[REACTOR_MAX];
+// What a request has moved.
+struct census_moved {
+    struct sl_uuid topic; // of its latest partitions, whose bytes are not counted yet
+    uint64_t in, out;
+    // The partition that names it among the slow requests: the last to be replicated, else the largest. Without one the id is zero.
+    struct sl_uuid main_topic;
+    int32_t main_partition;
+    uint32_t main_bytes;
+    bool awaited;     // it waited for followers,
+    int32_t follower; // of which this broker was the last; -1: unknown
 };
 
-// The reader: asks for lists during the next seconds. False: none were made lately.
-static inline bool census_want(struct census *c, uint64_t now)
-{
-    return __atomic_exchange_n(&c->wanted_until, now + 5 * CENSUS_NS, __ATOMIC_RELAXED) > now;
-}
-
-// The reader: a reactor's newest list, which it keeps in *kept and frees in the end; NULL: there is none.
-static inline const struct census_list *census_take(struct census *c, uint32_t reactor,
-                                                    struct census_list **kept)
-{
-    struct census_list *l = __atomic_exchange_n(&c->lists[reactor], NULL, __ATOMIC_ACQ_REL);
-    if (l) {
-        free(*kept);
-        *kept = l;
-    }
-    return *kept;
-}
-
-// The net service, where its configuration has a census.
 struct conn;
-struct net;
 struct req;
+// A request starts.
 void census_request(const struct req *r);
+// A request has brought or will return so many bytes of a partition's records. Call it in the turn of the response.
+void census_records(struct req *r, const struct sl_uuid *topic, int32_t partition, uint32_t in, uint32_t out);
+// A request is done, and still has its client id.
+void census_finished(struct req *r);
 void census_closed(const struct conn *c);
-void census_tick(struct net *n);
+void census_describe(const struct conn *c, struct census_row *row);
 
 #endif

@@ -104,8 +104,7 @@ void conn_maybe_free(struct conn *c)
     struct net *n = c->net;
     if (!c->closing || c->ops || c->requests_n || c->receiving || wire_busy(&c->wire))
         return;
-    if (n->cfg.census)
-        census_closed(c);
+    census_closed(c);
     conn_discard(n, c->wire.sock);
     fetch_keep_free(c, true);
     share_conn_gone(c);
@@ -547,8 +546,7 @@ static bool may_start(const struct conn *c, const struct req *r)
 static void start_one(struct net *n, struct req *r)
 {
     bool timed = quota_any(n);
-    if (n->cfg.census)
-        census_request(r);
+    census_request(r);
     if (timed) {
         n->busy = r;
         n->busy_since = io_now_ns(reactor_io(n->r));

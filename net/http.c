@@ -46,7 +46,7 @@ static void add_oauth(const struct net *n, struct metrics *sum)
     }
 }
 
-static int page_metrics(const struct net *n, struct sbuf *out)
+int http_print_metrics(const struct net *n, struct sbuf *out)
 {
     struct metrics *sum = metrics_create(1);
     if (!sum)
@@ -62,7 +62,7 @@ static int page_metrics(const struct net *n, struct sbuf *out)
     return rc;
 }
 
-static void slow_line(struct sbuf *out, uint32_t reactor, const struct slow_request *s)
+static void slow_line(const struct net *n, struct sbuf *out, uint32_t reactor, const struct slow_request *s)
 {
     const struct kp_api *api = kp_api_find((int16_t)s->api);
     sbuf_printf(out, "ended_ms=%llu reactor=%u api=%s version=%llu bytes=%llu total_us=%.1f",
@@ -72,6 +72,11 @@ static void slow_line(struct sbuf *out, uint32_t reactor, const struct slow_requ
         if (s->stage_ns[i])
             sbuf_printf(out, " %s_us=%.1f", req_stage_name(s->api == KEY_FETCH, (enum req_stage)i),
                         (double)s->stage_ns[i] / 1e3);
+    const struct meta_topic *t = net_image(n) ? meta_find_topic_id(net_image(n), &s->topic) : NULL;
+    if (t)
+        sbuf_printf(out, " partition=%s-%d", t->name, (int)s->partition);
+    if (s->follower >= 0)
+        sbuf_printf(out, " follower=%d", (int)s->follower);
     sbuf_puts(out, " client=");
     for (const char *p = s->client; *p; p++)
         sbuf_putc(out, *p > ' ' && *p < 127 ? *p : '_');
@@ -84,7 +89,7 @@ static int page_slow(const struct net *n, struct sbuf *out)
     for (uint32_t i = 0; i < n->cfg.metrics_n; i++) {
         uint32_t k = slow_read(&n->cfg.metrics[i].slow, kept);
         for (uint32_t j = 0; j < k; j++)
-            slow_line(out, i, &kept[j]);
+            slow_line(n, out, i, &kept[j]);
     }
     return sbuf_reserve(out, 0);
 }
@@ -286,7 +291,7 @@ static void serve(struct http *h, struct endpoint_call *c)
     } else if (c->page == PAGE_METRICS || c->page == PAGE_SLOW) {
         if (c->page == PAGE_METRICS && reactor_metrics(n->r))
             metric_add(reactor_metrics(n->r), METRIC_SCRAPES, 1);
-        reply(h, c, c->page == PAGE_SLOW ? page_slow(n, &c->body) : page_metrics(n, &c->body));
+        reply(h, c, c->page == PAGE_SLOW ? page_slow(n, &c->body) : http_print_metrics(n, &c->body));
     } else {
         spawn_page(h, c, page_fiber);
     }

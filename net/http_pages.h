@@ -19,6 +19,8 @@ void kafka_snapshot_free(struct kafka_snapshot *s); // NULL is allowed
 // 0 or -ENOMEM. Any thread.
 int http_kafka_print(const struct overview *o, const struct metrics *sum, uint32_t parts_max,
                      struct sbuf *out, bool (*flush)(void *arg), void *arg);
+// Appends the page /metrics. 0 or -ENOMEM. On n's reactor.
+int http_print_metrics(const struct net *n, struct sbuf *out);
 // Appends name="text", escaped; what is no UTF-8 becomes U+FFFD.
 void http_label(struct sbuf *out, const char *name, const char *text);
 // Whether /readyz fails for a reason that health_describe does not know; then it is in `why`, an empty buffer. On n's reactor.

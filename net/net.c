@@ -7,6 +7,7 @@
 #include "net/prevalidate.h"
 #include "net/share/share.h"
 #include "net/renew.h"
+#include "net/traffic.h"
 
 #include "engine/base/lender.h"
 #include "net/cluster/cluster.h"
@@ -149,8 +150,6 @@ static void net_tick(struct timer *t)
     uint64_t now = reactor_now(n->r), pressed = pressed_since(n);
     listeners_tick(n);
     http_tick(n);
-    if (n->cfg.census)
-        census_tick(n);
     renew_tick(n);
     gauges_tick(n);
     net_budget_tick(n);
@@ -322,6 +321,7 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
         return NULL;
     }
     n->prevalidator = prevalidator_create(n);
+    n->traffic = traffic_create(cfg->frame_pool_bytes, reactor_now(r));
     auth_create(n);
     return n;
 }
@@ -355,6 +355,7 @@ void net_destroy(struct net *n)
     conversions_destroy(n);
     auth_destroy(n);
     quota_destroy(n);
+    traffic_destroy(n->traffic);
     buf_pool_destroy(n->frames);
     obj_pool_destroy(&n->reqs);
     obj_pool_destroy(&n->sends);

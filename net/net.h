@@ -7,7 +7,6 @@
 #include "engine/config/config.h"
 #include "engine/meta/meta.h"
 #include "engine/shard/placement.h"
-#include "net/census.h"
 #include "net/limits.h"
 #include "net/tls/tls.h"
 
@@ -38,7 +37,6 @@ struct net_config {
     const struct sasl_realm *realms; // of listeners that speak SASL; outlive the service
     struct login_failures *failures; // one for all services; outlives them; NULL: no limit
     struct health *health;           // engine/shard/health.h; outlives the service; NULL: all is well
-    struct census *census;           // where connections are listed; outlives the service; NULL: nowhere
 };
 // Makes the service of reactor `r`. It opens no port before net_listen. NULL on lack of memory.
 struct net *net_create(struct reactor *r, const struct net_config *cfg);

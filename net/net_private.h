@@ -23,6 +23,7 @@
 #include "engine/base/table.h"
 #include "engine/io/offload.h"
 #include "engine/meta/meta.h"
+#include "net/census.h"
 #include "net/limits.h"
 #include "net/net.h"
 #include "net/pace.h"
@@ -45,14 +46,15 @@ enum {
 // Stage stamps of Produce and Fetch, in order, monotonic ns; 0: not passed. Each stage is what lies between its stamp
 // and the one before. They go to the histograms PRODUCE_PARSED.. and FETCH_PARSED.. when the answer was sent.
 enum req_stage {
-    REQ_RECEIVED, // the whole frame is here
-    REQ_PARSED,   // decoded and planned
-    REQ_QUEUED,   // Produce: the shard took it. Fetch: its last round began (before it, it waited)
-    REQ_STORED,   // Produce: in the log's memory. Fetch: the last round's records are at hand
-    REQ_WRITTEN,  // Produce: the write of its commit group began
-    REQ_DURABLE,  // Produce: that write is done
-    REQ_ANSWERED, // the answer is encoded, and all before it are
-    REQ_SENT,     // the socket took the last byte
+    REQ_RECEIVED,   // the whole frame is here
+    REQ_PARSED,     // decoded and planned
+    REQ_QUEUED,     // Produce: the shard took it. Fetch: its last round began (before it, it waited)
+    REQ_STORED,     // Produce: in the log's memory. Fetch: the last round's records are at hand
+    REQ_WRITTEN,    // Produce: the write of its commit group began
+    REQ_DURABLE,    // Produce: that write is done
+    REQ_REPLICATED, // Produce: the followers have it too
+    REQ_ANSWERED,   // the answer is encoded, and all before it are
+    REQ_SENT,       // the socket took the last byte
     REQ_STAGES
 };
 
@@ -128,6 +130,7 @@ struct req {
     bool counted;             // its time was
     bool untimed;             // its time is nobody's: it has no answer that could tell (acks=0)
     char client[SLOW_CLIENT]; // the client id, cut short
+    struct census_moved moved;
     bool done;
     bool from_node;                // auth_is_node has said so
     const struct acl_who *who;     // for whom it is made, in an envelope; NULL: for its connection
@@ -170,7 +173,7 @@ extern const struct api_handler api_produce, api_fetch, api_list_offsets, api_me
     api_describe_topic_partitions, api_add_raft_voter, api_remove_raft_voter;
 extern const struct api_handler api_sasl_handshake, api_sasl_authenticate, api_create_delegation_token,
     api_renew_delegation_token, api_expire_delegation_token, api_describe_delegation_token,
-    api_alter_user_scram_credentials, api_append_at;
+    api_alter_user_scram_credentials, api_append_at, api_describe_activity;
 // All that are served, by key; NULL if not. *n: how many (for ApiVersions).
 const struct api_handler *api_find(int16_t key);
 const struct api_handler *const *api_all(uint32_t *n);
@@ -413,6 +416,8 @@ enum { NET_USED = MSG_OP(SVC_NET, 210) }; // quota.c: to the other net services;
 
 enum { NET_HAND_OVER = MSG_OP(SVC_NET, 211) }; // accept.c: a new connection; replied with the same op
 
+enum { NET_ACTIVITY = MSG_OP(SVC_NET, 212) }; // a call of DescribeActivity to each net service
+
 // What the other net services read to choose a thread for a new connection (accept.c).
 struct net_load {
     _Atomic uint32_t connections; // with those that are being handed over to it
@@ -486,6 +491,7 @@ struct net {
     bool admit_set;
     struct census_row closed[CENSUS_CLOSED]; // a ring of the last ones
     uint64_t closed_n;
+    struct traffic *traffic;
     bool stopping, stopped;
     struct call let_go[REACTOR_MAX]; // of a stop: to coordinators
     struct pid_block pids;
@@ -567,6 +573,8 @@ void http_destroy(struct net *n);
 // fetch_session.c
 void fetch_sessions_destroy(struct net *n);
 void fetch_on_changes(struct net *n, const struct shard_changes *changed);
+// api/19002_describe_activity.c
+void activity_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m);
 // call.c
 void req_count_pipelined(struct req *r); // in net->pipelined_bytes; may be called again
 void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m);

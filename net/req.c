@@ -158,6 +158,7 @@ void req_finish(struct req *r)
         audit_finish(r);
     if (r->net->busy == r)
         r->net->busy = NULL;
+    census_finished(r);
     drop_frame(r);
     if (sl_unlikely(r->arena.charged || r->lent_bytes))
         req_shrink_later(r);

@@ -1,6 +1,6 @@
 // Stage stamps of requests: histograms by stage, and the slowest requests whole. See enum req_stage.
 //
-// Cost: at most six reads of the clock and sixteen plain stores a request.
+// Cost: at most six reads of the clock and eighteen plain stores a request.
 #include "net/net_private.h"
 
 #include <string.h>
@@ -16,6 +16,7 @@ static const uint16_t rows[2][REQ_STAGES] = {
                      [REQ_STORED] = METRIC_PRODUCE_APPENDED,
                      [REQ_WRITTEN] = METRIC_PRODUCE_WRITTEN,
                      [REQ_DURABLE] = METRIC_PRODUCE_DURABLE,
+                     [REQ_REPLICATED] = METRIC_PRODUCE_REPLICATED,
                      [REQ_ANSWERED] = METRIC_PRODUCE_ANSWERED,
                      [REQ_SENT] = METRIC_PRODUCE_SENT},
     [API_FETCH] = {[REQ_RECEIVED] = METRIC_FETCH_TOTAL,
@@ -24,6 +25,7 @@ static const uint16_t rows[2][REQ_STAGES] = {
                    [REQ_STORED] = METRIC_FETCH_READ,
                    [REQ_WRITTEN] = NO_ROW,
                    [REQ_DURABLE] = NO_ROW,
+                   [REQ_REPLICATED] = NO_ROW,
                    [REQ_ANSWERED] = METRIC_FETCH_ANSWERED,
                    [REQ_SENT] = METRIC_FETCH_SENT},
 };
@@ -31,8 +33,8 @@ static const uint16_t rows[2][REQ_STAGES] = {
 const char *req_stage_name(bool fetch, enum req_stage s)
 {
     static const char *const names[2][REQ_STAGES] = {
-        {"received", "parsed", "queued", "appended", "written", "durable", "answered", "sent"},
-        {"received", "parsed", "waited", "read", "", "", "answered", "sent"}};
+        {"received", "parsed", "queued", "appended", "written", "durable", "replicated", "answered", "sent"},
+        {"received", "parsed", "waited", "read", "", "", "", "answered", "sent"}};
     SL_ASSERT(s < REQ_STAGES);
     return names[fetch][s];
 }
@@ -48,7 +50,10 @@ static void keep(struct req *r, struct slow *slow, const uint64_t *took, uint64_
                              .total_ns = total,
                              .bytes = r->frame_len,
                              .api = (uint64_t)r->key,
-                             .version = (uint64_t)r->version};
+                             .version = (uint64_t)r->version,
+                             .topic = r->moved.main_topic,
+                             .partition = r->moved.main_partition,
+                             .follower = r->moved.awaited ? r->moved.follower : -1};
     memcpy(s.stage_ns, took, sizeof(s.stage_ns));
     memcpy(s.client, r->client, sizeof(s.client));
     slow_keep(slow, r->t[REQ_SENT], &s);

@@ -54,6 +54,9 @@ int sl_log_start(void);
 /* Waits until the thread has written everything, `ms` at most. Any thread; without sl_log_start nothing happens. */
 void sl_log_drain(uint32_t ms);
 
+/* Copies the latest whole lines since sl_log_start, and returns their length. Any thread. */
+size_t sl_log_recent(char out[SL_LOG_QUEUE]);
+
 /* State of one SL_LOG_EVERY. */
 struct sl_log_every {
     uint64_t next_us;    /* no line before this time */

@@ -88,6 +88,21 @@ bool log_queue_put(const char *line, size_t len)
     return true;
 }
 
+/* Written lines stay in the ring until new ones replace them. */
+size_t sl_log_recent(char out[SL_LOG_QUEUE])
+{
+    pthread_mutex_lock(&queue.lock);
+    size_t end = (queue.head + queue.len) % SL_LOG_QUEUE;
+    size_t older = queue.bytes[end] ? SL_LOG_QUEUE - end : 0; /* zero until the ring has wrapped */
+    memcpy(out, queue.bytes + end, older);
+    memcpy(out + older, queue.bytes, end);
+    pthread_mutex_unlock(&queue.lock);
+    const char *newline = older ? memchr(out, '\n', SL_LOG_QUEUE) : NULL;
+    size_t partial = newline ? (size_t)(newline + 1 - out) : 0;
+    memmove(out, out + partial, older + end - partial);
+    return older + end - partial;
+}
+
 static void queue_at_exit(void)
 {
     sl_log_drain(EXIT_WAIT_MS);

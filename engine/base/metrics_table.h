@@ -89,6 +89,8 @@
       "Replicas removed from the ISR of partitions that this broker leads") \
     X(ISR_EXPANDS, "sluice_isr_expands_total", "", COUNTER, "replicas", \
       "Replicas added to the ISR of partitions that this broker leads") \
+    X(SLOW_FOLLOWER_WAITS, "sluice_slow_follower_waits_total", "", COUNTER, "batches", \
+      "Batches that waited 500 ms or longer for a follower, after this leader had stored them") \
     X(ISR_REFUSED, "sluice_isr_refused_total", "", COUNTER, "proposals", \
       "ISR changes (AlterPartition) that the controller rejected") \
     X(UNCLEAN_ELECTIONS, "sluice_unclean_elections_total", "", COUNTER, "partitions", \
@@ -313,6 +315,8 @@
       "Produce request latency, by stage: waiting for its commit group to be closed") \
     X(PRODUCE_DURABLE, "sluice_produce_stage_ns", "stage=\"durable\"", HISTOGRAM, "ns", \
       "Produce request latency, by stage: the write of its commit group") \
+    X(PRODUCE_REPLICATED, "sluice_produce_stage_ns", "stage=\"replicated\"", HISTOGRAM, "ns", \
+      "Produce request latency, by stage: waiting for followers (acks=all)") \
     X(PRODUCE_ANSWERED, "sluice_produce_stage_ns", "stage=\"answered\"", HISTOGRAM, "ns", \
       "Produce request latency, by stage: returning from the shard, and waiting for earlier responses") \
     X(PRODUCE_SENT, "sluice_produce_stage_ns", "stage=\"sent\"", HISTOGRAM, "ns", \

@@ -8,8 +8,9 @@
 #define SLUICE_BASE_SLOW_H
 
 #include "engine/base/err.h"
+#include "engine/base/uuid.h"
 
-enum { SLOW_KEEP = 8, SLOW_STAGES = 8, SLOW_CLIENT = 24 };
+enum { SLOW_KEEP = 8, SLOW_STAGES = 9, SLOW_CLIENT = 24 };
 #define SLOW_WINDOW_NS UINT64_C(60000000000)
 
 /* 8-byte words throughout. */
@@ -19,6 +20,9 @@ struct slow_request {
     uint64_t stage_ns[SLOW_STAGES]; /* what each stage took; 0: not passed */
     uint64_t bytes;                 /* of the request's frame */
     uint64_t api, version;
+    struct sl_uuid topic; /* with `partition`: the last to be replicated, else the largest; zero: none */
+    int64_t partition;
+    int64_t follower;         /* the broker that it waited for longest; -1: none */
     char client[SLOW_CLIENT]; /* its client id, cut short, NUL at the end */
 };
 

@@ -163,12 +163,13 @@ static int why(struct client_node *n, int rc)
     return client_fail(n->c, rc, "%s:%u: %s", n->at.host, n->at.port, said);
 }
 
-// Where client_node keeps an API's versions: Kafka's keys have their own numbers, and ours the last place. -1: nowhere.
+// Where client_node keeps an API's versions: Kafka's keys have their own numbers, and ours the last places. -1: nowhere.
 static int slot_of(int16_t key)
 {
-    if (key == KEY_APPEND_AT)
-        return CLIENT_KEYS - 1;
-    return key >= 0 && key < CLIENT_KEYS - 1 ? key : -1;
+    enum { OWN_KEYS = 8, KAFKA_KEYS = CLIENT_KEYS - OWN_KEYS };
+    if (key >= KEY_APPEND_AT && key < KEY_APPEND_AT + OWN_KEYS)
+        return KAFKA_KEYS + key - KEY_APPEND_AT;
+    return key >= 0 && key < KAFKA_KEYS ? key : -1;
 }
 
 static void versions_take(struct client_node *n, const struct kp_api_versions_response *m)

@@ -176,6 +176,8 @@ struct config *config_overlay(const struct config *base, const struct cfg_pair *
  * configuration in force, says: upstream's rules in its order, with its words in err. Returns 0 or -EINVAL. */
 int config_dynamic_check(const struct config *now, const struct cfg_pair *pairs, size_t n, bool cluster,
                          char *err, size_t err_len);
+/* Whether a running broker can take a new value of `key`. DescribeConfigs says so of more keys, as Kafka does. */
+bool config_changes_at_runtime(const char *key);
 /* Whether `key` is a listener's (listener.name.NAME.KEY) that has no effect as a default of all brokers. */
 bool config_is_of_one_broker(const char *key);
 

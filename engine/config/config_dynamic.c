@@ -347,6 +347,11 @@ bool config_needs_restart(const char *key)
            config_unsupported_dynamic(key, "");
 }
 
+bool config_changes_at_runtime(const char *key)
+{
+    return !not_dynamic(key) && !needs_listener(key) && !config_needs_restart(key);
+}
+
 int config_dynamic_check(const struct config *now, const struct cfg_pair *pairs, size_t n, bool cluster,
                          char *err, size_t err_len)
 {

@@ -19,6 +19,7 @@
 
 #define MS 1000000ull
 enum { OVERDUE_LOOK_MS = 5 }; // looks for requests whose time is over come no faster
+enum { SLOW_FOLLOWER_MS = 500, SLOW_FOLLOWER_LOG_MS = 10000 };
 enum { NAP_BATCH_BYTES = 8 << 10, NO_NAPS_MS = 100 };
 
 static void inflight_add(struct shard *s, struct part *p, uint64_t sequence, int64_t end_offset)
@@ -78,6 +79,23 @@ static bool wants_all(const struct shard_append_part *ap)
 }
 
 // ---- waiting for the other replicas -----------------------------------------------------------------------------------
+// Notes in the request how long and for whom it has waited. The warning is given here, since the producer may have given up.
+static void replicating_remove(struct part *p, struct shard_append_part *ap)
+{
+    struct shard_append *a = ap->req;
+    uint64_t since = SL_MAX(SL_MAX(a->t_taken, a->t_appended), a->t_durable);
+    list_remove(&ap->node);
+    a->t_replicated = SL_MAX(reactor_now(p->s->r), since);
+    a->awaited = ap;
+    a->follower = leader_slowest_follower(p);
+    if (sl_likely(a->t_replicated - since < SLOW_FOLLOWER_MS * MS) || a->follower < 0)
+        return;
+    reactor_count(p->s->r, METRIC_SLOW_FOLLOWER_WAITS, 1);
+    SL_LOG_EVERY(SLOW_FOLLOWER_LOG_MS, SL_WARN, "repl",
+                 "a slow follower delays acks=all writes partition=%s-%d follower=%d waited_ms=%llu",
+                 log_topic(p->log), p->key.partition, a->follower, (a->t_replicated - since) / MS);
+}
+
 static void release_replicated(struct part *p, int64_t high_watermark)
 {
     struct list_node *n;
@@ -85,7 +103,7 @@ static void release_replicated(struct part *p, int64_t high_watermark)
         struct shard_append_part *ap = list_entry(n, struct shard_append_part, node);
         if (ap->wait_offset > high_watermark)
             return;
-        list_remove(n);
+        replicating_remove(p, ap);
         append_finish(p->s, ap, KERR_NONE, NULL);
     }
     list_remove(&p->lagging_node);
@@ -132,7 +150,7 @@ static uint64_t part_overdue(struct part *p, uint64_t now)
             next = SL_MIN(next, due);
             continue;
         }
-        list_remove(n);
+        replicating_remove(p, ap);
         append_unsure(p->s, ap, KERR_REQUEST_TIMED_OUT);
     }
     if (list_empty(&p->replicating))
@@ -166,8 +184,11 @@ void acks_stop(struct shard *s)
 void acks_fail_all(struct part *p, int16_t error)
 {
     struct list_node *n;
-    while ((n = list_pop_front(&p->replicating)))
-        append_unsure(p->s, list_entry(n, struct shard_append_part, node), error);
+    while ((n = list_first(&p->replicating))) {
+        struct shard_append_part *ap = list_entry(n, struct shard_append_part, node);
+        replicating_remove(p, ap);
+        append_unsure(p->s, ap, error);
+    }
     list_remove(&p->lagging_node);
 }
 

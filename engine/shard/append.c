@@ -776,7 +776,7 @@ void append_handle(struct shard *s, struct asker from, struct shard_append *a)
 {
     a->from = from;
     a->t_taken = io_now_ns(reactor_io(s->r));
-    a->t_appended = a->t_written = a->t_durable = 0;
+    a->t_appended = a->t_written = a->t_durable = a->t_replicated = 0;
     a->broken = KERR_NONE;
     a->pending = a->n + 1; // one more, so that the answer cannot leave before all parts were looked at
     for (uint32_t i = 0; i < a->n; i++) {

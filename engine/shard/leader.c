@@ -43,17 +43,27 @@ static bool awaited(const struct part *p, const struct progress *f)
 
 static void advance(struct part *p)
 {
-    const struct leading *x = &p->replica->lead;
+    struct leading *x = &p->replica->lead;
+    int32_t slowest = x->slowest;
     SL_ASSERT(replica_leads(p) && !part_truncates(p)); // the ends of the followers refer to this log as it is
     int64_t end = x->too_few && !SL_CANARY(MOVE_BELOW_MIN_ISR) ? -1 : INT64_MAX;
-    for (uint32_t i = 0; i < x->peers_n; i++)
-        if (awaited(p, &x->peers[i]))
-            end = SL_MIN(end, x->peers[i].end);
+    for (uint32_t i = 0; i < x->peers_n; i++) {
+        if (awaited(p, &x->peers[i]) && x->peers[i].end < end) {
+            end = x->peers[i].end;
+            slowest = x->peers[i].is.id;
+        }
+    }
     // It may fall: the followers can be ahead of this disk, and so of the high watermark, at which another one joins.
     if (SL_CANARY(JOIN_NOT_RECOMPUTED) && end >= 0 && p->replicated != INT64_MAX)
         end = SL_MAX(end, p->replicated);
     if (end != p->replicated)
         acks_replicated(p, end);
+    x->slowest = slowest; // only now: the appends that were just released had waited for the previous one
+}
+
+int32_t leader_slowest_follower(const struct part *p)
+{
+    return p->replica && p->replica->lead.peers_n ? p->replica->lead.slowest : -1;
 }
 
 bool leader_is_ahead(const struct part *p)
@@ -293,6 +303,7 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
         leader_end(p);
         log_get_ends(p->log, &e);
         x->epoch_start = e.appended_end;
+        x->slowest = -1;
     }
     if (begins || lead->partition_epoch != x->partition_epoch || lead->peers_n != x->peers_n)
         peers_renew(p, lead);

@@ -86,6 +86,8 @@ void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, in
 void leader_check_lag(struct part *p);
 // Whether a follower in sync lacks something that was appended.
 bool leader_is_ahead(const struct part *p);
+// The broker that the appends which end now have waited for longest; -1: unknown.
+int32_t leader_slowest_follower(const struct part *p);
 
 // A new set of replicas in sync: the leader, and those of its peers for which leader_proposed says so. It stands until the metadata
 // changes the partition, or it is withdrawn.

@@ -31,6 +31,7 @@ struct leading {
     uint64_t rack;
     struct progress *peers;
     uint32_t peers_n, peers_in_sync;
+    int32_t slowest; // the follower that last limited the high watermark, or -1
     struct leader_proposal proposal;
     uint64_t quiet_until;   // no proposal before: the last one was refused
     uint64_t resends_until; // leader_awaits_resends

@@ -116,6 +116,10 @@ struct shard_append {
     // Stage stamps, monotonic ns: of the frame; when the shard took it, its last part was in memory, the write of its
     // last commit group began, and was done. 0: not passed (an error, write caching, no acks).
     uint64_t t_received, t_taken, t_appended, t_written, t_durable;
+    // When its last part stopped waiting for followers; 0: none waited. Then that part, and its slowest follower or -1.
+    uint64_t t_replicated;
+    const struct shard_append_part *awaited;
+    int32_t follower;
     void *owner;       // the sender's
     uint32_t pending;  // the shard's
     struct asker from; // the shard's: whom to answer

@@ -155,9 +155,12 @@ static void finish(struct req *r)
     if (st->prevalidation)
         prevalidation_end(st->prevalidation);
     for (uint32_t k = 0; k < st->parts_n; k++) {
-        if (st->parts[k].ask)
-            part_answer(r, st->parts[k].ask, st->parts[k].out);
-        failed |= st->parts[k].out->error_code != 0;
+        const struct part *p = &st->parts[k];
+        if (p->ask) {
+            part_answer(r, p->ask, p->out);
+            census_records(r, &p->topic_id, p->in->index, (uint32_t)p->in->records.n, 0);
+        }
+        failed |= p->out->error_code != 0;
     }
     if (st->m.acks) {
         leaders_add(r, st);
@@ -349,6 +352,13 @@ static void stamps_take(struct req *r, const struct shard_append *a)
     r->t[REQ_STORED] = SL_MAX(r->t[REQ_STORED], a->t_appended);
     r->t[REQ_WRITTEN] = SL_MAX(r->t[REQ_WRITTEN], a->t_written);
     r->t[REQ_DURABLE] = SL_MAX(r->t[REQ_DURABLE], a->t_durable);
+    if (a->t_replicated <= r->t[REQ_REPLICATED])
+        return;
+    r->t[REQ_REPLICATED] = a->t_replicated;
+    r->moved.awaited = true;
+    r->moved.main_topic = a->awaited->topic_id;
+    r->moved.main_partition = a->awaited->partition;
+    r->moved.follower = a->follower;
 }
 
 static void appended(struct call *c)
@@ -378,6 +388,7 @@ static void send_to_shards(struct req *r)
     bool patient = !st->m.acks || is_patient(r->conn);
     st->pending = 1;
     req_stamp(r, REQ_PARSED);
+    r->t[REQ_REPLICATED] = r->t[REQ_PARSED]; // no wait counts as 0, as in Kafka's RemoteTimeMs
     for (uint32_t s = 0; s < net_shards(r->net); s++) {
         struct shard_append *a = &st->appends[s];
         if (!a->n)

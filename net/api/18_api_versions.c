@@ -1,5 +1,5 @@
 // ApiVersions (key 18), versions 0-4. A version above 4 is answered in version 0 with UNSUPPORTED_VERSION,
-// naming only ApiVersions itself, its body unread (KIP-511). Only what is served is named, and Sluice's own API only to its own client:
+// naming only ApiVersions itself, its body unread (KIP-511). Only what is served is named, and Sluice's own APIs only to its own client:
 // others may not expect a key that Kafka lacks.
 #include "net/net_private.h"
 
@@ -17,7 +17,7 @@ static void add(struct req *r, struct kp_api_versions_response *out, const struc
                 uint32_t n, bool own_client)
 {
     for (uint32_t i = 0; i < n; i++) {
-        if (!api_served(r->conn, all[i]->key) || (all[i] == &api_append_at && !own_client))
+        if (!api_served(r->conn, all[i]->key) || (all[i]->key >= api_append_at.key && !own_client))
             continue;
         entry_t *e = &out->api_keys[out->api_keys_n++];
         kp_api_versions_response_api_version_init(e);

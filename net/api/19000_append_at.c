@@ -34,9 +34,12 @@ struct state {
     uint32_t parts_n, pending;
 };
 
-static void part_answer(const struct part *p)
+static void part_answer(struct req *r, const struct part *p)
 {
     out_part *o = p->out;
+    for (int32_t i = 0; i < p->in->batches_n; i++)
+        census_records(r, &p->topic->topic_id, p->in->index, (uint32_t)SL_MAX(p->in->batches[i].records.n, 0),
+                       0);
     while (o->acknowledged < p->in->batches_n && !p->entries[o->acknowledged].error)
         o->acknowledged++;
     const struct shard_append_part *last = &p->entries[SL_MIN(o->acknowledged, p->in->batches_n - 1)];
@@ -55,7 +58,7 @@ static void pending_done(struct req *r)
     if (--st->pending)
         return;
     for (uint32_t i = 0; i < st->parts_n; i++)
-        part_answer(&st->parts[i]);
+        part_answer(r, &st->parts[i]);
     r->throttle_ms = quota_record(r, META_QUOTA_PRODUCE, r->frame_len);
     REQ_RESPOND(r, &st->out, append_at_response);
 }

@@ -120,6 +120,9 @@ static const struct auth_rule RULES[] = {
 const struct auth_rule *auth_rule_of(int16_t key)
 {
     static const struct auth_rule UNSTATED = {.gate = GATE_SUPER}, APPEND_AT = {HANDLER};
+    static const struct auth_rule ACTIVITY = {CLUSTER(ACL_DESCRIBE)};
+    if (key == KEY_DESCRIBE_ACTIVITY)
+        return &ACTIVITY;
     if (key == KEY_APPEND_AT)
         return &APPEND_AT;
     return key >= 0 && (size_t)key < SL_ARRAY_LEN(RULES) ? &RULES[key] : &UNSTATED;

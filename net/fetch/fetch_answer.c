@@ -369,6 +369,7 @@ static void part_fill(struct fetch_state *st, const struct fetch_part *p, const 
                                    .topic_id = p->want.id,
                                    .partition = p->want.partition};
         o->records = (struct kp_records){.n = (int32_t)n->bytes, .ext = b};
+        census_records(st->r, &p->want.id, p->want.partition, 0, n->bytes);
     }
 }
 
@@ -485,6 +486,7 @@ void fetch_answer(struct fetch_state *st)
             fetch_authorize(st);
         parts_trim(st);
     }
+    r->conn->seen.follower = st->who.follower;
     if (!out.error_code && throttled(st)) {
         out.session_id = s ? s->id : FETCH_SESSION_NONE;
     } else if (!out.error_code) {

@@ -296,7 +296,6 @@ static int place_services(struct broker *b)
                                 .frame_pool_bytes = frames,
                                 .frame_lender = &b->request_memory,
                                 .prefault = b->prefault,
-                                .census = b->census,
                                 .health = &b->health,
                                 .tls = b->tls,
                                 .metrics = b->metrics,

@@ -34,11 +34,6 @@ struct broker *broker_create_with_rings(const struct config *cfg, uint32_t n, st
     return b;
 }
 
-void broker_set_census(struct broker *b, struct census *c)
-{
-    b->census = c;
-}
-
 void broker_set_endpoint(struct broker *b, struct endpoint *e)
 {
     b->endpoint = e;

@@ -58,7 +58,6 @@ struct broker {
     struct metrics *metrics;
     struct prefault *prefault;
     struct endpoint *endpoint;
-    struct census *census;
     struct placement placement;
     struct bdir *dirs; // those of log.dirs first
     uint32_t dirs_n, meta_dir;

@@ -2,9 +2,12 @@
 // pages need: none that logs in, hands out secrets, speaks for somebody else, or waits.
 #include "tools/console/console_private.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/kerr.h"
+#include "engine/config/config.h"
+#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/metadata_request.h"
 
@@ -32,6 +35,7 @@ static const struct allowed {
     {"IncrementalAlterConfigs", CONSOLE_WRITE, CLIENT_ANY, 0},
     {"OffsetCommit", CONSOLE_WRITE, CLIENT_ANY, 10},
     {"DeleteGroups", CONSOLE_WRITE, CLIENT_ANY, 0},
+    {"AlterClientQuotas", CONSOLE_WRITE, CLIENT_ANY, 0},
     {"CreateAcls", CONSOLE_WRITE, CLIENT_ANY, 0},
     {"DeleteAcls", CONSOLE_WRITE, CLIENT_ANY, 0},
 };
@@ -86,6 +90,19 @@ static void put_answer(struct sbuf *out, const struct kp_struct_info *info, cons
     message_print(out, info, resp, version);
 }
 
+// A Sluice broker calls the same keys dynamic as Kafka does, but reads some of them only at startup. Its own keys identify it.
+static void mark_read_only(struct kp_describe_configs_response_describe_configs_result *r)
+{
+    bool sluice_broker = false;
+    for (int32_t i = 0; i < r->configs_n; i++)
+        sluice_broker |= kp_str_eq(r->configs[i].name, KP_STR_LIT("sluice.reactors"));
+    for (int32_t i = 0; i < r->configs_n && sluice_broker; i++) {
+        char key[256];
+        snprintf(key, sizeof(key), "%.*s", r->configs[i].name.n, r->configs[i].name.p);
+        r->configs[i].read_only |= !config_changes_at_runtime(key);
+    }
+}
+
 void serve_call(struct exchange *x)
 {
     char err[512];
@@ -122,7 +139,11 @@ void serve_call(struct exchange *x)
     if (key == KEY_METADATA) // else who may only read makes topics
         ((struct kp_metadata_request *)req)->allow_auto_topic_creation = false;
     to.below = (int16_t)(version + 1);
-    if (client_ask(x->view->client, to, key, req, resp, &x->arena))
+    int rc = client_ask(x->view->client, to, key, req, resp, &x->arena);
+    const struct kp_describe_configs_response *configs = !rc && key == KEY_DESCRIBE_CONFIGS ? resp : NULL;
+    for (int32_t i = 0; configs && i < configs->results_n; i++)
+        mark_read_only(&configs->results[i]);
+    if (rc)
         x_lost(x);
     else
         put_answer(&x->out, kp_message_reflect(r), resp, (int16_t)version);

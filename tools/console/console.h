@@ -12,7 +12,6 @@
 #include "engine/httpd/server.h"
 
 struct console;
-struct census;
 
 enum console_right { CONSOLE_NONE, CONSOLE_READ, CONSOLE_WRITE };
 
@@ -33,7 +32,6 @@ struct console_config {
     const char *registry;              // a schema registry's URL; NULL: as the settings in `security` say
     // The broker that it runs in; metrics NULL: none.
     const struct metrics *metrics;
-    struct census *census;
     uint32_t reactors;
     int32_t node;
 };

@@ -19,6 +19,8 @@
 // Bytes of a request's arena while it holds a schema or a registry's responses: parsed JSON can be 100 times as large as its text.
 enum { CONSOLE_ARENA_MAX = 32 << 20 };
 enum { CONSOLE_STACK = 256 << 10, CONSOLE_SESSIONS = 32, CONSOLE_USER_MAX = 256, CONSOLE_HEADERS_MAX = 100 };
+enum { CONSOLE_HISTORIES = 16 };
+#define CONSOLE_NEEDS_DESCRIBE "This page requires the Describe permission on the cluster."
 
 struct group_past {
     UT_hash_handle hh;
@@ -65,6 +67,7 @@ struct console {
     // of visitors and of who has the token; NULL: the cluster wants everybody to log in
     struct console_view *own;
     struct inside *inside;
+    struct inside *others[CONSOLE_HISTORIES]; // of brokers that a page has asked for
     struct decoder *decoder;
     struct fiber_mutex reading, logging_in, mirroring;
     uint32_t logins; // that hold or wait for it
@@ -188,11 +191,16 @@ void serve_reset(struct exchange *x);
 // Whether `rc`, a result of engine/client/reset.h, is 0; otherwise the request is refused.
 bool x_placed(struct exchange *x, const struct reset *r, int rc);
 
-// inside.c: the broker that the console runs in
+// inside.c: a broker's metrics
 struct inside *inside_create(void);
 void inside_destroy(struct inside *in);
 void inside_tick(struct console *k);
 void serve_broker(struct exchange *x);
+
+// clients.c
+struct broker_activity;
+void x_unreported(struct exchange *x, const struct broker_activity *b); // refuses with b->error
+void serve_traffic(struct exchange *x);
 void serve_clients(struct exchange *x);
 
 #endif

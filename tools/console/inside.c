@@ -1,12 +1,11 @@
-// A console inside a broker also shows what the protocol does not report: its metrics over time, its slowest
-// requests and its clients. All of it is read without a word to its reactors. For principals that may
-// describe the cluster.
+// A broker's metrics over time, and its slowest requests, for principals that may describe the cluster. The broker that the console
+// runs in is sampled from memory, all the time. Another is sampled whenever a page asks for it.
 #include "tools/console/console_private.h"
 
 #include <math.h>
 #include <stdlib.h>
 
-#include "net/census.h"
+#include "engine/client/activity.h"
 #include "proto/gen/describe_log_dirs_request.h"
 #include "proto/gen/describe_log_dirs_response.h"
 #include "proto/gen/keys.h"
@@ -25,6 +24,7 @@ static const struct column {
     {"fetches", METRIC_FETCH_REQUESTS, RATE},
     {"produce50", METRIC_PRODUCE_TOTAL, P50},
     {"produce99", METRIC_PRODUCE_TOTAL, P99},
+    {"replicated99", METRIC_PRODUCE_REPLICATED, P99},
     {"read50", METRIC_FETCH_READ, P50},
     {"read99", METRIC_FETCH_READ, P99},
     {"commits", METRIC_COMMIT_GROUPS, RATE},
@@ -43,7 +43,8 @@ struct inside {
     struct metrics *sums;
     uint64_t marked[SPANS];
     struct series series[SPANS];
-    struct census_list *lists[REACTOR_MAX];
+    int32_t node;     // of another broker,
+    uint64_t sampled; // and when it was last asked
 };
 
 struct inside *inside_create(void)
@@ -65,17 +66,14 @@ void inside_destroy(struct inside *in)
         return;
     for (int i = 0; i < SPANS; i++)
         series_free(&in->series[i]);
-    for (int i = 0; i < REACTOR_MAX; i++)
-        free(in->lists[i]);
     metrics_destroy(in->sums);
     free(in);
 }
 
 // What happened since a mark.
-static const struct metrics *since(struct console *k, int mark)
+static const struct metrics *since(struct inside *in, int mark)
 {
-    struct metrics *sums = k->inside->sums;
-    metrics_snapshot(k->cfg.metrics, k->cfg.reactors, &sums[NOW]);
+    struct metrics *sums = in->sums;
     for (uint32_t i = 0; i < METRIC_WORDS; i++)
         sums[DIFFERENCE].words[i] = sums[NOW].words[i] - sums[mark].words[i];
     return &sums[DIFFERENCE];
@@ -91,15 +89,14 @@ static double typical(const struct metrics *m, enum metric_id id, enum measure w
                         : (double)metrics_hist_percentile(m, id, what == P50 ? 50 : 99);
 }
 
-void inside_tick(struct console *k)
+// Adds sums[NOW] to the series that are due.
+static void record(struct inside *in, uint64_t now)
 {
-    struct inside *in = k->inside;
-    uint64_t now = reactor_now(k->r);
     for (int s = 0; s < SPANS; s++) {
         float row[COLUMNS_N];
         if (now / SECOND / STEPS[s] == in->marked[s] / SECOND / STEPS[s])
             continue;
-        const struct metrics *m = since(k, MARKS + s);
+        const struct metrics *m = since(in, MARKS + s);
         for (int i = 0; i < COLUMNS_N; i++) {
             const struct column *c = &COLUMNS[i];
             double v = c->measure == LEVEL ? (double)metrics_value(&in->sums[NOW], c->id)
@@ -116,6 +113,59 @@ void inside_tick(struct console *k)
     }
 }
 
+void inside_tick(struct console *k)
+{
+    metrics_snapshot(k->cfg.metrics, k->cfg.reactors, &k->inside->sums[NOW]);
+    record(k->inside, reactor_now(k->r));
+}
+
+// Another broker's history. A new one replaces the least recently used.
+static struct inside *history_of(struct console *k, int32_t node)
+{
+    struct inside **oldest = k->others;
+    for (struct inside **at = k->others; at < k->others + CONSOLE_HISTORIES; at++) {
+        if (*at && (*at)->node == node)
+            return *at;
+        if (*oldest && (!*at || (*at)->sampled < (*oldest)->sampled))
+            oldest = at;
+    }
+    inside_destroy(*oldest);
+    *oldest = inside_create();
+    (*oldest)->node = node;
+    return *oldest;
+}
+
+// By name, since the broker may run another release. True: a counter has fallen, so it has restarted.
+static bool take_metric(struct metrics *to, const struct kp_describe_activity_response_metric *m)
+{
+    for (enum metric_id id = 0; id < METRIC_COUNT; id++) {
+        const struct metric_info *info = metric_describe(id);
+        if (m->values_n != METRIC_WORDS_(info->kind) || !kp_str_eq(m->name, kp_str_of(info->name)) ||
+            !kp_str_eq(m->labels, kp_str_of(info->labels)))
+            continue;
+        bool fell = info->kind == METRIC_COUNTER && (uint64_t)m->values[0] < to->words[info->at];
+        memcpy(&to->words[info->at], m->values, (size_t)m->values_n * sizeof(*m->values));
+        return fell;
+    }
+    return false;
+}
+
+static struct inside *sample_other(struct console *k, const struct broker_activity *b)
+{
+    struct inside *in = history_of(k, b->id);
+    uint64_t now = reactor_now(k->r);
+    bool gap = !in->sampled || now - in->sampled > STEPS[SPAN_DAY] * SECOND;
+    for (int32_t i = 0; i < b->response.metrics_n; i++)
+        gap |= take_metric(&in->sums[NOW], &b->response.metrics[i]);
+    for (int s = 0; s < SPANS && gap; s++) {
+        in->sums[BEFORE] = in->sums[MARKS + s] = in->sums[NOW];
+        in->marked[s] = now;
+    }
+    in->sampled = now;
+    record(in, now);
+    return in;
+}
+
 // The broker decides: it names its directories to who may describe the cluster.
 static bool may_look(struct exchange *x)
 {
@@ -127,9 +177,7 @@ static bool may_look(struct exchange *x)
     else if (client_ask(x->view->client, (struct client_to){0}, KEY_DESCRIBE_LOG_DIRS, &q, &m, &x->arena))
         x_lost(x);
     else if (m.error_code)
-        x_refuse(x, 403, "This page requires the Describe permission on the cluster.");
-    else
-        put_count(&x->out, "node", x->k->cfg.node);
+        x_refuse(x, 403, CONSOLE_NEEDS_DESCRIBE);
     return x->status == 200;
 }
 
@@ -150,78 +198,63 @@ static void put_metric(struct sbuf *out, enum metric_id id, const struct metrics
     sbuf_putc(out, '}');
 }
 
-static void put_slow(struct sbuf *out, const struct slow *slow)
+static void put_slow(struct sbuf *out, const struct kp_describe_activity_response_slow_request *s)
 {
-    struct slow_request kept[2 * SLOW_KEEP];
-    for (uint32_t i = 0, n = slow_read(slow, kept); i < n; i++) {
+    put_open(out, NULL, '{');
+    put_flag(out, "fetch", s->api_key == KEY_FETCH);
+    put_text(out, "client", s->client_id);
+    put_text(out, "topic", s->topic);
+    put_count(out, "partition", s->partition);
+    put_count(out, "follower", s->follower);
+    put_count(out, "time", s->ended_ms);
+    put_count(out, "took", s->total_ns);
+    put_count(out, "bytes", s->request_bytes);
+    put_open(out, "stages", '[');
+    for (int32_t i = 0; i < s->stages_n; i++) {
         put_open(out, NULL, '{');
-        put_flag(out, "fetch", kept[i].api == KEY_FETCH);
-        put_text(out, "client", kp_str_of(kept[i].client));
-        put_count(out, "time", (int64_t)kept[i].wall_ms);
-        put_count(out, "took", (int64_t)kept[i].total_ns);
-        put_count(out, "bytes", (int64_t)kept[i].bytes);
-        put_open(out, "stages", '[');
-        for (int s = 1; s < SLOW_STAGES; s++)
-            put_count(out, NULL, (int64_t)kept[i].stage_ns[s]);
-        sbuf_puts(out, "]}");
+        put_text(out, "name", s->stages[i].name);
+        put_count(out, "took", s->stages[i].ns);
+        sbuf_putc(out, '}');
     }
+    sbuf_puts(out, "]}");
+}
+
+static void put_history(struct exchange *x, struct inside *in)
+{
+    const char *names[COLUMNS_N];
+    for (int i = 0; i < COLUMNS_N; i++)
+        names[i] = COLUMNS[i].name;
+    put_name(&x->out, "past");
+    series_print(&in->series[x_span(x)], reactor_now(x->k->r) / SECOND, names, &x->out);
+    const struct metrics *lately = since(in, BEFORE);
+    put_open(&x->out, "metrics", '[');
+    for (enum metric_id id = 0; id < METRIC_COUNT; id++)
+        put_metric(&x->out, id, &in->sums[NOW], lately);
+    sbuf_putc(&x->out, ']');
 }
 
 void serve_broker(struct exchange *x)
 {
     struct console *k = x->k;
-    const char *names[COLUMNS_N];
-    if (!may_look(x))
+    int32_t node = (int32_t)x_number(x->in, "node", 0, INT32_MAX, -1);
+    bool own = node < 0 || (k->inside && node == k->cfg.node);
+    const struct kp_describe_activity_request req = {
+        .traffic_by = TRAFFIC_NONE, .slow_requests = true, .metrics = !own};
+    struct broker_activity b = {.id = own ? k->cfg.node : node};
+    if (own && !may_look(x))
         return;
-    for (int i = 0; i < COLUMNS_N; i++)
-        names[i] = COLUMNS[i].name;
-    put_count(&x->out, "reactors", k->cfg.reactors);
-    put_name(&x->out, "past");
-    series_print(&k->inside->series[x_span(x)], reactor_now(k->r) / SECOND, names, &x->out);
-    const struct metrics *lately = since(k, BEFORE);
-    put_open(&x->out, "metrics", '[');
-    for (enum metric_id id = 0; id < METRIC_COUNT; id++)
-        put_metric(&x->out, id, &k->inside->sums[NOW], lately);
-    sbuf_putc(&x->out, ']');
-    put_open(&x->out, "slow", '[');
-    for (uint32_t i = 0; i < k->cfg.reactors; i++)
-        put_slow(&x->out, &k->cfg.metrics[i].slow);
-    sbuf_putc(&x->out, ']');
-}
-
-static void put_client(struct sbuf *out, const struct census_row *c, uint64_t now)
-{
-    put_open(out, NULL, '{');
-    put_text(out, "id", kp_str_of(c->seen.client));
-    put_text(out, "software", kp_str_of(c->seen.software));
-    put_text(out, "user", kp_str_of(c->user));
-    put_text(out, "address", kp_str_of(c->peer));
-    put_text(out, "listener", kp_str_of(c->listener));
-    put_count(out, "produces", (int64_t)c->seen.requests[CENSUS_PRODUCE]);
-    put_count(out, "fetches", (int64_t)c->seen.requests[CENSUS_FETCH]);
-    put_count(out, "lookups", (int64_t)c->seen.requests[CENSUS_LOOKUP]);
-    put_count(out, "others", (int64_t)c->seen.requests[CENSUS_OTHER]);
-    put_count(out, "quiet", now > c->active ? (int64_t)((now - c->active) / MS) : 0);
-    put_flag(out, "open", c->open);
-    put_flag(out, "throttled", c->throttled);
-    sbuf_putc(out, '}');
-}
-
-void serve_clients(struct exchange *x)
-{
-    struct console *k = x->k;
-    int64_t unlisted = 0;
-    if (!may_look(x))
+    activity_of_broker(x->view->client, &req, &x->arena, &b);
+    if (b.error && !own) { // the console's own node has its history even while it serves no clients
+        x_unreported(x, &b);
         return;
-    if (!census_want(k->cfg.census, reactor_now(k->r)))
-        fiber_sleep(CENSUS_NS);
-    put_open(&x->out, "connections", '[');
-    for (uint32_t i = 0; i < k->cfg.reactors; i++) {
-        const struct census_list *l = census_take(k->cfg.census, i, &k->inside->lists[i]);
-        for (uint32_t j = 0; l && j < l->n; j++)
-            put_client(&x->out, &l->rows[j], reactor_now(k->r));
-        unlisted += l ? l->unlisted : 0;
     }
+    if (own)
+        inside_tick(k);
+    put_count(&x->out, "node", b.id);
+    put_count(&x->out, "reactors", own ? (int64_t)k->cfg.reactors : -1);
+    put_history(x, own ? k->inside : sample_other(k, &b));
+    put_open(&x->out, "slow", '[');
+    for (int32_t i = 0; i < b.response.slow_requests_n; i++)
+        put_slow(&x->out, &b.response.slow_requests[i]);
     sbuf_putc(&x->out, ']');
-    put_count(&x->out, "unlisted", unlisted);
 }

@@ -25,6 +25,7 @@ static const struct route ROUTES[] = {
     {"/api/records", CONSOLE_READ, serve_records},
     {"/api/broker", CONSOLE_READ, serve_broker},
     {"/api/clients", CONSOLE_READ, serve_clients},
+    {"/api/traffic", CONSOLE_READ, serve_traffic},
     {"/api/call", CONSOLE_READ, serve_call},
     {"/api/produce", CONSOLE_WRITE, serve_produce},
     {"/api/user", CONSOLE_WRITE, serve_user},

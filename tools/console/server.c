@@ -209,6 +209,8 @@ void console_close(struct console *k)
     view_release(k->own);
     fiber_wait(&k->running);
     inside_destroy(k->inside);
+    for (int i = 0; i < CONSOLE_HISTORIES; i++)
+        inside_destroy(k->others[i]);
     decoder_free(k->decoder);
     free(k);
 }

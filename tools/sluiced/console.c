@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
-#include "net/census.h"
 #include "net/tls/https.h"
 #include "tools/console/console.h"
 #include "tools/console/token.h"
@@ -20,7 +19,6 @@ static struct {
     const struct config *cfg;
     struct console_config config;
     struct reach way;
-    struct census census;
     struct console *console;
     struct https *https;
     struct side *side;
@@ -109,18 +107,12 @@ bool daemon_console_open(const struct config *cfg, const struct metrics *metrics
                                          .registry = cfg_str(cfg, CFG_SLUICE_CONSOLE_SCHEMA_REGISTRY_URL),
                                          .guarded = authorizer && *authorizer,
                                          .metrics = metrics,
-                                         .census = &the.census,
                                          .reactors = reactors,
                                          .node = (int32_t)cfg_int(cfg, CFG_NODE_ID)};
     if (!the.config.listen || !*the.config.listen || (find_way(cfg) && find_registry(cfg) && start_thread()))
         return true;
     sl_log_plain("sluiced: sluice.console.listener: %s", the.err);
     return false;
-}
-
-struct census *daemon_console_census(void)
-{
-    return the.side ? &the.census : NULL;
 }
 
 void daemon_console_start(void)
@@ -137,6 +129,4 @@ void daemon_console_close(void)
         side_stop(the.side);
     https_free(the.https);
     link_security_free(the.config.security);
-    for (int i = 0; i < REACTOR_MAX; i++)
-        free(the.census.lists[i]);
 }

@@ -8,8 +8,6 @@
 
 // Takes the port, before the broker touches its directories. False: told.
 bool daemon_console_open(const struct config *cfg, const struct metrics *metrics, uint32_t reactors);
-// Where the broker is to list its connections, or NULL.
-struct census *daemon_console_census(void);
 // Begins to serve, once the log directories are this broker's.
 void daemon_console_start(void);
 void daemon_console_close(void);

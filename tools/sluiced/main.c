@@ -280,7 +280,6 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
         broker_set_prefault(b, prefault);
         daemon_zookeeper_attach(b);
         broker_on_stuck_shutdown(b, abandon_shutdown);
-        broker_set_census(b, daemon_console_census());
         broker_set_endpoint(b, daemon_metrics_endpoint());
     }
     if (!b || broker_boot(b)) {

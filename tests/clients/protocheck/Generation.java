@@ -25,7 +25,7 @@ final class Generation {
 
     /** Null: none of this message's. */
     Specs.Range of(String name) {
-        if (name.startsWith("AppendAt")) // Sluice's own
+        if (name.startsWith("AppendAt") || name.startsWith("DescribeActivity")) // Sluice's own
             return null;
         if (!OLD)
             return new Specs.Range(lowest(name), Short.MAX_VALUE);

@@ -353,7 +353,7 @@ static void versions(void **state)
         assert_int_equal(kp_api_versions_response_decode(&m, p + 4, n - 4, v, &a), n - 4);
         assert_int_equal(m.error_code, 0);
         api_all(&all);
-        all -= 12 + 2 + 1; // those between nodes, telemetry without a metrics listener, and AppendAt
+        all -= 12 + 2 + 2; // those between nodes, telemetry without a metrics listener, and Sluice's own
         assert_int_equal(m.api_keys_n, all);
         assert_int_equal(m.api_keys[0].api_key, 0);
         assert_int_equal(m.api_keys[0].min_version, 0);

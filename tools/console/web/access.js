@@ -2,6 +2,7 @@
 import { api, call, session, unlessRefused } from './api.js';
 import { badge, card, h, select } from './dom.js';
 import { action, destroy, dialog, field } from './forms.js';
+import { editQuota, entityText, removeQuota } from './quotas.js';
 import { Table, words } from './table.js';
 
 /** @typedef {{principal: string, host: string, operation: number, permissionType: number, resourceType: number,
@@ -98,14 +99,17 @@ export function accessPage() {
         { title: '', show: u => change('Set password', () => setUser([], u), 'plain') },
         { title: '', show: u => change('Delete', () => removeUser(u), 'plain') },
     ], { find: u => u.user });
-    /** @type {Table<{entity: {entityType: string, entityName: string | null}[], values: {key: string, value: number}[]}>} */
+    /** @type {Table<Quota>} */
     const quotas = new Table([
-        words('For', q => q.entity.map(e => `${e.entityType} ${e.entityName ?? '(default)'}`).join(', ')),
+        words('For', entityText),
         { title: 'Limits', show: q => q.values.map(v => `${v.key}=${v.value}`).join(', '), style: 'wide' },
+        { title: '', show: q => action('Edit', () => editQuota(q), 'plain') },
+        { title: '', show: q => action('Remove', () => removeQuota(q), 'plain') },
     ]);
     return {
         title: 'Access',
-        actions: [change('New ACL', addAcl, 'primary'), change('New user', () => setUser(users.rows))],
+        actions: [change('New ACL', addAcl, 'primary'), change('New user', () => setUser(users.rows)),
+            action('New quota', () => editQuota())],
         body: [card('Access control lists', acls.node), card('SCRAM users', users.node), card('Quotas', quotas.node)],
         async refresh() {
             const { answer, why } = await api('call', { api: 'DescribeAcls', request: EVERY_ACL });

@@ -17,7 +17,6 @@ import { topicsPage } from './topics.js';
 
 const REFRESH_MS = 2000;
 const MENU = ['Overview', 'Topics', 'Groups', 'Schemas', 'Brokers', 'Latency', 'Storage', 'Mirrors', 'Clients', 'Access'];
-const INSIDE = ['Latency', 'Clients'];
 /** @type {Map<string, (name: string, query: URLSearchParams) => Page>} */
 const PAGES = new Map(Object.entries({
     overview: overviewPage, topics: topicsPage, topic: topicPage, groups: groupsPage, group: groupPage, brokers: brokersPage,
@@ -52,7 +51,7 @@ async function enter(proof) {
 
 /** @param {string} name */
 function showMenu(name) {
-    const labels = MENU.filter(label => session.right !== 'none' && (session.inside || !INSIDE.includes(label)));
+    const labels = session.right === 'none' ? [] : MENU;
     const who = session.user ? `Signed in: ${session.user}` : { none: '', read: 'Read only', write: 'Anonymous write access' }[session.right];
     fill(nav, h('div', 'brand', h('img', { src: new URL('icon.svg', import.meta.url).href, alt: '', width: 28, height: 28 }), 'Sluice'),
         labels.map(label => tab(label, address(label.toLowerCase()), label.toLowerCase().startsWith(name))),

@@ -1,9 +1,10 @@
-// Who is connected.
-import { api } from './api.js';
-import { badge, card, fill, h, notice } from './dom.js';
+// Who is connected to the brokers, and how much they send and receive.
+import { api, session } from './api.js';
+import { badge, card, fill, h, notice, refreshNow, titled } from './dom.js';
 import { ago, count, many, short } from './format.js';
 import { Plot, reach, reachChoice } from './plot.js';
 import { Table, figure, words } from './table.js';
+import { traffic } from './traffic.js';
 
 /** @typedef {Connection & {connections: number}} Client */
 
@@ -26,31 +27,46 @@ function byClient(connections) {
  * @param {Client} c */
 const isLost = c => c.lookups >= 3 && !(c.produces + c.fetches + c.others) && !c.software.startsWith('sluice ');
 
+/** @param {Child} first @param {string} second */
+const twoLines = (first, second) => [h('div', '', first), h('div', 'dim', titled(second))];
+
 /** @returns {Page} */
 export function clientsPage() {
-    const state = h('div', 'stack'), whose = h('span', 'dim');
+    const state = h('div', 'stack'), whose = h('h2'), rates = traffic(), note = h('p', 'dim');
+    const internal = h('input', { type: 'checkbox', onchange: refreshNow });
     const plots = [new Plot('Connections', { connections: 'open' }, short),
         new Plot('Requests per second', { produces: 'produce', fetches: 'fetch' }, short)];
     /** @type {Table<Client>} */
     const table = new Table([
-        words('Client', c => c.id, c => [h('span', '', c.id || '(no id)'), isLost(c) && badge('warn', 'metadata only'),
-            c.throttled && badge('warn', 'throttled')], 'wide'),
-        words('Software', c => c.software || '–', undefined, 'short'), words('User', c => c.user, undefined, 'short'), words('Address', c => c.address),
-        words('Listener', c => c.listener), figure('Open', c => c.connections), figure('Produces', c => c.produces),
-        figure('Fetches', c => c.fetches), figure('Active', c => c.quiet, ago),
-    ], { find: c => [c.id, c.software, c.user, c.address].join(' ') });
+        words('Client', c => c.id, c => twoLines([titled(c.id || '(no id)'), isLost(c) && badge('warn', 'metadata only'),
+            c.throttled && badge('warn', 'throttled'), c.internal && badge('dim', 'internal')], c.software), 'name'),
+        words('User', c => c.user ?? '', c => c.user === null ? badge('warn', 'not authenticated') : titled(c.user), 'name'),
+        words('Address', c => c.address, c => twoLines(titled(c.address), c.listener), 'name'),
+        figure('Open', c => c.connections), figure('Produces', c => c.produces), figure('Fetches', c => c.fetches),
+        figure('Active', c => c.quiet, ago),
+    ], { find: c => [c.id, c.software, c.user, c.address, c.listener].join(' '), tools: h('label', '', internal, ' Show internal connections') });
+
+    async function refreshConnections() {
+        const { connections, unlisted } = await api('clients');
+        const lost = table.set(byClient(connections.filter(c => internal.checked || !c.internal))).rows.filter(isLost).length;
+        fill(note, unlisted > 0 && `${count(unlisted)} more connections are not listed.`);
+        fill(state, lost > 0 && notice('warn', `${many(lost, 'client')} sent only Metadata requests.`,
+            'A client that fails may be unable to reach the address in advertised.listeners: run sluice doctor on its host.'));
+    }
+
+    async function refreshPlots() {
+        const { node, past } = await api('broker', reach);
+        fill(whose, `Broker ${node}`);
+        plots.forEach(plot => plot.set(past));
+    }
+
     return {
         title: 'Clients',
-        actions: [whose, reachChoice()],
-        body: [state, h('div', 'grid', plots.map(plot => plot.node)), card('', table.node)],
+        actions: session.inside && reachChoice(),
+        body: [state, rates.node, card('Connections', table.node, note),
+            session.inside && h('div', '', whose, h('div', 'grid', plots.map(plot => plot.node)))],
         async refresh() {
-            const { past } = await api('broker', reach);
-            plots.forEach(plot => plot.set(past));
-            const { node, connections, unlisted } = await api('clients');
-            const lost = table.set(byClient(connections)).rows.filter(isLost).length;
-            fill(whose, `Broker ${node}`, unlisted > 0 && ` · ${count(unlisted)} more connections are not listed`);
-            fill(state, lost > 0 && notice('warn', `${many(lost, 'client')} sent only Metadata requests to this broker.`,
-                'A client that fails may be unable to reach the address in advertised.listeners: run sluice doctor on its host.'));
+            await Promise.all([rates.refresh(), refreshConnections(), session.inside && refreshPlots()]);
         },
     };
 }

@@ -44,6 +44,10 @@ export const address = (page, query) => `#/${page}${query ? `?${new URLSearchPar
 /** @param {string} page @param {string} name */
 export const link = (page, name) => h('a', { href: address(page, { name }), title: visible(name) }, name || '(no name)');
 
+/** For text that its cell may cut short.
+ * @param {string} text */
+export const titled = text => h('span', { title: visible(text) }, text);
+
 /** @param {string} label @param {string} href @param {boolean} current */
 export function tab(label, href, current) {
     const element = h('a', { href }, label);

@@ -1,20 +1,21 @@
-// Where the time of requests goes, in the broker that the console runs in.
-import { api } from './api.js';
-import { card, fill, h } from './dom.js';
+// Where the time of requests goes, in one broker.
+import { api, call, session } from './api.js';
+import { address, card, fill, h, notice, select, titled } from './dom.js';
 import { bytes, nanos, sum, time } from './format.js';
 import { Plot, bar, reach, reachChoice } from './plot.js';
 import { Table, figure, words } from './table.js';
 
-/** In the order of a request's stamps. A fetch waits as long as its consumer wants, so that stage is left out. */
+/** Their colours, in the order of a request's stamps. A fetch waits as long as its consumer wants, so that stage is left out. */
 const STAGES = {
-    produce: ['parsed', 'queued', 'appended', 'written', 'durable', 'answered', 'sent'],
-    fetch: ['parsed', '', 'read', '', '', 'answered', 'sent'],
+    produce: { parsed: 0, queued: 1, appended: 2, written: 3, durable: 4, replicated: 7, answered: 5, sent: 6 },
+    fetch: { parsed: 0, read: 2, answered: 5, sent: 6 },
 };
+/** As the broker's own warning. */
+const SLOW_FOLLOWER_NS = 500e6;
 
-/** @param {keyof STAGES} kind @param {number[]} took by stage */
+/** @param {keyof STAGES} kind @param {(stage: string) => number} took */
 function pieces(kind, took) {
-    return STAGES[kind].map((name, colour) => ({ name, colour, value: took[colour], title: `${name}: ${nanos(took[colour])}` }))
-        .filter(piece => piece.name);
+    return Object.entries(STAGES[kind]).map(([name, colour]) => ({ name, colour, value: took(name), title: `${name}: ${nanos(took(name))}` }));
 }
 
 /** @param {ReturnType<typeof pieces>} all */
@@ -23,9 +24,9 @@ const stacked = all => bar(all, sum(all.map(piece => piece.value)));
 /** @param {keyof STAGES} kind */
 function stages(kind) {
     const whole = h('div', 'stages');
-    /** @type {Table<Metric & {colour: number}>} */
+    /** @type {Table<Metric & {stage: string, colour: number}>} */
     const table = new Table([
-        { title: 'Stage', show: m => h('span', `legend c${m.colour}`, STAGES[kind][m.colour]) },
+        { title: 'Stage', show: m => h('span', `legend c${m.colour}`, m.stage) },
         { title: '', show: m => h('span', { className: 'dim', title: m.about }, m.about.split(': ')[1]), style: 'wide' },
         figure('Mean', m => m.mean, nanos), figure('p99', m => m.p99, nanos),
     ]);
@@ -33,37 +34,61 @@ function stages(kind) {
         node: card(`Recent ${kind} latency by stage`, whole, table.node),
         /** @param {Metric[]} metrics */
         set(metrics) {
-            const rows = STAGES[kind].map(name =>
-                metrics.find(m => m.name === `sluice_${kind}_stage_ns` && m.labels === `stage="${name}"`));
-            fill(whole, stacked(pieces(kind, rows.map(m => m?.mean ?? 0))));
-            table.set(rows.flatMap((m, colour) => m ? [{ ...m, colour }] : []));
+            const of = (/** @type {string} */ stage) => metrics.filter(m => m.name === `sluice_${kind}_stage_ns` && m.labels === `stage="${stage}"`);
+            fill(whole, stacked(pieces(kind, stage => of(stage)[0]?.mean ?? 0)));
+            table.set(Object.entries(STAGES[kind]).flatMap(([stage, colour]) => of(stage).map(m => ({ ...m, stage, colour }))));
         },
     };
 }
 
-/** @returns {Page} */
-export function latencyPage() {
-    const plots = [new Plot('Produce latency', { produce50: 'median', produce99: 'p99' }, nanos),
+/** @param {Slow} s @param {string} stage */
+const tookIn = (s, stage) => s.stages.find(({ name }) => name === stage)?.took ?? 0;
+
+/** @param {Slow} s */
+const piecesOf = s => pieces(s.fetch ? 'fetch' : 'produce', stage => tookIn(s, stage));
+
+/** @param {Slow} s */
+const partitionOf = s => s.topic ? `${s.topic}-${s.partition}` : '–';
+
+/** One for each follower.
+ * @param {Slow[]} requests the slowest first */
+function followerWarnings(requests) {
+    const delayed = requests.filter(s => s.follower !== null && tookIn(s, 'replicated') >= SLOW_FOLLOWER_NS);
+    return delayed.filter(s => s === delayed.find(first => first.follower === s.follower)).map(s =>
+        notice('warn', `Broker ${s.follower} is a slow follower.`,
+            `A write with acks=all waited ${nanos(tookIn(s, 'replicated'))} for it. Check its disk, CPU and network.`));
+}
+
+/** @param {string} name a broker's id; empty: the one that the console runs in, or else the first @returns {Page} */
+export function latencyPage(name) {
+    const plots = [new Plot('Produce latency', { produce50: 'median', produce99: 'p99', replicated99: 'followers p99' }, nanos),
         new Plot('Fetch read latency', { read50: 'median', read99: 'p99' }, nanos)];
-    const kinds = [stages('produce'), stages('fetch')], whose = h('span', 'dim');
-    const piecesOf = (/** @type {Slow} */ s) => pieces(s.fetch ? 'fetch' : 'produce', s.stages);
+    const kinds = [stages('produce'), stages('fetch')], state = h('div', 'stack'), choice = select('Broker', []);
+    let node = name ? Number(name) : undefined;
+    choice.onchange = () => location.assign(address('latency', { name: choice.value }));
     /** @type {Table<Slow>} */
     const slow = new Table([
-        words('Ended', s => time(s.time)), words('Request', s => s.fetch ? 'Fetch' : 'Produce'), words('Client', s => s.client),
-        figure('Size', s => s.bytes, bytes), figure('Duration', s => s.took, nanos),
-        words('Longest stage', s => piecesOf(s).reduce((a, b) => b.value > a.value ? b : a).name),
-        { title: '', show: s => stacked(piecesOf(s)), style: 'wide' },
+        words('Ended', s => time(s.time), s => time(s.time).slice(11, 19)), words('Request', s => s.fetch ? 'Fetch' : 'Produce'),
+        words('Client', s => s.client, s => titled(s.client), 'name'), words('Partition', partitionOf, s => titled(partitionOf(s)), 'name'),
+        figure('Size', s => s.bytes, bytes), figure('Duration', s => s.took, nanos), figure('Slowest follower', s => s.follower, id => id ?? '–'),
+        words('Longest stage', s => piecesOf(s).reduce((a, b) => b.value > a.value ? b : a).name), { title: '', show: s => stacked(piecesOf(s)) },
     ], { size: 10 });
     return {
         title: 'Latency',
-        actions: [whose, reachChoice()],
-        body: [h('div', 'grid', [...plots, ...kinds].map(part => part.node)), card('Slowest recent requests', slow.node)],
+        actions: [choice, reachChoice()],
+        body: [state, h('div', 'grid', [...plots, ...kinds].map(part => part.node)), card('Slowest recent requests', slow.node)],
         async refresh() {
-            const own = await api('broker', reach);
-            fill(whose, `Broker ${own.node}`);
-            plots.forEach(plot => plot.set(own.past));
-            kinds.forEach(kind => kind.set(own.metrics));
-            slow.set(own.slow.sort((a, b) => b.took - a.took));
+            /** @type {number[]} */
+            const ids = (await call('Metadata', { topics: [] })).brokers.map((/** @type {{nodeId: number}} */ b) => b.nodeId);
+            node ??= session.inside ? (await api('broker')).node : Math.min(...ids);
+            // Before the broker is asked, so that another can be chosen if it fails.
+            fill(choice, [...new Set([...ids, node])].sort((a, b) => a - b)
+                .map(id => h('option', { value: `${id}`, defaultSelected: id === node }, `Broker ${id}`)));
+            const broker = await api('broker', { ...reach, node });
+            plots.forEach(plot => plot.set(broker.past));
+            kinds.forEach(kind => kind.set(broker.metrics));
+            slow.set(broker.slow.sort((a, b) => b.took - a.took));
+            fill(state, followerWarnings(slow.rows));
         },
     };
 }

@@ -9,6 +9,7 @@ import { Browser } from './records.js';
 import { TOPIC, settings } from './settings.js';
 import { Table, figure } from './table.js';
 import { timeoutMs } from './topics.js';
+import { traffic } from './traffic.js';
 
 /** @typedef {{partitionIndex: number, leaderId: number, leaderEpoch: number, replicaNodes: number[], isrNodes: number[]}} Placed */
 /** @typedef {{node: Node, refresh: (t: Answers['topic']) => Promise<unknown>}} Tab */
@@ -51,7 +52,7 @@ function groupsTab() {
 /** @type {Map<string, (name: string, query: URLSearchParams) => Tab>} */
 const TABS = new Map([
     ['Records', (name, query) => new Browser(name, query)], ['Partitions', partitionsTab], ['Groups', groupsTab],
-    ['Settings', name => settings(TOPIC, name)],
+    ['Clients', traffic], ['Settings', name => settings(TOPIC, name)],
 ]);
 
 /** @param {Answers['topic']} now */

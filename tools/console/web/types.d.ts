@@ -37,11 +37,19 @@ interface Message {
 }
 interface Stretch { partition: number; at: number; until: number; }
 interface Metric { name: string; labels: string; about: string; value: number; mean: Count; p50: Count; p99: Count; }
-interface Slow { fetch: boolean; client: string; time: number; took: number; bytes: number; stages: number[]; }
-interface Connection {
-    id: string; software: string; user: string; address: string; listener: string; produces: number; fetches: number; lookups: number;
-    others: number; quiet: number; open: boolean; throttled: boolean;
+interface Slow {
+    fetch: boolean; client: string; topic: string | null; partition: Count; follower: Count; time: number; took: number; bytes: number;
+    stages: { name: string; took: number }[];
 }
+/** `user` is null until it has authenticated. */
+interface Connection {
+    node: number; id: string; software: string; user: string | null; address: string; listener: string; produces: number; fetches: number;
+    lookups: number; others: number; quiet: number; open: boolean; throttled: boolean; internal: boolean;
+}
+interface Traffic { client: string | null; user: string | null; topic: string | null; bytesIn: number; bytesOut: number; requests: number; }
+/** A broker that did not report. */
+interface Missing { node: number; error: string; }
+interface Quota { entity: { entityType: string; entityName: string | null }[]; values: { key: string; value: number }[]; }
 interface MirrorTopic { name: string; state: string; lag: Count; lagMs: Count; problem: string | null; message: string; }
 interface Mirror {
     name: string; source: string; running: boolean; sourceUp: boolean; groupsSaved: Count; error: string; topics: MirrorTopic[];
@@ -71,6 +79,7 @@ interface Answers {
     'schema-save': { id: number };
     user: {};
     call: { refused?: string; why?: string; answer: any };
-    broker: { node: number; reactors: number; past: Past; metrics: Metric[]; slow: Slow[] };
-    clients: { node: number; connections: Connection[]; unlisted: number };
+    broker: { node: number; reactors: Count; past: Past; metrics: Metric[]; slow: Slow[] };
+    clients: { node: Count; connections: Connection[]; unlisted: number; missing: Missing[] };
+    traffic: { rows: Traffic[]; unlisted: number; missing: Missing[] };
 }

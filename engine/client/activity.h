@@ -1,0 +1,55 @@
+// Sends DescribeActivity to a cluster's brokers, and adds up their traffic. On the client's thread.
+#ifndef SLUICE_ENGINE_CLIENT_ACTIVITY_H
+#define SLUICE_ENGINE_CLIENT_ACTIVITY_H
+
+#include "engine/client/client.h"
+#include "proto/gen/describe_activity_request.h"
+#include "proto/gen/describe_activity_response.h"
+#include "proto/traffic_by.h"
+
+struct broker_activity {
+    int32_t id;
+    const char *error; // why the response has no rows, for a person; NULL: the broker reported
+    struct kp_describe_activity_response response;
+};
+struct activity {
+    struct broker_activity *brokers; // those that Metadata lists, by id
+    uint32_t n, reported;
+};
+
+// Fiber. Asks broker b->id, in one try. Results live in `a`.
+void activity_of_broker(struct client *c, const struct kp_describe_activity_request *req, struct arena *a,
+                        struct broker_activity *b);
+// Fiber. Asks all brokers at once. 0, even if none reports; or -errno with client_error, if they cannot be listed.
+int activity_of_cluster(struct client *c, const struct kp_describe_activity_request *req, struct arena *a,
+                        struct activity *out);
+
+enum traffic_order {
+    TRAFFIC_MOST_BYTES,
+    TRAFFIC_MOST_IN,
+    TRAFFIC_MOST_OUT,
+    TRAFFIC_MOST_REQUESTS,
+    TRAFFIC_ORDERS
+};
+struct traffic_query {
+    enum traffic_by by;
+    enum traffic_order order;
+    const char *const *topics; // only the records of these count, unless topics_n is 0
+    uint32_t topics_n;
+};
+// Per second. A name is null if the query lacks it, and for traffic that the brokers did not attribute.
+struct traffic_rate {
+    struct kp_str user, client, topic;
+    double bytes_in, bytes_out, requests;
+    double rank; // the figure of the query's order
+};
+struct traffic_report {
+    struct activity from;
+    struct traffic_rate *rows; // the highest rank first
+    uint32_t n;
+};
+// Fiber. The sums over the brokers that report. Returns as activity_of_cluster.
+int activity_traffic(struct client *c, const struct traffic_query *q, struct arena *a,
+                     struct traffic_report *out);
+
+#endif

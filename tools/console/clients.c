@@ -1,0 +1,103 @@
+// The clients of all brokers: their traffic and their connections. The brokers decide who may see them.
+#include "tools/console/console_private.h"
+
+#include "engine/base/kerr.h"
+#include "engine/client/activity.h"
+
+enum { TRAFFIC_ROWS = 500 };
+
+void x_unreported(struct exchange *x, const struct broker_activity *b)
+{
+    if (b->response.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED)
+        x_refuse(x, 403, CONSOLE_NEEDS_DESCRIBE);
+    else
+        x_refuse(x, 502, "Broker %d: %s", b->id, b->error);
+}
+
+// Lists the brokers that are left out. False: all are, or `rc` is an error, and the request is refused.
+static bool put_missing(struct exchange *x, int rc, const struct activity *all)
+{
+    if (rc)
+        x_lost(x);
+    else if (!all->reported)
+        x_unreported(x, all->brokers);
+    if (x->status != 200)
+        return false;
+    put_open(&x->out, "missing", '[');
+    for (const struct broker_activity *b = all->brokers; b < all->brokers + all->n; b++) {
+        if (!b->error)
+            continue;
+        put_open(&x->out, NULL, '{');
+        put_count(&x->out, "node", b->id);
+        put_text(&x->out, "error", kp_str_of(b->error));
+        sbuf_putc(&x->out, '}');
+    }
+    sbuf_putc(&x->out, ']');
+    return true;
+}
+
+void serve_traffic(struct exchange *x)
+{
+    const char *topic = x_text(x, "topic");
+    const struct traffic_query q = {
+        .by = (enum traffic_by)x_number(x->in, "by", 0, TRAFFIC_GROUPINGS - 1, TRAFFIC_BY_CLIENT),
+        .order = (enum traffic_order)x_number(x->in, "order", 0, TRAFFIC_ORDERS - 1, TRAFFIC_MOST_BYTES),
+        .topics = &topic,
+        .topics_n = topic != NULL};
+    struct traffic_report t;
+    if (!put_missing(x, activity_traffic(x->view->client, &q, &x->arena, &t), &t.from))
+        return;
+    uint32_t listed = SL_MIN(t.n, (uint32_t)TRAFFIC_ROWS);
+    put_open(&x->out, "rows", '[');
+    for (const struct traffic_rate *r = t.rows; r < t.rows + listed; r++) {
+        put_open(&x->out, NULL, '{');
+        put_text(&x->out, "client", r->client);
+        put_text(&x->out, "user", r->user);
+        put_text(&x->out, "topic", r->topic);
+        put_real(&x->out, "bytesIn", r->bytes_in);
+        put_real(&x->out, "bytesOut", r->bytes_out);
+        put_real(&x->out, "requests", r->requests);
+        sbuf_putc(&x->out, '}');
+    }
+    sbuf_putc(&x->out, ']');
+    put_count(&x->out, "unlisted", t.n - listed);
+}
+
+static void put_connection(struct sbuf *out, int32_t node,
+                           const struct kp_describe_activity_response_connection *c)
+{
+    put_open(out, NULL, '{');
+    put_count(out, "node", node);
+    put_text(out, "id", c->client_id);
+    put_text(out, "software", c->software);
+    put_text(out, "user", c->user);
+    put_text(out, "address", c->address);
+    put_text(out, "listener", c->listener);
+    put_count(out, "produces", c->produces);
+    put_count(out, "fetches", c->fetches);
+    put_count(out, "lookups", c->lookups);
+    put_count(out, "others", c->others);
+    put_count(out, "quiet", c->idle_ms);
+    put_flag(out, "open", c->open);
+    put_flag(out, "throttled", c->throttled);
+    put_flag(out, "internal", c->internal);
+    sbuf_putc(out, '}');
+}
+
+void serve_clients(struct exchange *x)
+{
+    const struct kp_describe_activity_request req = {.traffic_by = TRAFFIC_NONE, .connections = true};
+    struct activity all;
+    int64_t unlisted = 0;
+    if (!put_missing(x, activity_of_cluster(x->view->client, &req, &x->arena, &all), &all))
+        return;
+    put_count(&x->out, "node", x->k->inside ? x->k->cfg.node : -1);
+    put_open(&x->out, "connections", '[');
+    for (const struct broker_activity *b = all.brokers; b < all.brokers + all.n; b++) {
+        for (int32_t i = 0; i < b->response.connections_n; i++)
+            put_connection(&x->out, b->id, &b->response.connections[i]);
+        unlisted += b->response.unlisted_connections;
+    }
+    sbuf_putc(&x->out, ']');
+    put_count(&x->out, "unlisted", unlisted);
+}
