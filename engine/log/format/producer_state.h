@@ -245,6 +245,9 @@ uint32_t producer_state_snapshot_slice(const struct producer_state *s, uint8_t *
 /* Writes the header of a snapshot whose `count` entries are in place. 0, or -EBADMSG if one has a negative producer id. */
 int producer_snapshot_seal(uint8_t *image, uint32_t count);
 
+/* Whether the n bytes of a snapshot have the right version and CRC. */
+bool producer_snapshot_is_intact(const uint8_t *p, size_t n);
+
 /* Replaces the state by a snapshot's of a log that ends at end_offset, leaving out what is expired by now.
  * Returns 0; -EBADMSG, with the state empty, when version, length or CRC are wrong or a producer is there
  * twice; -ENOMEM. */

@@ -120,12 +120,17 @@ static int load_entry(struct producer_state *s, const struct producer_entry *e)
     return 0;
 }
 
+bool producer_snapshot_is_intact(const uint8_t *p, size_t n)
+{
+    return n >= PRODUCER_SNAPSHOT_HEADER && be16_load(p + AT_VERSION) == PRODUCER_SNAPSHOT_VERSION &&
+           be32_load(p + AT_CRC) == crc32c(0, p + AT_COUNT, n - AT_COUNT);
+}
+
 int producer_state_snapshot_load(struct producer_state *s, const uint8_t *p, size_t n, int64_t end_offset,
                                  int64_t now_ms, int64_t expiration_ms)
 {
     producer_state_clear(s, end_offset);
-    if (n < PRODUCER_SNAPSHOT_HEADER || be16_load(p + AT_VERSION) != PRODUCER_SNAPSHOT_VERSION ||
-        be32_load(p + AT_CRC) != crc32c(0, p + AT_COUNT, n - AT_COUNT))
+    if (!producer_snapshot_is_intact(p, n))
         return -EBADMSG;
     uint32_t count = be32_load(p + AT_COUNT);
     if ((n - PRODUCER_SNAPSHOT_HEADER) / PRODUCER_SNAPSHOT_ENTRY_SIZE != count ||
