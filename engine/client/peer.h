@@ -22,7 +22,7 @@ struct peer_security {
 // At a start; blocks. A lone broker needs none. 0, or -EINVAL with `err`; peer_security_free in any case, after the links.
 int peer_security_load(struct peer_security *s, const struct config *cfg, char *err, size_t cap);
 void peer_security_free(struct peer_security *s);
-// For who opens a link to another node himself: right after link_open.
+// Gives a link to another node its TLS, login and keepalive, right after link_open. peer_open does that by itself.
 void peer_secure(struct link *l, enum peer_kind kind);
 
 struct peer {

@@ -17,7 +17,7 @@ struct coord_txn; // ctx.h
 //  api                        in                                                        out
 //   8 OffsetCommit            kp_offset_commit_request; topics that exist, with names   kp_offset_commit_response
 //                             With `txn`: of a TxnOffsetCommit, whose version is given
-//   9 OffsetFetch             one kp_offset_fetch_request_offset_fetch_request_group    one ..._response_..._group
+//   9 OffsetFetch             one kp_offset_fetch_request_offset_fetch_request_group    struct fetched_offsets
 //  11 JoinGroup  14 SyncGroup  12 Heartbeat  13 LeaveGroup  47 OffsetDelete  68 ConsumerGroupHeartbeat:
 //                             the request                                               the response
 //  15 DescribeGroups          nothing: `group`                                          one ..._described_group

@@ -52,4 +52,14 @@ static inline const struct config *coord_config(const struct coord_topics *t, st
     return now ? now : start;
 }
 
+// The leader epoch of a partition with write caching; -1 for any other. `t` may be NULL.
+static inline int32_t coord_caching_epoch(const struct coord_topics *t, struct reactor *r,
+                                          const struct sl_uuid *id, int32_t partition)
+{
+    struct coord_topic topic;
+    return t && t->leader_epoch && t->by_id(r, id, &topic) && topic.caches_writes
+               ? t->leader_epoch(r, id, partition)
+               : -1;
+}
+
 #endif

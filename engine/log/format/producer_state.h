@@ -150,6 +150,9 @@ void producer_state_clear(struct producer_state *s, int64_t end_offset);
 /* The producer's entry, or NULL. Valid until the next apply, load or expiry. */
 const struct producer_entry *producer_state_find(const struct producer_state *s, int64_t producer_id);
 
+/* The newest batch, or NULL. */
+const struct producer_batch *producer_entry_last_batch(const struct producer_entry *e);
+
 /* How many of the entry's last batches have consecutive sequences, the oldest of them, and its first sequence. An entry that was
  * rebuilt from a compacted log may list earlier ones too. */
 uint32_t producer_entry_oldest(const struct producer_entry *e, struct producer_duplicate *batch,

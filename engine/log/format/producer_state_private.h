@@ -29,9 +29,6 @@ void producer_entry_encode(const struct producer_entry *e, uint8_t *p);
 /* Keeps the order by first offset, in reserved room. */
 void producer_txns_insert(struct producer_txns *x, struct producer_txn t);
 
-/* The newest batch, or NULL. */
-const struct producer_batch *producer_entry_last_batch(const struct producer_entry *e);
-
 /* Adds the newest batch; drops the oldest of five. */
 void producer_entry_add_batch(struct producer_entry *e, struct producer_batch b);
 
