@@ -209,7 +209,7 @@ struct log_read {
     void (*done)(struct log_read *rd); // only when log_read_start returned -EINPROGRESS
     void *arg;
     // out
-    int err;                  // 0, -ERANGE (offset out of range), -EIO, -ENOMEM
+    int err;                  // 0, -ERANGE (offset out of range), -EBADMSG (damage), -ENOMEM
     struct log_piece *pieces; // malloc'd by the log; log_pieces_free
     uint32_t pieces_n;
     uint32_t bytes;

@@ -275,6 +275,8 @@ static int begin(struct meta *m, char *err, size_t cap)
     do
         rc = write_quorum_state(m);
     while (meta_start_awaits_space(m, rc, since));
+    if (!rc && !SL_CANARY(METADATA_DAMAGE_IGNORED) && recover_check_active(m->standalone->adopted, err, cap))
+        return -EUCLEAN; // an append would roll past it, and nobody could repair it
     if (!rc)
         rc = append_control(m);
     if (!rc && state_feature(m, "metadata.version") == 0)
@@ -285,9 +287,6 @@ static int begin(struct meta *m, char *err, size_t cap)
         return -EINVAL;
     if (!rc)
         rc = append_start(m);
-    if (rc == -ENOSPC && !SL_CANARY(METADATA_DAMAGE_IS_FULL) &&
-        recover_check_active(m->standalone->adopted, err, cap)) // any refusal looks like that
-        return -EUCLEAN;
     if (rc)
         return sl_fail(err, cap, rc, "the metadata log could not be written: %s", strerror(-rc));
     m->standalone->snapshot_ms = reactor_wall_ms(m->r); // the interval counts from here

@@ -201,7 +201,7 @@ static const struct plot {
     {plot_checkpoint_beside_move, SL_CANARY_MOVE_BLOCKS_CHECKPOINT},
     {plot_stray_on_failing_disk, SL_CANARY_STRAY_KEEPS_OFFLINE},
     {plot_outdated_copy, SL_CANARY_STALE_COPY_LEADS},
-    {plot_first_metadata_batch_damaged, SL_CANARY_METADATA_DAMAGE_IS_FULL},
+    {plot_first_metadata_batch_damaged, SL_CANARY_METADATA_DAMAGE_IGNORED},
     {plot_hole_in_metadata, SL_CANARY_METADATA_CUT_AT_DAMAGE},
     {plot_standalone_without_journal, SL_CANARY_JOURNAL_NOT_MISSED},
     {plot_copy_lacks_middle, SL_CANARY_PARTIAL_COPY_LEADS},
