@@ -4,6 +4,7 @@
 #include "engine/meta/control/control.h"
 #include "engine/shard/move.h"
 #include "net/conversion.h"
+#include "net/traffic.h"
 
 static void rig_io_bell(struct io *from, struct io *to) {}
 
@@ -504,6 +505,7 @@ struct rig *rig_new_with(uint32_t slots, const char *const *pairs)
     list_init(&t->n.mem_waiters[0]);
     list_init(&t->n.mem_waiters[1]);
     obj_pool_init(&t->n.reqs, sizeof(struct req), 1000000);
+    t->n.traffic = traffic_create(0, 1);
     list_init(&t->n.flush);
     list_init(&t->n.pids.waiting);
     reactor_add_service(t->n.r, &t->n.svc);
@@ -570,6 +572,7 @@ void rig_free(struct rig *t)
     rig_turns(t);
     fetch_sessions_destroy(&t->n);
     conversions_destroy(&t->n);
+    traffic_destroy(t->n.traffic);
     obj_pool_destroy(&t->n.reqs);
     reactor_group_destroy(t->g);
     metrics_destroy(t->m);
