@@ -116,6 +116,12 @@
     X(TOMBSTONE_NOT_HELD, "replication: tombstones and markers go while a replica is out of sync")           \
     X(FIRST_BATCH_SKIPPED, "replication: a new leader takes a new producer's second batch first")            \
     X(DAMAGE_UNNOTICED, "replication: a leader goes on serving a damaged batch")                             \
+    X(SCRUB_SKIPS_ACTIVE, "scrubber: active segments are not checked")                                       \
+    X(SCRUB_FORGETS, "scrubber: every start begins a new pass")                                              \
+    X(READ_UNCHECKED, "damage: a fetch returns batches from disk without checking them")                     \
+    X(READ_ERROR_IGNORED, "damage: a failed read starts no repair")                                          \
+    X(DAMAGE_STOPS_WRITES, "damage: a damaged active segment is not rolled")                                 \
+    X(DAMAGE_HIDES_SOUND, "damage: an unreadable sector fails the reads of the batches around it")           \
     X(REPAIR_DROPS, "replication: a repair leaves out the batches that the leader cannot supply")            \
     X(DIVERGED_AT_START, "replication: a follower that ends at the leader's log start keeps its state")      \
     X(STALE_FOLLOWER_SERVES, "replication: a follower that cannot fetch keeps its consumers")                \
@@ -131,6 +137,11 @@
     X(COMMITTED_IN_MEMORY, "caching: a follower reports old records before they are on its disk")            \
     X(TURNS_IGNORE_RETURN, "caching: the turns to resume do not start again when a replica returns")         \
     X(TXN_REPLICATED_IN_MEMORY, "caching: a transaction's batch is committed before it is on the disks")     \
+    X(OFFSET_BEYOND_LOSS, "caching: a group resumes beyond where the log ended after a crash")               \
+    X(CLIENT_EPOCH_BELIEVED, "caching: a commit's outdated leader epoch moves its group back")               \
+    X(SHARE_BEYOND_LOSS, "caching: the state of lost records applies to the new ones")                       \
+    X(GAP_IS_FATAL, "caching: a producer whose batches were lost is out of sequence")                        \
+    X(GAP_TAKEN_AT_ONCE, "caching: a batch that has overtaken another one counts as a gap")                  \
     X(INTERNAL_TOPICS_CACHE, "caching: committed offsets are acknowledged from memory")                      \
     X(TIERED_TOPICS_CACHE, "caching: a tiered topic of a cluster is acknowledged from memory")               \
     X(COMPACTED_TOPICS_CACHE, "caching: a compacted topic of a cluster is acknowledged from memory")         \
@@ -162,6 +173,7 @@
     X(PROGRESS_UNPACED, "node: progress reports queue up in front of a slow controller")                     \
     X(PROGRESS_FALLS, "controller: a delayed registration replaces one with more progress")                  \
     X(HOLE_IN_PLACE_LEADS, "node: a log that lacks a middle segment is trusted in its own directory")        \
+    X(FRONT_LOSS_SPREADS, "node: a log that lacks its first segment starts after it")                        \
     X(PARTIAL_COPY_REJOINS, "node: a copy that was moved by hand and lacks segments is kept")                \
     X(ADDED_REPLACES_ORIGINAL, "node: a missing disk is given up although all other replicas are new")       \
     X(LOST_IS_ROLLBACK, "node: a replica that is LOST and eligible costs its broker every ELR")              \
@@ -183,6 +195,9 @@
     X(UNREACHABLE_LEADS, "health: a leader that no follower reaches keeps its leaderships")                  \
     X(RESIGN_TO_THE_DEAD, "health: the controller hands a partition to a broker that is silent")             \
     X(FENCED_UNAWARE, "health: a broker without a controller does not ask other brokers")                    \
+    X(SUSPENDED_KEEPS_TXNS, "health: a suspended broker tells a transaction to retry there")                 \
+    X(DEAD_LINK_KEPT, "health: a dead connection between nodes lasts until a request times out")             \
+    X(SLOW_FETCH_DROPPED, "health: a follower gives up a response that is still arriving")                   \
     X(SUSPENDED_COORDINATES, "health: a fenced broker stays coordinator by its old metadata")                \
     X(ISOLATED_LEADS, "health: a broker that reaches nobody goes on leading")                                \
     X(SUSPEND_WITHOUT_QUORUM, "health: brokers stop serving when no controller responds")                    \
@@ -381,7 +396,7 @@
     X(COPY_SIZE_UNNOTICED, "mistakes: a copy that is smaller than its log was is served")                    \
     X(EARLIER_STAY_APPLIED, "mistakes: old journal entries are applied to a log that was moved back")        \
     X(METADATA_CUT_AT_DAMAGE, "mistakes: recovery truncates the metadata log before sound batches")          \
-    X(METADATA_DAMAGE_IS_FULL, "mistakes: a damaged active metadata segment is reported as a full disk")     \
+    X(METADATA_DAMAGE_IGNORED, "mistakes: a damaged active metadata segment does not stop the start")     \
     X(EMPTIED_SEGMENT_ENDS, "mistakes: without a recovery point, segments emptied by compaction end a log")  \
     X(MOVE_NO_ENTRY, "S15: the journal of the new log directory does not get the log's state")               \
     X(MOVE_NOT_SYNCED, "S15: the copy of a segment is not synced")                                           \

@@ -37,6 +37,8 @@
       "Bytes that the I/O scheduler passed to the disks, by class") \
     X(DISK_BYTES_MOVE, "sluice_disk_bytes_total", "class=\"move\"", COUNTER, "bytes", \
       "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_SCRUB, "sluice_disk_bytes_total", "class=\"scrub\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
     X(DISK_REQUESTS_COMMIT, "sluice_disk_requests_total", "class=\"commit\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_REQUESTS_WRITEBACK, "sluice_disk_requests_total", "class=\"writeback\"", COUNTER, "requests", \
@@ -52,6 +54,8 @@
     X(DISK_REQUESTS_UPLOAD, "sluice_disk_requests_total", "class=\"upload\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_REQUESTS_MOVE, "sluice_disk_requests_total", "class=\"move\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_SCRUB, "sluice_disk_requests_total", "class=\"scrub\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_AT_BYTES, "sluice_disks_at_limit", "limit=\"throughput\"", GAUGE, "disks", \
       "Disks that were at a limit for most of the last second") \
@@ -85,8 +89,12 @@
       "Replicas removed from the ISR of partitions that this broker leads") \
     X(ISR_EXPANDS, "sluice_isr_expands_total", "", COUNTER, "replicas", \
       "Replicas added to the ISR of partitions that this broker leads") \
+    X(SLOW_FOLLOWER_WAITS, "sluice_slow_follower_waits_total", "", COUNTER, "batches", \
+      "Batches that waited 500 ms or longer for a follower, after this leader had stored them") \
     X(ISR_REFUSED, "sluice_isr_refused_total", "", COUNTER, "proposals", \
       "ISR changes (AlterPartition) that the controller rejected") \
+    X(UNCLEAN_ELECTIONS, "sluice_unclean_elections_total", "", COUNTER, "partitions", \
+      "Unclean leader elections that this node made as the active controller; records may have been lost") \
     X(RESIGNATIONS, "sluice_isr_resignations_total", "", COUNTER, "replicas", \
       "Times that this broker left an ISR at its own request, handing over the leadership if it had that") \
     X(SUSPENDED, "sluice_broker_suspended", "", GAUGE, "brokers", \
@@ -111,10 +119,34 @@
       "Log compaction passes that completed") \
     X(TOMBSTONES_HELD, "sluice_tombstones_held_partitions", "", GAUGE, "partitions", \
       "Compacted partitions that keep tombstones past delete.retention.ms, because a replica has been out of sync for longer") \
+    X(LOGS_INCOMPLETE, "sluice_logs_incomplete", "", GAUGE, "logs", \
+      "Logs in which the last startup found records missing") \
     X(SEGMENTS_DAMAGED, "sluice_segments_damaged_total", "", COUNTER, "segments", \
       "Segments in which a damaged batch was found while the broker ran") \
     X(SEGMENTS_REPAIRED, "sluice_segments_repaired_total", "", COUNTER, "segments", \
-      "Damaged segments that were repaired from the partition's leader") \
+      "Damaged segments that were repaired") \
+    X(SEGMENTS_UNREPAIRED, "sluice_segments_unrepaired", "", GAUGE, "segments", \
+      "Damaged segments that are not repaired yet") \
+    X(SEGMENT_READ_ERRORS, "sluice_segment_read_errors_total", "", COUNTER, "reads", \
+      "Reads of segments that failed, or found the file too short or missing") \
+    X(INDEXES_REBUILT, "sluice_indexes_rebuilt_total", "", COUNTER, "indexes", \
+      "Offset, time and transaction indexes that turned out to be wrong, and were rebuilt from the batches") \
+    X(SCRUB_PASSES, "sluice_scrub_passes_total", "", COUNTER, "passes", \
+      "Completed passes of the scrubber; each shard of each log directory makes its own") \
+    X(SCRUB_PASS_BYTES, "sluice_scrub_pass_bytes", "", GAUGE, "bytes", \
+      "Size of the scrubber's current or last pass; the small files of a segment count as 64 KiB") \
+    X(SCRUB_REMAINING, "sluice_scrub_remaining_bytes", "", GAUGE, "bytes", \
+      "The part of sluice_scrub_pass_bytes that is still to be checked") \
+    X(SCRUB_AGE, "sluice_scrub_age_seconds", "", PEAK, "seconds", \
+      "Time since the scrubber's last complete pass began, or its first pass if none is complete") \
+    X(SCRUB_OVERDUE, "sluice_scrub_overdue", "", PEAK, "boolean", \
+      "1 while some local data has not been checked within sluice.scrub.interval.ms") \
+    X(SCRUB_FOUND_SEGMENT, "sluice_scrub_findings_total", "file=\"segment\"", COUNTER, "files", \
+      "Damaged files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
+    X(SCRUB_FOUND_AUXILIARY, "sluice_scrub_findings_total", "file=\"auxiliary\"", COUNTER, "files", \
+      "Damaged files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
+    X(SCRUB_FOUND_METADATA, "sluice_scrub_findings_total", "file=\"metadata\"", COUNTER, "files", \
+      "Damaged files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
     X(FSYNCS, "sluice_fsyncs_total", "", COUNTER, "calls", \
       "fsync and fdatasync calls") \
     X(DSYNC_WRITES, "sluice_dsync_writes_total", "", COUNTER, "writes", \
@@ -167,6 +199,8 @@
       "Bytes sent to clients") \
     X(OFFLINE_DIRS, "sluice_offline_log_dirs", "", GAUGE, "directories", \
       "Log directories that could not be opened, or failed since") \
+    X(UNSYNCED_DIRS, "sluice_log_dirs_without_sync", "", GAUGE, "directories", \
+      "Log directories whose file system or drive was found at startup to ignore syncs") \
     X(WAITING_REPLICAS, "sluice_replicas_waiting_for_log_dir", "", GAUGE, "replicas", \
       "Replicas on a cluster's broker that are offline until a log directory returns, or `sluice log give-up` is run") \
     X(FULL_DIRS, "sluice_full_log_dirs", "", GAUGE, "directories", \
@@ -175,6 +209,18 @@
       "Log directories in which writes stopped completing, and that have not recovered yet") \
     X(OLDEST_WRITE, "sluice_oldest_write_age_ms", "", GAUGE, "ms", \
       "Age of the oldest outstanding write to any log directory or to the metadata log") \
+    X(BUILD_INFO, "sluice_build_info", "", GAUGE, "flag", \
+      "1, with the release in the label `version`") \
+    X(PROCESS_CPU_NS, "process_cpu_seconds_total", "", COUNTER, "seconds", \
+      "User and system CPU time of all threads") \
+    X(PROCESS_RESIDENT, "process_resident_memory_bytes", "", GAUGE, "bytes", \
+      "Resident memory (RSS), including sluice_retained_bytes") \
+    X(PROCESS_THREADS, "process_threads", "", GAUGE, "threads", \
+      "Threads of the process, including the kernel's io_uring workers") \
+    X(PROCESS_START, "process_start_time_seconds", "", GAUGE, "seconds", \
+      "When the process started, as a Unix timestamp") \
+    X(SCRAPES, "sluice_metrics_scrapes_total", "", COUNTER, "requests", \
+      "Requests for /metrics") \
     X(PROCESS_OPEN_FDS, "process_open_fds", "", GAUGE, "descriptors", \
       "File descriptors that the broker has open") \
     X(PROCESS_MAX_FDS, "process_max_fds", "", GAUGE, "descriptors", \
@@ -269,6 +315,8 @@
       "Produce request latency, by stage: waiting for its commit group to be closed") \
     X(PRODUCE_DURABLE, "sluice_produce_stage_ns", "stage=\"durable\"", HISTOGRAM, "ns", \
       "Produce request latency, by stage: the write of its commit group") \
+    X(PRODUCE_REPLICATED, "sluice_produce_stage_ns", "stage=\"replicated\"", HISTOGRAM, "ns", \
+      "Produce request latency, by stage: waiting for followers (acks=all)") \
     X(PRODUCE_ANSWERED, "sluice_produce_stage_ns", "stage=\"answered\"", HISTOGRAM, "ns", \
       "Produce request latency, by stage: returning from the shard, and waiting for earlier responses") \
     X(PRODUCE_SENT, "sluice_produce_stage_ns", "stage=\"sent\"", HISTOGRAM, "ns", \

@@ -14,6 +14,7 @@
 
 #include <stdio.h>
 
+#include "engine/base/offset_range.h"
 #include "engine/config/config_table.h"
 #include "engine/base/err.h"
 
@@ -175,6 +176,8 @@ struct config *config_overlay(const struct config *base, const struct cfg_pair *
  * configuration in force, says: upstream's rules in its order, with its words in err. Returns 0 or -EINVAL. */
 int config_dynamic_check(const struct config *now, const struct cfg_pair *pairs, size_t n, bool cluster,
                          char *err, size_t err_len);
+/* Whether a running broker can take a new value of `key`. DescribeConfigs says so of more keys, as Kafka does. */
+bool config_changes_at_runtime(const char *key);
 /* Whether `key` is a listener's (listener.name.NAME.KEY) that has no effect as a default of all brokers. */
 bool config_is_of_one_broker(const char *key);
 
@@ -215,6 +218,8 @@ const struct cfg_list *cfg_list(const struct config *c, enum cfg_key key); /* em
 /* The text of a key of any type for one listener (in upper case): of listener.name.<listener>.<key>, else of the key. Only keys
  * of TLS, of logins and of the number of connections can differ between listeners. */
 const char *cfg_listener_str(const struct config *c, const char *listener, enum cfg_key key);
+/* Whether clients of the listener need neither SASL nor a certificate. */
+bool cfg_admits_anonymous(const struct config *c, const struct cfg_listener *l);
 /* ssl.client.auth of a listener that speaks TLS. With SASL only the key with its prefix counts, as in upstream. */
 const char *cfg_client_auth(const struct config *c, const struct cfg_listener *l);
 /* The text of listener.name.<listener>.<mechanism>.<key>, or with mechanism "" of listener.name.<listener>.<key>; NULL if that very
@@ -293,6 +298,7 @@ struct topic_config {
     int64_t lz4_level;
     int64_t zstd_level;
     int64_t internal_segment_bytes; /* 0: not set */
+    struct offset_range give_up;    /* sluice.damage.give.up */
     double min_cleanable_dirty_ratio;
     int8_t compression_type; /* enum cfg_compression */
     uint8_t timestamp_type;  /* enum cfg_timestamp_type */

@@ -88,6 +88,8 @@ int log_aborted_verify(struct log *l, int64_t from, int64_t upto, const struct p
                        struct aborted_txn **out, uint32_t *n);
 // Holds life_lock. The same for all entries of transactions that began below `end`, once in a run. 1: the list has changed.
 int log_aborted_verify_below(struct log *l, int64_t end);
+// Holds life_lock. The same for all entries, whatever was verified before.
+int log_aborted_verify_all(struct log *l);
 // The entry whose marker is at `offset`; NULL: there is none. No suspension.
 const struct aborted_txn *log_aborted_at(const struct log *l, int64_t offset);
 // Holds life_lock. Makes `v` the entries of the markers in [from, upto). 1: they were others, and their files are written anew.
@@ -100,5 +102,12 @@ int log_aborted_write(struct log *l);
 int log_aborted_rewrite_active(struct log *l);
 // Writes the file of the segment [base, next) as the list has it, durably, whatever was there.
 int log_aborted_write_segment(struct log *l, int64_t base, int64_t next);
+
+// For the scrubber. Whether the `n` bytes at `p` are right for the file of the segment [base, next), or for ABORTED_SUMS_FILE. A
+// missing file has 0 bytes. No suspension. Without io_lock a file that is being replaced may seem wrong.
+bool log_aborted_file_matches(const struct log *l, int64_t base, int64_t next, const uint8_t *p, size_t n);
+bool log_aborted_sums_match(const struct log *l, const uint8_t *p, size_t n);
+// Fiber; holds io_lock. Replaces the file of the segment [base, next), or removes it if it should have no entries. 0 or -errno.
+int log_aborted_restore(struct log *l, int64_t base, int64_t next);
 
 #endif

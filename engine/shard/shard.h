@@ -116,6 +116,10 @@ struct shard_append {
     // Stage stamps, monotonic ns: of the frame; when the shard took it, its last part was in memory, the write of its
     // last commit group began, and was done. 0: not passed (an error, write caching, no acks).
     uint64_t t_received, t_taken, t_appended, t_written, t_durable;
+    // When its last part stopped waiting for followers; 0: none waited. Then that part, and its slowest follower or -1.
+    uint64_t t_replicated;
+    const struct shard_append_part *awaited;
+    int32_t follower;
     void *owner;       // the sender's
     uint32_t pending;  // the shard's
     struct asker from; // the shard's: whom to answer
@@ -397,7 +401,9 @@ struct shard_config {
     // On its reactor, before it looks for logs to compact: puts what is in force now into cleaner_backoff_ms and compactor.
     // NULL: these do not change.
     void (*cleaner_now)(void *arg, struct reactor *r, struct shard_config *cfg);
-    uint32_t dir_no; // which directory, below SHARD_DIRS_MAX
+    // On its reactor: the present sluice.scrub.interval.ms (scrub.h). NULL: the shard has no scrubber.
+    int64_t (*scrub_interval_ms)(void *arg, struct reactor *r);
+    uint32_t dir_no;            // which directory, below SHARD_DIRS_MAX
     void (*offline)(void *arg,
                     struct shard *s); // its directory failed: on its reactor, at most once; NULL: nobody asks
     uint64_t tail_pool_bytes, read_pool_bytes;

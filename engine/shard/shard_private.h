@@ -57,6 +57,7 @@ struct part {
     bool marked;  // shard_note_marked
     struct shard_use use;
     struct refusals *refusals;      // producers that have to come again
+    struct sequence_gap *gaps;      // sequence_gaps.h
     uint64_t first_batches_until;   // append_expect_first_batches
     struct damage *damage;          // NULL: none was suspected
     struct reread reread;           // of consumers
@@ -217,10 +218,12 @@ struct shard {
     struct decompress_ctx ctx;
     struct timer background, expiry, retention, trash, cleaner, decay, offer;
     struct disk_watch disk;
-    struct { // caching.c
+    struct damage_watch damage; // of the front one, for its row
+    struct {                    // caching.c
         bool stale, writing;
         uint32_t written; // how many the file has; UINT32_MAX: unknown
     } flags;
+    struct scrubber *scrubber; // NULL: it has none
     struct compactor *compactor;
     struct choice *cleaner_choice;      // while it looks
     uint32_t deletes_held;              // its share of METRIC_TOMBSTONES_HELD

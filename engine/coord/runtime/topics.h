@@ -15,6 +15,7 @@ struct coord_topic {
     uint32_t name_len;
     int32_t partitions;
     uint32_t max_message_bytes; // its topic configuration
+    bool caches_writes;         // a crash may take records that consumers have read
 };
 
 struct coord_topics {
@@ -49,6 +50,16 @@ static inline const struct config *coord_config(const struct coord_topics *t, st
 {
     const struct config *now = t->config ? t->config(r) : NULL;
     return now ? now : start;
+}
+
+// The leader epoch of a partition with write caching; -1 for any other. `t` may be NULL.
+static inline int32_t coord_caching_epoch(const struct coord_topics *t, struct reactor *r,
+                                          const struct sl_uuid *id, int32_t partition)
+{
+    struct coord_topic topic;
+    return t && t->leader_epoch && t->by_id(r, id, &topic) && topic.caches_writes
+               ? t->leader_epoch(r, id, partition)
+               : -1;
 }
 
 #endif

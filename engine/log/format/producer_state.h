@@ -150,6 +150,9 @@ void producer_state_clear(struct producer_state *s, int64_t end_offset);
 /* The producer's entry, or NULL. Valid until the next apply, load or expiry. */
 const struct producer_entry *producer_state_find(const struct producer_state *s, int64_t producer_id);
 
+/* The newest batch, or NULL. */
+const struct producer_batch *producer_entry_last_batch(const struct producer_entry *e);
+
 /* How many of the entry's last batches have consecutive sequences, the oldest of them, and its first sequence. An entry that was
  * rebuilt from a compacted log may list earlier ones too. */
 uint32_t producer_entry_oldest(const struct producer_entry *e, struct producer_duplicate *batch,
@@ -244,6 +247,9 @@ uint32_t producer_state_snapshot_slice(const struct producer_state *s, uint8_t *
 
 /* Writes the header of a snapshot whose `count` entries are in place. 0, or -EBADMSG if one has a negative producer id. */
 int producer_snapshot_seal(uint8_t *image, uint32_t count);
+
+/* Whether the n bytes of a snapshot have the right version and CRC. */
+bool producer_snapshot_is_intact(const uint8_t *p, size_t n);
 
 /* Replaces the state by a snapshot's of a log that ends at end_offset, leaving out what is expired by now.
  * Returns 0; -EBADMSG, with the state empty, when version, length or CRC are wrong or a producer is there
