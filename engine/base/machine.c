@@ -86,11 +86,16 @@ uint64_t machine_limit_for(enum machine_limit limit, uint64_t memory)
     return LIMITS[limit].fixed + LIMITS[limit].parts * memory;
 }
 
+/* Version 1 writes "no limit" as the largest multiple of a page. */
+static bool is_limit(uint64_t bytes)
+{
+    return bytes && bytes < UINT64_C(1) << 60;
+}
+
 /* Returns the memory that this limit allows; 0: any. */
 static uint64_t take_memory(struct machine *m, enum machine_limit limit, uint64_t bytes)
 {
-    /* Version 1 writes "no limit" as the largest multiple of a page. */
-    if (!bytes || bytes >= UINT64_C(1) << 60)
+    if (!is_limit(bytes))
         return 0;
     bytes = SL_MAX((bytes - SL_MIN(bytes, LIMITS[limit].fixed)) / LIMITS[limit].parts, (uint64_t)1);
     if (!m->memory || bytes < m->memory) {
@@ -98,11 +103,6 @@ static uint64_t take_memory(struct machine *m, enum machine_limit limit, uint64_
         m->limit = limit;
     }
     return bytes;
-}
-
-static void take_available(struct machine *m, uint64_t limit, uint64_t available)
-{
-    m->ample &= available <= limit && available >= SL_MAX(limit / 2, 4096 * MIB);
 }
 
 /* ---- one group --------------------------------------------------------------------------------------------- */
@@ -116,15 +116,17 @@ static void take_quota(struct machine *m, uint64_t quota, uint64_t period)
         m->quota = (uint32_t)cores;
 }
 
-static void take_group(struct machine *m, const char *root, const char *dir)
+static void take_group(struct machine *m, const char *root, const char *dir, size_t top)
 {
     uint64_t a[2], b[2];
     for (enum machine_limit i = MACHINE_MAX; i <= MACHINE_V1; i++) {
-        if (read_numbers(root, dir, LIMITS[i].name, a) < 1 || !take_memory(m, i, a[0]))
+        if (read_numbers(root, dir, LIMITS[i].name, a) < 1)
             continue;
-        bool known =
-            read_numbers(root, dir, i == MACHINE_V1 ? "memory.usage_in_bytes" : "memory.current", b) >= 1;
-        take_available(m, a[0], known ? a[0] - SL_MIN(a[0], b[0]) : 0);
+        take_memory(m, i, a[0]);
+        if (!m->group[0]) {
+            snprintf(m->group, sizeof(m->group), "%.*s", (int)sizeof(m->group) - 1, dir);
+            m->group_top = top;
+        }
     }
     take_memory(m, MACHINE_V1_INHERITED,
                 read_labelled(root, dir, "memory.stat", "hierarchical_memory_limit "));
@@ -181,7 +183,7 @@ static void take_way_up(struct machine *m, const char *root, const char *mount, 
         if (dir[len] && dir[len] != '/')
             continue;
         dir[len] = 0;
-        take_group(m, root, dir);
+        take_group(m, root, dir, base);
     }
 }
 
@@ -231,16 +233,49 @@ static uint32_t allowed_cores(void)
 void machine_read(struct machine *m, const char *root)
 {
     char line[4 * LINE];
-    *m = (struct machine){.allowed = allowed_cores(), .ample = true};
+    *m = (struct machine){.allowed = allowed_cores()};
     take_memory(m, MACHINE_PHYSICAL, read_labelled(root, "/proc", "meminfo", "MemTotal:") << 10);
-    take_available(m, m->memory, read_labelled(root, "/proc", "meminfo", "MemAvailable:") << 10);
     m->addresses =
         take_memory(m, MACHINE_ADDRESSES, read_labelled(root, "/proc/self", "limits", "Max address space"));
     take_memory(m, MACHINE_DATA, read_labelled(root, "/proc/self", "limits", "Max data size"));
     FILE *f = open_below(root, "/proc/self/mountinfo");
     while (f && fgets(line, sizeof(line), f))
         take_mount(m, root, line);
-    m->ample &= f && m->limit != MACHINE_V1_INHERITED; /* the use of that group may be hidden */
+    m->use_is_hidden = !f || m->limit == MACHINE_V1_INHERITED;
     if (f)
         fclose(f);
+}
+
+static bool is_ample(uint64_t limit, uint64_t available)
+{
+    return available <= limit && available >= SL_MAX(limit / 2, 4096 * MIB);
+}
+
+static bool group_is_ample(const char *root, const char *dir)
+{
+    uint64_t limit[2], used[2];
+    for (enum machine_limit i = MACHINE_MAX; i <= MACHINE_V1; i++) {
+        const char *use = i == MACHINE_V1 ? "memory.usage_in_bytes" : "memory.current";
+        if (read_numbers(root, dir, LIMITS[i].name, limit) < 1 || !is_limit(limit[0]))
+            continue;
+        if (read_numbers(root, dir, use, used) < 1 ||
+            !is_ample(limit[0], limit[0] - SL_MIN(limit[0], used[0])))
+            return false;
+    }
+    return true;
+}
+
+bool machine_memory_is_ample(const struct machine *m, const char *root)
+{
+    char dir[sizeof(m->group)];
+    uint64_t total = read_labelled(root, "/proc", "meminfo", "MemTotal:") << 10;
+    bool ample = !m->use_is_hidden && is_limit(total) &&
+                 is_ample(total, read_labelled(root, "/proc", "meminfo", "MemAvailable:") << 10);
+    memcpy(dir, m->group, sizeof(dir));
+    for (char *end = strchr(dir, 0); ample && end && end > dir && end >= dir + m->group_top;
+         end = strrchr(dir, '/')) {
+        *end = 0;
+        ample = group_is_ample(root, dir);
+    }
+    return ample;
 }

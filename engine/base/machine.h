@@ -27,14 +27,18 @@ struct machine {
     uint64_t memory;          /* bytes that it may use, or that there are; 0: not known */
     enum machine_limit limit; /* what sets `memory` */
     uint64_t addresses;       /* bytes of address space that it may reserve beside that memory; 0: any */
-    bool
-        ample; /* the machine and each limited group have half of their memory available, and at least 4 GiB */
+    char group[4096];         /* directory of its control group for memory; "": none */
+    size_t group_top;         /* length of the mount point in `group` */
+    bool use_is_hidden;       /* it may have a limit whose use cannot be read */
 };
 
 SL_EXTERN_C_BEGIN
 
 /* `root` stands before the names of files below /proc and /sys: "" but in tests. What cannot be read is no limit. */
 void machine_read(struct machine *m, const char *root);
+
+/* Whether the machine and each limited group have half of their memory available now, and at least 4 GiB. Reads a few files. */
+bool machine_memory_is_ample(const struct machine *m, const char *root);
 
 /* Cores to make use of. */
 static inline uint32_t machine_cores(const struct machine *m)

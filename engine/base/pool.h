@@ -91,7 +91,7 @@ struct buf_pool_config {
     struct prefault *prefault; /* gets slabs ready; outlives the pool. NULL: nobody does */
     uint32_t ahead;            /* slabs to have ready; at most keep_free, and an eighth of the limit */
     bool keeps_loan;    /* free and ready slabs may be on loan; the owner returns them with buf_pool_trim */
-    size_t offer_above; /* slabs are offered only while more bytes than this are in use */
+    size_t offer_above; /* slabs are offered only while more bytes than this are reserved */
     void *ctx;
     /* A slab got memory: register it. Returns 0, or <0: the slab is used, but counts as not registered. May
      * be NULL. */

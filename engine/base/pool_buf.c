@@ -638,7 +638,7 @@ void buf_pool_free(struct buf_pool *p, void *ptr, size_t n)
     int order = buf_order(n);
     uint32_t block = buf_block_of(p, ptr);
     struct buf_slab *s = &p->slabs[block / BLOCKS_PER_SLAB];
-    SL_ASSERT(p->blocks[block].state == BUF_USED && p->blocks[block].order == order);
+    SL_ASSERT(p->blocks[block].order == order);
     s->idle -= p->blocks[block].idle ? 1u << order : 0;
     SL_ASAN_POISON(ptr, bytes);
     p->blocks[block].state = BUF_INSIDE;

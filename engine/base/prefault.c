@@ -15,7 +15,6 @@
 
 #include "engine/base/machine.h"
 #include "engine/base/page.h"
-#include "engine/base/prefault_watch.h"
 
 enum { STACK = 256 << 10, NODES_MAX = 1024 };
 enum { SLICE_NS = 100000 };
@@ -28,7 +27,8 @@ struct prefault {
     pthread_t thread;
     bool started;
     bool stop;
-    bool ample, asked; /* prefault_watch.h */
+    struct machine machine; /* read when first needed */
+    bool ample, asked;
     uint64_t asked_at;
     bool own_policy; /* the process has a memory policy, which is not to be changed */
     uint32_t node;   /* where this thread's memory comes from now */
@@ -83,11 +83,11 @@ static void prefault_run(struct prefault *f, struct prefault_job *job)
 
 static void prefault_watch(struct prefault *f)
 {
-    struct machine m;
     if (!__atomic_load_n(&f->asked, __ATOMIC_ACQUIRE))
         return;
-    machine_read(&m, "");
-    __atomic_store_n(&f->ample, m.ample, __ATOMIC_RELAXED);
+    if (!f->machine.allowed)
+        machine_read(&f->machine, "");
+    __atomic_store_n(&f->ample, machine_memory_is_ample(&f->machine, ""), __ATOMIC_RELAXED);
     __atomic_store_n(&f->asked, false, __ATOMIC_RELEASE);
 }
 

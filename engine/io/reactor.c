@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "engine/base/log.h"
-#include "engine/io/nap.h"
 
 _Thread_local struct reactor *reactor_running;
 

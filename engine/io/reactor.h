@@ -124,6 +124,9 @@ struct reactor_group *reactor_get_group(struct reactor *r);
 // The time of this turn: monotonic ns and wall ms, read once a turn (and again after a sleep). Cheap.
 uint64_t reactor_now(const struct reactor *r);
 int64_t reactor_wall_ms(const struct reactor *r);
+// From on_flush. Saves the wake-ups for messages that could only wait: if this turn ends in a sleep, messages with `op` (not 0) do not
+// end it, and it lasts `max_ns` at most. Other messages, completions and timers end it as usual.
+void reactor_nap(struct reactor *r, uint16_t op, uint64_t max_ns);
 // Adds to this reactor's slot of a metric.
 void reactor_count(struct reactor *r, enum metric_id id, uint64_t v);
 // This reactor's values; NULL: none are kept.

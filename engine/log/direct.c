@@ -10,9 +10,8 @@
 #include <string.h>
 
 enum { STUCK_MAX = 64, FEW_RANGES = 12, SLACK_MAX_NS = 25 * 1000 * 1000 };
-enum {
-    SYNC_TICK_NS = 3 * 1000 * 1000
-};                         // a little more than a commit of the file system's journal on a network volume
+// A little more than a commit of the file system's journal on a network volume.
+enum { SYNC_TICK_NS = 3 * 1000 * 1000 };
 enum { BACKLOG_SPAN = 8 }; // appends over which a log's backlog is averaged
 
 struct direct {

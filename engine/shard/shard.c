@@ -1,9 +1,8 @@
 // The storage service: message dispatch, the partition table, life cycle. See shard.h.
 #include "engine/base/canary.h"
-#include "engine/base/prefault_watch.h"
+#include "engine/base/prefault.h"
 #include "engine/log/journal/producer_file.h"
 #include "engine/log/segment/cache.h"
-#include "engine/io/nap.h"
 #include "engine/io/shortage.h"
 #include "engine/shard/pins.h"
 #include "engine/shard/fetch_cursor.h"

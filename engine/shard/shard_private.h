@@ -322,7 +322,7 @@ void append_at_reached(struct part *p, struct shard_append_part *ap); // it has 
 // Of a batch that is out of sequence. True: it lies behind the batches that the producer state lists, and gets its response there.
 bool resends_take(struct part *p, struct shard_append_part *ap, const struct batch_info *b);
 // acks.c
-// For how long appends need not wake the reactor (engine/io/nap.h): they would only join a group that cannot start yet.
+// For how long appends need not wake the reactor (reactor_nap): they would only join a group that cannot start yet.
 uint64_t acks_nap_ns(const struct shard *s);
 void acks_init(struct shard *s);
 void acks_stop(struct shard *s);

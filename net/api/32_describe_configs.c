@@ -206,47 +206,44 @@ static uint64_t gauge(const struct net *n, enum metric_id id)
     return sum;
 }
 
-// For `sluice doctor`, which reaches nothing but this protocol. Empty while no disk is at a limit.
+// For `sluice doctor`, which asks for these by name. The text is empty while all is well.
+static void add_status(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
+                       out_resource *out, const char *name, const char *text, const char *doc)
+{
+    const struct cfg_view v = {.name = name,
+                               .value = text,
+                               .doc = doc,
+                               .type = CFG_STRING,
+                               .origin = CFG_ORIGIN_DEFAULT,
+                               .read_only = true};
+    if (in->configuration_keys_n > 0)
+        config_add(r, m, in, &v, out);
+}
+
 static void add_disk_limit(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
                            out_resource *out)
 {
     char text[128] = "";
-    const struct cfg_view v = {.name = "sluice.disk.limit.reached",
-                               .value = text,
-                               .doc = "The limit that a data volume is at.",
-                               .type = CFG_STRING,
-                               .origin = CFG_ORIGIN_DEFAULT,
-                               .read_only = true};
     if (gauge(r->net, METRIC_DISK_AT_BYTES))
         snprintf(text, sizeof(text), "throughput limit, about %llu MB/s",
                  (unsigned long long)gauge(r->net, METRIC_DISK_LIMIT_BYTES) / 1000000);
     else if (gauge(r->net, METRIC_DISK_AT_REQUESTS))
         snprintf(text, sizeof(text), "IOPS limit, about %llu requests/s",
                  (unsigned long long)gauge(r->net, METRIC_DISK_LIMIT_REQUESTS));
-    if (in->configuration_keys_n > 0)
-        config_add(r, m, in, &v, out);
+    add_status(r, m, in, out, "sluice.disk.limit.reached", text, "The limit that a data volume is at.");
 }
 
-// Also for `sluice doctor`.
 static void add_shared_folders(struct req *r, const struct kp_describe_configs_request *m,
                                const in_resource *in, out_resource *out)
 {
     struct sbuf text;
     sbuf_init(&text);
     threads_shared_folders(&text);
-    const struct cfg_view v = {.name = "sluice.disk.shared.folders",
-                               .value = sbuf_cstr(&text),
-                               .doc =
-                                   "Log directories on FUSE, virtiofs or 9P that are used without io_uring.",
-                               .type = CFG_STRING,
-                               .origin = CFG_ORIGIN_DEFAULT,
-                               .read_only = true};
-    if (in->configuration_keys_n > 0)
-        config_add(r, m, in, &v, out);
+    add_status(r, m, in, out, "sluice.disk.shared.folders", sbuf_cstr(&text),
+               "Log directories on FUSE, virtiofs or 9P that are used without io_uring.");
     sbuf_free(&text);
 }
 
-// Also for `sluice doctor`. Empty while the remote store can be used.
 static void add_store_problem(struct req *r, const struct kp_describe_configs_request *m,
                               const in_resource *in, out_resource *out)
 {
@@ -255,30 +252,16 @@ static void add_store_problem(struct req *r, const struct kp_describe_configs_re
         : gauge(r->net, METRIC_TIER_STORE_FOREIGN) ? "belongs to another cluster with the same cluster id"
         : gauge(r->net, METRIC_TIER_STORE_FAILING) ? "fails requests, or does not respond"
                                                    : "";
-    const struct cfg_view v = {.name = "sluice.tier.store.problem",
-                               .value = text,
-                               .doc = "Why the remote store cannot be used.",
-                               .type = CFG_STRING,
-                               .origin = CFG_ORIGIN_DEFAULT,
-                               .read_only = true};
-    if (in->configuration_keys_n > 0)
-        config_add(r, m, in, &v, out);
+    add_status(r, m, in, out, "sluice.tier.store.problem", text, "Why the remote store cannot be used.");
 }
 
-// Also for `sluice doctor`.
 static void add_shard_advice(struct req *r, const struct kp_describe_configs_request *m,
                              const in_resource *in, out_resource *out)
 {
     char text[CPU_ADVICE_MAX];
-    const struct cfg_view v = {.name = "sluice.shards.advice",
-                               .value = text,
-                               .doc = "Why the number of shards does not suit the present load.",
-                               .type = CFG_STRING,
-                               .origin = CFG_ORIGIN_DEFAULT,
-                               .read_only = true};
     cpu_use_advise(r->net->cfg.placement, r->net->cfg.metrics, r->net->cfg.metrics_n, text);
-    if (in->configuration_keys_n > 0)
-        config_add(r, m, in, &v, out);
+    add_status(r, m, in, out, "sluice.shards.advice", text,
+               "Why the number of shards does not suit the present load.");
 }
 
 static void describe_broker(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,

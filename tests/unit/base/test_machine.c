@@ -33,6 +33,8 @@ static void put(const struct file *f)
     fclose(out);
 }
 
+static bool was_ample; /* in the last call of `with` */
+
 static struct machine with(const struct file *files)
 {
     char cmd[128];
@@ -44,6 +46,7 @@ static struct machine with(const struct file *files)
     for (; files->path; files++)
         put(files);
     machine_read(&m, root);
+    was_ample = machine_memory_is_ample(&m, root);
     snprintf(cmd, sizeof(cmd), "rm -rf '%s'", root);
     assert_int_equal(system(cmd), 0);
     assert_true(m.allowed >= 1);
@@ -211,7 +214,8 @@ static bool ample(int available_gb, const char *max, const char *current)
         {"/sys/fs/cgroup/a/memory.max", max},
         {"/sys/fs/cgroup/a/memory.current", current},
         {0}};
-    return with(files).ample;
+    (void)with(files);
+    return was_ample;
 }
 
 static void test_ample(void **state)
@@ -222,7 +226,8 @@ static void test_ample(void **state)
     assert_false(ample(30, "16000000000", "9000000000"));
     assert_false(ample(30, "16000000000", ""));
     assert_false(ample(30, "4000000000", "1"));
-    assert_false(with((const struct file[]){{"/proc/self/mountinfo", ""}, {0}}).ample);
+    (void)with((const struct file[]){{"/proc/self/mountinfo", ""}, {0}});
+    assert_false(was_ample);
 }
 
 int main(void)

@@ -2,7 +2,6 @@
 #include "stepped.h"
 
 #include "engine/base/rand.h"
-#include "engine/io/nap.h"
 #include "engine/io/reactor_private.h"
 
 enum { N = 3 };
