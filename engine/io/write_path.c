@@ -5,8 +5,8 @@
 
 static const uint64_t SECOND = 1000ULL * 1000 * 1000;
 static const uint64_t RETRY_WAIT_MAX_NS = 16 * SECOND;
-// A check delays the records of a few tenths of a second, which must be less than a hundredth of all.
-static const uint64_t CHECK_WAIT_NS = 32 * SECOND, CHECK_WAIT_MAX_NS = 512 * SECOND;
+// A check delays the records of a few tenths of a second, so the wait grows quickly once one has confirmed the overload.
+static const uint64_t CHECK_WAIT_MIN_NS = SECOND / 2, CHECK_WAIT_MAX_NS = 512 * SECOND;
 static const double MEAN_S = 0.3;    // means cover about so long
 static const double SETTLED = 0.5;   // the weight from which they count
 static const double QUEUE_S = 0.02;  // of the disk's time: the excess demand that ends the journal's path
@@ -73,13 +73,11 @@ static bool is_overloaded(struct write_path *p, const struct sample *s)
     o->seconds += s->seconds;
     o->transferred += s->seconds * transferred(s->rate);
     o->demanded += s->seconds * SL_MAX(demand(p, s->rate), mean);
-    // One sample is enough to confirm a known capacity, though not to raise it by a little.
-    bool confirms = p->check_wait >= CHECK_WAIT_NS;
-    double capacity = SL_MAX(p->capacity, o->transferred / o->seconds * (confirms ? 1 - MARGIN : 1));
+    double capacity = SL_MAX(p->capacity, o->transferred / o->seconds);
     double excess = o->demanded - (1 - MARGIN) * capacity * o->seconds;
     if (excess <= 0)
         *o = (struct path_overload){0};
-    if (excess <= (confirms ? 0 : capacity * QUEUE_S))
+    if (excess <= capacity * QUEUE_S)
         return false;
     p->capacity = capacity;
     return true;
@@ -107,13 +105,8 @@ static void observe_journal(struct write_path *p, uint64_t now, const struct sam
         p->overload = (struct path_overload){0};
     } else if (is_overloaded(p, s) && !SL_CANARY(DIRECT_NOT_TRIED)) {
         p->journal_rate = SL_MIN(records, (p->capacity - p->mean[FLOW_OTHER]) / (2 + p->overhead));
-        // Direct writes were given up as no faster, yet the journal is overloaded again.
-        if (!p->check_wait)
-            p->borderline = p->since && !p->retry_wait && now < p->since + RETRY_WAIT_MAX_NS / 4;
-        // Before write-back is in full swing, a slow moment of the disk can pass for its capacity.
-        bool doubtful = !p->check_wait && !p->borderline && p->capacity < (1 - MARGIN) * demand(p, s->rate);
-        p->check_wait =
-            doubtful ? SECOND : SL_MIN(SL_MAX(4 * p->check_wait, CHECK_WAIT_NS), CHECK_WAIT_MAX_NS);
+        p->limit = SL_MIN(p->capacity, demand(p, p->mean));
+        p->check_wait = SL_MIN(SL_MAX(64 * p->check_wait, CHECK_WAIT_MIN_NS), CHECK_WAIT_MAX_NS);
         p->weight = 0; // direct writes are judged by their own rates
         change(p, now, true);
     }
@@ -124,14 +117,13 @@ static void observe_direct(struct write_path *p, uint64_t now, bool saturated, b
 {
     // Write-back that is left from the journal's path displaces other demand for a while.
     double left = p->mean[FLOW_WRITTEN] - p->mean[FLOW_GROUPS] - p->mean[FLOW_RECORDS];
-    double load = (demand(p, p->mean) + (saturated ? SL_MAX(left, 0.0) : 0)) / p->capacity;
-    if (p->borderline)
-        load += MARGIN;
-    bool slower = load < 1 - MARGIN / 4 || p->mean[FLOW_RECORDS] < (1 - MARGIN) * p->journal_rate;
+    double load = demand(p, p->mean) + (saturated ? SL_MAX(left, 0.0) : 0);
+    bool slower =
+        load < (1 - MARGIN / 4) * p->limit || p->mean[FLOW_RECORDS] < (1 - MARGIN) * p->journal_rate;
     if (at_byte_limit)
         p->limited_at = now;
-    if ((slower || load < 1 + MARGIN / 4) && !SL_CANARY(SLOW_DIRECT_KEPT)) {
-        bool failed = slower && !is_proven(p, now);
+    if (slower && !SL_CANARY(SLOW_DIRECT_KEPT)) {
+        bool failed = !is_proven(p, now);
         p->retry_wait = failed ? SL_MIN(SL_MAX(4 * p->retry_wait, SECOND), RETRY_WAIT_MAX_NS) : 0;
         p->check_wait = 0;
         p->weight = 0;

@@ -44,11 +44,11 @@ struct write_path {
     } overload;                                // the current stretch of saturation on the journal's path
     double overhead;     // bytes of headers and padding in the journal for a byte of records
     double journal_rate; // of records, that it sustained before direct writes began
+    double limit;        // the demand that it did not meet then
     uint64_t since;      // when the path last changed
     uint64_t limited_at; // when direct writes began, or last seemed to use all of the disk's bytes
     uint64_t retry_wait; // on the journal's path, after direct writes were slower
     uint64_t check_wait; // from limited_at, before the capacity is measured again
-    bool borderline;     // the load is at the journal's limit, and must fall clearly for direct writes to end
 };
 
 // Any thread. A transfer has completed.
