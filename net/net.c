@@ -321,7 +321,7 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
         return NULL;
     }
     n->prevalidator = prevalidator_create(n);
-    n->traffic = traffic_create(cfg->frame_pool_bytes, reactor_now(r));
+    n->traffic = traffic_table_create(cfg->frame_pool_bytes, reactor_now(r));
     auth_create(n);
     return n;
 }

@@ -39,7 +39,7 @@ struct traffic {
     struct set sets[];
 };
 
-struct traffic *traffic_create(uint64_t request_memory, uint64_t seed)
+struct traffic *traffic_table_create(uint64_t request_memory, uint64_t seed)
 {
     const size_t across = TRAFFIC_GROUPINGS * sizeof(struct set);
     uint32_t n = SETS_MAX;

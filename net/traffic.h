@@ -19,7 +19,7 @@ struct traffic_row {
 };
 
 // Takes at most a tenth of `request_memory` bytes, but at least 22 KiB and at most 2.7 MiB. Never NULL.
-struct traffic *traffic_create(uint64_t request_memory, uint64_t seed);
+struct traffic *traffic_table_create(uint64_t request_memory, uint64_t seed);
 void traffic_destroy(struct traffic *t);
 // The most rows that traffic_each reports.
 uint32_t traffic_rows_max(const struct traffic *t);

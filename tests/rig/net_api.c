@@ -505,7 +505,7 @@ struct rig *rig_new_with(uint32_t slots, const char *const *pairs)
     list_init(&t->n.mem_waiters[0]);
     list_init(&t->n.mem_waiters[1]);
     obj_pool_init(&t->n.reqs, sizeof(struct req), 1000000);
-    t->n.traffic = traffic_create(0, 1);
+    t->n.traffic = traffic_table_create(0, 1);
     list_init(&t->n.flush);
     list_init(&t->n.pids.waiting);
     reactor_add_service(t->n.r, &t->n.svc);
