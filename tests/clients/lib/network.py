@@ -44,7 +44,7 @@ def new_namespace():
 
 @contextlib.contextmanager
 def routed(nodes):
-    """Gives the nodes, which do not run yet, their namespaces and addresses."""
+    """Gives the nodes, which do not run yet, their namespaces and addresses. Yields an address at which they reach the test."""
     with new_namespace(), contextlib.ExitStack() as kept:
         try:
             pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
@@ -58,16 +58,31 @@ def routed(nodes):
                 ip(f"link add eth0 type veth peer name node{n.id} netns {router}", f"addr add {n.host}/24 dev eth0")
                 ip("link set eth0 up", f"route add default via {gateway}")
             ip(f"addr add {gateway}/24 dev node{n.id}", f"link set node{n.id} up")
+            ip(f"neigh add 10.77.{n.id}.3 lladdr 02:00:00:00:00:01 dev node{n.id}")  # nobody: see `silent`
             n.wrapper = ["nsenter", f"--net=/proc/{os.getpid()}/fd/{own}"]
-        yield
+        yield gateway
 
 
 @contextlib.contextmanager
-def cut(node, others):
-    """Meanwhile packets between `node` and `others` vanish. The test and its clients reach all."""
-    rules = [f"from {a.host} to {b.host} blackhole" for other in others for a, b in ((node, other), (other, node))]
-    ip(*(f"rule add {rule}" for rule in rules))
+def changed(kind, entries):
+    ip(*(f"{kind} add {entry}" for entry in entries))
     try:
         yield
     finally:
-        ip(*(f"rule del {rule}" for rule in rules))
+        ip(*(f"{kind} del {entry}" for entry in entries))
+
+
+def cut(node, others):
+    """Meanwhile packets between `node` and `others` vanish. The test and its clients reach all."""
+    return changed("rule", [f"from {a.host} to {b.host} blackhole" for other in others for a, b in ((node, other), (other, node))])
+
+
+def one_way(sources, targets, listeners_only):
+    """Meanwhile packets from `sources` to `targets` vanish. With `listeners_only`, connections that the targets open still work."""
+    ports = {b: [f"ipproto tcp dport {port}" for port in (b.port, b.controller_port)] if listeners_only else [""] for b in targets}
+    return changed("rule", [f"from {a.host} to {b.host} {port} blackhole" for a in sources for b in targets for port in ports[b]])
+
+
+def silent(node):
+    """Meanwhile no packet reaches the node, not even the clients', and no sender gets an error."""
+    return changed("route", [f"{node.host}/32 via 10.77.{node.id}.3"])

@@ -35,13 +35,14 @@ def signature(secret, region, method, path, query, headers):
 
 
 class Server:
-    """An S3 server on 127.0.0.1:`port` with the bucket BUCKET. The keys of these methods include the prefix of the broker's URL."""
+    """An S3 server on `host`:`port` with the bucket BUCKET. The keys of these methods include the prefix of the broker's URL."""
 
+    host = "127.0.0.1"
     port, scheme, region = 0, "http", REGION
 
     @property
     def endpoint(self):
-        return f"{self.scheme}://127.0.0.1:{self.port}"
+        return f"{self.scheme}://{self.host}:{self.port}"
 
     def settings(self, prefix=""):
         """The broker's keys that name this store."""
@@ -56,7 +57,7 @@ class Server:
     def request(self, method, path, query=(), body=b""):
         """Returns the status and the body."""
         now = time.strftime(TIME_FORMAT, time.gmtime())
-        headers = {"host": f"127.0.0.1:{self.port}", "x-amz-date": now, "x-amz-content-sha256": "UNSIGNED-PAYLOAD"}
+        headers = {"host": f"{self.host}:{self.port}", "x-amz-date": now, "x-amz-content-sha256": "UNSIGNED-PAYLOAD"}
         if method == "PUT":
             headers["content-md5"] = md5_base64(body)
         headers["authorization"] = (
@@ -64,7 +65,7 @@ class Server:
             f"SignedHeaders={';'.join(sorted(headers))}, Signature={signature(SECRET_KEY, self.region, method, path, query, headers)}"
         )
         target = quote(path, "/") + ("?" if query else "") + urllib.parse.urlencode(query, quote_via=urllib.parse.quote)
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)
+        connection = http.client.HTTPConnection(self.host, self.port, timeout=120)
         try:
             connection.request(method, target, body, headers)
             response = connection.getresponse()

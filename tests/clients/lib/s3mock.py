@@ -63,8 +63,8 @@ class Fault:
 class Listener(http.server.ThreadingHTTPServer):
     request_queue_size = 1024
 
-    def __init__(self, port, handler, owner, tls=None):
-        super().__init__(("127.0.0.1", port), handler)
+    def __init__(self, port, handler, owner, tls=None, host="127.0.0.1"):
+        super().__init__((host, port), handler)
         self.owner, self.tls, self.open = owner, tls, set()
         threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()
 
@@ -275,7 +275,8 @@ class S3Mock(s3.Server):
     region, buckets, credentials
     """
 
-    def __init__(self, delay=0.0, rate=0, page=1000, pem=None, port=None):
+    def __init__(self, delay=0.0, rate=0, page=1000, pem=None, port=None, host=s3.Server.host):
+        self.host = host
         self.delay, self.rate, self.page, self.skew = delay, rate, page, 0
         self.silence, self.dropped = None, 0
         self.buckets, self.by_folder, self.put_policy = {s3.BUCKET}, False, {}
@@ -296,7 +297,7 @@ class S3Mock(s3.Server):
         self.kill()
 
     def start(self):
-        self.listener = Listener(self.port, Handler, self, self.tls)
+        self.listener = Listener(self.port, Handler, self, self.tls, self.host)
         self.port = self.listener.server_port
 
     def kill(self):

@@ -11,7 +11,7 @@ import shutil
 import subprocess
 import time
 
-from .. import batch, loopdisk
+from .. import batch, faultdisk, loopdisk, network
 from ..results import check
 from ..s3mock import S3Mock
 from .ledger import is_compacted
@@ -23,7 +23,7 @@ Damage = collections.namedtuple("Damage", "node part offset data")
 PAUSE_UPLOADS = ["remote.log.copy.disable=true", "local.retention.ms=-2"]
 RESUME_UPLOADS = [*TIERED, "remote.log.copy.disable=false"]
 TIERING_OFF = ["remote.storage.enable=false", "remote.log.delete.on.disable=true"]
-FAULTS, MILD, NEED_ROOT = [], [], []  # MILD: the last release survives these
+FAULTS, MILD, NEED_ROOT, NEED_NETWORK, NEED_FUSE = [], [], [], [], []  # MILD: the last release survives these
 
 
 def fault(*lists):
@@ -111,6 +111,37 @@ class Faults:
         self.all_down()
         self.all_up()
 
+    # ---- the network
+    def others(self, node):
+        return [other for other in self.nodes if other is not node]
+
+    @fault(NEED_NETWORK)
+    def isolated_node(self):
+        """Clients still reach it, and must go on elsewhere while it is cut off."""
+        self.await_repairs()
+        self.site.say(f"  node {(node := self.pick()).id} is cut off from the others")
+        with network.cut(node, self.others(node)):
+            time.sleep(1)  # responses that were on their way are no progress
+            self.load.flows()
+
+    @fault(NEED_NETWORK)
+    def silent_host(self):
+        self.site.say(f"  the host of node {(node := self.pick()).id} is silent")
+        with network.silent(node):
+            time.sleep(self.draw.choice([2, 6, 14]))
+            if self.chance(0.4):
+                self.site.halt(node, kill=True)
+                self.site.start(node)
+
+    @fault(NEED_NETWORK)
+    def one_way_partition(self):
+        others = self.others(node := self.pick())
+        sources, targets = self.draw.sample([[node], self.draw.sample(others, self.draw.choice([1, len(others)]))], 2)
+        listeners = self.chance(0.6)
+        self.site.say(f"  nodes {[n.id for n in sources]} do not reach {'the listeners of ' * listeners}{[n.id for n in targets]}")
+        with network.one_way(sources, targets, listeners):
+            time.sleep(self.draw.choice([2, 6, 14]))
+
     # ---- disks
     @fault()
     def kill_all_and_lose_a_disk(self):
@@ -195,13 +226,14 @@ class Faults:
             self.site.say(f"  {path} is damaged at {at}, offset {self.damaged[-1].offset}")
 
     def await_repairs(self):
-        """A consumer that gets a bad batch asks for it again and again, and by that the broker finds it."""
+        """A read finds the damage, and never returns it."""
         while self.damaged:
             damage = self.damaged.pop()
 
             def repaired(d=damage):
-                responses = [fetch(self.site, d.node, d.part, d.offset, 1) for _ in range(4)]
-                return all(r["ErrorCode"] in (0, 1, 3, 6) and d.data not in r["Records"] for r in responses)
+                response = fetch(self.site, d.node, d.part, d.offset, 1)
+                check(d.data not in response["Records"], f"node {d.node.id} served an altered batch of {d.part} at offset {d.offset}")
+                return response["ErrorCode"] in (0, 1, 3, 6)
 
             what = f"the repair of {damage.part} at offset {damage.offset} on node {damage.node.id}"
             self.site.until(repaired, what)
@@ -235,6 +267,57 @@ class Faults:
         if self.chance(0.5):
             self.await_repairs()
 
+    @contextlib.contextmanager
+    def failing_disk(self, node, slot):
+        """Meanwhile that directory of the stopped node is on a file system that fails on demand."""
+        disk = faultdisk.Disk(faultdisk.compiled(self.site.ctx.tmp, "faultfs", "-lfuse3"), self.site.empty_dir(node, slot))
+        real = self.site.mount(node, slot, disk.dir / "log")
+        real.rename(disk.below / "log")
+        try:
+            yield disk
+        finally:
+            node.kill()
+            disk.down()
+            self.site.mount(node, slot, (disk.below / "log").rename(real))
+
+    @fault(NEED_FUSE)
+    def unreadable_sector(self):
+        """The node must serve the batch again while the disk still fails."""
+        self.await_repairs()
+        topics = ["plain", "txn-plain"]
+        node = self.draw.choice(self.site.until(lambda: [n for n in self.nodes if self.closed_segments(n, topics)], "a closed segment"))
+        self.site.halt(node, kill=False)
+        if found := self.closed_segments(node, topics):
+            part, path = self.draw.choice(found)
+            header, raw = self.draw.choice(list(batch.batches(data := path.read_bytes())))
+            at = (data.index(raw) + self.draw.randrange(len(raw))) // 512 * 512
+            self.site.say(f"  {path} is unreadable at {at}, offset {header.base_offset}")
+
+            def serves():
+                response = fetch(self.site, node, part, header.base_offset, 1)
+                return raw in response["Records"] or header.base_offset < self.ledger.deleted_below[part]
+
+            with self.failing_disk(node, path.parents[1].name) as disk:
+                disk.break_range(path.resolve(), at, 512)
+                self.site.start(node)
+                self.site.whole()
+                self.site.until(serves, f"node {node.id} to serve {part} at offset {header.base_offset}")
+                self.site.whole()
+                self.site.halt(node, kill=False)
+        self.site.start(node)
+
+    @fault()
+    def removed_segment(self):
+        """As an operator frees a full disk. The final comparison finds records that did not come back."""
+        self.await_repairs()
+        self.site.halt(node := self.pick(), kill=False)
+        if found := self.closed_segments(node, ["plain", "txn-plain", "keys"]):
+            _, segment = self.draw.choice([found[0], self.draw.choice(found)])
+            self.site.say(f"  {segment} is removed")
+            for path in segment.parent.glob(f"{segment.stem}.*"):
+                path.unlink()
+        self.site.start(node)
+
     @fault()
     def damaged_indexes(self):
         self.await_repairs()
@@ -266,7 +349,7 @@ class Faults:
         if self.chance(0.5):
             self.site.start(node)
             return
-        others = [other for other in self.nodes if other is not node]
+        others = self.others(node)
         for other in self.draw.sample(others, len(others)):
             self.site.halt(other, kill=False)
         self.site.start(node)

@@ -1,4 +1,4 @@
-"""The clients. librdkafka: an idempotent producer, a transactional one and a consumer group, which write into the ledger.
+"""The clients. librdkafka: an idempotent producer, a transactional one, a consumer group and a share group, which write into the ledger.
 Java: java/Steady.java on a tiered topic, which checks itself."""
 
 import collections
@@ -8,7 +8,7 @@ import random
 import threading
 import time
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, TopicPartition
 
 from ..cluster import LIMIT, SMALL_JVM
 from ..results import check
@@ -25,6 +25,7 @@ TOPICS = IDEMPOTENT | TRANSACTIONAL
 # Each has write.caching=true in some seeds. Only the first may lose records for that: transactions and tiered topics are always synced.
 MAY_CACHE = {"cached": 0.75, "txn-plain": 0.5, "txn-keys": 0.5, "tiered": 0.25}
 GROUP, CONSUMED = "readers", ("plain", "tiered", "txn-plain", "txn-tiered")
+SHARE_GROUP, SHARED = "workers", "plain"
 WITNESS = ("txn-plain", 0)  # see Ledger.settle; nothing is deleted from it
 JAVA_TOPIC, PARTITIONS = "steady", 2
 SIZES = {(0, 200): 70, (200, 6000): 25, (8000, 40_000): 4, (60_000, 195_000): 1}  # bytes of a value: weight
@@ -63,7 +64,9 @@ class Load:
         for topic, settings in TOPICS.items():
             self.create(topic, settings)
         self.temporary, self.temporary_lock = self.producer("temporary"), threading.Lock()
-        self.threads = [self.spawn(work) for work in (self.write, self.transact, self.consume)]
+        self.shared = collections.defaultdict(dict)  # what the share group got, by partition; offset: number
+        site.must("config", "set", "group", SHARE_GROUP, "share.auto.offset.reset=earliest")
+        self.threads = [self.spawn(work) for work in (self.write, self.transact, self.consume, self.share)]
 
     def create(self, topic, settings):
         caching = ["write.caching=true"] if topic in self.caching else []
@@ -208,6 +211,31 @@ class Load:
                 except KafkaException as e:
                     self.log.warning("commit: %s", e)
 
+    def unshared(self):
+        """Acknowledged records that the share group has yet to get."""
+        return [
+            (part, offset)
+            for part in ((SHARED, p) for p in range(self.partitions[SHARED]))
+            for number, offset in list(self.ledger.acked[part].items())
+            if offset >= self.ledger.deleted_below[part] and self.shared[part].get(offset) != number
+        ]
+
+    def share(self, _):
+        with ShareConsumer(self.common | {"group.id": SHARE_GROUP, "socket.timeout.ms": 12_000}) as consumer:
+
+            def poll():
+                try:
+                    for m in consumer.poll(0.2):
+                        if not m.error():
+                            self.shared[m.topic(), m.partition()][m.offset()] = number_of(m.value())
+                except KafkaException as e:
+                    self.log.warning("share consumer: %s", e)
+
+            consumer.subscribe([SHARED])
+            while not self.ending.is_set():
+                poll()
+            self.site.until(lambda: poll() or not self.unshared(), lambda: f"the share group to get {self.unshared()[:8]}")
+
     def read_all(self, parts):
         """The log of each, from its leader."""
         logs, left = {part: [] for part in parts}, set(parts)
@@ -231,6 +259,7 @@ class Load:
         check(not self.errors, f"a client has failed: {self.errors}")
         parts = [(topic, p) for topic in IDEMPOTENT for p in range(self.partitions[topic])]
         counts = {name: self.counts[name] for name in ("transactions", "consumed", "offset commits")}
+        counts |= {f"share group {p}": len(self.shared[SHARED, p]) for p in range(self.partitions[SHARED])}
         return counts | {part: len(self.ledger.acked[part]) for part in parts} | {f"java {i}": n for i, n in enumerate(self.java.counts())}
 
     def flows(self):

@@ -3,13 +3,15 @@
 import contextlib
 import random
 
-from .. import release
+from .. import faultdisk, release
 from ..results import check, same
 from . import verdict
-from .faults import FAULTS, MILD, NEED_ROOT, Faults
+from .faults import FAULTS, MILD, NEED_FUSE, NEED_NETWORK, NEED_ROOT, Faults
 from .ledger import planted_violations
 from .load import Load
 from .site import Site, has_loop_devices
+
+NEW_KEYS = ["sluice.scrub.interval.ms"]  # the last release does not know them
 
 
 def deck(draw, names):
@@ -25,9 +27,18 @@ def settle(site, load, faults, draw):
     verdict.sample(site, load.ledger, draw, {damage.part for damage in faults.damaged})
 
 
+def obstacle(site, name):
+    """Why this machine cannot make the fault, or None."""
+    if name in NEED_NETWORK:
+        return site.no_network
+    if name in NEED_FUSE:
+        return faultdisk.missing()
+    return "loop devices need root" if name in NEED_ROOT and not has_loop_devices() else None
+
+
 def strike(site, load, faults, name, draw):
-    if name in NEED_ROOT and not has_loop_devices():
-        site.ctx.results.skip(f"chaos/{name}", "loop devices need root")
+    if why := obstacle(site, name):
+        site.ctx.results.skip(f"chaos/{name}", why)
         return
     site.say(f"fault {name}")
     faults.draw = draw
@@ -43,6 +54,7 @@ def upgrade(site, load, faults, seed):
         site.say(f"upgrade node {node.id}")
         site.halt(node, kill=draw.random() < 0.3)
         node.binary = site.ctx.build / "sluiced"
+        node.config = {key: value for key, value in node.config.items() if key not in NEW_KEYS}
         site.start(node)
         settle(site, load, faults, random.Random(seed))
 
@@ -57,6 +69,7 @@ def play(ctx, seed, args):
         site = Site(ctx, draw, stack, args.verbose)
         for node in site.nodes:
             node.binary = old or node.binary
+            node.config |= dict.fromkeys(NEW_KEYS if old else ())
         site.cluster.start()
         load = Load(site, seed, stack)
         faults = Faults(site, load)

@@ -10,7 +10,7 @@ import signal
 import subprocess
 import time
 
-from .. import loopdisk, spec, tiering
+from .. import loopdisk, network, spec, tiering
 from ..cluster import BOTH, BROKER, LIMIT, Cluster
 from ..results import Failure, check
 from ..s3mock import S3Mock
@@ -23,6 +23,10 @@ SETTINGS = {
     "auto.create.topics.enable": "false",
     "offsets.topic.num.partitions": 2,
     "transaction.state.log.num.partitions": 2,
+    "share.coordinator.state.topic.num.partitions": 2,
+    "group.share.heartbeat.interval.ms": 1000,
+    "group.share.min.heartbeat.interval.ms": 1000,
+    "group.share.record.lock.duration.ms": 15_000,
     "offsets.topic.segment.bytes": 1 << 20,
     "transaction.state.log.segment.bytes": 1 << 20,
     "log.segment.bytes": 1 << 20,
@@ -45,6 +49,7 @@ DRAWN = {
     "sluice.io": ["auto", "auto", "auto", "threads"],
     "sluice.journal.file.bytes": [2 << 20, 8 << 20],
     "sluice.writeback.age.ms": [1000, 1000, 15000],
+    "sluice.scrub.interval.ms": [None, 5000, 30_000],
     "follower.fetch.last.tiered.offset.enable": ["true", "false"],
     "metadata.log.max.record.bytes.between.snapshots": [20 << 20, 16384],
 }
@@ -60,9 +65,9 @@ class Site:
     def __init__(self, ctx, draw, stack, verbose):
         self.ctx, self.verbose, self.serial = ctx, verbose, itertools.count()
         self.steps = stack.enter_context(open(ctx.tmp / "steps.log", "w", buffering=1))
-        self.store = stack.enter_context(S3Mock()) if draw.random() < 0.75 else tiering.Directory(ctx.tmp / "store")
+        uses_s3 = draw.random() < 0.75
         drawn = {key: draw.choice(values) for key, values in DRAWN.items()}
-        self.cluster = Cluster(ctx, SETTINGS | drawn | self.store.settings())
+        self.cluster = Cluster(ctx, SETTINGS | drawn)
         self.nodes, self.disks = self.cluster.nodes, {}
         for roles in [BOTH] * 3 + [BROKER] * draw.choice([0, 1, 1]):
             node = self.cluster.add(roles)
@@ -70,6 +75,12 @@ class Site:
             for slot in SLOTS:
                 self.add_disk(node, slot, stack)
                 self.mount(node, slot, self.empty_dir(node, slot))
+        try:
+            host, self.no_network = stack.enter_context(network.routed(self.nodes)), None
+        except network.Unavailable as e:
+            host, self.no_network = S3Mock.host, str(e)
+        self.store = stack.enter_context(S3Mock(host=host)) if uses_s3 else tiering.Directory(ctx.tmp / "store")
+        self.cluster.config |= self.store.settings()
         for node in self.nodes:
             stack.callback(node.kill)
         self.say(f"{len(self.nodes)} nodes, {self.store.settings()['sluice.tier.url']}, {drawn}")
