@@ -126,7 +126,11 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
         story_plot(&r);
     else
         scenario_run(&r);
+#ifdef SLUICE_COVERAGE
+    exit(0); // writes the counters
+#else
     _exit(0);
+#endif
 }
 
 static void start(struct job *j, const struct options *o, uint64_t seed)

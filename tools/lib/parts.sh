@@ -7,10 +7,10 @@ source "$ROOT/tools/lib/foreign.sh"
 
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
-PARTS=(lint unit micro proto tsan fuzz sim machine clients hostile kill9 cluster chaos crowd interop noring containers helm packages arm64 timed bare)
+PARTS=(lint unit micro proto tsan fuzz sim machine clients hostile kill9 cluster chaos crowd interop noring containers helm packages arm64 coverage timed bare)
 # Those that run only with --long or when named: they take long, or install heavy tools.
 # shellcheck disable=SC2034
-LONG_ONLY=(helm arm64 timed bare)
+LONG_ONLY=(helm arm64 coverage timed bare)
 # Those that need the whole machine. They run last, one after the other.
 # shellcheck disable=SC2034
 ALONE=(timed bare)
@@ -28,7 +28,7 @@ COMPUTING_NICENESS=10
 # The package groups (packages.sh) that each part needs besides `build`. All are installed before any part starts: a build that is
 # configured while another part installs would lack what comes later.
 declare -A NEEDS=(
-    [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test clients" [fuzz]="test fuzz" [proto]="clients" [sim]="test"
+    [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test clients" [fuzz]="test fuzz" [proto]="clients" [sim]="test" [coverage]="test"
     [machine]="clients" [clients]="test clients browser zookeeper kerberos" [hostile]="test clients" [kill9]="test clients"
     [cluster]="test clients zookeeper" [chaos]="test clients" [crowd]="clients"
     [noring]="test clients browser zookeeper kerberos" [interop]="clients" [containers]="clients"
@@ -36,7 +36,7 @@ declare -A NEEDS=(
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(
-    [kill9]="disks faults" [cluster]="disks network" [chaos]="disks" [containers]="containers" [packages]="packages" [bare]="packages"
+    [kill9]="disks faults" [cluster]="disks network" [chaos]="disks network faults" [containers]="containers" [packages]="packages" [bare]="packages"
     [helm]="containers" [arm64]="cross guest containers"
 )
 
@@ -115,6 +115,7 @@ part_tsan() {
 # quarter of each kind's seeds. The long form runs all of them with sanitizers, which takes four times as long, and many more without.
 # Those are new on each day, or those of SLUICE_TEST_DATE=YYYYMMDD. The date also salts the canaries, which must not depend on any draw.
 part_sim() {
+    local story
     build release sluice-sim
     if long; then
         local day=${SLUICE_TEST_DATE:-$(date -u +%Y%m%d)}
@@ -129,6 +130,8 @@ part_sim() {
         checked "$BUILD/asan/sluice-sim" --seeds "$((base + 10001))..$((base + 11200))" --jobs "$JOBS"
     else
         seeds "$BUILD/sluice-sim" 0 6 # each canary plays one more seed of its story, and every plot is played there
+        build asan sluice-sim
+        for story in --follower --broker --cluster; do checked "$BUILD/asan/sluice-sim" "$story" --seeds 1..2; done
     fi
     checked "$BUILD/sluice-sim" --seeds 1..20 --replay-check --jobs "$JOBS"
     checked "$BUILD/sluice-sim" --canaries
@@ -171,6 +174,14 @@ seeds() {
 12 --mirror --tier
 8 --registry
 END
+}
+
+# How many lines of the modules that keep records the simulator's default seeds reach.
+part_coverage() {
+    build coverage sluice-sim
+    find "$BUILD/coverage" -name '*.gcda' -delete
+    seeds "$BUILD/coverage/sluice-sim" 0 6
+    counted tools/lib/line_coverage.py "$BUILD/coverage" engine/log=80 engine/shard=80 engine/raft=80 engine/repl=80
 }
 
 # Compiling is most of what the sample costs: it compiles only the parsers (tools/cmake/fuzz_sample.cmake), and does not optimise them.

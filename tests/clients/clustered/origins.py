@@ -182,5 +182,5 @@ def downgraded(ctx):
     broker.stop()
 
 
-CASES = [grown]
-LONG = [formed, formatted, with_zookeeper, with_zookeeper_slowly, taken_over, upgraded, downgraded]
+CASES = [grown, upgraded, downgraded]
+LONG = [formed, formatted, with_zookeeper, with_zookeeper_slowly, taken_over]

@@ -122,5 +122,5 @@ def downgraded(ctx):
     broker.stop()
 
 
-CASES = []
-LONG = [across_kills, from_follower, wiped, restored, downgraded]
+CASES = [wiped]
+LONG = [across_kills, from_follower, restored, downgraded]
