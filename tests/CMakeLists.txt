@@ -2,7 +2,7 @@
 # tests/fuzz/<room>/fuzz_*.c: one libFuzzer program per file, with -DSLUICE_FUZZ=ON and clang.
 # Targets: unit-tests builds them all, unit-<room> one room's, fuzzers the fuzzers.
 sluice_compile_quickly()
-set(ROOMS base config auth io batch bucket log shard raft meta coord proto client mirror registry cli encode net load broker zookeeper)
+set(ROOMS base config auth io batch bucket log shard raft meta coord proto client mirror registry checkup cli encode net load broker zookeeper)
 add_custom_target(unit-tests)
 add_custom_target(fuzzers)
 if(DECODER_FOUND)

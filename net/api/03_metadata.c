@@ -3,9 +3,11 @@
 // Deviations from upstream 4.3: an automatically created topic is waited for and answered as it then is, where upstream
 // answers UNKNOWN_TOPIC_OR_PARTITION and lets the client ask again; internal topics are not created from here; the
 // controller id is the controller's own where it is a reachable broker, where upstream names a random live broker.
+// KP_ALL_TOPICS asks for all topics or none (proto/checkup.h).
 #include "net/api/common.h"
 
 #include "net/cluster/cluster.h"
+#include "proto/checkup.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 
@@ -19,7 +21,7 @@ enum { AUTO_CREATE_MAX = 1000 }; // topics created by one request
 
 struct state {
     struct kp_metadata_request m;
-    bool all;
+    bool all, unfiltered;
     const in_topic **wanted; // without repetitions
     uint32_t wanted_n;
     struct meta_create create;
@@ -142,7 +144,8 @@ static void add_topics(struct req *r, struct state *st, struct kp_metadata_respo
     uint32_t n = st->all ? img->topics_n : st->wanted_n;
     out->topics = req_alloc_array(r, n, sizeof(*out->topics));
     for (uint32_t i = 0; i < n; i++) {
-        if (st->all && !auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, api_topic_name(img->topics[i])))
+        if (st->all && !st->unfiltered &&
+            !auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, api_topic_name(img->topics[i])))
             continue;
         out_topic *o = &out->topics[out->topics_n++];
         kp_metadata_response_metadata_response_topic_init(o);
@@ -245,6 +248,17 @@ static void collect_missing(struct req *r, struct state *st)
     }
 }
 
+static bool may_see_all(struct req *r)
+{
+    const struct meta_image *img = net_image(r->net);
+    if (auth_sees(r, ACL_DESCRIBE, AUTH_CLUSTER))
+        return true;
+    for (uint32_t i = 0; i < img->topics_n; i++)
+        if (!auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, api_topic_name(img->topics[i])))
+            return false;
+    return true;
+}
+
 static void start(struct req *r)
 {
     struct state *st = req_alloc(r, sizeof(*st));
@@ -253,7 +267,9 @@ static void start(struct req *r)
         return;
     if (!api_require_image(r))
         return;
-    st->all = st->m.topics_n < 0 || (r->version == 0 && st->m.topics_n == 0);
+    st->unfiltered =
+        st->m.topics_n == 1 && kp_str_eq(st->m.topics->name, KP_STR_LIT(KP_ALL_TOPICS)) && may_see_all(r);
+    st->all = st->unfiltered || st->m.topics_n < 0 || (r->version == 0 && st->m.topics_n == 0);
     if (!st->all && contradictory(r, st)) {
         answer_invalid(r);
         return;

@@ -8,6 +8,7 @@
 // - Version 0 says which values are defaults; Kafka 3.9 says so of none.
 // - inter.broker.protocol.version is listed as in Kafka 3, and the other keys of Kafka 3 when they are set.
 // - The states for `sluice doctor`, such as sluice.disk.limit.reached, are no settings, and are described when asked for by name.
+// - KP_HEALTH and KP_CHECKLIST ask for reports (proto/checkup.h).
 // - There is one logger, "root".
 // - A resource that is named twice is answered once.
 #include "net/api/common.h"
@@ -16,6 +17,8 @@
 #include "engine/base/sbuf.h"
 #include "engine/io/threads/threads.h"
 #include "engine/shard/cpu_use.h"
+#include "net/checkup_report.h"
+#include "proto/checkup.h"
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"
 
@@ -54,6 +57,11 @@ static bool wanted(const in_resource *in, const char *name)
         if (kp_str_eq(in->configuration_keys[i], kp_str_of(name)))
             return true;
     return false;
+}
+
+static bool asks_for(const in_resource *in, const char *report)
+{
+    return in->configuration_keys_n > 0 && kp_str_eq(in->configuration_keys[0], kp_str_of(report));
 }
 
 static void synonyms_fill(struct req *r, const struct cfg_view *v, out_config *o)
@@ -198,14 +206,6 @@ static void add_strangers(struct req *r, const struct kp_describe_configs_reques
     }
 }
 
-static uint64_t gauge(const struct net *n, enum metric_id id)
-{
-    uint64_t sum = 0;
-    for (uint32_t i = 0; i < n->cfg.metrics_n; i++)
-        sum += metric_get(&n->cfg.metrics[i], id);
-    return sum;
-}
-
 // For `sluice doctor`, which asks for these by name. The text is empty while all is well.
 static void add_status(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
                        out_resource *out, const char *name, const char *text, const char *doc)
@@ -224,12 +224,12 @@ static void add_disk_limit(struct req *r, const struct kp_describe_configs_reque
                            out_resource *out)
 {
     char text[128] = "";
-    if (gauge(r->net, METRIC_DISK_AT_BYTES))
+    if (report_metric(r->net, METRIC_DISK_AT_BYTES))
         snprintf(text, sizeof(text), "throughput limit, about %llu MB/s",
-                 (unsigned long long)gauge(r->net, METRIC_DISK_LIMIT_BYTES) / 1000000);
-    else if (gauge(r->net, METRIC_DISK_AT_REQUESTS))
+                 (unsigned long long)report_metric(r->net, METRIC_DISK_LIMIT_BYTES) / 1000000);
+    else if (report_metric(r->net, METRIC_DISK_AT_REQUESTS))
         snprintf(text, sizeof(text), "IOPS limit, about %llu requests/s",
-                 (unsigned long long)gauge(r->net, METRIC_DISK_LIMIT_REQUESTS));
+                 (unsigned long long)report_metric(r->net, METRIC_DISK_LIMIT_REQUESTS));
     add_status(r, m, in, out, "sluice.disk.limit.reached", text, "The limit that a data volume is at.");
 }
 
@@ -247,11 +247,13 @@ static void add_shared_folders(struct req *r, const struct kp_describe_configs_r
 static void add_store_problem(struct req *r, const struct kp_describe_configs_request *m,
                               const in_resource *in, out_resource *out)
 {
-    const char *text =
-        gauge(r->net, METRIC_TIER_STORE_CHANGED)   ? "has changed, and lacks this broker's remote records"
-        : gauge(r->net, METRIC_TIER_STORE_FOREIGN) ? "belongs to another cluster with the same cluster id"
-        : gauge(r->net, METRIC_TIER_STORE_FAILING) ? "fails requests, or does not respond"
-                                                   : "";
+    const char *text = report_metric(r->net, METRIC_TIER_STORE_CHANGED)
+                           ? "has changed, and lacks this broker's remote records"
+                       : report_metric(r->net, METRIC_TIER_STORE_FOREIGN)
+                           ? "belongs to another cluster with the same cluster id"
+                       : report_metric(r->net, METRIC_TIER_STORE_FAILING)
+                           ? "fails requests, or does not respond"
+                           : "";
     add_status(r, m, in, out, "sluice.tier.store.problem", text, "Why the remote store cannot be used.");
 }
 
@@ -273,6 +275,10 @@ static void describe_broker(struct req *r, const struct kp_describe_configs_requ
     }
     if (check_broker(r, in, true, out))
         return;
+    if (asks_for(in, KP_CHECKLIST)) {
+        report_checklist(r, out);
+        return;
+    }
     const struct meta_resource *c = meta_find_resource(net_image(r->net), META_RES_BROKER, ""),
                                *own = meta_find_resource(net_image(r->net), META_RES_BROKER,
                                                          api_cstr(r, in->resource_name));
@@ -345,9 +351,28 @@ static void describe_resource(struct req *r, const struct kp_describe_configs_re
     }
 }
 
+// A refusal is not audited: the console asks every few seconds, for any user.
+static void describe_health(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
+                            out_resource *out)
+{
+    struct kp_str key = kp_str_of(topic_key_name(TOPIC_MIN_INSYNC_REPLICAS));
+    bool topic = in->resource_type == META_RES_TOPIC;
+    if (!auth_sees(r, ACL_DESCRIBE, AUTH_CLUSTER) &&
+        !(topic && auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, in->resource_name)))
+        out->error_code = topic ? KERR_TOPIC_AUTHORIZATION_FAILED : KERR_CLUSTER_AUTHORIZATION_FAILED;
+    else if (topic)
+        describe_topic(r, m, &(in_resource){META_RES_TOPIC, in->resource_name, &key, 1}, out);
+    else if (!check_broker(r, in, false, out))
+        report_health(r, out);
+}
+
 static void describe(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
                      out_resource *out)
 {
+    if (asks_for(in, KP_HEALTH)) {
+        describe_health(r, m, in, out);
+        return;
+    }
     int16_t denied = auth_configs(r, ACL_DESCRIBE_CONFIGS, in->resource_type, in->resource_name);
     if (denied) {
         fail(out, denied, kp_str_of(kerr_text(denied)));

@@ -134,6 +134,9 @@ podSecurityContext:
   # {type: Localhost, localhostProfile: FILE}
   seccompProfile: {type: RuntimeDefault}
 
+# A pod that is to stop first waits this long for `sluice may-stop`, and then stops anyway. 0: it does not ask.
+stopWaitSeconds: 300
+# For the shutdown that follows.
 terminationGracePeriodSeconds: 300
 podAnnotations: {}
 podLabels: {}

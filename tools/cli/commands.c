@@ -113,6 +113,12 @@ static const struct cli_option RESET[] = {
     {"dry-run", 'n', NULL, "Only show what would change", CLI_WORD},
     YES,
     END};
+static const struct cli_option MAY_STOP[] = {
+    {"wait", 'w', "TIME", "Wait up to this long until the node may stop", CLI_WORD}, END};
+static const struct cli_option DOCTOR[] = {
+    {"production", 0, NULL, "Also exit with status 1 for a warning, or for a check that could not be made",
+     CLI_WORD},
+    END};
 static const struct cli_option READY[] = {
     {"wait", 'w', "TIME", "Wait up to this long for the broker to become ready", CLI_WORD},
     {"from-env", 0, NULL, "Check the broker or schema registry that runs with --from-env on this host",
@@ -424,12 +430,22 @@ const struct cli_command cli_commands[] = {
      "sluice config set broker default log.retention.ms=604800000", UNSET, config_set_command, 2, -1,
      CLI_WORD},
     {"status", "", "show a summary of the cluster's health",
-     "Exits with status 1 if a partition has no leader.", NULL, status_show, 0, 0, CLI_WORD},
-    {"cluster", "", "show each node's roles, state, metadata lag and replicas",
-     "LAG is in records of the KRaft metadata log. Exits with status 1 if a node is sick, is fenced, "
-     "does not respond, is joining the quorum, or has out-of-sync replicas. The reason why a node is sick "
-     "goes to standard error, or into the JSON field reason.",
+     "The cluster is healthy, degraded, unavailable or unknown; the reasons go to standard error. Exits with "
+     "status 0 if every partition is known to accept writes with acks=all, and the controller quorum is not "
+     "lost. Needs Describe on the cluster. A node has 5s to respond, or --timeout.",
+     NULL, status_show, 0, 0, CLI_WORD},
+    {"cluster", "", "show each node's roles, state, metadata lag, replicas and version",
+     "LAG is in records of the KRaft metadata log. Exits with status 1 if a node is sick, is fenced, does "
+     "not respond, is joining the quorum or has out-of-sync replicas, and if the cluster's health is "
+     "unavailable or unknown. The reasons go to standard error; that of a sick node is also in the JSON "
+     "field reason.",
      NULL, cluster_nodes, 0, 0, CLI_WORD},
+    {"may-stop", "NODE", "exit with status 0 if a node can be stopped or restarted safely",
+     "Lists the partitions that would refuse writes without the node. Exits with status 1 if waiting or a "
+     "repair can still protect one of them or the controller quorum, and if it cannot tell. Partitions that "
+     "no waiting can protect, such as those with one replica, are listed but do not block.\n\n"
+     "sluice may-stop 2 --wait 1h && systemctl restart sluice",
+     MAY_STOP, health_may_stop, 1, 1, CLI_WORD},
     {"spread", "[TOPIC...]", "reassign partitions to balance replicas and leaders across brokers",
      "Covers all topics if none is given. Spreads each partition's replicas across racks, then balances the "
      "replicas and preferred leaders of each topic, then the totals per broker, copying as few replicas as "
@@ -453,13 +469,14 @@ const struct cli_command cli_commands[] = {
      READY, status_ready, 0, 0, CLI_WORD},
     {"top", "[TOPIC...]", "show throughput in records per second by topic", NULL, TOP, status_top, 0, -1,
      CLI_TOPIC},
-    {"doctor", "", "troubleshoot client connections to the cluster",
+    {"doctor", "", "check client connections, the cluster's health and the production checklist",
      "Connects from this host to every address in the brokers' advertised.listeners, and reports those that "
      "are unreachable or belong to another cluster. Warns about settings that a Sluice broker accepts but "
      "cannot honor, a disk at its limit, too few or too many shards and a log directory on a laptop's bind "
      "mount, and shows each "
-     "broker's memory plan.",
-     NULL, doctor, 0, 0, CLI_WORD},
+     "broker's memory plan. Reports what `sluice status` finds, and warns where the cluster falls short of "
+     "the production checklist. Exits with status 1 for a problem, and if the cluster's health is unknown.",
+     DOCTOR, doctor, 0, 0, CLI_WORD},
     {"console serve", "", "run the web console for any Kafka cluster",
      "On a terminal it prints a sign-in link.", SERVE, console_serve_command, 0, 0, CLI_WORD},
     {"console link", "[FILE]", "print a single-use sign-in link for the console",

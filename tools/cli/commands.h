@@ -10,6 +10,7 @@ int config_set_command(struct cli *c);
 int config_diff_command(struct cli *c);
 int status_show(struct cli *c);
 int cluster_nodes(struct cli *c);
+int health_may_stop(struct cli *c);
 int spread_run(struct cli *c);
 int drain_run(struct cli *c);
 int status_ready(struct cli *c);

@@ -34,6 +34,7 @@ struct console_view {
     struct list_node node;
     struct console *k;
     struct client *client;
+    struct prober *prober;
     struct link_security *login; // of a user who signed in; NULL: the console's own
     uint32_t refs;
     struct survey *survey; // the last one, valid until the fiber waits; NULL: none yet
@@ -135,6 +136,7 @@ void put_text(struct sbuf *out, const char *name, struct kp_str text);
 void put_count(struct sbuf *out, const char *name, int64_t v);
 void put_real(struct sbuf *out, const char *name, double v);
 void put_flag(struct sbuf *out, const char *name, bool v);
+void put_checkup(struct sbuf *out, const struct checkup *k); // as one object
 
 // access.c
 extern const char *const console_rights[];

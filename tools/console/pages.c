@@ -142,6 +142,42 @@ static void put_waiting(struct sbuf *out, const struct survey *s)
     sbuf_putc(out, '}');
 }
 
+void put_checkup(struct sbuf *out, const struct checkup *k)
+{
+    sbuf_putc(out, '{');
+    put_text(out, "verdict", kp_str_of(checkup_level_name(k->verdict)));
+    put_open(out, "findings", '[');
+    for (const struct checkup_finding *f = k->findings; f && f->level > CHECKUP_OK; f = f->next) {
+        put_open(out, NULL, '{');
+        put_text(out, "level", kp_str_of(checkup_level_name(f->level)));
+        put_text(out, "text", kp_str_of(f->text));
+        sbuf_putc(out, '}');
+    }
+    sbuf_putc(out, ']');
+    put_open(out, "nodes", '[');
+    for (uint32_t i = 0; i < k->nodes_n; i++) {
+        const struct checkup_node *n = &k->nodes[i];
+        const char *voter = n->id == k->quorum.leader ? "active controller"
+                            : n->joining              ? "joining with a new disk"
+                                                      : "voter";
+        put_open(out, NULL, '{');
+        put_count(out, "id", n->id);
+        put_flag(out, "broker", n->broker);
+        put_text(out, "state", kp_str_of(checkup_state_name(n->state)));
+        put_text(out, "address", kp_str_of(n->address));
+        put_text(out, "rack", kp_str_of(n->rack));
+        put_text(out, "version", kp_str_of(n->version));
+        put_text(out, "role", kp_str_of(n->voter ? voter : n->observer ? "observer" : NULL));
+        put_count(out, "end", n->lag < 0 ? -1 : k->quorum.end - n->lag);
+        put_count(out, "lag", n->lag);
+        put_count(out, "leaders", n->leads);
+        put_count(out, "replicas", n->replicas);
+        put_count(out, "behind", n->replicas - n->in_sync);
+        sbuf_putc(out, '}');
+    }
+    sbuf_puts(out, "]}");
+}
+
 static void put_topic_sums(struct sbuf *out, const struct survey *s)
 {
     int64_t topics = 0, parts = 0, offline = 0, under = 0;
@@ -182,6 +218,8 @@ void serve_cluster(struct exchange *x)
     put_topic_sums(out, s);
     put_missing(out, s);
     put_waiting(out, s);
+    put_name(out, "health");
+    sbuf_puts(out, s->health.p);
     view_print_totals(x);
     for (uint32_t i = 0; i < s->groups_n; i++)
         top_offer(&behind, i, (double)s->groups[i].lag);

@@ -200,7 +200,12 @@ void console_close(struct console *k)
 {
     k->stopping = true;
     timer_cancel(k->r, &k->tick);
-    list_foreach(node, &k->views) client_give_up(list_entry(node, struct console_view, node)->client);
+    list_foreach(node, &k->views)
+    {
+        struct console_view *v = list_entry(node, struct console_view, node);
+        client_give_up(v->client);
+        prober_give_up(v->prober);
+    }
     if (k->decoder)
         decoder_give_up(k->decoder);
     httpd_close(k->server);

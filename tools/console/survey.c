@@ -25,6 +25,7 @@
 #include "proto/gen/offset_fetch_request.h"
 #include "proto/gen/offset_fetch_response.h"
 #include "proto/remote_dir.h"
+#include "tools/console/console_private.h"
 
 enum { SLICE = 128 }; // partitions or groups of a request
 
@@ -155,6 +156,26 @@ static int take_metadata(struct taking *k)
             take_part(s, t, &m.topics[i].partitions[p]);
     }
     sl_sort(s->topics, s->topics_n, sizeof(*s->topics), kp_str_order);
+    return 0;
+}
+
+// Only the JSON is kept, since a checkup holds a second copy of the metadata.
+static int take_health(struct taking *k, struct prober *prober)
+{
+    struct checkup health;
+    struct sbuf json = {0};
+    arena_reset(&k->answer);
+    int rc = prober_run(prober, false, &k->answer, &health);
+    if (rc)
+        return client_fail(k->client, rc, "%s", prober_error(prober));
+    for (uint32_t i = 0; i < k->s->nodes_n; i++) {
+        const struct checkup_node *n = checkup_node(&health, k->s->nodes[i].id);
+        if (n && n->no_response)
+            k->s->nodes[i].error = keep(k->s, kp_str_of(n->no_response)).p;
+    }
+    put_checkup(&json, &health);
+    k->s->health = keep(k->s, kp_str_of(sbuf_cstr(&json)));
+    sbuf_free(&json);
     return 0;
 }
 
@@ -492,13 +513,13 @@ static void ask_nodes(struct taking *k)
         ask_sizes(k, &s->nodes[i]);
 }
 
-struct survey *survey_take(struct client *c, const struct survey *before)
+struct survey *survey_take(struct client *c, struct prober *prober, const struct survey *before)
 {
     struct taking k = {.s = calloc(1, sizeof(*k.s)), .client = c};
     SL_ASSERT(k.s);
     arena_init(&k.s->arena, 0);
     arena_init(&k.answer, 0);
-    if (take_metadata(&k)) {
+    if (take_metadata(&k) || take_health(&k, prober)) {
         survey_free(k.s);
         k.s = NULL;
     } else {

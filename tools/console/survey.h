@@ -3,7 +3,7 @@
 #ifndef SLUICE_TOOLS_CONSOLE_SURVEY_H
 #define SLUICE_TOOLS_CONSOLE_SURVEY_H
 
-#include "engine/client/client.h"
+#include "tools/checkup/prober.h"
 
 struct survey_dir {
     struct kp_str path;
@@ -62,12 +62,13 @@ struct survey {
         int32_t count, partition, node;
         struct kp_str topic;
     } waiting;
-    double rate; // of topics that are not internal
+    struct kp_str health; // a checkup, as JSON
+    double rate;          // of topics that are not internal
     int64_t lag, size;
 };
 
 // Fiber. `before` may be NULL. NULL: no broker answers, see client_error.
-struct survey *survey_take(struct client *c, const struct survey *before);
+struct survey *survey_take(struct client *c, struct prober *prober, const struct survey *before);
 void survey_free(struct survey *s); // NULL is none
 
 // NULL: there is none.

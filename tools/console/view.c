@@ -92,7 +92,7 @@ static void survey_fiber(void *arg)
     struct console_view *v = arg;
     struct console *k = v->k;
     uint64_t began = now_of(v);
-    struct survey *s = survey_take(v->client, v->survey);
+    struct survey *s = survey_take(v->client, v->prober, v->survey);
     snprintf(v->error, sizeof(v->error), "%s", s ? "" : client_error(v->client));
     v->began = began;
     v->took = 0;
@@ -144,12 +144,12 @@ const struct survey *view_survey(struct exchange *x)
 // ---- life ---------------------------------------------------------------------------------------------------------------
 struct console_view *view_open(struct console *k, struct link_security *login, char *err, size_t cap)
 {
-    const struct client_config cfg = {.brokers = k->cfg.brokers,
-                                      .id = "sluice-console",
-                                      .timeout_ms = TIMEOUT_MS,
-                                      .resolve = client_resolve,
-                                      .security = login ? login : k->cfg.security,
-                                      .home = k->cfg.home};
+    struct client_config cfg = {.brokers = k->cfg.brokers,
+                                .id = "sluice-console",
+                                .timeout_ms = TIMEOUT_MS,
+                                .resolve = client_resolve,
+                                .security = login ? login : k->cfg.security,
+                                .home = k->cfg.home};
     struct client *c = client_create(k->r, &cfg, err, cap);
     if (!c) {
         link_security_free(login);
@@ -157,7 +157,9 @@ struct console_view *view_open(struct console *k, struct link_security *login, c
     }
     struct console_view *v = malloc(sizeof(*v));
     SL_ASSERT(v);
-    *v = (struct console_view){.k = k, .client = c, .login = login, .refs = 1};
+    cfg.timeout_ms = 0; // the same patience as `sluice status`, for the same verdict
+    *v = (struct console_view){
+        .k = k, .client = c, .prober = prober_create(c, &cfg), .login = login, .refs = 1};
     for (enum series_span i = 0; i < SPANS; i++)
         series_init(&v->totals[i], i, STEPS[i], SL_ARRAY_LEN(TOTALS));
     list_push_back(&k->views, &v->node);
@@ -174,6 +176,7 @@ static void destroy_fiber(void *arg)
 {
     struct console_view *v = arg;
     client_destroy(v->client);
+    prober_destroy(v->prober);
     link_security_free(v->login);
     survey_free(v->survey);
     sbuf_free(&v->mirrors);

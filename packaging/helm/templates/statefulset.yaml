@@ -1,4 +1,7 @@
 {{- include "sluice.checks" . }}
+{{- /* With --reuse-values, a release of an earlier chart has no such value. A single node has nothing to wait for. */}}
+{{- $stopWait := ternary (int .Values.stopWaitSeconds) 300 (hasKey .Values "stopWaitSeconds") }}
+{{- $stopWait = ternary $stopWait 0 (gt (int .Values.replicas) 1) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -26,7 +29,7 @@ spec:
       {{- with include "sluice.serviceAccount" . }}
       serviceAccountName: {{ quote . }}
       {{- end }}
-      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ add $stopWait .Values.terminationGracePeriodSeconds }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
@@ -84,6 +87,13 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
+          {{- if $stopWait }}
+          # Readiness does not show a node that has fallen behind since its start, and a rollout begins even while a pod is down.
+          lifecycle:
+            preStop:
+              exec:
+                command: [sh, -c, 'exec sluice may-stop "${POD_NAME##*-}" --wait {{ $stopWait }}s']
+          {{- end }}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}

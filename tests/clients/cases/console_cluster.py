@@ -1,4 +1,4 @@
-"""The console of one node shows the whole cluster, and a broker that has gone."""
+"""The console of one node shows the whole cluster, a broker that has gone, and a lost quorum."""
 
 from cases.console_pages import Tour
 from lib.browser import Browser
@@ -29,7 +29,7 @@ def story(ctx):
         t.open("brokers")
         browser.sees("Healthy.", two.bootstrap, three.bootstrap, "voter")
         three.kill()
-        t.look("cluster-brokers", "1 partition without a leader", "Broker 3 is offline", "3\toffline", "active controller")
+        t.look("cluster-brokers", "1 partition without a leader", "Node 3 is fenced", "3\tfenced", "active controller")
         t.open("topic", name="copied", tab="Partitions")
         t.look("cluster-partitions", "3 out of sync")
         t.open("topic", name="spread")
@@ -37,6 +37,15 @@ def story(ctx):
         c.start()
         t.open("overview")
         browser.sees("Healthy.")
+        c.sluice("topic", "delete", "spread", "--yes")
+        three.stop()
+        t.look("cluster-degraded", "Degraded.", "Node 3 is fenced", "2 of 3")
+        two.kill()
+        t.look("cluster-no-quorum", "Unavailable.", "No active controller responds", "Node 2 is silent", "1 of 3")
+        c.start()
+        browser.sees("Healthy.")
+        one.stop()
+        browser.sees("Unknown.", "could not be checked")
     c.stop()
 
 

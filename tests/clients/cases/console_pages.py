@@ -131,22 +131,6 @@ class Tour:
         self.open("storage")
         self.look("storage", "Log size")
 
-    def replaced_disk(self):
-        """The page gets the quorum as it is while node 2 joins with a new disk, and node 3 has just done so."""
-        def replicas(*fetched):
-            return [{"replicaId": node, "logEndOffset": 9, "lastFetchTimestamp": at} for node, at in fetched]
-
-        quorum = {"leaderId": 1, "highWatermark": 9, "currentVoters": replicas((1, 9), (2, 1), (3, 9)),
-                  "observers": replicas((2, 9), (3, 1), (4, 9))}  # fmt: skip
-        body = json.dumps({"answer": {"topics": [{"partitions": [quorum]}]}})
-        self.b.run(f"""window.real = fetch; window.fetch = (url, o) =>
-            o.body.includes('DescribeQuorum') ? Promise.resolve(new Response({json.dumps(body)})) : real(url, o)""")
-        try:
-            self.open("brokers")
-            same(["active controller", "joining with a new disk", "voter", "observer"], self.b.column(1)[1:], "roles")
-        finally:
-            self.b.run("window.fetch = real")
-
     def hostile(self):
         for name in GROUPS:
             self.open("groups")
@@ -453,6 +437,6 @@ def run(ctx):
         t = Tour(ctx, browser, console, broker, registry)
         reading = (t.records, t.search, t.typed_early, t.share, *[t.decoded] * decodes, t.internal, t.tail)
         changing = (t.changes, t.plain_text, *[t.schemas] * decodes, t.groups, t.mirrors)
-        for step in (t.empty, t.pages, *[t.narrow] * ctx.long, t.labels, t.replaced_disk, t.hostile, *reading, *changing):
+        for step in (t.empty, t.pages, *[t.narrow] * ctx.long, t.labels, t.hostile, *reading, *changing):
             ctx.results.run(f"console_pages/{step.__name__}", step, ctx.logs)
         broker.stop()

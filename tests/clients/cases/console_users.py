@@ -37,6 +37,7 @@ def users(c, broker):
     check("private-readers" in json.dumps(c.ask("groups", alice)), "a super user misses a group")
     for name in ("cluster", "groups", "topic"):
         check("private" not in json.dumps(c.ask(name, bob, topic="open")), f"bob sees too much in {name}")
+    same(["healthy", "unknown"], [c.ask("cluster", user)["health"]["verdict"] for user in (alice, bob)], "the health that each sees")
     same(1, len(c.ask("records", bob, topic="open", parts=ALL)["records"]), "records of what he may read")
     for name, topic in (("records", "listed"), ("records", "private"), ("offsets", "private"), ("produce", "open")):
         check("AUTHORIZATION_FAILED" in c.ask(name, bob, None, topic=topic, parts=ALL)["error"], f"{name} of {topic}")

@@ -130,6 +130,7 @@ class Pod(threading.Thread):
         self.path, self.dir = f"{CORE}/pods/{self.name}", kubelet.root / f"{self.name}.{number}"
         (self.container,) = pod["spec"]["containers"]
         self.deleted, self.proc = threading.Event(), None
+        self.pre_stop = None  # the result of its hook
         self.dir.mkdir()
 
     def log(self):
@@ -225,6 +226,8 @@ class Pod(threading.Thread):
                 self.deleted.wait()
             else:
                 check(self.proc.poll() is None, "it has ended by itself")
+                if hook := self.container.get("lifecycle", {}).get("preStop"):
+                    self.pre_stop = self.kubelet.podman.run("exec", self.dir.name, *hook["exec"]["command"], ok=False)
                 self.proc.terminate()  # podman passes it on
                 check(self.proc.wait(self.pod["spec"]["terminationGracePeriodSeconds"]) == 0, "its shutdown has failed")
         self.api.request("DELETE", self.path, {"gracePeriodSeconds": 0, "preconditions": {"uid": self.pod["metadata"]["uid"]}})

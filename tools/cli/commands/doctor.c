@@ -1,24 +1,21 @@
 // `sluice doctor` finds out, from the client's side, why a client cannot work with a cluster. The usual
 // reason: the address that a broker tells its clients (advertised.listeners) is not one that this machine
 // reaches, or it leads to another cluster. It also lists the settings that a Sluice broker accepts without
-// doing what they ask for.
+// doing what they ask for, the findings of a checkup, and those of the production checklist.
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/config/config.h"
 #include "engine/config/config_start.h"
 #include "engine/config/memory_plan.h"
-#include "engine/shard/health.h"
-#include "proto/gen/describe_cluster_request.h"
-#include "proto/gen/describe_cluster_response.h"
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/commands/health.h"
 #include "tools/cli/commands/registry.h"
 #include "tools/cli/commands/topic.h"
-#include "tools/cli/commands/waiting.h"
 
 enum { LOOK_MS = 5000 };
 
@@ -35,7 +32,7 @@ static void look_at(struct cli *c, const char *host, uint16_t port, struct look 
     char at[CLIENT_HOST_MAX + 16], hosts[CLIENT_ADDRESSES][CLIENT_HOST_MAX];
     struct client_config cfg = {.brokers = at,
                                 .id = "sluice",
-                                .timeout_ms = LOOK_MS,
+                                .timeout_ms = c->timeout_ms ? c->timeout_ms : LOOK_MS,
                                 .resolve = client_resolve,
                                 .security = c->security};
     struct kp_metadata_request req;
@@ -49,7 +46,6 @@ static void look_at(struct cli *c, const char *host, uint16_t port, struct look 
     struct io *io = reactor_io(reactor_current());
     uint64_t begin = io_now_ns(io);
     kp_metadata_request_init(&req);
-    req.topics_n = -1;
     out->answers = client_ask(k, (struct client_to){0}, KEY_METADATA, &req, &out->m, &c->arena) == 0;
     out->ms = (double)(io_now_ns(io) - begin) / 1e6;
     if (!out->answers)
@@ -57,13 +53,20 @@ static void look_at(struct cli *c, const char *host, uint16_t port, struct look 
     client_destroy(k);
 }
 
-static void finding(struct cli *c, const char *check, const char *where, bool ok, const char *said)
+void doctor_row(struct cli *c, const char *check, const char *where, enum checkup_level level,
+                const char *text)
 {
+    bool problem = level == CHECKUP_DEGRADED || level == CHECKUP_UNAVAILABLE;
     out_text(&c->out, check);
     out_text(&c->out, where);
-    out_text(&c->out, ok ? "ok" : "problem");
-    out_text(&c->out, said);
-    c->failures += !ok;
+    out_text(&c->out, problem ? "problem" : level == CHECKUP_OK ? "ok" : checkup_level_name(level));
+    out_text(&c->out, text);
+    c->failures += problem || (level != CHECKUP_OK && cli_flag(c, "production"));
+}
+
+static void finding(struct cli *c, const char *check, const char *where, bool ok, const char *said)
+{
+    doctor_row(c, check, where, ok ? CHECKUP_OK : CHECKUP_DEGRADED, said);
 }
 
 // What to do about an advertised address that does not work, while the one of the command line does.
@@ -92,10 +95,7 @@ static void warn_of_setting(struct cli *c, const char *where,
     if (!lost)
         return;
     snprintf(said, sizeof(said), "%s: %s", key, lost);
-    out_text(&c->out, "setting");
-    out_text(&c->out, where);
-    out_text(&c->out, "warning");
-    out_text(&c->out, said);
+    doctor_row(c, "setting", where, CHECKUP_WARNING, said);
 }
 
 static void show_memory_plan(struct cli *c, const char *where,
@@ -104,15 +104,11 @@ static void show_memory_plan(struct cli *c, const char *where,
     if (!kp_str_eq(s->name, KP_STR_LIT("sluice.memory.plan")) || s->value.n <= 0)
         return;
     const char *plan = cli_text(c, s->value);
-    out_text(&c->out, "memory");
-    out_text(&c->out, where);
-    out_text(&c->out, strstr(plan, MEMORY_PLAN_EXCEEDED) ? "warning" : "ok");
-    out_text(&c->out, plan);
+    doctor_row(c, "memory", where, strstr(plan, MEMORY_PLAN_EXCEEDED) ? CHECKUP_WARNING : CHECKUP_OK, plan);
 }
 
-// All of them, or only `key`. NULL for a user who may not describe the broker.
-static const struct kp_describe_configs_response_describe_configs_result *
-describe(struct cli *c, int32_t node, const char *key)
+const struct kp_describe_configs_response_describe_configs_result *
+doctor_describe(struct cli *c, int32_t node, const char *key)
 {
     char id[16];
     snprintf(id, sizeof(id), "%d", node);
@@ -133,7 +129,7 @@ describe(struct cli *c, int32_t node, const char *key)
 // Reports nothing about Apache Kafka.
 static void check_settings(struct cli *c, int32_t node, const char *where)
 {
-    const struct kp_describe_configs_response_describe_configs_result *all = describe(c, node, NULL);
+    const struct kp_describe_configs_response_describe_configs_result *all = doctor_describe(c, node, NULL);
     bool sluice = false;
     for (int32_t i = 0; all && i < all->configs_n; i++)
         sluice |= kp_str_eq(all->configs[i].name, KP_STR_LIT("sluice.placement"));
@@ -147,16 +143,13 @@ static void check_settings(struct cli *c, int32_t node, const char *where)
 static void warn_of_disk(struct cli *c, int32_t node, const char *where, const char *key, const char *before,
                          const char *after)
 {
-    const struct kp_describe_configs_response_describe_configs_result *r = describe(c, node, key);
+    const struct kp_describe_configs_response_describe_configs_result *r = doctor_describe(c, node, key);
     struct sbuf said;
     if (!r || r->configs_n != 1 || r->configs[0].value.n <= 0)
         return;
     sbuf_init(&said);
     sbuf_printf(&said, "%s%s: %s", before, cli_text(c, r->configs[0].value), after);
-    out_text(&c->out, "disk");
-    out_text(&c->out, where);
-    out_text(&c->out, "warning");
-    out_text(&c->out, sbuf_cstr(&said));
+    doctor_row(c, "disk", where, CHECKUP_WARNING, sbuf_cstr(&said));
     sbuf_free(&said);
 }
 
@@ -173,19 +166,16 @@ static void check_disk(struct cli *c, int32_t node, const char *where)
 static void check_shards(struct cli *c, int32_t node, const char *where)
 {
     const struct kp_describe_configs_response_describe_configs_result *r =
-        describe(c, node, "sluice.shards.advice");
+        doctor_describe(c, node, "sluice.shards.advice");
     if (!r || r->configs_n != 1 || r->configs[0].value.n <= 0)
         return;
-    out_text(&c->out, "shards");
-    out_text(&c->out, where);
-    out_text(&c->out, "warning");
-    out_text(&c->out, cli_text(c, r->configs[0].value));
+    doctor_row(c, "shards", where, CHECKUP_WARNING, cli_text(c, r->configs[0].value));
 }
 
 static void check_store(struct cli *c, int32_t node, const char *where)
 {
     const struct kp_describe_configs_response_describe_configs_result *r =
-        describe(c, node, "sluice.tier.store.problem");
+        doctor_describe(c, node, "sluice.tier.store.problem");
     char said[300];
     if (!r || r->configs_n != 1 || r->configs[0].value.n <= 0)
         return;
@@ -194,7 +184,7 @@ static void check_store(struct cli *c, int32_t node, const char *where)
     finding(c, "tiered storage", where, false, said);
 }
 
-// A cluster of which only one broker is up still has partitions with several replicas, which check_partitions reports.
+// A cluster of which only one broker is up still has partitions with several replicas, which the checkup reports.
 static void check_single_replica(struct cli *c, const struct kp_metadata_response *m, const char *where)
 {
     bool single = m->brokers_n == 1, sluice = false;
@@ -202,7 +192,7 @@ static void check_single_replica(struct cli *c, const struct kp_metadata_respons
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++)
             single &= m->topics[t].partitions[i].replica_nodes_n <= 1;
     const struct kp_describe_configs_response_describe_configs_result *all =
-        single ? describe(c, m->brokers[0].node_id, NULL) : NULL;
+        single ? doctor_describe(c, m->brokers[0].node_id, NULL) : NULL;
     for (int32_t i = 0; all && i < all->configs_n; i++)
         sluice |= kp_str_eq(all->configs[i].name, KP_STR_LIT("sluice.placement"));
     for (int32_t i = 0; sluice && i < all->configs_n; i++) {
@@ -214,25 +204,8 @@ static void check_single_replica(struct cli *c, const struct kp_metadata_respons
         if (!lost)
             continue;
         snprintf(said, sizeof(said), "there is only one broker: %s=%s %s", key, value, lost);
-        out_text(&c->out, "replication");
-        out_text(&c->out, where);
-        out_text(&c->out, "warning");
-        out_text(&c->out, said);
+        doctor_row(c, "replication", where, CHECKUP_WARNING, said);
     }
-}
-
-// A Sluice broker that fails /readyz gives the reason in DescribeCluster.
-static void check_ready(struct cli *c, int32_t node, const char *where)
-{
-    const struct kp_describe_cluster_request req = {.endpoint_type = 1};
-    struct kp_describe_cluster_response resp;
-    struct client_to to = {.route = CLIENT_NODE, .node = node};
-    char said[sizeof(HEALTH_NOT_READY) + HEALTH_TEXT_MAX];
-    if (client_ask(c->client, to, KEY_DESCRIBE_CLUSTER, &req, &resp, &c->arena) || resp.error_message.n <= 0)
-        return;
-    snprintf(said, sizeof(said), "%.*s", resp.error_message.n, resp.error_message.p);
-    if (!strncmp(said, HEALTH_NOT_READY, strlen(HEALTH_NOT_READY)))
-        finding(c, "readiness", where, false, said);
 }
 
 static void check_broker(struct cli *c, const struct kp_metadata_response *m, int32_t i,
@@ -258,7 +231,6 @@ static void check_broker(struct cli *c, const struct kp_metadata_response *m, in
     sbuf_free(&said);
     if (!same)
         return;
-    check_ready(c, b->node_id, where);
     check_settings(c, b->node_id, where);
     check_disk(c, b->node_id, where);
     check_shards(c, b->node_id, where);
@@ -268,27 +240,33 @@ static void check_broker(struct cli *c, const struct kp_metadata_response *m, in
         registry_doctor(c, b->node_id);
 }
 
-static void check_partitions(struct cli *c, const struct kp_metadata_response *m)
+static void check_health(struct cli *c, const struct checkup *k)
 {
-    int32_t all = 0, offline = 0, lagging = 0;
-    char said[128];
-    for (int32_t t = 0; t < m->topics_n; t++) {
-        for (int32_t i = 0; i < m->topics[t].partitions_n; i++, all++) {
-            offline += m->topics[t].partitions[i].leader_id < 0;
-            lagging += m->topics[t].partitions[i].isr_nodes_n < m->topics[t].partitions[i].replica_nodes_n;
-        }
+    if (k->writable && !k->under_replicated.count)
+        finding(c, "partitions", "cluster", true,
+                checkup_text(k, "%u in %d topics: 0 without a leader, 0 under-replicated", k->partitions,
+                             k->metadata.topics_n));
+    for (const struct checkup_finding *f = k->findings; f; f = f->next) {
+        const struct checkup_node *n = checkup_node(k, f->node);
+        doctor_row(c, f->check, n && n->address ? n->address : "cluster", f->level, f->text);
     }
-    snprintf(said, sizeof(said), "%d in %d topics: %d without a leader, %d under-replicated", all,
-             m->topics_n, offline, lagging);
-    finding(c, "partitions", "cluster", !offline && !lagging, said);
-    char waiting[WAITING_TEXT_MAX];
-    if (waiting_describe(m, waiting))
-        finding(c, "log directories", "cluster", false, waiting);
+    c->failures += k->verdict != CHECKUP_OK;
+}
+
+static void check_cluster(struct cli *c, const struct client_address *first)
+{
+    struct checkup k;
+    if (!health_check(c, true, &k))
+        return;
+    client_nodes_take(c->client, &k.metadata); // or it would ask a bootstrap broker, which may hang
+    for (int32_t i = 0; i < k.metadata.brokers_n; i++)
+        check_broker(c, &k.metadata, i, first);
+    check_health(c, &k);
+    doctor_checklist(c, &k);
 }
 
 int doctor(struct cli *c)
 {
-    struct look first = {0};
     const struct client_address *at = NULL;
     if (!cli_connect(c))
         return CLI_FAILED;
@@ -311,15 +289,15 @@ int doctor(struct cli *c)
                         l.resolved[0] ? l.error : "this machine cannot resolve the name");
         finding(c, "bootstrap address", where, l.answers, sbuf_cstr(&said));
         sbuf_free(&said);
-        if (l.answers && !at) {
-            first = l;
+        if (l.answers && !at)
             at = a;
-        }
     }
-    for (int32_t i = 0; at && i < first.m.brokers_n; i++)
-        check_broker(c, &first.m, i, at);
     if (at)
-        check_partitions(c, &first.m);
+        check_cluster(c, at);
     out_end(&c->out);
+    if (at)
+        out_say(&c->out,
+                "\nCheck the rest of the production checklist yourself: `sluice crash-check`, capacity, a "
+                "private metrics port,\nalerts, acks=all in producers, and a rehearsed recovery.\n");
     return cli_status(c);
 }

@@ -5,6 +5,7 @@
 #include "proto/gen/describe_configs_response.h"
 #include "proto/gen/keys.h"
 #include "tools/cli/commands/acl.h"
+#include "tools/cli/commands/health.h"
 #include "tools/cli/commands/registry.h"
 #include "tools/cli/commands/topic.h"
 
@@ -25,14 +26,6 @@ static const char *setting(struct cli *c, int32_t node, int8_t type, const char 
     return resp.results->configs_n && resp.results->configs->value.n > 0
                ? cli_text(c, resp.results->configs->value)
                : "";
-}
-
-static void report(struct cli *c, const char *topic, const char *result, const char *finding)
-{
-    out_text(&c->out, "schema registry");
-    out_text(&c->out, topic);
-    out_text(&c->out, result);
-    out_text(&c->out, finding);
 }
 
 static const char *text_of(struct cli *c, struct acl_text text)
@@ -80,7 +73,7 @@ static void check_writers(struct cli *c, int32_t node, const char *id, const cha
         sbuf_puts(
             &writers,
             " may write to this topic, and so change every schema. Only the registry's own user should");
-        report(c, topic, "warning", sbuf_cstr(&writers));
+        doctor_row(c, "schema registry", topic, CHECKUP_WARNING, sbuf_cstr(&writers));
     }
     sbuf_free(&writers);
 }
@@ -95,8 +88,8 @@ void registry_doctor(struct cli *c, int32_t node)
         return;
     const char *owned = setting(c, node, RESOURCE_TOPIC, topic, REGISTRY_TOPIC_KEY);
     if (owned && !*owned && *listener)
-        report(
-            c, topic, "warning",
+        doctor_row(
+            c, "schema registry", topic, CHECKUP_WARNING,
             "the registry is read-only, since another may write to its topic: see `sluice registry status`");
     if (*listener || (owned && *owned))
         check_writers(c, node, id, topic);

@@ -1,4 +1,4 @@
-// `sluice status`, `ready` and `top` report on the cluster as a whole.
+// `sluice ready` and `top` report on the cluster as a whole.
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -14,83 +14,6 @@
 #include "tools/cli/when.h"
 
 enum { TOP_ROWS = 30 };
-
-// ---- status -----------------------------------------------------------------------------------------------------------
-struct tally {
-    int32_t topics, partitions, offline, lagging; // lagging: with fewer replicas in sync than there are
-};
-
-static struct tally health_of(const struct kp_metadata_response *m)
-{
-    struct tally h = {.topics = m->topics_n};
-    for (int32_t t = 0; t < m->topics_n; t++) {
-        h.partitions += m->topics[t].partitions_n;
-        for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
-            h.offline += m->topics[t].partitions[i].leader_id < 0;
-            h.lagging += m->topics[t].partitions[i].isr_nodes_n < m->topics[t].partitions[i].replica_nodes_n;
-        }
-    }
-    return h;
-}
-
-static void print_brokers(struct cli *c, const struct kp_metadata_response *m)
-{
-    out_begin(&c->out, "broker address #leads #replicas controller");
-    for (int32_t b = 0; b < m->brokers_n; b++) {
-        int64_t leads = 0, replicas = 0;
-        struct sbuf at;
-        for (int32_t t = 0; t < m->topics_n; t++) {
-            for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
-                const struct kp_metadata_response_metadata_response_partition *p =
-                    &m->topics[t].partitions[i];
-                leads += p->leader_id == m->brokers[b].node_id;
-                for (int32_t k = 0; k < p->replica_nodes_n; k++)
-                    replicas += p->replica_nodes[k] == m->brokers[b].node_id;
-            }
-        }
-        sbuf_init(&at);
-        sbuf_append(&at, m->brokers[b].host.p, (size_t)SL_MAX(m->brokers[b].host.n, 0));
-        sbuf_printf(&at, ":%d", m->brokers[b].port);
-        out_int(&c->out, m->brokers[b].node_id);
-        out_text(&c->out, sbuf_cstr(&at));
-        out_int(&c->out, leads);
-        out_int(&c->out, replicas);
-        out_bool(&c->out, m->brokers[b].node_id == m->controller_id);
-        sbuf_free(&at);
-    }
-    out_end(&c->out);
-}
-
-int status_show(struct cli *c)
-{
-    struct kp_metadata_response m;
-    if (!topic_metadata(c, NULL, 0, &m))
-        return CLI_FAILED;
-    struct tally h = health_of(&m);
-    const char *id = cli_text(c, m.cluster_id);
-    if (c->out.form == OUT_TABLE) {
-        out_say(&c->out, "cluster %s: %s\n%d topic%s, %d partition%s", id ? id : "-",
-                h.offline   ? "some partitions are offline"
-                : h.lagging ? "some partitions are under-replicated"
-                            : "healthy",
-                h.topics, h.topics == 1 ? "" : "s", h.partitions, h.partitions == 1 ? "" : "s");
-        if (h.offline || h.lagging)
-            out_say(&c->out, ": %d offline, %d under-replicated", h.offline, h.lagging);
-        out_say(&c->out, "\n\n");
-        print_brokers(c, &m);
-    } else {
-        out_begin(&c->out, "cluster #brokers #controller #topics #partitions #offline #under_replicated");
-        out_text(&c->out, id);
-        out_int(&c->out, m.brokers_n);
-        out_int(&c->out, m.controller_id);
-        out_int(&c->out, h.topics);
-        out_int(&c->out, h.partitions);
-        out_int(&c->out, h.offline);
-        out_int(&c->out, h.lagging);
-        out_end(&c->out);
-    }
-    return h.offline || c->failures ? CLI_FAILED : CLI_OK;
-}
 
 // ---- ready --------------------------------------------------------------------------------------------------------------
 // What fails /readyz. A broker that cannot be asked, or denies the question, is taken to be healthy.

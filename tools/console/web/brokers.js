@@ -1,44 +1,29 @@
 // The brokers of the cluster, and its controllers.
-import { api, call, unlessRefused } from './api.js';
+import { api } from './api.js';
 import { badge, card, fill, h, link } from './dom.js';
 import { bytes, sum } from './format.js';
-import { health } from './overview.js';
+import { health, healthUnknown } from './overview.js';
 import { BROKER, settings } from './settings.js';
 import { Table, figure, words } from './table.js';
 
-/** @typedef {{replicaId: number, logEndOffset: number, lastFetchTimestamp: number}} Replica */
-
-/** Who holds the metadata log; nobody in a cluster with ZooKeeper. */
-async function quorum() {
-    const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
-    /** @type {{leaderId: number, highWatermark: number, currentVoters: Replica[], observers: Replica[]} | undefined} */
-    const q = (await call('DescribeQuorum', { topics }).catch(unlessRefused))?.topics[0].partitions[0];
-    if (!q) return [];
-    // A node with a new disk is listed for each of its directories. The one that has fetched last is in use.
-    const all = [...q.currentVoters, ...q.observers], votes = (/** @type {Replica} */ r) => q.currentVoters.some(v => v.replicaId === r.replicaId);
-    const nodes = [...new Set(all.map(r => r.replicaId))].map(id => all.filter(r => r.replicaId === id)
-        .reduce((a, b) => b.lastFetchTimestamp > a.lastFetchTimestamp ? b : a));
-    return nodes.map(r => ({
-        id: r.replicaId,
-        role: r.replicaId === q.leaderId ? 'active controller' : !q.observers.includes(r) ? 'voter' : votes(r) ? 'joining with a new disk' : 'observer',
-        end: r.logEndOffset < 0 ? null : r.logEndOffset,
-        behind: r.logEndOffset < 0 ? null : Math.max(0, q.highWatermark - r.logEndOffset),
-    }));
-}
+/** @type {Record<ClusterNode['state'], Tone>} */
+const TONES = { up: 'good', unknown: 'dim', behind: 'warn', silent: 'bad', fenced: 'bad', sick: 'bad' };
+/** @type {Column<ClusterNode>} */
+const STATE = { title: 'State', show: n => badge(TONES[n.state], n.state) };
 
 /** @returns {Page} */
 export function brokersPage() {
-    /** @type {Table<Partial<Broker> & {id: number}>} */
+    /** @type {Table<ClusterNode & {dirs?: Dir[]}>} */
     const brokers = new Table([
-        { title: 'Broker', order: b => b.id, show: b => b.host ? link('broker', `${b.id}`) : b.id },
-        { title: 'State', show: b => !b.host ? badge('bad', 'offline') : b.error ? badge('bad', 'no response') : badge('good', 'serving') },
-        words('Address', b => b.host ? `${b.host}:${b.port}` : '–'), words('Rack', b => b.rack || '–'),
-        figure('Leaders', b => b.leaders ?? null), figure('Replicas', b => b.replicas ?? null), figure('Out of sync', b => b.behind ?? null),
+        { title: 'Broker', order: b => b.id, show: b => b.dirs ? link('broker', `${b.id}`) : b.id }, STATE,
+        words('Address', b => b.address ?? '–'), words('Rack', b => b.rack ?? '–'), words('Version', b => b.version ?? '–'),
+        figure('Leaders', b => b.leaders), figure('Replicas', b => b.replicas), figure('Out of sync', b => b.behind),
         figure('On disk', b => b.dirs?.length ? sum(b.dirs.map(dir => dir.size)) : null, bytes),
     ]);
-    /** @type {Table<Awaited<ReturnType<typeof quorum>>[0]>} */
+    /** @type {Table<ClusterNode>} */
     const voters = new Table([
-        words('Node', r => `${r.id}`), words('Role', r => r.role), figure('Log end offset', r => r.end), figure('Lag', r => r.behind),
+        words('Node', n => `${n.id}`), words('Role', n => n.role ?? ''), STATE,
+        figure('Committed offset', n => n.end), figure('Lag', n => n.lag),
     ], { empty: 'Not reported by the cluster.' });
     const state = h('div', 'stack'), id = h('span', 'dim');
     return {
@@ -46,11 +31,11 @@ export function brokersPage() {
         actions: id,
         body: [state, card('', brokers.node), card('Metadata quorum', voters.node)],
         async refresh() {
-            const c = await api('cluster');
+            const c = await api('cluster').catch(healthUnknown(state));
             fill(id, 'Cluster ', h('code', '', c.id));
             fill(state, health(c));
-            brokers.set([...c.brokers, ...c.missing.map(id => ({ id }))].sort((a, b) => a.id - b.id));
-            voters.set(await quorum());
+            brokers.set(c.health.nodes.filter(n => n.broker).map(n => ({ ...n, dirs: c.brokers.find(b => b.id === n.id)?.dirs })));
+            voters.set(c.health.nodes.filter(n => n.role));
         },
     };
 }

@@ -1,7 +1,7 @@
 // The first page: is all well, and what goes on.
 import { api, session, unlessRefused } from './api.js';
 import { card, fill, h, notice, tiles } from './dom.js';
-import { byteRate, bytes, count, many, millis, nanos, short } from './format.js';
+import { byteRate, bytes, count, millis, nanos, short } from './format.js';
 import { groupTable, learnAges } from './groups.js';
 import { mirrorWarnings } from './mirrors.js';
 import { Plot, reach, reachChoice } from './plot.js';
@@ -9,36 +9,41 @@ import { untilFull } from './storage.js';
 import { Table } from './table.js';
 import { TOPIC_COLUMNS } from './topics.js';
 
-/** @param {NonNullable<Cluster['waiting']>} w */
-function waitsForDisk(w) {
-    const name = `${w.topic}-${w.partition}`;
-    return `${name} waits for a log directory on broker ${w.broker}${w.count > 1 ? ` (replicas that wait: ${w.count})` : ''}. `
-        + `To give that copy up, stop the broker and run "sluice log give-up METADATA_LOG_DIR ${name}".`;
+/** @type {Record<Verdict, Tone>} */
+const TONES = { healthy: 'good', degraded: 'warn', unknown: 'warn', unavailable: 'bad' };
+
+/** @param {string} text */
+const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
+/** @param {Cluster} c */
+function diskWarnings(c) {
+    return c.brokers.flatMap(b => b.dirs.flatMap(dir => {
+        const where = `${dir.path} of broker ${b.id}`, left = untilFull(c, dir);
+        if (dir.error) return `${where} is offline.`;
+        if (left !== null && left < 86400000) return `${where} will be full in ${millis(left)} at the current rate.`;
+        return dir.total && dir.usable !== null && dir.usable < dir.total / 20 ? `${where} has ${bytes(dir.usable)} left.` : [];
+    }));
 }
 
-/** The worst that there is to say, with its reasons.
+/** The verdict of `sluice status`, with its reasons and warnings.
  * @param {Cluster} c */
 export function health(c) {
-    const dirs = c.brokers.flatMap(b => b.dirs.map(dir => ({ ...dir, where: `${dir.path} of broker ${b.id}` })));
-    const grave = [
-        c.offline && `${many(c.offline, 'partition')} without a leader.`,
-        c.waiting && waitsForDisk(c.waiting),
-        ...dirs.map(dir => dir.error && `${dir.where} is offline.`),
-    ].filter(Boolean);
-    const reasons = [
-        ...grave,
-        ...c.missing.map(id => `Broker ${id} is offline.`),
-        ...c.brokers.map(b => b.error && `Broker ${b.id} does not respond (${b.error}).`),
-        c.under && `${many(c.under, 'under-replicated partition')}.`,
-        ...dirs.map(dir => {
-            const left = untilFull(c, dir);
-            if (left !== null && left < 86400000) return `${dir.where} will be full in ${millis(left)} at the current rate.`;
-            return dir.total && dir.usable !== null && dir.usable < dir.total / 20 && `${dir.where} has ${bytes(dir.usable)} left.`;
-        }),
-    ].filter(Boolean).join(' ');
-    if (reasons) return grave.length ? notice('bad', 'Partly unavailable.', reasons) : notice('warn', 'Needs attention.', reasons);
-    return notice('good', 'Healthy.', 'Every partition has a leader, and all replicas are in sync.');
+    const { verdict, findings } = c.health;
+    const reasons = findings.filter(f => f.level !== 'warning').map(f => sentence(f.text));
+    const warnings = [...findings.filter(f => f.level === 'warning').map(f => sentence(f.text)), ...diskWarnings(c)];
+    const lines = (/** @type {string[]} */ texts) => texts.length > 1 ? texts.map(text => h('div', '', text)) : texts[0];
+    return [
+        notice(TONES[verdict], sentence(verdict), lines(reasons) ?? 'All nodes are up, and all replicas are in sync.'),
+        warnings.length > 0 && notice('warn', 'Needs attention.', lines(warnings)),
+    ];
 }
+
+/** A handler for a failed refresh, after which the last verdict must not stay on the page.
+ * @param {HTMLElement} state */
+export const healthUnknown = state => (/** @type {unknown} */ error) => {
+    fill(state, notice('warn', 'Unknown.', 'The cluster could not be checked. The figures below may be out of date.'));
+    throw error;
+};
 
 function firstSteps() {
     return card('Start here', h('p', '', 'There are no topics yet. Create one on the Topics page, or from a terminal:'),
@@ -68,10 +73,12 @@ export function overviewPage() {
         body: [state, mirrors, figures, h('div', 'grid', [...ofCluster, ...ofBroker].map(plot => plot.node),
             card('Busiest topics', topics.node), card('Groups with the highest lag', groups.node))],
         async refresh() {
-            const [c, own] = await Promise.all([api('cluster', reach), session.inside ? api('broker', reach).catch(unlessRefused) : null]);
+            const [c, own] = await Promise.all([api('cluster', reach), session.inside ? api('broker', reach).catch(unlessRefused) : null])
+                .catch(healthUnknown(state));
+            const brokers = c.health.nodes.filter(n => n.broker), running = brokers.filter(n => !['fenced', 'silent'].includes(n.state));
             fill(state, health(c), !c.topics && firstSteps());
             fill(figures, tiles({
-                Brokers: c.missing.length ? `${c.brokers.length} of ${c.brokers.length + c.missing.length}` : c.brokers.length,
+                Brokers: running.length < brokers.length ? `${running.length} of ${brokers.length}` : brokers.length,
                 Topics: count(c.topics), Partitions: count(c.partitions), Groups: count(c.groups), 'On disk': bytes(c.size),
                 ...(own && { 'Connections to this broker': count(own.metrics.find(m => m.name === 'sluice_net_connections')?.value) }),
             }));

@@ -25,7 +25,15 @@ interface Broker {
     id: number; host: string; port: number; rack: string; leaders: number; replicas: number; behind: number;
     error: string | null; dirs: Dir[];
 }
+type Verdict = 'healthy' | 'degraded' | 'unknown' | 'unavailable';
+/** `role`, `end` and `lag` are about the metadata log. */
+interface ClusterNode {
+    id: number; broker: boolean; state: 'up' | 'unknown' | 'behind' | 'silent' | 'fenced' | 'sick'; address: string | null;
+    rack: string | null; version: string | null; role: string | null; end: Count; lag: Count; leaders: number; replicas: number;
+    behind: number;
+}
 interface Cluster {
+    health: { verdict: Verdict; findings: { level: Verdict | 'warning'; text: string }[]; nodes: ClusterNode[] };
     id: string; topics: number; partitions: number; offline: number; under: number; groups: number; lag: number; size: Count;
     rate: Count; busiest: Topic[]; behind: Group[]; brokers: Broker[]; missing: number[]; past: Past;
     waiting?: { count: number; topic: string; partition: number; broker: number };

@@ -1,0 +1,239 @@
+#include "net/checkup_report.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "engine/io/descriptors.h"
+#include "net/api/common.h"
+#include "proto/checkup.h"
+
+enum { ENTRIES_MAX = 64, FINDING_MAX = 1024, FILES_PER_REPLICA = 4, FILES_FOR_CONNECTIONS = 1024 };
+
+struct report {
+    struct req *r;
+    struct kp_describe_configs_response_describe_configs_result *out;
+};
+
+static struct report begin(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
+{
+    out->configs = req_alloc_array(r, ENTRIES_MAX, sizeof(*out->configs));
+    return (struct report){r, out};
+}
+
+// `level` is a KP_FINDING_, or empty for an entry that is no finding. A report that is full has enough to say.
+__attribute__((format(printf, 4, 5))) static void add(struct report rep, const char *level, const char *check,
+                                                      const char *fmt, ...)
+{
+    char text[FINDING_MAX];
+    va_list ap;
+    if (rep.out->configs_n == ENTRIES_MAX)
+        return;
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    struct kp_describe_configs_response_describe_configs_resource_result *e =
+        &rep.out->configs[rep.out->configs_n++];
+    kp_describe_configs_response_describe_configs_resource_result_init(e);
+    e->name = api_text(rep.r, "%s%s", level, check);
+    e->value = api_copy(rep.r, text);
+    e->read_only = true;
+}
+
+uint64_t report_metric(const struct net *n, enum metric_id id)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < n->cfg.metrics_n; i++)
+        sum += metric_get(&n->cfg.metrics[i], id);
+    return sum;
+}
+
+// ---- health -----------------------------------------------------------------------------------------------------------
+// Each is reported while its metric is not 0.
+static const struct {
+    enum metric_id metric;
+    const char *level, *check, *counted, *remedy;
+} FINDINGS[] = {
+    {METRIC_OFFLINE_DIRS, KP_FINDING_PROBLEM, "log directories", "offline log directories",
+     "Repair or replace the disk, and restart the broker"},
+    {METRIC_SEGMENTS_DAMAGED, KP_FINDING_WARNING, "damage", "damaged segments found since the start",
+     "The broker's log names them. Check the drive"},
+    {METRIC_TLS_REJECTED, KP_FINDING_WARNING, "certificates",
+     "listeners whose new key store or trust store was rejected",
+     "Correct the files before a restart, which would use them"},
+};
+
+void report_health(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
+{
+    struct report rep = begin(r, out);
+    add(rep, "", KP_VERSION, SLUICE_VERSION);
+    add(rep, "", KP_METADATA_END, "%" PRId64, net_image(r->net)->offset + 1);
+    for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {
+        uint64_t n = report_metric(r->net, FINDINGS[i].metric);
+        if (n)
+            add(rep, FINDINGS[i].level, FINDINGS[i].check, "%s: %" PRIu64 ". %s", FINDINGS[i].counted, n,
+                FINDINGS[i].remedy);
+    }
+}
+
+// ---- the checklist of docs/PRODUCTION.md ------------------------------------------------------------------------------
+static void warn_if(struct report rep, const char *check, bool so, const char *text)
+{
+    if (so)
+        add(rep, KP_FINDING_WARNING, check, "%s", text);
+}
+
+static void warn_of_topics(struct report rep, const char *check, bool (*matches)(const struct meta_topic *t),
+                           const char *which)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    const char *example = NULL;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < img->topics_n; i++) {
+        const struct meta_topic *t = img->topics[i];
+        if (t->internal || !matches(t))
+            continue;
+        count++;
+        if (!example && auth_sees(rep.r, ACL_DESCRIBE, ACL_TOPIC, api_topic_name(t)))
+            example = t->name;
+    }
+    if (count)
+        add(rep, KP_FINDING_WARNING, check, "topics %s: %u%s%s", which, count, example ? ", such as " : "",
+            example ? example : "");
+}
+
+static bool caches_writes(const struct meta_topic *t)
+{
+    return t->config->write_caching;
+}
+
+static bool elects_uncleanly(const struct meta_topic *t)
+{
+    return t->config->unclean_leader_election_enable;
+}
+
+static bool grows_forever(const struct meta_topic *t)
+{
+    const struct topic_config *c = t->config;
+    if (c->cleanup_policy & CFG_CLEANUP_COMPACT)
+        return false;
+    if (c->remote_storage_enable && (c->local_retention_ms >= 0 || c->local_retention_bytes >= 0))
+        return false;
+    return !(c->cleanup_policy & CFG_CLEANUP_DELETE) || (c->retention_ms < 0 && c->retention_bytes < 0);
+}
+
+static void check_durability(struct report rep, const char *check)
+{
+    warn_if(rep, check, report_metric(rep.r->net, METRIC_UNSYNCED_DIRS),
+            "a log directory ignores syncs, so a power failure can lose acknowledged records. The broker's "
+            "log names it at startup");
+    warn_of_topics(rep, check, caches_writes, "with write.caching=true, which acknowledge before the sync");
+    warn_of_topics(rep, check, elects_uncleanly,
+                   "with unclean.leader.election.enable=true, which can lose records");
+}
+
+static void check_settings(struct report rep, const char *check)
+{
+    const char *first = NULL, *notice;
+    uint32_t count = 0;
+    bool warning;
+    for (size_t i = 0; (notice = config_notice(rep.r->net->cfg.cfg, i, &warning)); i++)
+        if (warning && !count++)
+            first = notice;
+    if (first)
+        add(rep, KP_FINDING_WARNING, check, "warnings of `sluiced --print-config`: %u. The first is: %s",
+            count, first);
+}
+
+static void check_machine(struct report rep, const char *check)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    uint64_t files = FILES_FOR_CONNECTIONS;
+    for (uint32_t t = 0; t < img->topics_n; t++)
+        for (uint32_t i = 0; i < img->topics[t]->partitions_n; i++)
+            if (meta_role_of(&img->topics[t]->partitions[i], img->node_id) != META_ABSENT)
+                files += FILES_PER_REPLICA;
+    warn_if(rep, check, report_metric(rep.r->net, METRIC_IO_THREADS),
+            "io_uring is not in use, which costs CPU time. The broker's log has the reason at startup");
+    if (descriptors_limit() < files)
+        add(rep, KP_FINDING_WARNING, check,
+            "the limit of open files (ulimit -n) is %u: raise it to at least %" PRIu64, descriptors_limit(),
+            files);
+}
+
+static void check_listener(struct report rep, const char *check, const struct cfg_listener *l, bool anonymous)
+{
+    bool tls = l->protocol == CFG_SSL || l->protocol == CFG_SASL_SSL;
+    if (!tls || anonymous)
+        add(rep, KP_FINDING_WARNING, check, "listener %s has %s", l->name,
+            tls         ? "no authentication"
+            : anonymous ? "neither TLS nor authentication"
+                        : "no TLS");
+}
+
+static void check_security(struct report rep, const char *check)
+{
+    const struct config *cfg = net_config(rep.r->net);
+    const char *console = cfg_str(cfg, CFG_SLUICE_CONSOLE_ANONYMOUS);
+    size_t n;
+    const struct cfg_listener *l = cfg_listeners(cfg, &n);
+    for (size_t i = 0; i < n; i++)
+        if (!l[i].controller)
+            check_listener(rep, check, &l[i], cfg_admits_anonymous(cfg, &l[i]));
+    if (cfg_clustered(cfg) &&
+        !cfg_uses_zookeeper(cfg)) { // of dedicated controllers only the protocol is known
+        l = cfg_controller(cfg);
+        check_listener(rep, check, l,
+                       cfg_is_controller(cfg) ? cfg_admits_anonymous(cfg, l) : l->protocol == CFG_PLAINTEXT);
+    }
+    warn_if(rep, check, !auth_enabled(rep.r->net), "ACLs are off: set authorizer.class.name");
+    warn_if(rep, check, auth_enabled(rep.r->net) && cfg_bool(cfg, CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND),
+            "allow.everyone.if.no.acl.found=true opens every resource that has no ACL");
+    warn_if(rep, check,
+            *cfg_str(cfg, CFG_SLUICE_CONSOLE_LISTENER) &&
+                (!strcmp(console, "read") || !strcmp(console, "write")),
+            "the console needs no sign-in: set sluice.console.anonymous=none");
+}
+
+static void check_space(struct report rep, const char *check)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    bool limited = false;
+    for (uint32_t i = 0; i < img->quotas_n; i++)
+        limited |= img->quotas[i].set & (1u << META_QUOTA_PRODUCE);
+    warn_of_topics(rep, check, grows_forever, "without retention or compaction");
+    warn_if(rep, check, !limited,
+            "no quota limits producers: set producer_byte_rate with `sluice quota set`");
+}
+
+static void check_monitoring(struct report rep, const char *check)
+{
+    warn_if(rep, check, !report_metric(rep.r->net, METRIC_SCRAPES),
+            *cfg_str(net_config(rep.r->net), CFG_SLUICE_METRICS_LISTENER)
+                ? "nothing has scraped /metrics since the start"
+                : "there is no metrics endpoint: set sluice.metrics.listener");
+}
+
+void report_checklist(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
+{
+    static const struct {
+        const char *name, *passed;
+        void (*run)(struct report rep, const char *check);
+    } CHECKS[] = {
+        {"durability", "no disk is known to ignore syncs; write caching and unclean elections are off",
+         check_durability},
+        {"settings", "the configuration causes no warning", check_settings},
+        {"machine", "io_uring is in use, and the limit of open files suffices", check_machine},
+        {"disk space", "every topic has retention or compaction, and there is a quota for producers",
+         check_space},
+        {"monitoring", "/metrics has been scraped", check_monitoring},
+        {"security", "every listener has TLS and authentication, and ACLs are on", check_security},
+    };
+    struct report rep = begin(r, out);
+    for (size_t i = 0; i < SL_ARRAY_LEN(CHECKS); i++) {
+        int32_t before = out->configs_n;
+        CHECKS[i].run(rep, CHECKS[i].name);
+        if (out->configs_n == before)
+            add(rep, KP_FINDING_OK, CHECKS[i].name, "%s", CHECKS[i].passed);
+    }
+}

@@ -1,0 +1,16 @@
+// A broker's reports for `sluice status`, `cluster`, `may-stop`, `doctor` and the console: what only the
+// broker knows. proto/checkup.h has the protocol. These run on the request's reactor, with an image.
+#ifndef SLUICE_NET_CHECKUP_REPORT_H
+#define SLUICE_NET_CHECKUP_REPORT_H
+
+#include "net/net_private.h"
+#include "proto/gen/describe_configs_response.h"
+
+// Both fill the configs of `out`, from the request's arena. The caller has checked the permission.
+void report_health(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
+void report_checklist(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
+
+// A counter or gauge, summed over all reactors.
+uint64_t report_metric(const struct net *n, enum metric_id id);
+
+#endif

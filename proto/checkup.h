@@ -1,0 +1,25 @@
+// Sluice's tools learn what they need to judge a cluster's health through these names in ordinary requests.
+// No topic and no configuration key can have such a name, so Kafka and earlier releases ignore them, and
+// other clients never see the responses.
+#ifndef SLUICE_PROTO_CHECKUP_H
+#define SLUICE_PROTO_CHECKUP_H
+
+// As the only topic of a Metadata request, this asks for all topics or none. It needs Describe on the cluster, with which
+// DescribeLogDirs names all partitions too, or on every topic. Otherwise the response has one topic, of this name, with an error.
+#define KP_ALL_TOPICS "sluice:all"
+
+// As the first key of a resource in DescribeConfigs, these ask for a report instead of settings.
+// KP_HEALTH needs Describe on the cluster or on the topic. It returns a topic's min.insync.replicas, or a broker's KP_VERSION,
+// KP_METADATA_END and findings. KP_CHECKLIST needs DescribeConfigs on the cluster, and returns a broker's findings.
+#define KP_HEALTH    "sluice:health"
+#define KP_CHECKLIST "sluice:checklist"
+
+#define KP_VERSION      "version"
+#define KP_METADATA_END "metadata.end.offset"
+
+// A finding's name is one of these, followed by the name of the check. Its value is a sentence for the operator.
+#define KP_FINDING_OK      "ok:"
+#define KP_FINDING_WARNING "warning:"
+#define KP_FINDING_PROBLEM "problem:" // the cluster is degraded
+
+#endif

@@ -1,0 +1,244 @@
+// The verdicts of a checkup, against a model of drawn clusters in which a write can be tried.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "engine/base/must.h"
+#include "engine/base/rand.h"
+#include "tests/unit/base/sample.h"
+#include "tools/checkup/prober.h"
+
+enum { NODES = 6, PARTS = 4 };
+
+// Sets of nodes are bit masks. Each topic has one partition, whose number is the topic's.
+struct world {
+    unsigned brokers, voters, dead, fenced, full;
+    struct part {
+        unsigned replicas, isr;
+        int min_isr;
+        bool hidden, min_isr_hidden;
+    } parts[PARTS];
+    bool quorum_hidden, leader_lingers, restricted;
+};
+
+static int size(unsigned set)
+{
+    return __builtin_popcount(set);
+}
+
+static bool has_quorum(const struct world *w)
+{
+    return 2 * size(w->voters & ~w->dead) > size(w->voters);
+}
+
+static bool write_succeeds(const struct world *w, const struct part *p)
+{
+    return !(p->isr & (w->dead | w->full)) && size(p->isr) >= SL_MIN(p->min_isr, size(p->replicas));
+}
+
+// The controller, if there is one, fences the nodes.
+static void stop(struct world *w, unsigned nodes)
+{
+    w->dead |= nodes;
+    if (!has_quorum(w))
+        return;
+    w->fenced |= nodes;
+    for (int i = 0; i < PARTS; i++)
+        w->parts[i].isr &= ~nodes;
+}
+
+static unsigned some(struct sl_rand *r, unsigned of, unsigned percent)
+{
+    unsigned set = 0;
+    for (int i = 0; i < NODES; i++)
+        set |= (unsigned)sl_rand_chance(r, percent, 100) << i;
+    return set & of;
+}
+
+static struct world draw(uint64_t seed)
+{
+    struct sl_rand r;
+    struct world w = {0};
+    sl_rand_seed(&r, seed);
+    w.brokers = some(&r, ~0u, 80) | 1;
+    w.voters = some(&r, ~0u, 55) | 2;
+    w.full = some(&r, w.brokers, 2);
+    w.restricted = sl_rand_chance(&r, 1, 4);
+    w.quorum_hidden = w.restricted && sl_rand_chance(&r, 1, 3);
+    w.leader_lingers = sl_rand_chance(&r, 1, 2);
+    for (struct part *p = w.parts; p < w.parts + PARTS; p++) {
+        while (!p->replicas)
+            p->replicas = some(&r, w.brokers, 65);
+        p->isr = some(&r, p->replicas, 96);
+        p->isr &= p->isr & ~w.full ? ~w.full : -p->isr; // all but the last leave a full disk
+        p->min_isr = (int)sl_rand_range(&r, 1, 3);
+        p->hidden = w.restricted && sl_rand_chance(&r, 1, 6);
+        p->min_isr_hidden = w.restricted && sl_rand_chance(&r, 1, 3);
+    }
+    stop(&w, some(&r, w.brokers | w.voters, 10));
+    w.dead |= some(&r, w.brokers | w.voters, 3); // nobody has noticed yet
+    return w;
+}
+
+static int32_t *ids_of(struct arena *a, unsigned set, int32_t *n)
+{
+    int32_t *ids = must_array(a, NODES, sizeof(*ids));
+    for (; set; set &= set - 1)
+        ids[(*n)++] = __builtin_ctz(set);
+    return ids;
+}
+
+static struct checkup observe(const struct world *w, struct arena *a)
+{
+    struct checkup k = {.arena = a, .complete = true, .quorum.why = "no quorum"};
+    k.quorum.state = w->quorum_hidden                     ? QUORUM_UNKNOWN
+                     : has_quorum(w) || w->leader_lingers ? QUORUM_ACTIVE
+                                                          : QUORUM_LOST;
+    unsigned voters = k.quorum.state == QUORUM_ACTIVE ? w->voters : 0;
+    for (int id = NODES - 1; id >= 0; id--) {
+        unsigned bit = 1u << id;
+        if (!((w->brokers | voters) & bit))
+            continue;
+        *checkup_add_node(&k, id) =
+            (struct checkup_node){.id = id,
+                                  .broker = w->brokers & bit,
+                                  .fenced = w->brokers & w->fenced & bit,
+                                  .voter = voters & bit,
+                                  .silent = voters & w->dead & bit,
+                                  .no_response = w->brokers & w->dead & bit ? "dead" : NULL,
+                                  .sickness = w->full & ~w->dead & bit ? "full" : NULL};
+    }
+    k.metadata.topics = must_array(a, PARTS, sizeof(*k.metadata.topics));
+    k.min_isr = must_array(a, PARTS, sizeof(*k.min_isr));
+    for (int i = 0; i < PARTS; i++) {
+        const struct part *p = &w->parts[i];
+        k.complete &= !p->hidden;
+        if (p->hidden)
+            continue;
+        checkup_partition *seen = must_array(a, 1, sizeof(*seen));
+        seen->partition_index = i;
+        seen->leader_id = p->isr ? __builtin_ctz(p->isr) : -1;
+        seen->replica_nodes = ids_of(a, p->replicas, &seen->replica_nodes_n);
+        seen->isr_nodes = ids_of(a, p->isr, &seen->isr_nodes_n);
+        k.min_isr[k.metadata.topics_n] = p->min_isr_hidden ? 0 : p->min_isr;
+        k.metadata.topics[k.metadata.topics_n++] = (struct kp_metadata_response_metadata_response_topic){
+            .name = KP_STR_LIT("t"), .partitions = seen, .partitions_n = 1};
+    }
+    checkup_judge(&k);
+    return k;
+}
+
+static bool is_whole(const struct world *w)
+{
+    bool whole = !w->dead && !w->full;
+    for (int i = 0; i < PARTS; i++)
+        whole &= w->parts[i].isr == w->parts[i].replicas;
+    return whole;
+}
+
+// These return the property that does not hold, or NULL.
+static const char *check_verdict(const struct world *w, const struct checkup *k)
+{
+    bool writable = has_quorum(w) || w->quorum_hidden;
+    for (int i = 0; i < PARTS; i++)
+        writable &= write_succeeds(w, &w->parts[i]);
+    if (k->verdict == CHECKUP_OK && (!is_whole(w) || !k->complete || w->quorum_hidden))
+        return "only a whole cluster that was seen whole is healthy";
+    if (!writable && (k->writable || k->verdict < CHECKUP_UNKNOWN))
+        return "a write that fails is reported";
+    if (!w->restricted && (k->writable != writable || (k->verdict == CHECKUP_OK) != is_whole(w)))
+        return "an administrator gets no false alarm";
+    return k->verdict == CHECKUP_OK || k->findings ? NULL : "a verdict has a reason";
+}
+
+static const char *check_stop(const struct world *w, const struct checkup *k, int id)
+{
+    struct checkup_risk *risks;
+    struct world after = *w;
+    unsigned named = 0;
+    bool may = checkup_may_stop(k, id, &risks);
+    stop(&after, 1u << id);
+    for (; risks; risks = risks->next)
+        named |= risks->partition < 0 ? 0 : 1u << risks->partition;
+    if (!((w->brokers | w->voters) >> id & 1))
+        return may ? "a node that does not exist is refused" : NULL;
+    if (!may)
+        return is_whole(w) && !w->restricted ? "nothing blocks the upgrade of a whole cluster" : NULL;
+    if (!has_quorum(&after) && size(w->voters) > 2)
+        return "the quorum survives";
+    for (int i = 0; i < PARTS; i++) {
+        const struct part *p = &w->parts[i];
+        bool fails = !write_succeeds(&after, &after.parts[i]);
+        if (fails != (named >> i & 1) && (fails || !w->restricted))
+            return "exactly the partitions that refuse writes are named";
+        if (fails && has_quorum(&after) && write_succeeds(w, p) && size(p->replicas) > p->min_isr)
+            return "a partition that waiting can protect blocks";
+    }
+    return NULL;
+}
+
+static void test_drawn_clusters(void **state)
+{
+    unsigned verdicts[CHECKUP_UNAVAILABLE + 1] = {0};
+    for (unsigned seed = 1; seed <= sample_of(5000, 100000); seed++) {
+        struct arena a;
+        arena_init(&a, 0);
+        const struct world w = draw(seed);
+        const struct checkup k = observe(&w, &a);
+        const char *broken = check_verdict(&w, &k);
+        for (int id = 0; id < NODES && !broken; id++)
+            broken = check_stop(&w, &k, id);
+        verdicts[k.verdict]++;
+        arena_free(&a);
+        if (broken)
+            fail_msg("seed %u breaks: %s", seed, broken);
+    }
+    for (int level = 0; level <= CHECKUP_UNAVAILABLE; level++)
+        assert_true(level == CHECKUP_WARNING ? !verdicts[level] : verdicts[level] > 200);
+}
+
+// Node 2 joins with a new disk, node 3 has just done so, and the observer 4 has had two.
+static void test_node_with_several_disks(void **state)
+{
+#define MEMBER(id, end, at)                                                                                  \
+    {                                                                                                        \
+        .replica_id = (id), .log_end_offset = (end), .last_fetch_timestamp = (at),                           \
+        .last_caught_up_timestamp = (at)                                                                     \
+    }
+    struct kp_describe_quorum_response_replica_state voters[] = {MEMBER(1, 90, 9000), MEMBER(2, 40, 1000),
+                                                                 MEMBER(3, 90, 8900)};
+    struct kp_describe_quorum_response_replica_state observers[] = {MEMBER(2, 80, 8900), MEMBER(3, 30, 900),
+                                                                    MEMBER(4, 89, 8900), MEMBER(4, 20, 800)};
+    struct kp_describe_quorum_response_partition_data q = {.leader_id = 1,
+                                                           .high_watermark = 90,
+                                                           .current_voters = voters,
+                                                           .current_voters_n = 3,
+                                                           .observers = observers,
+                                                           .observers_n = 4};
+    struct kp_describe_quorum_response_topic_data topic = {.partitions = &q, .partitions_n = 1};
+    struct checkup_risk *risks;
+    struct arena a;
+    arena_init(&a, 0);
+    struct checkup k = {.arena = &a, .complete = true, .quorum.state = QUORUM_ACTIVE};
+    prober_take_quorum(&k, &(struct kp_describe_cluster_response){0},
+                       &(struct kp_describe_quorum_response){.topics = &topic, .topics_n = 1}, INT64_MIN);
+    checkup_judge(&k);
+    assert_int_equal(k.nodes_n, 4);
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(k.nodes[i].lag, ((int[]){0, 10, 0, 1})[i]);
+        assert_int_equal(k.nodes[i].voter, i < 3);
+        assert_int_equal(k.nodes[i].state, i == 1 ? NODE_BEHIND : NODE_UP);
+        assert_int_equal(checkup_may_stop(&k, i + 1, &risks), i == 1 || i == 3);
+    }
+    arena_free(&a);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_drawn_clusters),
+                                       cmocka_unit_test(test_node_with_several_disks)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

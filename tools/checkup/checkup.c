@@ -1,0 +1,367 @@
+#include "tools/checkup/checkup.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "engine/base/must.h"
+#include "engine/base/sort.h"
+
+enum { TEXT_MAX = 2048 };
+
+#define HIDDEN_TOPICS                                                                                        \
+    "ACLs may hide topics from this user, who needs Describe on the cluster, and with Kafka or Sluice "      \
+    "0.2.0 on all topics"
+#define UNKNOWN_MIN_ISR                                                                                      \
+    "min.insync.replicas could not be read; with Kafka or Sluice 0.2.0 that needs DescribeConfigs on the "   \
+    "topic"
+
+struct checkup_node *checkup_node(const struct checkup *k, int32_t id)
+{
+    uint32_t at = SL_LOWER_BOUND(uint32_t, i, k->nodes_n, k->nodes[i].id < id);
+    return at < k->nodes_n && k->nodes[at].id == id ? &k->nodes[at] : NULL;
+}
+
+struct checkup_node *checkup_add_node(struct checkup *k, int32_t id)
+{
+    struct checkup_node *n = checkup_node(k, id);
+    if (n)
+        return n;
+    if (k->nodes_n == k->nodes_cap) {
+        k->nodes_cap = 2 * k->nodes_cap + 4;
+        n = must_array(k->arena, k->nodes_cap, sizeof(*n));
+        k->nodes = k->nodes_n ? memcpy(n, k->nodes, k->nodes_n * sizeof(*n)) : n;
+    }
+    for (n = &k->nodes[k->nodes_n++]; n > k->nodes && n[-1].id > id; n--)
+        *n = n[-1];
+    *n = (struct checkup_node){.id = id, .lag = -1};
+    return n;
+}
+
+const char *checkup_text(const struct checkup *k, const char *fmt, ...)
+{
+    char text[TEXT_MAX];
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    return must_have(arena_strndup(k->arena, text, strlen(text)));
+}
+
+void checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t node, const char *check,
+                         const char *text)
+{
+    struct checkup_finding **at = &k->findings, *f = must_array(k->arena, 1, sizeof(*f));
+    while (*at && (*at)->level >= level)
+        at = &(*at)->next;
+    *f = (struct checkup_finding){level, node, check, text, *at};
+    *at = f;
+}
+
+const char *checkup_level_name(enum checkup_level level)
+{
+    static const char *const NAMES[] = {"healthy", "warning", "degraded", "unknown", "unavailable"};
+    return NAMES[level];
+}
+
+const char *checkup_state_name(enum checkup_state state)
+{
+    static const char *const NAMES[] = {"up", "unknown", "behind", "silent", "fenced", "sick"};
+    return NAMES[state];
+}
+
+// ---- partitions -------------------------------------------------------------------------------------------------------
+// What happens to a write with acks=all.
+enum outcome { WRITABLE, OFFLINE, BELOW_MIN_ISR, STALLED, DOUBTFUL };
+
+static bool among(const int32_t *ids, int32_t n, int32_t id)
+{
+    for (int32_t i = 0; i < n; i++)
+        if (ids[i] == id)
+            return true;
+    return false;
+}
+
+static bool serves(const struct checkup_node *n)
+{
+    return n && n->broker && !n->fenced && !n->no_response && !n->unready;
+}
+
+static bool replica_serves(const struct checkup *k, const checkup_partition *p, int32_t id)
+{
+    return serves(checkup_node(k, id)) && !among(p->offline_replicas, p->offline_replicas_n, id);
+}
+
+// A partition never waits for more replicas than it has. Without the setting, this assumes the worst.
+static int32_t replicas_needed(const checkup_partition *p, int32_t min_isr)
+{
+    return min_isr ? SL_MIN(min_isr, p->replica_nodes_n) : p->replica_nodes_n;
+}
+
+static enum outcome outcome_of(const struct checkup *k, const checkup_partition *p, int32_t min_isr)
+{
+    if (p->leader_id < 0)
+        return OFFLINE;
+    if (min_isr && p->isr_nodes_n < replicas_needed(p, min_isr))
+        return BELOW_MIN_ISR;
+    // The metadata names a dead broker until the controller has fenced it, which without a quorum is never.
+    if (!replica_serves(k, p, p->leader_id))
+        return STALLED;
+    for (int32_t i = 0; i < p->isr_nodes_n; i++)
+        if (!replica_serves(k, p, p->isr_nodes[i]))
+            return STALLED;
+    // Only the last in-sync replica stays on a full disk. Which of the broker's disks has it is not known here.
+    bool cannot_resign = p->isr_nodes_n == 1 && checkup_node(k, p->leader_id)->sickness;
+    return cannot_resign || p->isr_nodes_n < replicas_needed(p, min_isr) ? DOUBTFUL : WRITABLE;
+}
+
+static void count(struct checkup_tally *t, struct kp_str topic, const checkup_partition *p)
+{
+    if (t->count++)
+        return;
+    t->topic = topic;
+    t->partition = p->partition_index;
+}
+
+static void tally_partition(struct checkup *k, int32_t topic, const checkup_partition *p)
+{
+    struct checkup_tally *tallies[] = {[OFFLINE] = &k->offline,
+                                       [BELOW_MIN_ISR] = &k->below_min_isr,
+                                       [STALLED] = &k->stalled,
+                                       [DOUBTFUL] = &k->doubtful};
+    enum outcome outcome = outcome_of(k, p, k->min_isr[topic]);
+    k->partitions++;
+    if (outcome != WRITABLE)
+        count(tallies[outcome], k->metadata.topics[topic].name, p);
+    if (p->isr_nodes_n < p->replica_nodes_n)
+        count(&k->under_replicated, k->metadata.topics[topic].name, p);
+    for (int32_t i = 0; i < p->replica_nodes_n; i++) {
+        struct checkup_node *n = checkup_node(k, p->replica_nodes[i]);
+        SL_ASSERT(n);
+        n->replicas++;
+        n->leads += n->id == p->leader_id;
+        n->in_sync += among(p->isr_nodes, p->isr_nodes_n, n->id);
+    }
+}
+
+static const char *first_of(const struct checkup *k, const struct checkup_tally *t)
+{
+    return checkup_text(k, "%.*s-%d", t->topic.n, t->topic.p, t->partition);
+}
+
+static void report_tally(struct checkup *k, enum checkup_level level, const struct checkup_tally *t,
+                         const char *which)
+{
+    if (t->count)
+        checkup_add_finding(k, level, -1, "partitions",
+                            checkup_text(k, "%u partition%s %s (%s%s)", t->count, t->count == 1 ? "" : "s",
+                                         which, t->count == 1 ? "" : "such as ", first_of(k, t)));
+}
+
+// The running broker for whose log directory a partition without a leader waits, or -1.
+static int32_t awaited_broker(const struct checkup *k, const checkup_partition *p)
+{
+    for (int32_t i = 0; p->leader_id < 0 && i < p->offline_replicas_n; i++)
+        if (serves(checkup_node(k, p->offline_replicas[i])))
+            return p->offline_replicas[i];
+    return -1;
+}
+
+static void judge_partitions(struct checkup *k)
+{
+    struct checkup_tally waiting = {0};
+    int32_t awaited = -1;
+    for (int32_t t = 0; t < k->metadata.topics_n; t++) {
+        for (int32_t i = 0; i < k->metadata.topics[t].partitions_n; i++) {
+            const checkup_partition *p = &k->metadata.topics[t].partitions[i];
+            int32_t broker = awaited_broker(k, p);
+            tally_partition(k, t, p);
+            if (broker >= 0)
+                count(&waiting, k->metadata.topics[t].name, p);
+            if (awaited < 0)
+                awaited = broker;
+        }
+    }
+    report_tally(k, CHECKUP_UNAVAILABLE, &k->offline, "without a leader");
+    report_tally(k, CHECKUP_UNAVAILABLE, &k->below_min_isr, "below min.insync.replicas, refusing acks=all");
+    report_tally(k, CHECKUP_UNAVAILABLE, &k->stalled,
+                 "with a leader or in-sync replica that does not respond or is not ready");
+    report_tally(k, CHECKUP_UNKNOWN, &k->doubtful,
+                 "that may refuse writes: the only in-sync replica is sick, or " UNKNOWN_MIN_ISR);
+    report_tally(k, CHECKUP_DEGRADED, &k->under_replicated, "under-replicated");
+    if (!k->complete)
+        checkup_add_finding(k, CHECKUP_UNKNOWN, -1, "partitions", HIDDEN_TOPICS);
+    if (waiting.count)
+        checkup_add_finding(
+            k, CHECKUP_UNAVAILABLE, -1, "log directories",
+            checkup_text(k,
+                         "partition %s waits for a log directory on broker %d (partitions that wait: %u). "
+                         "Bring that disk back, or start the other replicas. To give the copy up, stop that "
+                         "broker and run `sluice log give-up METADATA_LOG_DIR %s`",
+                         first_of(k, &waiting), awaited, waiting.count, first_of(k, &waiting)));
+}
+
+// ---- nodes ------------------------------------------------------------------------------------------------------------
+// Sets the state, and returns its reason if that is a fault of the node.
+static const char *judge_node(const struct checkup *k, struct checkup_node *n)
+{
+    const struct {
+        bool holds;
+        enum checkup_state state;
+        const char *why;
+    } rules[] = {
+        {n->sickness, NODE_SICK, n->sickness},
+        {n->fenced || n->unready, NODE_FENCED, "it is stopped, starting, or does not reach the controller"},
+        {n->no_response, NODE_SILENT, n->no_response},
+        {n->silent, NODE_SILENT, "it does not fetch metadata from the active controller"},
+        {n->joining, NODE_BEHIND, "it is not a voter yet"},
+        {n->lagging, NODE_BEHIND, "it is catching up with the metadata log"},
+        {n->in_sync < n->replicas, NODE_BEHIND, "some of its replicas are not in sync"},
+        {n->broker && !k->complete, NODE_UNKNOWN, NULL},
+        {true, NODE_UP, NULL},
+    };
+    size_t i = 0;
+    while (!rules[i].holds)
+        i++;
+    n->state = rules[i].state;
+    return rules[i].why;
+}
+
+static void judge_quorum(struct checkup *k)
+{
+    uint32_t voters = 0, heard = 0;
+    for (uint32_t i = 0; i < k->nodes_n; i++) {
+        voters += k->nodes[i].voter;
+        heard += k->nodes[i].voter && !k->nodes[i].silent && !k->nodes[i].joining;
+    }
+    if (k->quorum.state == QUORUM_ACTIVE && voters && heard <= voters / 2) { // the leader has yet to notice
+        k->quorum.state = QUORUM_LOST;
+        k->quorum.leader = -1;
+        k->quorum.why = checkup_text(k, "the controller quorum is lost: %u of %u voters are missing",
+                                     voters - heard, voters);
+    }
+    if (k->quorum.state != QUORUM_ACTIVE)
+        checkup_add_finding(k, k->quorum.state == QUORUM_LOST ? CHECKUP_UNAVAILABLE : CHECKUP_UNKNOWN, -1,
+                            "quorum", k->quorum.why);
+}
+
+void checkup_judge(struct checkup *k)
+{
+    judge_quorum(k);
+    judge_partitions(k);
+    for (uint32_t i = 0; i < k->nodes_n; i++) {
+        struct checkup_node *n = &k->nodes[i];
+        const char *why = judge_node(k, n);
+        if (why && (n->broker || n->voter)) // a removed node is listed as an observer for a while
+            checkup_add_finding(
+                k, CHECKUP_DEGRADED, n->id, n->sickness ? "readiness" : "node",
+                checkup_text(k, "node %d is %s: %s", n->id, checkup_state_name(n->state), why));
+    }
+    k->verdict = k->findings && k->findings->level > CHECKUP_WARNING ? k->findings->level : CHECKUP_OK;
+    k->writable = k->verdict != CHECKUP_UNAVAILABLE && k->complete && !k->doubtful.count;
+}
+
+// ---- stopping a node --------------------------------------------------------------------------------------------------
+struct stop {
+    const struct checkup *k;
+    int32_t id;
+    bool ends_quorum, blocked;
+    struct checkup_risk **last;
+};
+
+static struct checkup_risk blocker(const char *why)
+{
+    return (struct checkup_risk){.blocks = true, .why = why};
+}
+
+static struct checkup_risk unavoidable(const char *why)
+{
+    return (struct checkup_risk){.why = why};
+}
+
+static const struct checkup_risk NO_RISK;
+
+static void add_risk(struct stop *s, struct kp_str topic, int32_t partition, struct checkup_risk risk)
+{
+    if (!risk.why)
+        return;
+    risk.topic = topic;
+    risk.partition = partition;
+    *s->last = must_array(s->k->arena, 1, sizeof(risk));
+    **s->last = risk;
+    s->last = &(*s->last)->next;
+    s->blocked |= risk.blocks;
+}
+
+static struct checkup_risk quorum_risk(struct stop *s)
+{
+    const struct checkup *k = s->k;
+    const struct checkup_node *self = checkup_node(k, s->id);
+    uint32_t voters = 0, left = 0;
+    if (k->quorum.state != QUORUM_ACTIVE)
+        return blocker(k->quorum.why);
+    if (!self)
+        return blocker("the cluster has no such node: `sluice cluster` lists the nodes");
+    for (const struct checkup_node *n = k->nodes; n < k->nodes + k->nodes_n; n++) {
+        voters += n->voter;
+        left +=
+            n->voter && n != self && !n->silent && !n->lagging && !n->joining && (!n->broker || serves(n));
+    }
+    if (!voters || left > voters / 2)
+        return NO_RISK;
+    s->ends_quorum = self->voter && voters < 3;
+    if (s->ends_quorum)
+        return unavoidable("with fewer than three voters, no controller is active while this one is stopped");
+    return blocker(checkup_text(k, "the controller quorum needs %u of its %u voters, and would have %u",
+                                voters / 2 + 1, voters, left));
+}
+
+static struct checkup_risk partition_risk(const struct stop *s, const checkup_partition *p, int32_t min_isr)
+{
+    const struct checkup *k = s->k;
+    bool in_sync = among(p->isr_nodes, p->isr_nodes_n, s->id), failing_over = false;
+    bool catching_up = among(p->replica_nodes, p->replica_nodes_n, s->id) && replica_serves(k, p, s->id);
+    enum outcome now = outcome_of(k, p, min_isr);
+    int32_t left = 0;
+    if (now == OFFLINE)
+        return unavoidable("it has no leader already");
+    if (!in_sync && now == WRITABLE)
+        return NO_RISK;
+    if (!in_sync && !catching_up)
+        return unavoidable("it may refuse writes already, whether or not this node stops");
+    if (p->replica_nodes_n == 1)
+        return unavoidable("it has no other replica");
+    if (!min_isr)
+        return blocker(UNKNOWN_MIN_ISR);
+    if (min_isr >= p->replica_nodes_n)
+        return unavoidable("min.insync.replicas requires all of its replicas");
+    for (int32_t i = 0; i < p->isr_nodes_n; i++) {
+        int32_t other = p->isr_nodes[i];
+        if (other != s->id && !replica_serves(k, p, other))
+            failing_over = true;
+        else if (other != s->id)
+            left += !checkup_node(k, other)->sickness;
+    }
+    if (left < min_isr)
+        return blocker("too few of its other replicas are in sync for min.insync.replicas");
+    if (failing_over)
+        return blocker("another in-sync replica does not respond, and has not been removed yet");
+    return s->ends_quorum
+               ? unavoidable("no controller may be left to remove this node from its in-sync replicas")
+               : NO_RISK;
+}
+
+bool checkup_may_stop(const struct checkup *k, int32_t id, struct checkup_risk **risks)
+{
+    struct stop s = {.k = k, .id = id, .last = risks};
+    *risks = NULL;
+    add_risk(&s, KP_STR_NULL, -1, quorum_risk(&s));
+    add_risk(&s, KP_STR_NULL, -1, k->complete ? NO_RISK : blocker(HIDDEN_TOPICS));
+    for (int32_t t = 0; t < k->metadata.topics_n; t++) {
+        for (int32_t i = 0; i < k->metadata.topics[t].partitions_n; i++) {
+            const checkup_partition *p = &k->metadata.topics[t].partitions[i];
+            add_risk(&s, k->metadata.topics[t].name, p->partition_index,
+                     partition_risk(&s, p, k->min_isr[t]));
+        }
+    }
+    return !s.blocked;
+}

@@ -1,0 +1,103 @@
+// A checkup is what one client could learn of a cluster at one moment, and the verdict on it. It serves
+// `sluice status`, `cluster`, `may-stop`, `doctor` and the console; docs/HEALTH.md has the rules.
+//
+// prober.h gathers the facts. The functions here are pure, and allocate from the checkup's arena.
+#ifndef SLUICE_TOOLS_CHECKUP_CHECKUP_H
+#define SLUICE_TOOLS_CHECKUP_CHECKUP_H
+
+#include "proto/gen/metadata_response.h"
+
+// In ascending order of severity. A warning leaves the cluster healthy.
+enum checkup_level { CHECKUP_OK, CHECKUP_WARNING, CHECKUP_DEGRADED, CHECKUP_UNKNOWN, CHECKUP_UNAVAILABLE };
+
+struct checkup_finding {
+    enum checkup_level level;
+    int32_t node; // -1: it is about the cluster
+    const char *check, *text;
+    struct checkup_finding *next;
+};
+
+enum checkup_state { NODE_UP, NODE_UNKNOWN, NODE_BEHIND, NODE_SILENT, NODE_FENCED, NODE_SICK };
+
+struct checkup_node {
+    int32_t id;
+    const char *address, *rack, *version; // NULL: not known
+    // From the metadata. A broker that has replicas and is not registered counts as fenced.
+    bool broker, fenced;
+    // From the active controller.
+    bool voter, observer;
+    bool silent, lagging; // it has not fetched the metadata log lately, or not up to its end
+    bool joining;         // it is to vote, and does not yet
+    int64_t lag;          // records of the metadata log; -1: not known
+    // From the broker itself.
+    const char *no_response; // the reason; NULL: it responds, or is no broker
+    const char *sickness;    // NULL: it reports none
+    bool unready;            // it fails /readyz
+    // From checkup_judge.
+    enum checkup_state state;
+    uint32_t leads, replicas, in_sync;
+};
+
+enum checkup_quorum {
+    QUORUM_UNKNOWN, // the user may not describe it
+    QUORUM_LOST,
+    QUORUM_ACTIVE, // without voters: Kafka with ZooKeeper
+};
+
+typedef struct kp_metadata_response_metadata_response_partition checkup_partition;
+
+// Partitions that have something in common, and the first of them.
+struct checkup_tally {
+    uint32_t count;
+    struct kp_str topic;
+    int32_t partition;
+};
+
+struct checkup {
+    struct arena *arena;
+    struct kp_metadata_response metadata; // of the broker that has the newest; topics by name
+    bool complete;                        // it is known to have every topic
+    int32_t *min_isr;                     // min.insync.replicas of each of its topics; 0: not known
+    struct checkup_node *nodes;           // by id; every replica's broker is among them
+    uint32_t nodes_n, nodes_cap;
+    struct {
+        enum checkup_quorum state;
+        const char *why;       // it is not active
+        int32_t leader, epoch; // leader -1: not known
+        int64_t end;           // the high watermark of the metadata log
+    } quorum;
+    struct checkup_finding *findings; // the most severe first
+
+    // From checkup_judge.
+    enum checkup_level verdict; // never CHECKUP_WARNING
+    bool writable;              // every partition is known to take acks=all, and the quorum is not lost
+    uint32_t partitions;
+    struct checkup_tally offline, under_replicated, below_min_isr, stalled, doubtful;
+};
+
+// NULL: there is none.
+struct checkup_node *checkup_node(const struct checkup *k, int32_t id);
+// Adds the node if it is new, which invalidates pointers to other nodes.
+struct checkup_node *checkup_add_node(struct checkup *k, int32_t id);
+__attribute__((format(printf, 2, 3))) const char *checkup_text(const struct checkup *k, const char *fmt, ...);
+// `check` and `text` must live as long as the arena.
+void checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t node, const char *check,
+                         const char *text);
+
+// Sets the verdict, the nodes' states and the tallies, and adds findings. Call it once.
+void checkup_judge(struct checkup *k);
+const char *checkup_level_name(enum checkup_level level);
+const char *checkup_state_name(enum checkup_state state);
+
+// Something that refuses writes, or may, if a node stops.
+struct checkup_risk {
+    struct kp_str topic; // null: it is about the cluster
+    int32_t partition;
+    bool blocks; // waiting or a repair can remove the risk, so the node should not stop yet
+    const char *why;
+    struct checkup_risk *next;
+};
+// Whether node `id` of a judged checkup may stop now: it exists, and none of the *risks blocks.
+bool checkup_may_stop(const struct checkup *k, int32_t id, struct checkup_risk **risks);
+
+#endif

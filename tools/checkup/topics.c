@@ -1,0 +1,168 @@
+// This file reads the partitions from one broker, and finds out whether ACLs hide any.
+#include "tools/checkup/prober_private.h"
+
+#include "engine/auth/acl.h"
+#include "engine/base/kerr.h"
+#include "engine/base/must.h"
+#include "engine/base/sort.h"
+#include "proto/checkup.h"
+#include "proto/gen/describe_acls_request.h"
+#include "proto/gen/describe_acls_response.h"
+#include "proto/gen/describe_configs_request.h"
+#include "proto/gen/describe_log_dirs_request.h"
+#include "proto/gen/describe_log_dirs_response.h"
+#include "proto/gen/metadata_request.h"
+
+enum { SLICE = 500 }; // topics of one DescribeConfigs
+
+#define MIN_ISR "min.insync.replicas"
+
+typedef struct kp_metadata_response_metadata_response_topic topic;
+
+static int by_name(const void *a, const void *b)
+{
+    return kp_str_cmp(((const topic *)a)->name, ((const topic *)b)->name);
+}
+
+// -1: there is none.
+static int32_t topic_index(const struct checkup *k, struct kp_str name)
+{
+    const struct kp_metadata_response *m = &k->metadata;
+    int32_t at = SL_LOWER_BOUND(int32_t, i, m->topics_n, kp_str_cmp(m->topics[i].name, name) < 0);
+    return at < m->topics_n && kp_str_eq(m->topics[at].name, name) ? at : -1;
+}
+
+// A null name asks for the topics that the user may describe.
+static int ask_metadata(struct contact *to, struct kp_str name, struct kp_metadata_response *m)
+{
+    struct kp_metadata_request_metadata_request_topic wanted = {.name = name};
+    const struct kp_metadata_request req = {.topics = &wanted, .topics_n = name.n < 0 ? -1 : 1};
+    return contact_ask(to, KEY_METADATA, &req, m);
+}
+
+// ---- hidden topics, where the broker does not say ---------------------------------------------------------------------
+static bool acls_are_off(struct contact *source)
+{
+    const struct kp_describe_acls_request req = {.resource_type_filter = ACL_TOPIC,
+                                                 .resource_name_filter = KP_STR_LIT(KP_ALL_TOPICS),
+                                                 .pattern_type_filter = ACL_LITERAL,
+                                                 .principal_filter = KP_STR_NULL,
+                                                 .host_filter = KP_STR_NULL,
+                                                 .operation = ACL_ANY,
+                                                 .permission_type = ACL_ANY};
+    struct kp_describe_acls_response resp;
+    return !contact_ask(source, KEY_DESCRIBE_ACLS, &req, &resp) && resp.error_code == KERR_SECURITY_DISABLED;
+}
+
+// A topic that the metadata lacks may also have just been created or deleted.
+static bool is_hidden(struct contact *to, struct kp_str name)
+{
+    struct kp_metadata_response m;
+    return topic_index(to->prober->k, name) < 0 && (ask_metadata(to, name, &m) || m.topics_n != 1 ||
+                                                    m.topics->error_code == KERR_TOPIC_AUTHORIZATION_FAILED);
+}
+
+// DescribeLogDirs names every topic on a broker, whatever the topics' ACLs are.
+static bool stores_no_hidden_topic(struct contact *to)
+{
+    struct kp_describe_log_dirs_response resp;
+    if (contact_ask(to, KEY_DESCRIBE_LOG_DIRS, &(struct kp_describe_log_dirs_request){.topics_n = -1}, &resp))
+        return false;
+    for (int32_t d = 0; d < resp.results_n; d++)
+        for (int32_t t = 0; t < resp.results[d].topics_n; t++)
+            if (is_hidden(to, resp.results[d].topics[t].name))
+                return false;
+    return resp.results_n > 0;
+}
+
+// `wildcard`: the user may describe a topic that no ACL names. That has to do for the topics of brokers that are down.
+static bool sees_all_topics(struct contact *source, bool wildcard)
+{
+    const struct checkup *k = source->prober->k;
+    bool all = k->quorum.state != QUORUM_UNKNOWN;
+    if (all && wildcard && acls_are_off(source))
+        return true;
+    for (uint32_t i = 0; i < k->nodes_n; i++)
+        all &= wildcard || (!k->nodes[i].fenced && !k->nodes[i].no_response);
+    for (struct contact *to = source->prober->contacts; all && to; to = to->next)
+        all = to->visit.error || !to->visit.listed || stores_no_hidden_topic(to);
+    return all;
+}
+
+// ---- min.insync.replicas ----------------------------------------------------------------------------------------------
+static bool needs_min_isr(const topic *t, bool thorough)
+{
+    for (int32_t i = 0; i < t->partitions_n; i++)
+        if (t->partitions[i].replica_nodes_n > (thorough ? 1 : t->partitions[i].isr_nodes_n))
+            return true;
+    return false;
+}
+
+static void take_min_isr(struct checkup *k,
+                         const struct kp_describe_configs_response_describe_configs_result *r)
+{
+    int32_t at = topic_index(k, r->resource_name);
+    for (int32_t i = 0; at >= 0 && i < r->configs_n; i++) {
+        struct kp_str value = r->configs[i].value;
+        if (value.n <= 0 || !kp_str_eq(r->configs[i].name, KP_STR_LIT(MIN_ISR)))
+            continue;
+        long n = strtol(checkup_text(k, "%.*s", value.n, value.p), NULL, 10);
+        k->min_isr[at] = n > 0 && n <= INT32_MAX ? (int32_t)n : 0;
+    }
+}
+
+static void ask_min_isr(struct contact *source, bool thorough)
+{
+    struct checkup *k = source->prober->k;
+    struct kp_str keys[] = {KP_STR_LIT(KP_HEALTH), KP_STR_LIT(MIN_ISR)};
+    struct kp_describe_configs_request req = {.resources =
+                                                  must_array(k->arena, SLICE, sizeof(*req.resources))};
+    k->min_isr = must_array(k->arena, (size_t)k->metadata.topics_n, sizeof(*k->min_isr));
+    for (int32_t t = 0; t < k->metadata.topics_n;) {
+        struct kp_describe_configs_response resp;
+        for (req.resources_n = 0; t < k->metadata.topics_n && req.resources_n < SLICE; t++)
+            if (needs_min_isr(&k->metadata.topics[t], thorough))
+                req.resources[req.resources_n++] =
+                    (struct kp_describe_configs_request_describe_configs_resource){
+                        RESOURCE_TOPIC, k->metadata.topics[t].name, keys, SL_ARRAY_LEN(keys)};
+        if (!req.resources_n || contact_ask(source, KEY_DESCRIBE_CONFIGS, &req, &resp))
+            return;
+        for (int32_t i = 0; i < resp.results_n; i++)
+            take_min_isr(k, &resp.results[i]);
+    }
+}
+
+static void add_unlisted_brokers(struct checkup *k, const topic *t)
+{
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        for (int32_t r = 0; r < t->partitions[i].replica_nodes_n; r++) {
+            struct checkup_node *n = checkup_add_node(k, t->partitions[i].replica_nodes[r]);
+            n->fenced |= !n->broker;
+            n->broker = true;
+        }
+    }
+}
+
+int prober_ask_topics(struct contact *source, bool thorough)
+{
+    struct checkup *k = source->prober->k;
+    struct kp_metadata_response *m = &k->metadata;
+    int rc = ask_metadata(source, KP_STR_LIT(KP_ALL_TOPICS), m);
+    if (rc)
+        return rc;
+    bool refused = m->topics_n == 1 && kp_str_eq(m->topics->name, KP_STR_LIT(KP_ALL_TOPICS));
+    bool wildcard = refused && m->topics->error_code != KERR_TOPIC_AUTHORIZATION_FAILED;
+    rc = refused ? ask_metadata(source, KP_STR_NULL, m) : 0;
+    if (rc)
+        return rc;
+    sl_sort(m->topics, (size_t)m->topics_n, sizeof(*m->topics), by_name);
+    for (int32_t t = 0; t < m->topics_n; t++) {
+        if (m->topics[t].name.n < 0)
+            return client_fail(source->client, -EBADMSG, "%s: a topic in the metadata has no name",
+                               source->address);
+        add_unlisted_brokers(k, &m->topics[t]);
+    }
+    k->complete = !refused || sees_all_topics(source, wildcard);
+    ask_min_isr(source, thorough);
+    return 0;
+}

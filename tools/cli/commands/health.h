@@ -1,0 +1,20 @@
+// What the commands that report on a cluster's health share. All need the command's fiber.
+#ifndef SLUICE_TOOLS_CLI_COMMANDS_HEALTH_H
+#define SLUICE_TOOLS_CLI_COMMANDS_HEALTH_H
+
+#include "tools/checkup/prober.h"
+#include "tools/cli/cli.h"
+
+// Takes one checkup, as prober_run, in the command's arena. False: the failure was reported.
+bool health_check(struct cli *c, bool thorough, struct checkup *k);
+
+// Prints a row of `sluice doctor`. A problem fails the command, and with --production all but CHECKUP_OK does.
+void doctor_row(struct cli *c, const char *check, const char *where, enum checkup_level level,
+                const char *text);
+// A broker's settings, or only `key`. NULL: it does not respond.
+const struct kp_describe_configs_response_describe_configs_result *
+doctor_describe(struct cli *c, int32_t node, const char *key);
+// Prints the rows of the production checklist, from a thorough checkup.
+void doctor_checklist(struct cli *c, const struct checkup *k);
+
+#endif
