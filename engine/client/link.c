@@ -514,6 +514,8 @@ static void connect_done(struct io_op *op, int32_t res)
         break_now(l, res < 0 ? res : -ECANCELED);
         return;
     }
+    if (l->keep_alive_ms)
+        io_keep_alive(reactor_io(l->r), l->sock, l->keep_alive_ms);
     maybe_met(l);
     send_more(l);
     receive_more(l);

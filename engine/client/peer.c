@@ -1,6 +1,7 @@
 #include "engine/client/peer.h"
 
 #include "engine/client/security.h"
+#include "engine/base/canary.h"
 #include "engine/base/kerr.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
@@ -8,13 +9,17 @@
 
 #include <stdio.h>
 
-enum { GREETING_VERSION = 3 }; // of ApiVersions: every release with KRaft has it
+enum { GREETING_VERSION = 3 };     // of ApiVersions: every release with KRaft has it
+enum { KEEP_ALIVE_MIN_MS = 2000 }; // the kernel probes at most once a second
 
 int peer_security_load(struct peer_security *s, const struct config *cfg, char *err, size_t cap)
 {
     *s = (struct peer_security){0};
     if (!cfg_clustered(cfg))
         return 0;
+    // Half a session leaves time to connect again before a broker is fenced, or its leader resigns.
+    s->keep_alive_ms =
+        (uint32_t)SL_MAX(cfg_int(cfg, CFG_BROKER_SESSION_TIMEOUT_MS) / 2, (int64_t)KEEP_ALIVE_MIN_MS);
     int rc = link_security_of_node(cfg, cfg_controller(cfg), &s->towards[PEER_CONTROLLER], err, cap);
     return rc || !cfg_inter_broker(cfg)
                ? rc
@@ -30,6 +35,7 @@ void peer_security_free(struct peer_security *s)
 void peer_secure(struct link *l, enum peer_kind kind)
 {
     const struct peer_security *s = reactor_group_security(reactor_get_group(l->r));
+    l->keep_alive_ms = s && !SL_CANARY(DEAD_LINK_KEPT) ? s->keep_alive_ms : 0;
     link_secure(l, s ? s->towards[kind] : NULL, NULL);
 }
 
@@ -68,6 +74,19 @@ static int greet(struct peer *p, uint32_t timeout_ms)
     return rc;
 }
 
+// The kernel repeats a SYN ever more rarely, so an old attempt would be slow to notice that the link has healed.
+struct connect_limit {
+    struct timer timer;
+    struct link *link;
+};
+
+static void connect_overdue(struct timer *t)
+{
+    struct link *l = SL_CONTAINER_OF(t, struct connect_limit, timer)->link;
+    if (l->connecting)
+        link_fail(l, -ETIMEDOUT);
+}
+
 static int dial(struct peer *p, const char *host, uint16_t port, uint32_t timeout_ms)
 {
     p->greeted = false;
@@ -77,7 +96,12 @@ static int dial(struct peer *p, const char *host, uint16_t port, uint32_t timeou
         return -ECANCELED;
     link_open(&p->link, p->r, p->client_id, host, port);
     peer_secure(&p->link, p->kind);
+    struct connect_limit limit = {.link = &p->link};
+    timer_init(&limit.timer, connect_overdue);
+    if (p->link.keep_alive_ms)
+        timer_set(p->r, &limit.timer, io_now_ns(reactor_io(p->r)) + p->link.keep_alive_ms * 1000000ull);
     int rc = greet(p, timeout_ms);
+    timer_cancel(p->r, &limit.timer);
     p->greeted = !rc;
     if (rc)
         peer_drop(p);

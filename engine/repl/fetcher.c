@@ -46,12 +46,14 @@ static void answered(struct link_call *c, int rc, const uint8_t *body, uint32_t 
 }
 
 // A request cannot be called back. Where one would keep a new partition's producers waiting, its connection is given up.
+// The kernel reports a dead link (peer.h). The timeout here is for a leader that sends nothing, however slow the link is.
 static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t version)
 {
     struct link *l = &f->peer.link;
     uint64_t sent = reactor_now(f->x->r), added = f->added_at, got = l->bytes_in;
     uint64_t expected = sent + (uint64_t)m->max_wait_ms * REPL_MS;
-    uint64_t deadline = expected + (uint64_t)SL_MAX(setting(f, CFG_REPLICA_SOCKET_TIMEOUT_MS), 1) * REPL_MS;
+    uint64_t timeout = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_SOCKET_TIMEOUT_MS), 1) * REPL_MS;
+    uint64_t deadline = expected + timeout, seen = got;
     f->result = 1;
     f->call = (struct link_call){.done = answered};
     link_encode(l, &f->call, &f->request, KEY_FETCH, version, m);
@@ -59,13 +61,17 @@ static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t
     reactor_count(f->x->r, METRIC_REPLICA_FETCHES, 1);
     while (f->result == 1) {
         uint64_t now = reactor_now(f->x->r);
+        if (l->bytes_in != seen && !SL_CANARY(SLOW_FETCH_DROPPED))
+            deadline = now + timeout;
+        seen = l->bytes_in;
         bool in_the_way =
             f->added_at != added && l->bytes_in == got && expected > now + BRIEF_WAIT_MS * REPL_MS;
         uint64_t until = in_the_way ? f->added_at + BACKOFF_FIRST_MS * REPL_MS : deadline;
         if (now >= until && !l->broken)
             link_fail(l, in_the_way ? -ECANCELED : -ETIMEDOUT);
         else
-            fiber_cond_wait(&f->changed, l->broken ? now + BRIEF_WAIT_MS * REPL_MS : until);
+            fiber_cond_wait(&f->changed,
+                            l->broken ? now + BRIEF_WAIT_MS * REPL_MS : SL_MIN(until, now + timeout / 8));
     }
     return f->result;
 }

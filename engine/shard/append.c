@@ -15,6 +15,7 @@
 #include "engine/base/crc32c.h"
 #include "engine/io/shortage.h"
 #include "engine/shard/prevalidated.h"
+#include "engine/shard/sequence_gaps.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -307,7 +308,12 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
             err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
         if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && resends_take(p, ap, &res->info))
             return;
-        if (overtakes_refused(p, &res->info, err)) {
+        enum gap_verdict gap =
+            err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER ? sequence_gaps_judge(p, &res->info) : GAP_NONE;
+        if (gap == GAP_ACCEPTED) // all checks but that of the sequence
+            err = producer_state_check(log_producers(p->log), &res->info,
+                                       &(struct producer_check){.origin = PRODUCER_FROM_COORDINATOR}, &dup);
+        if (gap == GAP_SUSPECTED || overtakes_refused(p, &res->info, err)) {
             append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, "an earlier batch has to be sent again first");
             return;
         }
@@ -606,6 +612,7 @@ static void note_refusal(struct part *p, const struct shard_append_part *ap)
     struct batch_info b;
     if (batch_parse(ap->records, ap->bytes, &b) || b.producer_id < 0 || b.base_sequence < 0)
         return;
+    sequence_gaps_forget(p, b.producer_id);
     const struct producer_entry *e = producer_state_find(log_producers(p->log), b.producer_id);
     if (!e || e->epoch != b.producer_epoch)
         refusals_note(&p->refusals, b.producer_id, b.producer_epoch, b.base_sequence);
@@ -745,6 +752,13 @@ void append_fail_all(struct part *p, int16_t error)
     }
 }
 
+// Clients retry the errors of a failed verification at the same broker, which is of no use if that does not lead any more.
+static int16_t withheld_error(const struct part *p, const struct shard_append_part *ap)
+{
+    bool deposed = p->replica && replica_check_append(p, ap->req) == KERR_NOT_LEADER_OR_FOLLOWER;
+    return deposed && !SL_CANARY(SUSPENDED_KEEPS_TXNS) ? KERR_NOT_LEADER_OR_FOLLOWER : ap->withheld;
+}
+
 static void append_one(struct shard *s, struct shard_append_part *ap)
 {
     struct part *p = shard_find(s, &ap->topic_id, ap->partition);
@@ -758,7 +772,7 @@ static void append_one(struct shard *s, struct shard_append_part *ap)
     if (!p || ap->withheld) {
         if (p && !SL_CANARY(TXN_REFUSAL_FORGOTTEN))
             note_refusal(p, ap);
-        append_finish(s, ap, p ? ap->withheld : shard_check_serves(s, NULL, -1, false), NULL);
+        append_finish(s, ap, p ? withheld_error(p, ap) : shard_check_serves(s, NULL, -1, false), NULL);
         return;
     }
     if (p->replica && p->replica->role == REPLICA_FOLLOWS) { // not behind what that waits for

@@ -1,4 +1,5 @@
 // This file changes a replica's role, and ends what belonged to the old one. See replica.h.
+#include "engine/shard/sequence_gaps.h"
 #include "engine/shard/shard_private.h"
 
 #include <stdlib.h>
@@ -131,6 +132,7 @@ static void end_role(struct part *p)
     follower_fail(p, 0);
     answer_all(p);
     refusals_free(&p->refusals);
+    sequence_gaps_free(p);
     watch_fire_part(p);
 }
 

@@ -6,6 +6,7 @@
 #include "engine/io/shortage.h"
 #include "engine/shard/pins.h"
 #include "engine/shard/fetch_cursor.h"
+#include "engine/shard/sequence_gaps.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -69,6 +70,7 @@ static void part_free(struct part *p)
     if (p->replica)
         replica_free(p);
     refusals_free(&p->refusals);
+    sequence_gaps_free(p);
     free(p->damage);
     tier_close(p->log);
     log_destroy(p->log);

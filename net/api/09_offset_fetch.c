@@ -1,5 +1,9 @@
 // OffsetFetch (key 9), versions 0-10: one group, from version 8 several; all topics when none are given; topics by id from
 // version 10. Version 0 reads from ZooKeeper, and gets UNSUPPORTED_VERSION as from Kafka 3.9 in KRaft mode.
+//
+// Unlike in Kafka, an offset beyond lost cached records is lowered (engine/coord/groups/cached_offsets.h).
+#include "engine/coord/groups/cached_offsets.h"
+#include "net/api/epoch_ends.h"
 #include "net/api/groups.h"
 #include "net/api/long_list.h"
 
@@ -21,6 +25,12 @@ struct state {
     const in_group *given;
     int16_t **errors; // of each group, as resolve returns them
     uint32_t n;
+    struct check { // of an offset in a topic with write caching
+        const struct cached_offset *offset;
+        uint32_t group;
+    } * checks;
+    struct shard_epoch_part *ends; // of each check
+    uint32_t checks_n;
 };
 
 // ---- questions ---------------------------------------------------------------------------------------------------------
@@ -112,7 +122,7 @@ static void group_fill(struct req *r, struct state *st, uint32_t i, out_group *o
         o->error_code = q->error;
         o->topics_n = 0;
     } else {
-        *o = *(const out_group *)q->out;
+        *o = ((const struct fetched_offsets *)q->out)->group;
         topics_fill(r, &st->given[i], st->errors[i], o);
     }
     o->group_id = q->group.n < 0 ? KP_STR_LIT("") : q->group;
@@ -169,7 +179,7 @@ static void add_group(struct req *r, struct long_list *l, uint32_t i)
     LONG_LIST_ADD(l, &one, offset_fetch_response);
 }
 
-static void answered(struct req *r)
+static void respond(struct req *r)
 {
     struct state *st = r->state;
     struct kp_offset_fetch_response out;
@@ -185,6 +195,70 @@ static void answered(struct req *r)
     else
         single_fill(r, &group, &out);
     REQ_RESPOND(r, &out, offset_fetch_response);
+}
+
+// ---- topics with write caching ---------------------------------------------------------------------------------------------
+static void apply_end(struct req *r, const struct check *c, const struct shard_epoch_part *end)
+{
+    const struct state *st = r->state;
+    out_part *p = c->offset->part;
+    if (!end->error) {
+        if (end->leader_epoch < end->current_leader_epoch && end->end_offset >= 0)
+            p->committed_offset = SL_MIN(p->committed_offset, end->end_offset);
+        return;
+    }
+    // Only tools ask for all topics. And a client that commits leader epochs checks its position when a leader is elected (KIP-320),
+    // so an offline partition need not keep it from its others.
+    if (st->given[c->group].topics_n < 0 ||
+        (end->error == KERR_LEADER_NOT_AVAILABLE && p->committed_leader_epoch >= 0))
+        return;
+    SL_LOG_EVERY(10000, SL_WARN, "net",
+                 "a group waits for the leader of a topic with write caching partition=%.*s-%d error=%s",
+                 c->offset->topic.n, c->offset->topic.p, p->partition_index, kerr_name(end->error));
+    groups_answer(r, c->group)->error = KERR_COORDINATOR_LOAD_IN_PROGRESS;
+}
+
+static void ends_found(struct req *r)
+{
+    const struct state *st = r->state;
+    for (uint32_t i = 0; i < st->checks_n; i++)
+        apply_end(r, &st->checks[i], &st->ends[i]);
+    req_attempt(r, respond, true);
+}
+
+static void add_check(struct req *r, uint32_t group, const struct cached_offset *c)
+{
+    struct state *st = r->state;
+    const struct meta_topic *t = api_topic(r, c->topic);
+    if (!t || (uint32_t)c->part->partition_index >= t->partitions_n)
+        return;
+    st->ends[st->checks_n] = (struct shard_epoch_part){
+        .topic_id = t->id, .partition = c->part->partition_index, .leader_epoch = c->epoch};
+    st->checks[st->checks_n++] = (struct check){c, group};
+}
+
+static const struct fetched_offsets *offsets_of(struct req *r, uint32_t group)
+{
+    static const struct fetched_offsets NONE;
+    return groups_answer(r, group)->error ? &NONE : groups_answer(r, group)->out;
+}
+
+static void answered(struct req *r)
+{
+    struct state *st = r->state;
+    size_t n = 0;
+    for (uint32_t i = 0; i < st->n; i++)
+        n += offsets_of(r, i)->cached_n;
+    if (!n) {
+        respond(r);
+        return;
+    }
+    st->checks = req_alloc_array(r, n, sizeof(*st->checks));
+    st->ends = req_alloc_array(r, n, sizeof(*st->ends));
+    for (uint32_t i = 0; i < st->n; i++)
+        for (const struct cached_offset *c = offsets_of(r, i)->cached; c; c = c->next)
+            add_check(r, i, c);
+    epoch_ends_ask(r, st->ends, st->checks_n, ends_found);
 }
 
 static void start(struct req *r)

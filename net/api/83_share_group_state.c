@@ -86,7 +86,10 @@ static void was_read(struct req *r)
 
 static void start_read(struct req *r)
 {
-    ASK(r, read_share_group_state, was_read, { s.leader_epoch = p->leader_epoch; });
+    ASK(r, read_share_group_state, was_read, {
+        s.leader_epoch = p->leader_epoch;
+        s.previous = ((struct share_previous){p->previous_epoch >= 0, p->previous_epoch, p->previous_end});
+    });
 }
 
 static void written(struct req *r)

@@ -8,6 +8,7 @@
 #include "net/cluster/cluster.h"
 
 #include "engine/base/hash.h"
+#include "engine/shard/health.h"
 #include "net/api/groups.h"
 #include "proto/gen/add_partitions_to_txn_response.h"
 #include "proto/gen/keys.h"
@@ -142,9 +143,11 @@ static void answered(struct peer_call *c)
     struct enlist *e = SL_CONTAINER_OF(c, struct enlist, call);
     struct net *n = e->r->net;
     bool adds = !e->request.transactions->verify_only;
-    if (!c->err && e->response.error_code)
-        SL_LOG_EVERY(10000, SL_WARN, "net", "broker %d does not respond to transaction verification: %s",
-                     c->node, kerr_name(e->response.error_code));
+    if ((c->err || e->response.error_code) && !n->stopping)
+        SL_LOG_EVERY(10000, SL_WARN, "net",
+                     "transaction verification failed coordinator=%d producer=%lld error=\"%s\"", c->node,
+                     (long long)e->request.transactions->producer_id,
+                     c->err ? link_strerror(c->err) : kerr_name(e->response.error_code));
     if (c->err || e->response.error_code || e->response.results_by_transaction_n != 1 ||
         sum_of_epochs(e) != e->epochs) {
         e->q->error = KERR_COORDINATOR_NOT_AVAILABLE;
@@ -173,6 +176,12 @@ bool enlist_elsewhere(struct req *r, struct coord_req *q, void (*done)(struct co
     int32_t leader = meta_find_topic_id(img, &q->topic_id)->partitions[q->partition].leader;
     if (leader == img->node_id)
         return false;
+    if (health_suspended(
+            r->net->cfg.health)) { // the write will be refused, so the client need not wait for a timeout
+        q->error = KERR_COORDINATOR_NOT_AVAILABLE;
+        done(q);
+        return true;
+    }
     struct enlist *e = req_alloc(r, sizeof(*e));
     *e = (struct enlist){.r = r, .q = q, .done = done};
     kp_add_partitions_to_txn_request_init(&e->request);

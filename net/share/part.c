@@ -17,6 +17,8 @@ struct share_store {
     struct list_node saving; // share_item.saving
     struct shard_offsets offsets;
     struct shard_offset_part offset[2];
+    struct shard_epochs epochs;
+    struct shard_epoch_part epoch;
     struct share_batch batches[];
 };
 
@@ -179,6 +181,48 @@ static void state_read(struct share_call *c)
     store_end(p);
 }
 
+static void read_state(struct share_store *st)
+{
+    if (st->stale || st->part->group->net->stopping) {
+        store_end(st->part);
+        return;
+    }
+    st->ask.api = KEY_READ_SHARE_GROUP_STATE;
+    st->call.done = state_read;
+    share_call_send(st->part->group->net, &st->call);
+}
+
+static void previous_end_found(struct call *c)
+{
+    struct share_store *st = SL_CONTAINER_OF(c, struct share_store, call.call);
+    st->ask.in.previous.end = st->epoch.end_offset;
+    read_state(st);
+}
+
+// The coordinator needs to know where the leader epoch of the stored state ends: cached records may have been lost there.
+static void summary_read(struct share_call *c)
+{
+    struct share_store *st = c->owner;
+    struct share_part *p = st->part;
+    if (st->stale || st->ask.error) {
+        state_read(c);
+        return;
+    }
+    st->ask.in.previous =
+        (struct share_previous){.given = true, .epoch = st->ask.out.leader_epoch, .end = -1};
+    if (st->ask.out.leader_epoch >= p->leader_epoch) {
+        read_state(st);
+        return;
+    }
+    st->epoch = (struct shard_epoch_part){.topic_id = p->key.id,
+                                          .partition = p->key.partition,
+                                          .current_leader_epoch = p->leader_epoch,
+                                          .leader_epoch = st->ask.out.leader_epoch};
+    st->epochs = (struct shard_epochs){.parts = &st->epoch, .n = 1};
+    call_begin(&st->call.call, p->group->net, p->shard_reactor, SHARD_EPOCH_END, &st->epochs,
+               previous_end_found);
+}
+
 // ---- what others ask of it -------------------------------------------------------------------------------------------
 int16_t share_part_check(struct share_part *p)
 {
@@ -248,7 +292,7 @@ static void load_or_write(struct share_part *p, uint64_t now)
     } else if (p->phase == SHARE_UNLOADED && p->wanted && !list_empty(&p->links)) {
         p->phase = SHARE_LOADING;
         p->wanted = false;
-        share_call_send(p->group->net, &store_new(p, KEY_READ_SHARE_GROUP_STATE, state_read)->call);
+        share_call_send(p->group->net, &store_new(p, KEY_READ_SHARE_GROUP_STATE_SUMMARY, summary_read)->call);
     }
 }
 

@@ -3,15 +3,17 @@
 
 #include "engine/base/canary.h"
 
-static bool fill(const struct meta_topic *t, struct coord_topic *out)
+static bool fill(const struct meta_image *img, const struct meta_topic *t, struct coord_topic *out)
 {
     if (!t)
         return false;
-    *out = (struct coord_topic){.id = t->id,
-                                .name = t->name,
-                                .name_len = t->name_len,
-                                .partitions = (int32_t)t->partitions_n,
-                                .max_message_bytes = (uint32_t)t->config->max_message_bytes};
+    *out =
+        (struct coord_topic){.id = t->id,
+                             .name = t->name,
+                             .name_len = t->name_len,
+                             .partitions = (int32_t)t->partitions_n,
+                             .max_message_bytes = (uint32_t)t->config->max_message_bytes,
+                             .caches_writes = t->config->write_caching && meta_caches_writes(img->config, t)};
     return true;
 }
 
@@ -26,19 +28,19 @@ static uint64_t version(struct reactor *r)
 static bool by_name(struct reactor *r, const char *name, size_t len, struct coord_topic *out)
 {
     const struct meta_image *img = meta_image_get(r);
-    return img && fill(meta_find_topic(img, name, len), out);
+    return img && fill(img, meta_find_topic(img, name, len), out);
 }
 
 static bool by_id(struct reactor *r, const struct sl_uuid *id, struct coord_topic *out)
 {
     const struct meta_image *img = meta_image_get(r);
-    return img && fill(meta_find_topic_id(img, id), out);
+    return img && fill(img, meta_find_topic_id(img, id), out);
 }
 
 static bool at(struct reactor *r, uint32_t i, struct coord_topic *out)
 {
     const struct meta_image *img = meta_image_get(r);
-    return img && i < img->topics_n && fill(img->topics[i], out);
+    return img && i < img->topics_n && fill(img, img->topics[i], out);
 }
 
 static bool may_describe(struct reactor *r, const struct acl_who *who, const struct coord_topic *t)

@@ -2,6 +2,7 @@
 #include "engine/coord/groups/group.h"
 
 #include "engine/base/canary.h"
+#include "engine/coord/groups/cached_offsets.h"
 #include "engine/log/format/textfiles.h"
 #include "proto/gen/offset_commit_key.h"
 #include "proto/gen/offset_commit_request.h"
@@ -60,16 +61,26 @@ static struct group *commit_group(struct groups *gs, struct coord_req *q, const 
     return NULL;
 }
 
-static struct offset_value value_of(const struct groups *gs, const struct kp_offset_commit_request *m,
+static struct offset_value value_of(const struct groups *gs, const struct group *g, const struct coord_req *q,
                                     const commit_topic *t, const commit_part *p)
 {
-    return (struct offset_value){
+    const struct kp_offset_commit_request *m = q->in;
+    int32_t epoch = coord_caching_epoch(gs->env->topics, gs->env->r, &t->topic_id, p->partition_index);
+    struct offset_value v = {
         .offset = p->committed_offset,
         .commit_ms = p->commit_timestamp > 0 ? p->commit_timestamp : gs->x->wall_ms, // version 1 may give it
         .expire_ms = m->retention_time_ms == -1 ? -1 : gs->x->wall_ms + m->retention_time_ms,
         .leader_epoch = p->committed_leader_epoch,
         .topic_id = t->topic_id,
+        .cached_epoch = -1,
+        .commit_epoch = -1,
     };
+    if (epoch >= 0) {
+        const struct offset_part *before = offsets_find(&g->offsets, t->name, p->partition_index);
+        cached_offset_stamp(&v, before && before->set ? &before->v : NULL, epoch,
+                            m->generation_id_or_member_epoch >= 0 && !q->txn);
+    }
+    return v;
 }
 
 static int emit_commit(struct groups *gs, struct group *g, struct kp_str topic, int32_t partition,
@@ -80,6 +91,7 @@ static int emit_commit(struct groups *gs, struct group *g, struct kp_str topic, 
     kp_offset_commit_value_init(&value);
     value.offset = v->offset;
     value.leader_epoch = v->leader_epoch;
+    value.cached_epoch = v->cached_epoch;
     value.metadata = metadata.n < 0 ? KP_STR_LIT("") : metadata;
     value.commit_timestamp = v->commit_ms;
     value.expire_timestamp = v->expire_ms;
@@ -121,7 +133,7 @@ static int16_t commit_topics(struct groups *gs, struct group *g, struct coord_re
                 group_rules(g)->check_commit_part(gs, g, c, &t->topic_id, t->name, p->partition_index);
             if (e)
                 return e;
-            struct offset_value v = value_of(gs, m, t, p);
+            struct offset_value v = value_of(gs, g, q, t, p);
             if (emit_commit(gs, g, t->name, p->partition_index, &v, p->committed_metadata))
                 return KERR_UNKNOWN_SERVER_ERROR;
         }
@@ -140,7 +152,7 @@ static void commit_apply(struct groups *gs, struct group *g, const struct coord_
             const commit_part *p = &m->topics[i].partitions[k];
             if (out->topics[i].partitions[k].error_code)
                 continue;
-            struct offset_value v = value_of(gs, m, &m->topics[i], p);
+            struct offset_value v = value_of(gs, g, q, &m->topics[i], p);
             offsets_put(gs, g, m->topics[i].name, p->partition_index, pid, epoch, &v, p->committed_metadata);
         }
 }
@@ -192,7 +204,17 @@ void groups_end_txn(struct groups *gs, struct coord_req *q)
 }
 
 // ---- fetch -----------------------------------------------------------------------------------------------------------------
-static void fetched(struct coord_req *q, fetched_part *o, int32_t partition, const struct offset_part *p)
+static void note_cached(struct coord_req *q, struct kp_str topic, fetched_part *o, int32_t epoch)
+{
+    struct fetched_offsets *out = q->out;
+    struct cached_offset *c = req_zalloc(q, sizeof(*c));
+    *c = (struct cached_offset){.next = out->cached, .topic = topic, .part = o, .epoch = epoch};
+    out->cached = c;
+    out->cached_n++;
+}
+
+static void fetched(struct coord_req *q, struct kp_str topic, fetched_part *o, int32_t partition,
+                    const struct offset_part *p)
 {
     *o = (fetched_part){.partition_index = partition,
                         .committed_offset = -1,
@@ -204,6 +226,8 @@ static void fetched(struct coord_req *q, fetched_part *o, int32_t partition, con
         o->committed_offset = p->v.offset;
         o->committed_leader_epoch = p->v.leader_epoch;
         o->metadata = req_str(q, (struct kp_str){p->v.metadata, (int32_t)p->v.metadata_len});
+        if (p->v.cached_epoch >= 0 && !SL_CANARY(OFFSET_BEYOND_LOSS))
+            note_cached(q, topic, o, p->v.cached_epoch);
     }
 }
 
@@ -221,7 +245,8 @@ static void fetch_asked(struct coord_req *q, const struct group *g, const fetch_
         bool possible = g && t->name.n <= TEXT_TOPIC_MAX; // a longer name is not hashed for each partition
         for (int32_t k = 0; k < o->partitions_n; k++) {
             int32_t part = t->partition_indexes[k];
-            fetched(q, &o->partitions[k], part, possible ? offsets_find(&g->offsets, t->name, part) : NULL);
+            fetched(q, o->name, &o->partitions[k], part,
+                    possible ? offsets_find(&g->offsets, t->name, part) : NULL);
         }
     }
 }
@@ -237,7 +262,7 @@ static void fetch_all(struct coord_req *q, const struct group *g, fetched_group 
         o->partitions = req_zalloc(q, t->n * sizeof(*o->partitions));
         for (uint32_t i = 0; i < t->n; i++)
             if (t->parts[i].set)
-                fetched(q, &o->partitions[o->partitions_n++], t->parts[i].partition, &t->parts[i]);
+                fetched(q, o->name, &o->partitions[o->partitions_n++], t->parts[i].partition, &t->parts[i]);
         out->topics_n += o->partitions_n > 0;
     }
 }
@@ -255,14 +280,15 @@ void groups_fetch(struct groups *gs, struct coord_req *q)
         coord_answer_error(gs->x, q, e);
         return;
     }
-    fetched_group *out = req_zalloc(q, sizeof(*out));
+    struct fetched_offsets *all = req_zalloc(q, sizeof(*all));
+    fetched_group *out = &all->group;
+    q->out = all;
     kp_offset_fetch_response_offset_fetch_response_group_init(out);
     out->group_id = q->group;
     if (in->topics_n >= 0)
         fetch_asked(q, g, in, out);
     else if (g)
         fetch_all(q, g, out);
-    q->out = out;
     coord_answer(gs->x, q);
 }
 

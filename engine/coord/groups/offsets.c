@@ -414,6 +414,8 @@ int offset_replay(struct groups *gs, const struct coord_record *r)
                              .commit_ms = value.commit_timestamp,
                              .expire_ms = value.expire_timestamp,
                              .leader_epoch = value.leader_epoch,
+                             .cached_epoch = value.cached_epoch,
+                             .commit_epoch = value.cached_epoch,
                              .topic_id = value.topic_id};
     offsets_put(gs, groups_make(gs, key.group), key.topic, key.partition, r->producer_id, r->producer_epoch,
                 &v, value.metadata);

@@ -120,6 +120,7 @@ static int replay_snapshot(struct states *ss, struct entry *e, struct kp_bytes b
     e->s.leader_epoch = SL_MAX(e->s.leader_epoch, v.leader_epoch);
     e->s.start = v.start_offset;
     e->s.complete = v.delivery_complete_count;
+    e->s.cached = v.cached;
     SHARE_BATCHES_COPY(&ss->scratch, batches, v.state_batches, v.state_batches_n);
     add_batches(ss, e, batches, v.state_batches_n);
     return 0;
@@ -137,6 +138,7 @@ static int replay_update(struct states *ss, struct entry *e, struct kp_bytes b)
     e->s.leader_epoch = SL_MAX(e->s.leader_epoch, v.leader_epoch);
     e->s.start = SL_MAX(e->s.start, v.start_offset);
     e->s.complete = v.delivery_complete_count;
+    e->s.cached = v.cached;
     SHARE_BATCHES_COPY(&ss->scratch, batches, v.state_batches, v.state_batches_n);
     add_batches(ss, e, batches, v.state_batches_n);
     return 0;
@@ -164,6 +166,11 @@ static int on_replay(void *co, const struct coord_record *r)
 }
 
 // ---- records ---------------------------------------------------------------------------------------------------------
+static int32_t caching_epoch(const struct states *ss, const struct share_state *s)
+{
+    return coord_caching_epoch(ss->env->topics, ss->env->r, &s->topic, s->partition);
+}
+
 // Emits a record and replays it. False: it fits into no batch, and nothing has changed.
 static bool record(struct states *ss, struct entry *e, int16_t type, const void *value)
 {
@@ -184,7 +191,8 @@ static bool record_snapshot(struct states *ss, struct entry *e, const struct sha
     struct kp_share_snapshot_value v = {
         .snapshot_epoch = e->created_ms && e->snapshot_epoch < INT32_MAX ? e->snapshot_epoch + 1 : 0,
         .state_epoch = s->state_epoch,
-        .leader_epoch = e->s.leader_epoch,
+        .leader_epoch = SL_MAX(e->s.leader_epoch, s->leader_epoch),
+        .cached = s->cached,
         .start_offset = s->start,
         .delivery_complete_count = s->complete,
         .create_timestamp = ss->x->wall_ms,
@@ -198,8 +206,10 @@ static bool record_snapshot(struct states *ss, struct entry *e, const struct sha
 static int16_t record_update(struct states *ss, struct entry *e, const struct share_state *s)
 {
     bool late = s->start >= 0 && s->start < e->s.start;
+    bool was_cached = e->s.cached && s->leader_epoch <= e->s.leader_epoch;
     struct kp_share_update_value v = {.snapshot_epoch = e->snapshot_epoch,
                                       .leader_epoch = SL_MAX(e->s.leader_epoch, s->leader_epoch),
+                                      .cached = was_cached || caching_epoch(ss, &e->s) >= 0,
                                       .start_offset = SL_MAX(e->s.start, s->start),
                                       .delivery_complete_count = late ? e->s.complete : s->complete,
                                       .state_batches_n = (int32_t)s->batches_n};
@@ -239,12 +249,47 @@ static int16_t initialize(struct states *ss, struct coord_req *q, struct entry *
         return KERR_COORDINATOR_NOT_AVAILABLE;
     s.complete = s.start < 0 ? -1 : 0;
     s.batches_n = 0;
+    s.leader_epoch =
+        caching_epoch(ss, &s); // the start is an offset of this epoch, not of the last one with a consumer
+    s.cached = s.leader_epoch >= 0;
     e = find(ss, q->group, &s.topic, s.partition, true);
     if (record_snapshot(ss, e, &s))
         return KERR_NONE;
     if (fresh)
         forget(ss, e);
     return KERR_UNKNOWN_SERVER_ERROR;
+}
+
+// New records have the offsets of lost ones, and must not inherit their state. This comes before the stored leader epoch rises,
+// so it is done again if a crash intervenes.
+static int16_t drop_lost(struct states *ss, struct entry *e, const struct share_previous *previous)
+{
+    if (!e->s.cached || !previous->given || SL_CANARY(SHARE_BEYOND_LOSS))
+        return KERR_NONE;
+    if (previous->epoch != e->s.leader_epoch || previous->end < 0)
+        return KERR_FENCED_LEADER_EPOCH; // the leader starts over
+    struct share_state s = e->s;
+    int64_t end = previous->end;
+    if (s.start <= end && (!s.batches_n || s.batches[s.batches_n - 1].last_offset < end))
+        return KERR_NONE;
+    while (s.batches_n && s.batches[s.batches_n - 1].first_offset >= end)
+        s.batches_n--;
+    SHARE_BATCHES_COPY(&ss->scratch, s.batches, e->s.batches, s.batches_n);
+    int64_t complete = 0;
+    for (struct share_batch *b = s.batches; b < s.batches + s.batches_n; b++) {
+        b->last_offset = SL_MIN(b->last_offset, end - 1);
+        complete += b->delivery_state >= SHARE_ACKNOWLEDGED ? b->last_offset - b->first_offset + 1 : 0;
+    }
+    s.complete = (int32_t)SL_MIN(complete, (int64_t)INT32_MAX);
+    s.start = SL_MIN(s.start, end);
+    return record_snapshot(ss, e, &s) ? KERR_NONE : KERR_UNKNOWN_SERVER_ERROR;
+}
+
+static int16_t change_leader(struct states *ss, struct entry *e, const struct share_state *in)
+{
+    int16_t error = drop_lost(ss, e, &in->previous);
+    struct share_state fence = {.leader_epoch = in->leader_epoch, .complete = e->s.complete, .start = -1};
+    return error ? error : record_update(ss, e, &fence);
 }
 
 static int16_t read_or_write(struct states *ss, struct coord_req *q, struct entry *e)
@@ -260,8 +305,7 @@ static int16_t read_or_write(struct states *ss, struct coord_req *q, struct entr
         return KERR_FENCED_LEADER_EPOCH;
     if (write)
         return older(in->state_epoch, e->s.state_epoch) ? KERR_FENCED_STATE_EPOCH : record_update(ss, e, in);
-    struct share_state fence = {.leader_epoch = in->leader_epoch, .complete = e->s.complete, .start = -1};
-    int16_t error = in->leader_epoch > e->s.leader_epoch ? record_update(ss, e, &fence) : KERR_NONE;
+    int16_t error = in->leader_epoch > e->s.leader_epoch ? change_leader(ss, e, in) : KERR_NONE;
     if (!error)
         answer_state(q, e, true);
     return error;

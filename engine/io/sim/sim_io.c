@@ -283,6 +283,7 @@ const struct io_vtable sim_vtable = {
     .buf_return = sim_sock_buf_return,
     .send = sim_sock_send,
     .shutdown = sim_sock_shutdown,
+    .keep_alive = sim_sock_keep_alive,
     .abort = sim_sock_abort,
     .close_sock = sim_sock_close,
     .send_window = sim_sock_send_window,

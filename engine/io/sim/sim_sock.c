@@ -42,6 +42,9 @@ struct sim_sock {
     struct list_node held;     // of them, those that wait at a link that is cut
     struct list_node detained; // and those behind a request that is held (sim_hold_request)
     bool detains;
+    bool forgotten, timed_out;
+    uint32_t keep_alive_ms;
+    struct sim_event silence; // with keep_alive_ms, while its link is cut
     // this end
     bool shut, fin_sent, closing, closed;
     bool broken;                                  // a reset is under way: nothing may follow it
@@ -93,6 +96,7 @@ static void sock_adopt(struct sim_process *p, struct sim_sock *s)
 
 static void sock_free(struct sim_sock *s)
 {
+    SL_ASSERT(!s->silence.armed);
     list_remove(&s->all_node);
     list_remove(&s->port_node);
     list_remove(&s->accept_node);
@@ -160,7 +164,8 @@ static bool is_cut_off(const struct sim_sock *s)
 {
     const struct sim_link *in = &s->w->links[s->peer_place][s->place],
                           *out = &s->w->links[s->place][s->peer_place];
-    return in->cut || (s->accepted ? in->blocked_port == s->port : out->blocked_port == s->peer_port);
+    return in->cut || s->forgotten ||
+           (s->accepted ? in->blocked_port == s->port : out->blocked_port == s->peer_port);
 }
 
 static void arrive(struct sim_event *e)
@@ -220,6 +225,43 @@ static uint32_t place_of(const struct sim_process *p)
     return p->host ? p->host->place : 0;
 }
 
+static void time_out(struct sim_event *e)
+{
+    struct sim_sock *s = SL_CONTAINER_OF(e, struct sim_sock, silence);
+    s->reset = s->timed_out = true;
+    sock_hold(s);
+    serve_readers(s);
+    serve_senders(s);
+    sock_release(s);
+}
+
+static void watch_silence(struct sim_sock *s)
+{
+    if (!s->keep_alive_ms || s->closed || !(is_cut_off(s) || s->w->links[s->place][s->peer_place].cut))
+        sim_event_cancel(s->w, &s->silence);
+    else if (!s->silence.armed)
+        sim_event_at(s->w, &s->silence, s->w->now + s->keep_alive_ms * 1000000ull, time_out);
+}
+
+void sim_sock_keep_alive(struct io *io, io_sock f, uint32_t timeout_ms)
+{
+    struct sim_sock *s = sim_io_of(io)->dead ? NULL : sock_get(sim_io_of(io)->p, f);
+    if (!s)
+        return;
+    s->keep_alive_ms = timeout_ms;
+    watch_silence(s);
+}
+
+void sim_link_forget(struct sim_world *w, uint32_t a, uint32_t b)
+{
+    list_foreach(n, &w->all_socks)
+    {
+        struct sim_sock *s = list_entry(n, struct sim_sock, all_node);
+        s->forgotten |= (s->place == a && s->peer_place == b) || (s->place == b && s->peer_place == a);
+        watch_silence(s);
+    }
+}
+
 static void deliver_held(struct sim_world *w)
 {
     struct list_node due, *next;
@@ -227,6 +269,7 @@ static void deliver_held(struct sim_world *w)
     list_foreach(n, &w->all_socks)
     {
         struct sim_sock *s = list_entry(n, struct sim_sock, all_node);
+        watch_silence(s);
         if (!is_cut_off(s))
             list_splice_back(&due, &s->held);
     }
@@ -480,7 +523,7 @@ void sim_sock_connect(struct io *io, struct io_op *op, const char *host, uint16_
 static int32_t ended(const struct sim_sock *s)
 {
     if (s->reset)
-        return -ECONNRESET;
+        return s->timed_out ? -ETIMEDOUT : -ECONNRESET;
     return 0;
 }
 
@@ -823,6 +866,7 @@ static void close_now(struct sim_sock *s)
         s->peer->peer = NULL;
     s->peer = NULL;
     s->closed = true;
+    watch_silence(s);
     list_remove(&s->port_node);
     list_init(&s->port_node);
     list_remove(&s->node);

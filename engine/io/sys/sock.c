@@ -217,6 +217,16 @@ int sys_connect_socket(const char *host, uint16_t port, int type, struct sockadd
 
 // ---- the rest ----------------------------------------------------------------------------------------------------
 
+// TCP_USER_TIMEOUT limits both retransmissions and probes. These begin early enough that some may be lost.
+void sys_keep_alive(struct io *io, io_sock s, uint32_t timeout_ms)
+{
+    int seconds = (int)SL_MIN(timeout_ms / 5000 + 1, 60u);
+    (void)setsockopt(s, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+    (void)setsockopt(s, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
+    (void)setsockopt(s, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
+    opt_on(s, SOL_SOCKET, SO_KEEPALIVE);
+}
+
 void sys_shutdown(struct io *io, io_sock s)
 {
     (void)shutdown(s, SHUT_RDWR); // ENOTCONN: the peer was faster

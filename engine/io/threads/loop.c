@@ -265,6 +265,7 @@ static const struct io_vtable th_vtable = {
     .buf_return = th_buf_return,
     .send = th_send,
     .shutdown = th_shutdown,
+    .keep_alive = sys_keep_alive,
     .abort = th_abort,
     .close_sock = th_close_sock,
     .sock_name = sys_sock_name,

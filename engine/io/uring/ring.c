@@ -499,6 +499,7 @@ static const struct io_vtable up_vtable = {
     .buf_return = up_buf_return,
     .send = up_send,
     .shutdown = sys_shutdown,
+    .keep_alive = sys_keep_alive,
     .abort = sys_abort,
     .close_sock = up_close_sock,
     .send_window = sys_send_window,

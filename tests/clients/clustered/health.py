@@ -28,9 +28,9 @@ FULL_PAUSE, PAUSE = 5, 20  # seconds, as docs/internals/health.md says
 class Load:
     """py/pauses.py"""
 
-    def __init__(self, c, acks):
+    def __init__(self, c, acks, settings):
         self.c, self.acks = c, acks
-        command = [c.ctx.deps / "venv/bin/python", PROGRAM, c.bootstrap, TOPIC, str(PARTITIONS), acks]
+        command = [c.ctx.deps / "venv/bin/python", PROGRAM, c.bootstrap, TOPIC, str(PARTITIONS), acks, *settings]
         with open(c.ctx.tmp / "pauses.log", "ab") as log:
             self.proc = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0)
         self.worst = {}
@@ -63,11 +63,11 @@ class Load:
 
 
 @contextlib.contextmanager
-def loaded(c, acks="all"):
+def loaded(c, acks="all", settings=()):
     if not c.partitions(TOPIC):
         c.create(TOPIC, PARTITIONS)
     c.prefer()
-    load = Load(c, acks)
+    load = Load(c, acks, settings)
     try:
         load.flows()
         load.worst = {}

@@ -1,4 +1,5 @@
 """A producer and a consumer with default settings, which measure how long they stand still: pauses.py BOOTSTRAP TOPIC PARTITIONS ACKS.
+Further arguments, KEY=VALUE, change settings of both.
 
 A line of input is answered with JSON: in seconds, the longest that a record has waited since the last such line for its
 acknowledgement (`producer`) and from there to being read (`consumer`), including records that still wait; and the records so far.
@@ -13,6 +14,7 @@ import time
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
 BOOTSTRAP, TOPIC, PARTITIONS, ACKS = sys.argv[1], sys.argv[2], int(sys.argv[3]), sys.argv[4]
+COMMON = {"bootstrap.servers": BOOTSTRAP, **dict(setting.split("=") for setting in sys.argv[5:])}
 PATIENCE = 60
 sent, unread, read = {}, {}, set()  # by number: since when it waits for its acknowledgement, and to be read
 worst = {"producer": 0.0, "consumer": 0.0}
@@ -31,7 +33,7 @@ def delivered(error, message):
 
 
 def write():
-    producer = Producer({"bootstrap.servers": BOOTSTRAP, "acks": ACKS})
+    producer = Producer({**COMMON, "acks": ACKS})
     number = 0
     while not ending.wait(0.02):
         for partition in range(PARTITIONS):
@@ -44,7 +46,7 @@ def write():
 
 
 def consume():
-    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": "pauses", "enable.auto.commit": False})
+    consumer = Consumer({**COMMON, "group.id": "pauses", "enable.auto.commit": False})
     consumer.assign([TopicPartition(TOPIC, p, OFFSET_BEGINNING) for p in range(PARTITIONS)])
     while not over.is_set():
         for message in consumer.consume(1000, 0.05):

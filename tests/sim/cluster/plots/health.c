@@ -318,6 +318,18 @@ void plot_cut_from_all(struct stage *s)
     await_whole(s);
 }
 
+// Node 2 stays in the ISR, so writes wait until it has connected again.
+void plot_forgotten_connections(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"replica.socket.timeout.ms", "30000", NULL};
+    s->settings = SETTINGS;
+    begin(s);
+    sim_link_forget(s->r->w, 1, 2);
+    stays(s, "t", SESSION + SEC);
+    if (!stage_try_write(s, "t", -1))
+        run_fail(s->r, "a follower still waits on a dead connection");
+}
+
 void plot_sole_replica_cut_off(struct stage *s)
 {
     begin(s);

@@ -51,9 +51,10 @@ void plot_damaged_batch(struct stage *s)
 }
 
 // ---- coordinators -----------------------------------------------------------------------------------------------------------
-static bool commit(struct stage *s, int64_t offset)
+bool stage_commit(struct stage *s, int64_t offset, int32_t leader_epoch)
 {
-    struct kp_offset_commit_request_offset_commit_request_partition part = {.committed_offset = offset};
+    struct kp_offset_commit_request_offset_commit_request_partition part = {
+        .committed_offset = offset, .committed_leader_epoch = leader_epoch};
     struct kp_offset_commit_request_offset_commit_request_topic topic = {
         .name = KP_STR_LIT("t"), .partitions = &part, .partitions_n = 1};
     struct kp_offset_commit_request request;
@@ -66,7 +67,7 @@ static bool commit(struct stage *s, int64_t offset)
            !m.topics[0].partitions[0].error_code;
 }
 
-static void verify_offset(struct stage *s, int64_t offset)
+void stage_verify_offset(struct stage *s, int64_t offset)
 {
     struct kp_offset_fetch_request_offset_fetch_request_topic topic = {
         .name = KP_STR_LIT("t"), .partition_indexes = (int32_t[]){0}, .partition_indexes_n = 1};
@@ -75,7 +76,7 @@ static void verify_offset(struct stage *s, int64_t offset)
     STAGE_AWAIT(s, stage_ask(s, stage_leader(s, OFFSETS), KEY_OFFSET_FETCH, 7, &request, &m) && !m.error_code,
                 "a group cannot read its offsets");
     if (m.topics[0].partitions[0].committed_offset != offset)
-        run_fail(s->r, "a group has committed offset %lld, and reads %lld", (long long)offset,
+        run_fail(s->r, "a group has to resume at offset %lld, and reads %lld", (long long)offset,
                  (long long)m.topics[0].partitions[0].committed_offset);
 }
 
@@ -90,7 +91,7 @@ static void lose_coordinator(struct stage *s, int64_t offset, int32_t others[2])
                 "a group gets no coordinator");
     stage_set_min_isr(s, OFFSETS, "2");
     for (int64_t next = offset - 1; next <= offset; next++)
-        STAGE_AWAIT(s, commit(s, next), "a group cannot commit");
+        STAGE_AWAIT(s, stage_commit(s, next, 0), "a group cannot commit");
     memcpy(others, stage_partition(s, OFFSETS)->replicas + 1, 2 * sizeof(*others));
     stage_kill(s, found.node_id);
 }
@@ -101,7 +102,7 @@ void plot_next_coordinator(struct stage *s)
     int32_t others[2];
     lose_coordinator(s, 7, others);
     sim_link_delay(s->r->w, (uint32_t)others[1], (uint32_t)others[0], 50 * MS);
-    verify_offset(s, 7);
+    stage_verify_offset(s, 7);
 }
 
 // The successor is alone, so its high watermark stands.
@@ -110,10 +111,10 @@ void plot_last_coordinator(struct stage *s)
     int32_t others[2];
     lose_coordinator(s, 7, others);
     stage_kill(s, others[1]);
-    verify_offset(s, 7);
+    stage_verify_offset(s, 7);
 }
 
-// Every topic asks for write caching, and all brokers lose power right after a commit, on slow disks.
+// The internal topics ask for write caching, and all brokers lose power right after a commit, on slow disks.
 void plot_cached_offsets(struct stage *s)
 {
     static const char *const SETTINGS[] = {"write.caching.default", "true", NULL};
@@ -123,18 +124,19 @@ void plot_cached_offsets(struct stage *s)
     stage_allow_hangs(s);
     stage_up(s, "4123");
     stage_create(s, "t", "123", "2");
+    stage_set_config(s, "t", "write.caching", "false"); // or an offset beyond its end would be lowered
     STAGE_AWAIT(s, stage_ask(s, 1, KEY_FIND_COORDINATOR, 3, &find, &found) && !found.error_code,
                 "a group gets no coordinator");
-    STAGE_AWAIT(s, commit(s, 6), "a group cannot commit");
+    STAGE_AWAIT(s, stage_commit(s, 6, 0), "a group cannot commit");
     stage_pass(s, 500 * MS);
     for (int32_t id = 1; id <= 3; id++)
         disks_slow(&s->c, stage_node(s, id), DISK_DATA, 100 * MS);
     for (int64_t offset = 7; offset <= 10; offset++) // more than the journal has writes in flight
-        STAGE_AWAIT(s, commit(s, offset), "a group cannot commit");
+        STAGE_AWAIT(s, stage_commit(s, offset, 0), "a group cannot commit");
     for (int32_t id = 1; id <= 3; id++) {
         stage_power_cut(s, id);
         disks_repair(&s->c, stage_node(s, id));
     }
     stage_up(s, "123");
-    verify_offset(s, 10);
+    stage_verify_offset(s, 10);
 }

@@ -512,6 +512,81 @@ void plot_second_batch_after_full_disk(struct stage *s)
     put_second_batch_first(s);
 }
 
+// ---- lost cached records, and links -------------------------------------------------------------------------------------------
+static int16_t produce_error(struct stage *s, int32_t node, const struct batch_options *o)
+{
+    struct produce p;
+    produce_init(&p, s, "key", "value", o);
+    bool responded = stage_ask(s, node, KEY_PRODUCE, 12, &p.request, &p.response);
+    batch_builder_destroy(&p.batch);
+    return responded ? p.response.responses[0].partition_responses[0].error_code : KERR_NETWORK_EXCEPTION;
+}
+
+static void expect_sequence(struct stage *s, int32_t sequence, int16_t expected)
+{
+    struct batch_options o = {.producer_id = PRODUCER, .base_sequence = sequence, .leader_epoch = -1};
+    int16_t error = produce_error(s, stage_leader(s, "t"), &o);
+    if (error != expected)
+        run_fail(s->r, "sequence %d gets %s, and not %s", sequence, kerr_name(error), kerr_name(expected));
+}
+
+// Sequences 1 and 2 are lost, and 4 overtakes 3.
+void plot_gap_after_loss(struct stage *s)
+{
+    stage_begin_deferring(s);
+    expect_sequence(s, 0, KERR_NONE);
+    stage_defer(s);
+    expect_sequence(s, 1, KERR_NONE);
+    expect_sequence(s, 2, KERR_NONE);
+    stage_lose_deferred(s);
+    stage_pass(s, 11 * SEC); // a new leader takes every gap for a refused batch at first
+    expect_sequence(s, 4, KERR_NOT_ENOUGH_REPLICAS);
+    expect_sequence(s, 3, KERR_NOT_ENOUGH_REPLICAS);
+    expect_sequence(s, 4, KERR_NOT_ENOUGH_REPLICAS);
+    for (int i = 0; i < 4; i++)
+        expect_sequence(s, 3 + i % 2, KERR_NONE);
+    for (int i = 0; i < 2; i++) // nothing was lost in this leader epoch
+        expect_sequence(s, 6, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    if (stage_ends(s, stage_leader(s, "t"), "t").appended_end != 4)
+        run_fail(s->r, "a batch after the gap is missing, or stored twice");
+}
+
+void plot_standalone_gap_after_loss(struct stage *s)
+{
+    s->c.standalone = true;
+    plot_gap_after_loss(s);
+}
+
+void plot_transaction_cut_off(struct stage *s)
+{
+    static const char *const REPLICAS[] = {"123", "231", "312"}, *const OTHERS[] = {"234", "134", "124"};
+    stage_up(s, "4123");
+    struct batch_options o = transactional_producer(s);
+    int32_t leader = 1 + (int32_t)run_below(s->r, 3); // the coordinator, or another node
+    stage_create(s, "t", REPLICAS[leader - 1], "2");
+    stage_cut(s, leader, OTHERS[leader - 1], true);
+    stage_pass(s, 2 * MS * STAGE_SESSION_MS);
+    int16_t error = produce_error(s, leader, &o);
+    if (error != KERR_NOT_LEADER_OR_FOLLOWER)
+        run_fail(s->r, "a broker that is cut off responds to a transaction with %s", kerr_name(error));
+    STAGE_AWAIT(s, put(s, "key", "value", &o, -1) >= 0, "the next leader does not take the transaction");
+}
+
+// The link carries one socket buffer in each delay, so the response takes longer than replica.socket.timeout.ms.
+void plot_slow_link(struct stage *s)
+{
+    static char value[300000];
+    memset(value, 'v', sizeof(value) - 1);
+    s->c.lag_ms = 60000;
+    stage_up(s, "412");
+    stage_create(s, "t", "12", "2");
+    stage_set_config(s, "t", "segment.bytes", "2000000");
+    stage_set_config(s, "t", "max.message.bytes", "1000000");
+    sim_link_delay(s->r->w, 1, 2, 600 * MS);
+    STAGE_AWAIT(s, put(s, "key", value, &BATCH_OPTIONS_DEFAULT, 1) >= 0, "t takes no large record");
+    STAGE_AWAIT(s, stage_ends(s, 2, "t").appended_end > 1, "a follower on a slow link does not advance");
+}
+
 // ---- consumers of a follower --------------------------------------------------------------------------------------------------
 static void await_preferred(struct stage *s, int32_t node, int32_t preferred)
 {

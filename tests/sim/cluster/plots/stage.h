@@ -220,6 +220,7 @@ void plot_stale_witness(struct stage *s);
 void plot_heard_before_image(struct stage *s);
 void plot_heartbeat_outlives_broker(struct stage *s);
 void plot_refused_proposal(struct stage *s);
+void plot_forgotten_connections(struct stage *s);
 // quorum.c
 void plot_controller_stops(struct stage *s);
 // damage.c
@@ -241,6 +242,10 @@ void plot_second_batch_after_full_disk(struct stage *s);
 void plot_stale_follower(struct stage *s);
 void plot_cached_transaction(struct stage *s);
 void plot_cached_compaction(struct stage *s);
+void plot_gap_after_loss(struct stage *s);
+void plot_standalone_gap_after_loss(struct stage *s);
+void plot_transaction_cut_off(struct stage *s);
+void plot_slow_link(struct stage *s);
 // overlap.c
 void plot_leader_writes_last(struct stage *s);
 void plot_join_behind_followers(struct stage *s);
@@ -257,6 +262,14 @@ void plot_first_in_line_returns(struct stage *s);
 void plot_turn_while_cut_off(struct stage *s);
 void plot_old_records_only_in_memory(struct stage *s);
 void plot_caught_up_in_memory(struct stage *s);
+// losses.c
+void stage_begin_deferring(struct stage *s); // "t" is on nodes 1 and 2, or standalone; still synced
+void stage_defer(struct stage *s);           // its records stay in memory from now on
+void stage_lose_deferred(struct stage *s);   // its replicas lose power, and are in sync again
+void plot_offset_beyond_loss(struct stage *s);
+void plot_standalone_offset_beyond_loss(struct stage *s);
+void plot_share_beyond_loss(struct stage *s);
+void plot_standalone_share_beyond_loss(struct stage *s);
 // mirrors.c
 void plot_mirror_written_by_application(struct stage *s);
 void plot_mirror_acls(struct stage *s);
@@ -266,6 +279,8 @@ void plot_idle_partitions(struct stage *s);
 void plot_parked_changes(struct stage *s);
 void plot_epoch_overtakes_watermark(struct stage *s);
 // leaders.c
+bool stage_commit(struct stage *s, int64_t offset, int32_t leader_epoch); // for group "g" and topic "t"
+void stage_verify_offset(struct stage *s, int64_t offset);
 void plot_answer_before_image(struct stage *s);
 void plot_damaged_batch(struct stage *s);
 void plot_next_coordinator(struct stage *s);

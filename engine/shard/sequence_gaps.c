@@ -1,0 +1,80 @@
+// See sequence_gaps.h.
+#include "engine/shard/sequence_gaps.h"
+
+#include "engine/base/canary.h"
+#include "engine/base/must.h"
+#include "engine/shard/shard_private.h"
+
+struct sequence_gap {
+    UT_hash_handle hh; // by producer id
+    int64_t producer_id;
+    int32_t sequence; // the lowest that was refused in this producer epoch
+    int16_t epoch;
+};
+
+static struct sequence_gap *find(const struct part *p, int64_t producer_id)
+{
+    struct sequence_gap *gap = NULL;
+    HASH_FIND(hh, p->gaps, &producer_id, sizeof(producer_id), gap);
+    return gap;
+}
+
+static bool is_after(int32_t sequence, int32_t other)
+{
+    return sequence != other && batch_sequence_sub(sequence, other) < INT32_MAX / 2;
+}
+
+// Records are lost only between two leader epochs, and never those of a transaction.
+static bool may_follow_loss(const struct part *p, const struct batch_info *b)
+{
+    const struct producer_entry *e = producer_state_find(log_producers(p->log), b->producer_id);
+    const struct epoch_cache *epochs = log_epochs(p->log);
+    bool caches = p->replica ? p->replica->caching.configured : log_get_config(p->log)->write_caching;
+    if (!caches || !e || !e->batch_count || batch_info_is_transactional(b) || b->base_sequence < 0)
+        return false;
+    const struct producer_batch *last = producer_entry_last_batch(e);
+    return epoch_cache_for_offset(epochs, last->last_offset) < epoch_cache_latest(epochs) &&
+           (b->producer_epoch > e->epoch || is_after(b->base_sequence, last->last_sequence));
+}
+
+enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b)
+{
+    if (!may_follow_loss(p, b) || SL_CANARY(GAP_IS_FATAL))
+        return GAP_NONE;
+    struct sequence_gap *gap = find(p, b->producer_id);
+    bool known = gap && gap->epoch == b->producer_epoch;
+    if ((known && gap->sequence == b->base_sequence) || SL_CANARY(GAP_TAKEN_AT_ONCE)) {
+        SL_LOG_EVERY(1000, SL_WARN, "shard",
+                     "producer continues after lost cached records partition=%s-%d producer=%lld sequence=%d",
+                     log_topic(p->log), p->key.partition, (long long)b->producer_id, b->base_sequence);
+        sequence_gaps_forget(p, b->producer_id);
+        return GAP_ACCEPTED;
+    }
+    if (!gap) {
+        gap = must_calloc(1, sizeof(*gap));
+        gap->producer_id = b->producer_id;
+        HASH_ADD(hh, p->gaps, producer_id, sizeof(gap->producer_id), gap);
+    }
+    if (!known || is_after(gap->sequence, b->base_sequence))
+        gap->sequence = b->base_sequence;
+    gap->epoch = b->producer_epoch;
+    return GAP_SUSPECTED;
+}
+
+void sequence_gaps_forget(struct part *p, int64_t producer_id)
+{
+    struct sequence_gap *gap = find(p, producer_id);
+    if (gap)
+        HASH_DEL(p->gaps, gap);
+    free(gap);
+}
+
+void sequence_gaps_free(struct part *p)
+{
+    struct sequence_gap *gap = p->gaps;
+    HASH_CLEAR(hh, p->gaps);
+    for (struct sequence_gap *next; gap; gap = next) {
+        next = gap->hh.next;
+        free(gap);
+    }
+}

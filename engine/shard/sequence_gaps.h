@@ -1,0 +1,28 @@
+// With write caching a crash can take batches that were acknowledged. Their producer goes on with later sequences, and the partition
+// accepts that gap. librdkafka survives neither OUT_OF_ORDER_SEQUENCE_NUMBER nor, for a resent batch, UNKNOWN_PRODUCER_ID; and a
+// producer that takes a new epoch may write its other partitions' batches twice.
+//
+// A batch that has overtaken another one during a change of leader looks the same. So it is refused first, with an error that clients
+// retry. They retry from their oldest unacknowledged batch: when the lowest sequence comes again, nothing before it will.
+//
+// A partition has at most one entry for each producer in its producer state, in memory only. The shard's thread.
+#ifndef SLUICE_ENGINE_SHARD_SEQUENCE_GAPS_H
+#define SLUICE_ENGINE_SHARD_SEQUENCE_GAPS_H
+
+#include "engine/batch/batch.h"
+
+struct part;
+
+enum gap_verdict {
+    GAP_NONE,      // no loss explains the sequence
+    GAP_SUSPECTED, // the producer has to send the batch again
+    GAP_ACCEPTED,
+};
+
+// For a batch that is out of sequence.
+enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b);
+// A batch of this producer is refused for another reason, so the next one that arrives may not be its oldest.
+void sequence_gaps_forget(struct part *p, int64_t producer_id);
+void sequence_gaps_free(struct part *p);
+
+#endif
