@@ -2,6 +2,7 @@
 #include "net/endpoint.h"
 #include "net/http_pages.h"
 #include "engine/io/descriptors.h"
+#include "engine/io/usage.h"
 #include "net/telemetry/telemetry.h"
 #include "proto/gen/keys.h"
 
@@ -36,6 +37,17 @@ static void add_health(const struct net *n, struct metrics *sum)
     metric_set(sum, METRIC_SUSPENDED, health_suspended(h));
 }
 
+static void add_process(struct metrics *sum)
+{
+    struct process_usage u = process_usage_now();
+    metric_set(sum, METRIC_PROCESS_CPU_NS, u.cpu_ns);
+    metric_set(sum, METRIC_PROCESS_RESIDENT, u.resident_bytes);
+    metric_set(sum, METRIC_PROCESS_THREADS, u.threads);
+    metric_set(sum, METRIC_PROCESS_START, u.started_s);
+    metric_set(sum, METRIC_PROCESS_OPEN_FDS, descriptors_open());
+    metric_set(sum, METRIC_PROCESS_MAX_FDS, descriptors_limit());
+}
+
 static void add_oauth(const struct net *n, struct metrics *sum)
 {
     for (const struct sasl_realm *r = n->cfg.realms; r; r = r->next) {
@@ -54,8 +66,7 @@ int http_print_metrics(const struct net *n, struct sbuf *out)
     metrics_snapshot(n->cfg.metrics, n->cfg.metrics_n, sum);
     if (n->cfg.health)
         add_health(n, sum);
-    metric_set(sum, METRIC_PROCESS_OPEN_FDS, descriptors_open());
-    metric_set(sum, METRIC_PROCESS_MAX_FDS, descriptors_limit());
+    add_process(sum);
     add_oauth(n, sum);
     int rc = metrics_print_reactors(sum, n->cfg.metrics, n->cfg.metrics_n, out);
     metrics_destroy(sum);

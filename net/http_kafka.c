@@ -2,6 +2,7 @@
 #include "net/http_pages.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "engine/base/metrics_kafka.h"
 #include "engine/base/utf8.h"
@@ -110,7 +111,32 @@ static void line(struct page *p, const char *group, const char *topic, int32_t p
     p->stopped = !p->flush(p->arg);
 }
 
+static void labelled_line(struct page *p, const char *label, const char *text, double value)
+{
+    sbuf_printf(p->out, "%s{", ROWS[p->id].name);
+    http_label(p->out, label, text);
+    sbuf_puts(p->out, "} ");
+    put_number(p->out, value);
+    sbuf_putc(p->out, '\n');
+}
+
 // ---- values -----------------------------------------------------------------------------------------------------------
+static bool is_active_controller(const struct overview *o)
+{
+    return o->controller_id == o->node_id;
+}
+
+// What has no leader is the active controller's to report.
+static bool reports_for(const struct overview *o, int32_t leader)
+{
+    return leader < 0 ? is_active_controller(o) : leader == o->node_id;
+}
+
+static bool is_under_replicated(const struct overview_part *p)
+{
+    return p->isr + p->adding < p->replicas;
+}
+
 static uint32_t count_parts(const struct overview *o, enum kafka_metric id)
 {
     uint32_t n = 0;
@@ -119,30 +145,43 @@ static uint32_t count_parts(const struct overview *o, enum kafka_metric id)
         bool ours = p->leader == o->node_id;
         n += id == KAFKA_PARTITIONS           ? p->here
              : id == KAFKA_LEADERS            ? ours
-             : id == KAFKA_UNDER_REPLICATED   ? ours && p->isr < p->replicas
+             : id == KAFKA_UNDER_REPLICATED   ? ours && is_under_replicated(p)
+             : id == KAFKA_REASSIGNING        ? ours && p->reassigning
+             : id == KAFKA_NOT_PREFERRED      ? !p->preferred
              : id == KAFKA_UNDER_MIN_ISR      ? ours && p->isr < p->min_isr
              : id == KAFKA_AT_MIN_ISR         ? ours && p->isr == p->min_isr
              : id == KAFKA_LATE_TRANSACTIONS  ? ours && p->late
-             : id == KAFKA_OFFLINE_PARTITIONS ? p->leader < 0
+             : id == KAFKA_OFFLINE_PARTITIONS ? p->leader < 0 && is_active_controller(o)
                                               : 1;
     }
     return n;
 }
 
-static double of_broker(const struct page *p)
+static double of_node(const struct page *p)
 {
     const struct overview *o = p->o;
     switch (p->id) {
     case KAFKA_BROKERS:
+    case KAFKA_ACTIVE_BROKERS:
         return o->nodes_n;
+    case KAFKA_FENCED_BROKERS:
+        return o->fenced_brokers;
     case KAFKA_CONTROLLERS:
-        return o->controller_id == o->node_id;
+        return is_active_controller(o);
     case KAFKA_TOPICS:
         return o->topics_n;
     case KAFKA_OFFLINE_DIRS:
         return o->offline_dirs;
-    case KAFKA_CONNECTIONS:
-        return (double)metric_get(p->sum, METRIC_NET_CONNECTIONS);
+    case KAFKA_DISK_READ:
+        return (double)o->usage.disk_read_bytes;
+    case KAFKA_DISK_WRITTEN:
+        return (double)o->usage.disk_written_bytes;
+    case KAFKA_NETWORK_IDLE:
+        return o->network_idle;
+    case KAFKA_STORAGE_IDLE:
+        return o->storage_idle;
+    case KAFKA_UNCLEAN_ELECTIONS:
+        return (double)metric_get(p->sum, METRIC_UNCLEAN_ELECTIONS);
     case KAFKA_ISR_SHRINKS:
         return (double)metric_get(p->sum, METRIC_ISR_SHRINKS);
     case KAFKA_ISR_EXPANDS:
@@ -157,6 +196,40 @@ static double of_broker(const struct page *p)
         return (double)o->max_lag;
     default:
         return count_parts(o, p->id);
+    }
+}
+
+static double of_quorum(const struct raft_stats *s, enum kafka_metric id)
+{
+    switch (id) {
+    case KAFKA_RAFT_LEADER:
+        return s->leader_id;
+    case KAFKA_RAFT_VOTE:
+        return s->voted_id;
+    case KAFKA_RAFT_EPOCH:
+        return s->epoch;
+    case KAFKA_RAFT_VOTERS:
+        return s->voters;
+    case KAFKA_RAFT_COMMITTED:
+        return (double)s->high_watermark;
+    case KAFKA_RAFT_END:
+        return (double)s->end;
+    case KAFKA_RAFT_APPLIED:
+        return (double)(s->read_end - 1);
+    case KAFKA_RAFT_APPEND_RATE:
+        return s->append_rate;
+    case KAFKA_RAFT_FETCH_RATE:
+        return s->fetch_rate;
+    case KAFKA_RAFT_COMMIT_MS:
+        return s->commit_ms;
+    case KAFKA_RAFT_REQUESTS:
+        return (double)s->traffic.requests;
+    case KAFKA_RAFT_RESPONSES:
+        return (double)s->traffic.responses;
+    case KAFKA_RAFT_OUT_BYTES:
+        return (double)s->traffic.bytes_out;
+    default:
+        return (double)s->traffic.bytes_in;
     }
 }
 
@@ -212,7 +285,13 @@ static double of_part(const struct overview_part *p, enum kafka_metric id)
     case KAFKA_PART_ISR:
         return p->isr;
     case KAFKA_PART_UNDER:
-        return p->isr < p->replicas;
+        return is_under_replicated(p);
+    case KAFKA_PART_FACTOR:
+        return p->replicas - p->adding;
+    case KAFKA_PART_UNDER_MIN_ISR:
+        return p->isr < p->min_isr;
+    case KAFKA_PART_AT_MIN_ISR:
+        return p->isr == p->min_isr;
     default:
         return (double)p->size;
     }
@@ -230,6 +309,8 @@ static double of_offset(const struct overview *o, const struct overview_offset *
 static void nodes(struct page *p)
 {
     for (uint32_t i = 0; i < p->o->nodes_n; i++) {
+        if (p->o->nodes[i].id != p->o->node_id)
+            continue;
         sbuf_printf(p->out, "%s{id=\"%d\",", ROWS[p->id].name, p->o->nodes[i].id);
         http_label(p->out, "address", p->o->nodes[i].address);
         sbuf_puts(p->out, "} 1\n");
@@ -240,19 +321,63 @@ static void dirs(struct page *p)
 {
     for (uint32_t i = 0; i < p->o->dirs_n; i++) {
         const struct overview_dir *d = &p->o->dirs[i];
-        sbuf_printf(p->out, "%s{", ROWS[p->id].name);
-        http_label(p->out, "dir", d->path);
-        sbuf_printf(p->out, "} %llu\n", (unsigned long long)(p->id == KAFKA_DIR_FREE ? d->free : d->size));
+        labelled_line(p, "dir", d->path, (double)(p->id == KAFKA_DIR_FREE ? d->free : d->size));
+    }
+}
+
+static void listeners(struct page *p)
+{
+    for (uint32_t i = 0; i < p->o->listeners_n; i++)
+        labelled_line(p, "listener", p->o->listeners[i].name, p->o->listeners[i].connections);
+}
+
+static void requests(struct page *p)
+{
+    for (int16_t key = 0; key < METRIC_API_KEYS; key++)
+        if (p->sum->requests[key] && kp_api_find(key))
+            labelled_line(p, "request", kp_api_find(key)->name, (double)p->sum->requests[key]);
+}
+
+static void quorum(struct page *p)
+{
+    const struct raft_stats *s = &p->o->quorum;
+    if (s->state && p->id == KAFKA_RAFT_STATE)
+        labelled_line(p, "current_state", s->state, 1);
+    else if (s->state)
+        line(p, NULL, NULL, -1, of_quorum(s, p->id));
+}
+
+static void voters(struct page *p)
+{
+    for (uint32_t i = 0; i < p->o->quorum.lags_n; i++) {
+        const struct raft_voter_lag *v = &p->o->quorum.lags[i];
+        char id[16];
+        snprintf(id, sizeof(id), "%d", v->id);
+        labelled_line(p, "voter", id, p->id == KAFKA_VOTER_LAG ? (double)v->records : (double)v->ns / 1e9);
     }
 }
 
 static void topics(struct page *p)
 {
-    if (ROWS[p->id].scope == KAFKA_OF_TOTAL)
+    const struct overview *o = p->o;
+    if (ROWS[p->id].scope == KAFKA_OF_TOTAL && o->is_broker)
         line(p, NULL, NULL, -1, of_all_topics(p));
-    for (uint32_t i = 0; i < p->o->topics_n; i++)
-        if (!p->o->topics[i].internal)
-            line(p, NULL, p->o->topics[i].name, -1, of_topic(&p->o->topics[i], p->id));
+    for (uint32_t i = 0; i < o->topics_n; i++) {
+        const struct overview_topic *t = &o->topics[i];
+        bool ours = p->id == KAFKA_TOPIC_PARTITIONS ? t->n && reports_for(o, o->parts[t->first].leader)
+                                                    : o->is_broker;
+        if (ours && !t->internal)
+            line(p, NULL, t->name, -1, of_topic(t, p->id));
+    }
+}
+
+static void led_parts(struct page *p)
+{
+    for (uint32_t i = 0; i < p->o->parts_n && p->parts; i++) {
+        const struct overview_part *x = &p->o->parts[i];
+        if (x->leader == p->o->node_id)
+            line(p, NULL, p->o->topics[x->topic].name, x->index, of_part(x, p->id));
+    }
 }
 
 static void parts(struct page *p)
@@ -265,8 +390,7 @@ static void parts(struct page *p)
     for (uint32_t i = 0; i < p->o->parts_n && p->parts; i++) {
         const struct overview_part *x = &p->o->parts[i];
         const struct overview_topic *t = &p->o->topics[x->topic];
-        bool others = x->leader >= 0 && x->leader != p->o->node_id;
-        if (!t->internal && (x->here || !of_shard) && (of_replica || !others))
+        if (!t->internal && (x->here || !of_shard) && (of_replica || reports_for(p->o, x->leader)))
             line(p, NULL, t->name, x->index, of_part(x, p->id));
     }
 }
@@ -329,20 +453,31 @@ static void group_parts(struct page *p)
     }
 }
 
-static void broker(struct page *p)
+static void unlabelled(struct page *p)
 {
-    line(p, NULL, NULL, -1, of_broker(p));
+    enum kafka_scope scope = ROWS[p->id].scope;
+    if (scope == KAFKA_OF_PROCESS ||
+        (scope == KAFKA_OF_BROKER ? p->o->is_broker : is_active_controller(p->o)))
+        line(p, NULL, NULL, -1, of_node(p));
 }
 
 int http_kafka_print(const struct overview *o, const struct metrics *sum, uint32_t parts_max,
                      struct sbuf *out, bool (*flush)(void *arg), void *arg)
 {
-    static void (*const lines[])(struct page *) = {[KAFKA_OF_BROKER] = broker,
+    static void (*const lines[])(struct page *) = {[KAFKA_OF_PROCESS] = unlabelled,
+                                                   [KAFKA_OF_BROKER] = unlabelled,
+                                                   [KAFKA_OF_CLUSTER] = unlabelled,
+                                                   [KAFKA_OF_QUORUM] = quorum,
+                                                   [KAFKA_OF_QUORUM_STATE] = quorum,
+                                                   [KAFKA_OF_VOTER] = voters,
+                                                   [KAFKA_OF_LISTENER] = listeners,
+                                                   [KAFKA_OF_REQUEST] = requests,
                                                    [KAFKA_OF_NODE] = nodes,
                                                    [KAFKA_OF_DIR] = dirs,
                                                    [KAFKA_OF_TOPIC] = topics,
                                                    [KAFKA_OF_TOTAL] = topics,
                                                    [KAFKA_OF_PART] = parts,
+                                                   [KAFKA_OF_LED_PART] = led_parts,
                                                    [KAFKA_OF_GROUP] = groups,
                                                    [KAFKA_OF_GROUP_TOPIC] = group_topics,
                                                    [KAFKA_OF_GROUP_PART] = group_parts};

@@ -392,6 +392,14 @@ uint32_t net_limits_total(struct net_limits *l)
     return n;
 }
 
+uint32_t net_limits_count(struct net_limits *l, const struct cfg_listener *listener)
+{
+    pthread_mutex_lock(&l->lock);
+    uint32_t n = door_of(l, listener)->n;
+    pthread_mutex_unlock(&l->lock);
+    return n;
+}
+
 bool net_limits_over(struct net_limits *l, const struct config *cfg)
 {
     return net_limits_total(l) > connections_max(l, cfg);

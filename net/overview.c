@@ -53,6 +53,9 @@ static void take_parts(struct overview *o, const struct meta_topic *t, uint32_t 
             .index = (int32_t)i,
             .leader = p->leader,
             .replicas = p->replicas_n,
+            .adding = p->adding_n,
+            .reassigning = p->adding_n || p->removing_n,
+            .in_sync = meta_ids_have(p->isr, p->isr_n, o->node_id),
             .isr = p->isr_n,
             .min_isr = (uint32_t)SL_MIN(t->config->min_insync_replicas, (int64_t)p->replicas_n),
             .preferred = p->replicas_n && p->replicas[0] == p->leader,
@@ -112,6 +115,7 @@ static int take_image(struct overview *o, const struct meta_image *img)
         return -ENOMEM;
     for (uint32_t i = 0; i < img->brokers_n; i++) {
         const struct meta_broker *b = &img->brokers[i];
+        o->fenced_brokers += b->fenced;
         if (b->fenced)
             continue;
         struct overview_node *out = &o->nodes[o->nodes_n++];
@@ -122,6 +126,44 @@ static int take_image(struct overview *o, const struct meta_image *img)
     }
     int rc = take_dirs(o, img);
     return rc ? rc : take_topics(o, img);
+}
+
+// ---- this node --------------------------------------------------------------------------------------------------------
+static double mean_idle(const struct net *n, const uint32_t *reactors, uint32_t count, enum metric_id percent)
+{
+    uint64_t busy = 0;
+    for (uint32_t i = 0; i < count; i++)
+        busy += reactors[i] < n->cfg.metrics_n ? metric_get(&n->cfg.metrics[reactors[i]], percent) : 0;
+    return count ? (100.0 * count - (double)busy) / (100.0 * count) : 1;
+}
+
+static int take_process(const struct net *n, struct overview *o)
+{
+    const struct placement *p = n->cfg.placement;
+    size_t count;
+    const struct cfg_listener *all = cfg_listeners(n->cfg.cfg, &count);
+    o->usage = process_usage_now();
+    o->network_idle = mean_idle(n, p->net_reactor, p->nets, METRIC_BUSIEST_NETWORK);
+    o->storage_idle = mean_idle(n, p->shard_reactor, p->shards, METRIC_BUSIEST_STORAGE);
+    o->listeners = arena_array(&o->arena, count + 1, sizeof(*o->listeners));
+    if (!o->listeners)
+        return -ENOMEM;
+    for (const struct cfg_listener *l = all; l < all + count; l++) {
+        const char *name = arena_strndup(&o->arena, l->name, strlen(l->name));
+        if (!name)
+            return -ENOMEM;
+        o->listeners[o->listeners_n++] = (struct overview_listener){name, net_limits_count(n->cfg.limits, l)};
+    }
+    return 0;
+}
+
+static void gather_quorum(struct net *n, struct overview *o)
+{
+    struct overview_call asked;
+    struct fiber_wait wait = {0};
+    overview_ask(n, &asked, &wait, net_controller_reactor(n), RAFT_STATS, &o->quorum);
+    fiber_wait(&wait);
+    o->controller_id = o->quorum.leader_id; // the image stands still while the metadata log's disk does
 }
 
 // ---- groups -----------------------------------------------------------------------------------------------------------
@@ -309,18 +351,21 @@ int overview_gather(struct net *n, struct overview_times *known, struct overview
                     struct overview *o)
 {
     const struct meta_image *img = net_image(n);
-    *o = (struct overview){.now_ms = reactor_wall_ms(n->r)};
+    *o = (struct overview){.now_ms = reactor_wall_ms(n->r), .is_broker = cfg_is_broker(n->cfg.cfg)};
     o->late_before_ms = o->now_ms - cfg_int(n->cfg.cfg, CFG_TRANSACTION_MAX_TIMEOUT_MS) - LATE_MARGIN_MS;
     arena_init(&o->arena, 0);
     int rc = img ? take_image(o, img) : -EAGAIN;
-    if (!cfg_is_broker(n->cfg.cfg)) // it has no shards or coordinators to ask
+    rc = rc ? rc : take_process(n, o);
+    if (!rc && cfg_clustered(n->cfg.cfg))
+        gather_quorum(n, o);
+    if (!o->is_broker) // it has no shards or coordinators to ask
         return rc;
     rc = rc ? rc : gather_groups(n, o);
     o->offsets_summed =
         o->offsets_n > cfg_int(n->cfg.cfg, CFG_SLUICE_METRICS_PARTITIONS_MAX) * OFFSETS_A_PARTITION;
     rc = rc ? rc : gather_parts(n, o);
     rc = rc ? rc : overview_carry_counters(counters, o);
-    if (!rc && cfg_clustered(n->cfg.cfg))
+    if (!rc && o->quorum.state)
         rc = overview_ends_elsewhere(n, o);
     return rc ? rc : overview_gather_lag(n, known, o);
 }

@@ -6,12 +6,14 @@
 #ifndef SLUICE_NET_OVERVIEW_H
 #define SLUICE_NET_OVERVIEW_H
 
+#include "engine/io/usage.h"
+#include "engine/raft/stats.h"
 #include "net/net_private.h"
 
 struct overview_topic {
     const char *name;
     struct sl_uuid id;
-    bool internal; // left out of everything by partition
+    bool internal; // left out, except in counts and the state of replication
     uint32_t first, n;
     struct shard_use use; // of all its partitions
 };
@@ -19,10 +21,13 @@ struct overview_part {
     uint32_t topic;
     int32_t index, leader;
     uint32_t replicas, isr, min_isr;
+    uint32_t adding;      // among `replicas`
     uint32_t last_group;  // overview.c's: the number, from 1, of the last group that has listed it
     bool preferred, here; // here: a shard has told the rest
     bool end_known;       // that, or its leader has reported high_watermark and log_start
-    bool late;            // its oldest open transaction should have been aborted long ago
+    bool reassigning;
+    bool in_sync; // this broker is in its ISR
+    bool late;    // its oldest open transaction should have been aborted long ago
     int64_t log_start, high_watermark, durable_end, last_stable;
     uint64_t size, at_risk;
     struct shard_use use;
@@ -49,6 +54,11 @@ struct overview_dir {
     uint64_t size, free; // of its volume, in bytes
 };
 
+struct overview_listener {
+    const char *name;
+    uint32_t connections;
+};
+
 struct overview {
     int64_t max_lag; // records, of the partitions that this broker follows
     struct arena arena;
@@ -57,13 +67,18 @@ struct overview {
     // There are too many offsets for a line each. Of a group's topic only the one with the greatest lag has its since_ms.
     bool offsets_summed;
     int32_t node_id, controller_id;
-    uint32_t offline_dirs;
+    bool is_broker;
+    uint32_t offline_dirs, fenced_brokers;
+    struct raft_stats quorum; // its `state` is NULL on a standalone broker
+    struct process_usage usage;
+    double network_idle, storage_idle; // from 0 to 1
+    struct overview_listener *listeners;
     struct overview_node *nodes;
     struct overview_dir *dirs;     // those that are online
     struct overview_topic *topics; // by name
     struct overview_part *parts;   // by topic and index
     struct overview_group *groups;
-    uint32_t nodes_n, dirs_n, topics_n, parts_n, groups_n, groups_cap, offsets_n;
+    uint32_t listeners_n, nodes_n, dirs_n, topics_n, parts_n, groups_n, groups_cap, offsets_n;
 };
 
 // Whether there is a lag in seconds. Without an offset nobody knows which record the group reads next.

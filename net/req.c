@@ -132,6 +132,9 @@ void req_release(struct req *r)
 static void leave(struct conn *c, struct req *r)
 {
     struct out_item *it = r->answer;
+    struct metrics *m = reactor_metrics(c->net->r);
+    if (m && (uint16_t)r->key < METRIC_API_KEYS)
+        metric_word_add(&m->requests[r->key], 1);
     list_remove(&r->node);
     c->requests_n--;
     c->net->pipelined_bytes -= r->pipelined_bytes;

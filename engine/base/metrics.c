@@ -39,6 +39,8 @@ void metrics_snapshot(const struct metrics *m, uint32_t n, struct metrics *out)
     for (uint32_t r = 0; r < n; r++) {
         for (size_t i = 0; i < METRIC_WORDS; i++)
             out->words[i] += __atomic_load_n(&m[r].words[i], __ATOMIC_RELAXED);
+        for (size_t i = 0; i < METRIC_API_KEYS; i++)
+            out->requests[i] += __atomic_load_n(&m[r].requests[i], __ATOMIC_RELAXED);
     }
     for (enum metric_id id = 0; id < METRIC_COUNT; id++) {
         if (rows[id].kind != METRIC_PEAK)
@@ -159,6 +161,10 @@ int metrics_print_reactors(const struct metrics *m, const struct metrics *each, 
                         info->prose, info->name, kind_names[info->kind]);
         if (info->kind == METRIC_HISTOGRAM)
             metrics_print_hist(info, w, out);
+        else if (i == METRIC_BUILD_INFO)
+            sbuf_printf(out, "%s{version=\"" SLUICE_VERSION "\"} 1\n", info->name);
+        else if (i == METRIC_PROCESS_CPU_NS)
+            sbuf_printf(out, "%s %.3f\n", info->name, (double)w[0] / 1e9);
         else if (i == METRIC_REACTOR_CPU && n)
             for (uint32_t r = 0; r < n; r++)
                 sbuf_printf(out, "%s{reactor=\"%u\"} %llu\n", info->name, r,
@@ -189,11 +195,10 @@ static void metrics_print_kafka_docs(struct sbuf *out)
     sbuf_puts(
         out,
         "\n## By Kafka's names\n\n"
-        "`GET /metrics/kafka` has topics and consumer groups, by the names that kafka_exporter and the JMX "
-        "exporter "
-        "use: dashboards\nand alerts made for those work with it. Topics that brokers keep for themselves "
-        "are left "
-        "out, except in counts. What these\nexporters tell of a JVM is not there. With more partitions than "
+        "`GET /metrics/kafka` has topics, groups and the quorum, by the names of kafka_exporter and of the "
+        "JMX exporter with Strimzi's rules.\n[MONITORING](MONITORING.md#kafkas-dashboards) says which node "
+        "reports what. Internal topics are left out, except in counts and in\nthe replication state of "
+        "`kafka_cluster_partition_*`. With more partitions than "
         "`sluice.metrics.partitions.max` there are sums by topic and\ngroup only; the same goes for the "
         "groups' "
         "offsets when there are more than 100 times as many. `kafka_consumergroup_lag_seconds` then has no "

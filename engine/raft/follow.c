@@ -195,8 +195,10 @@ static void take_records(struct raft *q, struct kp_records records, int64_t comm
     if (!n && records.n > 0)
         on_refusal(q, &q->fetcher, KERR_CORRUPT_MESSAGE);
     q->log.committed = SL_MAX(q->log.committed, SL_MIN(committed, q->log.end));
+    int64_t from = q->log.end;
     if (n && raft_check_disk(q, rlog_append(&q->log, records.p, n)))
         return;
+    raft_window(q)->fetched += (uint64_t)(q->log.end - from);
     q->log.committed = SL_MAX(q->log.committed, SL_MIN(committed, q->log.end));
     q->leader_committed = SL_MAX(committed, -1);
     if (q->catch_up_to < 0 && committed > 0)

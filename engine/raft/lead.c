@@ -70,6 +70,7 @@ static void commit(struct raft *q)
             (ends[i] > q->epoch_start || SL_CANARY(COMMIT_OLD_EPOCH))) {
             SL_ASSERT(ends[i] <= q->log.end);
             q->log.committed = ends[i];
+            raft_count_commit(q);
             raft_wake(q);
         }
     }
@@ -92,6 +93,7 @@ static int append_built(struct raft *q, int rc, bool control)
     struct batch_options o = BATCH_OPTIONS_DEFAULT;
     const uint8_t *batch = NULL;
     size_t n = 0;
+    uint64_t began = raft_now(q);
     o.base_offset = q->log.end;
     o.leader_epoch = q->epoch;
     o.control = control;
@@ -102,8 +104,10 @@ static int append_built(struct raft *q, int rc, bool control)
         rc = raft_check_disk(q, rc ? rc : rlog_append(&q->log, batch, n));
     batch_builder_destroy(&q->builder);
     q->builder = (struct batch_builder){0};
-    if (!rc)
+    if (!rc) {
+        raft_count_append(q, o.base_offset, began);
         commit(q);
+    }
     raft_wake(q);
     return rc;
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 enum { PEERS = RAFT_VOTERS_MAX + 3, KEEP_BYTES = 64 << 10 };
+enum { RESPONSE_HEAD = 8 }; // its length and correlation id
 
 static struct raft_peer *peer_at(struct raft *q, uint32_t i)
 {
@@ -21,6 +22,8 @@ static void on_done(struct link_call *c, int rc, const uint8_t *body, uint32_t n
     sbuf_reset(&p->answer);
     p->rc = rc ? rc : n ? sbuf_append(&p->answer, body, n) : -EBADMSG;
     p->answered = true;
+    p->q->stats.traffic.responses += !rc;
+    p->q->stats.traffic.bytes_in += rc ? 0 : RESPONSE_HEAD + n;
     raft_wake(p->q);
 }
 
@@ -39,6 +42,8 @@ void raft_peer_send(struct raft_peer *p, int16_t api, const void *request, raft_
     }
     link_encode(&p->link, &p->call, &p->request, api, version, request);
     p->call.done = on_done;
+    q->stats.traffic.requests++;
+    q->stats.traffic.bytes_out += p->call.bytes;
     link_send(&p->link, &p->call);
 }
 

@@ -143,7 +143,7 @@ static void run(void *arg)
 {
     struct raft *q = arg;
     raft_lock(q);
-    q->led_at = q->snapshot_at = raft_now(q);
+    q->led_at = q->snapshot_at = q->stats.since = raft_now(q);
     // Whoever led in the last life never leads in that epoch again.
     q->leader_address = voters_address(q, q->leader_id, NULL);
     bool follow = q->leader_id != q->self.key.id && q->leader_address.port;
@@ -174,6 +174,17 @@ void raft_resign(struct raft *q, bool for_good)
     raft_wake(q);
 }
 
+static void on_msg(struct service *s, uint32_t from, const struct spsc_msg *m)
+{
+    struct raft *q = SL_CONTAINER_OF(s, struct raft, svc);
+    if (m->op != RAFT_STATS) {
+        raft_on_call(s, from, m);
+        return;
+    }
+    raft_take_stats(q, (struct raft_stats *)(uintptr_t)m->u[0]);
+    reactor_reply(q->r, from, RAFT_STATS, (enum service_kind)(m->flags & MSG_ASKER))->u[0] = m->u[0];
+}
+
 static void on_stop(struct service *s)
 {
     struct raft *q = SL_CONTAINER_OF(s, struct raft, svc);
@@ -189,7 +200,7 @@ static void on_timer(struct timer *t)
 void raft_start(struct raft *q, struct reactor *r)
 {
     q->r = r;
-    q->svc = (struct service){.kind = SVC_RAFT, .name = "quorum", .on_msg = raft_on_call, .on_stop = on_stop};
+    q->svc = (struct service){.kind = SVC_RAFT, .name = "quorum", .on_msg = on_msg, .on_stop = on_stop};
     reactor_add_service(r, &q->svc);
     timer_init(&q->timer, on_timer);
     if (q->o.arbiter) {

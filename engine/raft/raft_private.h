@@ -11,6 +11,7 @@
 #include "engine/base/log.h"
 #include "engine/raft/arbiter.h"
 #include "engine/raft/log_private.h"
+#include "engine/raft/stats.h"
 #include "proto/gen/keys.h"
 
 #define RAFT_MS ((uint64_t)1000000)
@@ -87,6 +88,12 @@ struct raft_replica {
     int64_t leader_end;                // at its last fetch
     int64_t told;                      // the high watermark
     uint64_t fetched_at, caught_up_at; // 0: never
+};
+
+// What happened in one period of stats.c.
+struct raft_window {
+    uint64_t appended, fetched; // records
+    uint64_t commits, commit_ns;
 };
 
 enum ballot { BALLOT_OPEN, BALLOT_SILENT, BALLOT_NO, BALLOT_YES };
@@ -185,6 +192,15 @@ struct raft {
         int64_t absence, proof_end;
         uint64_t proof_generation;
     } ruling;
+
+    // stats.c
+    struct {
+        struct raft_traffic traffic;
+        uint64_t since, window; // when counting began, and the number of `current`
+        struct raft_window current, previous;
+        int64_t timed_end; // of the batch whose commit is awaited; 0: none
+        uint64_t timed_since;
+    } stats;
 
     // read.c
     struct sbuf reading;
@@ -329,6 +345,13 @@ bool raft_unformed(const struct raft *q); // a named voter with an empty log
 bool raft_arbiter_explain(const struct raft *q);
 void raft_arbiter_step(struct raft *q);
 bool raft_arbiter_take_over(struct raft *q); // after a pre-vote that was not unanimous; true: it tries
+
+// ---- stats.c
+struct raft_window *raft_window(struct raft *q); // the current one
+// The leader has appended the records from that offset on, in a write that `began` then.
+void raft_count_append(struct raft *q, int64_t from, uint64_t began);
+void raft_count_commit(struct raft *q);
+void raft_take_stats(struct raft *q, struct raft_stats *s);
 
 // ---- recover.c
 // Whether the quorum was recovered after `epoch`, for a log that is not empty.

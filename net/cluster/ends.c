@@ -1,5 +1,5 @@
-// A group's coordinator reports its lag. For partitions of which it has no replica, it gets the start and end
-// offsets from their leaders.
+// A group's coordinator reports its lag. For partitions of which it has no in-sync replica, it gets the start
+// and end offsets from their leaders.
 #include "net/cluster/cluster.h"
 #include "net/overview.h"
 
@@ -66,8 +66,10 @@ int overview_ends_elsewhere(struct net *n, struct overview *o)
         return -ENOMEM;
     for (uint32_t i = 0; i < o->groups_n; i++) {
         const struct overview_group *g = &o->groups[i];
-        for (uint32_t k = 0; k < g->n; k++)
-            wanted[g->offsets[k].part] = !o->parts[g->offsets[k].part].here;
+        for (uint32_t k = 0; k < g->n; k++) {
+            const struct overview_part *p = &o->parts[g->offsets[k].part];
+            wanted[g->offsets[k].part] = !p->here || !p->in_sync;
+        }
         overview_breathe(n);
     }
     for (uint32_t i = 0; i < 2 * o->nodes_n && !n->stopping; i++) {

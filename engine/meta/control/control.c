@@ -39,9 +39,11 @@ static int16_t commit(struct meta *m, struct decision *d)
     SL_ASSERT(!d->trial && d->img == &m->image->pub && d->offset == m->next_offset);
     bool any = d->rs.n || d->rs.rc;
     int rc = any ? meta_append(m, &d->rs, true) : 0;
-    if (!rc && d->unclean_elections)
+    if (!rc && d->unclean_elections) {
+        reactor_count(m->r, METRIC_UNCLEAN_ELECTIONS, d->unclean_elections);
         sl_log(SL_WARN, "controller", "unclean leader election, records may be lost partitions=%u",
                d->unclean_elections);
+    }
     if (d->wanted && m->control)
         m->control->leaderless_at = 0;
     bool shows = !d->amends || !m->only_progress;

@@ -31,7 +31,11 @@ static struct overview_offset offsets[] = {{.part = 1, .offset = 100, .lag = 5, 
 static struct overview_group groups[] = {
     {.id = "a\"b\\c\nd\xff\xc3\xa9\xed\xa0\x80", .offsets = offsets, .members = 2, .n = 1},
     {.id = "done", .offsets = offsets + 1, .n = 1}};
-static const struct overview all = {.now_ms = 10000,
+static struct overview_listener listener = {"PLAINTEXT", 3};
+static const struct overview all = {.is_broker = true,
+                                    .listeners = &listener,
+                                    .listeners_n = 1,
+                                    .now_ms = 10000,
                                     .node_id = 1,
                                     .controller_id = 1,
                                     .offline_dirs = 1,
@@ -51,15 +55,14 @@ static bool count(void *arg)
     return true;
 }
 
-static void print(uint32_t parts_max, struct sbuf *out)
+static void print(const struct overview *o, uint32_t parts_max, struct sbuf *out)
 {
     uint32_t lines = 0;
     struct metrics *m = metrics_create(1);
     metric_add(m, METRIC_APPEND_BYTES, 5000);
-    metric_add(m, METRIC_NET_CONNECTIONS, 3);
     sbuf_init(out);
-    assert_int_equal(http_kafka_print(&all, m, parts_max, out, count, &lines), 0);
-    assert_true(lines > 20); // it can let others run between any two
+    assert_int_equal(http_kafka_print(o, m, parts_max, out, count, &lines), 0);
+    assert_true(lines > (o->is_broker ? 20 : 5)); // it can let others run between any two
     metrics_destroy(m);
 }
 
@@ -75,7 +78,7 @@ static void names_and_values(void **state)
 {
     static const char *const lines[] = {
         "kafka_brokers 2",
-        "kafka_broker_info{id=\"2\",address=\"b:9092\"} 1",
+        "kafka_broker_info{id=\"1\",address=\"a:9092\"} 1",
         "kafka_topic_partitions{topic=\"orders\"} 2",
         "kafka_topic_partition_current_offset{topic=\"orders\",partition=\"0\"} 105",
         "kafka_topic_partition_oldest_offset{topic=\"orders\",partition=\"0\"} 5",
@@ -93,15 +96,36 @@ static void names_and_values(void **state)
         "kafka_controller_kafkacontroller_activecontrollercount 1",
         "kafka_controller_kafkacontroller_offlinepartitionscount 1",
         "kafka_log_logmanager_offlinelogdirectorycount 1",
-        "kafka_server_socket_server_metrics_connection_count 3",
+        "kafka_server_socket_server_metrics_connection_count{listener=\"PLAINTEXT\"} 3",
     };
     struct sbuf page;
-    print(3, &page);
+    print(&all, 3, &page);
     for (size_t i = 0; i < SL_ARRAY_LEN(lines); i++)
         has(&page, lines[i]);
-    assert_null(strstr(sbuf_cstr(&page), "__consumer_offsets"));
+    assert_null(strstr(sbuf_cstr(&page), "offset{topic=\"__consumer_offsets"));
+    has(&page, "kafka_cluster_partition_atminisr{topic=\"__consumer_offsets\",partition=\"0\"} 1");
     // Nobody here knows where a partition ends that is not here.
     assert_null(strstr(sbuf_cstr(&page), "current_offset{topic=\"orders\",partition=\"1\"}"));
+    sbuf_free(&page);
+}
+
+// Dashboards add up all nodes, and count the brokers by their series.
+static void standby_controller_repeats_nothing(void **state)
+{
+    static const char *const absent[] = {"\nkafka_topic_",
+                                         "\nkafka_broker",
+                                         "\nkafka_cluster_",
+                                         "\nkafka_server_replica",
+                                         "\nkafka_server_brokertopic",
+                                         "\nkafka_controller_kafkacontroller_global"};
+    struct overview o = all;
+    struct sbuf page;
+    o.node_id = 3;
+    o.is_broker = false;
+    print(&o, 3, &page);
+    for (size_t i = 0; i < SL_ARRAY_LEN(absent); i++)
+        assert_null(strstr(sbuf_cstr(&page), absent[i]));
+    has(&page, "kafka_controller_kafkacontroller_offlinepartitionscount 0");
     sbuf_free(&page);
 }
 
@@ -109,7 +133,7 @@ static void names_and_values(void **state)
 static void labels_of_any_text(void **state)
 {
     struct sbuf page;
-    print(3, &page);
+    print(&all, 3, &page);
     has(&page, "kafka_consumergroup_members{consumergroup="
                "\"a\\\"b\\\\c\\nd\xef\xbf\xbd\xc3\xa9\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\"} 2");
     has(&page, "kafka_consumergroup_lag_seconds{consumergroup="
@@ -121,7 +145,7 @@ static void labels_of_any_text(void **state)
 static void sums_alone_beyond_the_bound(void **state)
 {
     struct sbuf page;
-    print(2, &page);
+    print(&all, 2, &page);
     assert_null(strstr(sbuf_cstr(&page), "partition=\""));
     has(&page, "kafka_consumergroup_lag_sum{consumergroup=\"done\",topic=\"orders\"} 0");
     has(&page, "kafka_consumergroup_lag_seconds{consumergroup=\"done\",topic=\"orders\"} 0");
@@ -153,9 +177,8 @@ static void counters_never_fall(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_and_values),
-        cmocka_unit_test(labels_of_any_text),
-        cmocka_unit_test(sums_alone_beyond_the_bound),
+        cmocka_unit_test(names_and_values),    cmocka_unit_test(standby_controller_repeats_nothing),
+        cmocka_unit_test(labels_of_any_text),  cmocka_unit_test(sums_alone_beyond_the_bound),
         cmocka_unit_test(counters_never_fall),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
