@@ -95,11 +95,12 @@ bool client_pause(struct client *c, uint32_t tries, uint64_t deadline)
 }
 
 // ---- who ----------------------------------------------------------------------------------------------------------
+// While these functions wait for a broker, *out is that broker.
 static int open_any(struct client *c, uint64_t deadline, struct client_node **out)
 {
     int rc = -EHOSTUNREACH;
-    for (uint32_t i = 0; i < c->nodes_n && rc; i++) {
-        uint32_t at = (c->last + i) % c->nodes_n;
+    for (uint32_t i = 0, first = c->last; i < c->nodes_n && rc; i++) {
+        uint32_t at = (first + i) % c->nodes_n;
         uint64_t now = io_now_ns(reactor_io(c->r));
         // A broker that hangs must leave time for the others.
         uint64_t until = c->waiting && now < deadline ? now + (deadline - now) / (c->nodes_n - i) : deadline;
@@ -112,18 +113,17 @@ static int open_any(struct client *c, uint64_t deadline, struct client_node **ou
 }
 
 // Metadata without topics: brokers and controller.
-static int learn_nodes(struct client *c, uint64_t deadline)
+static int learn_nodes(struct client *c, uint64_t deadline, struct client_node **out)
 {
     struct kp_metadata_request req;
     struct kp_metadata_response resp;
-    struct client_node *n = NULL;
     struct arena a;
     kp_metadata_request_init(&req);
     arena_init(&a, 0);
-    int rc = open_any(c, deadline, &n);
-    int version = rc ? rc : client_node_version(n, KEY_METADATA, 0);
-    rc =
-        version < 0 ? version : client_node_ask(n, KEY_METADATA, (int16_t)version, &req, &resp, &a, deadline);
+    int rc = open_any(c, deadline, out);
+    int version = rc ? rc : client_node_version(*out, KEY_METADATA, 0);
+    rc = version < 0 ? version
+                     : client_node_ask(*out, KEY_METADATA, (int16_t)version, &req, &resp, &a, deadline);
     if (!rc)
         client_nodes_take(c, &resp);
     arena_free(&a);
@@ -134,7 +134,7 @@ static int open_node(struct client *c, int32_t id, uint64_t deadline, struct cli
 {
     int rc = 0;
     if (id < 0 || !client_node_find(c, id))
-        rc = learn_nodes(c, deadline);
+        rc = learn_nodes(c, deadline, out);
     *out = rc ? NULL : client_node_find(c, id);
     if (!rc && !*out)
         return client_fail(c, -EAGAIN, "the cluster has no broker %d now", id);
@@ -143,7 +143,7 @@ static int open_node(struct client *c, int32_t id, uint64_t deadline, struct cli
 
 static int open_controller(struct client *c, uint64_t deadline, struct client_node **out)
 {
-    int rc = c->learnt ? 0 : learn_nodes(c, deadline);
+    int rc = c->learnt ? 0 : learn_nodes(c, deadline, out);
     if (rc)
         return rc;
     return c->controller < 0 ? open_any(c, deadline, out) : open_node(c, c->controller, deadline, out);
@@ -185,6 +185,7 @@ static int open_route(struct client *c, struct client_to to, uint64_t deadline, 
 {
     switch (to.route) {
     case CLIENT_NODE:
+    case CLIENT_LEADER:
         return open_node(c, to.node, deadline, out);
     case CLIENT_CONTROLLER:
         return open_controller(c, deadline, out);
@@ -238,7 +239,8 @@ static int16_t elsewhere_in(const struct kp_struct_info *info, const uint8_t *s)
 
 static int check_route(struct client *c, struct client_to to, int16_t api, const void *resp)
 {
-    if (to.route == CLIENT_ANY || to.route == CLIENT_NODE)
+    // Responses about records are handled by partition, as some of them may have succeeded.
+    if (to.route == CLIENT_ANY || to.route == CLIENT_NODE || api == KEY_PRODUCE || api == KEY_FETCH)
         return 0;
     int16_t error = elsewhere_in(kp_message_reflect(kp_message_find(KP_KIND_RESPONSE, api)), resp);
     if (!error)
@@ -255,7 +257,7 @@ static bool passes(struct client *c, int rc)
     if (!c->served && c->shut_out >= SHUT_OUT_MAX) // no restart: it wants a login
         return false;
     bool lost = rc == -ECONNRESET || rc == -ECONNREFUSED || rc == -EPIPE || rc == -ECANCELED ||
-                rc == -ECONNABORTED || rc == -EHOSTUNREACH;
+                rc == -ECONNABORTED || rc == -EHOSTUNREACH || rc == -ESTALE;
     if (!lost || c->worked || !c->waiting || !c->resolved || c->given_up)
         return lost && c->worked;
     if (!c->waited)
@@ -269,11 +271,13 @@ int client_ask(struct client *c, struct client_to to, int16_t api, const void *r
 {
     uint64_t deadline = client_deadline(c);
     for (uint32_t tries = 0;; tries++) {
-        struct client_node *n = NULL;
-        int rc = open_route(c, to, deadline, &n);
-        int version = rc ? rc : client_node_version(n, api, to.below);
+        struct client_watch w;
+        client_watch_begin(&w, c, !to.no_retry);
+        int rc = open_route(c, to, deadline, &w.node);
+        int version = rc ? rc : client_node_version(w.node, api, to.below);
         bool sent = version >= 0;
-        rc = sent ? client_node_ask(n, api, (int16_t)version, req, resp, a, deadline) : version;
+        rc = sent ? client_node_ask(w.node, api, (int16_t)version, req, resp, a, deadline) : version;
+        client_watch_end(&w);
         if (!rc) {
             rc = check_route(c, to, api, resp);
             sent = false;
@@ -282,6 +286,8 @@ int client_ask(struct client *c, struct client_to to, int16_t api, const void *r
             return 0;
         if (to.no_retry || !passes(c, rc) || (sent && to.once))
             return rc;
+        if (to.route == CLIENT_LEADER)
+            return c->given_up ? rc : -EAGAIN;
         forget(c, to.route);
         if (!client_pause(c, tries, deadline))
             return rc;
@@ -292,10 +298,12 @@ int client_version(struct client *c, struct client_to to, int16_t api)
 {
     uint64_t deadline = client_deadline(c);
     for (uint32_t tries = 0;; tries++) {
-        struct client_node *n = NULL;
-        int rc = open_route(c, to, deadline, &n);
+        struct client_watch w;
+        client_watch_begin(&w, c, !to.no_retry);
+        int rc = open_route(c, to, deadline, &w.node);
+        client_watch_end(&w);
         if (!rc)
-            return client_node_version(n, api, to.below);
+            return client_node_version(w.node, api, to.below);
         forget(c, to.route);
         if (to.no_retry || !passes(c, rc) || !client_pause(c, tries, deadline))
             return rc;
@@ -318,7 +326,10 @@ int client_learn_nodes(struct client *c)
     uint64_t deadline = client_deadline(c);
     int rc = 0;
     for (uint32_t tries = 0; !c->learnt; tries++) {
-        rc = learn_nodes(c, deadline);
+        struct client_watch w;
+        client_watch_begin(&w, c, true);
+        rc = learn_nodes(c, deadline, &w.node);
+        client_watch_end(&w);
         if (rc && (!passes(c, rc) || !client_pause(c, tries, deadline)))
             break;
     }

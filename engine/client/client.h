@@ -47,6 +47,9 @@ enum client_route {
     CLIENT_CONTROLLER, // the controller, or who passes it on
     CLIENT_GROUP,      // the coordinator of group `key`
     CLIENT_TXN,        // the coordinator of transactional id `key`
+    // `node`, for partitions that may move. Where another route would try again, the result is -EAGAIN: the caller looks the leaders
+    // up anew, after client_pause.
+    CLIENT_LEADER,
 };
 struct client_to {
     enum client_route route;
@@ -60,6 +63,7 @@ struct client_to {
 // Fiber. Asks: `req` and `resp` are the structs of the API's messages, the answer lives in `a`, an initialised arena. Answers
 // that say "not here" or "not yet" lead to another try elsewhere or later. 0, with whatever other errors the answer has
 // inside; or -errno, with the reason in client_error. -EPROTONOSUPPORT: the broker has no version of the API that we know.
+// Unless `no_retry` is set, the wait for a silent broker ends once the others no longer list it.
 int client_ask(struct client *c, struct client_to to, int16_t api, const void *req, void *resp,
                struct arena *a);
 // Fiber. The version that client_ask would use now, or -errno.

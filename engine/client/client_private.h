@@ -62,6 +62,20 @@ int client_node_ask(struct client_node *n, int16_t api, int16_t version, const v
                     struct arena *a, uint64_t deadline);
 void client_node_free(struct client_node *n); // Fiber
 
+// ---- watch.c ---------------------------------------------------------------------------------------------------------
+// Breaks the connection that a request waits on, with -ESTALE, once its broker has left the cluster.
+struct client_watch {
+    struct client_node *node; // set by the caller before each wait; may be NULL
+    struct client *c, *prober;
+    struct client_node *suspect; // `node` when the check began
+    uint32_t witness;            // the index of the node that was asked about it last
+    bool over;
+    struct timer timer;
+    struct fiber_wait checking;
+};
+void client_watch_begin(struct client_watch *w, struct client *c, bool wanted);
+void client_watch_end(struct client_watch *w); // Fiber
+
 // ---- topics.c --------------------------------------------------------------------------------------------------------
 void client_topics_free(struct client *c);
 

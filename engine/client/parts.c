@@ -68,7 +68,7 @@ static int ask_offsets(struct client *c, int32_t node, struct client_part **p, u
         parts[i] = (struct kp_list_offsets_request_list_offsets_partition){
             .partition_index = p[i]->partition, .current_leader_epoch = -1, .timestamp = p[i]->time};
     }
-    struct client_to to = {.route = CLIENT_NODE, .node = node};
+    struct client_to to = {.route = CLIENT_LEADER, .node = node};
     int rc = client_ask(c, to, KEY_LIST_OFFSETS, &req, &resp, &a);
     for (int32_t t = 0; !rc && t < resp.topics_n; t++) {
         for (int32_t i = 0; i < resp.topics[t].partitions_n; i++) {
@@ -106,7 +106,7 @@ static int ask_delete(struct client *c, int32_t node, struct client_part **p, ui
         parts[i] = (struct kp_delete_records_request_delete_records_partition){
             .partition_index = p[i]->partition, .offset = p[i]->offset};
     }
-    struct client_to to = {.route = CLIENT_NODE, .node = node};
+    struct client_to to = {.route = CLIENT_LEADER, .node = node};
     int rc = client_ask(c, to, KEY_DELETE_RECORDS, &req, &resp, &a);
     for (int32_t t = 0; !rc && t < resp.topics_n; t++) {
         for (int32_t i = 0; i < resp.topics[t].partitions_n; i++) {
@@ -167,17 +167,21 @@ static uint32_t keep_open(struct client_part **p, uint32_t n)
     return kept;
 }
 
+// -EAGAIN: some leader was lost, and the others have responded.
 static int ask_all(struct client *c, struct client_part **p, uint32_t n, ask_fn ask, bool committed)
 {
+    int lost = 0;
     sl_sort(p, n, sizeof(*p), by_leader);
     for (uint32_t i = 0, k; i < n; i = k) {
         for (k = i + 1; k < n && p[k]->leader == p[i]->leader;)
             k++;
         int rc = ask(c, p[i]->leader, p + i, k - i, committed);
-        if (rc)
+        if (rc == -EAGAIN)
+            lost = rc;
+        else if (rc)
             return rc;
     }
-    return 0;
+    return lost;
 }
 
 static int run(struct client *c, struct client_part *parts, uint32_t n, ask_fn ask, bool committed)
@@ -192,7 +196,7 @@ static int run(struct client *c, struct client_part *parts, uint32_t n, ask_fn a
         p[i]->leader = -1;
         p[i]->over = false;
     }
-    for (uint32_t tries = 0; left && !rc; tries++) {
+    for (uint32_t tries = 0; left; tries++) {
         for (uint32_t i = 0; i < left; i++)
             p[i]->leader = -1;
         sl_sort(p, left, sizeof(*p), by_leader); // by topic
@@ -207,11 +211,11 @@ static int run(struct client *c, struct client_part *parts, uint32_t n, ask_fn a
         }
         rc = rc ? rc : ask_all(c, p, asked, ask, committed);
         left = keep_open(p, left);
-        if (left && !rc && !client_pause(c, tries, deadline))
+        if ((rc && rc != -EAGAIN) || (left && !client_pause(c, tries, deadline)))
             break;
     }
     free(p);
-    return rc;
+    return rc == -EAGAIN ? -ETIMEDOUT : rc;
 }
 
 int client_list_offsets(struct client *c, struct client_part *parts, uint32_t n, bool committed)

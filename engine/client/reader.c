@@ -12,6 +12,7 @@
 #include "proto/gen/keys.h"
 
 enum { WAIT_MS = 500, FETCH_BYTES = 16 << 20, PART_BYTES = 1 << 20, PLAIN_MAX = 1 << 30, STEP = 1 << 16 };
+#define RECHECK_NS UINT64_C(1000000000)
 
 typedef struct kp_fetch_response_partition_data answer;
 
@@ -262,20 +263,30 @@ static int32_t ask_for(struct lane *l, struct kp_fetch_request *q, struct arena 
     return n;
 }
 
+static bool is_recheck_due(const struct reader *r)
+{
+    return reactor_now(reactor_current()) >= r->recheck_at;
+}
+
 static void lane_fiber(void *arg)
 {
     struct lane *l = arg;
     struct reader *r = l->r;
     struct arena a;
     arena_init(&a, 0);
-    while (!r->stop && !r->moved && !r->rc) {
+    for (bool first = true; !r->stop && !r->moved && !r->rc && !is_recheck_due(r); first = false) {
         struct kp_fetch_request q;
         struct kp_fetch_response m;
-        struct client_to to = {.route = CLIENT_NODE, .node = l->node, .below = 13}; // topics by name
+        struct client_to to = {.route = CLIENT_LEADER, .node = l->node, .below = 13}; // topics by name
         arena_reset(&a);
         if (!ask_for(l, &q, &a))
             break;
         int rc = client_ask(r->client, to, KEY_FETCH, &q, &m, &a);
+        if (rc == -EAGAIN) {
+            r->moved = true;
+            r->unreachable |= first;
+            break;
+        }
         rc = rc ? rc : take_answer(l, &m);
         if (rc && !r->rc)
             r->rc = rc;
@@ -345,16 +356,20 @@ int reader_run(struct reader *r)
     r->rc = 0;
     for (uint32_t tries = 0; !r->stop && !r->rc && !all_over(r); tries++) {
         bool missing;
-        r->moved = false;
+        r->moved = r->unreachable = false;
         r->rc = find_leaders(r, &missing);
         if (r->rc)
             break;
+        r->recheck_at = missing ? reactor_now(reactor_current()) + RECHECK_NS : UINT64_MAX;
         spawn_lanes(r);
         fiber_wait(&r->running);
-        if (!missing)
+        // A partition may be without a leader for as long as there are others to read.
+        bool blocked = r->unreachable || (missing && !is_recheck_due(r));
+        if (!blocked)
             deadline = client_deadline(r->client);
-        if ((r->moved || missing) && !r->rc && !client_pause(r->client, tries, deadline))
-            r->rc = client_fail(r->client, -ETIMEDOUT, "a partition has no leader");
+        if ((r->moved || blocked) && !r->rc && !r->stop && !client_pause(r->client, tries, deadline))
+            r->rc =
+                r->unreachable ? -ETIMEDOUT : client_fail(r->client, -ETIMEDOUT, "a partition has no leader");
     }
     return r->rc;
 }

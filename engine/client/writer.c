@@ -211,8 +211,8 @@ static int finish(struct writer *w, struct writer_part *p, struct kp_records *ou
     return rc;
 }
 
-// One request to one leader with what waits for it. Sets each partition's error.
-static int send_to(struct writer *w, int32_t leader, const int32_t *leaders)
+// One request to one leader with what waits for it. Sets each partition's error, and *lost if the leader is to be looked up again.
+static int send_to(struct writer *w, int32_t leader, const int32_t *leaders, bool *lost)
 {
     struct kp_produce_request_topic_produce_data t = {.name = kp_str_of(w->topic)};
     struct kp_produce_request q = {.transactional_id = kp_str_of(w->transactional_id),
@@ -234,7 +234,7 @@ static int send_to(struct writer *w, int32_t leader, const int32_t *leaders)
         w->parts[i].sent = true;
         w->parts[i].error = KERR_REQUEST_TIMED_OUT; // unless the answer names it
     }
-    struct client_to to = {.route = CLIENT_NODE,
+    struct client_to to = {.route = CLIENT_LEADER,
                            .node = leader,
                            .below = w->transactional_id ? 12 : 13,
                            .once = w->producer_id < 0};
@@ -246,7 +246,8 @@ static int send_to(struct writer *w, int32_t leader, const int32_t *leaders)
             w->parts[p->index].error = p->error_code == KERR_DUPLICATE_SEQUENCE_NUMBER ? 0 : p->error_code;
     }
     arena_free(&a);
-    return rc;
+    *lost |= rc == -EAGAIN;
+    return rc == -EAGAIN ? 0 : rc;
 }
 
 static void acknowledged(struct writer *w, struct writer_part *p)
@@ -322,7 +323,7 @@ static int send_all(struct writer *w)
     int rc = 0;
     SL_ASSERT(leaders);
     for (uint32_t tries = 0;; tries++) {
-        bool left = false;
+        bool left = false, lost = false;
         if (learn)
             rc = client_learn_topics(w->client, &w->topic, 1);
         const struct client_topic *t = client_topic(w->client, w->topic);
@@ -332,7 +333,7 @@ static int send_all(struct writer *w)
             w->parts[i].sent = false;
         for (int32_t i = 0; i < w->parts_n && !rc; i++)
             if (w->parts[i].b.count && leaders[i] >= 0 && !w->parts[i].sent)
-                rc = send_to(w, leaders[i], leaders);
+                rc = send_to(w, leaders[i], leaders, &lost);
         for (int32_t i = 0; i < w->parts_n && !rc; i++)
             if (w->parts[i].b.count && w->parts[i].sent && !w->parts[i].error)
                 acknowledged(w, &w->parts[i]);
@@ -349,8 +350,9 @@ static int send_all(struct writer *w)
             break;
         learn = true;
         if (!client_pause(w->client, tries, deadline)) {
-            rc = client_fail(w->client, -ETIMEDOUT, "topic %s: not everything was acknowledged in time",
-                             w->topic);
+            rc = lost ? -ETIMEDOUT
+                      : client_fail(w->client, -ETIMEDOUT,
+                                    "topic %s: not everything was acknowledged in time", w->topic);
             break;
         }
     }

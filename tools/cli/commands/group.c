@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/brokers.h"
 #include "proto/gen/consumer_group_describe_request.h"
 #include "proto/gen/consumer_group_describe_response.h"
 #include "proto/gen/describe_groups_request.h"
@@ -31,29 +32,27 @@ bool group_names(struct cli *c, struct group_name **out, uint32_t *n)
 {
     if (!cli_connect(c))
         return false;
-    int rc = client_learn_nodes(c->client);
+    struct kp_list_groups_request req;
+    struct client_responses lists;
+    kp_list_groups_request_init(&req);
+    int rc = client_ask_brokers(c->client, KEY_LIST_GROUPS, &req, &lists, &c->arena);
     *out = NULL;
     *n = 0;
     if (rc) {
         cli_lost(c, rc);
         return false;
     }
-    for (uint32_t i = 0; i < client_nodes_n(c->client); i++) {
-        struct kp_list_groups_request req;
-        struct kp_list_groups_response resp;
-        struct client_to to = {.route = CLIENT_NODE, .node = client_node(c->client, i)->id};
-        kp_list_groups_request_init(&req);
-        if (!cli_ask(c, to, KEY_LIST_GROUPS, &req, &resp))
-            return false;
-        if (resp.error_code) {
-            cli_refused(c, "groups", "", resp.error_code, KP_STR_NULL);
+    for (uint32_t i = 0; i < lists.n; i++) {
+        const struct kp_list_groups_response *resp = lists.v[i].message;
+        if (resp->error_code) {
+            cli_refused(c, "groups", "", resp->error_code, KP_STR_NULL);
             return false;
         }
-        struct group_name *all = arena_array(&c->arena, *n + (size_t)resp.groups_n, sizeof(*all));
+        struct group_name *all = arena_array(&c->arena, *n + (size_t)resp->groups_n, sizeof(*all));
         memcpy(all, *out ? *out : all, *n * sizeof(*all));
         *out = all;
-        for (int32_t k = 0; k < resp.groups_n; k++) {
-            const struct kp_list_groups_response_listed_group *g = &resp.groups[k];
+        for (int32_t k = 0; k < resp->groups_n; k++) {
+            const struct kp_list_groups_response_listed_group *g = &resp->groups[k];
             all[(*n)++] = (struct group_name){
                 cli_text(c, g->group_id), g->group_state.n > 0 ? cli_text(c, g->group_state) : NULL,
                 g->group_type.n > 0 ? cli_text(c, g->group_type) : NULL, cli_text(c, g->protocol_type)};

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/brokers.h"
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"
 #include "proto/gen/describe_log_dirs_request.h"
@@ -236,7 +237,7 @@ static void sizes_of_leader(struct cli *c, const topic *t, int32_t node, struct 
         {.topic = t->name, .partitions = led, .partitions_n = n}, {.topic = KP_STR_LIT(KP_REMOTE_DIR)}};
     struct kp_describe_log_dirs_request req = {.topics = topics, .topics_n = 2};
     struct kp_describe_log_dirs_response resp;
-    struct client_to to = {.route = CLIENT_NODE, .node = node};
+    struct client_to to = {.route = CLIENT_LEADER, .node = node};
     if (!n || client_ask(c->client, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp, &c->arena))
         return;
     for (int32_t d = 0; d < resp.results_n; d++) {
@@ -347,20 +348,16 @@ static int by_bytes(const void *x, const void *y)
 }
 
 // Adds what one broker has on its disks.
-static bool size_of_node(struct cli *c, int32_t node, struct sized *all, uint32_t n)
+static void add_sizes(struct cli *c, const struct kp_describe_log_dirs_response *resp, struct sized *all,
+                      uint32_t n)
 {
-    struct kp_describe_log_dirs_request req = {.topics_n = -1};
-    struct kp_describe_log_dirs_response resp;
-    struct client_to to = {.route = CLIENT_NODE, .node = node};
-    if (!cli_ask(c, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp))
-        return false;
-    for (int32_t d = 0; d < resp.results_n; d++) {
-        if (resp.results[d].error_code)
-            cli_refused(c, "log directory", cli_text(c, resp.results[d].log_dir), resp.results[d].error_code,
-                        KP_STR_NULL);
-        for (int32_t t = 0; t < resp.results[d].topics_n; t++) {
+    for (int32_t d = 0; d < resp->results_n; d++) {
+        if (resp->results[d].error_code)
+            cli_refused(c, "log directory", cli_text(c, resp->results[d].log_dir),
+                        resp->results[d].error_code, KP_STR_NULL);
+        for (int32_t t = 0; t < resp->results[d].topics_n; t++) {
             const struct kp_describe_log_dirs_response_describe_log_dirs_topic *x =
-                &resp.results[d].topics[t];
+                &resp->results[d].topics[t];
             struct sized key = {.name = cli_text(c, x->name)};
             struct sized *s = key.name ? bsearch(&key, all, n, sizeof(*all), by_text) : NULL;
             for (int32_t i = 0; s && i < x->partitions_n; i++) {
@@ -369,7 +366,6 @@ static bool size_of_node(struct cli *c, int32_t node, struct sized *all, uint32_
             }
         }
     }
-    return true;
 }
 
 int topic_size(struct cli *c)
@@ -383,9 +379,15 @@ int topic_size(struct cli *c)
     for (uint32_t i = 0; i < n; i++)
         all[i] =
             (struct sized){.name = cli_text(c, m.topics[i].name), .partitions = m.topics[i].partitions_n};
-    for (int32_t i = 0; i < m.brokers_n; i++)
-        if (!size_of_node(c, m.brokers[i].node_id, all, n))
-            return CLI_FAILED;
+    const struct kp_describe_log_dirs_request req = {.topics_n = -1};
+    struct client_responses dirs;
+    int rc = client_ask_brokers(c->client, KEY_DESCRIBE_LOG_DIRS, &req, &dirs, &c->arena);
+    if (rc) {
+        cli_lost(c, rc);
+        return CLI_FAILED;
+    }
+    for (uint32_t i = 0; i < dirs.n; i++)
+        add_sizes(c, dirs.v[i].message, all, n);
     sl_sort(all, n, sizeof(*all), by_bytes);
     out_begin(&c->out, "topic #partitions #size #largest_partition");
     for (uint32_t i = 0; i < n; i++) {

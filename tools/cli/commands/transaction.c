@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/base/sort.h"
+#include "engine/client/brokers.h"
 #include "proto/gen/describe_producers_request.h"
 #include "proto/gen/describe_transactions_request.h"
 #include "proto/gen/init_producer_id_request.h"
@@ -35,34 +36,34 @@ static bool again(struct cli *c, int error, uint32_t *tries, uint64_t deadline)
     return passes && client_pause(c->client, (*tries)++, deadline);
 }
 
+// 0; LEADER_NOT_AVAILABLE, after which the leader is to be looked up again; or -1, which was reported.
+static int ask_leader(struct cli *c, int32_t node, int16_t api, const void *req, void *resp)
+{
+    const struct client_to to = {.route = CLIENT_LEADER, .node = node};
+    int rc = node < 0 ? -EAGAIN : client_ask(c->client, to, api, req, resp, &c->arena);
+    if (rc == -EAGAIN)
+        return KERR_LEADER_NOT_AVAILABLE;
+    if (rc)
+        cli_lost(c, rc);
+    return rc ? -1 : 0;
+}
+
 // ---- at the coordinators ----------------------------------------------------------------------------------------------
 static int by_id(const void *a, const void *b)
 {
     return strcmp(((const struct transaction_name *)a)->id, ((const struct transaction_name *)b)->id);
 }
 
-static int names_on(struct cli *c, int32_t node, const struct kp_list_transactions_request *req,
-                    struct sbuf *all)
+static int add_names(struct cli *c, int32_t node, const struct kp_list_transactions_response *r,
+                     struct sbuf *all)
 {
-    struct kp_list_transactions_response r;
-    struct client_to to = {.route = CLIENT_NODE, .node = node};
-    int needed = req->transactional_id_pattern.n >= 0 ? 2 : req->duration_filter >= 0;
-    int version = client_version(c->client, to, KEY_LIST_TRANSACTIONS);
-    uint64_t deadline = client_deadline(c->client);
-    uint32_t tries = 0;
-    if (version >= 0 && version < needed)
-        return -cli_error(c, "broker %d is too old to filter transactions: omit the filter", node);
-    do {
-        if (!cli_ask(c, to, KEY_LIST_TRANSACTIONS, req, &r))
-            return -1;
-    } while (again(c, r.error_code, &tries, deadline));
-    for (int32_t i = 0; i < r.transaction_states_n; i++) {
-        const struct transaction_name one = {cli_text(c, r.transaction_states[i].transactional_id),
-                                             cli_text(c, r.transaction_states[i].transaction_state), node,
-                                             r.transaction_states[i].producer_id};
+    for (int32_t i = 0; i < r->transaction_states_n; i++) {
+        const struct transaction_name one = {cli_text(c, r->transaction_states[i].transactional_id),
+                                             cli_text(c, r->transaction_states[i].transaction_state), node,
+                                             r->transaction_states[i].producer_id};
         sbuf_append(all, &one, sizeof(one));
     }
-    return r.error_code;
+    return r->error_code;
 }
 
 static int names_by(struct cli *c, const struct kp_list_transactions_request *req,
@@ -71,11 +72,14 @@ static int names_by(struct cli *c, const struct kp_list_transactions_request *re
     struct sbuf all = {0};
     if (!cli_connect(c))
         return -1;
-    int rc = client_learn_nodes(c->client);
-    if (rc)
+    struct client_responses lists;
+    int rc = client_ask_brokers(c->client, KEY_LIST_TRANSACTIONS, req, &lists, &c->arena);
+    if (rc == -EINVAL)
+        cli_error(c, "a broker is too old to filter transactions: omit the filter");
+    else if (rc)
         cli_lost(c, rc);
-    for (uint32_t i = 0; !rc && i < client_nodes_n(c->client); i++)
-        rc = names_on(c, client_node(c->client, i)->id, req, &all);
+    for (uint32_t i = 0; !rc && i < lists.n; i++)
+        rc = add_names(c, lists.v[i].node, lists.v[i].message, &all);
     *out = collected(c, &all, sizeof(**out), n);
     sl_sort(*out, *n, sizeof(**out), by_id);
     return rc;
@@ -181,8 +185,9 @@ static int producers_on(struct cli *c, struct transaction_scope where, const met
             topic.partition_indexes[topic.partition_indexes_n++] = t->partitions[i].partition_index;
     if (!topic.partition_indexes_n)
         return where.broker >= 0 && where.partition >= 0 ? KERR_REPLICA_NOT_AVAILABLE : 0;
-    if (!cli_ask(c, (struct client_to){.route = CLIENT_NODE, .node = node}, KEY_DESCRIBE_PRODUCERS, &req, &r))
-        return -1;
+    int rc = ask_leader(c, node, KEY_DESCRIBE_PRODUCERS, &req, &r);
+    if (rc)
+        return rc;
     if (r.topics_n != 1)
         return KERR_UNKNOWN_SERVER_ERROR;
     struct transaction_producer one = {.topic = cli_text(c, t->name)};
@@ -322,11 +327,9 @@ static int write_abort_once(struct cli *c, const struct transaction_producer *p)
     if (m.topics_n != 1 || m.topics->error_code || partition >= m.topics->partitions_n)
         return m.topics_n == 1 && m.topics->error_code ? m.topics->error_code
                                                        : KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    const struct client_to to = {.route = CLIENT_NODE, .node = m.topics->partitions[partition].leader_id};
-    if (to.node < 0)
-        return KERR_LEADER_NOT_AVAILABLE;
-    if (!cli_ask(c, to, KEY_WRITE_TXN_MARKERS, &req, &r))
-        return -1;
+    int rc = ask_leader(c, m.topics->partitions[partition].leader_id, KEY_WRITE_TXN_MARKERS, &req, &r);
+    if (rc)
+        return rc;
     bool one = r.markers_n == 1 && r.markers->topics_n == 1 && r.markers->topics->partitions_n == 1;
     return one ? r.markers->topics->partitions->error_code : KERR_UNKNOWN_SERVER_ERROR;
 }
