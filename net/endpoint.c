@@ -151,6 +151,7 @@ static void respond(struct httpd_request *q, int status, const char *why, const 
     httpd_respond(q, &(struct httpd_response){.status = status,
                                               .reason = sbuf_cstr(&reason),
                                               .type = TYPE,
+                                              .allow = "GET, HEAD",
                                               .body = body ? body : &line,
                                               .close = true});
     sbuf_free(&reason);

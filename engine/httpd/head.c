@@ -35,10 +35,27 @@ static char *next_line(char **at)
     return line;
 }
 
-static int request_line(char *line, struct httpd_head *out)
+// Takes the scheme and the host off a target in absolute form (RFC 9112, 3.2.2). Returns the host; NULL: it is in another form.
+static const char *take_authority(char **target)
+{
+    char *text = *target;
+    size_t scheme = !strncasecmp(text, "http://", 7) ? 7 : !strncasecmp(text, "https://", 8) ? 8 : 0;
+    size_t n = strcspn(text + scheme, "/?");
+    if (!scheme || !n || memchr(text + scheme, '@', n))
+        return NULL;
+    memmove(text, text + scheme, n);
+    text[n] = 0;
+    *target += scheme + n;
+    if (**target != '/')
+        *--*target = '/';
+    return text;
+}
+
+static int request_line(char *line, struct httpd_head *out, const char **authority)
 {
     out->method = strsep(&line, " ");
     char *target = strsep(&line, " ");
+    *authority = line ? take_authority(&target) : NULL;
     if (!line || !made_of(out->method, TOKEN) || *target != '/')
         return 400;
     out->path = strsep(&target, "?");
@@ -51,9 +68,13 @@ static int field(char *line, bool takes_chunks, struct httpd_head *out, const ch
 {
     const struct {
         const char *name, **to;
-    } wanted[] = {{"host", &out->host},         {"origin", &out->origin},
-                  {"content-type", &out->type}, {"content-length", length},
-                  {"if-none-match", &out->tag}, {"authorization", &out->authorization}};
+    } wanted[] = {{"host", &out->host},
+                  {"origin", &out->origin},
+                  {"content-type", &out->type},
+                  {"content-length", length},
+                  {"if-none-match", &out->tag},
+                  {"authorization", &out->authorization},
+                  {"sluice-session", &out->session}};
     const char *name = strsep(&line, ":");
     if (!line || !made_of(name, TOKEN))
         return 400;
@@ -67,7 +88,7 @@ static int field(char *line, bool takes_chunks, struct httpd_head *out, const ch
     }
     if (!strcasecmp(name, "accept"))
         out->accept = line;
-    out->expects |= !strcasecmp(name, "expect") && !strcasecmp(line, "100-continue");
+    out->expects |= !out->http_1_0 && !strcasecmp(name, "expect") && !strcasecmp(line, "100-continue");
     out->close |= !strcasecmp(name, "connection") && strcasestr(line, "close");
     for (size_t i = 0; i < SL_ARRAY_LEN(wanted); i++) {
         if (strcasecmp(name, wanted[i].name))
@@ -81,13 +102,15 @@ static int field(char *line, bool takes_chunks, struct httpd_head *out, const ch
 
 int httpd_head_parse_up_to(char *text, size_t n, uint32_t body_max, struct httpd_head *out)
 {
-    const char *length = NULL;
+    const char *length = NULL, *authority = NULL;
     *out = (struct httpd_head){0};
-    int status = is_lines(text, n) ? request_line(next_line(&text), out) : 400;
+    int status = is_lines(text, n) ? request_line(next_line(&text), out, &authority) : 400;
     while (!status && *text != '\r')
         status = field(next_line(&text), body_max, out, &length);
     if (status)
         return status;
+    if (authority)
+        out->host = authority;
     if (length && (out->chunked || !made_of(length, DIGITS)))
         return 400;
     unsigned long bytes = length ? strtoul(length, NULL, 10) : 0;

@@ -12,6 +12,7 @@ struct httpd_head {
     const char *method, *path;                              // the path without its query
     const char *query, *accept;                             // NULL: not sent
     const char *host, *origin, *type, *authorization, *tag; // NULL: not sent. tag: If-None-Match
+    const char *session;                                    // Sluice-Session; NULL: not sent
     uint32_t length;                                        // of the body
     bool chunked;  // the body's length is not known, and `length` is 0
     bool expects;  // the client waits for 100 Continue
@@ -20,7 +21,7 @@ struct httpd_head {
 };
 
 // `text`: n bytes up to and with the empty line; it is cut into the strings of *out. 0, or the status that refuses it.
-// Host may be missing, as in a load balancer's health check.
+// Host may be missing, as in a load balancer's health check. The host of a target like http://host/path replaces it.
 // Bodies may have up to `body_max` bytes, and may be chunked; with 0 the limit is HTTPD_BODY_MAX, and none is chunked.
 int httpd_head_parse_up_to(char *text, size_t n, uint32_t body_max, struct httpd_head *out);
 

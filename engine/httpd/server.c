@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 #define MS     UINT64_C(1000000)
 #define SECOND (1000 * MS)
@@ -170,6 +171,16 @@ static bool write_all(struct peer *p, const struct sbuf *b)
     return at == b->len;
 }
 
+// RFC 9110, 6.6.1. No program sets a locale, so the names are English.
+static void put_date(struct sbuf *head, struct reactor *r)
+{
+    time_t now = reactor_wall_ms(r) / 1000;
+    struct tm t;
+    char line[64];
+    if (gmtime_r(&now, &t) && strftime(line, sizeof(line), "Date: %a, %d %b %Y %H:%M:%S GMT\r\n", &t))
+        sbuf_puts(head, line);
+}
+
 void httpd_respond(struct httpd_request *q, const struct httpd_response *a)
 {
     struct peer *p = SL_CONTAINER_OF(q, struct peer, request);
@@ -179,6 +190,10 @@ void httpd_respond(struct httpd_request *q, const struct httpd_response *a)
     p->last = a->close || p->unread || q->head.close || p->server->queued_n;
     sbuf_printf(&head, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\n", a->status,
                 a->reason ? a->reason : httpd_reason(a->status), a->type);
+    put_date(&head, p->server->r);
+    SL_ASSERT(a->status != 405 || a->allow);
+    if (a->status == 405)
+        sbuf_printf(&head, "Allow: %s\r\n", a->allow);
     if (!a->more)
         sbuf_printf(&head, "Content-Length: %zu\r\n", a->body->len);
     else if (!q->head.http_1_0)
@@ -223,11 +238,20 @@ bool httpd_respond_more(struct httpd_request *q, const struct sbuf *piece)
 }
 
 // ---- requests -----------------------------------------------------------------------------------------------------------
+// Drops the first `used` bytes, and the empty lines that may precede a request (RFC 9112, 2.2).
+static void skip_to_request(struct peer *p, size_t used)
+{
+    while (used < p->have && (p->in[used] == '\r' || p->in[used] == '\n'))
+        used++;
+    if (used)
+        memmove(p->in, p->in + used, p->have -= used);
+}
+
 // 0, a status that refuses it, or -1: none came.
 static int read_head(struct peer *p)
 {
     const char *end;
-    memmove(p->in, p->in + p->used, p->have -= p->used);
+    skip_to_request(p, p->used);
     allow(p, p->server->cfg.head_ns);
     p->stream.waited = 0;
     p->idle = p->sent && !p->have;
@@ -241,6 +265,7 @@ static int read_head(struct peer *p)
         if (!n)
             return -1;
         p->have += n;
+        skip_to_request(p, 0);
         if (p->idle)
             p->stream.waited = 0;
         p->idle = false;
@@ -255,7 +280,7 @@ static int read_head(struct peer *p)
 // The head stays at the beginning of `in`, and the chunks pass through the rest.
 static int read_chunks(struct peer *p, struct sbuf *body)
 {
-    struct httpd_chunks chunks = {.body_max = p->server->cfg.body_max};
+    struct httpd_chunks chunks = {.body_max = p->request.chunked_max};
     size_t head = p->used;
     allow(p, p->server->cfg.transfer_ns);
     while (!chunks.done && !chunks.status && head < sizeof(p->in)) {
@@ -317,7 +342,7 @@ static void drain(struct peer *p)
 static bool serve_one(struct peer *p)
 {
     struct httpd_request *q = &p->request;
-    *q = (struct httpd_request){.peer = p->address};
+    *q = (struct httpd_request){.peer = p->address, .chunked_max = p->server->cfg.body_max};
     q->malformed = read_head(p);
     if (q->malformed < 0)
         return false;

@@ -22,13 +22,15 @@ struct ssl_ctx_st;
 struct httpd_request {
     int malformed; // the status that refuses it, and `head` is incomplete; 0: it is well-formed
     struct httpd_head head;
-    const char *peer; // the address
+    const char *peer;     // the address
+    uint32_t chunked_max; // bytes of a chunked body: the server's `body_max`, which a handler may lower
 };
 
 struct httpd_response {
     int status;
     const char *reason;  // of the status line; NULL: the usual one
     const char *type;    // Content-Type
+    const char *allow;   // the methods of the resource; required with 405, and only sent then
     const char *headers; // more lines, each with CR LF; may be NULL
     const struct sbuf *body;
     bool more;  // the body goes on in httpd_respond_more

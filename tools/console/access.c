@@ -20,9 +20,12 @@ static const char *const MECHANISMS[] = {"SCRAM-SHA-512", "SCRAM-SHA-256",
                                          "PLAIN"}; // those that check a password
 const char *const console_rights[] = {"none", "read", "write"};
 
+// The pages leave Authorization to a proxy that has a login of its own.
 static const char *bearer(const struct exchange *x)
 {
     const char *said = x->head.authorization;
+    if (x->head.session)
+        return x->head.session;
     return said && !strncasecmp(said, "Bearer ", 7) ? said + 7 : "";
 }
 

@@ -92,7 +92,7 @@ struct exchange {
     const char *login; // of x_registry_login
     const struct json *in;
     int status;
-    const char *type, *tag;
+    const char *type, *tag, *allow;
     struct sbuf out;
 };
 

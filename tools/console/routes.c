@@ -10,8 +10,6 @@
 
 #include "engine/base/log.h"
 
-enum { OPEN_BODY_MAX = 4096 }; // bytes that anybody may send
-
 static const struct route ROUTES[] = {
     {"/api/session", CONSOLE_NONE, serve_session},
     {"/api/login", CONSOLE_NONE, serve_login},
@@ -67,6 +65,7 @@ const struct route *route_find(struct exchange *x)
     for (size_t i = 0; i < SL_ARRAY_LEN(ROUTES); i++)
         if (!strcmp(ROUTES[i].path, x->head.path))
             to = &ROUTES[i];
+    x->allow = to ? "POST" : "GET, HEAD";
     if (!access_identify(x))
         return NULL;
     if (!httpd_host_fits(x->head.host, x->k->cfg.hosts))
@@ -81,8 +80,6 @@ const struct route *route_find(struct exchange *x)
         x_refuse(x, 405, "API requests must use POST.");
     else if (!is_json(x->head.type))
         x_refuse(x, 415, "The API takes Content-Type: application/json.");
-    else if (to->needs == CONSOLE_NONE && x->head.length > OPEN_BODY_MAX)
-        x_refuse(x, 413, "The body of this request is limited to %d bytes.", OPEN_BODY_MAX);
     else if (x_may(x, to->needs))
         return to;
     return NULL;

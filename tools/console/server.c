@@ -19,6 +19,8 @@ enum { BODIES_MAX = 4 << 20, UNSENT_MAX = 8 << 20 }; // bytes of all requests, a
     "X-Content-Type-Options: nosniff\r\nReferrer-Policy: no-referrer\r\n"                                    \
     "Cross-Origin-Resource-Policy: same-origin\r\n"
 
+enum { OPEN_BODY_MAX = 4096 }; // bytes that anybody may send
+
 // ---- requests -----------------------------------------------------------------------------------------------------------
 static void respond(struct httpd_request *q, const struct exchange *x)
 {
@@ -32,6 +34,7 @@ static void respond(struct httpd_request *q, const struct exchange *x)
     if (!headers.failed)
         httpd_respond(q, &(struct httpd_response){.status = x->status,
                                                   .type = x->type,
+                                                  .allow = x->allow,
                                                   .headers = headers.data,
                                                   .body = &x->out,
                                                   .close = !x->head.host});
@@ -45,8 +48,10 @@ static void refuse_head(struct exchange *x, int status)
                  "A request is limited to %d KiB of headers and a body of %d KiB, or %d MiB with a schema.",
                  HTTPD_HEAD_MAX >> 10, HTTPD_BODY_MAX >> 10, SCHEMA_BODY_MAX >> 20);
     else
-        x_refuse(x, status, "This port accepts %s with a Host header, and Content-Length for a body.",
-                 x->k->cfg.tls.context ? "HTTP/1.1" : "plain HTTP/1.1");
+        x_refuse(
+            x, status,
+            "This port accepts %s with a Host header, and a body that has a Content-Length or is chunked.",
+            x->k->cfg.tls.context ? "HTTP/1.1" : "plain HTTP/1.1");
 }
 
 // A request counts as working only here, where it never waits for its client.
@@ -61,27 +66,37 @@ static void work(struct exchange *x, const struct route *to, const char *body)
     k->working -= works;
 }
 
+// As httpd_read_all, with the limit of the route. A refusal is put into `x`.
+static int read_body(struct httpd_request *q, struct exchange *x, const struct route *to, struct sbuf *body)
+{
+    bool open = to->needs == CONSOLE_NONE;
+    q->chunked_max = open ? OPEN_BODY_MAX : to->large ? SCHEMA_BODY_MAX : HTTPD_BODY_MAX;
+    int status = q->head.length > q->chunked_max ? 413 : httpd_read_all(q, body);
+    x->head.length = (uint32_t)body->len;
+    if (status == 413 && open)
+        x_refuse(x, 413, "The body of this request is limited to %d bytes.", OPEN_BODY_MAX);
+    else if (status > 0)
+        refuse_head(x, status);
+    return status;
+}
+
 static void serve(void *arg, struct httpd_request *q)
 {
     struct console *k = arg;
     struct exchange x = {.k = k, .head = q->head, .peer = q->peer, .status = 200, .type = "application/json"};
-    int malformed = q->malformed ? q->malformed : q->head.chunked ? 411 : q->head.host ? 0 : 400;
+    int malformed = q->malformed ? q->malformed : q->head.host ? 0 : 400;
     arena_init(&x.arena, 0);
     if (malformed)
         refuse_head(&x, malformed);
     const struct route *to = malformed ? NULL : route_find(&x);
-    if (to && !to->large && x.head.length > HTTPD_BODY_MAX) {
-        refuse_head(&x, 413);
-        to = NULL;
-    }
     struct sbuf body = {0};
-    bool whole = to && !httpd_read_all(q, &body);
-    if (whole)
+    int unread = to ? read_body(q, &x, to, &body) : 0;
+    if (to && !unread)
         work(&x, to, sbuf_cstr(&body));
     sbuf_free(&body);
     arena_free(&x.arena);
     view_release(x.view);
-    if (whole || !to)
+    if (unread >= 0)
         respond(q, &x);
     sbuf_free(&x.out);
 }

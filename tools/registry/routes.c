@@ -92,12 +92,19 @@ static void take_placeholders(struct exchange *x, const char *path, const char *
     }
 }
 
+static void note_allowed(struct exchange *x, const char *method)
+{
+    size_t n = strlen(x->allow);
+    if (!strstr(x->allow, method))
+        (void)snprintf(x->allow + n, sizeof(x->allow) - n, "%s%s", n ? ", " : "",
+                       strcmp(method, "GET") ? method : "GET, HEAD");
+}
+
 int registry_route_find(struct exchange *x, const struct registry_route **out)
 {
     const char *const *segments = x->target.segments;
     const char *method = strcmp(x->request->head.method, "HEAD") ? x->request->head.method : "GET";
     uint32_t n = x->target.segments_n;
-    bool known = false;
     x->context = "";
     if (n > 2 && !strcmp(segments[0], "contexts")) {
         x->context = context_prefix(segments[1], &x->call.arena);
@@ -107,7 +114,7 @@ int registry_route_find(struct exchange *x, const struct registry_route **out)
     for (*out = ROUTES; *out < ROUTES + SL_ARRAY_LEN(ROUTES); ++*out) {
         if (!path_matches((*out)->path, segments, n))
             continue;
-        known = true;
+        note_allowed(x, (*out)->method);
         if (strcmp((*out)->method, method) != 0)
             continue;
         take_placeholders(x, (*out)->path, segments);
@@ -115,7 +122,8 @@ int registry_route_find(struct exchange *x, const struct registry_route **out)
         return REGISTRY_OK;
     }
     *out = NULL;
-    return known ? X_REFUSE(x, 405, "HTTP 405 Method Not Allowed") : X_REFUSE(x, 404, "HTTP 404 Not Found");
+    return *x->allow ? X_REFUSE(x, 405, "HTTP 405 Method Not Allowed")
+                     : X_REFUSE(x, 404, "HTTP 404 Not Found");
 }
 
 static bool is_miss(int code)

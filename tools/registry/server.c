@@ -119,6 +119,7 @@ static void respond(struct exchange *x, int code)
         &(struct httpd_response){
             .status = status,
             .type = x->type && !code ? x->type : json_type(&x->request->head),
+            .allow = x->allow,
             .headers = status == 401
                            ? "WWW-Authenticate: Basic realm=\"Schema registry\", charset=\"UTF-8\"\r\n"
                            : "X-Content-Type-Options: nosniff\r\n",

@@ -68,6 +68,7 @@ struct exchange {
     bool authorized;
     const struct json *in; // the body
     const char *type;      // of the response; NULL: JSON
+    char allow[64];        // with 405: the methods of the path
     struct sbuf out;
 };
 

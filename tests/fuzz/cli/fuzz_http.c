@@ -29,6 +29,7 @@ static void read_head(const char *before, const uint8_t *data, size_t size, cons
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     read_head("", data, size, "");
+    read_head("GET http://", data, size, " HTTP/1.1\r\n\r\n");
     read_head("POST / HTTP/1.1\r\nHost:", data, size, "\r\n\r\n");
     read_head("POST / HTTP/1.1\r\nHost: a\r\nOrigin:", data, size, "\r\n\r\n");
     read_head("POST / HTTP/1.1\r\nHost: a\r\nAuthorization:", data, size, "\r\n\r\n");

@@ -33,8 +33,15 @@ static void test_heads(void **state)
                                             "Host: a\r\nContent-Length: 1, 1",
                                             "Host: a\r\nContent-Length:",
                                             "Host: a\r\nContent-Length: 1\r\nContent-Length: 2"};
-    static const char *const firsts[] = {
-        "", "GET", "GET /", "GET  / HTTP/1.1", "GET a HTTP/1.1", "GET / HTTP/2.0"};
+    static const char *const firsts[] = {"",
+                                         "GET",
+                                         "GET /",
+                                         "GET  / HTTP/1.1",
+                                         "GET a HTTP/1.1",
+                                         "GET / HTTP/2.0",
+                                         "GET http:/// HTTP/1.1",
+                                         "GET http://a@b/ HTTP/1.1",
+                                         "GET ftp://a/ HTTP/1.1"};
     struct httpd_head h;
     assert_int_equal(parse("POST /a?b HTTP/1.1", "hOsT:\t x:1 \r\ncontent-length:262144", &h), 0);
     assert_string_equal(h.path, "/a");
@@ -42,6 +49,10 @@ static void test_heads(void **state)
     assert_true(h.length == HTTPD_BODY_MAX && !h.close && !h.origin);
     assert_int_equal(parse("GET / HTTP/1.0", "Accept: a", &h), 0);
     assert_null(h.host);
+    assert_int_equal(parse("GET HTTPS://[::1]:2?q HTTP/1.1", "Host: other", &h), 0);
+    assert_string_equal(h.host, "[::1]:2");
+    assert_string_equal(h.path, "/");
+    assert_string_equal(h.query, "q");
     for (size_t i = 0; i < SL_ARRAY_LEN(ambiguous); i++)
         assert_int_equal(parse("POST / HTTP/1.1", ambiguous[i], &h), 400);
     for (size_t i = 0; i < SL_ARRAY_LEN(firsts); i++)

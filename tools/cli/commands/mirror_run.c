@@ -35,7 +35,7 @@ static void serve(void *arg, struct httpd_request *q)
         r.status = q->malformed;
     } else if (strcmp(q->head.method, "GET") != 0 && strcmp(q->head.method, "HEAD") != 0) {
         r.status = 405;
-        r.headers = "Allow: GET, HEAD\r\n";
+        r.allow = "GET, HEAD";
     } else if (strcmp(q->head.path, "/metrics") == 0) {
         struct mirror_status status;
         struct arena a;

@@ -16,7 +16,7 @@ export class Refusal extends Error {
 /** @template {keyof Answers} Name @param {Name} name @param {object} body @returns {Promise<Answers[Name]>} */
 export async function api(name, body = {}) {
     const id = localStorage.getItem(STORED);
-    const headers = { 'Content-Type': 'application/json', ...(id && { Authorization: `Bearer ${id}` }) };
+    const headers = { 'Content-Type': 'application/json', ...(id && { 'Sluice-Session': id }) };
     const response = await fetch(`api/${name}`, { method: 'POST', headers, body: JSON.stringify(body) }).catch(() => {
         throw new Refusal('The console does not respond.', 0);
     });
