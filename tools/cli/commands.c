@@ -503,7 +503,9 @@ const struct cli_command cli_commands[] = {
      "sluice profile add prod kafka1:9093 -X client.properties\n\n"
      "Profiles are stored in ~/.config/sluice/config, which only its owner can read, as "
      "NAME.bootstrap.servers=HOST:PORT,... and NAME.KEY=VALUE; profile=NAME "
-     "selects the current one. Adding a profile again keeps the properties that are not given.",
+     "selects the current one. Adding a profile again keeps the properties that are not given. "
+     "Relative paths are saved as absolute ones, also in ${file:PATH:KEY}. With -b, the current profile's "
+     "properties apply only to its own addresses, and only without -X; -P applies them to any.",
      NULL, profile_add, 2, 2, CLI_PROFILE},
     {"profile use", "NAME", "select the current profile", NULL, NULL, profile_use, 1, 1, CLI_PROFILE},
     {"completion", "bash|zsh|fish", "print a shell completion script",

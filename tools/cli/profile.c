@@ -193,6 +193,41 @@ static bool given_settings(struct cli *c)
     return true;
 }
 
+// Whether each item of a list with commas is in the other one.
+static bool is_subset(const char *items, const char *list)
+{
+    for (size_t n; (n = strcspn(items += strspn(items, ", "), ", ")); items += n) {
+        bool found = false;
+        const char *p = list;
+        for (size_t k; (k = strcspn(p += strspn(p, ", "), ", ")); p += k)
+            found |= k == n && strncasecmp(p, items, n) == 0;
+        if (!found)
+            return false;
+    }
+    return true;
+}
+
+// For -b without -P or -X. A file of profiles that cannot be read is no obstacle then. False: reported.
+static bool consider_current_profile(struct cli *c)
+{
+    char path[PATH_BYTES], err[1024];
+    struct profiles p = {.c = c};
+    if (!path_of(path) || config_each_pair(path, take, &p, err, sizeof(err)) || !p.in_use ||
+        !find(&p, p.in_use))
+        return true;
+    if (is_subset(c->brokers, find(&p, p.in_use)))
+        return settings_of(c, p.in_use, c->security);
+    struct link_security *unused = link_security_new();
+    bool ok = settings_of(c, p.in_use, unused);
+    const char *protocol = link_security_get(unused, "security.protocol");
+    if (protocol && strcasecmp(protocol, "PLAINTEXT") != 0)
+        cli_warn("connecting without TLS or SASL, since %s is not an address of the current profile: add -P "
+                 "%s to use its settings",
+                 c->brokers, p.in_use);
+    link_security_free(unused);
+    return ok;
+}
+
 // The password of the profile in use goes to its own brokers only; that of one that is named, to those that are given too.
 static bool find_brokers(struct cli *c)
 {
@@ -217,7 +252,8 @@ static bool find_brokers(struct cli *c)
     if (!c->brokers && !name && set && *set)
         c->brokers = set;
     if (c->brokers && !name)
-        return true;
+        return !cli_option(c, "brokers") || cli_option(c, "command-config") ||
+               cli_option(c, "bootstrap-server") || consider_current_profile(c);
     if (!load(&p, c))
         return false;
     name = name ? name : p.in_use;
@@ -375,15 +411,52 @@ static const char *joined(struct cli *c, const char *first, char between, const 
     return text;
 }
 
+// Whether a path begins at `p`, a place in the value of `key`.
+static bool begins_path(const char *key, const char *value, const char *p, bool placeholders)
+{
+    static const char keytab[] = "keyTab=\"";
+    const char *last = strrchr(key, '.') ? strrchr(key, '.') : key;
+    size_t before = (size_t)(p - value);
+    if (strstr(key, ".param.allowed.paths")) {
+        while (before && value[before - 1] == ' ')
+            before--;
+        return !strchr(", ", *p) && (!before || value[before - 1] == ',');
+    }
+    if (!before)
+        return strcmp(value, "probe") != 0 && (!strcmp(last, ".location") || !strcmp(last, ".keytab") ||
+                                               !strcmp(last, ".file") || !strncmp(key, "schema.file.", 12));
+    if (!strcmp(key, "sasl.jaas.config") && before >= strlen(keytab) &&
+        !strncmp(p - strlen(keytab), keytab, strlen(keytab)))
+        return p[strcspn(p, ":\"")] != ':'; // not FILE:/path
+    const char *open =
+        placeholders && p[-1] == ':' ? memrchr(value, '$', before) : NULL; // ${provider:PATH:KEY}
+    return open && open[1] == '{' && open + strcspn(open, ":}") == p - 1 && p[strcspn(p, ":}")] == ':' &&
+           strchr(p, '}');
+}
+
 // A profile is used from any directory, so the files that it names get their whole path.
-static const char *lasting_value(struct cli *c, const char *key, const char *value)
+static const char *lasting_value(struct cli *c, const char *key, const char *value, bool placeholders)
 {
     char here[PATH_MAX];
-    const char *last = strrchr(key, '.') ? strrchr(key, '.') : key;
-    bool names_file = !strcmp(last, ".location") || !strcmp(last, ".keytab") || !strcmp(last, ".file") ||
-                      !strncmp(key, "schema.file.", 12);
-    bool relative = names_file && *value && *value != '/' && *value != '$' && strcmp(value, "probe") != 0;
-    return relative && getcwd(here, sizeof(here)) ? joined(c, here, '/', value) : value;
+    struct sbuf out = {0};
+    for (const char *p = value; *p; p++) {
+        if (*p != '/' && *p != '$' && begins_path(key, value, p, placeholders) && getcwd(here, sizeof(here)))
+            sbuf_printf(&out, "%s/", here);
+        sbuf_putc(&out, *p);
+    }
+    const char *kept = arena_strndup(&c->arena, sbuf_cstr(&out), out.len);
+    sbuf_free(&out);
+    return kept;
+}
+
+// Whether placeholders will be resolved, by the new properties or by those that the profile keeps.
+static bool has_providers(struct cli *c, const char *name, const struct link_security *given)
+{
+    struct link_security *kept = link_security_new();
+    bool has = link_security_get(given, "config.providers") ||
+               (cli_brokers_of(c, name, kept) && link_security_get(kept, "config.providers"));
+    link_security_free(kept);
+    return has;
 }
 
 // Saves the address, and the properties of -X that have an effect. c->security will not do: it has those of the current profile too.
@@ -401,12 +474,13 @@ static int save(struct cli *c, const char *name, const char *brokers, struct lin
     for (const struct jaas_option *o = link_security_settings(given); o; o = o->next)
         n++;
     struct cfg_pair *pairs = must_array(&c->arena, n, sizeof(*pairs));
+    bool placeholders = has_providers(c, name, given);
     n = 0;
     for (const struct jaas_option *o = link_security_settings(given); o; o = o->next)
         if (is_used(o->key) && o->value &&
             o->value == link_security_get(given, o->key)) // of one key the latest
             pairs[n++] = (struct cfg_pair){.key = joined(c, name, '.', o->key),
-                                           .value = lasting_value(c, o->key, o->value)};
+                                           .value = lasting_value(c, o->key, o->value, placeholders)};
     return set(c, pairs, n);
 }
 

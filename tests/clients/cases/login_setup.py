@@ -265,16 +265,26 @@ def profiles(ctx, b):
     path.parent.mkdir()
     path.write_text("".join(f"safe.{k}={v}\n" for k, v in {"bootstrap.servers": address, **login_of("alice")}.items()))
 
-    def run(*args):
-        environment = {**os.environ, "XDG_CONFIG_HOME": str(ctx.tmp)}
-        return subprocess.run([ctx.build / "sluice", *args], env=environment, capture_output=True, text=True, timeout=60, check=False)
+    def run(*args, cwd=None):
+        command, environment = [ctx.build / "sluice", *args], {**os.environ, "XDG_CONFIG_HOME": str(ctx.tmp)}
+        return subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True, timeout=60, check=False)
 
     works(run("profile", "use", "safe"))
     same(0o600, path.stat().st_mode & 0o777, "the file's mode")
     works(run("topic", "create", "a", "b"))
     works(run("copy", "a", "--to", b.bootstrap, "--as", "b"))
     works(run("copy", "a", "-b", b.bootstrap, "--to", "safe", "--as", "b"))
-    says(run("topic", "list", "-b", address), "requires authentication")
+    other = f"localhost:{b.ports['SASL']}"
+    works(run("topic", "list", "-b", address))
+    for words in ("requires authentication", "add -P safe"):
+        says(run("topic", "list", "-b", other), words)
+    works(run("topic", "list", "-b", other, "-P", "safe"))
+    (ctx.tmp / "secrets").write_text("".join(f"{k}={v}\n" for k, v in login_of("alice").items()))
+    indirect = [f"-X{k}=${{file:secrets:{k}}}" for k in login_of("alice")]
+    providers = ["-Xconfig.providers=file", "-Xconfig.providers.file.param.allowed.paths=/none, secrets"]
+    for options in (providers, []):  # the second time, the profile has them already
+        works(run("profile", "add", "indirect", address, *indirect, *options, cwd=ctx.tmp))
+        works(run("topic", "list", "-P", "indirect", cwd="/"))
 
 
 def bench(ctx, b, d):
