@@ -50,7 +50,7 @@ static int ask(struct transactor *t, struct client_to to, int16_t api, const voi
 {
     arena_reset(&t->arena);
     int rc = client_ask(t->client, to, api, req, resp, &t->arena);
-    if (rc && (rc != -EAGAIN || to.route != CLIENT_LEADER))
+    if (rc && (rc != -EAGAIN || to.route != CLIENT_LEADER || t->stopped))
         stats_error(&t->w->now, "%s: %s", t->id, client_error(t->client));
     return rc;
 }
@@ -176,7 +176,7 @@ static bool produce_to(struct transactor *t, int32_t leader)
                 .index = cl->parts[p->part].index, .records = {.p = p->batch, .n = (int32_t)p->bytes}};
     }
     int rc = ask(t, (struct client_to){.route = CLIENT_LEADER, .node = leader}, KEY_PRODUCE, &req, &resp);
-    if (rc && rc != -EAGAIN)
+    if (rc && (rc != -EAGAIN || t->stopped))
         return false;
     int16_t error = rc ? KERR_LEADER_NOT_AVAILABLE : answer_take(t, &resp);
     if (!error)

@@ -255,6 +255,32 @@ groups:
           summary: "Mirror {{ $labels.mirror }} does not save group offsets, so a failover would repeat records: run sluice mirror status"
   - name: kafka
     rules:
+      # The second line is for an active controller that is not scraped here, such as Apache Kafka's during a migration.
+      - alert: KafkaNoActiveController
+        expr: >-
+          sum by (job, namespace, service, cluster) (kafka_controller_kafkacontroller_activecontrollercount) == 0
+          unless max by (job, namespace, service, cluster) (kafka_server_raftmetrics_current_leader) >= 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has no active controller, so no leader can fail over: start a majority of the voters"
+      - alert: KafkaVoterBehind
+        expr: sluice_quorum_voter_lag_seconds > 30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Voter {{ $labels.voter }} does not keep up with the metadata log, so the quorum survives one failure fewer"
+      - alert: KafkaPartitionsUnderMinIsr
+        expr: kafka_server_replicamanager_underminisrpartitioncount > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions are below min.insync.replicas, and reject writes with acks=all"
+      - alert: KafkaUncleanLeaderElection
+        expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "An unclean leader election may have lost records: the log of {{ $labels.instance }} names the partitions"
       - alert: KafkaPartitionsOffline
         expr: kafka_controller_kafkacontroller_offlinepartitionscount > 0
         for: 1m

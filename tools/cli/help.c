@@ -175,6 +175,8 @@ void cli_print_docs(FILE *to, const struct cli_program *programs, size_t program
           "Errors and warnings go to standard error. Exit status: 0 success, 1 failure (including output "
           "that could not be written),\n"
           "2 usage error.\n\n"
+          "Commands follow a leader or coordinator that moves, within `--timeout`. They stop waiting for a "
+          "silent broker once the others no longer list it.\n\n"
           "Where a command takes several topics, a pattern stands for those that match: `'orders.*'` as in a "
           "shell, or a regular expression that\n"
           "begins with `^`. Configuration values take units: `retention.ms=7d`, `retention.bytes=10GiB` (`G` "

@@ -251,9 +251,9 @@ static bool find_brokers(struct cli *c)
         c->brokers = brokers;
     if (!c->brokers && !name && set && *set)
         c->brokers = set;
+    bool typed = brokers && (c->command || cli_option(c, "brokers")); // and not for one of Kafka's scripts
     if (c->brokers && !name)
-        return !cli_option(c, "brokers") || cli_option(c, "command-config") ||
-               cli_option(c, "bootstrap-server") || consider_current_profile(c);
+        return !typed || cli_option(c, "command-config") || consider_current_profile(c);
     if (!load(&p, c))
         return false;
     name = name ? name : p.in_use;

@@ -2,6 +2,8 @@
 // asks for authorization (R14).
 #include "tools/registry/server_private.h"
 
+#include <stdio.h>
+
 #include "engine/base/log.h"
 #include "engine/base/must.h"
 #include "engine/registry/names.h"

@@ -18,6 +18,10 @@ spec:
       relabelings:
         - {action: replace, targetLabel: job, replacement: {{ $job }}}
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+        # Strimzi's dashboards select by these.
+        - {action: replace, targetLabel: strimzi_io_cluster, replacement: {{ include "sluice.name" $ | quote }}}
+        - {action: replace, targetLabel: strimzi_io_name, sourceLabels: [strimzi_io_cluster], replacement: $1-kafka}
+        - {action: replace, targetLabel: kubernetes_pod_name, sourceLabels: [__meta_kubernetes_pod_name]}
     {{- end }}
 {{- end }}
 {{- if .Values.monitoring.alerts }}

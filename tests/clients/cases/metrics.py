@@ -3,7 +3,6 @@
 import concurrent.futures
 import contextlib
 import ctypes
-import json
 import os
 import pathlib
 import re
@@ -145,12 +144,13 @@ def dashboard(ctx, broker, address, program):
     """Prometheus scrapes with our configuration; every panel of the dashboard has something to show. The name orders is taken."""
     with (
         copier(ctx, broker, "shown", ("orders", "mirrored")) as at,
-        prometheus.scraping(program, ctx.tmp / "prometheus", address, at) as server,
+        prometheus.scraping(program, ctx.tmp / "prometheus", address, copier=at) as server,
     ):
-        for panel in json.loads((MONITORING / "grafana.json").read_text())["panels"]:
-            query = panel["targets"][0]["expr"].replace("$__rate_interval", "1m")
+        for query in prometheus.panel_queries():
+            if re.search("quorum|raft", query):  # clustered/monitoring.py has those
+                continue
             cli(ctx, broker, "produce", "orders", data=b"more\n")
-            wait_until(lambda q=query: server.values(q), 60, f"data of the panel {panel['title']}")
+            wait_until(lambda q=query: server.values(q), 60, f"data of {query}")
         wait_until(lambda: {r["health"] for r in server.rules().values()} == {"ok"}, 60, "every alert to be evaluated without an error")
 
 

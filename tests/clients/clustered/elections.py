@@ -6,6 +6,8 @@ import signal
 
 from lib.cluster import BOTH, BROKER, CONTROLLER, SHORT_SESSION, Cluster, three
 from lib.results import check, same
+from lib.tiering import metric
+from lib.wait import free_port
 
 from . import secured
 
@@ -24,7 +26,7 @@ def leaders(c, topic):
 def elect_uncleanly(c):
     """One replica lags, one has all, and the last leader returns empty. Both kinds of unclean election take the complete one."""
     controller, behind, whole, wiped = c.nodes
-    controller.config |= SHORT_SESSION
+    controller.config |= {**SHORT_SESSION, "sluice.metrics.listener": f"127.0.0.1:{free_port()}"}
     c.start()
     topics = ("asked", "configured")
     for topic in topics:
@@ -53,6 +55,7 @@ def elect_uncleanly(c):
     for topic in topics:
         same(b"second", c.read(topic, offsets[topic]), f"the last record of {topic}")
         logged(c, controller, f"electing the most complete replica partition={topic}-0 leader={whole.id} compared=epoch:end_offset")
+    same(2, metric(controller, "sluice_unclean_elections_total"), "unclean elections")
     c.stop()
 
 
