@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "engine/io/descriptors.h"
+#include "engine/shard/slow_follower.h"
 #include "net/api/common.h"
 #include "proto/checkup.h"
 
@@ -63,11 +64,30 @@ static const struct {
      "Correct the files before a restart, which would use them"},
 };
 
+static void warn_of_slow_follower(struct report rep)
+{
+    const struct net *n = rep.r->net;
+    struct slow_request kept[2 * SLOW_KEEP], worst = {0};
+    int64_t since_ms = reactor_wall_ms(n->r) - (int64_t)(SLOW_WINDOW_NS / 1000000);
+    for (uint32_t i = 0; i < n->cfg.metrics_n; i++)
+        for (uint32_t k = 0, count = slow_read(&n->cfg.metrics[i].slow, kept); k < count; k++)
+            if ((int64_t)kept[k].wall_ms >= since_ms && kept[k].follower >= 0 &&
+                kept[k].stage_ns[REQ_REPLICATED] > worst.stage_ns[REQ_REPLICATED])
+                worst = kept[k];
+    uint64_t ms = worst.stage_ns[REQ_REPLICATED] / 1000000;
+    if (ms >= SLOW_FOLLOWER_MS)
+        add(rep, KP_FINDING_WARNING, "slow follower",
+            "a write waited %" PRIu64 " ms for the follower on broker %" PRId64
+            " in the last minute. See `sluice slow`",
+            ms, worst.follower);
+}
+
 void report_health(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
 {
     struct report rep = begin(r, out);
     add(rep, "", KP_VERSION, SLUICE_VERSION);
     add(rep, "", KP_METADATA_END, "%" PRId64, net_image(r->net)->offset + 1);
+    warn_of_slow_follower(rep);
     for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {
         uint64_t n = report_metric(r->net, FINDINGS[i].metric);
         if (n)

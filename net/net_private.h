@@ -53,7 +53,7 @@ enum req_stage {
     REQ_WRITTEN,    // Produce: the write of its commit group began
     REQ_DURABLE,    // Produce: that write is done
     REQ_REPLICATED, // Produce: the followers have it too
-    REQ_ANSWERED,   // the answer is encoded, and all before it are
+    REQ_ANSWERED,   // the response is encoded, and all before it are
     REQ_SENT,       // the socket took the last byte
     REQ_STAGES
 };

@@ -34,6 +34,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} serves only reads of its sole replicas: it cannot reach the controller, or cannot apply metadata"
+      - alert: SluiceSlowFollower
+        expr: increase(sluice_slow_follower_waits_total[3m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes with acks=all on {{ $labels.instance }} keep waiting for a follower: `sluice slow` names it"
       - alert: SluiceDiskFullSoon
         expr: sluice_log_dir_free_bytes < 0.4 * sluice_log_dir_volume_bytes and predict_linear(sluice_log_dir_free_bytes[6h], 24 * 3600) < 0
         for: 30m

@@ -128,9 +128,13 @@ static const struct cli_option READY[] = {
      "quorum, as /insyncz does",
      CLI_WORD},
     END};
-static const struct cli_option TOP[] = {{"interval", 'i', "TIME", "Refresh interval (default: 2s)", CLI_WORD},
-                                        {"rounds", 'n', "N", "Exit after N refreshes", CLI_WORD},
-                                        END};
+static const struct cli_option TOP[] = {
+    {"by", 0, "WHAT", "Group by client, user, topic or client,topic", CLI_WORD},
+    {"sort", 0, "FIGURE", "Sort by bytes, in, out or requests (default: bytes with --by, otherwise records)",
+     CLI_WORD},
+    {"interval", 'i', "TIME", "Refresh interval (default: 2s)", CLI_WORD},
+    {"rounds", 'n', "N", "Exit after N refreshes", CLI_WORD},
+    END};
 static const struct cli_option SERVE[] = {
     {"registry", 0, "URL", "Schema registry for Avro, Protobuf and JSON Schema records", CLI_WORD},
     {"listen", 'l', "HOST:PORT", "Listen address; :PORT listens on all addresses (default: 127.0.0.1:8080)",
@@ -467,8 +471,21 @@ const struct cli_command cli_commands[] = {
      "HEALTHCHECK CMD sluice ready --from-env\n\n"
      "In a rolling restart, before the next broker: sluice ready -b HOST:PORT --in-sync --wait 1h",
      READY, status_ready, 0, 0, CLI_WORD},
-    {"top", "[TOPIC...]", "show throughput in records per second by topic", NULL, TOP, status_top, 0, -1,
-     CLI_TOPIC},
+    {"top", "[TOPIC...]", "show records, bytes and requests per second by topic, client or user",
+     "Bytes and requests are means of the last 5 to 10 seconds over all brokers, without replication, and "
+     "need Describe on the cluster. With TOPIC, only the records of those topics count. With --by, the exit "
+     "status is 1 if a broker did not report.",
+     TOP, top_show, 0, -1, CLI_TOPIC},
+    {"slow", "", "list the slowest Produce and Fetch requests of the last two minutes",
+     "Each is shown with its partition, its longest stage, and the follower that it waited for longest. "
+     "Needs Describe on the cluster. The exit status is 1 if a broker did not report. The default of "
+     "--timeout is 5s.",
+     NULL, slow_show, 0, 0, CLI_WORD},
+    {"bundle", "[FILE]", "write a support bundle, without secrets or records",
+     "Writes the cluster's state, and each broker's configuration, metrics and recent log, to a new .tar.gz "
+     "file (default: sluice-bundle-TIME.tar.gz). What cannot be collected is named on standard error and in "
+     "missing.txt, and the exit status is still 0. The default of --timeout is 5s.",
+     NULL, bundle_write, 0, 1, CLI_FILE},
     {"doctor", "", "check client connections, the cluster's health and the production checklist",
      "Connects from this host to every address in the brokers' advertised.listeners, and reports those that "
      "are unreachable or belong to another cluster. Warns about settings that a Sluice broker accepts but "

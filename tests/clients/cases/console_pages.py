@@ -84,7 +84,7 @@ class Tour:
             ("brokers", self.broker.bootstrap, "active controller"),
             ("latency", "durable", "Produce\t"),
             ("storage", str(self.broker.data), "Checkpoints"),
-            ("clients", MARKUP, "lost-clientmetadata only"),
+            ("clients", MARKUP, "lost-client\nmetadata only"),
             ("mirrors", "No mirrors"),
             ("access", "Quotas"),
             ("enter", "sluice console link"),
@@ -119,6 +119,53 @@ class Tour:
                         check(self.b.run("document.querySelector('td.wide').clientWidth") >= 280, f"the value is narrow at {width} px")
         finally:
             self.b.screen(1360, 900)
+
+    def clients(self):
+        b, name = self.b, "\u202e" + MARKUP * 2
+        self.cli.run("topic", "create", "flooded")
+        b.screen(1280, 900)
+        self.open("clients")
+        with wire.Connection(self.broker.host, self.broker.port, 60, name) as c:
+            c.metadata(["flooded"])
+            b.sees("\\u202e")
+            same([], b.run(CUT_OFF), "tables that are cut off at 1,280 px")
+            b.enter("Group by", "By client and topic")
+            b.wait(lambda: c.produce("flooded", 0, batch.encode([b"x"])) and f"{MARKUP}\tANONYMOUS\tflooded" in b.text(), "its traffic")
+        self.look("clients-traffic")
+        same([], b.run(CUT_OFF), "tables that are cut off with traffic")
+        check("sluice-console" not in b.text(), "the console lists itself")
+        b.run("document.querySelector('main [type=checkbox]').click()")
+        b.sees("sluice-console\ninternal")
+        b.screen(1360, 900)
+
+    def editable(self):
+        """Edit is offered only for keys that the broker takes while it runs."""
+        self.open("broker", name="1")
+        for key in ("listeners", "sasl.enabled.mechanisms", "ssl.keystore.location", "log.retention.ms"):
+            self.b.enter("Filter", key)
+            offered = dict(zip(self.b.column(0), self.b.column(3), strict=True))[key]
+            same("Edit" if key == "log.retention.ms" else "", offered, f"the action for {key}")
+
+    def quotas(self):
+        b = self.b
+        self.open("access")
+        check("New quota" in b.text(), "quotas are read-only")
+        b.click("New quota")
+        b.enter("Client id", MARKUP)
+        b.enter("producer_byte_rate", "-1")
+        b.click("Save")
+        self.look("quota-refused", "INVALID_REQUEST")
+        b.enter("producer_byte_rate", "1000000")
+        self.submit("Save")
+        self.look("quotas", f"client-id {MARKUP}\tproducer_byte_rate=1000000")
+        b.click("Edit")
+        b.enter("producer_byte_rate", "")
+        b.enter("request_percentage", "12.5")
+        self.submit("Save")
+        b.sees("\trequest_percentage=12.5\t")
+        b.click("Remove")
+        self.submit("Remove")
+        b.wait(lambda: not self.cli.rows("quota", "list"), "the quota to be removed")
 
     def labels(self):
         self.cli.run("topic", "create", "numbers")
@@ -435,8 +482,8 @@ def run(ctx):
         keep_up(broker)
         browser.allow(ctx.tmp)
         t = Tour(ctx, browser, console, broker, registry)
-        reading = (t.records, t.search, t.typed_early, t.share, *[t.decoded] * decodes, t.internal, t.tail)
-        changing = (t.changes, t.plain_text, *[t.schemas] * decodes, t.groups, t.mirrors)
+        reading = (t.records, t.search, t.typed_early, t.share, *[t.decoded] * decodes, t.internal, t.tail, t.clients, t.editable)
+        changing = (t.changes, t.quotas, t.plain_text, *[t.schemas] * decodes, t.groups, t.mirrors)
         for step in (t.empty, t.pages, *[t.narrow] * ctx.long, t.labels, t.hostile, *reading, *changing):
             ctx.results.run(f"console_pages/{step.__name__}", step, ctx.logs)
         broker.stop()

@@ -44,6 +44,7 @@ def users(c, broker):
     same("TOPIC_AUTHORIZATION_FAILED", c.ask("call", bob, **creation("his"))["refused"], "error of CreateTopics")
     c.ask("broker", bob, 403)
     c.ask("clients", bob, 403)
+    c.ask("traffic", bob, 403)
     c.ask("broker", alice)
     check(logins.SECRET not in broker.log_path.read_text(), "a password is in the log")
 

@@ -512,6 +512,20 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "Deleted topics remain in the remote store of a: its log names the cause"
+  # One failover delays writes once.
+  - interval: 1m
+    input_series:
+      - series: 'sluice_slow_follower_waits_total{instance="a"}'
+        values: "0 40x10 41+1x20"
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: SluiceSlowFollower
+      - eval_time: 20m
+        alertname: SluiceSlowFollower
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Writes with acks=all on a keep waiting for a follower: `sluice slow` names it"
   # Above sluice.metrics.partitions.max there is no partition label.
   - interval: 1m
     input_series:

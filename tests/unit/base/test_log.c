@@ -154,6 +154,12 @@ static void test_nobody_reads(void **state)
     sl_log_drain(10000);
     assert_non_null(fgets(line, sizeof(line), in));
     assert_non_null(strstr(line, "the last one"));
+    static char recent[SL_LOG_QUEUE + 1];
+    size_t len = sl_log_recent(recent);
+    assert_in_range(len, SL_LOG_QUEUE - SL_LOG_LINE_MAX, SL_LOG_QUEUE);
+    assert_memory_equal(recent + strlen("2025-01-31T09:30:00.123456"), "Z ",
+                        2); /* it begins with a whole line */
+    assert_memory_equal(recent + len - strlen(line), line, strlen(line));
     assert_true(dup2(old, STDERR_FILENO) >= 0);
     close(old);
     close(p[1]);

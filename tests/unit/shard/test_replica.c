@@ -142,6 +142,31 @@ static void waits_for_all_in_sync(struct broker *b)
     assert_int_equal(fetch_as(b, follower(2), 1, 5).error, KERR_FENCED_LEADER_EPOCH);
 }
 
+// The last follower ends the wait by fetching, or by leaving the ISR.
+static void names_the_slowest_follower(struct broker *b)
+{
+    struct t_append x;
+    in_sync(b, true, true);
+    for (int32_t i = 0; i < 3; i++) {
+        int32_t slow = 3 - i % 2, quick = 2 + i % 2;
+        start(b, &x, -1);
+        report(b, quick, i + 1);
+        fiber_sleep(i ? 600ull * MS : 0);
+        if (i < 2)
+            report(b, slow, i + 1);
+        else
+            in_sync(b, true, false);
+        assert_int_equal(t_append_end(b, &x), 0);
+        assert_int_equal(x.a.follower, slow);
+        assert_ptr_equal(x.a.awaited, &x.part);
+        assert_int_equal(x.a.t_replicated - x.a.t_durable >= 600ull * MS, i > 0);
+        assert_int_equal(metric_get(b->metrics, METRIC_SLOW_FOLLOWER_WAITS), i);
+    }
+    start(b, &x, 1);
+    assert_int_equal(t_append_end(b, &x), 0);
+    assert_int_equal(x.a.t_replicated, 0);
+}
+
 static int16_t produce_sequence(struct broker *b, int32_t sequence)
 {
     struct t_spec s = {.records = 1, .value = 10, .timestamp = 1, .pid = 77, .sequence = sequence};
@@ -564,6 +589,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ONE_LIFE(rolls_at_its_end),
         ONE_LIFE(waits_for_all_in_sync),
+        ONE_LIFE(names_the_slowest_follower),
         ONE_LIFE(tells_no_gap_of_its_own_making),
         ONE_LIFE(first_batch_is_not_overtaken),
         ONE_LIFE(unknown_producer_waits_briefly),

@@ -1,10 +1,9 @@
-// `sluice ready` and `top` report on the cluster as a whole.
+// `sluice ready` checks whether one broker serves clients.
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "engine/config/config_env.h"
-#include "engine/base/sort.h"
 #include "engine/shard/health.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
@@ -13,9 +12,6 @@
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/when.h"
 
-enum { TOP_ROWS = 30 };
-
-// ---- ready --------------------------------------------------------------------------------------------------------------
 // What fails /readyz. A broker that cannot be asked, or denies the question, is taken to be healthy.
 static bool is_healthy(struct cli *c)
 {
@@ -164,107 +160,4 @@ int status_ready(struct cli *c)
     if (!c->quiet)
         out_say(&c->out, "ready\n");
     return CLI_OK;
-}
-
-// ---- top ----------------------------------------------------------------------------------------------------------------
-struct flow {
-    const char *topic;
-    int64_t end; // sum of its partitions' ends
-    double rate;
-};
-
-static int by_rate(const void *x, const void *y)
-{
-    const struct flow *a = x, *b = y;
-    if (a->rate != b->rate)
-        return a->rate < b->rate ? 1 : -1;
-    return strcmp(a->topic, b->topic);
-}
-
-// The sum of each topic's ends, in the order of the metadata. NULL: told.
-static struct flow *look(struct cli *c, uint32_t *n)
-{
-    struct kp_metadata_response m;
-    uint32_t parts_n, at = 0;
-    if (!topic_existing(c, c->args->rest, c->args->rest_n, &m))
-        return NULL;
-    struct client_part *p = topic_parts(c, &m, &parts_n);
-    for (uint32_t i = 0; i < parts_n; i++)
-        p[i].time = CLIENT_LATEST;
-    int rc = client_list_offsets(c->client, p, parts_n, false);
-    if (rc) {
-        cli_lost(c, rc);
-        return NULL;
-    }
-    struct flow *f = calloc((size_t)m.topics_n + 1, sizeof(*f));
-    SL_ASSERT(f);
-    *n = (uint32_t)m.topics_n;
-    for (uint32_t t = 0; t < *n; t++) {
-        f[t].topic = strdup(cli_text(c, m.topics[t].name));
-        for (int32_t i = 0; i < m.topics[t].partitions_n; i++, at++)
-            f[t].end += p[at].error ? 0 : p[at].offset;
-    }
-    return f;
-}
-
-static void forget(struct flow *f, uint32_t n)
-{
-    for (uint32_t i = 0; i < n; i++)
-        free((char *)(uintptr_t)f[i].topic);
-    free(f);
-}
-
-static void print_top(struct cli *c, struct flow *now, uint32_t n, const struct flow *last, uint32_t last_n,
-                      double seconds)
-{
-    double sum = 0;
-    for (uint32_t i = 0, k = 0; i < n; i++) { // both are sorted by name
-        while (k < last_n && strcmp(last[k].topic, now[i].topic) < 0)
-            k++;
-        bool known = k < last_n && strcmp(last[k].topic, now[i].topic) == 0;
-        now[i].rate = known ? (double)SL_MAX(now[i].end - last[k].end, 0) / seconds : 0;
-        sum += now[i].rate;
-    }
-    struct flow *sorted = arena_array(&c->arena, n + 1, sizeof(*sorted));
-    memcpy(sorted, now, n * sizeof(*now));
-    sl_sort(sorted, n, sizeof(*sorted), by_rate);
-    out_say(&c->out, "\x1b[H\x1b[J%.0f records/s into %u topic%s\n\n", sum, n, n == 1 ? "" : "s");
-    out_begin(&c->out, "topic #records_per_second #end");
-    for (uint32_t i = 0; i < n && (i < TOP_ROWS || c->out.form != OUT_TABLE); i++) {
-        out_text(&c->out, sorted[i].topic);
-        out_int(&c->out, (int64_t)(sorted[i].rate + 0.5));
-        out_int(&c->out, sorted[i].end);
-    }
-    out_end(&c->out);
-}
-
-int status_top(struct cli *c)
-{
-    int64_t rounds, ms = 2000;
-    const char *every = cli_option(c, "interval");
-    if (!cli_number(c, "rounds", 1, INT32_MAX, c->out.form == OUT_TABLE ? INT32_MAX : 1, &rounds))
-        return CLI_WRONG;
-    if (every && (!when_duration(every, &ms) || ms < 100))
-        return cli_wrong(c, "--interval %s: must be a duration of at least 100ms", every);
-    if (!topic_expand(c, 0))
-        return CLI_FAILED;
-    uint32_t last_n = 0;
-    struct flow *last = look(c, &last_n);
-    uint64_t at = reactor_now(reactor_current());
-    while (last && rounds-- > 0 && !out_error()) {
-        uint32_t n = 0;
-        arena_reset(&c->arena);
-        fiber_sleep((uint64_t)ms * 1000000);
-        struct flow *now = look(c, &n);
-        uint64_t t = reactor_now(reactor_current());
-        if (now)
-            print_top(c, now, n, last, last_n, (double)(t - at) / 1e9);
-        forget(last, last_n);
-        last = now;
-        last_n = n;
-        at = t;
-    }
-    if (last)
-        forget(last, last_n);
-    return cli_status(c);
 }

@@ -27,8 +27,8 @@ function byClient(connections) {
  * @param {Client} c */
 const isLost = c => c.lookups >= 3 && !(c.produces + c.fetches + c.others) && !c.software.startsWith('sluice ');
 
-/** @param {Child} first @param {string} second */
-const twoLines = (first, second) => [h('div', '', first), h('div', 'dim', titled(second))];
+/** @param {string} first @param {Child} second */
+const twoLines = (first, second) => [h('div', '', titled(first)), h('div', 'dim', second)];
 
 /** @returns {Page} */
 export function clientsPage() {
@@ -38,10 +38,10 @@ export function clientsPage() {
         new Plot('Requests per second', { produces: 'produce', fetches: 'fetch' }, short)];
     /** @type {Table<Client>} */
     const table = new Table([
-        words('Client', c => c.id, c => twoLines([titled(c.id || '(no id)'), isLost(c) && badge('warn', 'metadata only'),
-            c.throttled && badge('warn', 'throttled'), c.internal && badge('dim', 'internal')], c.software), 'name'),
+        words('Client', c => c.id, c => twoLines(c.id || '(no id)', [isLost(c) && badge('warn', 'metadata only'),
+            c.throttled && badge('warn', 'throttled'), c.internal && badge('dim', 'internal'), ' ', titled(c.software)]), 'name'),
         words('User', c => c.user ?? '', c => c.user === null ? badge('warn', 'not authenticated') : titled(c.user), 'name'),
-        words('Address', c => c.address, c => twoLines(titled(c.address), c.listener), 'name'),
+        words('Address', c => c.address, c => twoLines(c.address, c.listener), 'name'),
         figure('Open', c => c.connections), figure('Produces', c => c.produces), figure('Fetches', c => c.fetches),
         figure('Active', c => c.quiet, ago),
     ], { find: c => [c.id, c.software, c.user, c.address, c.listener].join(' '), tools: h('label', '', internal, ' Show internal connections') });
@@ -62,9 +62,8 @@ export function clientsPage() {
 
     return {
         title: 'Clients',
-        actions: session.inside && reachChoice(),
         body: [state, rates.node, card('Connections', table.node, note),
-            session.inside && h('div', '', whose, h('div', 'grid', plots.map(plot => plot.node)))],
+            session.inside && h('div', '', h('div', 'row tools', whose, reachChoice()), h('div', 'grid', plots.map(plot => plot.node)))],
         async refresh() {
             await Promise.all([rates.refresh(), refreshConnections(), session.inside && refreshPlots()]);
         },

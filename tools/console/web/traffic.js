@@ -35,7 +35,7 @@ export function traffic(topic) {
     };
     show();
     return {
-        node: h('div', 'stack traffic', state, card('', h('div', 'row tools', h('h2', '', 'Traffic'), choice), content, note)),
+        node: h('div', 'stack', state, card('', h('div', 'row tools', h('h2', '', 'Traffic'), choice), content, note)),
         async refresh() {
             const table = tables[choice.selectedIndex], order = RATES.indexOf(table.columns[table.sorted]) + 1;
             const { rows, missing, unlisted } = await api('traffic', { by: groupings[choice.selectedIndex].by, order, topic });
