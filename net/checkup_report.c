@@ -57,6 +57,9 @@ static const struct {
 } FINDINGS[] = {
     {METRIC_OFFLINE_DIRS, KP_FINDING_PROBLEM, "log directories", "offline log directories",
      "Repair or replace the disk, and restart the broker"},
+    {METRIC_SEGMENTS_UNREPAIRED, KP_FINDING_PROBLEM, "damage", "damaged segments that are not repaired",
+     "Start all replicas. If none has a valid copy, the broker's log names the command that gives the "
+     "records up"},
     {METRIC_SEGMENTS_DAMAGED, KP_FINDING_WARNING, "damage", "damaged segments found since the start",
      "The broker's log names them. Check the drive"},
     {METRIC_TLS_REJECTED, KP_FINDING_WARNING, "certificates",

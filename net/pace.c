@@ -7,9 +7,11 @@
 // connection learns that the peer reads again. So nothing here waits for memory.
 //
 // The length of a response is sent first. If its records are gone when they are needed, the connection can only be closed.
+// So it is if they have changed on disk: the last window is held back, and clients discard an incomplete response.
 #include "net/net_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/crc32c.h"
 #include "engine/base/must.h"
 #include "engine/shard/pins.h"
 
@@ -37,6 +39,8 @@ struct out_source {
     struct sl_uuid topic_id;
     int32_t partition;
     struct log_span span;
+    uint32_t crc;       // of what was unsent when it was unpinned
+    uint32_t sum, done; // the same of the windows so far; the bytes of the iovec up to their end
 };
 
 enum window_state { WINDOW_EMPTY, WINDOW_READING, WINDOW_FULL };
@@ -104,6 +108,10 @@ static void window_arrived(struct pace_window *w)
     struct conn *c = w->conn;
     struct reactor *r = c->net->r;
     struct out_item *it = first_item(c);
+    struct out_source *s = &it->sources[it->at];
+    if (!w->q.err && s->done + w->q.bytes == it->iov[it->at].iov_len &&
+        crc32c(s->sum, w->q.to, w->q.bytes) != s->crc)
+        w->q.err = -EBADMSG;
     // Reading twice costs the disk, so the next response is only as large as what this peer took in time.
     if (w->q.missed)
         c->pace.fetch_max = (uint32_t)SL_MAX(w->taken, (uint64_t)FETCH_MIN);
@@ -113,10 +121,12 @@ static void window_arrived(struct pace_window *w)
         window_failed(w);
     } else {
         SL_ASSERT(w->q.bytes > 0 && w->q.bytes <= w->cap);
-        it->sources[it->at].span.near = w->q.span.near;
+        s->span.near = w->q.span.near;
         w->state = WINDOW_FULL;
         w->since = reactor_now(r);
         reactor_count(r, METRIC_REREAD_BYTES, w->q.bytes);
+        pace_window_sent(
+            c, SL_MIN(it->at_off - s->done, (size_t)w->q.bytes)); // TLS has sent those from its own copy
         out_flush(c);
     }
 }
@@ -156,12 +166,12 @@ static void window_read(struct pace_window *w)
     struct net *n = w->conn->net;
     const struct out_item *it = first_item(w->conn);
     const struct out_source *s = &it->sources[it->at];
-    w->cap = (uint32_t)SL_MIN(it->iov[it->at].iov_len - it->at_off, (size_t)window_allowed(n, w->next));
+    w->cap = (uint32_t)SL_MIN(it->iov[it->at].iov_len - s->done, (size_t)window_allowed(n, w->next));
     w->next = SL_MIN(2 * w->next, (uint32_t)WINDOW_MAX);
     n->window_bytes += w->cap > WINDOW_MIN ? w->cap : 0;
     w->q = (struct shard_reread){
         .topic_id = s->topic_id, .partition = s->partition, .span = s->span, .to = must_have(malloc(w->cap))};
-    w->q.span.pos += (uint32_t)it->at_off;
+    w->q.span.pos += s->done;
     w->state = WINDOW_READING;
     w->since = reactor_now(n->r);
     window_ask(&w->retry);
@@ -188,6 +198,9 @@ void pace_window_sent(struct conn *c, size_t bytes)
     struct pace_window *w = c->pace.window;
     if (!w || w->state != WINDOW_FULL) // TLS had its own copy when they were given back
         return;
+    struct out_source *s = &first_item(c)->sources[first_item(c)->at];
+    s->sum = crc32c(s->sum, w->q.to + w->at, bytes);
+    s->done += (uint32_t)bytes;
     w->at += (uint32_t)bytes;
     SL_ASSERT(w->at <= w->q.bytes);
     if (w->at == w->q.bytes)
@@ -210,6 +223,8 @@ static void merge_unsent(struct out_item *it)
         if (n && !it->iov[i].iov_base && !it->iov[n - 1].iov_base &&
             span->file_id == it->sources[n - 1].span.file_id &&
             span->pos == it->sources[n - 1].span.pos + it->iov[n - 1].iov_len) {
+            it->sources[n - 1].crc =
+                crc32c_combine(it->sources[n - 1].crc, it->sources[i].crc, it->iov[i].iov_len);
             it->iov[n - 1].iov_len += it->iov[i].iov_len;
             continue;
         }
@@ -230,7 +245,13 @@ static void unpin(struct conn *c, struct out_item *it)
             if (!p->len)
                 continue;
             SL_ASSERT(it->iov[i].iov_base == p->p);
-            it->sources[i] = (struct out_source){b->topic_id, b->partition, log_span_of(p)};
+            uint32_t sent = i == it->at ? (uint32_t)it->at_off : 0;
+            it->sources[i] =
+                (struct out_source){.topic_id = b->topic_id,
+                                    .partition = b->partition,
+                                    .span = log_span_of(p),
+                                    .crc = i < it->at ? 0 : crc32c(0, p->p + sent, p->len - sent),
+                                    .done = sent};
             it->iov[i++].iov_base = NULL;
             it->kept_bytes -= p->len;
         }

@@ -59,7 +59,7 @@ groups:
         annotations:
           summary: "The p99 of synced writes on {{ $labels.instance }} is above 100 ms: check its disk"
       - alert: SluiceSegmentDamaged
-        expr: increase(sluice_segments_damaged_total[1h]) > 0
+        expr: increase(sluice_segments_damaged_total[1h]) > 0 or sluice_segments_unrepaired > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} found a corrupt segment: its log names the file. Check the drive"

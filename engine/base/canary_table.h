@@ -396,7 +396,6 @@
     X(COPY_SIZE_UNNOTICED, "mistakes: a copy that is smaller than its log was is served")                    \
     X(EARLIER_STAY_APPLIED, "mistakes: old journal entries are applied to a log that was moved back")        \
     X(METADATA_CUT_AT_DAMAGE, "mistakes: recovery truncates the metadata log before sound batches")          \
-    X(METADATA_DAMAGE_IGNORED, "mistakes: a damaged active metadata segment does not stop the start")     \
     X(EMPTIED_SEGMENT_ENDS, "mistakes: without a recovery point, segments emptied by compaction end a log")  \
     X(MOVE_NO_ENTRY, "S15: the journal of the new log directory does not get the log's state")               \
     X(MOVE_NOT_SYNCED, "S15: the copy of a segment is not synced")                                           \

@@ -1,4 +1,4 @@
-// A filler takes up offsets of a mirror topic for which there are no records (docs/internals/mirror.md).
+// A filler takes up offsets without records: in a mirror topic (docs/internals/mirror.md), or where damaged ones were given up.
 //
 // It is a commit marker of a reserved producer id, with producer epoch and coordinator epoch 0. Its batch spans the offsets, and its
 // one record has the last of them. Some clients stall at a batch without records, and none at a marker. Pure; any thread.
@@ -12,6 +12,8 @@ enum { FILLER_BYTES_MAX = 82 };
 
 // Writes a filler for `span` offsets (1 to BATCH_SPAN_MAX) from `base_offset` on. `timestamp` is in ms, or -1. Returns its bytes.
 uint32_t filler_make(uint8_t out[FILLER_BYTES_MAX], int64_t base_offset, int32_t span, int64_t timestamp);
+// Makes a filler of one offset an abort marker of the producer, with producer epoch 0.
+void filler_turn_into_abort(uint8_t *filler, int64_t producer_id);
 
 static inline bool batch_info_is_filler(const struct batch_info *b)
 {

@@ -44,7 +44,7 @@ static int scan_batch(struct scan *sc, const struct segment_scan *headers, uint3
     if (rc)
         return rc;
     if (sc->verifies && (!stored_crc_ok(batch) || b->base_offset < sc->walk.next))
-        return -EBADMSG;
+        return segment_suspect(headers->seg);
     const struct aborted_txn *listed = log_aborted_at(sc->l, batch_info_last_offset(b));
     rc = txn_walk_batch(&sc->walk, batch, b, listed, &entry);
     if (rc <= 0)
@@ -129,6 +129,7 @@ static int verify(struct log *l, int64_t from, int64_t upto, const struct produc
                "the transaction index did not match the abort markers, and is corrected partition=%s-%d "
                "from=%lld to=%lld",
                l->topic, l->partition, (long long)base, (long long)sc.walk.next - 1);
+    reactor_count(l->env->r, METRIC_INDEXES_REBUILT, rc > 0);
     if (rc >= 0) {
         l->aborted.verified_from = base;
         l->aborted.verified_end = sc.walk.next;

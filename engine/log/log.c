@@ -295,7 +295,7 @@ static bool must_roll(const struct log *l, const struct segment *s, uint32_t byt
 {
     if (s->size == 0)
         return false;
-    if ((uint64_t)s->size + bytes > l->cfg.segment_bytes || s->sealed)
+    if ((uint64_t)s->size + bytes > l->cfg.segment_bytes || s->sealed || s->damage.unindexed)
         return true;
     if (segment_index_is_full(s))
         return true;

@@ -1,6 +1,8 @@
 // Reading what left memory: through the cold cache (cache.h), for sequential readers ahead of them (stream.h). What is there
 // is handed out at once; what is not, a fiber waits for. Nothing here waits for memory: a read that gets none ends with -ENOMEM.
+// All batches are checked (check.h): a read ends before a damaged one, or with -EBADMSG if that is its first.
 #include "engine/base/sort.h"
+#include "engine/log/check.h"
 #include "engine/log/segment/cache.h"
 #include "engine/log/segment/retained.h"
 #include "engine/log/stream.h"
@@ -27,7 +29,8 @@ static uint32_t header_read_end(const struct segment *s, uint32_t pos, uint32_t 
 {
     const struct cache *c = s->log->env->cache;
     uint32_t block = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK), end = pos + n;
-    uint32_t most = cache_has(c, s, pos, pos + 1) ? 0 : SL_MIN(block, cache_extent_bytes(c) / 4);
+    uint32_t most =
+        segment_is_doubted(s) || cache_has(c, s, pos, pos + 1) ? 0 : SL_MIN(block, cache_extent_bytes(c) / 4);
     for (uint32_t span = 2 * IO_BLOCK; span <= most && cache_has(c, s, block - span, block); span *= 2)
         end = block + span;
     return SL_MIN(end, s->mem_start);
@@ -64,6 +67,23 @@ static int header_cached(struct segment *s, uint32_t pos, struct batch_info *out
 }
 
 // ---- finding --------------------------------------------------------------------------------------------------------------
+// The batches after known damage can be read, although no header leads to them.
+static void pass_damage(const struct segment *s, int64_t offset, struct offset_position *hit)
+{
+    const struct segment_damage *d = &s->damage;
+    uint32_t n = SL_LOWER_BOUND(uint32_t, i, d->ranges_n, d->ranges[i].upto <= offset);
+    if (n && d->ranges[n - 1].end > hit->position && !SL_CANARY(DAMAGE_HIDES_SOUND))
+        *hit = (struct offset_position){.offset = -1, .position = d->ranges[n - 1].end};
+}
+
+// Where known damage begins after `pos`.
+static uint32_t next_damage(const struct segment *s, uint32_t pos)
+{
+    const struct segment_damage *d = &s->damage;
+    uint32_t n = SL_LOWER_BOUND(uint32_t, i, d->ranges_n, d->ranges[i].position <= pos);
+    return n < d->ranges_n && !SL_CANARY(DAMAGE_HIDES_SOUND) ? d->ranges[n].position : UINT32_MAX;
+}
+
 // From a position that the index names on. `sc`: how headers are read; NULL: through the cache.
 static int find_from(struct segment *s, int64_t offset, struct segment_scan *sc, uint32_t *pos,
                      struct batch_info *b)
@@ -76,12 +96,12 @@ static int find_from(struct segment *s, int64_t offset, struct segment_scan *sc,
     rc = -ENOENT;
     if (!hit.position)
         hit.offset = -1;
+    pass_damage(s, offset, &hit);
     for (uint32_t at = hit.position; at < s->size; at += b->size) {
         rc = sc ? segment_scan_header(sc, at, b) : header_cached(s, at, b);
         if (!rc && at == hit.position && !log_hit_holds(&hit, b))
             rc = -EBADMSG;
-        if (!rc && batch_info_last_offset(b) <=
-                       last) // a damaged base offset: passed over, the batch would look compacted
+        if (!rc && !batch_is_within(b, last + 1, INT64_MAX)) // passed over, it would look compacted
             rc = -EBADMSG;
         last = rc ? last : batch_info_last_offset(b);
         if (rc || last >= offset) {
@@ -101,12 +121,15 @@ static int find_batch(struct segment *s, int64_t offset, struct segment_scan *sc
         return rc;
     log_index_write_if_due(log_of(s->log), s); // an earlier attempt may have failed, or given way
     rc = find_from(s, offset, sc, pos, b);
-    if (rc != -EBADMSG)
+    if (rc != -EBADMSG || s->damage.cause)
         return rc;
-    sl_log(SL_WARN, "log", "%s-%d: the index of segment %lld does not fit it: rebuilding",
-           log_of(s->log)->topic, log_of(s->log)->partition, (long long)s->base_offset);
     rc = segment_rebuild_index(s);
-    return rc ? rc : find_from(s, offset, sc, pos, b);
+    if (!rc) {
+        sl_log(SL_WARN, "log", "%s-%d: the index of segment %lld does not fit it, and was rebuilt",
+               log_of(s->log)->topic, log_of(s->log)->partition, (long long)s->base_offset);
+        rc = find_from(s, offset, sc, pos, b);
+    }
+    return rc == -EBADMSG ? segment_suspect(s) : rc;
 }
 
 int log_find_batch(struct segment *s, int64_t offset, uint32_t *pos, struct batch_info *b)
@@ -122,6 +145,11 @@ int log_find_cached(struct segment *s, int64_t offset, uint32_t *pos, struct bat
     return find_batch(s, offset, NULL, pos, b);
 }
 
+static bool continues(const struct stream *st, const struct batch_info *b)
+{
+    return st->advanced ? b->base_offset == st->offset : batch_info_holds(b, st->offset);
+}
+
 // Fiber. Where the batch of rd->offset begins: where its stream says, verified there, else by the index.
 static int find_first(struct log *l, struct segment *s, const struct log_read *rd, struct stream *st,
                       uint32_t *pos, struct batch_info *b)
@@ -129,7 +157,7 @@ static int find_first(struct log *l, struct segment *s, const struct log_read *r
     if (stream_take(l, s->file_id, rd->offset, st)) {
         *pos = st->pos;
         int rc = header_cached(s, *pos, b);
-        if (!rc && batch_info_holds(b, rd->offset)) {
+        if (!rc && continues(st, b)) {
             stream_widen(l, st);
             return 0;
         }
@@ -173,7 +201,7 @@ static bool read_header(const struct log_read *rd, uint32_t at, struct batch_inf
     return !rc || (rc == -EAGAIN && n == BATCH_HEADER_SIZE);
 }
 
-// The last index entry within [pos, end), if it is in memory: the walk to the end of what was read begins there.
+// The last index entry within [pos, end), if it is in memory.
 static struct offset_position last_entry(const struct segment *s, uint32_t pos, uint32_t end)
 {
     struct offset_position hit;
@@ -181,49 +209,23 @@ static struct offset_position last_entry(const struct segment *s, uint32_t pos, 
     return cached && hit.position > pos ? hit : (struct offset_position){.offset = -1, .position = pos};
 }
 
-// Walks from `hit` to the first batch that was not read whole. *next: the offset behind the last whole one; -1: none was, or
-// the entry does not fit. Returns where it ends, from `pos`.
-static uint32_t walk_read(const struct log_read *rd, uint32_t pos, const struct offset_position *hit,
-                          int64_t *next)
-{
-    struct batch_info b;
-    uint32_t at = hit->position - pos, from = at;
-    *next = -1;
-    while (read_header(rd, at, &b)) {
-        if (at == from && !log_hit_holds(hit, &b))
-            break;
-        if (b.size > rd->bytes - at) {
-            *next = *next < 0 && hit->offset >= 0 ? b.base_offset : *next;
-            break;
-        }
-        at += b.size;
-        *next = batch_info_last_offset(&b) + 1;
-    }
-    return at;
-}
-
 int64_t log_read_end(const struct log_read *rd)
 {
-    int64_t next;
-    (void)walk_read(rd, 0, &(struct offset_position){.offset = -1}, &next);
-    return next < 0 ? rd->offset : next;
+    struct batch_info b;
+    int64_t next = rd->offset;
+    for (uint32_t at = 0; read_header(rd, at, &b) && b.size <= rd->bytes - at; at += b.size)
+        next = batch_info_last_offset(&b) + 1;
+    return next;
 }
 
-// `rd` has [pos, pos + rd->bytes) of `s`: its reader will go on behind the last whole batch.
+// `rd` has [pos, pos + rd->bytes) of `s`: its reader will go on behind the last whole batch, where the check has ended.
 static void stream_goes_on(struct log *l, struct segment *s, uint32_t pos, const struct log_read *rd,
-                           struct stream *st)
+                           const struct batch_check *check, struct stream *st)
 {
-    struct offset_position hit = last_entry(s, pos, pos + rd->bytes);
-    uint32_t at = walk_read(rd, pos, &hit, &st->offset);
-    if (st->offset < 0 && hit.offset >= 0) {
-        hit = (struct offset_position){.offset = -1, .position = pos};
-        at = walk_read(rd, pos, &hit, &st->offset);
-    }
-    st->pos = pos + at;
+    st->offset = check->next;
+    st->pos = check->pos;
     st->advanced = true;
     st->passed = SL_MAX(st->passed, pos + rd->bytes);
-    if (st->offset < 0)
-        return;
     if (st->pos == s->size && s->sealed) {
         const struct segment *next = log_segment_behind(l, s->base_offset);
         if (!next)
@@ -306,7 +308,7 @@ static uint32_t read_size(struct segment *s, struct log_read *rd, uint32_t pos, 
                           const struct batch_info *first)
 {
     uint32_t allowed = log_want_bytes(rd, pos, end, first);
-    uint64_t n = within_window(rd, allowed, first);
+    uint64_t n = SL_MIN(within_window(rd, allowed, first), next_damage(s, pos) - pos);
     if (n > first->size && n < end - pos) {
         uint32_t last = last_entry(s, pos, pos + (uint32_t)n + 1).position - pos;
         if (last >= first->size)
@@ -316,25 +318,99 @@ static uint32_t read_size(struct segment *s, struct log_read *rd, uint32_t pos, 
     return (uint32_t)n;
 }
 
+// ---- checking -----------------------------------------------------------------------------------------------------------------
+static void pieces_keep(struct log_read *rd, uint32_t bytes)
+{
+    SL_ASSERT(bytes);
+    while (rd->bytes > bytes) {
+        struct log_piece *p = &rd->pieces[rd->pieces_n - 1];
+        uint32_t n = SL_MIN(p->len, rd->bytes - bytes);
+        rd->bytes -= n;
+        p->len -= n;
+        if (!p->len)
+            extent_unref(rd->pieces[--rd->pieces_n].ext);
+    }
+    rd->shortened = true;
+}
+
+// Whether the batch at `pos` begins below `next`: -EBADMSG. If its header is damaged, that is its own reader's matter. Without `reads`
+// it does not suspend: -EAGAIN.
+static int check_no_overlap(struct segment *s, uint32_t pos, int64_t next, bool reads)
+{
+    uint8_t head[BATCH_HEADER_SIZE];
+    struct batch_info b;
+    uint32_t n = segment_header_bytes(s, pos);
+    if (!n || next_damage(s, pos - 1) == pos)
+        return 0;
+    int rc = copy_cached(s, pos, head, n, false);
+    if (rc && reads) // not through the cache, of which this reader may hold all
+        rc = segment_read_bytes(s, pos, head, n);
+    if (rc)
+        return rc == -EBADMSG ? 0 : rc;
+    return !segment_header_check(s, pos, head, &b) && b.base_offset < next ? -EBADMSG : 0;
+}
+
+// Checks the pieces, which begin at c->pos; with `reads` it waits for them. 0: all are valid. 1: `rd` now ends before damage.
+// Or -errno, for the first batch.
+static int check_pieces(struct segment *s, struct log_read *rd, struct batch_check *c, bool reads)
+{
+    uint32_t pos = c->pos;
+    int rc = 0;
+    for (const struct log_piece *p = rd->pieces; p < rd->pieces + rd->pieces_n && !rc; p++) {
+        rc = reads && entry_of(p) ? cache_wait(entry_of(p)) : 0;
+        if (!rc && !batch_check_feed(c, s, p->p, p->len))
+            rc = -EBADMSG;
+    }
+    if (rc == -EBADMSG && SL_CANARY(READ_UNCHECKED))
+        return 1;
+    int overlap = c->unconfirmed ? check_no_overlap(s, c->pos, c->next, reads) : 0;
+    uint32_t valid = c->pos - pos - (overlap ? c->unconfirmed : 0);
+    if (!rc)
+        rc = overlap || valid ? overlap : -EBADMSG; // a first batch is incomplete only if its length is wrong
+    if (rc == -EBADMSG)
+        (void)segment_suspect(s);
+    if (!rc || !valid || !reads)
+        return rc;
+    pieces_keep(rd, valid);
+    return 1;
+}
+
+// ---- in a fiber ---------------------------------------------------------------------------------------------------------------
+// Where a read ends that begins with `first`, at `pos`; or -errno.
+static int64_t find_limit(struct segment *s, const struct log_read *rd, uint32_t pos,
+                          const struct batch_info *first)
+{
+    struct batch_info b;
+    uint32_t at = 0;
+    int64_t end = log_limit_position(log_of(s->log), s, rd->limit);
+    if (!batch_is_within(first, 0, segment_end_offset(s)))
+        return -EBADMSG;
+    if (batch_info_last_offset(first) >=
+        rd->limit) // nothing is read, so a wrong offset would stall the reader unnoticed
+        return check_no_overlap(s, pos + first->size, batch_info_last_offset(first) + 1, true);
+    if (end >= 0)
+        return end;
+    int rc = log_find_cached(s, rd->limit, &at, &b);
+    if (rc == -EBADMSG || rc == -EIO)
+        return (int64_t)pos + first->size;
+    if (rc == -ENOENT)
+        return s->size;
+    return rc ? rc : (int64_t)at;
+}
+
 static int cold_segment(struct log *l, struct segment *s, struct log_read *rd)
 {
-    struct batch_info b, e;
+    struct batch_info b;
     struct stream st;
-    uint32_t pos, at;
+    uint32_t pos;
     if (s->base_offset >= rd->limit)
         return 0;
     int rc = find_first(l, s, rd, &st, &pos, &b);
     if (rc)
-        return rc;
-    int64_t end = log_limit_position(l, s, rd->limit);
-    if (end < 0) {
-        rc = log_find_cached(s, rd->limit, &at, &e);
-        if (rc && rc != -ENOENT)
-            return rc;
-        end = rc == -ENOENT ? s->size : at;
-    }
+        return rc == -ENOENT && s->damage.lacks_end ? -EBADMSG : rc;
+    int64_t end = find_limit(s, rd, pos, &b);
     if (end <= pos)
-        return 0;
+        return (int)SL_MIN(end, (int64_t)0);
     uint32_t most = within_window(rd, log_want_bytes(rd, pos, (uint32_t)end, &b), &b);
     if (most > b.size)
         segment_index_prefetch(s, pos + most + 1); // for read_size
@@ -350,11 +426,28 @@ static int cold_segment(struct log *l, struct segment *s, struct log_read *rd)
         return rc;
     }
     stream_read_ahead(l, s, &st, pos + rd->bytes);
-    for (uint32_t i = 0; i < rd->pieces_n && !rc; i++)
-        rc = entry_of(&rd->pieces[i]) ? cache_wait(entry_of(&rd->pieces[i])) : 0;
+    // Only a stream knows where the batch before ended.
+    struct batch_check check = batch_check_at(s, pos, pos && st.advanced ? rd->offset : 0);
+    rc = check_pieces(s, rd, &check, true);
     if (!rc)
-        stream_goes_on(l, s, pos, rd, &st);
-    return rc;
+        stream_goes_on(l, s, pos, rd, &check, &st);
+    return SL_MIN(rc, 0);
+}
+
+// A bad sector fails a whole entry of the cache, although the first batch may lie before it. Altered bytes do not stay cached.
+static int read_around_damage(struct log *l, struct segment *s, struct log_read *rd)
+{
+    int rc = cold_segment(l, s, rd);
+    if (rc == -EIO && !SL_CANARY(DAMAGE_HIDES_SOUND)) {
+        pieces_drop(l, rd);
+        rd->window = 1;
+        rc = cold_segment(l, s, rd);
+    }
+    if (rc == -EBADMSG) {
+        cache_forget(s);
+        (void)segment_suspect(s);
+    }
+    return rc == -EIO ? -EBADMSG : rc;
 }
 
 static int cold_read(struct log *l, struct log_read *rd)
@@ -364,7 +457,7 @@ static int cold_read(struct log *l, struct log_read *rd)
     for (; s && rc == -ENOENT; s = next) {
         int64_t end = log_segment_end(l, s);
         segment_hold(s);
-        rc = cold_segment(l, s, rd);
+        rc = read_around_damage(l, s, rd);
         next = log_segment_next(l, s, end);
     }
     return rc;
@@ -412,7 +505,7 @@ bool log_read_cached(struct log *l, struct segment *s, struct log_read *rd)
         return false;
     uint32_t head_n = segment_header_bytes(s, st.pos);
     if (!head_n || copy_cached(s, st.pos, head, head_n, false) || segment_header_check(s, st.pos, head, &b) ||
-        !batch_info_holds(&b, rd->offset))
+        !continues(&st, &b))
         return false;
     uint32_t pos = st.pos, n = read_size(s, rd, pos, (uint32_t)end, &b);
     if (!n)
@@ -423,9 +516,14 @@ bool log_read_cached(struct log *l, struct segment *s, struct log_read *rd)
     rd->err = collect(s, pos, n, b.size, rd, &st);
     if (rd->err)
         return true;
+    struct batch_check check = batch_check_at(s, pos, st.advanced ? rd->offset : 0);
+    if (check_pieces(s, rd, &check, false)) {
+        pieces_drop(l, rd);
+        return false;
+    }
     (void)stream_take(l, s->file_id, rd->offset, &st);
     stream_widen(l, &st);
     stream_read_ahead(l, s, &st, pos + rd->bytes);
-    stream_goes_on(l, s, pos, rd, &st);
+    stream_goes_on(l, s, pos, rd, &check, &st);
     return true;
 }

@@ -87,10 +87,12 @@ static int read_memory(struct log *l, struct segment *s, struct log_read *rd)
     if (s->base_offset >= rd->limit)
         return 0;
     if (retained_start(s) >= s->size)
-        return s->size ? -EAGAIN : -ENOENT;
+        return s->size || s->damage.lacks_end ? -EAGAIN : -ENOENT;
     if (!floor_position(l, s, rd->offset, &hit) || hit.position < retained_start(s))
         return -EAGAIN;
     int rc = find_in_memory(s, rd->offset, hit.position, &hit, &pos, &b);
+    if (hit.position < s->damage.unchecked && (rc || pos < s->damage.unchecked || b.base_offset > rd->offset))
+        return -EAGAIN; // those bytes came from the file, and need its check
     if (rc)
         return rc;
     int64_t end = log_limit_position(l, s, rd->limit);

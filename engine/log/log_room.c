@@ -175,6 +175,19 @@ static int try_memory(struct log *l, uint32_t bytes)
     return rc;
 }
 
+// Appends do not wait for a repair: a new segment needs nothing of the damaged one.
+static int prepare_active(struct room_run *run)
+{
+    struct log *l = run->l;
+    int rc = make_space(run);
+    if (!rc)
+        rc = try_memory(l, run->bytes);
+    if (rc != -EBADMSG || SL_CANARY(DAMAGE_STOPS_WRITES))
+        return rc;
+    rc = roll(l, l->appended.offset, run->bytes);
+    return rc ? rc : try_memory(l, run->bytes);
+}
+
 // Memory comes back when dirty bytes are written, the oldest first. This log's are among them.
 static int make_room(struct room_run *run)
 {
@@ -182,11 +195,7 @@ static int make_room(struct room_run *run)
     int rc = -ENOMEM;
     for (int i = 0; i < MEMORY_TRIES && rc == -ENOMEM; i++) {
         fiber_lock(&l->space_lock);
-        rc = l->env->failed;
-        if (!rc)
-            rc = make_space(run);
-        if (!rc)
-            rc = try_memory(l, run->bytes);
+        rc = l->env->failed ? l->env->failed : prepare_active(run);
         fiber_unlock(&l->space_lock);
         if (rc != -ENOMEM)
             break;

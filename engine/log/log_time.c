@@ -2,6 +2,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/batch/compress.h"
+#include "engine/log/check.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -136,18 +137,24 @@ int log_batch_find_time(const uint8_t *raw, const struct batch_info *b, int64_t 
 }
 
 // The first record of the batch at or after `ts`.
-static int record_at_time(struct segment *s, uint32_t pos, const struct batch_info *b, int64_t ts,
+static int record_at_time(struct segment_scan *sc, uint32_t pos, const struct batch_info *b, int64_t ts,
                           struct found *f)
 {
+    struct segment *s = sc->seg;
     int64_t start = log_local_start(log_of(s->log));
-    if (b->magic == BATCH_MAGIC_V2 && (b->attributes & BATCH_ATTR_LOG_APPEND_TIME) &&
-        b->record_count == b->last_offset_delta + 1) {
-        *f = (struct found){.offset = SL_MAX(b->base_offset, start), .timestamp = b->max_timestamp};
-        return 0;
-    }
+    struct batch_check check = batch_check_at(s, pos, b->base_offset);
+    struct batch_info behind;
     uint8_t *raw = malloc(b->size);
     int rc = raw ? segment_read_bytes(s, pos, raw, b->size) : -ENOMEM;
-    if (!rc)
+    if (!rc && !batch_check_feed(&check, s, raw, b->size))
+        rc = segment_suspect(s);
+    if (!rc && check.pos < s->size && !segment_scan_header(sc, check.pos, &behind) &&
+        behind.base_offset < check.next)
+        rc = segment_suspect(s);
+    if (!rc && b->magic == BATCH_MAGIC_V2 && (b->attributes & BATCH_ATTR_LOG_APPEND_TIME) &&
+        b->record_count == b->last_offset_delta + 1)
+        *f = (struct found){.offset = SL_MAX(b->base_offset, start), .timestamp = b->max_timestamp};
+    else if (!rc)
         rc = log_batch_find_time(raw, b, ts, start, &f->offset, &f->timestamp);
     free(raw);
     return rc;
@@ -170,6 +177,13 @@ static int time_floor(struct segment *s, int64_t ts, uint32_t *pos)
     return rc == -ENOENT ? 0 : rc;
 }
 
+// A changed timestamp would hide the batch. Its CRC is checked if that costs no further read.
+static bool may_pass(const struct segment_scan *sc, uint32_t pos, const struct batch_info *b, int64_t next)
+{
+    return batch_is_within(b, next, segment_end_offset(sc->seg)) &&
+           (pos + b->size > sc->pos + sc->len || stored_crc_ok(sc->buf + (pos - sc->pos)));
+}
+
 static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct found *f)
 {
     struct segment_scan sc = {.seg = s};
@@ -179,14 +193,17 @@ static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct 
     if (rc)
         return rc;
     rc = -ENOENT;
-    for (; pos < s->size && rc == -ENOENT; pos += b.size) {
+    for (int64_t next = 0; pos < s->size && rc == -ENOENT; pos += b.size) {
         int e = segment_scan_header(&sc, pos, &b);
+        if (!e && !may_pass(&sc, pos, &b, next))
+            e = segment_suspect(s);
         if (e || b.base_offset >= limit) {
             rc = e ? e : -ENOENT;
             break;
         }
+        next = batch_info_last_offset(&b) + 1;
         if (b.max_timestamp >= ts && batch_info_last_offset(&b) >= log_local_start(log_of(s->log)))
-            rc = record_at_time(s, pos, &b, ts, f);
+            rc = record_at_time(&sc, pos, &b, ts, f);
         if (reactor_turn_spent(fiber_reactor(fiber_current())))
             fiber_yield();
     }
@@ -205,8 +222,11 @@ int log_offset_for_time(struct log *l, int64_t ts, int64_t limit, int64_t *offse
         segment_hold(s);
         rc = segment_load_index(s);
         if (!rc)
-            rc = s->size == 0 || (s->sealed && s->max_timestamp < ts) ? -ENOENT
-                                                                      : find_in_segment(s, ts, limit, &f);
+            rc = s->size == 0 || (s->sealed && s->max_timestamp < ts && !s->damage.unindexed)
+                     ? -ENOENT
+                     : find_in_segment(s, ts, limit, &f);
+        if (rc == -ENOENT && s->damage.lacks_end)
+            rc = -EBADMSG;
         next = log_segment_next(l, s, end);
     }
     if (rc)

@@ -15,7 +15,7 @@
 
 static const uint64_t TAIL_WAIT_NS = UINT64_C(5000) * 1000 * 1000;
 
-enum { RETRY_NS = 100 * 1000 * 1000, RETRIES_AT_END = 50 };
+enum { RETRY_NS = 100 * 1000 * 1000, RETRIES_AT_END = 50, TAIL_READS = 3 };
 
 struct seal_run {
     struct later_work work;
@@ -107,7 +107,12 @@ int log_hold_tail(struct log *l, struct segment *s, bool wait)
     uint32_t in = s->size % IO_BLOCK;
     if (!j || !in || s->allocated == s->size)
         return 0;
-    int rc = segment_read_bytes(s, s->size - in, head, in);
+    int rc = -EBADMSG;
+    for (int i = 0; i < TAIL_READS && rc == -EBADMSG; i++)
+        rc = segment_read_bytes(s, s->size - in, head, in);
+    s->damage.untrimmed = rc == -EBADMSG; // its repair replaces the file
+    if (s->damage.untrimmed)
+        return 0;
     if (!rc && !journal_room(j, 0)) {
         if (!wait)
             return 0;

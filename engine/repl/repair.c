@@ -66,6 +66,9 @@ static int fetch(struct repair_source *source, int64_t offset, int32_t last_epoc
     case KERR_UNKNOWN_LEADER_EPOCH:
     case KERR_FENCED_LEADER_EPOCH: // one of the two has not seen the election yet
         return -ECANCELED;
+    case KERR_OFFSET_OUT_OF_RANGE:
+        source->log_start = SL_MAX(source->log_start, in->log_start_offset);
+        return -ENODATA;
     default:
         return -ENODATA;
     }

@@ -361,6 +361,8 @@ static void append_room_made(void *arg, int err)
                      p->s->cfg.dir);
     else if (err && err != -ECANCELED && !p->s->env.failed)
         say_refused(p, "no room can be made for", err);
+    if (err && err != -EIO && !io_is_shortage(err) && p->replica && p->replica->follow.bytes)
+        follower_fail(p, err); // append_fail_all would report a full disk
     if (err == -EIO)
         background_fail(p->s, "making room in a log", err);
     else if (err && !SL_CANARY(HELD_ON_FULL_DISK))

@@ -76,6 +76,8 @@ static void consider(struct part *p, struct choice *c)
     if (!cfg->compacted || p->closing || p->uncleanable || move_is_copying(p)) // it would be copied again
         return;
     c->held += p->replica && holds_deletes(p);
+    if (p->damage)
+        return;
     int rc = log_compactable(p->log, &w);
     if (rc || !w.dirty_bytes)
         return;
@@ -113,9 +115,11 @@ static void compacted(struct shard *s, struct part *p, int rc)
     int32_t n = log_partition(p->log);
     if (rc == -EIO && !s->env.failed) {
         background_fail(s, "compaction", rc);
+    } else if (rc == -EBADMSG && p->damage) {
+        sl_log(SL_WARN, "shard", "compaction waits for the repair of a damaged segment partition=%s-%d",
+               topic, n);
     } else if (rc == -EBADMSG) {
         p->uncleanable = true;
-        damage_suspect(p, 0, UINT64_MAX);
         sl_log(SL_ERROR, "shard", "%s-%d holds a batch that cannot be read: it is not compacted any more",
                topic, n);
     } else if (rc == -EMSGSIZE) {

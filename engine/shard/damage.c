@@ -1,30 +1,43 @@
 // See damage.h.
 #include "engine/shard/shard_private.h"
 
+#include "engine/base/must.h"
+
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define SECOND         UINT64_C(1000000000)
+#define VISIT_NS       (SECOND / 10)
+#define RETRY_NS       SECOND
+#define GAP_WAIT_NS    (2 * SECOND)  // for a follower to show that it has a part of the missing records
+#define RECHECK_NS     (10 * SECOND) // read errors may pass, and damage may grow; it doubles each time
+#define RECHECK_MAX_NS (3600 * SECOND)
 enum {
-    REREADS = 3,       // of one offset, before its batches are checked
-    NO_COPY_LAGS = 10, // times replica.lag.time.max.ms, until a repair without a sound copy is tried again
-};
-static const uint64_t SECOND = 1000ull * 1000 * 1000;
-static const uint64_t CHECK_PAUSE_NS = SECOND / 10, RETRY_NS = SECOND;
-// Consumers that read the same batches within this time are several that keep pace, not one that is stuck.
-static const uint64_t REREAD_GAP_NS = SECOND / 5;
+    NO_COPY_LAGS = 10
+}; // times replica.lag.time.max.ms, until a repair without a valid copy is tried again
 
+#define EACH_DOUBTED(s, p)                                                                                   \
+    for (struct segment * (s) = log_doubted_segment((p)->log, -1); (s);                                      \
+         (s) = log_doubted_segment((p)->log, (s)->base_offset))
+
+// Times are monotonic ns. In a *round* a follower asks the leader once for each damaged segment.
 struct damage {
-    bool checking, found;
-    int64_t check_offset;
-    uint64_t check_bytes, check_after;
-    struct log_damage at;
-    uint64_t repair_after;
+    struct list_node node;
+    struct part *part;
+    uint32_t counted; // in METRIC_SEGMENTS_UNREPAIRED
+    bool repairing;
+    uint64_t repair_after, alone_after; // with the leader's copies, and without
+    uint64_t recheck_at, recheck_ns;
+    int32_t round_epoch;
+    uint64_t next_round; // UINT64_MAX while one is under way
     uint64_t
-        no_copy_until; // the leader of no_copy_epoch had no sound copy: until then this replica serves as it is
-    int32_t no_copy_epoch;
-    uint64_t pass_on_after; // pass_on
-    int64_t shared_gap;     // an offset plus one, at which the leader had no records either
+        tolerated_until; // not 0: a round has failed, and the replica serves as it is; a leader does until then
+    uint64_t pass_on_after, accept_after;
+    struct offset_range give_up; // the setting, as last seen
+    int32_t truncate_epoch; // damage has stopped the truncation that this epoch's leader asked for; -1: none
+    int64_t truncate_at;
 };
 
 static uint64_t now_of(const struct part *p)
@@ -37,200 +50,423 @@ static uint64_t no_copy_ns(const struct part *p)
     return NO_COPY_LAGS * part_owner(p)->lag_ns;
 }
 
-// ---- noticing -----------------------------------------------------------------------------------------------------------------
-static void report(struct part *p, const struct log_damage *at)
+static bool leads(const struct part *p)
 {
-    char path[1500];
-    log_damage_path(p->log, at, path, sizeof(path));
-    sl_log(SL_ERROR, "shard", "damaged batch partition=%s-%d file=%s position=%u: %s", log_topic(p->log),
-           p->key.partition, path, at->position,
-           p->replica ? "it is repaired from another replica, if one is in sync"
-                      : "there is no replica to repair it from");
-    reactor_count(p->s->r, METRIC_SEGMENTS_DAMAGED, 1);
+    return p->replica && p->replica->role == REPLICA_LEADS;
 }
 
-// Only the segment that was last found damaged is remembered: readers run into the others again.
-static void check_fiber(void *arg)
+static bool is_only_replica(const struct part *p)
 {
-    struct part *p = arg;
-    struct damage *d = p->damage;
-    struct shard *s = p->s;
-    struct log_damage at;
-    p->readers++;
-    int rc = part_truncates(p) ? 0 : log_find_damage(p->log, d->check_offset, d->check_bytes, &at);
-    if (rc > 0 && !(d->found && d->at.segment == at.segment)) {
-        *d = (struct damage){.found = true, .at = at};
-        report(p, &at);
+    return !p->replica || (leads(p) && !p->replica->lead.peers_n);
+}
+
+// Nobody could take over and supply a copy.
+static bool is_on_its_own(const struct part *p)
+{
+    return !p->replica || (leads(p) && !p->replica->lead.peers_in_sync);
+}
+
+static bool is_available(const struct part *p)
+{
+    return !p->closing && !p->s->stopping && !p->s->env.failed && !part_truncates(p) && !part_is_frozen(p);
+}
+
+static struct segment *first_untried(const struct part *p)
+{
+    EACH_DOUBTED(s, p)
+    {
+        if (s->damage.cause && !s->damage.no_copy)
+            return s;
     }
-    d->checking = false;
-    d->check_after = now_of(p) + (rc > 0 ? 100 : 1) * CHECK_PAUSE_NS;
-    if (!p->closing && !s->stopping)
-        damage_resign(p);
-    part_read_ends(p);
-    shard_fiber_ends(s);
-}
-
-void damage_suspect(struct part *p, int64_t offset, uint64_t bytes)
-{
-    if (!p->damage)
-        p->damage = calloc(1, sizeof(*p->damage));
-    struct damage *d = p->damage;
-    if (!d || d->checking || now_of(p) < d->check_after || p->closing || part_is_frozen(p) ||
-        p->s->stopping || SL_CANARY(DAMAGE_UNNOTICED))
-        return;
-    d->checking = true;
-    d->check_offset = offset;
-    d->check_bytes = bytes;
-    p->refs++;
-    shard_spawn(p->s, check_fiber, p);
-}
-
-bool damage_doubt_gap(struct part *p, int64_t from, int64_t upto)
-{
-    bool alone = !p->replica || (replica_leads(p) && !p->replica->lead.peers_n);
-    if (!alone && !p->damage && !(p->damage = calloc(1, sizeof(*p->damage))))
-        return true;
-    struct damage *d = p->damage;
-    if (alone || d->shared_gap == from + 1) {
-        sl_log(SL_WARN, "shard",
-               "a segment is uploaded without offsets that no replica has partition=%s-%d from=%lld to=%lld",
-               log_topic(p->log), p->key.partition, (long long)from, (long long)upto - 1);
-        return false;
-    }
-    struct log_damage at = log_gap_at(p->log, from);
-    if (!d->checking && !(d->found && d->at.gap && d->at.segment == at.segment)) {
-        *d = (struct damage){.found = true, .at = at};
-        report(p, &at);
-    }
-    damage_resign(p);
-    return true;
-}
-
-void damage_report(struct part *p, const struct log_damage *at)
-{
-    if (at->gap)
-        (void)damage_doubt_gap(p, SL_MAX(at->segment, at->offset), INT64_MAX);
-    else
-        damage_suspect(p, at->segment, UINT64_MAX);
-}
-
-// Consumers share one count, which only reads from files touch. NULL: this read is not counted.
-static struct reread *reread_of(struct part *p, int32_t follower, const struct log_read *rd)
-{
-    if (follower < 0)
-        return rd->pieces[0].ext->cache ? &p->reread : NULL;
-    for (uint32_t i = 0; i < p->replica->lead.peers_n; i++)
-        if (p->replica->lead.peers[i].is.id == follower)
-            return &p->replica->lead.peers[i].reread;
     return NULL;
 }
 
-// A leader that has given up on its own repair resigns all the same when a follower needs the batch. Else two damaged replicas
-// would hand the leadership to each other, and never to a third. Not often: all copies may be damaged.
-static void pass_on(struct part *p)
+// ---- reports ------------------------------------------------------------------------------------------------------------------
+// From the first damaged byte and offset to the last.
+static struct damaged_range extent_of(const struct segment *s)
 {
-    struct damage *d = p->damage;
-    if (!d || !d->no_copy_until || !p->replica->lead.peers_in_sync || now_of(p) < d->pass_on_after)
-        return;
-    d->pass_on_after = now_of(p) + no_copy_ns(p);
-    d->no_copy_until = 0;
-    damage_resign(p);
+    const struct segment_damage *d = &s->damage;
+    if (!d->ranges_n)
+        return (struct damaged_range){0};
+    const struct damaged_range *last = &d->ranges[d->ranges_n - 1];
+    return (struct damaged_range){d->ranges->position, last->end, d->ranges->from, last->upto};
 }
 
-void damage_on_read(struct part *p, int32_t follower, const struct log_read *rd)
+static void report_found(struct part *p, const struct segment *s)
 {
-    bool stuck = rd->err == -EBADMSG;
-    struct reread *x = rd->pieces_n ? reread_of(p, follower, rd) : NULL;
-    if (x) {
-        if (x->offset != rd->offset)
-            *x = (struct reread){.offset = rd->offset};
-        if (follower >= 0 || now_of(p) >= x->again_after) {
-            x->again_after = now_of(p) + REREAD_GAP_NS;
-            stuck = ++x->count >= REREADS;
+    char path[1500], where[100] = "";
+    struct damaged_range r = extent_of(s);
+    segment_path(s, SEG_LOG, path, sizeof(path));
+    if (r.from < r.upto)
+        (void)snprintf(where, sizeof(where), " position=%u offsets=%lld-%lld", r.position, (long long)r.from,
+                       (long long)r.upto - 1);
+    sl_log(SL_ERROR, "shard", "damaged batch partition=%s-%d file=%s%s: %s", log_topic(p->log),
+           p->key.partition, path, where, s->damage.cause);
+    reactor_count(p->s->r, METRIC_SEGMENTS_DAMAGED, 1);
+}
+
+static void note_no_copy(struct part *p, struct segment *s, const char *why)
+{
+    char path[1500];
+    const char *topic = log_topic(p->log);
+    struct damaged_range r = extent_of(s);
+    long long first = r.from, last = r.upto - 1;
+    segment_path(s, SEG_LOG, path, sizeof(path));
+    s->damage.no_copy = true;
+    if (s->damage.epochs_only) {
+        sl_log(SL_WARN, "shard",
+               "leader-epoch-checkpoint does not match valid batches, which are served as they are "
+               "partition=%s-%d file=%s",
+               topic, p->key.partition, path);
+        log_distrust_epochs(p->log);
+        EACH_DOUBTED(other, p)
+        {
+            other->damage.suspect = true;
         }
+    } else if (first <= last) {
+        sl_log(SL_ERROR, "shard",
+               "damaged records cannot be repaired: %s partition=%s-%d file=%s offsets=%lld-%lld; consumers "
+               "stop there. To give "
+               "them up: sluice topic alter %s sluice.damage.give.up=%d:%lld-%lld",
+               why, topic, p->key.partition, path, first, last, topic, p->key.partition, first, last);
     }
-    if (!stuck)
+}
+
+static void count_unrepaired(struct part *p)
+{
+    uint32_t n = 0;
+    EACH_DOUBTED(s, p)
+    {
+        n += s->damage.cause != NULL;
+    }
+    reactor_count(p->s->r, METRIC_SEGMENTS_UNREPAIRED, (uint64_t)n - p->damage->counted);
+    p->damage->counted = n;
+}
+
+// ---- missing records ----------------------------------------------------------------------------------------------------------
+static uint64_t bit_of(int32_t broker)
+{
+    return UINT64_C(1) << (broker & 63);
+}
+
+// NULL: it lacks nothing after its last byte.
+static const struct damaged_range *gap_of(const struct segment *s)
+{
+    const struct segment_damage *d = &s->damage;
+    return d->lacks_end && d->ranges_n && d->ranges[d->ranges_n - 1].position == s->size
+               ? &d->ranges[d->ranges_n - 1]
+               : NULL;
+}
+
+// A follower asks for the first and the last offset that it lacks.
+static void note_lacking(struct part *p, int32_t follower, int64_t offset)
+{
+    struct segment *s = log_segment_at(p->log, offset);
+    const struct damaged_range *gap = s ? gap_of(s) : NULL;
+    if (!gap)
         return;
-    damage_suspect(p, rd->offset, SL_MAX(rd->bytes, 1u));
-    if (follower >= 0)
-        pass_on(p);
+    s->damage.partly_held |= offset > gap->from && offset < gap->upto - 1;
+    if (offset == gap->from && !(s->damage.lacking & bit_of(follower))) {
+        s->damage.lacking |= bit_of(follower);
+        p->damage->accept_after = now_of(p) + GAP_WAIT_NS;
+    }
+}
+
+static void accept_if_all_lack(struct part *p, struct segment *s)
+{
+    const struct damaged_range *gap = gap_of(s);
+    if (!gap || !leads(p) || s->damage.partly_held || now_of(p) < p->damage->accept_after)
+        return;
+    for (uint32_t i = 0; i < p->replica->lead.peers_n; i++)
+        if (!(s->damage.lacking & bit_of(p->replica->lead.peers[i].is.id)))
+            return;
+    sl_log(SL_ERROR, "shard",
+           "missing records are lost: no replica has them, and consumers skip them partition=%s-%d "
+           "offsets=%lld-%lld",
+           log_topic(p->log), p->key.partition, (long long)gap->from, (long long)gap->upto - 1);
+    s->damage.lacks_end = false;
+    s->damage.gap_accepted = s->damage.suspect = true;
 }
 
 // ---- repairing ----------------------------------------------------------------------------------------------------------------
+// Fiber. As log_repair.
+static int repair(struct part *p, const struct segment *segment, struct repair_source *from)
+{
+    char path[1500];
+    struct shard *s = p->s;
+    struct compactor *c = compactor_create(s->r, &s->cfg.compactor);
+    segment_path(segment, SEG_LOG, path, sizeof(path));
+    SL_ASSERT(!p->damage->repairing);
+    p->damage->repairing = true;
+    int rc = c ? log_repair(p->log, segment->base_offset, c, from) : -ENOMEM;
+    p->damage->repairing = false;
+    compactor_destroy(c);
+    count_unrepaired(p);
+    if (rc > 0) {
+        sl_log(SL_INFO, "shard", "damaged segment repaired %s partition=%s-%d file=%s",
+               from->fetch ? "from the leader" : "locally", log_topic(p->log), p->key.partition, path);
+        reactor_count(s->r, METRIC_SEGMENTS_REPAIRED, 1);
+        p->uncleanable = false;
+        upkeep_trash_later(s);
+    } else if (rc == -EIO && !s->env.failed) { // of a write, which is never retried (S8)
+        background_fail(s, "repairing a segment", rc);
+    } else if (rc && rc != -ECANCELED && rc != -ENODATA) {
+        SL_LOG_EVERY(10000, SL_ERROR, "shard",
+                     "repair of a damaged segment failed partition=%s-%d file=%s error=%s", log_topic(p->log),
+                     p->key.partition, path, strerror(-rc));
+    }
+    return rc;
+}
+
 bool damage_awaits_repair(const struct part *p)
 {
-    return p->damage && p->damage->found && !p->damage->no_copy_until;
+    const struct damage *d = p->damage;
+    return d && !d->tolerated_until && (d->repairing || log_doubted_segment(p->log, -1));
 }
 
 void damage_resign(struct part *p)
 {
-    struct damage *d = p->damage;
-    if (!d || !d->found || !p->replica || now_of(p) < d->no_copy_until)
-        return;
-    if (d->no_copy_until && !replica_leads(p)) // a follower tries again where it is
-        return;
-    d->no_copy_until = 0;
-    replica_resign(p, "its log has a damaged batch");
+    const struct damage *d = p->damage;
+    if (d && p->replica && d->counted && !d->tolerated_until && !(d->repairing && leads(p)))
+        replica_resign(p, "its log has a damaged batch");
 }
 
 bool damage_repair_due(const struct part *p)
 {
     const struct damage *d = p->damage;
-    return d && d->found && !part_truncates(p) && !part_is_frozen(p) && now_of(p) >= d->repair_after &&
-           (now_of(p) >= d->no_copy_until || p->replica->epoch != d->no_copy_epoch);
-}
-
-void damage_on_truncation(struct part *p)
-{
-    if (p->damage)
-        p->damage->no_copy_epoch = -1;
-}
-
-static void repair_ended(struct part *p, const struct log_damage *at, int rc)
-{
-    struct damage *d = p->damage;
-    char path[1500];
-    log_damage_path(p->log, at, path, sizeof(path));
-    if (rc > 0) {
-        sl_log(SL_INFO, "shard", "damaged segment repaired from the leader partition=%s-%d file=%s",
-               log_topic(p->log), p->key.partition, path);
-        reactor_count(p->s->r, METRIC_SEGMENTS_REPAIRED, 1);
-        upkeep_trash_later(p->s);
-    } else if (rc < 0 && rc != -ECANCELED) {
-        SL_LOG_EVERY(10000, SL_ERROR, "shard",
-                     "repair of a damaged segment failed partition=%s-%d file=%s error=%s", log_topic(p->log),
-                     p->key.partition, path, rc == -ENODATA ? "the leader has no valid copy" : strerror(-rc));
-    }
-    if (d->at.segment != at->segment) // another one was found meanwhile
-        return;
-    bool shared = at->gap && rc == -ENODATA;
-    if (rc >= 0 || shared) {
-        *d = (struct damage){.checking = d->checking,
-                             .check_offset = d->check_offset,
-                             .check_bytes = d->check_bytes,
-                             .shared_gap = shared ? at->offset + 1 : 0};
-        p->uncleanable = false;
-    } else if (rc == -ENODATA || rc == -EBADMSG) {
-        d->no_copy_until = now_of(p) + no_copy_ns(p);
-    } else {
-        d->repair_after = now_of(p) + (rc == -ECANCELED ? CHECK_PAUSE_NS : RETRY_NS);
-    }
+    return d && !d->repairing && is_available(p) && now_of(p) >= d->repair_after && first_untried(p);
 }
 
 void damage_repair(struct part *p, struct repair_source *leader)
 {
-    struct shard *s = p->s;
-    struct log_damage at = p->damage->at;
-    int32_t epoch = p->replica->epoch;
-    struct compactor *c = compactor_create(s->r, &s->cfg.compactor);
+    if (!damage_repair_due(p))
+        return;
+    struct damage *d = p->damage;
+    struct segment *s = first_untried(p);
+    int64_t base = s->base_offset;
+    leader->truncates = d->truncate_epoch == p->replica->epoch;
+    leader->truncate_at = d->truncate_at;
     p->refs++;
-    int rc = c ? log_repair(p->log, &at, c, leader) : -ENOMEM;
-    compactor_destroy(c);
-    if (rc == -EIO && !s->env.failed)
-        background_fail(s, "repairing a segment", rc);
-    if (rc == -ENODATA || rc == -EBADMSG)
-        p->damage->no_copy_epoch = epoch;
-    if (!p->closing)
-        repair_ended(p, &at, rc);
+    int rc = repair(p, s, leader);
+    s = log_segment_at(p->log, base);
+    if ((rc == -ENODATA || rc == -EBADMSG) && s && s->damage.cause && !leader->cancelled)
+        note_no_copy(p, s, "the leader has no valid copy");
+    else if (rc <= 0)
+        d->repair_after = now_of(p) + (rc == -ECANCELED ? VISIT_NS : RETRY_NS);
     shard_part_unref(p);
+}
+
+// A follower tries again under each new leader, and now and then. A leader has to resign for that.
+static void plan_rounds(struct part *p)
+{
+    struct damage *d = p->damage;
+    const struct offset_range *give_up = &log_get_config(p->log)->give_up;
+    if (memcmp(give_up, &d->give_up, sizeof(*give_up)) != 0 && give_up->partition == p->key.partition)
+        d->next_round = d->tolerated_until = 0;
+    d->give_up = *give_up;
+    if (leads(p) && now_of(p) >= d->tolerated_until)
+        d->tolerated_until = 0;
+    if (p->replica->role != REPLICA_FOLLOWS || d->repairing)
+        return;
+    if (p->replica->epoch != d->round_epoch || now_of(p) >= d->next_round) {
+        d->round_epoch = p->replica->epoch;
+        d->next_round = UINT64_MAX;
+        EACH_DOUBTED(s, p)
+        {
+            s->damage.no_copy = false;
+        }
+    } else if (d->counted && !first_untried(p)) {
+        d->tolerated_until = d->next_round = SL_MIN(d->next_round, now_of(p) + no_copy_ns(p));
+    }
+}
+
+// ---- visits -------------------------------------------------------------------------------------------------------------------
+// Fiber. False: it is not known to be damaged, and `s` may be gone.
+static bool check(struct part *p, struct segment *s)
+{
+    struct damage *d = p->damage;
+    bool known = s->damage.cause;
+    struct damaged_range was = extent_of(s);
+    if (log_check_segment(s) <= 0)
+        return false;
+    struct damaged_range is = extent_of(s);
+    s->damage.no_copy &= is.from == was.from && is.upto == was.upto; // or else other offsets have to be named
+    if (!known) {
+        report_found(p, s);
+        d->tolerated_until = 0;
+        d->recheck_ns = RECHECK_NS;
+        d->recheck_at = now_of(p) + RECHECK_NS;
+    }
+    return true;
+}
+
+// Fiber.
+static void visit_segment(struct part *p, struct segment *s)
+{
+    struct damage *d = p->damage;
+    accept_if_all_lack(p, s);
+    if ((s->damage.suspect && !check(p, s)) || d->repairing || !is_available(p))
+        return;
+    if (log_can_repair_alone(s, is_on_its_own(p))) {
+        int rc = now_of(p) < d->alone_after ? 1 : repair(p, s, &(struct repair_source){0});
+        if (rc <= 0)
+            d->recheck_at = d->alone_after = now_of(p) + RECHECK_NS;
+    } else if (is_on_its_own(p) && !s->damage.no_copy) {
+        note_no_copy(p, s, is_only_replica(p) ? "there is no other replica" : "no other replica is in sync");
+    }
+}
+
+// Fiber.
+static void visit(struct part *p)
+{
+    struct damage *d = p->damage;
+    bool rechecks = d->counted && !d->repairing && now_of(p) >= d->recheck_at;
+    if (rechecks) {
+        d->recheck_ns = SL_MIN(2 * d->recheck_ns, RECHECK_MAX_NS);
+        d->recheck_at = now_of(p) + d->recheck_ns;
+    }
+    int64_t base = -1;
+    for (struct segment *s; is_available(p) && (s = log_doubted_segment(p->log, base));) {
+        uint32_t counted = d->counted;
+        base = s->base_offset;
+        s->damage.suspect |= rechecks;
+        visit_segment(p, s);
+        count_unrepaired(p);
+        if (is_available(p) && (leads(p) || d->counted > counted))
+            damage_resign(p);
+    }
+    if (!d->repairing && (p->closing || p->s->env.failed || !log_doubted_segment(p->log, -1)))
+        damage_forget(p);
+    else if (p->replica && is_available(p))
+        plan_rounds(p);
+}
+
+static void visit_later(struct shard *front, uint64_t ns)
+{
+    struct damage_watch *w = &front->damage;
+    if (!w->running && !front->stopping && !list_empty(&w->parts))
+        timer_set(front->r, &w->timer, reactor_now(front->r) + ns);
+}
+
+static void visit_all(void *arg)
+{
+    struct shard *front = arg;
+    struct damage_watch *w = &front->damage;
+    uint32_t left = 0;
+    list_foreach(n, &w->parts)
+    {
+        left++;
+    }
+    for (struct list_node *n; left-- && (n = list_pop_front(&w->parts));) {
+        struct part *p = list_entry(n, struct damage, node)->part;
+        list_push_back(&w->parts, n);
+        p->refs++;
+        visit(p);
+        shard_part_unref(p);
+        if (reactor_turn_spent(front->r))
+            fiber_yield();
+    }
+    w->running = false;
+    visit_later(front, VISIT_NS);
+    shard_fiber_ends(front);
+}
+
+static void visit_due(struct timer *t)
+{
+    struct shard *front = SL_CONTAINER_OF(t, struct shard, damage.timer);
+    front->damage.running = true;
+    shard_spawn(front, visit_all, front);
+}
+
+// ---- signs of damage ----------------------------------------------------------------------------------------------------------
+static void on_suspected(struct log_home *home)
+{
+    struct part *p = log_user(log_of_home(home));
+    if (!p || p->damage)
+        return;
+    p->damage = must_calloc(1, sizeof(*p->damage));
+    *p->damage = (struct damage){.part = p, .recheck_ns = RECHECK_NS, .truncate_epoch = -1};
+    list_push_back(&shard_front(p->s)->damage.parts, &p->damage->node);
+    visit_later(shard_front(p->s), 0);
+}
+
+void damage_report(struct part *p, const struct log_damage *at)
+{
+    struct segment *s = log_segment_at(p->log, at->segment);
+    if (!s)
+        return;
+    if (at->gap && !s->damage.lacks_end && !s->damage.gap_accepted && !is_only_replica(p)) {
+        s->damage.lacks_end = s->damage.suspect = true;
+        on_suspected(s->log);
+    }
+    (void)segment_suspect(s);
+}
+
+bool damage_doubt_gap(struct part *p, int64_t from, int64_t upto)
+{
+    if (is_only_replica(p) || log_segment_at(p->log, from)->damage.gap_accepted) {
+        sl_log(SL_WARN, "shard",
+               "a segment is uploaded without offsets that no replica has partition=%s-%d from=%lld to=%lld",
+               log_topic(p->log), p->key.partition, (long long)from, (long long)upto - 1);
+        return false;
+    }
+    damage_report(p, &(struct log_damage){.segment = from, .gap = true});
+    return true;
+}
+
+// A leader whose own repair has failed resigns all the same when a reader needs the batch. Else two damaged replicas would hand the
+// leadership to each other, and never to a third. Not often: all copies may be damaged.
+void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset)
+{
+    struct damage *d = p->damage;
+    if (!d || !leads(p))
+        return;
+    if (follower >= 0)
+        note_lacking(p, follower, offset);
+    if (d->tolerated_until && !is_on_its_own(p) && now_of(p) >= d->pass_on_after) {
+        d->pass_on_after = now_of(p) + no_copy_ns(p);
+        d->tolerated_until = 0;
+    }
+}
+
+void damage_on_truncation(struct part *p, int64_t offset, int rc)
+{
+    struct damage *d = p->damage;
+    if (d && !rc) { // the last segment is a new object, which knows of no damage
+        d->truncate_epoch = -1;
+        d->next_round = 0;
+        damage_report(p, &(struct log_damage){.segment = offset});
+    } else if (d && rc == -EBADMSG && d->truncate_epoch != p->replica->epoch) {
+        d->truncate_epoch = p->replica->epoch;
+        d->truncate_at = offset;
+        d->next_round = 0;
+    }
+}
+
+// ---- start and stop -----------------------------------------------------------------------------------------------------------
+void damage_init(struct shard *s)
+{
+    list_init(&s->damage.parts);
+    timer_init(&s->damage.timer, visit_due);
+}
+
+void damage_start(struct shard *s)
+{
+    s->env.suspected = on_suspected;
+}
+
+void damage_stop(struct shard *s)
+{
+    timer_cancel(s->r, &s->damage.timer);
+}
+
+void damage_forget(struct part *p)
+{
+    if (!p->damage)
+        return;
+    if (!shard_front(p->s)->stopping) // else the reactor may be gone
+        reactor_count(p->s->r, METRIC_SEGMENTS_UNREPAIRED, -(uint64_t)p->damage->counted);
+    list_remove(&p->damage->node);
+    free(p->damage);
+    p->damage = NULL;
 }

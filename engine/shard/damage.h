@@ -1,45 +1,42 @@
-// These functions detect a damaged batch in a partition's log, and do the replica's part in repairing it.
+// These functions decide what a replica does about damaged segments (docs/internals/replication.md).
 //
-//   a reader asks for one offset again and again, or a read, compaction or upload fails
-//      ── the batches there are checked ── reported ── the replica leaves the ISR, and so the leadership
-//      ── as a follower it repairs the segment from the leader (engine/log/clean/repair.h) ── it fetches again, and rejoins
+//   any sign of damage (segment_suspect) ── the segment's file is checked ── logged and counted
+//      ── repaired at once, if that needs no other replica
+//      ── else the replica leaves the ISR, and so the leadership ── as a follower it repairs from the leader ── it rejoins
 //
-// Reads are never checked on their way. If the leader has no sound copy either, the replica rejoins as it is, because it has all
-// other records, and tries again later. The state is in memory only. The shard's thread.
+// If the leader has no valid copy either, the replica rejoins as it is, because it has all other records, and tries again later.
+// The state is in memory only. The shard's thread; nothing suspends unless it says so.
 #ifndef SLUICE_ENGINE_SHARD_DAMAGE_H
 #define SLUICE_ENGINE_SHARD_DAMAGE_H
 
 #include "engine/log/clean/repair.h"
 
 struct part;
+struct shard;
 
-// How often in a row one reader was sent batches from the same offset.
-struct reread {
-    int64_t offset;
-    uint32_t count;
-    uint64_t again_after; // a consumer's next read counts from then on
-};
-
-// Of a partition; NULL until something is suspected.
+// Of a partition, while one of its segments is suspected or damaged.
 struct damage;
 
+// One fiber visits a reactor's partitions with damage, one at a time.
 struct damage_watch {
     struct list_node parts; // struct damage
     struct timer timer;
     bool running; // its fiber
 };
+void damage_init(struct shard *s);
+void damage_start(struct shard *s); // recovery is over
+void damage_stop(struct shard *s);
+void damage_forget(struct part *p); // frees its state
 
-// Has the segment at->segment checked. With at->gap it lacks its end, and readers get an error there from now on.
+// Has the segment with the offset at->segment checked. With at->gap it lacks its end: readers get an error there until it is
+// repaired, or no replica turns out to have those offsets.
 void damage_report(struct part *p, const struct log_damage *at);
-// The batches in about `bytes` from `offset` on are checked, in the background.
-void damage_suspect(struct part *p, int64_t offset, uint64_t bytes);
-// An upload found no batches in [from, upto), where a segment ends. True: it has to wait, until the replica has asked another one for
-// them as in a repair.
+// An upload found no batches in [from, upto), where a segment ends. True: it has to wait for a repair.
 bool damage_doubt_gap(struct part *p, int64_t from, int64_t upto);
-// After a read that failed, or returned batches. `follower`: the broker that it was for; -1: a consumer.
-void damage_on_read(struct part *p, int32_t follower, const struct log_read *rd);
-// The log was truncated: what could not be repaired may be gone, or repairable now.
-void damage_on_truncation(struct part *p);
+// A fetch at `offset` met damage. `follower`: the broker that it was for; -1: a consumer.
+void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset);
+// A follower's truncation to `offset` ended with `rc`.
+void damage_on_truncation(struct part *p, int64_t offset, int rc);
 
 // Now and then: a damaged replica asks to leave the ISR.
 void damage_resign(struct part *p);
@@ -47,7 +44,7 @@ void damage_resign(struct part *p);
 bool damage_awaits_repair(const struct part *p);
 // Whether a follower should call damage_repair now.
 bool damage_repair_due(const struct part *p);
-// Fiber. `p` may be gone afterwards.
+// Fiber. Repairs one segment. `p` may be gone afterwards.
 void damage_repair(struct part *p, struct repair_source *leader);
 
 #endif

@@ -325,8 +325,8 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
     else if (!rd->bytes && !rd->min_one)
         part_does_not_fit(run, fp);
     run->part->use.fetches_failed += fp->error == KERR_UNKNOWN_SERVER_ERROR;
-    if (!remote)
-        damage_on_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd);
+    if (!remote && rd->err == -EBADMSG)
+        damage_on_failed_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd->offset);
     if (run->f->who.follower) {
         leader_on_sent(run->part, rd->bytes);
     } else {

@@ -19,7 +19,6 @@ struct progress {
     int64_t fetched_end;    // and the leader's appended end then
     int32_t parked_session; // the fetch session that leaves this partition out until it changes; 0: none
     uint32_t parked_reactor;
-    struct reread reread;
     bool proposed;          // in the proposal, if there is one
     int64_t proposed_epoch; // its broker epoch when it was
 };

@@ -71,7 +71,7 @@ static void part_free(struct part *p)
         replica_free(p);
     refusals_free(&p->refusals);
     sequence_gaps_free(p);
-    free(p->damage);
+    damage_forget(p);
     tier_close(p->log);
     log_destroy(p->log);
     free(p);
@@ -395,8 +395,10 @@ static void row_destroy(struct shard_row *row)
     fetch_cursors_free(row->shards[0]);
     watch_destroy_all(row->shards[0]);
     for (uint32_t i = 0; i < row->n; i++) {
-        for (struct part *p = row->shards[i]->parts; p; p = p->hh.next)
+        for (struct part *p = row->shards[i]->parts; p; p = p->hh.next) {
             move_forget(p);
+            damage_forget(p);
+        }
         row->shards[i]->row = NULL;
     }
     free(row);

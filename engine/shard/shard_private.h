@@ -60,7 +60,6 @@ struct part {
     struct sequence_gap *gaps;      // sequence_gaps.h
     uint64_t first_batches_until;   // append_expect_first_batches
     struct damage *damage;          // NULL: none was suspected
-    struct reread reread;           // of consumers
     enum hold hold;                 // only part_hold and part_resume write it
     enum backpressure backpressure; // the cause of HOLD_JOURNAL
     struct list_node hold_node;     // on shard->holds[hold], unless shard->slice works on the partition

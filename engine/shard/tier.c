@@ -95,7 +95,7 @@ static int end_transaction(struct log *l, int64_t producer_id, bool commit)
 
 static void on_damaged(struct log *l, int64_t offset)
 {
-    damage_suspect(log_user(l), offset, UINT64_MAX);
+    damage_report(log_user(l), &(struct log_damage){.segment = offset});
 }
 
 static bool on_lacks(struct log *l, int64_t from, int64_t upto)

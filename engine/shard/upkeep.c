@@ -271,6 +271,7 @@ void upkeep_init(struct shard *s)
     timer_init(&s->expiry, expiry_tick);
     timer_init(&s->trash, trash_tick);
     cleaner_init(s);
+    damage_init(s);
 }
 
 void upkeep_start_timers(struct shard *s)
@@ -278,6 +279,7 @@ void upkeep_start_timers(struct shard *s)
     retention_again(s);
     expiry_again(s);
     cleaner_start(s);
+    damage_start(s);
     if (s->env.tier && !s->stopping)
         tier_env_start(&s->env);
 }
@@ -289,6 +291,7 @@ void upkeep_stop(struct shard *s)
     timer_cancel(s->r, &s->expiry);
     timer_cancel(s->r, &s->trash);
     cleaner_stop(s);
+    damage_stop(s);
     if (s->env.tier)
         tier_env_stop(&s->env);
 }

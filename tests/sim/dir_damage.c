@@ -164,8 +164,6 @@ void damage_do(struct dir_mistakes *m, const char *dir)
         disk_remove(m, c.path, d->removed_to);
     else if (!overwrite(m, c.path, flags))
         return;
-    if (d->in_records)
-        memcpy(&m->last_wrong_records, d->wrong, DAMAGE_BYTES);
     d->disk = sim_disk_id(r->host, dir);
     snprintf(d->name, sizeof(d->name), "%s", c.path + strlen(dir));
     r->sum->damages++;
@@ -203,12 +201,4 @@ void damage_undo(struct dir_mistakes *m, bool accepted)
              !memcmp(now, d->wrong, sizeof(now)))
         SL_ASSERT(!sim_disk_poke(host, path, d->position, d->sound, sizeof(now)));
     *d = (struct damage){0};
-}
-
-uint64_t dir_mistakes_sound_bytes(const struct dir_mistakes *m, const uint8_t *batches, uint64_t n)
-{
-    for (uint64_t at = 0; m && m->last_wrong_records && at < n; at += batch_size(batches + at))
-        if (memmem(batches + at, batch_size(batches + at), &m->last_wrong_records, DAMAGE_BYTES))
-            return at;
-    return n;
 }

@@ -26,7 +26,5 @@ enum run_ending { ENDING_ANY, ENDING_CLEAN, ENDING_IDLE_KILL };
 // How the run that serves is to end, for mistakes that need a clean shutdown or a journal without writes in flight.
 enum run_ending dir_mistakes_ending(struct dir_mistakes *m);
 void dir_mistakes_idled(struct dir_mistakes *m, struct blife *l); // before that kill
-// How many of these bytes, whole batches, come before the batch that he has damaged.
-uint64_t dir_mistakes_sound_bytes(const struct dir_mistakes *m, const uint8_t *batches, uint64_t n);
 
 #endif

@@ -36,8 +36,6 @@ struct dir_mistakes {
     bool has_served, was_idle;
     uint32_t removals;
     struct damage damage;
-    uint64_t
-        last_wrong_records; // responses with these bytes may still be under way when the damage is undone
     bool damage_accepted;
     char moved[MISTAKE_PATH]; // a partition that was moved by hand, until a run has served it; or empty
     int64_t moved_from, moved_to;

@@ -379,7 +379,6 @@ static void take_partition(struct run *r, const struct kp_fetch_response *resp, 
         g->bytes = copy_of(d->records.p, (uint32_t)SL_MAX(g->n, (uint64_t)1));
         if (g->n == 0)
             run_fail(r, "a fetch returned %d bytes and no whole batch", d->records.n);
-        g->n = dir_mistakes_sound_bytes(r->mistakes, g->bytes, g->n);
     }
 }
 

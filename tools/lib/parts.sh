@@ -249,7 +249,7 @@ part_kill9() {
     programs asan
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" "${rounds[@]}"
     counted tests/clients/diskfull "$BUILD/asan" --deps "$BUILD" "${all[@]}"
-    counted tests/clients/diskfaults "$BUILD/asan" --deps "$BUILD"
+    counted tests/clients/diskfaults "$BUILD/asan" --deps "$BUILD" "${all[@]}"
     long || return 0
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds 20 --tls
     programs release

@@ -134,14 +134,14 @@ static int load(struct compact_reader *rd, uint32_t pos, uint32_t need)
     struct io_transfer t = iosched_wait(&s->log->env->sched, IO_COMPACTION, SL_MIN(want, s->size - from));
     int rc = segment_open(s, false);
     if (!rc)
-        rc = fio_read(s->file, c->in, want, from);
+        rc = segment_read_result(s, from, fio_read(s->file, c->in, want, from));
     iosched_end(&s->log->env->sched, &t);
     if (rc < 0)
         return rc;
     rd->pos = from;
     rd->len = SL_MIN((uint32_t)rc, s->size - from);
     compactor_pace(c, rd->len);
-    return rd->len < pos - from + need ? -EBADMSG : 0;
+    return rd->len < pos - from + need ? segment_read_result(s, pos, -EBADMSG) : 0;
 }
 
 static int at_hand(struct compact_reader *rd, uint32_t pos, uint32_t need)
@@ -171,7 +171,10 @@ static int read_legacy(struct compactor *c, const uint8_t **p, struct batch_info
 int compact_read(struct compact_reader *rd, uint32_t pos, const uint8_t **p, struct batch_info *b)
 {
     if (pos >= rd->s->size)
-        return 0;
+        return rd->s->damage.lacks_end ? -EBADMSG : 0;
+    if (!pos)
+        rd->check = batch_check_at(rd->s, 0, 0);
+    SL_ASSERT(pos == rd->check.pos);
     uint32_t head = segment_header_bytes(rd->s, pos);
     int rc = head ? at_hand(rd, pos, head) : -EBADMSG;
     if (!rc)
@@ -179,13 +182,13 @@ int compact_read(struct compact_reader *rd, uint32_t pos, const uint8_t **p, str
     if (!rc)
         rc = at_hand(rd, pos, b->size);
     if (rc)
-        return rc;
+        return rc == -EBADMSG ? segment_suspect(rd->s) : rc;
     *p = rd->c->in + (pos - rd->pos);
     rd->next = pos + b->size;
     rd->c->is_legacy = false;
     rd->c->legacy_codec = 0;
-    if (!stored_crc_ok(*p))
-        return -EBADMSG;
+    if (!batch_check_feed(&rd->check, rd->s, *p, b->size))
+        return segment_suspect(rd->s);
     rc = b->magic < BATCH_MAGIC_V2 ? read_legacy(rd->c, p, b) : 0;
     return rc ? rc : 1;
 }

@@ -3,6 +3,7 @@
 #define SLUICE_ENGINE_LOG_CLEAN_COMPACT_PRIVATE_H
 
 #include "engine/base/table.h"
+#include "engine/log/check.h"
 #include "engine/log/clean/compact.h"
 #include "engine/batch/compress.h"
 #include "engine/log/log_private.h"
@@ -91,10 +92,11 @@ int compactor_grow(uint8_t **buf, size_t *cap, size_t want);
 struct compact_reader {
     struct compactor *c;
     struct segment *s;
+    struct batch_check check;
     uint32_t pos, len; // of the file, in c->in
     uint32_t next;     // the position behind the batch that was read
 };
-// The batch at `pos`, with its CRC checked: 1; 0 at the end; -EBADMSG, -errno. One of an older format comes as a record batch of today's
+// The next batch, at `pos`, checked: 1; 0 at the end; -EBADMSG, -errno. One of an older format comes as a record batch of today's
 // (legacy.h), unless it is larger than a compactor unpacks.
 int compact_read(struct compact_reader *rd, uint32_t pos, const uint8_t **p, struct batch_info *b);
 // The record bytes of a batch, decompressed. -EFBIG: more than a compactor unpacks.
@@ -128,6 +130,8 @@ struct compact_out {
 };
 int compact_out_begin(struct compact_out *o, struct compactor *c, struct log *l, int64_t base, int64_t next);
 int compact_out_put(struct compact_out *o, const uint8_t *batch, const struct batch_info *b);
+// It stands only for the segments below `next`.
+int compact_out_shorten(struct compact_out *o, int64_t next);
 int compact_out_finish(struct compact_out *o); // whole, cut and synced
 void compact_out_drop(struct compact_out *o);  // and its file goes
 // Puts it in the place of the log's segments of its range. It is the log's afterwards.

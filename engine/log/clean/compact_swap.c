@@ -108,6 +108,17 @@ int compact_out_put(struct compact_out *o, const uint8_t *batch, const struct ba
     return rc;
 }
 
+int compact_out_shorten(struct compact_out *o, int64_t next)
+{
+    char from[1600], to[1600];
+    out_path(o->l, o->s->base_offset, o->next, "cleaned", from, sizeof(from));
+    out_path(o->l, o->s->base_offset, next, "cleaned", to, sizeof(to));
+    int rc = fio_rename(from, to);
+    if (!rc)
+        o->next = next;
+    return rc;
+}
+
 int compact_out_finish(struct compact_out *o)
 {
     struct segment *s = o->s;

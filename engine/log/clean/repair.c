@@ -1,269 +1,227 @@
 // See repair.h.
-#include "engine/log/clean/repair.h"
+#include "engine/log/clean/repair_private.h"
 
-#include "engine/log/clean/compact_private.h"
-#include "engine/log/format/textfiles.h"
+#include "engine/batch/filler.h"
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
-// A leader checks its own copy when it is asked for one offset a few times, and then gives way to another replica.
+// A leader that finds its own copy damaged needs a moment to give way to another replica.
 enum { FETCH_TRIES = 6, FETCH_PAUSE_NS = 200 * 1000 * 1000 };
+enum { FILLER_SPAN = 1 << 16 }; // offsets; each is looked up, within one turn
 
-// ---- sound batches ------------------------------------------------------------------------------------------------------------
-// A walk over one segment, which is held.
-struct walk {
-    struct log *l;
-    struct segment *s;
-    uint32_t pos, size; // the next batch; where the walk ends
-    int64_t next, end;  // the offsets that are left
-    uint8_t *buf;       // [buf_pos, buf_pos + buf_n) of the segment
-    size_t buf_cap;
-    uint32_t buf_pos, buf_n;
-};
-
-static struct walk walk_begin(struct log *l, struct segment *s)
-{
-    int64_t end = log_segment_end(l, s);
-    segment_hold(s);
-    return (struct walk){
-        .l = l, .s = s, .size = s->size, .next = s->base_offset, .end = end < 0 ? l->appended.offset : end};
-}
-
-static void walk_end(struct walk *w)
-{
-    free(w->buf);
-    segment_release(w->s);
-}
-
-static int load(struct walk *w, uint32_t pos, uint32_t need, const uint8_t **p)
-{
-    const struct log *l = w->l;
-    if (gate_is_taken(&l->gate) || l->env->stopping || l->env->failed)
-        return -ECANCELED;
-    if (pos < w->buf_pos || pos + need > w->buf_pos + w->buf_n) {
-        uint32_t n = SL_MIN(SL_MAX(need, (uint32_t)SEGMENT_SCAN_WINDOW), w->size - pos);
-        w->buf_n = 0;
-        int rc = compactor_grow(&w->buf, &w->buf_cap, n);
-        if (!rc)
-            rc = segment_read_bytes(w->s, pos, w->buf, n);
-        if (rc)
-            return rc;
-        w->buf_pos = pos;
-        w->buf_n = n;
-    }
-    if (reactor_turn_spent(l->env->r))
-        fiber_yield();
-    *p = w->buf + (pos - w->buf_pos);
-    return 0;
-}
-
-static int header_at(struct walk *w, uint32_t pos, struct batch_info *b)
-{
-    const uint8_t *p = NULL;
-    uint32_t n = segment_header_bytes(w->s, pos);
-    int rc = n && n <= w->size - pos ? load(w, pos, n, &p) : -EBADMSG;
-    if (!rc)
-        rc = segment_header_check(w->s, pos, p, b);
-    return !rc && b->size > w->size - pos ? -EBADMSG : rc;
-}
-
-// Base offset and leader epoch lie outside of the CRC.
-static bool fits(const struct walk *w, const struct batch_info *b, int64_t end)
-{
-    return b->base_offset >= w->next && b->base_offset < end && b->last_offset_delta >= 0 &&
-           b->last_offset_delta < end - b->base_offset && b->leader_epoch <= w->l->leader_epoch;
-}
-
-// 0, with *p valid until the next load; -EBADMSG: there is no sound batch at `pos`; another -errno.
-static int batch_at(struct walk *w, uint32_t pos, const uint8_t **p, struct batch_info *b)
-{
-    struct batch_info behind;
-    int rc = header_at(w, pos, b);
-    if (rc || !fits(w, b, w->end))
-        return rc ? rc : -EBADMSG;
-    // A gap may be compaction's, or a base offset that has become too high: then the next batch overlaps.
-    if (b->base_offset > w->next && pos + b->size < w->size) {
-        rc = header_at(w, pos + b->size, &behind);
-        if (!rc && behind.base_offset <= batch_info_last_offset(b))
-            return -EBADMSG;
-        if (rc && rc != -EBADMSG)
-            return rc;
-    }
-    rc = load(w, pos, b->size, p);
-    return !rc && !stored_crc_ok(*p) ? -EBADMSG : rc;
-}
-
-// ---- finding ------------------------------------------------------------------------------------------------------------------
-static int check_segment(struct walk *w, int64_t offset, uint64_t *bytes)
-{
-    struct batch_info b;
-    const uint8_t *p = NULL;
-    int rc = offset > w->s->base_offset ? log_find_batch(w->s, offset, &w->pos, &b) : 0;
-    if (rc == -EBADMSG) { // somewhere on the way there
-        w->pos = 0;
-        *bytes = SL_MAX(*bytes, (uint64_t)w->size);
-        rc = 0;
-    }
-    for (bool first = true; !rc && w->pos < w->size && *bytes; first = false) {
-        rc = batch_at(w, w->pos, &p, &b);
-        if (rc)
-            break;
-        w->pos += b.size;
-        w->next = batch_info_last_offset(&b) + 1;
-        *bytes -= first ? 0 : SL_MIN(*bytes, (uint64_t)b.size);
-    }
-    return rc == -ENOENT ? 0 : rc;
-}
-
-int log_find_damage(struct log *l, int64_t offset, uint64_t bytes, struct log_damage *out)
-{
-    int rc = 0;
-    if (!gate_enter(&l->gate))
-        return -ECANCELED;
-    offset = SL_MAX(offset - 1, l->log_start);
-    for (struct segment *s;
-         !rc && bytes && offset < l->appended.offset && (s = log_segment_for(l, offset, NULL));) {
-        struct walk w = walk_begin(l, s);
-        rc = check_segment(&w, offset, &bytes);
-        *out = (struct log_damage){.segment = s->base_offset, .position = w.pos, .offset = w.next};
-        offset = w.end;
-        walk_end(&w);
-    }
-    gate_leave(&l->gate);
-    return rc == -EBADMSG ? 1 : rc;
-}
-
-struct log_damage log_gap_at(const struct log *l, int64_t offset)
-{
-    const struct segment *s = log_segment_for(l, offset, NULL);
-    return (struct log_damage){.segment = s->base_offset, .position = s->size, .offset = offset, .gap = true};
-}
-
-void log_damage_path(const struct log *l, const struct log_damage *d, char *out, size_t cap)
-{
-    text_segment_path(out, cap, l->dir, d->segment, "log");
-}
-
-// ---- repairing ----------------------------------------------------------------------------------------------------------------
 struct repair {
-    struct walk w;
+    struct damage_walk
+        w; // within a damaged range, w.pos is where the next batch lay if the source has the same bytes
     struct compact_out out;
     struct repair_source *from;
-    int64_t lost; // bytes of the damaged stretch that are not replaced yet
+    struct damaged_range range;
+    bool full;                // the segment takes no more of its missing records
+    int64_t given_up, absent; // offsets that the operator gave up; missing ones that the source lacks too
 };
 
-// The first sound batch behind the damaged one at w->pos, by its length or else by the index: a search through the bytes could
-// take a record's value for one. Without one, the end of the segment.
-static int find_resumption(struct walk *w, uint32_t *pos, int64_t *offset)
+static bool is_given_up(const struct log *l, int64_t from, int64_t upto)
 {
-    struct batch_info b;
-    const uint8_t *p = NULL;
-    int rc = header_at(w, w->pos, &b);
-    if (!rc) {
-        *pos = w->pos + b.size;
-        rc = batch_at(w, *pos, &p, &b);
+    const struct offset_range *g = &l->cfg.give_up;
+    return g->partition == l->partition && g->from <= from && upto <= g->upto;
+}
+
+bool log_can_repair_alone(const struct segment *s, bool gives_up)
+{
+    const struct log *l = log_of(s->log);
+    for (uint32_t i = 0; i < s->damage.ranges_n; i++) {
+        const struct damaged_range *r = &s->damage.ranges[i];
+        int64_t from = SL_MAX(r->from, l->log_start);
+        bool in_memory = r->position < r->end && r->position >= SL_MAX(s->mem_start, s->damage.unchecked);
+        if (from < r->upto && !in_memory && !(gives_up && is_given_up(l, from, r->upto)))
+            return false;
     }
-    if (rc == -EBADMSG)
-        *pos = w->pos;
-    while (rc == -EBADMSG && !segment_index_next_position(w->s, pos) && *pos < w->size)
-        rc = batch_at(w, *pos, &p, &b);
-    *offset = rc ? w->end : b.base_offset;
-    *pos = rc ? w->size : *pos;
-    return rc == -EBADMSG ? 0 : rc;
+    return true;
 }
 
-// Equal offsets in equal epochs are the same records.
-static bool is_copy(const struct walk *w, const uint8_t *p, const struct batch_info *b, int64_t to)
+static int put(struct repair *x, const uint8_t *p, const struct batch_info *b)
 {
-    if (!fits(w, b, to) || !stored_crc_ok(p))
-        return false;
-    int32_t epoch = epoch_cache_for_offset(&w->l->epochs, batch_info_last_offset(b));
-    return epoch < 0 || b->magic < BATCH_MAGIC_V2 || epoch == b->leader_epoch;
+    SL_ASSERT(batch_is_within(b, x->w.next, x->w.end));
+    damage_walk_pass(&x->w, b);
+    return compact_out_put(&x->out, p, b);
 }
 
-// Whether a response's batches below `to` have as many bytes as are lost. Then its gaps were this log's too, although the log may
+static int64_t first_needed(const struct repair *x)
+{
+    return SL_MAX(x->w.next, SL_MAX(x->w.l->log_start, x->from->log_start));
+}
+
+// ---- copies -------------------------------------------------------------------------------------------------------------------
+// Whether a response's batches have as many bytes as are damaged. Then its gaps were this log's too, although the log may
 // no longer know that it, or the one that it copies, was once compacted. Nothing bounds a gap at the end of the segment.
-static bool replaces_all(const struct repair *x, const uint8_t *p, uint32_t n, int64_t to)
+static bool replaces_all(const struct repair *x, const uint8_t *p, uint32_t n)
 {
     struct batch_info b;
-    int64_t bytes = 0, next = x->w.next;
+    int64_t pos = x->w.pos, next = x->w.next, to = x->range.upto;
     for (; !stored_parse(p, n, &b) && b.base_offset < to; p += b.size, n -= b.size) {
-        bytes += b.size;
+        pos += b.size;
         next = batch_info_last_offset(&b) + 1;
     }
-    return bytes == x->lost && (next == to || to < x->w.end);
+    return pos == x->range.end && (next == to || to < x->w.end);
 }
 
-// Takes batches below `to` out of one response, as long as they are sound.
+// Missing records may have filled many segments.
+static bool is_full(const struct repair *x, const struct batch_info *b)
+{
+    const struct damage_walk *w = &x->w;
+    return w->s->damage.lacks_end && x->range.end == w->size && w->pos >= w->size && x->out.s->size &&
+           ((uint64_t)x->out.s->size + b->size > w->l->cfg.segment_bytes ||
+            batch_info_last_offset(b) - w->s->base_offset > INT32_MAX);
+}
+
+// Takes batches out of one response, as long as they are valid. Equal offsets in equal epochs are the same records.
 static int take_batches(struct repair *x, const uint8_t *p, uint32_t n, int64_t to)
 {
-    struct walk *w = &x->w;
+    struct damage_walk *w = &x->w;
     struct batch_info b;
-    bool gaps = w->l->cfg.compacted || w->l->first_dirty > 0 || replaces_all(x, p, n, to);
-    for (; w->next < to && !stored_parse(p, n, &b); p += b.size, n -= b.size) {
-        if (b.base_offset > SL_MAX(w->next, w->l->log_start) && !gaps && b.magic >= BATCH_MAGIC_V2)
+    bool compacted = w->l->cfg.compacted || w->l->first_dirty > 0;
+    bool missing = x->range.position == x->range.end; // so a gap replaces no byte of this replica
+    bool gaps = compacted || missing || replaces_all(x, p, n);
+    int rc = 0;
+    for (; !rc && w->next < to && !stored_parse(p, n, &b) && stored_crc_ok(p); p += b.size, n -= b.size) {
+        bool skips = b.magic >= BATCH_MAGIC_V2 && b.base_offset > first_needed(x),
+             beyond = b.base_offset >= to;
+        if ((skips && !gaps) ||
+            (!beyond && !(batch_is_within(&b, w->next, to) && batch_epoch_matches(w->s, &b))))
             break;
-        if (b.base_offset >= to) { // the source has compacted the rest away
+        x->full = !beyond && is_full(x, &b);
+        if (x->full)
+            break;
+        if (skips && missing && !compacted)
+            x->absent += SL_MIN(b.base_offset, to) - first_needed(x);
+        if (beyond)
             w->next = to;
-            break;
-        }
-        if (!is_copy(w, p, &b, to))
-            break;
-        int rc = compact_out_put(&x->out, p, &b);
-        if (rc)
-            return rc;
-        x->lost -= b.size;
-        w->next = batch_info_last_offset(&b) + 1;
+        else
+            rc = put(x, p, &b);
     }
-    return 0;
+    return rc;
 }
 
-// The offsets from w->next up to `to`, but for those below the log start.
+static int ask(struct repair *x, int64_t offset, const uint8_t **p, uint32_t *n)
+{
+    return x->from->fetch(x->from, offset, epoch_cache_for_offset(&x->w.l->epochs, offset - 1), p, n);
+}
+
+// The offsets below `to`. 1: the source lacks one, but its batches have led to a valid one of this replica at w.pos.
 static int fetch_range(struct repair *x, int64_t to)
 {
-    struct walk *w = &x->w;
-    for (uint32_t tries = 0; SL_MAX(w->next, w->l->log_start) < to;) {
-        int64_t had = w->next, offset = SL_MAX(had, w->l->log_start);
+    struct damage_walk *w = &x->w;
+    for (uint32_t tries = 0; first_needed(x) < to && !x->full;) {
+        int64_t offset = first_needed(x);
         const uint8_t *p = NULL;
         uint32_t n = 0;
-        int rc = x->from->fetch(x->from, offset, epoch_cache_for_offset(&w->l->epochs, offset - 1), &p, &n);
+        if (!x->from->fetch || tries == FETCH_TRIES)
+            return SL_CANARY(REPAIR_DROPS) ? 0 : -ENODATA;
+        if (tries)
+            fiber_sleep(FETCH_PAUSE_NS);
+        int rc = ask(x, offset, &p, &n);
         if (!rc && n)
             rc = take_batches(x, p, n, to);
         if (rc && rc != -ENODATA)
             return rc;
-        tries = w->next > had ? 0 : tries + 1;
-        if (tries == FETCH_TRIES)
-            return SL_CANARY(REPAIR_DROPS) ? 0 : -ENODATA;
-        if (tries)
-            fiber_sleep(FETCH_PAUSE_NS);
+        tries = first_needed(x) > offset || x->full ? 0 : tries + 1;
+        if (tries == 1 && w->pos > x->range.position && damage_walk_finds(w, w->pos, w->next))
+            return 1;
+        if (tries ==
+            1) // a leader that lacks more learns that this replica has the rest (damage_on_failed_read)
+            (void)ask(x, to - 1, &p, &n);
     }
     return 0;
 }
 
-static int copy_segment(struct repair *x, bool *damaged)
+// ---- giving up ----------------------------------------------------------------------------------------------------------------
+// Fillers leave no gap, which would look like missing records. One lies within a leader epoch. An abort marker is made anew, or else
+// consumers would get the records of its transaction.
+static int fill_one(struct repair *x)
 {
-    struct walk *w = &x->w;
-    int rc = 0;
-    while (!rc && w->pos < w->size) {
-        struct batch_info b;
-        const uint8_t *p = NULL;
-        uint32_t pos = 0;
-        int64_t to = 0;
-        rc = x->from->cancelled ? -ECANCELED : batch_at(w, w->pos, &p, &b);
-        if (!rc) {
-            rc = compact_out_put(&x->out, p, &b);
-            w->pos += b.size;
-            w->next = batch_info_last_offset(&b) + 1;
-        } else if (rc == -EBADMSG) {
-            *damaged = true;
-            rc = find_resumption(w, &pos, &to);
-            x->lost = (int64_t)pos - w->pos;
-            if (!rc)
-                rc = fetch_range(x, to);
-            w->pos = pos;
-        }
+    struct log *l = x->w.l;
+    uint8_t batch[FILLER_BYTES_MAX];
+    struct batch_info b;
+    int64_t from = first_needed(x), most = SL_MIN(x->range.upto - from, (int64_t)FILLER_SPAN);
+    int32_t epoch = epoch_cache_for_offset(&l->epochs, from), span = 1;
+    const struct aborted_txn *aborted = log_aborted_at(l, from);
+    while (!aborted && span < most && !log_aborted_at(l, from + span) &&
+           epoch_cache_for_offset(&l->epochs, from + span) == epoch)
+        span++;
+    uint32_t n = filler_make(batch, from, span, x->out.s->max_timestamp);
+    if (aborted)
+        filler_turn_into_abort(batch, aborted->producer_id);
+    batch_set_leader_epoch(batch, epoch);
+    int rc = batch_parse(batch, n, &b);
+    if (reactor_turn_spent(l->env->r))
+        fiber_yield();
+    return rc ? rc : put(x, batch, &b);
+}
+
+// ---- the new segment ----------------------------------------------------------------------------------------------------------
+static int replace_range(struct repair *x)
+{
+    int64_t to = x->from->truncates ? SL_MIN(x->range.upto, x->from->truncate_at) : x->range.upto;
+    int rc = fetch_range(x, to);
+    if (rc > 0 || x->full)
+        return 0;
+    if (rc == -ENODATA && is_given_up(x->w.l, first_needed(x), to)) {
+        x->given_up += to - first_needed(x);
+        rc = 0;
     }
+    while (!rc && first_needed(x) < x->range.upto)
+        rc = fill_one(x);
+    x->w.pos = x->range.end;
+    x->w.next = x->range.upto;
+    return rc;
+}
+
+static int copy_segment(struct repair *x)
+{
+    int rc = 0;
+    while (!rc && !x->full) {
+        struct batch_info b;
+        uint8_t *p = NULL;
+        rc = x->from->cancelled ? -ECANCELED : damage_walk_next(&x->w, &p, &b, &x->range);
+        if (!rc)
+            break;
+        if (rc > 0)
+            rc = put(x, p, &b);
+        else if (rc == -EBADMSG)
+            rc = replace_range(x);
+    }
+    return rc;
+}
+
+// An empty segment, which lacks all its records.
+static int insert_segment(struct log *l, int64_t base)
+{
+    char path[1500];
+    uint32_t at = 0;
+    struct segment *s = segment_new(&l->home, base);
+    if (!s)
+        return -ENOMEM;
+    s->sealed = s->finished = s->damage.lacks_end = true;
+    s->damage.cause = "missing records";
+    s->damage.suspect = true;
+    segment_path(s, SEG_LOG, path, sizeof(path));
+    fiber_lock(&l->io_lock);
+    int rc = fio_put_file(path, "", 0, true);
+    (void)log_segment_for(l, base, &at);
+    if (!rc)
+        rc = log_push_segment(l, s);
+    if (rc) {
+        (void)fio_unlink(path, false);
+        segment_free(s);
+    } else {
+        SL_ASSERT(at < l->finished_n && l->segments[at]->base_offset < base);
+        memmove(l->segments + at + 2, l->segments + at + 1,
+                (l->segments_n - at - 2) * sizeof(struct segment *));
+        l->segments[at + 1] = s;
+        l->finished_n++;
+    }
+    fiber_unlock(&l->io_lock);
     return rc;
 }
 
@@ -279,44 +237,83 @@ static int finish(struct log *l, struct segment *s)
     return rc;
 }
 
-static int repair_locked(struct log *l, const struct log_damage *d, struct compactor *c,
-                         struct repair_source *from)
+static int write_replacement(struct repair *x, struct segment *s, struct compactor *c)
 {
-    struct segment *s = log_segment_for(l, d->segment, NULL);
-    bool damaged = false;
-    if (!s || (s->size <= d->position && !d->gap))
-        return 0;
+    struct log *l = log_of(s->log);
     int rc = finish(l, s);
-    if (rc)
-        return rc;
-    struct repair x = {.w = walk_begin(l, s), .from = from};
-    rc = compact_out_begin(&x.out, c, l, s->base_offset, x.w.end);
     if (!rc)
-        rc = copy_segment(&x, &damaged);
-    if (!rc && d->gap && SL_MAX(x.w.next, l->log_start) < x.w.end) {
-        damaged = true;
-        x.lost = -1;
-        rc = fetch_range(&x, x.w.end);
-    }
-    walk_end(&x.w);
-    if (!rc && damaged)
-        rc = compact_out_finish(&x.out);
-    if (rc || !damaged) {
+        rc = damage_walk_begin(&x->w, s);
+    if (!rc)
+        rc = compact_out_begin(&x->out, c, l, s->base_offset, x->w.end);
+    if (!rc)
+        rc = copy_segment(x);
+    if (!rc && x->full)
+        rc = insert_segment(l, x->w.next);
+    if (!rc && x->full)
+        rc = compact_out_shorten(&x->out, x->w.next);
+    free(x->w.buf);
+    return rc ? rc : compact_out_finish(&x->out);
+}
+
+// Missing segments took their transaction indexes along. A transaction may span several gaps, so this waits for the last.
+static void restore_aborts(struct log *l)
+{
+    for (uint32_t i = 0; i < l->segments_n; i++)
+        if (l->segments[i]->damage.lacks_end && !l->segments[i]->damage.no_copy)
+            return;
+    int rc = log_aborted_verify_all(l);
+    l->aborts_unread = rc < 0;
+    if (rc < 0)
+        sl_log(SL_WARN, "log",
+               "the transaction index of repaired segments cannot be rebuilt yet partition=%s-%d error=%s",
+               l->topic, l->partition, strerror(-rc));
+}
+
+static void report_losses(const struct repair *x, int64_t base)
+{
+    const struct log *l = x->w.l;
+    if (x->given_up)
+        sl_log(SL_WARN, "log", "damaged records were given up partition=%s-%d segment=%lld count=%lld",
+               l->topic, l->partition, (long long)base, (long long)x->given_up);
+    if (x->absent)
+        sl_log(SL_WARN, "log",
+               "missing records are lost: the leader lacks them too partition=%s-%d segment=%lld count=%lld",
+               l->topic, l->partition, (long long)base, (long long)x->absent);
+}
+
+static int repair_locked(struct log *l, int64_t base, struct compactor *c, struct repair_source *from)
+{
+    struct segment *s = log_segment_for(l, base, NULL);
+    struct repair x = {.from = from};
+    if (!s || s->base_offset != base || !s->damage.cause)
+        return 0;
+    SL_ASSERT(s->size || s->sealed); // or it could not roll
+    segment_hold(s);                 // a removed file stays open
+    int rc = write_replacement(&x, s, c);
+    segment_release(s);
+    if (rc) {
         compact_out_drop(&x.out);
         return rc;
     }
     if (l->visible.seg == s) // positions may change; this one is looked up again
         l->visible = (struct log_mark){.offset = l->visible.offset};
+    l->aborts_unread |= s->damage.lacks_end && x.out.markers_n;
+    x.out.s->damage.gap_accepted = s->damage.lacks_end || s->damage.gap_accepted;
     rc = compact_swap(&x.out);
-    return rc ? rc : 1;
+    if (rc)
+        return rc;
+    report_losses(&x, base);
+    if (l->aborts_unread)
+        restore_aborts(l);
+    return 1;
 }
 
-int log_repair(struct log *l, const struct log_damage *d, struct compactor *c, struct repair_source *from)
+int log_repair(struct log *l, int64_t base, struct compactor *c, struct repair_source *from)
 {
     if (!gate_enter(&l->gate))
         return -ECANCELED;
     fiber_lock(&l->life_lock);
-    int rc = l->env->failed ? l->env->failed : repair_locked(l, d, c, from);
+    int rc = l->env->failed ? l->env->failed : repair_locked(l, base, c, from);
     fiber_unlock(&l->life_lock);
     gate_leave(&l->gate);
     return rc;

@@ -33,9 +33,6 @@ bool recover_has_gap(const struct log *l);
 // Fiber. Whether the cleanly closed log in `dir` has such an index, has fewer than the `bytes` that it needed (-1: not known), lacks its
 // end or, unless it is `compacted`, has a gap between two segments. 1, 0 or -errno.
 int recover_lacks_segment(const char *dir, int64_t bytes, bool compacted);
-// Fiber. A start does not read the active segment's first batch, but the first append does. -EUCLEAN, with the cure in `err`: it is
-// damaged, so the log takes no appends. Otherwise 0.
-int recover_check_active(struct log *l, char *err, size_t cap);
 // Whether the segment has both its index files.
 bool recover_has_indexes(const struct recover_dir *d, int64_t base);
 // The offset of the newest producer snapshot; 0: there is none. Sluice writes one only when all closed segments below it are synced,

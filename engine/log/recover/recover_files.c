@@ -514,13 +514,3 @@ int recover_from_files(struct log *l, struct recover_dir *d, const struct log_le
     free(sc.ahead.buf);
     return rc;
 }
-
-int recover_check_active(struct log *l, char *err, size_t cap)
-{
-    struct segment *s = log_active(l);
-    int64_t first;
-    if (!s || segment_first_ms(s, &first) != -EBADMSG)
-        return 0;
-    return sl_fail(err, cap, -EUCLEAN, "%s/%020lld.log is damaged at position 0: restore a backup", l->dir,
-                   (long long)s->base_offset);
-}

@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+enum { READ_STUCK_MAX = 64 }; // then the file ends inside that block
+
 struct waiter {
     struct list_node node;
     struct fiber *f;
@@ -228,10 +230,12 @@ static void read_done(struct io_op *op, int32_t res)
 {
     struct cache_entry *e = SL_CONTAINER_OF(op, struct cache_entry, op);
     struct cache *c = e->e.cache;
-    if (res > 0)
+    if (res > 0) {
         e->got = SL_MIN(e->got + (uint32_t)res, e->e.cap);
+        e->stuck = res < IO_BLOCK ? e->stuck + 1 : 0;
+    }
     // One that ends inside a block is gone over again from that block on.
-    bool more = (res > 0 && e->got < e->want) || res == -EINTR || res == -EAGAIN;
+    bool more = (res > 0 && e->got < e->want && e->stuck < READ_STUCK_MAX) || res == -EINTR || res == -EAGAIN;
     if (more) {
         e->got = SL_ALIGN_DOWN(e->got, (uint32_t)IO_BLOCK);
         read_go(e);
@@ -240,7 +244,9 @@ static void read_done(struct io_op *op, int32_t res)
     c->flying--;
     iosched_end(&c->env->sched, &e->transfer);
     count(c, METRIC_COLD_READ_BYTES, e->got);
-    finish(e, res < 0 ? res : e->got < e->want ? -EIO : 0);
+    int err = res < 0 ? res : e->got < e->want ? -EIO : 0;
+    (void)segment_read_result(e->seg, e->e.pos + e->got, err);
+    finish(e, err);
     pump(c);
 }
 
@@ -300,7 +306,7 @@ static struct cache_slot *slot_of(const struct cache *c, const struct segment *s
 }
 
 // The entry with the byte at `pos`. If there is none, *upto is lowered to where the next one begins. Two entries share a block
-// only where mem_start lay within it.
+// only where mem_start lay within it, or in a damaged segment.
 static struct cache_entry *look_up(const struct cache *c, const struct segment *s, uint32_t pos,
                                    uint32_t *upto)
 {
@@ -362,7 +368,8 @@ static struct cache_entry *make(struct cache *c, struct segment *s, uint32_t pos
         return NULL;
     SL_ASSERT(s->file >= 0 && pos < upto && upto <= s->mem_start);
     e->want = SL_ALIGN_UP(SL_MIN(upto - from, step - from % step), (uint32_t)IO_BLOCK);
-    e->want = SL_MIN(e->want, s->mem_start - from);
+    e->want =
+        SL_MIN(e->want, (s->damage.cause ? upto : s->mem_start) - from); // a cut file may end inside a block
     e->e = (struct extent){.cache = c, .file_id = s->file_id, .pos = from};
     if (!take_memory(c, e, ahead)) {
         free(e);
@@ -460,7 +467,7 @@ uint32_t cache_read_ahead(struct cache *c, struct segment *s, uint32_t pos)
 {
     uint32_t upto = retained_start(s);
     uint64_t limit = SL_MIN(c->limit, c->fair_limit);
-    if (gate_is_closed(&s->log->gate) || s->file < 0 || !list_empty(&c->waiting) ||
+    if (gate_is_closed(&s->log->gate) || s->file < 0 || segment_is_doubted(s) || !list_empty(&c->waiting) ||
         c->ahead_bytes >= limit / 2 || c->ahead_bytes + c->pinned + c->promised >= limit / 4 * 3)
         return 0;
     struct cache_entry *e = find(c, s, pos, &upto);

@@ -149,9 +149,11 @@ static int search_table(const struct segment *s, struct index_table *t, struct i
 }
 
 // ---- loading and rebuilding -----------------------------------------------------------------------------------------------------
-enum build_mode { BUILD_FROM_FILES, BUILD_ANEW, BUILD_ANEW_YIELDING };
+// At a damaged batch the first two end the indexes. The others fail, and keep the old ones, which lead past it.
+enum build_mode { BUILD_FROM_FILES, BUILD_FOR_FILES, BUILD_ANEW, BUILD_ANEW_YIELDING };
 
 struct build {
+    bool partial; // it has stopped at a damaged batch
     struct segment *s;
     enum build_mode mode;
     struct index_pair tables;
@@ -234,7 +236,12 @@ static int walk(struct build *b, uint32_t pos)
     struct batch_info i;
     bool has_turn = false;
     int rc = 0;
-    for (; pos < s->size && !(rc = segment_scan_header(&b->scan, pos, &i)); pos += i.size) {
+    for (int64_t last = -1; pos < s->size && !(rc = segment_scan_header(&b->scan, pos, &i)); pos += i.size) {
+        if (i.base_offset <= last && s->log->env->suspected) { // an entry would confirm the wrong offset
+            rc = segment_suspect(s);
+            break;
+        }
+        last = batch_info_last_offset(&i);
         if (b->mode == BUILD_ANEW_YIELDING && (gate_is_taken(&s->log->gate) || s->log->env->stopping)) {
             rc = -ECANCELED;
             break;
@@ -250,6 +257,9 @@ static int walk(struct build *b, uint32_t pos)
     }
     if (has_turn)
         fiber_unlock(&cache_of(s)->walk);
+    b->partial = rc == -EBADMSG && b->mode < BUILD_ANEW && s->log->env->suspected;
+    if (b->partial)
+        rc = 0;
     if (!rc && newest.value > s->max_timestamp) {
         s->max_timestamp = newest.value;
         s->max_timestamp_offset = s->base_offset + newest.offset;
@@ -280,6 +290,9 @@ static int build(struct segment *s, enum build_mode mode)
     x->loaded = true;
     x->trust = INDEX_TRUSTED;
     x->rebuilds += !from_files;
+    s->damage.unindexed = b.partial;
+    if (!from_files && s->log->env->suspected)
+        reactor_count(s->log->env->r, METRIC_INDEXES_REBUILT, 1);
     if (segment_index_wants_write(s))
         cache_of(s)->write_later(s->log);
     return 0;
@@ -321,7 +334,7 @@ static int rebuild_for_file(struct segment *s, int why)
 {
     sl_log(SL_WARN, "log", "an index file is %s: rebuilding it dir=%s segment=%lld",
            why == -ENOENT ? "missing" : "damaged", s->log->dir, (long long)s->base_offset);
-    return build(s, BUILD_ANEW);
+    return build(s, BUILD_FOR_FILES);
 }
 
 // ---- searching ----------------------------------------------------------------------------------------------------------------

@@ -39,18 +39,23 @@ int segment_header_check(const struct segment *s, uint32_t pos, const uint8_t *h
     return out->size > s->size - pos || out->base_offset < s->base_offset ? -EBADMSG : 0;
 }
 
+static int checked_header(struct segment *s, uint32_t pos, const uint8_t *head, struct batch_info *out)
+{
+    return segment_header_check(s, pos, head, out) ? segment_suspect(s) : 0;
+}
+
 int segment_header_at(struct segment *s, uint32_t pos, struct batch_info *out)
 {
     uint8_t head[BATCH_HEADER_SIZE];
     uint32_t n = segment_header_bytes(s, pos);
     if (!n)
-        return -EBADMSG;
+        return segment_suspect(s);
     if (!segment_peek(s, pos, head, n)) {
         int rc = segment_read_file(s, pos, head, n);
         if (rc)
             return rc;
     }
-    return segment_header_check(s, pos, head, out);
+    return checked_header(s, pos, head, out);
 }
 
 int segment_scan_header(struct segment_scan *sc, uint32_t pos, struct batch_info *out)
@@ -58,18 +63,22 @@ int segment_scan_header(struct segment_scan *sc, uint32_t pos, struct batch_info
     struct segment *s = sc->seg;
     uint32_t need = segment_header_bytes(s, pos);
     if (!need)
-        return -EBADMSG;
+        return segment_suspect(s);
     if (pos < sc->pos || pos + need > sc->pos + sc->len) {
         if (!sc->buf && !(sc->buf = malloc(SEGMENT_SCAN_WINDOW)))
             return -ENOMEM;
         uint32_t n = SL_MIN((uint32_t)SEGMENT_SCAN_WINDOW, s->size - pos);
-        int rc = segment_peek(s, pos, sc->buf, n) ? 0 : segment_read_bytes(s, pos, sc->buf, n);
+        int rc;
+        sc->len = 0;
+        while ((rc = segment_read_bytes(s, pos, sc->buf, n)) == -EBADMSG &&
+               n > need) // the bad sector may lie beyond the header
+            n = SL_MAX(n / 8, need);
         if (rc)
             return rc;
         sc->pos = pos;
         sc->len = n;
     }
-    return segment_header_check(s, pos, sc->buf + (pos - sc->pos), out);
+    return checked_header(s, pos, sc->buf + (pos - sc->pos), out);
 }
 
 // What is on disk from the file, what is not (yet) from memory.
@@ -108,6 +117,8 @@ int segment_modified_ms(struct segment *s, int64_t *ms)
     struct io_stat st = {.modified_ms = reactor_wall_ms(s->log->env->r)};
     segment_path(s, SEG_LOG, path, sizeof(path));
     int rc = s->flushed < s->size || s->name != SEG_NAMED ? 0 : fio_stat(path, &st);
+    if (rc == -ENOENT)
+        (void)segment_suspect(s);
     *ms = st.modified_ms;
     return rc;
 }
@@ -119,7 +130,9 @@ int segment_newest_ms(struct segment *s, int64_t *ms)
     if (s->max_timestamp < 0)
         rc = segment_load_index(s);
     *ms = s->max_timestamp;
-    if (!rc && *ms < 0 && s->size)
+    if (!rc && s->damage.unindexed) // newer records may follow the damage
+        *ms = segment_modified_ms(s, ms) ? reactor_wall_ms(s->log->env->r) : SL_MAX(*ms, s->max_timestamp);
+    else if (!rc && *ms < 0 && s->size)
         rc = segment_modified_ms(s, ms);
     segment_release(s);
     return rc;

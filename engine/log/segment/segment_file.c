@@ -27,6 +27,24 @@ void segment_path(const struct segment *s, enum segment_file which, char *out, s
     text_segment_path(out, cap, s->log->dir, s->base_offset, suffix[which]);
 }
 
+// Whether a file that was cut or removed behind the broker's back may still have to take writes.
+static bool is_written(const struct segment *s)
+{
+    return s->log->env->suspected && !s->finished && !s->retired && !s->trash_no;
+}
+
+// Appends were accepted for the space that it had (S8). The name may be new (S9).
+static int restore_space(struct segment *s, io_file f, struct io_stat *st)
+{
+    uint32_t had = SL_MAX(s->flushed, s->evicted ? s->allocated : 0);
+    if (!is_written(s) || st->size >= had)
+        return 0;
+    (void)segment_suspect(s);
+    int rc = fio_fallocate(f, st->size, had - st->size);
+    st->size = had;
+    return rc ? rc : fio_sync_dir(s->log->dir);
+}
+
 static int open_now(struct segment *s, bool create)
 {
     char path[1500];
@@ -37,6 +55,8 @@ static int open_now(struct segment *s, bool create)
     if (f < 0)
         return s->file >= 0 ? 0 : f; // another fiber was faster, and then the name went
     int rc = fio_stat(path, &st);
+    if (!rc && s->file < 0)
+        rc = restore_space(s, f, &st);
     bool late = s->file >= 0; // another fiber was faster, and the name may have gone since
     if (rc || late) {
         fio_close(f);
@@ -68,7 +88,11 @@ int segment_try_open(struct segment *s)
 int segment_open(struct segment *s, bool create)
 {
     int rc = open_file(s, create);
-    return rc == -ENOENT && !create ? -EIO : rc;
+    if (rc == -ENOENT && !create && is_written(s))
+        rc = open_file(s, true);
+    if (rc == -ENOENT && !create)
+        rc = -EIO;
+    return s->finished ? segment_read_result(s, 0, rc) : rc;
 }
 
 void segment_not_idle(struct segment *s)
@@ -151,6 +175,16 @@ int segment_allocate(struct segment *s, uint32_t want, uint32_t limit)
     return rc;
 }
 
+// The blocks with [from, upto) of the open file. Recovery retries for seconds (S5); later the check of the segment reads again.
+static int read_blocks(struct segment *s, uint8_t *mem, uint32_t from, uint32_t upto)
+{
+    uint32_t n = SL_ALIGN_UP(upto, (uint32_t)IO_BLOCK) - from;
+    int rc = s->log->env->suspected ? fio_read_once(s->file, mem, n, from) : fio_read(s->file, mem, n, from);
+    if (rc >= 0)
+        rc = (uint32_t)rc < upto - from ? -EBADMSG : 0;
+    return segment_read_result(s, from, rc);
+}
+
 int segment_read_file(struct segment *s, uint32_t pos, void *dst, uint32_t n)
 {
     uint32_t from = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK), to = SL_ALIGN_UP(pos + n, (uint32_t)IO_BLOCK);
@@ -159,13 +193,11 @@ int segment_read_file(struct segment *s, uint32_t pos, void *dst, uint32_t n)
         return -ENOMEM;
     int rc = segment_open(s, false);
     if (!rc)
-        rc = fio_read(s->file, mem, to - from, from);
-    if (rc >= 0 && (uint32_t)rc < pos + n - from)
-        rc = -EBADMSG;
-    if (rc >= 0)
+        rc = read_blocks(s, mem, from, pos + n);
+    if (!rc)
         memcpy(dst, mem + (pos - from), n);
     free(mem);
-    return SL_MIN(rc, 0);
+    return rc;
 }
 
 int segment_load_tail(struct segment *s, struct buf_pool *pool)
@@ -178,9 +210,7 @@ int segment_load_tail(struct segment *s, struct buf_pool *pool)
         return -ENOMEM;
     int rc = segment_open(s, false);
     if (!rc)
-        rc = fio_read(s->file, e->mem, IO_BLOCK, from);
-    if (rc >= 0 && (uint32_t)rc < s->size - from)
-        rc = -EIO;
+        rc = read_blocks(s, e->mem, from, s->size);
     if (rc < 0) {
         extent_unref(e);
         return rc;
@@ -190,6 +220,7 @@ int segment_load_tail(struct segment *s, struct buf_pool *pool)
     memset(e->mem + e->len, 0, IO_BLOCK - e->len);
     e->seg = s;
     s->mem_start = from;
+    s->damage.unchecked = s->size;
     list_push_back(&s->extents, &e->node);
     return 0;
 }
@@ -369,7 +400,7 @@ int segment_cut(struct segment *s, bool sync)
     int rc = segment_open(s, false);
     // Not even to the length that it has: the file system writes the last block again all the same, and nothing may hold what is
     // in it (log_hold_tail).
-    if (!rc && s->allocated != s->size)
+    if (!rc && s->allocated != s->size && !s->damage.untrimmed)
         rc = fio_ftruncate(s->file, s->size);
     if (!rc && sync)
         rc = segment_sync_file(s, false);

@@ -81,7 +81,7 @@ static int read_segment(const struct tier *t, struct segment *s, struct reading 
     for (uint32_t pos = 0; pos < s->size && x->next < x->end && x->plausible && rc >= 0; pos += b.size) {
         rc = !tier_alive(t) || gate_is_taken(&l->gate) ? -ECANCELED : segment_scan_header(&scan, pos, &b);
         if (!rc && (b.base_offset < x->next || b.base_offset >= x->end))
-            rc = -EBADMSG;
+            rc = segment_suspect(s);
         if (rc)
             break;
         x->next = batch_info_last_offset(&b) + 1;

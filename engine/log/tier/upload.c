@@ -142,6 +142,7 @@ static int verify_batch(struct upload *u, uint32_t pos, uint8_t *batch, const st
         return 0;
     if (!VEC_ROOM(u->mended, u->mended_n, u->mended_cap))
         return -ENOMEM;
+    u->t->env->owner->damaged(u->t->log, last);
     u->mended[u->mended_n++] = (struct mended){pos + BATCH_LEADER_EPOCH, epoch};
     be32_store(batch + BATCH_LEADER_EPOCH, (uint32_t)epoch);
     return 0;

@@ -11,7 +11,6 @@
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/canary.h"
-#include "engine/log/recover/recover.h"
 #include "engine/config/config_tier.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/textfiles.h"
@@ -275,8 +274,6 @@ static int begin(struct meta *m, char *err, size_t cap)
     do
         rc = write_quorum_state(m);
     while (meta_start_awaits_space(m, rc, since));
-    if (!rc && !SL_CANARY(METADATA_DAMAGE_IGNORED) && recover_check_active(m->standalone->adopted, err, cap))
-        return -EUCLEAN; // an append would roll past it, and nobody could repair it
     if (!rc)
         rc = append_control(m);
     if (!rc && state_feature(m, "metadata.version") == 0)

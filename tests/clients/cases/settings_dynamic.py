@@ -712,6 +712,7 @@ def every_key_has_a_test(ctx, broker, apis):
     tested = {(TOPIC, key) for key, _, _ in TOPIC_KEYS} | {(BROKER, key) for _, key, _ in TOPIC_KEYS if key}
     tested |= {(GROUP, key) for key in GROUP_KEYS} | {(BROKER, key) for key in {**BROKER_KEYS, **SLOW_BROKER_KEYS}}
     tested |= set(in_a_cluster.KEYS) | set(settings_tiered.KEYS) | {(BROKER, dir_moves.RATE)}
+    tested.add((TOPIC, "sluice.damage.give.up"))  # lib/damaged.py
     same([], sorted(dynamic - tested), "dynamic keys without a test")
     same([], sorted(tested - dynamic), "tests of keys that are not dynamic")
 

@@ -184,6 +184,20 @@ static void records_that_are_busy_or_gone(void **state)
     rig_down(&g);
 }
 
+static void records_that_change_on_disk(void **state)
+{
+    struct rig g;
+    up(&g, 1, true);
+    struct client *c = fetch_and_pause(&g);
+    sim_run(g.w, SEC, NULL, NULL);
+    fetch_data[FETCH_DATA / 2] ^= 1;
+    resume(c);
+    assert_true(client_wait_end(c, SEC));
+    assert_int_equal(c->frames, 0);
+    fetch_data[FETCH_DATA / 2] ^= 1;
+    rig_down(&g);
+}
+
 static bool is_pinned(void *arg)
 {
     return ((const struct rig *)arg)->pins > 0;
@@ -237,6 +251,7 @@ int main(void)
         cmocka_unit_test(a_slow_reader_is_unpinned_too),
         cmocka_unit_test(reading_twice_makes_fetches_smaller_for_a_while),
         cmocka_unit_test(records_that_are_busy_or_gone),
+        cmocka_unit_test(records_that_change_on_disk),
         cmocka_unit_test(an_unreachable_peer_is_reset),
         cmocka_unit_test(closed_in_every_state),
     };

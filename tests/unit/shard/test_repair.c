@@ -1,4 +1,6 @@
 // A damaged segment is found, and repaired from another copy of the log.
+#include "engine/batch/filler.h"
+#include "engine/log/aborted.h"
 #include "engine/log/clean/repair.h"
 #include "tests/rig/shard.h"
 #include "tests/unit/base/sample.h"
@@ -6,7 +8,7 @@
 enum { BATCHES = 60, RECORDS = 4, SEGMENT_BATCHES = 24 };
 
 // The log as it was written, and where it is damaged.
-static uint8_t *copy[BATCHES];
+static uint8_t *copy[BATCHES + 1];
 static uint32_t batch_bytes;
 static struct flip {
     uint32_t batch, byte;
@@ -57,24 +59,38 @@ static void damage_disk(struct broker *b)
     assert_int_equal(sim_disk_poke(b->host, path, place * batch_bytes + flip.byte, &byte, 1), 0);
 }
 
-static int repair(struct broker *b)
+// The first damaged segment, after a check of all; or NULL.
+static struct segment *find_damage(struct broker *b)
 {
     struct log *l = t_log(b, 0, 0);
-    struct log_damage d;
+    int64_t bounds[16];
+    for (uint32_t n = log_segment_bounds(l, INT64_MAX, bounds, SL_ARRAY_LEN(bounds)); n-- > 1;)
+        assert_in_range(log_check_segment(log_segment_at(l, bounds[n])), 0, 1);
+    return log_doubted_segment(l, -1);
+}
+
+static int repair_segment(struct broker *b, const struct segment *s, struct repair_source from)
+{
     struct compactor *c = compactor_create(b->r, &(struct compactor_config){.bytes_per_second = 1e300});
-    assert_int_equal(log_find_damage(l, 0, UINT64_MAX, &d), 1);
-    assert_int_equal(d.segment, flip.batch / SEGMENT_BATCHES * SEGMENT_BATCHES * RECORDS);
-    assert_int_equal(d.position, flip.batch % SEGMENT_BATCHES * batch_bytes);
     fetched = 0;
-    int rc = log_repair(l, &d, c, &(struct repair_source){.fetch = fetch});
+    int rc = log_repair(t_log(b, 0, 0), s->base_offset, c, &from);
     compactor_destroy(c);
     return rc;
 }
 
+static int repair(struct broker *b)
+{
+    const struct segment *s = find_damage(b);
+    assert_non_null(s);
+    assert_int_equal(s->base_offset, flip.batch / SEGMENT_BATCHES * SEGMENT_BATCHES * RECORDS);
+    if (flip.byte / 4 != BATCH_LEADER_EPOCH / 4)
+        assert_int_equal(s->damage.ranges->position, flip.batch % SEGMENT_BATCHES * batch_bytes);
+    return repair_segment(b, s, (struct repair_source){.fetch = fetch});
+}
+
 static void expect_whole(struct broker *b)
 {
-    struct log_damage d;
-    assert_int_equal(log_find_damage(t_log(b, 0, 0), 0, UINT64_MAX, &d), 0);
+    assert_null(find_damage(b));
     t_verify_all(b, false);
 }
 
@@ -82,7 +98,7 @@ static void repair_soundly(struct broker *b)
 {
     source_is = SOUND;
     assert_int_equal(repair(b), 1);
-    assert_in_range(fetched, 1, 5); // up to the next index entry at most
+    assert_in_range(fetched, 0, 5); // up to the next index entry at most
     expect_whole(b);
     assert_int_equal(t_produce(b, 0, 0, &(struct t_spec){.records = 1, .value = 10, .timestamp = 1000}, NULL),
                      0);
@@ -93,6 +109,7 @@ static void play(struct flip f, void (*fn)(struct broker *b))
     static struct broker b;
     flip = f;
     t_sim(&b, 1 + f.byte);
+    b.cfg.compactor.bytes_per_second = 1e300;
     t_boot_ok(&b);
     t_run(&b, write_log);
     assert_int_equal(t_stop(&b), 0);
@@ -109,8 +126,7 @@ static void play(struct flip f, void (*fn)(struct broker *b))
 static void repairs_any_byte(void **state)
 {
     for (uint32_t byte = 0; byte < BATCH_HEADER_SIZE + 2; byte += sample_of(4, 1))
-        if (byte != 15) // a lower or slightly higher leader epoch passes for sound
-            play((struct flip){.batch = 1 + byte % 40, .byte = byte, .mask = 0x10}, repair_soundly);
+        play((struct flip){.batch = 1 + byte % 40, .byte = byte, .mask = 0x10}, repair_soundly);
     play((struct flip){.batch = 23, .byte = 200, .mask = 1}, repair_soundly); // the last of its segment
     play((struct flip){.batch = 24, .byte = 200, .mask = 1}, repair_soundly); // the first
     play((struct flip){.batch = 50, .byte = 200, .mask = 1}, repair_soundly); // in the active one
@@ -134,12 +150,9 @@ static void takes_only_sound_copies(void **state)
 static void read_at_damage(struct broker *b)
 {
     struct shard_fetch_part fp;
-    for (int i = 0; i < 3; i++) {
-        uint8_t *got = t_fetch(b, 0, 0, (int64_t)flip.batch * RECORDS, 1 << 20, 0, &fp);
-        assert_true(fp.error || batch_base_offset(got) == (int64_t)flip.batch * RECORDS);
-        free(got);
-        fiber_sleep(T_SECOND);
-    }
+    free(t_fetch(b, 0, 0, (int64_t)flip.batch * RECORDS, 1 << 20, 0, &fp));
+    assert_int_equal(fp.error, KERR_KAFKA_STORAGE_ERROR);
+    fiber_sleep(T_SECOND);
     assert_int_equal(metrics_value(b->metrics, METRIC_SEGMENTS_DAMAGED), 1);
     repair_soundly(b);
 }
@@ -151,6 +164,190 @@ static void readers_notice(void **state)
     play((struct flip){.batch = 9, .byte = 7, .mask = 0x20}, read_at_damage);
     play((struct flip){.batch = 9, .byte = BATCH_MAGIC, .mask = 0x40}, read_at_damage);
 }
+
+// The source lacks a batch that only the length of a fetched one leads to.
+static void repair_beside_other_damage(struct broker *b)
+{
+    const struct segment *s = find_damage(b);
+    flip = (struct flip){.batch = 10, .byte = 200, .mask = 1};
+    source_is = SAME_DAMAGE;
+    assert_true(s->damage.ranges->upto > (int64_t)flip.batch * RECORDS);
+    assert_int_equal(repair_segment(b, s, (struct repair_source){.fetch = fetch}), 1);
+}
+
+static void neighbours_on_two_replicas(void **state)
+{
+    play((struct flip){.batch = 9, .byte = BATCH_MAGIC, .mask = 0x40}, repair_beside_other_damage);
+}
+
+// ---- drawn damage -------------------------------------------------------------------------------------------------------------
+static void segment_file(const struct broker *b, uint32_t number, char path[400])
+{
+    (void)snprintf(path, 400, "%s/rot-0/%020u.log", b->dir, number * SEGMENT_BATCHES * RECORDS);
+}
+
+static void draw_damage(struct broker *b)
+{
+    static const uint8_t ZEROS[1500];
+    char path[400];
+    uint32_t batch = (uint32_t)sl_rand_below(&b->rand, BATCHES), kind = (uint32_t)sl_rand_below(&b->rand, 8);
+    uint32_t byte = (uint32_t)sl_rand_below(&b->rand, kind < 3 ? BATCH_CRC : batch_bytes);
+    byte = kind == 0 ? 7 : byte; // an offset that stays plausible
+    uint64_t pos = (uint64_t)(batch % SEGMENT_BATCHES) * batch_bytes + byte;
+    uint8_t flipped = copy[batch][byte] ^ (uint8_t)(1 << sl_rand_below(&b->rand, 8));
+    segment_file(b, batch / SEGMENT_BATCHES, path);
+    if (kind < 4) {
+        assert_int_equal(sim_disk_poke(b->host, path, pos, &flipped, 1), 0);
+    } else if (kind == 4) {
+        uint64_t n =
+            SL_MIN(sl_rand_below(&b->rand, sizeof(ZEROS)) + 1, (uint64_t)sim_disk_size(b->host, path) - pos);
+        assert_int_equal(sim_disk_poke(b->host, path, pos, ZEROS, n), 0);
+    } else if (kind == 5) {
+        assert_int_equal(sim_disk_break(b->host, path, pos), 0);
+    } else if (kind == 6) {
+        io_file file = fio_open(path, IO_RDWR, 0);
+        assert_int_equal(fio_ftruncate(file, pos), 0);
+        fio_close(file);
+    } else {
+        assert_int_equal(fio_unlink(path, false), 0);
+    }
+}
+
+static bool is_named(struct broker *b, int64_t offset)
+{
+    const struct segment_damage *d = &log_segment_at(t_log(b, 0, 0), offset)->damage;
+    return d->ranges_n && d->ranges->from <= offset && offset < d->ranges[d->ranges_n - 1].upto;
+}
+
+// Each fetch fails, or returns the batches as they were written. After a check, only those fail that the broker names.
+static void fetch_each(struct broker *b, bool checked)
+{
+    uint32_t first = (uint32_t)sl_rand_below(&b->rand, BATCHES);
+    for (uint32_t k = 0; k < BATCHES; k++) {
+        struct shard_fetch_part fp;
+        uint32_t i = (first + k) % BATCHES;
+        int64_t offset = (int64_t)i * RECORDS + (int64_t)sl_rand_below(&b->rand, 2);
+        uint8_t *got = t_fetch(b, 0, 0, offset, 1 + (uint32_t)sl_rand_below(&b->rand, 2000), 0, &fp);
+        assert_true(fp.error ? !checked || is_named(b, offset) : fp.bytes >= batch_bytes);
+        struct batch_info info;
+        int rc = 0;
+        for (uint32_t at = 0; at < fp.bytes && !(rc = stored_parse(got + at, fp.bytes - at, &info));
+             at += info.size)
+            assert_memory_equal(got + at, copy[i++], batch_bytes);
+        assert_int_not_equal(rc, -EBADMSG); // clients drop an incomplete last batch
+        free(got);
+    }
+}
+
+static void append_one(struct broker *b)
+{
+    static uint8_t stored[1024];
+    struct t_append x;
+    uint8_t *batch =
+        t_batch(b, &(struct t_spec){.records = RECORDS, .value = 100, .timestamp = 1000}, &batch_bytes);
+    copy[BATCHES] = memcpy(stored, batch, batch_bytes);
+    t_append_start(b, &x, 0, 0, batch, batch_bytes, RECORDS, -1);
+    assert_int_equal(t_append_end(b, &x), 0);
+    batch_set_base_offset(stored, (int64_t)BATCHES * RECORDS);
+    batch_set_leader_epoch(stored, epoch_cache_latest(log_epochs(t_log(b, 0, 0))));
+}
+
+static void survive_damage(struct broker *b)
+{
+    draw_damage(b);
+    if (sl_rand_below(&b->rand, 2))
+        fetch_each(b, false);
+    append_one(b);
+    fetch_each(b, false);
+    fiber_sleep(T_SECOND);
+    fetch_each(b, true);
+    source_is = SOUND;
+    const struct segment *s = find_damage(b);
+    if (s)
+        assert_int_equal(repair_segment(b, s, (struct repair_source){.fetch = fetch}), 1);
+    fetch_each(b, true);
+    fiber_sleep(T_SECOND);
+    assert_int_equal(metrics_value(b->metrics, METRIC_SEGMENTS_UNREPAIRED), 0);
+}
+
+static void drawn_damage(void **state)
+{
+    for (uint32_t seed = 0; seed < sample_of(60, 400); seed++)
+        play((struct flip){.byte = seed}, survive_damage);
+}
+
+// ---- missing and given up -----------------------------------------------------------------------------------------------------
+static void empty_two_segments(struct broker *b)
+{
+    char path[400];
+    segment_file(b, 0, path);
+    assert_int_equal(fio_write_file(path, copy[0], batch_bytes), 0);
+    segment_file(b, 1, path);
+    assert_int_equal(fio_unlink(path, false), 0);
+}
+
+static void fill_gap(struct broker *b)
+{
+    struct shard_fetch_part fp;
+    struct log *l = t_log(b, 0, 0);
+    log_segment_at(l, 0)->damage.lacks_end = true;
+    free(t_fetch(b, 0, 0, RECORDS, 1 << 20, 0, &fp));
+    assert_int_equal(fp.error, KERR_KAFKA_STORAGE_ERROR);
+    source_is = SOUND;
+    for (const struct segment *s; (s = find_damage(b));)
+        assert_int_equal(repair_segment(b, s, (struct repair_source){.fetch = fetch}), 1);
+    assert_int_equal(log_segment_count(l), 3);
+}
+
+static void a_gap_of_several_segments(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, write_log);
+    assert_int_equal(t_stop(b), 0);
+    t_between_lives(b, empty_two_segments);
+    t_boot_ok(b);
+    t_run(b, fill_gap);
+    t_crash(b, true);
+    t_boot_ok(b);
+    t_run(b, expect_whole);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(a_gap_of_several_segments, 1)
+
+// A follower's truncation cannot pass the damage, and the leader never had these records.
+static void drop_unacknowledged(struct broker *b)
+{
+    struct shard_fetch_part fp;
+    struct producer_marker marker;
+    int64_t offset = (int64_t)flip.batch * RECORDS;
+    assert_int_equal(repair_segment(b, find_damage(b),
+                                    (struct repair_source){.truncates = true, .truncate_at = offset + 1}),
+                     -ENODATA);
+    log_aborted_add(t_log(b, 0, 0),
+                    &(struct producer_completed){.producer_id = 7, .last_offset = offset, .aborted = true});
+    assert_int_equal(
+        repair_segment(b, find_damage(b), (struct repair_source){.truncates = true, .truncate_at = offset}),
+        1);
+    assert_null(find_damage(b));
+    uint8_t *got = t_fetch(b, 0, 0, offset, 1 << 20, 0, &fp);
+    assert_int_equal(producer_marker_parse(got, fp.bytes, &marker), 1);
+    assert_true(marker.producer_id == 7 && !marker.commit && log_aborted_at(t_log(b, 0, 0), offset));
+    assert_int_equal(batch_producer_id(got + batch_size(got)), FILLER_PRODUCER_ID);
+    free(got);
+}
+
+static void fillers_keep_aborts(struct broker *b)
+{
+    flip = (struct flip){.batch = 9, .byte = 200, .mask = 1};
+    t_boot_ok(b);
+    t_run(b, write_log);
+    assert_int_equal(t_stop(b), 0);
+    damage_disk(b);
+    t_boot_ok(b);
+    t_run(b, drop_unacknowledged);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(fillers_keep_aborts, 1)
 
 // ---- a log with gaps ----------------------------------------------------------------------------------------------------------
 // A mirror of a compacted topic, whose batches begin STRIDE offsets apart. It is damaged after its policy has become `delete`.
@@ -196,16 +393,15 @@ static void write_sparse(struct broker *b)
 static void repair_sparse(struct broker *b)
 {
     struct log *l = t_log(b, 0, 0);
-    struct log_damage d;
     struct repair_source from = {.fetch = fetch_sparse};
     struct compactor *c = compactor_create(b->r, &(struct compactor_config){.bytes_per_second = 1e300});
     log_set_first_dirty(l, 0); // as after a crash, or on a replica that was added later
-    assert_int_equal(log_find_damage(l, 0, UINT64_MAX, &d), 1);
+    assert_non_null(find_damage(b));
     source_is = LACKS_IT;
-    assert_int_equal(log_repair(l, &d, c, &from), -ENODATA);
+    assert_int_equal(log_repair(l, 0, c, &from), -ENODATA);
     source_is = SOUND;
-    assert_int_equal(log_repair(l, &d, c, &from), 1);
-    assert_int_equal(log_find_damage(l, 0, UINT64_MAX, &d), 0);
+    assert_int_equal(log_repair(l, 0, c, &from), 1);
+    assert_null(find_damage(b));
     assert_int_equal(log_size_bytes(l), SPARSE * batch_bytes);
     compactor_destroy(c);
 }
@@ -230,10 +426,10 @@ static void repairs_between_gaps(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(repairs_any_byte),
-        cmocka_unit_test(takes_only_sound_copies),
-        cmocka_unit_test(readers_notice),
-        cmocka_unit_test(repairs_between_gaps),
+        cmocka_unit_test(repairs_any_byte), cmocka_unit_test(takes_only_sound_copies),
+        cmocka_unit_test(readers_notice),   cmocka_unit_test(neighbours_on_two_replicas),
+        cmocka_unit_test(drawn_damage),     T_SIM_ENTRY(a_gap_of_several_segments),
+        T_SIM_ENTRY(fillers_keep_aborts),   cmocka_unit_test(repairs_between_gaps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

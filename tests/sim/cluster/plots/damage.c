@@ -65,3 +65,92 @@ void plot_last_sound_copy(struct stage *s)
     stage_up(s, "2");
     expect_all_sound(s);
 }
+
+// Node 1 leads, and has none of these records in memory.
+static void begin_cold(struct stage *s, const char *replicas, int records)
+{
+    begin(s, replicas);
+    stage_set_config(s, "t", "index.interval.bytes", "100");
+    for (int i = 0; i < records; i++)
+        stage_write(s, "t");
+    for (const char *id = replicas; *id; id++) {
+        stage_stop(s, *id - '0');
+        stage_up(s, replicas);
+        stage_await_sets(s, "t", replicas, "");
+    }
+    STAGE_AWAIT(s, stage_leader(s, "t") == 1, "node 1 does not lead");
+}
+
+static void poke(struct stage *s, int32_t node, int64_t offset, uint32_t byte)
+{
+    SL_ASSERT(
+        !sim_disk_poke(stage_node(s, node)->host, SEGMENT, (uint64_t)offset * BATCH_BYTES + byte, "!", 1));
+}
+
+// A single fetch is enough.
+static void expect_handover(struct stage *s)
+{
+    if (stage_serves_all(s, 1, "t") && !stage_metric(s, 1, METRIC_SEGMENTS_REPAIRED))
+        run_fail(s->r, "a damaged batch is served");
+    STAGE_AWAIT(s, stage_leader(s, "t") != 1, "a leader that cannot serve goes on leading");
+    expect_all_sound(s);
+}
+
+void plot_unreadable_sector(struct stage *s)
+{
+    begin_cold(s, "123", 0);
+    SL_ASSERT(!sim_disk_break(stage_node(s, 1)->host, SEGMENT, 0));
+    expect_handover(s);
+    if (!stage_metric(s, 1, METRIC_SEGMENT_READ_ERRORS))
+        run_fail(s->r, "a failed read is not counted");
+}
+
+void plot_changed_byte(struct stage *s)
+{
+    begin_cold(s, "123", 0);
+    poke(s, 1, 2, BATCH_RECORDS + 8);
+    expect_handover(s);
+}
+
+// The only replica takes writes all the same.
+void plot_damaged_first_batch(struct stage *s)
+{
+    begin_cold(s, "1", 4);
+    poke(s, 1, 0, BATCH_MAGIC);
+    stage_write(s, "t");
+    STAGE_AWAIT(s, stage_metric(s, 1, METRIC_SEGMENTS_UNREPAIRED) == 1, "the damage is not reported");
+}
+
+// Each of two replicas has the only valid copy of a batch, right beside its own damage.
+void plot_damage_side_by_side(struct stage *s)
+{
+    begin_cold(s, "12", 0);
+    poke(s, 1, 1, 0);
+    poke(s, 2, 2, 0);
+    poke(s, 1, 3, 0);
+    for (int32_t node = 1; node <= 2; node++)
+        STAGE_AWAIT(s, stage_serves_all(s, node, "t"), "node %d is not repaired", node);
+    stage_await_sets(s, "t", "12", "");
+    stage_verify(s, "t");
+}
+
+// No replica has a valid copy. Only that batch is lost, and only when the operator says so.
+void plot_damage_given_up(struct stage *s)
+{
+    begin_cold(s, "12", 0);
+    poke(s, 1, 4, BATCH_RECORDS + 8);
+    poke(s, 2, 4, BATCH_RECORDS + 8);
+    (void)stage_serves_all(s, 1, "t");
+    stage_pass(s, 8 * SEC);
+    stage_write(s, "t");
+    if (stage_metric(s, 1, METRIC_SEGMENTS_UNREPAIRED) + stage_metric(s, 2, METRIC_SEGMENTS_UNREPAIRED) != 2)
+        run_fail(s->r, "damage without a valid copy is not reported on both replicas");
+    stage_set_config(s, "t", "sluice.damage.give.up", "0:4-4");
+    for (int32_t node = 1; node <= 2; node++)
+        STAGE_AWAIT(s, !stage_metric(s, node, METRIC_SEGMENTS_UNREPAIRED),
+                    "node %d does not give the batch up", node);
+    s->acks[4] = s->acks[0];
+    stage_await_sets(s, "t", "12", "");
+    stage_verify(s, "t");
+    stage_compare(s, "t", 1, 2);
+}

@@ -225,6 +225,11 @@ void plot_forgotten_connections(struct stage *s);
 void plot_controller_stops(struct stage *s);
 // damage.c
 void plot_damaged_leaders(struct stage *s);
+void plot_unreadable_sector(struct stage *s);
+void plot_changed_byte(struct stage *s);
+void plot_damaged_first_batch(struct stage *s);
+void plot_damage_side_by_side(struct stage *s);
+void plot_damage_given_up(struct stage *s);
 void plot_last_sound_copy(struct stage *s);
 // replicas.c
 void plot_missed_tombstone(struct stage *s);

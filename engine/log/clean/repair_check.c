@@ -1,0 +1,312 @@
+// This file finds out which bytes and offsets of a segment are damaged. See repair.h and repair_private.h.
+#include "engine/log/clean/repair_private.h"
+
+#include "engine/base/vec.h"
+#include "engine/io/file_error.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+struct segment *log_segment_at(const struct log *l, int64_t offset)
+{
+    return log_segment_for(l, offset, NULL);
+}
+
+struct segment *log_doubted_segment(const struct log *l, int64_t after)
+{
+    uint32_t i = 0;
+    (void)log_segment_for(l, after, &i);
+    for (; i < l->segments_n; i++)
+        if (l->segments[i]->base_offset > after && segment_is_doubted(l->segments[i]))
+            return l->segments[i];
+    return NULL;
+}
+
+struct log *log_of_home(struct log_home *home)
+{
+    return log_of(home);
+}
+
+void log_distrust_epochs(struct log *l)
+{
+    l->epochs_differ = true;
+}
+
+// ---- one batch ----------------------------------------------------------------------------------------------------------------
+static int damaged(struct damage_walk *w, const char *cause)
+{
+    if (!w->cause)
+        w->cause = cause;
+    w->certain = true;
+    return -EBADMSG;
+}
+
+static int read_window(struct damage_walk *w, uint32_t pos, uint32_t n)
+{
+    uint32_t on_disk = SL_MIN(pos + n, SL_MAX(w->from_file, w->s->mem_start));
+    if (on_disk > pos && on_disk > w->file_bytes)
+        return -EBADMSG;
+    uint32_t k = pos < w->from_file ? SL_MIN(n, w->from_file - pos) : 0;
+    int rc = compactor_grow(&w->buf, &w->buf_cap, n);
+    if (!rc && k)
+        rc = segment_read_file(w->s, pos, w->buf, k);
+    return rc ? rc : segment_read_bytes(w->s, pos + k, w->buf + k, n - k);
+}
+
+static int load(struct damage_walk *w, uint32_t pos, uint32_t need, uint8_t **p)
+{
+    const struct log *l = w->l;
+    if (reactor_turn_spent(l->env->r))
+        fiber_yield();
+    if (gate_is_taken(&l->gate) || l->env->stopping || l->env->failed)
+        return -ECANCELED;
+    if (pos < w->buf_pos || pos + need > w->buf_pos + w->buf_n) {
+        uint32_t n = SL_MIN(SL_MAX(need, (uint32_t)SEGMENT_SCAN_WINDOW), w->size - pos);
+        int rc;
+        while ((rc = read_window(w, pos, n)) == -EBADMSG &&
+               n > need) // the bad sector may lie beyond what is needed
+            n = SL_MAX(n / 8, need);
+        w->buf_pos = pos;
+        w->buf_n = rc ? 0 : n;
+        if (rc)
+            return rc == -EBADMSG ? damaged(w, "read error") : rc;
+    }
+    *p = w->buf + (pos - w->buf_pos);
+    return 0;
+}
+
+// Only its format and length are checked.
+static int header_at(struct damage_walk *w, uint32_t pos, struct batch_info *b)
+{
+    uint8_t *p = NULL;
+    uint32_t n = SL_MIN(w->size - pos, (uint32_t)BATCH_HEADER_SIZE);
+    *b = (struct batch_info){0};
+    int rc = n ? load(w, pos, n, &p) : -EBADMSG;
+    if (rc)
+        return rc;
+    (void)stored_parse(p, n, b);
+    return b->size && b->size <= w->size - pos ? 0 : damaged(w, "bad header");
+}
+
+// Checks all but the leader epoch. 0, with *p valid until the next load; -EBADMSG; another -errno.
+static int batch_at(struct damage_walk *w, uint32_t pos, uint8_t **p, struct batch_info *b)
+{
+    struct batch_info behind;
+    int rc = header_at(w, pos, b);
+    if (rc || !batch_is_within(b, w->next, w->end))
+        return rc ? rc : damaged(w, "wrong offset");
+    // A gap may be compaction's, or a base offset that has become too high: then the next batch overlaps.
+    if (b->base_offset > w->next) {
+        rc = header_at(w, pos + b->size, &behind);
+        if (!rc && behind.base_offset <= batch_info_last_offset(b))
+            return damaged(w, "wrong offset");
+        if (rc && rc != -EBADMSG)
+            return rc;
+    }
+    rc = load(w, pos, b->size, p);
+    return !rc && !stored_crc_ok(*p) ? damaged(w, "wrong CRC") : rc;
+}
+
+bool damage_walk_finds(struct damage_walk *w, uint32_t pos, int64_t offset)
+{
+    struct batch_info b;
+    uint8_t *p = NULL;
+    return pos < w->size && !batch_at(w, pos, &p, &b) && b.base_offset == offset;
+}
+
+// The batch and the log disagree on its epoch. If its neighbours contradict the batch too, it is corrected in the buffer. Otherwise
+// leader-epoch-checkpoint may be what is wrong, and another replica has to decide: -EBADMSG.
+static int correct_epoch(struct damage_walk *w, uint8_t **p, struct batch_info *b)
+{
+    struct batch_info behind;
+    if (!w->cause)
+        w->cause = "wrong leader epoch";
+    int rc = header_at(w, w->pos + b->size, &behind);
+    if (rc && rc != -EBADMSG)
+        return rc;
+    if (b->leader_epoch >= w->epoch && b->leader_epoch <= (rc ? w->l->leader_epoch : behind.leader_epoch))
+        return -EBADMSG;
+    w->certain = true;
+    rc = load(w, w->pos, b->size, p);
+    if (rc)
+        return rc;
+    b->leader_epoch = epoch_cache_for_offset(&w->l->epochs, batch_info_last_offset(b));
+    batch_set_leader_epoch(*p, b->leader_epoch);
+    return 0;
+}
+
+// ---- where damage ends --------------------------------------------------------------------------------------------------------
+// Damage may end inside a base offset. So the batch before, the batch after or the index has to confirm it.
+static bool is_confirmed(struct damage_walk *w, const struct batch_info *before, uint32_t pos,
+                         const struct batch_info *b)
+{
+    struct batch_info behind;
+    struct offset_position entry;
+    int64_t last = batch_info_last_offset(b);
+    if (before && batch_is_within(before, w->next, b->base_offset))
+        return true;
+    if (segment_index_peek_position(w->s, pos + 1, &entry) && entry.position == pos && entry.offset == last)
+        return true;
+    return last + 1 == (header_at(w, pos + b->size, &behind) ? w->end : behind.base_offset);
+}
+
+// Moves *pos to the next valid batch, by a length or else by the index: a search through the bytes could take a record's value for
+// one. 1: it is confirmed; 0: it is not; -ENOENT: there is none; another -errno.
+static int step(struct damage_walk *w, uint32_t *pos, struct batch_info *b)
+{
+    struct batch_info before;
+    uint8_t *p = NULL;
+    int rc = header_at(w, *pos, &before);
+    if (!rc)
+        rc = batch_at(w, *pos + before.size, &p, b);
+    if (!rc) {
+        *pos += before.size;
+        return is_confirmed(w, &before, *pos, b);
+    }
+    while (rc == -EBADMSG) {
+        if (segment_index_next_position(w->s, pos) || *pos >= w->size)
+            return -ENOENT;
+        rc = batch_at(w, *pos, &p, b);
+    }
+    return rc ? rc : is_confirmed(w, NULL, *pos, b);
+}
+
+static int find_end(struct damage_walk *w, struct damaged_range *range)
+{
+    const struct segment_damage *known = &w->s->damage;
+    struct batch_info b = {0};
+    uint32_t pos = w->pos;
+    int rc = 0;
+    while (!rc)
+        rc = step(w, &pos, &b);
+    if (rc < 0 && rc != -ENOENT)
+        return rc;
+    if (rc > 0) {
+        range->end = pos;
+        range->upto = b.base_offset;
+    }
+    // If it was the log's end at an earlier check, only that check knows where the later appends begin.
+    struct damaged_range last = known->ranges_n ? known->ranges[known->ranges_n - 1] : *range;
+    if (last.position == w->pos && last.end < range->end && damage_walk_finds(w, last.end, last.upto))
+        *range = last;
+    return -EBADMSG;
+}
+
+// ---- the walk -----------------------------------------------------------------------------------------------------------------
+// Names change under io_lock. A removed file that is still open can be read.
+static int check_file(struct damage_walk *w)
+{
+    const struct segment *s = w->s;
+    char path[1500];
+    struct io_stat st = {.size = UINT64_MAX};
+    fiber_lock(&w->l->io_lock);
+    uint32_t written = s->flushed;
+    segment_path(s, SEG_LOG, path, sizeof(path));
+    int rc = s->name == SEG_NAMED && w->size ? fio_stat(path, &st) : 0;
+    fiber_unlock(&w->l->io_lock);
+    if (io_is_shortage(rc))
+        return rc;
+    if (rc) {
+        (void)damaged(w, rc == -ENOENT ? "missing file" : "read error");
+        w->file_bytes = s->file < 0 ? 0 : UINT64_MAX;
+    } else if (st.size < written) {
+        (void)damaged(w, "short file");
+        w->file_bytes = st.size;
+    }
+    return 0;
+}
+
+int damage_walk_begin(struct damage_walk *w, struct segment *s)
+{
+    SL_ASSERT(s->users);
+    *w = (struct damage_walk){.l = log_of(s->log),
+                              .s = s,
+                              .size = s->size,
+                              .next = s->base_offset,
+                              .end = segment_end_offset(s),
+                              .epoch = -1,
+                              .file_bytes = UINT64_MAX};
+    return check_file(w);
+}
+
+int damage_walk_next(struct damage_walk *w, uint8_t **p, struct batch_info *b, struct damaged_range *range)
+{
+    SL_ASSERT(w->pos <= w->size && w->next <= w->end);
+    *range = (struct damaged_range){.position = w->pos, .end = w->size, .from = w->next, .upto = w->end};
+    if (w->pos == w->size)
+        return w->s->damage.lacks_end && w->next < w->end ? damaged(w, "missing records") : 0;
+    int rc = batch_at(w, w->pos, p, b);
+    if (!rc && !batch_epoch_matches(w->s, b))
+        rc = correct_epoch(w, p, b);
+    if (rc == -EBADMSG)
+        return find_end(w, range);
+    return rc ? rc : 1;
+}
+
+// ---- the check ----------------------------------------------------------------------------------------------------------------
+static int list_ranges(struct damage_walk *w, struct segment_damage *out)
+{
+    struct damaged_range range;
+    struct batch_info b = {0};
+    uint8_t *p = NULL;
+    uint32_t cap = 0;
+    for (int rc; (rc = damage_walk_next(w, &p, &b, &range));) {
+        if (rc > 0) {
+            damage_walk_pass(w, &b);
+            continue;
+        }
+        if (rc != -EBADMSG)
+            return rc;
+        if (!out->ranges_n || out->ranges[out->ranges_n - 1].end < range.position) {
+            if (!VEC_ROOM(out->ranges, out->ranges_n, cap))
+                return -ENOMEM;
+            out->ranges[out->ranges_n++] = range;
+        }
+        out->ranges[out->ranges_n - 1].end = w->pos = range.end;
+        out->ranges[out->ranges_n - 1].upto = w->next = range.upto;
+    }
+    return 0;
+}
+
+static int check_held(struct segment *s)
+{
+    struct segment_damage *d = &s->damage, found = {0};
+    struct damage_walk w;
+    int rc = damage_walk_begin(&w, s);
+    w.from_file = s->flushed;
+    if (!rc)
+        rc = list_ranges(&w, &found);
+    if (!rc && !w.cause && d->unindexed) // the read error has passed
+        rc = segment_rebuild_index(s);
+    free(w.buf);
+    if (rc) {
+        free(found.ranges);
+        return rc;
+    }
+    if (d->untrimmed)
+        (void)damaged(&w, "read error");
+    free(d->ranges);
+    d->ranges = found.ranges;
+    d->ranges_n = found.ranges_n;
+    d->cause = w.cause;
+    d->epochs_only = w.cause && !w.certain;
+    d->lacks_end &= d->ranges_n && d->ranges[d->ranges_n - 1].upto == w.end;
+    d->no_copy &= w.cause != NULL;
+    d->suspect = false;
+    return w.cause != NULL;
+}
+
+int log_check_segment(struct segment *s)
+{
+    struct log *l = log_of(s->log);
+    int64_t base = s->base_offset;
+    uint64_t id = s->file_id;
+    if (gate_is_taken(&l->gate) || !gate_enter(&l->gate))
+        return -ECANCELED;
+    segment_hold(s);
+    int rc = check_held(s);
+    segment_release(s);
+    gate_leave(&l->gate);
+    s = log_segment_at(l, base);
+    return s && s->file_id == id ? rc : 0;
+}
