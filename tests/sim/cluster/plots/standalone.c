@@ -169,8 +169,13 @@ void plot_hole_in_metadata(struct stage *s)
 // A snapshot and the journal let the start pass over the first batch. Only the first append reads it, and rolls the segment.
 void plot_first_metadata_batch_damaged(struct stage *s)
 {
-    static const char *const SETTINGS[] = {"internal.metadata.log.segment.bytes", "1048576",
-                                           "metadata.log.max.record.bytes.between.snapshots", "1", NULL};
+    static const char *const SETTINGS[] = {"internal.metadata.log.segment.bytes",
+                                           "1048576",
+                                           "metadata.log.max.record.bytes.between.snapshots",
+                                           "1",
+                                           "metadata.max.retention.bytes",
+                                           "-1",
+                                           NULL};
     (void)begin(s);
     stage_stop(s, 1);
     s->settings = SETTINGS;
