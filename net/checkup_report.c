@@ -65,6 +65,12 @@ static const struct {
     {METRIC_TLS_REJECTED, KP_FINDING_WARNING, "certificates",
      "listeners whose new key store or trust store was rejected",
      "Correct the files before a restart, which would use them"},
+    {METRIC_SCRUB_FOUND_AUXILIARY, KP_FINDING_WARNING, "damage",
+     "damaged indexes and other auxiliary files that the scrubber found since the start",
+     "No record is affected. Check the drive"},
+    {METRIC_SCRUB_FOUND_METADATA, KP_FINDING_WARNING, "damage",
+     "times that the scrubber found a damaged metadata file",
+     "The next start may be refused: see docs/SCRUBBING.md"},
 };
 
 static void warn_of_slow_follower(struct report rep)
@@ -85,6 +91,27 @@ static void warn_of_slow_follower(struct report rep)
             ms, worst.follower);
 }
 
+static void report_scrubber(struct report rep)
+{
+    struct net *n = rep.r->net;
+    uint64_t pass = report_metric(n, METRIC_SCRUB_PASS_BYTES), age_s = 0;
+    uint64_t done = pass - SL_MIN(report_metric(n, METRIC_SCRUB_REMAINING), pass);
+    bool overdue = report_metric(n, METRIC_SCRUB_OVERDUE);
+    if (!cfg_int(net_config(n), CFG_SLUICE_SCRUB_INTERVAL_MS)) {
+        add(rep, KP_FINDING_OK, "scrubber", "off: sluice.scrub.interval.ms=0");
+        return;
+    }
+    for (uint32_t i = 0; i < n->cfg.metrics_n; i++)
+        age_s = SL_MAX(age_s, metric_get(&n->cfg.metrics[i], METRIC_SCRUB_AGE));
+    add(rep, overdue ? KP_FINDING_WARNING : KP_FINDING_OK, "scrubber",
+        "its pass is at %" PRIu64 " %%; data is unchecked for up to %.1f h; damaged files found: %" PRIu64
+        "%s",
+        pass ? 100 * done / pass : 100, (double)age_s / 3600,
+        report_metric(n, METRIC_SCRUB_FOUND_SEGMENT) + report_metric(n, METRIC_SCRUB_FOUND_AUXILIARY) +
+            report_metric(n, METRIC_SCRUB_FOUND_METADATA),
+        overdue ? ". It is overdue: give the disk more throughput, or raise sluice.scrub.interval.ms" : "");
+}
+
 void report_health(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
 {
     struct report rep = begin(r, out);
@@ -97,6 +124,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
             add(rep, FINDINGS[i].level, FINDINGS[i].check, "%s: %" PRIu64 ". %s", FINDINGS[i].counted, n,
                 FINDINGS[i].remedy);
     }
+    report_scrubber(rep);
 }
 
 // ---- the checklist of docs/PRODUCTION.md ------------------------------------------------------------------------------

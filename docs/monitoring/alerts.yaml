@@ -58,6 +58,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The p99 of synced writes on {{ $labels.instance }} is above 100 ms: check its disk"
+      - alert: SluiceScrubOverdue
+        expr: sluice_scrub_overdue > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not checked all its data within sluice.scrub.interval.ms: its disk may be too busy"
+      - alert: SluiceScrubFoundDamage
+        expr: increase(sluice_scrub_findings_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The scrubber of {{ $labels.instance }} found a damaged {{ $labels.file }} file: its log names it. Check the drive"
       - alert: SluiceSegmentDamaged
         expr: increase(sluice_segments_damaged_total[1h]) > 0 or sluice_segments_unrepaired > 0
         labels: {severity: critical}

@@ -7,6 +7,7 @@
 #include "engine/shard/pins.h"
 #include "engine/shard/fetch_cursor.h"
 #include "engine/shard/sequence_gaps.h"
+#include "engine/shard/scrub.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -602,6 +603,7 @@ void shard_destroy(struct shard *s)
         buf_pool_destroy(s->env.read_pool);
     producer_file_destroy(s->producer_file);
     compactor_destroy(s->compactor);
+    scrub_destroy(s);
     log_env_destroy(&s->env);
     free(s->inflight);
     free(s);

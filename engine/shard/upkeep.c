@@ -3,6 +3,7 @@
 //
 // Retention looks at every log each retention_check_ms. Files of removed segments are unlinked when their delay is over, by
 // one fiber, so that a file system that is slow at it holds up nothing else.
+#include "engine/shard/scrub.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -280,6 +281,7 @@ void upkeep_start_timers(struct shard *s)
     expiry_again(s);
     cleaner_start(s);
     damage_start(s);
+    scrub_start(s);
     if (s->env.tier && !s->stopping)
         tier_env_start(&s->env);
 }
@@ -292,6 +294,7 @@ void upkeep_stop(struct shard *s)
     timer_cancel(s->r, &s->trash);
     cleaner_stop(s);
     damage_stop(s);
+    scrub_stop(s);
     if (s->env.tier)
         tier_env_stop(&s->env);
 }

@@ -30,6 +30,7 @@ struct bounds bounds_draw(const struct run *r, uint32_t reactors)
     b.auto_placement = sl_rand_chance(&g, 1, 2);
     if (b.auto_placement && sl_rand_chance(&g, 1, 2))
         b.shards = (uint32_t)sl_rand_range(&g, 1, reactors);
+    b.scrub_ms = draw(&g, 500, 6);
     return b;
 }
 
@@ -46,9 +47,9 @@ void bounds_say(const struct bounds *b, struct run *r)
 {
     run_say(r,
             "  bounds: ring_slots=%u requests=%lu read_cache=%lu recent=%lu responses=%lu index_cache=%u "
-            "journal_bytes=%u segment_files=%u fetch_sessions=%u auto_placement=%d shards=%u",
+            "journal_bytes=%u segment_files=%u fetch_sessions=%u auto_placement=%d shards=%u scrub_ms=%u",
             b->ring_slots, b->requests, b->read_cache, b->recent, b->responses, b->index_cache,
-            b->journal_bytes, b->segment_files, b->fetch_sessions, b->auto_placement, b->shards);
+            b->journal_bytes, b->segment_files, b->fetch_sessions, b->auto_placement, b->shards, b->scrub_ms);
 }
 
 void bounds_world(const struct bounds *b, struct sim_config *world)
@@ -72,6 +73,7 @@ void bounds_configure(const struct bounds *b, struct config *cfg)
     if (b->auto_placement)
         machine_set(cfg, "sluice.placement", "auto");
     set(cfg, "sluice.shards", b->shards);
+    set(cfg, "sluice.scrub.interval.ms", b->scrub_ms);
     set(cfg, "sluice.index.cache.bytes", b->index_cache);
     set(cfg, "sluice.journal.file.bytes", b->journal_bytes);
     set(cfg, "sluice.open.segments.max", b->segment_files);

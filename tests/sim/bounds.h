@@ -16,6 +16,7 @@ struct bounds {
     uint32_t journal_bytes;                           // of one file
     uint32_t segment_files;                           // descriptors; a shard has at least 8
     uint32_t fetch_sessions;
+    uint32_t scrub_ms;                 // sluice.scrub.interval.ms
     uint32_t recv_buffers, recv_bytes; // of each reactor: their number, and the size of one
     uint32_t socket_bytes;             // that a connection holds in each direction
 };

@@ -90,6 +90,12 @@ static void shard_ready(void *arg, int err)
     l->extended = sim_world_stats(l->r->w)->extending_writes;
 }
 
+static int64_t scrub_interval_ms(void *life, struct reactor *reactor)
+{
+    const struct run *r = ((const struct life *)life)->r;
+    return r->calm ? 0 : CHOICE("scrub-ms", (int64_t)((r->seed + r->life_no) % 3) * 300);
+}
+
 static int make_shards(struct life *l)
 {
     const struct knobs *k = &l->r->k;
@@ -106,6 +112,7 @@ static int make_shards(struct life *l)
                                  .retain_bytes = l->r->seed % 5 * (48 << 10),
                                  .retention_check_ms = l->r->calm ? 0 : k->retention_ms,
                                  .cleaner_backoff_ms = l->r->calm ? 0 : k->cleaner_ms,
+                                 .scrub_interval_ms = scrub_interval_ms,
                                  .compactor = {k->map_bytes, 0.9, 1e9, .budget = &l->cleaner_budget},
                                  .index_bytes = index_knobs_of(l->r->seed, 0).cache_bytes,
                                  .max_watches = 64,

@@ -143,6 +143,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .producer_check_ms = cfg_int(c, CFG_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
         .retention_check_ms = cfg_int(c, CFG_LOG_RETENTION_CHECK_INTERVAL_MS),
         .cleaner_now = cleaner_now,
+        .scrub_interval_ms = broker_scrub_interval_ms,
         .coalesce_ns = (uint32_t)cfg_int(c, CFG_SLUICE_COALESCE_US) * 1000,
         .clustered = cfg_clustered(c),
         .max_watches = SL_MAX(broker_sockets(b), 50000u) * 2, // a connection has one, or two in passing
@@ -309,6 +310,7 @@ static int place_services(struct broker *b)
         fiber_spawn(r, listen_fiber, run, 0);
     }
     stuck_monitors_start(b);
+    metadata_scrubber_start(&b->metadata_scrubber, b, reactor_group_get(b->group, controller));
     fiber_spawn(reactor_group_get(b->group, controller), register_fiber, b, 0);
     return 0;
 }

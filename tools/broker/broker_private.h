@@ -16,6 +16,7 @@
 #include "net/login/failures.h"
 #include "net/net.h"
 #include "tools/broker/broker.h"
+#include "tools/broker/scrub_metadata.h"
 
 // So many logs made or closed together are made durable by one syncfs (engine/log/journal/bulk.h). Fewer are not worth what the
 // neighbours on that file system have to be written for it.
@@ -64,6 +65,7 @@ struct broker {
     int64_t clean_epoch; // in a cluster: the broker epoch of the last stop, if that was clean; else -1
     struct health health;
     struct stuck_monitor monitors[REACTOR_MAX];
+    struct metadata_scrubber metadata_scrubber;
     void (*on_stuck_shutdown)(void);
     struct meta *meta;
     struct tier_host tier;

@@ -36,7 +36,8 @@ declare -A NEEDS=(
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(
-    [kill9]="disks faults" [cluster]="disks network" [chaos]="disks network faults" [containers]="containers" [packages]="packages" [bare]="packages"
+    [kill9]="disks faults" [cluster]="disks network faults" [chaos]="disks network faults"
+    [containers]="containers" [packages]="packages" [bare]="packages"
     [helm]="containers" [arm64]="cross guest containers"
 )
 
@@ -269,6 +270,8 @@ part_cluster() {
     long && args+=(--long)
     programs asan
     counted tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
+    long && args=(--count 200 --seed "${SLUICE_TEST_DATE:-$(date -u +%Y%m%d)}0")
+    counted tests/clients/damages "$BUILD/asan" --deps "$BUILD" "${args[@]}"
 }
 
 # A cluster with all features in use, under faults and operator mistakes that are drawn from a seed.

@@ -15,7 +15,8 @@ static int walk_segment(struct cut *c, struct segment *s, int64_t from, batch_fn
     segment_hold(s);
     int rc = from > s->base_offset ? log_find_batch(s, from, &pos, &b) : 0;
     for (; !rc && pos < s->size; pos += b.size) {
-        rc = c->l->env->stopping ? -ECANCELED : segment_scan_header(&scan, pos, &b);
+        rc = c->l->env->stopping || gate_is_closed(&c->l->gate) ? -ECANCELED
+                                                                : segment_scan_header(&scan, pos, &b);
         if (!rc)
             rc = fn(c, s, pos, &b);
         if (reactor_turn_spent(c->l->env->r))

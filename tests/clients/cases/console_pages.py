@@ -83,7 +83,7 @@ class Tour:
             ("groups", MARKUP, "gro\\u202epu\\u001b[2J", "180", " min"),
             ("brokers", self.broker.bootstrap, "active controller"),
             ("latency", "durable", "Produce\t"),
-            ("storage", str(self.broker.data), "Checkpoints"),
+            ("storage", str(self.broker.data), "Checkpoints", "Scrubber"),
             ("clients", MARKUP, "lost-client\nmetadata only"),
             ("mirrors", "No mirrors"),
             ("access", "Quotas"),

@@ -5,6 +5,29 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: 'sluice_scrub_overdue{instance="a"}'
+        values: "0x10 1x80"
+      - series: 'sluice_scrub_findings_total{instance="a",file="metadata"}'
+        values: "0x10 1x80"
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: SluiceScrubOverdue
+      - eval_time: 80m
+        alertname: SluiceScrubOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a has not checked all its data within sluice.scrub.interval.ms: its disk may be too busy"
+      - eval_time: 5m
+        alertname: SluiceScrubFoundDamage
+      - eval_time: 14m
+        alertname: SluiceScrubFoundDamage
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, file: metadata}
+            exp_annotations:
+              summary: "The scrubber of a found a damaged metadata file: its log names it. Check the drive"
+  - interval: 1m
+    input_series:
       - series: 'kafka_consumergroup_lag_seconds{consumergroup="slow",topic="orders",partition="0"}'
         values: "0+60x30"
       - series: 'kafka_consumergroup_lag_seconds{consumergroup="quick",topic="orders",partition="0"}'

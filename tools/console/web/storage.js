@@ -20,12 +20,15 @@ function engine({ metrics, reactors, node }) {
     const total = (/** @type {string} */ name) => sum(metrics.filter(m => m.name === `sluice_${name}`).map(m => m.value));
     const hits = total('cold_hits_total'), reads = hits + total('cold_joined_total') + total('cold_misses_total');
     const reached = metrics.find(m => m.name === 'sluice_disks_at_limit' && m.value)?.labels;
+    const pass = total('scrub_pass_bytes'), left = total('scrub_remaining_bytes');
     return tiles({
         [`I/O of broker ${node}`]: metrics.find(m => m.name === 'sluice_io_info' && m.value)?.labels.split('"')[1],
         Threads: reactors,
         'Disk limit reached': !reached ? 'none' : reached.includes('throughput')
             ? `throughput, ${byteRate(total('disk_limit_bytes_per_second'))}` : `IOPS, ${count(total('disk_limit_requests_per_second'))}`,
         Checkpoints: count(total('checkpoints_total')),
+        Scrubber: left ? `${Math.floor(100 * (pass - left) / pass)} % of its pass` : 'idle',
+        'Damaged files it found': count(total('scrub_findings_total')),
         'Cache hits of cold reads': reads ? `${count(100 * hits / reads)} %` : '–',
         'Stalls caused by the broker': count(total('reactor_stalls_busy_total')),
         'Stalls caused by the host': count(total('reactor_stalls_total') - total('reactor_stalls_busy_total')),

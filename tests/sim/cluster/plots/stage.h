@@ -123,6 +123,9 @@ void plot_old_image(struct stage *s);
 void plot_young_topic(struct stage *s);
 void plot_lost_metadata(struct stage *s);
 void plot_late_registration(struct stage *s);
+// scrub.c
+void plot_idle_damage(struct stage *s);
+void plot_scrub_across_restarts(struct stage *s);
 // disks.c
 void plot_returning_disk(struct stage *s);
 void plot_only_replica_away(struct stage *s);
