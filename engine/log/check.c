@@ -24,7 +24,8 @@ bool batch_is_within(const struct batch_info *b, int64_t next, int64_t end)
 bool batch_epoch_matches(const struct segment *s, const struct batch_info *b)
 {
     const struct log *l = log_of(s->log);
-    if (b->magic < BATCH_MAGIC_V2 || l->epochs_differ)
+    // Older formats have no epoch, and neither have the batches that are converted from them.
+    if (b->leader_epoch == BATCH_NO_LEADER_EPOCH || l->epochs_differ)
         return true;
     int32_t epoch = epoch_cache_for_offset(&l->epochs, batch_info_last_offset(b));
     return epoch < 0 || epoch == b->leader_epoch;

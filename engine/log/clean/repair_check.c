@@ -124,7 +124,8 @@ static int correct_epoch(struct damage_walk *w, uint8_t **p, struct batch_info *
     int rc = header_at(w, w->pos + b->size, &behind);
     if (rc && rc != -EBADMSG)
         return rc;
-    if (b->leader_epoch >= w->epoch && b->leader_epoch <= (rc ? w->l->leader_epoch : behind.leader_epoch))
+    int32_t highest = rc || behind.leader_epoch < 0 ? w->l->leader_epoch : behind.leader_epoch;
+    if (b->leader_epoch >= w->epoch && b->leader_epoch <= highest)
         return -EBADMSG;
     w->certain = true;
     rc = load(w, w->pos, b->size, p);

@@ -27,7 +27,7 @@ static int fetch(struct repair_source *from, int64_t offset, int32_t last_epoch,
     if (source_is == SAME_DAMAGE && i == flip.batch)
         response[flip.byte] ^= flip.mask;
     if (source_is == OTHER_EPOCH)
-        batch_set_leader_epoch(response, batch_leader_epoch(response) - 1);
+        batch_set_leader_epoch(response, batch_leader_epoch(response) + 1);
     fetched++;
     *p = response;
     *n = batch_bytes;
