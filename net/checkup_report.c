@@ -62,6 +62,8 @@ static const struct {
      "records up"},
     {METRIC_SEGMENTS_DAMAGED, KP_FINDING_WARNING, "damage", "damaged segments found since the start",
      "The broker's log names them. Check the drive"},
+    {METRIC_LOGS_INCOMPLETE, KP_FINDING_WARNING, "missing records",
+     "partitions that lacked records at the start", "Search the broker's log for `records are missing`"},
     {METRIC_TLS_REJECTED, KP_FINDING_WARNING, "certificates",
      "listeners whose new key store or trust store was rejected",
      "Correct the files before a restart, which would use them"},

@@ -381,6 +381,9 @@ int log_aborted_load(struct log *l, const struct aborted_files *files)
         x->known.n = 0;
     else if (!rc)
         rc = compare_sums(l);
+    // A cluster node does not lose a directory for what the batches can replace.
+    if (rc == -EIO && l->cfg.provisional)
+        rc = -EBADMSG;
     if (rc == -EBADMSG)
         aborted_list_free(x);
     x->lost = files->lost || rc == -EBADMSG;

@@ -530,38 +530,13 @@ static int commit_part(struct part *p)
     return rc ? rc : fio_sync_dir(p->path);
 }
 
-static int put_text(struct recall *r, const struct dir *d, const char *name, struct sbuf *text)
+static int put_starts(struct recall *r, struct dir *d)
 {
     char path[PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/%s", store_dir(d->store), name);
-    int rc = text->failed ? -ENOMEM : fio_write_file(path, text->data, text->len);
-    sbuf_free(text);
-    return file_failed(r, rc, path);
-}
-
-static int by_name(const void *a, const void *b)
-{
-    const struct offset_checkpoint *x = a, *y = b;
-    int order = strcmp(x->topic, y->topic);
-    return order ? order : x->partition < y->partition ? -1 : x->partition > y->partition;
-}
-
-static int put_starts(struct recall *r, const struct dir *d)
-{
-    struct sbuf lines = {0}, text = {0};
-    uint32_t n = d->parts_n;
     for (const struct part *p = d->parts; p < d->parts + d->parts_n; p++)
-        (void)offset_checkpoint_print(&lines, p->name.topic, p->name.partition, p->name.offset);
-    for (const struct offset_checkpoint *c = d->starts.v; c < d->starts.v + d->starts.n; c++)
-        if (!bsearch(c, d->parts, d->parts_n, sizeof(*d->parts), by_name)) {
-            (void)offset_checkpoint_print(&lines, c->topic, c->partition, c->offset);
-            n++;
-        }
-    (void)offset_checkpoint_print_begin(&text, n);
-    (void)sbuf_append(&text, lines.data, lines.len);
-    text.failed |= lines.failed;
-    sbuf_free(&lines);
-    return put_text(r, d, LOG_STARTS_FILE, &text);
+        points_set(&d->starts, p->name.topic, p->name.partition, p->name.offset);
+    snprintf(path, sizeof(path), "%s/" LOG_STARTS_FILE, store_dir(d->store));
+    return file_failed(r, points_write(&d->starts, store_dir(d->store), LOG_STARTS_FILE), path);
 }
 
 static int put_plain_format(struct recall *r, const char *dir)
@@ -601,8 +576,6 @@ static int commit_dir(struct recall *r, struct dir *d)
 {
     struct tier_recall *t = r->t;
     int rc = 0;
-    if (d->parts_n)
-        qsort(d->parts, d->parts_n, sizeof(*d->parts), by_name);
     for (struct part *p = d->parts; p < d->parts + d->parts_n && !rc; p++)
         rc = p->pieces_n ? file_failed(r, commit_part(p), p->path) : 0;
     if (!rc && d->parts_n)

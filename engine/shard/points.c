@@ -1,16 +1,15 @@
 // The end of a clean stop, with the offset checkpoint files that upstream reads after it.
 #include "engine/shard/shard.h"
 
-#include <stdio.h>
-
 #include "engine/log/recover/points.h"
 
 enum which { ENDS, HIGH_WATERMARKS, LOG_STARTS, FIRST_DIRTY };
+static const char *const FILES[] = {RECOVERY_POINTS_FILE, HIGH_WATERMARKS_FILE, LOG_STARTS_FILE,
+                                    FIRST_DIRTY_FILE};
 struct gather {
     enum which which;
     const struct sl_uuid *skip;
-    uint32_t n;
-    struct sbuf lines;
+    struct points rows;
 };
 
 static int gather_log(void *arg, struct log *l)
@@ -24,41 +23,8 @@ static int gather_log(void *arg, struct log *l)
     int64_t offset = offsets[g->which];
     if ((g->which == LOG_STARTS || g->which == FIRST_DIRTY) && offset == 0)
         return 0;
-    g->n++;
-    return offset_checkpoint_print(&g->lines, log_topic(l), log_partition(l), offset);
-}
-
-static int write_file(struct shard *const *shards, uint32_t n, const struct sl_uuid *skip, const char *dir,
-                      const char *name, enum which which)
-{
-    char path[1300];
-    struct sbuf text;
-    struct gather g = {.which = which, .skip = skip};
-    int rc = 0;
-    sbuf_init(&text);
-    sbuf_init(&g.lines);
-    for (uint32_t i = 0; i < n && !rc; i++)
-        rc = shard_each_log(shards[i], gather_log, &g);
-    if (!rc)
-        rc = offset_checkpoint_print_begin(&text, g.n);
-    if (!rc)
-        rc = sbuf_append(&text, g.lines.data, g.lines.len);
-    snprintf(path, sizeof(path), "%s/%s", dir, name);
-    if (!rc)
-        rc = fio_write_file(path, text.data, text.len);
-    sbuf_free(&text);
-    sbuf_free(&g.lines);
-    return rc;
-}
-
-static int write_points(struct shard *const *shards, uint32_t n, const struct sl_uuid *skip, const char *dir)
-{
-    int rc = write_file(shards, n, skip, dir, RECOVERY_POINTS_FILE, ENDS);
-    if (!rc)
-        rc = write_file(shards, n, skip, dir, HIGH_WATERMARKS_FILE, HIGH_WATERMARKS);
-    if (!rc)
-        rc = write_file(shards, n, skip, dir, LOG_STARTS_FILE, LOG_STARTS);
-    return rc ? rc : write_file(shards, n, skip, dir, FIRST_DIRTY_FILE, FIRST_DIRTY);
+    points_set(&g->rows, log_topic(l), log_partition(l), offset);
+    return 0;
 }
 
 int shards_end_life(struct store *store, struct shard *const *shards, uint32_t n, const struct sl_uuid *skip,
@@ -67,7 +33,11 @@ int shards_end_life(struct store *store, struct shard *const *shards, uint32_t n
     int rc = 0;
     for (uint32_t i = 0; i < n && !rc; i++)
         rc = shard_stop_error(shards[i]);
-    if (!rc)
-        rc = write_points(shards, n, skip, store_dir(store));
+    for (enum which which = ENDS; which <= FIRST_DIRTY && !rc; which++) {
+        struct gather g = {.which = which, .skip = skip};
+        for (uint32_t i = 0; i < n; i++)
+            (void)shard_each_log(shards[i], gather_log, &g);
+        rc = points_write(&g.rows, store_dir(store), FILES[which]);
+    }
     return rc ? rc : store_end_clean(store, broker_epoch);
 }

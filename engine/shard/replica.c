@@ -1,5 +1,6 @@
 // This file changes a replica's role, and ends what belonged to the old one. See replica.h.
 #include "engine/shard/sequence_gaps.h"
+#include "engine/log/recover/judge.h"
 #include "engine/shard/shard_private.h"
 
 #include <stdlib.h>
@@ -116,6 +117,15 @@ static void log_role(const struct part *p, enum replica_role was, enum replica_r
         (long long)e.high_watermark);
 }
 
+// With its first role the log has its topic's settings, and what recovery has found goes to the repair.
+static void report_findings(struct part *p)
+{
+    struct log_damage at;
+    for (uint32_t i = 0; !p->replica->had_role && log_next_finding(p->log, &i, &at);)
+        damage_report(p, &at);
+    p->replica->had_role = true;
+}
+
 static void end_role(struct part *p)
 {
     struct replica *x = p->replica;
@@ -165,6 +175,7 @@ void replica_follow(struct part *p, int32_t leader_epoch)
     x->epoch = leader_epoch;
     x->follow.leader_start = 0;
     log_follow(p->log, leader_epoch);
+    report_findings(p);
     log_get_ends(p->log, &e);
     if (SL_CANARY(CUT_TO_HW) && !follower_busy(p) && e.high_watermark < e.appended_end)
         follower_out_of_range(p, 0, e.high_watermark);
@@ -191,6 +202,7 @@ void replica_lead(struct part *p, const struct replica_lead *lead)
     x->epoch = lead->leader_epoch;
     tier_lead(p->log, true);
     leader_update(p, lead, begins);
+    report_findings(p);
     if (begins)
         watch_fire_part(p);
 }

@@ -56,6 +56,7 @@ struct replica {
     struct part *part;
     void *user;
     enum replica_role role;
+    bool had_role;
     int32_t epoch; // in which it leads or follows
     struct leading lead;
     struct list_node proposing; // on the row's `proposals`, while it has one

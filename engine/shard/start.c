@@ -71,6 +71,7 @@ int start_recover(struct start *st, const struct start_log *x, struct log **out,
                                   .sl = store_find_log(st->store, x->topic_id, x->partition),
                                   .recovery_point =
                                       start_points_recovery(&st->points, x->topic, x->partition),
+                                  .repairable = store_kind(st->store) == STORE_CLEAN ? x->repairable : NULL,
                                   .bulk = st->bulk.on && !x->linked,
                                   .linked = x->linked,
                                   .keeps_mark = x->keeps_mark,
@@ -80,7 +81,7 @@ int start_recover(struct start *st, const struct start_log *x, struct log **out,
     if (!rc)
         rc = log_recover_begin(&x->shard->env, dir, x->topic, x->topic_id, x->partition, &left, x->config,
                                &w.recovery, err, cap);
-    if (rc == -ESTALE && !x->keeps_stray) {
+    if (rc == -ESTALE) {
         rc = start_set_aside(dir, x->topic, x->partition);
         return rc ? rc : -ENOENT;
     }

@@ -11,6 +11,7 @@
 #define SLUICE_ENGINE_SHARD_START_H
 
 #include "engine/log/journal/bulk.h"
+#include "engine/log/recover/judge.h"
 #include "engine/log/recover/points.h"
 #include "engine/shard/shard.h"
 
@@ -38,10 +39,10 @@ struct start_log {
     const struct sl_uuid *topic_id;
     int32_t partition;
     const struct log_config *config;
-    bool linked;      // its directory is a symbolic link
-    bool keeps_mark;  // as in log_left
-    bool keeps_stray; // start_recover returns -ESTALE instead of setting the directory aside
-    void *tag;        // the caller's, for start_resume
+    const struct log_expected *repairable; // as in log_left
+    bool linked;                           // its directory is a symbolic link
+    bool keeps_mark;                       // as in log_left
+    void *tag;                             // the caller's, for start_resume
 };
 
 // `logs`: how many are expected. From `bulk_logs` on (0: never) they are made durable together, by start_end.

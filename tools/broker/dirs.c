@@ -123,6 +123,11 @@ static void open_fiber(void *arg)
                                       .memory = memory_plan_of(o->b->cfg).recovery / o->b->dirs_n,
                                       .first = &meta_topic_uuid};
     o->rc = start_open(o->d->path, &how, &o->d->store, o->err, sizeof(o->err));
+    if (o->d->store && (o->rc == -EUCLEAN || o->rc == -EIO) && cfg_clustered(o->b->cfg))
+        sl_log(SL_ERROR, "broker",
+               "a journal cannot be read: to rebuild its replicas from the others, run `mv %s/" JOURNAL_DIR
+               " /var/tmp/` and start again",
+               o->d->path);
     fiber_wait_done(o->wait);
 }
 
@@ -225,7 +230,7 @@ static int check_contents(struct broker *b, uint32_t dir, bool has_metadata)
                : 0;
 }
 
-// A cluster has other replicas to prefer (log_scan.c). A standalone broker would serve logs that lack acknowledged records.
+// A cluster has other replicas to prefer (recover_node.c). A standalone broker would serve logs that lack acknowledged records.
 static int check_journal(struct broker *b, const struct bdir *d)
 {
     if (cfg_clustered(b->cfg) || !store_lost_journal(d->store) || SL_CANARY(JOURNAL_NOT_MISSED))

@@ -2,13 +2,11 @@
 #include "tools/broker/generations.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/recover/judge.h"
 #include "engine/log/recover/points.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
-
-enum { PATH_BYTES = 1100, ABSENT_MAX = 256 }; // so many directories are remembered while they are away
 
 // The generations of one directory; -1: not known.
 struct generation {
@@ -37,7 +35,8 @@ static struct generation generation_of(const struct bdir *d, const struct points
 
 static int report(struct broker *b, const struct bdir *older, const struct bdir *newer)
 {
-    if (!cfg_clustered(b->cfg))
+    if (log_verdict_of(LOG_OLDER_COPY, cfg_clustered(b->cfg) ? LOG_REPLICA : LOG_STANDALONE, false) ==
+        LOG_REFUSE)
         return boot_fail(
             b, -EUCLEAN,
             "%s is an older copy than %s, and may lack acknowledged records: mount the current disk, or "
@@ -76,52 +75,10 @@ int generations_check(struct broker *b)
     return rc;
 }
 
-// The rows of a file.
-struct rows {
-    struct sbuf text;
-    uint32_t n;
-    int rc;
-};
-
-static void add_row(struct rows *rows, const char *id, int64_t generation)
-{
-    rows->rc = rows->rc ? rows->rc : offset_checkpoint_print(&rows->text, id, 0, generation);
-    rows->n++;
-}
-
-// Frees the rows.
-static int write_rows(const struct bdir *d, struct rows *rows)
-{
-    char path[PATH_BYTES];
-    struct sbuf file;
-    sbuf_init(&file);
-    snprintf(path, sizeof(path), "%s/" GENERATIONS_FILE, d->path);
-    int rc = rows->rc ? rows->rc : offset_checkpoint_print_begin(&file, rows->n);
-    rc = rc ? rc : sbuf_puts(&file, sbuf_cstr(&rows->text));
-    rc = rc ? rc : fio_write_file(path, file.data, file.len);
-    sbuf_free(&file);
-    sbuf_free(&rows->text);
-    return rc;
-}
-
-static int raise_one(const struct bdir *d, const struct points *expected, struct rows *all)
-{
-    struct generation g = generation_of(d, expected);
-    int64_t next = SL_MAX(SL_MIN(g.expected, INT64_MAX - 1) + 1, g.stored);
-    struct rows own = {.n = 0};
-    sbuf_init(&own.text);
-    add_row(&own, g.id, next);
-    int rc = write_rows(d, &own);
-    if (!rc)
-        add_row(all, g.id, next);
-    return rc;
-}
-
 void generations_raise(struct broker *b, int errors[SHARD_DIRS_MAX])
 {
     const struct bdir *metadata = &b->dirs[b->meta_dir];
     struct points expected;
-    struct rows all = {.n = 0};
     memset(errors, 0, SHARD_DIRS_MAX * sizeof(*errors));
     if (b->dirs_n == 1 || metadata->offline)
         return;
@@ -131,13 +88,17 @@ void generations_raise(struct broker *b, int errors[SHARD_DIRS_MAX])
     rc = rc ? rc : points_load(&expected, metadata->path, GENERATIONS_FILE);
     if (rc && rc != -EBADMSG)
         return;
-    sbuf_init(&all.text);
-    for (uint32_t i = 0; i < b->dirs_n; i++)
-        if (takes_part(b, i) && raise_one(&b->dirs[i], &expected, &all) == -EIO)
-            errors[i] = -EIO;
-    for (uint32_t i = 0; i < expected.n && all.n < ABSENT_MAX; i++)
-        if (!strstr(sbuf_cstr(&all.text), expected.v[i].topic))
-            add_row(&all, expected.v[i].topic, expected.v[i].offset);
-    points_free(&expected);
-    errors[b->meta_dir] = write_rows(metadata, &all) == -EIO ? -EIO : 0;
+    for (uint32_t i = 0; i < b->dirs_n; i++) {
+        if (!takes_part(b, i))
+            continue;
+        struct generation g = generation_of(&b->dirs[i], &expected);
+        struct points own = {0};
+        int64_t next = SL_MAX(SL_MIN(g.expected, INT64_MAX - 1) + 1, g.stored);
+        points_set(&own, g.id, 0, next);
+        rc = points_write(&own, b->dirs[i].path, GENERATIONS_FILE);
+        errors[i] = rc == -EIO ? rc : 0;
+        if (!rc)
+            points_set(&expected, g.id, 0, next);
+    }
+    errors[b->meta_dir] = points_write(&expected, metadata->path, GENERATIONS_FILE) == -EIO ? -EIO : 0;
 }

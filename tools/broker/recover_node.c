@@ -1,6 +1,8 @@
 // A cluster node recovers every log that is on its disks, because its image is still empty.
 #include "tools/broker/recover_private.h"
 
+#include "engine/base/canary.h"
+#include "engine/base/must.h"
 #include "engine/log/move.h"
 #include "engine/meta/node/node.h"
 
@@ -8,6 +10,108 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+// ---- listing --------------------------------------------------------------------------------------------------------------
+// Each copy has a job, which owns its topic: a name and an id.
+static int on_dirent(void *arg, const struct io_dirent *e)
+{
+    struct recovery *run = arg;
+    size_t len;
+    int32_t partition = recover_parse_name(e, &len);
+    if (partition < 0)
+        return 0;
+    struct meta_topic *t = must_calloc(1, sizeof(*t) + len + 1);
+    *t = (struct meta_topic){.name = memcpy(t + 1, e->name, len), .name_len = (uint16_t)len};
+    MUST_ROOM(run->jobs, run->n, run->cap);
+    run->jobs[run->n++] = (struct job){.topic = t, .partition = partition, .due = true, .linked = e->is_link};
+    return 0;
+}
+
+static int on_other_file(void *arg, const struct io_dirent *e)
+{
+    *(bool *)arg |= strncmp(e->name, "partition.metadata", strlen("partition.metadata")) != 0;
+    return 0;
+}
+
+// A crash cut its creation short. The replica may be created in another directory now, and Kafka refuses to start with both.
+// After a failure the next start tries again.
+static void remove_unfinished(const struct recovery *run, const struct job *j, int dir)
+{
+    char path[JOB_PATH_BYTES];
+    bool has_more = false;
+    if (fio_listdir(job_path(run, j, dir, "", path), on_other_file, &has_more) || has_more)
+        return;
+    (void)fio_unlink(job_path(run, j, dir, "/partition.metadata", path), false);
+    (void)fio_unlink(job_path(run, j, dir, "/partition.metadata.tmp", path), false);
+    (void)fio_unlink(job_path(run, j, dir, "", path), true);
+}
+
+// The last clean shutdown has noted the topic id. It replaces an unreadable one, and a different one may be damage.
+static int identify(struct recovery *run, const struct job *j, int dir)
+{
+    const struct bdir *d = &run->b->dirs[dir];
+    struct sl_uuid *id = (struct sl_uuid *)&j->topic->id;
+    char path[JOB_PATH_BYTES];
+    struct sbuf text = {0};
+    int rc = log_read_id(job_path(run, j, dir, "", path), id);
+    int64_t end = points_find(&run->ends[dir], j->topic->name, j->partition);
+    if (!rc && sl_uuid_is_zero(id) && !j->linked && !SL_CANARY(UNFINISHED_DIR_STAYS))
+        remove_unfinished(run, j, dir);
+    if (end < 0 || log_sizes_get(&run->sizes, id, j->partition, ROW_END) >= 0)
+        return rc;
+    struct sl_uuid noted = log_sizes_id_of(&run->sizes, j->topic->name, j->partition, d);
+    if (!rc && !sl_uuid_is_zero(&noted) && end)
+        doubts_add(&run->noted, &(struct doubt){DOUBT_SHORT, d->id, noted, NULL, j->partition});
+    if (rc != -EIO || log_sizes_get(&run->sizes, &noted, j->partition, ROW_END) != end)
+        return rc;
+    *id = noted;
+    sl_log(SL_WARN, "broker", "partition.metadata is unreadable, and is written again dir=%s", path);
+    rc = partition_metadata_print(&text, id);
+    rc = rc ? rc : fio_write_file(job_path(run, j, dir, "/partition.metadata", path), text.data, text.len);
+    sbuf_free(&text);
+    return rc;
+}
+
+static int list_dir(struct recovery *run, uint32_t dir)
+{
+    int rc = fio_listdir(run->b->dirs[dir].path, on_dirent, run);
+    for (; run->here < run->n; run->here++) {
+        struct job *j = &run->jobs[run->here];
+        j->found = 1u << dir;
+        j->linked <<= dir;
+        rc = rc ? rc : identify(run, j, (int)dir);
+    }
+    return rc ? dir_give_up(run->b, dir, rc, strerror(-rc)) : 0;
+}
+
+static int by_id(const void *a, const void *b)
+{
+    const struct job *x = a, *y = b;
+    int order = sl_uuid_cmp(&x->topic->id, &y->topic->id);
+    if (!order && sl_uuid_is_zero(&x->topic->id))
+        order = strcmp(x->topic->name, y->topic->name);
+    return order ? order : x->partition - y->partition;
+}
+
+static int find_twins(struct recovery *run)
+{
+    char one[JOB_PATH_BYTES], other[JOB_PATH_BYTES];
+    qsort(run->jobs, run->n, sizeof(*run->jobs), by_id);
+    for (struct job *x = run->jobs; x < run->jobs + run->n; x++) {
+        for (struct job *y = x + 1; y < run->jobs + run->n && !by_id(x, y); y++) {
+            if (strcmp(x->topic->name, y->topic->name) != 0) // no broker makes a copy under another name
+                return boot_fail(run->b, -EUCLEAN,
+                                 "%s and %s are the same partition: delete the one that is out of date",
+                                 job_path(run, x, __builtin_ctz(x->found), "", one),
+                                 job_path(run, y, __builtin_ctz(y->found), "", other));
+            x->twins |= y->found;
+            y->twins |= x->found;
+        }
+        x->origins = ~x->twins;
+    }
+    return 0;
+}
+
+// ---- recovering -----------------------------------------------------------------------------------------------------------
 // A cluster node has no metadata yet. A marked copy that its own journal has deleted is the one that a move has left: recovery would
 // make an empty log of it. Of two copies, each keeps its mark, so that the one that loses is deleted and not set aside.
 static int judge_marked(struct broker *b, struct job *j)
@@ -19,7 +123,7 @@ static int judge_marked(struct broker *b, struct job *j)
         return 0;
     const struct store_log *sl = store_find_log(d->store, &j->topic->id, j->partition);
     bool left = sl && sl->deleted;
-    if (!left && j->of->copies == j->of->dirs)
+    if (!left && !j->twins)
         return 0;
     int rc = log_is_marked(d->path, j->topic->name, j->partition);
     j->marked = rc > 0 && !left;
@@ -40,7 +144,7 @@ static int recover_one(struct recovery *run, struct job *j)
     int rc = judge_marked(b, j);
     bool exists = j->found && dir_up(&b->dirs[dir]);
     if (!rc && exists)
-        rc = recover_check_journals(b, j, dir, -1);
+        rc = recover_check_journals(run, j, dir, -1);
     if (rc)
         return rc;
     node_log_config(b->meta, &lc);
@@ -50,36 +154,107 @@ static int recover_one(struct recovery *run, struct job *j)
     return rc == -ENOENT ? 0 : rc;
 }
 
-static int recover_found(struct recovery *run, struct found *found)
+// Of a partition that has several copies, the metadata hears of the longest last.
+static void name_longest(struct recovery *run)
+{
+    const struct job *best = NULL;
+    for (const struct job *j = run->jobs; j < run->jobs + run->n; j++) {
+        if (!j->twins || !j->log ||
+            (best && !by_id(best, j) && log_outline(j->log).end <= log_outline(best->log).end))
+            continue;
+        best = j;
+        meta_found(run->b->meta, j->topic, j->partition, (uint32_t)__builtin_ctz(j->found));
+    }
+}
+
+// ---- logs that may be short -----------------------------------------------------------------------------------------------
+struct in_dir {
+    struct recovery *run;
+    uint32_t dir;
+};
+
+static void note_flagged(void *arg, const struct store_log_id *id)
+{
+    const struct in_dir *x = arg;
+    doubts_add(&x->run->noted, &(struct doubt){DOUBT_UNSYNCED, x->run->b->dirs[x->dir].id, id->topic_id, NULL,
+                                               id->partition});
+}
+
+// Recovery removes the evidence for these.
+static void note_dir(struct in_dir *x)
+{
+    struct recovery *run = x->run;
+    const struct bdir *d = &run->b->dirs[x->dir];
+    bool removed = store_lost_journal(d->store) && !SL_CANARY(LOST_JOURNAL_TRUSTED);
+    if (removed)
+        sl_log(SL_WARN, "broker", "the journal was removed after an unclean shutdown dir=%s", d->path);
+    if (removed || d->went_back || run->ends_unread >> x->dir & 1 ||
+        cfg_bool(run->b->cfg, CFG_SLUICE_UNREADABLE_IS_TORN))
+        doubts_add(&run->noted, &(struct doubt){.kind = DOUBT_SHORT, .dir = d->id});
+    int rc = store_read_caching(d->store, note_flagged, x);
+    if (!rc)
+        return;
+    sl_log(SL_WARN, "broker",
+           "the caching flags cannot be read, so every log counts as flagged dir=%s error=%s", d->path,
+           strerror(-rc));
+    doubts_add(&run->noted, &(struct doubt){.kind = DOUBT_UNSYNCED, .dir = d->id});
+}
+
+// The topic is known by its name or by its id.
+static void judge_absent(const struct in_dir *x, struct meta_topic topic, int32_t partition)
+{
+    char id[SL_UUID_TEXT_LEN + 1];
+    sl_uuid_to_text(&topic.id, id);
+    topic.name = topic.name ? topic.name : id;
+    const struct job j = {.topic = &topic, .partition = partition};
+    struct log_expected e = judge_expected(x->run, &j, (int)x->dir);
+    if (judge_files(x->run, &j, LOG_REPLICA, &e, -1, false) == LOG_REPORT_LOST)
+        judge_note(x->run, &j, DOUBT_SHORT, &x->run->b->dirs[x->dir].id);
+}
+
+static void judge_unused(void *in_dir, const struct store_log *l)
+{
+    judge_absent(in_dir, (struct meta_topic){.id = l->topic_id}, l->partition);
+}
+
+static void note_absent(struct in_dir *x)
+{
+    struct recovery *run = x->run;
+    struct points *ends = &run->ends[x->dir];
+    (void)store_logs_unused(run->b->dirs[x->dir].store, judge_unused, x);
+    for (uint32_t i = 0; i < run->n && ends->n; i++)
+        if (run->jobs[i].log)
+            points_set(ends, run->jobs[i].topic->name, run->jobs[i].partition, -1);
+    for (const struct point_row *row = ends->rows; row; row = row->hh.next)
+        if (row->offset > 0)
+            judge_absent(x, (struct meta_topic){.name = row->topic}, row->partition);
+}
+
+static int note_each_dir(struct recovery *run, void (*note)(struct in_dir *x))
 {
     struct broker *b = run->b;
-    run->jobs = calloc(found->n + 1, sizeof(*run->jobs));
-    if (!run->jobs)
-        return boot_fail(b, -ENOMEM, "out of memory for recovery");
-    for (; run->n < found->n; run->n++, run->here++) {
-        struct found_log *l = &found->v[run->n];
-        run->jobs[run->n] = (struct job){.topic = &l->topic,
-                                         .partition = l->partition,
-                                         .here = true,
-                                         .found = l->dirs,
-                                         .linked = l->linked,
-                                         .of = l};
-    }
-    run->recover = recover_one;
-    int rc = recover_all(run);
-    if (rc)
-        return rc;
-    scan_name_longest(b, found);
-    rc = scan_note_short(b, found);
-    return rc ? rc : node_recovered(b->meta, b->clean_epoch, b->text, sizeof(b->text));
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        if (b->dirs[i].data && dir_up(&b->dirs[i]))
+            note(&(struct in_dir){run, i});
+    int rc = node_note_doubts(b->meta, &run->noted, b->text, sizeof(b->text));
+    doubts_free(&run->noted);
+    return rc;
 }
 
 int recover_node(struct recovery *run)
 {
-    struct found found = {0};
-    int rc = scan_note_short_dirs(run->b);
-    rc = rc ? rc : scan_list(run->b, &found);
-    rc = rc ? rc : recover_found(run, &found);
-    scan_free(&found);
-    return rc;
+    struct broker *b = run->b;
+    run->recover = recover_one;
+    MUST_ROOM(run->jobs, run->n, run->cap);
+    int rc = note_each_dir(run, note_dir);
+    for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
+        rc = b->dirs[i].data && dir_up(&b->dirs[i]) ? list_dir(run, i) : 0;
+    rc = rc ? rc : find_twins(run);
+    rc = rc ? rc : recover_all(run);
+    if (!rc)
+        name_longest(run);
+    rc = rc ? rc : note_each_dir(run, note_absent);
+    for (uint32_t i = 0; i < run->n; i++)
+        free((void *)run->jobs[i].topic);
+    return rc ? rc : node_recovered(b->meta, b->clean_epoch, b->text, sizeof(b->text));
 }

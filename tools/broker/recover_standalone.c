@@ -4,8 +4,6 @@
 
 #include "engine/base/canary.h"
 #include "engine/log/move.h"
-#include "engine/shard/start.h"
-#include "tools/broker/displaced.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -23,9 +21,9 @@ static int on_dirent(void *arg, const struct io_dirent *e)
     struct survey *s = arg;
     const struct meta_image *img = meta_boot_image(s->run->b->meta);
     size_t len;
-    int32_t n = scan_parse_name(e, &len);
+    int32_t n = recover_parse_name(e, &len);
     const struct meta_topic *t = n < 0 ? NULL : meta_find_topic(img, e->name, len);
-    s->has_partitions |= n >= 0 && strcmp(e->name, META_TOPIC_NAME "-0") != 0;
+    s->has_partitions |= n >= 0;
     if (!t || (uint32_t)n >= t->partitions_n)
         return 0;
     // they are sorted by name
@@ -64,29 +62,42 @@ static int survey_dirs(struct recovery *run, const uint32_t *first)
     return rc;
 }
 
-static bool is_its_own(struct broker *b, uint32_t dir, const struct job *j)
-{
-    struct sl_uuid id;
-    return !scan_read_id(&b->dirs[dir], j->topic->name, j->partition, &id) && sl_uuid_eq(&id, &j->topic->id);
-}
-
 // A copy that cannot be read is not one of another topic: it may be the only one that is whole.
-static int give_up_unreadable(struct broker *b, const struct job *j)
+static int identify(struct recovery *run, struct job *j)
 {
+    char path[JOB_PATH_BYTES], why[JOB_PATH_BYTES + 100];
     int rc = 0;
-    for (uint32_t i = 0; i < b->dirs_n && j->found & (j->found - 1) && !rc; i++) {
+    for (uint32_t i = 0; i < run->b->dirs_n && !rc; i++) {
         struct sl_uuid id;
-        if (!(j->found >> i & 1) || !dir_up(&b->dirs[i]))
+        if (!(j->found >> i & 1) || !dir_up(&run->b->dirs[i]))
             continue;
-        int e = scan_read_id(&b->dirs[i], j->topic->name, j->partition, &id);
-        if (!e || e == -ENOENT || e == -EBADMSG)
-            continue;
-        char why[MOVE_PATH_MAX];
-        snprintf(why, sizeof(why), "%s-%d/partition.metadata: %s", j->topic->name, j->partition,
-                 strerror(-e));
-        rc = dir_give_up(b, i, e, why);
+        rc = log_read_id(job_path(run, j, (int)i, "", path), &id);
+        j->own |= (uint32_t)sl_uuid_eq(&id, &j->topic->id) << i;
+        j->unnamed |= (uint32_t)sl_uuid_is_zero(&id) << i;
+        snprintf(why, sizeof(why), "%s/partition.metadata: %s", path, strerror(-rc));
+        rc = rc ? dir_give_up(run->b, i, rc, why) : 0;
     }
     return rc;
+}
+
+// A log's partition.metadata is durable before its first record (S3). So records without a readable one are damaged, and no stray:
+// an empty log in their place would give their offsets out again. After a crash the journal may have them all.
+static int refuse_unnamed(struct recovery *run, const struct job *j, int dir)
+{
+    char path[JOB_PATH_BYTES], id[SL_UUID_TEXT_LEN + 1];
+    if (dir < 0 || !(j->unnamed >> dir & 1) || SL_CANARY(UNNAMED_IS_STRAY))
+        return 0;
+    struct log_found f = log_measure_files(job_path(run, j, dir, "", path), true);
+    bool in_journal =
+        f.exists && judge_expected(run, j, dir).by_journal && !SL_CANARY(UNNAMED_JOURNAL_IGNORED);
+    if (!in_journal && !f.bytes && (!f.end || SL_CANARY(UNNAMED_EXPIRED_IS_NEW)))
+        return 0;
+    sl_uuid_to_text(&j->topic->id, id);
+    return boot_fail(
+        run->b, -EUCLEAN,
+        "%s/partition.metadata is missing or damaged: if the directory is that partition's, write "
+        "the lines `version: 0` and `topic_id: %s` there; otherwise move the directory away",
+        path, id);
 }
 
 // The directory that a standalone broker's metadata has for it; -1: none that was opened.
@@ -105,7 +116,7 @@ static int drop_marked(struct broker *b, struct job *j)
     char path[MOVE_PATH_MAX];
     int assigned = assigned_dir(b, j), rc = 0;
     uint32_t others = assigned < 0 ? j->found : j->found & ~(1u << assigned);
-    if (!others || (assigned >= 0 && (others == j->found || !is_its_own(b, (uint32_t)assigned, j))))
+    if (!others || (assigned >= 0 && !(j->own >> assigned & 1)))
         return 0;
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++) {
         const struct bdir *d = &b->dirs[i];
@@ -140,11 +151,10 @@ static int locate(struct recovery *run, struct job *j, int *dir)
 {
     struct broker *b = run->b;
     bool several = (j->found & (j->found - 1)) != 0;
-    int assigned = assigned_dir(b, j);
-    int rc = several && assigned >= 0 ? recover_refuse_unnamed(b, j, (uint32_t)assigned) : 0;
+    int rc = several ? refuse_unnamed(run, j, assigned_dir(b, j)) : 0;
     *dir = -1;
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++) {
-        if (!(j->found >> i & 1) || !dir_up(&b->dirs[i]) || (several && !is_its_own(b, i, j)))
+        if (!(j->found >> i & 1) || !dir_up(&b->dirs[i]) || (several && !(j->own >> i & 1)))
             continue;
         if (*dir >= 0)
             return refuse_two(b, j, *dir, (int)i);
@@ -152,9 +162,8 @@ static int locate(struct recovery *run, struct job *j, int *dir)
     }
     for (uint32_t i = 0; i < b->dirs_n && several && !rc; i++)
         if (j->found >> i & 1 && (int)i != *dir && dir_up(&b->dirs[i])) {
-            struct sl_uuid id; // another topic's is no reason to wait for this directory, should it fail
-            if (!scan_read_id(&b->dirs[i], j->topic->name, j->partition, &id) &&
-                !sl_uuid_eq(&id, &j->topic->id) && !SL_CANARY(STRAY_KEEPS_OFFLINE))
+            // Another topic's is no reason to wait for this directory, should it fail.
+            if (!(j->unnamed >> i & 1) && !SL_CANARY(STRAY_KEEPS_OFFLINE))
                 j->found &= ~(1u << i);
             rc = start_set_aside(b->dirs[i].path, j->topic->name, j->partition);
             rc = rc ? dir_give_up(b, i, rc, strerror(-rc)) : 0;
@@ -162,52 +171,140 @@ static int locate(struct recovery *run, struct job *j, int *dir)
     return rc;
 }
 
-// An enum displaced_action, or an error. `dir`: where it lies; -1: nowhere.
-static int judge_place(struct recovery *run, const struct job *j, int dir)
+// Whether a directory may be missing that was there when `named` last had the partition.
+static bool may_be_elsewhere(const struct broker *b, const struct meta_broker *last, int named)
 {
-    struct displaced_log x = {
-        .topic = j->topic, .partition = j->partition, .named = assigned_dir(run->b, j), .copy = dir};
-    if (dir >= 0 && dir == x.named)
-        return DISPLACED_AS_USUAL;
-    x.copy = dir < 0 ? recover_failed_dir(run->b, j) : dir;
-    int action = displaced_judge(run->displaced, &x);
-    run->offline += action == DISPLACED_OFFLINE;
-    return action;
+    uint32_t open = 0;
+    bool doubt = named < 0 || (last && !meta_dir_online(last, &b->dirs[named].id));
+    for (const struct bdir *d = b->dirs; d < b->dirs + b->dirs_n; d++) {
+        doubt |= !dir_up(d);
+        open += last && d->data && meta_dir_online(last, &d->id);
+    }
+    return doubt || (last && open < last->dirs_n);
 }
 
-static int recover_absent(struct recovery *run, const struct job *j, const struct log_config *lc)
+// Whether sluice.doubt says that the partition is given up, or that an earlier start missed it and ended before the metadata had that.
+static bool is_stored(const struct recovery *run, const struct job *j, enum doubt_kind kind)
+{
+    for (const struct doubt *w = run->stored.v; w < run->stored.v + run->stored.n; w++) {
+        bool for_all = kind == DOUBT_GIVE_UP && !w->topic;
+        bool of_topic =
+            w->topic ? !strcmp(w->topic, j->topic->name) : sl_uuid_eq(&w->topic_id, &j->topic->id);
+        if (w->kind == kind && (for_all || (of_topic && w->partition == j->partition)) &&
+            (sl_uuid_is_zero(&w->dir) || sl_uuid_eq(&w->dir, &j->topic->partitions[j->partition].directory)))
+            return true;
+    }
+    return false;
+}
+
+// `dir`: where the partition lies, which is not the `named` directory; -1: nowhere.
+static enum log_verdict judge_displaced(struct recovery *run, const struct job *j,
+                                        const struct meta_broker *last, int named, int dir)
 {
     struct broker *b = run->b;
-    int action = judge_place(run, j, -1), dir = recover_failed_dir(b, j);
-    if (action < 0 || action == DISPLACED_OFFLINE)
-        return SL_MIN(action, 0);
-    if (dir >= 0 && action != DISPLACED_GIVEN_UP) {
+    const struct meta_partition *p = &j->topic->partitions[j->partition];
+    struct log_expected e = judge_expected(run, j, named);
+    bool unreadable = dir < 0 ? recover_failed_dir(b, j) >= 0 : j->unnamed >> dir & 1;
+    bool has_copy = dir >= 0 && j->own >> dir & 1 && !e.by_journal; // it lacks what that journal has
+    // A broker's only directory may have got a new directory.id, and has the last run's journal all the same.
+    if (has_copy && b->dirs_n == 1 && last && last->dirs_n == 1 &&
+        sl_uuid_eq(&last->dirs[0], &p->directory) && judge_expected(run, j, dir).by_journal)
+        return LOG_SERVE;
+    e.existed |= has_copy || unreadable || named < 0 || is_stored(run, j, DOUBT_SHORT);
+    // Every run leads in a new epoch, and going offline has raised it once more. The journal of an earlier stay would empty the copy.
+    const struct store_log *own =
+        has_copy ? store_find_log(b->dirs[dir].store, &j->topic->id, j->partition) : NULL;
+    e.least_epoch = own && own->deleted ? INT64_MAX : SL_MAX(p->leader_epoch - (p->leader < 0), 0);
+    if (has_copy    ? SL_CANARY(PARTIAL_COPY_LEADS)
+        : named < 0 ? SL_CANARY(DIR_MADE_ANEW)
+                    : SL_CANARY(DISPLACED_IS_NEW))
+        return LOG_SERVE;
+    return judge_files(run, j, LOG_DISPLACED, &e, has_copy ? dir : -1,
+                       j->topic->config->cleanup_policy & CFG_CLEANUP_COMPACT);
+}
+
+enum { STAYS_OFFLINE = 1 };
+
+// 0: the copy in `dir` is recovered or, without one, a log is created; STAYS_OFFLINE; or an error.
+static int judge_place(struct recovery *run, const struct job *j, int dir, bool *given_up)
+{
+    struct broker *b = run->b;
+    const struct meta_image *img = meta_boot_image(b->meta);
+    const struct meta_broker *last = meta_find_broker(img, img->node_id);
+    const struct meta_partition *p = &j->topic->partitions[j->partition];
+    const char *topic = j->topic->name, *metadata = b->dirs[b->meta_dir].path;
+    int named = assigned_dir(b, j);
+    bool displaced = (dir < 0 || dir != named) && meta_names_dir(p) && may_be_elsewhere(b, last, named);
+    *given_up = displaced && is_stored(run, j, DOUBT_GIVE_UP);
+    enum log_verdict verdict =
+        displaced && !*given_up ? judge_displaced(run, j, last, named, dir) : LOG_SERVE;
+    if (verdict == LOG_SERVE)
+        return 0;
+    if (verdict == LOG_REFUSE)
+        return boot_fail(
+            b, -EUCLEAN,
+            "%s-%d has left its log directory after an unclean shutdown, and the journal of %s has "
+            "records of it: move it back or, if it is lost, run `sluice log give-up %s %s-%d`",
+            topic, j->partition, b->dirs[named].path, metadata, topic, j->partition);
+    SL_ASSERT(verdict == LOG_OFFLINE);
+    if (named >= 0)
+        meta_lost(b->meta, j->topic, j->partition);
+    if ((named >= 0 || is_stored(run, j, DOUBT_SHORT)) && !SL_CANARY(MISS_NOT_STORED))
+        judge_note(run, j, DOUBT_SHORT, &p->directory);
+    SL_LOG_EVERY(
+        1000, SL_ERROR, "broker",
+        "partition is offline until its log directory returns partition=%s-%d%s%s; to give it up, stop the "
+        "broker and run `sluice log give-up %s %s-%d`",
+        topic, j->partition, dir < 0 ? "" : " outdated_copy_in=", dir < 0 ? "" : b->dirs[dir].path, metadata,
+        topic, j->partition);
+    run->offline++;
+    return STAYS_OFFLINE;
+}
+
+static int recover_absent(struct recovery *run, struct job *j, const struct log_config *lc)
+{
+    bool given_up;
+    int rc = judge_place(run, j, -1, &given_up), dir = recover_failed_dir(run->b, j);
+    if (rc)
+        return SL_MIN(rc, 0);
+    if (dir >= 0 && !given_up) {
         recover_leave_offline(run, j, (uint32_t)dir);
         return 0;
     }
-    dir = meta_dir_for(b->meta, &j->topic->partitions[j->partition], action == DISPLACED_GIVEN_UP);
-    if (action == DISPLACED_GIVEN_UP)
+    dir = meta_dir_for(run->b->meta, &j->topic->partitions[j->partition], given_up);
+    if (given_up)
         sl_log(SL_WARN, "broker", "partition was given up, and starts empty partition=%s-%d", j->topic->name,
                j->partition);
     run->offline += dir < 0;
-    return dir < 0 ? 0 : recover_create_in(run, j, (uint32_t)dir, lc);
+    if (dir < 0)
+        return 0;
+    struct log_expected e = judge_expected(run, j, dir);
+    // If another log fails this start, the next one would apply the journal to the new directory.
+    j->due = e.by_journal && !run->last_pass;
+    j->found = j->own = j->unnamed = 0;
+    if (j->due)
+        return 0;
+    enum log_verdict verdict = judge_files(run, j, LOG_STANDALONE, &e, -1, false);
+    SL_ASSERT(verdict == LOG_SERVE || verdict == LOG_WARN);
+    return recover_create_in(run, j, (uint32_t)dir, lc);
 }
 
 static int recover_one(struct recovery *run, struct job *j)
 {
     struct broker *b = run->b;
     struct log_config lc;
-    int dir = -1, rc = give_up_unreadable(b, j);
-    bool takes_any = assigned_dir(b, j) < 0 && displaced_is_given_up(run->displaced, j->topic, j->partition);
-    rc = rc || takes_any ? rc : drop_marked(b, j);
+    int dir = -1, rc = identify(run, j), named = assigned_dir(b, j);
+    bool given_up = named < 0 && is_stored(run, j, DOUBT_GIVE_UP);
+    j->origins = named < 0 ? 0 : 1u << named;
+    rc = rc || given_up ? rc : drop_marked(b, j);
     rc = rc ? rc : locate(run, j, &dir);
-    int action = rc || dir < 0 ? DISPLACED_AS_USUAL : judge_place(run, j, dir);
-    if (action < 0 || action == DISPLACED_OFFLINE)
-        return SL_MIN(action, 0);
-    if (!rc && dir >= 0 && action != DISPLACED_GIVEN_UP)
-        rc = recover_check_journals(b, j, (uint32_t)dir, assigned_dir(b, j));
+    if (!rc && dir >= 0)
+        rc = judge_place(run, j, dir, &given_up);
+    if (!rc && dir >= 0 && !given_up)
+        rc = recover_check_journals(run, j, (uint32_t)dir, assigned_dir(b, j));
+    rc = rc ? rc : refuse_unnamed(run, j, dir);
     if (rc)
-        return rc;
+        return SL_MIN(rc, 0);
     meta_log_config(meta_boot_image(b->meta)->config, j->topic, j->partition, &lc);
     rc = dir >= 0 ? recover_in(run, j, (uint32_t)dir, &lc) : -ENOENT;
     return rc == -ENOENT ? recover_absent(run, j, &lc) : rc;
@@ -226,8 +323,8 @@ static int list_jobs(struct recovery *run)
         for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++) {
             struct job *j = &run->jobs[run->n++];
             *j = (struct job){.topic = img->topics[i], .partition = (int32_t)k};
-            j->here = meta_role_of(&img->topics[i]->partitions[k], img->node_id) != META_ABSENT;
-            run->here += j->here;
+            j->due = meta_role_of(&img->topics[i]->partitions[k], img->node_id) != META_ABSENT;
+            run->here += j->due;
         }
     }
     int rc = first && run->jobs ? survey_dirs(run, first)
@@ -238,13 +335,12 @@ static int list_jobs(struct recovery *run)
 
 int recover_standalone(struct recovery *run)
 {
-    struct displaced displaced = {.sizes = &run->sizes};
-    run->displaced = &displaced;
+    const char *dir = run->b->dirs[run->b->meta_dir].path;
     run->recover = recover_one;
-    int rc = displaced_begin(&displaced, run->b);
-    rc = rc ? rc : list_jobs(run);
+    int file_rc = doubts_load(dir, &run->stored);
+    int rc = file_rc ? file_rc : list_jobs(run);
     rc = rc ? rc : recover_all(run);
-    int ended = displaced_end(&displaced, !rc);
-    run->displaced = NULL;
-    return rc ? rc : ended;
+    if (!rc && (run->stored.n || run->noted.n)) // `give-up` holds for one start
+        file_rc = doubts_store(dir, &run->noted);
+    return file_rc ? boot_fail(run->b, file_rc, "%s/" DOUBT_FILE_NAME ": %s", dir, strerror(-file_rc)) : rc;
 }

@@ -253,7 +253,7 @@ static int cut_taken(struct cut *c, int64_t offset, bool anew)
     if (!rc)
         rc = ahead_drop(l);
     if (!rc)
-        rc = recover_list(l, &c->dir);
+        rc = recover_list(l->dir, &c->dir);
     if (!rc && !anew)
         rc = plan(c, offset);
     if (!rc && c->keep)

@@ -186,7 +186,7 @@ int log_ensure_snapshot(struct log *l, int64_t base)
         producer_state_destroy(&c.producers);
         return rc;
     }
-    rc = recover_list(l, &c.dir);
+    rc = recover_list(l->dir, &c.dir);
     rc = rc ? rc : load_snapshot(&c, &from);
     rc = rc ? rc : walk(&c, from, apply_batch);
     size_t n = producer_state_snapshot_size(&c.producers);

@@ -7,76 +7,49 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
-#include "engine/base/arena.h"
-#include "engine/base/vec.h"
+#include "engine/base/must.h"
 #include "engine/log/clean/compact.h"
 #include "engine/log/recover/recover.h"
 
-enum { ROWS_PER_TURN = 2048 };
+enum { ROWS_PER_TURN = 256 };
 
-static int by_partition(const void *a, const void *b)
+static struct point_row *find(const struct points *p, const char *topic, int32_t partition)
 {
-    const struct offset_checkpoint *x = a, *y = b;
-    int c = strcmp(x->topic, y->topic);
-    return c ? c : (x->partition > y->partition) - (x->partition < y->partition);
+    char key[sizeof(partition) + TEXT_TOPIC_MAX];
+    size_t n = strnlen(topic, TEXT_TOPIC_MAX);
+    struct point_row *row = NULL;
+    memcpy(key, &partition, sizeof(partition));
+    memcpy(key + sizeof(partition), topic, n);
+    HASH_FIND(hh, p->rows, key, sizeof(partition) + n, row);
+    return row;
 }
 
-// The rows of a file that is being read. They are large, so only pointers to them are grown and sorted.
-struct loading {
-    struct arena arena;
-    const struct offset_checkpoint **rows;
-    size_t n, cap, steps;
-};
-
-static void step(struct loading *l)
+int64_t points_find(const struct points *p, const char *topic, int32_t partition)
 {
-    if (++l->steps % ROWS_PER_TURN == 0)
-        fiber_yield();
+    const struct point_row *row = find(p, topic, partition);
+    return row ? row->offset : -1;
 }
 
-static int add(void *arg, const struct offset_checkpoint *c)
+void points_set(struct points *p, const char *topic, int32_t partition, int64_t offset)
 {
-    struct loading *l = arg;
-    struct offset_checkpoint *copy = arena_alloc(&l->arena, sizeof(*copy));
-    if (!copy || !VEC_ROOM(l->rows, l->n, l->cap))
-        return -ENOMEM;
-    *copy = *c;
-    l->rows[l->n++] = copy;
-    step(l);
-    return 0;
-}
-
-static int by_row(const void *a, const void *b)
-{
-    return by_partition(*(const void *const *)a, *(const void *const *)b);
-}
-
-// A merge sort, since qsort cannot yield. `spare` has room for half of the n rows.
-static void sort_rows(struct loading *l, const struct offset_checkpoint **v, size_t n,
-                      const struct offset_checkpoint **spare)
-{
-    size_t half = n / 2;
-    if (n <= ROWS_PER_TURN) {
-        qsort(v, n, sizeof(void *), by_row);
-        return;
+    size_t n = strlen(topic);
+    struct point_row *row = find(p, topic, partition);
+    if (!row) {
+        row = must_calloc(1, sizeof(*row) + n + 1);
+        row->partition = partition;
+        memcpy(row->topic, topic, n);
+        HASH_ADD_KEYPTR(hh, p->rows, (char *)row + offsetof(struct point_row, partition),
+                        sizeof(partition) + n, row);
+        if (++p->n % ROWS_PER_TURN == 0)
+            fiber_yield();
     }
-    sort_rows(l, v, half, spare);
-    sort_rows(l, v + half, n - half, spare);
-    memcpy(spare, v, half * sizeof(void *));
-    for (size_t a = 0, b = half, to = 0; a < half; step(l))
-        v[to++] = b < n && by_partition(v[b], spare[a]) < 0 ? v[b++] : spare[a++];
+    row->offset = offset;
 }
 
-static int take_sorted(struct points *p, struct loading *l)
+static int add(void *points, const struct offset_checkpoint *c)
 {
-    const struct offset_checkpoint **spare = arena_array(&l->arena, l->n / 2, sizeof(void *));
-    p->v = spare ? malloc(l->n * sizeof(*p->v)) : NULL;
-    if (!p->v)
-        return -ENOMEM;
-    sort_rows(l, l->rows, l->n, spare);
-    for (; p->n < l->n; p->n++, step(l))
-        p->v[p->n] = *l->rows[p->n];
-    p->cap = p->n;
+    if (c->partition >= 0 && topic_name_ok(c->topic, strlen(c->topic)))
+        points_set(points, c->topic, c->partition, c->offset);
     return 0;
 }
 
@@ -87,44 +60,43 @@ int points_load(struct points *p, const char *dir, const char *name)
     size_t len = 0;
     *p = (struct points){0};
     snprintf(path, sizeof(path), "%s/%s", dir, name);
-    int rc = fio_read_file(path, 64u << 20, &text, &len);
-    if (rc)
-        return rc == -ENOENT ? 0 : rc;
-    struct loading l = {0};
-    arena_init(&l.arena, 0);
-    rc = offset_checkpoint_parse((const char *)text, len, add, &l);
+    int rc = fio_read_file(path, 128u << 20, &text, &len);
+    rc = rc ? rc : offset_checkpoint_parse((const char *)text, len, add, p);
     free(text);
-    if (!rc && l.n)
-        rc = take_sorted(p, &l);
-    free(l.rows);
-    arena_free(&l.arena);
+    if (rc)
+        points_free(p);
+    return rc == -ENOENT ? 0 : rc;
+}
+
+int points_write(struct points *p, const char *dir, const char *name)
+{
+    char path[1300];
+    struct sbuf text = {0};
+    uint32_t n = 0;
+    for (const struct point_row *row = p->rows; row; row = row->hh.next)
+        n += row->offset >= 0;
+    int rc = offset_checkpoint_print_begin(&text, n);
+    for (const struct point_row *row = p->rows; row && !rc; row = row->hh.next) {
+        rc = row->offset < 0 ? 0 : offset_checkpoint_print(&text, row->topic, row->partition, row->offset);
+        if (++n % ROWS_PER_TURN == 0)
+            fiber_yield();
+    }
+    snprintf(path, sizeof(path), "%s/%s", dir, name);
+    rc = rc ? rc : fio_write_file(path, text.data, text.len);
+    sbuf_free(&text);
+    points_free(p);
     return rc;
-}
-
-static struct offset_checkpoint *find(const struct points *p, const char *topic, int32_t partition)
-{
-    struct offset_checkpoint key = {.partition = partition};
-    snprintf(key.topic, sizeof(key.topic), "%s", topic);
-    return p->n ? bsearch(&key, p->v, p->n, sizeof(*p->v), by_partition) : NULL;
-}
-
-int64_t points_find(const struct points *p, const char *topic, int32_t partition)
-{
-    const struct offset_checkpoint *c = find(p, topic, partition);
-    return c ? c->offset : -1;
-}
-
-void points_forget(struct points *p, const char *topic, int32_t partition)
-{
-    struct offset_checkpoint *c = find(p, topic, partition);
-    if (c)
-        c->offset = -1;
 }
 
 void points_free(struct points *p)
 {
-    free(p->v);
-    *p = (struct points){0};
+    struct point_row *row = p->rows;
+    HASH_CLEAR(hh, p->rows);
+    for (struct point_row *next; row; row = next) {
+        next = row->hh.next;
+        free(row);
+    }
+    p->n = 0;
 }
 
 static void warn_left_out(int rc, const char *dir, const char *name, const char *then)

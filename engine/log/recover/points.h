@@ -4,6 +4,7 @@
 #ifndef SLUICE_ENGINE_LOG_RECOVER_POINTS_H
 #define SLUICE_ENGINE_LOG_RECOVER_POINTS_H
 
+#include "engine/base/table.h"
 #include "engine/log/log.h"
 #include "engine/log/journal/store.h"
 #include "engine/log/format/textfiles.h"
@@ -13,18 +14,26 @@
 #define LOG_STARTS_FILE      "log-start-offset-checkpoint"
 #define FIRST_DIRTY_FILE     "cleaner-offset-checkpoint"
 
+struct point_row {
+    UT_hash_handle hh;
+    int64_t offset;
+    int32_t partition; // the key begins here
+    char topic[];
+};
 // Zeroed is a valid empty set.
 struct points {
-    struct offset_checkpoint *v; // sorted by topic and partition
-    uint32_t n, cap;
+    struct point_row *rows; // in the order in which they were added
+    uint32_t n;
 };
 
 // Fiber. Reads <dir>/<name>. 0, also when the file is not there (then empty); -EBADMSG: damaged, and then empty; -errno.
 int points_load(struct points *p, const char *dir, const char *name);
 // The offset of a partition; -1: not named.
 int64_t points_find(const struct points *p, const char *topic, int32_t partition);
-void points_forget(struct points *p, const char *topic, int32_t partition); // its offset becomes -1
 void points_free(struct points *p);
+void points_set(struct points *p, const char *topic, int32_t partition, int64_t offset); // fiber
+// Fiber. Replaces the file durably by the rows whose offset is not negative, and frees `p`. 0 or -errno.
+int points_write(struct points *p, const char *dir, const char *name);
 
 // Those that a start needs. Zeroed is a valid empty set.
 struct start_points {

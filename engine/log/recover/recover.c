@@ -72,37 +72,29 @@ int64_t recover_last_snapshot(const struct recover_dir *d)
     return d->snapshots.n ? d->snapshots.v[d->snapshots.n - 1] : 0;
 }
 
-int64_t recover_missing_segment(const struct recover_dir *d)
+bool recover_find_lone_index(const struct recover_dir *d, int64_t *base)
 {
     for (uint32_t i = 0; i < d->indexes.n; i++)
-        if (!has(&d->logs, d->indexes.v[i]))
-            return d->indexes.v[i];
-    return -1;
+        if (!has(&d->logs, *base = d->indexes.v[i]))
+            return true;
+    return false;
 }
 
-int recover_list_names(const char *dir, struct recover_dir *d)
+int recover_list(const char *dir, struct recover_dir *d)
 {
+    char path[1500];
     int rc = fio_listdir(dir, list_entry_of_dir, d);
     sort(&d->logs);
     sort(&d->snapshots);
     sort(&d->txnindexes);
     sort(&d->indexes);
     sort(&d->timeindexes);
-    return rc;
-}
-
-int recover_list(struct log *l, struct recover_dir *d)
-{
-    char path[1500];
-    int rc = recover_list_names(l->dir, d);
-    if (rc)
-        return rc;
     d->sizes = calloc(d->logs.n + 1, sizeof(uint64_t));
     if (!d->sizes)
         return -ENOMEM;
     for (uint32_t i = 0; i < d->logs.n && !rc; i++) {
         struct io_stat st;
-        text_segment_path(path, sizeof(path), l->dir, d->logs.v[i], "log");
+        text_segment_path(path, sizeof(path), dir, d->logs.v[i], "log");
         rc = fio_stat(path, &st);
         d->sizes[i] = rc ? 0 : st.size;
     }
@@ -146,6 +138,15 @@ struct segment *recover_add_segment(struct log *l, int64_t base, uint32_t size, 
     return s;
 }
 
+int recover_add_empty(struct log *l, int64_t base)
+{
+    int rc = recover_unlink_segment(l, base);
+    struct segment *s = rc ? NULL : recover_add_segment(l, base, 0, &rc);
+    rc = rc ? rc : segment_open(s, true);
+    rc = rc ? rc : segment_close(s);
+    return rc ? rc : fio_sync_dir(l->dir);
+}
+
 int recover_unlink(struct log *l, int64_t base, const char *suffix)
 {
     char path[1500];
@@ -160,6 +161,14 @@ int recover_unlink_segment(struct log *l, int64_t base)
     int rc = 0;
     for (size_t i = 0; i < SL_ARRAY_LEN(suffix) && !rc; i++)
         rc = recover_unlink(l, base, suffix[i]);
+    return rc;
+}
+
+int recover_unlink_snapshots(struct log *l, const struct recover_dir *d, int64_t from, int64_t upto)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < d->snapshots.n && d->snapshots.v[i] < upto && !rc; i++)
+        rc = d->snapshots.v[i] < from ? 0 : recover_unlink(l, d->snapshots.v[i], "snapshot");
     return rc;
 }
 
@@ -349,23 +358,30 @@ static int forget_empty(struct log *l, struct recover_dir *d, int64_t below)
 }
 
 // ---- the choice -------------------------------------------------------------------------------------------------------------
-static int check_identity(struct log *l, const struct recover_dir *d)
+int log_read_id(const char *dir, struct sl_uuid *id)
 {
-    char path[1500];
+    char path[1800];
     uint8_t *text = NULL;
     size_t n = 0;
+    *id = (struct sl_uuid){0};
+    snprintf(path, sizeof(path), "%s/partition.metadata", dir);
+    int rc = fio_read_file(path, 4096, &text, &n);
+    rc = rc ? rc : partition_metadata_parse((const char *)text, n, id);
+    free(text);
+    return rc == -ENOENT || rc == -EBADMSG ? 0 : rc;
+}
+
+static int check_identity(struct log *l, const struct recover_dir *d)
+{
     struct sl_uuid id;
     bool data = false;
     for (uint32_t i = 0; i < d->logs.n; i++)
         data |= d->sizes[i] > 0;
-    snprintf(path, sizeof(path), "%s/partition.metadata", l->dir);
-    int rc = fio_read_file(path, 4096, &text, &n);
-    if (!rc)
-        rc = partition_metadata_parse((const char *)text, n, &id);
-    free(text);
-    if (rc && rc != -ENOENT && rc != -EBADMSG)
-        return rc; // not a word about whose it is
-    if (rc) // without its identity a directory that holds data is not ours to touch; an empty one is made anew
+    int rc = log_read_id(l->dir, &id);
+    if (rc)
+        return rc;
+    // Without its identity a directory that holds data is not ours to touch; an empty one is made anew.
+    if (sl_uuid_is_zero(&id))
         return data ? -ESTALE : -ENOENT;
     return sl_uuid_eq(&id, &l->topic_id) ? 0 : -ESTALE;
 }
@@ -374,7 +390,7 @@ struct log_recovery {
     struct log *l;
     struct recover_dir dir;
     struct store_log *sl; // NULL: it is recovered from its files, or not at all
-    struct recovery journal;
+    struct journal_recovery journal;
     int64_t high_watermark; // that was kept; -1: it is not ours
     int rc;                 // of its windows
     char *why;              // and what they said of it
@@ -395,7 +411,7 @@ static int journal_failed(const struct log *l, int rc, char *err, size_t cap)
 
 static int survey(struct log *l, struct recover_dir *d, bool keeps_mark, int64_t replayed)
 {
-    int rc = recover_list(l, d);
+    int rc = recover_list(l->dir, d);
     if (!rc)
         rc = check_identity(l, d);
     if (!rc)
@@ -405,7 +421,7 @@ static int survey(struct log *l, struct recover_dir *d, bool keeps_mark, int64_t
         recover_dir_free(d);
         *d = (struct recover_dir){0};
         rc = recover_leftovers(l, keeps_mark);
-        rc = rc ? rc : recover_list(l, d);
+        rc = rc ? rc : recover_list(l->dir, d);
     }
     if (!rc && d->tiered)
         rc = tier_state_load(l);
@@ -441,7 +457,7 @@ static int begin(struct log_recovery *x, const struct log_left *left, char *err,
     int64_t replayed = ours ? SL_MAX(sl->ckpt.end_offset, sl->settled) : INT64_MAX;
     int rc = survey(l, &x->dir, left->keeps_mark, SL_CANARY(TXNINDEX_DROPS_SYNCED) ? 0 : replayed);
     if (!ours && !SL_CANARY(EMPTIED_SEGMENT_ENDS))
-        whole = SL_MAX(whole, recover_last_snapshot(&x->dir));
+        whole = recover_keeps_holes(l) ? INT64_MAX : SL_MAX(whole, recover_last_snapshot(&x->dir));
     rc = rc ? rc : forget_empty(l, &x->dir, whole);
     if (rc)
         return rc;
@@ -453,10 +469,11 @@ static int begin(struct log_recovery *x, const struct log_left *left, char *err,
     struct store_memory *memory = l->env->store ? store_memory(l->env->store) : NULL;
     x->sl = sl;
     x->high_watermark = SL_MAX(sl->has_checkpoint ? sl->ckpt.high_watermark : 0, sl->watermark);
-    x->journal = (struct recovery){.l = l,
-                                   .dir = &x->dir,
-                                   .layer = {.size = memory ? memory->write : store_memory_divide(0).write,
-                                             .spare = memory ? &memory->spare : NULL}};
+    x->journal =
+        (struct journal_recovery){.l = l,
+                                  .dir = &x->dir,
+                                  .layer = {.size = memory ? memory->write : store_memory_divide(0).write,
+                                            .spare = memory ? &memory->spare : NULL}};
     say_into(x, err, cap);
     return journal_failed(l, recover_journal_begin(&x->journal, left), err, cap);
 }
@@ -572,6 +589,8 @@ int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t 
         tier_state_recovered(l);
     rc = rc ? rc : keep_producers(l);
     if (!rc) {
+        SL_ASSERT((l->segments_n ? l->segments[0]->base_offset : l->appended.offset) <= l->log_start);
+        SL_ASSERT(l->log_start <= l->appended.offset && log_start_offset(l) <= l->appended.offset);
         if (x->high_watermark >= 0)
             log_restore_high_watermark(l, x->high_watermark);
         close_segments(l);

@@ -3,6 +3,7 @@
 #define SLUICE_ENGINE_LOG_RECOVER_RECOVER_H
 
 #include "engine/log/log_private.h"
+#include "engine/log/recover/judge.h"
 
 struct offsets {
     int64_t *v;
@@ -21,18 +22,12 @@ struct recover_dir {
     bool aborted_sums;     // there is an ABORTED_SUMS_FILE
     bool leftovers;        // there are names for recover_leftovers
 };
-int recover_list(struct log *l, struct recover_dir *d);
-int recover_list_names(const char *dir, struct recover_dir *d); // the same without `sizes`
+int recover_list(const char *dir, struct recover_dir *d);
 void recover_dir_free(struct recover_dir *d);
-// The base offset of a segment whose index is there and whose records are not; -1: there is none.
-int64_t recover_missing_segment(const struct recover_dir *d);
-// The bytes of the segments from the one with the log start on, which a later start finds again.
-uint64_t recover_needed_bytes(const struct log *l);
-// Fiber. Whether offsets are missing between two of those segments, as they also are after compaction.
-bool recover_has_gap(const struct log *l);
-// Fiber. Whether the cleanly closed log in `dir` has such an index, has fewer than the `bytes` that it needed (-1: not known), lacks its
-// end or, unless it is `compacted`, has a gap between two segments. 1, 0 or -errno.
-int recover_lacks_segment(const char *dir, int64_t bytes, bool compacted);
+// Whether an index is there and its segment is not, and the first such base offset.
+bool recover_find_lone_index(const struct recover_dir *d, int64_t *base);
+int recover_read_epochs(const char *dir, struct epoch_cache *out); // Fiber. 0, -EBADMSG or another -errno
+int64_t recover_epochs_crc(const struct log *l, int64_t end);      // without one that begins at `end`
 // Whether the segment has both its index files.
 bool recover_has_indexes(const struct recover_dir *d, int64_t base);
 // The offset of the newest producer snapshot; 0: there is none. Sluice writes one only when all closed segments below it are synced,
@@ -42,9 +37,11 @@ int64_t recover_last_snapshot(const struct recover_dir *d);
 
 // Adds a segment as sealed and clean, `size` bytes long.
 struct segment *recover_add_segment(struct log *l, int64_t base, uint32_t size, int *err);
+int recover_add_empty(struct log *l, int64_t base); // Fiber. The same with a new file, durably
 // Removes one file, if it is there; all files of a segment.
 int recover_unlink(struct log *l, int64_t base, const char *suffix);
 int recover_unlink_segment(struct log *l, int64_t base);
+int recover_unlink_snapshots(struct log *l, const struct recover_dir *d, int64_t from, int64_t upto);
 // Forgets the segments that lie below the log start. Their files are stale then.
 void recover_drop_below_start(struct log *l);
 // Fiber. What segments that left the log, or were to take others' place, have left in its directory when a crash came
@@ -96,7 +93,7 @@ void direct_window_free(struct direct_window *w);
 int direct_check(struct direct_window *w, struct segment *s, const struct store_entry *se, bool whole);
 
 // recover_journal.c: from checkpoint and journal.
-struct recovery {
+struct journal_recovery {
     struct log *l;
     struct recover_dir *dir;
     struct layer layer;
@@ -116,12 +113,14 @@ struct recovery {
 };
 // Each returns 0 or -errno, and may leave a text in r->err; r->l and r->dir are set. After begin: the entries, all at once or window by
 // window with a pause behind each; then the end, and layer_free whatever happened.
-int recover_journal_begin(struct recovery *r, const struct log_left *left);
-int recover_journal_entries(struct recovery *r, const struct store_log *sl);
-int recover_journal_pause(struct recovery *r);
-int recover_journal_end(struct recovery *r);
+int recover_journal_begin(struct journal_recovery *r, const struct log_left *left);
+int recover_journal_entries(struct journal_recovery *r, const struct store_log *sl);
+int recover_journal_pause(struct journal_recovery *r);
+int recover_journal_end(struct journal_recovery *r);
 
 // recover_files.c: from the files alone.
+// Whether the journal was removed, and a segment that was never written looks like one that compaction has emptied.
+bool recover_keeps_holes(const struct log *l);
 int recover_from_files(struct log *l, struct recover_dir *d, const struct log_left *left, char *err,
                        size_t cap);
 

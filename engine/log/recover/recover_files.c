@@ -5,6 +5,7 @@
 #include "engine/log/recover/recover.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/crc32c.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/format/textfiles.h"
 
@@ -41,22 +42,20 @@ static int taken(const struct scan *sc, int rc)
     return rc == -EIO && store_takes_unreadable(sc->l->env->store) ? -EBADMSG : rc;
 }
 
-static int load_epochs(struct log *l)
+bool recover_keeps_holes(const struct log *l)
+{
+    return lost_journal(l) && (l->cfg.compacted || l->cfg.provisional);
+}
+
+int recover_read_epochs(const char *dir, struct epoch_cache *out)
 {
     char path[1500];
     uint8_t *text = NULL;
     size_t n = 0;
-    snprintf(path, sizeof(path), "%s/leader-epoch-checkpoint", l->dir);
+    snprintf(path, sizeof(path), "%s/leader-epoch-checkpoint", dir);
     int rc = fio_read_file(path, 16u << 20, &text, &n);
-    if (rc == -ENOENT)
-        return 0;
-    if (!rc)
-        rc = epoch_cache_parse(&l->epochs, (const char *)text, n);
+    rc = rc ? rc : epoch_cache_parse(out, (const char *)text, n);
     free(text);
-    if (rc == -EBADMSG) { // batches carry their epochs: the cache is rebuilt from those that are read
-        sl_log(SL_WARN, "log", "%s is damaged and left out", path);
-        rc = 0;
-    }
     return rc;
 }
 
@@ -345,16 +344,36 @@ static int clean_last(struct scan *sc, bool *sound)
         int rc = clean_end(sc, l->segments[l->segments_n - 2], sound);
         if (rc || !*sound)
             return rc;
-        if (sc->end != s->base_offset && (rc = drop_segments_behind(l, l->segments_n - 1)))
+        bool follows_gap = sc->end < s->base_offset && recover_last_snapshot(sc->dir) == s->base_offset;
+        if (sc->end != s->base_offset && !follows_gap && (rc = drop_segments_behind(l, l->segments_n - 1)))
             return rc;
     }
     return clean_end(sc, log_active(l), sound);
 }
 
+// Whether a replica can keep the end that the shutdown noted, and with it all that is sound, and leave the rest to the repair.
+// Missing records must have been committed, since no other replica may have the others.
+static bool may_keep_end(const struct scan *sc)
+{
+    const struct log_expected *e = sc->left->repairable;
+    return e && e->bytes > 0 && e->end == recover_last_snapshot(sc->dir) &&
+           (log_outline(sc->l).bytes == e->bytes ||
+            (log_outline(sc->l).bytes < e->bytes && e->committed && !sc->l->tier));
+}
+
 static int recover_clean(struct scan *sc, bool *sound)
 {
     struct log *l = sc->l;
+    const struct log_expected *e = sc->left->repairable;
     int rc = clean_last(sc, sound);
+    if (may_keep_end(sc) && (rc ? rc == -EIO || rc == -EBADMSG : !*sound || sc->end != e->end)) {
+        *sound = log_active(l)->unverified = true;
+        sc->end = e->end;
+        rc = log_outline(l).bytes < e->bytes && log_active(l)->base_offset < e->end
+                 ? recover_add_empty(l, e->end)
+                 : 0;
+    }
+    *sound &= l->tier || sc->end >= recover_last_snapshot(sc->dir); // later snapshots and epochs have to go
     if (rc || !*sound)
         return rc;
     int64_t end = sc->end, from = load_snapshot(sc, end);
@@ -369,10 +388,7 @@ static int recover_clean(struct scan *sc, bool *sound)
 // Cut, synced, with indexes made anew: what was only readable is durable from here on.
 static int sync_segment(struct segment *s)
 {
-    char path[1500];
-    text_segment_path(path, sizeof(path), s->log->dir, s->base_offset, "txnindex");
-    int rc = fio_unlink(path, false); // written again by log_aborted_recovered, if its batches say so
-    rc = rc == -ENOENT ? 0 : rc;
+    int rc = recover_unlink(log_of(s->log), s->base_offset, "txnindex"); // log_aborted_recovered writes it
     if (!rc)
         rc = segment_cut(s, true);
     if (!rc)
@@ -380,18 +396,11 @@ static int sync_segment(struct segment *s)
     return rc ? rc : segment_put_indexes(s, true);
 }
 
-// Snapshots of offsets that the log does not reach would be taken for true once it does.
-static int drop_snapshots_behind(struct scan *sc)
+// Snapshots and epochs of offsets that the log does not reach would be taken for true once it does.
+static int drop_state_behind(struct scan *sc)
 {
-    char path[1500];
-    int rc = 0;
-    for (uint32_t i = 0; i < sc->dir->snapshots.n && !rc; i++) {
-        if (sc->dir->snapshots.v[i] <= sc->end)
-            continue;
-        text_segment_path(path, sizeof(path), sc->l->dir, sc->dir->snapshots.v[i], "snapshot");
-        rc = fio_unlink(path, false);
-    }
-    return rc;
+    (void)epoch_cache_truncate_end(&sc->l->epochs, sc->end);
+    return recover_unlink_snapshots(sc->l, sc->dir, sc->end + 1, INT64_MAX);
 }
 
 // True if segment `i` was scanned and belongs to the log. One that overlaps what is before it does not; nor does an empty one
@@ -407,9 +416,10 @@ static bool belongs(const struct scan *sc, uint32_t i, uint32_t first, bool over
 static bool lacks_its_end(const struct scan *sc, uint32_t i)
 {
     const struct log *l = sc->l;
-    return lost_journal(l) && i + 1 < l->segments_n && l->segments[i + 1]->base_offset > sc->end &&
+    return lost_journal(l) && !recover_keeps_holes(l) && i + 1 < l->segments_n &&
+           l->segments[i + 1]->base_offset > sc->end &&
            !recover_has_indexes(sc->dir, l->segments[i]->base_offset) &&
-           recover_last_snapshot(sc->dir) < l->segments[i + 1]->base_offset && !SL_CANARY(UNWRITTEN_IS_GAP);
+           recover_last_snapshot(sc->dir) < l->segments[i + 1]->base_offset;
 }
 
 static int check_from(struct scan *sc, uint32_t first)
@@ -448,9 +458,7 @@ static int check_from(struct scan *sc, uint32_t first)
         if (!rc)
             rc = sync_segment(s);
     }
-    if (!rc)
-        rc = drop_snapshots_behind(sc);
-    epoch_cache_truncate_end(&l->epochs, sc->end);
+    rc = rc ? rc : drop_state_behind(sc);
     return rc ? rc : fio_sync_dir(l->dir);
 }
 
@@ -480,31 +488,64 @@ static int recover_unclean(struct scan *sc, int64_t recovery_point)
     return rc;
 }
 
+int64_t recover_epochs_crc(const struct log *l, int64_t end)
+{
+    uint32_t crc = 0;
+    for (uint32_t i = 0; i < l->epochs.count && l->epochs.e[i].start_offset != end; i++) {
+        const int64_t entry[] = {l->epochs.e[i].epoch, l->epochs.e[i].start_offset};
+        crc = crc32c(crc, entry, sizeof(entry));
+    }
+    return crc;
+}
+
+// Batches carry their epochs. A replica, which needs them all, reads every header if the file is not what the shutdown wrote.
+static int load_epochs(struct scan *sc)
+{
+    struct log *l = sc->l;
+    const struct log_expected *e = sc->left->repairable;
+    struct batch_info b;
+    int rc = recover_read_epochs(l->dir, &l->epochs);
+    bool is_noted = e && e->epochs_crc >= 0 && e->bytes == log_outline(l).bytes && !l->tier;
+    if (is_noted && epoch_cache_latest(&l->epochs) != e->epoch)
+        (void)epoch_cache_truncate_end(&l->epochs, e->end);
+    if (is_noted ? !rc && e->epochs_crc == recover_epochs_crc(l, e->end) : rc != -EBADMSG)
+        return rc == -ENOENT ? 0 : rc;
+    sl_log(SL_WARN, "log", "%s/leader-epoch-checkpoint is damaged and left out", l->dir);
+    (void)epoch_cache_truncate_end(&l->epochs, 0);
+    rc = 0;
+    for (uint32_t i = 0; is_noted && i < l->segments_n && (!rc || rc == -EBADMSG); i++) {
+        sc->ahead = (struct segment_scan){.seg = l->segments[i], .buf = sc->ahead.buf};
+        for (uint32_t pos = 0; pos < l->segments[i]->size; pos += b.size)
+            if ((rc = segment_scan_header(&sc->ahead, pos, &b)) || (rc = note_epoch(sc, &b)))
+                break;
+    }
+    return rc == -EBADMSG ? 0 : rc;
+}
+
 int recover_from_files(struct log *l, struct recover_dir *d, const struct log_left *left, char *err,
                        size_t cap)
 {
     bool sound = false, clean = left->kind == STORE_CLEAN;
     struct scan sc = {.l = l, .left = left, .dir = d, .unclean = !clean, .err = err, .err_cap = cap};
     int64_t recovery_point = left->kind == STORE_OURS ? 0 : left->recovery_point;
-    int64_t missing = clean ? recover_missing_segment(d) : -1;
-    if (missing >= 0)
-        sl_log(SL_WARN, "log",
-               "a segment is missing, and only its index is there; restore it, or delete the index "
-               "file=%s/%020lld.log",
-               l->dir, (long long)missing);
-    int rc = load_epochs(l);
+    int rc = 0;
     for (uint32_t i = 0; i < d->logs.n && !rc; i++)
         recover_add_segment(l, d->logs.v[i], (uint32_t)SL_MIN(d->sizes[i], (uint64_t)INT32_MAX), &rc);
+    if (!rc && !l->segments_n && may_keep_end(&sc))
+        rc = recover_add_empty(l, left->repairable->end);
     if (!rc && l->segments_n)
         l->log_start = l->segments[0]->base_offset;
-    if (!rc && !l->segments_n)
+    rc = rc ? rc : load_epochs(&sc);
+    if (!rc && !l->segments_n) {
         recover_set_end(l, 0);
-    else if (!rc && clean)
+        rc = !l->tier && recover_last_snapshot(d) ? drop_state_behind(&sc) : 0;
+    } else if (!rc && clean) {
         rc = recover_clean(&sc, &sound);
+    }
     if (!rc && l->segments_n && !sound) {
         if (clean)
-            sl_log(SL_WARN, "log", "%s-%d: the last segment does not end where a batch ends: checking it",
-                   l->topic, l->partition);
+            sl_log(SL_WARN, "log", "%s-%d: the last segment does not end where it did: checking it", l->topic,
+                   l->partition);
         rc = recover_unclean(&sc, clean ? log_active(l)->base_offset : recovery_point);
     }
     l->leader_epoch = SL_MAX(l->leader_epoch, epoch_cache_latest(&l->epochs));

@@ -27,20 +27,30 @@ int log_start_at(struct log *l, int64_t offset)
     uint32_t n = l->segments_n;
     if (offset <= l->log_start)
         return 0;
-    int64_t *bases = malloc((n + 1) * sizeof(*bases));
-    if (!bases)
-        return -ENOMEM;
-    for (uint32_t i = 0; i < n; i++)
-        bases[i] = l->segments[i]->base_offset;
     log_move_start(l, SL_MIN(offset, l->visible.offset));
+    for (uint32_t i = 0; i + 1 < n && l->segments[i + 1]->base_offset <= l->log_start && !rc; i++)
+        rc = recover_unlink_segment(l, l->segments[i]->base_offset);
     recover_drop_below_start(l);
     l->finished_n = l->segments_n ? l->segments_n - 1 : 0;
-    for (uint32_t i = 0; i < n - l->segments_n && !rc; i++)
-        rc = recover_unlink_segment(l, bases[i]);
-    if (!rc && n > l->segments_n)
-        rc = fio_sync_dir(l->dir);
-    free(bases);
-    return rc;
+    return rc || n == l->segments_n ? rc : fio_sync_dir(l->dir);
+}
+
+int log_reopen_front(struct log *l, int64_t start)
+{
+    SL_ASSERT(start >= 0 && start < l->log_start);
+    // A tiered log may have those records in the remote store.
+    if (l->tier || !l->segments_n || l->segments[0]->base_offset < l->log_start)
+        return 0;
+    int rc = recover_add_empty(l, start);
+    if (rc)
+        return rc;
+    struct segment *s = log_active(l);
+    memmove(l->segments + 1, l->segments, (l->segments_n - 1) * sizeof(*l->segments));
+    l->segments[0] = s;
+    s->finished = s->lacks_end = true;
+    l->finished_n++;
+    l->log_start = start;
+    return 0;
 }
 
 int log_drop_torn(struct log *l)
@@ -73,38 +83,20 @@ static bool is_leftover(void *arg, const struct io_dirent *e)
     return !e->is_dir && recover_is_leftover(e->name);
 }
 
-// Of a compacted segment without its name yet: they may be there in part only. They are found anew.
-static int unlink_indexes(struct log *l, int64_t base)
-{
-    static const char *const suffix[] = {"index", "timeindex"};
-    char path[1600];
-    int rc = 0;
-    for (size_t i = 0; i < SL_ARRAY_LEN(suffix) && !rc; i++) {
-        text_segment_path(path, sizeof(path), l->dir, base, suffix[i]);
-        rc = fio_unlink(path, false);
-        rc = rc == -ENOENT ? 0 : rc;
-    }
-    return rc;
-}
-
 // A compacted segment that was about to take the place of those from `base` up to `next`: now it does. What is left of them
 // goes first, then it gets its name; a crash in between comes here again.
 static int finish_swap(struct log *l, const char *path, int64_t base, int64_t next)
 {
     struct recover_dir d = {0};
     char to[1600];
-    int rc = recover_list(l, &d);
+    int rc = recover_list(l->dir, &d);
     for (uint32_t i = 0; i < d.logs.n && !rc; i++)
         if (d.logs.v[i] >= base && d.logs.v[i] < next)
             rc = recover_unlink_segment(l, d.logs.v[i]);
-    for (uint32_t i = 0; i < d.snapshots.n && !rc; i++) {
-        text_segment_path(to, sizeof(to), l->dir, d.snapshots.v[i], "snapshot");
-        if (d.snapshots.v[i] > base && d.snapshots.v[i] < next)
-            rc = fio_unlink(to, false);
-    }
+    rc = rc ? rc : recover_unlink_snapshots(l, &d, base + 1, next);
     recover_dir_free(&d);
-    if (!rc)
-        rc = unlink_indexes(l, base);
+    rc = rc ? rc : recover_unlink(l, base, "index"); // its own may be there in part only
+    rc = rc ? rc : recover_unlink(l, base, "timeindex");
     text_segment_path(to, sizeof(to), l->dir, base, "log");
     if (!rc)
         rc = fio_sync_dir(l->dir);

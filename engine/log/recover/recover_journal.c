@@ -7,7 +7,6 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
-#include "engine/log/format/textfiles.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -18,7 +17,7 @@
 // SAMPLE_UNIT count by their bytes.
 enum { HEADLESS_SAMPLE = 64, SAMPLE_UNIT = 8 << 10 };
 
-static int broken(struct recovery *r, const struct jentry *e, const char *what)
+static int broken(struct journal_recovery *r, const struct jentry *e, const char *what)
 {
     snprintf(r->err, r->cap,
              "journal entry of %s-%d (segment %lld, position %u, offset %lld) %s: the journal and the log do "
@@ -47,7 +46,7 @@ static uint64_t file_size(const struct recover_dir *d, int64_t base)
 // The segments that the checkpoint or a fence knows: those below the checkpoint's active one, or settled, were finished. The
 // active one may be shorter in the file than the checkpoint says: what was allocated after the sync is durable only as
 // entries, which are laid first.
-static int load_segments(struct recovery *r, const struct ckpt_log *c)
+static int load_segments(struct journal_recovery *r, const struct ckpt_log *c)
 {
     struct log *l = r->l;
     int rc = 0;
@@ -71,7 +70,7 @@ static int load_segments(struct recovery *r, const struct ckpt_log *c)
     return rc;
 }
 
-static int load_checkpoint(struct recovery *r, const struct ckpt_log *c)
+static int load_checkpoint(struct journal_recovery *r, const struct ckpt_log *c)
 {
     struct log *l = r->l;
     int rc = 0;
@@ -95,7 +94,7 @@ static int load_checkpoint(struct recovery *r, const struct ckpt_log *c)
 }
 
 // A segment that entries name and that the checkpoint did not know: its file was made by a roll.
-static struct segment *new_segment(struct recovery *r, const struct jentry *e, int *rc)
+static struct segment *new_segment(struct journal_recovery *r, const struct jentry *e, int *rc)
 {
     struct segment *last = log_active(r->l);
     if (last && e->segment_base <= last->base_offset) {
@@ -127,7 +126,7 @@ static void info_of(const struct jentry *e, struct batch_info *b)
 }
 
 // What a batch says of producers and epochs, and where the log ends.
-static int recover_state(struct recovery *r, const struct store_entry *se, struct batch_info *b)
+static int recover_state(struct journal_recovery *r, const struct store_entry *se, struct batch_info *b)
 {
     struct log *l = r->l;
     const struct jentry *e = &se->e;
@@ -153,7 +152,7 @@ static int recover_state(struct recovery *r, const struct store_entry *se, struc
     return 0;
 }
 
-static int apply_batch(struct recovery *r, struct segment *s, const struct store_entry *se)
+static int apply_batch(struct journal_recovery *r, struct segment *s, const struct store_entry *se)
 {
     struct log *l = r->l;
     const struct jentry *e = &se->e;
@@ -173,12 +172,12 @@ static int apply_batch(struct recovery *r, struct segment *s, const struct store
     return 0;
 }
 
-static bool is_confirmed(const struct recovery *r, const struct jentry *e)
+static bool is_confirmed(const struct journal_recovery *r, const struct jentry *e)
 {
     return e->last_offset < SL_MAX(r->confirmed, r->ckpt_end);
 }
 
-static int lay(struct recovery *r, struct segment *s, const struct store_entry *se)
+static int lay(struct journal_recovery *r, struct segment *s, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
     uint32_t head, tail;
@@ -193,7 +192,7 @@ static int lay(struct recovery *r, struct segment *s, const struct store_entry *
                        : layer_put(&r->layer, s, e->position + e->bytes - tail, se->payload + head, tail);
 }
 
-static bool is_sampled(struct recovery *r, const struct jentry *e)
+static bool is_sampled(struct journal_recovery *r, const struct jentry *e)
 {
     bool sampled = !r->sample_in;
     if (sampled)
@@ -203,7 +202,7 @@ static bool is_sampled(struct recovery *r, const struct jentry *e)
 }
 
 // A batch in the file alone: 0, also where the log ends before it.
-static int check_direct(struct recovery *r, struct segment *s, const struct store_entry *se)
+static int check_direct(struct journal_recovery *r, struct segment *s, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
     bool confirmed = is_confirmed(r, e);
@@ -234,13 +233,13 @@ static int check_direct(struct recovery *r, struct segment *s, const struct stor
 }
 
 // A batch below the log start was committed, and counts for producers and epochs even if its bytes are lost.
-static int pass_torn(struct recovery *r, const struct store_entry *se)
+static int pass_torn(struct journal_recovery *r, const struct store_entry *se)
 {
     bool counts = se->e.type == JE_BATCH && se->e.last_offset < r->l->log_start;
     return counts ? recover_state(r, se, &(struct batch_info){0}) : 0;
 }
 
-static int replay_entry(struct recovery *r, const struct store_entry *se)
+static int replay_entry(struct journal_recovery *r, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
     int rc = 0;
@@ -270,7 +269,7 @@ static int replay_entry(struct recovery *r, const struct store_entry *se)
     return rc || !behind ? rc : apply_batch(r, s, se);
 }
 
-static int check_length(struct recovery *r, const struct segment *s)
+static int check_length(struct journal_recovery *r, const struct segment *s)
 {
     if (s->allocated >= s->size)
         return 0;
@@ -281,7 +280,7 @@ static int check_length(struct recovery *r, const struct segment *s)
 }
 
 // If it has a file that was opened for its entries.
-static int sync_active(const struct recovery *r, struct segment *s)
+static int sync_active(const struct journal_recovery *r, struct segment *s)
 {
     int rc = r->paused || s->evicted ? segment_try_open(s) : 0;
     if (rc)
@@ -293,7 +292,7 @@ static int sync_active(const struct recovery *r, struct segment *s)
 // segments but the last are finished: the next checkpoint will say so. A log without entries is as it was when its checkpoint was written,
 // and that was synced before; but a segment of which the checkpoint has no byte may be a roll that was cut short, whose name
 // is not durable.
-static int sync_touched(struct recovery *r)
+static int sync_touched(struct journal_recovery *r)
 {
     struct log *l = r->l;
     int rc = 0;
@@ -319,7 +318,7 @@ static int sync_touched(struct recovery *r)
 // Settled segments' index files were synced, but not the directory for their names' sake: a power cut may take one of the two
 // or both. This log does without (segment_load_index), but upstream believes an index that has no time index beside it, and
 // then finds no time in that segment.
-static int restore_indexes(struct recovery *r)
+static int restore_indexes(struct journal_recovery *r)
 {
     struct log *l = r->l;
     bool restored = false;
@@ -336,7 +335,7 @@ static int restore_indexes(struct recovery *r)
     return rc || !restored || !r->sync ? rc : fio_sync_dir(l->dir);
 }
 
-static int remove_orphans(struct recovery *r, const struct offsets *bases, const char *suffix)
+static int remove_orphans(struct journal_recovery *r, const struct offsets *bases, const char *suffix)
 {
     int rc = 0;
     for (uint32_t i = 0; i < bases->n && !rc; i++)
@@ -349,7 +348,7 @@ static int remove_orphans(struct recovery *r, const struct offsets *bases, const
 
 // Files of segments that no durable entry names: a roll whose first append was never acknowledged, what lies below the
 // start, or what was cut off.
-static int remove_stale(struct recovery *r)
+static int remove_stale(struct journal_recovery *r)
 {
     int64_t first = r->l->segments_n ? r->l->segments[0]->base_offset : r->end;
     if (!r->l->segments_n && r->l->clustered) // it may have begun anew where it had other producers
@@ -359,18 +358,16 @@ static int remove_stale(struct recovery *r)
     rc = rc ? rc : remove_orphans(r, &r->dir->timeindexes, "timeindex");
     rc = rc ? rc : remove_orphans(r, &r->dir->txnindexes, "txnindex");
     for (uint32_t i = 0; i < r->dir->snapshots.n && !rc; i++) {
-        char path[1500];
         if (r->dir->snapshots.v[i] <= r->end && r->dir->snapshots.v[i] >= first)
             continue;
         r->changed = true;
-        text_segment_path(path, sizeof(path), r->l->dir, r->dir->snapshots.v[i], "snapshot");
-        rc = fio_unlink(path, false);
+        rc = recover_unlink(r->l, r->dir->snapshots.v[i], "snapshot");
     }
     return rc;
 }
 
 // Before the segments below the start go: what is left is what the log is.
-static void begin_at(struct recovery *r)
+static void begin_at(struct journal_recovery *r)
 {
     struct log *l = r->l;
     // With write caching, and on a follower, the fence may have outlived the records that it deletes: the log goes on behind them.
@@ -404,7 +401,7 @@ static int64_t first_needed(const struct recover_dir *d, const struct store_log 
     return checkpointed || sl->has_live_batch ? base : INT64_MAX;
 }
 
-int recover_journal_begin(struct recovery *r, const struct log_left *left)
+int recover_journal_begin(struct journal_recovery *r, const struct log_left *left)
 {
     const struct store_log *sl = left->sl;
     struct log *l = r->l;
@@ -420,7 +417,7 @@ int recover_journal_begin(struct recovery *r, const struct log_left *left)
     return rc || !sl->has_checkpoint ? rc : load_checkpoint(r, &sl->ckpt);
 }
 
-int recover_journal_entries(struct recovery *r, const struct store_log *sl)
+int recover_journal_entries(struct journal_recovery *r, const struct store_log *sl)
 {
     int rc = layer_resume(&r->layer);
     for (uint32_t i = 0; i < sl->entries_n && !rc; i++)
@@ -430,7 +427,7 @@ int recover_journal_entries(struct recovery *r, const struct store_log *sl)
 }
 
 // All streamed logs are under way at a time: more than there may be open files.
-int recover_journal_pause(struct recovery *r)
+int recover_journal_pause(struct journal_recovery *r)
 {
     int rc = layer_pause(&r->layer);
     r->paused = true;
@@ -439,7 +436,7 @@ int recover_journal_pause(struct recovery *r)
     return rc;
 }
 
-int recover_journal_end(struct recovery *r)
+int recover_journal_end(struct journal_recovery *r)
 {
     int rc = layer_resume(&r->layer);
     rc = rc ? rc : layer_flush(&r->layer);
@@ -449,7 +446,10 @@ int recover_journal_end(struct recovery *r)
     rc = rc ? rc : remove_stale(r);
     rc = rc ? rc : sync_touched(r);
     rc = rc ? rc : restore_indexes(r);
-    if (!rc)
-        recover_set_end(r->l, r->end);
-    return rc;
+    if (rc)
+        return rc;
+    recover_set_end(r->l, r->end);
+    // The first segments may have been removed.
+    r->l->log_start = SL_MAX(r->l->log_start, r->l->segments_n ? r->l->segments[0]->base_offset : r->end);
+    return 0;
 }

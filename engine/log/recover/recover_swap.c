@@ -126,7 +126,7 @@ static int on_swap(struct swaps *x, int64_t base, uint32_t kind)
 static int drop_replaced(struct swaps *x)
 {
     struct recover_dir d = {0};
-    int rc = x->n ? recover_list(x->l, &d) : 0;
+    int rc = x->n ? recover_list(x->l->dir, &d) : 0;
     for (uint32_t i = 0; i < d.logs.n && !rc; i++)
         if (d.logs.v[i] >= x->from && d.logs.v[i] < x->to)
             rc = recover_unlink_segment(x->l, d.logs.v[i]);

@@ -6,7 +6,7 @@
 //
 //   KIND       short     the log in that directory may lack records, or is missing from it
 //              unsynced  that log may lack records that it had cached (write.caching), and no others
-//              partial   that log was copied by hand and lacks segments, which following would not bring back
+//              partial   that log lacks segments, which following would not bring back
 //              at        the replica is in that directory, whichever the metadata names
 //              give-up   the operator does not want to wait for that directory (`sluice log give-up`)
 //   DIRECTORY  a directory.id, or * for any

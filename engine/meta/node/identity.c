@@ -190,6 +190,25 @@ static bool flag_counts(const struct node *n, const struct meta_topic *t, uint32
            (!SL_CANARY(UNSYNCED_ONLY_IF_IN_SYNC) || is_electable(n, &t->partitions[index]));
 }
 
+// The repair fills a gap in place. That would bring deleted keys back into a compacted log, and a tiered one needs few local records.
+// A log that has lost its end too may have rebuilt its producer state across the gap. Those three are replaced instead.
+static void apply_partial(struct node *n, const struct doubt *d, const struct meta_topic *t, uint32_t index,
+                          struct held_part *x)
+{
+    const struct meta_partition *p = &t->partitions[index];
+    if (SL_CANARY(PARTIAL_COPY_REJOINS))
+        return;
+    x->unsynced |= concerns(n, d, p, x);
+    if (t->config->cleanup_policy & CFG_CLEANUP_COMPACT || t->config->remote_storage_enable || x->is_short ||
+        dir_is(&p->directory, DIR_LOST))
+        x->partial = place_of(n, &d->dir);
+}
+
+static bool gap_is_loss(const struct meta_topic *t, const struct held_part *x)
+{
+    return x->gap && !(t->config->cleanup_policy & CFG_CLEANUP_COMPACT);
+}
+
 static void apply_to(struct node *n, const struct doubt *d, const struct meta_topic *t, uint32_t index)
 {
     if (!reconcile_is_ours(n, t, index))
@@ -199,7 +218,7 @@ static void apply_to(struct node *n, const struct doubt *d, const struct meta_to
         x->pin = place_of(n, &d->dir);
         x->pin_stored = true;
     } else if (d->kind == DOUBT_PARTIAL) {
-        x->partial = place_of(n, &d->dir);
+        apply_partial(n, d, t, index, x);
     } else if (concerns(n, d, &t->partitions[index], x)) {
         x->is_short |= d->kind == DOUBT_SHORT;
         x->given_up |= d->kind == DOUBT_GIVE_UP;
@@ -270,7 +289,7 @@ static bool review(struct node *n, const struct meta_topic *t, uint32_t index, c
         x->pin_stored = n->identity.changed = true;
         return true;
     }
-    if (meta_dir_is_unsynced(&p->directory))
+    if (meta_dir_is_unsynced(&p->directory) || gap_is_loss(t, x))
         return true;
     if (named == NAMED_MISSING)
         return !dirs_missing(n->m) || x->pin;
@@ -333,8 +352,6 @@ static struct replica_facts facts_of(const struct node *n, const struct meta_par
     if (!f.copies && f.named == NAMED_NOTHING) // one in an offline directory must not be created again
         f.copies = x->copies;
     f.longest = f.copies >> x->dir & 1 || !f.copies ? x->dir : __builtin_ctz(f.copies);
-    f.partial = f.copies && x->partial == PLACE_FIRST_DIR + f.longest && f.named != NAMED_NOTHING;
-    f.is_short |= f.partial;
     return f;
 }
 
@@ -471,7 +488,8 @@ static void wait_for_directory(struct node *n, const struct meta_partition *p, s
 static void keep_serving(struct node *n, const struct meta_partition *p, struct held_part *x)
 {
     const struct sl_uuid *own = &n->m->id.dirs[x->dir].id;
-    if (!x->moved_back && (sl_uuid_eq(&p->directory, own) || version_partition(n->m) < 1))
+    if (!x->moved_back && !(x->partial && p->leader == NO_LEADER) &&
+        (sl_uuid_eq(&p->directory, own) || version_partition(n->m) < 1))
         forget(n, x);
 }
 
@@ -490,7 +508,17 @@ static struct identity_plan judge_anew(struct node *n, const struct meta_topic *
         x->pin = PLACE_NONE;
         x->pin_stored = false;
     }
+    if (gap_is_loss(t, x)) {
+        sl_log(SL_WARN, "node", "records are missing partition=%s-%u finding=gap", t->name, index);
+        reactor_count(n->m->r, METRIC_LOGS_INCOMPLETE, 1);
+        apply_partial(n, &(struct doubt){.kind = DOUBT_PARTIAL, .dir = n->identity.places[x->gap]}, t, index,
+                      x);
+    }
+    x->gap = PLACE_NONE;
     struct replica_facts f = facts_of(n, p, x);
+    bool is_replaced =
+        f.has_leader && f.copies && x->partial == PLACE_FIRST_DIR + f.longest && f.named != NAMED_NOTHING;
+    f.is_short = x->is_short |= is_replaced;
     // Such a topic prefers any leader to waiting, so whatever this node has competes in the election.
     f.given_up |= t->config->unclean_leader_election_enable && !f.only_original && !f.dir_offline;
     keep_unsynced(n, p, &f, x);
@@ -499,7 +527,7 @@ static struct identity_plan judge_anew(struct node *n, const struct meta_topic *
     struct identity_plan plan = {.dir = v.dir};
     log_verdict(n, t, index, x, &f, v.action);
     if (v.action != VERDICT_WAIT && !v.marks && (v.action != VERDICT_SERVE || f.named == NAMED_LOST)) {
-        plan.set_aside = is_unusable(t, x, &f) || (f.partial && f.has_leader);
+        plan.set_aside = is_unusable(t, x, &f) || is_replaced;
         n->identity.changed |= plan.set_aside && x->partial;
         x->partial = plan.set_aside ? PLACE_NONE : x->partial;
         plan.dir = plan.set_aside ? VERDICT_ANY_DIR : plan.dir;
@@ -552,7 +580,7 @@ struct identity_plan identity_judge(struct node *n, const struct meta_topic *t, 
         return (struct identity_plan){.discard = true};
     }
     end_forcing(n, p, x);
-    if (x->judged && x->action == VERDICT_SERVE && x->copies && !x->resumed) {
+    if (x->judged && x->action == VERDICT_SERVE && x->copies && !x->resumed && !x->partial) {
         keep_serving(n, p, x);
         return (struct identity_plan){.dir = x->dir};
     }

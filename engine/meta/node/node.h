@@ -32,6 +32,8 @@ void node_log_config(const struct meta *m, struct log_config *out);
 // Fiber, at boot. Durably notes the logs that may be short, which is due before the evidence is removed: this start may be interrupted
 // too. Any number of times. 0, or -errno with a sentence.
 int node_note_doubts(struct meta *m, const struct doubts *found, char *err, size_t cap);
+// At boot. The log in `dir` has a gap, which is a loss unless its topic is compacted. Every start finds that again.
+void node_note_gap(struct meta *m, const struct meta_topic *t, int32_t partition, uint32_t dir);
 
 // Fiber, at boot: after meta_found of every log on the disks; of several copies the longest is to be named last. `clean_epoch`: the
 // broker epoch that all directories were stopped cleanly in, or -1. 0, or -errno with a sentence.

@@ -45,7 +45,8 @@ struct held_part {
     uint8_t action;         // enum verdict_action, if it is `judged`
     uint8_t pin;            // a place that counts instead of the one that the metadata names
     uint8_t mark;           // the place that it is to be reported under instead of LOST, or PLACE_NONE
-    uint8_t partial;        // the place of a copy that lacks segments, or PLACE_NONE
+    uint8_t partial;        // the place of a copy that lacks segments and is to be replaced, or PLACE_NONE
+    uint8_t gap;            // the place of node_note_gap, until the replica is judged
     uint8_t serving;        // how many of the replicas' brokers were unfenced when it was last in line
     uint64_t in_line_since; // ns: its turn counts from then; 0: an electable replica may be complete
     bool judged : 1;

@@ -17,7 +17,6 @@
 static const int64_t PROGRESS_MAX = INT64_C(1) << 56; // of a value from the file, which may be damaged
 
 enum {
-    PATH_BYTES = 1100,
     BROKERS_PER_BEAT = 3, // so many report in one heartbeat interval, which bounds the metadata log's growth
     BURST = 8,            // reports that may follow each other sooner, after a quiet time
     PAUSE_MS = 100,       // between those
@@ -53,15 +52,9 @@ bool progress_went_back(const struct node *n)
 
 static int store(const struct node *n, int64_t value)
 {
-    char path[PATH_BYTES];
-    struct sbuf text;
-    sbuf_init(&text);
-    snprintf(path, sizeof(path), "%s/" PROGRESS_FILE, n->m->dir);
-    int rc = offset_checkpoint_print_begin(&text, 1);
-    rc = rc ? rc : offset_checkpoint_print(&text, ROW_NAME, 0, value);
-    rc = rc ? rc : fio_write_file(path, text.data, text.len);
-    sbuf_free(&text);
-    return rc;
+    struct points rows = {0};
+    points_set(&rows, ROW_NAME, 0, value);
+    return points_write(&rows, n->m->dir, PROGRESS_FILE);
 }
 
 // After a failure the last value still holds. The disk's health is judged elsewhere.

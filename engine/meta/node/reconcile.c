@@ -69,6 +69,12 @@ void node_found(struct meta *m, const struct meta_topic *t, int32_t partition, u
     x->copies |= 1u << dir;
 }
 
+void node_note_gap(struct meta *m, const struct meta_topic *t, int32_t partition, uint32_t dir)
+{
+    held_get(m->node, &t->id, (uint32_t)partition + 1)->parts[partition].gap =
+        (uint8_t)(PLACE_FIRST_DIR + dir);
+}
+
 void node_topic_removed(struct meta *m, const struct sl_uuid *topic)
 {
     struct held *h = held_find(m->node, topic);

@@ -14,8 +14,6 @@ static struct verdict with_best_copy(enum verdict_action action, const struct re
 static bool doubt_has_ended(const struct replica_facts *f)
 {
     bool electable = f->electable || (f->led_last && !f->has_leader && !f->only_original);
-    if (f->partial && !f->has_leader && !f->only_original)
-        return f->given_up;
     if (!electable || SL_CANARY(DOUBT_ENDS_ELIGIBLE))
         return true;
     return f->has_leader ? f->in_sync || f->caught_up : f->given_up;

@@ -3,7 +3,8 @@
 //
 // A copy is the replica only in the directory that the metadata names. No controller elects a replica whose directory is unregistered or
 // LOST, so a node expresses doubt about one replica by leaving the name of a missing directory in place, or by assigning LOST.
-// A replica that may have lost only cached records is assigned its directory's unsynced id (meta.h) instead: it is *marked*.
+// A replica that may have lost only cached records, or that still ends where it did, is assigned its directory's unsynced id (meta.h)
+// instead: it is *marked*.
 #ifndef SLUICE_ENGINE_META_NODE_VERDICT_H
 #define SLUICE_ENGINE_META_NODE_VERDICT_H
 
@@ -20,8 +21,7 @@ struct replica_facts {
     int longest;        // the directory of the longest copy, if there is one
     bool dir_offline;   // a directory of log.dirs is offline
     bool is_short;      // the log in the named directory may lack records, or was removed from it
-    bool partial;       // its copy lacks segments, and is replaced as soon as another replica leads
-    bool unsynced;      // it may lack records that it had cached
+    bool unsynced;      // it may lack records that it had cached, or lacks some before its end
     bool marked;        // the metadata says so; `named` is the directory that its id stands for
     bool resumes;       // no electable replica is known to be complete, and it is this one's turn to lead
     bool given_up;      // the operator does not want to wait

@@ -846,7 +846,14 @@ void plot_tier_segment_deleted(struct stage *s)
     scene_fill(s, 10);
     stage_stop(s, 1);
     stage_remove(s, 1, "/data/t-0/00000000000000000003.log");
-    stage_remove(s, 1, "/data/" LOG_SIZES_FILE); // or the start would notice it, before the upload does
+    // The sizes fit what is left, or the start would notice it before the upload does.
+    char id[SL_UUID_TEXT_LEN + 1], sizes[128];
+    struct sim_host *host = stage_node(s, 1)->host;
+    sl_uuid_to_text(&stage_topic(s, "t")->id, id);
+    snprintf(sizes, sizeof(sizes), "0\n2\n%s.bytes 0 %d\n%s.end 0 10\n", id, 7 * SCENE_BATCH_BYTES, id);
+    stage_remove(s, 1, "/data/" LOG_SIZES_FILE);
+    SL_ASSERT(!sim_disk_create(host, "/data/" LOG_SIZES_FILE) &&
+              !sim_disk_poke(host, "/data/" LOG_SIZES_FILE, 0, sizes, strlen(sizes)));
     upload_all(s, "12");
 }
 

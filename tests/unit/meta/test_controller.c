@@ -258,8 +258,11 @@ static void script_long_checkpoint(struct rig *r, void *arg)
     assert_int_equal(points_load(&p, "/rows", "all"), 0);
     assert_in_range(metric_get(r->metrics, METRIC_TURNS) - turns, 60, 1000);
     assert_int_equal(p.n, ROWS);
-    for (int k = 0; k < ROWS; k++)
-        assert_int_equal(p.v[k].offset, k);
+    for (int k = 0; k < ROWS; k++) {
+        char topic[16];
+        snprintf(topic, sizeof(topic), "t%02d", k / 1000);
+        assert_int_equal(points_find(&p, topic, k % 1000), k);
+    }
     points_free(&p);
     sbuf_free(&text);
 }

@@ -183,16 +183,32 @@ static void empty_segment_without_journal(struct stage *s, struct machine *m)
               !sim_disk_create(m->host, "/data/sluice.journal.active"));
 }
 
-// Compaction has emptied two finished segments. A start that completes a swap removes the indexes.
-void plot_removed_journal_after_compaction(struct stage *s)
+// Compaction has emptied two finished segments. A start that completes a swap removes the indexes, and a crash may lose snapshots.
+static void start_after_compaction(struct stage *s, bool journal_removed)
 {
     struct machine *m = stop_with_segments(s);
     empty_segment_without_journal(s, m);
     remove_segment(s, "/data", 0);
     SL_ASSERT(!sim_disk_create(m->host, "/data/t-0/00000000000000000000.log"));
+    if (journal_removed) {
+        stage_remove(s, 1, "/data/t-0/00000000000000000002.snapshot");
+        stage_remove(s, 1, "/data/t-0/00000000000000000003.snapshot");
+    } else {
+        stage_remove(s, 1, "/data/sluice.journal.active");
+    }
     stage_up(s, "1");
     if (stage_ends(s, 1, "t").appended_end != 3)
         run_fail(s->r, "the synced segments after a compacted one are removed");
+}
+
+void plot_removed_journal_after_compaction(struct stage *s)
+{
+    start_after_compaction(s, true);
+}
+
+void plot_kafka_crashed_after_compaction(struct stage *s)
+{
+    start_after_compaction(s, false);
 }
 
 // The topic allows unclean elections, so node 1 leads without its last segment, and stays eligible. Then node 2 leads with all records.
@@ -207,6 +223,7 @@ void plot_short_leader_follows(struct stage *s)
     stage_stop(s, 2);
     stage_stop(s, 1);
     remove_segment(s, "/data", 2);
+    stage_remove(s, 1, "/data/t-0/00000000000000000003.snapshot"); // or the log would keep its end
     stage_up(s, "1");
     stage_await_sets(s, "t", "1", "2");
     stage_stop(s, 1);
@@ -242,6 +259,23 @@ void plot_removed_journal_leaves_hole(struct stage *s)
     return_in_turn(s);
     stage_await_sets(s, "t", "12", "");
     stage_compare(s, "t", 1, 2);
+}
+
+// The same with a producer snapshot after the hole, in a topic where it looks like the work of compaction.
+void plot_removed_journal_hides_hole(struct stage *s)
+{
+    struct machine *m = stop_with_segments(s);
+    stage_up(s, "12");
+    stage_await_sets(s, "t", "12", "");
+    stage_set_config(s, "t", "min.compaction.lag.ms", "100000000000000"); // the records have no keys
+    stage_set_config(s, "t", "cleanup.policy", "compact");
+    stage_stop(s, 2);
+    stage_stop(s, 1);
+    empty_segment_without_journal(s, m);
+    stage_up(s, "1");
+    stage_up(s, "2");
+    stage_await_sets(s, "t", "12", "");
+    STAGE_AWAIT(s, stage_serves_all(s, 1, "t"), "node 1 is in sync with a hole");
 }
 
 // The start that notices the loss ends before it reaches the controller.
@@ -441,6 +475,9 @@ static void partial_copy_returns_first(struct stage *s, struct machine *m)
     stage_up(s, "1");
     if (run_chance(s->r, 1, 2))
         restart_without(s, m, 0);
+    stage_pass(s, SEC);
+    if (stage_partition(s, "t")->leader == 1)
+        run_fail(s->r, "a partial copy leads, although a whole one is eligible");
     return_in_turn(s);
     stage_await_sets(s, "t", "12", "");
     stage_compare(s, "t", 1, 2);
@@ -466,6 +503,24 @@ void plot_partial_copy_of_disk(struct stage *s)
     struct machine *m = stop_with_segments(s);
     remove_segment(s, "/data", 1);
     partial_copy_returns_first(s, m);
+}
+
+// Node 1 lacks its first segment, and node 2 the last record. Node 1 has to lead before it can be repaired.
+void plot_last_leader_lacks_front(struct stage *s)
+{
+    (void)stop_with_segments(s);
+    stage_up(s, "1");
+    stage_set_min_isr(s, "t", "1");
+    stage_write(s, "t");
+    stage_stop(s, 1);
+    stage_up(s, "1");
+    (run_chance(s->r, 1, 2) ? stage_stop : stage_power_cut)(s, 1);
+    remove_segment(s, "/data", 0);
+    stage_up(s, "1");
+    stage_write(s, "t");
+    (run_chance(s->r, 1, 2) ? stage_stop : stage_power_cut)(s, 1);
+    stage_up(s, "12");
+    STAGE_AWAIT(s, stage_serves_all(s, 1, "t") && stage_serves_all(s, 2, "t"), "the first segment is lost");
 }
 
 // Without the ELR a broker-wide loss leaves no sign that node 1 has led, except that node 2 is only being added.

@@ -206,7 +206,9 @@ static const struct plot {
     {plot_reports_to_slow_controller, SL_CANARY_PROGRESS_UNPACED},
     {plot_second_batch_after_full_disk, SL_CANARY_FIRST_BATCH_SKIPPED},
     {plot_heartbeat_outlives_broker, SL_CANARY_STALE_HEARTBEAT_UNFENCES},
-    {plot_removed_journal_leaves_hole, SL_CANARY_UNWRITTEN_IS_GAP},
+    {plot_removed_journal_leaves_hole, SL_CANARY_NONE},
+    {plot_removed_journal_hides_hole, SL_CANARY_UNWRITTEN_IS_GAP},
+    {plot_last_leader_lacks_front, SL_CANARY_FRONT_LOSS_SPREADS},
     {plot_turn_while_cut_off, SL_CANARY_TURN_WHILE_CUT_OFF},
     {plot_old_records_only_in_memory, SL_CANARY_COMMITTED_IN_MEMORY},
     {plot_partial_copy_of_disk, SL_CANARY_HOLE_IN_PLACE_LEADS},
@@ -230,6 +232,7 @@ static const struct plot {
     {plot_move_of_deferred_records, SL_CANARY_DEFER_STALLS_MOVE},
     {plot_commit_on_frozen_disk, SL_CANARY_TXN_MARKER_EARLY},
     {plot_marker_for_failed_disk, SL_CANARY_TXN_OFFLINE_IS_DELETED},
+    {plot_kafka_crashed_after_compaction, SL_CANARY_EMPTIED_SEGMENT_ENDS},
     {plot_compacted_by_kafka, SL_CANARY_NONE},
     {plot_short_leader_follows, SL_CANARY_NONE},
 };

@@ -223,6 +223,7 @@ void plot_miss_is_interrupted(struct stage *s)
     struct machine *m = begin(s);
     stage_stop(s, 1);
     rename_by_hand(s, "/data/t-0", "/data2/t-0");
+    stage_remove(s, 1, DISKS_METADATA_PATH "/" LOG_SIZES_FILE); // as after a shutdown by Kafka
     m->unmounted = SECOND;
     m->due = 0;
     machine_tend(&s->c, m, true);
@@ -344,6 +345,7 @@ void plot_outdated_copy(struct stage *s)
     stage_stop(s, 1);
     SL_ASSERT(!sim_disk_mkdir(m->host, "/data2/t-0"));
     sim_disk_walk(backup, "/data/t-0", copy_to_second, (struct sim_host *[]){backup, m->host});
+    stage_remove(s, 1, DISKS_METADATA_PATH "/" LOG_SIZES_FILE); // so only the epoch shows it
     m->unmounted = FIRST;
     stage_up(s, "1");
     if (stage_leader(s, "t") >= 0)

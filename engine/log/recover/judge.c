@@ -1,0 +1,64 @@
+#include "engine/log/recover/judge.h"
+
+#include "engine/base/canary.h"
+#include "engine/base/err.h"
+
+// Kafka and earlier releases leave sluice.sizes alone while they write, compact and expire a log.
+static bool is_outdated(const struct log_expected *e, const struct log_found *f)
+{
+    return !e->by_journal && (f->epoch > e->epoch || f->end > e->end || f->first_dirty > e->first_dirty ||
+                              (e->start >= 0 && f->start > e->start && f->epochs_start >= f->start));
+}
+
+struct log_loss log_compare(const struct log_expected *e, const struct log_found *f)
+{
+    SL_ASSERT(f->gap_from <= f->gap_upto);
+    bool current = !is_outdated(e, f) && !SL_CANARY(COPY_SIZE_UNNOTICED), has_gap = f->gap_from < f->gap_upto;
+    int64_t start = current ? e->start : -1, end = SL_MAX(e->end, f->snapshot_end);
+    if (start < 0 && f->has_lone_index)
+        start = f->lone_index;
+    if (!f->exists)
+        return (struct log_loss){e->existed ? LOG_ABSENT : LOG_UNKNOWN, 0, 0};
+    if (f->epoch < e->least_epoch && !SL_CANARY(STALE_COPY_LEADS))
+        return (struct log_loss){LOG_OLDER_COPY, 0, 0};
+    if (f->end >= 0 && f->end < end)
+        return (struct log_loss){LOG_END_MISSING, SL_MAX(f->end, start), end};
+    if (start >= 0 && start < f->start)
+        return (struct log_loss){f->start == f->end ? LOG_END_EMPTY : LOG_FRONT_MISSING, start, f->start};
+    if ((current && f->bytes < e->bytes) || (f->has_lone_index && f->lone_index >= f->start) ||
+        (has_gap && f->compaction == LOG_NOT_COMPACTED))
+        return (struct log_loss){has_gap && f->gap_upto == f->end ? LOG_END_EMPTY : LOG_GAP, f->gap_from,
+                                 f->gap_upto};
+    if (has_gap && f->compaction == LOG_POLICY_UNKNOWN)
+        return (struct log_loss){LOG_GAP_UNLESS_COMPACTED, f->gap_from, f->gap_upto};
+    return (struct log_loss){e->end < 0 ? LOG_UNKNOWN : LOG_WHOLE, 0, 0};
+}
+
+// clang-format off
+static const struct {
+    const char *name;
+    enum log_verdict verdicts[2][LOG_MODES];
+} TABLE[LOG_FINDINGS] = {
+    // Standalone, displaced, replica:               without a journal                           by the journal
+    [LOG_WHOLE]                = {"whole",         {{LOG_SERVE,  LOG_SERVE,   LOG_SERVE},       {LOG_SERVE,  LOG_SERVE,  LOG_SERVE}}},
+    [LOG_UNKNOWN]              = {"unknown",       {{LOG_SERVE,  LOG_SERVE,   LOG_SERVE},       {LOG_SERVE,  LOG_SERVE,  LOG_SERVE}}},
+    [LOG_FRONT_MISSING]        = {"front-missing", {{LOG_WARN,   LOG_OFFLINE, LOG_REPAIR},      {LOG_WARN,   LOG_REFUSE, LOG_REPAIR}}},
+    [LOG_GAP]                  = {"gap",           {{LOG_WARN,   LOG_OFFLINE, LOG_REPAIR},      {LOG_WARN,   LOG_REFUSE, LOG_REPAIR}}},
+    [LOG_GAP_UNLESS_COMPACTED] = {"gap",           {{LOG_WARN,   LOG_OFFLINE, LOG_ASK_POLICY},  {LOG_WARN,   LOG_REFUSE, LOG_ASK_POLICY}}},
+    [LOG_END_EMPTY]            = {"end-missing",   {{LOG_WARN,   LOG_OFFLINE, LOG_REPAIR},      {LOG_WARN,   LOG_REFUSE, LOG_REPAIR}}},
+    [LOG_END_MISSING]          = {"end-missing",   {{LOG_WARN,   LOG_OFFLINE, LOG_REPORT_LOST}, {LOG_REFUSE, LOG_REFUSE, LOG_REFUSE}}},
+    [LOG_ABSENT]               = {"absent",        {{LOG_WARN,   LOG_OFFLINE, LOG_REPORT_LOST}, {LOG_WARN,   LOG_REFUSE, LOG_REPORT_LOST}}},
+    [LOG_OLDER_COPY]           = {"older-copy",    {{LOG_REFUSE, LOG_OFFLINE, LOG_REPORT_LOST}, {LOG_REFUSE, LOG_REFUSE, LOG_REPORT_LOST}}},
+};
+// clang-format on
+
+enum log_verdict log_verdict_of(enum log_finding finding, enum log_mode mode, bool by_journal)
+{
+    SL_ASSERT(finding < LOG_FINDINGS && mode < LOG_MODES);
+    return TABLE[finding].verdicts[by_journal][mode];
+}
+
+const char *log_finding_name(enum log_finding finding)
+{
+    return TABLE[finding].name;
+}

@@ -1,0 +1,136 @@
+// This file finds what a log's files hold (judge.h). It decides nothing.
+#include "engine/log/clean/repair.h"
+#include "engine/log/format/textfiles.h"
+#include "engine/log/recover/recover.h"
+
+enum { PATH_BYTES = 1500 };
+
+// The position in the last entry of a segment's index; 0 if there is none.
+static uint64_t last_indexed(const char *dir, int64_t base)
+{
+    char path[PATH_BYTES];
+    uint8_t position[4];
+    struct io_stat st;
+    text_segment_path(path, sizeof(path), dir, base, "index");
+    io_file f = fio_stat(path, &st) || st.size < OFFSET_INDEX_ENTRY_SIZE ? -1 : fio_open(path, IO_RDONLY, 0);
+    if (f < 0)
+        return 0;
+    int n = fio_read(f, position, sizeof(position), st.size - sizeof(position));
+    (void)fio_close(f);
+    return n == (int)sizeof(position) ? be32_load(position) : 0;
+}
+
+// Follows the batches from `position`. *end: the offset after the last whole one, or -1 after damage or an old message format, which
+// prove nothing here. False: they do not lead to the end of the file.
+static bool walk(io_file f, uint64_t position, uint64_t size, int64_t *end)
+{
+    uint8_t header[BATCH_HEADER_SIZE];
+    while (position + sizeof(header) <= size) {
+        if (fio_read(f, header, sizeof(header), position) != (int)sizeof(header) ||
+            batch_magic(header) != BATCH_MAGIC_V2 ||
+            batch_length(header) < BATCH_HEADER_SIZE - BATCH_LOG_OVERHEAD) {
+            *end = -1;
+            return true;
+        }
+        position += batch_size(header);
+        if (position <= size)
+            *end = (int64_t)((uint64_t)batch_base_offset(header) + (uint64_t)batch_last_offset_delta(header) +
+                             1);
+        if (position == size)
+            return true;
+    }
+    return false;
+}
+
+// The offset after a segment's last whole batch; -1: not known.
+static int64_t end_of(const char *dir, int64_t base, uint64_t size)
+{
+    char path[PATH_BYTES];
+    int64_t end = base;
+    text_segment_path(path, sizeof(path), dir, base, "log");
+    io_file f = SL_CANARY(COPY_GAP_UNNOTICED) ? -1 : fio_open(path, IO_RDONLY, 0);
+    if (f < 0)
+        return -1;
+    if (!walk(f, last_indexed(dir, base), size, &end)) // the file was cut, or the index is wrong
+        (void)walk(f, 0, size, &end);
+    (void)fio_close(f);
+    return end < base ? -1 : end;
+}
+
+static bool note_gap(struct log_found *f, int64_t end, int64_t next)
+{
+    bool is_gap = end >= 0 && SL_MAX(end, f->start) < next && !SL_CANARY(HOLE_IN_PLACE_LEADS);
+    if (is_gap && !f->gap_upto) {
+        f->gap_from = SL_MAX(end, f->start);
+        f->gap_upto = next;
+    }
+    return is_gap;
+}
+
+struct log_found log_outline(const struct log *l)
+{
+    struct log_found f = {.exists = true,
+                          .start = l->log_start,
+                          .end = l->appended.offset,
+                          .epoch = epoch_cache_latest(&l->epochs),
+                          .first_dirty = l->first_dirty,
+                          .epochs_start = l->epochs.count && !l->tier ? l->epochs.e[0].start_offset : 0,
+                          .compaction = l->cfg.provisional ? LOG_POLICY_UNKNOWN : LOG_NOT_COMPACTED};
+    if (l->cfg.compacted || l->first_dirty)
+        f.compaction = LOG_COMPACTED;
+    for (uint32_t i = 0; i < l->segments_n; i++) // a later start does not find those below the log start
+        if (i + 1 == l->segments_n || l->segments[i + 1]->base_offset > l->log_start)
+            f.bytes += l->segments[i]->size;
+    return f;
+}
+
+struct log_found log_measure(struct log *l, const struct log_expected *e)
+{
+    struct log_found f = log_outline(l);
+    struct recover_dir d = {0};
+    if (f.bytes == e->bytes && f.end == e->end)
+        return f;
+    if (store_kind(l->env->store) == STORE_CLEAN && !recover_list(l->dir, &d))
+        f.has_lone_index = recover_find_lone_index(&d, &f.lone_index);
+    recover_dir_free(&d);
+    for (uint32_t i = 0; i < l->segments_n && !l->cfg.compacted; i++) {
+        struct segment *s = l->segments[i];
+        int64_t next = i + 1 < l->segments_n ? l->segments[i + 1]->base_offset : f.end;
+        // The journal has accounted for every byte of a segment that it touched.
+        s->lacks_end =
+            !s->touched && note_gap(&f, end_of(l->dir, s->base_offset, s->size), next) && l->cfg.provisional;
+    }
+    return f;
+}
+
+struct log_found log_measure_files(const char *dir, bool compacted)
+{
+    struct recover_dir d = {0};
+    struct epoch_cache epochs = {0};
+    struct log_found f = {.exists = !recover_list(dir, &d),
+                          .compaction = compacted ? LOG_COMPACTED : LOG_NOT_COMPACTED};
+    f.epoch = recover_read_epochs(dir, &epochs) ? -1 : epoch_cache_latest(&epochs);
+    f.snapshot_end = recover_last_snapshot(&d);
+    f.has_lone_index = recover_find_lone_index(&d, &f.lone_index);
+    f.start = f.end = d.logs.n ? d.logs.v[0] : 0;
+    for (uint32_t i = 0; f.exists && i < d.logs.n; i++) {
+        (void)note_gap(&f, f.end, d.logs.v[i]);
+        f.end = end_of(dir, d.logs.v[i], d.sizes[i]);
+        f.bytes += (int64_t)d.sizes[i];
+    }
+    epoch_cache_destroy(&epochs);
+    recover_dir_free(&d);
+    return f;
+}
+
+bool log_next_finding(struct log *l, uint32_t *i, struct log_damage *out)
+{
+    while (*i < l->segments_n) {
+        struct segment *s = l->segments[(*i)++];
+        s->lacks_end &= !l->cfg.compacted;
+        *out = (struct log_damage){.segment = s->base_offset, .gap = s->lacks_end};
+        if (s->lacks_end || s->unverified)
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,169 @@
+"""Segments and partitions that are removed while a broker is down: what its start reports, and what consumers get."""
+
+import itertools
+import re
+import shutil
+import subprocess
+
+from lib import batch
+from lib.broker import BrokerDied
+from lib.cluster import BOTH, BROKER, CONTROLLER, Cluster, Node
+from lib.results import check, same
+
+from .disks import values
+
+SMALL = {"retention.ms": -1, "internal.segment.bytes": 1024}
+WRITTEN = [bytes([i]) * 700 for i in range(4)]  # a segment each
+# By topic: the segments that are removed (None: the directory), and the finding.
+REMOVALS = {
+    "nothing": ([], None),
+    "first": ([0], "front-missing"),
+    "middle": ([1, 2], "gap"),
+    "last": ([3], "end-missing"),
+    "all": ([0, 1, 2, 3], "end-missing"),
+    "directory": (None, "absent"),
+}
+
+
+class Standalone(Node):
+    def settings(self):
+        return {k: v for k, v in super().settings().items() if not k.startswith(("controller.", "process.", "min.insync"))}
+
+
+def cluster(ctx, mode, dirs=1):
+    """Returns it with its first broker, whose partitions are all in `home`."""
+    c = Cluster(ctx, {"auto.leader.rebalance.enable": "false", "min.insync.replicas": 1})
+    if mode == "standalone":
+        c.nodes.append(Standalone(c, 1, BROKER, "sluice", None))
+    for roles in {"standalone": [], "alone": [BOTH], "replicated": [CONTROLLER, BROKER, BROKER]}[mode]:
+        c.add(roles)
+    a = c.brokers[0]
+    a.home = a.data if dirs == 1 else a.dir / "second"
+    if dirs > 1:
+        a.config = {"log.dirs": f"{a.data},{a.home}", "cordoned.log.dirs": a.data}
+    c.start()
+    return c, a
+
+
+def fill(c, topics, config=None):
+    for topic in topics:
+        c.create(topic, replicas=c.brokers, config={**SMALL, **(config or {})})
+        for value in WRITTEN:
+            c.write(topic, value)
+
+
+def remove(directory, topic, bases):
+    if bases is None:
+        shutil.rmtree(directory / f"{topic}-0")
+    for base in bases or ():
+        for file in (directory / f"{topic}-0").glob(f"{base:020}.*"):
+            file.unlink()
+
+
+def start_as_told(node):
+    """Runs the command that each refusal names. Returns the refused topics."""
+    refused = set()
+    node.spawn()
+    while True:
+        try:
+            node.wait_serving()
+            return refused
+        except BrokerDied:
+            command = re.search(r"run `(mv \S+/(\S+?)(-0)? \S+)`", node.said())
+            check(command, f"the refusal names no command: {node.said()}")
+            subprocess.run(command[1].split(), check=True)
+            refused.add(command[2])
+            node.spawn()
+
+
+def served(c, topic):
+    """The values from the earliest offset on, after one more write."""
+    end, found = c.write(topic, b"new"), []
+    with c.node(c.partitions(topic)[0].leader).connect() as wire:
+        at = wire.list_offset(topic, 0, -2)[2]
+    while at <= end:
+        got = list(batch.batches(c.at_leader(topic, 0, lambda w, at=at: w.fetch(topic, 0, at)).records))
+        check(got, f"a fetch of {topic} at offset {at} returns neither records nor an error")
+        found += [r.value for head, raw in got for r in batch.decode_records(head, raw)]
+        at = got[-1][0].base_offset + got[-1][0].last_delta + 1
+    return found[:-1]
+
+
+def left(bases):
+    return [] if bases is None else [value for i, value in enumerate(WRITTEN) if i not in bases]
+
+
+def column(ctx, mode, dirs, killed):
+    what = f"({mode}, {dirs} directories, {'killed' if killed else 'stopped'})"
+    c, a = cluster(ctx, mode, dirs)
+    fill(c, REMOVALS)
+    a.stop()
+    if killed:  # the journal of this run has none of the records
+        c.start()
+        a.kill()
+    ids = {topic: (a.home / f"{topic}-0/partition.metadata").read_text().split()[-1] for topic in REMOVALS}
+    check("records are missing" not in a.log_path.read_text(), f"a loss is reported before there is one {what}")
+    for topic, (bases, _) in REMOVALS.items():
+        remove(a.home, topic, bases)
+    refused = start_as_told(a)
+    same({"last", "all"} if killed else set(), refused, f"refusals {what}")
+    c.prefer()
+    for topic, (bases, finding) in REMOVALS.items():
+        expected = WRITTEN if mode == "replicated" else left(None if topic in refused else bases)
+        same(expected, served(c, topic), f"records of {topic} {what}")
+        said = re.search(rf"records are missing partition=(?:{topic}|{ids[topic]})-0 finding=([\w-]+)", a.log_path.read_text())
+        same(finding, said and said[1], f"finding for {topic} {what}")
+    c.stop()
+    a.data = a.home
+    for topic in REMOVALS:
+        c.same_replicas(topic, len(c.brokers))
+
+
+def matrix(ctx):
+    """Each removal after a clean shutdown and after kill -9, in each mode. Only --long crosses that with the number of directories."""
+    for mode, dirs, killed in itertools.product(("standalone", "alone", "replicated"), (1, 2), (True, False)):
+        if ctx.long or dirs == 1 + (killed == (mode == "replicated")):
+            column(ctx, mode, dirs, killed)
+
+
+def on_all_replicas(ctx):
+    """Replicas that lack different segments complete each other. What all lack is reported, and one leads without an operator."""
+    c, a = cluster(ctx, "replicated")
+    b = c.brokers[1]
+    topics = ["first", "middle", "last", "all"]
+    fill(c, [*topics, "different"], {"min.insync.replicas": 2})
+    for node, own in ((a, 0), (b, 2)):
+        node.stop()
+        remove(node.data, "different", [own])
+        for topic in topics:
+            remove(node.data, topic, REMOVALS[topic][0])
+    c.start()
+    for topic in topics:
+        same(left(REMOVALS[topic][0]), served(c, topic), f"records of {topic}")
+        check(all(f"records are missing partition={topic}-0" in n.said() for n in (a, b)), f"the loss of {topic} is silent")
+    same(WRITTEN, values(c, "different"), "records that one replica has")
+    for end in (a.stop, a.kill):  # only a crash makes it ask again
+        end()
+        c.start()
+        c.prefer()
+        same(end == a.kill, "records are missing" in a.said(), "a second report")
+        same([*left([1, 2]), b"new"], values(c, "middle"), "records after a restart")
+    c.stop()
+
+
+def compacted(ctx):
+    """Only the sizes tell this gap from compaction's. The copy is kept aside, and fetched again."""
+    c, a = cluster(ctx, "replicated")
+    fill(c, ["t"])
+    c.sluice("topic", "alter", "t", f"min.compaction.lag.ms={10**14}", "cleanup.policy=compact")
+    a.stop()
+    remove(a.data, "t", [1])
+    c.start()
+    c.prefer()
+    same(WRITTEN, values(c, "t"), "records")
+    same(3, len(list(a.data.glob("t-0.*-stray/*.log"))), "segments of the old copy")
+    c.stop()
+
+
+CASES = [matrix]
+LONG = [on_all_replicas, compacted]
