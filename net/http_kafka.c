@@ -333,9 +333,11 @@ static void listeners(struct page *p)
 
 static void requests(struct page *p)
 {
-    for (int16_t key = 0; key < METRIC_API_KEYS; key++)
-        if (p->sum->requests[key] && kp_api_find(key))
-            labelled_line(p, "request", kp_api_find(key)->name, (double)p->sum->requests[key]);
+    for (int key = 0; key < METRIC_API_KEYS; key++) {
+        const struct kp_api *api = kp_api_find((int16_t)key);
+        if (api && p->sum->requests[key])
+            labelled_line(p, "request", api->name, (double)p->sum->requests[key]);
+    }
 }
 
 static void quorum(struct page *p)

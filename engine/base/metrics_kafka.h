@@ -66,7 +66,7 @@
     X(PRODUCES, "kafka_server_brokertopicmetrics_totalproducerequests_total", TOPIC, COUNTER, \
       "Batches received for the topic's partitions") \
     X(FETCHES, "kafka_server_brokertopicmetrics_totalfetchrequests_total", TOPIC, COUNTER, \
-      "Reads of the topic's partitions") \
+      "Fetches of the topic's partitions, by consumers and followers, that found something new or stopped waiting") \
     X(PRODUCES_FAILED, "kafka_server_brokertopicmetrics_failedproducerequests_total", TOPIC, COUNTER, \
       "Rejected batches, except those that were too large or had a wrong CRC") \
     X(FETCHES_FAILED, "kafka_server_brokertopicmetrics_failedfetchrequests_total", TOPIC, COUNTER, \

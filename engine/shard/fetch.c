@@ -432,8 +432,9 @@ static bool part_read(struct fetch_run *run, struct shard_fetch_part *fp)
     struct part *p = part_prepare(run, fp, &e);
     if (!p)
         return true;
-    p->use.fetches += !is_continued(run);
     int64_t limit = part_limit(f, p, &e);
+    // A fetch that waits reads the partition again, and counts then.
+    p->use.fetches += !is_continued(run) && (!f->watch_key || fp->urgent || fp->fetch_offset < limit);
     uint32_t max = fp->max_bytes > 0 ? (uint32_t)fp->max_bytes : 0;
     bool first = run->min_one && !run->bytes;
     if (part_is_frozen(p)) // its watch fires when that ends

@@ -181,6 +181,9 @@ def fetches_count_once(broker, address):
         same(0, c.produce("quiet", 0, batch.encode([(None, b"one")])).error, "error of Produce")
         same(1, waiting.result().high_watermark, "the high watermark in its response")
         same(1, counted() - before, "fetches counted")
+        for _ in range(3):
+            reader.fetch("quiet", 0, 1, 20)
+        same(4, series(address)["kafka_server_brokertopicmetrics_totalfetchrequests_total", ("topic", "quiet")], "fetches of the topic")
 
 
 def run(ctx):

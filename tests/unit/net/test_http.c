@@ -103,7 +103,8 @@ static void pages(void **state)
     assert_string_equal(strstr(t, "\r\n\r\n"), "\r\n\r\n"); // no body
     starts(ask(&g, "GET / HTTP/1.1\r\n\r\n"), "HTTP/1.1 404 ");
     starts(ask(&g, "POST /metrics HTTP/1.1\r\n\r\n"), "HTTP/1.1 405 ");
-    starts(ask(&g, "\r\n\r\n"), "HTTP/1.1 400 ");
+    starts(ask(&g, " \r\n\r\n"), "HTTP/1.1 400 ");
+    starts(ask(&g, "\r\n\r\nGET /healthz HTTP/1.1\r\n\r\n"), "HTTP/1.1 200 ");
     down(&g);
 }
 
