@@ -173,7 +173,9 @@ static void take_report(const struct checkup *k, struct visit *v)
     v->version = "Kafka";
     for (int32_t i = 0; i < v->report.configs_n; i++) {
         struct kp_str name = v->report.configs[i].name, value = v->report.configs[i].value;
-        const char *text = value.n > 0 ? checkup_text(k, "%.*s", value.n, value.p) : "";
+        if (value.n <= 0) // Kafka lists keys of ours that are in its file, without their values
+            continue;
+        const char *text = checkup_text(k, "%.*s", value.n, value.p);
         if (kp_str_eq(name, KP_STR_LIT(KEY_OF_EVERY_RELEASE)))
             v->version = "<=0.2.0";
         else if (kp_str_eq(name, KP_STR_LIT(KP_VERSION)))

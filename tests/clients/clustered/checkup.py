@@ -17,8 +17,8 @@ from lib import batch, release, wire
 from lib import rights as r
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, QUICK, three
 from lib.console import fetch
-from lib.results import check, same
-from lib.wait import free_port
+from lib.results import Failure, check, same
+from lib.wait import Timeout, free_port
 
 Result = collections.namedtuple("Result", "status rows text")
 VERDICTS = ("status", "cluster", "doctor")
@@ -73,15 +73,16 @@ def add_users(c):
 def guarded(ctx, roles, config=None):
     c = Guarded(ctx, [(role, "sluice") for role in roles], **{"replica.fetch.max.bytes": 1024, **(config or {})})
     add_users(c)
-    c.create("orders", len(c.brokers), 3, {"follower.replication.throttled.replicas": "*"})
+    c.create("orders", len(c.brokers), 3)
     return c
 
 
 def hold_back(c, node):
-    """The node runs, and cannot catch up with a partition of `orders`."""
+    """The node runs, and cannot catch up with one partition of `orders`. From the others a busy machine may drop it for a moment."""
+    partition = next(p.index for p in c.partitions("orders") if node.id in p.replicas)
+    c.sluice("topic", "alter", "orders", f"follower.replication.throttled.replicas={partition}:{node.id}")
     c.sluice("config", "set", "broker", str(node.id), "follower.replication.throttled.rate=1")
     node.stop()
-    partition = next(p.index for p in c.partitions("orders") if node.id in p.replicas)
     for _ in range(20):
         c.write("orders", bytes(2000), partition)
     node.start()
@@ -279,7 +280,10 @@ class State:
 
     def must_accept(self, partitions, claim):
         for p in sorted(partitions):
-            self.c.until(lambda p=p: self.accepts(*p), f"a write to {p} in {self}, after {claim}")
+            try:
+                self.c.until(lambda p=p: self.accepts(*p), f"a write to {p} in {self}, after {claim}")
+            except Timeout as e:
+                raise Failure(f"{e}: {[self.c.metadata(n) for n in self.serving()]}") from None
 
     def judge(self):
         """Returns words for the statistics."""
