@@ -522,7 +522,7 @@ int16_t control_unregister(struct meta *m, int32_t broker); // a registered one;
 void control_clear_elr(const struct meta_topic *t, struct recs *rs);
 // control/place.c
 struct placer;
-bool place_takes(const struct meta_broker *b);               // new partitions, unasked
+bool place_takes(const struct meta_image *img, const struct meta_broker *b); // new partitions, unasked
 struct sl_uuid place_directory(const struct meta_broker *b); // of a new replica; b may be NULL
 struct placer *placer_make(const struct meta_image *img, struct arena *a, uint64_t seed);
 void placer_restrict(struct placer *pl,

@@ -74,7 +74,8 @@ int16_t replication_check(struct meta *m, int16_t factor, unsigned needs, char *
     uint32_t n = 0, leaders = 0;
     for (uint32_t i = 0; i < m->brokers_n; i++) {
         const struct meta_broker *b = &m->brokers[i].b;
-        bool takes = m->backend->clustered ? place_takes(b) : b->id == m->id.node_id && !dirs_all_cordoned(m);
+        bool takes = m->backend->clustered ? place_takes(&m->image->pub, b)
+                                           : b->id == m->id.node_id && !dirs_all_cordoned(m);
         unsigned lacks = takes && m->backend->clustered ? meta_broker_lacks(b, needs) : 0;
         if (lacks) {
             *(lacks & NEEDS_TIER ? &untiered : &too_old) = b->id;

@@ -3,6 +3,7 @@
 // large and changes seldom.
 #include "engine/meta/logins_private.h"
 #include "engine/meta/meta_private.h"
+#include "engine/meta/node_flags.h"
 
 #include <stdlib.h>
 
@@ -266,6 +267,7 @@ static const struct meta_resource *find_resource(const struct settings *s, int8_
                           : NULL;
 }
 
+// The array has space for one more.
 static size_t pairs_of(const struct settings *s, const char *name, struct cfg_pair **out)
 {
     const struct meta_resource *r = find_resource(s, META_RES_BROKER, name);
@@ -277,10 +279,13 @@ static size_t pairs_of(const struct settings *s, const char *name, struct cfg_pa
 
 static struct config *overlay(const struct meta *m, const struct settings *s)
 {
-    char self[16];
+    char self[16], leaving[NODE_FLAG_KEY_MAX];
     struct cfg_pair *cluster, *broker;
     snprintf(self, sizeof(self), "%d", m->id.node_id);
     size_t cluster_n = pairs_of(s, "", &cluster), broker_n = pairs_of(s, self, &broker);
+    node_flag_key(m->id.node_id, NODE_FLAG_LEAVING, leaving);
+    if (broker && meta_resource_config(find_resource(s, META_RES_BROKER, ""), leaving))
+        broker[broker_n++] = (struct cfg_pair){"cordoned.log.dirs", "*"};
     struct config *c =
         cluster && broker ? config_overlay(m->cfg, cluster, cluster_n, broker, broker_n) : NULL;
     free(cluster);

@@ -59,8 +59,9 @@ static void on_asked(struct raft *q, struct raft_peer *p, const void *response)
     q->join_at = raft_now(q) + q->election_ns / 4;
     if (m && m->error_code && m->error_code != KERR_REQUEST_TIMED_OUT &&
         m->error_code != KERR_NOT_LEADER_OR_FOLLOWER)
-        SL_LOG_EVERY(10000, SL_WARN, "quorum", "node %d does not make this node a voter: %s", q->leader_id,
-                     kerr_name(m->error_code));
+        SL_LOG_EVERY(10000, SL_WARN, "quorum", "node %d does not make this node a voter: %s %.*s",
+                     q->leader_id, kerr_name(m->error_code), SL_MAX(m->error_message.n, 0),
+                     m->error_message.n > 0 ? m->error_message.p : "");
 }
 
 // A second process that was given a voter's id by mistake must not throw it out.

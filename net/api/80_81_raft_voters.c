@@ -1,10 +1,12 @@
 // AddRaftVoter (key 80), versions 0-1, and RemoveRaftVoter (key 81), version 0 (KIP-853). In a cluster the quorum
 // handles them: see engine/raft/change.c.
 //
-// Deviations from Kafka 4.3: a standalone broker is its quorum's only voter, and refuses every change.
+// Deviations from Kafka 4.3: a standalone broker is its quorum's only voter, and refuses every change. A node that
+// was decommissioned is not added: it would rejoin by itself at its next start.
 #include "net/api/common.h"
 #include "net/api/quorum.h"
 
+#include "engine/meta/node_flags.h"
 #include "proto/gen/add_raft_voter_request.h"
 #include "proto/gen/add_raft_voter_response.h"
 #include "proto/gen/remove_raft_voter_request.h"
@@ -39,7 +41,16 @@ static void start_add(struct req *r)
     if (!REQ_DECODE(r, &m, add_raft_voter_request))
         return;
     kp_add_raft_voter_response_init(&out);
-    out.error_code = refuse(r, "Add", m.cluster_id, m.voter_id, &m.voter_directory_id, &out.error_message);
+    const struct meta_image *img = net_image(r->net);
+    if (img && node_flag_is_set(img, m.voter_id, NODE_FLAG_REMOVED)) {
+        out.error_code = KERR_INVALID_REQUEST;
+        out.error_message =
+            api_text(r, "Node %d was decommissioned: run `sluice broker recommission %d` first.", m.voter_id,
+                     m.voter_id);
+    } else {
+        out.error_code =
+            refuse(r, "Add", m.cluster_id, m.voter_id, &m.voter_directory_id, &out.error_message);
+    }
     if (out.error_code)
         REQ_RESPOND(r, &out, add_raft_voter_response);
 }

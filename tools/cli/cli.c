@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/units.h"
 #include "engine/client/program.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/profile.h"
@@ -40,6 +41,18 @@ bool cli_number(struct cli *c, const char *name, int64_t lo, int64_t hi, int64_t
         return true;
     cli_wrong(c, "--%s %s: must be a number from %lld to %lld", name, text, (long long)lo, (long long)hi);
     return false;
+}
+
+bool cli_bytes(struct cli *c, const char *name, int64_t *out)
+{
+    const char *given = cli_option(c, name),
+               *text = given ? units_setting("rate.bytes", given, &c->arena) : "0";
+    char *end;
+    errno = 0;
+    *out = strtoll(text, &end, 10);
+    if (errno || *end || (given && *out < 1))
+        return !cli_wrong(c, "--%s %s: must be a number of bytes, such as 50MiB", name, given);
+    return true;
 }
 
 bool cli_pair(struct cli *c, const char *text, struct kp_str *key, struct kp_str *value)
@@ -87,6 +100,15 @@ void cli_warn(const char *fmt, ...)
     va_list ap;
     va_start(ap, fmt);
     say("sluice: warning: ", fmt, ap);
+    va_end(ap);
+}
+
+void cli_note(const struct cli *c, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    if (!c->quiet)
+        say("", fmt, ap);
     va_end(ap);
 }
 

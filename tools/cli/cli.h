@@ -36,6 +36,8 @@ const char *cli_option(const struct cli *c, const char *name); // as args_value
 bool cli_flag(const struct cli *c, const char *name);
 // An option's integer in [lo, hi], or `none` without the option. False: told, and the command ends with CLI_WRONG.
 bool cli_number(struct cli *c, const char *name, int64_t lo, int64_t hi, int64_t none, int64_t *out);
+// The same for a positive number of bytes, which may have a unit, as in 50MiB; 0 without the option.
+bool cli_bytes(struct cli *c, const char *name, int64_t *out);
 // "key=value" into its halves, copied to the arena. False if there is no '='.
 bool cli_pair(struct cli *c, const char *text, struct kp_str *key, struct kp_str *value);
 
@@ -56,6 +58,8 @@ const char *cli_brokers_of(struct cli *c, const char *text, struct link_security
 __attribute__((format(printf, 2, 3))) int cli_error(struct cli *c, const char *fmt, ...);
 // "sluice: warning: ..." on standard error; the command continues.
 __attribute__((format(printf, 1, 2))) void cli_warn(const char *fmt, ...);
+// A line about the progress of long work, on standard error; nothing with --quiet.
+__attribute__((format(printf, 2, 3))) void cli_note(const struct cli *c, const char *fmt, ...);
 // An error that the cluster answered for something: its name, its text or `message`, and what to do.
 int cli_refused(struct cli *c, const char *kind, const char *name, int16_t error, struct kp_str message);
 // The command was called wrongly; returns CLI_WRONG.

@@ -158,12 +158,25 @@ static const struct cli_option API[] = {
     {"transaction", 't', "ID", "Send it to this transactional id's coordinator", CLI_WORD},
     {"api-version", 'v', "N", "Highest API version to use", CLI_WORD},
     END};
+#define THROTTLE                                                                                             \
+    {                                                                                                        \
+        "throttle", 0, "BYTES",                                                                              \
+            "Bytes per second that each broker sends and fetches for new replicas, as in 50MiB", CLI_WORD    \
+    }
 static const struct cli_option SPREAD[] = {
+    {"by", 0, "WHAT", "What to balance: count (default) or bytes", CLI_WORD},
     {"replicas", 0, "N", "Change the replication factor to N (default: unchanged)", CLI_WORD},
-    {"without", 0, "BROKER", "Move all replicas off the broker with this id, to decommission it", CLI_WORD},
-    {"throttle", 0, "BYTES", "Bytes per second that each broker sends and fetches for new replicas",
-     CLI_WORD},
+    {"without", 0, "ID,...",
+     "Move the replicas off these brokers, and cordon them unless topics are given (repeatable)", CLI_WORD},
+    THROTTLE,
     {"dry-run", 0, NULL, "Only print the planned reassignment", CLI_WORD},
+    {"cancel", 0, NULL, "Cancel the running reassignments, and restore the throttles", CLI_WORD},
+    YES,
+    END};
+static const struct cli_option DECOMMISSION[] = {
+    THROTTLE,
+    {"dry-run", 0, NULL, "Only run the checks, and print the planned reassignment", CLI_WORD},
+    YES,
     END};
 static const struct cli_option DRAIN[] = {
     {"to", 0, "DIR", "Move everything to this log directory (default: those with the most free space)",
@@ -453,12 +466,31 @@ const struct cli_command cli_commands[] = {
     {"spread", "[TOPIC...]", "reassign partitions to balance replicas and leaders across brokers",
      "Covers all topics if none is given. Spreads each partition's replicas across racks, then balances the "
      "replicas and preferred leaders of each topic, then the totals per broker, copying as few replicas as "
-     "possible. It counts replicas, not bytes. Waits for the reassignment, which continues if the command is "
-     "interrupted. --throttle sets the replication throttles of the brokers and of the topics that move, and "
-     "removes them at the end; after an interruption, run the same command again to remove them.\n\n"
+     "possible. With --by bytes it instead brings each broker within 10 % of the mean size. Cordoned brokers "
+     "get no replicas, and no broker gets more than it has space for. Waits for the reassignment, which "
+     "continues if the command is interrupted. --throttle replaces the replication throttles of the brokers "
+     "and of the topics that move, and restores them at the end; after an interruption, the next run "
+     "does.\n\n"
      "sluice spread --replicas 3\n"
-     "sluice spread --without 4",
+     "sluice spread --by bytes --throttle 50MiB\n"
+     "sluice spread --cancel",
      SPREAD, spread_run, 0, -1, CLI_TOPIC},
+    {"broker decommission", "ID...", "remove brokers or controllers from the cluster, running or dead",
+     "Cordons the nodes, moves their replicas to the other brokers, removes them from the KRaft quorum and "
+     "unregisters them. It exits with 0 only when no replica is left, and their disks may then be deleted. "
+     "If it is interrupted, run it again. It asks before it leaves fewer than three voters.\n\n"
+     "sluice broker decommission 4 5 --throttle 50MiB",
+     DECOMMISSION, broker_decommission, 1, -1, CLI_WORD},
+    {"broker recommission", "ID...", "undo a decommission, or allow a node id to be used again",
+     "Cancels the moves off the nodes, removes their cordon, and lets them register and vote again. Replicas "
+     "that have moved stay where they are until `sluice spread`.",
+     NULL, broker_recommission, 1, -1, CLI_WORD},
+    {"broker demote", "ID...", "move all leaderships off brokers, which keep their replicas",
+     "Until it is promoted, such a broker is elected only where no other replica can lead. No data is "
+     "copied.",
+     NULL, broker_demote, 1, -1, CLI_WORD},
+    {"broker promote", "ID...", "give demoted brokers their leaderships back", NULL, NULL, broker_promote, 1,
+     -1, CLI_WORD},
     {"drain", "BROKER DIR", "move all partitions out of a log directory, while the broker serves them",
      "Cordons DIR, moves its partitions to the broker's other log directories, and shows the progress on "
      "standard error. The moves continue if the command is interrupted; run it again to wait for them. "
@@ -501,7 +533,8 @@ const struct cli_command cli_commands[] = {
      "log directories.",
      LINK, console_link_command, 0, 1, CLI_FILE},
     {"api", "[NAME [JSON|-]]", "send any Kafka protocol request, written in JSON",
-     "Prints the response. Fields have Kafka's names, and bytes are in base64. Without NAME it lists the "
+     "Prints the response, and exits with 1 if any error code in it is set. "
+     "Fields have Kafka's names, and bytes are in base64. Without NAME it lists the "
      "APIs that the broker supports.\n\n"
      "sluice api DescribeCluster\n"
      "sluice api Metadata '{\"topics\":[{\"name\":\"orders\"}]}'",

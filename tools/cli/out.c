@@ -162,17 +162,22 @@ void out_ints(struct out *o, const int32_t *v, int32_t n)
     sbuf_free(&b);
 }
 
-void out_size(struct out *o, int64_t bytes)
+const char *out_size_text(int64_t bytes, char text[OUT_SIZE_MAX])
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
-    char json[32], text[32];
     double v = (double)bytes;
     uint32_t unit = 0;
     for (; v >= 1024 && unit + 1 < SL_ARRAY_LEN(units); unit++)
         v /= 1024;
+    snprintf(text, OUT_SIZE_MAX, unit ? "%.1f %s" : "%.0f %s", v, units[unit]);
+    return text;
+}
+
+void out_size(struct out *o, int64_t bytes)
+{
+    char json[32], text[OUT_SIZE_MAX];
     snprintf(json, sizeof(json), "%" PRId64, bytes);
-    snprintf(text, sizeof(text), unit ? "%.1f %s" : "%.0f %s", v, units[unit]);
-    const char *shown = o->form == OUT_TABLE ? text : json;
+    const char *shown = o->form == OUT_TABLE ? out_size_text(bytes, text) : json;
     put(o, json, shown, strlen(shown));
 }
 

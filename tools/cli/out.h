@@ -41,6 +41,10 @@ void out_size(struct out *o, int64_t bytes); // 1.2 MiB for people, bytes for pr
 void out_time(struct out *o, int64_t ms);    // of the epoch; below 0: none. For people in their time zone
 void out_end(struct out *o);
 
+// Writes a size for people, as in 1.2 MiB, and returns `text`.
+enum { OUT_SIZE_MAX = 32 };
+const char *out_size_text(int64_t bytes, char text[OUT_SIZE_MAX]);
+
 // A line for people only: left out of pipes and JSON.
 __attribute__((format(printf, 2, 3))) void out_say(struct out *o, const char *fmt, ...);
 

@@ -4,6 +4,7 @@
 // else leads. The ELR (KIP-966) holds who left the ISR while it was too small for the high watermark to move.
 #include "engine/meta/control/control_private.h"
 
+#include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/partition_change_record.h"
 
@@ -151,12 +152,33 @@ static struct ids eligible(const struct change *c)
     return ids_without(c->d, whole, ids_join(c->d, out, c->isr));
 }
 
+static bool is_demoted(const struct change *c, int32_t broker)
+{
+    return node_flag_is_set(c->d->img, broker, NODE_FLAG_DEMOTED);
+}
+
+// Demoted brokers come last.
 static int32_t first_usable(const struct change *c, struct ids among)
 {
-    for (uint32_t i = 0; i < c->replicas.n; i++)
-        if (ids_have(among, c->replicas.v[i]) && change_usable(c, c->replicas.v[i]))
-            return c->replicas.v[i];
-    return NO_LEADER;
+    int32_t demoted = NO_LEADER;
+    for (uint32_t i = 0; i < c->replicas.n; i++) {
+        int32_t id = c->replicas.v[i];
+        if (!ids_have(among, id) || !change_usable(c, id))
+            continue;
+        if (!is_demoted(c, id))
+            return id;
+        if (demoted == NO_LEADER)
+            demoted = id;
+    }
+    return demoted;
+}
+
+int32_t change_preferred(const struct change *c)
+{
+    int32_t first = c->replicas.v[0], leader = c->was->leader;
+    bool passed_over = is_demoted(c, first) || (leader != first && is_demoted(c, leader));
+    int32_t next = passed_over ? first_usable(c, c->isr) : NO_LEADER;
+    return next == NO_LEADER ? first : next;
 }
 
 static bool is_silent(const struct change *c, int32_t broker)
@@ -175,8 +197,8 @@ static struct ids heard_of(const struct change *c, struct ids all)
 
 static int32_t elect_clean(const struct change *c)
 {
-    if (c->preferred && ids_have(c->isr, c->replicas.v[0]))
-        return c->replicas.v[0];
+    if (c->preferred && ids_have(c->isr, change_preferred(c)))
+        return change_preferred(c);
     if (ids_have(c->isr, c->was->leader))
         return c->was->leader;
     struct ids among = c->isr.n ? c->isr : eligible(c);

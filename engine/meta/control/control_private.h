@@ -133,6 +133,8 @@ struct change {
 void change_begin(struct change *c, struct decision *d, const struct meta_topic *t, int32_t index);
 // Whether a replica may lead or be in sync: its broker serves, and its directory is online.
 bool change_usable(const struct change *c, int32_t broker);
+// The first replica; or the first in sync that is not demoted, if that replica or the leader is demoted.
+int32_t change_preferred(const struct change *c);
 // Whether only its unsynced directory id (meta.h) keeps it from that. If recovery_elect chooses it, it gets the real id back.
 bool change_usable_but_unsynced(const struct change *c, int32_t broker);
 // Takes unusable replicas out of the ISR, completes a reassignment, elects.

@@ -16,9 +16,9 @@ static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t ind
     struct change c;
     change_begin(&c, d, t, index);
     c.preferred = (type == PREFERRED || type == PREFERRED_IF_TRUSTED) && d->img->clustered && c.replicas.n;
-    if (c.preferred ? c.was->leader == c.replicas.v[0] : c.was->leader != NO_LEADER)
+    if (c.preferred ? c.was->leader == change_preferred(&c) : c.was->leader != NO_LEADER)
         return KERR_ELECTION_NOT_NEEDED;
-    if (type == PREFERRED_IF_TRUSTED && c.preferred && !balance_trusts(d, c.replicas.v[0]))
+    if (type == PREFERRED_IF_TRUSTED && c.preferred && !balance_trusts(d, change_preferred(&c)))
         return KERR_PREFERRED_LEADER_NOT_AVAILABLE;
     if (type != AS_CONFIGURED)
         c.unclean = c.forced = type == UNCLEAN;

@@ -5,6 +5,7 @@
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/rand.h"
+#include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
 
 struct candidate {
@@ -13,6 +14,7 @@ struct candidate {
     uint32_t in_rack;      // of that one: the replicas of this partition in its rack
     uint32_t leads, holds; // of this topic
     uint32_t all_leads, all_holds;
+    bool demoted;
 };
 struct placer {
     struct candidate *v;
@@ -30,12 +32,12 @@ struct sl_uuid place_directory(const struct meta_broker *b)
     return id;
 }
 
-bool place_takes(const struct meta_broker *b)
+bool place_takes(const struct meta_image *img, const struct meta_broker *b)
 {
     bool open = !b->dirs_n;
     for (uint32_t i = 0; i < b->dirs_n; i++)
         open |= !dirs_have(b->cordoned, b->cordoned_n, &b->dirs[i]);
-    return open && (b->fenced || !b->shutting_down);
+    return open && (b->fenced || !b->shutting_down) && !node_flag_is_set(img, b->id, NODE_FLAG_LEAVING);
 }
 
 static bool same_rack(const struct meta_broker *a, const struct meta_broker *b)
@@ -61,10 +63,11 @@ struct placer *placer_make(const struct meta_image *img, struct arena *a, uint64
     pl->v = control_array(a, img->brokers_n, sizeof(*pl->v));
     sl_rand_seed(&pl->rand, seed);
     for (uint32_t i = 0; i < img->brokers_n; i++) {
-        if (!place_takes(&img->brokers[i]))
+        if (!place_takes(img, &img->brokers[i]))
             continue;
         struct candidate *c = &pl->v[pl->n++];
         c->b = &img->brokers[i];
+        c->demoted = node_flag_is_set(img, c->b->id, NODE_FLAG_DEMOTED);
         while (!same_rack(pl->v[c->rack].b, c->b))
             c->rack++;
     }
@@ -87,6 +90,7 @@ static bool better(const struct placer *pl, const struct candidate *a, const str
 {
     const uint32_t keys[][2] = {{pl->v[a->rack].in_rack, pl->v[b->rack].in_rack},
                                 {a->b->fenced, b->b->fenced},
+                                {leader && a->demoted, leader && b->demoted},
                                 {leader ? a->leads : a->holds, leader ? b->leads : b->holds},
                                 {leader ? a->all_leads : a->all_holds, leader ? b->all_leads : b->all_holds}};
     for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++)

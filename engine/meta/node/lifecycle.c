@@ -6,6 +6,7 @@
 #include "engine/meta/node/node_private.h"
 
 #include "engine/config/config_tier.h"
+#include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/broker_heartbeat_request.h"
 #include "proto/gen/broker_heartbeat_response.h"
@@ -434,11 +435,24 @@ static void hand_over(struct node *n)
         fiber_sleep(deadline - reactor_now(n->m->r));
 }
 
+// A supervisor restarts the broker that its unregistration has stopped.
+static void await_recommission(struct node *n)
+{
+    int32_t id = n->m->id.node_id;
+    while (goes_on(n) && !registration(n) && node_flag_is_set(&n->m->image->pub, id, NODE_FLAG_REMOVED)) {
+        SL_LOG_EVERY(WARN_MS, SL_WARN, "node",
+                     "node.id=%d was decommissioned: stop this node, or run `sluice broker recommission %d`",
+                     id, id);
+        node_pause(n, AGAIN_MS);
+    }
+}
+
 void lifecycle_fiber(void *node)
 {
     static void (*const steps[])(struct node *) = {choose_incarnation, enter, catch_up, serve};
     struct node *n = node;
     await_metadata(n);
+    await_recommission(n);
     if (goes_on(n))
         check_metadata(n);
     for (size_t i = 0; goes_on(n); i++) {

@@ -28,7 +28,7 @@ def finish(p, data=None):
 
 def committed(cli, group):
     """The group's offset (None: none); it must have no members left."""
-    got = cli.rows("api", "DescribeGroups", json.dumps({"groups": [group]}), "-g", group)[0]["groups"][0]
+    got = cli.rows("api", "DescribeGroups", json.dumps({"groups": [group]}), "-g", group, "-v", 5)[0]["groups"][0]
     same([], got["members"], f"members of {group}")
     request = json.dumps({"groupId": group, "topics": [{"name": "t", "partitionIndexes": [0]}]})
     offset = cli.rows("api", "OffsetFetch", request, "-g", group, "-v", 7)[0]["topics"][0]["partitions"][0]["committedOffset"]

@@ -121,7 +121,7 @@ def selects(service, pod):
 
 
 class Pod(threading.Thread):
-    """One life of a pod with one container, which may not end by itself unless its restartPolicy is Never."""
+    """One run of a pod with one container, which may not end by itself unless its restartPolicy is Never, or `may_exit` is set."""
 
     def __init__(self, kubelet, pod, number):
         super().__init__(daemon=True)
@@ -131,6 +131,7 @@ class Pod(threading.Thread):
         (self.container,) = pod["spec"]["containers"]
         self.deleted, self.proc = threading.Event(), None
         self.pre_stop = None  # the result of its hook
+        self.may_exit = False
         self.dir.mkdir()
 
     def log(self):
@@ -223,6 +224,10 @@ class Pod(threading.Thread):
             self.watch()
             if self.pod["spec"]["restartPolicy"] == "Never":
                 self.report("Failed" if self.proc.wait(LIMIT) else "Succeeded")
+                self.deleted.wait()
+            elif self.may_exit:
+                self.proc.wait(LIMIT)
+                self.report("Running")  # unready, as while it waits for its restart
                 self.deleted.wait()
             else:
                 check(self.proc.poll() is None, "it has ended by itself")

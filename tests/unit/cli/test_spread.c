@@ -23,7 +23,7 @@ static void lay_out(uint32_t racks, uint32_t old, uint32_t had, uint32_t wanted)
     for (uint32_t b = 0; b < BROKERS; b++)
         brokers[b] = (struct spread_broker){.id = FIRST_ID + (int32_t)b, .rack = b % racks};
     for (uint32_t i = 0; i < PARTS; i++) {
-        parts[i] = (struct spread_part){ids[i], had, wanted, 0};
+        parts[i] = (struct spread_part){ids[i], had, wanted, 0, 0};
         for (uint32_t k = 0; k < had; k++)
             ids[i][k] = FIRST_ID + (int32_t)((i + k) % old);
     }
@@ -94,6 +94,20 @@ static void test_few_move(void **state)
     assert_int_equal(copied, 24);
 }
 
+static void test_closed_brokers_gain_nothing(void **state)
+{
+    uint32_t before[PARTS];
+    lay_out(2, 3, 2, 3);
+    brokers[0].closed = brokers[4].closed = true;
+    for (uint32_t i = 0; i < PARTS; i++)
+        before[i] = brokers_of(&parts[i]);
+    spread_plan(brokers, 5, parts, PARTS);
+    for (uint32_t i = 0; i < PARTS; i++) {
+        assert_int_equal(__builtin_popcount(brokers_of(&parts[i])), 3);
+        assert_int_equal(brokers_of(&parts[i]) & ~before[i] & (1u << 0 | 1u << 4), 0);
+    }
+}
+
 // ---- several topics -----------------------------------------------------------------------------------------------------------
 enum { TOPICS = 6 };
 
@@ -106,7 +120,7 @@ static void scatter(struct sl_rand *r, uint32_t parts_n, uint32_t old, uint32_t 
             topic += i > 0;
             wanted = factor ? factor : (uint32_t)sl_rand_range(r, 1, SL_MIN(n, 3u));
         }
-        parts[i] = (struct spread_part){ids[i], 0, wanted, topic};
+        parts[i] = (struct spread_part){ids[i], 0, wanted, topic, 0};
         for (uint32_t had = (uint32_t)sl_rand_range(r, 1, SL_MIN(old, 3u)); parts[i].n < had;) {
             int32_t b = (int32_t)sl_rand_range(r, 0, old - 1);
             if (!(brokers_of(&parts[i]) >> b & 1))
@@ -215,7 +229,8 @@ static void test_against_exhaustive_search(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_random), cmocka_unit_test(test_one_to_three), cmocka_unit_test(test_few_move),
+        cmocka_unit_test(test_random),          cmocka_unit_test(test_one_to_three),
+        cmocka_unit_test(test_few_move),        cmocka_unit_test(test_closed_brokers_gain_nothing),
         cmocka_unit_test(test_each_topic_even), cmocka_unit_test(test_against_exhaustive_search)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -93,6 +93,29 @@ static const char *input(struct cli *c, size_t *n)
     return text;
 }
 
+// Returns the first error code at any depth of a response, or 0. An election that was not needed is no failure, as for Kafka's tool.
+static int16_t first_error(const struct kp_struct_info *info, const uint8_t *s)
+{
+    int16_t error = 0;
+    for (const struct kp_field_info *f = info->fields; f < info->fields + info->fields_n && !error; f++) {
+        if (f->type == KP_TYPE_INT16 && !f->array && text_ends_with(f->name, "ErrorCode")) {
+            memcpy(&error, s + f->offset, sizeof(error));
+            if (error == KERR_ELECTION_NOT_NEEDED)
+                error = 0;
+        } else if (f->type == KP_TYPE_STRUCT) {
+            const uint8_t *items = s + f->offset;
+            int32_t n = 1;
+            if (f->array || f->pointer)
+                memcpy(&items, s + f->offset, sizeof(items));
+            if (f->array)
+                memcpy(&n, s + f->offset_n, sizeof(n));
+            for (int32_t i = 0; items && i < n && !error; i++)
+                error = first_error(f->sub, items + (size_t)i * f->sub->size);
+        }
+    }
+    return error;
+}
+
 int api_call(struct cli *c)
 {
     char err[1024];
@@ -131,5 +154,6 @@ int api_call(struct cli *c)
     sbuf_putc(&b, '\n');
     fwrite(b.data, 1, b.len, stdout);
     sbuf_free(&b);
-    return CLI_OK;
+    int16_t error = first_error(kp_message_reflect(r), resp);
+    return error ? cli_refused(c, "", api->name, error, KP_STR_NULL) : CLI_OK;
 }

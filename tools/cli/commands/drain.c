@@ -322,22 +322,23 @@ static void run(struct drain *d, const char *rate)
 int drain_run(struct cli *c)
 {
     int64_t rate = 0;
-    char *end = NULL;
+    char *end = NULL, rate_text[24];
     struct drain d = {.c = c, .broker_name = c->args->rest[0], .path = c->args->rest[1]};
     long id = strtol(d.broker_name, &end, 10);
     if (end == d.broker_name || *end || id < 0 || id > INT32_MAX)
         return cli_wrong(c, "BROKER is a broker's id, not %s", d.broker_name);
-    if (!cli_number(c, "throttle", 1, INT64_MAX, 0, &rate))
+    if (!cli_bytes(c, "throttle", &rate))
         return CLI_WRONG;
     if (cli_flag(c, "cancel") && (rate || cli_flag(c, "dry-run") || cli_option(c, "to")))
         return cli_wrong(c, "--cancel takes no other option");
+    snprintf(rate_text, sizeof(rate_text), "%lld", (long long)rate);
     d.broker = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)id};
     arena_init(&d.arena, 0);
     if (cli_connect(c) && look(&d)) {
         if (cli_flag(c, "cancel"))
             cancel(&d);
         else
-            run(&d, cli_option(c, "throttle"));
+            run(&d, rate ? rate_text : NULL);
     }
     arena_free(&d.arena);
     return cli_status(c);

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
-#include "engine/base/units.h"
 #include "engine/httpd/server.h"
 #include "tools/cli/commands/mirror.h"
 
@@ -151,12 +150,9 @@ static void show_progress(struct progress *p, struct mirror *m)
 // ---- the command -----------------------------------------------------------------------------------------------------
 static bool read_rate(struct cli *c, uint64_t *out)
 {
-    const char *given = cli_option(c, "rate"),
-               *text = given ? units_setting("rate.bytes", given, &c->arena) : "0";
-    char *end;
-    long long rate = strtoll(text, &end, 10);
-    if (*end || (given && rate < 1))
-        return !cli_wrong(c, "--rate %s: must be a number of bytes, such as 50MiB", given);
+    int64_t rate = 0;
+    if (!cli_bytes(c, "rate", &rate))
+        return false;
     *out = (uint64_t)rate;
     return true;
 }

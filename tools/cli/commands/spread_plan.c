@@ -207,7 +207,7 @@ static void optimize(struct flow *f)
 }
 
 // ---- replicas, then leaders -----------------------------------------------------------------------------------------------
-static uint32_t index_of(const struct spread_broker *brokers, uint32_t n, int32_t id)
+uint32_t spread_index_of(const struct spread_broker *brokers, uint32_t n, int32_t id)
 {
     uint32_t b = 0;
     while (b < n && brokers[b].id != id)
@@ -252,7 +252,7 @@ static void place_replicas(struct flow *f, const struct spread_broker *brokers, 
 {
     for (uint32_t p = 0; p < f->parts_n; p++) {
         for (uint32_t i = 0; i < parts[p].n; i++) {
-            uint32_t b = index_of(brokers, f->brokers_n, parts[p].replicas[i]);
+            uint32_t b = spread_index_of(brokers, f->brokers_n, parts[p].replicas[i]);
             if (b < f->brokers_n && !*state(f, p, b)) {
                 *state(f, p, b) = HAD;
                 toggle(f, p, b);
@@ -261,8 +261,11 @@ static void place_replicas(struct flow *f, const struct spread_broker *brokers, 
     }
     for (uint32_t p = 0; p < f->parts_n; p++) {
         uint32_t n = 0;
-        for (uint32_t b = 0; b < f->brokers_n; b++)
+        for (uint32_t b = 0; b < f->brokers_n; b++) {
             n += *state(f, p, b) & HAS;
+            if (brokers[b].closed && !*state(f, p, b))
+                *state(f, p, b) = BARRED;
+        }
         for (; n > parts[p].wanted; n--)
             toggle(f, p, pick(f, p, true));
         for (; n < parts[p].wanted; n++)
@@ -274,10 +277,10 @@ static void place_replicas(struct flow *f, const struct spread_broker *brokers, 
 // Rewrites the partition's list, those that stay first and in their order, and prepares its row of `state` for the choice of leaders.
 static void take_replicas(struct flow *f, struct spread_broker *brokers, struct spread_part *part, uint32_t p)
 {
-    uint32_t had = part->n, leader = had ? index_of(brokers, f->brokers_n, part->replicas[0]) : NONE;
+    uint32_t had = part->n, leader = had ? spread_index_of(brokers, f->brokers_n, part->replicas[0]) : NONE;
     part->n = 0;
     for (uint32_t i = 0; i < had; i++) {
-        uint32_t b = index_of(brokers, f->brokers_n, part->replicas[i]);
+        uint32_t b = spread_index_of(brokers, f->brokers_n, part->replicas[i]);
         if (b < f->brokers_n && (*state(f, p, b) & HAS))
             part->replicas[part->n++] = brokers[b].id;
     }
@@ -294,7 +297,7 @@ static void place_leaders(struct flow *f, struct spread_broker *brokers, struct 
 {
     memset(f->units, 0, f->nodes_n * sizeof(*f->units));
     for (uint32_t p = 0; p < f->parts_n; p++)
-        toggle(f, p, index_of(brokers, f->brokers_n, parts[p].replicas[0]));
+        toggle(f, p, spread_index_of(brokers, f->brokers_n, parts[p].replicas[0]));
     optimize(f);
     for (uint32_t p = 0; p < f->parts_n; p++) {
         struct spread_broker *leader = &brokers[pick(f, p, true)];

@@ -305,7 +305,7 @@ static bool generate(struct reassign *r)
                         n, brokers_n);
         topic += i && strcmp(a[-1].name.topic, a->name.topic) != 0;
         int32_t *ids = memcpy(compat_array(r->c, n, sizeof(*ids)), a->replicas.v, n * sizeof(*ids));
-        parts[i] = (struct spread_part){ids, n, n, topic};
+        parts[i] = (struct spread_part){ids, n, n, topic, 0};
         r->wanted.v[i] = (struct assignment){.name = a->name, .replicas = {ids, a->replicas.n}};
     }
     spread_plan(brokers, brokers_n, parts, r->current.n);

@@ -1,0 +1,415 @@
+"""`sluice spread` and `sluice broker`: docs/REBALANCING.md.
+
+SLUICE_TEST_REMOVALS=SEED:COUNT chooses the draws of killed_removals.
+"""
+
+import contextlib
+import os
+import pty
+import random
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from cases.cli import Cli
+from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster
+from lib.network import Unavailable
+from lib.results import check, same
+
+from . import secured
+
+SMALL = {"sluice.cluster.enable": "true", "min.insync.replicas": 1, "broker.heartbeat.interval.ms": 100}
+RATE, REPLICAS = "leader.replication.throttled.rate", "follower.replication.throttled.replicas"
+
+
+def cluster(ctx, brokers, voters=1):
+    c = Cluster(ctx, SMALL)
+    for i in range(brokers):
+        c.add(BOTH if i < voters else BROKER)
+    c.start()
+    return c, Cli(ctx, c.bootstrap)
+
+
+def partitions(c):
+    return [p for topic in c.metadata()[1].values() for p in topic]
+
+
+def held(c, *nodes):
+    return sum(n.id in p.replicas for p in partitions(c) for n in nodes)
+
+
+def registered(c):
+    return {b["BrokerId"] for b in c.running[0].call("DescribeCluster", 2, {"EndpointType": 1, "IncludeFencedBrokers": True})["Brokers"]}
+
+
+def moving(c):
+    return c.running[0].call("ListPartitionReassignments", 0, {"Topics": None})["Topics"]
+
+
+def fill(c, topic, count, nodes, size=500_000, records=2):
+    c.create(topic, count, nodes)
+    for p in range(count):
+        for _ in range(records):
+            c.write(topic, bytes(size), p)
+
+
+def stored(node):
+    dirs = node.call("DescribeLogDirs", 4, {"Topics": None})["Results"]
+    return sum(p["PartitionSize"] for d in dirs for t in d["Topics"] for p in t["Partitions"])
+
+
+def throttles(c, topic):
+    """Returns the throttles that are set on the brokers and the topic, and those that are saved."""
+    found = {}
+    for node, kind, name in [(c.running[0], 2, topic), *((n, 4, str(n.id)) for n in c.running)]:
+        request = {"Resources": [{"ResourceType": kind, "ResourceName": name, "ConfigurationKeys": None}]}
+        configs = node.call("DescribeConfigs", 4, request)["Results"][0]["Configs"]
+        found |= {(name, e["Name"]): e["Value"] for e in configs if "throttle" in e["Name"] and e["ConfigSource"] <= 3}
+    return found
+
+
+@contextlib.contextmanager
+def background(cli, *args, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE):
+    command = [cli.program, *map(str, args)]
+    with subprocess.Popen(command, env=cli.env, stdin=stdin, stdout=subprocess.DEVNULL, stderr=stderr, text=True) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def interrupted(c, cli, *args):
+    with background(cli, *args, "--throttle", 1000):
+        c.until(lambda: moving(c), "the reassignment to begin")
+
+
+def mistyped(c, cli):
+    check("no broker 55" in cli.error("spread", "--without", 55), "a mistyped id is accepted")
+    for verb in ("decommission", "recommission", "demote", "promote"):
+        check("no broker 55" in cli.error("broker", verb, 2, 55), f"{verb} accepts a mistyped id")
+    for text in ("2,", "x", "2;3", "99999999999", ""):
+        cli.error("broker", "decommission", text, status=2)
+    check("no majority" in cli.error("broker", "decommission", 1, "--yes"), "the last voter is removed")
+    c.create("everywhere", 1, 4)
+    check("replication factor 4" in cli.error("broker", "decommission", 4), "too few brokers are left")
+    c.create("still", 1, 4)  # a refused command has cordoned nothing
+
+
+def api_status(_, cli):
+    check("BROKER_ID_NOT_REGISTERED" in cli.error("api", "UnregisterBroker", '{"brokerId":55}'), "the error is not named")
+    response = cli.rows("api", "DeleteTopics", '{"topics":[{"name":"none"}]}', status=1)[0]
+    same(3, response["responses"][0]["errorCode"], "a nested error")
+
+
+def without_cordons(c, cli):
+    cli.run("spread", "--without", 4)
+    c.create("later", 8, 1)
+    same(0, held(c, c.node(4)), "new replicas on an emptied broker")
+    cli.run("broker", "recommission", 4)
+    cli.run("spread")
+    c.until(lambda: held(c, c.node(4)) == 2, "the broker to get its share")
+
+
+def without_several(c, cli):
+    c.create("several", 4, 2)
+    plan = cli.rows("spread", "--without", 3, "--without", 4, "--dry-run")
+    same({1, 2}, {b for row in plan for b in row["to"]}, "targets with two options")
+    cli.run("spread", "--without", 4)
+    cli.run("spread", "--without", 3)
+    same(0, held(c, c.node(3), c.node(4)), "replicas on the emptied brokers")
+    cli.run("broker", "recommission", "3,4")
+
+
+def cordoned(c, cli):
+    cli.run("config", "set", "broker", 4, "cordoned.log.dirs=*")
+    fill(c, "trial", 4, [c.node(1)], 1000, 1)
+    for more in ([], ["--by", "bytes"]):
+        same({2, 3}, {b for row in cli.rows("spread", "--dry-run", *more) for b in row["to"]}, "targets beside a cordoned broker")
+    cli.run("broker", "recommission", 4)
+    same(3, len(cli.rows("spread", "--dry-run")), "moves without the cordon")
+
+
+def fewer_replicas(c, cli):
+    c.create("copies", 2, c.nodes[:3])
+    keyboard, terminal = pty.openpty()
+    with open(keyboard, "wb", 0) as keys, open(terminal, "rb") as tty:
+        keys.write(b"n\n")
+        with background(cli, "spread", "--replicas", 1, stdin=tty, stderr=tty) as process:
+            same((1, 6), (process.wait(LIMIT), held(c, *c.nodes)), "exit status and replicas after a no")
+    check("deletes replicas of 2 partitions" in cli.run("spread", "--replicas", 1)[1], "a script gets no warning")
+    same(2, held(c, *c.nodes), "replicas")
+
+
+def by_bytes(c, cli):
+    """Each broker has as many replicas as the others, and no partition exceeds a tenth of the mean."""
+    for node, size in zip(c.nodes, (20_000, 14_000, 7000, 100), strict=True):
+        fill(c, f"skewed-{node.id}", 20, [node], size, 1)
+    before = [stored(n) for n in c.nodes]
+    mean = sum(before) / 4
+    copied = sum(row["size"] for row in cli.rows("spread", "--by", "bytes"))
+    c.until(lambda: all(abs(stored(n) - mean) <= 0.1 * mean for n in c.nodes), "even sizes")
+    check(copied <= before[0], f"{copied} bytes were copied, of {before}")
+    same([], cli.rows("spread", "--by", "bytes"), "a second plan")
+
+
+def own_throttles(c, cli):
+    fill(c, "slow", 4, [c.node(1)])
+    cli.run("config", "set", "broker", 2, f"{RATE}=77000000")
+    cli.run("config", "set", "topic", "slow", f"{REPLICAS}=0:1,1:2")
+    own = {("2", RATE): "77000000", ("slow", REPLICAS): "0:1,1:2"}
+    interrupted(c, cli, "spread")
+    cli.run("spread", "--throttle", 100_000_000)
+    c.until(lambda: throttles(c, "slow") == own, "the operator's throttles")
+    with background(cli, "spread", "--replicas", 3, "--throttle", "1KiB", "--timeout", "3s") as waiting:
+        c.until(lambda: moving(c), "the reassignment to begin")
+        same("1024", throttles(c, "slow")["2", RATE], "the rate meanwhile")
+        cli.run("config", "set", "broker", 3, f"{RATE}=2000")
+        check(cli.rows("spread", "--cancel"), "nothing was cancelled")
+        if c.ctx.long:
+            check(waiting.wait(LIMIT) == 1 and "was cancelled" in waiting.stderr.read(), "the cancelled command reports success")
+    same([], moving(c), "reassignments")
+    c.until(lambda: throttles(c, "slow") == {**own, ("3", RATE): "2000"}, "the operator's throttles, also the newer one")
+
+
+def demoted(c, cli):
+    def leaders(topic):
+        return [p.leader for p in c.partitions(topic)]
+
+    c.create("led", 8, 3)
+    c.create("alone", 1, [c.node(2)])
+    c.create("next", 1, [c.node(4), c.node(2), c.node(1)])
+    before = leaders("led")
+    check("alone-0 keeps its leader" in cli.run("broker", "demote", 2)[1], "the partition with one replica is not named")
+    c.create("new", 4, 3)
+    c.node(1).call("ElectLeaders", 2, {"TopicPartitions": None})
+    c.node(4).stop()
+    c.start()
+    check(2 in before and 2 not in leaders("led") + leaders("new") + leaders("next"), "a demoted broker leads")
+    cli.run("broker", "promote", 2, 4)
+    same(before, leaders("led"), "leaders after the promotion")
+
+
+def dead_target(c, cli):
+    fill(c, "filled", 2, c.nodes[:3])
+    interrupted(c, cli, "spread", "--replicas", 4)
+    c.node(4).kill()
+    cli.run("spread", "--without", 4, "--dry-run", limit=LIMIT)
+    check("--cancel" in cli.error("spread"), "the remedy is not named")
+    cli.run("spread", "--without", 4)
+    same((0, []), (held(c, c.node(4)), moving(c)), "replicas on the dead broker, and reassignments")
+    c.start()
+    cli.run("broker", "recommission", 4)
+    check(("4", RATE) not in throttles(c, "filled"), "the broker that was down keeps its throttle")
+
+
+def two_dead(c, cli):
+    one, _, three, four = c.nodes
+    fill(c, "a", 1, [three, one], 10, 1)
+    fill(c, "b", 1, [four, one], 10, 1)
+    c.create("lost", 1, [four])
+    three.stop()
+    four.stop()
+    cli.run("spread", "--without", 3)
+    check("lost-0" in cli.error("broker", "decommission", 3, 4), "a partition without another copy is not named")
+    same((1, {1, 2, 3, 4}), (held(c, three, four), registered(c)), "replicas left, and registrations")
+    cli.run("topic", "delete", "lost", "--yes")
+    for _ in range(2):
+        cli.run("broker", "decommission", 3, 4)
+    same(({1, 2}, bytes(10)), (registered(c), c.read("b", 0)), "registrations, and the record")
+
+
+STEPS = (mistyped, api_status, without_cordons, without_several, cordoned, fewer_replicas, by_bytes, own_throttles, demoted, dead_target)
+
+
+def commands(ctx):
+    """The steps share one cluster, and each begins without topics."""
+    c, cli = cluster(ctx, 4)
+    for step in STEPS:
+        step(c, cli)
+        if topics := c.metadata()[1]:
+            cli.run("topic", "delete", *topics, "--yes")
+        c.until(lambda: not any(c.metadata(n)[1] for n in c.running), "the topics to be deleted")
+    two_dead(c, cli)
+    c.stop()
+
+
+def voter(ctx):
+    """The active controller is removed through its own address. It stays out when it is restarted, and the rest survive a failure."""
+    c, cli = cluster(ctx, 4, voters=4)
+    fill(c, "orders", 4, 3, 10, 1)
+    gone = c.active()
+    others = [n for n in c.nodes if n is not gone]
+    Cli(ctx, gone.bootstrap).run("broker", "decommission", gone.id, limit=LIMIT)
+    gone.ends("was unregistered")
+    gone.spawn()
+    c.until(lambda: "stop this node" in gone.said() and "not make this node a voter" in gone.said(), "the node to be refused")
+    gone.stop()
+    c.settled_voters(3)
+    same({n.id for n in others}, registered(c), "registrations")
+    cli.run("topic", "delete", "orders", "--yes")
+    check("fewer than 3 voters" in cli.error("broker", "decommission", others[0].id), "no warning of a small quorum")
+    others[0].stop()
+    cli.run("broker", "recommission", gone.id, limit=LIMIT)
+    c.start()
+    c.settled_voters(4)
+    c.stop()
+
+
+def dead_controller(ctx):
+    c = Cluster(ctx, SMALL)
+    for roles in (BOTH, BOTH, CONTROLLER):
+        c.add(roles)
+    c.start()
+    c.settled_voters(3)
+    c.node(3).stop()
+    c.sluice("broker", "decommission", "3", "--yes")
+    same({1, 2}, {v["ReplicaId"] for v in c.quorum()["CurrentVoters"]}, "voters")
+    c.stop()
+
+
+def progress(ctx):
+    """It shows bytes and the time left, names a target that dies, and gives up at the timeout."""
+    c, cli = cluster(ctx, 3)
+    fill(c, "big", 1, [c.node(3), c.node(1)], records=20)
+    with background(cli, "broker", "decommission", 3, "--throttle", "500KiB", "--timeout", "5s") as process:
+        check(any("MiB to copy, about" in line for line in process.stderr), "no estimate")
+        c.node(2).stop()
+        check(process.wait(LIMIT) == 1 and "big-0 waits for broker 2" in process.stderr.read(), "the cause is not named")
+    cli.run("broker", "recommission", 3)
+    same(([], {1, 3}), (moving(c), set(c.partitions("big")[0].replicas)), "reassignments and replicas")
+    c.stop()
+
+
+def small_disk(ctx):
+    c, cli = cluster(ctx, 2)
+    small = c.add(BROKER, config={"sluice.reactors": 1, "sluice.journal.file.bytes": 2 << 20})
+    small.data.mkdir(parents=True, exist_ok=True)
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=96m", "tmpfs", small.data], capture_output=True, check=False).returncode:
+        raise Unavailable("it cannot mount a tmpfs")
+    try:
+        c.start()
+        space = os.statvfs(small.data)
+        (small.data / "ballast").write_bytes(bytes(space.f_bavail * space.f_frsize - (8 << 20)))
+        fill(c, "big", 9, c.nodes[:2])
+        check("broker 3 has space for" in cli.error("spread"), "a plan by count overfills the disk")
+        check("no broker has space" in cli.error("broker", "decommission", 2), "a decommission overfills the disk")
+        same(3, len(cli.rows("spread", "--by", "bytes", "--dry-run")), "partitions of 1 MB that fit beside the reserve")
+        c.stop()
+    finally:
+        small.kill()
+        subprocess.run(["umount", "-l", small.data], check=True)
+
+
+def few_rights(ctx):
+    """The user may describe no topic."""
+    mechanisms = {"sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN"}
+    c = secured.cluster(ctx, [(BOTH, "sluice"), (BROKER, "sluice")], {**SMALL, **mechanisms})
+    c.start()
+
+    def allow(operation):
+        acl = {"ResourceType": 4, "ResourceName": "kafka-cluster", "ResourcePatternType": 3, "Principal": "User:operator", "Host": "*"}
+        for node in c.nodes:
+            node.call("CreateAcls", 3, {"Creations": [{**acl, "Operation": operation, "PermissionType": 3}]})
+
+    alter, alter_configs = 7, 11
+    c.create("hidden", 4, 1)
+    secured.works(secured.command(c, "admin", "user", "set", "operator", text=secured.password_of("operator")))
+    allow(alter)
+    done = secured.command(c, "operator", "spread", "--without", "2")
+    same((0, 0), (done.returncode, held(c, c.node(2))), f"exit status, and replicas left; {done.stderr}")
+    check("no broker can be cordoned" in done.stderr, "no warning")
+    done = secured.command(c, "operator", "broker", "decommission", "2")
+    check(done.returncode == 1 and "AlterConfigs" in done.stderr, f"the missing right is not named: {done.stderr}")
+    c.create("later", 4, 1)
+    allow(alter_configs)
+    secured.works(secured.command(c, "operator", "broker", "decommission", "2"))
+    c.node(2).ends("was unregistered")
+    same(0, held(c, c.node(2)), "replicas left")
+    c.stop()
+
+
+@contextlib.contextmanager
+def creating_topics(c, rng, prefix, leaving):
+    """Some topics are assigned to a leaving broker by hand, which a cordon does not prevent."""
+    done = threading.Event()
+
+    def create():
+        for i in range(200):
+            topic = {"Name": f"{prefix}-{i}", "NumPartitions": 2, "ReplicationFactor": rng.randint(1, 2)}
+            if rng.random() < 0.15:
+                places = [{"PartitionIndex": 0, "BrokerIds": [1, rng.choice(leaving).id]}]
+                topic.update(NumPartitions=-1, ReplicationFactor=-1, Assignments=places)
+            c.node(1).call("CreateTopics", 7, {"Topics": [topic], "timeoutMs": 30000})
+            if done.wait(rng.uniform(0, 0.1 + i / 100)):
+                break
+
+    with ThreadPoolExecutor(1) as pool:
+        creator = pool.submit(create)
+        try:
+            yield
+        finally:
+            done.set()
+            creator.result()
+
+
+def remove_with_kills(cli, rng, ids):
+    """Each run is killed shortly after a drawn line of its progress, until one ends by itself. Returns the number of kills."""
+    for kills in range(100):
+        with background(cli, "broker", "decommission", *ids, "--yes", "--throttle", rng.choice(["50MiB", "60MiB"])) as process:
+            lines = [process.stderr.readline() for _ in range(rng.randint(0, 9 + kills))]
+            time.sleep(rng.choice([0, 0.005, 0.03, 0.25]) * rng.random())
+            if process.poll() is not None:
+                same(0, process.returncode, f"exit status; {''.join(lines)}{process.stderr.read()}")
+                return kills
+    raise AssertionError("the removal does not end")
+
+
+def killed_removals(ctx):
+    first, count = map(int, os.environ.get("SLUICE_TEST_REMOVALS", "1:20").split(":"))
+    c, cli = cluster(ctx, 4, voters=3)
+    for seed in range(first, first + count):
+        rng = random.Random(seed)
+        leaving = rng.sample(c.nodes[2:], rng.randint(1, 2))
+        ids, topic = {n.id for n in leaving}, f"seed-{seed}"
+        fill(c, topic, 4, 2, 1000, 1)
+        if rng.random() < 0.4:
+            leaving[0].stop()
+        with creating_topics(c, random.Random(seed), topic, leaving):
+            kills = remove_with_kills(cli, rng, ids)
+        for node in leaving:
+            node.kill()
+        members = registered(c) | {v["ReplicaId"] for v in c.quorum()["CurrentVoters"]}
+        same((0, set()), (held(c, *leaving), ids & members), f"seed {seed}: replicas and members left")
+        same([bytes(1000)] * 4, [c.read(topic, 0, p) for p in range(4)], f"seed {seed}: records")
+        print(f"seed {seed}: removed {sorted(ids)} after {kills} kills, with {len(c.metadata()[1])} topics")
+        cli.run("topic", "delete", "seed-*", "--yes")
+        cli.run("broker", "recommission", *ids)
+        c.start()
+        c.settled_voters(3)
+        c.until(lambda topic=topic: not throttles(c, topic), f"seed {seed}: the throttles to be removed")
+    c.stop()
+
+
+def beside_kafka(ctx):
+    """Kafka is the controller and the broker that is queried. It stores the flags, but does not act on them."""
+    c = Cluster(ctx, SMALL)
+    kafka, ours = c.add(BOTH, "upstream"), c.add(BROKER)
+    c.start()
+    cli = Cli(ctx, c.bootstrap)
+    fill(c, "mixed", 2, [kafka], 10, 1)
+    cli.run("config", "set", "broker", kafka.id, f"{RATE}=77000000")
+    for leaving in (kafka, ours):
+        cli.run("spread", "--without", leaving.id, "--throttle", "50MiB", limit=LIMIT)
+        c.create(f"after-{leaving.id}", 2, 1)
+        same(0, held(c, leaving), "replicas on a cordoned broker")
+        cli.run("broker", "recommission", leaving.id)
+    fill(c, "last", 1, [ours], 10, 1)
+    cli.run("broker", "decommission", ours.id, limit=LIMIT)
+    ours.ends("was unregistered")
+    same((bytes(10), {("1", RATE): "77000000"}), (c.read("last", 0), throttles(c, "mixed")), "the record, and the throttles")
+    c.stop()
+
+
+CASES = [commands, voter, few_rights]
+LONG = [killed_removals, dead_controller, progress, small_disk, beside_kafka]

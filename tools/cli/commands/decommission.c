@@ -1,0 +1,224 @@
+// `sluice broker decommission` cordons nodes, moves their replicas, removes them from the quorum and unregisters them. `recommission`
+// lets them back in. Every step may be repeated.
+//
+// The controller assigns nothing to a broker that is not registered. So success is reported only from metadata that shows the
+// unregistration, and no replica.
+#include "proto/gen/describe_quorum_request.h"
+#include "proto/gen/describe_quorum_response.h"
+#include "proto/gen/remove_raft_voter_request.h"
+#include "proto/gen/remove_raft_voter_response.h"
+#include "proto/gen/unregister_broker_request.h"
+#include "proto/gen/unregister_broker_response.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/commands/moves.h"
+#include "tools/cli/commands/overrides.h"
+#include "tools/cli/commands/rebalance.h"
+#include "tools/cli/commands/throttle.h"
+
+typedef struct kp_describe_quorum_response_partition_data quorum;
+typedef struct kp_describe_quorum_response_replica_state voter;
+
+enum { SAFE_VOTERS = 3, UNREGISTER_TRIES = 10 };
+enum { SILENT_MS = 5000 }; // a voter that runs fetches twice a second
+
+// ---- the quorum -----------------------------------------------------------------------------------------------------------
+// The result lives until the layout's next reading. NULL: reported.
+static const quorum *read_quorum(struct layout *l)
+{
+    struct kp_describe_quorum_request_partition_data part = {0};
+    struct kp_describe_quorum_request_topic_data topic = {KP_STR_LIT("__cluster_metadata"), &part, 1};
+    const struct kp_describe_quorum_request req = {&topic, 1};
+    struct kp_describe_quorum_response resp;
+    uint64_t deadline = client_deadline(l->c->client);
+    for (uint32_t tries = 0; layout_ask(l, KEY_DESCRIBE_QUORUM, &req, &resp); tries++) {
+        const quorum *q =
+            resp.topics_n > 0 && resp.topics[0].partitions_n > 0 ? resp.topics[0].partitions : NULL;
+        int16_t error = (int16_t)(q ? q->error_code : resp.error_code);
+        if (q && !error)
+            return q;
+        if (!kerr_retriable(error) || !client_pause(l->c->client, tries, deadline)) {
+            cli_refused(l->c, "quorum of", l->c->brokers, error, resp.error_message);
+            break;
+        }
+    }
+    return NULL;
+}
+
+static const voter *find_voter(const quorum *q, int32_t id)
+{
+    for (int32_t i = 0; i < q->current_voters_n; i++)
+        if (q->current_voters[i].replica_id == id)
+            return &q->current_voters[i];
+    return NULL;
+}
+
+// Returns the voter to remove next, or NULL. Dead ones go first, which keeps a majority, and the leader last, which saves elections.
+static const voter *next_voter(const struct layout *l, const quorum *q)
+{
+    const voter *next = NULL;
+    for (const voter *v = q->current_voters; v < q->current_voters + q->current_voters_n; v++)
+        if (id_list_has(l->named, v->replica_id) &&
+            (!next || v->last_fetch_timestamp < next->last_fetch_timestamp))
+            next = v;
+    return next;
+}
+
+static bool check_quorum(struct layout *l, const quorum *q)
+{
+    const voter *leaving = next_voter(l, q), *leader = find_voter(q, q->leader_id);
+    int staying = 0, running = 0;
+    if (!leaving)
+        return true;
+    for (const voter *v = q->current_voters; v < q->current_voters + q->current_voters_n; v++) {
+        if (id_list_has(l->named, v->replica_id))
+            continue;
+        staying++;
+        running += !leader || leader->last_fetch_timestamp - v->last_fetch_timestamp < SILENT_MS;
+    }
+    if (running <= staying / 2)
+        return !cli_error(l->c,
+                          "the quorum would have no majority (voters left: %d, running: %d): add or start a "
+                          "controller first",
+                          staying, running);
+    if (sl_uuid_is_zero(&leaving->replica_directory_id))
+        return !cli_error(
+            l->c,
+            "node %d is a voter of a static quorum, which cannot be changed: `sluice spread --without %d` "
+            "moves its replicas, but it must keep running as a controller",
+            leaving->replica_id, leaving->replica_id);
+    cli_note(l->c, "voters: %d -> %d", q->current_voters_n, staying);
+    if (staying >= SAFE_VOTERS)
+        return true;
+    cli_warn("with fewer than %d voters, the failure of one stops the quorum: add another controller first",
+             SAFE_VOTERS);
+    return cli_flag(l->c, "dry-run") || cli_sure(l->c, "The quorum will tolerate no failure.");
+}
+
+static bool remove_voters(struct layout *l)
+{
+    uint64_t deadline = client_deadline(l->c->client);
+    for (uint32_t tries = 0;; tries++) {
+        const quorum *q = read_quorum(l);
+        const voter *v = q ? next_voter(l, q) : NULL;
+        if (!v)
+            return q != NULL;
+        const struct kp_remove_raft_voter_request req = {KP_STR_NULL, v->replica_id, v->replica_directory_id};
+        struct kp_remove_raft_voter_response resp;
+        if (!layout_ask(l, KEY_REMOVE_RAFT_VOTER, &req, &resp))
+            return false;
+        if (!resp.error_code)
+            cli_note(l->c, "node %d is no longer a voter", req.voter_id);
+        bool passing =
+            !resp.error_code || resp.error_code == KERR_VOTER_NOT_FOUND || kerr_retriable(resp.error_code);
+        if (!passing || !client_pause(l->c->client, tries, deadline))
+            return !cli_refused(l->c, "voter", overrides_broker_name(l->c, req.voter_id),
+                                (int16_t)(resp.error_code ? resp.error_code : KERR_REQUEST_TIMED_OUT),
+                                resp.error_message);
+    }
+}
+
+// ---- registrations --------------------------------------------------------------------------------------------------------
+// Brokers of Kafka 3 do not list fenced brokers, so each id is tried.
+static bool unregister_all(struct layout *l)
+{
+    for (int32_t i = 0; i < l->named.n; i++) {
+        const struct kp_unregister_broker_request req = {l->named.v[i]};
+        struct kp_unregister_broker_response resp;
+        if (!layout_ask(l, KEY_UNREGISTER_BROKER, &req, &resp))
+            return false;
+        if (!resp.error_code)
+            cli_note(l->c, "broker %d is unregistered", req.broker_id);
+        else if (resp.error_code != KERR_BROKER_ID_NOT_REGISTERED && !kerr_retriable(resp.error_code))
+            return !cli_refused(l->c, "broker", overrides_broker_name(l->c, req.broker_id), resp.error_code,
+                                resp.error_message);
+    }
+    return true;
+}
+
+static bool are_gone(const struct layout *l)
+{
+    for (int32_t i = 0; i < l->named.n; i++)
+        if (layout_broker(l, l->named.v[i]))
+            return false;
+    return l->ordered && !l->hidden;
+}
+
+// A replica may be assigned by hand at any moment before the unregistration, so the brokers are checked before and after it.
+static bool unregister(struct rebalance *r)
+{
+    struct layout *l = &r->layout;
+    for (uint32_t tries = 0; tries < UNREGISTER_TRIES; tries++) {
+        if (!layout_read(l) || !rebalance_finish(r) || !unregister_all(l) || !layout_read(l))
+            return false;
+        if (are_gone(l))
+            return true;
+        client_pause(l->c->client, tries, UINT64_MAX);
+    }
+    return !cli_error(
+        l->c, "a broker is still registered, or has registered again: stop it, and run this command again");
+}
+
+// ---- the commands ---------------------------------------------------------------------------------------------------------
+// A flag distinguishes a node that an earlier run has removed from a mistyped id.
+static bool check_nodes(struct layout *l)
+{
+    const quorum *q = read_quorum(l);
+    const config_list *flags = q ? overrides_read(l, RESOURCE_BROKER, "") : NULL;
+    for (int32_t i = 0; flags && i < l->named.n; i++) {
+        int32_t id = l->named.v[i];
+        if (!find_voter(q, id) && !overrides_have_flag(flags, id, NODE_FLAG_LEAVING) &&
+            !layout_require_broker(l, id))
+            return false;
+    }
+    return flags != NULL;
+}
+
+static void decommission(struct rebalance *r)
+{
+    struct layout *l = &r->layout;
+    if (!layout_read(l) || !layout_require_all_topics(l) || !check_nodes(l) || !rebalance_plan(r))
+        return;
+    const quorum *q = read_quorum(l);
+    if (!q || !check_quorum(l, q))
+        return;
+    if (cli_flag(l->c, "dry-run")) {
+        rebalance_print(r);
+        return;
+    }
+    if (!rebalance_cordon(r) || !rebalance_run(r) || !rebalance_finish(r) ||
+        !overrides_put_flag(l, NODE_FLAG_REMOVED, true) || !overrides_put_flag(l, NODE_FLAG_DEMOTED, false) ||
+        !remove_voters(l) || !unregister(r))
+        return;
+    for (int32_t i = 0; i < l->named.n; i++)
+        cli_done(l->c, "node", overrides_broker_name(l->c, l->named.v[i]), "decommissioned");
+}
+
+int broker_decommission(struct cli *c)
+{
+    struct rebalance r = {.goal = REBALANCE_EVACUATE};
+    struct id_list nodes = {0};
+    if (!id_list_of_arguments(c, &nodes) || !cli_bytes(c, "throttle", &r.rate))
+        return CLI_WRONG;
+    layout_init(&r.layout, c, nodes);
+    decommission(&r);
+    layout_free(&r.layout);
+    return cli_status(c);
+}
+
+static void recommission(struct layout *l)
+{
+    if (!layout_read(l) || !check_nodes(l) || !overrides_put_flag(l, NODE_FLAG_REMOVED, false) ||
+        !overrides_cordon(l, false, NULL))
+        return;
+    for (struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++)
+        p->chosen = layout_first_named(l, p->removing) >= 0;
+    if (!moves_cancel(l) || !layout_read(l) || !throttle_restore(l))
+        return;
+    for (int32_t i = 0; i < l->named.n; i++)
+        cli_done(l->c, "node", overrides_broker_name(l->c, l->named.v[i]), "recommissioned");
+}
+
+int broker_recommission(struct cli *c)
+{
+    return layout_run_on_nodes(c, recommission);
+}
