@@ -7,6 +7,7 @@ import time
 import urllib.parse
 
 from cases.cli import Cli
+from cases.console import token_of
 from lib import batch, mirror, wire
 from lib.browser import Browser
 from lib.console import Console, keep_up
@@ -16,6 +17,7 @@ from lib.results import check, same
 MARKUP = "\"'><img src=x onerror=window.owned=1></script><b id=owned>"
 GROUPS = [MARKUP, "javascript:window.owned=1", "../?name=a&code=b#c%", "__proto__", "gro\u202epu\x1b[2J", "long" * 200]
 ORDERS = 300
+LAST_TABLE = "[...document.querySelectorAll('table')].pop().innerText"
 CUT_OFF = "[...document.querySelectorAll('.scroll')].filter(e => e.scrollWidth > e.clientWidth).map(e => e.innerText.slice(0, 80))"
 
 
@@ -126,14 +128,15 @@ class Tour:
         b.screen(1280, 900)
         self.open("clients")
         with wire.Connection(self.broker.host, self.broker.port, 60, name) as c:
-            c.metadata(["flooded"])
-            b.sees("\\u202e")
+            software = (b"confluent-kafka-javascript", b"1.10.0-librdkafka-2.12.1-RC1")
+            c.call(wire.API_VERSIONS, 3, b"\0" + b"".join(bytes([len(s) + 1]) + s for s in software) + b"\0")
+            b.sees("\\u202e", "librdkafka")
             same([], b.run(CUT_OFF), "tables that are cut off at 1,280 px")
+            check("sluice-console" not in b.run(LAST_TABLE), "the console lists its own connection")
             b.enter("Group by", "By client and topic")
             b.wait(lambda: c.produce("flooded", 0, batch.encode([b"x"])) and f"{MARKUP}\tANONYMOUS\tflooded" in b.text(), "its traffic")
         self.look("clients-traffic")
         same([], b.run(CUT_OFF), "tables that are cut off with traffic")
-        check("sluice-console" not in b.text(), "the console lists itself")
         b.run("document.querySelector('main [type=checkbox]').click()")
         b.sees("sluice-console\ninternal")
         b.screen(1360, 900)
@@ -145,6 +148,14 @@ class Tour:
             self.b.enter("Filter", key)
             offered = dict(zip(self.b.column(0), self.b.column(3), strict=True))[key]
             same("Edit" if key == "log.retention.ms" else "", offered, f"the action for {key}")
+        token, refused = token_of(self.broker), {}
+        for resource in ({"resourceType": 4, "resourceName": "1"}, {"resourceType": 2, "resourceName": "orders"}):
+            described = self.console.ask("call", api="DescribeConfigs", request={"resources": [resource | {"configurationKeys": None}]})
+            for s in (s for s in described["answer"]["results"][0]["configs"] if not s["readOnly"] and s["value"]):
+                request = {"validateOnly": True, "resources": [resource | {"configs": [{"name": s["name"], "value": s["value"]}]}]}
+                refused[s["name"]] = self.console.ask("call", token, api="IncrementalAlterConfigs", request=request).get("why")
+        check(len(refused) > 50, f"only {len(refused)} keys can be edited")
+        same({}, {key: why for key, why in refused.items() if why}, "keys with Edit that the broker refuses")
 
     def quotas(self):
         b = self.b

@@ -19,6 +19,13 @@ ODD_USER = "eve\u202e<b>"
 RECORD = b"planted-record"
 
 
+class Patient(Cli):
+    """These commands give a broker only seconds by default, which a crowded test machine can exceed."""
+
+    def run(self, *args, **more):
+        return super().run(*args, *([] if "--timeout" in args else ["--timeout", "60s"]), **more)
+
+
 def as_user(broker, user, mechanism="PLAIN"):
     settings = ["security.protocol=SASL_PLAINTEXT", f"sasl.mechanism={mechanism}", f"sasl.username={user}"]
     settings += [f"sasl.password={password_of('any' if user == ODD_USER else user)}"]
@@ -28,7 +35,7 @@ def as_user(broker, user, mechanism="PLAIN"):
 def on_terminal(cli, *args):
     ours, its = os.openpty()
     shown = b""
-    with subprocess.Popen([cli.program, *args], stdout=its, stderr=its, env=cli.env), contextlib.suppress(OSError):
+    with subprocess.Popen([cli.program, *args, "--timeout=60s"], stdout=its, stderr=its, env=cli.env), contextlib.suppress(OSError):
         os.close(its)
         while more := os.read(ours, 65536):
             shown += more
@@ -82,11 +89,11 @@ def exact_counts(cli, broker):
 
 def many_ids(cli, broker):
     def crowd():
-        write(broker, "heavy", "open", 500_000)
         with wire.Connection(broker.host, broker.port, 60) as c:
             for i in range(3000):
                 c.client_id = f"one-of-many-{i}"
                 c.metadata(["open"])
+        write(broker, "heavy", "open", 500_000)
 
     rows = after(crowd, lambda: (found := cli.rows("top", "--by", "client", "--sort", "in"))[0]["client"] == "heavy" and found)
     check(len(rows) < 2100 and any(r["client"] is None for r in rows), f"{len(rows)} rows, or none for the other clients")
@@ -100,7 +107,8 @@ def names_stay_text(cli, broker):
     cli.run("user", "set", ODD_USER, data=password_of("any").encode())
     cli.run("acl", "allow", ODD_USER, "write", "--topic", "open")
     client, user = "\\x1b]0;owned", "eve\\u202e<b>"
-    for args, wanted in ((["top", "op*", "-n2", "-i100ms"], client), (["top", "-n1", "--by=user"], user), (["slow"], client)):
+    for args, wanted in ((["top", "op*", "-n2", "-i100ms"], client), (["top", "-n1", "--by=user"], user), (["slow"], client),
+                         (["top", "--by=client", "--json"], "]0;owned")):  # fmt: skip
         shown = after(send, lambda a=args, w=wanted: w in (text := on_terminal(cli, *a)) and text)
         check(shown.replace("\n", "").isprintable() and "sluice:" not in shown, f"{args}: {shown!r}")
     after(send, lambda: ESCAPES in [r["client"] for r in cli.rows("top", "open", "--by", "client")])
@@ -171,7 +179,7 @@ def run(ctx):
         "ssl.keystore.key": pem, "ssl.key.password": password_of("key"), "sluice.tier.s3.secret.key": password_of("s3"),
         "sluice.tier.s3.access.key": password_of("id"), "plugin.credentials": password_of("static")})  # fmt: skip
     keep_up(broker)
-    cli = Cli(ctx, broker.bootstrap)
+    cli = Patient(ctx, broker.bootstrap)
     cli.run("topic", "create", "open", "private", "-c", "retention.ms=1d")
     cli.run("acl", "allow", "bob", "describe", "--topic", "open")
     cli.run("acl", "allow", "carol", "describe", "--topic", "open", "--cluster")

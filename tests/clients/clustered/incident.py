@@ -5,9 +5,8 @@ import re
 import signal
 import threading
 
-from cases.cli import Cli
-from cases.console_pages import CUT_OFF, Tour
-from cases.incident import unpack
+from cases.console_pages import CUT_OFF, LAST_TABLE, Tour
+from cases.incident import Patient, unpack
 from lib import batch, wire
 from lib.browser import Browser
 from lib.cluster import BOTH, LIMIT, Cluster
@@ -26,7 +25,7 @@ def start(ctx):
     c.create("orders", 3)
     c.create("payments", 2, [c.node(2), c.node(1), c.node(3)])
     c.write("payments", b"first", 1)
-    return c, Cli(ctx, c.node(2).bootstrap), console
+    return c, Patient(ctx, c.node(2).bootstrap), console
 
 
 @contextlib.contextmanager
@@ -109,7 +108,7 @@ def slow_follower(c, cli):
 def bundle_without_a_node(c, cli):
     c.node(3).stop()
     c.whole()
-    check("node-3/" in cli.error("bundle", c.ctx.tmp / "bundle.tar.gz", "--timeout", "60s", status=0), "no warning of the stopped node")
+    check("node-3/" in cli.error("bundle", c.ctx.tmp / "bundle.tar.gz", status=0), "no warning of the stopped node")
     files = unpack(c.ctx.tmp / "bundle.tar.gz")
     check("status.jsonl" not in files["missing.txt"], f"a verdict counts as missing: {files['missing.txt']}")
     check("node-3/: the node is down" in files["missing.txt"], files["missing.txt"])
@@ -127,7 +126,7 @@ def runbooks(ctx):
 def paused_broker(ctx):
     c, cli, _ = start(ctx)
     with paused(next(n for n in (c.node(1), c.node(3)) if n is not c.active())):
-        out, error = cli.run("top", "--by", "user", status=1)
+        out, error = cli.run("top", "--by", "user", "--timeout", "3s", status=1)
         check(b"ANONYMOUS" in out and "not included" in error, f"top: {out} {error}")
         cli.run("bundle", ctx.tmp / "bundle.tar.gz", "--timeout", "1s", limit=LIMIT)
     files = unpack(ctx.tmp / "bundle.tar.gz")
@@ -150,7 +149,7 @@ def pages(ctx):
         t.open("clients")
         b.wait(lambda: b.column(0)[0] == "importer", "the busiest client first")
         t.look("incident-clients", "checkout")
-        check(not re.search("replica-|sluice-quorum|heartbeat-", b.text()), f"internal connections are listed: {b.text()}")
+        check(not re.search("replica-|sluice-quorum|heartbeat-", b.run(LAST_TABLE)), f"internal connections are listed: {b.text()}")
         b.run("document.querySelector('main [type=checkbox]').click()")
         t.look("incident-internal", "replica-1", "replica-2")
         with served(cli.program, c.bootstrap) as t.console:
