@@ -117,7 +117,10 @@ crc_block(uint32_t reg, const uint8_t *p, uint32_t lane, const struct crc_fold *
 {
     uint64_t c0 = reg, c1 = 0, c2 = 0;
     const uint8_t *end = p + lane;
-    for (; p != end; p += 16) {
+    /* The processor's own prefetcher does not follow three short lanes, and bytes from a disk are in no cache. A prefetch cannot fault. */
+    for (uintptr_t ahead = (uintptr_t)p + 3 * LANE_L; p != end; p += 16, ahead += 3 * 16) {
+        __builtin_prefetch(
+            (const void *)ahead); // NOLINT(performance-no-int-to-ptr): it may lie beyond the buffer
         c0 = crc_u64(c0, le64_load(p));
         c1 = crc_u64(c1, le64_load(p + lane));
         c2 = crc_u64(c2, le64_load(p + 2 * lane));
