@@ -262,8 +262,11 @@ static int encode_sums(struct log *l, struct sbuf *out)
     }
     if (!rc)
         rc = add_row(x, x->written, x->appending, &rows);
+    uint8_t row[SUMS_ROW];
+    memset(row, 0x7f, sizeof(row)); // it matches nothing, so a start reads the list from the batches
+    if (!rc && l->aborts_unread)
+        rc = sbuf_append(out, row, sizeof(row));
     for (uint32_t i = 0; i < rows.n && !rc; i++) {
-        uint8_t row[SUMS_ROW];
         be64_store(row, (uint64_t)rows.v[i].lowest);
         be64_store(row + 8, (uint64_t)rows.v[i].highest);
         be32_store(row + 16, rows.v[i].crc);

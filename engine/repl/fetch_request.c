@@ -24,6 +24,8 @@ static void set_back(struct followed *t, const char *why)
     if (!t->failures)
         t->failing_since = reactor_now(t->f->x->r);
     t->not_before = reactor_now(t->f->x->r) + fetcher_backoff(t->f, t->failures++);
+    for (struct followed *o = t->f->by_key; SL_CANARY(ONE_STOPS_ALL) && o; o = o->hh.next)
+        o->not_before = t->not_before + (o == t ? 0 : fetcher_backoff(t->f, t->failures));
     if (t->failures > REPL_QUIET_FAILURES)
         SL_LOG_EVERY(10000, SL_WARN, "repl", "replica fetch failed partition=%s-%d offset=%lld leader=%d: %s",
                      log_topic(replica_log(t->part)), t->key.partition, (long long)t->sent.offset,
@@ -59,8 +61,6 @@ static uint64_t due_at(struct followed *t, uint64_t now, struct follower_positio
     if (!rc || rc == -EBUSY)
         return rc ? now + BUSY_LOOK_MS * REPL_MS : due;
     set_back(t, rc == -EBADMSG ? "a batch is damaged, or does not continue the log" : strerror(-rc));
-    for (struct followed *o = t->f->by_key; SL_CANARY(ONE_STOPS_ALL) && o; o = o->hh.next)
-        o->not_before = t->not_before + (o == t ? 0 : fetcher_backoff(t->f, t->failures));
     return t->not_before;
 }
 

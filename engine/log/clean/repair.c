@@ -255,14 +255,29 @@ static int write_replacement(struct repair *x, struct segment *s, struct compact
     return rc ? rc : compact_out_finish(&x->out);
 }
 
+// Durably, for a restart before restore_aborts.
+static int set_aborts_unread(struct log *l, bool unread)
+{
+    fiber_lock(&l->io_lock);
+    l->aborts_unread = unread;
+    l->aborted.sums_stale = true;
+    int rc = log_aborted_write_sums(l);
+    fiber_unlock(&l->io_lock);
+    if (rc)
+        log_broken(l, rc);
+    return rc;
+}
+
 // Missing segments took their transaction indexes along. A transaction may span several gaps, so this waits for the last.
-static void restore_aborts(struct log *l)
+static void restore_aborts(struct log *l, int64_t tried)
 {
     for (uint32_t i = 0; i < l->segments_n; i++)
-        if (l->segments[i]->damage.lacks_end && !l->segments[i]->damage.no_copy)
+        if (l->segments[i]->damage.lacks_end && !l->segments[i]->damage.no_copy &&
+            l->segments[i]->base_offset != tried)
             return;
     int rc = log_aborted_verify_all(l);
-    l->aborts_unread = rc < 0;
+    if (rc >= 0)
+        rc = set_aborts_unread(l, false);
     if (rc < 0)
         sl_log(SL_WARN, "log",
                "the transaction index of repaired segments cannot be rebuilt yet partition=%s-%d error=%s",
@@ -291,20 +306,19 @@ static int repair_locked(struct log *l, int64_t base, struct compactor *c, struc
     segment_hold(s);                 // a removed file stays open
     int rc = write_replacement(&x, s, c);
     segment_release(s);
+    if (!rc && s->damage.lacks_end && (x.out.markers_n || l->aborted.n))
+        rc = set_aborts_unread(l, true);
     if (rc) {
         compact_out_drop(&x.out);
         return rc;
     }
     if (l->visible.seg == s) // positions may change; this one is looked up again
         l->visible = (struct log_mark){.offset = l->visible.offset};
-    l->aborts_unread |= s->damage.lacks_end && x.out.markers_n;
     x.out.s->damage.gap_accepted = s->damage.lacks_end || s->damage.gap_accepted;
     rc = compact_swap(&x.out);
     if (rc)
         return rc;
     report_losses(&x, base);
-    if (l->aborts_unread)
-        restore_aborts(l);
     return 1;
 }
 
@@ -314,6 +328,8 @@ int log_repair(struct log *l, int64_t base, struct compactor *c, struct repair_s
         return -ECANCELED;
     fiber_lock(&l->life_lock);
     int rc = l->env->failed ? l->env->failed : repair_locked(l, base, c, from);
+    if (l->aborts_unread && (rc > 0 || rc == -ENODATA))
+        restore_aborts(l, base);
     fiber_unlock(&l->life_lock);
     gate_leave(&l->gate);
     return rc;

@@ -12,10 +12,8 @@
 #include "engine/log/segment/segment.h"
 
 struct log_damage {
-    int64_t segment;   // its base offset
-    uint32_t position; // of the batch in that file
-    int64_t offset;    // the segment is sound below this one
-    bool gap;          // its batches end there, before the next segment begins
+    int64_t segment; // any offset in it
+    bool gap;        // its batches end before the next segment begins
 };
 
 // A segment is valid until the caller suspends. NULL: there is none.

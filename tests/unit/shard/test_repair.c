@@ -5,7 +5,7 @@
 #include "tests/rig/shard.h"
 #include "tests/unit/base/sample.h"
 
-enum { BATCHES = 60, RECORDS = 4, SEGMENT_BATCHES = 24 };
+enum { BATCHES = 60, RECORDS = 4, SEGMENT_BATCHES = 24, STRAY_ABORT = 200 };
 
 // The log as it was written, and where it is damaged.
 static uint8_t *copy[BATCHES + 1];
@@ -286,12 +286,26 @@ static void empty_two_segments(struct broker *b)
     assert_int_equal(fio_unlink(path, false), 0);
 }
 
+// The list of aborted transactions has an entry that only a scan of the batches removes.
+static void fill_first_segment(struct broker *b)
+{
+    struct log *l = t_log(b, 0, 0);
+    log_aborted_add(
+        l, &(struct producer_completed){.producer_id = 7, .last_offset = STRAY_ABORT, .aborted = true});
+    log_segment_at(l, 0)->damage.lacks_end = true;
+    source_is = SOUND;
+    assert_int_equal(repair_segment(b, find_damage(b), (struct repair_source){.fetch = fetch}), 1);
+    assert_non_null(log_aborted_at(l, STRAY_ABORT));
+}
+
 static void fill_gap(struct broker *b)
 {
     struct shard_fetch_part fp;
     struct log *l = t_log(b, 0, 0);
-    log_segment_at(l, 0)->damage.lacks_end = true;
-    free(t_fetch(b, 0, 0, RECORDS, 1 << 20, 0, &fp));
+    int64_t gap = (int64_t)SEGMENT_BATCHES * RECORDS;
+    assert_null(log_aborted_at(l, STRAY_ABORT));
+    log_segment_at(l, gap)->damage.lacks_end = true;
+    free(t_fetch(b, 0, 0, gap, 1 << 20, 0, &fp));
     assert_int_equal(fp.error, KERR_KAFKA_STORAGE_ERROR);
     source_is = SOUND;
     for (const struct segment *s; (s = find_damage(b));)
@@ -305,6 +319,9 @@ static void a_gap_of_several_segments(struct broker *b)
     t_run(b, write_log);
     assert_int_equal(t_stop(b), 0);
     t_between_lives(b, empty_two_segments);
+    t_boot_ok(b);
+    t_run(b, fill_first_segment);
+    assert_int_equal(t_stop(b), 0);
     t_boot_ok(b);
     t_run(b, fill_gap);
     t_crash(b, true);

@@ -154,3 +154,25 @@ void plot_damage_given_up(struct stage *s)
     stage_verify(s, "t");
     stage_compare(s, "t", 1, 2);
 }
+
+// The damaged batch is one that only the old leader has, and that it has to truncate.
+void plot_damage_in_diverged_tail(struct stage *s)
+{
+    begin_cold(s, "12", 0);
+    stage_cut(s, 1, "2", true);
+    for (int i = 0; i < 4; i++) {
+        stage_begin_write(s, "t");
+        stage_pass(s, 20 * MS);
+    }
+    stage_kill(s, 1);
+    STAGE_AWAIT(s, stage_leader(s, "t") == 2, "node 2 does not take over");
+    stage_write(s, "t");
+    stage_up(s, "1");
+    poke(s, 1, 5, BATCH_MAGIC);
+    stage_cut(s, 1, "2", false);
+    stage_await_sets(s, "t", "12", "");
+    if (!stage_metric(s, 1, METRIC_SEGMENTS_REPAIRED))
+        run_fail(s->r, "the truncation has not met the damage");
+    stage_compare(s, "t", 1, 2);
+    stage_verify(s, "t");
+}

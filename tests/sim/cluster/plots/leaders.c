@@ -31,7 +31,7 @@ void plot_answer_before_image(struct stage *s)
     stage_fail_over(s, "t");
 }
 
-// A batch has rotted on the leader's disk, and a new follower refuses it for ever. Another topic shares that fetcher.
+// A batch has rotted on the leader's disk, so a new follower never gets it. Another topic shares that fetcher.
 void plot_damaged_batch(struct stage *s)
 {
     s->one_reactor = true;

@@ -236,6 +236,7 @@ void plot_changed_byte(struct stage *s);
 void plot_damaged_first_batch(struct stage *s);
 void plot_damage_side_by_side(struct stage *s);
 void plot_damage_given_up(struct stage *s);
+void plot_damage_in_diverged_tail(struct stage *s);
 void plot_last_sound_copy(struct stage *s);
 // replicas.c
 void plot_missed_tombstone(struct stage *s);
