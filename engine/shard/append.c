@@ -302,10 +302,6 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
             append_finish(s, ap, KERR_CORRUPT_MESSAGE, "the batch's CRC does not match its contents");
             return;
         }
-        if (!err && sl_unlikely(p->refusals) &&
-            refusals_forbid(&p->refusals, res->info.producer_id, res->info.producer_epoch,
-                            res->info.base_sequence))
-            err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
         if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && resends_take(p, ap, &res->info))
             return;
         enum gap_verdict gap =
@@ -313,6 +309,10 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
         if (gap == GAP_ACCEPTED) // all checks but that of the sequence
             err = producer_state_check(log_producers(p->log), &res->info,
                                        &(struct producer_check){.origin = PRODUCER_FROM_COORDINATOR}, &dup);
+        if (!err && sl_unlikely(p->refusals) &&
+            refusals_forbid(&p->refusals, res->info.producer_id, res->info.producer_epoch,
+                            res->info.base_sequence))
+            err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
         if (gap == GAP_SUSPECTED || overtakes_refused(p, &res->info, err)) {
             append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, "an earlier batch has to be sent again first");
             return;
@@ -614,7 +614,7 @@ static void note_refusal(struct part *p, const struct shard_append_part *ap)
     struct batch_info b;
     if (batch_parse(ap->records, ap->bytes, &b) || b.producer_id < 0 || b.base_sequence < 0)
         return;
-    sequence_gaps_forget(p, b.producer_id);
+    sequence_gaps_observe(p, ap->records, ap->bytes);
     const struct producer_entry *e = producer_state_find(log_producers(p->log), b.producer_id);
     if (!e || e->epoch != b.producer_epoch)
         refusals_note(&p->refusals, b.producer_id, b.producer_epoch, b.base_sequence);
@@ -687,6 +687,7 @@ static bool append_try(struct part *p, struct shard_append_part *ap)
 {
     struct validate_rules r;
     struct validate_result res;
+    sequence_gaps_observe(p, ap->records, ap->bytes);
     if (append_turned_away(p, ap))
         return true;
     if (sl_unlikely(ap->at) && ap->at->skips)

@@ -24,16 +24,28 @@ static bool is_after(int32_t sequence, int32_t other)
     return sequence != other && batch_sequence_sub(sequence, other) < INT32_MAX / 2;
 }
 
+static void forget(struct part *p, struct sequence_gap *gap)
+{
+    if (gap)
+        HASH_DEL(p->gaps, gap);
+    free(gap);
+}
+
+static bool caches(const struct part *p)
+{
+    return p->replica ? p->replica->caching.configured : log_get_config(p->log)->write_caching;
+}
+
 // Records are lost only between two leader epochs, and never those of a transaction.
 static bool may_follow_loss(const struct part *p, const struct batch_info *b)
 {
     const struct producer_entry *e = producer_state_find(log_producers(p->log), b->producer_id);
     const struct epoch_cache *epochs = log_epochs(p->log);
-    bool caches = p->replica ? p->replica->caching.configured : log_get_config(p->log)->write_caching;
-    if (!caches || !e || !e->batch_count || batch_info_is_transactional(b) || b->base_sequence < 0)
+    if (!e || !e->batch_count || batch_info_is_transactional(b) || b->base_sequence < 0)
         return false;
     const struct producer_batch *last = producer_entry_last_batch(e);
-    return epoch_cache_for_offset(epochs, last->last_offset) < epoch_cache_latest(epochs) &&
+    return (caches(p) || last->last_offset < p->caching_until) &&
+           epoch_cache_for_offset(epochs, last->last_offset) < epoch_cache_latest(epochs) &&
            (b->producer_epoch > e->epoch || is_after(b->base_sequence, last->last_sequence));
 }
 
@@ -47,7 +59,7 @@ enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b)
         SL_LOG_EVERY(1000, SL_WARN, "shard",
                      "producer continues after lost cached records partition=%s-%d producer=%lld sequence=%d",
                      log_topic(p->log), p->key.partition, (long long)b->producer_id, b->base_sequence);
-        sequence_gaps_forget(p, b->producer_id);
+        forget(p, gap);
         return GAP_ACCEPTED;
     }
     if (!gap) {
@@ -55,18 +67,29 @@ enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b)
         gap->producer_id = b->producer_id;
         HASH_ADD(hh, p->gaps, producer_id, sizeof(gap->producer_id), gap);
     }
-    if (!known || is_after(gap->sequence, b->base_sequence))
+    if (!known)
         gap->sequence = b->base_sequence;
     gap->epoch = b->producer_epoch;
     return GAP_SUSPECTED;
 }
 
-void sequence_gaps_forget(struct part *p, int64_t producer_id)
+void sequence_gaps_observe(struct part *p, const uint8_t *batch, size_t bytes)
 {
-    struct sequence_gap *gap = find(p, producer_id);
-    if (gap)
-        HASH_DEL(p->gaps, gap);
-    free(gap);
+    struct batch_info b;
+    if (!p->gaps || batch_parse(batch, bytes, &b) || b.base_sequence < 0)
+        return;
+    struct sequence_gap *gap = find(p, b.producer_id);
+    if (gap && is_after(gap->sequence, b.base_sequence))
+        forget(p, gap);
+}
+
+void sequence_gaps_before_config(struct part *p)
+{
+    if (!caches(p))
+        return;
+    struct log_ends ends;
+    log_get_ends(p->log, &ends);
+    p->caching_until = ends.appended_end;
 }
 
 void sequence_gaps_free(struct part *p)

@@ -21,8 +21,10 @@ enum gap_verdict {
 
 // For a batch that is out of sequence.
 enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b);
-// A batch of this producer is refused for another reason, so the next one that arrives may not be its oldest.
-void sequence_gaps_forget(struct part *p, int64_t producer_id);
+// For every batch, before anything can refuse it: a lower sequence shows that the suspected one was not its producer's oldest.
+void sequence_gaps_observe(struct part *p, const uint8_t *batch, size_t bytes);
+// Before the topic's settings change. If that turns write caching off, gaps stay allowed after the batches so far, until a restart.
+void sequence_gaps_before_config(struct part *p);
 void sequence_gaps_free(struct part *p);
 
 #endif

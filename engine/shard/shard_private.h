@@ -58,6 +58,7 @@ struct part {
     struct shard_use use;
     struct refusals *refusals;      // producers that have to come again
     struct sequence_gap *gaps;      // sequence_gaps.h
+    int64_t caching_until;          // the log's end when write.caching was last known to be on
     uint64_t first_batches_until;   // append_expect_first_batches
     struct damage *damage;          // NULL: none was suspected
     enum hold hold;                 // only part_hold and part_resume write it

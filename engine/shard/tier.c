@@ -2,6 +2,7 @@
 // tiered end.
 #include "engine/base/must.h"
 #include "engine/batch/record.h"
+#include "engine/shard/sequence_gaps.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -114,6 +115,7 @@ void part_configure(struct part *p, const struct log_config *cfg)
     bool known_local = !log_get_config(p->log)->provisional;
     if (log_get_config(p->log)->mirror && !cfg->mirror) // fetches beyond the end are out of range from now on
         watch_fire_part(p);
+    sequence_gaps_before_config(p);
     if (p->replica)
         caching_configure(p, cfg);
     else

@@ -215,7 +215,10 @@ static void apply_end(struct req *r, const struct check *c, const struct shard_e
     SL_LOG_EVERY(10000, SL_WARN, "net",
                  "a group waits for the leader of a topic with write caching partition=%.*s-%d error=%s",
                  c->offset->topic.n, c->offset->topic.p, p->partition_index, kerr_name(end->error));
-    groups_answer(r, c->group)->error = KERR_COORDINATOR_LOAD_IN_PROGRESS;
+    p->committed_offset = -1;
+    p->error_code = KERR_COORDINATOR_LOAD_IN_PROGRESS;
+    if (r->version >= TOP_ERROR_SINCE) // there, clients retry this error only if the whole group has it
+        groups_answer(r, c->group)->error = p->error_code;
 }
 
 static void ends_found(struct req *r)

@@ -23,9 +23,11 @@ struct fetched_offsets {
     uint32_t cached_n;
 };
 
+enum commit_source { COMMIT_BY_MEMBER, COMMIT_BY_OTHER, COMMIT_IN_TRANSACTION };
+
 // Sets cached_epoch and commit_epoch of a commit to a partition whose leader epoch is `current`. `before`: the commit that it replaces,
-// or NULL. `by_member`: it comes from a member of the group, outside of a transaction.
+// or NULL.
 void cached_offset_stamp(struct offset_value *v, const struct offset_value *before, int32_t current,
-                         bool by_member);
+                         enum commit_source source);
 
 #endif

@@ -77,8 +77,10 @@ static struct offset_value value_of(const struct groups *gs, const struct group 
     };
     if (epoch >= 0) {
         const struct offset_part *before = offsets_find(&g->offsets, t->name, p->partition_index);
-        cached_offset_stamp(&v, before && before->set ? &before->v : NULL, epoch,
-                            m->generation_id_or_member_epoch >= 0 && !q->txn);
+        enum commit_source source = q->txn                                  ? COMMIT_IN_TRANSACTION
+                                    : m->generation_id_or_member_epoch >= 0 ? COMMIT_BY_MEMBER
+                                                                            : COMMIT_BY_OTHER;
+        cached_offset_stamp(&v, before && before->set ? &before->v : NULL, epoch, source);
     }
     return v;
 }

@@ -87,8 +87,9 @@ def connections(c, node):
 
 
 def forgotten(ctx):
-    """A firewall forgets all connections between the nodes, idle ones too. New ones pass."""
+    """A firewall forgets all connections between the nodes, idle ones too. New ones pass. One node runs without io_uring."""
     c = cluster(ctx)
+    c.node(2).config |= {"sluice.io": "threads"}
     with network.routed(c.nodes):
         c.start()
         with loaded(c) as load:

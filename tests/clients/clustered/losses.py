@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 
 from lib import share
-from lib.cluster import BOTH, Cluster, three
+from lib.cluster import BOTH, SMALL_JVM, Cluster, three
 from lib.golden_caching import flags
 from lib.results import check, same
 
@@ -17,14 +17,15 @@ GROUPS = ("classic", "kip848", "no-epochs")
 CONFIG = {**share.CONFIG, "offsets.topic.replication.factor": 1, "min.insync.replicas": 1, "group.consumer.assignment.interval.ms": 0}
 KEPT, OLD, ALL = 10, 100, 250  # records that are synced, that there are at the crash, and that are ever sent
 NEW = list(range(OLD, ALL))
+LOAD_IN_PROGRESS = 14
 
 
 @contextlib.contextmanager
-def clients(c):
-    """Yields a function that calls one of py/survivors.py."""
+def clients(c, program=None):
+    """Yields a function that calls one of py/survivors.py, or of a program like it."""
     log = c.ctx.tmp / "survivors.log"
     with log.open("ab") as errors:
-        command = [c.ctx.deps / "venv/bin/python", PROGRAM, c.bootstrap]
+        command = [*(program or [c.ctx.deps / "venv/bin/python", PROGRAM]), c.bootstrap]
         proc = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, bufsize=0)
 
     def call(*args):
@@ -40,11 +41,14 @@ def clients(c):
         proc.wait()
 
 
+def coordinator(c, key, key_type=0):
+    request = {"CoordinatorKeys": [key], "KeyType": key_type}
+    return c.node(c.until(lambda: max(c.node(1).call("FindCoordinator", 4, request)["Coordinators"][0]["NodeId"], 0), "a coordinator"))
+
+
 def accept_up_to(c, end):
     """The offsets that the share group gets."""
-    request = {"CoordinatorKeys": ["cached"]}
-    coordinator = c.until(lambda: max(c.node(1).call("FindCoordinator", 4, request)["Coordinators"][0]["NodeId"], 0), "a coordinator")
-    share.Member(c.apis, c.node(coordinator), "cached").join()
+    share.Member(c.apis, coordinator(c, "cached"), "cached").join()
     member, offsets = share.Member(c.apis, c.node(c.partitions("cached")[0].leader), "cached"), []
     while end - 1 not in offsets:
         got = sorted(member.take())
@@ -65,9 +69,10 @@ def start(ctx, nodes):
     return c
 
 
-def lose(ctx, nodes, same_producer):
+def lose(ctx, nodes, same_producer, in_java=False):
     c = start(ctx, nodes)
-    with clients(c) as first, contextlib.nullcontext(first) if same_producer else clients(c) as second:
+    program = c.java(SMALL_JVM, str(pathlib.Path(__file__).with_name("Survivors.java"))) if in_java else None
+    with clients(c, program) as first, contextlib.nullcontext(first) if same_producer else clients(c) as second:
         first("send", 0, KEPT)
         same([0, []], first("flush"), "undelivered records, and errors")
         c.sluice("topic", "alter", "cached", "write.caching=true")
@@ -106,6 +111,10 @@ def new_producer(ctx):
     lose(ctx, 3, False)
 
 
+def java(ctx):
+    lose(ctx, 3, True, in_java=True)
+
+
 def offline(ctx):
     """Consumers start while the partition has no leader to ask."""
     c = three(ctx, {**CONFIG, "offsets.topic.replication.factor": 3})
@@ -130,5 +139,50 @@ def offline(ctx):
             same(NEW, call("consume", group, "cached", ALL - 1), f"records of {group}")
 
 
+def commit(c, topic, offset):
+    request = {"GroupId": "g", "Topics": [{"Name": topic, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": offset}]}]}
+    c.until(lambda: not coordinator(c, "g").call("OffsetCommit", 8, request)["Topics"][0]["Partitions"][0]["ErrorCode"], "a commit")
+
+
+def committed(c, *topics):
+    """The error and the offset of each, by the version of OffsetFetch that has no error for the whole group."""
+    request = {"GroupId": "g", "Topics": [{"Name": topic, "PartitionIndexes": [0]} for topic in topics]}
+    got = coordinator(c, "g").call("OffsetFetch", 1, request)
+    return [(p["ErrorCode"], p["CommittedOffset"]) for topic in got["Topics"] for p in topic["Partitions"]]
+
+
+def lag_tool(ctx):
+    """An offline partition does not hide the group's other offsets."""
+    c = three(ctx, {**CONFIG, "offsets.topic.replication.factor": 3})
+    node = next(n for n in c.nodes[1:] if n is not coordinator(c, "g"))
+    c.create("cached", 1, [node], {"write.caching": "true"})
+    c.create("synced")
+    for topic in ("cached", "synced"):
+        commit(c, topic, 0)
+    node.kill()
+    same([(LOAD_IN_PROGRESS, -1), (0, 0)], committed(c, "cached", "synced"), "errors and offsets")
+
+
+def unset_epoch(ctx):
+    """Nothing is lost. A transaction commits an offset with leader epoch 0, as from a client that leaves the field unset."""
+    c = Cluster(ctx, {**CONFIG, "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1})
+    c.add(BOTH)
+    c.start()
+    c.create("cached", 1, 1, {"write.caching": "true"})
+    commit(c, "cached", 0)
+    c.stop()
+    c.start()
+    c.write("cached", b"x")
+    node, init = coordinator(c, "txn", 1), {"TransactionalId": "txn", "TransactionTimeoutMs": 60_000}
+    ids = c.until(lambda: not (got := node.call("InitProducerId", 4, init))["ErrorCode"] and got, "a producer id")
+    txn = {"TransactionalId": "txn", "ProducerId": ids["ProducerId"], "ProducerEpoch": ids["ProducerEpoch"]}
+    topics = [{"Name": "cached", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 1, "CommittedLeaderEpoch": 0}]}]
+    request = {**txn, "GroupId": "g", "Topics": topics}
+    c.until(lambda: not node.call("TxnOffsetCommit", 5, request)["Topics"][0]["Partitions"][0]["ErrorCode"], "a commit")
+    same(0, node.call("EndTxn", 5, {**txn, "Committed": True})["ErrorCode"], "error of EndTxn")
+    c.until(lambda: not node.call("InitProducerId", 4, init)["ErrorCode"], "the transaction to complete")
+    same([(0, 1)], committed(c, "cached"), "error and offset")
+
+
 CASES = [standalone]
-LONG = [replicated, new_producer, offline]
+LONG = [replicated, new_producer, java, offline, lag_tool, unset_epoch]

@@ -153,6 +153,8 @@ static const struct plot {
     {plot_standalone_share_beyond_loss, SL_CANARY_NONE},
     {plot_gap_after_loss, SL_CANARY_GAP_TAKEN_AT_ONCE},
     {plot_standalone_gap_after_loss, SL_CANARY_GAP_IS_FATAL},
+    {plot_gap_in_new_epoch, SL_CANARY_NONE},
+    {plot_gap_after_caching_ends, SL_CANARY_NONE},
     {plot_transaction_cut_off, SL_CANARY_SUSPENDED_KEEPS_TXNS},
     {plot_slow_link, SL_CANARY_SLOW_FETCH_DROPPED},
     {plot_forgotten_connections, SL_CANARY_DEAD_LINK_KEPT},

@@ -522,15 +522,31 @@ static int16_t produce_error(struct stage *s, int32_t node, const struct batch_o
     return responded ? p.response.responses[0].partition_responses[0].error_code : KERR_NETWORK_EXCEPTION;
 }
 
-static void expect_sequence(struct stage *s, int32_t sequence, int16_t expected)
+static void expect_batch(struct stage *s, int16_t epoch, int32_t sequence, int16_t expected)
 {
-    struct batch_options o = {.producer_id = PRODUCER, .base_sequence = sequence, .leader_epoch = -1};
+    struct batch_options o = {
+        .producer_id = PRODUCER, .producer_epoch = epoch, .base_sequence = sequence, .leader_epoch = -1};
     int16_t error = produce_error(s, stage_leader(s, "t"), &o);
     if (error != expected)
         run_fail(s->r, "sequence %d gets %s, and not %s", sequence, kerr_name(error), kerr_name(expected));
 }
 
-// Sequences 1 and 2 are lost, and 4 overtakes 3.
+static void expect_sequence(struct stage *s, int32_t sequence, int16_t expected)
+{
+    expect_batch(s, 0, sequence, expected);
+}
+
+// The batch is refused before its sequence is checked.
+static void send_oversized(struct stage *s, int32_t sequence)
+{
+    stage_set_config(s, "t", "max.message.bytes", "10");
+    stage_pass(s, 500 * MS);
+    expect_sequence(s, sequence, KERR_MESSAGE_TOO_LARGE);
+    stage_set_config(s, "t", "max.message.bytes", "10000");
+    stage_pass(s, 500 * MS);
+}
+
+// Sequences 1 and 2 are lost, and 4 overtakes 3 twice.
 void plot_gap_after_loss(struct stage *s)
 {
     stage_begin_deferring(s);
@@ -540,6 +556,8 @@ void plot_gap_after_loss(struct stage *s)
     expect_sequence(s, 2, KERR_NONE);
     stage_lose_deferred(s);
     stage_pass(s, 11 * SEC); // a new leader takes every gap for a refused batch at first
+    expect_sequence(s, 4, KERR_NOT_ENOUGH_REPLICAS);
+    send_oversized(s, 3);
     expect_sequence(s, 4, KERR_NOT_ENOUGH_REPLICAS);
     expect_sequence(s, 3, KERR_NOT_ENOUGH_REPLICAS);
     expect_sequence(s, 4, KERR_NOT_ENOUGH_REPLICAS);
@@ -555,6 +573,44 @@ void plot_standalone_gap_after_loss(struct stage *s)
 {
     s->c.standalone = true;
     plot_gap_after_loss(s);
+}
+
+// The start of a producer epoch is lost, and the next batch comes while the ISR is too small.
+void plot_gap_in_new_epoch(struct stage *s)
+{
+    stage_begin_deferring(s);
+    expect_batch(s, 0, 0, KERR_NONE);
+    stage_defer(s);
+    expect_batch(s, 1, 0, KERR_NONE);
+    stage_lose_deferred(s);
+    stage_set_min_isr(s, "t", "2");
+    stage_stop(s, 3 - stage_leader(s, "t"));
+    stage_pass(s, 500 * MS);
+    expect_batch(s, 1, 1, KERR_NOT_ENOUGH_REPLICAS);
+    stage_set_min_isr(s, "t", "1");
+    stage_pass(s, 500 * MS);
+    expect_batch(s, 1, 1, KERR_NOT_ENOUGH_REPLICAS);
+    expect_batch(s, 1, 1, KERR_NONE);
+    expect_batch(s, 1, 2, KERR_NONE);
+}
+
+// The operator reacts to the loss before the producer writes again.
+void plot_gap_after_caching_ends(struct stage *s)
+{
+    s->c.standalone = run_below(s->r, 2);
+    stage_begin_deferring(s);
+    expect_sequence(s, 0, KERR_NONE);
+    stage_defer(s);
+    expect_sequence(s, 1, KERR_NONE);
+    stage_lose_deferred(s);
+    stage_set_config(s, "t", "write.caching", "false");
+    stage_pass(s, 11 * SEC);
+    expect_sequence(s, 2, KERR_NOT_ENOUGH_REPLICAS);
+    expect_sequence(s, 2, KERR_NONE);
+    stage_stop(s, stage_leader(s, "t"));
+    stage_up(s, s->c.standalone ? "1" : "12");
+    stage_pass(s, 11 * SEC);
+    expect_sequence(s, 4, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER); // synced records cannot have been lost
 }
 
 void plot_transaction_cut_off(struct stage *s)

@@ -256,6 +256,8 @@ void plot_cached_transaction(struct stage *s);
 void plot_cached_compaction(struct stage *s);
 void plot_gap_after_loss(struct stage *s);
 void plot_standalone_gap_after_loss(struct stage *s);
+void plot_gap_in_new_epoch(struct stage *s);
+void plot_gap_after_caching_ends(struct stage *s);
 void plot_transaction_cut_off(struct stage *s);
 void plot_slow_link(struct stage *s);
 // overlap.c
