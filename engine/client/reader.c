@@ -20,6 +20,7 @@ typedef struct kp_fetch_response_partition_data answer;
 struct lane {
     struct reader *r;
     int32_t node;
+    bool served; // it has had a response before this one
     struct decompress_ctx unpack;
     uint8_t *plain; // a batch's records, unpacked
     size_t plain_cap;
@@ -205,6 +206,22 @@ static int out_of_range(struct reader *r, struct reader_part *p)
     return rc;
 }
 
+// The leaders are looked up again. Rounds that fail at once count against the deadline; client_error has the reason.
+static void end_round(struct lane *l)
+{
+    l->r->moved = true;
+    l->r->failing |= !l->served;
+}
+
+static void retry_partition(struct lane *l, const struct reader_part *p, int16_t error)
+{
+    client_fail(l->r->client, -EAGAIN, "%s-%d: broker %d cannot serve offset %lld: %s%s", p->topic,
+                p->partition, l->node, (long long)p->at, kerr_name(error),
+                error == KERR_KAFKA_STORAGE_ERROR ? " (its log names the corrupt offsets or the failed disk)"
+                                                  : "");
+    end_round(l);
+}
+
 static int take_answer(struct lane *l, struct kp_fetch_response *m)
 {
     struct reader *r = l->r;
@@ -219,7 +236,7 @@ static int take_answer(struct lane *l, struct kp_fetch_response *m)
                 rc = out_of_range(r, p);
             else if (a->error_code && a->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION &&
                      kerr_retriable(a->error_code))
-                r->moved = true;
+                retry_partition(l, p, a->error_code);
             else if (a->error_code)
                 rc = partition_failed(r, p->topic, p->partition, a->error_code);
             else
@@ -274,7 +291,7 @@ static void lane_fiber(void *arg)
     struct reader *r = l->r;
     struct arena a;
     arena_init(&a, 0);
-    for (bool first = true; !r->stop && !r->moved && !r->rc && !is_recheck_due(r); first = false) {
+    for (; !r->stop && !r->moved && !r->rc && !is_recheck_due(r); l->served = true) {
         struct kp_fetch_request q;
         struct kp_fetch_response m;
         struct client_to to = {.route = CLIENT_LEADER, .node = l->node, .below = 13}; // topics by name
@@ -283,8 +300,7 @@ static void lane_fiber(void *arg)
             break;
         int rc = client_ask(r->client, to, KEY_FETCH, &q, &m, &a);
         if (rc == -EAGAIN) {
-            r->moved = true;
-            r->unreachable |= first;
+            end_round(l);
             break;
         }
         rc = rc ? rc : take_answer(l, &m);
@@ -356,7 +372,7 @@ int reader_run(struct reader *r)
     r->rc = 0;
     for (uint32_t tries = 0; !r->stop && !r->rc && !all_over(r); tries++) {
         bool missing;
-        r->moved = r->unreachable = false;
+        r->moved = r->failing = false;
         r->rc = find_leaders(r, &missing);
         if (r->rc)
             break;
@@ -364,12 +380,11 @@ int reader_run(struct reader *r)
         spawn_lanes(r);
         fiber_wait(&r->running);
         // A partition may be without a leader for as long as there are others to read.
-        bool blocked = r->unreachable || (missing && !is_recheck_due(r));
+        bool blocked = r->failing || (missing && !is_recheck_due(r));
         if (!blocked)
             deadline = client_deadline(r->client);
         if ((r->moved || blocked) && !r->rc && !r->stop && !client_pause(r->client, tries, deadline))
-            r->rc =
-                r->unreachable ? -ETIMEDOUT : client_fail(r->client, -ETIMEDOUT, "a partition has no leader");
+            r->rc = r->failing ? -ETIMEDOUT : client_fail(r->client, -ETIMEDOUT, "a partition has no leader");
     }
     return r->rc;
 }

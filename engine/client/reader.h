@@ -49,7 +49,7 @@ struct reader {
     uint64_t joining_ns; // and how long it has waited in all
     uint64_t fetched;    // bytes of records in all responses so far
     int rc;              // reader.c's
-    bool moved, unreachable;
+    bool moved, failing;
     uint64_t recheck_at; // when to look for missing leaders again
     uint32_t found;
     struct fiber_wait running;
