@@ -305,6 +305,12 @@
     X(MIRROR_NEVER_STALE, "M9: a copy goes on although the source may have compacted tombstones away")       \
     X(MIRROR_NO_GAP, "mirror: a forced promotion leaves no gap")                                             \
     X(MIRROR_PROMOTES_EARLY, "mirror: a promotion does not wait until the ends are equal")                   \
+    X(MIRROR_LAG_STABLE, "mirror: the lag leaves out what an open transaction holds back")                   \
+    X(MIRROR_TRIMS_UNREAD, "mirror: a promotion deletes records that a group has not read")                  \
+    X(MIRROR_MOVE_SKIPS_PROMOTED, "mirror: a move leaves a group behind in promoted topics")                 \
+    X(MIRROR_NO_RECHECK, "mirror: a promotion does not check the source again")                              \
+    X(MIRROR_REWINDS_SILENTLY, "mirror: nobody says that a group's own offset is replaced")                  \
+    X(MIRROR_FORCES_SILENTLY, "mirror: a forced promotion does not say what is missing")                     \
     X(MIRROR_SIZE_CHECKED, "mirror: max.message.bytes applies to a copied batch, and stalls the copy")       \
     X(MIRROR_TIME_CHECKED, "mirror: message.timestamp.before.max.ms applies to a copied batch")              \
     X(MIRROR_RESTAMPS, "mirror: a copied batch's LogAppendTime is cleared, as a producer's would be")        \

@@ -50,6 +50,8 @@ int mirror_catalog_read(struct session *s, bool with_source, struct arena *a, st
     const struct mirror_names all = {.all = true};
     *out = (struct catalog){0};
     int rc = mirror_of_target(s, mirror_metadata(s->target, (struct client_to){0}, &all, &out->target, a));
+    if (!rc)
+        rc = mirror_check_target(s);
     if (!rc && with_source)
         rc = mirror_of_source(s, mirror_metadata(s->source, (struct client_to){0}, &all, &out->source, a));
     if (rc)
@@ -67,7 +69,7 @@ int mirror_catalog_read(struct session *s, bool with_source, struct arena *a, st
             mirror_find_setting(&out->topics[i].target_settings, MIRROR_TOPIC_KEY);
         out->topics[i].mirrored = v && kp_str_eq(v->value, kp_str_of(s->cfg.name));
     }
-    return rc;
+    return rc ? rc : mirror_check_addresses(s, out);
 }
 
 // ---- settings --------------------------------------------------------------------------------------------------------

@@ -57,10 +57,13 @@ struct part {
     // A batch after a gap, which is fetched once more, by its last offset, before it is believed. `size` 0: none.
     struct batch_info suspect;
 
-    int64_t source_start, source_end; // the latter is the last stable offset; -1: not known
-    int64_t missed, skipped_to;       // see status.h
-    bool skip_unsaved;                // it waits until a report has those two
-    int64_t caught_up_ms;             // everything that the source had at this time is copied
+    int64_t source_start, source_end; // the latter is the high watermark; -1: not known
+    int64_t source_stable, seen_ms;   // see status.h
+    int64_t held_ms;   // since when an open transaction keeps `source_stable` where it is; 0: none does
+    int64_t stable_ms; // the copy then had all that the source could have compacted
+    int64_t missed, skipped_to; // see status.h
+    bool skip_unsaved;          // it waits until a report has those two
+    int64_t caught_up_ms;       // everything that the source had at this time is copied
     struct {
         int64_t ms, end;
     } samples[PART_SAMPLES]; // later ends of the source, which are not copied yet
@@ -87,6 +90,11 @@ struct topic {
     int64_t late;
     struct trouble of_catalog, of_source; // set by topics.c and by positions.c
     enum mirror_problem logged;
+    struct {
+        const struct part *part; // NULL: none was looked up
+        int64_t offset;
+        char owner[256];
+    } transaction; // the open one that the status names
     struct part **parts;
     int32_t parts_n, parts_made,
         parts_cap; // those from parts_n on are left from an earlier topic of that name
@@ -113,6 +121,7 @@ struct mirror {
     struct list_node lanes;
     uint32_t lanes_n;
     bool loaded, stopping;
+    char refusal[MIRROR_ERROR_MAX]; // see mirror_refusal
     struct alarm topics_alarm, positions_alarm, groups_alarm, report_alarm;
     struct fiber_cond work; // for lanes: a partition has joined one, or an append has ended
     struct fiber_wait fibers;
@@ -150,7 +159,9 @@ void mirror_part_refused(struct mirror *m, struct part *p, const char *doing, in
 // Stops copying. The message says what was found, and gets the remedy appended.
 __attribute__((format(printf, 4, 5))) void
 mirror_part_halt(struct mirror *m, struct part *p, enum mirror_problem problem, const char *fmt, ...);
-// The source's last stable offset was at least `end` at that time.
+// A fetch that was sent at `ms` has shown this last stable offset and high watermark.
+void mirror_part_seen(struct part *p, int64_t ms, int64_t stable, int64_t end);
+// The source's high watermark was at least `end` at that time.
 void mirror_part_sample(struct part *p, int64_t ms, int64_t end);
 // The target has committed everything below `end`.
 void mirror_part_copied(struct part *p, int64_t end);

@@ -247,18 +247,19 @@ void mirror_follow(struct mirror *m, struct part *p, struct kp_fetch_response_pa
                           .now_ms = reactor_wall_ms(m->s.r)};
     int64_t stable =
         response->last_stable_offset >= 0 ? response->last_stable_offset : response->high_watermark;
-    if (!p->sent_end) // nothing is copied yet, so nothing can be stale
+    if (!p->sent_end && stable > 0) // nothing is copied yet, so nothing can be stale
         p->caught_up_ms = asked_ms;
     f.overdue = p->topic->compacted && p->sent_end &&
-                f.now_ms - p->caught_up_ms > p->topic->delete_retention_ms && !SL_CANARY(MIRROR_NEVER_STALE);
+                f.now_ms - SL_MAX(p->caught_up_ms, p->stable_ms) > p->topic->delete_retention_ms &&
+                !SL_CANARY(MIRROR_NEVER_STALE);
     p->source_start = response->log_start_offset;
-    p->source_end = SL_MIN(SL_MAX(stable, INT64_C(-1)), MIRROR_OFFSET_MAX);
+    mirror_part_seen(p, asked_ms, stable, response->high_watermark);
     p->skipped_to = SL_MAX(p->skipped_to, INT64_C(0));
     *out = (struct load){.probe = {.part = p, .attempt = p->attempt}, .node = p->leader[SIDE_TARGET].node};
     if (!take_batches(&f))
         out->batches_n = 0;
     else if (p->step == PART_COPYING && stable >= p->next)
-        mirror_part_sample(p, asked_ms, stable);
+        mirror_part_sample(p, asked_ms, p->source_end);
     out->probe.offset = p->sent_end;
 }
 

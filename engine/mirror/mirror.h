@@ -49,6 +49,8 @@ struct mirror;
 struct mirror *mirror_start(struct reactor *r, const struct mirror_config *cfg, char *err, size_t cap);
 // Fiber. Closes all connections at once, as the death of its process would, waits for its fibers and frees it.
 void mirror_stop(struct mirror *m);
+// Why the copier does not begin, and should be stopped: the target is not Sluice, or is the source, or they are swapped. Otherwise NULL.
+const char *mirror_refusal(const struct mirror *m);
 // What the copier knows now; it lives in `a`. It does not suspend.
 void mirror_snapshot(struct mirror *m, struct arena *a, struct mirror_status *out);
 

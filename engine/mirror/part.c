@@ -71,13 +71,29 @@ void mirror_part_halt(struct mirror *m, struct part *p, enum mirror_problem prob
     mirror_wake(m, &m->report_alarm, 0);
 }
 
+void mirror_part_seen(struct part *p, int64_t ms, int64_t stable, int64_t end)
+{
+    stable = SL_MIN(SL_MAX(stable, INT64_C(-1)), MIRROR_OFFSET_MAX);
+    end = SL_CANARY(MIRROR_LAG_STABLE) ? stable : SL_MIN(SL_MAX(end, stable), MIRROR_OFFSET_MAX);
+    if (stable == end)
+        p->held_ms = 0;
+    else if (!p->held_ms || stable != p->source_stable)
+        p->held_ms = ms;
+    p->source_stable = stable;
+    p->source_end = end;
+    p->seen_ms = ms;
+}
+
 // The samples are spread over the current lag, which they then give to about an eighth.
 void mirror_part_sample(struct part *p, int64_t ms, int64_t end)
 {
+    if (p->source_stable <= p->copied_end) {
+        p->stable_ms = ms;
+        p->failures = 0;
+    }
     if (end <= p->copied_end) {
         p->caught_up_ms = SL_MAX(p->caught_up_ms, ms);
         p->samples_n = 0;
-        p->failures = 0;
         return;
     }
     uint32_t n = p->samples_n;

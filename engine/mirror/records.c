@@ -11,10 +11,11 @@
 #include "engine/base/text.h"
 
 #define TIME_MAX (INT64_C(1) << 53)
-enum { SILENCE_MS = 30000, PARTITION_FIELDS = 8, OFFSET_FIELDS = 4 };
+enum { PARTITION_FIELDS = 8, OFFSET_FIELDS = 4 };
 
 static const char *const PROBLEMS[MIRROR_PROBLEMS] = {
     [MIRROR_OK] = "ok",
+    [MIRROR_OPEN_TRANSACTION] = "open_transaction",
     [MIRROR_SETTINGS] = "settings",
     [MIRROR_MISSED] = "missed",
     [MIRROR_LATE_WRITES] = "late_writes",
@@ -65,6 +66,12 @@ static void put_text(struct sbuf *b, const char *name, const char *text)
 {
     put_name(b, name);
     text_json(b, text, strlen(text));
+}
+
+static void put_optional(struct sbuf *b, const char *name, const char *text)
+{
+    if (text)
+        put_text(b, name, text);
 }
 
 static void put_id(struct sbuf *b, const char *name, const struct sl_uuid *id)
@@ -273,6 +280,11 @@ const char *mirror_progress_write(struct arena *a, const struct mirror_progress 
     put_int(&b, "late", t->late);
     put_text(&b, "problem", mirror_problem_name(t->problem));
     put_text(&b, "message", t->message);
+    begin_array(&b, "seen");
+    for (int32_t i = 0; i < t->partitions_n; i++)
+        sbuf_printf(&b, "%s[%" PRId64 ",%" PRId64 "]", i ? "," : "", t->partitions[i].source_stable,
+                    t->partitions[i].seen_ms);
+    sbuf_putc(&b, ']');
     begin_array(&b, "partitions");
     for (int32_t i = 0; i < t->partitions_n; i++) {
         const struct mirror_partition_status *p = &t->partitions[i];
@@ -295,6 +307,20 @@ static bool read_partition(const struct json *j, struct mirror_partition_status 
            get_bool(&j->items[6], &out->following) && get_problem(&j->items[7], &out->problem);
 }
 
+// Older copiers do not write this list.
+static void read_seen(const struct json *list, struct mirror_progress *out)
+{
+    for (int32_t i = 0; i < out->topic.partitions_n; i++) {
+        struct mirror_partition_status *p = &out->topic.partitions[i];
+        const struct json *j = is_array(list, (uint32_t)i + 1) ? &list->items[i] : NULL;
+        if (is_array(j, 2) && get_int(&j->items[0], -1, MIRROR_OFFSET_MAX, &p->source_stable) &&
+            get_int(&j->items[1], 0, TIME_MAX, &p->seen_ms))
+            continue;
+        p->source_stable = p->source_end;
+        p->seen_ms = p->source_end < 0 ? 0 : SL_MAX(out->time_ms - p->lag_ms, INT64_C(0));
+    }
+}
+
 bool mirror_progress_read(struct arena *a, const char *value, struct mirror_progress *out)
 {
     const struct json *j = parse(a, value), *list = j ? json_member(j, "partitions") : NULL;
@@ -312,6 +338,7 @@ bool mirror_progress_read(struct arena *a, const char *value, struct mirror_prog
     for (uint32_t i = 0; i < list->items_n; i++)
         if (!read_partition(&list->items[i], &t->partitions[i]))
             return false;
+    read_seen(json_member(j, "seen"), out);
     return true;
 }
 
@@ -337,6 +364,11 @@ const char *mirror_report_write(struct arena *a, const struct mirror_status *s, 
     put_text(&b, "error", s->error);
     put_int(&b, "records", (int64_t)s->records);
     put_int(&b, "bytes", (int64_t)s->bytes);
+    put_int(&b, "groups_interval", s->groups_interval_ms);
+    put_optional(&b, "topics_list", s->topics_list);
+    put_optional(&b, "topics_exclude", s->topics_exclude);
+    put_optional(&b, "groups_list", s->groups_list);
+    put_optional(&b, "groups_exclude", s->groups_exclude);
     return finish(a, &b, "}");
 }
 
@@ -357,6 +389,12 @@ bool mirror_report_read(struct arena *a, const char *value, int64_t now_ms, stru
         return false;
     out->records = (uint64_t)records;
     out->bytes = (uint64_t)bytes;
-    out->running = now_ms - out->reported_ms < interval + SILENCE_MS;
+    out->running = now_ms - out->reported_ms < interval + MIRROR_SILENCE_MS;
+    if (get_int(json_member(j, "groups_interval"), 0, UINT32_MAX, &interval))
+        out->groups_interval_ms = (uint32_t)interval;
+    (void)get_text(json_member(j, "topics_list"), &out->topics_list);
+    (void)get_text(json_member(j, "topics_exclude"), &out->topics_exclude);
+    (void)get_text(json_member(j, "groups_list"), &out->groups_list);
+    (void)get_text(json_member(j, "groups_exclude"), &out->groups_exclude);
     return true;
 }

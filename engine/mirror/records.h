@@ -6,11 +6,13 @@
 //   missed/ID/PARTITION {"missed":N,"until":OFFSET}                only once offsets were missed, so no report can overwrite it with 0
 //   offsets/ID/GROUP    {"offsets":[[PARTITION,OFFSET,EPOCH,METADATA]...]}      as committed at the source; METADATA is base64
 //   moved/ID/GROUP      {}                                          the group's offsets were committed on the target
+//   placed/ID/GROUP     as offsets/, without metadata               what a move or a promotion last committed on the target
 //   cut/ID              {"promoted":BOOL,"ends":[OFFSET...]}        where the copied records end
-//   progress/MIRROR/TOPIC  {"id":ID,"time":MS,"promoted":BOOL,"late":N,"problem":NAME,"message":TEXT,
+//   progress/MIRROR/TOPIC  {"id":ID,"time":MS,"promoted":BOOL,"late":N,"problem":NAME,"message":TEXT,"seen":[[SOURCE_STABLE,MS]...],
 //                           "partitions":[[SOURCE_END,COPIED_END,LAG,LAG_MS,MISSED,SKIPPED_TO,FOLLOWING,PROBLEM]...]}
 //   mirror/MIRROR       {"source":TEXT,"time":MS,"interval":MS,"groups":MS,"source_up":BOOL,"target_up":BOOL,"error":TEXT,
-//                        "records":N,"bytes":N}
+//                        "records":N,"bytes":N,"groups_interval":MS,"topics_list":TEXT,"topics_exclude":TEXT,"groups_list":TEXT,
+//                        "groups_exclude":TEXT}
 //
 // Readers ignore unknown keys, members and trailing array items. Each function that reads takes NULL for a missing value, and returns false
 // for that and for one that it cannot read. All results live in the arena. Pure.
@@ -21,6 +23,8 @@
 
 // Offsets above this are refused, so that the sum of two does not overflow.
 #define MIRROR_OFFSET_MAX (INT64_MAX / 2)
+// What a copier saves regularly is out of date when it is this much overdue.
+enum { MIRROR_SILENCE_MS = 30000 };
 
 __attribute__((format(printf, 2, 3))) const char *mirror_text(struct arena *a, const char *fmt, ...);
 // "KIND/ID", or with `rest` "KIND/ID/REST".

@@ -1,5 +1,6 @@
 // This file turns the copier's memory into a status, and writes that to the state topic.
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
@@ -8,8 +9,45 @@
 #include "engine/base/sort.h"
 #include "engine/mirror/copier_private.h"
 
-// A failure becomes a problem when it has lasted for this many reports.
-enum { FAILING_REPORTS = 2 };
+// A failure and an open transaction become problems when they have lasted for this many reports.
+enum { FAILING_REPORTS = 2, HELD_REPORTS = 6 };
+
+// ---- open transactions -----------------------------------------------------------------------------------------------
+static bool is_held(const struct mirror *m, const struct part *p)
+{
+    return p->held_ms && p->seen_ms - p->held_ms >= (int64_t)HELD_REPORTS * m->s.cfg.report_ms;
+}
+
+static struct client_part stable_offset(const struct part *p)
+{
+    return (struct client_part){.topic = p->topic->name,
+                                .partition = p->index,
+                                .leader = p->leader[SIDE_SOURCE].node,
+                                .offset = p->source_stable};
+}
+
+static bool knows_transaction(const struct part *p)
+{
+    return p->topic->transaction.part == p && p->topic->transaction.offset == p->source_stable;
+}
+
+// A topic's message is about its first such partition. One is looked up in each round, so that the report is hardly delayed.
+static void name_transaction(struct mirror *m, struct arena *a)
+{
+    for (struct topic *t = m->topics; t; t = t->hh.next) {
+        int32_t i = 0;
+        while (i < t->parts_n && !is_held(m, t->parts[i]))
+            i++;
+        if (i == t->parts_n || t->parts[i]->step != PART_COPYING || knows_transaction(t->parts[i]))
+            continue;
+        struct client_part stable = stable_offset(t->parts[i]);
+        (void)snprintf(t->transaction.owner, sizeof(t->transaction.owner), "%s",
+                       mirror_transaction_owner(m->s.source, &stable, a));
+        t->transaction.part = t->parts[i];
+        t->transaction.offset = stable.offset;
+        return;
+    }
+}
 
 // ---- the status ------------------------------------------------------------------------------------------------------
 static void worsen(struct mirror_topic_status *out, enum mirror_problem problem, const char *message,
@@ -27,6 +65,8 @@ static struct mirror_partition_status status_of_part(struct mirror *m, const str
     int64_t behind_ms = SL_MAX(reactor_wall_ms(m->s.r) - p->caught_up_ms, INT64_C(0));
     int64_t from = SL_MAX(SL_MAX(p->copied_end, p->source_start), INT64_C(0));
     struct mirror_partition_status s = {.source_end = p->source_end,
+                                        .source_stable = p->source_stable,
+                                        .seen_ms = p->seen_ms,
                                         .copied_end = p->copied_end,
                                         .lag = SL_MAX(p->source_end - from, INT64_C(0)),
                                         .lag_ms = behind_ms,
@@ -37,6 +77,13 @@ static struct mirror_partition_status status_of_part(struct mirror *m, const str
     // An idle fetch returns only twice a second.
     if (s.following && !s.lag && behind_ms < MIRROR_FRESH_MS)
         s.lag_ms = 0;
+    if (!s.problem && is_held(m, p)) {
+        struct client_part stable = stable_offset(p);
+        s.problem = MIRROR_OPEN_TRANSACTION;
+        worsen(topic, s.problem,
+               mirror_transaction_text(&stable, knows_transaction(p) ? p->topic->transaction.owner : "", a),
+               a);
+    }
     if (p->failures &&
         reactor_now(m->s.r) - p->failing_ns >= MIRROR_MS * FAILING_REPORTS * m->s.cfg.report_ms) {
         s.problem = MIRROR_FAILING;
@@ -92,6 +139,11 @@ void mirror_snapshot(struct mirror *m, struct arena *a, struct mirror_status *ou
                                   .error = "",
                                   .records = m->records,
                                   .bytes = m->bytes,
+                                  .topics_list = m->s.cfg.topics,
+                                  .topics_exclude = m->s.cfg.topics_exclude,
+                                  .groups_list = m->s.cfg.groups,
+                                  .groups_exclude = m->s.cfg.groups_exclude,
+                                  .groups_interval_ms = m->s.cfg.groups_ms,
                                   .topics = must_array(a, HASH_COUNT(m->topics), sizeof(*out->topics))};
     for (size_t i = 0; i < SL_ARRAY_LEN(troubles); i++)
         if (troubles[i]->problem)
@@ -100,6 +152,11 @@ void mirror_snapshot(struct mirror *m, struct arena *a, struct mirror_status *ou
         if (t->listed)
             out->topics[out->topics_n++] = status_of_topic(m, t, a);
     sl_sort(out->topics, out->topics_n, sizeof(*out->topics), sl_compare_text);
+}
+
+const char *mirror_refusal(const struct mirror *m)
+{
+    return *m->refusal ? m->refusal : NULL;
 }
 
 // ---- stopped partitions ----------------------------------------------------------------------------------------------
@@ -207,6 +264,7 @@ static int report(struct mirror *m, struct arena *a)
     if (!m->loaded)
         return 0;
     SL_POINT("mirror-reporting");
+    name_transaction(m, a);
     int rc = mirror_state_load(&m->s.state);
     if (rc)
         return mirror_of_target(&m->s, rc);

@@ -36,7 +36,7 @@ static int describe(struct client *target, const char *name, struct arena *a, st
 // These records apply to no topic any more, so a failure to delete them does no harm.
 static void drop_state(struct client *target, const struct sl_uuid *id, struct arena *a)
 {
-    static const char *const kinds[] = {"pin", "stop", "missed", "offsets", "moved", "cut"};
+    static const char *const kinds[] = {"pin", "stop", "missed", "offsets", "moved", "placed", "cut"};
     struct state_changes changes = {.arena = a};
     struct state state;
     mirror_state_init(&state, target);

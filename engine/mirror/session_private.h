@@ -4,6 +4,7 @@
 #ifndef SLUICE_ENGINE_MIRROR_SESSION_PRIVATE_H
 #define SLUICE_ENGINE_MIRROR_SESSION_PRIVATE_H
 
+#include "engine/client/parts.h"
 #include "engine/mirror/admin_private.h"
 #include "engine/mirror/mirror.h"
 #include "engine/mirror/state_private.h"
@@ -16,6 +17,7 @@ struct session {
     struct mirror_config cfg;
     struct client *source, *target;
     struct state state;
+    bool target_checked; // it is known to be Sluice
     char error[MIRROR_ERROR_MAX];
 };
 
@@ -42,7 +44,7 @@ struct catalog {
     struct catalog_topic *topics; // by name
     uint32_t topics_n;
 };
-// Without `with_source` the source is not contacted, and seems to have no topics.
+// Without `with_source` the source is not contacted, and seems to have no topics. -EXDEV: see addresses.c.
 int mirror_catalog_read(struct session *s, bool with_source, struct arena *a, struct catalog *out);
 bool mirror_selects_topic(const struct mirror_config *cfg, const char *name);
 
@@ -58,6 +60,21 @@ bool mirror_pin_of(const struct session *s, const struct sl_uuid *id, struct are
 // NULL if the source's cluster and `topic` (may be NULL) are the pinned ones; otherwise a message.
 const char *mirror_pin_broken(const struct mirror_pin *pin, const struct kp_metadata_response *source,
                               const mirror_topic_metadata *topic, struct arena *a);
+
+// ---- addresses.c -----------------------------------------------------------------------------------------------------
+// -EXDEV: the target cannot hold a mirror.
+int mirror_check_target(struct session *s);
+// -EXDEV: source and target are the same, or swapped. It does not suspend.
+int mirror_check_addresses(struct session *s, const struct catalog *all);
+// The message of MIRROR_NAME_TAKEN. The target's topic may be the original, so it does not suggest deleting that.
+const char *mirror_name_taken(const struct session *s, struct arena *a);
+
+// ---- transaction.c ---------------------------------------------------------------------------------------------------
+// Fiber. `stable` has a partition's leader and last stable offset. The ids of the transaction that is open there, for the next
+// function; "" if the source does not tell.
+const char *mirror_transaction_owner(struct client *source, const struct client_part *stable,
+                                     struct arena *a);
+const char *mirror_transaction_text(const struct client_part *stable, const char *owner, struct arena *a);
 
 // ---- last_record.c ---------------------------------------------------------------------------------------------------
 // A fetch of the target's records is first sent as a lookup, which waits for no records. That does not wait for the

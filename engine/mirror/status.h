@@ -9,13 +9,14 @@
 // In the order of rising severity. The state topic and the metrics have their names.
 enum mirror_problem {
     MIRROR_OK,
-    MIRROR_SETTINGS,    // "settings": the source's settings cannot be read, or the target refuses them
-    MIRROR_MISSED,      // "missed": the source deleted records before they were copied
-    MIRROR_LATE_WRITES, // "late_writes": the source was written to after the promotion
-    MIRROR_FAILING,     // "failing": a request fails, and is being retried
-    MIRROR_NOT_RUNNING, // "not_running": no copier has reported lately
-    MIRROR_SOURCE_GONE, // "source_gone": the source has no such topic or partition any more
-    MIRROR_NAME_TAKEN,  // "name_taken": the target has a topic of that name that is not of this mirror
+    MIRROR_OPEN_TRANSACTION, // "open_transaction": one transaction has held a partition back for several reports
+    MIRROR_SETTINGS,         // "settings": the source's settings cannot be read, or the target refuses them
+    MIRROR_MISSED,           // "missed": the source deleted records before they were copied
+    MIRROR_LATE_WRITES,      // "late_writes": the source was written to after the promotion
+    MIRROR_FAILING,          // "failing": a request fails, and is being retried
+    MIRROR_NOT_RUNNING,      // "not_running": no copier has reported lately
+    MIRROR_SOURCE_GONE,      // "source_gone": the source has no such topic or partition any more
+    MIRROR_NAME_TAKEN,       // "name_taken": the target has a topic of that name that is not of this mirror
     // From here on, copying has stopped, and `sluice mirror restart` begins again.
     MIRROR_STALE,     // "stale": the source may have compacted tombstones away before they were copied
     MIRROR_DAMAGED,   // "damaged": a batch of the source overlaps the one before it
@@ -26,7 +27,7 @@ enum mirror_problem {
 const char *mirror_problem_name(enum mirror_problem p); // "ok" for MIRROR_OK
 
 struct mirror_partition_status {
-    int64_t source_end; // the source's last stable offset; -1: not known
+    int64_t source_end; // the source's high watermark; -1: not known
     int64_t copied_end; // the target's committed end; -1: not known
     int64_t lag;        // offsets between the two, without those that the source has deleted
     int64_t lag_ms;     // everything that the source had this long ago is copied
@@ -35,6 +36,8 @@ struct mirror_partition_status {
         skipped_to; // the offset at which copying began, or continued after the last of those; -1: it has not begun
     bool following; // the copier has checked it against the source's leader, and is fetching
     enum mirror_problem problem;
+    int64_t source_stable; // the source's last stable offset, up to which it can be copied
+    int64_t seen_ms;       // when the source showed that and its end, in ms of the epoch; 0: never
 };
 
 struct mirror_topic_status {
@@ -69,6 +72,9 @@ struct mirror_status {
     uint64_t records, bytes;            // copied since that copier started
     struct mirror_topic_status *topics; // by name
     uint32_t topics_n;
+    // Of the copier's configuration, so that its report can be judged without its file. NULL or 0: not set, or not reported.
+    const char *topics_list, *topics_exclude, *groups_list, *groups_exclude;
+    uint32_t groups_interval_ms;
 };
 
 // Fiber. Reads the status of all mirrors, sorted by name, into `a`. It needs Read on MIRROR_STATE_TOPIC, and lists the topics that the

@@ -59,6 +59,8 @@ static void recall(struct mirror *m, struct part *p, const struct mirror_progres
         const struct mirror_partition_status *was = &progress->topic.partitions[p->index];
         p->caught_up_ms = SL_MAX(p->caught_up_ms, progress->time_ms - was->lag_ms - MIRROR_FRESH_MS);
         p->source_end = was->source_end;
+        p->source_stable = was->source_stable;
+        p->seen_ms = was->seen_ms;
         p->copied_end = was->copied_end;
         p->missed = was->missed;
         p->skipped_to = was->skipped_to;
@@ -285,10 +287,7 @@ static enum mirror_problem reconcile(struct mirror *m, const struct catalog *all
     t->listed = c->source != NULL;
     if (SL_CANARY(MIRROR_ADOPTS) && c->source)
         return follow_source(m, t, c, a);
-    MIRROR_FAIL(&m->s, 0,
-                "the target has a topic of this name that is not of mirror %s: delete it, or add it to "
-                "topics.exclude",
-                m->s.cfg.name);
+    MIRROR_FAIL(&m->s, 0, "%s", mirror_name_taken(&m->s, a));
     return MIRROR_NAME_TAKEN;
 }
 
@@ -353,11 +352,21 @@ static int load_state(struct mirror *m)
     return mirror_of_target(&m->s, rc);
 }
 
+// Nothing is written before the addresses are checked. A source that is down is not the target, and the status must tell of it.
+static int begin(struct mirror *m, struct arena *a)
+{
+    struct catalog all;
+    int rc = mirror_catalog_read(&m->s, true, a, &all);
+    if (rc == -EXDEV)
+        memcpy(m->refusal, m->s.error, sizeof(m->refusal));
+    return rc == -EXDEV || !m->s.target_checked ? rc : load_state(m);
+}
+
 // The state is read after the catalog, because a promotion writes its record before it removes the setting.
 static int follow_topics(struct mirror *m, struct arena *a)
 {
     struct catalog all;
-    int rc = m->loaded ? 0 : load_state(m);
+    int rc = m->loaded ? 0 : begin(m, a);
     if (!rc)
         rc = mirror_catalog_read(&m->s, true, a, &all);
     if (!rc)

@@ -164,7 +164,7 @@ static void run_until_signal(struct cli *c, struct mirror *m)
     (void)signal(SIGINT, on_signal);
     (void)signal(SIGTERM, on_signal);
     (void)signal(SIGPIPE, SIG_IGN);
-    for (uint32_t tick = 1; !asked_to_end; tick++) {
+    for (uint32_t tick = 1; !asked_to_end && !mirror_refusal(m); tick++) {
         fiber_sleep(SECOND_NS / TICKS_PER_SECOND);
         if (tick % TICKS_PER_SECOND == 0 && !c->quiet)
             show_progress(&progress, m);
@@ -192,9 +192,11 @@ static int run(struct cli *c, struct mirror_config *cfg)
     httpd_close(endpoint);
     if (!m)
         return cli_wrong(c, "%s", err);
+    if (mirror_refusal(m))
+        status = cli_error(c, "%s", mirror_refusal(m));
     mirror_stop(m);
     sl_log(SL_INFO, "mirror", "stopped mirror=%s", cfg->name);
-    return CLI_OK;
+    return status;
 }
 
 int mirror_run_command(struct cli *c)
