@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "engine/base/kerr.h"
+#include "engine/client/pipeline.h"
 #include "proto/gen/find_coordinator_request.h"
 #include "proto/gen/find_coordinator_response.h"
 #include "proto/gen/metadata_request.h"
@@ -256,8 +257,7 @@ static bool passes(struct client *c, int rc)
         return true;
     if (!c->served && c->shut_out >= SHUT_OUT_MAX) // no restart: it wants a login
         return false;
-    bool lost = rc == -ECONNRESET || rc == -ECONNREFUSED || rc == -EPIPE || rc == -ECANCELED ||
-                rc == -ECONNABORTED || rc == -EHOSTUNREACH || rc == -ESTALE;
+    bool lost = client_connection_lost(rc);
     if (!lost || c->worked || !c->waiting || !c->resolved || c->given_up)
         return lost && c->worked;
     if (!c->waited)

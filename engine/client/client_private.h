@@ -34,6 +34,7 @@ struct client {
     uint32_t shut_out;          // until then: connections that were closed right behind it
     bool learnt;                // the nodes are the cluster's
     bool given_up;
+    bool limits_idle_time; // pipeline.h
     void (*waiting)(const char *why);
     bool resolved, waited; // some broker's name has an address; `waiting` was called
     const struct client_address *home;
@@ -60,7 +61,13 @@ int client_node_version(struct client_node *n, int16_t api, int16_t below);
 // Fiber. One try on an open connection. 0 or -errno with the error set.
 int client_node_ask(struct client_node *n, int16_t api, int16_t version, const void *req, void *resp,
                     struct arena *a, uint64_t deadline);
+// Sets the error to what the -errno of the broker's link means, and returns that.
+int client_node_failed(struct client_node *n, int rc);
 void client_node_free(struct client_node *n); // Fiber
+
+// ---- pipeline.c ------------------------------------------------------------------------------------------------------
+// A client with the settings of `c` that knows only this address. NULL: it is not a valid one.
+struct client *client_clone_at(const struct client *c, const struct client_address *at, uint32_t timeout_ms);
 
 // ---- watch.c ---------------------------------------------------------------------------------------------------------
 // Breaks the connection that a request waits on, with -ESTALE, once its broker has left the cluster.

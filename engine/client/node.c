@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "engine/client/client_private.h"
+#include "engine/client/pipeline.h"
 #include "engine/client/security.h"
 #include "engine/base/kerr.h"
 #include "proto/gen/api_versions_request.h"
@@ -152,7 +153,7 @@ static const char *why_closed(const struct client_node *n)
            "security.protocol=SSL or SASL_SSL";
 }
 
-static int why(struct client_node *n, int rc)
+int client_node_failed(struct client_node *n, int rc)
 {
     const char *said = n->link.said[0]     ? n->link.said
                        : rc == -ECONNRESET ? why_closed(n)
@@ -201,7 +202,7 @@ static int greet(struct client_node *n, uint64_t deadline)
             versions_take(n, &resp);
         ask_free(&a);
         if (rc || !error)
-            return rc ? why(n, rc) : 0;
+            return rc ? client_node_failed(n, rc) : 0;
         if (error != KERR_UNSUPPORTED_VERSION)
             return client_fail(n->c, -EPROTO, "%s:%u: ApiVersions: %s", n->at.host, n->at.port,
                                kerr_name(error));
@@ -252,7 +253,7 @@ int client_node_open(struct client_node *n, uint64_t deadline)
     fiber_lock(&n->lock);
     if (!n->link.r || n->link.broken || !n->greeted) {
         n->greeted = false;
-        rc = n->c->given_up ? why(n, -ECANCELED) : dial(n, deadline);
+        rc = n->c->given_up ? client_node_failed(n, -ECANCELED) : dial(n, deadline);
         n->greeted = !rc;
         n->c->worked |= !rc;
     }
@@ -295,12 +296,18 @@ int client_node_ask(struct client_node *n, int16_t api, int16_t version, const v
                     struct arena *a, uint64_t deadline)
 {
     struct ask k;
+    struct idle_limit limit;
+    bool idle = n->c->limits_idle_time;
     if (kp_message_find(KP_KIND_REQUEST, api)->size(req, version) < 0)
         return client_fail(n->c, -EINVAL, "%s:%u: its version %d of %s cannot carry this request", n->at.host,
                            n->at.port, version, kp_api_find(api)->name);
-    int rc = ask_into(&n->link, &k, api, version, req, resp, a, left_ms(n->c, deadline));
+    if (idle)
+        idle_limit_begin(&limit, &n->link, left_ms(n->c, deadline));
+    int rc = ask_into(&n->link, &k, api, version, req, resp, a, idle ? 0 : left_ms(n->c, deadline));
+    if (idle)
+        idle_limit_end(&limit);
     ask_free(&k);
     n->c->served |= !rc;
     n->c->shut_out += rc == -ECONNRESET && !n->c->served;
-    return rc ? why(n, rc) : 0;
+    return rc ? client_node_failed(n, rc) : 0;
 }

@@ -2,8 +2,6 @@
 // broker may hold a request for minutes (JoinGroup). So while a request has no response, the other brokers are
 // asked whether its broker is still in the cluster. That takes new connections: the client's own may be
 // occupied by such requests.
-#include <stdio.h>
-
 #include "engine/client/client_private.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
@@ -13,18 +11,10 @@ enum { SILENCE_MS = 2000, PROBE_MS = 2000, STACK = 256 << 10 };
 // 1 if the broker at that address lists broker `id`, 0 if it does not, or -errno.
 static int probe(struct client_watch *w, const struct client_address *at, int32_t id)
 {
-    const struct client *c = w->c;
-    char address[sizeof(at->host) + 16], err[64];
-    const struct client_config cfg = {.brokers = address,
-                                      .id = c->id,
-                                      .timeout_ms = PROBE_MS,
-                                      .resolve = c->resolve,
-                                      .security = c->security};
     struct kp_metadata_request req;
     struct kp_metadata_response resp;
     struct arena a;
-    (void)snprintf(address, sizeof(address), "[%s]:%u", at->host, at->port);
-    struct client *prober = w->prober = w->over ? NULL : client_create(c->r, &cfg, err, sizeof(err));
+    struct client *prober = w->prober = w->over ? NULL : client_clone_at(w->c, at, PROBE_MS);
     if (!prober)
         return -ECANCELED;
     kp_metadata_request_init(&req);

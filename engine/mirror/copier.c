@@ -78,7 +78,9 @@ static int save_groups(struct mirror *m, struct arena *a)
     sl_sort(topics, what.topics_n, sizeof(*topics), sl_compare_text);
     if (!m->loaded)
         return 0;
-    int rc = what.topics_n ? mirror_groups_list(&m->s, &groups, a) : 0;
+    int rc = what.topics_n
+                 ? mirror_of_source(&m->s, mirror_groups_of(m->s.source, &m->s.cfg, false, &groups, a))
+                 : 0;
     const char *incomplete = rc ? mirror_text(a, "%s", m->s.error) : NULL;
     // A group that is no longer listed is deleted, or its coordinator is down. Only that coordinator knows which.
     if (!rc)

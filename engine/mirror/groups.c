@@ -2,15 +2,12 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/client/pipeline.h"
+#include "engine/mirror/offsets.h"
 #include "engine/mirror/session_private.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/list_groups_request.h"
 #include "proto/gen/list_groups_response.h"
-#include "proto/gen/offset_fetch_request.h"
-#include "proto/gen/offset_fetch_response.h"
-
-// Later versions of OffsetFetch take several groups, in other fields.
-enum { ONE_GROUP_BELOW = 8, STABLE_VERSION = 7 };
 
 // ---- which groups ----------------------------------------------------------------------------------------------------
 bool mirror_selects_group(const struct mirror_config *cfg, const char *name)
@@ -43,38 +40,104 @@ void mirror_groups_add(struct mirror_groups *groups, struct mirror_group g, stru
     groups->v[lo] = g;
 }
 
-static int list_at(struct session *s, int32_t node, struct mirror_groups *groups, struct arena *a)
+static struct mirror_group *find_group(const struct mirror_groups *groups, const char *name)
 {
+    return groups->n ? bsearch(&name, groups->v, groups->n, sizeof(*groups->v), sl_compare_text) : NULL;
+}
+
+static struct mirror_group_offsets *requests_for(const struct mirror_groups *groups, struct arena *a)
+{
+    struct mirror_group_offsets *v = must_array(a, groups->n, sizeof(*v));
+    for (uint32_t i = 0; i < groups->n; i++)
+        v[i] =
+            (struct mirror_group_offsets){.name = groups->v[i].name, .coordinator = groups->v[i].coordinator};
+    return v;
+}
+
+struct listing {
+    struct client *client;
+    const struct mirror_config *cfg;
+    struct arena *arena;
+    struct mirror_groups *groups;
+    struct mirror_groups stateless; // those whose state no broker has listed; before Kafka 2.6 that is all
+    const char *failure;
+};
+
+struct broker_listing {
+    struct listing *of;
+    int32_t node;
+};
+
+static void list_at(void *item)
+{
+    const struct broker_listing *broker = item;
+    struct listing *l = broker->of;
     struct kp_list_groups_request req = {0};
     struct kp_list_groups_response resp;
-    struct client_to to = {.route = CLIENT_NODE, .node = node, .no_retry = true};
-    int rc = client_ask(s->source, to, KEY_LIST_GROUPS, &req, &resp, a);
-    if (rc)
-        return rc;
-    for (int32_t i = 0; i < resp.groups_n; i++) {
+    struct client_to to = {.route = CLIENT_NODE, .node = broker->node, .no_retry = true};
+    int rc = client_ask(l->client, to, KEY_LIST_GROUPS, &req, &resp, l->arena);
+    for (int32_t i = 0; !rc && i < resp.groups_n; i++) {
         const struct kp_list_groups_response_listed_group *g = &resp.groups[i];
-        const char *name = must_have(arena_strndup(a, g->group_id.p, (size_t)g->group_id.n));
+        const char *name = must_have(arena_strndup(l->arena, g->group_id.p, (size_t)g->group_id.n));
         bool active = g->group_state.n > 0 && !kp_str_eq(g->group_state, KP_STR_LIT("Empty")) &&
                       !kp_str_eq(g->group_state, KP_STR_LIT("Dead"));
-        if (!kp_str_eq(g->protocol_type, KP_STR_LIT("share")) && mirror_selects_group(&s->cfg, name))
-            mirror_groups_add(groups, (struct mirror_group){name, node, active}, a);
+        if (!kp_str_eq(g->protocol_type, KP_STR_LIT("share")) && mirror_selects_group(l->cfg, name))
+            mirror_groups_add(g->group_state.n > 0 ? l->groups : &l->stateless,
+                              (struct mirror_group){name, broker->node, active}, l->arena);
     }
-    return resp.error_code ? mirror_refused(s->source, "listing", "groups", resp.error_code, KP_STR_NULL) : 0;
+    if (!rc && resp.error_code)
+        rc = mirror_refused(l->client, "listing", "groups", resp.error_code, KP_STR_NULL);
+    if (rc)
+        l->failure = mirror_text(l->arena, "%s", client_error(l->client));
+}
+
+// Kafka does not list a group that the user may not describe, and some services do not list idle ones.
+static void add_named(struct listing *l)
+{
+    const char *list = l->cfg->groups, *begin, *end;
+    while (mirror_list_next(&list, &begin, &end)) {
+        const char *name = must_have(arena_strndup(l->arena, begin, (size_t)(end - begin)));
+        if (!strchr(name, '*') && mirror_selects_group(l->cfg, name) && !find_group(l->groups, name))
+            mirror_groups_add(&l->stateless, (struct mirror_group){name, -1, false}, l->arena);
+    }
+}
+
+static void add_stateless(struct listing *l, bool members)
+{
+    struct mirror_group_offsets *v = requests_for(&l->stateless, l->arena);
+    if (members)
+        (void)mirror_groups_describe(l->client, v, l->stateless.n, l->arena);
+    for (uint32_t i = 0; i < l->stateless.n; i++) {
+        // Reading the group's offsets needs the same right, and reports its lack for that group alone.
+        if (v[i].rc && v[i].rc != -EACCES && v[i].error != KERR_GROUP_ID_NOT_FOUND)
+            l->failure = v[i].message;
+        mirror_groups_add(l->groups, (struct mirror_group){v[i].name, v[i].coordinator, v[i].has_members},
+                          l->arena);
+    }
+}
+
+int mirror_groups_of(struct client *c, const struct mirror_config *cfg, bool members,
+                     struct mirror_groups *groups, struct arena *a)
+{
+    struct listing l = {.client = c, .cfg = cfg, .arena = a, .groups = groups};
+    struct kp_metadata_response m;
+    if (!cfg->groups || !*cfg->groups)
+        return 0;
+    int rc = mirror_metadata(c, (struct client_to){0}, &(struct mirror_names){0}, &m, a);
+    if (rc)
+        return rc;
+    struct broker_listing *brokers = must_array(a, (size_t)m.brokers_n, sizeof(*brokers));
+    for (int32_t i = 0; i < m.brokers_n; i++)
+        brokers[i] = (struct broker_listing){&l, m.brokers[i].node_id};
+    client_each_at_once(list_at, brokers, (uint32_t)m.brokers_n, sizeof(*brokers));
+    add_named(&l);
+    add_stateless(&l, members);
+    return l.failure ? client_fail(c, -EAGAIN, "%s", l.failure) : 0;
 }
 
 int mirror_groups_list(struct session *s, struct mirror_groups *groups, struct arena *a)
 {
-    struct kp_metadata_response m;
-    const char *failure = NULL;
-    if (!s->cfg.groups || !*s->cfg.groups)
-        return 0;
-    int rc = mirror_metadata(s->source, (struct client_to){0}, &(struct mirror_names){0}, &m, a);
-    if (rc)
-        return mirror_of_source(s, rc);
-    for (int32_t i = 0; i < m.brokers_n; i++)
-        if (mirror_of_source(s, list_at(s, m.brokers[i].node_id, groups, a)))
-            failure = mirror_text(a, "%s", s->error);
-    return failure ? MIRROR_FAIL(s, -EAGAIN, "%s", failure) : 0;
+    return mirror_of_source(s, mirror_groups_of(s->source, &s->cfg, true, groups, a));
 }
 
 // The keys of the saved offsets: "offsets/ID/GROUP".
@@ -118,59 +181,25 @@ struct round {
     uint32_t found_n, found_cap;
 };
 
-static int compare_partitions(const void *x, const void *y)
+// NULL, or why its offsets are not all known. An error in another topic does not count: its application may be running.
+static const char *take_group(struct round *r, const struct mirror_group_offsets *g)
 {
-    const struct mirror_offset *a = x, *b = y;
-    return (a->partition > b->partition) - (a->partition < b->partition);
-}
-
-// Kafka's error, or 0.
-static int16_t take_topic(struct round *r, const char *group,
-                          const struct kp_offset_fetch_response_offset_fetch_response_topic *t)
-{
-    const char *name = must_have(arena_strndup(r->arena, t->name.p, (size_t)t->name.n));
-    const struct mirror_saved_topic *topic =
-        bsearch(&name, r->what->topics, r->what->topics_n, sizeof(*topic), sl_compare_text);
-    struct mirror_offset *v = must_array(r->arena, (size_t)t->partitions_n, sizeof(*v));
-    uint32_t n = 0;
-    for (int32_t i = 0; topic && i < t->partitions_n; i++) {
-        const struct kp_offset_fetch_response_offset_fetch_response_partition *p = &t->partitions[i];
-        if (p->error_code)
-            return p->error_code;
-        if (p->committed_offset >= 0 && p->partition_index >= 0)
-            v[n++] = (struct mirror_offset){.partition = p->partition_index,
-                                            .epoch = p->committed_leader_epoch,
-                                            .offset = p->committed_offset,
-                                            .metadata = p->metadata.n > 0 ? p->metadata : KP_STR_LIT("")};
+    if (g->rc)
+        return g->message;
+    for (uint32_t i = 0; i < g->topics_n; i++) {
+        const struct mirror_topic_offsets *t = &g->topics[i];
+        const struct mirror_saved_topic *topic =
+            bsearch(&t->name, r->what->topics, r->what->topics_n, sizeof(*topic), sl_compare_text);
+        if (!topic)
+            continue;
+        if (t->error)
+            return mirror_text(r->arena, "reading the offsets of group %s: %s: %s", g->name,
+                               kerr_name(t->error), kerr_text(t->error));
+        MUST_ROOM(r->found, r->found_n, r->found_cap);
+        r->found[r->found_n++] = (struct found){mirror_key(r->arena, "offsets", &topic->id, g->name),
+                                                mirror_offsets_write(r->arena, t->v, t->n), topic};
     }
-    if (!n)
-        return 0;
-    sl_sort(v, n, sizeof(*v), compare_partitions);
-    MUST_ROOM(r->found, r->found_n, r->found_cap);
-    r->found[r->found_n++] = (struct found){mirror_key(r->arena, "offsets", &topic->id, group),
-                                            mirror_offsets_write(r->arena, v, n), topic};
-    return 0;
-}
-
-static int fetch(struct round *r, const struct mirror_group *g)
-{
-    struct client *c = r->s->source;
-    struct client_to to = {.route = CLIENT_GROUP, .key = g->name, .below = ONE_GROUP_BELOW};
-    struct kp_offset_fetch_request req = {.group_id = kp_str_of(g->name), .topics_n = -1};
-    struct kp_offset_fetch_response resp;
-    if (g->coordinator >= 0)
-        to = (struct client_to){
-            .route = CLIENT_NODE, .node = g->coordinator, .below = ONE_GROUP_BELOW, .no_retry = true};
-    int rc = r->what->stable ? client_version(c, to, KEY_OFFSET_FETCH) : 0;
-    req.require_stable = rc >= STABLE_VERSION;
-    if (rc >= 0)
-        rc = client_ask(c, to, KEY_OFFSET_FETCH, &req, &resp, r->arena);
-    if (rc || resp.error_code == KERR_GROUP_ID_NOT_FOUND)
-        return rc;
-    int16_t error = resp.error_code;
-    for (int32_t i = 0; i < resp.topics_n && !error; i++)
-        error = take_topic(r, g->name, &resp.topics[i]);
-    return error ? mirror_refused(c, "reading the offsets of group", g->name, error, KP_STR_NULL) : 0;
+    return NULL;
 }
 
 // Offsets vanish with their topic, and those of a successor mean other records. So the topics are checked after the offsets were read.
@@ -199,8 +228,7 @@ static bool is_gone(const struct round *r, const char *key)
     const struct mirror_saved_topic *t = topic_of_key(r->what, key);
     if (!t || !r->same[t - r->what->topics])
         return false;
-    const char *name = key + GROUP_AT;
-    const struct mirror_group *g = bsearch(&name, r->groups->v, r->groups->n, sizeof(*g), sl_compare_text);
+    const struct mirror_group *g = find_group(r->groups, key + GROUP_AT);
     return g && r->responded[g - r->groups->v];
 }
 
@@ -240,20 +268,17 @@ int mirror_groups_save(struct session *s, const struct mirror_saving *what,
                       .responded = must_array(a, groups->n, sizeof(bool)),
                       .same = must_array(a, what->topics_n, sizeof(bool))};
     const char *failure = NULL;
-    int32_t silent = INT32_MIN; // a broker that would cost the timeout again for each of its groups
     if (!groups->n || !what->topics_n)
         return 0;
+    struct mirror_group_offsets *v = requests_for(groups, a);
+    unsigned flags = MIRROR_OFFSETS_BY_TOPIC | (what->stable ? MIRROR_OFFSETS_STABLE : MIRROR_OFFSETS_ONCE);
+    (void)mirror_offsets_fetch(s->source, v, groups->n, flags, a);
     for (uint32_t i = 0; i < groups->n; i++) {
-        if (groups->v[i].coordinator == silent)
-            continue;
-        int rc = mirror_of_source(s, fetch(&r, &groups->v[i]));
-        r.responded[i] = !rc;
-        if (rc)
-            failure = mirror_text(a, "%s", s->error);
-        if (rc == -ETIMEDOUT)
-            silent = groups->v[i].coordinator;
+        const char *why = take_group(&r, &v[i]);
+        r.responded[i] = !why;
+        failure = why ? why : failure;
     }
     int rc = write_found(&r);
     free(r.found);
-    return rc || !failure ? rc : MIRROR_FAIL(s, -EAGAIN, "%s", failure);
+    return rc || !failure ? rc : MIRROR_FAIL(s, -EAGAIN, "source: %s", failure);
 }

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "engine/client/pipeline.h"
+
 int mirror_session_open(struct session *s, struct reactor *r, const struct mirror_config *cfg)
 {
     char why[512];
@@ -10,7 +12,11 @@ int mirror_session_open(struct session *s, struct reactor *r, const struct mirro
     s->source = client_create(r, &cfg->source, why, sizeof(why));
     s->target = s->source ? client_create(r, &cfg->target, why, sizeof(why)) : NULL;
     mirror_state_init(&s->state, s->target);
-    return s->target ? 0 : MIRROR_FAIL(s, -EINVAL, "%s: %s", s->source ? "target" : "source", why);
+    if (!s->target)
+        return MIRROR_FAIL(s, -EINVAL, "%s: %s", s->source ? "target" : "source", why);
+    client_limit_idle_time(s->source);
+    client_limit_idle_time(s->target);
+    return 0;
 }
 
 int mirror_session_close(struct session *s, int rc, char *err, size_t cap)

@@ -100,7 +100,7 @@ int mirror_records_end(struct session *s, const struct mirror_range *range, int6
 struct mirror_group {
     const char *name;
     int32_t coordinator; // at the source; -1: not known
-    bool active;         // it is listed with members
+    bool active;         // it has members
 };
 struct mirror_groups {
     struct mirror_group *v; // by name, each once
@@ -108,7 +108,11 @@ struct mirror_groups {
 };
 bool mirror_selects_group(const struct mirror_config *cfg, const char *name);
 void mirror_groups_add(struct mirror_groups *groups, struct mirror_group g, struct arena *a);
-// Adds the selected groups that the source's brokers list. After a failure it has those of the other brokers.
+// Adds the selected groups that a cluster's brokers list, and those that `cfg` names without a `*`, which need not exist. `active` is
+// reliable only with `members`. After a failure, which sets client_error, it has the groups of the other brokers.
+int mirror_groups_of(struct client *c, const struct mirror_config *cfg, bool members,
+                     struct mirror_groups *groups, struct arena *a);
+// The same for the source, with `members`.
 int mirror_groups_list(struct session *s, struct mirror_groups *groups, struct arena *a);
 
 // A mirror topic whose groups' offsets are saved.
