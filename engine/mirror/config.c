@@ -8,7 +8,7 @@
 #include "engine/client/security.h"
 #include "engine/mirror/mirror.h"
 
-enum { NAME_BYTES = 64 };
+enum { NAME_BYTES = 64, RETENTION_DELAY_MS = 86400000 };
 
 // ---- lists -----------------------------------------------------------------------------------------------------------
 // Returns to the last `*` after a mismatch, so the time is at most the product of the lengths.
@@ -86,6 +86,8 @@ int mirror_list_check(const char *key, const char *list, bool topics, char *err,
 static const char *const KEYS[] = {"bootstrap.servers",
                                    "topics",
                                    "topics.exclude",
+                                   "topics.purge",
+                                   "retention.delay.ms",
                                    "groups",
                                    "groups.exclude",
                                    "settings.exclude",
@@ -138,6 +140,18 @@ static int read_numbers(const struct link_security *s, struct mirror_config *cfg
     return rc;
 }
 
+static int read_deletions(const struct link_security *s, struct mirror_config *cfg, char *err, size_t cap)
+{
+    const char *text = link_security_get(s, "retention.delay.ms");
+    char *end = NULL;
+    long ms = text ? strtol(text, &end, 10) : RETENTION_DELAY_MS;
+    if (text && (*end || ms < 0 || ms > INT32_MAX))
+        return sl_fail(err, cap, -EINVAL, "retention.delay.ms=%s: must be between 0 and %d", text, INT32_MAX);
+    cfg->retention_delay_ms = (uint32_t)ms;
+    cfg->topics_purge = link_security_get(s, "topics.purge");
+    return mirror_list_check("topics.purge", cfg->topics_purge, true, err, cap);
+}
+
 static int read_lists(const struct link_security *s, struct mirror_config *cfg, char *err, size_t cap)
 {
     const char *groups = jaas_find(link_security_settings(s), "", "groups"); // may be empty
@@ -178,5 +192,7 @@ int mirror_config_read(const struct link_security *properties, struct mirror_con
     if (!cfg->source.brokers)
         return sl_fail(err, cap, -EINVAL, "bootstrap.servers is not set: it names the source's brokers");
     int rc = read_lists(properties, cfg, err, cap);
+    if (!rc)
+        rc = read_deletions(properties, cfg, err, cap);
     return rc ? rc : read_numbers(properties, cfg, err, cap);
 }

@@ -56,6 +56,7 @@ struct part {
     int64_t batch_end; // of the source's last batch in this attempt; 0: there was none
     // A batch after a gap, which is fetched once more, by its last offset, before it is believed. `size` 0: none.
     struct batch_info suspect;
+    int64_t reread_at; // the last gap for which the batch before it was fetched again
 
     int64_t source_start, source_end; // the latter is the high watermark; -1: not known
     int64_t source_stable, seen_ms;   // see status.h
@@ -63,6 +64,7 @@ struct part {
     int64_t stable_ms; // the copy then had all that the source could have compacted
     int64_t missed, skipped_to; // see status.h
     bool skip_unsaved;          // it waits until a report has those two
+    int64_t acknowledged;       // how many of the missed offsets an operator has accepted
     int64_t caught_up_ms;       // everything that the source had at this time is copied
     struct {
         int64_t ms, end;
@@ -85,6 +87,7 @@ struct topic {
     bool promoted;
     bool listed;    // it is part of the status
     bool compacted; // at the source, or that is not known
+    bool purged;    // its log start follows the source's
     bool warned;    // of a filler
     int64_t delete_retention_ms;
     int64_t late;

@@ -131,6 +131,21 @@ static bool check_gap(struct following *f)
     return true;
 }
 
+// A topic that was once compacted keeps its gaps, and a copy that has them too is equal. But a gap at the beginning of a response may
+// hide a batch whose offset was lowered. So the partition begins again at its last record, which shows the overlap.
+static bool check_unseen(struct following *f)
+{
+    struct part *p = f->p;
+    if (f->begun || p->next <= p->reread_at || SL_CANARY(MIRROR_TRUSTS_OFFSETS))
+        return true;
+    f->held = p->copied_end < p->sent_end;
+    if (f->held)
+        return true;
+    p->reread_at = p->next;
+    mirror_part_reset(f->m, p);
+    return false;
+}
+
 static void count_missed(struct mirror *m, struct part *p, int64_t from, int64_t until)
 {
     int64_t missed = until - SL_MAX(from, p->skipped_to);
@@ -168,17 +183,18 @@ static bool copy(struct following *f)
     int64_t end = batch_info_last_offset(b) + 1;
     if ((b->base_offset > p->next || p->suspect.size) && !SL_CANARY(MIRROR_TRUSTS_OFFSETS) && !check_gap(f))
         return false;
+    if (!f->held && b->base_offset > p->next && !p->topic->compacted && !check_unseen(f))
+        return false;
     if (f->held)
         return true;
-    if (b->base_offset > p->next && !p->topic->compacted) // nothing else leaves gaps
-        count_missed(f->m, p, p->next, b->base_offset);
     // Only where compaction has removed something can a tombstone be missing.
     if (f->overdue && (b->base_offset > p->next ||
                        (!batch_info_is_control(b) && b->record_count <= b->last_offset_delta))) {
         mirror_part_halt(f->m, p, MIRROR_STALE,
                          "it has not caught up for %" PRId64
                          " s, longer than delete.retention.ms, and the source was "
-                         "compacted at offset %" PRId64 ", so deleted keys may remain in the copy",
+                         "compacted at offset %" PRId64 ", so deleted keys may remain in the copy; raise "
+                                                        "delete.retention.ms at the source before a restart",
                          (f->now_ms - p->caught_up_ms) / 1000, p->next);
         return false;
     }
@@ -270,7 +286,7 @@ static void skip_to(struct mirror *m, struct part *p, int64_t start)
     p->batch_end = p->suspect.size = 0;
     if (start <= SL_MAX(p->sent_end, p->skipped_to))
         return;
-    if (p->sent_end > 0 || p->skipped_to >= 0) // otherwise the copy begins here
+    if (!p->topic->purged && (p->sent_end > 0 || p->skipped_to >= 0)) // otherwise the copy begins here
         count_missed(m, p, p->sent_end, start);
     SL_POINT("mirror-skipping");
     p->skipped_to = start;

@@ -20,6 +20,8 @@ struct mirror_config {
     const char *topics, *topics_exclude; // lists
     const char *groups, *groups_exclude; // lists
     const char *settings_exclude;        // list of topic settings that do not follow the source
+    const char *topics_purge;            // list of topics whose log start follows the source's
+    uint32_t retention_delay_ms;         // before a shorter retention is copied; 0: at once
     int16_t replicas;                    // of the topics that are created; 0: the target's default
     uint64_t rate;                       // bytes per second that are fetched; 0: no limit
     uint32_t topics_ms;                  // between two searches for topics, partitions and settings; 0: 30000
@@ -82,7 +84,10 @@ int mirror_move_group(struct reactor *r, const struct mirror_config *cfg, const 
                       const char *group, char *err, size_t cap);
 
 // Fiber. Replaces a mirror topic of the target by an empty one, with a new topic id, which the copier then fills. 0, or -errno with
-// client_error. -EINVAL: it is not a mirror topic.
+// client_error. -EINVAL: it is not a mirror topic. Of a promoted topic that was deleted it forgets the promotion, to the same effect.
 int mirror_restart(struct client *target, const char *topic);
+
+// Fiber. The *offsets that a topic has missed so far are no longer a problem. 0, or -errno with client_error.
+int mirror_acknowledge(struct client *target, const char *topic, int64_t *offsets);
 
 #endif

@@ -17,6 +17,7 @@ static const char *const PROBLEMS[MIRROR_PROBLEMS] = {
     [MIRROR_OK] = "ok",
     [MIRROR_OPEN_TRANSACTION] = "open_transaction",
     [MIRROR_SETTINGS] = "settings",
+    [MIRROR_RETENTION] = "retention",
     [MIRROR_MISSED] = "missed",
     [MIRROR_LATE_WRITES] = "late_writes",
     [MIRROR_FAILING] = "failing",
@@ -267,6 +268,70 @@ bool mirror_cut_read(struct arena *a, const char *value, struct mirror_cut *out)
     for (uint32_t i = 0; i < list->items_n; i++)
         if (!get_int(&list->items[i], 0, MIRROR_OFFSET_MAX, &out->ends[i]))
             return false;
+    return true;
+}
+
+const char *mirror_copy_write(struct arena *a, const struct sl_uuid *id)
+{
+    struct sbuf b = {0};
+    put_id(&b, "id", id);
+    return finish(a, &b, "}");
+}
+
+bool mirror_copy_read(struct arena *a, const char *value, struct sl_uuid *out)
+{
+    const struct json *j = parse(a, value);
+    return j && get_id(json_member(j, "id"), out);
+}
+
+const char *mirror_held_write(struct arena *a, const struct mirror_held *held)
+{
+    struct sbuf b = {0};
+    put_text(&b, "settings", held->settings);
+    put_int(&b, "time", held->time_ms);
+    return finish(a, &b, "}");
+}
+
+bool mirror_held_read(struct arena *a, const char *value, struct mirror_held *out)
+{
+    const struct json *j = parse(a, value);
+    return j && get_text(json_member(j, "settings"), &out->settings) &&
+           get_int(json_member(j, "time"), 0, TIME_MAX, &out->time_ms);
+}
+
+const char *mirror_span_write(struct arena *a, const struct mirror_span *span)
+{
+    struct sbuf b = {0};
+    put_int(&b, "from", span->from);
+    put_int(&b, "until", span->until);
+    put_int(&b, "at", span->at);
+    put_int(&b, "count", span->count);
+    if (span->pending) {
+        put_int(&b, "producer", span->producer);
+        put_int(&b, "epoch", span->epoch);
+        put_int(&b, "sequence", span->sequence);
+    }
+    return finish(a, &b, "}");
+}
+
+bool mirror_span_read(struct arena *a, const char *value, struct mirror_span *out)
+{
+    const struct json *j = parse(a, value);
+    int64_t epoch, sequence;
+    *out = (struct mirror_span){.pending = j && json_member(j, "producer")};
+    if (!j || !get_int(json_member(j, "from"), 0, MIRROR_OFFSET_MAX, &out->from) ||
+        !get_int(json_member(j, "until"), out->from, MIRROR_OFFSET_MAX, &out->until) ||
+        !get_int(json_member(j, "at"), 0, MIRROR_OFFSET_MAX, &out->at) ||
+        !get_int(json_member(j, "count"), 0, out->until - out->from, &out->count))
+        return false;
+    if (!out->pending)
+        return true;
+    if (!get_int(json_member(j, "producer"), 0, INT64_MAX, &out->producer) ||
+        !get_int(json_member(j, "epoch"), 0, INT16_MAX, &epoch) ||
+        !get_int(json_member(j, "sequence"), 0, INT32_MAX, &sequence))
+        return false;
+    out->epoch = (int16_t)epoch;
+    out->sequence = (int32_t)sequence;
     return true;
 }
 

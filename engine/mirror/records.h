@@ -8,6 +8,13 @@
 //   moved/ID/GROUP      {}                                          the group's offsets were committed on the target
 //   placed/ID/GROUP     as offsets/, without metadata               what a move or a promotion last committed on the target
 //   cut/ID              {"promoted":BOOL,"ends":[OFFSET...]}        where the copied records end
+//   copy/TOPIC          {"id":ID}                                   the last copy of that name, also after it was deleted
+//   acknowledged/ID/PARTITION                                       the value of missed/ID/PARTITION that an operator has accepted
+//   held/ID             {"settings":TEXT,"time":MS}                 a shorter retention, and when the source first showed it
+//   fetched/ID/PARTITION/N, returned/ID/PARTITION/N                 the spans of spans.h, from N = 0
+//                       {"from":OFFSET,"until":OFFSET,"at":OFFSET,"count":N}, while pending also "producer", "epoch" and "sequence"
+//   failback/ID/GROUP   as offsets/ID/GROUP                         the target's offsets that the last failback translated
+//   transfer/MIRROR     {"offset":OFFSET,"clock":NS}                changes with each write of spans; see mirror_state_write_guarded
 //   progress/MIRROR/TOPIC  {"id":ID,"time":MS,"promoted":BOOL,"late":N,"problem":NAME,"message":TEXT,"seen":[[SOURCE_STABLE,MS]...],
 //                           "partitions":[[SOURCE_END,COPIED_END,LAG,LAG_MS,MISSED,SKIPPED_TO,FOLLOWING,PROBLEM]...]}
 //   mirror/MIRROR       {"source":TEXT,"time":MS,"interval":MS,"groups":MS,"source_up":BOOL,"target_up":BOOL,"error":TEXT,
@@ -67,6 +74,28 @@ struct mirror_cut {
 };
 const char *mirror_cut_write(struct arena *a, const struct mirror_cut *cut);
 bool mirror_cut_read(struct arena *a, const char *value, struct mirror_cut *out);
+
+const char *mirror_copy_write(struct arena *a, const struct sl_uuid *id);
+bool mirror_copy_read(struct arena *a, const char *value, struct sl_uuid *out);
+
+struct mirror_held {
+    const char *settings;
+    int64_t time_ms;
+};
+const char *mirror_held_write(struct arena *a, const struct mirror_held *held);
+bool mirror_held_read(struct arena *a, const char *value, struct mirror_held *out);
+
+struct mirror_span {
+    int64_t from, until; // offsets of the origin, without `until`
+    int64_t at, count;   // its records have consecutive offsets at the destination
+    // They are one batch of this producer, which may be stored at `at`, later, or not at all.
+    bool pending;
+    int16_t epoch;
+    int32_t sequence;
+    int64_t producer;
+};
+const char *mirror_span_write(struct arena *a, const struct mirror_span *span);
+bool mirror_span_read(struct arena *a, const char *value, struct mirror_span *out);
 
 // The topic's name is in the key, and its sums are left to mirror_topic_sum.
 struct mirror_progress {

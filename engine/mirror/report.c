@@ -73,7 +73,7 @@ static struct mirror_partition_status status_of_part(struct mirror *m, const str
                                         .missed = p->missed,
                                         .skipped_to = p->skipped_to,
                                         .following = p->step == PART_COPYING,
-                                        .problem = p->missed ? MIRROR_MISSED : MIRROR_OK};
+                                        .problem = p->missed > p->acknowledged ? MIRROR_MISSED : MIRROR_OK};
     // An idle fetch returns only twice a second.
     if (s.following && !s.lag && behind_ms < MIRROR_FRESH_MS)
         s.lag_ms = 0;
@@ -107,20 +107,22 @@ static struct mirror_topic_status status_of_topic(struct mirror *m, const struct
     for (int32_t i = 0; i < t->parts_n; i++)
         s.partitions[i] = status_of_part(m, t->parts[i], &s, a);
     mirror_topic_sum(&s);
-    if (s.missed)
-        worsen(
-            &s, MIRROR_MISSED,
-            mirror_text(a,
-                        "%" PRId64
-                        " offsets were gone at the source before they were copied, usually by its retention",
-                        s.missed),
-            a);
+    int64_t missed = s.missed;
+    for (int32_t i = 0; i < t->parts_n; i++)
+        missed -= SL_MIN(t->parts[i]->acknowledged, t->parts[i]->missed);
+    if (missed > 0)
+        worsen(&s, MIRROR_MISSED,
+               mirror_text(a,
+                           "%" PRId64 " offsets were gone at the source before they were copied, usually by "
+                                      "its retention: accept the gap with `sluice mirror acknowledge`",
+                           missed),
+               a);
     if (s.late)
         worsen(&s, MIRROR_LATE_WRITES,
                mirror_text(a,
                            "the source has %" PRId64
                            " offsets beyond the promotion, which are not copied: move its "
-                           "producers",
+                           "producers, and run `sluice mirror fetch-late`",
                            s.late),
                a);
     return s;
@@ -206,6 +208,8 @@ static void exchange_missed(struct mirror *m, struct part *p, struct state_chang
     if (p->missed)
         mirror_state_set(&m->s.state, changes, key,
                          mirror_missed_write(a, &(struct mirror_missed){p->missed, p->skipped_to}));
+    key = mirror_key(a, "acknowledged", &p->topic->id[SIDE_TARGET], mirror_text(a, "%d", p->index));
+    p->acknowledged = mirror_missed_read(a, mirror_state_get(&m->s.state, key), &saved) ? saved.count : 0;
 }
 
 // ---- rounds ----------------------------------------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 #include "engine/mirror/session_private.h"
 
 // The topic keeps its own settings, such as tiering. It gets one partition, since a new topic at the source may have fewer.
+// -ESRCH: there is no such topic.
 static int describe(struct client *target, const char *name, struct arena *a, struct sl_uuid *id,
                     struct mirror_new_topic *out)
 {
@@ -16,7 +17,7 @@ static int describe(struct client *target, const char *name, struct arena *a, st
         return rc;
     const mirror_topic_metadata *t = mirror_find_topic(&m, name);
     if (!t)
-        return client_fail(target, -ENOENT, "the target has no topic %s", name);
+        return -ESRCH;
     if (t->error_code || now.error_code)
         return mirror_refused(target, "describing topic", name,
                               (int16_t)(t->error_code ? t->error_code : now.error_code), KP_STR_NULL);
@@ -33,35 +34,57 @@ static int describe(struct client *target, const char *name, struct arena *a, st
     return 0;
 }
 
-// These records apply to no topic any more, so a failure to delete them does no harm.
-static void drop_state(struct client *target, const struct sl_uuid *id, struct arena *a)
+static int drop_records(struct state *state, const struct sl_uuid *id, struct arena *a)
 {
-    static const char *const kinds[] = {"pin", "stop", "missed", "offsets", "moved", "placed", "cut"};
+    static const char *const kinds[] = {"pin",     "stop",    "missed",   "acknowledged",
+                                        "held",    "fetched", "returned", "failback",
+                                        "offsets", "moved",   "placed",   "cut"};
     struct state_changes changes = {.arena = a};
-    struct state state;
-    mirror_state_init(&state, target);
-    if (!mirror_state_load(&state)) {
-        for (size_t i = 0; i < SL_ARRAY_LEN(kinds); i++)
-            mirror_state_drop(&state, &changes, mirror_key(a, kinds[i], id, NULL));
-        (void)mirror_state_write(&state, &changes);
-    }
-    mirror_state_free(&state);
+    for (size_t i = 0; i < SL_ARRAY_LEN(kinds); i++)
+        mirror_state_drop(state, &changes, mirror_key(a, kinds[i], id, NULL));
+    return mirror_state_write(state, &changes);
+}
+
+// Without its cut, the copier creates a deleted topic again.
+static int forget_promotion(struct state *state, const char *topic, struct arena *a)
+{
+    struct sl_uuid id;
+    int rc = mirror_state_load(state);
+    if (rc && rc != -ENOENT)
+        return rc;
+    if (!mirror_copy_read(a, mirror_state_get(state, mirror_text(a, "copy/%s", topic)), &id) ||
+        !mirror_state_get(state, mirror_key(a, "cut", &id, NULL)))
+        return client_fail(state->client, -ENOENT, "the target has no topic %s", topic);
+    return drop_records(state, &id, a);
 }
 
 // It is created again at once, before a consumer's auto-creation can take the name. The copier may be even quicker.
-int mirror_restart(struct client *target, const char *topic)
+static int restart(struct state *state, const char *topic, struct arena *a)
 {
     struct mirror_new_topic t;
     struct sl_uuid id;
+    int rc = describe(state->client, topic, a, &id, &t);
+    if (rc == -ESRCH)
+        return forget_promotion(state, topic, a);
+    if (!rc)
+        rc = mirror_delete_topic(state->client, topic, &id);
+    if (!rc)
+        rc = mirror_create_topic(state->client, &t, false);
+    if (rc && rc != -EEXIST)
+        return rc;
+    if (!mirror_state_load(state))
+        (void)drop_records(state, &id, a); // they apply to no topic any more, so a failure does no harm
+    return 0;
+}
+
+int mirror_restart(struct client *target, const char *topic)
+{
+    struct state state;
     struct arena a;
     arena_init(&a, 0);
-    int rc = describe(target, topic, &a, &id, &t);
-    if (!rc)
-        rc = mirror_delete_topic(target, topic, &id);
-    if (!rc)
-        rc = mirror_create_topic(target, &t, false);
-    if (!rc || rc == -EEXIST)
-        drop_state(target, &id, &a);
+    mirror_state_init(&state, target);
+    int rc = restart(&state, topic, &a);
+    mirror_state_free(&state);
     arena_free(&a);
-    return rc == -EEXIST ? 0 : rc;
+    return rc;
 }

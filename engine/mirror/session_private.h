@@ -7,6 +7,7 @@
 #include "engine/client/parts.h"
 #include "engine/mirror/admin_private.h"
 #include "engine/mirror/mirror.h"
+#include "engine/mirror/spans.h"
 #include "engine/mirror/state_private.h"
 #include "proto/gen/fetch_request.h"
 
@@ -75,6 +76,34 @@ const char *mirror_name_taken(const struct session *s, struct arena *a);
 const char *mirror_transaction_owner(struct client *source, const struct client_part *stable,
                                      struct arena *a);
 const char *mirror_transaction_text(const struct client_part *stable, const char *owner, struct arena *a);
+
+// ---- retention.c -----------------------------------------------------------------------------------------------------
+// Changes a result of mirror_settings_wanted so that the copy removes no record sooner than now. Returns the settings that it holds
+// back, as "KEY=VALUE KEY=VALUE"; NULL if there are none, or no delay.
+const char *mirror_settings_hold(const struct mirror_config *cfg, const struct catalog_topic *t,
+                                 struct arena *a, struct mirror_setting *v, uint32_t *n);
+// A plan's warning about a topic, or NULL. `bytes`: of all topics that are to be copied; -1: not known.
+const char *mirror_topic_advice(const struct mirror_config *cfg, const struct catalog_topic *t, int64_t bytes,
+                                struct arena *a);
+
+// ---- promotion.c -----------------------------------------------------------------------------------------------------
+// These read only the state that is loaded.
+struct mirror_promotion {
+    struct sl_uuid id; // of the topic that was promoted
+    struct mirror_cut cut;
+    bool deleted; // the target has no topic of that name now, or another one
+};
+// Whether the source's topic was promoted. The target must have described its topic, if it has one, without an error.
+bool mirror_promotion_of(const struct session *s, const struct catalog *all, const struct catalog_topic *t,
+                         struct arena *a, struct mirror_promotion *out);
+const char *mirror_span_key(struct arena *a, const struct sl_uuid *id, int32_t partition,
+                            enum mirror_direction d, uint32_t index);
+// False: a record is damaged, and `out` has the spans before it.
+bool mirror_spans_load(const struct session *s, const struct mirror_promotion *p, int32_t partition,
+                       struct arena *a, struct mirror_spans out[MIRROR_DIRECTIONS]);
+// The source's offsets after the cut that were neither fetched nor copied back to it.
+int64_t mirror_late_offsets(const struct session *s, const struct mirror_promotion *p, int32_t partition,
+                            int64_t source_end, struct arena *a);
 
 // ---- last_record.c ---------------------------------------------------------------------------------------------------
 // A fetch of the target's records is first sent as a lookup, which waits for no records. That does not wait for the

@@ -11,6 +11,7 @@ enum mirror_problem {
     MIRROR_OK,
     MIRROR_OPEN_TRANSACTION, // "open_transaction": one transaction has held a partition back for several reports
     MIRROR_SETTINGS,         // "settings": the source's settings cannot be read, or the target refuses them
+    MIRROR_RETENTION,        // "retention": the source has shortened its retention, and the copy will follow
     MIRROR_MISSED,           // "missed": the source deleted records before they were copied
     MIRROR_LATE_WRITES,      // "late_writes": the source was written to after the promotion
     MIRROR_FAILING,          // "failing": a request fails, and is being retried

@@ -21,6 +21,7 @@ static struct topic *topic_named(struct mirror *m, const char *name)
     t = must_calloc(1, sizeof(*t));
     t->name = must_have(strdup(name));
     t->compacted = true;
+    t->purged = mirror_list_has(m->s.cfg.topics_purge, name);
     t->delete_retention_ms = DELETE_RETENTION_MS;
     HASH_ADD_KEYPTR(hh, m->topics, t->name, strlen(t->name), t);
     return t;
@@ -172,24 +173,54 @@ static void note_compaction(struct topic *t, const struct catalog_topic *c, stru
             SL_MAX(strtoll(mirror_text(a, "%.*s", ms->value.n, ms->value.p), NULL, 10), (long long)0);
 }
 
-static enum mirror_problem follow_source(struct mirror *m, struct topic *t, const struct catalog_topic *c,
-                                         struct arena *a)
+// `value` NULL deletes the key.
+static int save(struct mirror *m, const char *key, const char *value, struct arena *a)
+{
+    struct state_changes changes = {.arena = a};
+    mirror_state_set(&m->s.state, &changes, key, value);
+    return mirror_of_target(&m->s, mirror_state_write(&m->s.state, &changes));
+}
+
+// Sets how much longer these settings (NULL: none) are held back. Other values wait for the whole delay again.
+static int time_held(struct mirror *m, const struct catalog_topic *c, const char *settings, struct arena *a,
+                     int64_t *left_ms)
+{
+    const char *key = mirror_key(a, "held", &c->target->topic_id, NULL);
+    int64_t now = reactor_wall_ms(m->s.r);
+    struct mirror_held held;
+    *left_ms = 0;
+    if (!settings)
+        return c->source_settings.error_code ? 0 : save(m, key, NULL, a);
+    if (!mirror_held_read(a, mirror_state_get(&m->s.state, key), &held) ||
+        strcmp(held.settings, settings) != 0)
+        held = (struct mirror_held){settings, now};
+    *left_ms = held.time_ms + m->s.cfg.retention_delay_ms - now;
+    return save(m, key, mirror_held_write(a, &held), a);
+}
+
+static enum mirror_problem follow_settings(struct mirror *m, const struct catalog_topic *c, struct arena *a)
 {
     struct mirror_setting *settings;
     uint32_t n = mirror_settings_wanted(&m->s.cfg, c, a, &settings);
-    note_compaction(t, c, a);
-    if (c->source->partitions_n > c->target->partitions_n) {
-        if (mirror_of_target(&m->s, mirror_add_partitions(m->s.target, c->name, c->source->partitions_n)))
-            return MIRROR_FAILING;
-        sl_log(SL_INFO, "mirror", "added partitions topic=%s partitions=%d", c->name,
-               c->source->partitions_n);
-        mirror_wake(m, &m->topics_alarm, CHANGED_MS);
-    }
+    const char *held = mirror_settings_hold(&m->s.cfg, c, a, settings, &n);
+    int64_t left_ms;
+    if (time_held(m, c, held, a, &left_ms))
+        return MIRROR_FAILING;
+    if (held && left_ms <= 0)
+        n = mirror_settings_wanted(&m->s.cfg, c, a, &settings);
     if (n && mirror_of_target(&m->s, mirror_alter_topic(m->s.target, c->name, settings, n)))
         return MIRROR_SETTINGS;
     for (uint32_t i = 0; i < n; i++)
         sl_log(SL_INFO, "mirror", "changed a setting topic=%s key=%s value=%s", c->name, settings[i].key,
                settings[i].value);
+    if (left_ms > 0) {
+        MIRROR_FAIL(
+            &m->s, 0,
+            "the source now has %s, with which the copy deletes records sooner; it follows in %" PRId64
+            " s: undo the change, add it to settings.exclude, or set it on the target now",
+            held, (left_ms + 999) / 1000);
+        return MIRROR_RETENTION;
+    }
     if (!mirror_settings_denied(c))
         return MIRROR_OK;
     MIRROR_FAIL(
@@ -200,17 +231,34 @@ static enum mirror_problem follow_source(struct mirror *m, struct topic *t, cons
     return MIRROR_SETTINGS;
 }
 
+static enum mirror_problem follow_source(struct mirror *m, struct topic *t, const struct catalog_topic *c,
+                                         struct arena *a)
+{
+    note_compaction(t, c, a);
+    if (c->source->partitions_n > c->target->partitions_n) {
+        if (mirror_of_target(&m->s, mirror_add_partitions(m->s.target, c->name, c->source->partitions_n)))
+            return MIRROR_FAILING;
+        sl_log(SL_INFO, "mirror", "added partitions topic=%s partitions=%d", c->name,
+               c->source->partitions_n);
+        mirror_wake(m, &m->topics_alarm, CHANGED_MS);
+    }
+    return follow_settings(m, c, a);
+}
+
 static int write_pin(struct mirror *m, const struct catalog *all, const struct catalog_topic *c,
                      struct arena *a, struct mirror_pin *pin)
 {
     struct kp_str cluster = all->source.cluster_id.n > 0 ? all->source.cluster_id : KP_STR_LIT("");
-    struct state_changes changes = {.arena = a};
     *pin = (struct mirror_pin){.cluster = mirror_text(a, "%.*s", cluster.n, cluster.p),
                                .topic = c->source->topic_id,
                                .time_ms = reactor_wall_ms(m->s.r)};
-    mirror_state_set(&m->s.state, &changes, mirror_key(a, "pin", &c->target->topic_id, NULL),
-                     mirror_pin_write(a, pin));
-    return mirror_of_target(&m->s, mirror_state_write(&m->s.state, &changes));
+    return save(m, mirror_key(a, "pin", &c->target->topic_id, NULL), mirror_pin_write(a, pin), a);
+}
+
+// By this record a promotion is found after its topic was deleted.
+static int remember(struct mirror *m, const char *name, const struct sl_uuid *id, struct arena *a)
+{
+    return save(m, mirror_text(a, "copy/%s", name), mirror_copy_write(a, id), a);
 }
 
 static enum mirror_problem follow(struct mirror *m, struct topic *t, const struct catalog *all,
@@ -237,53 +285,59 @@ static enum mirror_problem follow(struct mirror *m, struct topic *t, const struc
 }
 
 static enum mirror_problem watch(struct mirror *m, struct topic *t, const struct catalog *all,
-                                 const struct catalog_topic *c, const struct mirror_cut *cut, struct arena *a)
+                                 const struct catalog_topic *c, const struct mirror_promotion *promotion,
+                                 struct arena *a)
 {
     struct mirror_pin pin;
     if (!t->promoted)
         sl_log(SL_INFO, "mirror", "promoted, watching the source topic=%s", t->name);
     deactivate(m, t);
     t->promoted = true;
-    if (!c->source || SL_CANARY(MIRROR_LATE_UNSEEN) || !mirror_pin_of(&m->s, &c->target->topic_id, a, &pin) ||
+    if (!c->source || SL_CANARY(MIRROR_LATE_UNSEEN) || !mirror_pin_of(&m->s, &promotion->id, a, &pin) ||
         mirror_pin_broken(&pin, &all->source, c->source, a))
         return MIRROR_OK;
     uint32_t n = (uint32_t)c->source->partitions_n;
     struct client_part *ends = must_array(a, n, sizeof(*ends));
     int64_t late = 0;
+    bool complete = true;
     for (uint32_t i = 0; i < n; i++)
         ends[i] = (struct client_part){.topic = c->name, .partition = (int32_t)i, .time = CLIENT_LATEST};
     if (mirror_of_source(&m->s, client_list_offsets(m->s.source, ends, n, false)))
         return MIRROR_FAILING;
     for (int32_t i = 0; i < (int32_t)n; i++) {
-        int64_t at_cut = i < cut->ends_n ? cut->ends[i] : 0;
-        if (!ends[i].error && ends[i].offset > at_cut)
-            late += SL_MIN(ends[i].offset - at_cut, MIRROR_OFFSET_MAX - late);
+        complete &= !ends[i].error;
+        if (!ends[i].error)
+            late +=
+                SL_MIN(mirror_late_offsets(&m->s, promotion, i, ends[i].offset, a), MIRROR_OFFSET_MAX - late);
     }
-    t->late = SL_MAX(t->late, late);
+    t->late = complete ? late : SL_MAX(t->late, late);
     return MIRROR_OK;
 }
 
 static enum mirror_problem reconcile(struct mirror *m, const struct catalog *all,
                                      const struct catalog_topic *c, struct topic *t, struct arena *a)
 {
-    struct mirror_cut cut;
-    if (!c->target) {
-        bind_topic(m, t, NULL);
-        return create(m, c, a);
-    }
-    int16_t error = (int16_t)(c->target->error_code ? c->target->error_code : c->target_settings.error_code);
+    struct mirror_promotion promotion;
+    int16_t error = 0;
+    if (c->target)
+        error = (int16_t)(c->target->error_code ? c->target->error_code : c->target_settings.error_code);
     if (error) {
         t->listed = c->source || t->active;
         mirror_of_target(&m->s, mirror_refused(m->s.target, "describing topic", c->name, error, KP_STR_NULL));
         return t->listed ? MIRROR_FAILING : MIRROR_OK;
     }
-    const struct sl_uuid *id = &c->target->topic_id;
-    bool was_cut = mirror_cut_read(a, mirror_state_get(&m->s.state, mirror_key(a, "cut", id, NULL)), &cut);
-    bind_topic(m, t, c->mirrored || was_cut ? id : NULL);
-    if (was_cut && (cut.promoted || !c->mirrored))
-        return watch(m, t, all, c, &cut, a);
+    if (mirror_promotion_of(&m->s, all, c, a, &promotion)) {
+        bool failed = remember(m, c->name, &promotion.id, a);
+        bind_topic(m, t, promotion.deleted && !failed ? NULL : &promotion.id);
+        return failed ? MIRROR_FAILING : watch(m, t, all, c, &promotion, a);
+    }
+    bind_topic(m, t, c->mirrored ? &c->target->topic_id : NULL);
+    t->promoted = false;
+    t->late = 0;
+    if (!c->target)
+        return create(m, c, a);
     if (c->mirrored)
-        return follow(m, t, all, c, a);
+        return remember(m, c->name, &c->target->topic_id, a) ? MIRROR_FAILING : follow(m, t, all, c, a);
     t->listed = c->source != NULL;
     if (SL_CANARY(MIRROR_ADOPTS) && c->source)
         return follow_source(m, t, c, a);
@@ -312,18 +366,21 @@ static int check_beginning(struct mirror *m, struct part *p, int64_t until, bool
     return rc;
 }
 
-// A copy that began above offset 0 begins with fillers. Later deletions at the source are not copied: they may be mistakes.
-static int trim_fillers(struct mirror *m, struct arena *a)
+// A copy that began above offset 0 begins with fillers. Later deletions at the source may be mistakes, and are copied only on request.
+static int move_starts(struct mirror *m, struct arena *a)
 {
     const char *failure = NULL; // does not hold the other partitions back
     for (struct topic *t = m->topics; t; t = t->hh.next) {
         struct client_part *starts = must_array(a, (size_t)t->parts_n, sizeof(*starts));
         uint32_t n = 0;
         for (int32_t i = 0; i < t->parts_n; i++) {
-            bool trim = mirror_part_needs_trim(t->parts[i]);
-            starts[n] =
-                (struct client_part){.topic = t->name, .partition = i, .offset = t->parts[i]->skipped_to};
-            if (trim && check_beginning(m, t->parts[i], starts[n].offset, &trim))
+            struct part *p = t->parts[i];
+            int64_t start =
+                t->purged ? SL_MIN(SL_MAX(p->source_start, p->skipped_to), p->copied_end) : p->skipped_to;
+            bool trim =
+                t->purged ? p->step == PART_COPYING && p->target_start < start : mirror_part_needs_trim(p);
+            starts[n] = (struct client_part){.topic = t->name, .partition = i, .offset = start};
+            if (trim && !t->purged && check_beginning(m, p, start, &trim))
                 failure = mirror_text(a, "%s", m->s.error);
             else
                 n += trim;
@@ -333,8 +390,14 @@ static int trim_fillers(struct mirror *m, struct arena *a)
         for (uint32_t i = 0; i < n; i++) {
             // A topic that is only compacted refuses, and has no use for a log start. The promotion tries again.
             struct part *p = t->parts[starts[i].partition];
-            if (!kerr_retriable(starts[i].error))
-                p->target_start = p->skipped_to;
+            int16_t error = starts[i].error;
+            if (!kerr_retriable(error))
+                p->target_start = error ? p->skipped_to : starts[i].offset;
+            if (t->purged && !error)
+                sl_log(SL_INFO, "mirror", "deleted records as the source did partition=%s-%d before=%" PRId64,
+                       t->name, p->index, starts[i].offset);
+            else if (t->purged && error != KERR_POLICY_VIOLATION)
+                failure = mirror_text(a, "target: purging topic %s: %s", t->name, kerr_name(error));
         }
     }
     return failure ? MIRROR_FAIL(&m->s, -EAGAIN, "%s", failure) : 0;
@@ -388,7 +451,7 @@ static int follow_topics(struct mirror *m, struct arena *a)
         bind_topic(m, t, NULL);
         t->listed = false;
     }
-    return trim_fillers(m, a);
+    return move_starts(m, a);
 }
 
 void mirror_topics_fiber(void *arg)

@@ -102,7 +102,7 @@ def cut_over(m):
 
 
 def migration(ctx):
-    with pair(ctx, "migration") as m:
+    with pair(ctx, "migration", {"retention.delay.ms": 0}) as m:
         mirror.prepare(m)
         files(m)
         plan(m)
@@ -295,8 +295,9 @@ def displaced(ctx):
         file.write_bytes(b"".join(raw for b, raw in batch.batches(file.read_bytes()) if b.base_offset != 80))
         m.source.start()
         m.start()
-        check("10 offsets" in m.until_problem("sound", "missed"), "the count of offsets in a gap")
         same(290, len(m.compare({"sound": 1})["sound"]), "records around a gap")
+        m.until(lambda: [(r["copied_end"], r["missed"]) for r in m.rows("mirror", "status", "sound", "-p", status=None)] == [(300, 0)],
+                "a report of an equal copy")
         for topic, (at, _) in damage.items():
 
             def settled(topic=topic):

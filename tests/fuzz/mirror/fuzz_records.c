@@ -44,6 +44,24 @@ static const char *cut(struct arena *a, const char *value)
     return mirror_cut_read(a, value, &r) ? mirror_cut_write(a, &r) : NULL;
 }
 
+static const char *copy(struct arena *a, const char *value)
+{
+    struct sl_uuid r;
+    return mirror_copy_read(a, value, &r) ? mirror_copy_write(a, &r) : NULL;
+}
+
+static const char *held(struct arena *a, const char *value)
+{
+    struct mirror_held r;
+    return mirror_held_read(a, value, &r) ? mirror_held_write(a, &r) : NULL;
+}
+
+static const char *span(struct arena *a, const char *value)
+{
+    struct mirror_span r;
+    return mirror_span_read(a, value, &r) ? mirror_span_write(a, &r) : NULL;
+}
+
 static const char *progress(struct arena *a, const char *value)
 {
     struct mirror_progress r;
@@ -68,7 +86,7 @@ static const char *report(struct arena *a, const char *value)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const rewrite_fn kinds[] = {pin, halt, missed, offsets, cut, progress, report};
+    static const rewrite_fn kinds[] = {pin, halt, missed, offsets, cut, copy, held, span, progress, report};
     struct arena a;
     arena_init(&a, 0);
     const char *value = must_have(arena_strndup(&a, size ? (const char *)data : "", size));
