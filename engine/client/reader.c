@@ -234,6 +234,11 @@ static int take_answer(struct lane *l, struct kp_fetch_response *m)
                 continue;
             if (a->error_code == KERR_OFFSET_OUT_OF_RANGE)
                 rc = out_of_range(r, p);
+            else if (a->error_code == KERR_CORRUPT_MESSAGE)
+                rc = client_fail(
+                    r->client, -EBADMSG,
+                    "%s-%d: the batch at offset %lld is corrupt; the broker's log names the damaged offsets",
+                    p->topic, p->partition, (long long)p->at);
             else if (a->error_code && a->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION &&
                      kerr_retriable(a->error_code))
                 retry_partition(l, p, a->error_code);

@@ -1,7 +1,7 @@
 // This is the check of stored batches that fetches, compaction, the scrubber and the repair share.
 //
 // The CRC covers neither a batch's base offset nor its leader epoch. So offsets must rise and stay within their segment, and the epoch
-// must be the one that the log has for them. Nothing here suspends. The log's reactor only.
+// must be the one that the log has for them. Only the last function may suspend. The log's reactor only.
 #ifndef SLUICE_ENGINE_LOG_CHECK_H
 #define SLUICE_ENGINE_LOG_CHECK_H
 
@@ -29,5 +29,8 @@ struct batch_check {
 struct batch_check batch_check_at(const struct segment *s, uint32_t pos, int64_t next);
 // Takes the next `n` bytes. False: the batch at c->pos is damaged, or the unconfirmed one before it; the check is over then.
 bool batch_check_feed(struct batch_check *c, const struct segment *s, const uint8_t *p, uint32_t n);
+// -EBADMSG if the batch at `pos` begins below `next`. If its header is damaged, that is its own reader's matter: 0. With `reads` it runs
+// in a fiber; without, it returns -EAGAIN if the header is not in memory (log_cold.c).
+int batch_check_overlap(struct segment *s, uint32_t pos, int64_t next, bool reads);
 
 #endif

@@ -333,9 +333,7 @@ static void pieces_keep(struct log_read *rd, uint32_t bytes)
     rd->shortened = true;
 }
 
-// Whether the batch at `pos` begins below `next`: -EBADMSG. If its header is damaged, that is its own reader's matter. Without `reads`
-// it does not suspend: -EAGAIN.
-static int check_no_overlap(struct segment *s, uint32_t pos, int64_t next, bool reads)
+int batch_check_overlap(struct segment *s, uint32_t pos, int64_t next, bool reads)
 {
     uint8_t head[BATCH_HEADER_SIZE];
     struct batch_info b;
@@ -363,7 +361,7 @@ static int check_pieces(struct segment *s, struct log_read *rd, struct batch_che
     }
     if (rc == -EBADMSG && SL_CANARY(READ_UNCHECKED))
         return 1;
-    int overlap = c->unconfirmed ? check_no_overlap(s, c->pos, c->next, reads) : 0;
+    int overlap = c->unconfirmed ? batch_check_overlap(s, c->pos, c->next, reads) : 0;
     uint32_t valid = c->pos - pos - (overlap ? c->unconfirmed : 0);
     if (!rc)
         rc = overlap || valid ? overlap : -EBADMSG; // a first batch is incomplete only if its length is wrong
@@ -387,7 +385,7 @@ static int64_t find_limit(struct segment *s, const struct log_read *rd, uint32_t
         return -EBADMSG;
     if (batch_info_last_offset(first) >=
         rd->limit) // nothing is read, so a wrong offset would stall the reader unnoticed
-        return check_no_overlap(s, pos + first->size, batch_info_last_offset(first) + 1, true);
+        return batch_check_overlap(s, pos + first->size, batch_info_last_offset(first) + 1, true);
     if (end >= 0)
         return end;
     int rc = log_find_cached(s, rd->limit, &at, &b);

@@ -137,19 +137,16 @@ int log_batch_find_time(const uint8_t *raw, const struct batch_info *b, int64_t 
 }
 
 // The first record of the batch at or after `ts`.
-static int record_at_time(struct segment_scan *sc, uint32_t pos, const struct batch_info *b, int64_t ts,
+static int record_at_time(struct segment *s, uint32_t pos, const struct batch_info *b, int64_t ts,
                           struct found *f)
 {
-    struct segment *s = sc->seg;
     int64_t start = log_local_start(log_of(s->log));
     struct batch_check check = batch_check_at(s, pos, b->base_offset);
-    struct batch_info behind;
     uint8_t *raw = malloc(b->size);
     int rc = raw ? segment_read_bytes(s, pos, raw, b->size) : -ENOMEM;
     if (!rc && !batch_check_feed(&check, s, raw, b->size))
         rc = segment_suspect(s);
-    if (!rc && check.pos < s->size && !segment_scan_header(sc, check.pos, &behind) &&
-        behind.base_offset < check.next)
+    if (!rc && batch_check_overlap(s, check.pos, check.next, true) == -EBADMSG)
         rc = segment_suspect(s);
     if (!rc && b->magic == BATCH_MAGIC_V2 && (b->attributes & BATCH_ATTR_LOG_APPEND_TIME) &&
         b->record_count == b->last_offset_delta + 1)
@@ -203,7 +200,7 @@ static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct 
         }
         next = batch_info_last_offset(&b) + 1;
         if (b.max_timestamp >= ts && batch_info_last_offset(&b) >= log_local_start(log_of(s->log)))
-            rc = record_at_time(&sc, pos, &b, ts, f);
+            rc = record_at_time(s, pos, &b, ts, f);
         if (reactor_turn_spent(fiber_reactor(fiber_current())))
             fiber_yield();
     }

@@ -3,6 +3,7 @@
 // (S13), and a segment with another one is copied anew.
 #include "engine/log/move_private.h"
 
+#include "engine/log/check.h"
 #include "engine/base/file_names.h"
 #include "engine/base/must.h"
 #include "engine/base/table.h"
@@ -25,6 +26,8 @@ static const uint64_t SPACE_LEFT = UINT64_C(64) << 20; // for the partitions tha
 static const char FUTURE_END[] = "-future";
 
 struct copied_file {
+    struct batch_check check; // of a segment's bytes so far
+    bool damaged;             // that check has failed
     UT_hash_handle hh;
     char name[NAME_BYTES];
     uint32_t round; // the last one in which the log had it
@@ -186,21 +189,36 @@ static struct io_transfer take_turn(const struct log_move *m, struct log_env *en
 }
 
 // ---- segments -----------------------------------------------------------------------------------------------------------------
+// The copy goes on: a repair replaces the segment in whichever directory it is by then.
+static void check_chunk(struct copied_file *f, struct segment *s, const uint8_t *p, uint32_t n)
+{
+    if (!f->bytes) {
+        f->check = batch_check_at(s, 0, 0);
+        f->damaged = false;
+    }
+    if (!f->damaged && !batch_check_feed(&f->check, s, p, n)) {
+        f->damaged = true;
+        (void)segment_suspect(s);
+    }
+}
+
 // -ESTALE: the log does not have that file any more.
-static int read_chunk(struct log_move *m, int64_t base, uint64_t id, uint32_t pos, uint32_t n)
+static int read_chunk(struct log_move *m, int64_t base, struct copied_file *f, uint32_t pos, uint32_t n)
 {
     struct log *l = m->l;
     struct io_transfer t = take_turn(m, m->from, n);
     // A truncation waits until nobody is at work on the log.
     FIBER_AWAIT(&l->env->changed, UINT64_MAX, l->gate.op != LOG_OP_TRUNCATE);
     struct segment *s = log_segment_for(l, base, NULL);
-    int rc = s && s->file_id == id ? 0 : -ESTALE;
+    int rc = s && s->file_id == f->id ? 0 : -ESTALE;
     if (!rc) {
         gate_join(&l->gate);
         segment_hold(s);
         rc = segment_read_bytes(s, pos, m->buf, n);
         const struct segment *now = log_segment_for(l, base, NULL);
         rc = now == s ? rc : -ESTALE;
+        if (!rc)
+            check_chunk(f, s, m->buf + (f->bytes - pos), pos + n - (uint32_t)f->bytes);
         segment_release(s);
         gate_leave(&l->gate);
     }
@@ -230,7 +248,7 @@ static int copy_range(struct log_move *m, struct copied_file *f, io_file out, in
         uint32_t n = SL_MIN(upto - pos, SL_MAX(SL_ALIGN_DOWN(most, (uint32_t)IO_BLOCK), (uint32_t)IO_BLOCK));
         uint32_t fresh = pos + n - (uint32_t)f->bytes;
         rc = pay(m, fresh);
-        rc = rc ? rc : read_chunk(m, base, f->id, pos, n);
+        rc = rc ? rc : read_chunk(m, base, f, pos, n);
         rc = rc ? rc : write_chunk(m, out, pos, n);
         if (rc)
             break;

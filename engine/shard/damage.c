@@ -429,6 +429,13 @@ void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset)
     }
 }
 
+bool damage_is_final(const struct part *p, int64_t offset)
+{
+    const struct segment *s = log_segment_at(p->log, offset);
+    return is_only_replica(p) && s && s->damage.no_copy && !s->damage.epochs_only &&
+           !log_can_repair_alone(s, true);
+}
+
 void damage_on_truncation(struct part *p, int64_t offset, int rc)
 {
     struct damage *d = p->damage;

@@ -35,6 +35,8 @@ void damage_report(struct part *p, const struct log_damage *at);
 bool damage_doubt_gap(struct part *p, int64_t from, int64_t upto);
 // A fetch at `offset` met damage. `follower`: the broker that it was for; -1: a consumer.
 void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset);
+// Whether the only replica has found that it cannot repair the segment with `offset`, so that retries are in vain.
+bool damage_is_final(const struct part *p, int64_t offset);
 // A follower's truncation to `offset` ended with `rc`.
 void damage_on_truncation(struct part *p, int64_t offset, int rc);
 

@@ -320,6 +320,9 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
         part_on_disk(run, fp);
     else if (rd->err == -E2BIG)
         part_too_large(run->part, fp);
+    else if (rd->err == -EBADMSG &&
+             damage_is_final(run->part, rd->offset)) // clients would retry a storage error in silence
+        fp->error = KERR_CORRUPT_MESSAGE;
     else if (rd->err || shard_failure(run->part->s))
         fp->error = KERR_KAFKA_STORAGE_ERROR;
     else if (!rd->bytes && !rd->min_one)

@@ -128,13 +128,13 @@ def corrupt_batch(ctx):
     (segment,) = broker.segments("money")
     segment.write_bytes(segment.read_bytes().replace(b"amount=100", b"amount=900"))
     broker.start()
-    out, err = cli.run("consume", "money", "--to", "end", "--timeout", "2s", status=1)
+    out, err = cli.run("consume", "money", "--to", "end", status=1)
     same(b"first\n", out, "records before the corrupt batch")
     # Kafka sends the batch, and the client finds the fault. Sluice refuses it, and logs its offsets.
-    said = "offset 1 is corrupt" if ctx.upstream else "offset 1: KAFKA_STORAGE_ERROR"
+    said = "offset 1 is corrupt"
     check(said in err and ("offset 2" in err if ctx.upstream else "offsets=1-1" in broker.log_tail()), f"the message: {err}")
     same("last\n", cli.text("consume", "money", "--from", 2, "--to", "end"), "records after it")
-    check(said in cli.error("copy", "money", "--as", "copied", "--timeout", "2s"), "a corrupt record is copied under a new CRC")
+    check(said in cli.error("copy", "money", "--as", "copied"), "a corrupt record is copied under a new CRC")
     broker.stop()
 
 

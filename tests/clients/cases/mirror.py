@@ -301,7 +301,7 @@ def displaced(ctx):
 
             def settled(topic=topic):
                 check(offsets(m.target, topic) != [300], f"the copier has passed the damage in {topic}")
-                return "base offset" in (m.status(topic)["message"] or "")
+                return "CORRUPT_MESSAGE" in (m.status(topic)["message"] or "")  # the source does not send such a batch
 
             m.until(settled, f"a message about {topic}")
             check(offsets(m.target, topic)[0] <= 10 * at, f"the copy of {topic} goes beyond the damage")

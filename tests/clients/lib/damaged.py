@@ -9,10 +9,12 @@ from .cluster import BOTH, Cluster
 from .results import check, same
 from .wait import free_port
 
-TOPIC, COUNT, STORAGE_ERROR = "rot", 60, 56
+TOPIC, COUNT, CORRUPT_MESSAGE, STORAGE_ERROR = "rot", 60, 2, 56
 VALUES = [b"%04d" % n * 750 for n in range(COUNT)]
 BATCH_BYTES = len(batch.encode(VALUES[:1]))
+# Without the scrubber, which would find the damage too.
 BROKERS = {**share.CONFIG, "offsets.topic.num.partitions": 1, "min.insync.replicas": 1, "log.cleaner.backoff.ms": 200}
+BROKERS["sluice.scrub.interval.ms"] = 0
 CONFIG = {"segment.bytes": 25 * BATCH_BYTES}
 
 
@@ -63,7 +65,7 @@ def expect_healed(c, node, files, compare=True):
     c.until(lambda: metric(node, "segments_repaired_total") == len(files), "the repairs")
     same([len(files), 0], [metric(node, "segments_damaged_total"), metric(node, "segments_unrepaired")], "damaged and unrepaired segments")
     for path in files:
-        check(f"damaged batch partition={path.parent.name} file={path}" in node.said(), f"the log does not name {path}")
+        check(re.search(rf"damaged batch partition=\S+ file=\S+/{path.parent.name}/{path.name}", node.said()), f"the log does not name {path}")
     c.whole()
     c.stop()
     for path in files if compare else ():
@@ -101,18 +103,20 @@ def first_batch(ctx, disk):
 
 
 def other_readers(ctx, disk):
-    """ListOffsets, a share group, compaction and a move to another log directory each meet an unreadable sector."""
-    topics = ("times", "shared", "compacted", "moved")
+    """ListOffsets, a share group, compaction and a move between directories meet an unreadable sector. A second move meets a changed byte."""
+    topics = ("times", "shared", "compacted", "moved", "changed")
     c, node = begin(ctx, disk, topics)
     node.config["log.dirs"] = f"{node.data},{node.dir / 'more'}"
     restart(c, node)
     files = [node.segments(topic)[0] for topic in topics]
-    for path in files:
+    for path in files[:-1]:
         disk.break_range(path, 0, 4096)
+    overwrite(files[-1], 500, b"!")
     with node.connect() as conn:
         same(0, conn.alter_config("compacted", {"cleanup.policy": "compact"}), "error of the topic's setting")
         same(0, conn.alter_config("shared", {"share.auto.offset.reset": "earliest"}, share.GROUP_RESOURCE), "error of the group's setting")
-    node.call("AlterReplicaLogDirs", 2, {"Dirs": [{"Path": str(node.dir / "more"), "Topics": [{"Name": "moved", "Partitions": [0]}]}]})
+    moves = [{"Name": topic, "Partitions": [0]} for topic in topics[-2:]]
+    node.call("AlterReplicaLogDirs", 2, {"Dirs": [{"Path": str(node.dir / "more"), "Topics": moves}]})
     node.call("ListOffsets", 1, {"ReplicaId": -1, "Topics": [{"Name": "times", "Partitions": [{"PartitionIndex": 0, "Timestamp": 1}]}]})
     coordinator = c.until(lambda: max(node.call("FindCoordinator", 0, {"Key": "shared"})["NodeId"], 0), "the group's coordinator")
     share.Member(c.apis, c.node(coordinator), "shared").join()
@@ -135,7 +139,10 @@ def no_valid_copy(ctx, disk):
     c.start()
     with node.connect() as conn:
         same(STORAGE_ERROR, conn.fetch(TOPIC, 0, 50).error, "error of a fetch at the damage")
+        c.until(lambda: conn.fetch(TOPIC, 0, 50).error == CORRUPT_MESSAGE, "an error that clients report")
         same(COUNT, c.write(TOPIC, b"more"), "offset of a write")
+        for wrong in ("50", "0:51-50", "0:50-", "0:1-99999999999999999999"):
+            check(conn.alter_config(TOPIC, {"sluice.damage.give.up": wrong}), f"{wrong} is accepted as a range")
         for path, offset in ((active, 50), (commits, 0)):
             pattern = rf"file={path} offsets={offset}-{offset};.* sluice (topic alter .*)"
             c.sluice(*c.until(lambda p=pattern: re.search(p, node.said()), "the command in the log")[1].split())
