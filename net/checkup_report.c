@@ -187,15 +187,15 @@ static void check_durability(struct report rep, const char *check)
 
 static void check_settings(struct report rep, const char *check)
 {
-    const char *first = NULL, *notice;
     uint32_t count = 0;
     bool warning;
-    for (size_t i = 0; (notice = config_notice(rep.r->net->cfg.cfg, i, &warning)); i++)
-        if (warning && !count++)
-            first = notice;
-    if (first)
-        add(rep, KP_FINDING_WARNING, check, "warnings of `sluiced --print-config`: %u. The first is: %s",
-            count, first);
+    for (size_t i = 0; config_notice(rep.r->net->cfg.cfg, i, &warning); i++)
+        count += warning;
+    if (count)
+        add(rep, KP_FINDING_WARNING, check,
+            "settings that may not do what was meant: %u. `sluiced --print-config` and the broker's log name "
+            "them",
+            count);
 }
 
 static void check_machine(struct report rep, const char *check)
