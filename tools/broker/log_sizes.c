@@ -63,8 +63,11 @@ static int list_log(void *arg, struct log *l)
     struct listing *x = arg;
     char name[NAME_BYTES];
     struct log_found f = log_outline(l);
-    for (uint32_t i = 0; i < l->segments_n; i++) // then the next start looks for the gap again
-        f.bytes = l->segments[i]->lacks_end && !l->segments[i]->damage.gap_accepted ? -1 : f.bytes;
+    for (uint32_t i = 0; i < l->segments_n; i++) {
+        const struct segment *s = l->segments[i];
+        if (s->lacks_end || s->damage.lacks_end) // the next start has to look for the gap again
+            f.bytes = -1;
+    }
     int64_t hash = crc32c(0, l->topic, strlen(l->topic)), crc = recover_epochs_crc(l, f.end);
     const int64_t rows[] = {f.bytes, dir_hash(x->d), f.epoch, f.end, f.start, f.first_dirty, hash, crc};
     for (enum size_row row = 0; row < SIZE_ROWS && !sl_uuid_eq(&l->topic_id, &meta_topic_uuid); row++)

@@ -127,9 +127,9 @@ bool log_next_finding(struct log *l, uint32_t *i, struct log_damage *out)
 {
     while (*i < l->segments_n) {
         struct segment *s = l->segments[(*i)++];
-        s->lacks_end &= !l->cfg.compacted;
-        *out = (struct log_damage){.segment = s->base_offset, .gap = s->lacks_end};
-        if (s->lacks_end || s->unverified)
+        *out = (struct log_damage){.segment = s->base_offset, .gap = s->lacks_end && !l->cfg.compacted};
+        s->lacks_end = false;
+        if (out->gap || s->unverified)
             return true;
     }
     return false;

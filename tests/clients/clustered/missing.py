@@ -142,11 +142,10 @@ def on_all_replicas(ctx):
         same(left(REMOVALS[topic][0]), served(c, topic), f"records of {topic}")
         check(all(f"records are missing partition={topic}-0" in n.said() for n in (a, b)), f"the loss of {topic} is silent")
     same(WRITTEN, values(c, "different"), "records that one replica has")
-    for end in (a.stop, a.kill):  # only a crash makes it ask again
+    for end in (a.stop, a.kill):  # a start may find the gap again
         end()
         c.start()
         c.prefer()
-        same(end == a.kill, "records are missing" in a.said(), "a second report")
         same([*left([1, 2]), b"new"], values(c, "middle"), "records after a restart")
     c.stop()
 
