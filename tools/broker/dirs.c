@@ -126,8 +126,8 @@ static void open_fiber(void *arg)
     if (o->d->store && (o->rc == -EUCLEAN || o->rc == -EIO) && cfg_clustered(o->b->cfg))
         sl_log(SL_ERROR, "broker",
                "a journal cannot be read: to rebuild its replicas from the others, run `mv %s/" JOURNAL_DIR
-               " /var/tmp/` and start again",
-               o->d->path);
+               " /var/tmp/journal-%lld`",
+               o->d->path, (long long)reactor_wall_ms(reactor_current()));
     fiber_wait_done(o->wait);
 }
 

@@ -4,10 +4,11 @@ import itertools
 import re
 import shutil
 import subprocess
+import sys
 
 from lib import batch
 from lib.broker import BrokerDied
-from lib.cluster import BOTH, BROKER, CONTROLLER, Cluster, Node
+from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster, Node
 from lib.results import check, same
 
 from .disks import values
@@ -32,7 +33,7 @@ class Standalone(Node):
 
 def cluster(ctx, mode, dirs=1):
     """Returns it with its first broker, whose partitions are all in `home`."""
-    c = Cluster(ctx, {"auto.leader.rebalance.enable": "false", "min.insync.replicas": 1})
+    c = Cluster(ctx, {"auto.leader.rebalance.enable": "false", "min.insync.replicas": 1, "transaction.state.log.replication.factor": 2})
     if mode == "standalone":
         c.nodes.append(Standalone(c, 1, BROKER, "sluice", None))
     for roles in {"standalone": [], "alone": [BOTH], "replicated": [CONTROLLER, BROKER, BROKER]}[mode]:
@@ -71,7 +72,7 @@ def start_as_told(node):
         except BrokerDied:
             command = re.search(r"run `(mv \S+/(\S+?)(-0)? \S+)`", node.said())
             check(command, f"the refusal names no command: {node.said()}")
-            subprocess.run(command[1].split(), check=True)
+            subprocess.run(command[1].replace(" /var/tmp/journal", f" {node.dir}/journal").split(), check=True)
             refused.add(command[2])
             node.spawn()
 
@@ -164,5 +165,43 @@ def compacted(ctx):
     c.stop()
 
 
+def aborted(ctx):
+    """The transaction indexes were removed with their segments. Aborted records stay hidden after the repair."""
+    sys.path += map(str, ctx.deps.glob("venv/lib/python*/site-packages"))
+    import confluent_kafka
+
+    c, a = cluster(ctx, "replicated")
+    c.create("t", replicas=c.brokers, config=SMALL)
+    producer = confluent_kafka.Producer({"bootstrap.servers": c.bootstrap, "transactional.id": "x", "log_level": 0})
+    producer.init_transactions(LIMIT)
+    for i in range(8):  # a segment each, with a record and its marker
+        producer.begin_transaction()
+        producer.produce("t", str(i).ljust(700))
+        producer.flush(LIMIT)
+        (producer.commit_transaction if i % 2 else producer.abort_transaction)(LIMIT)
+    c.read("t", 15)
+    a.stop()
+    remove(a.data, "t", [0, 2, 8, 10])
+    for _ in range(2):
+        c.start()
+        c.prefer()
+        same(["1", "3", "5", "7"], c.kcat("-C", "-t", "t", "-e", "-q").split(), "committed records")
+        a.kill()
+    c.stop()
+
+
+def damaged_journal(ctx):
+    """The command in the refusal rebuilds the directory's replicas."""
+    c, a = cluster(ctx, "replicated")
+    fill(c, ["t"])
+    a.kill()
+    for checkpoint in (a.data / "sluice.journal.d").glob("*.checkpoint"):
+        checkpoint.write_bytes(b"damaged")
+    same({"sluice.journal.d"}, start_as_told(a), "refusals")
+    c.prefer()
+    same(WRITTEN, values(c, "t"), "records")
+    c.stop()
+
+
 CASES = [matrix]
-LONG = [on_all_replicas, compacted]
+LONG = [on_all_replicas, compacted, aborted, damaged_journal]
