@@ -121,7 +121,8 @@ static void log_role(const struct part *p, enum replica_role was, enum replica_r
 static void report_findings(struct part *p)
 {
     struct log_damage at;
-    for (uint32_t i = 0; !p->replica->had_role && log_next_finding(p->log, &i, &at);)
+    bool only_replica = replica_leads(p) && !p->replica->lead.peers_n;
+    for (uint32_t i = 0; !p->replica->had_role && log_next_finding(p->log, only_replica, &i, &at);)
         damage_report(p, &at);
     p->replica->had_role = true;
 }

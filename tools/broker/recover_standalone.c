@@ -215,9 +215,8 @@ static enum log_verdict judge_displaced(struct recovery *run, const struct job *
     const struct store_log *own =
         has_copy ? store_find_log(b->dirs[dir].store, &j->topic->id, j->partition) : NULL;
     e.least_epoch = own && own->deleted ? INT64_MAX : SL_MAX(p->leader_epoch - (p->leader < 0), 0);
-    if (has_copy    ? SL_CANARY(PARTIAL_COPY_LEADS)
-        : named < 0 ? SL_CANARY(DIR_MADE_ANEW)
-                    : SL_CANARY(DISPLACED_IS_NEW))
+    if ((has_copy && SL_CANARY(PARTIAL_COPY_LEADS)) || (named < 0 && SL_CANARY(DIR_MADE_ANEW)) ||
+        (named >= 0 && SL_CANARY(DISPLACED_IS_NEW)))
         return LOG_SERVE;
     return judge_files(run, j, LOG_DISPLACED, &e, has_copy ? dir : -1,
                        j->topic->config->cleanup_policy & CFG_CLEANUP_COMPACT);

@@ -19,7 +19,7 @@ struct log_loss log_compare(const struct log_expected *e, const struct log_found
         start = f->lone_index;
     if (!f->exists)
         return (struct log_loss){e->existed ? LOG_ABSENT : LOG_UNKNOWN, 0, 0};
-    if (f->epoch < e->least_epoch && !SL_CANARY(STALE_COPY_LEADS))
+    if (e->least_epoch >= 0 && f->epoch < e->least_epoch && !SL_CANARY(STALE_COPY_LEADS))
         return (struct log_loss){LOG_OLDER_COPY, 0, 0};
     if (f->end >= 0 && f->end < end)
         return (struct log_loss){LOG_END_MISSING, SL_MAX(f->end, start), end};

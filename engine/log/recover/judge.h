@@ -84,6 +84,7 @@ struct log_found log_measure_files(const char *dir, bool compacted);
 // Lowers the start of a recovered log, with an empty segment for the repair to fill. 0 or -errno.
 int log_reopen_front(struct log *l, int64_t start);
 // Once the log has its settings: the next segment from index *i on that needs the repair. No suspension.
-bool log_next_finding(struct log *l, uint32_t *i, struct log_damage *out);
+// An only replica starts after a missing front instead.
+bool log_next_finding(struct log *l, bool only_replica, uint32_t *i, struct log_damage *out);
 
 #endif

@@ -123,12 +123,14 @@ struct log_found log_measure_files(const char *dir, bool compacted)
     return f;
 }
 
-bool log_next_finding(struct log *l, uint32_t *i, struct log_damage *out)
+bool log_next_finding(struct log *l, bool only_replica, uint32_t *i, struct log_damage *out)
 {
     while (*i < l->segments_n) {
         struct segment *s = l->segments[(*i)++];
         *out = (struct log_damage){.segment = s->base_offset, .gap = s->lacks_end && !l->cfg.compacted};
         s->lacks_end = false;
+        if (only_replica && out->gap && !s->size && *i == 1) // no fence is needed (S3), since no bytes go
+            log_move_start(l, SL_MIN(log_segment_end(l, s), l->visible.offset));
         if (out->gap || s->unverified)
             return true;
     }

@@ -373,6 +373,7 @@ static int recover_clean(struct scan *sc, bool *sound)
                  ? recover_add_empty(l, e->end)
                  : 0;
     }
+    *sound &= sc->end >= log_active(l)->base_offset;
     *sound &= l->tier || sc->end >= recover_last_snapshot(sc->dir); // later snapshots and epochs have to go
     if (rc || !*sound)
         return rc;

@@ -82,9 +82,12 @@ def served(c, topic):
     end, found = c.write(topic, b"new"), []
     with c.node(c.partitions(topic)[0].leader).connect() as wire:
         at = wire.list_offset(topic, 0, -2)[2]
+
+    def fetch():
+        return list(batch.batches(c.at_leader(topic, 0, lambda w: w.fetch(topic, 0, at)).records))
+
     while at <= end:
-        got = list(batch.batches(c.at_leader(topic, 0, lambda w, at=at: w.fetch(topic, 0, at)).records))
-        check(got, f"a fetch of {topic} at offset {at} returns neither records nor an error")
+        got = c.until(fetch, f"records of {topic} at offset {at}")  # a new leader's high watermark may lag
         found += [r.value for head, raw in got for r in batch.decode_records(head, raw)]
         at = got[-1][0].base_offset + got[-1][0].last_delta + 1
     return found[:-1]
@@ -114,6 +117,8 @@ def column(ctx, mode, dirs, killed):
         same(expected, served(c, topic), f"records of {topic} {what}")
         said = re.search(rf"records are missing partition=(?:{topic}|{ids[topic]})-0 finding=([\w-]+)", a.log_path.read_text())
         same(finding, said and said[1], f"finding for {topic} {what}")
+    with a.connect() as wire:
+        same(int(mode != "replicated"), wire.list_offset("first", 0, -2)[2], f"earliest offset {what}")
     c.stop()
     a.data = a.home
     for topic in REMOVALS:
