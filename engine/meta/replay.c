@@ -265,7 +265,8 @@ static int replay_segment(struct sink *s, const struct segment_from *seg, int64_
         return sl_fail(s->err, s->cap, rc, "%s: %s", path, strerror(-rc));
     reader_skip(&rd, seg);
     while (*next < end && (rc = reader_batch(&rd, &b)) == 1) {
-        if (b.base_offset < *next) {
+        // No CRC covers the base offset. One that is too high would end the replay early.
+        if (b.base_offset < *next || b.base_offset > SL_MAX(*next, seg->from)) {
             rc = -EBADMSG;
             break;
         }

@@ -164,6 +164,12 @@ void plot_hole_in_metadata(struct stage *s)
     (void)begin(s);
     stage_stop(s, 1);
     refuses_damaged_metadata(s, BATCH_LENGTH, "sound batches follow");
+    for (int i = 0; i < 100; i++) // so the journal does not have the first block
+        stage_set_config(s, "t", "segment.ms", i % 2 ? "600000" : "700000");
+    stage_stop(s, 1);
+    stage_up(s, "1");
+    stage_kill(s, 1);
+    refuses_damaged_metadata(s, 2, "no sound batch"); // in the base offset, which no CRC covers
 }
 
 // A snapshot and the journal let the start pass over the first batch. Only the first append reads it, and rolls the segment.
