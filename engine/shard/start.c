@@ -70,7 +70,7 @@ int start_recover(struct start *st, const struct start_log *x, struct log **out,
     const struct log_left left = {.kind = store_kind(st->store),
                                   .sl = store_find_log(st->store, x->topic_id, x->partition),
                                   .recovery_point =
-                                      start_points_recovery(&st->points, x->topic, x->partition),
+                                      SL_MAX(points_find(&st->points.recovery, x->topic, x->partition), 0),
                                   .repairable = store_kind(st->store) == STORE_CLEAN ? x->repairable : NULL,
                                   .bulk = st->bulk.on && !x->linked,
                                   .linked = x->linked,

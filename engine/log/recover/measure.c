@@ -1,7 +1,9 @@
-// This file finds what a log's files hold (judge.h). It decides nothing.
+// This file finds what a log's files hold (judge.h).
 #include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/recover/recover.h"
+
+#include <stdlib.h>
 
 enum { PATH_BYTES = 1500 };
 
@@ -34,8 +36,7 @@ static bool walk(io_file f, uint64_t position, uint64_t size, int64_t *end)
         }
         position += batch_size(header);
         if (position <= size)
-            *end = (int64_t)((uint64_t)batch_base_offset(header) + (uint64_t)batch_last_offset_delta(header) +
-                             1);
+            *end = (int64_t)(be64_load(header) + (uint64_t)batch_last_offset_delta(header) + 1);
         if (position == size)
             return true;
     }
@@ -84,6 +85,24 @@ struct log_found log_outline(const struct log *l)
     return f;
 }
 
+// A crash forgets that a log was once compacted, but offsets are then missing among a segment's first batches too.
+static bool is_sparse(struct segment *s)
+{
+    struct segment_scan scan = {.seg = s};
+    struct batch_info b;
+    int64_t next = s->base_offset;
+    bool sparse = false;
+    for (uint32_t pos = 0; !sparse && pos < SL_MIN(s->size, (uint32_t)SEGMENT_SCAN_WINDOW / 2) &&
+                           !segment_scan_header(&scan, pos, &b);
+         pos += b.size) {
+        next += batch_info_is_control(&b) ? b.last_offset_delta + INT64_C(1) : b.record_count;
+        sparse = batch_info_last_offset(&b) >= next;
+    }
+    free(scan.buf);
+    (void)segment_close(s);
+    return sparse;
+}
+
 struct log_found log_measure(struct log *l, const struct log_expected *e)
 {
     struct log_found f = log_outline(l);
@@ -97,9 +116,15 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
         struct segment *s = l->segments[i];
         int64_t next = i + 1 < l->segments_n ? l->segments[i + 1]->base_offset : f.end;
         // The journal has accounted for every byte of a segment that it touched.
-        s->lacks_end =
-            !s->touched && note_gap(&f, end_of(l->dir, s->base_offset, s->size), next) && l->cfg.provisional;
+        s->lacks_end = !s->touched && note_gap(&f, end_of(l->dir, s->base_offset, s->size), next);
+        if ((s->lacks_end || (i && l->segments[i - 1]->lacks_end)) && f.compaction != LOG_COMPACTED &&
+            is_sparse(s))
+            f.compaction = LOG_COMPACTED;
     }
+    bool repairs = l->cfg.provisional &&
+                   log_verdict_of(log_compare(e, &f).finding, LOG_REPLICA, e->by_journal) != LOG_SERVE;
+    for (uint32_t i = 0; i < l->segments_n; i++)
+        l->segments[i]->lacks_end &= repairs;
     return f;
 }
 

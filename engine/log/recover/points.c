@@ -147,11 +147,6 @@ int start_points_check(const struct start_points *p, const char *dir, char *err,
                    dir, strerror(-p->starts_error));
 }
 
-int64_t start_points_recovery(const struct start_points *p, const char *topic, int32_t partition)
-{
-    return SL_MAX(points_find(&p->recovery, topic, partition), 0);
-}
-
 int start_points_apply(const struct start_points *p, struct log *l)
 {
     int rc = log_start_at(l, points_find(&p->starts, log_topic(l), log_partition(l)));

@@ -50,8 +50,6 @@ struct start_points {
 void start_points_load(struct start_points *p, const char *dir, enum store_kind kind);
 // 0, or -errno with a text: reading the log start offsets failed, so no log of the directory may be served.
 int start_points_check(const struct start_points *p, const char *dir, char *err, size_t cap);
-// The recovery point of a partition, 0 where there is none: log_recover()'s parameter.
-int64_t start_points_recovery(const struct start_points *p, const char *topic, int32_t partition);
 // Fiber. Gives a log that was just recovered its start, first dirty offset and high watermark. 0, or -errno.
 int start_points_apply(const struct start_points *p, struct log *l);
 void start_points_free(struct start_points *p);

@@ -170,6 +170,29 @@ def compacted(ctx):
     c.stop()
 
 
+def once_compacted(ctx):
+    """The gaps of a topic that is no longer compacted are no loss, and stop no consumer while the other replica is down."""
+    c, a = cluster(ctx, "replicated")
+    c.create("t", replicas=c.brokers, config={**SMALL, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0})
+    for i in range(10):  # three in a segment, of which the second stays
+        records = batch.encode([(bytes([i if i % 3 == 1 else 0]), bytes(250))])
+        c.at_leader("t", 0, lambda w, records=records: w.produce("t", 0, records))
+    c.brokers[1].stop()
+    a.stop()
+    a.config = {"log.cleaner.backoff.ms": 50}
+    a.start()
+    c.until(lambda: len(values(c, "t")) == 5, "compaction")
+    with a.connect() as wire:
+        same(0, wire.alter_config("t", {"cleanup.policy": "delete"}), "error of changing the policy")
+    for end in (a.stop, a.kill):
+        end()
+        (a.data / "sluice.sizes").unlink(missing_ok=True)  # as after Kafka
+        a.start()
+        same(5, len(values(c, "t")), "records")
+        check("records are missing" not in a.said(), "a loss is reported")
+    c.stop()
+
+
 def aborted(ctx):
     """The transaction indexes were removed with their segments. Aborted records stay hidden after the repair."""
     sys.path += map(str, ctx.deps.glob("venv/lib/python*/site-packages"))
@@ -209,4 +232,4 @@ def damaged_journal(ctx):
 
 
 CASES = [matrix]
-LONG = [on_all_replicas, compacted, aborted, damaged_journal]
+LONG = [on_all_replicas, compacted, once_compacted, aborted, damaged_journal]

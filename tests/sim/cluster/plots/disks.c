@@ -518,7 +518,10 @@ void plot_last_leader_lacks_front(struct stage *s)
     remove_segment(s, "/data", 0);
     stage_up(s, "1");
     stage_write(s, "t");
-    (run_chance(s->r, 1, 2) ? stage_stop : stage_power_cut)(s, 1);
+    stage_power_cut(s, 1);
+    stage_up(s, "1");
+    stage_write(s, "t");
+    stage_stop(s, 1); // with a gap that awaits its repair
     stage_up(s, "12");
     STAGE_AWAIT(s, stage_serves_all(s, 1, "t") && stage_serves_all(s, 2, "t"), "the first segment is lost");
 }
