@@ -57,7 +57,7 @@ def consume(c, topic):
         for head, raw in batch.batches(c.at_leader(topic, 0, lambda conn: conn.fetch(topic, 0, len(got))).records):
             same(len(got), head.base_offset, f"base offset in {topic}")
             check(0 <= head.leader_epoch < 100, f"leader epoch {head.leader_epoch} in {topic}")
-            got += [r.value for r in batch.decode_records(head, raw)]
+            got.extend(r.value for r in batch.decode_records(head, raw))
     check(got[:COUNT] == VALUES, f"a consumer of {topic} got altered records")
 
 
@@ -65,7 +65,8 @@ def expect_healed(c, node, files, compare=True):
     c.until(lambda: metric(node, "segments_repaired_total") == len(files), "the repairs")
     same([len(files), 0], [metric(node, "segments_damaged_total"), metric(node, "segments_unrepaired")], "damaged and unrepaired segments")
     for path in files:
-        check(re.search(rf"damaged batch partition=\S+ file=\S+/{path.parent.name}/{path.name}", node.said()), f"the log does not name {path}")
+        pattern = rf"damaged batch partition=\S+ file=\S+/{path.parent.name}/{path.name}"
+        check(re.search(pattern, node.said()), f"the log does not name {path}")
     c.whole()
     c.stop()
     for path in files if compare else ():
@@ -103,7 +104,7 @@ def first_batch(ctx, disk):
 
 
 def other_readers(ctx, disk):
-    """ListOffsets, a share group, compaction and a move between directories meet an unreadable sector. A second move meets a changed byte."""
+    """ListOffsets, a share group, compaction and a move meet an unreadable sector. A second move meets a changed byte."""
     topics = ("times", "shared", "compacted", "moved", "changed")
     c, node = begin(ctx, disk, topics)
     node.config["log.dirs"] = f"{node.data},{node.dir / 'more'}"
