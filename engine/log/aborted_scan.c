@@ -112,7 +112,8 @@ int log_aborted_scan(struct log *l)
 // producers at the end of that first segment, if it ends at `upto`; else NULL. 1: entries were wrong.
 static int verify(struct log *l, int64_t from, int64_t upto, const struct producer_state *at_upto)
 {
-    struct scan sc = {.l = l, .verifies = true, .limit = l->visible.offset};
+    struct scan sc = {
+        .l = l, .verifies = true, .limit = l->aborts_unread ? l->durable.offset : l->visible.offset};
     struct segment *s = log_segment_for(l, from, NULL);
     int64_t base = s->base_offset;
     int rc = scan_begin(&sc, base);
@@ -141,7 +142,7 @@ static int verify(struct log *l, int64_t from, int64_t upto, const struct produc
 
 int log_aborted_verify_all(struct log *l)
 {
-    return verify(l, l->segments[0]->base_offset, l->visible.offset, NULL);
+    return verify(l, l->segments[0]->base_offset, l->durable.offset, NULL);
 }
 
 int log_aborted_verify_below(struct log *l, int64_t end)

@@ -34,10 +34,8 @@ struct damage {
     uint64_t next_round; // UINT64_MAX while one is under way
     uint64_t
         tolerated_until; // not 0: a round has failed, and the replica serves as it is; a leader does until then
-    uint64_t pass_on_after, accept_after;
+    uint64_t pass_on_after, accept_after, aborts_after;
     struct offset_range give_up; // the setting, as last seen
-    int32_t truncate_epoch; // damage has stopped the truncation that this epoch's leader asked for; -1: none
-    int64_t truncate_at;
 };
 
 static uint64_t now_of(const struct part *p)
@@ -69,6 +67,11 @@ static bool is_on_its_own(const struct part *p)
 static bool is_available(const struct part *p)
 {
     return !p->closing && !p->s->stopping && !p->s->env.failed && !part_truncates(p) && !part_is_frozen(p);
+}
+
+static bool has_work(const struct part *p)
+{
+    return log_doubted_segment(p->log, -1) || log_lacks_aborts(p->log);
 }
 
 static struct segment *first_untried(const struct part *p)
@@ -112,7 +115,7 @@ static void note_no_copy(struct part *p, struct segment *s, const char *why)
     struct damaged_range r = extent_of(s);
     long long first = r.from, last = r.upto - 1;
     segment_path(s, SEG_LOG, path, sizeof(path));
-    s->damage.no_copy = true;
+    s->damage.no_copy = !s->damage.epochs_only; // other damage gets its turn after the next check
     if (s->damage.epochs_only) {
         sl_log(SL_WARN, "shard",
                "leader-epoch-checkpoint does not match valid batches, which are served as they are "
@@ -124,11 +127,14 @@ static void note_no_copy(struct part *p, struct segment *s, const char *why)
             other->damage.suspect = true;
         }
     } else if (first <= last) {
+        const char *remote = log_get_config(p->log)->tiered
+                                 ? "If the segment is uploaded, the remote copy soon takes its place. "
+                                 : "";
         sl_log(SL_ERROR, "shard",
-               "damaged records cannot be repaired: %s partition=%s-%d file=%s offsets=%lld-%lld; consumers "
-               "stop there. To give "
-               "them up: sluice topic alter %s sluice.damage.give.up=%d:%lld-%lld",
-               why, topic, p->key.partition, path, first, last, topic, p->key.partition, first, last);
+               "damaged records cannot be repaired: %s partition=%s-%d file=%s offsets=%lld-%lld; "
+               "consumers stop there. %sTo give them up: "
+               "sluice topic alter %s sluice.damage.give.up=%d:%lld-%lld",
+               why, topic, p->key.partition, path, first, last, remote, topic, p->key.partition, first, last);
     }
 }
 
@@ -207,6 +213,7 @@ static int repair(struct part *p, const struct segment *segment, struct repair_s
                from->fetch ? "from the leader" : "locally", log_topic(p->log), p->key.partition, path);
         reactor_count(s->r, METRIC_SEGMENTS_REPAIRED, 1);
         p->uncleanable = false;
+        p->damage->aborts_after = 0;
         upkeep_trash_later(s);
     } else if (rc == -EIO && !s->env.failed) { // of a write, which is never retried (S8)
         background_fail(s, "repairing a segment", rc);
@@ -221,7 +228,7 @@ static int repair(struct part *p, const struct segment *segment, struct repair_s
 bool damage_awaits_repair(const struct part *p)
 {
     const struct damage *d = p->damage;
-    return d && !d->tolerated_until && (d->repairing || log_doubted_segment(p->log, -1));
+    return d && !d->tolerated_until && (d->repairing || has_work(p));
 }
 
 void damage_resign(struct part *p)
@@ -244,8 +251,6 @@ void damage_repair(struct part *p, struct repair_source *leader)
     struct damage *d = p->damage;
     struct segment *s = first_untried(p);
     int64_t base = s->base_offset;
-    leader->truncates = d->truncate_epoch == p->replica->epoch;
-    leader->truncate_at = d->truncate_at;
     p->refs++;
     int rc = repair(p, s, leader);
     s = log_segment_at(p->log, base);
@@ -335,7 +340,11 @@ static void visit(struct part *p)
         if (is_available(p) && (leads(p) || d->counted > counted))
             damage_resign(p);
     }
-    if (!d->repairing && (p->closing || p->s->env.failed || !log_doubted_segment(p->log, -1)))
+    // A transaction may span several gaps, so this waits for the last repair.
+    if (log_lacks_aborts(p->log) && is_available(p) && !d->repairing && !first_untried(p) &&
+        now_of(p) >= d->aborts_after && log_restore_aborts(p->log))
+        d->aborts_after = now_of(p) + d->recheck_ns;
+    if (!d->repairing && (p->closing || p->s->env.failed || !has_work(p)))
         damage_forget(p);
     else if (p->replica && is_available(p))
         plan_rounds(p);
@@ -385,7 +394,7 @@ static void on_suspected(struct log_home *home)
     if (!p || p->damage)
         return;
     p->damage = must_calloc(1, sizeof(*p->damage));
-    *p->damage = (struct damage){.part = p, .recheck_ns = RECHECK_NS, .truncate_epoch = -1};
+    *p->damage = (struct damage){.part = p, .recheck_ns = RECHECK_NS};
     list_push_back(&shard_front(p->s)->damage.parts, &p->damage->node);
     visit_later(shard_front(p->s), 0);
 }
@@ -432,22 +441,17 @@ void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset)
 bool damage_is_final(const struct part *p, int64_t offset)
 {
     const struct segment *s = log_segment_at(p->log, offset);
-    return is_only_replica(p) && s && s->damage.no_copy && !s->damage.epochs_only &&
-           !log_can_repair_alone(s, true);
+    return is_only_replica(p) && s && s->damage.no_copy && !log_can_repair_alone(s, true) &&
+           !log_get_config(p->log)->tiered;
 }
 
-void damage_on_truncation(struct part *p, int64_t offset, int rc)
+void damage_on_truncation(struct part *p)
 {
-    struct damage *d = p->damage;
-    if (d && !rc) { // the last segment is a new object, which knows of no damage
-        d->truncate_epoch = -1;
-        d->next_round = 0;
-        damage_report(p, &(struct log_damage){.segment = offset});
-    } else if (d && rc == -EBADMSG && d->truncate_epoch != p->replica->epoch) {
-        d->truncate_epoch = p->replica->epoch;
-        d->truncate_at = offset;
-        d->next_round = 0;
-    }
+    if (!p->damage)
+        return;
+    p->damage->next_round = 0;
+    damage_report(p, &(struct log_damage){
+                         .segment = INT64_MAX}); // the last segment is a new object, which knows of no damage
 }
 
 // ---- start and stop -----------------------------------------------------------------------------------------------------------

@@ -37,8 +37,8 @@ bool damage_doubt_gap(struct part *p, int64_t from, int64_t upto);
 void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset);
 // Whether the only replica has found that it cannot repair the segment with `offset`, so that retries are in vain.
 bool damage_is_final(const struct part *p, int64_t offset);
-// A follower's truncation to `offset` ended with `rc`.
-void damage_on_truncation(struct part *p, int64_t offset, int rc);
+// The log was truncated: what could not be repaired may be gone, or repairable now.
+void damage_on_truncation(struct part *p);
 
 // Now and then: a damaged replica asks to leave the ISR.
 void damage_resign(struct part *p);

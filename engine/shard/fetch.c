@@ -166,6 +166,8 @@ static int16_t part_check(const struct fetch_run *run, const struct part *p,
     if (p && shard_failure(p->s))
         return KERR_KAFKA_STORAGE_ERROR;
     int16_t error = shard_check_serves(run->s, p, fp->current_leader_epoch, who->any_replica);
+    if (!error && p && p->damage && run->f->read_committed && !who->follower && log_lacks_aborts(p->log))
+        return KERR_KAFKA_STORAGE_ERROR;
     return error || !who->follower ? error : leader_check_follower(p, who, fp->current_leader_epoch);
 }
 

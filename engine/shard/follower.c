@@ -101,7 +101,6 @@ static void cut_fiber(void *arg)
     struct part *p = arg;
     struct replica *x = p->replica;
     struct log_ends was;
-    int32_t epoch = x->epoch;
     FIBER_AWAIT(part_changed(p), UINT64_MAX, !p->readers);
     int rc = log_acquire(p->log, LOG_OP_TRUNCATE, UINT64_MAX);
     SL_ASSERT(!replica_leads(p) &&
@@ -115,11 +114,10 @@ static void cut_fiber(void *arg)
         tier_history_free(x->cut_after);
     free(x->cut_after);
     x->cut_after = NULL;
-    if (!rc || x->epoch == epoch)
-        damage_on_truncation(p, x->cut_at, rc);
     if (!rc) {
         p->journal_end = 0;
         p->uncleanable = false;
+        damage_on_truncation(p);
         say_cut(p, &was);
         upkeep_trash_later(p->s);
     }

@@ -30,6 +30,7 @@ static bool is_given_up(const struct log *l, int64_t from, int64_t upto)
 bool log_can_repair_alone(const struct segment *s, bool gives_up)
 {
     const struct log *l = log_of(s->log);
+    gives_up &= !s->damage.epochs_only; // such batches have all their records
     for (uint32_t i = 0; i < s->damage.ranges_n; i++) {
         const struct damaged_range *r = &s->damage.ranges[i];
         int64_t from = SL_MAX(r->from, l->log_start);
@@ -162,11 +163,11 @@ static int fill_one(struct repair *x)
 // ---- the new segment ----------------------------------------------------------------------------------------------------------
 static int replace_range(struct repair *x)
 {
-    int64_t to = x->from->truncates ? SL_MIN(x->range.upto, x->from->truncate_at) : x->range.upto;
+    int64_t to = x->range.upto;
     int rc = fetch_range(x, to);
     if (rc > 0 || x->full)
         return 0;
-    if (rc == -ENODATA && is_given_up(x->w.l, first_needed(x), to)) {
+    if (rc == -ENODATA && !x->w.doubts_epochs && is_given_up(x->w.l, first_needed(x), to)) {
         x->given_up += to - first_needed(x);
         rc = 0;
     }
@@ -255,7 +256,7 @@ static int write_replacement(struct repair *x, struct segment *s, struct compact
     return rc ? rc : compact_out_finish(&x->out);
 }
 
-// Durably, for a restart before restore_aborts.
+// Durably, for a restart before log_restore_aborts.
 static int set_aborts_unread(struct log *l, bool unread)
 {
     fiber_lock(&l->io_lock);
@@ -268,20 +269,27 @@ static int set_aborts_unread(struct log *l, bool unread)
     return rc;
 }
 
-// Missing segments took their transaction indexes along. A transaction may span several gaps, so this waits for the last.
-static void restore_aborts(struct log *l, int64_t tried)
+bool log_lacks_aborts(const struct log *l)
 {
-    for (uint32_t i = 0; i < l->segments_n; i++)
-        if (l->segments[i]->damage.lacks_end && !l->segments[i]->damage.no_copy &&
-            l->segments[i]->base_offset != tried)
-            return;
-    int rc = log_aborted_verify_all(l);
+    return l->aborts_unread;
+}
+
+int log_restore_aborts(struct log *l)
+{
+    if (!gate_enter(&l->gate))
+        return -ECANCELED;
+    fiber_lock(&l->life_lock);
+    int rc = l->segments_n ? log_aborted_verify_all(l) : 0;
     if (rc >= 0)
         rc = set_aborts_unread(l, false);
-    if (rc < 0)
+    fiber_unlock(&l->life_lock);
+    gate_leave(&l->gate);
+    if (rc && rc != -ECANCELED)
         sl_log(SL_WARN, "log",
-               "the transaction index of repaired segments cannot be rebuilt yet partition=%s-%d error=%s",
+               "the transaction index cannot be rebuilt yet, and read_committed consumers wait "
+               "partition=%s-%d error=%s",
                l->topic, l->partition, strerror(-rc));
+    return rc;
 }
 
 static void report_losses(const struct repair *x, int64_t base)
@@ -328,8 +336,6 @@ int log_repair(struct log *l, int64_t base, struct compactor *c, struct repair_s
         return -ECANCELED;
     fiber_lock(&l->life_lock);
     int rc = l->env->failed ? l->env->failed : repair_locked(l, base, c, from);
-    if (l->aborts_unread && (rc > 0 || rc == -ENODATA))
-        restore_aborts(l, base);
     fiber_unlock(&l->life_lock);
     gate_leave(&l->gate);
     return rc;

@@ -37,13 +37,14 @@ struct repair_source {
     int (*fetch)(struct repair_source *from, int64_t offset, int32_t last_epoch, const uint8_t **p,
                  uint32_t *n);
     int64_t log_start; // `fetch` may raise it: earlier records were deleted, and need no copy
-    bool
-        truncates; // the source does not have the records from truncate_at on, which therefore were never acknowledged
-    int64_t truncate_at;
-    bool cancelled; // its owner sets it to end the repair
+    bool cancelled;    // its owner sets it to end the repair
 };
 // Fiber. Repairs the segment that begins at `base`; `c` only paces the writes. Missing records that do not fit in it are left to a new
 // segment, which is damaged in turn. 1: it was repaired; 0: it is sound, or gone; -ENODATA: there is no valid copy; another -errno.
 int log_repair(struct log *l, int64_t base, struct compactor *c, struct repair_source *from);
+// Missing segments took their transaction indexes along. After their repair read_committed must wait for log_restore_aborts.
+bool log_lacks_aborts(const struct log *l);
+// Fiber. Reads the aborted transactions from all batches. 0, or -errno, which is logged.
+int log_restore_aborts(struct log *l);
 
 #endif

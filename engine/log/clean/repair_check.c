@@ -37,7 +37,6 @@ static int damaged(struct damage_walk *w, const char *cause)
 {
     if (!w->cause)
         w->cause = cause;
-    w->certain = true;
     return -EBADMSG;
 }
 
@@ -125,9 +124,10 @@ static int correct_epoch(struct damage_walk *w, uint8_t **p, struct batch_info *
     if (rc && rc != -EBADMSG)
         return rc;
     int32_t highest = rc || behind.leader_epoch < 0 ? w->l->leader_epoch : behind.leader_epoch;
-    if (b->leader_epoch >= w->epoch && b->leader_epoch <= highest)
+    if (b->leader_epoch >= w->epoch && b->leader_epoch <= highest) {
+        w->doubts_epochs = true;
         return -EBADMSG;
-    w->certain = true;
+    }
     rc = load(w, w->pos, b->size, p);
     if (rc)
         return rc;
@@ -290,7 +290,7 @@ static int check_held(struct segment *s)
     d->ranges = found.ranges;
     d->ranges_n = found.ranges_n;
     d->cause = w.cause;
-    d->epochs_only = w.cause && !w.certain;
+    d->epochs_only = w.doubts_epochs;
     d->lacks_end &= d->ranges_n && d->ranges[d->ranges_n - 1].upto == w.end;
     d->no_copy &= w.cause != NULL;
     d->suspect = false;

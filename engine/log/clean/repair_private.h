@@ -15,7 +15,7 @@ struct damage_walk {
     uint32_t from_file;  // bytes below are read from the file, even if memory has them
     uint64_t file_bytes; // reads beyond are not tried
     const char *cause;   // of the first damage
-    bool certain;        // some damage is more than a leader epoch that may be right after all
+    bool doubts_epochs;  // a batch counted as damaged for a leader epoch that may be right after all
     uint8_t *buf;        // [buf_pos, buf_pos + buf_n) of the segment
     size_t buf_cap;
     uint32_t buf_pos, buf_n;

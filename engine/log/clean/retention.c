@@ -114,6 +114,12 @@ static int too_old(const struct retention_rule *rule, struct segment *s, int64_t
     return rc ? rc : s->size && newest >= 0 && newest < now && now - newest > rule->ms;
 }
 
+// The missing records after it are newer than its own.
+static bool precedes_gap(const struct segment *s)
+{
+    return s->damage.lacks_end;
+}
+
 // One that compaction emptied is as old as what follows it: a reader that stands in front is not told that it is out of range
 // while the next record is there.
 static int count_too_old(struct log *l, const struct retention_rule *rule, uint32_t from, uint32_t *n)
@@ -123,9 +129,9 @@ static int count_too_old(struct log *l, const struct retention_rule *rule, uint3
     *n = from;
     while (rule->ms >= 0 && may_go(l, *n)) {
         uint32_t i = *n;
-        while (l->segments[i]->size == 0 && may_go(l, i + 1))
+        while ((l->segments[i]->size == 0 || precedes_gap(l->segments[i])) && may_go(l, i + 1))
             i++;
-        rc = too_old(rule, l->segments[i], now);
+        rc = precedes_gap(l->segments[i]) ? 0 : too_old(rule, l->segments[i], now);
         if (rc <= 0)
             return rc;
         *n = i + 1;

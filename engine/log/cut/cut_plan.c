@@ -51,7 +51,7 @@ static int keep_batch(struct cut *c, struct segment *s, uint32_t pos, const stru
         c->last->max_timestamp = b->max_timestamp;
         c->last->max_timestamp_offset = last;
     }
-    return 0;
+    return last + 1 == c->end; // what is cut off is not read, because it may be damaged
 }
 
 static int keep_from(struct cut *c, struct segment *s, int64_t from)
@@ -73,7 +73,7 @@ static int find_end(struct cut *c, struct segment *s)
     int rc = segment_index_find(s, c->end - 1, &near);
     if (!rc && c->end > s->base_offset)
         rc = keep_from(c, s, near.offset);
-    if (!rc && !c->last->size) // or the index was wrong
+    if (!rc && !c->last->size && c->end > s->base_offset) // or the index was wrong
         rc = keep_from(c, s, s->base_offset);
     c->end = c->producers.end_offset;
     if (!rc)
@@ -108,6 +108,12 @@ static int apply_batch(struct cut *c, struct segment *s, uint32_t pos, const str
     return rc;
 }
 
+static int apply_up_to_end(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b)
+{
+    int rc = apply_batch(c, s, pos, b);
+    return rc ? rc : batch_info_last_offset(b) + 1 == c->end;
+}
+
 // The newest one that is sound and behind which all batches are still there. *at: its offset.
 static int load_snapshot(struct cut *c, int64_t *at)
 {
@@ -132,11 +138,13 @@ static int find_producers(struct cut *c)
     if (SL_CANARY(CUT_KEEPS_PRODUCERS))
         return producer_state_rewind(&c->producers, &c->l->producers, c->l->appended.offset);
     int rc = walk(c, c->end, is_marker);
+    if (rc == -EBADMSG) // a damaged batch may have been one
+        rc = 1;
     if (rc < 0 || (!rc && !producer_state_rewind(&c->producers, &c->l->producers, c->end)))
         return rc;
     rc = load_snapshot(c, &from);
-    if (!rc)
-        rc = walk(c, from, apply_batch);
+    if (!rc && from < c->end)
+        rc = walk(c, from, apply_up_to_end);
     return SL_MIN(rc, 0);
 }
 

@@ -150,7 +150,12 @@ static int count_unwanted(struct tier *t, uint32_t *n)
         rule = (struct retention_rule){
             .ms = c->local_retention_ms, .bytes = c->local_retention_bytes, .local = true};
     *n = 0;
-    return c->deletes || trims(t) ? log_count_expired(t->log, &rule, n) : 0;
+    int rc = c->deletes || trims(t) ? log_count_expired(t->log, &rule, n) : 0;
+    // The store's copy replaces a segment that cannot be repaired. A follower learns what is uploaded only when it trims.
+    for (uint32_t i = *n; trims(t) && i + 1 < t->log->segments_n; i++)
+        if (t->log->segments[i]->damage.no_copy && (!t->leads || segment_end(t->log, i) <= tier_end(t)))
+            *n = i + 1;
+    return rc;
 }
 
 // Whether records in the active segment have waited segment.ms for their upload. Their own timestamps do not say that, so the wait

@@ -180,6 +180,26 @@ static void neighbours_on_two_replicas(void **state)
     play((struct flip){.batch = 9, .byte = BATCH_MAGIC, .mask = 0x40}, repair_beside_other_damage);
 }
 
+// The log's epochs are wrong for the first segment's last batches, beside real damage.
+static void serve_despite_epochs(struct broker *b)
+{
+    struct shard_fetch_part fp;
+    struct epoch_cache *epochs = log_epochs(t_log(b, 0, 0));
+    assert_int_equal(epoch_cache_assign(epochs, epoch_cache_latest(epochs), 80), 1);
+    for (int i = 0; i < 2; i++) {
+        free(t_fetch(b, 0, 0, 80, 1, 0, &fp));
+        assert_int_equal(fp.error, i ? 0 : KERR_KAFKA_STORAGE_ERROR);
+        fiber_sleep(T_SECOND);
+    }
+    assert_int_equal(find_damage(b)->damage.ranges_n, 1);
+    repair_soundly(b);
+}
+
+static void wrong_epochs_cost_no_records(void **state)
+{
+    play((struct flip){.batch = 9, .byte = 200, .mask = 1}, serve_despite_epochs);
+}
+
 // ---- drawn damage -------------------------------------------------------------------------------------------------------------
 static void segment_file(const struct broker *b, uint32_t number, char path[400])
 {
@@ -293,6 +313,17 @@ static void fill_first_segment(struct broker *b)
     log_aborted_add(
         l, &(struct producer_completed){.producer_id = 7, .last_offset = STRAY_ABORT, .aborted = true});
     log_segment_at(l, 0)->damage.lacks_end = true;
+    struct log_config c = *log_get_config(l), expiring = c;
+    expiring.deletes = true;
+    expiring.retention_bytes = -1;
+    expiring.retention_ms = 60000;
+    struct segment *young = log_segment_at(l, INT64_MAX);
+    int64_t newest = young->max_timestamp;
+    young->max_timestamp = reactor_wall_ms(b->r);
+    log_set_config(l, &expiring);
+    assert_int_equal(log_retain(l), 0); // the missing records may be as young as those after them
+    log_set_config(l, &c);
+    young->max_timestamp = newest;
     source_is = SOUND;
     assert_int_equal(repair_segment(b, find_damage(b), (struct repair_source){.fetch = fetch}), 1);
     assert_non_null(log_aborted_at(l, STRAY_ABORT));
@@ -331,20 +362,23 @@ static void a_gap_of_several_segments(struct broker *b)
 }
 T_SIM(a_gap_of_several_segments, 1)
 
-// A follower's truncation cannot pass the damage, and the leader never had these records.
-static void drop_unacknowledged(struct broker *b)
+static int give_up(struct broker *b, int64_t from, int64_t upto)
+{
+    struct log_config c = *log_get_config(t_log(b, 0, 0));
+    c.give_up = (struct offset_range){.from = from, .upto = upto};
+    log_set_config(t_log(b, 0, 0), &c);
+    return repair_segment(b, find_damage(b), (struct repair_source){0});
+}
+
+static void drop_given_up(struct broker *b)
 {
     struct shard_fetch_part fp;
     struct producer_marker marker;
     int64_t offset = (int64_t)flip.batch * RECORDS;
-    assert_int_equal(repair_segment(b, find_damage(b),
-                                    (struct repair_source){.truncates = true, .truncate_at = offset + 1}),
-                     -ENODATA);
+    assert_int_equal(give_up(b, offset + 1, offset + RECORDS), -ENODATA);
     log_aborted_add(t_log(b, 0, 0),
                     &(struct producer_completed){.producer_id = 7, .last_offset = offset, .aborted = true});
-    assert_int_equal(
-        repair_segment(b, find_damage(b), (struct repair_source){.truncates = true, .truncate_at = offset}),
-        1);
+    assert_int_equal(give_up(b, offset, offset + RECORDS), 1);
     assert_null(find_damage(b));
     uint8_t *got = t_fetch(b, 0, 0, offset, 1 << 20, 0, &fp);
     assert_int_equal(producer_marker_parse(got, fp.bytes, &marker), 1);
@@ -361,7 +395,7 @@ static void fillers_keep_aborts(struct broker *b)
     assert_int_equal(t_stop(b), 0);
     damage_disk(b);
     t_boot_ok(b);
-    t_run(b, drop_unacknowledged);
+    t_run(b, drop_given_up);
     assert_int_equal(t_stop(b), 0);
 }
 T_SIM(fillers_keep_aborts, 1)
@@ -443,10 +477,15 @@ static void repairs_between_gaps(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(repairs_any_byte), cmocka_unit_test(takes_only_sound_copies),
-        cmocka_unit_test(readers_notice),   cmocka_unit_test(neighbours_on_two_replicas),
-        cmocka_unit_test(drawn_damage),     T_SIM_ENTRY(a_gap_of_several_segments),
-        T_SIM_ENTRY(fillers_keep_aborts),   cmocka_unit_test(repairs_between_gaps),
+        cmocka_unit_test(repairs_any_byte),
+        cmocka_unit_test(takes_only_sound_copies),
+        cmocka_unit_test(readers_notice),
+        cmocka_unit_test(wrong_epochs_cost_no_records),
+        cmocka_unit_test(neighbours_on_two_replicas),
+        cmocka_unit_test(drawn_damage),
+        T_SIM_ENTRY(a_gap_of_several_segments),
+        T_SIM_ENTRY(fillers_keep_aborts),
+        cmocka_unit_test(repairs_between_gaps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

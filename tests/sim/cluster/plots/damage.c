@@ -1,5 +1,6 @@
 // Plots about batches that were damaged on a replica's disk; see stage.h.
 #include "tests/sim/cluster/plots/stage.h"
+#include "tests/sim/tier/scene.h"
 
 #define SEGMENT "/data/t-0/00000000000000000000.log"
 
@@ -171,8 +172,23 @@ void plot_damage_in_diverged_tail(struct stage *s)
     poke(s, 1, 5, BATCH_MAGIC);
     stage_cut(s, 1, "2", false);
     stage_await_sets(s, "t", "12", "");
-    if (!stage_metric(s, 1, METRIC_SEGMENTS_REPAIRED))
-        run_fail(s->r, "the truncation has not met the damage");
+    if (!stage_metric(s, 1, METRIC_LOG_CUTS) || stage_metric(s, 1, METRIC_SEGMENTS_REPAIRED))
+        run_fail(s->r, "the damage is not simply truncated");
     stage_compare(s, "t", 1, 2);
     stage_verify(s, "t");
+}
+
+// The only other copy is in the remote store.
+void plot_damage_after_upload(struct stage *s)
+{
+    scene_begin(s, "1");
+    stage_set_config(s, "t", "local.retention.bytes", "-2");
+    scene_fill(s, 10);
+    scene_rounds(s);
+    stage_stop(s, 1);
+    poke(s, 1, 0, BATCH_RECORDS + 8);
+    stage_up(s, "1");
+    STAGE_AWAIT(s, !scene_read(s, 1, 0) && scene_ends(s, 1).local_start == 3,
+                "the remote copy does not replace a damaged segment");
+    scene_audit(s, 1);
 }

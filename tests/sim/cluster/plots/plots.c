@@ -73,6 +73,7 @@ static const struct plot {
     {plot_damage_side_by_side, SL_CANARY_DAMAGE_HIDES_SOUND},
     {plot_damage_given_up, SL_CANARY_NONE},
     {plot_damage_in_diverged_tail, SL_CANARY_NONE},
+    {plot_damage_after_upload, SL_CANARY_NONE},
     {plot_last_sound_copy, SL_CANARY_REPAIR_DROPS},
     {plot_stale_follower, SL_CANARY_STALE_FOLLOWER_SERVES},
     {plot_idle_damage, SL_CANARY_SCRUB_SKIPS_ACTIVE},

@@ -237,6 +237,7 @@ void plot_damaged_first_batch(struct stage *s);
 void plot_damage_side_by_side(struct stage *s);
 void plot_damage_given_up(struct stage *s);
 void plot_damage_in_diverged_tail(struct stage *s);
+void plot_damage_after_upload(struct stage *s);
 void plot_last_sound_copy(struct stage *s);
 // replicas.c
 void plot_missed_tombstone(struct stage *s);

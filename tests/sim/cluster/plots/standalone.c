@@ -172,7 +172,7 @@ void plot_hole_in_metadata(struct stage *s)
     refuses_damaged_metadata(s, 2, "no sound batch"); // in the base offset, which no CRC covers
 }
 
-// A snapshot and the journal let the start pass over the first batch. Only the first append reads it, and rolls the segment.
+// A snapshot and the journal let the start pass over the first batch. Only the first append reads it.
 void plot_first_metadata_batch_damaged(struct stage *s)
 {
     static const char *const SETTINGS[] = {"internal.metadata.log.segment.bytes",
@@ -192,13 +192,7 @@ void plot_first_metadata_batch_damaged(struct stage *s)
     stage_up(s, "1");
     stage_pass(s, SEC);
     stage_kill(s, 1);
-    flip_metadata_byte(s, BATCH_LENGTH);
-    for (int i = 0; i < 2; i++) {
-        stage_up(s, "1");
-        stage_set_config(s, "t", "segment.ms", "800000");
-        stage_verify(s, "t");
-        stage_kill(s, 1);
-    }
+    refuses_damaged_metadata(s, BATCH_LENGTH, ""); // the broker only logs the text
 }
 
 // ---- a directory is missing ---------------------------------------------------------------------------------------------------
