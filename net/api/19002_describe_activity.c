@@ -5,6 +5,7 @@
 #include "net/api/common.h"
 
 #include "engine/base/must.h"
+#include "engine/io/space.h"
 #include "net/http_pages.h"
 #include "net/traffic.h"
 #include "proto/gen/describe_activity_request.h"
@@ -140,6 +141,19 @@ static void add_metrics(struct req *r, struct kp_describe_activity_response *out
     }
 }
 
+static void add_log_dirs(struct req *r, struct kp_describe_activity_response *out)
+{
+    const struct meta_image *img = net_image(r->net);
+    out->log_dirs = req_alloc_array(r, img->dirs_n, sizeof(*out->log_dirs));
+    for (uint32_t i = 0; i < img->dirs_n; i++) {
+        const struct meta_dir *d = &img->dirs[i];
+        uint64_t device = 0;
+        if (d->data && d->online && !io_device(d->path, &device))
+            out->log_dirs[out->log_dirs_n++] =
+                (struct kp_describe_activity_response_log_dir){api_path(r, d->path), (int64_t)device};
+    }
+}
+
 static void respond(struct req *r)
 {
     struct state *st = r->state;
@@ -151,6 +165,8 @@ static void respond(struct req *r)
         add_slow(r, out);
     if (st->m.metrics)
         add_metrics(r, out);
+    if (st->m.log_dirs)
+        add_log_dirs(r, out);
     if (st->m.metrics_text && http_print_metrics(r->net, &text))
         out->error_code = KERR_UNKNOWN_SERVER_ERROR;
     out->metrics_text = (struct kp_bytes){(const uint8_t *)sbuf_cstr(&text), (int32_t)text.len};

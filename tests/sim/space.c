@@ -8,3 +8,9 @@ int io_space(const char *path, uint64_t *total, uint64_t *usable)
     *total = *usable = 0;
     return -ENOENT;
 }
+
+int io_device(const char *path, uint64_t *device)
+{
+    *device = 0;
+    return -ENOENT;
+}

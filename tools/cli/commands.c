@@ -533,7 +533,8 @@ const struct cli_command cli_commands[] = {
      "log directories.",
      LINK, console_link_command, 0, 1, CLI_FILE},
     {"api", "[NAME [JSON|-]]", "send any Kafka protocol request, written in JSON",
-     "Prints the response, and exits with 1 if any error code in it is set. "
+     "Prints the response, and exits with 1 if an error code in it is set, except for single partitions in "
+     "Metadata or in an ElectLeaders for all partitions. "
      "Fields have Kafka's names, and bytes are in base64. Without NAME it lists the "
      "APIs that the broker supports.\n\n"
      "sluice api DescribeCluster\n"

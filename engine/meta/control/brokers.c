@@ -4,11 +4,13 @@
 //      ▲─────────────────────┘ WantFence, or silence
 #include "engine/meta/control/control_private.h"
 
+#include "engine/meta/node_flags.h"
 #include "proto/gen/allocate_producer_ids_request.h"
 #include "proto/gen/allocate_producer_ids_response.h"
 #include "proto/gen/broker_heartbeat_request.h"
 #include "proto/gen/broker_heartbeat_response.h"
 #include "proto/gen/broker_registration_change_record.h"
+#include "proto/gen/config_record.h"
 #include "proto/gen/producer_ids_record.h"
 #include "proto/gen/unregister_broker_record.h"
 
@@ -85,6 +87,18 @@ static void unfence(struct decision *d, struct meta_broker *b)
     broker_review(d, false);
 }
 
+static void clear_flag(struct decision *d, int32_t id, enum node_flag flag)
+{
+    char key[NODE_FLAG_KEY_MAX];
+    struct kp_config_record r = {.resource_type = META_RES_BROKER,
+                                 .resource_name = KP_STR_LIT(""),
+                                 .name = kp_str_of(node_flag_key(id, flag, key)),
+                                 .value = KP_STR_NULL};
+    if (node_flag_is_set(d->img, id, flag))
+        recs_add(&d->rs, REC_CONFIG, 0, &r);
+}
+
+// The next broker with this id starts without a cordon or a demotion, unless a decommission keeps the id out.
 void rule_unregister(struct decision *d, int32_t id)
 {
     struct meta_broker *b = broker_edit(d, id);
@@ -92,6 +106,9 @@ void rule_unregister(struct decision *d, int32_t id)
     b->fenced = true;
     broker_review(d, true);
     recs_add(&d->rs, REC_UNREGISTER_BROKER, 0, &r);
+    clear_flag(d, id, NODE_FLAG_DEMOTED);
+    if (!node_flag_is_set(d->img, id, NODE_FLAG_REMOVED))
+        clear_flag(d, id, NODE_FLAG_LEAVING);
 }
 
 // ---- heartbeats ---------------------------------------------------------------------------------------------------------

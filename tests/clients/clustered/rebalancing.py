@@ -7,17 +7,21 @@ import contextlib
 import os
 import pty
 import random
+import shutil
+import signal
 import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cases.cli import Cli
+from lib import release
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster
 from lib.network import Unavailable
 from lib.results import check, same
+from lib.zookeeper_server import Server
 
-from . import secured
+from . import secured, zookeeper
 
 SMALL = {"sluice.cluster.enable": "true", "min.insync.replicas": 1, "broker.heartbeat.interval.ms": 100}
 RATE, REPLICAS = "leader.replication.throttled.rate", "follower.replication.throttled.replicas"
@@ -106,9 +110,22 @@ def without_cordons(c, cli):
     cli.run("spread", "--without", 4)
     c.create("later", 8, 1)
     same(0, held(c, c.node(4)), "new replicas on an emptied broker")
+    check("recommission 4" in cli.run("spread", "--quiet")[1], "a script is not warned that the broker stays empty")
     cli.run("broker", "recommission", 4)
     cli.run("spread")
     c.until(lambda: held(c, c.node(4)) == 2, "the broker to get its share")
+
+
+def reused_id(c, cli):
+    """A script for 0.2.0 removes a broker in three steps, and later adds a new one with its id."""
+    c.create("scaled", 8, 1)
+    cli.run("spread", "--without", 4)
+    c.node(4).stop()
+    cli.run("api", "UnregisterBroker", '{"brokerId":4}')
+    shutil.rmtree(c.node(4).data)
+    c.start()
+    cli.run("spread")
+    same(2, held(c, c.node(4)), "replicas on the new broker")
 
 
 def without_several(c, cli):
@@ -210,6 +227,10 @@ def two_dead(c, cli):
     c.create("lost", 1, [four])
     three.stop()
     four.stop()
+    c.whole()
+    cli.run("api", "Metadata", '{"topics":null}')  # a partition without a leader is no failure of these requests
+    cli.run("api", "ElectLeaders", '{"electionType":1,"topicPartitions":null}')
+    cli.error("api", "ElectLeaders", '{"electionType":1,"topicPartitions":[{"topic":"lost","partitions":[0]}]}')
     cli.run("spread", "--without", 3)
     check("lost-0" in cli.error("broker", "decommission", 3, 4), "a partition without another copy is not named")
     same((1, {1, 2, 3, 4}), (held(c, three, four), registered(c)), "replicas left, and registrations")
@@ -219,7 +240,19 @@ def two_dead(c, cli):
     same(({1, 2}, bytes(10)), (registered(c), c.read("b", 0)), "registrations, and the record")
 
 
-STEPS = (mistyped, api_status, without_cordons, without_several, cordoned, fewer_replicas, by_bytes, own_throttles, demoted, dead_target)
+STEPS = (
+    mistyped,
+    api_status,
+    without_cordons,
+    reused_id,
+    without_several,
+    cordoned,
+    fewer_replicas,
+    by_bytes,
+    own_throttles,
+    demoted,
+    dead_target,
+)
 
 
 def commands(ctx):
@@ -244,6 +277,7 @@ def voter(ctx):
     gone.ends("was unregistered")
     gone.spawn()
     c.until(lambda: "stop this node" in gone.said() and "not make this node a voter" in gone.said(), "the node to be refused")
+    cli.run("may-stop", gone.id, "--wait", f"{LIMIT}s")  # the chart's preStop hook
     gone.stop()
     c.settled_voters(3)
     same({n.id for n in others}, registered(c), "registrations")
@@ -268,6 +302,51 @@ def dead_controller(ctx):
     c.stop()
 
 
+def uncommitted_removal(ctx):
+    """DescribeQuorum shows a change of the voters before it is committed, which takes the voter that is paused here."""
+    c = Cluster(ctx, SMALL)
+    for roles in (CONTROLLER, CONTROLLER, CONTROLLER, BROKER):
+        c.add(roles)
+    c.start()
+    c.settled_voters(3)
+    paused, leaving = (n for n in c.nodes[:3] if n is not c.active())
+    command = ("broker", "decommission", leaving.id, "--yes")
+    paused.proc.send_signal(signal.SIGSTOP)
+    try:
+        Cli(ctx, c.bootstrap).error(*command, "--timeout", "5s")
+    finally:
+        paused.proc.send_signal(signal.SIGCONT)
+    c.settled_voters(len(c.quorum()["CurrentVoters"]))
+    Cli(ctx, c.bootstrap).run(*command)
+    c.settled_voters(2)
+    c.stop()
+
+
+def with_zookeeper(ctx):
+    """The controller is removed while it runs, and then a dead broker. ZooKeeper needs no majority, so the command does not ask."""
+    with Server(ctx) as zk:
+        zk.start()
+        c = zookeeper.brokers(ctx, zk.address, 3, SMALL)
+        c.start()
+        zookeeper.shown(c, zk)
+        cli, gone = Cli(ctx, c.bootstrap), c.active()
+        dead, last = (n for n in c.nodes if n is not gone)
+        fill(c, "orders", 1, [gone], 10, 1)
+        cli.run("broker", "decommission", gone.id, limit=LIMIT)
+        gone.ends("was unregistered")
+        cli.run("spread", "--without", dead.id, limit=LIMIT)
+        dead.stop()
+        cli.run("broker", "decommission", dead.id, limit=LIMIT)
+        same(({last.id}, [last.id]), (registered(c), zk.get("/sluice/quorum")["isr"]), "brokers and voters")
+        last.stop()
+        last.start()
+        same(bytes(10), c.read("orders", 0), "the record")
+        cli.run("broker", "recommission", gone.id, dead.id)
+        c.start()
+        zookeeper.shown(c, zk)
+        c.stop()
+
+
 def progress(ctx):
     """It shows bytes and the time left, names a target that dies, and gives up at the timeout."""
     c, cli = cluster(ctx, 3)
@@ -282,8 +361,10 @@ def progress(ctx):
 
 
 def small_disk(ctx):
+    """The broker's two log directories share one file system."""
     c, cli = cluster(ctx, 2)
     small = c.add(BROKER, config={"sluice.reactors": 1, "sluice.journal.file.bytes": 2 << 20})
+    small.config["log.dirs"] = f"{small.data}/a,{small.data}/b"
     small.data.mkdir(parents=True, exist_ok=True)
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=96m", "tmpfs", small.data], capture_output=True, check=False).returncode:
         raise Unavailable("it cannot mount a tmpfs")
@@ -391,15 +472,14 @@ def killed_removals(ctx):
     c.stop()
 
 
-def beside_kafka(ctx):
-    """Kafka is the controller and the broker that is queried. It stores the flags, but does not act on them."""
-    c = Cluster(ctx, SMALL)
-    kafka, ours = c.add(BOTH, "upstream"), c.add(BROKER)
+def beside(c):
+    """Node 1 is the controller and the broker that is queried. It stores the flags, but does not act on them."""
+    other, ours = c.node(1), c.add(BROKER)
     c.start()
-    cli = Cli(ctx, c.bootstrap)
-    fill(c, "mixed", 2, [kafka], 10, 1)
-    cli.run("config", "set", "broker", kafka.id, f"{RATE}=77000000")
-    for leaving in (kafka, ours):
+    cli = Cli(c.ctx, c.bootstrap)
+    fill(c, "mixed", 2, [other], 10, 1)
+    cli.run("config", "set", "broker", other.id, f"{RATE}=77000000")
+    for leaving in (other, ours):
         cli.run("spread", "--without", leaving.id, "--throttle", "50MiB", limit=LIMIT)
         c.create(f"after-{leaving.id}", 2, 1)
         same(0, held(c, leaving), "replicas on a cordoned broker")
@@ -407,9 +487,45 @@ def beside_kafka(ctx):
     fill(c, "last", 1, [ours], 10, 1)
     cli.run("broker", "decommission", ours.id, limit=LIMIT)
     ours.ends("was unregistered")
+    other.stop()
+    other.start()  # with the flags in its metadata
     same((bytes(10), {("1", RATE): "77000000"}), (c.read("last", 0), throttles(c, "mixed")), "the record, and the throttles")
     c.stop()
 
 
+def beside_kafka(ctx):
+    c = Cluster(ctx, SMALL)
+    c.add(BOTH, "upstream")
+    beside(c)
+
+
+def beside_last_release(ctx):
+    c = Cluster(ctx, SMALL)
+    c.add(BOTH).binary = release.build_of(release.LAST, ctx.deps) / "sluiced"
+    beside(c)
+
+
+def static_quorum(ctx):
+    """Kafka's tool has formatted the voters. A broker can be removed, and a voter only emptied."""
+    c = Cluster(ctx, SMALL)
+    for node in [c.add(BOTH, "upstream") for _ in range(2)]:
+        node.data.mkdir(parents=True, exist_ok=True)
+        node.prepare()
+        node.kind = "sluice"
+    c.add(BROKER)
+    c.start()
+    cli = Cli(ctx, c.bootstrap)
+    fill(c, "orders", 3, 1, 10, 1)
+    for node in c.nodes[:2]:
+        check("static quorum" in cli.error("broker", "decommission", node.id, "--yes"), "a fixed voter is not refused")
+        same(1, held(c, node), "replicas after the refusal")
+    cli.run("broker", "decommission", 3)
+    c.node(3).ends("was unregistered")
+    cli.run("spread", "--without", 2)
+    same(3, held(c, c.node(1)), "replicas on the broker that is left")
+    c.stop()
+
+
 CASES = [commands, voter, few_rights]
-LONG = [killed_removals, dead_controller, progress, small_disk, beside_kafka]
+LONG = [killed_removals, dead_controller, uncommitted_removal, progress, small_disk]
+LONG += [with_zookeeper, beside_kafka, beside_last_release, static_quorum]

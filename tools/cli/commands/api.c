@@ -6,6 +6,8 @@
 
 #include "tools/cli/commands.h"
 #include "tools/cli/cli.h"
+#include "proto/gen/elect_leaders_request.h"
+#include "proto/gen/keys.h"
 #include "proto/message_json.h"
 #include "engine/base/text.h"
 
@@ -93,8 +95,16 @@ static const char *input(struct cli *c, size_t *n)
     return text;
 }
 
-// Returns the first error code at any depth of a response, or 0. An election that was not needed is no failure, as for Kafka's tool.
-static int16_t first_error(const struct kp_struct_info *info, const uint8_t *s)
+// How many levels of a response have error codes of the request. Below them, the codes describe partitions that it has not named.
+static int levels_of(int16_t api, const void *req)
+{
+    if (api == KEY_ELECT_LEADERS && ((const struct kp_elect_leaders_request *)req)->topic_partitions_n < 0)
+        return 1;
+    return api == KEY_METADATA ? 2 : INT32_MAX;
+}
+
+// Returns the first error code in these levels of a response, or 0. An election that was not needed is no failure, as for Kafka's tool.
+static int16_t first_error(const struct kp_struct_info *info, const uint8_t *s, int levels)
 {
     int16_t error = 0;
     for (const struct kp_field_info *f = info->fields; f < info->fields + info->fields_n && !error; f++) {
@@ -102,7 +112,7 @@ static int16_t first_error(const struct kp_struct_info *info, const uint8_t *s)
             memcpy(&error, s + f->offset, sizeof(error));
             if (error == KERR_ELECTION_NOT_NEEDED)
                 error = 0;
-        } else if (f->type == KP_TYPE_STRUCT) {
+        } else if (f->type == KP_TYPE_STRUCT && levels > 1) {
             const uint8_t *items = s + f->offset;
             int32_t n = 1;
             if (f->array || f->pointer)
@@ -110,7 +120,7 @@ static int16_t first_error(const struct kp_struct_info *info, const uint8_t *s)
             if (f->array)
                 memcpy(&n, s + f->offset_n, sizeof(n));
             for (int32_t i = 0; items && i < n && !error; i++)
-                error = first_error(f->sub, items + (size_t)i * f->sub->size);
+                error = first_error(f->sub, items + (size_t)i * f->sub->size, levels - 1);
         }
     }
     return error;
@@ -154,6 +164,6 @@ int api_call(struct cli *c)
     sbuf_putc(&b, '\n');
     fwrite(b.data, 1, b.len, stdout);
     sbuf_free(&b);
-    int16_t error = first_error(kp_message_reflect(r), resp);
+    int16_t error = first_error(kp_message_reflect(r), resp, levels_of(api->key, req));
     return error ? cli_refused(c, "", api->name, error, KP_STR_NULL) : CLI_OK;
 }

@@ -20,6 +20,7 @@ typedef struct kp_describe_quorum_response_replica_state voter;
 
 enum { SAFE_VOTERS = 3, UNREGISTER_TRIES = 10 };
 enum { SILENT_MS = 5000 }; // a voter that runs fetches twice a second
+#define NO_MAJORITY "the quorum would have no majority: add or start a controller"
 
 // ---- the quorum -----------------------------------------------------------------------------------------------------------
 // The result lives until the layout's next reading. NULL: reported.
@@ -63,23 +64,46 @@ static const voter *next_voter(const struct layout *l, const quorum *q)
     return next;
 }
 
-static bool check_quorum(struct layout *l, const quorum *q)
+// Counts the voters that stay, and returns whether a majority of them runs.
+static bool keeps_majority(const struct layout *l, const quorum *q, int *staying)
 {
-    const voter *leaving = next_voter(l, q), *leader = find_voter(q, q->leader_id);
-    int staying = 0, running = 0;
-    if (!leaving)
-        return true;
+    const voter *leader = find_voter(q, q->leader_id);
+    int running = 0;
+    *staying = 0;
     for (const voter *v = q->current_voters; v < q->current_voters + q->current_voters_n; v++) {
         if (id_list_has(l->named, v->replica_id))
             continue;
-        staying++;
+        ++*staying;
         running += !leader || leader->last_fetch_timestamp - v->last_fetch_timestamp < SILENT_MS;
     }
-    if (running <= staying / 2)
-        return !cli_error(l->c,
-                          "the quorum would have no majority (voters left: %d, running: %d): add or start a "
-                          "controller first",
-                          staying, running);
+    return running > *staying / 2;
+}
+
+static bool has_value(const config_list *list, const char *key)
+{
+    const config_entry *e = overrides_find(list, key);
+    return e && e->value.n > 0;
+}
+
+// With ZooKeeper, a voter leaves the quorum by stopping, and any one voter can continue alone. False: reported.
+static bool read_uses_zookeeper(struct layout *l, bool *out)
+{
+    if (l->via.route != CLIENT_NODE)
+        return true;
+    const config_list *list = overrides_read(l, RESOURCE_BROKER, overrides_broker_name(l->c, l->via.node));
+    *out = list && has_value(list, "zookeeper.connect") && !has_value(list, "controller.quorum.voters") &&
+           !has_value(list, "controller.quorum.bootstrap.servers");
+    return list != NULL;
+}
+
+static bool check_quorum(struct layout *l, const quorum *q, bool zookeeper)
+{
+    const voter *leaving = next_voter(l, q);
+    int staying = 0;
+    if (!leaving)
+        return true;
+    if (!keeps_majority(l, q, &staying))
+        return !cli_error(l->c, NO_MAJORITY " first (voters left: %d)", staying);
     if (sl_uuid_is_zero(&leaving->replica_directory_id))
         return !cli_error(
             l->c,
@@ -87,33 +111,57 @@ static bool check_quorum(struct layout *l, const quorum *q)
             "moves its replicas, but it must keep running as a controller",
             leaving->replica_id, leaving->replica_id);
     cli_note(l->c, "voters: %d -> %d", q->current_voters_n, staying);
-    if (staying >= SAFE_VOTERS)
+    if (staying >= SAFE_VOTERS || zookeeper)
         return true;
     cli_warn("with fewer than %d voters, the failure of one stops the quorum: add another controller first",
              SAFE_VOTERS);
     return cli_flag(l->c, "dry-run") || cli_sure(l->c, "The quorum will tolerate no failure.");
 }
 
-static bool remove_voters(struct layout *l)
+// False: it was refused for good, which is reported.
+static bool ask_removal(struct layout *l, const voter *v)
+{
+    const struct kp_remove_raft_voter_request req = {KP_STR_NULL, v->replica_id, v->replica_directory_id};
+    struct kp_remove_raft_voter_response resp;
+    if (!layout_ask(l, KEY_REMOVE_RAFT_VOTER, &req, &resp))
+        return false;
+    if (!resp.error_code)
+        cli_note(l->c, "node %d is no longer a voter", req.voter_id);
+    else if (resp.error_code != KERR_VOTER_NOT_FOUND && !kerr_retriable(resp.error_code))
+        return !cli_refused(l->c, "voter", overrides_broker_name(l->c, req.voter_id), resp.error_code,
+                            resp.error_message);
+    return true;
+}
+
+// The moves may have taken hours, so the majority is checked again. DescribeQuorum shows a change that is not committed yet, and that
+// the next leader may undo, so the high watermark must reach the log end at which the voters were first seen to be gone.
+static bool remove_voters(struct layout *l, bool zookeeper)
 {
     uint64_t deadline = client_deadline(l->c->client);
+    int32_t epoch = -1;
+    int64_t end = 0;
     for (uint32_t tries = 0;; tries++) {
         const quorum *q = read_quorum(l);
-        const voter *v = q ? next_voter(l, q) : NULL;
-        if (!v)
-            return q != NULL;
-        const struct kp_remove_raft_voter_request req = {KP_STR_NULL, v->replica_id, v->replica_directory_id};
-        struct kp_remove_raft_voter_response resp;
-        if (!layout_ask(l, KEY_REMOVE_RAFT_VOTER, &req, &resp))
+        if (!q)
             return false;
-        if (!resp.error_code)
-            cli_note(l->c, "node %d is no longer a voter", req.voter_id);
-        bool passing =
-            !resp.error_code || resp.error_code == KERR_VOTER_NOT_FOUND || kerr_retriable(resp.error_code);
-        if (!passing || !client_pause(l->c->client, tries, deadline))
-            return !cli_refused(l->c, "voter", overrides_broker_name(l->c, req.voter_id),
-                                (int16_t)(resp.error_code ? resp.error_code : KERR_REQUEST_TIMED_OUT),
-                                resp.error_message);
+        const voter *v = next_voter(l, q), *leader = find_voter(q, q->leader_id);
+        const char *obstacle =
+            "the quorum has not committed the change of its voters: check `sluice cluster`";
+        int staying = 0;
+        if (!v && leader) {
+            end = epoch == q->leader_epoch ? end : leader->log_end_offset;
+            epoch = q->leader_epoch;
+            if (q->high_watermark >= end)
+                return true;
+        } else if (v && zookeeper) {
+            obstacle = "with ZooKeeper a node is a voter while it runs: stop the nodes that leave";
+        } else if (v && !keeps_majority(l, q, &staying)) {
+            obstacle = NO_MAJORITY;
+        } else if (v && !ask_removal(l, v)) {
+            return false;
+        }
+        if (!client_pause(l->c->client, tries, deadline))
+            return !cli_error(l->c, "%s, and run this command again", obstacle);
     }
 }
 
@@ -179,15 +227,18 @@ static void decommission(struct rebalance *r)
     if (!layout_read(l) || !layout_require_all_topics(l) || !check_nodes(l) || !rebalance_plan(r))
         return;
     const quorum *q = read_quorum(l);
-    if (!q || !check_quorum(l, q))
+    bool zookeeper = false;
+    if (!q || !read_uses_zookeeper(l, &zookeeper) || !check_quorum(l, q, zookeeper))
         return;
     if (cli_flag(l->c, "dry-run")) {
         rebalance_print(r);
         return;
     }
     if (!rebalance_cordon(r) || !rebalance_run(r) || !rebalance_finish(r) ||
-        !overrides_put_flag(l, NODE_FLAG_REMOVED, true) || !overrides_put_flag(l, NODE_FLAG_DEMOTED, false) ||
-        !remove_voters(l) || !unregister(r))
+        !overrides_put_flag(l, NODE_FLAG_REMOVED, true) || !overrides_put_flag(l, NODE_FLAG_DEMOTED, false))
+        return;
+    // The unregistration stops a broker. A KRaft voter must have left the quorum by then.
+    if (zookeeper ? !unregister(r) || !remove_voters(l, true) : !remove_voters(l, false) || !unregister(r))
         return;
     for (int32_t i = 0; i < l->named.n; i++)
         cli_done(l->c, "node", overrides_broker_name(l->c, l->named.v[i]), "decommissioned");

@@ -5,6 +5,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/client/activity.h"
 #include "proto/checkup.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
@@ -15,6 +16,7 @@
 #include "proto/gen/metadata_request.h"
 
 typedef struct kp_describe_log_dirs_response_describe_log_dirs_topic dir_topic;
+typedef struct kp_describe_log_dirs_response_describe_log_dirs_result log_dir;
 
 enum { SIZES_TIMEOUT_MS = 10000, LIST_TIMEOUT_MS = 60000, RESERVE_PERCENT = 5 };
 #define RESERVE_MAX   (INT64_C(1) << 30)
@@ -254,21 +256,45 @@ static void add_sizes(struct layout *l, int32_t broker, const dir_topic *t, bool
     }
 }
 
+// -1: unknown.
+static int64_t device_of(const struct kp_describe_activity_response *devices, const log_dir *dir)
+{
+    for (int32_t i = 0; i < devices->log_dirs_n; i++)
+        if (kp_str_eq(devices->log_dirs[i].path, dir->log_dir))
+            return devices->log_dirs[i].device;
+    return -1;
+}
+
+// Whether an earlier directory that takes partitions is on the same file system. Equal sizes do not show that: new disks have them too.
+static bool is_space_counted(const struct kp_describe_activity_response *devices, const log_dir *first,
+                             const log_dir *dir)
+{
+    int64_t device = device_of(devices, dir);
+    for (const log_dir *d = first; d < dir && device != -1; d++)
+        if (!d->error_code && !d->is_cordoned && device_of(devices, d) == device)
+            return true;
+    return false;
+}
+
 static void read_sizes(struct layout *l, struct layout_broker *b, bool filtered)
 {
     const struct client_to to = {.route = CLIENT_NODE, .node = b->id, .no_retry = true};
     const struct kp_describe_log_dirs_request req = {.topics_n = -1};
     struct kp_describe_log_dirs_response resp;
+    const struct kp_describe_activity_request of_dirs = {.traffic_by = TRAFFIC_NONE, .log_dirs = true};
+    struct broker_activity devices = {.id = b->id};
     uint32_t timeout = client_swap_timeout(l->c->client, SIZES_TIMEOUT_MS);
     b->up = !client_ask(l->c->client, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp, &l->arena) && !resp.error_code;
+    if (b->up && resp.results_n > 1)
+        activity_of_broker(l->c->client, &of_dirs, &l->arena, &devices);
     client_set_timeout(l->c->client, timeout);
     b->cordoned = b->up;
     for (int32_t i = 0; b->up && i < resp.results_n; i++) {
-        const struct kp_describe_log_dirs_response_describe_log_dirs_result *dir = &resp.results[i];
+        const log_dir *dir = &resp.results[i];
         int64_t reserve = SL_MIN(dir->total_bytes / 100 * RESERVE_PERCENT, RESERVE_MAX);
         for (int32_t t = 0; t < dir->topics_n; t++)
             add_sizes(l, b->id, &dir->topics[t], filtered);
-        if (dir->error_code || dir->is_cordoned)
+        if (dir->error_code || dir->is_cordoned || is_space_counted(&devices.response, resp.results, dir))
             continue;
         int64_t space =
             dir->total_bytes > 0 ? SL_MIN(dir->usable_bytes - reserve, UNKNOWN_SPACE) : UNKNOWN_SPACE;

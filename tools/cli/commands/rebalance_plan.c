@@ -263,7 +263,7 @@ static void print_summary(struct rebalance *r)
         const struct layout_broker *b = &l->brokers[i];
         const char *remark = id_list_has(l->named, b->id) ? " (leaving)"
                              : !b->up                     ? " (down)"
-                             : b->cordoned                ? " (cordoned; see `sluice broker recommission`)"
+                             : b->cordoned                ? " (cordoned)"
                                                           : "";
         cli_note(l->c, "broker %d: replicas %u -> %u, %s -> %s%s", b->id, before[i].replicas,
                  after[i].replicas, out_size_text(before[i].bytes, size),

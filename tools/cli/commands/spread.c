@@ -81,6 +81,15 @@ static bool cordon(struct rebalance *r)
     return true;
 }
 
+// Up to 0.2.0, a later `spread` refilled the broker of --without.
+static void warn_of_cordons(const struct layout *l)
+{
+    for (const struct layout_broker *b = l->brokers; b < l->brokers + l->brokers_n; b++)
+        if (b->up && b->cordoned && !id_list_has(l->named, b->id))
+            cli_warn("broker %d is cordoned, and gets no replicas until `sluice broker recommission %d`",
+                     b->id, b->id);
+}
+
 static void spread(struct rebalance *r)
 {
     struct layout *l = &r->layout;
@@ -89,7 +98,9 @@ static void spread(struct rebalance *r)
             return;
     if (l->hidden && !r->topics_n)
         cli_warn("topics that ACLs hide from this user are left out");
-    if (!rebalance_plan(r))
+    bool planned = rebalance_plan(r);
+    warn_of_cordons(l);
+    if (!planned)
         return;
     if (cli_flag(l->c, "dry-run")) {
         rebalance_print(r);
