@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+// scrub_position.index_damaged has a bit for each damaged file, and this one for a rebuild that is no finding.
+enum { INEXACT = 1 << INDEX_KINDS };
+
 static const uint32_t ENTRY_BYTES[INDEX_KINDS] = {OFFSET_INDEX_ENTRY_SIZE, TIME_INDEX_ENTRY_SIZE};
 
 static void path_of(const struct segment *s, enum index_kind kind, char path[SCRUB_PATH])
@@ -82,6 +85,12 @@ static int match_entry(struct log_scrub *x, struct segment *s, enum index_kind k
     int64_t value = kind == INDEX_OF_TIMES ? x->at.newest_ms : x->at.pos;
     if (e.offset > last && e.value > value) // of a later batch
         return 0;
+    // Kafka may write one entry for several batches that it appends together. Readers here would have to rebuild such an index.
+    if (kind == INDEX_OF_OFFSETS && e.value == value && e.offset > last &&
+        e.offset < segment_end_offset(s) - s->base_offset) {
+        x->at.index_damaged |= INEXACT;
+        e.offset = last;
+    }
     // Some releases of Kafka name the newest record in a time entry, not its batch's last one.
     bool names_batch = kind == INDEX_OF_TIMES ? e.offset <= last : e.offset == last;
     if (!names_batch || e.value != value || value <= x->at.index[kind].value)

@@ -2,6 +2,7 @@
 
 from cases.cli import Cli
 from lib import batch, wire
+from lib.broker import LONG_SESSION, Upstream
 from lib.results import check, same
 from lib.tiering import metric
 from lib.wait import free_port, wait_until
@@ -29,6 +30,13 @@ def findings(ctx):
     check("its pass is at" in text and "auxiliary files" in text, f"doctor says: {text}")
     wait_until((broker.data / "sluice.scrub").exists, 60, "the position to be stored")
     broker.stop()
+    if ctx.long:
+        kafka = Upstream(ctx.build, ctx.deps, broker.dir, LONG_SESSION)
+        ctx.brokers.append(kafka)
+        kafka.start()
+        with wire.Connection(kafka.host, kafka.port) as c:
+            c.wait_for_leaders("t", 1)
+            same(20, c.fetch("t", 0, int(second.stem)).high_watermark, "the end offset under Kafka")
 
 
 def run(ctx):

@@ -149,6 +149,25 @@ static void restores_auxiliary_files(void **state)
     each_harm("partition.metadata", false, expect_file_restored);
 }
 
+// The first entry gets the last offset of the next batch, as if both had come in one append.
+static void expect_quiet_rebuild(struct broker *b)
+{
+    (void)snprintf(path, sizeof(path), "%s/t-0/00000000000000000024.index", b->dir);
+    int64_t size = sim_disk_read(b->host, path, 0, before, sizeof(before));
+    assert_int_equal(sim_disk_poke(b->host, path, 3, &(uint8_t){before[3] + 1}, 1), 0);
+    await_pass(b);
+    assert_int_equal(sim_disk_read(b->host, path, 0, after, sizeof(after)), size);
+    assert_memory_equal(before, after, (size_t)size);
+    assert_int_equal(metric(b, METRIC_SCRUB_FOUND_AUXILIARY), 0);
+}
+
+static void an_entry_for_several_batches_is_no_finding(void **state)
+{
+    struct broker *b = begin(1, 500);
+    t_run(b, expect_quiet_rebuild);
+    end(b);
+}
+
 // ---- pace ---------------------------------------------------------------------------------------------------------------------
 static void expect_read_once(struct broker *b)
 {
@@ -278,6 +297,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(finds_damaged_segments),
         cmocka_unit_test(restores_auxiliary_files),
+        cmocka_unit_test(an_entry_for_several_batches_is_no_finding),
         cmocka_unit_test(prefers_idle_time_and_keeps_its_deadline),
         cmocka_unit_test(goes_on_after_a_restart),
         cmocka_unit_test(deletion_waits_for_one_read),
