@@ -166,6 +166,8 @@ static int16_t part_check(const struct fetch_run *run, const struct part *p,
     if (p && shard_failure(p->s))
         return KERR_KAFKA_STORAGE_ERROR;
     int16_t error = shard_check_serves(run->s, p, fp->current_leader_epoch, who->any_replica);
+    if (!error && p && p->damage && run->f->read_committed && !who->follower && log_lacks_aborts(p->log))
+        return KERR_KAFKA_STORAGE_ERROR;
     return error || !who->follower ? error : leader_check_follower(p, who, fp->current_leader_epoch);
 }
 
@@ -320,6 +322,9 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
         part_on_disk(run, fp);
     else if (rd->err == -E2BIG)
         part_too_large(run->part, fp);
+    else if (rd->err == -EBADMSG &&
+             damage_is_final(run->part, rd->offset)) // clients would retry a storage error in silence
+        fp->error = KERR_CORRUPT_MESSAGE;
     else if (rd->err || shard_failure(run->part->s))
         fp->error = KERR_KAFKA_STORAGE_ERROR;
     else if (!rd->bytes && !rd->min_one)

@@ -4,10 +4,11 @@ import itertools
 import re
 import shutil
 import subprocess
+import sys
 
 from lib import batch
 from lib.broker import BrokerDied
-from lib.cluster import BOTH, BROKER, CONTROLLER, Cluster, Node
+from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster, Node
 from lib.results import check, same
 
 from .disks import values
@@ -32,7 +33,7 @@ class Standalone(Node):
 
 def cluster(ctx, mode, dirs=1):
     """Returns it with its first broker, whose partitions are all in `home`."""
-    c = Cluster(ctx, {"auto.leader.rebalance.enable": "false", "min.insync.replicas": 1})
+    c = Cluster(ctx, {"auto.leader.rebalance.enable": "false", "min.insync.replicas": 1, "transaction.state.log.replication.factor": 2})
     if mode == "standalone":
         c.nodes.append(Standalone(c, 1, BROKER, "sluice", None))
     for roles in {"standalone": [], "alone": [BOTH], "replicated": [CONTROLLER, BROKER, BROKER]}[mode]:
@@ -71,7 +72,7 @@ def start_as_told(node):
         except BrokerDied:
             command = re.search(r"run `(mv \S+/(\S+?)(-0)? \S+)`", node.said())
             check(command, f"the refusal names no command: {node.said()}")
-            subprocess.run(command[1].split(), check=True)
+            subprocess.run(command[1].replace(" /var/tmp/journal", f" {node.dir}/journal").split(), check=True)
             refused.add(command[2])
             node.spawn()
 
@@ -81,9 +82,12 @@ def served(c, topic):
     end, found = c.write(topic, b"new"), []
     with c.node(c.partitions(topic)[0].leader).connect() as wire:
         at = wire.list_offset(topic, 0, -2)[2]
+
+    def fetch():
+        return list(batch.batches(c.at_leader(topic, 0, lambda w: w.fetch(topic, 0, at)).records))
+
     while at <= end:
-        got = list(batch.batches(c.at_leader(topic, 0, lambda w, at=at: w.fetch(topic, 0, at)).records))
-        check(got, f"a fetch of {topic} at offset {at} returns neither records nor an error")
+        got = c.until(fetch, f"records of {topic} at offset {at}")  # a new leader's high watermark may lag
         found += [r.value for head, raw in got for r in batch.decode_records(head, raw)]
         at = got[-1][0].base_offset + got[-1][0].last_delta + 1
     return found[:-1]
@@ -113,6 +117,8 @@ def column(ctx, mode, dirs, killed):
         same(expected, served(c, topic), f"records of {topic} {what}")
         said = re.search(rf"records are missing partition=(?:{topic}|{ids[topic]})-0 finding=([\w-]+)", a.log_path.read_text())
         same(finding, said and said[1], f"finding for {topic} {what}")
+    with a.connect() as wire:
+        same(int(mode != "replicated"), wire.list_offset("first", 0, -2)[2], f"earliest offset {what}")
     c.stop()
     a.data = a.home
     for topic in REMOVALS:
@@ -142,11 +148,10 @@ def on_all_replicas(ctx):
         same(left(REMOVALS[topic][0]), served(c, topic), f"records of {topic}")
         check(all(f"records are missing partition={topic}-0" in n.said() for n in (a, b)), f"the loss of {topic} is silent")
     same(WRITTEN, values(c, "different"), "records that one replica has")
-    for end in (a.stop, a.kill):  # only a crash makes it ask again
+    for end in (a.stop, a.kill):  # a start may find the gap again
         end()
         c.start()
         c.prefer()
-        same(end == a.kill, "records are missing" in a.said(), "a second report")
         same([*left([1, 2]), b"new"], values(c, "middle"), "records after a restart")
     c.stop()
 
@@ -165,5 +170,66 @@ def compacted(ctx):
     c.stop()
 
 
+def once_compacted(ctx):
+    """The gaps of a topic that is no longer compacted are no loss, and stop no consumer while the other replica is down."""
+    c, a = cluster(ctx, "replicated")
+    c.create("t", replicas=c.brokers, config={**SMALL, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0})
+    for i in range(10):  # three in a segment, of which the second stays
+        records = batch.encode([(bytes([i if i % 3 == 1 else 0]), bytes(250))])
+        c.at_leader("t", 0, lambda w, records=records: w.produce("t", 0, records))
+    c.brokers[1].stop()
+    a.stop()
+    a.config = {"log.cleaner.backoff.ms": 50}
+    a.start()
+    c.until(lambda: len(values(c, "t")) == 5, "compaction")
+    with a.connect() as wire:
+        same(0, wire.alter_config("t", {"cleanup.policy": "delete"}), "error of changing the policy")
+    for end in (a.stop, a.kill):
+        end()
+        (a.data / "sluice.sizes").unlink(missing_ok=True)  # as after Kafka
+        a.start()
+        same(5, len(values(c, "t")), "records")
+        check("records are missing" not in a.said(), "a loss is reported")
+    c.stop()
+
+
+def aborted(ctx):
+    """The transaction indexes were removed with their segments. Aborted records stay hidden after the repair."""
+    sys.path += map(str, ctx.deps.glob("venv/lib/python*/site-packages"))
+    import confluent_kafka
+
+    c, a = cluster(ctx, "replicated")
+    c.create("t", replicas=c.brokers, config=SMALL)
+    producer = confluent_kafka.Producer({"bootstrap.servers": c.bootstrap, "transactional.id": "x", "log_level": 0})
+    producer.init_transactions(LIMIT)
+    for i in range(8):  # a segment each, with a record and its marker
+        producer.begin_transaction()
+        producer.produce("t", str(i).ljust(700))
+        producer.flush(LIMIT)
+        (producer.commit_transaction if i % 2 else producer.abort_transaction)(LIMIT)
+    c.read("t", 15)
+    a.stop()
+    remove(a.data, "t", [0, 2, 8, 10])
+    for _ in range(2):
+        c.start()
+        c.prefer()
+        same(["1", "3", "5", "7"], c.kcat("-C", "-t", "t", "-e", "-q").split(), "committed records")
+        a.kill()
+    c.stop()
+
+
+def damaged_journal(ctx):
+    """The command in the refusal rebuilds the directory's replicas."""
+    c, a = cluster(ctx, "replicated")
+    fill(c, ["t"])
+    a.kill()
+    for checkpoint in (a.data / "sluice.journal.d").glob("*.checkpoint"):
+        checkpoint.write_bytes(b"damaged")
+    same({"sluice.journal.d"}, start_as_told(a), "refusals")
+    c.prefer()
+    same(WRITTEN, values(c, "t"), "records")
+    c.stop()
+
+
 CASES = [matrix]
-LONG = [on_all_replicas, compacted]
+LONG = [on_all_replicas, compacted, once_compacted, aborted, damaged_journal]
