@@ -1,53 +1,53 @@
-// A promotion and a group's move share this context. Each repeats an attempt, which reads everything afresh, until it succeeds.
+// A promotion and a group's move share this context. Each repeats an attempt, which compares the clusters afresh, until it succeeds.
+//
+// Functions that return an int suspend, and return as in session_private.h. -EBUSY: a condition does not hold yet.
 #ifndef SLUICE_ENGINE_MIRROR_CUTOVER_PRIVATE_H
 #define SLUICE_ENGINE_MIRROR_CUTOVER_PRIVATE_H
 
-#include "engine/client/parts.h"
-#include "engine/mirror/session_private.h"
-
-// A mirror topic that is not promoted yet.
-struct chosen {
-    const struct catalog_topic *topic;
-    const struct sl_uuid *id; // on the target
-    struct client_part *ends; // where the copy ends; within the cutover's
-    int64_t *log_ends;        // with `force`: the high watermarks, which include an earlier attempt's gap
-    uint32_t ends_n;
-    int64_t *source_ends; // of a forced promotion: as the copier last reported them; -1: not known
-};
+#include "engine/mirror/compare_private.h"
 
 struct cutover {
     struct session s;
     const struct mirror_cutover *how;
-    const char *group;
+    const char *group;     // that moves; NULL in a promotion
     int64_t began_at;      // the state topic's end before the first attempt
-    uint64_t source_ends;  // their hash
-    uint64_t unchanged_ns; // since when that is so; 0: they were not read yet
+    struct said *said;     // what was printed, so that another attempt does not repeat it
+    struct arena lasting;  // has those, and the next
+    uint64_t *source_ends; // a hash for each partition, from the last comparison
+    uint32_t source_ends_n;
+    uint64_t unchanged_ns; // since when they are so; 0: they were not read yet
+    bool changed;          // this command has promoted a topic, or moved its group
+    const char *written;   // a topic that the source gained records in meanwhile; NULL: none
     // Of one attempt.
     struct arena arena;
-    struct catalog all;
-    struct chosen *chosen; // by name
-    uint32_t chosen_n, promoted_n;
-    struct mirror_saving saving; // the same topics
-    struct client_part *ends;
-    uint32_t ends_n;
+    struct comparison now;
+    uint64_t compared_ns; // when that began
+    bool overdue;         // it began after the time to wait was over
+    bool unconfirmed;     // the copier has not reported a topic since the command began
 };
 
-// These suspend, and return as in session_private.h. -EBUSY: a condition does not hold yet.
-// Repeats `attempt`, after the topics were chosen and their ends read, for `ms`.
+// ---- cutover.c -------------------------------------------------------------------------------------------------------
+// Repeats mirror_cutover_compare and `attempt` for `ms`.
 int mirror_cutover_run(struct cutover *c, struct reactor *r, const struct mirror_config *cfg,
                        int (*attempt)(struct cutover *c), uint64_t ms, char *err, size_t cap);
-// Looks up CLIENT_EARLIEST or CLIENT_LATEST for the partitions of `ends`, in either cluster.
-int mirror_cutover_offsets(struct cutover *c, struct client *cluster, int64_t time, bool committed,
-                           struct client_part **out);
-// Raises the end of a partition's copy to behind its last record below `log_end`, which is committed.
-int mirror_cutover_advance(struct cutover *c, const struct chosen *t, struct client_part *end,
-                           int64_t log_end);
-// Checks that the topic is still the source's, and that the copier has compared it since the command began.
-int mirror_cutover_check(struct cutover *c, const struct chosen *t);
-// Commits the group's saved offsets, but in topics where it has moved. *committed: there were some. -EEXIST: it has members.
-int mirror_cutover_commit(struct cutover *c, const char *group, bool *committed);
+// Replaces `now`, without groups.
+int mirror_cutover_compare(struct cutover *c);
+// Fails with the most severe finding, if that is at least of this kind. A move regards only its group's topics. With `force` it is 0.
+int mirror_cutover_require(struct cutover *c, enum mirror_finding_kind kind);
+// Fails unless the copier has checked those topics since the command began.
+int mirror_cutover_confirmed(struct cutover *c);
+// Prints the findings that the command goes on with, and with `force` how old its knowledge is.
+void mirror_cutover_tell(struct cutover *c);
+void mirror_cutover_done(struct cutover *c, const char *kind, const char *name, const char *what);
+#define MIRROR_WARN(c, ...) mirror_cutover_warn(c, mirror_text(&(c)->arena, __VA_ARGS__))
+void mirror_cutover_warn(struct cutover *c, const char *text);
 
-void mirror_cutover_done(const struct cutover *c, const char *kind, const char *name, const char *what);
-void mirror_cutover_warn(const struct cutover *c, const char *text);
+// ---- move.c ----------------------------------------------------------------------------------------------------------
+// Commits the compared offsets that the target lacks, and records that.
+int mirror_cutover_commit(struct cutover *c);
+
+// ---- cut.c -----------------------------------------------------------------------------------------------------------
+// Raises `copied_end` over what a copier has appended while the topic was promoted. `source_stable` and `log_end` are from after that.
+int mirror_cut_settle(struct session *s, struct compared_part *p);
 
 #endif

@@ -74,12 +74,13 @@ struct mirror_cutover {
 
 // Fiber. Commits the groups' offsets on the target, and makes the mirror's topics ordinary ones. Without `force` that needs a running
 // copier to have caught up with a source that is no longer written to. 0, also if all are promoted already; or -errno with `err`.
-// -EBUSY: a condition did not hold in time, and no topic was promoted.
+// -EBUSY: a condition did not hold in time. -ESTALE: all are promoted, but the source has been written to since.
 int mirror_promote(struct reactor *r, const struct mirror_config *cfg, const struct mirror_cutover *how,
                    char *err, size_t cap);
 
-// Fiber. Commits one group's offsets on the target, once: neither a second call nor a promotion changes them again. Without `force`
-// the group must have no members at the source, and the mirror must have reached its offsets. As above.
+// Fiber. Commits one group's offsets on the target, also in promoted topics. A promotion does not change them again, and a second call
+// only while the group has not committed there. Without `force` the group must have no members at the source, and the mirror must
+// have reached its offsets. As above.
 int mirror_move_group(struct reactor *r, const struct mirror_config *cfg, const struct mirror_cutover *how,
                       const char *group, char *err, size_t cap);
 

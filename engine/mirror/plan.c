@@ -1,13 +1,11 @@
-// This file makes a plan from both clusters' topics, rights and disks. See plan.h.
+// This file makes a plan from the comparison of the clusters, and from their rights and disks. See plan.h.
 #include "engine/mirror/plan.h"
 
 #include "engine/auth/acl.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/client/parts.h"
-#include "engine/mirror/session_private.h"
-#include "proto/gen/describe_groups_request.h"
-#include "proto/gen/describe_groups_response.h"
+#include "engine/mirror/compare_private.h"
+#include "engine/mirror/offsets.h"
 #include "proto/gen/describe_log_dirs_request.h"
 #include "proto/gen/describe_log_dirs_response.h"
 #include "proto/gen/keys.h"
@@ -20,7 +18,7 @@
 struct planning {
     struct session s;
     struct arena *a;
-    struct catalog all;
+    struct comparison now;
     struct mirror_plan *plan;
     struct mirror_plan_note **last;
     int16_t *replicas; // on the target, by topic
@@ -67,7 +65,7 @@ static int check_topic_rights(struct planning *p)
     for (int32_t i = 0; !rc && i < m.topics_n; i++) {
         const mirror_topic_metadata *t = &m.topics[i];
         const char *name = mirror_text(p->a, "%.*s", t->name.n, t->name.p);
-        bool missing = !mirror_find_topic(&p->all.target, name);
+        bool missing = !mirror_find_topic(&p->now.all.target, name);
         uint32_t needs = strcmp(name, MIRROR_STATE_TOPIC) == 0 ? STATE_RIGHTS : TARGET_RIGHTS;
         // A client that may not describe a topic has none of these rights.
         bool denied =
@@ -81,52 +79,60 @@ static int check_topic_rights(struct planning *p)
     return rc;
 }
 
-static int plan_groups(struct planning *p)
+static void plan_groups(struct planning *p)
 {
-    struct mirror_groups groups = {0};
-    int rc = mirror_groups_list(&p->s, &groups, p->a);
-    p->plan->groups = must_array(p->a, groups.n, sizeof(*p->plan->groups));
-    for (uint32_t i = 0; i < groups.n && !rc; i++) {
-        const char *name = p->plan->groups[p->plan->groups_n++] = groups.v[i].name;
-        struct kp_str id = kp_str_of(name);
-        struct kp_describe_groups_request req = {
-            .groups = &id, .groups_n = 1, .include_authorized_operations = true};
-        struct kp_describe_groups_response resp;
-        // From version 6 on, an unknown group is an error, and has no operations.
-        struct client_to to = {.route = CLIENT_GROUP, .key = name, .below = 6};
-        if (mirror_of_target(&p->s, client_ask(p->s.target, to, KEY_DESCRIBE_GROUPS, &req, &resp, p->a)))
-            note(p, true, p->s.error);
-        else if (resp.groups_n == 1)
-            check_rights(p, "target", "group", name, resp.groups->authorized_operations, 1u << ACL_READ);
+    uint32_t n = 0;
+    struct mirror_group_offsets *v = must_array(p->a, p->now.groups_n, sizeof(*v));
+    p->plan->groups = must_array(p->a, p->now.groups_n, sizeof(*p->plan->groups));
+    for (const struct compared_group *g = p->now.groups; g < p->now.groups + p->now.groups_n; g++) {
+        if (!mirror_selects_group(&p->s.cfg, g->name))
+            continue;
+        p->plan->groups[n] = g->name;
+        v[n++] = (struct mirror_group_offsets){.name = g->name, .coordinator = g->coordinator};
     }
-    return rc;
+    p->plan->groups_n = n;
+    (void)mirror_groups_describe(p->s.target, v, n, p->a); // each has its own result
+    for (uint32_t i = 0; i < n; i++) {
+        if (v[i].rc)
+            note(p, true, mirror_text(p->a, "target: %s", v[i].message));
+        else
+            check_rights(p, "target", "group", v[i].name, v[i].rights, 1u << ACL_READ);
+    }
 }
 
 // ---- topics ----------------------------------------------------------------------------------------------------------
-static const char *plan_action(struct planning *p, const struct catalog_topic *c, struct mirror_new_topic *t)
+static const char *plan_action(struct planning *p, const struct compared_topic *c, struct mirror_new_topic *t)
 {
-    if (!c->target) {
-        if (!mirror_of_target(&p->s, mirror_create_topic(p->s.target, t, true)))
+    if (c->state == TOPIC_ABSENT) {
+        if (!mirror_of_target(&p->s, mirror_create_topic(p->s.target, t, true))) {
+            mirror_judge_replicas(&p->now, c, t->replicas);
             return "create";
+        }
         note(p, true, p->s.error);
-        return "none";
     }
-    t->replicas = (int16_t)(c->target->partitions_n > 0 ? c->target->partitions->replica_nodes_n : 0);
-    if (c->mirrored)
+    t->replicas = mirror_replicas_of(c->both->target);
+    if (c->state == TOPIC_COPYING)
         return "continue";
-    if (mirror_state_get(&p->s.state, mirror_key(p->a, "cut", &c->target->topic_id, NULL)))
-        return "promoted";
-    if (!c->target_settings.error_code)
-        note(p, true,
-             mirror_text(
-                 p->a,
-                 "target: topic %s exists, and is not of mirror %s: delete it, or add it to topics.exclude",
-                 c->name, p->s.cfg.name));
-    return "none";
+    return c->state == TOPIC_PROMOTED || c->state == TOPIC_DELETED ? "promoted" : "none";
 }
 
-static void plan_topic(struct planning *p, const struct catalog_topic *c)
+static void count_offsets(const struct compared_topic *t, struct mirror_plan_topic *out)
 {
+    for (const struct compared_part *p = t->parts; p < t->parts + out->partitions; p++) {
+        if (p->source_start < 0 || p->source_end < 0) {
+            out->offsets = out->missing = -1;
+            return;
+        }
+        out->offsets += SL_MAX(p->source_end - p->source_start, INT64_C(0));
+        out->missing += SL_MAX(p->source_end - SL_MAX(p->source_start, p->copied_end), INT64_C(0));
+    }
+    if (t->state == TOPIC_PROMOTED || t->state == TOPIC_DELETED || t->replaced)
+        out->missing = -1;
+}
+
+static void plan_topic(struct planning *p, const struct compared_topic *compared)
+{
+    const struct catalog_topic *c = compared->both;
     uint32_t at = p->plan->topics_n++;
     struct mirror_plan_topic *out = &p->plan->topics[at];
     struct mirror_setting *settings;
@@ -135,10 +141,13 @@ static void plan_topic(struct planning *p, const struct catalog_topic *c)
     t.settings_n = mirror_settings_wanted(&p->s.cfg, c, p->a, &settings);
     t.settings = settings;
     *out = (struct mirror_plan_topic){.name = c->name,
-                                      .action = plan_action(p, c, &t),
+                                      .action = plan_action(p, compared, &t),
                                       .partitions = t.partitions,
                                       .bytes = -1,
                                       .settings = ""};
+    out->source_replicas = mirror_replicas_of(c->source);
+    out->target_replicas = t.replicas;
+    count_offsets(compared, out);
     p->sizes[at] = must_array(p->a, (size_t)t.partitions, sizeof(int64_t));
     if (strcmp(out->action, "create") != 0 && strcmp(out->action, "continue") != 0)
         return;
@@ -151,45 +160,6 @@ static void plan_topic(struct planning *p, const struct catalog_topic *c)
              mirror_text(
                  p->a, "source: without DESCRIBE_CONFIGS on topic %s, its copy deletes and compacts nothing",
                  c->name));
-}
-
-static int count_offsets(struct planning *p)
-{
-    uint32_t n = 0, at = 0;
-    for (uint32_t i = 0; i < p->plan->topics_n; i++)
-        n += (uint32_t)p->plan->topics[i].partitions;
-    struct client_part *starts = must_array(p->a, n, sizeof(*starts)),
-                       *ends = must_array(p->a, n, sizeof(*ends));
-    for (const struct mirror_plan_topic *t = p->plan->topics; at < n; t++) {
-        for (int32_t k = 0; k < t->partitions; k++, at++) {
-            starts[at] = (struct client_part){.topic = t->name, .partition = k, .time = CLIENT_EARLIEST};
-            ends[at] = (struct client_part){.topic = t->name, .partition = k, .time = CLIENT_LATEST};
-        }
-    }
-    int rc = client_list_offsets(p->s.source, starts, n, false);
-    if (!rc)
-        rc = client_list_offsets(p->s.source, ends, n, false);
-    at = 0;
-    for (struct mirror_plan_topic *t = p->plan->topics; at < n && !rc; t++)
-        for (int32_t k = 0; k < t->partitions; k++, at++)
-            t->offsets = t->offsets < 0 || starts[at].error || ends[at].error
-                             ? -1
-                             : t->offsets + ends[at].offset - starts[at].offset;
-    return mirror_of_source(&p->s, rc);
-}
-
-static void check_patterns(struct planning *p)
-{
-    const char *list = p->s.cfg.topics, *begin, *end;
-    while (mirror_list_next(&list, &begin, &end)) {
-        const char *pattern = mirror_text(p->a, "%.*s", (int)(end - begin), begin);
-        bool any = false;
-        for (uint32_t i = 0; i < p->plan->topics_n && !any; i++)
-            any = mirror_list_has(pattern, p->plan->topics[i].name);
-        if (!any)
-            note(p, !strchr(pattern, '*') || !p->plan->topics_n,
-                 mirror_text(p->a, "source: %s selects no topic that this client may describe", pattern));
-    }
 }
 
 // ---- disks -----------------------------------------------------------------------------------------------------------
@@ -214,7 +184,7 @@ static void take_dir(struct planning *p, bool source,
 // The usable bytes of a cluster's brokers, or -1. Directories of one broker that report the same size are taken for one file system.
 static int64_t read_dirs(struct planning *p, bool source)
 {
-    const struct kp_metadata_response *m = source ? &p->all.source : &p->all.target;
+    const struct kp_metadata_response *m = source ? &p->now.all.source : &p->now.all.target;
     int64_t usable = 0;
     for (int32_t i = 0; i < m->brokers_n; i++) {
         struct kp_describe_log_dirs_request req = {.topics_n = -1};
@@ -262,23 +232,40 @@ static void plan_disks(struct planning *p)
 }
 
 // ---- all of it -------------------------------------------------------------------------------------------------------
+// A copy that has not begun, or is behind, is what a plan expects.
+static void take_findings(struct planning *p)
+{
+    int64_t bytes = 0;
+    for (uint32_t i = 0; i < p->plan->topics_n; i++)
+        bytes = p->plan->topics[i].bytes < 0 ? -1 : bytes + p->plan->topics[i].bytes;
+    for (const struct compared_topic *t = p->now.topics; t < p->now.topics + p->now.topics_n; t++) {
+        bool copied = t->both->source && (t->state == TOPIC_ABSENT || t->state == TOPIC_COPYING);
+        const char *advice = copied ? mirror_topic_advice(&p->s.cfg, t->both, bytes, p->a) : NULL;
+        if (advice)
+            note(p, false, advice);
+    }
+    for (const struct mirror_finding *f = p->now.findings; f; f = f->next)
+        if (f->kind != MIRROR_FOUND_BEHIND && f->kind != MIRROR_FOUND_PENDING)
+            note(p, f->kind >= MIRROR_FOUND_UNSEEN, f->text);
+}
+
 static int make(struct planning *p)
 {
-    int rc = mirror_catalog_read(&p->s, true, p->a, &p->all);
+    p->now = (struct comparison){.s = &p->s, .a = p->a, .live = true};
+    int rc = mirror_compare(&p->now, false);
+    if (!rc)
+        rc = mirror_compare_offsets(&p->now, SOURCE_START);
+    if (!rc)
+        rc = mirror_compare_groups(&p->now, true);
     if (rc)
         return rc;
-    if (client_version(p->s.target, (struct client_to){0}, KEY_APPEND_AT) < 0)
-        return MIRROR_FAIL(&p->s, -EPROTONOSUPPORT,
-                           "target: %s: the target must be a Sluice that is newer than 0.2.0",
-                           client_error(p->s.target));
-    (void)mirror_state_load(&p->s.state); // without it, promoted topics seem foreign
-    p->plan->topics = must_array(p->a, p->all.topics_n, sizeof(*p->plan->topics));
-    p->replicas = must_array(p->a, p->all.topics_n, sizeof(*p->replicas));
-    p->sizes = must_array(p->a, p->all.topics_n, sizeof(*p->sizes));
-    for (uint32_t i = 0; i < p->all.topics_n; i++) {
-        const struct catalog_topic *c = &p->all.topics[i];
+    p->plan->topics = must_array(p->a, p->now.topics_n, sizeof(*p->plan->topics));
+    p->replicas = must_array(p->a, p->now.topics_n, sizeof(*p->replicas));
+    p->sizes = must_array(p->a, p->now.topics_n, sizeof(*p->sizes));
+    for (uint32_t i = 0; i < p->now.topics_n; i++) {
+        const struct catalog_topic *c = p->now.topics[i].both;
         if (c->source)
-            plan_topic(p, c);
+            plan_topic(p, &p->now.topics[i]);
         if (c->source && mirror_find_setting(&c->source_settings, "remote.storage.enable") &&
             kp_str_eq(mirror_find_setting(&c->source_settings, "remote.storage.enable")->value,
                       KP_STR_LIT("true")))
@@ -288,15 +275,13 @@ static int make(struct planning *p)
                      "source: topic %s is tiered; its remote records are copied, but not counted in its size",
                      c->name));
     }
-    check_patterns(p);
-    rc = count_offsets(p);
-    if (!rc)
-        rc = check_topic_rights(p);
-    if (!rc)
-        rc = plan_groups(p);
-    if (!rc)
-        plan_disks(p);
-    return rc;
+    rc = check_topic_rights(p);
+    if (rc)
+        return rc;
+    plan_groups(p);
+    plan_disks(p);
+    take_findings(p);
+    return 0;
 }
 
 int mirror_plan(struct reactor *r, const struct mirror_config *cfg, struct arena *a, struct mirror_plan *out,

@@ -8,8 +8,10 @@ struct mirror_plan_topic {
     const char *name;
     const char *action; // "create", "continue", "promoted" or "none"
     int32_t partitions;
-    int64_t offsets;      // between the source's log start and end; -1: not known
-    int64_t bytes;        // of one replica at the source; -1: not known
+    int16_t source_replicas, target_replicas; // replication factors; 0: not known
+    int64_t missing;                          // offsets of the source that the target lacks; -1: not known
+    int64_t offsets;                          // between the source's log start and end; -1: not known
+    int64_t bytes;                            // of one replica at the source; -1: not known
     const char *settings; // KEY=VALUE with blanks between them: what the target's topic would get
 };
 

@@ -1,4 +1,5 @@
-// This file promotes mirror topics. Removing the setting comes last, so a promotion that is interrupted can be repeated.
+// This file promotes mirror topics. Removing the setting is the only step that cannot be undone, and a promotion that is interrupted
+// before or after it can be repeated.
 #include <inttypes.h>
 
 #include "engine/base/canary.h"
@@ -12,124 +13,180 @@
 
 enum { CONFLICTS_MAX = 20, NOTICE_TRIES = 8 };
 
-// ---- while the source is there ---------------------------------------------------------------------------------------
-static int check_ends(struct cutover *c)
+// Whether this attempt promotes the partition.
+static bool is_copying(const struct compared_part *p)
 {
-    struct client_part *stable, *ends;
-    uint64_t now = reactor_now(c->s.r), hash = 0;
-    int rc = mirror_cutover_offsets(c, c->s.source, CLIENT_LATEST, true, &stable);
-    if (!rc)
-        rc = mirror_cutover_offsets(c, c->s.source, CLIENT_LATEST, false, &ends);
+    return p->topic->state == TOPIC_COPYING;
+}
+
+// ---- while the source is there ---------------------------------------------------------------------------------------
+// A partition whose end has changed since the last call, which restarts the quiet period; or NULL.
+static const struct compared_part *find_written(struct cutover *c)
+{
+    const struct compared_part *written = NULL;
+    if (!c->source_ends || c->source_ends_n != c->now.parts_n) {
+        c->source_ends_n = c->now.parts_n;
+        c->source_ends = must_array(&c->lasting, c->source_ends_n, sizeof(*c->source_ends));
+    }
+    for (uint32_t i = 0; i < c->now.parts_n; i++) {
+        const struct compared_part *p = &c->now.parts[i];
+        uint64_t hash = sl_hash64(p->topic->name, strlen(p->topic->name), (uint64_t)p->source_end) | 1;
+        if (!is_copying(p) || p->source_end < 0 || hash == c->source_ends[i])
+            continue;
+        if (c->source_ends[i] && !written)
+            written = p;
+        c->source_ends[i] = hash;
+        c->unchanged_ns = reactor_now(c->s.r);
+    }
+    return written;
+}
+
+// Waiting for the copier is part of the quiet period.
+static int check_source(struct cutover *c)
+{
+    const struct compared_part *written = find_written(c);
+    int rc = mirror_cutover_require(c, MIRROR_FOUND_PENDING);
     if (rc || SL_CANARY(MIRROR_PROMOTES_EARLY))
         return rc;
-    for (uint32_t i = 0; i < c->ends_n; i++)
-        hash = sl_hash_pair(hash, (uint64_t)ends[i].offset);
-    bool moved = c->unchanged_ns && hash != c->source_ends;
-    if (moved || !c->unchanged_ns)
-        c->unchanged_ns = reactor_now(c->s.r);
-    c->source_ends = hash;
-    if (moved)
-        return MIRROR_FAIL(&c->s, -EBUSY, "the source is still written to: stop its producers");
-    for (uint32_t i = 0; i < c->ends_n; i++) {
-        const struct client_part *p = &ends[i];
-        if (stable[i].offset != p->offset)
-            return MIRROR_FAIL(&c->s, -EBUSY,
-                               "partition %s-%d has an open transaction at the source, from offset %" PRId64,
-                               p->topic, p->partition, stable[i].offset);
-        if (c->ends[i].offset != p->offset)
-            return MIRROR_FAIL(&c->s, -EBUSY,
-                               "partition %s-%d ends at offset %" PRId64
-                               " at the source, and its copy does not",
-                               p->topic, p->partition, p->offset);
-    }
-    if (c->how->quiet_ms && now < c->unchanged_ns + c->how->quiet_ms * UINT64_C(1000000))
+    if (written)
+        return MIRROR_FAIL(&c->s, -EBUSY,
+                           "partition %s-%d is still written to at the source: stop its producers",
+                           written->topic->name, written->index);
+    rc = mirror_cutover_require(c, MIRROR_FOUND_BEHIND);
+    if (!rc && c->how->quiet_ms && c->compared_ns < c->unchanged_ns + c->how->quiet_ms * UINT64_C(1000000))
         return MIRROR_FAIL(&c->s, -EBUSY, "the source has not been without writes for %.10g s yet",
                            c->how->quiet_ms / 1000.0);
-    return 0;
+    return rc ? rc : mirror_cutover_confirmed(c);
 }
 
-static int copy_settings(struct cutover *c, const struct chosen *t)
+// *keeps: why the copy keeps what the source has deleted, or NULL. A log start does not show whether retention has moved it.
+static int copy_settings(struct cutover *c, const struct compared_topic *t, const char **keeps)
 {
+    static const char *const RETENTION[] = {"retention.ms", "retention.bytes", "cleanup.policy"};
     struct mirror_setting *settings;
-    uint32_t n = mirror_settings_wanted(&c->s.cfg, t->topic, &c->arena, &settings);
-    if (mirror_settings_denied(t->topic))
-        mirror_cutover_warn(c, mirror_text(&c->arena,
-                                           "the source does not describe the settings of topic %s: set its "
-                                           "cleanup.policy and retention by hand",
-                                           t->topic->name));
-    return n ? mirror_of_target(&c->s, mirror_alter_topic(c->s.target, t->topic->name, settings, n)) : 0;
+    uint32_t n = mirror_settings_wanted(&c->s.cfg, t->both, &c->arena, &settings);
+    const char *held = mirror_settings_hold(&c->s.cfg, t->both, &c->arena, settings, &n);
+    for (size_t i = 0; i < SL_ARRAY_LEN(RETENTION); i++)
+        if (mirror_list_has(c->s.cfg.settings_exclude, RETENTION[i]) ||
+            !mirror_find_setting(&t->both->source_settings, RETENTION[i]))
+            *keeps = mirror_text(&c->arena, "its %s does not follow the source", RETENTION[i]);
+    if (held) {
+        *keeps = "its retention is longer";
+        MIRROR_WARN(c,
+                    "topic %s does not get the source's %s, which would delete records: set it by hand if it "
+                    "is meant",
+                    t->name, held);
+    }
+    if (mirror_settings_denied(t->both))
+        MIRROR_WARN(c,
+                    "the source does not describe the settings of topic %s: set its cleanup.policy and "
+                    "retention by hand",
+                    t->name);
+    for (uint32_t i = 0; i < n; i++)
+        MIRROR_WARN(c, "topic %s gets the setting %s=%s", t->name, settings[i].key, settings[i].value);
+    return n ? mirror_of_target(&c->s, mirror_alter_topic(c->s.target, t->name, settings, n)) : 0;
 }
 
-static int copy_starts(struct cutover *c)
+// For each partition, the group with the lowest offset on the target; `group` is NULL without one.
+static struct mirror_group_position *find_slowest(struct cutover *c)
 {
-    struct client_part *theirs, *ours;
-    uint32_t n = 0;
-    int rc = mirror_cutover_offsets(c, c->s.source, CLIENT_EARLIEST, false, &theirs);
-    if (!rc)
-        rc = mirror_cutover_offsets(c, c->s.target, CLIENT_EARLIEST, false, &ours);
-    for (uint32_t i = 0; i < c->ends_n && !rc; i++) {
-        theirs[i].offset = SL_MIN(theirs[i].offset, c->ends[i].offset);
-        if (theirs[i].offset > ours[i].offset)
-            theirs[n++] = theirs[i];
+    struct mirror_group_position *slowest = must_array(&c->arena, c->now.parts_n, sizeof(*slowest));
+    for (const struct compared_group *g = c->now.groups; g < c->now.groups + c->now.groups_n; g++) {
+        for (const struct compared_offset *o = g->offsets; o < g->offsets + g->offsets_n; o++) {
+            struct mirror_group_position *s = &slowest[o->part - c->now.parts];
+            if (o->at.target >= 0 && (!s->group || o->at.target < s->target) &&
+                !SL_CANARY(MIRROR_TRIMS_UNREAD))
+                *s = o->at;
+        }
     }
-    if (rc || !n || SL_CANARY(MIRROR_KEEPS_START))
+    return slowest;
+}
+
+// Returns where the partition is to start, and prints what that deletes and what it keeps.
+static int64_t choose_start(struct cutover *c, const struct compared_part *p, const char *keeps,
+                            const struct mirror_group_position *slowest)
+{
+    const mirror_setting_value *policy =
+        mirror_find_setting(&p->topic->both->target_settings, "cleanup.policy");
+    int64_t theirs = SL_MIN(p->source_start, p->copied_end), start = keeps ? p->start : theirs;
+    // A topic that is only compacted refuses DeleteRecords.
+    if (theirs <= p->start || (policy && kp_str_eq(policy->value, KP_STR_LIT("compact"))) ||
+        SL_CANARY(MIRROR_KEEPS_START))
+        return p->start;
+    if (!keeps && slowest->group && slowest->target < start) {
+        start = SL_MAX(slowest->target, p->start);
+        keeps = mirror_text(&c->arena, "group %s has not read them", slowest->group);
+    }
+    if (start > p->start)
+        MIRROR_WARN(c,
+                    "trimming partition %s-%d to start at offset %" PRId64 ", which deletes %" PRId64
+                    " offsets that the source has deleted",
+                    p->topic->name, p->index, start, start - p->start);
+    if (keeps)
+        MIRROR_WARN(c,
+                    "partition %s-%d keeps the offsets %" PRId64 " to %" PRId64
+                    ", which the source has deleted, because %s: `sluice topic trim` deletes them",
+                    p->topic->name, p->index, start, theirs - 1, keeps);
+    return start;
+}
+
+static int copy_settings_and_starts(struct cutover *c)
+{
+    const struct mirror_group_position *slowest = find_slowest(c);
+    struct client_part *starts = must_array(&c->arena, c->now.parts_n, sizeof(*starts));
+    uint32_t n = 0;
+    int rc = 0;
+    for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n && !rc; t++) {
+        const char *keeps = NULL;
+        if (t->state != TOPIC_COPYING)
+            continue;
+        rc = copy_settings(c, t, &keeps);
+        for (const struct compared_part *p = t->parts; p < t->parts + t->parts_n && !rc; p++) {
+            int64_t start = choose_start(c, p, keeps, &slowest[p - c->now.parts]);
+            if (start > p->start)
+                starts[n++] = (struct client_part){.topic = t->name, .partition = p->index, .offset = start};
+        }
+    }
+    if (rc)
         return rc;
-    rc = client_delete_records(c->s.target, theirs, n);
+    rc = client_delete_records(c->s.target, starts, n);
     for (uint32_t i = 0; i < n && !rc; i++)
-        if (theirs[i].error && theirs[i].error != KERR_POLICY_VIOLATION) // a topic that is only compacted
+        if (starts[i].error && starts[i].error != KERR_POLICY_VIOLATION) // its policy has just changed
             rc = mirror_refused(c->s.target, "deleting the records below the source's log start in topic",
-                                theirs[i].topic, theirs[i].error, KP_STR_NULL);
+                                starts[i].topic, starts[i].error, KP_STR_NULL);
     return mirror_of_target(&c->s, rc);
 }
 
-static int catch_up(struct cutover *c, struct mirror_groups *groups)
+// ---- the cut ---------------------------------------------------------------------------------------------------------
+// A promotion that was interrupted after it opened a topic has left its cut unfinished.
+static bool needs_cut(const struct compared_topic *t)
 {
-    int waiting = 0, rc = 0;
-    // Waiting for the copier's report is part of the quiet period. A lasting problem comes first.
-    for (uint32_t i = 0; i < c->chosen_n && !rc; i++) {
-        rc = mirror_cutover_check(c, &c->chosen[i]);
-        const struct catalog_topic *t = c->chosen[i].topic;
-        if (rc == -EBUSY && t->source->partitions_n >= t->target->partitions_n) {
-            waiting = (int)i + 1;
-            rc = 0;
-        }
-    }
-    if (!rc)
-        rc = check_ends(c);
-    if (waiting && (!rc || rc == -EBUSY))
-        return mirror_cutover_check(c, &c->chosen[waiting - 1]);
-    if (!rc)
-        rc = mirror_groups_list(&c->s, groups, &c->arena);
-    mirror_groups_saved(&c->s, &c->saving, groups, &c->arena);
-    if (!rc)
-        rc = mirror_groups_save(&c->s, &c->saving, groups, &c->arena);
-    for (uint32_t i = 0; i < c->chosen_n && !rc; i++)
-        rc = copy_settings(c, &c->chosen[i]);
-    return rc ? rc : copy_starts(c);
+    return t->state == TOPIC_COPYING || (t->state == TOPIC_PROMOTED && !t->promotion.cut.promoted);
 }
 
-// ---- the cut ---------------------------------------------------------------------------------------------------------
-static int write_cuts(struct cutover *c, const struct chosen *v, uint32_t n, bool promoted)
+static int write_cuts(struct cutover *c, bool promoted)
 {
     struct arena *a = &c->arena;
     struct state_changes changes = {.arena = a};
-    for (const struct chosen *t = v; t < v + n; t++) {
-        struct mirror_cut cut = {promoted, must_array(a, t->ends_n, sizeof(*cut.ends)), (int32_t)t->ends_n};
-        for (uint32_t i = 0; i < t->ends_n; i++)
-            cut.ends[i] = t->ends[i].offset;
+    for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n; t++) {
+        if (!needs_cut(t))
+            continue;
+        struct mirror_cut cut = {promoted, must_array(a, (size_t)t->parts_n, sizeof(*cut.ends)), t->parts_n};
+        for (int32_t i = 0; i < t->parts_n; i++)
+            cut.ends[i] = t->parts[i].copied_end;
         mirror_state_set(&c->s.state, &changes, mirror_key(a, "cut", t->id, NULL), mirror_cut_write(a, &cut));
     }
     return mirror_of_target(&c->s, mirror_state_write(&c->s.state, &changes));
 }
 
 // An AppendAt without records. `mirror` NULL: as to an ordinary topic.
-static int skip(struct cutover *c, const struct chosen *t, const struct client_part *p, const char *mirror,
-                int64_t from, int64_t to, struct kp_append_at_response_partition *out)
+static int skip(struct cutover *c, const struct compared_part *p, const char *mirror, int64_t from,
+                int64_t to, struct kp_append_at_response_partition *out)
 {
     struct kp_append_at_request_batch batch = {.expected_end = from, .records = {.n = -1}, .skip_to = to};
-    struct kp_append_at_request_partition part = {.index = p->partition, .batches = &batch, .batches_n = 1};
+    struct kp_append_at_request_partition part = {.index = p->index, .batches = &batch, .batches_n = 1};
     struct kp_append_at_request_topic topic = {
-        .topic_id = *t->id, .mirror = kp_str_of(mirror), .partitions = &part, .partitions_n = 1};
+        .topic_id = *p->topic->id, .mirror = kp_str_of(mirror), .partitions = &part, .partitions_n = 1};
     struct kp_append_at_request req = {.timeout_ms = 15000, .topics = &topic, .topics_n = 1};
     struct kp_append_at_response resp;
     struct client_to leader = {.route = CLIENT_NODE, .node = p->leader, .no_retry = true};
@@ -142,23 +199,23 @@ static int skip(struct cutover *c, const struct chosen *t, const struct client_p
 
 // The source may have served offsets beyond the copy's end. New records must not get those, or a job that is restored from a checkpoint
 // would skip them. So they begin a gap after the highest offset that is known of the partition.
-static int64_t resume_at(const struct cutover *c, const struct chosen *t, int32_t partition, int64_t end)
+static int64_t resume_at(const struct cutover *c, const struct compared_part *p, int64_t end)
 {
-    return c->how->gap ? SL_MAX(end, t->source_ends[partition]) + c->how->gap : end;
+    return c->how->gap ? SL_MAX(end, p->source_end) + c->how->gap : end;
 }
 
 // The log may have a gap from an earlier attempt, which is only widened. A copier may still be appending, so after a conflict the
 // copy's end is read from the log.
-static int leave_gap(struct cutover *c, const struct chosen *t, struct client_part *end)
+static int leave_gap(struct cutover *c, struct compared_part *p)
 {
     struct kp_append_at_response_partition r;
-    int64_t expected = t->log_ends[end->partition];
+    int64_t expected = p->log_end;
     bool conflict = false;
     for (int tries = 0; tries < CONFLICTS_MAX; tries++) {
-        int64_t next = resume_at(c, t, end->partition, end->offset);
+        int64_t next = resume_at(c, p, p->copied_end);
         if (next < expected) // a second gap does no harm, unlike one that is too narrow
-            next = conflict ? resume_at(c, t, end->partition, expected) : expected;
-        int rc = skip(c, t, end, c->s.cfg.name, expected, next, &r);
+            next = conflict ? resume_at(c, p, expected) : expected;
+        int rc = skip(c, p, c->s.cfg.name, expected, next, &r);
         if (rc)
             return rc;
         if (r.error_code == KERR_OFFSET_OUT_OF_RANGE) {
@@ -167,125 +224,176 @@ static int leave_gap(struct cutover *c, const struct chosen *t, struct client_pa
             continue;
         }
         if (r.error_code)
-            return mirror_of_target(&c->s, mirror_refused(c->s.target, "leaving a gap in topic", end->topic,
-                                                          r.error_code, r.error_message));
+            return mirror_of_target(&c->s, mirror_refused(c->s.target, "leaving a gap in topic",
+                                                          p->topic->name, r.error_code, r.error_message));
         // An election may have removed records since the end was read.
-        end->offset = SL_MIN(end->offset, expected);
-        rc = conflict ? mirror_cutover_advance(c, t, end, expected) : 0;
-        if (rc || next >= resume_at(c, t, end->partition, end->offset))
+        p->copied_end = SL_MIN(p->copied_end, expected);
+        rc = conflict ? mirror_compare_advance(&c->now, p, expected) : 0;
+        if (rc || next >= resume_at(c, p, p->copied_end))
             return rc;
         expected = next;
     }
-    return MIRROR_FAIL(&c->s, -EBUSY, "a copier is still appending to topic %s: stop it", end->topic);
-}
-
-static void recall_source_ends(struct cutover *c, struct chosen *t)
-{
-    struct arena *a = &c->arena;
-    struct mirror_progress p;
-    const char *key = mirror_text(a, "progress/%s/%s", c->s.cfg.name, t->topic->name);
-    bool reported =
-        mirror_progress_read(a, mirror_state_get(&c->s.state, key), &p) && sl_uuid_eq(&p.id, t->id);
-    uint32_t unknown = 0;
-    t->source_ends = must_array(a, t->ends_n, sizeof(*t->source_ends));
-    for (int32_t i = 0; i < (int32_t)t->ends_n; i++) {
-        t->source_ends[i] = reported && i < p.topic.partitions_n ? p.topic.partitions[i].source_end : -1;
-        unknown += t->source_ends[i] < 0 && !t->ends[i].offset;
-    }
-    if (unknown)
-        mirror_cutover_warn(c, mirror_text(a,
-                                           "%u partitions of topic %s were never copied, so their new "
-                                           "records may get offsets that the source has used",
-                                           unknown, t->topic->name));
+    return MIRROR_FAIL(&c->s, -EBUSY, "a copier is still appending to topic %s: stop it", p->topic->name);
 }
 
 static int leave_gaps(struct cutover *c)
 {
-    for (uint32_t i = 0; i < c->chosen_n; i++)
-        recall_source_ends(c, &c->chosen[i]);
-    int rc = write_cuts(c, c->chosen, c->chosen_n, false);
-    for (const struct chosen *t = c->chosen; t < c->chosen + c->chosen_n; t++)
-        for (uint32_t i = 0; i < t->ends_n && !rc && !SL_CANARY(MIRROR_NO_GAP); i++)
-            rc = leave_gap(c, t, &t->ends[i]);
+    int rc = write_cuts(c, false);
+    for (struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++) {
+        if (!is_copying(p) || SL_CANARY(MIRROR_NO_GAP))
+            continue;
+        if (p->source_end < 0 && !p->copied_end)
+            MIRROR_WARN(c,
+                        "partitions of topic %s were never copied, so their new records may get offsets that "
+                        "the source has used",
+                        p->topic->name);
+        rc = leave_gap(c, p);
+    }
     return rc;
 }
 
-static int commit_groups(struct cutover *c, const struct mirror_groups *groups, bool *committed)
+// Returns the partition's log end once its leader takes no more copies, or -1.
+static int64_t wait_for_leader(struct cutover *c, const struct compared_part *p)
 {
-    for (uint32_t i = 0; i < groups->n; i++) {
-        int rc = mirror_cutover_commit(c, groups->v[i].name, &committed[i]);
-        if (rc == -EEXIST && c->how->force) {
-            committed[i] = false;
-            mirror_cutover_warn(
-                c, mirror_text(&c->arena, "group %s has members on the target, and keeps its offsets there",
-                               groups->v[i].name));
-        } else if (rc) {
-            return rc == -EEXIST ? -EBUSY : rc;
-        }
-    }
-    return 0;
+    struct kp_append_at_response_partition r;
+    for (uint32_t tries = 0; tries < NOTICE_TRIES; tries++)
+        if (skip(c, p, NULL, -1, -1, &r) || r.error_code != KERR_POLICY_VIOLATION ||
+            !client_pause(c->s.target, tries, client_deadline(c->s.target)))
+            break;
+    return r.error_code == KERR_OFFSET_OUT_OF_RANGE ? r.end_offset : -1;
 }
 
-// Producers do not retry the error of a leader that has not heard of the promotion yet.
-static void wait_for_leaders(struct cutover *c, const struct chosen *t)
-{
-    for (uint32_t i = 0; i < t->ends_n; i++) {
-        struct kp_append_at_response_partition r;
-        uint32_t first = 0;
-        while (t->ends[first].leader != t->ends[i].leader)
-            first++;
-        for (uint32_t tries = 0; first == i && tries < NOTICE_TRIES; tries++)
-            if (skip(c, t, &t->ends[i], NULL, -1, -1, &r) || r.error_code != KERR_POLICY_VIOLATION ||
-                !client_pause(c->s.target, tries, client_deadline(c->s.target)))
-                break;
-    }
-}
-
-static int remove_settings(struct cutover *c)
+static int open_topics(struct cutover *c)
 {
     const struct mirror_setting promote = {MIRROR_TOPIC_KEY,
                                            mirror_text(&c->arena, MIRROR_PROMOTE "%s", c->s.cfg.name)};
-    int rc = write_cuts(c, c->chosen, c->chosen_n, false);
-    uint32_t n = 0;
-    while (!rc && n < c->chosen_n) {
-        rc = mirror_of_target(&c->s, mirror_alter_topic(c->s.target, c->chosen[n].topic->name, &promote, 1));
+    int rc = write_cuts(c, false);
+    for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n && !rc; t++) {
+        if (t->state != TOPIC_COPYING)
+            continue;
+        rc = mirror_of_target(&c->s, mirror_alter_topic(c->s.target, t->name, &promote, 1));
+        c->changed |= !rc;
         if (!rc)
-            mirror_cutover_done(c, "topic", c->chosen[n++].topic->name, "promoted");
+            mirror_cutover_done(c, "topic", t->name, "promoted");
+    }
+    // Producers do not retry the error of a leader that has not heard of the promotion yet.
+    for (const struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++) {
+        const struct compared_part *first = p->topic->parts;
+        while (first->leader != p->leader)
+            first++;
+        if (first == p && is_copying(p))
+            (void)wait_for_leader(c, p);
+    }
+    return rc;
+}
+
+// If the source was written to after the last check, a copier may have appended some of that before the topic was opened.
+static int settle_cuts(struct cutover *c)
+{
+    struct kp_append_at_response_partition r;
+    int rc = mirror_compare_offsets(&c->now, SOURCE_STABLE);
+    for (struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++) {
+        if (!needs_cut(p->topic) || p->topic->replaced || p->source_stable <= p->copied_end || p->leader < 0)
+            continue;
+        if (is_copying(p) && !SL_CANARY(MIRROR_NO_RECHECK))
+            c->written = mirror_text(&c->lasting, "%s", p->topic->name);
+        int64_t end = wait_for_leader(c, p);
+        // This waits until the copies are committed. It conflicts if producers have begun.
+        rc = end < 0 ? MIRROR_FAIL(&c->s, -EAGAIN,
+                                   "target: the leader of partition %s-%d has not confirmed the promotion",
+                                   p->topic->name, p->index)
+                     : skip(c, p, NULL, end, end, &r);
     }
     if (!rc)
-        rc = write_cuts(c, c->chosen, n, true);
-    for (uint32_t i = 0; i < n && !rc; i++)
-        wait_for_leaders(c, &c->chosen[i]);
+        rc = mirror_compare_offsets(&c->now, TARGET_END);
+    if (!rc)
+        rc = mirror_cutover_require(c, MIRROR_FOUND_UNSEEN);
+    for (struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++)
+        if (needs_cut(p->topic) && !p->topic->replaced)
+            rc = mirror_cut_settle(&c->s, p);
+    return rc;
+}
+
+// ---- the steps -------------------------------------------------------------------------------------------------------
+static int move_groups(struct cutover *c)
+{
+    int rc = mirror_compare_groups(&c->now, true);
+    if (!rc)
+        rc = mirror_cutover_require(c, MIRROR_FOUND_BEHIND);
+    if (rc)
+        return rc;
+    mirror_cutover_tell(c);
+    return mirror_cutover_commit(c);
+}
+
+static int promote_by_force(struct cutover *c)
+{
+    int rc = leave_gaps(c);
+    if (!rc)
+        rc = move_groups(c);
+    if (!rc)
+        rc = open_topics(c);
+    return rc ? rc : write_cuts(c, true);
+}
+
+// The groups take time, so the source is checked again just before the step that cannot be undone.
+static int hand_over(struct cutover *c)
+{
+    int rc = check_source(c);
+    if (!rc)
+        rc = mirror_compare_offsets(&c->now, SOURCE_START);
+    if (!rc)
+        rc = move_groups(c);
+    if (!rc)
+        rc = copy_settings_and_starts(c);
+    if (!rc && !SL_CANARY(MIRROR_NO_RECHECK))
+        rc = mirror_cutover_compare(c);
+    if (!rc)
+        rc = check_source(c);
+    return rc ? rc : open_topics(c);
+}
+
+// Success rests on a comparison that was made after the topics were opened.
+static int verify(struct cutover *c)
+{
+    for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n; t++)
+        if (needs_cut(t))
+            return MIRROR_FAIL(&c->s, -EBUSY, "topic %s is not promoted yet", t->name);
+    int rc = move_groups(c);
+    if (!rc)
+        rc = mirror_cutover_require(c, MIRROR_FOUND_LATE);
+    if (!rc && c->written)
+        return MIRROR_FAIL(
+            &c->s, -ESTALE,
+            "topic %s is promoted and complete, but the source was written to meanwhile: move its producers",
+            c->written);
     return rc;
 }
 
 static int promote(struct cutover *c)
 {
-    struct mirror_groups groups = {0};
-    if (!c->chosen_n)
-        return 0;
-    int rc = c->how->force ? leave_gaps(c) : catch_up(c, &groups);
-    mirror_groups_saved(&c->s, &c->saving, &groups, &c->arena);
-    bool *committed = must_array(&c->arena, groups.n, sizeof(*committed));
-    if (!rc)
-        rc = commit_groups(c, &groups, committed);
-    for (uint32_t i = 0; i < groups.n && !rc; i++) {
-        if (committed[i])
-            mirror_cutover_done(c, "group", groups.v[i].name, "moved");
-        if (committed[i] && groups.v[i].active)
-            mirror_cutover_warn(
-                c, mirror_text(&c->arena,
-                               "group %s still has members at the source; what they commit from now on "
-                               "is not copied",
-                               groups.v[i].name));
+    bool copying = false, unfinished = false;
+    for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n; t++) {
+        copying |= t->state == TOPIC_COPYING;
+        unfinished |= needs_cut(t);
     }
-    return rc ? rc : remove_settings(c);
+    if (!unfinished)
+        return verify(c);
+    int rc = copying ? hand_over(c) : 0;
+    if (!rc)
+        rc = settle_cuts(c);
+    if (!rc)
+        rc = write_cuts(c, true);
+    if (rc || SL_CANARY(MIRROR_NO_RECHECK))
+        return rc;
+    rc = mirror_cutover_compare(c);
+    return rc ? rc : verify(c);
 }
 
 int mirror_promote(struct reactor *r, const struct mirror_config *cfg, const struct mirror_cutover *how,
                    char *err, size_t cap)
 {
     struct cutover c = {.how = how};
-    return mirror_cutover_run(&c, r, cfg, promote, (uint64_t)how->wait_ms + (how->force ? 0 : how->quiet_ms),
-                              err, cap);
+    return mirror_cutover_run(&c, r, cfg, how->force ? promote_by_force : promote,
+                              (uint64_t)how->wait_ms + (how->force ? 0 : how->quiet_ms), err, cap);
 }

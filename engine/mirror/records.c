@@ -454,6 +454,7 @@ bool mirror_report_read(struct arena *a, const char *value, int64_t now_ms, stru
         return false;
     out->records = (uint64_t)records;
     out->bytes = (uint64_t)bytes;
+    out->interval_ms = (uint32_t)interval;
     out->running = now_ms - out->reported_ms < interval + MIRROR_SILENCE_MS;
     if (get_int(json_member(j, "groups_interval"), 0, UINT32_MAX, &interval))
         out->groups_interval_ms = (uint32_t)interval;

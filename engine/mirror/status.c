@@ -3,14 +3,13 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/mirror/admin_private.h"
-#include "engine/mirror/state_private.h"
+#include "engine/mirror/compare_private.h"
 
 // Two copiers take turns in reporting, and their clocks differ.
 enum { REPORTS_APART_MS = 60000 };
 
 struct reading {
-    struct state state;
+    struct session s; // without a source
     struct kp_metadata_response metadata;
     struct arena *arena;
     int64_t now_ms;
@@ -66,7 +65,7 @@ static bool read_topic(struct reading *r, const struct mirror_status *s, const c
     if (sl_uuid_is_zero(&p.id) ? !current : !there || !sl_uuid_eq(&there->topic_id, &p.id))
         return false;
     if (!p.topic.promoted &&
-        mirror_cut_read(r->arena, mirror_state_get(&r->state, mirror_key(r->arena, "cut", &p.id, NULL)),
+        mirror_cut_read(r->arena, mirror_state_get(&r->s.state, mirror_key(r->arena, "cut", &p.id, NULL)),
                         &cut) &&
         cut.promoted)
         p.topic = (struct mirror_topic_status){.promoted = true, .message = ""};
@@ -81,25 +80,49 @@ static bool read_topic(struct reading *r, const struct mirror_status *s, const c
 static void read_topics(struct reading *r, struct mirror_status *s)
 {
     const char *prefix = mirror_text(r->arena, "progress/%s/", s->name);
-    s->topics = must_array(r->arena, count(&r->state, prefix), sizeof(*s->topics));
-    for (const struct state_entry *e = NULL; (e = mirror_state_next(&r->state, e, prefix));)
+    s->topics = must_array(r->arena, count(&r->s.state, prefix), sizeof(*s->topics));
+    for (const struct state_entry *e = NULL; (e = mirror_state_next(&r->s.state, e, prefix));)
         s->topics_n += read_topic(r, s, e->key + strlen(prefix), e->value, &s->topics[s->topics_n]);
     sl_sort(s->topics, s->topics_n, sizeof(*s->topics), sl_compare_text);
 }
 
-int mirror_status_read(struct client *target, struct arena *a, struct mirror_status **out, uint32_t *n)
+static void compare(struct reading *r, struct mirror_status *s, bool ask_groups)
+{
+    struct comparison c = {.s = &r->s, .a = r->arena};
+    r->s.cfg = (struct mirror_config){.name = s->name,
+                                      .target.brokers = "this cluster",
+                                      .topics = s->topics_list,
+                                      .topics_exclude = s->topics_exclude,
+                                      .groups = s->topics_list ? s->groups_list : "*",
+                                      .groups_exclude = s->groups_exclude};
+    mirror_compare_reported(&c, s, &r->metadata);
+    int rc = mirror_compare_groups(&c, ask_groups);
+    SL_ASSERT(!rc); // only the source's list of groups can fail
+    s->findings = c.findings;
+    for (uint32_t i = 0; i < c.groups_n; i++)
+        s->positions_n += c.groups[i].offsets_n;
+    struct mirror_group_position *next = s->positions = must_array(r->arena, s->positions_n, sizeof(*next));
+    for (const struct compared_group *g = c.groups; g < c.groups + c.groups_n; g++)
+        for (uint32_t i = 0; i < g->offsets_n; i++)
+            *next++ = g->offsets[i].at;
+}
+
+enum depth { REPORTS, FINDINGS, GROUPS };
+
+static int read_all(struct client *target, enum depth depth, struct arena *a, struct mirror_status **out,
+                    uint32_t *n)
 {
     static const char prefix[] = "mirror/";
-    struct reading r = {.arena = a};
-    mirror_state_init(&r.state, target);
-    int rc = mirror_state_load(&r.state);
+    struct reading r = {.s = {.r = reactor_current(), .target = target}, .arena = a};
+    mirror_state_init(&r.s.state, target);
+    int rc = mirror_state_load(&r.s.state);
     if (!rc)
         rc = mirror_metadata(target, (struct client_to){0}, &(struct mirror_names){.all = true}, &r.metadata,
                              a);
     r.now_ms = reactor_wall_ms(reactor_current());
-    *out = must_array(a, count(&r.state, prefix), sizeof(**out));
+    *out = must_array(a, count(&r.s.state, prefix), sizeof(**out));
     *n = 0;
-    for (const struct state_entry *e = NULL; !rc && (e = mirror_state_next(&r.state, e, prefix));) {
+    for (const struct state_entry *e = NULL; !rc && (e = mirror_state_next(&r.s.state, e, prefix));) {
         struct mirror_status *s = &(*out)[*n];
         if (!mirror_report_read(a, e->value, r.now_ms, s))
             continue;
@@ -108,6 +131,19 @@ int mirror_status_read(struct client *target, struct arena *a, struct mirror_sta
         ++*n;
     }
     sl_sort(*out, *n, sizeof(**out), sl_compare_text);
-    mirror_state_free(&r.state);
+    for (uint32_t i = 0; i < *n && depth != REPORTS; i++)
+        compare(&r, &(*out)[i], depth == GROUPS);
+    mirror_state_free(&r.s.state);
     return rc == -ENOENT ? 0 : rc;
+}
+
+int mirror_status_read(struct client *target, struct arena *a, struct mirror_status **out, uint32_t *n)
+{
+    return read_all(target, REPORTS, a, out, n);
+}
+
+int mirror_status_compare(struct client *target, bool ask_groups, struct arena *a, struct mirror_status **out,
+                          uint32_t *n)
+{
+    return read_all(target, ask_groups ? GROUPS : FINDINGS, a, out, n);
 }

@@ -3,6 +3,7 @@
 #define SLUICE_ENGINE_MIRROR_STATUS_H
 
 #include "engine/client/client.h"
+#include "engine/mirror/findings.h"
 
 #define MIRROR_STATE_TOPIC "_sluice_mirror"
 
@@ -75,12 +76,20 @@ struct mirror_status {
     uint32_t topics_n;
     // Of the copier's configuration, so that its report can be judged without its file. NULL or 0: not set, or not reported.
     const char *topics_list, *topics_exclude, *groups_list, *groups_exclude;
-    uint32_t groups_interval_ms;
+    uint32_t interval_ms, groups_interval_ms;
+    // Set by mirror_status_compare.
+    const struct mirror_finding *findings;
+    struct mirror_group_position *positions; // by group, topic and partition
+    uint32_t positions_n;
 };
 
 // Fiber. Reads the status of all mirrors, sorted by name, into `a`. It needs Read on MIRROR_STATE_TOPIC, and lists the topics that the
 // client may describe. A cluster without that topic has no mirrors. 0, or -errno with client_error.
 int mirror_status_read(struct client *target, struct arena *a, struct mirror_status **out, uint32_t *n);
+// Fiber. The same, with the findings and the groups' saved offsets. `ask_groups`: also with their offsets on the target, which needs
+// Describe on them.
+int mirror_status_compare(struct client *target, bool ask_groups, struct arena *a, struct mirror_status **out,
+                          uint32_t *n);
 
 // Appends the status in Prometheus's text format. Pure.
 struct sbuf;

@@ -99,8 +99,10 @@ static void grow(struct mirror *m, struct topic *t, int32_t count, struct arena 
 static void activate(struct mirror *m, struct topic *t, const struct mirror_pin *pin, int32_t count,
                      struct arena *a)
 {
-    if (!t->active)
+    if (!t->active) {
         sl_log(SL_INFO, "mirror", "copying topic=%s partitions=%d", t->name, count);
+        mirror_wake(m, &m->groups_alarm, 0);
+    }
     free(t->pinned_cluster);
     t->pin = *pin;
     t->pin.cluster = t->pinned_cluster = must_have(strdup(pin->cluster));

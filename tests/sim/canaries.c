@@ -35,9 +35,11 @@
 #define FORMED          "--quorum" SET("quorum-kind=0,troubles=0")
 #define ARBITER         "--quorum" SET("quorum-kind=3")
 
+// Each digit of `commands-before` and `commands-after` is an enum step.
 // `scene` is an enum scene. OUTRUN: once, and only once, the source deletes records that were not copied.
 #define MIRROR          "--mirror" QUIET_CLUSTER SET("mirror-troubles=0,scene=0,source-outruns=0,source-deletes=1") \
-                        SET("source-writers=3,starts-high=1,early-producer=1")
+                        SET("source-writers=3,starts-high=1,early-producer=1") \
+                        SET("commands-before=0,commands-after=0,late-writes=0")
 #define OUTRUN          MIRROR SET("source-outruns=1,source-deletes=0")
 
 // A canary that is missing here has a plot (cluster/plots/plots.c) or a crowd (progress/scripts.c).
@@ -250,6 +252,12 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_MIRROR_NEVER_STALE] = MIRROR SET("scene=4,starts-high=0,source-writers=1"),
     [SL_CANARY_MIRROR_NO_GAP] = MIRROR SET("scene=1"),
     [SL_CANARY_MIRROR_PROMOTES_EARLY] = MIRROR SET("open-transaction=1,copy-behind=0"),
+    [SL_CANARY_MIRROR_LAG_STABLE] = MIRROR SET("commands-before=5"),
+    [SL_CANARY_MIRROR_TRIMS_UNREAD] = MIRROR SET("commands-before=138,source-deletes=0"),
+    [SL_CANARY_MIRROR_MOVE_SKIPS_PROMOTED] = MIRROR SET("commands-after=13"),
+    [SL_CANARY_MIRROR_NO_RECHECK] = MIRROR SET("late-writes=9,late-write-now=1,late-part=0"),
+    [SL_CANARY_MIRROR_REWINDS_SILENTLY] = MIRROR SET("commands-before=12"),
+    [SL_CANARY_MIRROR_FORCES_SILENTLY] = MIRROR SET("scene=1,killed-promotions=0"),
     [SL_CANARY_MIRROR_SIZE_CHECKED] = MIRROR,
     [SL_CANARY_MIRROR_TIME_CHECKED] = MIRROR,
     [SL_CANARY_MIRROR_RESTAMPS] = MIRROR SET("append-time=1"),

@@ -271,9 +271,9 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
                ", restores %" PRIu64 ", recalls %" PRIu64 "\n",
                s->objects_put, s->objects_read, s->objects_deleted, s->restores, s->recalls);
     if (s->mirrored)
-        printf("mirrors: records compared %" PRIu64 ", kills of source and copiers %" PRIu64
-               ", topics restarted %" PRIu64 "\n",
-               s->mirrored, s->mirror_kills, s->mirror_restarts);
+        printf("mirrors: steps of the operator %" PRIu64 ", records compared %" PRIu64
+               ", kills of source and copiers %" PRIu64 ", topics restarted %" PRIu64 "\n",
+               s->mirror_steps, s->mirrored, s->mirror_kills, s->mirror_restarts);
     if (s->schemas)
         printf("registries: ids acknowledged %" PRIu64 ", kills %" PRIu64 "\n", s->schemas,
                s->registry_kills);

@@ -115,6 +115,7 @@ struct totals {
     uint64_t wrong_mounts, removals;                                        // by their operator
     uint64_t damages, moves_by_hand;                                        // by that of a standalone broker
     uint64_t objects_put, objects_read, objects_deleted, restores, recalls; // of the remote store
+    uint64_t mirror_steps;                                                  // of the mirror's operator
     uint64_t mirrored, mirror_kills, mirror_restarts; // records compared; of source and copiers; of topics
     uint64_t schemas, registry_kills;                 // ids that were acknowledged; of registries
     uint64_t hash;

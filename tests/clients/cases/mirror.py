@@ -4,6 +4,7 @@ import re
 import shutil
 import signal
 import subprocess
+import threading
 import time
 
 from lib import batch, logins, mirror, wire
@@ -194,11 +195,28 @@ def losses(ctx):
         m.target.stop()
 
 
+def kill_at_commit(m, relay, *args):
+    command = [m.ctx.build / "sluice", "mirror", "promote", m.file, "--force", "-y", *map(str, args), *m.args]
+    reached = threading.Event()
+
+    def hold(api):
+        if api == wire.OFFSET_COMMIT:
+            reached.set()
+            raise OSError
+
+    relay.before = hold
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=m.env) as p:
+        reached.wait(mirror.LIMIT)
+        p.kill()
+    relay.before = None
+    check(reached.is_set(), "the promotion has committed nothing")
+
+
 def interrupted(ctx):
-    """Forced promotions fail after their gap, because the target refuses the group's commit. By topic: their gaps, and the last one's."""
+    """Forced promotions are killed after their gap, when they commit for a group. By topic: their gaps, and the last one's."""
     gaps = {"same": (1000, 1000, 1000), "narrower": (1000, 10), "wider": (10, 100, GAP), "none": (GAP, 0), "continued": (0, 1000)}
-    acls = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
-    with Mirror(ctx, ctx.broker(BROKER, "interrupted-source"), ctx.broker(TARGET | acls, "interrupted-target")) as m:
+    with (mirror.relayed(ctx, TARGET, "interrupted-target") as (target, relay),
+          Mirror(ctx, ctx.broker(BROKER, "interrupted-source"), target, target_args=["-b", relay.address]) as m):
         for topic in gaps:
             create(m.source, topic)
             send(m.source, topic, [b"copied"] * 4)
@@ -208,13 +226,11 @@ def interrupted(ctx):
         m.until_copied(dict.fromkeys(gaps, 1))
         m.until(lambda: len({k for k in m.sluice("consume", "_sluice_mirror", "--to", "end", "-f", "%k\\n")[0].split()
                              if k.startswith("offsets/")}) == 2 * len(gaps), "saved offsets")
-        m.sluice("acl", "deny", "ANONYMOUS", "read", "--group", "*")
         for topic, (*failing, _) in gaps.items():
             for gap in failing:
-                check("GROUP_AUTHORIZATION_FAILED" in m.promote(topic, "--force", "-y", "--gap", gap, status=1)[1], "another failure")
+                kill_at_commit(m, relay, topic, "--gap", gap)
         send(m.source, "continued", [b"copied later"] * 3)
         m.until_copied({"continued": 1})
-        m.sluice("acl", "remove", "ANONYMOUS", "--group", "*", "-y")
         m.sluice("mirror", "move", m.file, "moved", "--force")
         for topic, (*_, gap) in gaps.items():
             m.promote(topic, "--force", "-y", "--gap", gap)

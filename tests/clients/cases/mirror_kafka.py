@@ -4,7 +4,7 @@ import os
 
 from lib import broker, mirror, old_clients
 from lib.mirror import BROKER, TARGET, TOPICS, Mirror
-from lib.results import same
+from lib.results import check, same
 
 
 def kafka(ctx, deps, directory, config):
@@ -36,6 +36,10 @@ def migrate(ctx, name, deps):
         mirror.prepare(m)
         mirror.commit(source, "billing", "inside", 150)
         m.sluice("mirror", "plan", m.file)
+        m.configure({"bootstrap.servers": m.target.bootstrap})
+        check("must be a Sluice" in m.sluice("mirror", "run", m.file, at=source, status=1)[1], "Kafka is taken for a target")
+        check("_sluice_mirror" not in m.sluice("topic", "list", "-q", at=source)[0], "Kafka has got a state topic")
+        m.configure()
         m.start()
         mirror.kill_in_turn(m, 50, int(os.environ.get("SLUICE_TEST_SEED", "2")))
         mirror.check_copy(m)

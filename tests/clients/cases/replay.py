@@ -5,15 +5,13 @@ import os
 import random
 import select
 import signal
-import socket
-import struct
 import subprocess
-import threading
 import time
 import xml.etree.ElementTree as ET
 from contextlib import closing, contextmanager
 
 from lib import batch, broker, cluster, drivers, logins, mirror
+from lib.relay import Relay
 from lib.results import check, same
 from lib.wait import free_port, wait_until
 
@@ -86,38 +84,6 @@ def own_topics(ctx, b):
 
 def totals(shown):
     return [[[p["batches"], p["records"], p["bytes"]] for p in topic["partitions"]] for topic in shown["topics"]]
-
-
-class Relay:
-    """Passes connections on to a port of the test's broker, and notes the API of each request."""
-
-    def __init__(self, port, to):
-        self.listener, self.to, self.apis = socket.create_server(("127.0.0.1", port)), to, set()
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        while True:
-            try:
-                near = self.listener.accept()[0]
-            except OSError:
-                return
-            far = socket.create_connection(("127.0.0.1", self.to))
-            for ends in ((near, far, True), (far, near, False)):
-                threading.Thread(target=self.copy, args=ends, daemon=True).start()
-
-    def copy(self, source, target, requests):
-        try:
-            while len(size := source.recv(4, socket.MSG_WAITALL)) == 4:
-                frame = source.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL)
-                self.apis |= {int.from_bytes(frame[:2], "big")} if requests else set()
-                target.sendall(size + frame)
-            target.shutdown(socket.SHUT_WR)
-        except OSError:
-            pass
-
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
 
 
 def write_batches(b, seed):

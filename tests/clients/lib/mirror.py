@@ -10,6 +10,7 @@ import urllib.request
 
 from . import batch, drivers, wire
 from .broker import FINDINGS
+from .relay import Relay
 from .results import Failure, check, same
 from .wait import Timeout, free_port, wait_until
 
@@ -26,6 +27,15 @@ TOPICS = {"txn": 3, "compacted": 1, "high": 1, "inside": 1, "stamped": 1, "expir
 
 def connect(broker):
     return wire.Connection(broker.host, broker.port)
+
+
+@contextlib.contextmanager
+def relayed(ctx, config, name):
+    """A broker, and the relay that it advertises."""
+    with contextlib.closing(Relay(free_port(), None)) as relay:
+        broker = ctx.broker(config | {"advertised.listeners": f"PLAINTEXT://{relay.address}"}, name)
+        relay.to = broker.port
+        yield broker, relay
 
 
 def create(broker, topic, partitions=1, configs=None):

@@ -112,6 +112,7 @@ static void promoter_main(void *mirroring)
     struct mirror_cutover how = *x->doomed;
     char err[600];
     how.done = promoter_has_done;
+    how.note = commands_note;
     how.arg = x;
     SL_ASSERT(fiber_spawn(reactor_current(), halt_promoter_soon, x, 0));
     (void)mirror_promote(reactor_current(), &x->cfg, &how, err, sizeof(err));

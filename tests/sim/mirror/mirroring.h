@@ -4,6 +4,7 @@
 //   source.c    its topics, and those who write, delete and commit there
 //   target.c    readers of the mirror topics, an operator, and a producer that comes too early
 //   story.c     the course of a seed up to the promotion, and what has to be true afterwards
+//   commands.c  the mirror's commands in a drawn order, and what they have to print
 //   reading.c   partitions as a read_committed consumer sees them, and their comparison
 //
 // Every function does nothing if `x` is NULL.

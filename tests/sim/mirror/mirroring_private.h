@@ -90,7 +90,12 @@ struct mirroring {
     int64_t acknowledged[PARTS]; // behind the newest record outside of transactions
     struct view stored[PARTS];   // of each such batch the offset of its last record, and its CRC as the hash
     int64_t deleted[PARTS];      // the highest log start that was acknowledged
-    bool writing;
+    bool writing, paused;
+    bool deletes; // a writer also deletes records
+    // commands.c
+    struct commands *commands;
+    bool late[PARTS];        // the source may have been written to after a promotion without a gap
+    int64_t verified[PARTS]; // a promotion has reported success for the records below this
     // target.c
     struct view shown[PARTS]; // all that the target has ever returned, of its last topic id
     uint32_t reached;         // bits: partitions of which the target has served a record
@@ -151,12 +156,26 @@ int16_t actor_produce(struct actor *a, uint32_t part, struct batch_options *as, 
 bool actor_begin_transactions(struct actor *a, const char *id, struct batch_options *as);
 bool actor_end_transaction(struct actor *a, const char *id, struct batch_options *as, bool commit);
 bool actor_commit(struct actor *a, const char *group, uint32_t part, int64_t offset);
+int64_t actor_committed(struct actor *a, const char *group, uint32_t part); // however long that takes
 // AppendAt without records: a skip, and a wait for its end. A Kafka error; *end: the log's end, if it is reported.
 int16_t actor_skip(struct actor *a, uint32_t part, int64_t from, int64_t to, int64_t *end);
 
 // target.c
 void target_start_clients(struct mirroring *x);
 bool actor_set(struct actor *a, const char *topic, const char *key, const char *value); // Fiber
+
+// commands.c; fibers
+void commands_start(struct mirroring *x);
+// A drawn order of steps, before or after the story's promotion.
+void commands_run(struct mirroring *x);
+// Whether the topics are promoted.
+bool commands_promote(struct mirroring *x, struct mirror_cutover how);
+// The `note` of a struct mirror_cutover.
+void commands_note(void *mirroring, bool warning, const char *text);
+// The copy starts where the source does, or a command has said why not; and a command has said what it deleted.
+void commands_check_start(struct mirroring *x, uint32_t part, const struct view *source,
+                          const struct view *copy);
+void commands_end(struct mirroring *x);
 
 // story.c
 void story_direct_mirror(void *mirroring);

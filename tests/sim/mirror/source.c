@@ -20,6 +20,8 @@
 #include "proto/gen/init_producer_id_response.h"
 #include "proto/gen/offset_commit_request.h"
 #include "proto/gen/offset_commit_response.h"
+#include "proto/gen/offset_fetch_request.h"
+#include "proto/gen/offset_fetch_response.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 #include "tests/sim/steer.h"
@@ -129,6 +131,22 @@ bool actor_commit(struct actor *a, const char *group, uint32_t part, int64_t off
            !m.topics->partitions->error_code;
 }
 
+int64_t actor_committed(struct actor *a, const char *group, uint32_t part)
+{
+    int32_t index = index_of(part);
+    struct kp_offset_fetch_request_offset_fetch_request_topic topic = {
+        .name = kp_str_of(topic_of(part)), .partition_indexes = &index, .partition_indexes_n = 1};
+    struct kp_offset_fetch_request request = {.group_id = kp_str_of(group), .topics = &topic, .topics_n = 1};
+    struct kp_offset_fetch_response m;
+    while (!actor_ask(a, (struct client_to){.route = CLIENT_GROUP, .key = group}, KEY_OFFSET_FETCH, 7,
+                      &request, &m) ||
+           m.error_code || m.topics->partitions->error_code)
+        actor_retry(a);
+    if (!a->of_source && m.topics->partitions->committed_leader_epoch != -1)
+        PART_FAIL(a->x, part, "group %s has a leader epoch of the source", group);
+    return m.topics->partitions->committed_offset;
+}
+
 int16_t actor_skip(struct actor *a, uint32_t part, int64_t from, int64_t to, int64_t *end)
 {
     if (!actor_find(a, part))
@@ -230,16 +248,23 @@ void source_delete_topic(struct actor *a, const char *topic)
 }
 
 // ---- writers ----------------------------------------------------------------------------------------------------------------
+static bool keeps_writing(const struct mirroring *x)
+{
+    while (x->paused)
+        fiber_sleep(50 * MS);
+    return x->writing;
+}
+
 // It also is a consumer that keeps up, and an operator who deletes records, at any offset within a batch. A source that has lost its
 // records looks like one that has deleted them, so those scenes delete none.
 static void plain_writer(void *mirroring)
 {
     struct mirroring *x = mirroring;
-    bool deletes = x->scene <= SCENE_FORCED && CHOICE("source-deletes", run_chance(x->r, 1, 2));
+    x->deletes = x->scene <= SCENE_FORCED && CHOICE("source-deletes", run_chance(x->r, 1, 2));
     struct batch_options as = BATCH_OPTIONS_DEFAULT;
     struct actor a;
     actor_init(&a, x, true);
-    for (int64_t end = 0; x->writing; fiber_sleep(run_skewed(x->r, 0, 150) * MS)) {
+    for (int64_t end = 0; keeps_writing(x); fiber_sleep(run_skewed(x->r, 0, 150) * MS)) {
         uint32_t part = run_below(x->r, PARTS);
         if (actor_produce(&a, part, &as, NULL, (struct label){0}, &end)) {
             actor_retry(&a);
@@ -251,7 +276,7 @@ static void plain_writer(void *mirroring)
         x->acknowledged[part] = end;
         if (run_chance(x->r, 1, 4))
             (void)actor_commit(&a, "stays", part, end);
-        if (deletes && part != KEYED_PART && run_chance(x->r, 1, 12))
+        if (x->deletes && part != KEYED_PART && run_chance(x->r, 1, 12))
             (void)delete_records(&a, part, SL_MAX(end - (int64_t)run_skewed(x->r, 0, 30), INT64_C(0)));
     }
     actor_end(&a);
@@ -293,7 +318,7 @@ static void txn_writer(void *mirroring)
     char id[16];
     snprintf(id, sizeof(id), "writer-%u", x->serial++);
     actor_init(&a, x, true);
-    for (bool clean = false; x->writing || !clean; fiber_sleep(run_skewed(x->r, 0, 400) * MS)) {
+    for (bool clean = false; !clean || keeps_writing(x); fiber_sleep(run_skewed(x->r, 0, 400) * MS)) {
         clean = clean ? write_transaction(&a, id, &as) : actor_begin_transactions(&a, id, &as);
         if (!clean)
             actor_retry(&a);

@@ -8,8 +8,6 @@
 #include <string.h>
 
 #include "engine/base/point.h"
-#include "proto/gen/offset_fetch_request.h"
-#include "proto/gen/offset_fetch_response.h"
 #include "tests/sim/steer.h"
 
 enum { SILENT_REPORTS = 6 };
@@ -18,6 +16,7 @@ struct director {
     struct mirroring *x;
     struct actor source, target;
     int64_t moved_to; // what the group "moves" has committed on the target since it moved; -1: it has not
+    int64_t uncopied[PARTS]; // records of the source behind the last copied record
     char err[600];
 };
 
@@ -210,6 +209,7 @@ static void promote(struct director *d)
     for (uint32_t part = 0; part < KEYED_PART && x->scene <= SCENE_FORCED; part++)
         if (x->deleted[part])
             check_missed(d, part);
+    commands_run(x);
     if (CHOICE("copy-behind", run_chance(x->r, 1, 3))) { // so that the copy is behind
         stop_copiers(x, 1000);
         sleep_between(x->r, 100, 500);
@@ -223,8 +223,7 @@ static void promote(struct director *d)
     x->promoting = true;
     if (how.force)
         interrupt_promotions(x, &how);
-    while (mirror_promote(x->c->people, &x->cfg, &how, d->err, sizeof(d->err))) {
-        run_say(x->r, "the promotion fails: %s", d->err);
+    while (!commands_promote(x, how)) {
         if (!how.force)
             restart_stopped(d);
         actor_retry(&d->target);
@@ -235,43 +234,28 @@ static void promote(struct director *d)
 }
 
 // ---- afterwards -------------------------------------------------------------------------------------------------------------
-static int64_t committed(struct actor *a, const char *group, uint32_t part)
-{
-    int32_t index = index_of(part);
-    struct kp_offset_fetch_request_offset_fetch_request_topic topic = {
-        .name = kp_str_of(topic_of(part)), .partition_indexes = &index, .partition_indexes_n = 1};
-    struct kp_offset_fetch_request request = {.group_id = kp_str_of(group), .topics = &topic, .topics_n = 1};
-    struct kp_offset_fetch_response m;
-    while (!actor_ask(a, (struct client_to){.route = CLIENT_GROUP, .key = group}, KEY_OFFSET_FETCH, 7,
-                      &request, &m) ||
-           m.error_code || m.topics->partitions->error_code)
-        actor_retry(a);
-    if (!a->of_source && m.topics->partitions->committed_leader_epoch != -1)
-        PART_FAIL(a->x, part, "group %s has a leader epoch of the source", group);
-    return m.topics->partitions->committed_offset;
-}
-
 static void check_groups(struct director *d, uint32_t part, const struct view *source,
                          const struct view *copy)
 {
     struct mirroring *x = d->x;
-    int64_t theirs = committed(&d->source, "stays", part), ours = committed(&d->target, "stays", part);
+    int64_t theirs = actor_committed(&d->source, "stays", part),
+            ours = actor_committed(&d->target, "stays", part);
     // A source that has lost records may have a committed offset beyond its end.
-    if (x->scene == SCENE_FORCED
+    if (x->scene == SCENE_FORCED || x->late[part]
             ? ours > theirs || (part != KEYED_PART && views_differ(source, copy, ours) >= 0)
             : ours != theirs && ours != SL_MIN(theirs, source->end))
         PART_FAIL(x, part, "a group is at offset %" PRId64 ", and at the source at %" PRId64, ours, theirs);
-    if (!part && d->moved_to >= 0 && committed(&d->target, "moves", 0) != d->moved_to)
+    if (!part && d->moved_to >= 0 && actor_committed(&d->target, "moves", 0) != d->moved_to)
         PART_FAIL(x, part, "the group that has moved is no longer at offset %" PRId64, d->moved_to);
 }
 
 static void check_records(struct mirroring *x, uint32_t part, const struct view *source,
                           const struct view *copy)
 {
-    bool whole = x->scene != SCENE_FORCED;
-    int64_t end = whole ? INT64_MAX : 0;
+    bool whole = x->scene != SCENE_FORCED && !x->late[part];
+    int64_t end = whole ? INT64_MAX : x->verified[part];
     for (const struct seen_record *s = copy->v; s < copy->v + copy->n; s++) {
-        if (s->local && s->offset < source->end)
+        if (s->local && s->offset < (x->late[part] ? x->verified[part] : source->end))
             PART_FAIL(x, part, "a new record has offset %" PRId64 ", which the source has served", s->offset);
         end = s->local ? end : SL_MAX(end, s->offset + 1);
     }
@@ -280,10 +264,18 @@ static void check_records(struct mirroring *x, uint32_t part, const struct view 
         PART_FAIL(x, part, "source and copy differ at offset %" PRId64, differs);
     if (part == KEYED_PART)
         views_check_keyed(x, source, copy, whole);
-    if (x->scene == SCENE_PLANNED && copy->start < SL_MIN(x->deleted[part], source->start))
-        PART_FAIL(x, part, "the copy starts at offset %" PRId64 ", and the source at %" PRId64, copy->start,
-                  source->start);
+    commands_check_start(x, part, source, copy);
     x->r->sum->mirrored += copy->n;
+}
+
+static void count_uncopied(struct director *d, uint32_t part, const struct view *source,
+                           const struct view *copy)
+{
+    int64_t end = 0;
+    for (const struct seen_record *s = copy->v; s < copy->v + copy->n; s++)
+        end = s->local ? end : s->offset + 1;
+    for (uint32_t i = 0; i < source->n; i++)
+        d->uncopied[part] += source->v[i].offset >= end;
 }
 
 // A leader that is cut off from the controller may not have heard of the promotion; none is by now.
@@ -305,19 +297,22 @@ static void check_partition(struct director *d, uint32_t part)
         actor_retry(&d->target); // a new leader's high watermark lags
     check_records(d->x, part, &source, &copy);
     check_groups(d, part, &source, &copy);
+    count_uncopied(d, part, &source, &copy);
 }
 
+// Whether the status counts every record that a promoted topic lacks.
 static bool reports_late_writes(struct director *d)
 {
     struct mirror_status *all = NULL;
     uint32_t n = 0;
-    bool late = false;
+    int64_t plain = 0, keyed = 0;
     arena_reset(&d->target.arena);
     if (mirror_status_read(d->target.client, &d->target.arena, &all, &n))
         n = 0;
     for (uint32_t i = 0; n && i < all->topics_n; i++)
-        late |= all->topics[i].problem == MIRROR_LATE_WRITES && !strcmp(all->topics[i].name, PLAIN_TOPIC);
-    return late;
+        if (all->topics[i].problem == MIRROR_LATE_WRITES)
+            *(strcmp(all->topics[i].name, PLAIN_TOPIC) == 0 ? &plain : &keyed) = all->topics[i].late;
+    return plain > d->uncopied[0] + d->uncopied[1] && keyed >= d->uncopied[KEYED_PART];
 }
 
 // A producer that nobody has moved.
@@ -340,6 +335,7 @@ void story_direct_mirror(void *mirroring)
     run_say(x->r, "the mirror: scene %d, %u copiers", x->scene, x->copiers_n);
     actor_init(&d.source, x, true);
     actor_init(&d.target, x, false);
+    commands_start(x);
     source_create_topic(&d.source, PLAIN_TOPIC, CHOICE("starts-high", run_chance(x->r, 1, 3)));
     source_create_topic(&d.source, KEYED_TOPIC, run_chance(x->r, 1, 6));
     source_start_writers(x);
@@ -350,12 +346,14 @@ void story_direct_mirror(void *mirroring)
     mishap(&d);
     sleep_between(x->r, 500, 3000);
     promote(&d);
+    commands_run(x);
     while (!x->calm)
         fiber_sleep(50 * MS);
     for (uint32_t part = 0; part < PARTS; part++)
         check_partition(&d, part);
     if (x->scene <= SCENE_FORCED)
         check_late_writes(&d);
+    commands_end(x);
     actor_end(&d.source);
     actor_end(&d.target);
     x->done = true;

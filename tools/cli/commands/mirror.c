@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "engine/base/sort.h"
 #include "engine/base/text.h"
 #include "engine/mirror/plan.h"
 #include "tools/cli/when.h"
@@ -13,7 +14,9 @@ enum { WAIT_MS = 60000, QUIET_MS = 10000, NOTES_APART_MS = 2000 };
 const struct cli_option mirror_plan_options[] = {
     {"acls", 0, NULL, "Print only the commands that create the source's ACLs on the target", CLI_WORD}, {0}};
 const struct cli_option mirror_status_options[] = {
-    {"partitions", 'p', NULL, "Show each partition, with its offsets", CLI_WORD}, {0}};
+    {"partitions", 'p', NULL, "Show each partition, with its offsets", CLI_WORD},
+    {"groups", 'g', NULL, "Show each group's saved offsets, and those on the target", CLI_WORD},
+    {0}};
 const struct cli_option mirror_move_options[] = {
     {"wait", 'w', "TIME",
      "Wait up to this long for the group to stop and the mirror to reach it (default: 1m)", CLI_WORD},
@@ -68,7 +71,8 @@ int mirror_with_file(struct cli *c, bool source, int (*body)(struct cli *c, stru
 static void print_plan(struct cli *c, const struct mirror_plan *p)
 {
     struct out *o = &c->out;
-    out_begin(o, "topic action #partitions #offsets #size settings");
+    out_begin(o,
+              "topic action #partitions #offsets #size settings #missing #source_replicas #target_replicas");
     for (const struct mirror_plan_topic *t = p->topics; t < p->topics + p->topics_n; t++) {
         out_text(o, t->name);
         out_text(o, t->action);
@@ -76,6 +80,9 @@ static void print_plan(struct cli *c, const struct mirror_plan *p)
         out_known(o, t->offsets, out_int);
         out_known(o, t->bytes, out_size);
         out_text(o, t->settings);
+        out_known(o, t->missing, out_int);
+        out_known(o, t->source_replicas ? t->source_replicas : -1, out_int);
+        out_known(o, t->target_replicas ? t->target_replicas : -1, out_int);
     }
     out_end(o);
     out_say(o, "\n");
@@ -115,6 +122,15 @@ int mirror_plan_command(struct cli *c)
 }
 
 // ---- status ----------------------------------------------------------------------------------------------------------
+// `ms` 0: never.
+static void print_age(struct out *o, int64_t ms)
+{
+    if (ms)
+        out_double(o, (double)SL_MAX(reactor_wall_ms(reactor_current()) - ms, INT64_C(0)) / 1000);
+    else
+        out_text(o, NULL);
+}
+
 static void print_topic(struct out *o, const struct mirror_status *s, const struct mirror_topic_status *t)
 {
     out_text(o, s->name);
@@ -129,6 +145,11 @@ static void print_topic(struct out *o, const struct mirror_status *s, const stru
     }
     out_text(o, t->problem ? mirror_problem_name(t->problem) : NULL);
     out_text(o, t->problem ? t->message : NULL);
+    int64_t seen_ms = t->partitions_n ? INT64_MAX : 0;
+    for (int32_t i = 0; i < t->partitions_n; i++)
+        seen_ms = SL_MIN(seen_ms, t->partitions[i].seen_ms);
+    print_age(o, seen_ms);
+    print_age(o, t->partitions_n ? s->groups_ms : 0);
 }
 
 static void print_partitions(struct out *o, const struct mirror_status *s,
@@ -148,8 +169,40 @@ static void print_partitions(struct out *o, const struct mirror_status *s,
         out_double(o, (double)p->lag_ms / 1000);
         out_int(o, p->missed);
         out_text(o, problem ? mirror_problem_name(problem) : NULL);
+        print_age(o, p->seen_ms);
     }
 }
+
+static void print_groups(struct out *o, const struct mirror_status *s, const struct mirror_topic_status *t)
+{
+    static const char *const STATES[] = {[MIRROR_POSITION_MISSING] = "saved",
+                                         [MIRROR_POSITION_MOVED] = "moved",
+                                         [MIRROR_POSITION_OUTDATED] = "outdated",
+                                         [MIRROR_POSITION_CONFLICT] = "conflict",
+                                         [MIRROR_POSITION_UNKNOWN] = "unknown"};
+    for (const struct mirror_group_position *p = s->positions; p < s->positions + s->positions_n; p++) {
+        if (strcmp(p->topic, t->name) != 0)
+            continue;
+        out_text(o, s->name);
+        out_text(o, t->name);
+        out_text(o, p->group);
+        out_int(o, p->partition);
+        out_text(o, STATES[p->state]);
+        out_known(o, p->source, out_int);
+        out_known(o, p->target, out_int);
+        print_age(o, t->promoted ? 0 : s->groups_ms);
+    }
+}
+
+static const struct status_view {
+    const char *columns;
+    void (*print)(struct out *o, const struct mirror_status *s, const struct mirror_topic_status *t);
+} TOPICS = {"mirror topic state #lag #lag_seconds problem message #age_seconds #groups_age_seconds",
+            print_topic},
+  PARTITIONS =
+      {"mirror topic #partition state #source_end #copied_end #lag #lag_seconds #missed problem #age_seconds",
+       print_partitions},
+  GROUPS = {"mirror topic group #partition state #source_offset #target_offset #age_seconds", print_groups};
 
 static bool is_named(const struct cli *c, const char *topic)
 {
@@ -159,35 +212,63 @@ static bool is_named(const struct cli *c, const char *topic)
     return !c->args->rest_n;
 }
 
+// The table shows the lag, and the topics' own problems.
+static void print_findings(struct cli *c, const struct mirror_status *s)
+{
+    for (const struct mirror_finding *f = s->findings; f; f = f->next) {
+        const struct mirror_topic_status *t =
+            f->topic ? bsearch(&f->topic, s->topics, s->topics_n, sizeof(*t), sl_compare_text) : NULL;
+        if (t && (t->problem || !is_named(c, t->name)))
+            continue;
+        if (f->kind >= MIRROR_FOUND_UNSEEN)
+            cli_error(c, "mirror %s: %s", s->name, f->text);
+        else if (f->kind == MIRROR_FOUND_NOTE)
+            cli_warn("mirror %s: %s", s->name, f->text);
+    }
+}
+
+static bool shows_mirror(const struct cli *c, const struct mirror_status *s)
+{
+    for (uint32_t i = 0; i < s->topics_n; i++)
+        if (is_named(c, s->topics[i].name))
+            return true;
+    return false;
+}
+
 int mirror_status_command(struct cli *c)
 {
     struct mirror_status *all;
     uint32_t n, shown = 0;
-    bool partitions = cli_flag(c, "partitions"), healthy = true;
+    bool partitions = cli_flag(c, "partitions"), groups = cli_flag(c, "groups"), healthy = true;
+    const struct status_view *view = groups ? &GROUPS : partitions ? &PARTITIONS : &TOPICS;
+    if (groups && partitions)
+        return cli_wrong(c, "--groups and --partitions exclude each other");
     if (!cli_connect(c))
         return CLI_FAILED;
-    int rc = mirror_status_read(c->client, &c->arena, &all, &n);
+    int rc = mirror_status_compare(c->client, groups, &c->arena, &all, &n);
     if (rc) {
         cli_lost(c, rc);
         return CLI_FAILED;
     }
-    out_begin(&c->out,
-              partitions
-                  ? "mirror topic #partition state #source_end #copied_end #lag #lag_seconds #missed problem"
-                  : "mirror topic state #lag #lag_seconds problem message");
+    out_begin(&c->out, view->columns);
     for (const struct mirror_status *s = all; s < all + n; s++) {
         for (const struct mirror_topic_status *t = s->topics; t < s->topics + s->topics_n; t++) {
             if (!is_named(c, t->name))
                 continue;
-            (partitions ? print_partitions : print_topic)(&c->out, s, t);
+            view->print(&c->out, s, t);
+            if (groups && t->problem)
+                cli_warn("topic %s: %s", t->name, t->message);
             healthy &= !t->problem;
             shown++;
         }
     }
     out_end(&c->out);
-    for (const struct mirror_status *s = all; s < all + n; s++)
+    for (const struct mirror_status *s = all; s < all + n; s++) {
+        if (shows_mirror(c, s))
+            print_findings(c, s);
         if (s->running && *s->error)
             cli_error(c, "mirror %s: %s", s->name, s->error);
+    }
     if (!shown)
         cli_error(c, c->args->rest_n ? "no mirror has reported such a topic"
                                      : "no mirror has reported a topic; `sluice mirror run` starts one");
