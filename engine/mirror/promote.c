@@ -164,12 +164,27 @@ static bool needs_cut(const struct compared_topic *t)
     return t->state == TOPIC_COPYING || (t->state == TOPIC_PROMOTED && !t->promotion.cut.promoted);
 }
 
+// Without the source, only a gap or an unchanged log proves that no copier has appended behind the cut.
+static bool is_cut_exact(struct cutover *c, const struct compared_topic *t)
+{
+    bool grown = false;
+    for (int32_t i = 0; i < t->parts_n; i++)
+        grown |= t->parts[i].log_end != t->parts[i].copied_end;
+    if (!c->how->force || !grown || (t->state == TOPIC_COPYING && c->how->gap))
+        return true;
+    MIRROR_WARN(c,
+                "where the copied records of topic %s end is unverified: if the source returns, run `sluice "
+                "mirror promote` without --force",
+                t->name);
+    return false;
+}
+
 static int write_cuts(struct cutover *c, bool promoted)
 {
     struct arena *a = &c->arena;
     struct state_changes changes = {.arena = a};
     for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n; t++) {
-        if (!needs_cut(t))
+        if (!needs_cut(t) || (promoted && !is_cut_exact(c, t)))
             continue;
         struct mirror_cut cut = {promoted, must_array(a, (size_t)t->parts_n, sizeof(*cut.ends)), t->parts_n};
         for (int32_t i = 0; i < t->parts_n; i++)
@@ -333,6 +348,8 @@ static int promote_by_force(struct cutover *c)
         rc = move_groups(c);
     if (!rc)
         rc = open_topics(c);
+    if (!rc && !c->how->gap)
+        rc = mirror_compare_offsets(&c->now, TARGET_END);
     return rc ? rc : write_cuts(c, true);
 }
 

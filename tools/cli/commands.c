@@ -310,19 +310,22 @@ const struct cli_command cli_commands[] = {
     {"mirror status", "[TOPIC...]", "show each mirror topic's lag in records and seconds, and its problems",
      "Shows what the copiers last reported. LAG counts offsets, so it includes transaction markers and "
      "compacted records. "
-     "Exits with status 1 if there is a problem, or no such topic.",
+     "The ages say when the copier last saw the source, and last saved the groups' offsets. "
+     "Exits with status 1 if there is a problem, something cannot be verified, or there is no such topic.",
      mirror_status_options, mirror_status_command, 0, -1, CLI_TOPIC},
-    {"mirror move", "FILE GROUP", "commit one group's offsets on the target, before the promotion",
-     "Stop the group's consumers first, and start them on the target afterwards. A group moves once: neither "
-     "this command nor "
-     "a promotion changes its offsets again.",
+    {"mirror move", "FILE GROUP", "commit one group's offsets on the target, before or after the promotion",
+     "Stop the group's consumers first, and start them on the target afterwards. "
+     "A promotion does not change its offsets again. This command does, if they have changed at the source; "
+     "it fails if the group has also committed on the target.",
      mirror_move_options, mirror_move_command, 2, 2, CLI_FILE},
     {"mirror promote", "FILE [PATTERN...]", "end the mirroring of topics, and open them to producers",
      "Stop the source's producers and consumers first, and leave the copier running. The command waits until "
      "the source has "
      "no writes and no open transaction, and everything is copied. Then it commits the groups' offsets and "
      "makes the topics "
-     "ordinary ones. Without PATTERN it covers all topics of the mirror. It can be repeated.\n\n"
+     "ordinary ones. Without PATTERN it covers all topics of the mirror. It can be repeated. "
+     "It prints what it trims or rewinds, and exits with status 1 if the source has been written to "
+     "since.\n\n"
      "--force is for a source that is lost. What was not copied is missing, which may be part of a "
      "transaction. New records "
      "begin after a gap, so that they do not reuse offsets that the source has served.\n\n"
