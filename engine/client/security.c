@@ -1,6 +1,7 @@
 #include "engine/client/security_private.h"
 
 #include "engine/auth/sasl/realm.h"
+#include "engine/base/must.h"
 #include "engine/config/config_providers.h"
 
 #include <ctype.h>
@@ -61,6 +62,7 @@ void link_security_free(struct link_security *s)
 }
 
 // ---- settings ----------------------------------------------------------------------------------------------------------
+// properties.c lists every key that is read.
 static const char *value(const struct link_security *s, const char *key)
 {
     const char *v = jaas_find(s->settings, "", key);
@@ -128,6 +130,31 @@ static int64_t milliseconds(const struct link_security *s, enum cfg_key key)
     return strtoll(either(value(s, cfg_key_name(key)), "0"), NULL, 10);
 }
 
+// librdkafka has a list, in which a backslash escapes a comma, for what Java has as the JAAS options extension_NAME.
+static void read_extensions(struct link_security *s)
+{
+    static const char prefix[] = "extension_";
+    const char *p = either(value(s, "sasl.oauthbearer.extensions"), "");
+    while (*(p += strspn(p, ", "))) {
+        char *key = must_array(&s->arena, sizeof(prefix) + strlen(p), 1), *pair = stpcpy(key, prefix);
+        size_t n = 0;
+        for (; *p && *p != ','; p++)
+            pair[n++] = *(p += *p == '\\' && p[1]);
+        while (n && pair[n - 1] == ' ')
+            pair[--n] = 0;
+        char *equals = strchr(pair, '=');
+        if (!equals || equals == pair || strchr(pair, '\1')) {
+            s->bad_extension = true;
+            continue;
+        }
+        *equals = 0;
+        struct jaas_option *o = must_array(&s->arena, 1, sizeof(*o));
+        *o = (struct jaas_option){s->who.options, key, equals + 1};
+        if (!jaas_find(s->who.options, "", key))
+            s->who.options = o;
+    }
+}
+
 static int start_bearer(struct link_security *s, char *err, size_t cap)
 {
     const struct jaas_option *o = s->who.options;
@@ -145,6 +172,7 @@ static int start_bearer(struct link_security *s, char *err, size_t cap)
                    either(value(s, "sasl.oauthbearer.client.secret"), jaas_find(o, "", "clientSecret"))),
         .scope = either(value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_SCOPE)), jaas_find(o, "", "scope")),
         .urlencode = !strcasecmp(either(value(s, "sasl.oauthbearer.header.urlencode"), ""), "true")};
+    read_extensions(s);
     s->bearer = bearer_start(&cfg, err, cap);
     return s->bearer ? 0 : -EINVAL;
 }

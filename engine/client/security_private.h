@@ -14,6 +14,7 @@ struct link_security {
     struct arena arena;
     const struct jaas_option *settings;
     bool resolved, finished, tls, sasl;
+    bool bad_extension;   // an item of sasl.oauthbearer.extensions is not NAME=VALUE, and was left out
     const char *listener; // of a node; NULL: a program's
     struct sasl_identity who;
     struct bearer *bearer;

@@ -4,6 +4,7 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/mirror/mirror.h"
 #include "proto/gen/create_partitions_request.h"
 #include "proto/gen/create_partitions_response.h"
 #include "proto/gen/create_topics_request.h"
@@ -93,6 +94,41 @@ const mirror_topic_metadata *mirror_find_topic(const struct kp_metadata_response
 }
 
 // ---- settings --------------------------------------------------------------------------------------------------------
+// Not the largest long, because brokers add the time of day to it.
+#define CENTURY_MS "3153600000000"
+
+// Values that other brokers describe and that Kafka refuses, with those that mean the same in Kafka.
+static const struct spelling {
+    const char *key;
+    const char *theirs; // a pattern; a negative number means that the limit is off
+    const char *ours;
+} SPELLINGS[] = {
+    {"cleanup.policy", "none", ""},
+    {"compression.type", "none", "uncompressed"},
+    {"retention.ms", "-*", "-1"},
+    {"delete.retention.ms", "-*", CENTURY_MS},
+    {"segment.ms", "-*", CENTURY_MS},
+    {"min.compaction.lag.ms", "-*", "0"},
+    {"min.cleanable.dirty.ratio", "-*", "0.0"},
+    {"max.compaction.lag.ms", "-*", "9223372036854775807"},
+    {"message.timestamp.before.max.ms", "-*", "9223372036854775807"},
+    {"message.timestamp.after.max.ms", "-*", "9223372036854775807"},
+};
+
+static void translate(mirror_setting_value *v, struct arena *a)
+{
+    bool is_int = kp_str_eq(v->name, KP_STR_LIT("segment.bytes")) ||
+                  kp_str_eq(v->name, KP_STR_LIT("max.message.bytes"));
+    if (v->value.n <= 0)
+        return;
+    const char *text = must_have(arena_strndup(a, v->value.p, (size_t)v->value.n));
+    if (is_int && strtoull(text, NULL, 10) > INT32_MAX)
+        v->value = KP_STR_LIT("2147483647");
+    for (const struct spelling *s = SPELLINGS; s < SPELLINGS + SL_ARRAY_LEN(SPELLINGS); s++)
+        if (kp_str_eq(v->name, kp_str_of(s->key)) && mirror_list_has(s->theirs, text))
+            v->value = kp_str_of(s->ours);
+}
+
 static int describe_some(struct client *c, const char **names, uint32_t n, mirror_topic_settings *out,
                          struct arena *a)
 {
@@ -114,6 +150,8 @@ static int describe_some(struct client *c, const char **names, uint32_t n, mirro
         for (int32_t k = 0; !rc && k < resp.results_n; k++)
             if (kp_str_eq(resp.results[k].resource_name, req.resources[i].resource_name))
                 out[i] = resp.results[k];
+        for (int32_t k = 0; k < out[i].configs_n; k++)
+            translate(&out[i].configs[k], a);
     }
     return rc == -EPROTONOSUPPORT ? 0 : rc;
 }

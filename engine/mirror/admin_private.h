@@ -27,7 +27,7 @@ int mirror_metadata(struct client *c, struct client_to to, const struct mirror_n
 // NULL: the topic is not listed, or listed as unknown. It may have another error. Pure.
 const mirror_topic_metadata *mirror_find_topic(const struct kp_metadata_response *m, const char *name);
 
-// Fills out[i] for names->v[i]; each has its own error.
+// Fills out[i] for names->v[i]; each has its own error. Other vendors' values are translated into Kafka's.
 int mirror_describe(struct client *c, const struct mirror_names *names, mirror_topic_settings *out,
                     struct arena *a);
 // NULL: the key is not listed, or has no value. Pure.

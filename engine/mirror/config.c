@@ -175,11 +175,46 @@ static int read_lists(const struct link_security *s, struct mirror_config *cfg, 
     return rc;
 }
 
+// 0: it is not set, or is no positive int.
+static uint32_t client_number(const struct link_security *s, const char *key)
+{
+    char unused[1];
+    uint32_t n = 0;
+    return read_number(s, key, INT32_MAX, &n, unused, sizeof(unused)) ? 0 : n;
+}
+
+// Returns whether it is applied.
+static bool read_client_property(const struct link_security *s, const char *key, struct mirror_config *cfg)
+{
+    const char *text = link_security_get(s, key);
+    const char *timeout = client_number(s, "request.timeout.ms") ? "request.timeout.ms" : "socket.timeout.ms";
+    uint32_t n = client_number(s, key);
+    if (n && strcmp(key, "fetch.max.bytes") == 0)
+        cfg->fetch_bytes = n;
+    else if (n && strcmp(key, timeout) == 0)
+        cfg->source.timeout_ms = n;
+    else if (text && strcmp(key, "client.rack") == 0 && strlen(text) <= INT16_MAX)
+        cfg->rack = text;
+    else if (text && strcmp(key, "client.id") == 0 && strlen(text) <= LINK_ID_MAX)
+        cfg->source.id = text;
+    else
+        return text && strcmp(key, "isolation.level") == 0 && strcmp(text, "read_committed") == 0;
+    return true;
+}
+
+bool mirror_config_applies(const struct link_security *properties, const char *key)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++)
+        if (strcmp(key, KEYS[i]) == 0)
+            return true;
+    return read_client_property(properties, key, &(struct mirror_config){0});
+}
+
 int mirror_config_read(const struct link_security *properties, struct mirror_config *cfg, char *err,
                        size_t cap)
 {
     for (const struct jaas_option *o = link_security_settings(properties); o; o = o->next)
-        if (check_spelling(o->key, err, cap))
+        if (!read_client_property(properties, o->key, cfg) && check_spelling(o->key, err, cap))
             return -EINVAL;
     const char *name = link_security_get(properties, "mirror.name");
     cfg->name = name ? name : "default";

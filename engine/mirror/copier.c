@@ -8,7 +8,6 @@ enum {
     TOPICS_MS = 30000,
     GROUPS_MS = 1000,
     REPORT_MS = 5000,
-    FETCH_BYTES = 4 << 20,
     CONTROL_TIMEOUT_MS = 10000,
     DATA_TIMEOUT_MS = 30000,
     RETRY_MS = 100,
@@ -109,7 +108,7 @@ static struct mirror_config with_defaults(const struct mirror_config *given)
     cfg.topics_ms = cfg.topics_ms ? cfg.topics_ms : TOPICS_MS;
     cfg.groups_ms = cfg.groups_ms ? cfg.groups_ms : GROUPS_MS;
     cfg.report_ms = cfg.report_ms ? cfg.report_ms : REPORT_MS;
-    cfg.fetch_bytes = cfg.fetch_bytes ? cfg.fetch_bytes : FETCH_BYTES;
+    cfg.fetch_bytes = cfg.fetch_bytes ? cfg.fetch_bytes : MIRROR_FETCH_MAX;
     cfg.source.timeout_ms = cfg.source.timeout_ms ? cfg.source.timeout_ms : CONTROL_TIMEOUT_MS;
     cfg.target.timeout_ms = cfg.target.timeout_ms ? cfg.target.timeout_ms : CONTROL_TIMEOUT_MS;
     cfg.source.waiting = cfg.target.waiting = on_waiting;
@@ -135,14 +134,18 @@ struct mirror *mirror_start(struct reactor *r, const struct mirror_config *cfg, 
         free(m);
         return NULL;
     }
-    m->timeout_ms = cfg->target.timeout_ms ? cfg->target.timeout_ms : DATA_TIMEOUT_MS;
+    m->nearby_bytes = SL_MIN(full.fetch_bytes, (uint32_t)MIRROR_FETCH_NEARBY);
+    m->fetch_timeout_ms = cfg->source.timeout_ms ? cfg->source.timeout_ms : DATA_TIMEOUT_MS;
+    m->append_timeout_ms = cfg->target.timeout_ms ? cfg->target.timeout_ms : DATA_TIMEOUT_MS;
     open_cluster(m, SIDE_SOURCE, m->s.source, &full.source);
     open_cluster(m, SIDE_TARGET, m->s.target, &full.target);
+    m->followers = must_have(client_create(r, &full.source, err, cap));
     list_init(&m->lanes);
     fiber_cond_init(&m->work);
-    struct alarm *alarms[] = {&m->topics_alarm, &m->positions_alarm, &m->groups_alarm, &m->report_alarm};
-    const fiber_fn fibers[] = {mirror_topics_fiber, mirror_positions_fiber, groups_fiber,
-                               mirror_report_fiber};
+    struct alarm *alarms[] = {&m->topics_alarm, &m->positions_alarm, &m->groups_alarm, &m->report_alarm,
+                              &m->followers_alarm};
+    const fiber_fn fibers[] = {mirror_topics_fiber, mirror_positions_fiber, groups_fiber, mirror_report_fiber,
+                               mirror_followers_fiber};
     for (size_t i = 0; i < SL_ARRAY_LEN(alarms); i++) {
         fiber_cond_init(&alarms[i]->cond);
         mirror_spawn(m, fibers[i], m);
@@ -153,7 +156,7 @@ struct mirror *mirror_start(struct reactor *r, const struct mirror_config *cfg, 
 void mirror_stop(struct mirror *m)
 {
     struct fiber_cond *conds[] = {&m->topics_alarm.cond, &m->positions_alarm.cond, &m->groups_alarm.cond,
-                                  &m->report_alarm.cond, &m->work};
+                                  &m->report_alarm.cond, &m->followers_alarm.cond, &m->work};
     struct trouble *troubles[] = {&m->of_topics, &m->of_positions, &m->of_groups, &m->of_report};
     m->stopping = true;
     for (size_t i = 0; i < SL_ARRAY_LEN(conds); i++)
@@ -162,7 +165,9 @@ void mirror_stop(struct mirror *m)
         client_give_up(m->cluster[side].control);
         client_give_up(m->cluster[side].data);
     }
+    client_give_up(m->followers);
     fiber_wait(&m->fibers);
+    client_destroy(m->followers);
     for (int side = 0; side < SIDES; side++)
         client_destroy(m->cluster[side].data); // which ends the last appends
     mirror_session_close(&m->s, 0, NULL, 0);

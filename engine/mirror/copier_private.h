@@ -3,6 +3,7 @@
 //   topics.c     creates topics, follows partitions and settings, and watches promoted topics
 //   positions.c  learns the leaders, and reads the end and the last record of the target's partitions
 //   lane.c       one for each broker of the source: fetches, compares, and hands batches to send.c
+//   followers.c  with client.rack, asks the leaders from which replicas to fetch
 //   report.c     writes the status to the state topic
 //   copier.c     saves the groups' offsets
 //
@@ -15,6 +16,7 @@
 #define SLUICE_ENGINE_MIRROR_COPIER_PRIVATE_H
 
 #include "engine/mirror/batches.h"
+#include "engine/mirror/fetch_size_private.h"
 #include "engine/mirror/session_private.h"
 #include "proto/gen/append_at_request.h"
 #include "proto/gen/fetch_request.h"
@@ -38,6 +40,14 @@ struct tail {
     bool matched; // the source has the same one
 };
 
+// The source's replica that a partition is fetched from instead of its leader.
+struct follower {
+    bool chosen;
+    int32_t node;
+    int64_t asked_ms, leader_stable, leader_end; // the leader had these ends at that time
+    uint64_t ask_ns;                             // the leader is not asked for a follower before this time
+};
+
 struct part {
     struct topic *topic;
     int32_t index;
@@ -47,6 +57,7 @@ struct part {
     struct {
         int32_t node, epoch;
     } leader[SIDES];
+    struct follower follower;
 
     int64_t next;       // the source's offset that is fetched next
     int64_t sent_end;   // the target's end after everything that was sent
@@ -119,13 +130,15 @@ struct mirror {
         uint32_t turn;
         bool up;
     } cluster[SIDES];
-    uint32_t timeout_ms; // of a fetch or an append
+    struct client *followers;                     // as the source's `data`, for fetches from followers
+    uint32_t fetch_timeout_ms, append_timeout_ms; // without a byte from the broker
+    uint32_t nearby_bytes;                        // of a fetch where distance does not matter
     struct topic *topics;
     struct list_node lanes;
     uint32_t lanes_n;
     bool loaded, stopping;
     char refusal[MIRROR_ERROR_MAX]; // see mirror_refusal
-    struct alarm topics_alarm, positions_alarm, groups_alarm, report_alarm;
+    struct alarm topics_alarm, positions_alarm, groups_alarm, report_alarm, followers_alarm;
     struct fiber_cond work; // for lanes: a partition has joined one, or an append has ended
     struct fiber_wait fibers;
     struct mirror_scratch scratch;
@@ -218,6 +231,13 @@ void mirror_follow(struct mirror *m, struct part *p, struct kp_fetch_response_pa
                    int64_t asked_ms, struct arena *a, struct load *out);
 // The source has not got the offsets that the partition asked for, and now begins and ends at these.
 void mirror_follow_range(struct mirror *m, struct part *p, int64_t start, int64_t end);
+
+// ---- followers.c -----------------------------------------------------------------------------------------------------
+void mirror_followers_fiber(void *arg);
+// The partition is fetched from its leader for a while.
+void mirror_follower_leave(struct mirror *m, struct part *p);
+// Raises the ends in a follower's response to the leader's. Returns the time at which the source had no more than that.
+int64_t mirror_follower_correct(const struct part *p, struct kp_fetch_response_partition_data *response);
 
 // ---- the others ------------------------------------------------------------------------------------------------------
 // Fiber. Sends the loads to their leaders, and does not wait for the responses. It sorts and uses them up.

@@ -1,18 +1,24 @@
-// A lane fetches the partitions that one broker of the source leads, on a connection of its own. It sends the next fetch while the
-// target is still appending the last response.
+// A lane fetches the partitions that one broker of the source leads, or those that it serves as a follower, on a connection of its own.
+// It sends the next fetch while the target is still appending the last response.
 #include "engine/base/kerr.h"
+#include "engine/base/log.h"
 #include "engine/base/must.h"
 #include "engine/client/parts.h"
+#include "engine/client/pipeline.h"
 #include "engine/mirror/copier_private.h"
+#include "proto/gen/api_versions_request.h"
+#include "proto/gen/api_versions_response.h"
 #include "proto/gen/keys.h"
 
 enum {
     WAIT_MS = 500,
-    BY_NAME_VERSION = 12, // the last of Fetch
-    FLYING_FETCHES = 3,   // the bytes of so many full responses may wait for the target
-    FLYING_MAX = 32,      // requests
-    SHARED_FETCHES = 4,   // the bytes of so many full responses are divided among the lanes
-    FETCHES_PER_SECOND = 10,
+    BY_NAME_VERSION = 12,       // the last of Fetch
+    FLYING_FETCHES = 3,         // the bytes of so many full responses may wait for the target
+    FLYING_MAX = 32,            // requests
+    SHARED_FETCHES = 4,         // the bytes of so many full responses are divided among the lanes
+    SHARED_DISTANT_FETCHES = 2, // the same for those that have grown with the distance
+    BURST_MS = 100,             // with a rate limit, a fetch has the bytes of this time
+    BURST_ROUND_TRIPS = 4,      // and of so many round trips
     SURVEY_MS = 1000,
 };
 
@@ -20,10 +26,12 @@ struct lane {
     struct list_node node;
     struct mirror *m;
     int32_t broker;
+    bool of_follower;
     struct list_node parts;
     // A new connection may lead to another log. So it is only opened after a failure, which has reset all partitions.
     struct link *link;
     int16_t version;
+    struct fetch_size size;
     struct arena arena;
     // A broker looks up every partition of a fetch, also when the response is full already. So after a full response only the first
     // `width` partitions are named; 0: all. The others' ends are still read every SURVEY_MS.
@@ -49,13 +57,37 @@ static void fail_all(struct lane *l, const char *why)
         mirror_part_fail(l->m, list_entry(list_first(&l->parts), struct part, in_lane), "source: %s", why);
 }
 
-static uint32_t fetch_bytes(const struct mirror *m)
+static uint64_t burst_ms(const struct lane *l)
 {
-    uint64_t most = m->s.cfg.fetch_bytes;
-    uint64_t bytes = SL_MAX(SL_MIN(most, most * SHARED_FETCHES / m->lanes_n), most / SHARED_FETCHES);
+    return BURST_MS + BURST_ROUND_TRIPS * l->size.round_trip_ns / MIRROR_MS;
+}
+
+static uint32_t fetch_bytes(const struct lane *l)
+{
+    const struct mirror *m = l->m;
+    uint64_t nearby = m->nearby_bytes, most = m->s.cfg.fetch_bytes, lanes = 1;
+    list_foreach(at, &m->lanes) lanes +=
+        at != &l->node && !list_empty(&list_entry(at, struct lane, node)->parts);
+    uint64_t share = SL_MAX(nearby * SHARED_FETCHES / lanes, nearby / SHARED_FETCHES);
+    if (l->size.bytes > MIRROR_FETCH_NEARBY)
+        share = SL_MAX(share, most * SHARED_DISTANT_FETCHES / lanes);
+    uint64_t bytes = SL_MIN(l->size.bytes, share);
+    bytes = SL_MIN(bytes, most);
     if (m->s.cfg.rate)
-        bytes = SL_MIN(bytes, m->s.cfg.rate / FETCHES_PER_SECOND / m->lanes_n);
+        bytes = SL_MIN(bytes, m->s.cfg.rate / 1000 * burst_ms(l) / lanes);
     return (uint32_t)SL_MAX(bytes, UINT64_C(1)); // a broker always returns the first batch whole
+}
+
+// A response that has grown with the distance must not hold back the next fetch either.
+static bool target_is_behind(const struct mirror *m)
+{
+    uint64_t usual = (uint64_t)m->nearby_bytes * FLYING_FETCHES, bytes = usual;
+    list_foreach(at, &m->lanes)
+    {
+        const struct lane *l = list_entry(at, struct lane, node);
+        bytes += l->size.bytes > MIRROR_FETCH_NEARBY && !list_empty(&l->parts) ? fetch_bytes(l) : 0;
+    }
+    return m->flying_bytes >= bytes || m->flying >= FLYING_MAX * bytes / usual;
 }
 
 // Returns whether all topics have ids.
@@ -98,13 +130,16 @@ static void take_partition(struct lane *l, struct round *r, struct probe *probe,
     if (!mirror_probe_valid(probe) || probe->error)
         return;
     probe->error = KERR_INVALID_REQUEST; // for a broker that names it twice
-    if (response->error_code && response->error_code != KERR_OFFSET_OUT_OF_RANGE) {
+    if (response->error_code && (l->of_follower || response->error_code != KERR_OFFSET_OUT_OF_RANGE)) {
         mirror_part_refused(l->m, p, "fetching from the source", response->error_code, KP_STR_NULL);
     } else if (response->error_code ||
                (p->step == PART_COMPARING && response->high_watermark < p->sent_end)) {
         r->doubts.v[r->doubts.n++] = *probe;
+    } else if (l->of_follower && response->preferred_read_replica >= 0 && response->records.n <= 0) {
+        mirror_part_reset(l->m, p); // it refers its consumers back to the leader
     } else {
-        mirror_follow(l->m, p, response, r->asked_ms, &l->arena, &r->loads[r->loads_n]);
+        int64_t asked_ms = l->of_follower ? mirror_follower_correct(p, response) : r->asked_ms;
+        mirror_follow(l->m, p, response, asked_ms, &l->arena, &r->loads[r->loads_n]);
         r->loads_n += r->loads[r->loads_n].batches_n > 0;
     }
     // A broker fills the response in the request's order, and exceeds the limits only for its first batch. So partitions take turns.
@@ -145,9 +180,10 @@ static void settle_doubts(struct lane *l, struct probes *starts)
     }
 }
 
-static void pace(struct mirror *m, uint64_t bytes)
+static void pace(const struct lane *l, uint64_t bytes)
 {
-    uint64_t now = reactor_now(m->s.r), slack = 1000 * MIRROR_MS / FETCHES_PER_SECOND;
+    struct mirror *m = l->m;
+    uint64_t now = reactor_now(m->s.r), slack = burst_ms(l) * MIRROR_MS;
     if (m->s.cfg.rate)
         m->paced_ns =
             SL_MAX(m->paced_ns, now - SL_MIN(now, slack)) + bytes * 1000 * MIRROR_MS / m->s.cfg.rate;
@@ -160,19 +196,28 @@ static void fetch(struct lane *l)
     struct kp_fetch_response resp;
     struct round r;
     struct ask ask;
+    uint32_t bytes = fetch_bytes(l);
+    struct idle_limit limit;
     int16_t version =
         (int16_t)(begin_round(l, &r) ? l->version : SL_MIN((int)l->version, (int)BY_NAME_VERSION));
-    mirror_probes_fetch(&r.probes, fetch_bytes(m), &l->arena, &req);
+    mirror_probes_fetch(&r.probes, bytes, &l->arena, &req);
     req.min_bytes = 1;
     req.max_wait_ms = r.partial ? 0 : WAIT_MS;
-    int rc = ask_borrow(l->link, &ask, KEY_FETCH, version, &req, &resp, &l->arena, m->timeout_ms + WAIT_MS);
+    if (l->of_follower)
+        req.rack_id = kp_str_of(m->s.cfg.rack);
+    idle_limit_begin(&limit, l->link, m->fetch_timeout_ms + WAIT_MS);
+    uint64_t began_ns = reactor_now(m->s.r);
+    int rc = ask_borrow(l->link, &ask, KEY_FETCH, version, &req, &resp, &l->arena, 0);
+    uint64_t took_ns = reactor_now(m->s.r) - began_ns;
+    idle_limit_end(&limit);
     if (rc || resp.error_code) {
         fail_all(l, mirror_text(&l->arena, "fetching from broker %d: %s", l->broker,
                                 rc ? link_strerror(rc) : kerr_name(resp.error_code)));
     } else {
         take_response(l, &r, &resp);
-        l->width = r.bytes > fetch_bytes(m) / 2 ? 2 * r.used : 0;
-        pace(m, r.bytes);
+        l->width = r.bytes > bytes / 2 ? 2 * r.used : 0;
+        mirror_fetch_size_learn(&l->size, bytes, r.bytes, took_ns);
+        pace(l, r.bytes);
         mirror_send(m, r.loads, r.loads_n, &l->arena);
     }
     ask_free(&ask);
@@ -180,13 +225,45 @@ static void fetch(struct lane *l)
         settle_doubts(l, &r.doubts);
 }
 
+// A fetch cannot tell the distance from a slow disk, or from its wait for records.
+static void measure_round_trip(struct lane *l)
+{
+    struct kp_api_versions_request req = {0};
+    struct kp_api_versions_response resp;
+    struct ask ask;
+    uint64_t began_ns = reactor_now(l->m->s.r);
+    int rc = ask_wait(l->link, &ask, KEY_API_VERSIONS, 0, &req, &resp, l->m->fetch_timeout_ms);
+    ask_free(&ask);
+    l->size = (struct fetch_size){reactor_now(l->m->s.r) - began_ns, MIRROR_FETCH_FIRST};
+    if (rc)
+        fail_all(l, mirror_text(&l->arena, "connecting to broker %d: %s", l->broker, link_strerror(rc)));
+}
+
 static void connect_lane(struct lane *l)
 {
-    struct client *c = l->m->cluster[SIDE_SOURCE].data;
+    struct client *c = l->of_follower ? l->m->followers : l->m->cluster[SIDE_SOURCE].data;
     int version = client_connect(c, l->broker, KEY_FETCH, &l->link);
+    l->version = (int16_t)version;
     if (version < 0)
         fail_all(l, client_error(c));
-    l->version = (int16_t)version;
+    else
+        measure_round_trip(l);
+}
+
+static void enter_lane(struct mirror *m, struct part *p);
+
+// Partitions change lanes only between two fetches, which keeps their appends in order.
+static void hand_over(struct lane *l)
+{
+    for (struct list_node *at = l->parts.next, *next; at != &l->parts; at = next) {
+        struct part *p = list_entry(at, struct part, in_lane);
+        next = at->next;
+        if (!p->follower.chosen || (l->of_follower && p->follower.node == l->broker))
+            continue;
+        list_remove(at);
+        p->suspect.size = 0; // each replica compacts by itself
+        enter_lane(l->m, p);
+    }
 }
 
 static void lane_fiber(void *arg)
@@ -194,8 +271,9 @@ static void lane_fiber(void *arg)
     struct lane *l = arg;
     struct mirror *m = l->m;
     while (!m->stopping) {
-        if (list_empty(&l->parts) || m->flying >= FLYING_MAX ||
-            m->flying_bytes >= (uint64_t)m->s.cfg.fetch_bytes * FLYING_FETCHES)
+        if (m->s.cfg.rack)
+            hand_over(l);
+        if (list_empty(&l->parts) || target_is_behind(m))
             fiber_cond_wait(&m->work, UINT64_MAX);
         else if (reactor_now(m->s.r) < m->paced_ns)
             fiber_cond_wait(&m->work, m->paced_ns);
@@ -208,13 +286,18 @@ static void lane_fiber(void *arg)
     fiber_wait_done(&m->fibers);
 }
 
-static struct lane *lane_of(struct mirror *m, int32_t broker)
+static struct lane *lane_of(struct mirror *m, int32_t broker, bool of_follower)
 {
-    list_foreach(at, &m->lanes) if (list_entry(at, struct lane, node)->broker ==
-                                    broker) return list_entry(at, struct lane, node);
+    list_foreach(at, &m->lanes)
+    {
+        struct lane *l = list_entry(at, struct lane, node);
+        if (l->broker == broker && l->of_follower == of_follower)
+            return l;
+    }
     struct lane *l = must_calloc(1, sizeof(*l));
     l->m = m;
     l->broker = broker;
+    l->of_follower = of_follower;
     list_init(&l->parts);
     arena_init(&l->arena, 0);
     list_push_back(&m->lanes, &l->node);
@@ -223,12 +306,22 @@ static struct lane *lane_of(struct mirror *m, int32_t broker)
     return l;
 }
 
+static void enter_lane(struct mirror *m, struct part *p)
+{
+    int32_t broker = p->follower.chosen ? p->follower.node : p->leader[SIDE_SOURCE].node;
+    list_push_back(&lane_of(m, broker, p->follower.chosen)->parts, &p->in_lane);
+    fiber_cond_broadcast(&m->work);
+}
+
 void mirror_lane_join(struct mirror *m, struct part *p)
 {
     SL_ASSERT(p->step == PART_LOCATING);
     p->step = PART_COMPARING;
-    list_push_back(&lane_of(m, p->leader[SIDE_SOURCE].node)->parts, &p->in_lane);
-    fiber_cond_broadcast(&m->work);
+    if (p->follower.chosen) {
+        sl_log(SL_INFO, "mirror", "fetching from the leader again partition=%s-%d", p->topic->name, p->index);
+        mirror_follower_leave(m, p);
+    }
+    enter_lane(m, p);
 }
 
 void mirror_lanes_free(struct mirror *m)

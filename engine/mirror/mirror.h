@@ -27,13 +27,16 @@ struct mirror_config {
     uint32_t topics_ms;                  // between two searches for topics, partitions and settings; 0: 30000
     uint32_t groups_ms;                  // between two reads of the groups' offsets; 0: 1000
     uint32_t report_ms;   // between two checks of the leaders, and two reports of progress; 0: 5000
-    uint32_t fetch_bytes; // of a fetch response; 0: 4 MiB
+    uint32_t fetch_bytes; // of a fetch response, at most; 0: 64 MiB
+    const char *rack;     // of the source's replicas that are preferred; NULL: only leaders are fetched from
 };
 
-// Fills the name, source.brokers, the lists, `replicas` and the intervals from the properties of a mirror's file, which must outlive
+// Sets what is given in the properties of a mirror's file, which must outlive
 // `cfg`. 0, or -EINVAL with `err`.
 int mirror_config_read(const struct link_security *properties, struct mirror_config *cfg, char *err,
                        size_t cap);
+// Whether it applies this property. It passes over a client's property whose value it cannot use.
+bool mirror_config_applies(const struct link_security *properties, const char *key);
 
 // Takes the next pattern off `*list`, without the blanks around it. False: there is none.
 bool mirror_list_next(const char **list, const char **begin, const char **end);

@@ -24,6 +24,8 @@ static int ask_leaders(struct mirror *m, enum mirror_side side, const struct mir
     k->asked = rc ? -1 : out->brokers[k->turn++ % (uint32_t)out->brokers_n].node_id;
     if (!rc)
         client_nodes_take(k->data, out);
+    if (!rc && side == SIDE_SOURCE)
+        client_nodes_take(m->followers, out);
     return side == SIDE_SOURCE ? mirror_of_source(&m->s, rc) : mirror_of_target(&m->s, rc);
 }
 
@@ -204,7 +206,7 @@ static void search_once(struct mirror *m, int32_t node, struct probes *probes, s
     bool advanced = false;
     int rc = 0;
     arena_init(&a, 0);
-    mirror_probes_fetch(probes, m->s.cfg.fetch_bytes, &a, &req);
+    mirror_probes_fetch(probes, m->nearby_bytes, &a, &req);
     for (int tries = 0; !rc && !advanced && tries < MIRROR_LOOKUP_TRIES; tries++) {
         rc = mirror_of_target(&m->s, client_ask(m->s.target, to, KEY_FETCH, &req, &resp, &a));
         advanced = !rc && take_tails(m, probes, searches, &resp, &a);

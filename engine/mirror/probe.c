@@ -48,6 +48,8 @@ void mirror_probes_fetch(const struct probes *probes, uint32_t bytes, struct are
 {
     struct kp_fetch_request_fetch_partition *parts = must_array(a, probes->n, sizeof(*parts));
     uint32_t each = SL_MAX(bytes / SL_MAX(probes->n, 1u), SL_MIN(bytes, (uint32_t)PARTITION_BYTES));
+    if (bytes > MIRROR_FETCH_NEARBY) // a round trip is costly, and the backlog may be in a single partition
+        each = bytes;
     kp_fetch_request_init(out);
     out->max_bytes = (int32_t)bytes;
     out->isolation_level = READ_COMMITTED;

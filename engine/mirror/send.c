@@ -3,6 +3,7 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/client/pipeline.h"
 #include "engine/mirror/copier_private.h"
 #include "proto/gen/append_at_response.h"
 #include "proto/gen/keys.h"
@@ -15,7 +16,7 @@ enum { TOPICS_AGAIN_MS = 1000, REQUESTS_PER_FETCH = 4 };
 struct flight {
     struct mirror *m;
     struct ask ask;
-    struct timer timer;
+    struct idle_limit limit;
     struct kp_append_at_response response;
     uint64_t bytes;
     uint32_t loads_n;
@@ -66,20 +67,15 @@ static void landed(struct ask *ask)
     m->flying--;
     m->flying_bytes -= f->bytes;
     fiber_cond_broadcast(&m->work);
-    timer_cancel(m->s.r, &f->timer);
+    idle_limit_end(&f->limit);
     ask_free(ask);
     free(f);
-}
-
-static void overdue(struct timer *t)
-{
-    link_fail(SL_CONTAINER_OF(t, struct flight, timer)->ask.link, -ETIMEDOUT);
 }
 
 static void build(const struct flight *f, struct arena *a, struct kp_append_at_request *req)
 {
     struct kp_append_at_request_partition *parts = must_array(a, f->loads_n, sizeof(*parts));
-    *req = (struct kp_append_at_request){.timeout_ms = (int32_t)(f->m->timeout_ms / 2),
+    *req = (struct kp_append_at_request){.timeout_ms = (int32_t)(f->m->append_timeout_ms / 2),
                                          .topics = must_array(a, f->loads_n, sizeof(*req->topics))};
     for (uint32_t i = 0; i < f->loads_n; i++) {
         const struct load *l = &f->loads[i];
@@ -126,7 +122,7 @@ static uint32_t send_some(struct mirror *m, struct link *link, int16_t version, 
         // While the link connected, a partition may have failed, or become one of another topic.
         if (!mirror_probe_valid(&loads[done].probe))
             continue;
-        board(f, &loads[done], m->s.cfg.fetch_bytes / REQUESTS_PER_FETCH);
+        board(f, &loads[done], m->nearby_bytes / REQUESTS_PER_FETCH);
         if (loads[done].batches_n)
             break;
     }
@@ -139,8 +135,7 @@ static uint32_t send_some(struct mirror *m, struct link *link, int16_t version, 
     build(f, a, &req);
     m->flying++;
     m->flying_bytes += f->bytes;
-    timer_init(&f->timer, overdue);
-    timer_set(m->s.r, &f->timer, reactor_now(m->s.r) + m->timeout_ms * MIRROR_MS);
+    idle_limit_begin(&f->limit, link, m->append_timeout_ms);
     ask_send(link, &f->ask, &req);
     return done;
 }

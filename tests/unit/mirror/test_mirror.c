@@ -177,6 +177,29 @@ static void a_probe_of_the_target_is_a_lookup(void **state)
     arena_free(&a);
 }
 
+// Links of 100 kbit/s to 800 Mbit/s, with round trips of up to 300 ms, whose bandwidth then drops to a tenth.
+static void fetches_fit_the_link(void **state)
+{
+    struct sl_rand rand;
+    sl_rand_seed(&rand, 1);
+    for (int link = 0; link < 2000; link++) {
+        uint64_t ns_per_byte = UINT64_C(10) << sl_rand_below(&rand, 14);
+        uint64_t trip_ns = sl_rand_range(&rand, 1, 300) * MIRROR_MS >> sl_rand_below(&rand, 8);
+        struct fetch_size s = {trip_ns, MIRROR_FETCH_FIRST};
+        for (int change = 0; change < 2; change++, ns_per_byte *= 10) {
+            for (int fetch = 0; fetch < 4; fetch++)
+                mirror_fetch_size_learn(&s, s.bytes, s.bytes, trip_ns + s.bytes * ns_per_byte);
+            uint64_t bytes = s.bytes, busy_ns = bytes * ns_per_byte;
+            assert_true(busy_ns >= 5 * trip_ns);
+            assert_true(busy_ns <= 5000 * MIRROR_MS || bytes <= 16 << 10);
+            assert_true(trip_ns > 4 * MIRROR_MS || bytes <= MIRROR_FETCH_NEARBY);
+            // A source that has no backlog does not look like a slow link.
+            mirror_fetch_size_learn(&s, bytes, 100, trip_ns + 500 * MIRROR_MS);
+            assert_int_equal(s.bytes, bytes);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +208,7 @@ int main(void)
         cmocka_unit_test(markers_and_aborted_batches_are_hidden),
         cmocka_unit_test(the_lag_in_time_is_never_understated),
         cmocka_unit_test(a_probe_of_the_target_is_a_lookup),
+        cmocka_unit_test(fetches_fit_the_link),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,10 @@
 
 #include <errno.h>
 
+#include "engine/auth/sasl/jaas.h"
 #include "engine/base/sort.h"
 #include "engine/base/text.h"
+#include "engine/client/properties.h"
 #include "engine/mirror/plan.h"
 #include "tools/cli/when.h"
 
@@ -34,6 +36,19 @@ const struct cli_option mirror_promote_options[] = {
     {0}};
 
 // ---- the file --------------------------------------------------------------------------------------------------------
+// A line without a value is not named: it asks for nothing, or is the rest of a secret that lacks its line continuation.
+static void warn_of_unapplied(const char *where, const struct link_security *s, bool of_mirror)
+{
+    struct sbuf keys = {0};
+    for (const struct jaas_option *o = link_security_settings(s); o; o = o->next)
+        if (o->value == link_security_get(s, o->key) && strcmp(o->value, "=") != 0 &&
+            !link_security_applies(s, o->key) && !(of_mirror && mirror_config_applies(s, o->key)))
+            sbuf_printf(&keys, "%s%s", keys.len ? ", " : "", o->key);
+    if (keys.len)
+        cli_warn("%s: the mirror does not apply these properties: %s", where, sbuf_cstr(&keys));
+    sbuf_free(&keys);
+}
+
 static int with_properties(struct cli *c, struct link_security *properties, bool source,
                            int (*body)(struct cli *c, struct mirror_config *cfg))
 {
@@ -56,6 +71,9 @@ static int with_properties(struct cli *c, struct link_security *properties, bool
         return cli_error(c, "%s: %s", path, err);
     if (link_security_finish(c->security, err, sizeof(err)))
         return cli_error(c, "%s", err);
+    if (source)
+        warn_of_unapplied(path, properties, true);
+    warn_of_unapplied("target", c->security, false);
     return body(c, &cfg);
 }
 

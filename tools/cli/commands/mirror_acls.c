@@ -3,6 +3,7 @@
 
 #include "engine/base/text.h"
 #include "engine/mirror/acls.h"
+#include "proto/gen/keys.h"
 #include "tools/cli/commands/acl.h"
 #include "tools/cli/commands/mirror.h"
 
@@ -97,11 +98,15 @@ int mirror_print_acls(struct cli *c, const struct mirror_config *cfg, const stru
 {
     struct client *target = c->client;
     struct acl_list all = {0};
-    struct acl_fault fault;
+    struct acl_fault fault = {0};
     char err[512];
     c->client = client_create(reactor_current(), &cfg->source, err, sizeof(err));
     SL_ASSERT(c->client); // the plan has used the same list of brokers
-    bool listed = acl_describe(c, &acl_filter_all, 1, &all, &fault);
+    bool skipped =
+        !required && client_version(c->client, (struct client_to){0}, KEY_DESCRIBE_ACLS) == -EPROTONOSUPPORT;
+    if (skipped)
+        cli_warn("source: its ACLs are not listed: %s", client_error(c->client));
+    bool listed = !skipped && acl_describe(c, &acl_filter_all, 1, &all, &fault);
     client_destroy(c->client);
     c->client = target;
     if (listed)
