@@ -250,6 +250,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests of mirror {{ $labels.mirror }} for {{ $labels.topic }} fail: run sluice mirror status"
+      - alert: SluiceMirrorRetentionShortened
+        expr: sluice_mirror_problem{problem="retention"}
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.topic }} will follow a shorter retention at the source: run sluice mirror status"
       # Not increase(): records are usually missed while the copier is down, and its first sample may already count them.
       - alert: SluiceMirrorMissedRecords
         expr: >-

@@ -7,6 +7,7 @@
 #define SLUICE_ENGINE_MIRROR_MIRROR_H
 
 #include "engine/client/client.h"
+#include "engine/mirror/spans.h"
 #include "engine/mirror/status.h"
 
 // The offsets that a forced promotion leaves unused, unless it is given another number.
@@ -86,6 +87,19 @@ int mirror_promote(struct reactor *r, const struct mirror_config *cfg, const str
 // have reached its offsets. As above.
 int mirror_move_group(struct reactor *r, const struct mirror_config *cfg, const struct mirror_cutover *how,
                       const char *group, char *err, size_t cap);
+
+// How many records of a topic a call has copied.
+struct mirror_copied {
+    struct mirror_copied *next;
+    const char *topic;
+    int64_t records;
+};
+// Fiber. Copies the records that promoted topics have gained in one cluster to the other, each once, and none back to where it came
+// from. MIRROR_RETURNED then commits the target's groups at the source. `force` and `gap` do not apply. 0 if the origin was quiet and
+// nothing was left at the end; or -errno with `err`. In both cases `out` is a list in `a`.
+int mirror_transfer(struct reactor *r, const struct mirror_config *cfg, const struct mirror_cutover *how,
+                    enum mirror_direction direction, struct arena *a, struct mirror_copied **out, char *err,
+                    size_t cap);
 
 // Fiber. Replaces a mirror topic of the target by an empty one, with a new topic id, which the copier then fills. 0, or -errno with
 // client_error. -EINVAL: it is not a mirror topic. Of a promoted topic that was deleted it forgets the promotion, to the same effect.

@@ -73,13 +73,22 @@ const struct mirror_span *mirror_spans_find(const struct mirror_spans *s, int64_
     return NULL;
 }
 
-// Of `count` records that lie at the source from `at` on, the group has read the first `read`.
-static void note_records(int64_t at, int64_t count, int64_t read, int64_t *unread, int64_t *read_end)
+// The destination's offset at which the copied records that end at `offset` begin.
+static int64_t skip_back(const struct mirror_spans *s, int64_t offset)
 {
-    if (count && read < count)
-        *unread = SL_MIN(*unread, at + read);
+    for (uint32_t i = s->n; i-- && offset <= s->v[i].at + s->v[i].count;)
+        offset = SL_MIN(offset, s->v[i].at);
+    return offset;
+}
+
+// Of `count` records that lie at the source between `from` and `until`, the group has read the first `read`.
+static void note_records(int64_t from, int64_t until, int64_t count, int64_t read, int64_t *unread,
+                         int64_t *read_end)
+{
+    if (read < count)
+        *unread = SL_MIN(*unread, from + read);
     if (count && read)
-        *read_end = SL_MAX(*read_end, at + SL_MIN(read, count));
+        *read_end = SL_MAX(*read_end, until - SL_MAX(count - read, INT64_C(0)));
 }
 
 int64_t mirror_spans_translate(const struct mirror_spans both[MIRROR_DIRECTIONS],
@@ -89,16 +98,17 @@ int64_t mirror_spans_translate(const struct mirror_spans both[MIRROR_DIRECTIONS]
     // The first late write that the group has seen in neither cluster, or else the source's end.
     int64_t unread = mirror_spans_skip(returned, SL_MAX(mirror_spans_position(fetched), group.source)),
             read_end = 0;
-    note_records(0, returned->cut, group.target, &unread, &read_end);
+    note_records(0, returned->cut, returned->cut, group.target, &unread, &read_end);
     for (uint32_t i = 0; i < returned->n; i++) {
         const struct mirror_span *s = &returned->v[i];
         int64_t read = group.target >= s->until ? s->count : group.target > s->from ? group.read : 0;
-        note_records(s->at, s->count, read, &unread, &read_end);
+        note_records(s->at, s->at + s->count, s->count, read, &unread, &read_end);
     }
-    // Markers between late writes only move them to higher offsets than these.
     for (uint32_t i = 0; i < fetched->n; i++) {
         const struct mirror_span *s = &fetched->v[i];
-        note_records(s->from, s->count, SL_MAX(group.target - s->at, INT64_C(0)), &unread, &read_end);
+        // Its range may begin and end with records that were copied back.
+        note_records(mirror_spans_skip(returned, s->from), skip_back(returned, s->until), s->count,
+                     SL_MAX(group.target - s->at, INT64_C(0)), &unread, &read_end);
     }
     *again = unread < read_end;
     return unread;

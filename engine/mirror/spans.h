@@ -41,7 +41,7 @@ struct mirror_position {
     int64_t read;   // how many records lie below that in its returned span; fewer if that is not known
     int64_t source; // its offset there; -1: none
 };
-// The source's offset of the first record that the group has not read. *again: some that it has read follow that one.
+// The source's offset of the first record that the group has not read. *again: some that it has read may follow that one.
 int64_t mirror_spans_translate(const struct mirror_spans both[MIRROR_DIRECTIONS],
                                struct mirror_position group, bool *again);
 

@@ -1,13 +1,19 @@
 // This file reads and writes the state topic. See state_private.h.
 #include "engine/mirror/state_private.h"
 
+#include <inttypes.h>
+
+#include "engine/base/hash.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/client/parts.h"
 #include "engine/client/reader.h"
 #include "engine/mirror/admin_private.h"
+#include "proto/gen/append_at_request.h"
+#include "proto/gen/append_at_response.h"
+#include "proto/gen/keys.h"
 
-enum { REPLICAS = 3, BATCH_MAX = 64 << 20 };
+enum { REPLICAS = 3, BATCH_MAX = 64 << 20, APPEND_TIMEOUT_MS = 15000 };
 
 struct state_change {
     struct state_change *next;
@@ -182,6 +188,88 @@ int mirror_state_write(struct state *s, const struct state_changes *changes)
         writer_close(&s->writer); // its sequence numbers are in doubt
     for (const struct state_change *c = changes->first; c && !rc; c = c->next)
         apply(s, bytes_of(c->key), bytes_of(c->value), -1);
+    fiber_unlock(&s->lock);
+    return rc;
+}
+
+// ---- guarded writes --------------------------------------------------------------------------------------------------
+static uint64_t hash_of(const char *value)
+{
+    return value ? sl_hash64(value, strlen(value), 0) : 0;
+}
+
+void mirror_state_guard(const struct state *s, const char *key, struct state_guard *out)
+{
+    *out = (struct state_guard){key, hash_of(mirror_state_get(s, key))};
+}
+
+// Appends the changes only if the topic ends where it was read. -EAGAIN: it does not, or the outcome is not known.
+static int append(struct state *s, const struct state_changes *changes, struct kp_records records)
+{
+    const struct client_topic *t = client_topic(s->client, MIRROR_STATE_TOPIC);
+    struct kp_append_at_request_batch batch = {.expected_end = s->next, .records = records, .skip_to = -1};
+    struct kp_append_at_request_partition part = {.batches = &batch, .batches_n = 1};
+    struct kp_append_at_request_topic topic = {
+        .topic_id = s->id, .mirror = KP_STR_NULL, .partitions = &part, .partitions_n = 1};
+    struct kp_append_at_request req = {.timeout_ms = APPEND_TIMEOUT_MS, .topics = &topic, .topics_n = 1};
+    struct kp_append_at_response resp;
+    if (!t || t->parts_n < 1 || t->leaders[0] < 0)
+        return client_fail(s->client, -EAGAIN, "topic " MIRROR_STATE_TOPIC " has no leader");
+    int rc = client_ask(s->client, (struct client_to){.route = CLIENT_LEADER, .node = t->leaders[0]},
+                        KEY_APPEND_AT, &req, &resp, changes->arena);
+    if (rc)
+        return rc;
+    int16_t error =
+        (int16_t)(resp.topics_n == 1 && resp.topics->partitions_n == 1 ? resp.topics->partitions->error_code
+                                                                       : KERR_REQUEST_TIMED_OUT);
+    if (error == KERR_OFFSET_OUT_OF_RANGE)
+        return client_fail(s->client, -EAGAIN,
+                           "topic " MIRROR_STATE_TOPIC " changes too often: stop the copier");
+    if (error)
+        return mirror_refused(s->client, "writing to topic", MIRROR_STATE_TOPIC, error, KP_STR_NULL);
+    for (const struct state_change *c = changes->first; c; c = c->next)
+        apply(s, bytes_of(c->key), bytes_of(c->value), s->next++);
+    return 0;
+}
+
+// `written`: the hash of the guard's value among the changes, which shows whether an append without a response was stored.
+static int append_guarded(struct state *s, const struct state_changes *changes, struct kp_records records,
+                          struct state_guard *guard, uint64_t written)
+{
+    uint64_t deadline = client_deadline(s->client), now;
+    while ((now = hash_of(mirror_state_get(s, guard->key))) == guard->seen) {
+        int rc = append(s, changes, records);
+        if (rc == -EAGAIN && client_pause(s->client, 0, deadline))
+            rc = load(s);
+        if (rc)
+            return rc;
+    }
+    if (now != written)
+        return client_fail(s->client, -ESTALE, "another process has changed %s", guard->key);
+    guard->seen = written;
+    return 0;
+}
+
+int mirror_state_write_guarded(struct state *s, struct state_changes *changes, struct state_guard *guard)
+{
+    struct reactor *r = reactor_current();
+    struct batch_options options = BATCH_OPTIONS_DEFAULT;
+    struct batch_builder b = {0};
+    const uint8_t *bytes;
+    size_t n;
+    int rc = 0;
+    if (!changes->first)
+        return 0;
+    fiber_lock(&s->lock);
+    const char *value = mirror_text(changes->arena, "{\"offset\":%" PRId64 ",\"clock\":%" PRIu64 "}", s->next,
+                                    reactor_now(r));
+    mirror_state_set(s, changes, guard->key, value);
+    for (const struct state_change *c = changes->first; c && !rc; c = c->next)
+        rc = batch_builder_append(&b, reactor_wall_ms(r), bytes_of(c->key), bytes_of(c->value), NULL, 0);
+    if (rc || batch_builder_finish(&b, &options, NULL, &bytes, &n))
+        sl_panic("out of memory");
+    rc = append_guarded(s, changes, (struct kp_records){.p = bytes, .n = (int32_t)n}, guard, hash_of(value));
+    batch_builder_destroy(&b);
     fiber_unlock(&s->lock);
     return rc;
 }

@@ -39,6 +39,16 @@ int mirror_state_load(struct state *s);
 // After a failure, any of the changes may have been written.
 int mirror_state_write(struct state *s, const struct state_changes *changes);
 
+// A record that changes with each guarded write, and the hash of its value as this process last knew it.
+struct state_guard {
+    const char *key;
+    uint64_t seen;
+};
+// Notes the record as it is loaded now. `key` must outlive the guard.
+void mirror_state_guard(const struct state *s, const char *key, struct state_guard *out);
+// As mirror_state_write, but writes all changes or none. -ESTALE: another process has written under that guard meanwhile.
+int mirror_state_write_guarded(struct state *s, struct state_changes *changes, struct state_guard *guard);
+
 // NULL: no such key.
 const struct state_entry *mirror_state_find(const struct state *s, const char *key);
 const char *mirror_state_get(const struct state *s, const char *key);

@@ -291,7 +291,8 @@ const struct cli_command cli_commands[] = {
      "expressions. "
      "Optional: topics.exclude, groups (default: *), groups.exclude, settings.exclude (topic settings that "
      "do not follow the "
-     "source), mirror.name (default: default), replication.factor, refresh.topics.interval.ms (30000), "
+     "source), topics.purge (topics whose deleted records are deleted in the copy too), retention.delay.ms "
+     "(86400000), mirror.name (default: default), replication.factor, refresh.topics.interval.ms (30000), "
      "refresh.groups.interval.ms (1000) and report.interval.ms (5000).\n\n"
      "The plan changes nothing. It lists topics, groups and disk space, and the source's ACLs as commands to "
      "run: denials "
@@ -331,8 +332,26 @@ const struct cli_command cli_commands[] = {
      "begin after a gap, so that they do not reuse offsets that the source has served.\n\n"
      "sluice mirror promote old.properties 'orders.*'",
      mirror_promote_options, mirror_promote_command, 1, -1, CLI_FILE},
+    {"mirror fetch-late", "FILE [PATTERN...]", "copy what was written to the source after the promotion",
+     "Appends those records to the promoted topics, each once, beside the target's own producers. After a "
+     "forced promotion that includes what was not copied. It can be interrupted and repeated. Exits with "
+     "status 1 while the source is still written to.\n\n"
+     "sluice mirror fetch-late old.properties orders",
+     mirror_transfer_options, mirror_fetch_late_command, 1, -1, CLI_FILE},
+    {"mirror failback", "FILE [PATTERN...]",
+     "go back to the source: copy what is new since the promotion, and the groups",
+     "Appends the target's new records to the source's topics, each once, and without late writes that came "
+     "from there. When the target has no more writes, it commits each group at the source, at the first "
+     "record that it has not read. It can be interrupted and repeated. Exits with status 1 while the target "
+     "is still written to.\n\n"
+     "sluice mirror failback old.properties",
+     mirror_transfer_options, mirror_failback_command, 1, -1, CLI_FILE},
+    {"mirror acknowledge", "TOPIC", "accept the offsets that a mirror topic has missed so far",
+     "From the copier's next report on they are no longer a problem. A later gap is reported again.", NULL,
+     mirror_acknowledge_command, 1, 1, CLI_TOPIC},
     {"mirror restart", "TOPIC", "discard a mirror topic's records, so that it is copied again",
-     "For a topic that has stopped, because its source was truncated, recreated or compacted too far ahead.",
+     "For a topic that has stopped, because its source was truncated, recreated or compacted too far ahead. "
+     "A promoted topic that was deleted on the target is mirrored again only after this command.",
      SURE, mirror_restart_command, 1, 1, CLI_TOPIC},
     {"schema list", "[SUBJECT...]", "list a schema registry's subjects, or the versions of some",
      "The schema commands work with any registry that has Confluent's REST API. SCHEMA_TOOLS.md has the "

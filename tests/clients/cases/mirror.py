@@ -164,7 +164,7 @@ def losses(ctx):
         m.start()
         for topic, problem, text in (("shorter", "diverged", "truncated"), ("rewritten", "diverged", "at offset 4"),
                                      ("recreated", "recreated", "created again"), ("deleted", "source_gone", "no such topic"),
-                                     ("overtaken", "missed", "4 offsets"), ("stale", "stale", "delete.retention.ms")):
+                                     ("overtaken", "missed", "4 offsets"), ("stale", "stale", "raise delete.retention.ms")):
             check(text in m.until_problem(topic, problem), f"the message about {topic}: {m.status(topic)}")
         m.kill()  # what has stopped stays stopped, also when the source no longer shows why
         send(m.source, "shorter", [b"other"] * 9)

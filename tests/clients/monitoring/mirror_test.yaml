@@ -62,7 +62,17 @@ tests:
         values: "1x25"
       - series: 'sluice_mirror_problem{mirror="old",topic="clicks",problem="missed"}'
         values: "1x25"
+      - series: 'sluice_mirror_problem{mirror="old",topic="audit",problem="retention"}'
+        values: "_x5 1x20"
     alert_rule_test:
+      - eval_time: 4m
+        alertname: SluiceMirrorRetentionShortened
+      - eval_time: 20m
+        alertname: SluiceMirrorRetentionShortened
+        exp_alerts:
+          - exp_labels: {severity: warning, mirror: old, topic: audit, problem: retention}
+            exp_annotations:
+              summary: "The copy of audit will follow a shorter retention at the source: run sluice mirror status"
       - eval_time: 4m
         alertname: SluiceMirrorStopped
       - eval_time: 4m

@@ -110,15 +110,20 @@ def abort():
     writers.pop().abort_transaction(60)
 
 
-def read(bootstrap, topics):
-    """By topic, the canonical records that a read_committed consumer gets. `topics`: their numbers of partitions."""
-    conf = {"bootstrap.servers": bootstrap, "group.id": "unused", "enable.auto.commit": False, "enable.partition.eof": True}
+def read(bootstrap, topics, group=None, most=None):
+    """By topic, the canonical records that a read_committed consumer gets. `topics`: their numbers of partitions.
+
+    A `group` continues at its offsets, reads `most` records or to the end, and commits."""
+    conf = {"bootstrap.servers": bootstrap, "group.id": group or "unused", "enable.auto.commit": False, "enable.partition.eof": True}
     c = Consumer(conf | QUICK | {"check.crcs": True, "auto.offset.reset": "error", "fetch.wait.max.ms": 10})
     left, found = {(t, p) for t, n in topics.items() for p in range(n)}, {t: [] for t in topics}
     try:
         c.list_topics(timeout=60)  # without the leaders it would wait half a second
-        c.assign([TopicPartition(t, p, OFFSET_BEGINNING) for t, p in left])
-        while left:
+        parts = [TopicPartition(t, p, OFFSET_BEGINNING) for t, p in left]
+        if group:
+            parts = [TopicPartition(p.topic, p.partition, max(p.offset, 0)) for p in c.committed(parts, 60)]
+        c.assign(parts)
+        while left and sum(map(len, found.values())) != most:
             m = c.poll(60)
             if m is None:
                 raise TimeoutError(f"no end of {sorted(left)}")
@@ -129,6 +134,8 @@ def read(bootstrap, topics):
                 left.discard((m.topic(), m.partition()))
             else:
                 raise KafkaException(m.error())
+        if group and any(found.values()):
+            c.commit(asynchronous=False)
     finally:
         c.close()
     return {"records": found}

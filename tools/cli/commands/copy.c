@@ -197,7 +197,8 @@ static bool check_empty(struct copying *x, const char *name)
     if (records && !cli_flag(x->c, "append"))
         return !cli_error(x->c,
                           "target topic %s already has %lld records: use --append to add to them, or --as "
-                          "NAME for another topic",
+                          "NAME for another topic; after a mirror's promotion, `sluice mirror failback` "
+                          "copies only what is new",
                           name, (long long)records);
     return true;
 }

@@ -1,4 +1,4 @@
-// This file implements `sluice mirror` plan, status, move, promote and restart.
+// This file implements the commands of `sluice mirror`, except run.
 #include "tools/cli/commands/mirror.h"
 
 #include <errno.h>
@@ -33,6 +33,12 @@ const struct cli_option mirror_promote_options[] = {
      "With --force, leave N offsets unused after the source's last known one (default: 1000000000)",
      CLI_WORD},
     {"yes", 'y', NULL, "Do not ask for confirmation of --force", CLI_WORD},
+    {0}};
+const struct cli_option mirror_transfer_options[] = {
+    {"quiet-period", 0, "TIME",
+     "For how long the cluster that is read must have been without writes (default: 10s)", CLI_WORD},
+    {"wait", 'w', "TIME", "Go on copying up to this much longer for its producers to stop (default: 1m)",
+     CLI_WORD},
     {0}};
 
 // ---- the file --------------------------------------------------------------------------------------------------------
@@ -385,14 +391,18 @@ static int promote_topics(struct cli *c, const struct mirror_config *cfg, const 
     return ended(c, rc, err);
 }
 
+// The arguments after FILE as a list; NULL without any.
+static const char *patterns_of(struct cli *c)
+{
+    const char *list = NULL;
+    for (uint32_t i = 1; i < c->args->rest_n; i++)
+        list = list ? mirror_text(&c->arena, "%s,%s", list, c->args->rest[i]) : c->args->rest[i];
+    return list;
+}
+
 static int promote(struct cli *c, struct mirror_config *cfg)
 {
-    struct sbuf topics = {0};
-    for (uint32_t i = 1; i < c->args->rest_n; i++)
-        sbuf_printf(&topics, "%s%s", i > 1 ? "," : "", c->args->rest[i]);
-    int status = promote_topics(c, cfg, c->args->rest_n > 1 ? sbuf_cstr(&topics) : NULL);
-    sbuf_free(&topics);
-    return status;
+    return promote_topics(c, cfg, patterns_of(c));
 }
 
 int mirror_promote_command(struct cli *c)
@@ -413,4 +423,65 @@ int mirror_restart_command(struct cli *c)
     else
         cli_done(c, "topic", topic, "restarted");
     return cli_status(c);
+}
+
+int mirror_acknowledge_command(struct cli *c)
+{
+    int64_t offsets;
+    if (!cli_connect(c))
+        return CLI_FAILED;
+    int rc = mirror_acknowledge(c->client, c->args->rest[0], &offsets);
+    if (rc) {
+        cli_lost(c, rc);
+        return CLI_FAILED;
+    }
+    out_begin(&c->out, "topic #acknowledged");
+    out_text(&c->out, c->args->rest[0]);
+    out_int(&c->out, offsets);
+    out_end(&c->out);
+    return CLI_OK;
+}
+
+// ---- after the promotion ---------------------------------------------------------------------------------------------
+static int transfer(struct cli *c, const struct mirror_config *cfg, enum mirror_direction direction)
+{
+    char err[1024];
+    struct telling telling = {.c = c};
+    struct mirror_cutover how = {.topics = patterns_of(c), .done = on_done, .note = on_note, .arg = &telling};
+    struct mirror_copied *copied;
+    if (!read_duration(c, "wait", WAIT_MS, &how.wait_ms) ||
+        !read_duration(c, "quiet-period", QUIET_MS, &how.quiet_ms))
+        return CLI_WRONG;
+    if (mirror_list_check("PATTERN", how.topics, true, err, sizeof(err)))
+        return cli_wrong(c, "%s", err);
+    int rc = mirror_transfer(reactor_current(), cfg, &how, direction, &c->arena, &copied, err, sizeof(err));
+    if (copied) {
+        out_begin(&c->out, "topic #records");
+        for (; copied; copied = copied->next) {
+            out_text(&c->out, copied->topic);
+            out_int(&c->out, copied->records);
+        }
+        out_end(&c->out);
+    }
+    return rc ? cli_error(c, "%s", err) : CLI_OK;
+}
+
+static int fetch_late(struct cli *c, struct mirror_config *cfg)
+{
+    return transfer(c, cfg, MIRROR_FETCHED);
+}
+
+int mirror_fetch_late_command(struct cli *c)
+{
+    return mirror_with_file(c, true, fetch_late);
+}
+
+static int failback(struct cli *c, struct mirror_config *cfg)
+{
+    return transfer(c, cfg, MIRROR_RETURNED);
+}
+
+int mirror_failback_command(struct cli *c)
+{
+    return mirror_with_file(c, true, failback);
 }

@@ -15,12 +15,15 @@ int mirror_print_acls(struct cli *c, const struct mirror_config *cfg, const stru
                       bool required);
 
 extern const struct cli_option mirror_plan_options[], mirror_run_options[], mirror_status_options[],
-    mirror_move_options[], mirror_promote_options[];
+    mirror_move_options[], mirror_promote_options[], mirror_transfer_options[];
 int mirror_plan_command(struct cli *c);
 int mirror_run_command(struct cli *c);
 int mirror_status_command(struct cli *c);
 int mirror_move_command(struct cli *c);
 int mirror_promote_command(struct cli *c);
+int mirror_fetch_late_command(struct cli *c);
+int mirror_failback_command(struct cli *c);
+int mirror_acknowledge_command(struct cli *c);
 int mirror_restart_command(struct cli *c);
 
 #endif
