@@ -145,12 +145,13 @@ def racks(ctx, kind, proxies):
     config = {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector", "min.insync.replicas": 1}
     config |= {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT,CONTROLLER:PLAINTEXT", "replica.lag.time.max.ms": 2000}
     c = cluster.Cluster(ctx, config)
-    for roles, rack, proxy in zip((cluster.BOTH, cluster.BROKER), "ab", proxies, strict=True):
-        node, proxy.behind = c.add(roles, kind, {"broker.rack": rack}), cluster.free_port()
+    for rack, proxy in zip("ab", proxies, strict=True):
+        node, proxy.behind = c.add(cluster.BROKER, kind, {"broker.rack": rack}), cluster.free_port()
         node.config["listeners"] = f"{node.settings()['listeners']},FAR://127.0.0.1:{proxy.behind}"
         node.config["advertised.listeners"] = f"PLAINTEXT://{node.bootstrap},FAR://{proxy.bootstrap}"
+    c.add(cluster.CONTROLLER)
     c.start()
-    c.create("orders", 1, c.nodes)
+    c.create("orders", 1, c.brokers)
     return c
 
 
