@@ -139,7 +139,8 @@ struct mirror *mirror_start(struct reactor *r, const struct mirror_config *cfg, 
     m->append_timeout_ms = cfg->target.timeout_ms ? cfg->target.timeout_ms : DATA_TIMEOUT_MS;
     open_cluster(m, SIDE_SOURCE, m->s.source, &full.source);
     open_cluster(m, SIDE_TARGET, m->s.target, &full.target);
-    m->followers = must_have(client_create(r, &full.source, err, cap));
+    for (size_t i = 0; i < SL_ARRAY_LEN(m->fetchers); i++)
+        m->fetchers[i] = must_have(client_create(r, &full.source, err, cap));
     list_init(&m->lanes);
     fiber_cond_init(&m->work);
     struct alarm *alarms[] = {&m->topics_alarm, &m->positions_alarm, &m->groups_alarm, &m->report_alarm,
@@ -165,9 +166,11 @@ void mirror_stop(struct mirror *m)
         client_give_up(m->cluster[side].control);
         client_give_up(m->cluster[side].data);
     }
-    client_give_up(m->followers);
+    for (size_t i = 0; i < SL_ARRAY_LEN(m->fetchers); i++)
+        client_give_up(m->fetchers[i]);
     fiber_wait(&m->fibers);
-    client_destroy(m->followers);
+    for (size_t i = 0; i < SL_ARRAY_LEN(m->fetchers); i++)
+        client_destroy(m->fetchers[i]);
     for (int side = 0; side < SIDES; side++)
         client_destroy(m->cluster[side].data); // which ends the last appends
     mirror_session_close(&m->s, 0, NULL, 0);

@@ -2,7 +2,7 @@
 //
 //   topics.c     creates topics, follows partitions and settings, and watches promoted topics
 //   positions.c  learns the leaders, and reads the end and the last record of the target's partitions
-//   lane.c       one for each broker of the source: fetches, compares, and hands batches to send.c
+//   lane.c       one for each connection to the source: fetches, compares, and hands batches to send.c
 //   followers.c  with client.rack, asks the leaders from which replicas to fetch
 //   report.c     writes the status to the state topic
 //   copier.c     saves the groups' offsets
@@ -26,6 +26,7 @@
 enum mirror_side { SIDE_SOURCE, SIDE_TARGET, SIDES };
 enum part_step { PART_LOCATING, PART_COMPARING, PART_COPYING };
 enum { PART_SAMPLES = 12, MIRROR_FRESH_MS = 2000 };
+enum { MIRROR_CONNECTIONS = 4 }; // to a distant leader, and as many to it as a follower
 
 // A problem, and its message on the heap.
 struct trouble {
@@ -58,6 +59,7 @@ struct part {
         int32_t node, epoch;
     } leader[SIDES];
     struct follower follower;
+    int connection; // which of those to the source's broker; -1: its distance is not known yet
 
     int64_t next;       // the source's offset that is fetched next
     int64_t sent_end;   // the target's end after everything that was sent
@@ -130,7 +132,8 @@ struct mirror {
         uint32_t turn;
         bool up;
     } cluster[SIDES];
-    struct client *followers;                     // as the source's `data`, for fetches from followers
+    // Further clients like the source's `data`, so that each lane of a broker has a connection of its own.
+    struct client *fetchers[2 * MIRROR_CONNECTIONS - 1];
     uint32_t fetch_timeout_ms, append_timeout_ms; // without a byte from the broker
     uint32_t nearby_bytes;                        // of a fetch where distance does not matter
     struct topic *topics;

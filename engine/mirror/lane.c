@@ -1,5 +1,8 @@
 // A lane fetches the partitions that one broker of the source leads, or those that it serves as a follower, on a connection of its own.
 // It sends the next fetch while the target is still appending the last response.
+//
+// A distant broker's partitions are divided among several lanes. A single one would be limited by the TCP window and by the broker's
+// largest response, and would leave the link idle between its fetches.
 #include "engine/base/kerr.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
@@ -17,9 +20,10 @@ enum {
     FLYING_MAX = 32,            // requests
     SHARED_FETCHES = 4,         // the bytes of so many full responses are divided among the lanes
     SHARED_DISTANT_FETCHES = 2, // the same for those that have grown with the distance
-    BURST_MS = 100,             // with a rate limit, a fetch has the bytes of this time
-    BURST_ROUND_TRIPS = 4,      // and of so many round trips
+    BURST_MS = 100,             // with a rate limit, the lanes share the bytes of this time
+    BURST_ROUND_TRIPS = 4,      // and each gets those of so many round trips
     SURVEY_MS = 1000,
+    DISTANT_MS = 20, // of a round trip
 };
 
 struct lane {
@@ -27,6 +31,8 @@ struct lane {
     struct mirror *m;
     int32_t broker;
     bool of_follower;
+    int connection;   // below MIRROR_CONNECTIONS
+    uint32_t divided; // partitions to which it has assigned a connection
     struct list_node parts;
     // A new connection may lead to another log. So it is only opened after a failure, which has reset all partitions.
     struct link *link;
@@ -59,33 +65,42 @@ static void fail_all(struct lane *l, const char *why)
 
 static uint64_t burst_ms(const struct lane *l)
 {
-    return BURST_MS + BURST_ROUND_TRIPS * l->size.round_trip_ns / MIRROR_MS;
+    return BURST_MS / l->m->lanes_n + 1 + BURST_ROUND_TRIPS * l->size.round_trip_ns / MIRROR_MS;
 }
 
-static uint32_t fetch_bytes(const struct lane *l)
+static bool has_grown(const struct lane *l)
+{
+    return l->size.bytes > MIRROR_FETCH_NEARBY && !list_empty(&l->parts);
+}
+
+static uint64_t grown_lanes(const struct mirror *m)
+{
+    uint64_t n = 0;
+    list_foreach(at, &m->lanes) n += has_grown(list_entry(at, struct lane, node));
+    return n;
+}
+
+static uint32_t fetch_bytes(const struct lane *l, uint64_t grown)
 {
     const struct mirror *m = l->m;
-    uint64_t nearby = m->nearby_bytes, most = m->s.cfg.fetch_bytes, lanes = 1;
-    list_foreach(at, &m->lanes) lanes +=
-        at != &l->node && !list_empty(&list_entry(at, struct lane, node)->parts);
-    uint64_t share = SL_MAX(nearby * SHARED_FETCHES / lanes, nearby / SHARED_FETCHES);
-    if (l->size.bytes > MIRROR_FETCH_NEARBY)
-        share = SL_MAX(share, most * SHARED_DISTANT_FETCHES / lanes);
-    uint64_t bytes = SL_MIN(l->size.bytes, share);
-    bytes = SL_MIN(bytes, most);
+    uint64_t nearby = m->nearby_bytes, most = m->s.cfg.fetch_bytes, bytes = SL_MIN(l->size.bytes, most);
+    uint64_t share = SL_MAX(nearby * SHARED_FETCHES / m->lanes_n, nearby / SHARED_FETCHES);
+    if (grown && has_grown(l))
+        share = SL_MAX(share, most * SHARED_DISTANT_FETCHES / grown);
+    bytes = SL_MIN(bytes, share);
     if (m->s.cfg.rate)
-        bytes = SL_MIN(bytes, m->s.cfg.rate / 1000 * burst_ms(l) / lanes);
+        bytes = SL_MIN(bytes, m->s.cfg.rate / 1000 * burst_ms(l));
     return (uint32_t)SL_MAX(bytes, UINT64_C(1)); // a broker always returns the first batch whole
 }
 
 // A response that has grown with the distance must not hold back the next fetch either.
 static bool target_is_behind(const struct mirror *m)
 {
-    uint64_t usual = (uint64_t)m->nearby_bytes * FLYING_FETCHES, bytes = usual;
+    uint64_t usual = (uint64_t)m->nearby_bytes * FLYING_FETCHES, bytes = usual, grown = grown_lanes(m);
     list_foreach(at, &m->lanes)
     {
         const struct lane *l = list_entry(at, struct lane, node);
-        bytes += l->size.bytes > MIRROR_FETCH_NEARBY && !list_empty(&l->parts) ? fetch_bytes(l) : 0;
+        bytes += has_grown(l) ? fetch_bytes(l, grown) : 0;
     }
     return m->flying_bytes >= bytes || m->flying >= FLYING_MAX * bytes / usual;
 }
@@ -183,7 +198,7 @@ static void settle_doubts(struct lane *l, struct probes *starts)
 static void pace(const struct lane *l, uint64_t bytes)
 {
     struct mirror *m = l->m;
-    uint64_t now = reactor_now(m->s.r), slack = burst_ms(l) * MIRROR_MS;
+    uint64_t now = reactor_now(m->s.r), slack = SL_MAX(burst_ms(l), (uint64_t)BURST_MS) * MIRROR_MS;
     if (m->s.cfg.rate)
         m->paced_ns =
             SL_MAX(m->paced_ns, now - SL_MIN(now, slack)) + bytes * 1000 * MIRROR_MS / m->s.cfg.rate;
@@ -196,7 +211,7 @@ static void fetch(struct lane *l)
     struct kp_fetch_response resp;
     struct round r;
     struct ask ask;
-    uint32_t bytes = fetch_bytes(l);
+    uint32_t bytes = fetch_bytes(l, grown_lanes(m));
     struct idle_limit limit;
     int16_t version =
         (int16_t)(begin_round(l, &r) ? l->version : SL_MIN((int)l->version, (int)BY_NAME_VERSION));
@@ -241,7 +256,8 @@ static void measure_round_trip(struct lane *l)
 
 static void connect_lane(struct lane *l)
 {
-    struct client *c = l->of_follower ? l->m->followers : l->m->cluster[SIDE_SOURCE].data;
+    int nth = l->of_follower * MIRROR_CONNECTIONS + l->connection;
+    struct client *c = nth ? l->m->fetchers[nth - 1] : l->m->cluster[SIDE_SOURCE].data;
     int version = client_connect(c, l->broker, KEY_FETCH, &l->link);
     l->version = (int16_t)version;
     if (version < 0)
@@ -250,15 +266,30 @@ static void connect_lane(struct lane *l)
         measure_round_trip(l);
 }
 
+static int32_t broker_of(const struct part *p)
+{
+    return p->follower.chosen ? p->follower.node : p->leader[SIDE_SOURCE].node;
+}
+
+static bool belongs_to(const struct part *p, const struct lane *l)
+{
+    return l->broker == broker_of(p) && l->of_follower == p->follower.chosen &&
+           l->connection == SL_MAX(p->connection, 0);
+}
+
 static void enter_lane(struct mirror *m, struct part *p);
 
-// Partitions change lanes only between two fetches, which keeps their appends in order.
+// Partitions change lanes only between two fetches, which keeps their appends in order. They get their connection before the first
+// fetch, so that they are compared on it.
 static void hand_over(struct lane *l)
 {
+    uint32_t connections = l->size.round_trip_ns >= DISTANT_MS * MIRROR_MS ? MIRROR_CONNECTIONS : 1;
     for (struct list_node *at = l->parts.next, *next; at != &l->parts; at = next) {
         struct part *p = list_entry(at, struct part, in_lane);
         next = at->next;
-        if (!p->follower.chosen || (l->of_follower && p->follower.node == l->broker))
+        if (p->connection < 0)
+            p->connection = (int)(l->divided++ % connections);
+        if (belongs_to(p, l))
             continue;
         list_remove(at);
         p->suspect.size = 0; // each replica compacts by itself
@@ -271,7 +302,7 @@ static void lane_fiber(void *arg)
     struct lane *l = arg;
     struct mirror *m = l->m;
     while (!m->stopping) {
-        if (m->s.cfg.rack)
+        if (l->link)
             hand_over(l);
         if (list_empty(&l->parts) || target_is_behind(m))
             fiber_cond_wait(&m->work, UINT64_MAX);
@@ -286,18 +317,19 @@ static void lane_fiber(void *arg)
     fiber_wait_done(&m->fibers);
 }
 
-static struct lane *lane_of(struct mirror *m, int32_t broker, bool of_follower)
+static struct lane *lane_of(struct mirror *m, const struct part *p)
 {
     list_foreach(at, &m->lanes)
     {
         struct lane *l = list_entry(at, struct lane, node);
-        if (l->broker == broker && l->of_follower == of_follower)
+        if (belongs_to(p, l))
             return l;
     }
     struct lane *l = must_calloc(1, sizeof(*l));
     l->m = m;
-    l->broker = broker;
-    l->of_follower = of_follower;
+    l->broker = broker_of(p);
+    l->of_follower = p->follower.chosen;
+    l->connection = SL_MAX(p->connection, 0);
     list_init(&l->parts);
     arena_init(&l->arena, 0);
     list_push_back(&m->lanes, &l->node);
@@ -308,8 +340,7 @@ static struct lane *lane_of(struct mirror *m, int32_t broker, bool of_follower)
 
 static void enter_lane(struct mirror *m, struct part *p)
 {
-    int32_t broker = p->follower.chosen ? p->follower.node : p->leader[SIDE_SOURCE].node;
-    list_push_back(&lane_of(m, broker, p->follower.chosen)->parts, &p->in_lane);
+    list_push_back(&lane_of(m, p)->parts, &p->in_lane);
     fiber_cond_broadcast(&m->work);
 }
 
@@ -317,6 +348,7 @@ void mirror_lane_join(struct mirror *m, struct part *p)
 {
     SL_ASSERT(p->step == PART_LOCATING);
     p->step = PART_COMPARING;
+    p->connection = -1;
     if (p->follower.chosen) {
         sl_log(SL_INFO, "mirror", "fetching from the leader again partition=%s-%d", p->topic->name, p->index);
         mirror_follower_leave(m, p);

@@ -24,8 +24,8 @@ static int ask_leaders(struct mirror *m, enum mirror_side side, const struct mir
     k->asked = rc ? -1 : out->brokers[k->turn++ % (uint32_t)out->brokers_n].node_id;
     if (!rc)
         client_nodes_take(k->data, out);
-    if (!rc && side == SIDE_SOURCE)
-        client_nodes_take(m->followers, out);
+    for (size_t i = 0; !rc && side == SIDE_SOURCE && i < SL_ARRAY_LEN(m->fetchers); i++)
+        client_nodes_take(m->fetchers[i], out);
     return side == SIDE_SOURCE ? mirror_of_source(&m->s, rc) : mirror_of_target(&m->s, rc);
 }
 

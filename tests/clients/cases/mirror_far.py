@@ -126,6 +126,10 @@ def distant(ctx):
         m.until_copied({"big": 8})
         sizes = [size for api, size, _ in far.responses if api == "Fetch" and size > 10_000]
         check(len(sizes) <= 12, f"{len(sizes)} fetches for 32 MiB: {sizes}")
+        for partition in range(8):
+            send(m.source, "big", [b"on each connection"], partition)
+        m.until_copied({"big": 8})
+        same(2, max(len(r["Topics"][0]["Partitions"]) for r in far.decoded("Fetch")), "partitions of one connection")
 
 
 def slow(ctx):
